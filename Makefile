@@ -95,7 +95,7 @@ bench: deps-test all
 	@bench/cost
 	@bench/fairness
 	@bench/instructions
-	@bench/space
+	@bench/cold
 	@bench/accounts
 
 clean:

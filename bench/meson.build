@@ -1,2 +1,8 @@
 executable('load', 'load.c', 'load_imap.c', 'load_lmtp.c', dependencies: [dep_threads, dep_ssl])
 executable('load-mupdate', 'load_mupdate.c')
+
+dep_rocksdb = dependency('rocksdb', required: false, include_type: 'system')
+if dep_rocksdb.found()
+  executable('index-prototype', 'prototype/main.c', 'prototype/engine_lmdb.c', 'prototype/engine_rocksdb.c', 'prototype/records.c',
+    'prototype/summaries.c', dependencies: [dep_lmdb, dep_rocksdb, dep_zstd], build_by_default: false)
+endif

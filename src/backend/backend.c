@@ -8,6 +8,8 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "attachment_text.h"
+#include "converter.h"
 #include "backend_private.h"
 #include "catch_up.h"
 #include "config_advice.h"
@@ -40,6 +42,7 @@
 #include "server_addresses.h"
 #include "site_migration.h"
 #include "store.h"
+#include "store_erase.h"
 #include "trace.h"
 #include "type_conversion.h"
 #include "user_jobs.h"
@@ -79,8 +82,40 @@ static void on_replaced(void *arg, size_t partition)
 
 	catch_up_note_commit(b->catch_up, partition, NULL);
 	domains_replaced(b->domains);
+	if (b->mail.attachment_texts[partition] != NULL)
+		attachment_texts_replaced(b->mail.attachment_texts[partition]);
 	if (b->mail.indexers[partition] != NULL)
 		indexer_replaced(b->mail.indexers[partition]);
+}
+
+/* False: there is no converter, so none of the cache needs to be kept. */
+static bool clean_attachment_texts(struct attachment_texts *t, struct search_cleanup *request)
+{
+	if (attachment_texts_signature(t) == 0)
+		return false;
+	attachment_texts_erase(t, request->lsn);
+	request->is_done = attachment_texts_erased(t) >= request->lsn;
+	return true;
+}
+
+static bool clean_search_index(void *arg, size_t partition, struct search_cleanup *request)
+{
+	const struct mail_server *mail = &((struct backend *)arg)->mail;
+	struct indexer *ix = mail->indexers[partition];
+	struct indexer_progress progress;
+
+	if (ix == NULL)
+		return clean_attachment_texts(mail->attachment_texts[partition], request);
+	indexer_erase(ix, request->lsn);
+	if (request->compacts && request->is_new)
+		indexer_compact(ix);
+	progress = indexer_compact_progress(ix);
+	request->is_done = indexer_erased(ix) >= request->lsn &&
+	                   (!request->compacts || progress.is_done || progress.is_stalled);
+	request->is_stalled = progress.is_stalled;
+	request->done = progress.done;
+	request->total = progress.total;
+	return true;
 }
 
 static void on_user_job(void *arg, const struct user_job_line *job)
@@ -145,6 +180,7 @@ static const struct member_events member_events = {
 	.on_serving = on_serving,
 	.on_changes = on_changes,
 	.on_replaced = on_replaced,
+	.clean_search_index = clean_search_index,
 	.on_user_job = on_user_job,
 	.on_user_jobs = on_user_jobs,
 	.expect_user_jobs = expect_user_jobs,
@@ -185,8 +221,11 @@ static uint64_t pop3_connections(struct backend *b)
 
 static void partition_json(struct backend *b, struct local_member *d, size_t i, struct buffer *to)
 {
-	if (d != NULL)
+	if (d != NULL) {
 		member_status_json(d, i, to);
+		/* It is read now, so that a command sees the purge that it has just requested. */
+		json_key_u64(to, "purge_requested", store_erasure_request(b->stores->stores[i]));
+	}
 	if (b->mail.indexers[i] != NULL)
 		indexer_status_json(b->mail.indexers[i], to);
 	else
@@ -220,6 +259,8 @@ static void partitions_metrics(struct backend *b, struct local_member *d, struct
 			member_metrics(d, i, &texts[i]);
 		if (b->mail.indexers[i] != NULL)
 			indexer_metrics(b->mail.indexers[i], &texts[i]);
+		if (b->mail.attachment_texts[i] != NULL)
+			attachment_texts_metrics(b->mail.attachment_texts[i], &texts[i]);
 	}
 	metric_merge(to, texts, b->stores->names, b->stores->count);
 	for (size_t i = 0; i < b->stores->count; i++)
@@ -309,12 +350,17 @@ static bool open_partitions(struct backend *b, struct fault *why)
 		                         : 0,
 	};
 
+	b->max_keywords = options.keywords_max;
 	if (!own_partitions_open(&b->own, b->cfg, &options, why) || !trace_start(b->cfg, b->own.at[0].dir, why))
 		return false;
 	for (size_t i = 0; i < b->stores->count; i++) {
-		if (config_switch(b->cfg, "search_index") &&
-		    (b->mail.indexers[i] = indexer_start(b->stores->stores[i], b->own.at[i].dir, &b->mail.mime_limits,
-		                                         why)) == NULL)
+		b->mail.attachment_texts[i] = attachment_texts_open(b->cfg, &b->mail.mime_limits, b->stores->stores[i],
+		                                                    b->own.at[i].dir);
+		if (!config_switch(b->cfg, "search_index"))
+			indexer_remove_files(b->own.at[i].dir);
+		else if ((b->mail.indexers[i] = indexer_start(b->stores->stores[i], b->own.at[i].dir,
+		                                              &b->mail.mime_limits, b->mail.attachment_texts[i],
+		                                              why)) == NULL)
 			return false;
 	}
 	return true;
@@ -440,6 +486,7 @@ static void started(void *arg)
 	                          &watch_events, b);
 	site_migration_start(b);
 	config_advise(b->cfg, ADVICE_BACKEND);
+	converter_advise(b->cfg);
 	log_event(LOG_INFO, "backend.role.started", LOG_STR("server", b->server), LOG_STR("member", b->member),
 	          LOG_STR("imap", role_address(b->role, key)), LOG_STR("lmtp", role_address(b->role, "lmtp_listen")),
 	          LOG_STR("pop3", role_address(b->role, "pop3_listen")));
@@ -534,6 +581,7 @@ static bool close_disk(void *arg, struct fault *why)
 		renewal_free(&b->partitions[i].renewal);
 		type_conversion_free(&b->partitions[i].conversion);
 		indexer_stop(&b->mail.indexers[i]);
+		attachment_texts_close(&b->mail.attachment_texts[i]);
 	}
 	own_partitions_close(&b->own);
 	return is_well;
@@ -588,6 +636,8 @@ void backend_examine_host(const struct config *config, struct fault_list *to)
 
 	role_examine_host(&backend_class, config, to);
 	if (!lists_check_searches(config, &why))
+		fault_list_add(to, &why);
+	if (!converter_check_host(config, &why))
 		fault_list_add(to, &why);
 }
 

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "converter.h"
 #include "autocreate.h"
 #include "backend_private.h"
 #include "cyrus_spool.h"
@@ -27,8 +28,10 @@ static bool check_imap_listen(const struct config *c, struct fault *why)
 }
 
 config_check_fn *const backend_checks[] = {
-	check_mupdate_server, placement_check,  cyrus_spool_check,      scripts_check_config, lists_check, outbox_check,
-	check_imap_listen,    autocreate_check, mail_check_default_acl, member_check_config,  NULL,
+	check_mupdate_server, placement_check,  cyrus_spool_check,
+	scripts_check_config, lists_check,      outbox_check,
+	check_imap_listen,    autocreate_check, mail_check_default_acl,
+	member_check_config,  converter_check,  NULL,
 };
 
 void backend_take_limits(struct backend *b)

@@ -66,6 +66,7 @@ struct backend {
 	const char *member;
 	struct own_partitions own;
 	struct store_set *stores; /* OWN's */
+	unsigned max_keywords;    /* imap_max_keywords */
 	struct backend_partition {
 		struct renewal *renewal;
 		struct type_conversion *conversion;

@@ -25,18 +25,10 @@ bool backend_may_serve(struct backend *b)
 	return may;
 }
 
-static int compression_level(const struct backend *b)
-{
-	const int level = (int)config_number(b->cfg, "compression_level");
-
-	return level == 0 || store_set_level(b->stores) < STORE_LEVEL_COMPRESSED ? 0 : level;
-}
-
 static void submit(struct backend *b, size_t partition, struct member_request *r, bool is_of_move)
 {
 	struct local_member *d;
 
-	intent_compress(r->intent, compression_level(b), r->arena);
 	(void)pthread_rwlock_rdlock(&b->member_lock);
 	d = atomic_load(&b->local_member);
 	if (!is_of_move && move_gate_keeps(b->move_gate, partition, r)) {

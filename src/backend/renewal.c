@@ -19,7 +19,8 @@
 #define IDLE_PAUSE_MS 1000
 #define REFUSED_PAUSE_MS 60000
 /* Progress alone is journaled after so much work: the next master does no more than that again. */
-#define UNNOTED_BODIES 1000000
+#define UNNOTED_BODIES 10000
+#define UNNOTED_BODIES_OF_START 100 /* when the first walk of a term reaches the end */
 #define UNNOTED_BYTES (64u << 20)
 #define GENERATION_SHIFT 56 /* progress is the parser's generation, and below it an LSN */
 
@@ -37,11 +38,16 @@ struct renewal {
 	struct renewed rows[BATCH_RENEWED];
 	size_t count;
 	uint64_t bytes;
-	bool is_at_end;
+	bool is_at_end, is_first_walk;
 	struct arena arena;
 	struct intent intent;
 	struct member_request request;
 };
+
+static void log_skipped_body(lsn_t body, const struct fault *why)
+{
+	log_event(LOG_WARNING, "backend.structure.skipped", LOG_U64("lsn", body), LOG_FAULT(why));
+}
 
 static void renew_body(struct renewal *r, const struct body_handle *h, struct bytes old)
 {
@@ -50,7 +56,7 @@ static void renew_body(struct renewal *r, const struct body_handle *h, struct by
 	const enum body_result result = body_read_blocking(h, BODY_ALL, &message, &why);
 
 	if (result != BODY_OK && result != BODY_GONE)
-		log_event(LOG_WARNING, "backend.structure.skipped", LOG_U64("lsn", h->id), LOG_FAULT(&why));
+		log_skipped_body(h->id, &why);
 	if (result == BODY_OK && mime_blob_renew(&made, old, buffer_bytes(&message), &r->backend->mail.mime_limits) &&
 	    made.n <= STRUCTURE_MAX)
 		r->rows[r->count++] = (struct renewed){ .body = h->id,
@@ -69,6 +75,7 @@ static bool find_old_body(struct renewal *r, struct store_view *v, size_t *left,
 {
 	for (; *left > 0; --*left) {
 		const lsn_t body = store_view_next_body(v, r->at);
+		enum store_result result;
 		struct bytes structure;
 		struct fault why;
 
@@ -77,8 +84,10 @@ static bool find_old_body(struct renewal *r, struct store_view *v, size_t *left,
 			break;
 		r->at = body;
 		r->unnoted_bodies++;
-		if (store_view_structure(v, body, &structure, &why) == STORE_OK && mime_blob_is_old(structure) &&
-		    body_find(v, body, h_r, &why) == BODY_OK) {
+		result = store_view_structure(v, body, &structure, &why);
+		if (result != STORE_OK && result != STORE_NO_MAILBOX)
+			log_skipped_body(body, &why);
+		if (result == STORE_OK && mime_blob_is_old(structure) && body_find(v, body, h_r, &why) == BODY_OK) {
 			buffer_add(old, structure);
 			--*left;
 			return true;
@@ -103,6 +112,7 @@ static void make_batch(void *arg)
 		uint64_t progress = store_view_renewed(v);
 
 		r->epoch = store_view_epoch(v);
+		r->is_first_walk = true;
 		r->at = progress >> GENERATION_SHIFT >= MIME_GENERATION ? progress % (1ull << GENERATION_SHIFT) : 0;
 	}
 	while (v != NULL && r->epoch == store_view_epoch(v) && find_old_body(r, v, &left, &h, &old)) {
@@ -155,10 +165,12 @@ static void batch_journaled(void *arg)
 static void batch_made(void *arg)
 {
 	struct renewal *r = arg;
+	const uint64_t max_unnoted = r->is_first_walk && r->is_at_end ? UNNOTED_BODIES_OF_START : UNNOTED_BODIES;
 
 	if (r->timer == NULL)
 		return;
-	if (r->count == 0 && r->unnoted_bodies < UNNOTED_BODIES && r->unnoted_bytes < UNNOTED_BYTES) {
+	r->is_first_walk = r->is_first_walk && !r->is_at_end;
+	if (r->count == 0 && r->unnoted_bodies < max_unnoted && r->unnoted_bytes < UNNOTED_BYTES) {
 		batch_done(r);
 		return;
 	}

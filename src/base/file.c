@@ -157,6 +157,15 @@ bool file_can_make_dir(const char *dir, struct fault *why)
 	return err == 0 || fault_errno(why, FAULT_OPERATOR, err, "%s: cannot write there", dir);
 }
 
+/* Linux silently shortens such advice to the device's largest request, which is usually 1,280 KiB. */
+void file_request(int fd, uint64_t start, uint64_t end)
+{
+	const uint64_t step = 1u << 20, page = (uint64_t)sysconf(_SC_PAGESIZE);
+
+	for (uint64_t at = start - start % page; start < end && at < end; at += step)
+		(void)posix_fadvise(fd, (off_t)at, (off_t)(end - at < step ? end - at : step), POSIX_FADV_WILLNEED);
+}
+
 bool file_datasync(int fd, const char *path, struct fault *why)
 {
 	if (fdatasync(fd) != 0)

@@ -19,6 +19,8 @@ bool file_is_readable(const char *path, struct fault *why);
 void file_close(int *fd);
 /* Exactly N bytes from OFF. False with WHY set also where the file is shorter. PATH is for the message. */
 bool file_pread(int fd, void *to, size_t n, off_t off, const char *path, struct fault *why);
+/* Start to read the bytes from START to END into the page cache, without waiting for them. */
+void file_request(int fd, uint64_t start, uint64_t end);
 /* All of the vector at OFF, going on after short writes. V is used up. *written_r bytes were written even on failure.
  */
 bool file_pwritev(int fd, struct iovec *v, int count, off_t off, const char *path, size_t *written_r,

@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include <time.h>
 
 #include "alloc.h"
 
@@ -75,6 +76,16 @@ bool thread_start(pthread_t *thread_r, const char *name, void *(*run)(void *arg)
 		return true;
 	free(launch);
 	return fault_errno(why, FAULT_OPERATOR, error, "cannot start the thread \"%s\"", name);
+}
+
+void thread_set_name(const char *name)
+{
+	(void)pthread_setname_np(pthread_self(), name);
+}
+
+void thread_sleep_us(uint64_t us)
+{
+	(void)nanosleep(&(const struct timespec){ (time_t)(us / 1000000), (long)(us % 1000000) * 1000 }, NULL);
 }
 
 void thread_abandon(pthread_t thread)

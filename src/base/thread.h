@@ -3,6 +3,7 @@
 #define ROOST_BASE_THREAD_H
 
 #include <pthread.h>
+#include <stdint.h>
 
 #include "fault.h"
 
@@ -16,6 +17,9 @@
  *
  * Returns false, with a FAULT_OPERATOR in WHY (which may be NULL), if the system refuses. RUN is then not called. */
 bool thread_start(pthread_t *thread_r, const char *name, void *(*run)(void *arg), void *arg, struct fault *why);
+
+/* Rename the calling thread, if a library has started it. NAME has at most 15 bytes. */
+void thread_set_name(const char *name);
 
 /* Detach THREAD, which is blocked and may continue at any time. Any thread. */
 void thread_abandon(pthread_t thread);
@@ -32,5 +36,7 @@ enum thread_priority {
 /* Set the priority of the calling thread, and of the threads that it starts later. If the system does not permit the
  * change, the priority stays as it is. */
 void thread_set_priority(enum thread_priority priority);
+/* Not on an event loop. A signal may end the pause early. */
+void thread_sleep_us(uint64_t us);
 
 #endif

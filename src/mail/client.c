@@ -104,6 +104,7 @@ void client_submit(struct client *c, struct submission *s, submission_fn *answer
 	                       bytes_of(c->class->user != NULL ? c->class->user(c) : NULL),
 	                       loop_now_ms(c->shard->loop));
 	s->intent.operation = client_next_operation(c);
+	s->intent.session = c->id;
 	if (s->intent.origin == NULL && s->intent.op != INTENT_STORE) /* flags are not traced */
 		s->intent.origin = client_origin(c, &s->arena);
 	s->answered = answered;

@@ -2,24 +2,30 @@
 #include "mail_server.h"
 
 #include <string.h>
+#include "store_compact.h"
+
+bool mail_first_mailbox(struct store_view *v, struct bytes prefix, struct buffer *name)
+{
+	struct view_names it;
+	mailbox_id_t id;
+	struct bytes first;
+	bool has;
+
+	store_view_names(v, prefix, &it);
+	has = view_names_next(&it, &first, &id);
+	if (has)
+		buffer_add(name, first);
+	view_names_end(&it);
+	return has;
+}
 
 static bool first_mailbox(void *arg, struct bytes prefix, struct buffer *name)
 {
 	const struct mail_server *s = arg;
 	struct fault ignored;
 	struct store_view *v = store_set_view(s->stores, &ignored);
-	struct view_names it;
-	mailbox_id_t id;
-	struct bytes first;
-	bool has;
+	const bool has = v != NULL && mail_first_mailbox(v, prefix, name);
 
-	if (v == NULL)
-		return false;
-	store_view_names(v, prefix, &it);
-	has = view_names_next(&it, &first, &id);
-	if (has)
-		buffer_add(name, first);
-	view_names_end(&it);
 	store_view_close(&v);
 	return has;
 }
@@ -37,6 +43,7 @@ void mail_server_init(struct mail_server *s, const struct config *cfg, struct st
 		.depth = (size_t)config_number(cfg, "mime_max_depth"),
 		.header = (size_t)config_number(cfg, "mime_max_header"),
 	};
+	store_set_pack_cache(config_number(cfg, "pack_cache"));
 	column_cache_init(&s->columns, (size_t)config_number(cfg, "mailbox_cache"));
 }
 

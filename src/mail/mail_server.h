@@ -11,6 +11,7 @@
 #include "store_view.h"
 #include "upload_pace.h"
 
+struct attachment_texts;
 struct indexer;
 
 struct users;
@@ -27,7 +28,8 @@ struct mail_server {
 	struct upload_pace upload_pace;
 	struct column_cache columns;
 	struct indexer *indexers[PARTITIONS_MAX]; /* the host starts and stops them; NULL: no full-text index */
-	atomic_bool has_lasting_damage;           /* a client_repair() has failed since the start */
+	struct attachment_texts *attachment_texts[PARTITIONS_MAX]; /* likewise; may be NULL */
+	atomic_bool has_lasting_damage;                            /* a client_repair() has failed since the start */
 };
 
 /* S is zeroed. STORES may be opened later. */
@@ -47,5 +49,8 @@ struct names mail_names(const struct mail_server *s, struct bytes user, bool is_
 void mail_partition_origin(const struct mail_server *s, size_t partition, struct buffer *to);
 /* Append the MAILBOXID (RFC 8474) of M, whose id is tagged. */
 void mail_mailbox_id(const struct mail_server *s, const struct mailbox *m, struct buffer *to);
+/* Append the first name in V that begins with PREFIX. False: there is none. */
+struct store_view;
+bool mail_first_mailbox(struct store_view *v, struct bytes prefix, struct buffer *name);
 
 #endif

@@ -11,6 +11,7 @@ layer_sources += files(
   'message_reader.c',
   'number_list.c',
   'part_reader.c',
+  'prefetcher.c',
   'site_call.c',
   'upload_pace.c',
   'watchers.c',

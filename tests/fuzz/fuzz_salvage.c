@@ -3,6 +3,7 @@
  * is gone. */
 #include "entry.h"
 #include "fuzz.h"
+#include "keywords.h"
 #include "salvage.h"
 
 #define MAILBOXES 6
@@ -79,7 +80,7 @@ static void add(struct salvage *s, const uint8_t *p, lsn_t lsn)
 	uint32_t uid = p[2] % UIDS + 1;
 	struct entry_delivery d[2] = { { mailbox, uid, 9, 1, p[3] & 31, 0 },
 		                       { p[4] % MAILBOXES, p[5] % UIDS + 1, 9, 1, 0, 0 } };
-	struct entry_flag f[2] = { { uid, p[3] & 31, 0 }, { p[5] % UIDS + 1, 0, 0 } };
+	struct entry_flag f[2] = { { uid, p[3] & 31, 0 }, { p[5] % UIDS + 1, 0, keyword_reference(p[4]) } };
 	uint32_t uids[2] = { uid, p[5] % UIDS + 1 };
 	struct entry_copy c[2] = { { uid, uid + 10, lsn - 1, 4, 1, 0, 0 },
 		                   { p[5] % UIDS + 1, uid + 11, 1, 4, 1, 0, 0 } };
@@ -87,6 +88,8 @@ static void add(struct salvage *s, const uint8_t *p, lsn_t lsn)
 	struct bytes names[2] = { name, name };
 	struct entry_attribute t[2] = { { { p[3] & 1 ? uid : 0, name, name, bytes_make(p + 4, 1) }, p[3] & 2 },
 		                        { { 0, BYTES_NONE, name, name }, true } };
+	struct entry_keyword_row rows[2] = { { p[3], name },
+		                             { keyword_reference(p[4]), bytes_make(p + 5, p[6] % 3u) } };
 	struct uid_range seen = { uid, uid + p[7] / 128u };
 	struct entry e = { .type = (enum entry_type)(p[0] % ENTRY_TYPES_END),
 		           .lsn = lsn,
@@ -110,12 +113,16 @@ static void add(struct salvage *s, const uint8_t *p, lsn_t lsn)
 	case ENTRY_KEYWORDS:
 		e.keywords = names;
 		break;
+	case ENTRY_KEYWORD_ROWS:
+		e.keyword_rows = rows;
+		break;
 	case ENTRY_APPEND:
 		e.append.deliveries = d;
 		break;
 	case ENTRY_FLAGS:
 	case ENTRY_SEEN:
-		e.flags = (struct entry_flags){ f, name, { &seen, 1 }, p[3] & 1 };
+		e.flags =
+			(struct entry_flags){ .changes = f, .reader = name, .seen = { &seen, 1 }, .is_seen = p[3] & 1 };
 		break;
 	case ENTRY_EXPUNGE:
 	case ENTRY_RETAIN:

@@ -32,6 +32,8 @@ def test_a_user_arrives_with_all_that_he_has(m):
     m.say("bob", "SELECT user/fred/Work", r"STORE 2 +FLAGS (\Seen)")
     m.say("fred", "SELECT INBOX/Work", r"STORE 1 +FLAGS (\Seen \Answered)")
     m.say("fred", append("INBOX", "old"), "SELECT INBOX", "UNSELECT", append("INBOX", "new"))
+    for member in m.members.values():
+        subprocess.run([ROOST, "compact", "-C", member.config], check=True, capture_output=True)  # the mail is read from packs
     before, bobs = m.picture("fred"), m.picture("bob", pattern="user/fred/Work")
     checked = m.move("fred", "backendb", "--check")
     assert "could bring back: 2" in checked and 'left out: the script "parts"' in checked
@@ -114,7 +116,10 @@ def test_he_works_and_gets_mail_meanwhile(m):
 def test_what_would_lose_mail_refuses_the_move(m):
     m.make("odd")
     m.say("odd", 'CREATE "INBOX/a;b"')
-    assert "in the way: Cyrus does not allow the name user.odd.a;b" in m.move("odd", "backendb", status=1)
+    m.say("odd", "SELECT INBOX/Work", f"STORE 1 FLAGS ({' '.join(f'k{i}' for i in range(129))})")
+    refusal = m.move("odd", "backendb", status=1)
+    assert "in the way: Cyrus does not allow the name user.odd.a;b" in refusal and "user.odd.Work has 129" in refusal
+    m.say("odd", "SELECT INBOX/Work", "STORE 1 FLAGS ()")
     with pytest.raises(AssertionError, match="does not allow the name"):
         m.say("admin", "XFER user/odd backendb")
     with pytest.raises(AssertionError, match="move the user"):

@@ -1,6 +1,9 @@
 """What a disk does to a member's journal: octets that change behind the daemon's back."""
 import glob
 import os
+import struct
+
+LSN_OFFSET = 16  # in an entry's header
 
 
 def segments(member):
@@ -18,6 +21,14 @@ def find(member, text):
             found.append((path, at))
             at = data.find(text, at + 1)
     return found
+
+
+def lsn_of(member, message):
+    """The entry that has MESSAGE."""
+    (path, at), = find(member, message)
+    with open(path, "rb") as f:
+        before = f.read(at)
+    return struct.unpack_from("<Q", before, before.rindex(b"RNT1") + LSN_OFFSET)[0]
 
 
 def spoil(member, text, skip=0, n=1):

@@ -96,7 +96,7 @@ class Disk:
         With RNG in a process of its own: where the threads of a load compute, millions of sectors would take a minute here."""
         if os.path.exists(self.state + "/undo") and rng:
             told = subprocess.run([sys.executable, os.path.abspath(__file__), self.root, str(rng.randrange(1 << 30))], check=True,
-                                  capture_output=True, text=True).stdout.strip()
+                                  stdout=subprocess.PIPE, text=True).stdout.strip()
         elif os.path.exists(self.state + "/undo"):
             told = PowerLoss(self.root, None).run()
         else:
@@ -132,7 +132,7 @@ class PowerLoss:
     def __init__(self, root, rng):
         self.root, self.state, self.rng = root, state_of(root), rng
         self.files, self.dirs = collections.defaultdict(FileLog), collections.defaultdict(list)
-        self.names = 0
+        self.names, self.synced_names = 0, []
         for kind, ino, gen, off, n, data in self.records():
             self.take(kind, ino, gen, off, n, data)
 
@@ -162,6 +162,7 @@ class PowerLoss:
         elif kind == RANGE_SYNCED:
             log.range_synced(off, n)
         elif kind == DIR_SYNCED:
+            self.synced_names += [d for d in self.dirs[ino] if d[0] <= gen]
             self.dirs[ino] = [d for d in self.dirs[ino] if d[0] > gen]
         else:
             if kind == CREATE:
@@ -219,20 +220,25 @@ class PowerLoss:
 
     def undo_names(self):
         """A directory's changes become durable in their order: some of the last are lost. The newest are undone first."""
-        lost, kept = [], []
+        lost, kept = [], list(self.synced_names)
         for ops in self.dirs.values():
             keep = self.rng.choice([0, len(ops), self.rng.randrange(len(ops) + 1)]) if self.rng else 0
             kept += ops[:keep]
             lost += ops[keep:]
-        moved = sorted((n, paths[0], paths[1]) for _, n, kind, paths in kept if kind == RENAME)
+        later = sorted((n, kind, paths[0], paths[1]) for _, n, kind, paths in kept if kind in (RENAME, RMDIR))
 
         def now(n, path):
-            """PATH of operation N, after the renames since then that stay."""
-            for _, a, b in (m for m in moved if m[0] > n):
+            """PATH of operation N, after the renames since then that stay. None: a directory above it has been removed for good."""
+            for _, kind, a, b in (op for op in later if op[0] > n):
                 if path == a or path.startswith(a + "/"):
+                    if kind == RMDIR:
+                        return None
                     path = b + path[len(a):]
             return path
         for _, n, kind, (a, b, saved) in sorted(lost, key=lambda op: -op[1]):
+            # A durable rename into another directory makes the file's creation durable, too.
+            if now(n, a) is None or (kind in (CREATE, MKDIR) and any(op[0] > n and op[2] == a for op in later)):
+                continue
             if kind == CREATE:
                 os.unlink(now(n, a))
             elif kind == MKDIR:

@@ -602,8 +602,10 @@ static struct file *dir_of(const char *path)
 /* Keep what PATH names beside the log, so that the name can be given back to it; "" where there is nothing. */
 static void save(const char *path, char saved[PATH_MAX])
 {
+	struct stat st;
+
 	saved[0] = '\0';
-	if (access(path, F_OK) != 0)
+	if (stat(path, &st) != 0 || S_ISDIR(st.st_mode))
 		return;
 	do {
 		(void)snprintf(saved, PATH_MAX, "%s/saved.%d.%llu", state, (int)getpid(),

@@ -1,10 +1,18 @@
 """A server on small disks, and mail that fills them."""
 import json
+import random
 
 from local import Lmtp
 from roost import Murder, http
 
-LARGE = b"Subject: large\r\n\r\n" + (b"x" * 76 + b"\r\n") * 2600
+
+def incompressible(lines, seed=1):
+    """A message that packing does not shrink. Small ones need different seeds, because they are compressed together."""
+    noise = random.Random(seed).randbytes(76 * lines).translate(bytes.maketrans(b"\0\r\n.", b"abcd"))
+    return b"Subject: large\r\n\r\n" + b"".join(noise[at:at + 76] + b"\r\n" for at in range(0, len(noise), 76))
+
+
+LARGE = incompressible(2600)
 LIMITS = {"log_level": "info", "journal_segment_size": "1M", "journal_checkpoint": "2M", "journal_keep": "1M"}
 
 

@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
 import shutil
 
@@ -9,6 +10,7 @@ import registry
 from imap_commands import append, must
 from roost import FORMAT_LEVEL, PASSWORD, Murder, http, status, wait_for
 from tools import roost, write_admin_config
+from traces import contents
 
 
 class Site:
@@ -87,7 +89,7 @@ class Site:
         """Once its journal has all TEXTS. Returns the directory."""
         def has_texts():
             journal = daemon.values["partition-default"] + "/journal"
-            data = b"".join(open(f"{journal}/{name}", "rb").read() for name in os.listdir(journal))
+            data = b"".join(part for path in pathlib.Path(journal).glob("*.*") for part in contents(path.read_bytes()))
             return all(text.encode() in data for text in texts)
         wait_for(has_texts, f"{daemon.name} has journaled {texts}")
         wait_for(lambda: len({daemon.applied() for _ in range(2)}) == 1, "its index is up to date")

@@ -4,7 +4,7 @@ import re
 import subprocess
 
 from imap_commands import must
-from roost import FORMAT_LEVEL, ROOST, Murder, status, wait_for
+from roost import FORMAT_LEVEL, ROOST, Murder, agreed_master, status, wait_for
 from tools import write_admin_config
 
 
@@ -51,4 +51,5 @@ def count_of(c, name):
 
 
 def master(w):
-    return wait_for(lambda: w.m.in_sync_master("backenda"), "the pair is in sync")
+    pair = [w.m.members[name] for name in w.m.servers["backenda"]]
+    return wait_for(lambda: agreed_master([status(d) for d in pair], len(pair)) and w.m.in_sync_master("backenda"), "the pair is in sync")

@@ -100,10 +100,12 @@ ports = Ports()
 free_port = ports.free
 
 SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a protocol, with the users on these partitions
-FORMAT_LEVEL = 6  # that the daemons read and write (STORE_FORMAT_LEVEL)
+FORMAT_LEVEL = 7  # that the daemons read and write (STORE_FORMAT_LEVEL)
 NO_WAIT_FOR_MASTER_S = 25  # a deadline that a command misses if the frontend waits its 30 seconds for a master
 # A login that is noted is a journal entry for which nobody waits. It would race with tests that count entries or make the next write fail.
 NO_LOGINS_NOTED = {"lastlogin_interval_s": 0}
+# Packing may begin at any moment, also while a test has filled its `small_disk`.
+FULL_DISK_IN_BACKGROUND = re.compile(r"driver\.compaction\.failed .*/roost-small\..*No space left on device")
 # Tests start thousands of daemons, so they use small journal segments and cheap password hashes. Benchmarks measure the defaults.
 IS_TEST = "pytest" in sys.modules
 SMALL_SEGMENTS = {"journal_segment_size": "2M"} if IS_TEST else {}
@@ -393,7 +395,7 @@ class Murder:
         for d in [*self.frontends, *self.members.values(), self.mupdate]:
             for line in d.text().splitlines() if os.path.exists(d.log) else []:
                 m = re.match(r"\S+ error (\S+)", line)
-                if (m and m.group(1) not in self.expected) or "ERROR: AddressSanitizer" in line or "runtime error" in line:
+                if (m and m.group(1) not in self.expected and not FULL_DISK_IN_BACKGROUND.search(line)) or "ERROR: AddressSanitizer" in line or "runtime error" in line:
                     problems.append(f"{d.name}: {line}")
         assert not problems, "\n".join(problems)
 

@@ -76,6 +76,9 @@ class Site(LocalMurder):
             command.stdin.flush()
         return command
 
+    def begin_at(self, member, command):
+        return subprocess.Popen([ROOST, command, "-C", self.daemon(member)["config"]], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
     def run(self, *args, text=""):
         command = self.begin(*args, text=text)
         said = command.communicate(timeout=2 * PATIENCE)[0]

@@ -8,14 +8,16 @@ STORE = "src/engine/store/"
 
 # The headers that other layers may include. All of common/ is public, too.
 PUBLIC_HEADERS = {
-    "core": {"store_follow.h", "store_gap.h", "store_repair.h", "store_state.h", "store_term.h"},
+    "core": {"keyword_census.h", "store_follow.h", "store_gap.h", "store_pack_repair.h", "store_pack_scan.h", "store_repair.h", "store_state.h", "store_term.h",
+             "store_tidy.h"},
     "changes": {"import.h", "intent.h", "intent_effect.h", "intent_subject.h", "store_quotas.h", "store_turn.h"},
-    "view": {"imap_event.h", "store_set.h", "store_view.h", "view_others.h", "view_outbox.h", "view_scripts.h"},
+    "view": {"imap_event.h", "prefetch.h", "store_set.h", "store_view.h", "view_keywords.h", "view_others.h", "view_outbox.h",
+             "view_scripts.h"},
     "body": {"body.h"},
-    "transfer": {"parcel.h", "store_compact.h", "store_copy.h"},
+    "transfer": {"pack_copy.h", "parcel.h", "store_compact.h", "store_copy.h", "store_erase.h"},
     "salvage": {"salvage_file.h", "store_salvage.h"},
     "open": {"cyrus_spool.h", "partition_list.h", "store.h", "store_identity.h", "store_readers.h"},
-    "tool": {"store_salvage_from.h", "store_tool.h", "undelete.h"},
+    "tool": {"compact_request.h", "store_salvage_from.h", "store_tool.h", "undelete.h"},
     "backup": {"backup_manifest.h", "backup_reader.h", "backup_set.h"},
 }
 
@@ -48,7 +50,8 @@ def test_other_layers_include_only_public_headers():
 
 
 def test_only_the_index_accesses_tables():
-    names = [name for name in c_files("src") if part_of(name) not in (None, "index")]
+    """The packs cannot see the index. Their tables are those of the catalog."""
+    names = [name for name in c_files("src") if part_of(name) not in (None, "index", "pack")]
     pattern = r"\bT_[A-Z_]+\b|\bkv_(?:open|get|put|del|seek|reseek|next|before|count|clear|cursor_end)(?:_next|_here|_last)?\("
     found = matches(names, pattern, "add a function to index/")
     found += [f"{name}:{line}: {header} is private to index/" for name in names for line, _, header in includes(name)

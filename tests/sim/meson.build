@@ -28,8 +28,8 @@ if get_option('b_sanitize') != 'none'
 endif
 whole_wraps = []
 foreach f : ['pthread_create', 'pthread_join', 'pthread_cond_wait', 'pthread_cond_signal', 'pthread_cond_broadcast', 'pthread_mutex_lock',
-    'pthread_mutex_unlock', 'pwritev64', 'fdatasync', 'fsync', 'fallocate64', 'posix_fallocate64', 'rename', 'unlink',
-    'file_read_all', 'kill', 'getrandom', 'nanosleep', 'store_turn_add']
+    'pwritev64', 'fdatasync', 'fsync', 'fallocate64', 'posix_fallocate64', 'rename', 'unlink',
+    'file_read_all', 'kill', 'getrandom', 'nanosleep', 'store_turn_add', 'kv_erase']
   whole_wraps += '-Wl,--wrap=' + f
 endforeach
 if get_option('grouped')

@@ -5,10 +5,11 @@ unit_wraps = {
   'groups_cache': ['clock_mono_ms'],
   'journal': ['fallocate64'],
   'kv': ['mdb_version', 'file_read_all'],
+  'kv_cache': ['posix_fadvise64'],
   'salvage': ['rename', 'unlink', 'fsync', 'fdatasync'],
 }
 # These take seconds. They start first, and `make check` leaves them out.
-unit_slow = ['backup', 'checkpoint', 'compact', 'journal']
+unit_slow = ['backup', 'checkpoint', 'compact', 'journal', 'pack', 'pack_crash']
 # These use a real disk, also when TMPDIR is in memory, where reserving large segments is expensive.
 unit_on_disk = ['digest', 'modseq', 'store']
 unit_arguments = {

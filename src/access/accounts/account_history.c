@@ -57,6 +57,11 @@ bool history_last_deleted(struct registry_txn *t, struct bytes inbox, uint64_t a
 	return s.account[0] != '\0' && account_by_id(t, bytes_of(s.account), account_r);
 }
 
+bool history_still_deleted(struct registry_txn *t, struct bytes inbox, struct account *account_r)
+{
+	return history_last_deleted(t, inbox, 0, account_r) && account_r->state == ACCOUNT_DELETED;
+}
+
 void history_inbox(const struct config *config, const struct account *a, struct buffer *to)
 {
 	const struct names names = names_of(config, BYTES_NONE, true);

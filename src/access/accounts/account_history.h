@@ -14,6 +14,8 @@ bool history_owner(struct registry_txn *t, const struct config *config, struct b
                    struct account *account_r);
 /* The last account that was deleted after AFTER as the owner of INBOX. It may have been revived or purged. */
 bool history_last_deleted(struct registry_txn *t, struct bytes inbox, uint64_t after, struct account *account_r);
+/* The same for the whole log, if that account has not been revived. */
+bool history_still_deleted(struct registry_txn *t, struct bytes inbox, struct account *account_r);
 /* Append the internal name of A's INBOX. */
 void history_inbox(const struct config *config, const struct account *a, struct buffer *to);
 

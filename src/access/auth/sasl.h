@@ -57,6 +57,9 @@ enum sasl_result sasl_server_step(struct sasl_server *s, bool has_response, stru
 /* Append the authentication id that RESPONSE, the client's first one, would give; nothing if it gives none. S is
  * unchanged. */
 void sasl_server_peek_authcid(const struct sasl_server *s, struct bytes response, struct buffer *to);
+/* The same for both names. Unless AUTHZID is NULL, they are as the client has written them. */
+void sasl_server_peek_names(const struct sasl_server *s, struct bytes response, struct buffer *authcid,
+                            struct buffer *authzid);
 /* After SASL_OK: who authenticated, and as whom it wants to act (the same where it did not say). Before, or after
  * SASL_FAIL: who it says it is as far as is known, else empty. Lent until the free. */
 struct bytes sasl_server_authcid(const struct sasl_server *s);

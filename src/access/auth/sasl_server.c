@@ -181,13 +181,24 @@ enum sasl_result sasl_server_step(struct sasl_server *s, bool has_response, stru
 
 void sasl_server_peek_authcid(const struct sasl_server *s, struct bytes response, struct buffer *to)
 {
+	sasl_server_peek_names(s, response, to, NULL);
+}
+
+void sasl_server_peek_names(const struct sasl_server *s, struct bytes response, struct buffer *authcid,
+                            struct buffer *authzid)
+{
 	struct sasl_server *trial = sasl_server_new(&s->o, bytes_of(s->mechanism->name));
 	struct buffer out = { 0 };
 	struct fault why;
 
 	trial->o.asks_passwords = true;
-	if (sasl_server_step(trial, true, response, &out, &why) != SASL_FAIL)
-		buffer_add(to, sasl_server_authcid(trial));
+	if (authzid != NULL)
+		trial->o.spell = NULL;
+	if (sasl_server_step(trial, true, response, &out, &why) != SASL_FAIL) {
+		buffer_add(authcid, sasl_server_authcid(trial));
+		if (authzid != NULL)
+			buffer_add(authzid, sasl_server_authzid(trial));
+	}
 	buffer_fini(&out);
 	sasl_server_free(&trial);
 }

@@ -22,6 +22,7 @@
 struct arena;
 struct grants_scope;
 struct grants_walk;
+struct kv_misses;
 
 /* Put the keys of the mailbox NAME (at most GRANTS_NAME_MAX bytes) with ACL into TABLE, or remove them. NAME and ACL
  * must not be lent by T. KV_OK, KV_FULL or KV_FAILED. */
@@ -40,5 +41,10 @@ struct grants_walk *grants_walk_open(struct kv_txn *t, size_t names_table, size_
 /* False: there is no more. NAME_R and VALUE_R are lent by the transaction. */
 bool grants_walk_next(struct grants_walk *w, struct bytes *name_r, struct bytes *value_r);
 void grants_walk_close(struct grants_walk **w);
+
+/* kv_probe() for what grants_scope_add_groups() reads; and for the first MAX_NAMES names of each range of a walk. */
+bool grants_probe_groups(struct kv_txn *t, size_t grants_table, struct kv_misses *misses);
+bool grants_probe_walk(struct kv_txn *t, size_t names_table, size_t grants_table, const struct grants_scope *scope,
+                       size_t max_names, struct kv_misses *misses);
 
 #endif

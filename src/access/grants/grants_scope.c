@@ -3,6 +3,7 @@
 #include "grants_private.h"
 
 #include "arena.h"
+#include "kv_cache.h"
 #include "user_name.h"
 
 #define GROUP_KEYS GRANTS_MARK "group:"
@@ -114,4 +115,47 @@ void grants_scope_add_groups(struct grants_scope *scope, struct kv_txn *t, size_
 	kv_cursor_end(&c);
 	buffer_fini(&behind);
 	buffer_fini(&scratch);
+}
+
+bool grants_probe_groups(struct kv_txn *t, size_t grants_table, struct kv_misses *misses)
+{
+	const struct bytes prefix = BYTES_LIT(GROUP_KEYS);
+
+	return kv_probe(t, &(struct kv_range){ .table = grants_table, .from = prefix, .to = prefix }, misses);
+}
+
+static bool probe_granted(struct kv_txn *t, size_t names_table, size_t grants_table, const struct scope_range *range,
+                          size_t max_names, struct kv_misses *misses)
+{
+	struct bytes key, value;
+	struct kv_cursor *c = kv_seek(t, grants_table, range->low, &key, &value);
+	bool is_present = true;
+
+	for (bool has = c != NULL; has && max_names-- > 0 && bytes_compare(key, range->high) < 0;
+	     has = kv_next(c, &key, &value)) {
+		const struct kv_range name = { .table = names_table,
+			                       .from = bytes_from(key, range->skip),
+			                       .is_one_key = true };
+
+		is_present = kv_probe(t, &name, misses) && is_present;
+	}
+	kv_cursor_end(&c);
+	return is_present;
+}
+
+bool grants_probe_walk(struct kv_txn *t, size_t names_table, size_t grants_table, const struct grants_scope *scope,
+                       size_t max_names, struct kv_misses *misses)
+{
+	bool is_present = true;
+
+	for (const struct scope_range *r = scope->ranges; r != NULL; r = r->next) {
+		const struct kv_range keys = { .table = r->skip == 0 ? names_table : grants_table,
+			                       .from = r->low,
+			                       .to = r->high };
+
+		if (!kv_probe(t, &keys, misses) ||
+		    (r->skip > 0 && !probe_granted(t, names_table, grants_table, r, max_names, misses)))
+			is_present = false;
+	}
+	return is_present;
 }

@@ -70,7 +70,7 @@ void login_end_attempt(struct login *l)
 	buffer_fini(&l->certificate);
 	if (l->is_inside)
 		throttle_leave(l->service->throttle, &l->address);
-	l->is_inside = l->has_spoken_last = false;
+	l->is_inside = l->has_spoken_last = l->waits_for_owner = false;
 	l->proof = (struct login_proof){ 0 };
 	l->phase = LOGIN_IDLE;
 }
@@ -287,11 +287,31 @@ static enum login_result step_mechanism(struct login *l, bool has_response, stru
 
 static void hold_over(void *arg);
 
+static bool must_wait_for_owner(struct login *l, struct bytes response)
+{
+	struct buffer authcid = { 0 }, authzid = { 0 };
+
+	if (l->class->must_wait == NULL || sasl_server_authcid(l->sasl).n > 0)
+		return false;
+	sasl_server_peek_names(l->sasl, response, &authcid, &authzid);
+	l->waits_for_owner = authcid.n > 0 &&
+	                     l->class->must_wait(l->arg, buffer_bytes(&authcid), buffer_bytes(&authzid));
+	buffer_fini(&authcid);
+	buffer_fini(&authzid);
+	return l->waits_for_owner;
+}
+
 /* The name is made canonical first, so that the credentials that are checked are those of the account that it opens. */
 static enum login_result step(struct login *l, bool has_response, struct bytes response)
 {
 	struct fault why = { 0 };
 
+	if (has_response && must_wait_for_owner(l, response)) {
+		l->has_response = true;
+		buffer_add(&l->response, response);
+		l->phase = LOGIN_HELD;
+		return LOGIN_WAITS;
+	}
 	switch (has_response ? login_canonical_before_step(l, response, &why) : CANONICAL_DONE) {
 	case CANONICAL_WAITS:
 		l->has_response = true;
@@ -315,6 +335,15 @@ static void hold_over(void *arg)
 	result = step(l, l->has_response, buffer_bytes(&response));
 	login_wipe(&response);
 	login_report(l, result);
+}
+
+bool login_resume(struct login *l)
+{
+	if (!l->waits_for_owner)
+		return false;
+	l->waits_for_owner = false;
+	hold_over(l);
+	return true;
 }
 
 /* The mechanism is chosen: let it in, now or later. */

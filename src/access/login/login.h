@@ -59,6 +59,9 @@ struct login_class {
 	bool is_for_delivery; /* the deadline ends only for accounts that may deliver; local clients have none */
 	/* Whether the identity, which is set, is one for this protocol. NULL: any. False with WHY: it is refused. */
 	bool (*may)(void *arg, struct fault *why);
+	/* Whether the mailboxes of these unproven names have to be read from the disk first. If so, the owner calls
+	 * login_resume() later. May be NULL. */
+	bool (*must_wait)(void *arg, struct bytes authcid, struct bytes authzid);
 	bool takes_any_authzid; /* what it means is the session's business */
 	bool takes_tokens;      /* people come here; no token is taken for a daemon */
 	bool has_mailboxes;     /* whoever logs in has mailboxes of his own: his name has to be good for them */
@@ -94,6 +97,7 @@ struct login {
 	struct buffer exporter, end_point, unique, certificate; /* what the mechanism may look at */
 	struct buffer response;                                 /* while HELD; wiped */
 	bool has_response;
+	bool waits_for_owner; /* HELD by must_wait() */
 	struct timer *timer;
 	uint64_t groups_until_ms;          /* while LOOKING_UP the user's groups, who is in otherwise */
 	struct login_canonical *canonical; /* owned; NULL unless this attempt has looked a name up in LDAP */
@@ -137,5 +141,7 @@ struct bytes login_challenge(const struct login *l);
 struct buffer login_take_success_data(struct login *l);
 /* Whether the client has failed too often: the session ends once it has its answer. */
 bool login_is_spent(const struct login *l);
+/* Continue an attempt that must_wait() has held. False: there is none. */
+bool login_resume(struct login *l);
 
 #endif

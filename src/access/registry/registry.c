@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "json.h"
 #include "list.h"
+#include "kv_cache.h"
 #include "log.h"
 #include "map.h"
 #include "registry_store.h"
@@ -17,6 +18,8 @@
 
 #define MAX_QUEUED_BYTES (64u << 20)
 #define MAX_ATTEMPTS 200
+/* Event loops read the copy at every login and delivery, so it is kept in memory. */
+#define MAX_LOCKED_BYTES (256u << 20)
 #define MAX_JOBS_PER_COMMIT 256
 
 enum job_kind { JOB_UPDATE, JOB_COMMIT, JOB_MERGE, JOB_OFFER, JOB_ANSWER, JOB_STATE, JOB_WATCH };
@@ -429,8 +432,11 @@ static void *run(void *unused)
 
 	(void)unused;
 	list_init(&jobs);
-	while (take_jobs(&jobs))
+	kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
+	while (take_jobs(&jobs)) {
 		run_turn(&jobs);
+		kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
+	}
 	while ((m = list_shift(&registry.queue)) != NULL || (m = list_shift(&registry.watchers)) != NULL)
 		abandon(LIST_OBJECT(m, struct job, in_list));
 	while (map_next(&registry.sent, &it, &key, &j))

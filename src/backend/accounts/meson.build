@@ -11,6 +11,7 @@ layer_sources += files(
   'intent_batch.c',
   'last_login.c',
   'provisioner.c',
+  'purge_erasure.c',
   'quarantine.c',
   'quarantine_end.c',
   'quota_setter.c',

@@ -8,9 +8,11 @@
 #include "account_stamp.h"
 #include "alloc.h"
 #include "catch_up.h"
+#include "format_levels.h"
 #include "intent_batch.h"
 #include "log.h"
 #include "mail_metadata.h"
+#include "purge_erasure.h"
 #include "quarantine.h"
 #include "registry.h"
 
@@ -196,6 +198,21 @@ static void plan_purge(struct ending *e, struct view_names *it)
 			(struct intent_purge){ ids, count, MESSAGES_PER_ROUND };
 }
 
+/* The copy's record is removed last, so that an interrupted deletion can be repeated. */
+static void plan_last_round(struct ending *e)
+{
+	struct intent_batch *batch = &e->batches[PHASE_CHANGE];
+	struct store *s = e->backend->stores->stores[e->partition];
+	struct attribute_change *changes = arena_array(&batch->arena, 2, sizeof(*changes));
+	size_t count = 0;
+
+	if (e->how == QUARANTINE_DELETE && store_format_level(s) >= STORE_LEVEL_ERASURE)
+		changes[count++] = purge_erasure_next(s, &batch->arena);
+	changes[count++] = quarantine_record(&e->copy, false, &batch->arena);
+	intent_batch_add(batch, e->partition, INTENT_ATTRIBUTE)->attribute.changes =
+		(struct attribute_changes){ .at = changes, .count = count };
+}
+
 static void plan_round(void *arg)
 {
 	struct ending *e = arg;
@@ -219,7 +236,7 @@ static void plan_round(void *arg)
 		e->is_planned = fault_set(&e->why, FAULT_OPERATOR, "the index is damaged: roost verify");
 	e->is_last = batch->count == 0;
 	if (e->is_last)
-		intent_batch_add_attribute(batch, e->partition, 0, quarantine_record(&e->copy, false, &batch->arena));
+		plan_last_round(e);
 }
 
 /* ---- on the loop ---- */

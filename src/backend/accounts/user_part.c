@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "log.h"
 #include "names.h"
+#include "purge_erasure.h"
 
 #define OPEN_MAX 200 /* steps under way at once: they share the writer's turns and the directory's commits */
 
@@ -41,6 +42,8 @@ struct user_part {
 	uint32_t partitions; /* that are left */
 	size_t partition;    /* that is worked on; the last comes first */
 	struct user_plan plan;
+	struct attribute_changes erasure; /* that a purge ends the partition with; in the plan's arena */
+	bool has_deleted;                 /* mailboxes of this partition */
 	struct fault why;
 	bool is_planned, is_final; /* FINAL: the plan is what the directory is told at the end */
 	struct part_step *steps;
@@ -229,14 +232,23 @@ static void add_owner_mark(struct user_part *p, struct bytes name)
 	s->intent.attribute = (struct intent_attribute){ .name = name, .changes = { .at = mark, .count = 1 } };
 }
 
+static bool is_erasing(const struct user_part *p)
+{
+	return p->change.purges && store_format_level(p->backend->stores->stores[p->partition]) >= STORE_LEVEL_ERASURE;
+}
+
 static void add_steps(struct user_part *p)
 {
 	const struct user_plan *plan = &p->plan;
 
 	p->count = p->next = 0;
 	p->steps = must_calloc(plan->mailbox_count + plan->unmarked_count + plan->acl_count + plan->subscription_count +
-	                               2,
+	                               3,
 	                       sizeof(*p->steps));
+	if (plan->mailbox_count > 0 && is_erasing(p)) {
+		add_step(p, INTENT_ATTRIBUTE)->intent.attribute.changes = purge_erasure_note(&p->plan.arena);
+		p->has_deleted = true;
+	}
 	for (size_t i = 0; i < plan->mailbox_count; i++)
 		add_mailbox(p, &plan->mailboxes[i]);
 	for (size_t i = 0; i < plan->unmarked_count; i++)
@@ -293,6 +305,8 @@ static void add_last_words(struct user_part *p)
 		p->steps[p->count++] =
 			(struct part_step){ .activate = m->pair.to, .acl = m->acl, .remove = m->pair.from };
 	}
+	if (p->erasure.count > 0)
+		add_step(p, INTENT_ATTRIBUTE)->intent.attribute.changes = p->erasure;
 }
 
 /* On a pool thread. */
@@ -304,6 +318,9 @@ static void make_plan(void *arg)
 	p->is_final = p->is_planned && user_plan_is_empty(&p->plan);
 	if (p->is_final)
 		p->is_planned = user_plan_made(p->backend->stores->stores[p->partition], &p->change, &p->plan, &p->why);
+	if (p->is_final && is_erasing(p))
+		p->erasure = purge_erasure_request(p->backend, p->partition, &p->change, p->has_deleted,
+		                                   &p->plan.arena);
 }
 
 static void planned(void *arg)
@@ -342,7 +359,8 @@ static void begin_partition(struct user_part *p)
 {
 	p->partition = 31 - (size_t)__builtin_clz(p->partitions);
 	p->partitions &= ~(1u << p->partition);
-	p->is_described = false;
+	p->is_described = p->has_deleted = false;
+	p->erasure = (struct attribute_changes){ 0 };
 	if (p->change.copy != NULL)
 		quarantine_choose_id(&p->copy, p->backend, p->partition, p->cause);
 	plan(p);

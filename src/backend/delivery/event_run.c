@@ -16,6 +16,7 @@
 #include "script_watch.h"
 #include "scripts.h"
 #include "trace.h"
+#include "view_keywords.h"
 #include "words.h"
 
 #define SLICE_MS 50
@@ -55,23 +56,48 @@ static void append_flag_word(struct buffer *to, struct bytes word)
 	buffer_add(to, word);
 }
 
-static struct bytes event_flag_words(const struct mailbox *m, struct event_flags flags, struct arena *a)
+/* The SYSTEM flags, and the keywords that exactly one of the values ONE and OTHER has. */
+static struct bytes event_flag_words(struct keyword_table keywords, uint64_t system, uint64_t one, uint64_t other,
+                                     struct arena *a)
 {
 	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
+	struct keyword_set ones, others;
 	struct buffer words = { 0 };
 	struct bytes text;
 
 	for (size_t i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
-		if ((flags.system >> i & 1) != 0)
+		if ((system >> i & 1) != 0)
 			append_flag_word(&words, bytes_of(by_bit[i]));
 	}
-	for (unsigned i = 0; i < m->keyword_count; i++) {
-		if ((flags.keywords >> i & 1) != 0)
-			append_flag_word(&words, m->keywords[i]);
+	keyword_slots_of(keywords, one, &ones);
+	keyword_slots_of(keywords, other, &others);
+	for (unsigned slot = 0; one != other && slot < KEYWORD_SLOTS; slot++) {
+		if (keyword_set_has(&ones, slot) != keyword_set_has(&others, slot))
+			append_flag_word(&words, keyword_lookup(keywords, slot));
 	}
 	text = bytes_of(arena_str(a, buffer_bytes(&words)));
 	buffer_fini(&words);
 	return text;
+}
+
+/* The flags of an event's current message as text. */
+struct event_words {
+	struct bytes flags, changed;
+};
+
+/* No keyword is freed while an event waits, so any view can name those of E. */
+static enum store_result read_event_words(const struct slice *s, struct store_view *v, const struct imap_event *e,
+                                          struct arena *a, struct event_words *words_r, struct fault *why)
+{
+	struct mailbox m;
+	const enum store_result result = store_view_mailbox_by_id(v, s->id, &m, why);
+	const uint64_t after = e->flags.keywords, before = after ^ e->changed.keywords;
+
+	if (result == STORE_OK) {
+		words_r->flags = event_flag_words(store_view_keywords(v, &m), e->flags.system, after, 0, a);
+		words_r->changed = event_flag_words(store_view_keywords(v, &m), e->changed.system, after, before, a);
+	}
+	return result;
 }
 
 /* False: it has to be tried again. Keywords for which the mailbox has no room are left out (RFC 5232 section 5). */
@@ -168,7 +194,7 @@ static void log_event_decision(const struct filter *f)
 
 /* False: it has to be tried again. */
 static bool filter_event_message(struct slice *s, const struct imap_event *e, const struct message *m,
-                                 struct bytes body)
+                                 const struct event_words *words, struct bytes body)
 {
 	struct arena a = { 0 };
 	struct filter_event event = { .script = s->script.name,
@@ -176,7 +202,7 @@ static bool filter_event_message(struct slice *s, const struct imap_event *e, co
 		                      .cause = e->cause,
 		                      .user = e->user,
 		                      .mailbox = s->mailbox.name,
-		                      .changed_flags = event_flag_words(&s->mailbox, e->changed, &a) };
+		                      .changed_flags = words->changed };
 	struct filter f = { .backend = s->backend,
 		            .kept = &a,
 		            .user = s->owner,
@@ -187,7 +213,7 @@ static bool filter_event_message(struct slice *s, const struct imap_event *e, co
 		                       .recipient = s->address,
 		                       .now = clock_wall_s(),
 		                       .is_imap_event = true,
-		                       .flags = event_flag_words(&s->mailbox, e->flags, &a) } };
+		                       .flags = words->flags } };
 	const char *id = arena_printf(&a, "e%llx.%llx.%llx.%x", (unsigned long long)e->time, (unsigned long long)e->lsn,
 	                              (unsigned long long)e->modseq, e->uid);
 	const enum event_outcome outcome = event_filter(&f, bytes_of(id), m->internaldate);
@@ -213,17 +239,22 @@ static bool handle_event_message(struct slice *s, const struct imap_event *e)
 	struct store_view *v = backend_view(s->backend, &why);
 	enum body_result result = v == NULL ? BODY_FAILED
 	                                    : body_result_of(store_view_event_message(v, s->id, e->uid, &m, &why));
+	struct event_words words = { 0 };
+	struct arena a = { 0 };
 	struct body_handle h;
 	bool ok;
 
 	if (result == BODY_OK)
-		result = body_find(v, m.body, &h, &why);
+		result = body_result_of(read_event_words(s, v, e, &a, &words, &why));
+	if (result == BODY_OK)
+		result = body_of(v, &m, &h, &why);
 	store_view_close(&v);
 	if (result == BODY_OK)
 		result = body_read_blocking(&h, BODY_ALL, &body, &why);
 	if (result == BODY_DAMAGED)
 		log_event_failure(s, e->uid, &why);
-	ok = result == BODY_OK ? filter_event_message(s, e, &m, buffer_bytes(&body)) : result != BODY_FAILED;
+	ok = result == BODY_OK ? filter_event_message(s, e, &m, &words, buffer_bytes(&body)) : result != BODY_FAILED;
+	arena_fini(&a);
 	buffer_fini(&body);
 	return ok;
 }
@@ -319,8 +350,6 @@ static enum store_result begin_slice(struct slice *s)
 		result = STORE_NO_MAILBOX;
 	if (result == STORE_OK) {
 		m->name = arena_copy(&s->arena, m->name);
-		for (unsigned i = 0; i < m->keyword_count; i++)
-			m->keywords[i] = arena_copy(&s->arena, m->keywords[i]);
 		read_slice_progress(s, v);
 		find_slice_script(s, v);
 	}
@@ -328,7 +357,7 @@ static enum store_result begin_slice(struct slice *s)
 	return result;
 }
 
-/* Events that are newer than the slice may use keywords, or a script, that it does not know. */
+/* Events that are newer than the slice may use a script that it does not know. */
 static enum event_slice read_next_event(struct slice *s, modseq_t from, struct imap_event *e_r)
 {
 	struct fault why;

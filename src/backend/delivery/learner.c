@@ -109,10 +109,10 @@ static enum store_result queue_lesson(struct outbox *o, mailbox_id_t mailbox, ui
 	struct store_view *v = backend_view(o->backend, &why);
 
 	if (v != NULL && store_view_message(v, mailbox, uid, &m, &why) == STORE_OK &&
-	    (read = body_result_of(store_view_structure(v, m.body, &structure, &why))) == BODY_OK) {
+	    (read = body_result_of(store_view_summary(v, &m, &structure, &why))) == BODY_OK) {
 		t.internaldate = m.internaldate;
 		in.append.structure = arena_copy(&a, structure);
-		read = body_find(v, m.body, &h, &why);
+		read = body_of(v, &m, &h, &why);
 	}
 	store_view_close(&v);
 	if (read == BODY_OK)

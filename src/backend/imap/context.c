@@ -366,7 +366,7 @@ static bool look_at_new(struct context *x, struct session *s, struct store_view 
 	struct message msg;
 	size_t i = selected_position(selected, x->looked_uid + 1);
 
-	for (; i < selected->count && clock_mono_ns() < until_ns; i++) {
+	for (size_t done = 0; i < selected->count && selected_has_time(done, until_ns); i++, done++) {
 		if (message_reader_get(&reader, selected->uids[i], &msg) && !look(x, s, v, m, &msg, i, until_ns))
 			break;
 		x->looked_uid = selected->uids[i];

@@ -38,7 +38,7 @@ static bool was_set_seen(const struct fetch_wanted *w, uint32_t uid)
 static struct bytes blob_of(struct fetch_answer *o)
 {
 	if (!o->has_blob) {
-		enum store_result result = store_view_structure(o->v, o->msg.body, &o->blob, &o->why);
+		enum store_result result = store_view_summary(o->v, &o->msg, &o->blob, &o->why);
 
 		o->has_blob = result == STORE_OK;
 		if (!o->has_blob) {
@@ -53,7 +53,7 @@ static struct bytes blob_of(struct fetch_answer *o)
 static bool find_body(struct fetch_answer *o)
 {
 	if (o->result == BODY_OK && o->body.id == 0)
-		o->result = body_find(o->v, o->msg.body, &o->body, &o->why);
+		o->result = body_of(o->v, &o->msg, &o->body, &o->why);
 	return o->result == BODY_OK;
 }
 
@@ -235,15 +235,14 @@ static void write_kept(struct fetch_answer *o, const char *label, struct bytes t
 static void write_flags(struct fetch_answer *o, const struct mailbox *m)
 {
 	add_fixed(&o->line, "FLAGS ");
-	imap_write_flags(&o->line, o->msg.flags, selected_is_recent(o->s->selected, o->msg.uid), o->msg.keywords,
-	                 m->keywords, m->keyword_count);
+	selected_add_flags(o->s->selected, o->v, m, &o->msg, &o->line);
 }
 
 static void write_email_id(struct fetch_answer *o)
 {
 	char id[EMAIL_ID_MAX];
 
-	o->result = body_result_of(email_id_of(o->v, o->msg.body, id, &o->why));
+	o->result = body_result_of(email_id_of(o->v, &o->msg, id, &o->why));
 	if (o->result == BODY_OK)
 		buffer_addf(&o->line, "EMAILID (%s)", id);
 }
@@ -253,7 +252,7 @@ static void write_thread_id(struct fetch_answer *o)
 {
 	char id[EMAIL_ID_MAX];
 
-	o->result = body_result_of(email_thread_id_of(o->v, o->msg.body, id, &o->why));
+	o->result = body_result_of(email_thread_id_of(o->v, &o->msg, id, &o->why));
 	if (id[0] == '\0')
 		buffer_add_str(&o->line, "THREADID NIL");
 	else

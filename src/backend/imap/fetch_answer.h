@@ -70,6 +70,9 @@ void fetch_answer_flush(struct fetch_answer *o);
 /* Free what O holds, without sending it. */
 void fetch_answer_fini(struct fetch_answer *o);
 
+/* Whether the FETCH command C sets \Seen. */
+bool fetch_sets_seen(const struct imap_command *c);
+
 /* The bytes that ITEM, a BODY[...] or BINARY[...] item or the section of a URL, asks for. It borrows from ITEM. */
 struct part_spec fetch_part_spec(const struct fetch_item *item);
 

@@ -11,7 +11,7 @@ struct fetch_news {
 	struct fetch_answer answer;
 };
 
-static struct fetch_news *begin_news(struct session *s, const struct mailbox *m, uint32_t number,
+static struct fetch_news *begin_news(struct session *s, struct store_view *v, const struct mailbox *m, uint32_t number,
                                      const struct message *msg, const struct fetch_item *items, size_t count)
 {
 	const uint64_t limit = config_number(s->backend->cfg, "imap_max_unsolicited_fetch");
@@ -20,6 +20,7 @@ static struct fetch_news *begin_news(struct session *s, const struct mailbox *m,
 	*n = (struct fetch_news){ .answer = { .s = s,
 		                              .wanted = &n->wanted,
 		                              .reader = session_body_reader(s),
+		                              .v = v,
 		                              .msg = *msg,
 		                              .size_max = limit == 0 ? UINT64_MAX : limit } };
 	fetch_answer_want(&n->wanted, items, count);
@@ -38,16 +39,16 @@ bool fetch_news_send(struct session *s, struct fetch_news **waiting, struct stor
 
 	if (o == NULL || o->msg.uid != msg->uid || o->msg.body != msg->body) {
 		fetch_news_free(waiting);
-		*waiting = begin_news(s, m, number, msg, items, count);
+		*waiting = begin_news(s, v, m, number, msg, items, count);
 		o = &(*waiting)->answer;
 	} else if (body_read_is_pending(&o->reader)) {
 		return false;
 	} else {
 		/* During the wait the client may have received another number or other flags. */
+		o->v = v;
 		o->msg = *msg;
 		fetch_answer_restate(o, m, number);
 	}
-	o->v = v;
 	result = fetch_answer_continue(o);
 	if (result == BODY_PENDING)
 		return false;

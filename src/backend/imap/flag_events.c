@@ -12,7 +12,7 @@
 
 static void add_flag_names(struct buffer *to, uint32_t flags, const struct intent_store *in)
 {
-	imap_write_flags(to, flags, false, 0, NULL, 0);
+	imap_write_flags(to, flags, false);
 	buffer_drop_front(to, 1); /* the parentheses */
 	to->n--;
 	for (size_t i = 0; i < in->keyword_count; i++) {

@@ -7,7 +7,6 @@
 #include "alloc.h"
 #include "answer.h"
 #include "selected.h"
-#include "clock.h"
 #include "fetch_news.h"
 #include "metadata.h"
 #include "notify_private.h"
@@ -446,8 +445,9 @@ bool notify_fetch_new(struct session *s, struct store_view *v, const struct mail
 
 	if (g == NULL || g->item_count == 0)
 		return true;
-	for (i = selected_position(s->selected, n->fetched_uid + 1);
-	     i < s->selected->count && clock_mono_ns() < until_ns && !session_is_full(s); i++) {
+	i = selected_position(s->selected, n->fetched_uid + 1);
+	for (size_t done = 0; i < s->selected->count && selected_has_time(done, until_ns) && !session_is_full(s);
+	     i++, done++) {
 		uint32_t uid = s->selected->uids[i];
 
 		if (!is_own(n, uid) && message_reader_get(&reader, uid, &msg) &&

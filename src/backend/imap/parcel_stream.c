@@ -82,3 +82,18 @@ enum cmd_step parcel_stream_start(struct session *s, struct command *cmd, struct
 	arena_on_free(&cmd->arena, free_stream, r);
 	return continue_stream(s, cmd);
 }
+
+bool parcel_stream_check_target(struct session *s, struct command *cmd, struct store *store,
+                                const struct parcel_tree *tree)
+{
+	struct fault why;
+	struct store_view *v = store_view_open(store, &why);
+	const bool fits = v != NULL && parcel_fits_target(v, tree, &why);
+
+	if (v == NULL)
+		(void)answer_fault(s, cmd, &why);
+	else if (!fits)
+		(void)answer_no(cmd, "CANNOT", arena_str(&cmd->arena, bytes_of(why.what)));
+	store_view_close(&v);
+	return fits;
+}

@@ -13,4 +13,8 @@ typedef bool parcel_stream_check_fn(struct session *s, struct command *cmd);
 enum cmd_step parcel_stream_start(struct session *s, struct command *cmd, struct store *store,
                                   struct parcel_source *source, parcel_stream_check_fn *check);
 
+/* Whether the target's format level can express TREE, which is in STORE. False: the answer is set. */
+bool parcel_stream_check_target(struct session *s, struct command *cmd, struct store *store,
+                                const struct parcel_tree *tree);
+
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "keywords.h"
 #include "selected_private.h"
 #include "context.h"
 #include "uid_block.h"
@@ -198,7 +199,7 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
 	selected->is_examine = is_examine;
 	(void)selected_take_rights(selected, rights);
 	selected->modseq = m->highestmodseq;
-	selected->keyword_count = m->keyword_count;
+	selected->keyword_stamp = keyword_stamp(m);
 	selected->block = uid_block_hold(all->block);
 	selected->uids = all->uids;
 	selected->count = all->count;

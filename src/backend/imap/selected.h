@@ -38,7 +38,7 @@ struct selected {
 	size_t recent_count;
 	uint32_t *saved; /* owned; UIDs that SEARCH RETURN (SAVE) found, ascending (RFC 5182) */
 	size_t saved_count;
-	unsigned keyword_count; /* told in FLAGS */
+	uint32_t keyword_stamp; /* of the last FLAGS response */
 	unsigned moves;         /* store_view_moves() when it was selected */
 	bool was_deleted;       /* when it was selected: an administrator looks into what is kept */
 	bool tags_are_new;      /* of CONTEXTS; likewise */
@@ -104,17 +104,25 @@ bool selected_changes(struct session *s, struct command *cmd, modseq_t since, co
  * told some of it already (cmd->told), and FETCH carries UID if it is a UID command. False: the mailbox was deleted, or
  * the store failed: the session was ended. */
 bool selected_sync(struct session *s, const struct command *cmd, bool may_expunge);
+/* Whether a turn that has reported DONE new messages may report another. The first few are reported even after
+ * UNTIL_NS, so that on a busy machine they still precede the command's completion. */
+bool selected_has_time(size_t done, uint64_t until_ns);
 /* COUNT ascending UIDs as ranges, in A. */
 struct seq_range *selected_uid_ranges(const uint32_t *uids, size_t count, struct arena *a, size_t *ranges_r);
 /* "* VANISHED " or "* VANISHED (EARLIER) " and the UIDs, ascending, in lines of bounded length. */
 void selected_write_vanished(struct session *s, const uint32_t *uids, size_t count);
 void selected_write_vanished_earlier(struct session *s, const struct seq_range *ranges, size_t count);
 /* "* FLAGS (...)" and PERMANENTFLAGS. */
-void selected_write_flags(struct session *s, const struct mailbox *m);
+void selected_write_flags(struct session *s, struct store_view *v, const struct mailbox *m);
+/* Whether the keywords of M have changed since that was last sent. */
+bool selected_needs_flags(const struct selected *selected, const struct mailbox *m);
+/* Append the list of the flags and keywords of MSG. */
+void selected_add_flags(const struct selected *selected, struct store_view *v, const struct mailbox *m,
+                        const struct message *msg, struct buffer *to);
 /* "* N FETCH (FLAGS (...))", with UID if WITH_UID or the client uses QRESYNC, with MODSEQ if it uses CONDSTORE; with
  * UIDONLY this and the next are "* UID UIDFETCH (...)". */
-void selected_write_fetch_flags(struct session *s, uint32_t number, const struct message *msg, const struct mailbox *m,
-                                bool with_uid);
+void selected_write_fetch_flags(struct session *s, struct store_view *v, uint32_t number, const struct message *msg,
+                                const struct mailbox *m, bool with_uid);
 /* "* N FETCH (UID u MODSEQ (m))". */
 void selected_write_fetch_modseq(struct session *s, uint32_t number, const struct message *msg);
 

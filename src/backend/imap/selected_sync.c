@@ -19,6 +19,7 @@
 #include "uid_ranges.h"
 
 #define SYNC_TURN_NS 5000000u
+#define SYNC_TURN_MESSAGES_MIN 4
 #define SYNC_OUTPUT_MAX (4 * CONN_OUTPUT_HIGH) /* changes of flags are told until so much output waits */
 
 /* The number of UID, 0: it is not known; the one AT is looked at first, and it is left behind the one that was found:
@@ -70,7 +71,7 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 		} else if (number != 0 && (!was_told || has_contexts) &&
 		           store_view_message(v, selected->id, c.uid, &msg, &why) == STORE_OK) {
 			if (!was_told && (events & NOTIFY_FLAG_CHANGE) != 0)
-				selected_write_fetch_flags(s, number, &msg, m, with_uid);
+				selected_write_fetch_flags(s, v, number, &msg, m, with_uid);
 			if (!was_told && (events & NOTIFY_ANNOTATION_CHANGE) != 0)
 				annotation_tell(s, v, number, &msg);
 			if (has_contexts)
@@ -233,6 +234,11 @@ static void end_without_mailbox(struct session *s, struct store_view *v)
 	                              : "[NONEXISTENT] the selected mailbox was deleted");
 }
 
+bool selected_has_time(size_t done, uint64_t until_ns)
+{
+	return done < SYNC_TURN_MESSAGES_MIN || clock_mono_ns() < until_ns;
+}
+
 static bool sync(struct session *s, const struct command *cmd, bool may_expunge)
 {
 	struct selected *selected = s->selected;
@@ -245,9 +251,11 @@ static bool sync(struct session *s, const struct command *cmd, bool may_expunge)
 	selected->is_behind = false;
 	if (v != NULL)
 		result = selected_mailbox(selected, v, &m, &why);
+	/* Freeing keywords takes no modseq, but may allow new ones again. */
+	if (result == STORE_OK && selected_needs_flags(selected, &m) &&
+	    (m.highestmodseq != selected->modseq || m.keyword_version != 0))
+		selected_write_flags(s, v, &m);
 	if (result == STORE_OK && m.highestmodseq != selected->modseq) {
-		if (m.keyword_count != selected->keyword_count)
-			selected_write_flags(s, &m);
 		if (!tell_changes(s, cmd, v, &m))
 			result = STORE_FAILED;
 		else

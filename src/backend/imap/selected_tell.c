@@ -4,33 +4,62 @@
 #include "imap_flags.h"
 #include "imap_writer.h"
 #include "seqset.h"
+#include "view_keywords.h"
 
 #define VANISHED_LINE_MAX 8000
 
-void selected_write_flags(struct session *s, const struct mailbox *m)
+static void add_walked_keywords(struct keyword_walk *walk, struct buffer *list)
+{
+	struct bytes name;
+
+	while (keyword_walk_next(walk, &name))
+		imap_add_flag(list, name);
+}
+
+static void add_all_keywords(struct store_view *v, const struct mailbox *m, struct buffer *list)
+{
+	struct keyword_walk walk;
+
+	keyword_walk_all(store_view_keywords(v, m), &walk);
+	add_walked_keywords(&walk, list);
+}
+
+void selected_write_flags(struct session *s, struct store_view *v, const struct mailbox *m)
 {
 	const struct selected *selected = s->selected;
 	struct buffer line = { 0 };
-	uint64_t all = m->keyword_count >= 64 ? UINT64_MAX : (1ull << m->keyword_count) - 1;
-	uint32_t flags = access_flags(selected->rights);
 
 	buffer_add_str(&line, "* FLAGS ");
-	imap_write_flags(&line, IMAP_FLAGS_ALL, false, all, m->keywords, m->keyword_count);
+	imap_write_flags(&line, IMAP_FLAGS_ALL, false);
+	add_all_keywords(v, m, &line);
 	buffer_add_str(&line, "\r\n* OK [PERMANENTFLAGS ");
-	if (selected->is_readonly) {
-		buffer_add_str(&line, "()");
-	} else {
-		imap_write_flags(&line, flags, false, (selected->rights & ACL_WRITE) != 0 ? all : 0, m->keywords,
-		                 m->keyword_count);
-		if ((selected->rights & ACL_WRITE) != 0) {
-			line.n--; /* the parenthesis */
-			buffer_add_str(&line, flags != 0 || m->keyword_count > 0 ? " \\*)" : "\\*)");
-		}
+	imap_write_flags(&line, selected->is_readonly ? 0 : access_flags(selected->rights), false);
+	if (!selected->is_readonly && (selected->rights & ACL_WRITE) != 0) {
+		add_all_keywords(v, m, &line);
+		if (store_view_accepts_keyword(v, m, s->backend->max_keywords))
+			imap_add_flag(&line, BYTES_LIT("\\*"));
 	}
 	buffer_add_str(&line, "] these are kept\r\n");
 	session_write(s, buffer_bytes(&line));
 	buffer_fini(&line);
-	s->selected->keyword_count = m->keyword_count;
+	s->selected->keyword_stamp = keyword_stamp(m);
+}
+
+bool selected_needs_flags(const struct selected *selected, const struct mailbox *m)
+{
+	return selected->keyword_stamp != keyword_stamp(m);
+}
+
+void selected_add_flags(const struct selected *selected, struct store_view *v, const struct mailbox *m,
+                        const struct message *msg, struct buffer *to)
+{
+	struct keyword_walk walk;
+
+	imap_write_flags(to, msg->flags, selected_is_recent(selected, msg->uid));
+	if (msg->keywords == 0)
+		return;
+	keyword_walk_begin(store_view_keywords(v, m), msg->keywords, &walk);
+	add_walked_keywords(&walk, to);
 }
 
 /* "* N FETCH (UID u ", of which with UIDONLY (RFC 9586) the UID is said in the number's place. */
@@ -56,15 +85,14 @@ static void add_modseq(const struct message *msg, struct buffer *line)
 	buffer_add_u8(line, ')');
 }
 
-void selected_write_fetch_flags(struct session *s, uint32_t number, const struct message *msg, const struct mailbox *m,
-                                bool with_uid)
+void selected_write_fetch_flags(struct session *s, struct store_view *v, uint32_t number, const struct message *msg,
+                                const struct mailbox *m, bool with_uid)
 {
 	struct buffer line = { 0 };
 
 	add_head(s, number, msg, with_uid || (s->features & (IMAP_F_CONDSTORE | IMAP_F_REV2)) != 0, &line);
 	buffer_add_str(&line, "FLAGS ");
-	imap_write_flags(&line, msg->flags, selected_is_recent(s->selected, msg->uid), msg->keywords, m->keywords,
-	                 m->keyword_count);
+	selected_add_flags(s->selected, v, m, msg, &line);
 	if ((s->features & IMAP_F_CONDSTORE) != 0) {
 		buffer_add_u8(&line, ' ');
 		add_modseq(msg, &line);

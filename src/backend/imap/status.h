@@ -10,5 +10,7 @@
  * BUGS: where that is asked for all messages up to the last that has it are looked at, in one turn of the loop. */
 void status_write(struct session *s, struct store_view *v, const struct mailbox *m, struct bytes name, unsigned items,
                   const struct view_deleted *deleted, struct buffer *to);
+/* What status_write() reads in addition to prefetch_mailbox(). */
+void status_prefetch(struct prefetch *p, struct session *s, const struct mailbox *m, unsigned items);
 
 #endif

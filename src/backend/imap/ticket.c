@@ -66,7 +66,7 @@ static void add_ticket(struct buffer *to, struct session *s)
 	buffer_addf(to, " %u %u %u %llu %u %zu %llu %u ", selected->uidvalidity,
 	            (selected->is_examine ? 1u : 0) | (selected->hears_annotations ? 2u : 0), selected->last_uid,
 	            (unsigned long long)selected->modseq, selected->modseq_uid, selected->count,
-	            (unsigned long long)selected->sum, selected->keyword_count);
+	            (unsigned long long)selected->sum, selected->keyword_stamp);
 	add_set(to, selected->gone, selected->gone_count);
 	buffer_add_u8(to, ' ');
 	add_recent(to, selected);

@@ -74,12 +74,13 @@ enum url_result url_open(struct store_view *v, struct url_reader *r, const struc
 		result = URL_BAD;
 	if (result == URL_READ)
 		result = url_result_of(store_view_message(v, m.id, u->uid, &msg, why));
+	if (result == URL_READ && part_needs_structure(&spec))
+		result = url_result_of(store_view_summary(v, &msg, &structure, why));
 	if (result != URL_READ)
 		return result;
-	if ((part_needs_structure(&spec) && store_view_structure(v, msg.body, &structure, why) != STORE_OK) ||
-	    !part_find(&spec, msg.size, structure, &place))
+	if (!part_find(&spec, msg.size, structure, &place))
 		return URL_BAD;
-	if (body_find(v, msg.body, &body, why) != BODY_OK)
+	if (body_of(v, &msg, &body, why) != BODY_OK)
 		return URL_FAILED;
 	part_open(section_r, reader, &body, &spec, &place);
 	if (place.source.len > r->budget)

@@ -6,6 +6,7 @@
 #include "lmtp_commands.h"
 #include "lmtp_data.h"
 #include "lmtp_recipient.h"
+#include "prefetcher.h"
 #include "trace.h"
 
 /* The states in which no line is read; else the session is in one of enum line_state. */
@@ -19,8 +20,9 @@ struct lmtp_session {
 	struct client client; /* first: client_class functions get this */
 	struct backend *backend;
 	struct line_session line;
-	char *helo;      /* owned; NULL before LHLO */
-	bool is_leaving; /* 421 once the commit under way is answered */
+	struct prefetcher prefetcher; /* of a RCPT that is still in the input */
+	char *helo;                   /* owned; NULL before LHLO */
+	bool is_leaving;              /* 421 once the commit under way is answered */
 	enum notice notice;
 
 	/* the transaction, from MAIL on */

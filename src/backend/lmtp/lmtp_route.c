@@ -4,6 +4,11 @@
 
 #include "move_gate.h"
 #include "names.h"
+#include "prefetcher.h"
+#include "scripts.h"
+#include "sieve_records.h"
+
+#define FOLDERS_OF_SCRIPTS 200 /* prefetched for a recipient whose scripts may file into any of them */
 
 /* The mailbox INTERNAL if it is there and anyone may post to it. */
 static enum store_result find_folder(struct backend *b, struct store_view *v, struct bytes internal,
@@ -68,6 +73,36 @@ enum store_result lmtp_route(struct backend *b, struct store_view *v, struct byt
 	}
 	buffer_fini(&internal);
 	return result;
+}
+
+static bool prefetch_route(struct backend *b, struct prefetch *p, struct bytes address, bool in_lower_case)
+{
+	const struct names n = names_of(b->cfg, BYTES_NONE, false);
+	const struct names_source source = prefetcher_names_source(p);
+	struct buffer user = { 0 }, name = { 0 };
+	struct mailbox m;
+	bool is_found;
+
+	names_recipient(b->cfg, &source, address, in_lower_case, &user, &name);
+	is_found = prefetch_name(p, buffer_bytes(&name), &m) != 0;
+	if (user.n > 0) {
+		buffer_clear(&name);
+		names_inbox(&n, buffer_bytes(&user), &name);
+		is_found = prefetch_name(p, buffer_bytes(&name), &m) != 0;
+		buffer_add_u8(&name, '.');
+		if (is_found && prefetch_is_complete(p) && scripts_apply(b, p->view, m.id))
+			prefetch_tree(p, buffer_bytes(&name), FOLDERS_OF_SCRIPTS);
+	}
+	buffer_fini(&user);
+	buffer_fini(&name);
+	return is_found;
+}
+
+void lmtp_route_prefetch(struct backend *b, struct prefetch *p, struct bytes address)
+{
+	prefetch_server_attributes(p, BYTES_LIT(SCRIPTS_USER));
+	if (!prefetch_route(b, p, address, false) && config_switch(b->cfg, "lmtp_downcase_rcpt"))
+		(void)prefetch_route(b, p, address, true);
 }
 
 bool lmtp_route_has_moved(struct backend *b, struct bytes address)

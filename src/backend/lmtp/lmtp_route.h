@@ -16,5 +16,8 @@ void lmtp_route_user(const struct backend *b, struct bytes address, bool in_lowe
 
 /* Whether the mail for ADDRESS, for whom there is no mailbox, is another server's now. */
 bool lmtp_route_has_moved(struct backend *b, struct bytes address);
+/* What lmtp_route() and the recipient's scripts read first. */
+struct prefetch;
+void lmtp_route_prefetch(struct backend *b, struct prefetch *p, struct bytes address);
 
 #endif

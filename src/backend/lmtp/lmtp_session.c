@@ -16,6 +16,7 @@
 #include "alloc.h"
 #include "crash.h"
 #include "lmtp_private.h"
+#include "lmtp_route.h"
 #include "log.h"
 
 struct lmtp_session *lmtp_session_of(struct line_session *line)
@@ -103,6 +104,36 @@ static void logged_in(struct line_session *line)
 	line_session_reply(line, "235 2.7.0 authenticated");
 }
 
+static bool waits_for_recipient(struct line_session *line, struct bytes text)
+{
+	struct lmtp_session *s = lmtp_session_of(line);
+	struct prefetch p = { 0 };
+	struct lmtp_command cmd;
+	struct arena a = { 0 };
+	struct fault why;
+	bool waits = false;
+
+	if (s->has_mail && bytes_starts_nocase(text, BYTES_LIT("RCPT")) &&
+	    lmtp_command_parse(text, &a, &cmd, &why) == LMTP_PARSE_OK &&
+	    (p.view = backend_view(s->backend, &why)) != NULL) {
+		lmtp_route_prefetch(s->backend, &p, cmd.address);
+		waits = prefetcher_wait(&s->prefetcher, &p);
+	}
+	if (waits)
+		conn_pause(line->conn, true); /* the end of the input waits too */
+	store_view_close(&p.view);
+	arena_fini(&a);
+	return waits;
+}
+
+static void recipient_loaded(void *arg)
+{
+	struct lmtp_session *s = arg;
+
+	conn_pause(s->line.conn, false);
+	conn_kick(s->line.conn);
+}
+
 /* Read on, as far as what has come allows. */
 static void run(struct line_session *line)
 {
@@ -142,7 +173,8 @@ static void on_timeout(struct conn *c, void *arg)
 		/* The delivery's end, if it comes, finds the connection closed. */
 		conn_write(c, BYTES_LIT("421 4.3.2 not the master any more\r\n"));
 		conn_close(c);
-	} else if (state == LMTP_COMMITTING || state == LMTP_CREATING || state == LINE_LOGIN) {
+	} else if (state == LMTP_COMMITTING || state == LMTP_CREATING || state == LINE_LOGIN ||
+	           prefetcher_is_pending(&s->prefetcher)) {
 		/* It is we who are slow. */
 		conn_set_timeout(c, config_number(s->backend->cfg, "lmtp_timeout_s") * 1000);
 	} else {
@@ -157,6 +189,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	(void)c;
 	if (why != NULL)
 		log_event(LOG_DEBUG, "lmtp.session.broken", LOG_U64("conn", s->client.id), LOG_FAULT(why));
+	prefetcher_cancel(&s->prefetcher);
 	client_leave(&s->client);
 	lmtp_reset(s);
 	line_session_fini(&s->line);
@@ -200,8 +233,9 @@ static const char *const login_texts[] = {
 };
 
 static const struct lmtp_class class_of_lmtp = {
-	.line = { LMTP_LINE_CLASS, .login = &logins, .logged_in = logged_in, .resume = run, .login_texts = login_texts,
-	          .login_errors = 1u << LOGIN_REFUSED, .too_long = "500 5.5.2 line too long", .errors_max = 10 },
+	.line = { LMTP_LINE_CLASS, .login = &logins, .logged_in = logged_in, .resume = run,
+	          .must_wait = waits_for_recipient, .login_texts = login_texts, .login_errors = 1u << LOGIN_REFUSED,
+	          .too_long = "500 5.5.2 line too long", .errors_max = 10 },
 	.lhlo = cmd_lhlo,
 	.starttls = cmd_starttls,
 	.mail = lmtp_cmd_mail,
@@ -241,6 +275,7 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 	struct lmtp_session *s = must_calloc(1, sizeof(*s));
 
 	s->client.class = &class;
+	s->prefetcher = (struct prefetcher){ .client = &s->client, .done = recipient_loaded, .arg = s };
 	conn_set_events(conn, &events, s);
 	line_session_init(&s->line, &class_of_lmtp.line, &server, conn);
 	s->backend = b;

@@ -65,6 +65,47 @@ static void managesieve_have_inbox(struct managesieve_session *s)
 		managesieve_welcome(s);
 }
 
+static bool managesieve_must_wait(struct managesieve_front *f)
+{
+	struct managesieve_session *s = managesieve_session_of(f);
+	struct fault why;
+	struct prefetch p = { .view = backend_view(s->backend, &why) };
+	struct mailbox m;
+	bool waits;
+
+	if (p.view == NULL)
+		return false;
+	(void)prefetch_name(&p, buffer_bytes(&s->inbox), &m);
+	prefetch_server_attributes(&p, BYTES_LIT(SCRIPTS_USER));
+	waits = prefetcher_wait(&s->prefetcher, &p);
+	store_view_close(&p.view);
+	return waits;
+}
+
+static bool managesieve_waits_for_names(struct managesieve_front *f, struct bytes authcid, struct bytes authzid)
+{
+	return prefetcher_wait_for_login(&managesieve_session_of(f)->prefetcher, authcid, authzid);
+}
+
+static void managesieve_finish_login(struct managesieve_session *s)
+{
+	s->is_logging_in = managesieve_must_wait(&s->front);
+	if (!s->is_logging_in)
+		managesieve_have_inbox(s);
+}
+
+static void managesieve_prefetched(void *arg)
+{
+	struct managesieve_session *s = arg;
+
+	if (login_resume(&s->front.line.login))
+		return;
+	if (!s->is_logging_in)
+		s->front.line.class->resume(&s->front.line);
+	else if (s->front.line.state != LINE_ENDING)
+		managesieve_finish_login(s);
+}
+
 static void managesieve_logged_in(struct managesieve_front *f)
 {
 	struct managesieve_session *s = managesieve_session_of(f);
@@ -79,7 +120,7 @@ static void managesieve_logged_in(struct managesieve_front *f)
 	if (id->is_proxy) /* it says when an INBOX is to be made */
 		managesieve_answer_result(s, STORE_OK);
 	else
-		managesieve_have_inbox(s);
+		managesieve_finish_login(s);
 }
 
 static void managesieve_note_operation(struct managesieve_session *s, const struct managesieve_command *cmd)
@@ -122,6 +163,7 @@ static void managesieve_closed(struct managesieve_front *f)
 {
 	struct managesieve_session *s = managesieve_session_of(f);
 
+	prefetcher_cancel(&s->prefetcher);
 	client_leave(&s->client);
 	buffer_fini(&s->inbox);
 	free(s);
@@ -162,8 +204,12 @@ void managesieve_session_accept(struct conn *conn, void *backend)
 		                                   .is_busy = managesieve_is_busy,
 		                                   .user = managesieve_user,
 		                                   .authcid = managesieve_authcid };
-	static const struct managesieve_role hooks = { managesieve_logged_in, managesieve_on_command,
-		                                       managesieve_closed, true };
+	static const struct managesieve_role hooks = { .logged_in = managesieve_logged_in,
+		                                       .command = managesieve_on_command,
+		                                       .closed = managesieve_closed,
+		                                       .serves_frontends = true,
+		                                       .must_wait = managesieve_must_wait,
+		                                       .login_must_wait = managesieve_waits_for_names };
 	struct backend *b = backend;
 	const struct line_server server = { b->cfg,
 		                            b->server,
@@ -175,6 +221,7 @@ void managesieve_session_accept(struct conn *conn, void *backend)
 	struct managesieve_session *s = must_calloc(1, sizeof(*s));
 
 	s->client.class = &class;
+	s->prefetcher = (struct prefetcher){ .client = &s->client, .done = managesieve_prefetched, .arg = s };
 	managesieve_init(&s->front, &hooks, &server, conn);
 	s->backend = b;
 	if (!client_enter(&s->client, b, conn))

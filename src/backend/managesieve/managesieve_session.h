@@ -5,6 +5,7 @@
 
 #include "backend_private.h"
 #include "managesieve_front.h"
+#include "prefetcher.h"
 
 struct managesieve_session {
 	struct client client;
@@ -12,6 +13,8 @@ struct managesieve_session {
 	struct managesieve_front front;
 	struct mail_user user; /* valid after the login */
 	struct buffer inbox;   /* internal name; empty: the scripts are the global ones */
+	struct prefetcher prefetcher;
+	bool is_logging_in; /* the login waits for the prefetcher */
 };
 
 void managesieve_session_accept(struct conn *conn, void *backend);

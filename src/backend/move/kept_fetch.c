@@ -62,9 +62,14 @@ static void settle_if_complete(struct kept_fetch *f)
 static void request_batches(void *arg)
 {
 	struct kept_fetch *f = arg;
+	struct buffer level = { 0 };
 
-	imap_peer_command(f->peer, "XKEPT", (const struct bytes[]){ BYTES_LIT("READ"), f->name, f->source_partition },
-	                  3);
+	buffer_add_u64(&level, store_set_level(f->backend->stores));
+	imap_peer_command(f->peer, "XKEPT",
+	                  (const struct bytes[]){ BYTES_LIT("READ"), f->name, f->source_partition,
+	                                          buffer_bytes(&level) },
+	                  f->names_level ? 4 : 3);
+	buffer_fini(&level);
 }
 
 static void receive_batch(void *arg, const struct imap_response *r)
@@ -81,7 +86,12 @@ static void source_answered(void *arg, bool is_ok, struct bytes code, struct byt
 {
 	struct kept_fetch *f = arg;
 
-	(void)code;
+	/* The source cannot express the mailbox in the forms that all versions read. */
+	if (!is_ok && bytes_equal_str(code, "CANNOT") && !f->names_level) {
+		f->names_level = true;
+		request_batches(f);
+		return;
+	}
 	if (!is_ok)
 		fail_fetch(f, text);
 	imap_peer_free(&f->peer);

@@ -20,6 +20,7 @@ struct kept_fetch {
 	/* Private; zero at the start. */
 	struct imap_peer *peer;
 	size_t in_flight;
+	bool names_level; /* in its request */
 };
 
 /* F must stay until DONE. */

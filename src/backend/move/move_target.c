@@ -102,7 +102,7 @@ static void tell_position(struct arriving *a)
 
 static struct parcel_tree tree_of(const struct arriving *a)
 {
-	return (struct parcel_tree){ bytes_of(a->root), bytes_of(a->user), bytes_of(a->source) };
+	return (struct parcel_tree){ bytes_of(a->root), bytes_of(a->user), bytes_of(a->source), 0 };
 }
 
 /* loop_fn on a pool thread. */

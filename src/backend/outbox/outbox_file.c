@@ -1,10 +1,12 @@
 /* outbox_file.c - the job's id is the delivery's, so a second attempt finds the first one's message. */
 #include "outbox_file.h"
 
+#include "arena_grow.h"
 #include "clock.h"
 #include "holds.h"
 #include "imap_flags.h"
 #include "imap_lex.h"
+#include "keywords.h"
 #include "move_gate.h"
 #include "new_message.h"
 #include "words.h"
@@ -33,28 +35,21 @@ static struct bytes mailbox_to_file_in(const struct backend *b, const struct byt
 	return words[XFILE_MAILBOX].n > 0 ? words[XFILE_MAILBOX] : outbox_file_inbox(b, words[XFILE_USER], a);
 }
 
-static bool can_be_filed_keyword(struct bytes word)
-{
-	for (size_t i = 0; i < word.n; i++) {
-		if (!imap_is_atom_char(word.p[i]))
-			return false;
-	}
-	return word.n <= KEYWORD_NAME_MAX;
-}
-
 void outbox_file_flags(struct append_target *t, struct bytes flags, acl_rights_t rights, struct arena *a)
 {
 	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
-	struct bytes *keywords = arena_array(a, KEYWORDS_MAX, sizeof(*keywords)), word;
+	struct bytes *keywords = NULL, word;
+	size_t cap = 0;
 
-	t->keywords = keywords;
 	while (words_next(&flags, &word)) {
 		for (size_t i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
 			if (bytes_equal_nocase_str(word, by_bit[i]))
 				t->flags |= (1u << i) & access_flags(rights);
 		}
-		if ((rights & ACL_WRITE) != 0 && t->keyword_count < KEYWORDS_MAX && can_be_filed_keyword(word))
+		if ((rights & ACL_WRITE) != 0 && t->keyword_count < KEYWORD_SLOTS && keyword_is_valid(word)) {
+			t->keywords = keywords = arena_grow(a, keywords, t->keyword_count, &cap, sizeof(*keywords));
 			keywords[t->keyword_count++] = word;
+		}
 	}
 }
 

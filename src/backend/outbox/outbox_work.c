@@ -88,7 +88,7 @@ static bool load_job_text(struct job_work *w)
 	if (w->job.text.n > 0)
 		return true;
 	v = store_view_open(w->outbox->backend->stores->stores[w->at->partition], &w->why);
-	ok = v != NULL && body_find(v, w->message.body, &h, &w->why) == BODY_OK;
+	ok = v != NULL && body_of(v, &w->message, &h, &w->why) == BODY_OK;
 	store_view_close(&v);
 	ok = ok && body_read_blocking(&h, BODY_ALL, w->job.header.n > 0 ? &stored : &w->text, &w->why) == BODY_OK;
 	if (stored.n > 0)

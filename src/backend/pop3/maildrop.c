@@ -7,7 +7,6 @@
 #include "mime_line_ends.h"
 
 /* The limits of counting bare LFs, for which a command waits. */
-#define MEASURED_MESSAGES_MAX 1000
 #define MEASURED_BYTES_MAX (16u << 20)
 #define SMALL_MESSAGE (64u << 10)
 
@@ -57,14 +56,14 @@ void pop3_drop_fini(struct pop3_drop *drop)
 	*drop = (struct pop3_drop){ 0 };
 }
 
-static bool has_bare_lf_in_header(struct store_view *v, lsn_t body)
+static bool has_bare_lf_in_header(struct store_view *v, const struct message *m)
 {
 	struct bytes structure, header;
 	struct fault why;
 	int64_t sent;
 
-	return store_view_structure(v, body, &structure, &why) == STORE_OK &&
-	       mime_blob_header(structure, &header, &sent) && mime_count_bare_lf(header) > 0;
+	return store_view_summary(v, m, &structure, &why) == STORE_OK && mime_blob_header(structure, &header, &sent) &&
+	       mime_count_bare_lf(header) > 0;
 }
 
 /* Begin to read ITEM if it has at most ALWAYS bytes, or at most LIMIT bytes and a bare LF in its header. */
@@ -76,8 +75,7 @@ static void begin_item(struct pop3_measuring *m, struct store_view *v, const str
 
 	if (item->is_measured || item->size > limit ||
 	    store_view_message(v, drop->mailbox, item->uid, &msg, &why) != STORE_OK ||
-	    (item->size > always && !has_bare_lf_in_header(v, msg.body)) ||
-	    body_find(v, msg.body, &m->body, &why) != BODY_OK)
+	    (item->size > always && !has_bare_lf_in_header(v, &msg)) || body_of(v, &msg, &m->body, &why) != BODY_OK)
 		return;
 	m->off = m->added = 0;
 	m->is_after_cr = false;

@@ -6,6 +6,9 @@
 #include "pop3_ticket.h"
 #include "store_view.h"
 
+/* STAT and LIST count the bare LFs of so many of the newest messages. */
+#define MEASURED_MESSAGES_MAX 1000
+
 struct pop3_item {
 	uint32_t uid, size;
 	uint32_t added; /* CRs that RETR adds to SIZE bytes, if IS_MEASURED */

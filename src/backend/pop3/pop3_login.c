@@ -105,8 +105,13 @@ void pop3_logged_in(struct line_session *line)
 {
 	struct pop3_session *s = LIST_OBJECT(line, struct pop3_session, auth.line);
 	struct backend *b = s->backend;
-	const char *refusal = open_maildrop(s, NULL);
+	const char *refusal;
 
+	if (pop3_login_must_wait(s)) {
+		pop3_enter(s, POP3_OPENING);
+		return;
+	}
+	refusal = open_maildrop(s, NULL);
 	if (refusal != NULL) {
 		line_session_log_out(line);
 		line_session_refuse(line, refusal);

@@ -6,10 +6,12 @@
 #include "maildrop.h"
 #include "pop3_auth.h"
 #include "pop3_message.h"
+#include "prefetcher.h"
 
 /* The session's states after the login; before it, and at its end, it is in one of enum line_state. */
 enum pop3_state {
 	POP3_TRANSACTION = LINE_OWNERS, /* lines are commands */
+	POP3_OPENING,                   /* the login is right, and waits for the records of the INBOX */
 	POP3_SENDING, /* an answer waits for the disk, or for the client to take it; no line is read */
 	POP3_REPAIR,  /* the message that is to be sent is damaged and being fetched from another member */
 	POP3_UPDATE,  /* the writer has the deletions; nothing is read */
@@ -40,6 +42,7 @@ struct pop3_session {
 	struct pop3_drop drop;
 	struct pop3_sending sending;
 	struct body_reader reader;
+	struct prefetcher prefetcher;
 };
 
 /* pop3_session.c */
@@ -54,6 +57,10 @@ void pop3_logged_in(struct line_session *line);
 void pop3_cmd_xresume(struct pop3_session *s, const struct pop3_command *cmd);
 /* XLOGIN: the user has just logged in at the frontend himself. */
 void pop3_cmd_xlogin(struct pop3_session *s);
+
+/* pop3_prefetch.c: whether the login, or the command TEXT, has to wait for the session's prefetcher. */
+bool pop3_login_must_wait(struct pop3_session *s);
+bool pop3_command_must_wait(struct line_session *line, struct bytes text);
 
 /* pop3_transaction.c */
 void pop3_transaction(struct pop3_session *s, const struct pop3_command *cmd);

@@ -29,6 +29,9 @@ void pop3_enter(struct pop3_session *s, enum pop3_state state)
 	case POP3_TRANSACTION:
 		assert(from == LINE_COMMAND || from == POP3_SENDING);
 		break;
+	case POP3_OPENING:
+		assert(from == LINE_COMMAND);
+		break;
 	case POP3_SENDING:
 		assert(from == POP3_TRANSACTION || from == POP3_REPAIR);
 		break;
@@ -125,6 +128,25 @@ static void body_arrived(void *arg)
 	pop3_run(arg);
 }
 
+static bool waits_for_names(void *line, struct bytes authcid, struct bytes authzid)
+{
+	return prefetcher_wait_for_login(&LIST_OBJECT(line, struct pop3_session, auth.line)->prefetcher, authcid,
+	                                 authzid);
+}
+
+static void records_arrived(void *arg)
+{
+	struct pop3_session *s = arg;
+
+	if (login_resume(&s->auth.line.login))
+		return;
+	if (s->auth.line.state == POP3_OPENING) {
+		line_session_enter(&s->auth.line, LINE_COMMAND);
+		pop3_logged_in(&s->auth.line);
+	}
+	pop3_run(s);
+}
+
 /* The client will say no more, but may still read what it asked for. */
 static void on_eof(struct conn *c, void *arg)
 {
@@ -143,7 +165,7 @@ static void on_timeout(struct conn *c, void *arg)
 	if (state == POP3_UPDATE && s->is_leaving)
 		conn_close(c); /* what was deleted is not known */
 	else if (state == POP3_REPAIR || state == POP3_UPDATE || state == LINE_LOGIN ||
-	         body_read_is_pending(&s->reader)) /* it is we who are slow */
+	         body_read_is_pending(&s->reader) || prefetcher_is_pending(&s->prefetcher)) /* it is we who are slow */
 		conn_set_timeout(c, config_number(s->backend->cfg, "pop3_timeout_s") * 1000);
 	else if (s->sending.has_begun || conn_pending(c) > 0)
 		conn_abort(c); /* it does not read */
@@ -159,6 +181,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	if (why != NULL)
 		log_event(LOG_DEBUG, "pop3.session.broken", LOG_U64("conn", s->client.id), LOG_FAULT(why));
 	body_read_cancel(&s->reader);
+	prefetcher_cancel(&s->prefetcher);
 	client_leave(&s->client);
 	pop3_auth_fini(&s->auth);
 	pop3_drop_fini(&s->drop);
@@ -169,7 +192,7 @@ static bool pop3_is_busy(const struct client *c)
 {
 	const unsigned state = ((const struct pop3_session *)c)->auth.line.state;
 
-	return state == POP3_SENDING || state == POP3_REPAIR || state == POP3_UPDATE;
+	return state == POP3_SENDING || state == POP3_REPAIR || state == POP3_UPDATE || c->waiting > 0;
 }
 
 static void notice(struct client *c, enum notice why)
@@ -220,11 +243,16 @@ void pop3_session_accept(struct conn *conn, void *arg)
 	};
 	static const struct login_class logins = { .protocol = "pop",
 		                                   LINE_LOGIN_CLASS("pop3_login_timeout_s"),
+		                                   .must_wait = waits_for_names,
 		                                   .takes_tokens = true,
 		                                   .has_mailboxes = true,
 		                                   .daemons = LOGIN_DAEMONS_ARE_PROXIES };
-	static const struct line_class lines = { POP3_LINE_CLASS, .login = &logins, .command = on_command,
-		                                 .logged_in = pop3_logged_in, .resume = resume };
+	static const struct line_class lines = { POP3_LINE_CLASS,
+		                                 .login = &logins,
+		                                 .command = on_command,
+		                                 .must_wait = pop3_command_must_wait,
+		                                 .logged_in = pop3_logged_in,
+		                                 .resume = resume };
 	struct backend *b = arg;
 	const struct line_server server = { b->cfg,
 		                            b->server,
@@ -237,6 +265,7 @@ void pop3_session_accept(struct conn *conn, void *arg)
 
 	s->client.class = &class;
 	s->reader = (struct body_reader){ .client = &s->client, .done = body_arrived, .arg = s };
+	s->prefetcher = (struct prefetcher){ .client = &s->client, .done = records_arrived, .arg = s };
 	conn_set_events(conn, &events, s);
 	line_session_init(&s->auth.line, &lines, &server, conn);
 	s->backend = b;

@@ -243,7 +243,7 @@ static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 	if (v != NULL)
 		result = body_result_of(store_view_message(v, s->drop.mailbox, item->uid, &msg, &why));
 	if (result == BODY_OK)
-		result = body_find(v, msg.body, &f->body, &why);
+		result = body_of(v, &msg, &f->body, &why);
 	store_view_close(&v);
 	if (result == BODY_GONE) {
 		fail_message(s, "-ERR the message was removed meanwhile", NULL);

@@ -415,13 +415,34 @@ const struct config_key config_keys[] = {
 	  "Seconds from the start of one such pass to the next, if it does not take longer" },
 	{ "expunge_delay", "B", CONFIG_NUMBER, "604800", 0, 1ull << 32, "s",
 	  "Seconds for which expunged messages and deleted mailboxes are kept for `roost undelete`; 0: they are removed immediately" },
+	{ "erase_within", "B", CONFIG_NUMBER, "1209600", 0, 1ull << 32, "s",
+	  "Seconds after `expunge_delay` within which removed mail is [erased](../users.md#erase-mail) from the disk, regardless of `journal_keep`; 0: there is no deadline" },
+	{ "purge_grace_s", "B", CONFIG_NUMBER, "30", 0, 86400, NULL,
+	  "Seconds for which a purge keeps the journal for a member that has just disconnected, so that it needs no snapshot after a restart" },
 	{ "expunge_mode", "B", CONFIG_CHOICE, "delayed", 0, 0, "delayed immediate",
 	  "Whether an expunged message is kept for `expunge_delay` (`delayed`), or is removed immediately" },
 	{ "delete_mode", "B", CONFIG_CHOICE, "delayed", 0, 0, "delayed immediate",
 	  "Whether a deleted mailbox is kept for `expunge_delay`, for administrators only (`delayed`), or is removed immediately" },
-	{ "compression_level", "B", CONFIG_NUMBER, "0", 0, 9, NULL,
-	  "The zstd level at which a master [compresses](../internals/storage.md#compression) new messages; 0: it does not" },
+	{ "compression_level", "B", CONFIG_NUMBER, "2", 0, 19, NULL,
+	  "The zstd level of new [packs](../internals/storage.md#packs); 0: they are not compressed" },
+	{ "pack_cache", "B", CONFIG_NUMBER, "128M", 1u << 20, 1ull << 40, "B",
+	  "Memory for decompressed summaries and messages from the packs of all partitions" },
 	{ "search_index", "B", CONFIG_SWITCH, "yes", 0, 0, NULL, "Keep an index of the messages' texts for SEARCH" },
+	{ "search_converter", "B", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Program and arguments that extract the [text of an attachment](../search.md) for SEARCH. Without it, attachments are not searched" },
+	{ "search_converter_types", "B", CONFIG_WORDS,
+	  "application/pdf application/vnd.openxmlformats-officedocument.* application/vnd.oasis.opendocument.*", 0, 0,
+	  NULL, "MIME types that are converted; a final `*` matches the rest" },
+	{ "search_converter_max_input", "B", CONFIG_NUMBER, "32M", 1, 1u << 30, "B",
+	  "Largest attachment that is converted" },
+	{ "search_converter_max_output", "B", CONFIG_NUMBER, "1M", 1024, 16u << 20, "B",
+	  "Bytes of an attachment's text that are searched" },
+	{ "search_converter_timeout_s", "B", CONFIG_NUMBER, "30", 1, 600, NULL,
+	  "Seconds after which a conversion is killed" },
+	{ "search_converter_memory", "B", CONFIG_NUMBER, "512M", 16u << 20, 1ull << 40, "B",
+	  "Bytes of address space for each process of a conversion" },
+	{ "search_converter_wait_s", "B", CONFIG_NUMBER, "30", 0, 3600, NULL,
+	  "Seconds that one search may spend on attachments that have not been converted yet, before it is refused" },
 	{ "journal_keep", "B", CONFIG_NUMBER, "2G", 0, 1ull << 50, "B",
 	  "Newest bytes of the journal that stay complete, for members that were away" },
 	{ "compact_rate", "B", CONFIG_NUMBER, "16M", 1u << 16, 1ull << 40, "B/s",
@@ -472,7 +493,8 @@ const struct config_key config_keys[] = {
 	  "Most members of one list, or ranges of one sequence set" },
 	{ "imap_max_depth", "BF", CONFIG_NUMBER, "50", 4, 1000, NULL,
 	  "Deepest nesting of parentheses and search keys; OR and NOT may be 2,000 deep beside that" },
-	{ "imap_max_keywords", "BF", CONFIG_NUMBER, "64", 1, 64, NULL, "Most different keywords in one mailbox" },
+	{ "imap_max_keywords", "BF", CONFIG_NUMBER, "1024", 1, 4000, NULL,
+	  "Most different keywords in use in one mailbox; at most 64 below format level 7" },
 	{ "annotation_max_value", "B", CONFIG_NUMBER, "16K", 1024, 1u << 20, "B",
 	  "Largest value of a message's annotation, in bytes; imap_max_literal limits literals, too" },
 	{ "annotation_max_entries", "B", CONFIG_NUMBER, "100", 10, 10000, NULL,
@@ -592,7 +614,8 @@ const char config_keys_of_start[] =
 	"sync_peers sync_remote sync_mode lease_ms members- altnamespace unixhierarchysep virtdomains defaultdomain username_tolower "
 	"directory_store etcd_endpoints etcd_prefix etcd_ca_file etcd_cert_file etcd_key_file etcd_user etcd_password "
 	/* what threads, caches, files and checks are made of */
-	"loops verify_rate digest_interval_s mailbox_cache index_map_size journal_segment_size imap_max_keywords expunge_delay search_index mime_max_parts mime_max_depth "
+	"loops verify_rate digest_interval_s mailbox_cache pack_cache index_map_size journal_segment_size imap_max_keywords expunge_delay search_index mime_max_parts mime_max_depth "
+	"search_converter search_converter_types search_converter_max_input search_converter_max_output "
 	"mime_max_header sasl_pwcheck_method sieve_cache sasl_saslauthd_path login_max_addresses login_check_threads oauth_issuer oauth_audience oauth_scope "
 	"oauth_username_claim oauth_username_domain oauth_leeway_s oauth_jwks_file oauth_jwks_url oauth_jwks_refresh_s oauth_introspection_url "
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url "

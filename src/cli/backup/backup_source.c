@@ -27,7 +27,7 @@ struct source {
 	struct fault *reason;
 };
 
-static bool is_partition_in_use(const char *dir)
+bool backup_source_is_in_use(const char *dir)
 {
 	char *path = must_printf("%s/lock", dir);
 	struct fault ignored;
@@ -212,7 +212,7 @@ void backup_source_examine(const struct config *config, const char *dir, struct 
                            struct fault *reason_r)
 {
 	const char *server = config_string(config, "servername"), *member = config_string(config, "member");
-	const struct source s = { config, run_r->server, run_r->member, is_partition_in_use(dir), reason_r };
+	const struct source s = { config, run_r->server, run_r->member, backup_source_is_in_use(dir), reason_r };
 
 	(void)snprintf(run_r->server, sizeof(run_r->server), "%s", server != NULL ? server : "");
 	(void)snprintf(run_r->member, sizeof(run_r->member), "%s", member != NULL ? member : "");

@@ -10,4 +10,7 @@
 void backup_source_examine(const struct config *config, const char *dir, struct backup_run *run_r,
                            struct fault *reason_r);
 
+/* Whether a daemon has the partition in DIR open. */
+bool backup_source_is_in_use(const char *dir);
+
 #endif

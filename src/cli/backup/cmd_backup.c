@@ -26,7 +26,8 @@ static void describe_backup(const char *dir, bool only_warnings, FILE *to)
 /* What a stale member has is still copied: it may be more than the backup has. */
 static bool make_backup(const struct args *a, struct fault *why)
 {
-	struct backup_request r = { .is_forced = args_has(a, "--force"), .out = stdout };
+	bool is_damaged = false;
+	struct backup_request r = { .is_forced = args_has(a, "--force"), .out = stdout, .is_damaged_r = &is_damaged };
 	struct chosen_partitions p;
 	struct fault reason = { 0 };
 
@@ -36,6 +37,11 @@ static bool make_backup(const struct args *a, struct fault *why)
 	if (!backup_set_make(&p.all, a->operands[0], &r, why))
 		return false;
 	describe_backup(a->operands[0], false, stdout);
+	if (is_damaged)
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"the member is damaged, and the backup has everything except the damaged messages; keep the "
+			"earlier full backups, and run `roost verify`");
 	return r.run.state != BACKUP_STALE || r.is_forced ||
 	       fault_set(why, FAULT_OPERATOR,
 	                 "the backup may be missing mail of %s: %s; back up a member that is in sync, or accept "
@@ -123,7 +129,8 @@ static int run_restore(const struct args *a)
 		                                     .until = args_number(a, "--until", 0),
 		                                     .as = args_text(a, "--as"),
 		                                     .user = args_text(a, "--user"),
-		                                     .mailbox = args_text(a, "--mailbox") };
+		                                     .mailbox = args_text(a, "--mailbox"),
+		                                     .is_forced = args_has(a, "--force") };
 	struct fault why;
 	bool ok;
 
@@ -184,8 +191,7 @@ const struct cli_command roost_restore = {
 		  .help = "Keep the UIDVALIDITY values. This is safe only if no client was served after the "
 		          "restored state." },
 		{ .name = "--force",
-		  .help = "Accept the backup of another server, or one that lacks journal segments of its full "
-		          "backup." },
+		  .help = "Accept the backup of another server, or one with missing files or damaged packs." },
 		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE, .excludes = "--exact",
 		  .help = "Restore only this user." },
 		{ .name = "--mailbox", .value = "NAME", .flags = OPTION_ONCE, .excludes = "--exact",

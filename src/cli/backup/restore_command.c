@@ -4,6 +4,17 @@
 #include "imap_writer.h"
 #include "restore_private.h"
 
+bool restore_connect(struct restoring *r, struct fault *why)
+{
+	r->names.virt = bytes_find(r->id.to, '!') < r->id.to.n;
+	imap_client_free(&r->to);
+	r->to = imap_admin_new(r->names.config, r->at, why);
+	if (r->to == NULL || !imap_client_separator(r->to, &r->names.sep, why))
+		return false;
+	r->names.unix_sep = r->names.sep == '/';
+	return imap_admin_use_owner_seen(r->to, &r->has_owner_seen, why);
+}
+
 void restore_select_name(struct restoring *r, struct bytes internal)
 {
 	struct names names = r->names;

@@ -136,16 +136,6 @@ static const struct services *choose_daemon(const struct cluster *c, bool *is_fr
 	return NULL;
 }
 
-static bool connect_to_cluster(struct restoring *r, struct fault *why)
-{
-	r->names.virt = bytes_find(r->id.to, '!') < r->id.to.n;
-	r->to = imap_admin_new(r->names.config, r->at, why);
-	if (r->to == NULL || !imap_client_separator(r->to, &r->names.sep, why))
-		return false;
-	r->names.unix_sep = r->names.sep == '/';
-	return imap_admin_use_owner_seen(r->to, &r->has_owner_seen, why);
-}
-
 /* The mail comes first, so that a daemon that is too old for scripts does not prevent its restore. */
 static bool restore_everything(struct restoring *r, struct fault *why)
 {
@@ -165,7 +155,12 @@ static bool restore_everything(struct restoring *r, struct fault *why)
 				"%llu messages that had been read may now be unread, because a daemon is Cyrus or an earlier version of Roost",
 				(unsigned long long)r->seen_added));
 	restore_report_end(r);
-	return ok;
+	return ok &&
+	       (r->unreadable == 0 ||
+	        fault_set(
+			why, FAULT_OPERATOR,
+			"%llu messages are damaged in the backup, and everything else was restored; an earlier full backup may have them (--lsn)",
+			(unsigned long long)r->unreadable));
 }
 
 static void end_restoring(struct restoring *r)
@@ -176,6 +171,8 @@ static void end_restoring(struct restoring *r)
 	restore_identity_fini(&r->id);
 	map_fini(&r->created);
 	map_fini(&r->there);
+	number_set_fini(&r->readable);
+	number_set_fini(&r->damaged);
 	free(r->added);
 	buffer_fini(&r->extern_name);
 	buffer_fini(&r->command);
@@ -191,7 +188,7 @@ bool restore_mail(const struct restore_selection *a, struct fault *why)
 	if (ok && (r.at = choose_daemon(&c, &r.is_frontend)) == NULL)
 		ok = fault_set(why, FAULT_TRANSIENT, "no frontend is up, and no server has a master");
 	ok = ok && restore_source_open(&backup, a, why) && (r.v = store_set_view(&backup.stores, why)) != NULL &&
-	     restore_identity_find(&r.id, a, r.v, backup.time, why) && connect_to_cluster(&r, why) &&
+	     restore_identity_find(&r.id, a, r.v, backup.time, why) && restore_connect(&r, why) &&
 	     restore_everything(&r, why);
 	end_restoring(&r);
 	restore_source_close(&backup);

@@ -14,6 +14,7 @@ struct restore_selection {
 	const char *as;        /* the user or mailbox to restore into; NULL: the same account */
 	uint64_t until;        /* seconds since 1970; 0: the latest state */
 	uint64_t lsn;          /* 0: the latest state */
+	bool is_forced;        /* accept a backup with missing files */
 };
 
 /* Add what is missing of the mailboxes of --user, or of --mailbox (internal name) and all below it, as the backup

@@ -1,5 +1,7 @@
-/* restore_messages.c - a message is there already if one with its EMAILID is, as often as the backup has it. */
+/* restore_messages.c - a message is there already if a readable one with its EMAILID is, as often as the backup has it.
+ */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <openssl/evp.h>
@@ -12,10 +14,34 @@
 #include "imap_flags.h"
 #include "mime.h"
 #include "restore_private.h"
+#include "view_keywords.h"
 
 #define EMAIL_ID_BYTES 24 /* of the SHA-256 (email_id.c) */
 
-/* "* 1 FETCH (UID 1 EMAILID (S...))" */
+#define NOTED_UIDS 100
+
+/* 0: the response has none. */
+static uint64_t uid_in_response(struct bytes line)
+{
+	const size_t at = bytes_search(line, BYTES_LIT("UID "));
+	const struct bytes rest = at < line.n ? bytes_from(line, at + 4) : BYTES_NONE;
+	uint64_t uid = 0;
+	size_t n = 0;
+
+	while (n < rest.n && rest.p[n] >= '0' && rest.p[n] <= '9')
+		n++;
+	return bytes_to_u64(bytes_sub(rest, 0, n), UINT32_MAX, &uid) ? uid : 0;
+}
+
+static void take_present_uid(void *arg, struct bytes line)
+{
+	const uint64_t uid = uid_in_response(line);
+
+	if (uid != 0)
+		number_set_add(arg, uid);
+}
+
+/* "* 1 FETCH (UID 1 EMAILID (S...) BODY[] NIL)" */
 static void take_id(void *arg, struct bytes line)
 {
 	struct restoring *r = arg;
@@ -25,6 +51,7 @@ static void take_id(void *arg, struct bytes line)
 
 	if (at >= line.n)
 		return;
+	number_set_add(&r->readable, uid_in_response(line));
 	id = bytes_from(line, at + word.n);
 	id = bytes_sub(id, 0, bytes_find(id, ')'));
 	(void)map_put(&r->there, id, (void *)((uintptr_t)map_get(&r->there, id) + 1));
@@ -83,17 +110,17 @@ static void add_flags(struct restoring *r, const struct mailbox *box, const stru
 		      { IMAP_FLAG_DELETED, "\\Deleted " },
 		      { IMAP_FLAG_SEEN, "\\Seen " },
 		      { IMAP_FLAG_DRAFT, "\\Draft " } };
+	struct keyword_walk walk;
+	struct bytes name;
 
 	buffer_add_str(&r->command, " (");
 	for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
 		if ((m->flags & flags[i].flag) != 0)
 			buffer_add_str(&r->command, flags[i].name);
 	}
-	for (unsigned i = 0; i < box->keyword_count; i++) {
-		if ((m->keywords >> i & 1) != 0) {
-			buffer_add(&r->command, box->keywords[i]);
-			buffer_add_u8(&r->command, ' ');
-		}
+	for (keyword_walk_begin(store_view_keywords(r->v, box), m->keywords, &walk); keyword_walk_next(&walk, &name);) {
+		buffer_add(&r->command, name);
+		buffer_add_u8(&r->command, ' ');
 	}
 	if (r->command.p[r->command.n - 1] == ' ')
 		r->command.n--;
@@ -145,11 +172,13 @@ static bool add_message(struct restoring *r, const struct mailbox *box, const st
 	struct bytes structure;
 	struct cyrus_ids ids;
 	struct body_handle h;
-	bool ok = body_find(r->v, m->body, &h, why) == BODY_OK &&
-	          body_read_blocking(&h, BODY_ALL, &body, why) == BODY_OK;
-	const bool has_ids = ok && store_view_structure(r->v, m->body, &structure, why) == STORE_OK &&
-	                     mime_blob_cyrus_ids(structure, &ids);
+	enum body_result result = body_of(r->v, m, &h, why);
+	bool ok, has_ids;
 
+	if (result == BODY_OK)
+		result = body_read_blocking(&h, BODY_ALL, &body, why);
+	ok = result == BODY_OK && store_view_summary(r->v, m, &structure, why) == STORE_OK;
+	has_ids = ok && mime_blob_cyrus_ids(structure, &ids);
 	*added_r = ok && !is_there(r, &h, buffer_bytes(&body));
 	if (*added_r)
 		ok = append_restored(r, box, m, buffer_bytes(&body), has_ids ? &ids : NULL, why);
@@ -157,7 +186,8 @@ static bool add_message(struct restoring *r, const struct mailbox *box, const st
 	if (!ok && has_ids && strstr(why->what, " says: BAD ") != NULL)
 		ok = append_restored(r, box, m, buffer_bytes(&body), NULL, why);
 	buffer_fini(&body);
-	return ok;
+	r->unreadable += result == BODY_DAMAGED || result == BODY_GONE;
+	return ok || result == BODY_DAMAGED || result == BODY_GONE;
 }
 
 /* The last response is "OK [APPENDUID uidvalidity uid]". */
@@ -175,21 +205,95 @@ static void note_added(struct restoring *r, const struct message *m)
 	r->seen_added += (m->flags & IMAP_FLAG_SEEN) != 0;
 }
 
-static bool count_present(struct restoring *r, struct fault *why)
+static bool examine_present(struct restoring *r, struct fault *why)
 {
 	restore_begin(r, "EXAMINE");
-	return restore_send(r, NULL, NULL, why) &&
-	       imap_client_run(r->to, BYTES_LIT("UID FETCH 1:* (EMAILID)"), take_id, r, why) &&
-	       imap_client_run(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why);
+	return restore_send(r, NULL, NULL, why);
+}
+
+/* Only reading a message shows that it is intact. The server leaves out those that are not. */
+static bool fetch_readable(struct restoring *r, uint64_t from, struct fault *why)
+{
+	char *command = must_printf("UID FETCH %llu:* (EMAILID BODY.PEEK[])", (unsigned long long)from);
+	struct imap_limits *limits = &r->to->input.limits;
+	const struct imap_limits usual = *limits;
+	bool ok;
+
+	limits->literal = 0;
+	limits->skips_literals = true;
+	ok = imap_client_run(r->to, bytes_of(command), take_id, r, why);
+	*limits = usual;
+	free(command);
+	return ok || (imap_client_is_done(r->to) && bytes_equal_str(r->to->response.code, "SERVERBUG"));
+}
+
+/* Sort ALL into r->readable and r->damaged. A server that finds damage in the middle of a large
+ * message can only close the connection, so a message at which that happens twice is passed over. */
+static bool find_readable(struct restoring *r, struct number_set *all, struct fault *why)
+{
+	uint64_t from = number_set_next(all, 1), failed = 0;
+	bool ok = true;
+
+	while (ok && from != 0 && !fetch_readable(r, from, why)) {
+		ok = !imap_client_is_done(r->to) && restore_connect(r, why) && examine_present(r, why);
+		for (uint64_t uid; (uid = number_set_next(&r->readable, from)) != 0;)
+			from = uid + 1;
+		from = number_set_next(all, from);
+		if (from == failed)
+			from = number_set_next(all, from + 1);
+		else
+			failed = from;
+	}
+	for (size_t i = 0; i < all->count; i++) {
+		if (!number_set_has(&r->readable, all->at[i]))
+			number_set_add(&r->damaged, all->at[i]);
+	}
+	return ok;
+}
+
+static void note_damaged_messages(struct restoring *r, const struct mailbox *box, unsigned long long unreadable)
+{
+	const char *advice = unreadable > 0
+	                             ? "keep them until they are restored from another backup"
+	                             : "the backup's messages are now intact, so the damaged ones can be expunged";
+	struct arena *a = &r->id.arena;
+	struct buffer uids = { 0 };
+
+	if (unreadable > 0)
+		restore_note(r, box->name,
+		             arena_printf(a, "damaged in the backup, and not restored: %llu", unreadable));
+	for (size_t i = 0; i < r->damaged.count && i < NOTED_UIDS; i++)
+		buffer_addf(&uids, "%s%llu", i == 0 ? "" : ",", (unsigned long long)r->damaged.at[i]);
+	if (r->damaged.count > NOTED_UIDS)
+		buffer_add_str(&uids, ",...");
+	if (r->damaged.count > 0)
+		restore_note(r, box->name,
+		             arena_printf(a, "damaged on the server: UID %.*s; %s", BYTES_FMT(buffer_bytes(&uids)),
+		                          advice));
+	buffer_fini(&uids);
+}
+
+static bool count_present(struct restoring *r, struct fault *why)
+{
+	struct number_set all = { 0 };
+	const bool ok = examine_present(r, why) &&
+	                imap_client_run(r->to, BYTES_LIT("UID FETCH 1:* (UID)"), take_present_uid, &all, why) &&
+	                find_readable(r, &all, why) && imap_client_run(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why);
+
+	number_set_fini(&all);
+	return ok;
 }
 
 bool restore_messages(struct restoring *r, const struct mailbox *box, bool is_new, struct fault *why)
 {
+	const uint64_t unreadable_before = r->unreadable;
 	struct view_messages it;
 	struct message m;
 	bool is_added, ok;
 
 	map_fini(&r->there);
+	number_set_fini(&r->readable);
+	number_set_fini(&r->damaged);
 	r->added_count = 0;
 	ok = is_new || count_present(r, why);
 	store_view_messages(r->v, box->id, 1, &it);
@@ -199,5 +303,7 @@ bool restore_messages(struct restoring *r, const struct mailbox *box, bool is_ne
 			note_added(r, &m);
 	}
 	view_messages_end(&it);
+	if (ok)
+		note_damaged_messages(r, box, r->unreadable - unreadable_before);
 	return ok && (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the backup's messages cannot be read"));
 }

@@ -6,6 +6,7 @@
 #include "imap_admin.h"
 #include "imported_type.h"
 #include "names.h"
+#include "number_set.h"
 #include "printer.h"
 #include "restore_identity.h"
 
@@ -40,9 +41,11 @@ struct restoring {
 	struct buffer extern_name, command;
 	bool has_owner_seen; /* every daemon stores \Seen for the owner */
 	uint64_t seen_added;
+	uint64_t unreadable; /* messages that are damaged in the backup */
 
 	/* Of the current mailbox. */
-	struct map there; /* how often a message is in it, by EMAILID */
+	struct map there;                    /* how often a message is in it, by EMAILID */
+	struct number_set readable, damaged; /* UIDs */
 	struct restored_uid {
 		uint32_t in_backup, now;
 	} * added;
@@ -51,6 +54,8 @@ struct restoring {
 
 /* ---- restore_command.c ---- */
 
+/* Open r->to, or open it again. */
+bool restore_connect(struct restoring *r, struct fault *why);
 /* The following commands are about the mailbox INTERNAL. */
 void restore_select_name(struct restoring *r, struct bytes internal);
 /* Begin r->command with WORD and that mailbox. */
@@ -74,7 +79,8 @@ bool restore_folder(struct restoring *r, const struct mailbox *box, bool *is_new
 
 /* ---- restore_messages.c ---- */
 
-/* Add the messages that are missing, and list them in r->added. */
+/* Add the messages that are missing or damaged, and list them in r->added. Those that are damaged in the backup get a
+ * note, and are counted in r->unreadable. */
 bool restore_messages(struct restoring *r, const struct mailbox *box, bool is_new, struct fault *why);
 
 /* ---- restore_readers.c ---- */

@@ -33,7 +33,7 @@ static bool add_backup_reader(struct restore_source *s, const struct restore_sel
 	struct store_set *set = &s->stores;
 	const char *tmp = getenv("TMPDIR");
 	char *scratch = must_printf("%s/roost-restore.XXXXXX", tmp == NULL ? "/var/tmp" : tmp);
-	bool ok = choose_entry(s, a, path, &lsn, why) &&
+	bool ok = choose_entry(s, a, path, &lsn, why) && (a->is_forced || backup_reader_check_files(path, lsn, why)) &&
 	          (mkdtemp(scratch) != NULL ||
 	           fault_set(why, FAULT_OPERATOR, "cannot create %s: set TMPDIR to a writable directory", scratch));
 

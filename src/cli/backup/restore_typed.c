@@ -9,6 +9,7 @@
 #include "csync_write.h"
 #include "imap_writer.h"
 #include "restore_private.h"
+#include "view_keywords.h"
 #include "view_others.h"
 
 struct typed_restore {
@@ -93,6 +94,8 @@ static void put_restored_head(struct typed_restore *t)
 static void put_restored_record(struct typed_restore *t, const struct message *m, struct bytes guid)
 {
 	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
+	struct keyword_walk walk;
+	struct bytes name;
 
 	csync_open_map(&t->w, NULL);
 	csync_put_number(&t->w, "UID", m->uid);
@@ -102,10 +105,9 @@ static void put_restored_record(struct typed_restore *t, const struct message *m
 		if ((m->flags >> i & 1) != 0)
 			csync_put_words(&t->w, by_bit[i]);
 	}
-	for (unsigned i = 0; i < t->box->keyword_count; i++) {
-		if ((m->keywords >> i & 1) != 0)
-			csync_put_flag(&t->w, t->box->keywords[i]);
-	}
+	for (keyword_walk_begin(store_view_keywords(t->v, t->box), m->keywords, &walk);
+	     keyword_walk_next(&walk, &name);)
+		csync_put_flag(&t->w, name);
 	csync_close(&t->w);
 	csync_put_number(&t->w, "INTERNALDATE", m->internaldate < 0 ? 0 : (uint64_t)m->internaldate);
 	csync_put_number(&t->w, "SIZE", m->size);
@@ -120,8 +122,7 @@ static bool upload_restored(struct typed_restore *t, const struct message *m, st
 	struct csync_writer w = { .out = &command };
 	uint8_t sha1[SHA_DIGEST_LENGTH];
 	struct body_handle h;
-	bool ok = body_find(t->v, m->body, &h, why) == BODY_OK &&
-	          body_read_blocking(&h, BODY_ALL, &body, why) == BODY_OK;
+	bool ok = body_of(t->v, m, &h, why) == BODY_OK && body_read_blocking(&h, BODY_ALL, &body, why) == BODY_OK;
 
 	if (ok) {
 		(void)SHA1(body.p, body.n, sha1);

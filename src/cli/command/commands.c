@@ -96,11 +96,11 @@ static const struct cli_command *const server_commands[] = {
 
 extern const struct cli_command
 	roost_verify, roost_rebuild, roost_reindex, roost_resync, roost_replace, roost_salvage, roost_salvage_list,
-	roost_salvage_show, roost_salvage_apply, roost_salvage_discard, roost_salvage_take, roost_dump;
+	roost_salvage_show, roost_salvage_apply, roost_salvage_discard, roost_salvage_take, roost_dump, roost_compact;
 static const struct cli_command *const repair_commands[] = {
 	&roost_verify, &roost_rebuild, &roost_reindex, &roost_resync, &roost_replace, &roost_salvage,
 	&roost_salvage_list, &roost_salvage_show, &roost_salvage_apply, &roost_salvage_discard, &roost_salvage_take,
-	&roost_dump, NULL
+	&roost_dump, &roost_compact, NULL
 };
 
 extern const struct cli_command

@@ -62,7 +62,7 @@ static bool store_difference(struct import_pass *p, struct bytes uids, char sign
 
 	import_link_begin(l, "UID STORE %.*s %cFLAGS.SILENT ", BYTES_FMT(uids), sign);
 	while (words_next(&rest, &flag)) {
-		if (!words_have(bytes_of(but), flag))
+		if (!words_have(bytes_of(but), flag) && (sign == '-' || import_flag_fits(p, flag)))
 			buffer_addf(&l->command, "%c%.*s", count++ == 0 ? '(' : ' ', BYTES_FMT(flag));
 	}
 	buffer_add_u8(&l->command, ')');
@@ -76,7 +76,8 @@ static bool change_like(struct import_pass *p, struct bytes uids, const struct s
 		return false;
 	if (m->flags != NULL)
 		return store_difference(p, uids, '-', m->old_flags, m->flags) &&
-		       store_difference(p, uids, '+', m->flags, m->old_flags);
+		       (store_difference(p, uids, '+', m->flags, m->old_flags) ||
+		        (import_note_keyword_limit(p) && store_difference(p, uids, '+', m->flags, m->old_flags)));
 	if (!store_difference(p, uids, '+', "\\Deleted", ""))
 		return false;
 	import_link_begin(&p->user->own, "UID EXPUNGE %.*s", BYTES_FMT(uids));

@@ -158,7 +158,9 @@ struct import_pass {
 	struct map former;   /* those of an earlier UIDVALIDITY, by their UID here */
 	struct map spares;   /* by EMAILID */
 	struct map vanished; /* messages whose key is gone from the source, by EMAILID */
-	struct map flag_sets, keywords;
+	struct map flag_sets;
+	struct map keywords;    /* in lower case -> size_t: how many were found before it */
+	uint64_t keyword_limit; /* of the target, once it has refused a keyword; else 0 */
 	struct folder_files *files;
 	size_t spare_count;
 	bool is_writable, is_changed, has_excess_keywords, has_uidls;
@@ -298,6 +300,10 @@ bool import_rename_check_kept(struct import_user *u, bool has_inbox);
 /* import_scan.c: what the source's folder has. */
 bool import_examine(struct import_link *l, const char *name, struct import_status *status_r, struct fault *why);
 const char *import_flags(struct import_pass *p, struct bytes words);
+/* Whether FLAG is within what is known of the target's limit of keywords. */
+bool import_flag_fits(const struct import_pass *p, struct bytes flag);
+/* Whether the target has refused the last command for its keywords. If so, its limit is noted. */
+bool import_note_keyword_limit(struct import_pass *p);
 struct source_message *import_message_of(struct import_pass *p, uint32_t uid);
 /* Mark all of P's messages as gone from the source; undo that for those that were not listed since. */
 void import_mark_gone(struct import_pass *p);

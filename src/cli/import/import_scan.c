@@ -2,12 +2,14 @@
  * only changes are asked for. The result must add up to EXISTS, else everything is listed; and nothing counts as
  * expunged because of a list that is too short. */
 #include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "import_private.h"
 
 #include "imap_lex.h"
+#include "keywords.h"
 #include "seqset.h"
-#include "store_types.h"
 #include "user_name.h"
 #include "words.h"
 
@@ -56,12 +58,40 @@ static bool can_keep_flag(struct import_pass *p, struct bytes flag)
 	for (size_t i = 0; i < flag.n; i++)
 		ok = ok && imap_is_atom_char(flag.p[i]);
 	user_name_lower(flag, &lower);
-	if (ok && p->keywords.n < KEYWORDS_MAX)
-		(void)map_put(&p->keywords, buffer_bytes(&lower), p);
+	if (ok && p->keywords.n < KEYWORDS_DEFAULT_LIMIT && map_get(&p->keywords, buffer_bytes(&lower)) == NULL) {
+		size_t *rank = arena_alloc(&p->arena, sizeof(*rank));
+
+		*rank = p->keywords.n;
+		(void)map_put(&p->keywords, buffer_bytes(&lower), rank);
+	}
 	ok = map_get(&p->keywords, buffer_bytes(&lower)) != NULL;
 	p->has_excess_keywords |= !ok;
 	buffer_fini(&lower);
 	return ok;
+}
+
+bool import_flag_fits(const struct import_pass *p, struct bytes flag)
+{
+	struct buffer lower = { 0 };
+	const size_t *rank;
+
+	if (p->keyword_limit == 0)
+		return true;
+	user_name_lower(flag, &lower);
+	rank = map_get(&p->keywords, buffer_bytes(&lower));
+	buffer_fini(&lower);
+	return rank == NULL || *rank < p->keyword_limit;
+}
+
+bool import_note_keyword_limit(struct import_pass *p)
+{
+	const char *const key = "imap_max_keywords = ", *text = p->user->why.what, *named = strstr(text, key);
+
+	if (!import_link_said(&p->user->own, "LIMIT") || strstr(text, "keyword") == NULL)
+		return false;
+	p->keyword_limit = named != NULL ? strtoull(named + strlen(key), NULL, 10) : KEYWORD_BITS;
+	p->has_excess_keywords = true;
+	return true;
 }
 
 const char *import_flags(struct import_pass *p, struct bytes words)

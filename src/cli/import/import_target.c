@@ -312,7 +312,7 @@ static bool append_with_flags(struct import_pass *p, const struct import_body *b
 	import_link_add(l, bytes_of(p->folder->target));
 	buffer_add_str(&l->command, " (");
 	while (words_next(&flags, &flag)) {
-		if (has_keywords || flag.p[0] == '\\')
+		if (flag.p[0] == '\\' || (has_keywords && import_flag_fits(p, flag)))
 			buffer_addf(&l->command, "%.*s ", BYTES_FMT(flag));
 	}
 	l->command.n -= l->command.p[l->command.n - 1] == ' ';
@@ -326,18 +326,26 @@ static bool append_with_flags(struct import_pass *p, const struct import_body *b
 	return import_link_run(l, NULL, NULL, &p->user->why);
 }
 
+/* Keywords beyond the target's limit are left out. All are, if the folder has others that use it up. */
+static bool append_within_limit(struct import_pass *p, const struct import_body *b)
+{
+	const bool knew_limit = p->keyword_limit != 0;
+
+	if (append_with_flags(p, b, true))
+		return true;
+	if (!knew_limit && import_note_keyword_limit(p) && append_with_flags(p, b, true))
+		return true;
+	return import_note_keyword_limit(p) && append_with_flags(p, b, false);
+}
+
 bool import_target_append(struct import_pass *p, const struct import_body *b)
 {
 	struct import_user *u = p->user;
 	struct imap_response r;
 	uint64_t uid;
 
-	if (!append_with_flags(p, b, true)) {
-		if (!import_link_said(&u->own, "LIMIT") || strstr(u->why.what, "keyword") == NULL ||
-		    !append_with_flags(p, b, false))
-			return false;
-		p->has_excess_keywords = true;
-	}
+	if (!append_within_limit(p, b))
+		return false;
 	if (!imap_response_parse(import_link_response(&u->own), &r) ||
 	    !bytes_to_u64(bytes_from(r.code, bytes_rfind(r.code, ' ') + 1), UINT32_MAX, &uid))
 		return fault_set(&u->why, FAULT_CLIENT, "the backend did not return APPENDUID");

@@ -267,6 +267,24 @@ static void print_progress(const json_t *s, const json_t *m, const char *partiti
 	}
 }
 
+/* Below a member that has mail to convert. Before the format level allows it, the problems explain the wait. */
+static void print_conversion(const json_t *s, const json_t *m, const char *partition)
+{
+	const json_t *page = partition_page(m, partition);
+	const bool is_running = strcmp(json_text(page, "conversion"), "running") == 0;
+	char left[24];
+
+	(void)s;
+	if (!is_running && json_number(page, "unconverted_bytes") == 0)
+		return;
+	size_text(json_number(page, "unconverted_bytes"), left, sizeof(left));
+	(void)printf("%19s%s%s", "", partition != NULL ? partition : "", partition != NULL ? ": " : "");
+	if (is_running)
+		(void)printf("converts its mail: %s left\n", left);
+	else
+		(void)printf("waits to convert %s: %s\n", left, json_text(page, "conversion_waits_because"));
+}
+
 /* WIDTH, or the length of the longest name in LIST if that is more. */
 static int name_width(const json_t *list, int width)
 {
@@ -296,6 +314,7 @@ static void print_server(const json_t *s, struct printer *out)
 		            cell_number((uint64_t)member_sum(m, NULL, "applied")),
 		            cell_number((uint64_t)member_sum(m, NULL, "mailboxes")), text_cell(m, "imap"));
 		print_partitions(s, m, serving_master(members) != NULL ? serving_master(members) : m, print_progress);
+		print_partitions(s, m, m, print_conversion);
 	}
 }
 

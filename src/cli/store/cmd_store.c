@@ -26,7 +26,7 @@ static bool verify_partition(const struct args *a, const char *name, const struc
 	return problems == 0 ||
 	       fault_set(why, FAULT_OPERATOR,
 	                 "%s: %" PRIu64 " problems found; if only the index is damaged, stop the member and run "
-	                 "`roost rebuild`; if the journal is damaged, see \"Data is damaged\" in "
+	                 "`roost rebuild`; if the journal or a pack is damaged, see \"Data is damaged\" in "
 	                 "docs/troubleshooting.md",
 	                 o->dir, problems);
 }

@@ -1,4 +1,6 @@
 /* cmd_quarantine.c - `roost quarantine list|release|delete`. Each master is asked with XQUARANTINE. */
+#include "cmd_quarantine.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -70,10 +72,10 @@ static bool ask_for_copies(struct quarantine_run *r)
 	       masters_is_too_old(&r->why);
 }
 
-static bool read_copies(struct quarantine_run *r)
+static bool read_copies(struct quarantine_run *r, const struct config *config)
 {
 	r->end = &r->copies;
-	if (!masters_open(&r->masters, r->args->config, &r->why))
+	if (!masters_open(&r->masters, config, &r->why))
 		return false;
 	for (size_t i = 0; i < r->masters.cluster.server_count; i++) {
 		const struct cluster_server *server = &r->masters.cluster.servers[i];
@@ -94,12 +96,49 @@ static bool check_all_answered(struct quarantine_run *r)
 	                 BYTES_FMT(buffer_bytes(&r->unanswered)));
 }
 
-static int finish(struct quarantine_run *r, bool ok)
+static void end_quarantine_run(struct quarantine_run *r)
 {
 	buffer_fini(&r->unanswered);
 	arena_fini(&r->arena);
 	masters_close(&r->masters);
+}
+
+static int finish(struct quarantine_run *r, bool ok)
+{
+	end_quarantine_run(r);
 	return ok ? 0 : command_failed(&r->why);
+}
+
+/* A copy keeps the name that its owner had at the time. */
+static bool is_copy_of_user(const struct listed_copy *copy, struct bytes account, struct bytes inbox)
+{
+	const struct bytes owner = word_of(copy, "account");
+
+	return owner.n > 0 && account.n > 0 ? bytes_equal(owner, account) : names_is_in_tree(copy->root, inbox);
+}
+
+bool quarantine_check_no_copies(const struct config *config, struct bytes account, struct bytes inbox,
+                                struct fault *why)
+{
+	struct quarantine_run r = { 0 };
+	struct buffer commands = { 0 };
+	bool ok = read_copies(&r, config);
+
+	for (const struct listed_copy *c = r.copies; c != NULL; c = c->next) {
+		if (is_copy_of_user(c, account, inbox))
+			buffer_addf(&commands, "`roost quarantine delete %.*s` (on %s), ", BYTES_FMT(word_of(c, "id")),
+			            c->master->server);
+	}
+	if (commands.n > 0)
+		ok = fault_set(&r.why, FAULT_CLIENT,
+		               "the user is deleted, but mail remains in quarantine: run %.*sand repeat this command",
+		               BYTES_FMT(buffer_bytes(&commands)));
+	ok = ok && check_all_answered(&r);
+	if (!ok)
+		*why = r.why;
+	buffer_fini(&commands);
+	end_quarantine_run(&r);
+	return ok;
 }
 
 static int run_quarantine_list(const struct args *a)
@@ -120,7 +159,7 @@ static int run_quarantine_list(const struct args *a)
 	struct quarantine_run r = { .args = a };
 	char since[UTC_TEXT];
 
-	if (!read_copies(&r))
+	if (!read_copies(&r, a->config))
 		return finish(&r, false);
 	printer_list(a->out, "copies", columns);
 	printer_headings(a->out);
@@ -136,7 +175,7 @@ static int run_quarantine_list(const struct args *a)
 
 static bool find_copy(struct quarantine_run *r)
 {
-	if (!read_copies(r))
+	if (!read_copies(r, r->args->config))
 		return false;
 	for (r->copy = r->copies; r->copy != NULL; r->copy = r->copy->next) {
 		if (bytes_equal_nocase_str(word_of(r->copy, "id"), r->args->operands[0]))
@@ -307,7 +346,8 @@ const struct cli_command roost_quarantine_delete = {
 	.name = "quarantine delete",
 	.summary = "Delete a quarantined copy permanently",
 	.operands = "ID",
-	.description = "Deletes the mailboxes of the copy. The user's current mail is not affected.",
+	.description = "Deletes the mailboxes of the copy, and starts to erase them from the disks of the server's "
+	               "members. The user's current mail is not affected.",
 	.example = "roost quarantine delete 5c1e07a9b3d2",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "command.h"
+#include "purge_wait.h"
 #include "user_job.h"
 #include "user_logins.h"
 #include "user_name.h"
@@ -102,7 +103,8 @@ static int run_user_rename(const struct args *a)
 	const char *from = a->operands[0], *to = a->operands[1];
 	struct fault why;
 	const bool is_in_cluster = login_overrides_file(a->config, from);
-	const bool ok = is_login_free(a->config, from, to, &why) && user_job_run(a->config, from, to, false, &why) &&
+	const bool ok = is_login_free(a->config, from, to, &why) &&
+	                user_job_run(a->config, from, to, false, NULL, &why) &&
 	                change_login(a->config, from, to, is_in_cluster, &why);
 
 	return ok ? 0 : command_failed(&why);
@@ -112,9 +114,18 @@ static int run_user_delete(const struct args *a)
 {
 	struct fault why;
 	const bool is_in_cluster = login_overrides_file(a->config, a->operands[0]);
-	const bool ok = user_job_run(a->config, a->operands[0], NULL, args_has(a, "--purge"), &why) &&
-	                change_login(a->config, a->operands[0], NULL, is_in_cluster, &why);
+	const bool waits = args_has(a, "--wait");
+	struct purge_start start = { 0 };
+	struct buffer postponed = { 0 };
+	bool ok;
 
+	if (waits)
+		purge_wait_prepare(a->config, a->operands[0], &start);
+	ok = user_job_run(a->config, a->operands[0], NULL, args_has(a, "--purge"), &postponed, &why) &&
+	     change_login(a->config, a->operands[0], NULL, is_in_cluster, &why) &&
+	     (!waits || purge_wait(a->config, &start, buffer_bytes(&postponed), &why));
+	purge_wait_fini(&start);
+	buffer_fini(&postponed);
 	return ok ? 0 : command_failed(&why);
 }
 
@@ -146,9 +157,13 @@ const struct cli_command roost_user_delete = {
 	.operands = "NAME",
 	.description = "Deletes the user on all servers and from `users_file`. The folders are kept for "
 	               "`expunge_delay`, and `roost undelete` can restore them during that time.",
-	.example = "roost user delete fred",
+	.example = "roost user delete fred\nroost user delete fred --purge --wait",
 	.options = OPTIONS(
-		{ .name = "--purge", .help = "Do not keep anything for `roost undelete`." },
+		{ .name = "--purge", .help = "Do not keep anything for `roost undelete`, and start to erase the mail "
+		                             "from the disks of all members. The user may be deleted already." },
+		{ .name = "--wait", .needs = "--purge",
+		  .help = "Wait until all members have erased the mail. Fail if one of them is down, or if a copy "
+		          "is in quarantine." },
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_user_delete,

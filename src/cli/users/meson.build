@@ -17,6 +17,7 @@ layer_sources += files(
   'last_logins.c',
   'new_users.c',
   'new_users_csv.c',
+  'purge_wait.c',
   'user_domain.c',
   'user_job.c',
   'user_logins.c',

@@ -221,7 +221,8 @@ bool user_job_inbox(const struct config *config, const char *user, bool is_new, 
 }
 
 /* FROM and TO are INBOXes. */
-static bool run_job(const struct config *config, struct bytes from, struct bytes to, bool purges, struct fault *why)
+static bool run_job(const struct config *config, struct bytes from, struct bytes to, bool purges,
+                    struct buffer *postponed, struct fault *why)
 {
 	struct job_visit v = { .why = why };
 	bool ok;
@@ -231,6 +232,8 @@ static bool run_job(const struct config *config, struct bytes from, struct bytes
 	if (purges)
 		option_words_add(&v.options, "purge", BYTES_LIT("1"));
 	ok = visit(&v, config);
+	if (postponed != NULL)
+		buffer_add(postponed, buffer_bytes(&v.missing));
 	buffer_fini(&v.from);
 	buffer_fini(&v.to);
 	buffer_fini(&v.options);
@@ -262,8 +265,8 @@ static bool rename_in_two_steps(const struct config *config, struct bytes from, 
 	buffer_addf(&inbox, "%.*s-renaming", BYTES_FMT(to));
 	(void)names_owner(&(struct names){ 0 }, buffer_bytes(&inbox), &name);
 	(void)printf("renaming %s to %.*s, and then back\n", user, BYTES_FMT(buffer_bytes(&name)));
-	ok = run_job(config, from, buffer_bytes(&inbox), false, why) &&
-	     (run_job(config, buffer_bytes(&inbox), to, false, why) ||
+	ok = run_job(config, from, buffer_bytes(&inbox), false, NULL, why) &&
+	     (run_job(config, buffer_bytes(&inbox), to, false, NULL, why) ||
 	      fault_context(why, "run `roost user rename %.*s %s` when all servers are up; the second step failed",
 	                    BYTES_FMT(buffer_bytes(&name)), user));
 	buffer_fini(&inbox);
@@ -271,7 +274,8 @@ static bool rename_in_two_steps(const struct config *config, struct bytes from, 
 	return ok;
 }
 
-bool user_job_run(const struct config *config, const char *from, const char *to, bool purges, struct fault *why)
+bool user_job_run(const struct config *config, const char *from, const char *to, bool purges, struct buffer *postponed,
+                  struct fault *why)
 {
 	struct buffer old = { 0 }, new = { 0 };
 	/* With `virtdomains`, a user who is outside the domain can be renamed or deleted, too. */
@@ -284,7 +288,7 @@ bool user_job_run(const struct config *config, const char *from, const char *to,
 		ok = fault_set(why, FAULT_CLIENT, "the old and the new name are the same user; nothing was changed");
 	ok = ok && (keeps_name(buffer_bytes(&old), buffer_bytes(&new))
 	                    ? rename_in_two_steps(config, buffer_bytes(&old), buffer_bytes(&new), to, why)
-	                    : run_job(config, buffer_bytes(&old), buffer_bytes(&new), purges, why));
+	                    : run_job(config, buffer_bytes(&old), buffer_bytes(&new), purges, postponed, why));
 	buffer_fini(&old);
 	buffer_fini(&new);
 	return ok;

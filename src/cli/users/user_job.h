@@ -12,9 +12,11 @@
 bool user_job_inbox(const struct config *config, const char *user, bool is_new, struct buffer *to, struct fault *why);
 
 /* TO is NULL: the user is deleted; PURGES: for good, with what is kept to be had back. Prints what each server has
- * done, and which will do it later. Blocks the calling thread. False with WHY: nothing was changed, or the mupdate
- * server was lost while the servers were at it, which WHY says. */
-bool user_job_run(const struct config *config, const char *from, const char *to, bool purges, struct fault *why);
+ * done, and which will do it later; their names are appended to POSTPONED, which may be NULL. Blocks the calling
+ * thread. False with WHY: nothing was changed, or the mupdate server was lost while the servers were at it, which WHY
+ * says. */
+bool user_job_run(const struct config *config, const char *from, const char *to, bool purges, struct buffer *postponed,
+                  struct fault *why);
 /* Print those that are under way. False with WHY. */
 bool user_job_list(const struct config *config, struct printer *out, struct fault *why);
 

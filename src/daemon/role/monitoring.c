@@ -2,11 +2,13 @@
 #include "role_private.h"
 
 #include <dirent.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "alloc.h"
 #include "clock.h"
 #include "events.h"
 #include "file.h"
@@ -14,6 +16,8 @@
 #include "metric.h"
 #include "version.h"
 #include "words.h"
+
+#define STAT_MAJOR_FAULTS 12 /* the field in /proc/PID/stat */
 
 /* Set before the admin port has threads. */
 static struct {
@@ -57,6 +61,43 @@ static uint64_t open_descriptors(void)
 	return count;
 }
 
+/* The major page faults of the thread TID, if it is an event loop or a writer. */
+static uint64_t faults_of_loop(const char *tid)
+{
+	char *path = must_printf("/proc/self/task/%s/stat", tid);
+	struct buffer text = { 0 };
+	uint64_t faults = 0;
+	struct fault why;
+	int error;
+
+	if (file_read_all(path, 4096, &text, &error, &why)) {
+		struct bytes rest = bytes_from(buffer_bytes(&text), bytes_find(buffer_bytes(&text), '(')), word;
+		const bool is_loop = bytes_starts(rest, BYTES_LIT("(loop-")) ||
+		                     bytes_starts(rest, BYTES_LIT("(writer)"));
+
+		for (size_t field = 2; is_loop && words_next(&rest, &word); field++) {
+			if (field == STAT_MAJOR_FAULTS)
+				(void)bytes_to_u64(word, UINT64_MAX, &faults);
+		}
+	}
+	buffer_fini(&text);
+	free(path);
+	return faults;
+}
+
+static void add_loop_faults(struct buffer *to)
+{
+	DIR *dir = opendir("/proc/self/task");
+	uint64_t faults = 0;
+
+	if (dir == NULL)
+		return;
+	for (const struct dirent *e; (e = readdir(dir)) != NULL;)
+		faults += e->d_name[0] != '.' ? faults_of_loop(e->d_name) : 0;
+	(void)closedir(dir);
+	metric_add(to, "roost_loop_disk_waits_total", faults);
+}
+
 /* Under the names that Prometheus's own libraries use. What the system does not tell is left out. */
 static void add_process_metrics(struct buffer *to)
 {
@@ -72,6 +113,7 @@ static void add_process_metrics(struct buffer *to)
 		metric_add(to, "process_max_fds", limit.rlim_cur);
 	metric_add(to, "process_start_time_seconds", (uint64_t)monitored.started_s);
 	add_memory_metrics(to);
+	add_loop_faults(to);
 }
 
 void monitoring_finish_metrics(struct buffer *page)

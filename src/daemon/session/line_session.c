@@ -204,6 +204,8 @@ bool line_session_read(struct line_session *s)
 	if (n == in.n)
 		return false;
 	line = bytes_sub(in, 0, n > 0 && in.p[n - 1] == '\r' ? n - 1 : n);
+	if (s->state != LINE_SASL && s->class->must_wait != NULL && s->class->must_wait(s, line))
+		return false;
 	copy = bytes_to_str(line); /* a command may start TLS, which drops the input */
 	conn_consume(s->conn, n + 1);
 	line = bytes_make(copy, line.n);

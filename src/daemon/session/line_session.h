@@ -28,6 +28,8 @@ struct line_class {
 	const struct login_class *login; /* its done is line_session_login_done */
 	/* LINE is a command without its line end, as a string too; wiped afterwards. */
 	void (*command)(struct line_session *s, struct bytes line);
+	/* Whether the command LINE has to stay in the input for now; the owner then reads again later. May be NULL. */
+	bool (*must_wait)(struct line_session *s, struct bytes line);
 	/* s->identity is set, the state is LINE_COMMAND: answer. */
 	void (*logged_in)(struct line_session *s);
 	/* A login that had to wait has its answer: read on. */
@@ -83,7 +85,7 @@ void line_session_refusef(struct line_session *s, const char *fmt, ...) __attrib
 void line_session_end(struct line_session *s, const char *text);
 
 /* Read one line from the connection and do what it says: a step of the login in LINE_SASL, else a command. False: none
- * is complete, the output is full, or it was too long and the session ends. */
+ * is complete, it has to wait, the output is full, or it was too long and the session ends. */
 bool line_session_read(struct line_session *s);
 /* Pipelined commands run for one slice, and continue in the user's next turn. Call the first function before a loop
  * over commands, and the second before each command. If that returns false, on_input is called again later. */

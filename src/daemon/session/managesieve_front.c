@@ -268,6 +268,12 @@ static bool front_may_read(const struct managesieve_front *f)
 	return (f->line.state == LINE_COMMAND || f->line.state == LINE_SASL) && !conn_is_full(f->line.conn);
 }
 
+static bool front_must_wait(struct managesieve_front *f)
+{
+	return f->role->must_wait != NULL && front_has_user(f) && conn_input(f->line.conn).n > 0 &&
+	       f->role->must_wait(f);
+}
+
 static void front_run(struct line_session *line)
 {
 	struct managesieve_front *f = front_of(line);
@@ -277,7 +283,7 @@ static void front_run(struct line_session *line)
 	if (f->is_reading)
 		return;
 	f->is_reading = true;
-	while (!needs_input && front_may_read(f) && line_session_has_time(line, until))
+	while (!needs_input && front_may_read(f) && line_session_has_time(line, until) && !front_must_wait(f))
 		needs_input = !front_read(f);
 	f->is_reading = false;
 	if (f->is_eof && needs_input)
@@ -341,6 +347,13 @@ static void front_logged_in(struct line_session *line)
 }
 
 /* ---- the connection ---- */
+
+static bool front_login_must_wait(void *line, struct bytes authcid, struct bytes authzid)
+{
+	struct managesieve_front *f = front_of(line);
+
+	return f->role->login_must_wait != NULL && f->role->login_must_wait(f, authcid, authzid);
+}
 
 static void front_on_tls(struct conn *c, void *arg)
 {
@@ -414,6 +427,7 @@ void managesieve_init(struct managesieve_front *f, const struct managesieve_role
 	static const struct login_class people = { FRONT_LOGINS };
 	/* Cyrus's frontends do not answer SCRAM's last message if it comes as a challenge. */
 	static const struct login_class proxies = { FRONT_LOGINS, .has_success_data = true,
+		                                    .must_wait = front_login_must_wait,
 		                                    .daemons = LOGIN_DAEMONS_ARE_PROXIES };
 	static const struct line_class of_frontend = { FRONT_LINES, .login = &people };
 	static const struct line_class of_backend = { FRONT_LINES, .login = &proxies };

@@ -20,6 +20,10 @@ struct managesieve_role {
 	/* The connection is gone: free the session. */
 	void (*closed)(struct managesieve_front *f);
 	bool serves_frontends;
+	/* Whether the next command has to stay in the input; the role calls line.class->resume later. May be NULL. */
+	bool (*must_wait)(struct managesieve_front *f);
+	/* As must_wait() of a login_class. May be NULL. */
+	bool (*login_must_wait)(struct managesieve_front *f, struct bytes authcid, struct bytes authzid);
 };
 
 struct managesieve_front {

@@ -231,6 +231,7 @@ static void work(void *arg)
 		site_work(a);
 	if (accounts_are_ready(a)) {
 		(void)jobs_sync(a, false);
+		lost_moves_work(a);
 		inboxes_work(a);
 	}
 	release_sessions(a);

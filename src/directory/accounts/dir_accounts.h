@@ -27,10 +27,11 @@ enum admission dir_accounts_admit(struct dir_session *s, const struct mupdate_li
 
 /* Submit C, a CHANGE_JOB or CHANGE_JOB_DONE of S, after recording it in the registry. Takes C. */
 void dir_accounts_submit_job(struct dir_session *s, struct dir_change *c);
-/* Whether the owner of INBOX has an account. */
-bool dir_accounts_has_owner(struct directory *d, struct bytes inbox);
-/* Whether the move ID was lost with the directory, and its target, which may know of a commit, has yet to report. */
-bool dir_accounts_awaits_target(struct directory *d, struct bytes id);
+/* Whether the user of JOB has an account. For a purge, it may be a deleted one. */
+bool dir_accounts_has_owner(struct directory *d, const struct job *job);
+/* Whether the move ID of MAILBOX was lost with the directory, and its target, which may know of a commit, has yet to
+ * report. */
+bool dir_accounts_awaits_target(struct directory *d, struct bytes mailbox, struct bytes id);
 /* Whether INBOX is that of an active account whose home is SERVER. */
 bool dir_accounts_is_home(struct directory *d, struct bytes inbox, struct bytes server);
 /* A job was refused, so the server will rename the INBOX FROM to TO itself, or delete it if TO is empty. */

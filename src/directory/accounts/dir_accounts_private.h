@@ -53,8 +53,8 @@ struct dir_accounts {
 		struct map wanted, covered; /* single servers, likewise */
 	} scan;
 
-	struct map lost_moves; /* the target's name by the id of a move that only the registry had */
-	struct map jobs;       /* struct tracked_job by id */
+	uint64_t lost_moves_retry_ms; /* UINT64_MAX while a record is being removed */
+	struct map jobs;              /* struct tracked_job by id */
 };
 
 /* dir_accounts.c */
@@ -101,6 +101,10 @@ bool scan_has_work(const struct dir_accounts *a);
 /* Queue some checks. */
 void scan_work(struct dir_accounts *a);
 void scan_fini(struct dir_accounts *a);
+
+/* dir_lost_moves.c */
+/* Remove the record of a lost move whose servers have reported. */
+void lost_moves_work(struct dir_accounts *a);
 
 /* dir_job_sync.c */
 /* The registry has, or had, the job ID. */

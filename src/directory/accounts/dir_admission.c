@@ -1,6 +1,8 @@
 /* dir_admission.c - the commands that accounts can delay or refuse: joining, and claiming an INBOX. */
+#include "account_history.h"
 #include "dir_accounts_private.h"
 #include "dir_jobs_private.h"
+#include "job_log.h"
 #include "location.h"
 #include "missing.h"
 #include "node_line.h"
@@ -49,13 +51,12 @@ static uint64_t sync_patience(const struct dir_session *s, const struct server *
 	const bool has_job = has_logged_job(a, server),
 		   is_lost = has_had_term && (server == NULL || server->epoch == 0);
 
-	if (!is_current)
-		return has_job || is_lost ? DOUBT_PATIENCE_MS : has_had_term ? JOIN_PATIENCE_MS : 0;
-	if (!has_job || s->has_synced_registry)
+	if (is_current && s->has_synced_registry)
 		return 0;
 	/* The first copy that was compared may have been empty or old. */
-	return loop_now_ms(a->dir->loop) < a->current_since_ms + DOUBT_PATIENCE_MS ? DOUBT_PATIENCE_MS
-	                                                                           : JOIN_PATIENCE_MS;
+	if (!is_current || loop_now_ms(a->dir->loop) < a->current_since_ms + DOUBT_PATIENCE_MS)
+		return has_job || is_lost ? DOUBT_PATIENCE_MS : has_had_term ? JOIN_PATIENCE_MS : 0;
+	return has_job ? JOIN_PATIENCE_MS : 0;
 }
 
 /* A member acts on the jobs that it receives when it joins, and only the registry shows whether they are out of date.
@@ -184,13 +185,14 @@ enum admission dir_accounts_admit(struct dir_session *s, const struct mupdate_li
 	return ADMISSION_GRANTED;
 }
 
-bool dir_accounts_has_owner(struct directory *d, struct bytes inbox)
+bool dir_accounts_has_owner(struct directory *d, const struct job *job)
 {
 	struct registry_txn *t = registry_read();
 	struct buffer user = { 0 };
 	struct account account;
-	const bool has = d->accounts != NULL && inbox_owner(inbox, &user) &&
-	                 account_by_exact_name(t, buffer_bytes(&user), &account);
+	const bool has = d->accounts != NULL && inbox_owner(job->from, &user) &&
+	                 (account_by_exact_name(t, buffer_bytes(&user), &account) ||
+	                  (job_is_purge(job) && history_still_deleted(t, job->from, &account)));
 
 	buffer_fini(&user);
 	registry_end(&t);

@@ -94,6 +94,13 @@ static bool decide_update(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
+static bool decide_loss(void *arg, struct registry_txn *t, struct fault *why)
+{
+	(void)why;
+	job_log_drop_lost_move(t, ((struct job_update *)arg)->job.id);
+	return true;
+}
+
 static void continue_command(struct job_update *u, const struct fault *why)
 {
 	struct directory *d = u->accounts->dir;
@@ -128,17 +135,24 @@ static void updated(void *arg, const struct fault *why)
 	free(u);
 }
 
-static void update(struct dir_accounts *a, const struct job *job, struct bytes inbox_at, struct dir_change *next)
+static struct job_update *begin_update(struct dir_accounts *a, const struct job *job)
 {
 	struct job_update *u = must_calloc(1, sizeof(*u));
 
 	u->accounts = a;
 	u->job = job_copy(&u->arena, job);
+	track(a, job->id)->writes++;
+	return u;
+}
+
+static void update(struct dir_accounts *a, const struct job *job, struct bytes inbox_at, struct dir_change *next)
+{
+	struct job_update *u = begin_update(a, job);
+
 	u->inbox_at = arena_copy(&u->arena, inbox_at);
 	u->next = next;
 	if (next != NULL)
 		dir_session_find(a->dir, next->session)->is_awaiting_registry = true;
-	track(a, job->id)->writes++;
 	accounts_update(a, decide_update, updated, u);
 }
 
@@ -303,9 +317,7 @@ static bool sync_absent_job(struct dir_accounts *a, struct tracked_job *j, struc
 	if (!may_write(a, job->id))
 		return !is_needed;
 	if (!is_needed) {
-		free(map_put(&a->lost_moves, job->id, bytes_to_str(job->move.target)));
-		job->missing = BYTES_NONE;
-		update(a, job, BYTES_NONE, NULL);
+		accounts_update(a, decide_loss, updated, begin_update(a, job));
 		return true;
 	}
 	log_event(LOG_INFO, "directory.job.restored", LOG_BYTES("mbox", job->from), LOG_BYTES("job", job->id));
@@ -348,17 +360,6 @@ bool jobs_sync(struct dir_accounts *a, bool is_urgent)
 	return is_synced;
 }
 
-bool dir_accounts_awaits_target(struct directory *d, struct bytes id)
-{
-	const char *target = d->accounts != NULL ? map_get(&d->accounts->lost_moves, id) : NULL;
-	struct server_facts facts;
-
-	if (target == NULL)
-		return false;
-	facts = scan_server_facts(d->accounts, bytes_of(target));
-	return !facts.is_complete && !facts.is_partial;
-}
-
 void jobs_fini(struct dir_accounts *a)
 {
 	struct bytes id;
@@ -367,7 +368,4 @@ void jobs_fini(struct dir_accounts *a)
 	for (struct map_iter it = { 0 }; map_next(&a->jobs, &it, &id, &value);)
 		free(value);
 	map_fini(&a->jobs);
-	for (struct map_iter it = { 0 }; map_next(&a->lost_moves, &it, &id, &value);)
-		free(value);
-	map_fini(&a->lost_moves);
 }

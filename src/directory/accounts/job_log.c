@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "account_history.h"
 #include "change.h"
 #include "inbox_plan.h"
 #include "location.h"
@@ -126,9 +127,24 @@ static bool check_new_name(struct registry_txn *t, const struct config *config, 
 	       fault_set(why, FAULT_CLIENT, "[ALREADYEXISTS] %s", taken.what);
 }
 
+bool job_is_purge(const struct job *job)
+{
+	return job->to.n == 0 && bytes_equal_str(option_words_find(job->options, "purge"), "1");
+}
+
+/* A purge of a name that nobody has is for the last account that was deleted with it. */
+static struct account *account_of_job(struct registry_txn *t, const struct job *job, struct bytes inbox_at,
+                                      struct account *a)
+{
+	if (find_or_adopt(t, owner_of(t, job->from), inbox_at, a) != NULL)
+		return a;
+	return job_is_purge(job) && history_still_deleted(t, job->from, a) ? a : NULL;
+}
+
 static void delete_account(struct registry_txn *t, struct account *a, bool purges)
 {
-	account_set_state(t, a, ACCOUNT_DELETED);
+	if (a->state != ACCOUNT_DELETED)
+		account_set_state(t, a, ACCOUNT_DELETED);
 	account_unmark_missing(t, a);
 	if (purges && registry_get(t, LOGIN_RECORDS, bytes_of(a->id)) != NULL)
 		registry_remove(t, LOGIN_RECORDS, bytes_of(a->id));
@@ -140,7 +156,7 @@ static void delete_account(struct registry_txn *t, struct account *a, bool purge
 static bool change_account(struct registry_txn *t, const struct config *config, struct job *job, struct bytes inbox_at,
                            struct fault *why)
 {
-	struct account account, *a = find_or_adopt(t, owner_of(t, job->from), inbox_at, &account);
+	struct account account, *a = account_of_job(t, job, inbox_at, &account);
 	struct change change = change_of_user(t, job, a);
 	struct buffer options = { 0 };
 
@@ -149,7 +165,7 @@ static bool change_account(struct registry_txn *t, const struct config *config, 
 	if (a != NULL && job->to.n > 0)
 		account_set_name(t, a, owner_of(t, job->to));
 	else if (a != NULL)
-		delete_account(t, a, bytes_equal_str(option_words_find(job->options, "purge"), "1"));
+		delete_account(t, a, job_is_purge(job));
 	change.kind = job->to.n > 0 ? CHANGE_RENAME : CHANGE_DELETE;
 	change.new_mailbox = registry_copy(t, job->to);
 	change_add(t, &change);
@@ -248,6 +264,21 @@ void job_log_advance(struct registry_txn *t, const struct job *job)
 	next.missing = buffer_bytes(&missing);
 	store(t, &next);
 	buffer_fini(&missing);
+}
+
+void job_log_drop_lost_move(struct registry_txn *t, struct bytes id)
+{
+	struct job job;
+	json_t *r;
+
+	if (job_log_find(t, id, &job) != JOB_OPEN || job.move.is_moved)
+		return;
+	r = registry_edit(t, LOST_MOVE_RECORDS, id);
+	registry_set_text(r, "mailbox", job.from);
+	registry_set_text(r, "source", job.move.source);
+	registry_set_text(r, "target", job.move.target);
+	job.missing = BYTES_NONE;
+	store(t, &job);
 }
 
 /* Moves that their target reports again. */

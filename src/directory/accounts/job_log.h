@@ -8,7 +8,8 @@
 #include "job_record.h"
 #include "registry_txn.h"
 
-#define JOB_RECORDS "job/" /* by the job's id */
+#define JOB_RECORDS "job/"             /* by the job's id */
+#define LOST_MOVE_RECORDS "lost-move/" /* by the job's id: { "mailbox", "source", "target" } */
 
 enum job_log_state { JOB_UNLOGGED, JOB_OPEN, JOB_FINISHED };
 
@@ -17,6 +18,8 @@ enum job_log_state job_log_find(struct registry_txn *t, struct bytes id, struct 
 /* The open job that concerns USER. */
 bool job_log_find_by_user(struct registry_txn *t, struct bytes user, struct job *job_r);
 
+/* Whether JOB deletes a user and keeps nothing. */
+bool job_is_purge(const struct job *job);
 /* Rises when a move commits, and again when it is reversed. */
 unsigned job_stage(const struct job *job);
 /* Whether every server that A waits for is one that B waits for. */
@@ -31,6 +34,8 @@ bool job_log_begin(struct registry_txn *t, const struct config *config, const st
 bool job_log_is_behind(struct registry_txn *t, const struct job *job);
 /* In an update: record the commit of a move, and the servers that have finished. */
 void job_log_advance(struct registry_txn *t, const struct job *job);
+/* In an update: end the move ID, which the directory has lost, and record that its target may know of a commit. */
+void job_log_drop_lost_move(struct registry_txn *t, struct bytes id);
 
 enum move_report {
 	MOVE_REPORT_UNDECIDED,

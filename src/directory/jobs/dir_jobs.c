@@ -176,7 +176,7 @@ static const char *refusal(struct dir_session *s, const struct job *job)
 		return arena_printf(&s->arena, "[UNAVAILABLE] the user's server %s has not reported its mailboxes yet",
 		                    home->name);
 	if (!dir_has_mailboxes(d, job->from, BYTES_NONE, job->missing, &is_elsewhere, &is_ok) && is_ok &&
-	    !dir_accounts_has_owner(d, job->from))
+	    !dir_accounts_has_owner(d, job))
 		return "[NONEXISTENT] there is no such user";
 	if (is_elsewhere)
 		return "[XOLD] a mailbox of the user is on a server that does not know such jobs";
@@ -206,12 +206,12 @@ const char *dir_job_id(struct arena *a)
 	return arena_printf(a, "%016llx", (unsigned long long)id);
 }
 
-static bool is_account_only(struct directory *d, struct bytes inbox)
+static bool is_account_only(struct directory *d, const struct job *job)
 {
 	bool is_ok;
 
-	return dir_accounts_has_owner(d, inbox) && !dir_has_mailboxes(d, inbox, BYTES_NONE, BYTES_NONE, NULL, &is_ok) &&
-	       is_ok;
+	return dir_accounts_has_owner(d, job) &&
+	       !dir_has_mailboxes(d, job->from, BYTES_NONE, BYTES_NONE, NULL, &is_ok) && is_ok;
 }
 
 void dir_job_begin(struct dir_session *s, const struct mupdate_line *line)
@@ -232,7 +232,7 @@ void dir_job_begin(struct dir_session *s, const struct mupdate_line *line)
 		no = "these are not the INBOXes of two users";
 	else if (request.n > 0 && bytes_has_word(buffer_bytes(&s->dir->jobs.done), request))
 		no = "[XDONE] it was done";
-	else if ((old = participants(s->dir, !is_account_only(s->dir, job.from), &missing)) != NULL)
+	else if ((old = participants(s->dir, !is_account_only(s->dir, &job), &missing)) != NULL)
 		no = arena_printf(&s->arena, "[XOLD] %s does not know such jobs", old);
 	else {
 		job.missing = buffer_bytes(&missing);

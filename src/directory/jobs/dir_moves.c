@@ -312,7 +312,7 @@ void dir_move_thaw(struct dir_session *s, const struct mupdate_line *line)
 		return;
 	if (o != NULL && o->job.move.is_moved && !bytes_equal(o->job.id, c->job.id))
 		no = "[XMOVED] the mailboxes are another server's";
-	else if (dir_accounts_awaits_target(s->dir, c->job.id))
+	else if (dir_accounts_awaits_target(s->dir, c->job.from, c->job.id))
 		no = "[UNAVAILABLE] the target has yet to report whether the move has committed";
 	if (no != NULL) {
 		dir_answer(s, line->tag, "NO", no);

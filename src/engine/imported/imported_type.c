@@ -81,7 +81,7 @@ static bool read_start(const struct repairing *r, const struct message *m, struc
 	struct body_handle body;
 	struct fault why;
 
-	return body_find(r->view, m->body, &body, &why) == BODY_OK &&
+	return body_of(r->view, m, &body, &why) == BODY_OK &&
 	       body_read_blocking(&body, (struct body_range){ 0, GUESS_BYTES }, to, &why) == BODY_OK;
 }
 

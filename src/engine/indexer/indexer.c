@@ -28,10 +28,6 @@
 /* Names read through one view. */
 #define NAMES_PIECE 200
 
-/* More texts than this many times what is alive: the file is rebuilt. */
-#define GONE_FACTOR 2
-#define GONE_MIN 1000
-
 /* Sleep for at most MS, or until there is something new; while it GATHERS, commits do not count. False: the end. */
 static bool sleep_until_changed(struct indexer *ix, uint64_t ms, bool gathers)
 {
@@ -79,7 +75,8 @@ static bool take_all(struct indexer *ix)
 			ok = batch_take_mailbox(ix, ids[i]);
 	}
 	buffer_fini(&from);
-	return ok && batch_flush(ix);
+	/* The index may also have mailboxes that are gone. */
+	return ok ? tidy_mailboxes(ix, batch_take_mailbox) : batch_abandon(ix);
 }
 
 static bool take_dirty(struct indexer *ix, struct map *dirty)
@@ -98,32 +95,16 @@ static bool take_dirty(struct indexer *ix, struct map *dirty)
 	return ok && batch_flush(ix);
 }
 
-/* How many bodies the member has. False: not to be had now. */
-static bool count_bodies(struct indexer *ix, uint64_t *count_r)
-{
-	struct fault ignored;
-	struct store_view *v = store_view_open(ix->store, &ignored);
-
-	if (v == NULL)
-		return false;
-	*count_r = store_view_bodies(v);
-	store_view_close(&v);
-	return true;
-}
-
-/* It has everything: for the first time it is told, and is what is asked from now on. */
+/* All mail is indexed. A new file is marked as complete, and replaces the old one. */
 static void caught_up(struct indexer *ix)
 {
-	uint64_t bodies;
 	struct fault why;
 	enum fulltext_result result;
 
 	atomic_store(&ix->state, INDEXER_CURRENT);
-	if (fulltext_fact(ix->text, FULLTEXT_CURRENT) != 0 || !count_bodies(ix, &bodies))
+	if (fulltext_fact(ix->text, FULLTEXT_CURRENT) != 0)
 		return;
-	(void)(fulltext_begin(ix->text) && fulltext_set_fact(ix->text, FULLTEXT_TEXTS, fulltext_texts(ix->text)) &&
-	       fulltext_set_fact(ix->text, FULLTEXT_BODIES, bodies) &&
-	       fulltext_set_fact(ix->text, FULLTEXT_CURRENT, 1));
+	(void)(fulltext_begin(ix->text) && fulltext_set_fact(ix->text, FULLTEXT_CURRENT, 1));
 	result = fulltext_end(ix->text, true, &why);
 	if (result != FULLTEXT_OK) {
 		files_failed(ix, result, &why);
@@ -134,40 +115,28 @@ static void caught_up(struct indexer *ix)
 	          LOG_U64("octets", files_bytes(ix)), LOG_NS("dur", clock_mono_ns() - ix->began_ns));
 }
 
-/* What is expunged stays in the file. As many texts as there were for a body when all of them were alive are expected.
- */
-static bool has_too_many(struct indexer *ix)
+/* Start a new file if that is wanted. False: there is no file. */
+static bool prepare_file(struct indexer *ix)
 {
-	uint64_t texts = fulltext_fact(ix->text, FULLTEXT_TEXTS), bodies = fulltext_fact(ix->text, FULLTEXT_BODIES);
-	uint64_t now;
-	double alive;
-
-	if (fulltext_texts(ix->text) < GONE_MIN || fulltext_fact(ix->text, FULLTEXT_CURRENT) == 0 ||
-	    !count_bodies(ix, &now))
-		return false;
-	alive = (double)now * (texts > bodies && bodies > 0 ? (double)texts / (double)bodies : 1);
-	return (double)fulltext_texts(ix->text) > GONE_FACTOR * alive + GONE_MIN;
-}
-
-/* One round. */
-static void run_round(struct indexer *ix)
-{
-	lsn_t through = store_applied_lsn(ix->store);
-	struct map dirty;
-	bool wants_scan, ok;
 	enum rebuild rebuild;
 
 	(void)pthread_mutex_lock(&ix->lock);
 	rebuild = ix->wants_rebuild;
 	(void)pthread_mutex_unlock(&ix->lock);
-	if (rebuild == REBUILD_NOT && (files_take_request(ix) || (ix->text != NULL && has_too_many(ix))))
+	if (rebuild == REBUILD_NOT && files_take_request(ix))
 		rebuild = REBUILD_ASKED;
 	if (rebuild != REBUILD_NOT)
 		files_rebuild(ix, rebuild == REBUILD_ASKED);
-	else if (ix->text == NULL) /* of what is there nobody knows by now which history it is of */
+	else if (ix->text == NULL) /* the history of an existing file is no longer known */
 		files_rebuild(ix, true);
-	if (ix->text == NULL)
-		return;
+	return ix->text != NULL;
+}
+
+static bool take_changes(struct indexer *ix)
+{
+	struct map dirty;
+	bool wants_scan, ok;
+
 	(void)pthread_mutex_lock(&ix->lock);
 	wants_scan = ix->wants_scan;
 	ix->wants_scan = false;
@@ -178,17 +147,49 @@ static void run_round(struct indexer *ix)
 		atomic_store(&ix->state, INDEXER_BEHIND);
 	ok = (!wants_scan || take_all(ix)) && take_dirty(ix, &dirty);
 	map_fini(&dirty);
-	if (!ok) {
-		if (ix->not_before_ms <= clock_mono_ms())
-			files_rest(ix);
-		(void)pthread_mutex_lock(&ix->lock);
-		ix->wants_scan = true;
-		(void)pthread_mutex_unlock(&ix->lock);
+	return ok;
+}
+
+static void round_failed(struct indexer *ix)
+{
+	if (ix->not_before_ms <= clock_mono_ms())
+		files_rest(ix);
+	(void)pthread_mutex_lock(&ix->lock);
+	ix->wants_scan = true;
+	(void)pthread_mutex_unlock(&ix->lock);
+}
+
+/* The erasure comes first, because it may succeed while indexing fails. Only its own failure costs the index. */
+static bool begin_round(struct indexer *ix)
+{
+	if (files_are_stalled(ix))
+		atomic_store(&ix->state, INDEXER_BEHIND);
+	if (prepare_file(ix) && tidy_erase(ix))
+		return true;
+	if (files_are_stalled(ix))
+		tidy_erase_by_force(ix);
+	return false;
+}
+
+static void run_round(struct indexer *ix)
+{
+	uint64_t compactions;
+	lsn_t through;
+
+	(void)pthread_mutex_lock(&ix->lock);
+	compactions = ix->compactions;
+	(void)pthread_mutex_unlock(&ix->lock);
+	through = store_applied_lsn(ix->store);
+	if (!begin_round(ix) || !take_changes(ix) || (compactions > ix->compacted && !tidy_compact(ix))) {
+		round_failed(ix);
 		return;
 	}
 	backoff_reset(&ix->backoff);
 	caught_up(ix);
 	atomic_store(&ix->through, through);
+	(void)pthread_mutex_lock(&ix->lock);
+	ix->compacted = compactions;
+	(void)pthread_mutex_unlock(&ix->lock);
 }
 
 /* Whether there is something to do now; else for how long there is not. */
@@ -198,7 +199,8 @@ static bool has_work(struct indexer *ix, uint64_t *rest_ms_r)
 	bool has;
 
 	(void)pthread_mutex_lock(&ix->lock);
-	has = ix->wants_scan || ix->dirty.n > 0 || ix->wants_rebuild != REBUILD_NOT || ix->text == NULL;
+	has = ix->wants_scan || ix->dirty.n > 0 || ix->wants_rebuild != REBUILD_NOT || ix->text == NULL ||
+	      ix->erased < ix->erase_to || ix->compacted < ix->compactions;
 	(void)pthread_mutex_unlock(&ix->lock);
 	*rest_ms_r = POLL_MS;
 	if (has && now < ix->not_before_ms) {
@@ -227,25 +229,31 @@ static void *indexer_main(void *arg)
 		}
 		(void)sleep_until_changed(ix, ms, works);
 	}
-	batch_drop(ix);
 	free(request);
 	return NULL;
 }
 
-/* Whether the file is of a history that this one goes on from. On the writer's thread, or before there is one. */
+/* Whether the journal has the entry on which the file depends. On the writer's thread, or before there is one. */
 static bool is_of_this_history(struct indexer *ix)
 {
 	return ix->lsn == 0 || (ix->epoch != 0 && store_epoch_at(ix->store, ix->lsn) == ix->epoch);
 }
 
+static bool has_other_converter(const struct indexer *ix)
+{
+	return ix->lsn != 0 &&
+	       fulltext_fact(ix->text, FULLTEXT_CONVERTER) != attachment_texts_signature(ix->attachments);
+}
+
 struct indexer *indexer_start(struct store *store, const char *partition_dir, const struct mime_limits *limits,
-                              struct fault *why)
+                              struct attachment_texts *attachments, struct fault *why)
 {
 	struct indexer *ix = must_calloc(1, sizeof(*ix));
 	pthread_condattr_t monotonic;
 
 	ix->store = store;
 	ix->limits = limits;
+	ix->attachments = attachments;
 	ix->dir = must_printf("%s/search", partition_dir);
 	ix->told = INDEXER_CURRENT;
 	(void)pthread_mutex_init(&ix->history, NULL);
@@ -256,8 +264,12 @@ struct indexer *indexer_start(struct store *store, const char *partition_dir, co
 	(void)pthread_condattr_destroy(&monotonic);
 	batch_open(ix);
 	files_open(ix);
-	if (ix->text != NULL && !is_of_this_history(ix))
+	if (ix->text != NULL && has_other_converter(ix)) {
 		files_rebuild(ix, false);
+		attachment_texts_erase(attachments, 1);
+	} else if (ix->text != NULL && !is_of_this_history(ix)) {
+		files_rebuild(ix, false);
+	}
 	if (thread_start(&ix->thread, "indexer", indexer_main, ix, why))
 		return ix;
 	ix->is_stopping = true;
@@ -297,7 +309,7 @@ void indexer_changed(struct indexer *ix, const struct store_changes *changes)
 	(void)pthread_mutex_lock(&ix->lock);
 	is_first = ix->dirty.n == 0;
 	for (size_t i = 0; !ix->wants_scan && i < changes->n; i++) {
-		if ((changes->of[i].what & STORE_CHANGE_MESSAGES) != 0)
+		if ((changes->of[i].what & (STORE_CHANGE_MESSAGES | STORE_CHANGE_CREATED | STORE_CHANGE_DELETED)) != 0)
 			(void)map_put_u64(&ix->dirty, changes->of[i].mailbox, ix);
 	}
 	if (ix->dirty.n > DIRTY_MAX) {
@@ -318,6 +330,7 @@ void indexer_replaced(struct indexer *ix)
 	is_same = is_of_this_history(ix);
 	(void)pthread_mutex_lock(&ix->lock);
 	ix->wants_scan = true;
+	ix->erase_to = ix->erasing = ix->erased = 0;
 	if (!is_same) {
 		ix->wants_rebuild = REBUILD_DAMAGED;
 		ix->serving = 0;
@@ -342,7 +355,7 @@ static const char *state_name(struct indexer *ix)
 	return "";
 }
 
-/* Entries that may have brought what is not in. */
+/* The number of entries whose messages may not be indexed yet. */
 static uint64_t lag(struct indexer *ix)
 {
 	uint64_t applied = store_applied_lsn(ix->store), through = atomic_load(&ix->through);

@@ -1,9 +1,8 @@
-/* indexer.h - the search index of a member: made by a thread of its own as messages come, asked by sessions.
+/* indexer.h - a member's search index. A thread of its own adds new messages, and sessions query it.
  *
- * It is derived, and no promise: what it has not taken in, cannot be asked for, or is damaged, is looked for without
- * it, with the same results. It lives in SEARCH below the partition's directory, which may be removed while the member
- * is stopped. The thread has the lowest priority, reads through views, holds one message and some MiB of text at a
- * time, and waits for nobody; nobody waits for it. */
+ * The index is derived data: messages that it lacks are searched without it, with the same results. It is stored in
+ * "search" below the partition's directory, which may be removed while the member is stopped. The thread has the lowest
+ * priority, reads through views and holds one message at a time. No delivery or search waits for it. */
 #ifndef ROOST_INDEXER_INDEXER_H
 #define ROOST_INDEXER_INDEXER_H
 
@@ -12,32 +11,53 @@
 #include "mime.h"
 #include "store.h"
 
+struct attachment_texts;
 struct indexer;
 
-/* Begin. STORE is open and nobody writes it yet; it and LIMITS are lent until indexer_stop(). NULL with WHY only if
- * there can be no thread: what is wrong with the files is logged and repaired. */
+/* STORE is open and has no writer yet. It, LIMITS and ATTACHMENTS are borrowed until indexer_stop(). NULL with WHY only
+ * if the thread cannot be started; problems with the files are logged and repaired. */
 struct indexer *indexer_start(struct store *store, const char *partition_dir, const struct mime_limits *limits,
-                              struct fault *why);
+                              struct attachment_texts *attachments, struct fault *why);
 /* The member and all sessions have ended. NULL is allowed. */
 void indexer_stop(struct indexer **ix);
 
-/* These mailboxes were changed by a commit. On the writer's thread, as the next. */
+/* Remove the index of a partition that has no indexer, because nothing would erase mail from it. */
+void indexer_remove_files(const char *partition_dir);
+
+/* These mailboxes were changed by a commit. Writer thread. */
 void indexer_changed(struct indexer *ix, const struct store_changes *changes);
-/* Entries that were applied may have been taken back, or the partition was replaced: what was taken in of others is let
- * go of. */
+/* Applied entries may have been dropped, or the partition was replaced. The index is rebuilt if it depends on such
+ * entries. Writer thread. */
 void indexer_replaced(struct indexer *ix);
 
-/* One string of a search, folded (mime_fold_key()), and what holds it. */
+/* Erase everything that was derived from messages and mailboxes that were gone at LSN, which has been applied: from the
+ * file, its free pages and its log. It returns immediately, and the indexer retries until it has succeeded. Repeating a
+ * request costs nothing, but each higher LSN costs a lookup for every mailbox. Any thread, as the next three. */
+void indexer_erase(struct indexer *ix, lsn_t lsn);
+/* The highest LSN for which that is done. It is 0 after a start or a replacement, so repeat the request then. */
+lsn_t indexer_erased(struct indexer *ix);
+
+/* Index all mail that has been applied, drop what is gone, merge each mailbox's filters and release the free space. It
+ * returns immediately. */
+void indexer_compact(struct indexer *ix);
+struct indexer_progress {
+	bool is_done;         /* all requests so far are complete */
+	bool is_stalled;      /* the disk is full or has failed; the indexer keeps trying */
+	uint64_t done, total; /* messages */
+	uint64_t bytes;       /* of the index's files */
+};
+struct indexer_progress indexer_compact_progress(struct indexer *ix);
+
+/* One string of a search, folded (mime_fold_key()), and the messages that may contain it. */
 struct indexer_key {
 	struct bytes key;          /* fulltext_may_ask() */
 	unsigned kinds;            /* where it is looked for: enum fulltext_kind */
-	bool is_known;             /* else: nothing is known of it */
-	struct fulltext_hits hits; /* bodies; the caller frees */
+	bool is_known;             /* false: the index has no answer */
+	struct fulltext_hits hits; /* the caller frees them */
 };
-/* Ask for KEYS in MAILBOX, each at most LIMIT hits. The answers hold for messages below UID *next_r: who has a body
- * that is not among a key's hits does not hold the key in texts of those kinds, which are what SEARCH TEXT looks at
- * beside BODY, and BODY. 0: nothing is known. Blocks: a pool thread. */
-void indexer_ask(struct indexer *ix, mailbox_id_t mailbox, struct indexer_key *keys, size_t count, size_t limit,
+/* Look up KEYS in RANGE. A message below UID *next_r that is not among a known key's hits does not contain the key in
+ * the parts of its kinds. It blocks, so call it on a pool thread. */
+void indexer_ask(struct indexer *ix, const struct fulltext_range *range, struct indexer_key *keys, size_t count,
                  uint32_t *next_r);
 
 /* Append members of a JSON object / Prometheus lines. Any thread. */

@@ -33,18 +33,18 @@ static void give_back_reader(struct indexer *ix, struct fulltext_reader *r, uint
 	fulltext_reader_close(&r);
 }
 
-static enum fulltext_result ask_reader(struct fulltext_reader *r, mailbox_id_t mailbox, struct indexer_key *keys,
-                                       size_t count, size_t limit, uint32_t *next_r, struct fault *why)
+static enum fulltext_result ask_reader(struct fulltext_reader *r, const struct fulltext_range *range,
+                                       struct indexer_key *keys, size_t count, uint32_t *next_r, struct fault *why)
 {
-	struct fulltext_mailbox m;
-	enum fulltext_result result = fulltext_read_begin(r, mailbox, &m, why);
+	uint32_t next;
+	enum fulltext_result result = fulltext_read_begin(r, range->mailbox, &next, why);
 
-	for (size_t i = 0; result == FULLTEXT_OK && m.next > 1 && i < count; i++) {
-		result = fulltext_find(r, m.scope, keys[i].kinds, keys[i].key, limit, &keys[i].hits, why);
+	for (size_t i = 0; result == FULLTEXT_OK && next > 1 && i < count; i++) {
+		result = fulltext_find(r, range, keys[i].kinds, keys[i].key, &keys[i].hits, why);
 		keys[i].is_known = result == FULLTEXT_OK && !keys[i].hits.is_over;
 	}
 	fulltext_read_end(r);
-	*next_r = result == FULLTEXT_OK ? m.next : 0;
+	*next_r = result == FULLTEXT_OK && next > 1 ? next : 0;
 	return result;
 }
 
@@ -78,7 +78,7 @@ static void ask_failed(struct indexer *ix, uint64_t number, bool is_useless, con
 		log_event(LOG_WARNING, "search.index.damaged", LOG_FAULT(why));
 }
 
-void indexer_ask(struct indexer *ix, mailbox_id_t mailbox, struct indexer_key *keys, size_t count, size_t limit,
+void indexer_ask(struct indexer *ix, const struct fulltext_range *range, struct indexer_key *keys, size_t count,
                  uint32_t *next_r)
 {
 	uint64_t number;
@@ -97,7 +97,7 @@ void indexer_ask(struct indexer *ix, mailbox_id_t mailbox, struct indexer_key *k
 		free(path);
 	}
 	if (result == FULLTEXT_OK)
-		result = ask_reader(r, mailbox, keys, count, limit, next_r, &why);
+		result = ask_reader(r, range, keys, count, next_r, &why);
 	if (result == FULLTEXT_OK) {
 		(void)atomic_fetch_add(&ix->answered, *next_r > 0);
 		give_back_reader(ix, r, number);

@@ -38,7 +38,7 @@ static void remove_file(const struct indexer *ix, uint64_t number)
 	}
 }
 
-/* Remove all but NUMBER; the highest one that there is. */
+/* Remove all files but NUMBER, unless ONLY_LOOK. Returns the highest number that was found. */
 static uint64_t remove_others(const struct indexer *ix, uint64_t number, bool only_look)
 {
 	DIR *d = opendir(ix->dir);
@@ -76,8 +76,13 @@ uint64_t files_bytes(const struct indexer *ix)
 bool files_take_request(struct indexer *ix)
 {
 	char *path = must_printf("%s/" REQUEST, ix->dir);
-	bool is_there = unlink(path) == 0;
+	bool is_there = access(path, F_OK) == 0;
 
+	if (is_there) {
+		attachment_texts_clear(ix->attachments, &ix->is_ending);
+		text_reader_forget(ix->reader);
+		is_there = !atomic_load(&ix->is_ending) && unlink(path) == 0;
+	}
 	free(path);
 	return is_there;
 }
@@ -91,17 +96,20 @@ static void drop_readers(struct indexer *ix)
 /* With the lock. */
 void files_set_serving(struct indexer *ix, uint64_t number)
 {
-	if (ix->serving != number)
+	if (ix->serving != number || number == 0)
 		drop_readers(ix);
 	ix->serving = number;
 }
 
 static void note_opened(struct indexer *ix, bool keeps_serving)
 {
-	(void)pthread_mutex_lock(&ix->history);
-	ix->lsn = fulltext_fact(ix->text, FULLTEXT_LSN);
-	ix->epoch = fulltext_fact(ix->text, FULLTEXT_EPOCH);
-	(void)pthread_mutex_unlock(&ix->history);
+	/* While the old file serves, a change of the history is still judged by its LSN. */
+	if (!keeps_serving) {
+		(void)pthread_mutex_lock(&ix->history);
+		ix->lsn = fulltext_fact(ix->text, FULLTEXT_LSN);
+		ix->epoch = fulltext_fact(ix->text, FULLTEXT_EPOCH);
+		(void)pthread_mutex_unlock(&ix->history);
+	}
 	(void)pthread_mutex_lock(&ix->lock);
 	ix->wants_scan = true;
 	if (!keeps_serving)
@@ -117,8 +125,9 @@ static void open_new(struct indexer *ix, bool keeps_serving)
 	struct fault why;
 	enum fulltext_result result;
 	char *path;
+	const uint64_t highest = remove_others(ix, 0, true);
 
-	ix->number = remove_others(ix, 0, true) + 1;
+	ix->number = (highest > ix->number ? highest : ix->number) + 1;
 	path = files_path(ix, ix->number);
 	result = file_make_dirs(ix->dir, 0700, &why) ? fulltext_open(path, &ix->text, &why) : FULLTEXT_FAILED;
 	free(path);
@@ -147,6 +156,8 @@ void files_open(struct indexer *ix)
 	if (result == FULLTEXT_DAMAGED) {
 		log_event(LOG_WARNING, "search.index.damaged", LOG_FAULT(&why));
 		(void)atomic_fetch_add(&ix->failures, 1);
+	}
+	if (result == FULLTEXT_DAMAGED || result == FULLTEXT_OUTDATED) {
 		files_rebuild(ix, false);
 		return;
 	}
@@ -183,9 +194,30 @@ void files_rebuild(struct indexer *ix, bool keeps_serving)
 void files_serve(struct indexer *ix)
 {
 	(void)pthread_mutex_lock(&ix->lock);
-	files_set_serving(ix, ix->number);
+	if (ix->wants_rebuild != REBUILD_DAMAGED)
+		files_set_serving(ix, ix->number);
 	(void)pthread_mutex_unlock(&ix->lock);
 	(void)remove_others(ix, ix->number, false);
+}
+
+bool files_discard(struct indexer *ix)
+{
+	(void)pthread_mutex_lock(&ix->lock);
+	files_set_serving(ix, 0);
+	(void)pthread_mutex_unlock(&ix->lock);
+	fulltext_close(&ix->text);
+	(void)remove_others(ix, 0, false);
+	atomic_store(&ix->texts, 0);
+	atomic_store(&ix->bytes, 0);
+	return remove_others(ix, 0, true) == 0;
+}
+
+void indexer_remove_files(const char *partition_dir)
+{
+	const struct indexer ix = { .dir = must_printf("%s/search", partition_dir) };
+
+	(void)remove_others(&ix, 0, false);
+	free(ix.dir);
 }
 
 void files_close(struct indexer *ix)
@@ -201,6 +233,23 @@ void files_rest(struct indexer *ix)
 	if (ix->backoff.first_ms == 0)
 		backoff_init(&ix->backoff, RETRY_FIRST_MS, RETRY_LAST_MS);
 	ix->not_before_ms = now + backoff_failed(&ix->backoff, now);
+}
+
+bool files_need_rebuild(struct indexer *ix)
+{
+	bool needs;
+
+	(void)pthread_mutex_lock(&ix->lock);
+	needs = ix->wants_rebuild == REBUILD_DAMAGED;
+	(void)pthread_mutex_unlock(&ix->lock);
+	return needs;
+}
+
+bool files_are_stalled(struct indexer *ix)
+{
+	const int state = atomic_load(&ix->state);
+
+	return state == INDEXER_FULL || state == INDEXER_FAILED;
 }
 
 void files_failed(struct indexer *ix, enum fulltext_result result, const struct fault *why)

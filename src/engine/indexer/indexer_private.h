@@ -5,7 +5,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "attachment_text.h"
 #include "backoff.h"
+#include "body.h"
 #include "indexer.h"
 #include "map.h"
 #include "store_view.h"
@@ -13,61 +15,97 @@
 enum { READERS_KEPT = 4 };
 
 enum indexer_state {
-	INDEXER_BEHIND, /* it has not had everything yet, or is told of more */
+	INDEXER_BEHIND, /* some messages are not indexed yet */
 	INDEXER_CURRENT,
-	INDEXER_FULL, /* the disk is */
+	INDEXER_FULL, /* the disk is full */
 	INDEXER_FAILED,
 };
 
 /* Why the index is to be rebuilt. */
 enum rebuild {
 	REBUILD_NOT,
-	REBUILD_ASKED,   /* by an operator, or for what is gone from it: what is there serves meanwhile */
-	REBUILD_DAMAGED, /* or of another history: it does not */
+	REBUILD_ASKED,   /* by an operator: the old file serves meanwhile */
+	REBUILD_DAMAGED, /* or of another history: the old file is not used */
 };
 
 struct indexer {
 	struct store *store;
 	const struct mime_limits *limits;
+	struct attachment_texts *attachments;
 	char *dir;
 	pthread_t thread;
 
 	pthread_mutex_t history; /* guards the next three; held while a batch is committed, and taken before LOCK */
-	uint64_t generation;     /* grows when the history is another */
-	lsn_t lsn;               /* what the file is of, as committed: FULLTEXT_LSN and _EPOCH */
+	uint64_t generation;     /* grows when entries may have been dropped */
+	lsn_t lsn;               /* FULLTEXT_LSN and FULLTEXT_EPOCH, as committed */
 	epoch_t epoch;
 
-	pthread_mutex_t lock; /* guards what is here; held for moments, as the writer takes it */
+	pthread_mutex_t lock; /* guards this group; held briefly, because the writer takes it */
 	pthread_cond_t wake;
 	bool is_stopping, wants_scan;
 	bool is_gathering; /* it rests after a round, and a commit does not wake it */
 	enum rebuild wants_rebuild;
+	lsn_t erase_to, erasing, erased;            /* requested, under way, and done; all 0 when the history changes */
+	uint64_t compactions, compacted;            /* requests, and those that are done */
 	struct map dirty;                           /* mailbox id -> something */
 	uint64_t serving;                           /* number of the file that is asked; 0: none */
 	struct fulltext_reader *idle[READERS_KEPT]; /* of that file */
 
 	/* The thread's own. */
-	struct fulltext *text;  /* NULL: cannot be opened now */
-	uint64_t number;        /* of its file */
-	struct batch *batch;    /* indexer_batch.c */
-	uint64_t not_before_ms; /* after a failure */
+	struct fulltext *text;      /* NULL: cannot be opened now */
+	uint64_t number;            /* of its file */
+	struct batch *batch;        /* indexer_batch.c */
+	struct text_reader *reader; /* indexer_text.c */
+	uint64_t not_before_ms;     /* after a failure */
 	struct backoff backoff;
 	uint64_t began_ns;       /* of a file's first filling */
 	enum indexer_state told; /* the last that was logged of FULL and FAILED, else CURRENT */
 
 	atomic_int state;
 	atomic_bool is_ending;
-	atomic_uint_fast64_t through; /* all that was applied up to this LSN is in */
+	atomic_uint_fast64_t through; /* everything up to this LSN is indexed */
 	atomic_uint_fast64_t texts, bytes, asked, answered, failures, rebuilds;
+	atomic_uint_fast64_t compacted_texts; /* by the current compaction */
 };
 
-/* indexer_batch.c, on the thread. False: the round is over: the disk, the file, another history, or the end; the batch
- * is dropped. */
+/* indexer_batch.c, on the thread. False: the batch was dropped and the round ends, because of a failure, a change of
+ * the history or a stop. */
+typedef bool batch_mailbox_fn(struct indexer *ix, mailbox_id_t id);
+/* Index the new messages. The filters of expunged ones are removed when they are the majority. */
 bool batch_take_mailbox(struct indexer *ix, mailbox_id_t id);
+/* Index the new messages, remove the filters of expunged ones, and merge small blocks. */
+bool batch_compact_mailbox(struct indexer *ix, mailbox_id_t id);
+/* Only remove the filters of expunged messages. It reads no mail, and needs little free space. */
+bool batch_erase_mailbox(struct indexer *ix, mailbox_id_t id);
 bool batch_flush(struct indexer *ix);
-void batch_drop(struct indexer *ix);
+/* Drop the batch, and report the failure of the file, if there was one. Always false. */
+bool batch_abandon(struct indexer *ix);
 void batch_open(struct indexer *ix);
 void batch_free(struct indexer *ix);
+
+/* indexer_text.c, on the thread. */
+struct message_filters {
+	lsn_t body; /* 0: they are not reused */
+	uint64_t hash;
+	uint8_t seed, width[FILTER_PARTS];
+	struct buffer bits; /* the header's filter, and then the body's */
+};
+struct text_reader *text_reader_new(void);
+void text_reader_free(struct text_reader *r);
+/* Free the filters and the message that it has kept. */
+void text_reader_forget(struct text_reader *r);
+/* Lent until the next call. H may be empty. NULL: the partition is unavailable. */
+const struct message_filters *text_filters(struct indexer *ix, const struct body_handle *h);
+
+/* indexer_tidy.c, on the thread. False as for a batch. */
+/* Call FN for each mailbox that the index has, and commit. */
+bool tidy_mailboxes(struct indexer *ix, batch_mailbox_fn *fn);
+bool tidy_must_erase(struct indexer *ix);
+/* Do the requested erasure, if there is one. */
+bool tidy_erase(struct indexer *ix);
+/* The same for an index that cannot be written: it is removed, and rebuilt later. */
+void tidy_erase_by_force(struct indexer *ix);
+bool tidy_compact(struct indexer *ix);
 
 /* indexer_files.c */
 /* Open the newest file, or a new one; what is older is removed. What cannot be used is rebuilt. On the thread, or
@@ -75,8 +113,10 @@ void batch_free(struct indexer *ix);
 void files_open(struct indexer *ix);
 /* Begin a new file. The present one is asked until that has everything, if it KEEPS_SERVING. */
 void files_rebuild(struct indexer *ix, bool keeps_serving);
-/* The file has everything: it is the one that is asked from now on. */
+/* The file that is written is asked from now on, and the others are removed. */
 void files_serve(struct indexer *ix);
+/* Close and remove all files. False: one remains. */
+bool files_discard(struct indexer *ix);
 void files_close(struct indexer *ix);
 /* The path of file NUMBER, to be freed. */
 char *files_path(const struct indexer *ix, uint64_t number);
@@ -84,10 +124,14 @@ char *files_path(const struct indexer *ix, uint64_t number);
 void files_set_serving(struct indexer *ix, uint64_t number);
 /* Bytes of the file and its log. */
 uint64_t files_bytes(const struct indexer *ix);
-/* Whether an operator asks for it to be rebuilt; once. */
+/* Whether an operator asks for it to be rebuilt; once. The cached text of attachments is removed then. */
 bool files_take_request(struct indexer *ix);
-/* Do nothing for a while: the longer, the longer it fails. */
+/* Delay the next round. The delay grows with the duration of the failure. */
 void files_rest(struct indexer *ix);
+/* Whether the file is damaged or of another history, and waits to be replaced. */
+bool files_need_rebuild(struct indexer *ix);
+/* Whether the last attempt to write has found the disk full or broken. */
+bool files_are_stalled(struct indexer *ix);
 /* RESULT is a failure: log it, count it, and see that it is repaired. */
 void files_failed(struct indexer *ix, enum fulltext_result result, const struct fault *why);
 

@@ -3,4 +3,6 @@ layer_sources += files(
   'indexer_ask.c',
   'indexer_batch.c',
   'indexer_files.c',
+  'indexer_text.c',
+  'indexer_tidy.c',
 )

@@ -18,6 +18,17 @@
 
 struct local_member;
 
+/* A request to clean a partition's search index. It is repeated until it is done. */
+struct search_cleanup {
+	lsn_t lsn;     /* erase what was gone at this entry */
+	bool compacts; /* also make the index complete and small, if it can be written */
+	bool is_new;   /* it is not a repetition */
+
+	/* The answer. */
+	bool is_done, is_stalled;
+	uint64_t done, total;
+};
+
 /* Called on a writer thread; must be short and must not call back into the member. */
 struct member_events {
 	/* Whether this member serves clients has changed. */
@@ -26,6 +37,8 @@ struct member_events {
 	void (*on_changes)(void *arg, size_t partition, const struct store_changes *changes);
 	/* Entries that had been applied may have been taken back, or the partition was replaced by a snapshot. */
 	void (*on_replaced)(void *arg, size_t partition);
+	/* False: the partition has no search index. May be NULL. */
+	bool (*clean_search_index)(void *arg, size_t partition, struct search_cleanup *request);
 	/* What the directory tells of users who are renamed, deleted or, with MOVES_USERS, moved
 	 * (mupdate_client_events); NULL: not wanted. */
 	void (*on_user_job)(void *arg, const struct user_job_line *job);

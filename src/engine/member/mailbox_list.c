@@ -400,10 +400,29 @@ static void resume_steps(void *arg)
 		take_step(m);
 }
 
+/* Whether the next step waits for its names and records. */
+static bool waits_for_records(struct local_member *m)
+{
+	struct mailbox_list *l = m->mailboxes;
+	struct prefetch p = { 0 };
+	struct fault why;
+
+	if (l->load.misses != NULL)
+		return true;
+	if ((p.view = store_set_view(&m->o.partitions->set, &why)) == NULL)
+		return false;
+	prefetch_names_from(&p, buffer_bytes(&l->comparison.from), COMPARISON_STEP + 1);
+	l->load.loaded = resume_steps;
+	l->load.arg = m;
+	return writer_load_start(&l->load, &p);
+}
+
 static void take_step(struct local_member *m)
 {
 	struct mailbox_list *l = m->mailboxes;
 
+	if (m->is_serving && !m->is_closed && waits_for_records(m))
+		return;
 	if (!m->is_serving || m->is_closed || !compare_some(m)) {
 		end_comparison(m);
 	} else if (!l->is_step_posted) {

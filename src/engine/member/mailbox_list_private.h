@@ -8,6 +8,7 @@
 #include "mailbox_list.h"
 #include "member_private.h"
 #include "moving_trees.h"
+#include "writer_loads.h"
 
 /* What a comparison has done so far. */
 struct tally {
@@ -18,6 +19,7 @@ struct tally {
 struct mailbox_list {
 	bool is_named; /* the directory has this member on record as the master */
 	struct comparison comparison;
+	struct writer_load load; /* for its next step */
 	struct tally tally;
 	bool is_stepping, is_step_posted; /* stepping: comparing, and the directory's list has come */
 	bool is_comparing, is_compared;   /* compared: since the directory knows us as the master */

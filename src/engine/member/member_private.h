@@ -4,6 +4,7 @@
 #define ROOST_MEMBER_MEMBER_PRIVATE_H
 
 #include "ballot.h"
+#include "conversion.h"
 #include "last_failover.h"
 #include "writer.h"
 
@@ -32,6 +33,7 @@ struct local_member {
 	atomic_bool is_ending;               /* the process */
 	atomic_uint_fast64_t paced_until_ns; /* copy_rate.c: it is used up until then */
 	pthread_mutex_t lock;
+	struct conversion_turn conversion_turn; /* under the lock */
 };
 
 /* Between the loops. SIZE bytes at DATA are copied, and lent to FN. The first writer needs no other loop: for it FN is

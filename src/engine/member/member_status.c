@@ -7,12 +7,15 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "conversion.h"
 #include "entry_repair.h"
+#include "erasure.h"
 #include "format_level.h"
 #include "json.h"
 #include "mailbox_list.h"
 #include "member_private.h"
 #include "metric.h"
+#include "pack_repair.h"
 #include "progress.h"
 #include "salvager.h"
 #include "scrub.h"
@@ -182,6 +185,8 @@ static void write_status(struct writer *w, struct buffer *to)
 	json_key_u64(to, "damaged", entries.damaged);
 	json_key_u64(to, "mended", entries.repaired);
 	json_key_u64(to, "not_mended", entries.not_repaired);
+	json_key_u64(to, "not_mended_gone", entries.gone);
+	pack_repair_status(p, to);
 	if (!p->is_replacing && store_is_failed(p->store)) {
 		store_failure(p->store, &why);
 		json_key_string(to, "failed", bytes_of(why.what));
@@ -207,6 +212,8 @@ static void write_status(struct writer *w, struct buffer *to)
 	}
 	buffer_add_u8(to, '}');
 	snapshot_receive_status(p, to);
+	erasure_status(p, to);
+	conversion_status(p, to);
 }
 
 static void write_metrics(struct writer *w, struct buffer *to)
@@ -238,6 +245,8 @@ static void write_metrics(struct writer *w, struct buffer *to)
 	metric_add(to, "roost_entries_not_mended_total", entries.not_repaired);
 	metric_add(to, "roost_copy_octets_total", snapshot_send_bytes(p));
 	metric_add(to, "roost_copy_left_octets", snapshot_receive_left(p));
+	erasure_metrics(p, to);
+	conversion_metrics(p, to);
 	metrics_of_peers(w, st->last, to);
 }
 

@@ -22,10 +22,12 @@
 #include "member_private.h"
 #include "member_status.h"
 #include "salvage_file.h"
+#include "pack_repair.h"
 #include "salvager.h"
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
 #include "turn.h"
+#include "writer_loads.h"
 
 void member_names(const struct writer *w, member_set_t set, char *to, size_t size)
 {
@@ -104,7 +106,7 @@ static void take_request(void *arg)
 		g->request->had_no_effect = true;
 		member_request_done(g->request);
 	} else {
-		turn_submit(w->partition, g->request);
+		writer_loads_submit(w->partition, g->request);
 	}
 	free(g);
 }
@@ -167,6 +169,7 @@ void writer_start(struct writer *w)
 		log_set_partition(w->partition->name);
 	loop_prefer(w->loop); /* a beacon that comes late costs the term */
 	core_event_journal(w, EVENT_START);
+	pack_repair_restart(w->partition);
 	atomic_store(&w->has_started, true);
 	salvager_open(w->partition);
 	w->ticker = timer_new(w->loop, on_tick, w);

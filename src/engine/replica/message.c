@@ -5,12 +5,12 @@
 
 static bool is_of_copy(unsigned type)
 {
-	return type >= MESSAGE_OFFER && type <= MESSAGE_COPY_LAST;
+	return (type >= MESSAGE_OFFER && type <= MESSAGE_COPY_LAST) || type == MESSAGE_PACK;
 }
 
 static bool is_type(unsigned type)
 {
-	return type >= MESSAGE_HELLO && type <= MESSAGE_FORKED;
+	return type >= MESSAGE_HELLO && type <= MESSAGE_CONVERSION;
 }
 
 /* Older members send 0 there, and look at none. */
@@ -22,7 +22,8 @@ static bool has_levels(unsigned type)
 static bool has_raw(unsigned type)
 {
 	return type == MESSAGE_ENTRIES || type == MESSAGE_PIECE || type == MESSAGE_BODIES || type == MESSAGE_SALVAGE ||
-	       type == MESSAGE_SALVAGED || type == MESSAGE_ENTRY || type == MESSAGE_WITNESSED;
+	       type == MESSAGE_SALVAGED || type == MESSAGE_ENTRY || type == MESSAGE_WITNESSED || type == MESSAGE_TAKE ||
+	       (type >= MESSAGE_PACK && type <= MESSAGE_BATCH);
 }
 
 /* A HELLO without ids has the form that members below format level 6 read. */
@@ -49,8 +50,8 @@ static void write_history(struct buffer *to, const struct history *h)
 }
 
 /* u8 type, u64 epoch, u64 lsn, u64 committed, u64 time, or u32 and u32 levels; then HELLO: u32 count, rows of u64
- * epoch, u64 first, optionally a u64 id for each row; OFFER to TAKEN: u64 lsn, u64 offset, u64 next, u64 left, u64
- * total; ENTRIES, PIECE, BODIES, SALVAGE, SALVAGED, ENTRY, WITNESSED: raw */
+ * epoch, u64 first, optionally a u64 id for each row; OFFER to TAKEN, PACK: u64 lsn, u64 offset, u64 next, u64 left,
+ * u64 total; ENTRIES, PIECE, BODIES, SALVAGE, SALVAGED, ENTRY, WITNESSED, TAKE, PACK, WANTED_BATCH, BATCH: raw */
 void message_write(struct buffer *to, const struct peer_message *m)
 {
 	buffer_add_u8(to, (uint8_t)m->type);
@@ -119,6 +120,8 @@ bool message_read(struct bytes in, struct peer_message *m_r, struct history *his
 		return fault_set(why, FAULT_CLIENT, "a HELLO without a proper history");
 	if (is_of_copy(type) && !read_copy(&c, &m_r->copy))
 		return fault_set(why, FAULT_CLIENT, "a message of type %u that is too short", type);
+	if ((type == MESSAGE_TAKE || type == MESSAGE_WANTED_BATCH) && cursor_left(&c) % sizeof(uint64_t) != 0)
+		return fault_set(why, FAULT_CLIENT, "a message of type %u with an incomplete list", type);
 	if (has_raw(type)) {
 		m_r->raw = cursor_rest(&c);
 		return true;

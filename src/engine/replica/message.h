@@ -18,7 +18,7 @@ enum message_type {
 	MESSAGE_OFFER, /* master: what you need is not in my journal; take the copy of COPY.LSN, of which you keep up to
 	                  COMMON */
 	MESSAGE_TAKE,  /* follower: give me the copy of COPY.LSN, of which I have COPY.OFFSET bytes and entries below
-	                  NEXT */
+	                  NEXT, and the packs that RAW lists */
 	MESSAGE_PIECE, /* master: bytes of the checkpoint from COPY.OFFSET on; none: still here */
 	MESSAGE_BODIES, /* master: raw entries of the copy; go on with COPY.NEXT, 0: that was all, whole once at
 	                   COMMITTED */
@@ -32,7 +32,16 @@ enum message_type {
 	MESSAGE_SALVAGED,     /* master: what came of it: an outcome, by entry LSN, of epoch COMMITTED */
 	MESSAGE_WITNESSED,    /* master: the digest that names its process, whose end a witness will tell */
 	MESSAGE_FORKED, /* master, instead of WELCOME: the histories have forked; salvage the entries after COMMON */
+	MESSAGE_PACK, /* master, before the last BODIES: bytes of pack COPY.NEXT from COPY.OFFSET on. LSN is its id, and
+	                 COMMITTED its size in the last piece */
+	MESSAGE_WANTED_BATCH, /* either: RAW lists the LSNs of bodies that are damaged here; LSN numbers the request */
+	MESSAGE_BATCH, /* the answer: RAW has the intact entries among the first COMMITTED of them; 0: ask again later
+	                */
+	MESSAGE_CONVERSION, /* follower, then master: whose turn it is to convert (conversion.c), in COMMITTED */
 };
+
+/* LSNs in a WANTED_BATCH. */
+#define MESSAGE_BATCH_MAX 1024
 
 /* The format level that a follower must read to be sent FORKED. */
 #define MESSAGE_LEVEL_FORKED 6
@@ -40,7 +49,7 @@ enum message_type {
 /* Of a copy: the checkpoint of LSN, then the entries up to LSN whose bodies are alive (store_copy.h). */
 struct message_copy {
 	uint64_t lsn;
-	uint64_t offset;      /* in the checkpoint */
+	uint64_t offset;      /* in the checkpoint; OFFER: identifies the sender's journal, or 0 */
 	uint64_t next;        /* LSN of the entries that follow */
 	uint64_t left, total; /* bytes to come after this message, and of all; an estimate */
 };
@@ -55,9 +64,9 @@ struct peer_message {
 	uint64_t time_ms;         /* BEACON, BEACON_ACK */
 	uint32_t reads, needs;    /* HELLO, WELCOME, REFUSE, OFFER: up to which format level the sender reads entries;
 	                             which one its journal needs. The member's, which fills them in */
-	struct message_copy copy; /* OFFER to TAKEN */
-	struct bytes raw; /* ENTRIES, BODIES: the entries; PIECE: the bytes; ENTRY: one entry; WITNESSED: the digest;
-	                     SALVAGE, SALVAGED: which item, and what it is; borrowed */
+	struct message_copy copy; /* OFFER to TAKEN, PACK */
+	struct bytes raw; /* ENTRIES, BODIES: the entries; PIECE, PACK: the bytes; ENTRY: one entry; WITNESSED: the
+	                     digest; SALVAGE, SALVAGED: which item, and what it is; borrowed */
 	const struct history *history; /* HELLO, when written */
 };
 

@@ -328,12 +328,16 @@ void replica_on_message(struct replica *r, const struct replica_event *ev)
 	case MESSAGE_TAKE:
 	case MESSAGE_PIECE:
 	case MESSAGE_BODIES:
+	case MESSAGE_PACK:
 	case MESSAGE_TAKEN:
 	case MESSAGE_WANTED:
 	case MESSAGE_ENTRY:
 	case MESSAGE_NONE:
+	case MESSAGE_WANTED_BATCH:
+	case MESSAGE_BATCH:
 	case MESSAGE_SALVAGE:
 	case MESSAGE_SALVAGED:
+	case MESSAGE_CONVERSION:
 	case MESSAGE_WITNESSED:
 		break; /* the drivers' */
 	}

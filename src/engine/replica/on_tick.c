@@ -4,6 +4,8 @@
 /* An in-sync member that lives but makes nothing durable for so many leases (its disk hangs, or is full) is dropped
  * from the set, so that it does not stop the others for ever. */
 #define STALL_LEASES 10
+/* For so many leases without a master, a member that lacks packs leaves the term to the others. */
+#define YIELD_LEASES 10
 
 void replica_beacon(struct replica *r)
 {
@@ -136,12 +138,21 @@ static bool is_master_gone(const struct replica *r)
 	return r->is_tick && r->now_ms >= r->heard_ms + replica_grace_ms(r);
 }
 
+/* Serving most of the mail is better than serving none, so this ends if no other member takes over. */
+static bool yields_term(const struct replica *r)
+{
+	return r->may_lack_packs && (r->in_sync & ~MEMBER_BIT(r->o.self)) != 0 &&
+	       r->now_ms < r->heard_ms + YIELD_LEASES * r->o.lease_ms;
+}
+
 static void follower_due(struct replica *r)
 {
 	member_set_t in_sync = r->in_sync;
 	bool is_own_term = r->master == (int)r->o.self; /* of an earlier life */
 
 	if ((r->in_sync & MEMBER_BIT(r->o.self)) == 0 || r->is_failed || r->ask.is_open || !replica_is_whole(r))
+		return;
+	if (yields_term(r))
 		return;
 	if (!is_own_term && (r->o.remote & MEMBER_BIT(r->o.self)) != 0)
 		return;

@@ -243,6 +243,10 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	case EVENT_PROMOTE:
 		replica_on_promote(r, ev->peer);
 		break;
+	case EVENT_PACKS_IN_DOUBT:
+	case EVENT_PACKS_COMPLETE:
+		r->may_lack_packs = ev->type == EVENT_PACKS_IN_DOUBT;
+		break;
 	}
 	replica_on_tick(r);
 	r->out = NULL;

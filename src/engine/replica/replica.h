@@ -82,7 +82,9 @@ enum replica_event_type {
 	EVENT_APPLIED,        /* applied up to LSN */
 	EVENT_SAVED,          /* SAVE is done: LSN is the last entry, durable and applied */
 	EVENT_COPIED, /* TAKE is done: what the journal holds now (START); there is no connection with the master now */
-	EVENT_PROMOTE, /* master: hand over to PEER */
+	EVENT_PROMOTE,        /* master: hand over to PEER */
+	EVENT_PACKS_IN_DOUBT, /* packs are missing, or may be: other in-sync members get time to take the term first */
+	EVENT_PACKS_COMPLETE,
 };
 
 struct replica_event {

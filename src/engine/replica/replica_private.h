@@ -45,6 +45,7 @@ struct replica {
 	uint64_t last, durable, applied, committed;
 	uint64_t first_complete_lsn; /* of the copy that the journal began as: whole once this is durable */
 	bool is_failed;
+	bool may_lack_packs;
 
 	bool is_directory_up;
 	struct replica_ask ask;

@@ -355,7 +355,9 @@ static void fe_sieve_describe(const struct fe_session *base, struct fe_session_f
 void fe_managesieve_accept(struct conn *c, void *frontend)
 {
 	static const struct fe_session_class class = { fe_sieve_notice, fe_sieve_describe, NULL };
-	static const struct managesieve_role hooks = { fe_sieve_logged_in, fe_sieve_command, fe_sieve_closed, false };
+	static const struct managesieve_role hooks = { .logged_in = fe_sieve_logged_in,
+		                                       .command = fe_sieve_command,
+		                                       .closed = fe_sieve_closed };
 	struct frontend *fe = frontend;
 	const struct line_server server = { fe->config,          fe->name, fe->login_service, fe->tls,
 		                            &fe->login_failures, NULL,     &fe->inflight };

@@ -7,16 +7,28 @@
 #define STRING(x) STRINGIFY(x)
 
 #define BUSY_MS 10000
-/* KiB of pages that are kept. */
-#define WRITER_CACHE "-8192"
-#define READER_CACHE "-2048"
 
-struct bytes fulltext_column(sqlite3_stmt *s, int column)
-{
-	const void *p = sqlite3_column_blob(s, column);
+/* Deleted rows are overwritten within their pages, and fulltext_scrub() releases the free pages. A negative size of the
+ * cache is in KiB. */
+static const char writer_settings[] = "PRAGMA cache_size = -8192; PRAGMA synchronous = NORMAL;"
+				      "PRAGMA secure_delete = FAST; PRAGMA temp_store = MEMORY;"
+				      "PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = 5000000;";
+static const char reader_settings[] = "PRAGMA cache_size = -2048; PRAGMA query_only = ON; PRAGMA temp_store = MEMORY";
 
-	return p == NULL ? BYTES_NONE : bytes_make(p, (size_t)sqlite3_column_bytes(s, column));
-}
+/* clang-format off */
+static const char schema[] =
+	"PRAGMA page_size = " STRING(FULLTEXT_PAGE) ";"
+	"PRAGMA auto_vacuum = INCREMENTAL;"
+	"PRAGMA journal_mode = WAL;"
+	"BEGIN IMMEDIATE;"
+	"CREATE TABLE fact(id INTEGER PRIMARY KEY, value INTEGER);"
+	"CREATE TABLE block(mailbox INTEGER, next INTEGER, count INTEGER, header_width INTEGER, body_width INTEGER,"
+	" piece INTEGER, PRIMARY KEY(mailbox, next)) WITHOUT ROWID;"
+	"CREATE TABLE piece(id INTEGER PRIMARY KEY, owner INTEGER, bits BLOB);"
+	"PRAGMA application_id = " STRING(FULLTEXT_APPLICATION) ";"
+	"PRAGMA user_version = " STRING(FULLTEXT_FORMAT) ";"
+	"COMMIT;";
+/* clang-format on */
 
 enum fulltext_result fulltext_result_of(sqlite3 *db, int rc, struct fault *why)
 {
@@ -54,8 +66,7 @@ enum fulltext_result fulltext_result_of(sqlite3 *db, int rc, struct fault *why)
 	return result;
 }
 
-/* The number that SQL, which has no parameters, answers in its one row. */
-static int ask_number(sqlite3 *db, const char *sql, int64_t *value_r)
+int fulltext_ask_number(sqlite3 *db, const char *sql, int64_t *value_r)
 {
 	sqlite3_stmt *s = NULL;
 	int rc = sqlite3_prepare_v2(db, sql, -1, &s, NULL);
@@ -71,20 +82,6 @@ static int ask_number(sqlite3 *db, const char *sql, int64_t *value_r)
 
 static int make_tables(sqlite3 *db)
 {
-	static const char schema[] = "PRAGMA page_size = " STRING(
-		FULLTEXT_PAGE) ";"
-			       "PRAGMA journal_mode = WAL;"
-			       "BEGIN IMMEDIATE;"
-			       "CREATE TABLE fact(id INTEGER PRIMARY KEY, value INTEGER NOT NULL);"
-			       "CREATE TABLE scope(id INTEGER PRIMARY KEY, name BLOB NOT NULL UNIQUE);"
-			       "CREATE TABLE mailbox(id INTEGER PRIMARY KEY, scope INTEGER NOT NULL, next INTEGER NOT NULL);"
-			       "CREATE TABLE text(body INTEGER, scope INTEGER, PRIMARY KEY(body, scope)) WITHOUT ROWID;"
-			       "CREATE TABLE filter(id INTEGER PRIMARY KEY, body INTEGER NOT NULL, bits BLOB NOT NULL);"
-			       "CREATE TABLE slice(id INTEGER PRIMARY KEY, bits BLOB NOT NULL);"
-			       "PRAGMA application_id = " STRING(
-				       FULLTEXT_APPLICATION) ";"
-							     "PRAGMA user_version = " STRING(FULLTEXT_FORMAT) ";"
-													      "COMMIT;";
 	int reserved = 8;
 	int rc = sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
 
@@ -95,22 +92,24 @@ static int make_tables(sqlite3 *db)
 static enum fulltext_result check_format(sqlite3 *db, const char *path, bool may_write, struct fault *why)
 {
 	int64_t pages = 0, application = 0, format = 0, size = 0;
-	int rc = ask_number(db, "PRAGMA page_count", &pages);
+	int rc = fulltext_ask_number(db, "PRAGMA page_count", &pages);
 
 	if (rc == SQLITE_OK && pages == 0 && may_write)
 		rc = make_tables(db);
 	if (rc == SQLITE_OK)
-		rc = ask_number(db, "PRAGMA application_id", &application);
+		rc = fulltext_ask_number(db, "PRAGMA application_id", &application);
 	if (rc == SQLITE_OK)
-		rc = ask_number(db, "PRAGMA user_version", &format);
+		rc = fulltext_ask_number(db, "PRAGMA user_version", &format);
 	if (rc == SQLITE_OK)
-		rc = ask_number(db, "PRAGMA page_size", &size);
+		rc = fulltext_ask_number(db, "PRAGMA page_size", &size);
+	if (rc == SQLITE_OK && may_write)
+		rc = sqlite3_exec(db, "PRAGMA max_page_count = " STRING(FULLTEXT_PAGES_MAX), NULL, NULL, NULL);
 	if (rc != SQLITE_OK)
 		return fulltext_result_of(db, rc, why);
 	if (application == FULLTEXT_APPLICATION && format == FULLTEXT_FORMAT && size == FULLTEXT_PAGE)
 		return FULLTEXT_OK;
 	(void)fault_set(why, FAULT_OPERATOR, "%s: not a search index of format %d", path, FULLTEXT_FORMAT);
-	return FULLTEXT_DAMAGED;
+	return may_write && application == FULLTEXT_APPLICATION ? FULLTEXT_OUTDATED : FULLTEXT_DAMAGED;
 }
 
 sqlite3 *fulltext_connect(const char *path, bool may_write, enum fulltext_result *result_r, struct fault *why)
@@ -130,13 +129,7 @@ sqlite3 *fulltext_connect(const char *path, bool may_write, enum fulltext_result
 	if (rc == SQLITE_OK) {
 		(void)sqlite3_extended_result_codes(db, 1);
 		(void)sqlite3_busy_timeout(db, BUSY_MS);
-		rc = sqlite3_exec(db,
-		                  may_write ? "PRAGMA cache_size = " WRITER_CACHE
-		                              "; PRAGMA synchronous = NORMAL; PRAGMA secure_delete = OFF;"
-		                              "PRAGMA wal_autocheckpoint = 0; PRAGMA temp_store = MEMORY"
-		                            : "PRAGMA cache_size = " READER_CACHE
-		                              "; PRAGMA query_only = ON; PRAGMA temp_store = MEMORY",
-		                  NULL, NULL, NULL);
+		rc = sqlite3_exec(db, may_write ? writer_settings : reader_settings, NULL, NULL, NULL);
 	}
 	*result_r = rc == SQLITE_OK ? check_format(db, path, may_write, why) : fulltext_result_of(db, rc, why);
 	if (*result_r == FULLTEXT_OK)

@@ -5,35 +5,88 @@
 #include <sqlite3.h>
 
 #include "fulltext.h"
-#include "trigram_filter.h"
 
 #define FULLTEXT_APPLICATION 0x52544658 /* "RTFX", PRAGMA application_id */
-#define FULLTEXT_FORMAT 3               /* PRAGMA user_version; it grows when mime_each_text() gives other texts */
+#define FULLTEXT_FORMAT 4               /* PRAGMA user_version; it grows when mime_each_text() gives other texts */
 #define FULLTEXT_PAGE 4096
+/* 640 GiB. Below this, a page that begins with a page number cannot be mistaken for a leaf (fulltext_vfs.c). */
+#define FULLTEXT_PAGES_MAX 167772159
 
-/* The filters of one scope and kind are a series: one range of rows in the table "filter", and one in "slice". */
-#define SERIES_ROW(scope, kind) ((int64_t)(scope) << 33 | (int64_t)((kind) == FULLTEXT_BODY) << 32)
-#define SQL_IN_SERIES "id BETWEEN ?1 AND (?1 | 0xffffffff)"
-#define FULLTEXT_SCOPE_MAX 0x3fffffffu
+/* A block is stored in pieces with consecutive ids, so that any part of it can be read alone. A piece fills a page. */
+#define PIECE_SIZE 4040
+/* A block of this size gets no more messages. */
+#define BLOCK_FULL (512u << 10)
+/* No block is larger: it is less than BLOCK_FULL, and the filters of one fulltext_add(). */
+#define BLOCK_MAX (16u << 20)
 
-/* A block has a row for each slice, and behind them the list of its texts: for each u64 body, u8 width. */
-#define BLOCK_LIST FILTER_SLICES
-#define BLOCK_ROWS (FILTER_SLICES + 1)
-#define BLOCK_LIST_ITEM 9
-/* The sum of a block's widths at most: a slice fits a page. */
-#define BLOCK_WIDTH 4040
+/* A row of the table "block". It has the messages below UID NEXT that are in no earlier block of the mailbox. */
+struct block_row {
+	uint64_t mailbox;
+	uint32_t next;
+	struct block_shape shape;
+	int64_t piece; /* the id of the first one */
+};
 
-/* The filters of series ?1 that are in no block yet. */
-#define SQL_LOOSE_FILTERS "SELECT body, bits FROM filter WHERE " SQL_IN_SERIES " ORDER BY id"
+#define SQL_BLOCKS "SELECT mailbox, next, count, header_width, body_width, piece FROM block WHERE mailbox = ?1"
+#define SQL_BLOCKS_AFTER SQL_BLOCKS " AND next > ?2 ORDER BY next"
+#define SQL_BLOCKS_BACKWARDS SQL_BLOCKS " ORDER BY next DESC"
+#define SQL_PIECES "SELECT id, owner, bits FROM piece WHERE id >= ?1 ORDER BY id"
 
-/* Open a connection through the file layer that checks each page. MAY_WRITE: made where missing. NULL with WHY and
- * *result_r. */
+enum statement {
+	S_BEGIN,
+	S_COMMIT,
+	S_ROLLBACK,
+	S_FACT,
+	S_PUT_FACT,
+	S_MAILBOX,
+	S_NEXT_MAILBOX,
+	S_BLOCKS_AFTER,
+	S_BLOCKS_BACKWARDS,
+	S_ADD_BLOCK,
+	S_DROP_BLOCK,
+	S_PIECES,
+	S_ADD_PIECE,
+	S_DROP_PIECES,
+	S_COUNT,
+};
+
+struct fulltext {
+	sqlite3 *db;
+	sqlite3_stmt *s[S_COUNT];
+	uint64_t facts[FULLTEXT_FACTS], facts_before[FULLTEXT_FACTS]; /* at the transaction's beginning */
+	bool is_open;                                                 /* a transaction */
+	uint64_t changed;                                             /* fulltext_changed() */
+	enum fulltext_result result;
+	struct fault why;
+	int log_pages; /* in the log, as of the last commit */
+};
+
+/* fulltext.c */
+/* Remember RC if it is the first failure. False: there has been one. */
+bool fulltext_check(struct fulltext *f, int rc);
+/* Run a statement with the COUNT parameters in VALUES. If it returns a row, ROW_R (NULL allowed) gets two columns. */
+bool fulltext_run(struct fulltext *f, enum statement which, const int64_t *values, int count, int64_t row_r[2]);
+
+/* fulltext_connect.c */
+/* Open a connection through the file layer that checks each page. MAY_WRITE: the file is created if it is missing. NULL
+ * with WHY and *result_r. */
 sqlite3 *fulltext_connect(const char *path, bool may_write, enum fulltext_result *result_r, struct fault *why);
-/* What RC of DB means, with WHY set; OK where it is no failure. */
+/* The meaning of RC, with WHY set unless it is OK. */
 enum fulltext_result fulltext_result_of(sqlite3 *db, int rc, struct fault *why);
+/* The number in the one row that SQL returns. */
+int fulltext_ask_number(sqlite3 *db, const char *sql, int64_t *value_r);
+
+/* fulltext_rows.c. The results are SQLite's. */
+/* Reset S, and set its first COUNT parameters. */
+int fulltext_bind(sqlite3_stmt *s, const int64_t *values, int count);
+/* The next row of one of the SQL_BLOCKS statements. SQLITE_ROW, SQLITE_DONE or a failure. */
+int block_row_next(sqlite3_stmt *s, struct block_row *b_r);
+/* The number that marks the pieces of B, so that those of another block are noticed. */
+int64_t block_row_owner(const struct block_row *b);
+/* Append N bytes of B from OFFSET to TO. PIECES is the statement SQL_PIECES. */
+int block_row_read(sqlite3_stmt *pieces, const struct block_row *b, uint64_t offset, uint64_t n, struct buffer *to);
+
 /* fulltext_vfs.c: the layer's name; registered at the first call. NULL: it cannot be. */
 const char *fulltext_vfs(void);
-/* Lent until S is stepped or reset. */
-struct bytes fulltext_column(sqlite3_stmt *s, int column);
 
 #endif

@@ -1,16 +1,23 @@
-/* fulltext_read.c - asking: the trigrams of a string, all of which a text that holds it must have. */
-#include <endian.h>
+/* fulltext_read.c - searching. Of each block it reads the list of messages, and one slice for each probe. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "fulltext_private.h"
 
+/* Reading a message costs at least as much as reading this many slices. */
+#define SLICES_PER_MESSAGE 4
+
 struct fulltext_reader {
 	sqlite3 *db;
-	sqlite3_stmt *mailbox, *loose, *slice;
+	sqlite3_stmt *last, *blocks, *pieces;
 	bool is_open;
 };
+
+static int prepare_read(struct fulltext_reader *r, const char *sql, sqlite3_stmt **s_r)
+{
+	return sqlite3_prepare_v3(r->db, sql, -1, SQLITE_PREPARE_PERSISTENT, s_r, NULL);
+}
 
 enum fulltext_result fulltext_reader_open(const char *path, struct fulltext_reader **r_r, struct fault *why)
 {
@@ -24,13 +31,11 @@ enum fulltext_result fulltext_reader_open(const char *path, struct fulltext_read
 		free(r);
 		return result;
 	}
-	rc = sqlite3_prepare_v3(r->db, "SELECT scope, next FROM mailbox WHERE id = ?1", -1, SQLITE_PREPARE_PERSISTENT,
-	                        &r->mailbox, NULL);
+	rc = prepare_read(r, SQL_BLOCKS_BACKWARDS, &r->last);
 	if (rc == SQLITE_OK)
-		rc = sqlite3_prepare_v3(r->db, SQL_LOOSE_FILTERS, -1, SQLITE_PREPARE_PERSISTENT, &r->loose, NULL);
+		rc = prepare_read(r, SQL_BLOCKS_AFTER, &r->blocks);
 	if (rc == SQLITE_OK)
-		rc = sqlite3_prepare_v3(r->db, "SELECT bits FROM slice WHERE id = ?1", -1, SQLITE_PREPARE_PERSISTENT,
-		                        &r->slice, NULL);
+		rc = prepare_read(r, SQL_PIECES, &r->pieces);
 	result = fulltext_result_of(r->db, rc, why);
 	if (result != FULLTEXT_OK)
 		fulltext_reader_close(&r);
@@ -42,9 +47,9 @@ void fulltext_reader_close(struct fulltext_reader **r)
 {
 	if (*r == NULL)
 		return;
-	(void)sqlite3_finalize((*r)->mailbox);
-	(void)sqlite3_finalize((*r)->loose);
-	(void)sqlite3_finalize((*r)->slice);
+	(void)sqlite3_finalize((*r)->last);
+	(void)sqlite3_finalize((*r)->blocks);
+	(void)sqlite3_finalize((*r)->pieces);
 	(void)sqlite3_close((*r)->db);
 	free(*r);
 	*r = NULL;
@@ -57,23 +62,21 @@ void fulltext_read_end(struct fulltext_reader *r)
 	r->is_open = false;
 }
 
-enum fulltext_result fulltext_read_begin(struct fulltext_reader *r, uint64_t mailbox, struct fulltext_mailbox *m_r,
+enum fulltext_result fulltext_read_begin(struct fulltext_reader *r, uint64_t mailbox, uint32_t *next_r,
                                          struct fault *why)
 {
 	int rc = sqlite3_exec(r->db, "BEGIN", NULL, NULL, NULL);
+	struct block_row last = { .next = 1 };
 	enum fulltext_result result;
 
-	*m_r = (struct fulltext_mailbox){ 0 };
 	r->is_open = rc == SQLITE_OK;
 	if (rc == SQLITE_OK)
-		rc = sqlite3_bind_int64(r->mailbox, 1, (int64_t)mailbox);
+		rc = fulltext_bind(r->last, (int64_t[]){ (int64_t)mailbox }, 1);
 	if (rc == SQLITE_OK)
-		rc = sqlite3_step(r->mailbox);
-	if (rc == SQLITE_ROW)
-		*m_r = (struct fulltext_mailbox){ (uint32_t)sqlite3_column_int64(r->mailbox, 0),
-			                          (uint32_t)sqlite3_column_int64(r->mailbox, 1) };
+		rc = block_row_next(r->last, &last);
+	*next_r = last.next;
 	result = fulltext_result_of(r->db, rc, why);
-	(void)sqlite3_reset(r->mailbox);
+	(void)sqlite3_reset(r->last);
 	if (result != FULLTEXT_OK)
 		fulltext_read_end(r);
 	return result;
@@ -86,189 +89,161 @@ bool fulltext_may_ask(struct bytes key)
 	return filter_probes(key, probes) > 0;
 }
 
-struct candidate {
-	uint64_t body;
-	uint32_t at, width; /* in each slice of its block */
+/* A probe, and how useful it has been so far. */
+struct rated_probe {
+	struct filter_probe probe;
+	uint64_t tested, removed; /* messages */
 };
 
 struct finding {
-	struct filter_probe probes[FILTER_PROBES_MAX];
+	sqlite3_stmt *pieces;
+	const struct fulltext_range *range;
+	unsigned kinds;
+	struct rated_probe probes[FILTER_PARTS][FILTER_PROBES_MAX];
 	size_t probe_count;
 	struct fulltext_hits *hits;
-	size_t hit_cap, limit;
-	/* Of the block that is looked at: the texts that have passed all probes so far, and the size of a slice. */
-	struct candidate candidates[BLOCK_WIDTH];
-	size_t count;
-	uint32_t width;
+	size_t hit_cap;
+
+	/* Of the current block. The arrays are owned, and have room for CAP messages. */
+	struct block_row block;
+	struct buffer bytes;
+	struct filter_entry *entries;
+	uint32_t *passed; /* positions in ENTRIES */
+	bool *is_hit;
+	size_t cap;
 };
 
-static void add_hit(struct finding *q, uint64_t body)
+static int read_of_block(struct finding *q, uint64_t offset, uint64_t n)
+{
+	buffer_clear(&q->bytes);
+	(void)buffer_reserve(&q->bytes, 1);
+	return block_row_read(q->pieces, &q->block, offset, n, &q->bytes);
+}
+
+static int read_entries(struct finding *q)
+{
+	const struct block_shape *shape = &q->block.shape;
+	const int rc = read_of_block(q, 0, block_list_size(shape));
+
+	if (rc != SQLITE_OK)
+		return rc;
+	if (shape->count > q->cap) {
+		q->cap = shape->count;
+		q->entries = must_realloc(q->entries, q->cap, sizeof(*q->entries));
+		q->passed = must_realloc(q->passed, q->cap, sizeof(*q->passed));
+		q->is_hit = must_realloc(q->is_hit, q->cap, sizeof(*q->is_hit));
+	}
+	memset(q->is_hit, 0, shape->count * sizeof(*q->is_hit));
+	return block_decode(shape, buffer_bytes(&q->bytes), 0, q->entries) ? SQLITE_OK : SQLITE_CORRUPT;
+}
+
+/* Of the COUNT messages in q->passed, keep those that pass PROBE, whose slice has been read. Returns their number. */
+static size_t sift_entries(struct finding *q, enum filter_part part, struct filter_probe probe, size_t count)
+{
+	const uint64_t start = block_slice_offset(&q->block.shape, part, 0);
+	size_t kept = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct filter_entry *e = &q->entries[q->passed[i]];
+
+		q->passed[kept] = q->passed[i];
+		kept += filter_passes(q->bytes.p + (e->at[part] - start), e->width[part], e->seed, probe);
+	}
+	return kept;
+}
+
+/* The share of messages that P is expected to remove. It is a half for a probe that has not been used. */
+static double usefulness(const struct rated_probe *p)
+{
+	return (double)(p->removed + 1) / (double)(p->tested + 2);
+}
+
+static int compare_probes(const void *a, const void *b)
+{
+	return (usefulness(a) < usefulness(b)) - (usefulness(a) > usefulness(b));
+}
+
+/* The rarest trigrams are tried first, and the slice of a common one is not read for a few messages. */
+static int find_in_part(struct finding *q, enum filter_part part)
+{
+	const struct block_shape *shape = &q->block.shape;
+	struct rated_probe *probes = q->probes[part];
+	size_t count = shape->count;
+
+	for (uint32_t i = 0; i < count; i++)
+		q->passed[i] = i;
+	qsort(probes, q->probe_count, sizeof(*probes), compare_probes);
+	for (struct rated_probe *p = probes;
+	     p < probes + q->probe_count && usefulness(p) * (double)count * SLICES_PER_MESSAGE >= 1; p++) {
+		const int rc = read_of_block(q, block_slice_offset(shape, part, p->probe.slice), shape->width[part]);
+		const size_t before = count;
+
+		if (rc != SQLITE_OK)
+			return rc;
+		count = sift_entries(q, part, p->probe, count);
+		p->tested += before;
+		p->removed += before - count;
+	}
+	for (size_t i = 0; i < count; i++)
+		q->is_hit[q->passed[i]] = true;
+	return SQLITE_OK;
+}
+
+static void add_hit(struct finding *q, uint32_t uid)
 {
 	struct fulltext_hits *hits = q->hits;
 
-	hits->is_over = hits->count == q->limit;
+	if (uid < q->range->first || uid > q->range->last)
+		return;
+	hits->is_over = hits->count == q->range->limit;
 	if (hits->is_over)
 		return;
 	if (hits->count == q->hit_cap) {
 		q->hit_cap = q->hit_cap == 0 ? 256 : q->hit_cap * 2;
-		hits->bodies = must_realloc(hits->bodies, q->hit_cap, sizeof(*hits->bodies));
+		hits->uids = must_realloc(hits->uids, q->hit_cap, sizeof(*hits->uids));
 	}
-	hits->bodies[hits->count++] = body;
+	hits->uids[hits->count++] = uid;
 }
 
-/* The first row that S has for ID. */
-static int first_row(sqlite3_stmt *s, int64_t id)
+static int find_in_block(struct finding *q)
 {
-	int rc;
+	int rc = read_entries(q);
 
-	(void)sqlite3_reset(s);
-	rc = sqlite3_bind_int64(s, 1, id);
-	return rc != SQLITE_OK ? rc : sqlite3_step(s);
-}
-
-static bool list_candidates(struct finding *q, struct bytes list)
-{
-	q->count = list.n / BLOCK_LIST_ITEM;
-	q->width = 0;
-	if (q->count == 0 || q->count > BLOCK_WIDTH)
-		return false;
-	for (size_t i = 0; i < q->count; i++) {
-		const uint8_t *item = list.p + i * BLOCK_LIST_ITEM;
-		const uint8_t width = item[BLOCK_LIST_ITEM - 1];
-		uint64_t body;
-
-		if (width == 0)
-			return false;
-		memcpy(&body, item, sizeof(body));
-		q->candidates[i] = (struct candidate){ le64toh(body), q->width, width };
-		q->width += width;
+	for (enum filter_part part = 0; rc == SQLITE_OK && part < FILTER_PARTS; part++) {
+		if ((q->kinds & 1u << part) != 0)
+			rc = find_in_part(q, part);
 	}
-	return true;
-}
-
-/* Keep the candidates that pass probe I. */
-static bool sift_candidates(struct finding *q, size_t i, struct bytes slice)
-{
-	const struct filter_probe probe = q->probes[i];
-	size_t kept = 0;
-
-	if (slice.n != q->width)
-		return false;
-	for (size_t k = 0; k < q->count; k++) {
-		const struct candidate c = q->candidates[k];
-
-		q->candidates[kept] = c;
-		kept += filter_passes(slice.p + c.at, c.width, c.body, probe.trigram);
+	for (size_t i = 0; rc == SQLITE_OK && i < q->block.shape.count; i++) {
+		if (q->is_hit[i])
+			add_hit(q, q->entries[i].uid);
 	}
-	/* A rare trigram goes first in the next block. */
-	if (kept < q->count / 2) {
-		memmove(q->probes + 1, q->probes, i * sizeof(probe));
-		q->probes[0] = probe;
-	}
-	q->count = kept;
-	return true;
+	return rc;
 }
 
-/* SQLITE_OK; SQLITE_DONE: no block begins at ROW. */
-static int find_in_block(sqlite3_stmt *s, int64_t row, struct finding *q)
+enum fulltext_result fulltext_find(struct fulltext_reader *r, const struct fulltext_range *range, unsigned kinds,
+                                   struct bytes key, struct fulltext_hits *hits_r, struct fault *why)
 {
-	int rc = first_row(s, row + BLOCK_LIST);
-
-	if (rc != SQLITE_ROW)
-		return rc;
-	if (!list_candidates(q, fulltext_column(s, 0)))
-		return SQLITE_CORRUPT;
-	for (size_t i = 0; i < q->probe_count && q->count > 0; i++) {
-		rc = first_row(s, row + q->probes[i].slice);
-		if (rc != SQLITE_ROW && rc != SQLITE_DONE)
-			return rc;
-		if (rc == SQLITE_DONE || !sift_candidates(q, i, fulltext_column(s, 0)))
-			return SQLITE_CORRUPT;
-	}
-	for (size_t i = 0; i < q->count; i++)
-		add_hit(q, q->candidates[i].body);
-	return SQLITE_OK;
-}
-
-static int find_in_loose(sqlite3_stmt *s, int64_t series, struct finding *q)
-{
-	int rc;
-
-	for (rc = first_row(s, series); rc == SQLITE_ROW; rc = sqlite3_step(s)) {
-		const uint64_t body = (uint64_t)sqlite3_column_int64(s, 0);
-		const struct bytes filter = fulltext_column(s, 1);
-		const size_t width = filter.n / FILTER_SLICES;
-		bool passes = true;
-
-		if (width == 0)
-			return SQLITE_CORRUPT;
-		for (size_t i = 0; passes && i < q->probe_count; i++)
-			passes = filter_passes(filter.p + q->probes[i].slice * width, width, body,
-			                       q->probes[i].trigram);
-		if (passes)
-			add_hit(q, body);
-	}
-	return rc == SQLITE_DONE ? SQLITE_OK : rc;
-}
-
-static int find_in_series(struct fulltext_reader *r, int64_t series, struct finding *q)
-{
-	int rc = SQLITE_OK;
-
-	for (int64_t row = series; rc == SQLITE_OK && !q->hits->is_over; row += BLOCK_ROWS)
-		rc = find_in_block(r->slice, row, q);
-	return rc == SQLITE_DONE ? find_in_loose(r->loose, series, q) : rc;
-}
-
-static int compare_bodies(const void *a, const void *b)
-{
-	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return x < y ? -1 : x > y;
-}
-
-/* Ascending, each once. Mostly they are already: bodies grow as texts are added. */
-static void sort_hits(struct fulltext_hits *hits)
-{
-	bool is_tidy = true;
-	size_t n = 0;
-
-	for (size_t i = 1; is_tidy && i < hits->count; i++)
-		is_tidy = hits->bodies[i - 1] < hits->bodies[i];
-	if (is_tidy)
-		return;
-	qsort(hits->bodies, hits->count, sizeof(*hits->bodies), compare_bodies);
-	for (size_t i = 0; i < hits->count; i++) {
-		if (n == 0 || hits->bodies[n - 1] != hits->bodies[i])
-			hits->bodies[n++] = hits->bodies[i];
-	}
-	hits->count = n;
-}
-
-enum fulltext_result fulltext_find(struct fulltext_reader *r, uint32_t scope, unsigned kinds, struct bytes key,
-                                   size_t limit, struct fulltext_hits *hits_r, struct fault *why)
-{
-	struct finding *q = must_calloc(1, sizeof(*q));
+	struct finding q = { .pieces = r->pieces, .range = range, .kinds = kinds, .hits = hits_r };
+	int rc = fulltext_bind(r->blocks, (int64_t[]){ (int64_t)range->mailbox, range->first }, 2);
+	struct filter_probe probes[FILTER_PROBES_MAX];
 	enum fulltext_result result;
-	int rc = SQLITE_OK;
 
 	*hits_r = (struct fulltext_hits){ 0 };
-	q->probe_count = filter_probes(key, q->probes);
-	q->hits = hits_r;
-	q->limit = limit;
-	if ((kinds & FULLTEXT_HEADER) != 0)
-		rc = find_in_series(r, SERIES_ROW(scope, FULLTEXT_HEADER), q);
-	if (rc == SQLITE_OK && (kinds & FULLTEXT_BODY) != 0)
-		rc = find_in_series(r, SERIES_ROW(scope, FULLTEXT_BODY), q);
+	q.probe_count = filter_probes(key, probes);
+	for (size_t i = 0; i < q.probe_count; i++)
+		q.probes[FILTER_HEADER][i].probe = q.probes[FILTER_BODY][i].probe = probes[i];
+	while (rc == SQLITE_OK && !hits_r->is_over && q.block.next <= range->last &&
+	       (rc = block_row_next(r->blocks, &q.block)) == SQLITE_ROW)
+		rc = find_in_block(&q);
 	result = fulltext_result_of(r->db, rc, why);
-	(void)sqlite3_reset(r->slice);
-	(void)sqlite3_reset(r->loose);
-	free(q);
+	(void)sqlite3_reset(r->blocks);
+	buffer_fini(&q.bytes);
+	free(q.entries);
+	free(q.passed);
+	free(q.is_hit);
 	if (result != FULLTEXT_OK || hits_r->is_over) {
-		free(hits_r->bodies);
+		free(hits_r->uids);
 		*hits_r = (struct fulltext_hits){ .is_over = hits_r->is_over };
-		return result;
 	}
-	sort_hits(hits_r);
-	return FULLTEXT_OK;
+	return result;
 }

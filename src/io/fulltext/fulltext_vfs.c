@@ -14,6 +14,10 @@
 
 #define NAME "roost-fulltext"
 #define HASH 8
+/* From SQLite's file format: the first byte of a leaf page, and the size of its header. */
+#define TABLE_LEAF 0x0d
+#define INDEX_LEAF 0x0a
+#define LEAF_HEADER 8
 /* Not in the headers of older ones. */
 #ifndef SQLITE_IOCAP_SUBPAGE_READ
 #define SQLITE_IOCAP_SUBPAGE_READ 0x00008000
@@ -55,6 +59,9 @@ static int read_page(sqlite3_file *f, void *to, int n, sqlite3_int64 off)
 	int rc = under(f)->pMethods->xRead(under(f), to, n, off);
 	uint64_t hash;
 
+	/* SQLite accepts a page that the file cuts short, with zeros for the rest. No page of rows begins with zero. */
+	if (rc == SQLITE_IOERR_SHORT_READ && is_page(f, n, off) && *(const uint8_t *)to != 0)
+		return SQLITE_IOERR_DATA;
 	if (rc != SQLITE_OK || !is_page(f, n, off))
 		return rc;
 	hash = hash_of(to, off);
@@ -76,6 +83,16 @@ static int file_read(sqlite3_file *f, void *to, int n, sqlite3_int64 off)
 	return rc;
 }
 
+/* When SQLite rearranges the rows of a leaf page, it leaves old copies in the unused space, even with secure_delete.
+ * That space is between the array of cell pointers and the cells. */
+static void clear_unused(uint8_t page[FULLTEXT_PAGE])
+{
+	const size_t from = LEAF_HEADER + 2 * (size_t)(page[3] << 8 | page[4]), to = (size_t)(page[5] << 8 | page[6]);
+
+	if ((page[0] == TABLE_LEAF || page[0] == INDEX_LEAF) && from < to && to <= FULLTEXT_PAGE - HASH)
+		memset(page + from, 0, to - from);
+}
+
 static int file_write(sqlite3_file *f, const void *from, int n, sqlite3_int64 off)
 {
 	uint8_t page[FULLTEXT_PAGE];
@@ -84,6 +101,7 @@ static int file_write(sqlite3_file *f, const void *from, int n, sqlite3_int64 of
 	if (!is_page(f, n, off))
 		return under(f)->pMethods->xWrite(under(f), from, n, off);
 	memcpy(page, from, FULLTEXT_PAGE);
+	clear_unused(page);
 	hash = hash_of(page, off);
 	memcpy(page + FULLTEXT_PAGE - HASH, &hash, HASH);
 	return under(f)->pMethods->xWrite(under(f), page, n, off);

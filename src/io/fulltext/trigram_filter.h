@@ -1,32 +1,40 @@
-/* trigram_filter.h - a Bloom filter of a text's trigrams, all its sequences of three characters. Pure.
+/* trigram_filter.h - a small Bloom filter of the words of a text. Pure.
  *
- * A filter has FILTER_SLICES slices of the same width, and all bits of a trigram are in one slice. Which one does not
- * depend on the text. So a search reads few slices of many filters, if equal slices are stored together. */
+ * A word is a run of letters, digits, "@" and characters beyond ASCII. Each trigram within a word sets two bits, and
+ * each sequence of four letters sets one more. Everything else in the text, and the case of ASCII letters, is ignored.
+ *
+ * A filter has FILTER_SLICES slices of the same width, and all bits of a probe are in one slice, which does not depend
+ * on the text. So a search reads few slices of many filters, if equal slices are stored together. */
 #ifndef ROOST_FULLTEXT_TRIGRAM_FILTER_H
 #define ROOST_FULLTEXT_TRIGRAM_FILTER_H
 
-#include "bytes.h"
+#include "buffer.h"
 
-#define FILTER_SLICES 256
+#define FILTER_SLICES 32
 #define FILTER_WIDTH_MAX 255 /* bytes */
-/* Of a longer string some trigrams are asked for that stand apart. More would hardly make the hits fewer. */
-#define FILTER_PROBES_MAX 16
+/* A longer string is probed at even distances. More probes would read more slices, and remove few false hits. */
+#define FILTER_PROBES_MAX 12
 
 struct filter_maker;
 
 /* The caller frees it with free(). */
 struct filter_maker *filter_maker_new(void);
-/* The filter of TEXT, which may hold any bytes; lent until the next call. Texts with different SEEDs are false hits for
- * different strings, however alike they are. Unless it IS_WHOLE, the filter lets every trigram pass. */
-struct bytes filter_make(struct filter_maker *m, struct bytes text, bool is_whole, uint64_t seed);
+/* Add TEXT, which may contain any bytes, to the next filter. No word continues from one call to the next. */
+void filter_add_text(struct filter_maker *m, struct bytes text);
+/* Append the filter to TO, and start the next one. Returns the width, which is at least MIN_WIDTH, or 0 if the text has
+ * too many different words; such a filter passes every probe. Similar texts with different SEEDs are false hits for
+ * different strings. */
+uint8_t filter_finish(struct filter_maker *m, uint8_t seed, uint8_t min_width, struct buffer *to);
 
 struct filter_probe {
-	uint32_t trigram, slice;
+	uint16_t trigram; /* a hash */
+	uint8_t before;   /* the class of the letter in front of it; 0: none is known */
+	uint8_t slice;
 };
 
-/* The probes that every text passes which holds KEY. Returns their number: 0 if KEY is too short or not UTF-8. */
+/* The probes that every text passes which contains KEY. Returns their number: 0 if no word of KEY is long enough. */
 size_t filter_probes(struct bytes key, struct filter_probe probes[FILTER_PROBES_MAX]);
-/* Whether TRIGRAM may be in a text. SLICE is its slice of that text's filter. */
-bool filter_passes(const uint8_t *slice, size_t width, uint64_t seed, uint32_t trigram);
+/* Whether a text may contain PROBE. SLICE is the probe's slice of that text's filter. */
+bool filter_passes(const uint8_t *slice, uint8_t width, uint8_t seed, struct filter_probe probe);
 
 #endif

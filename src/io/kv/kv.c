@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 
 #include "alloc.h"
+#include "kv_page.h"
 #include "log.h"
 
 #define CACHE_LINE 64
@@ -16,9 +17,8 @@ struct kv_txn {
 	struct kv *kv;
 	MDB_txn *txn;
 	bool has_failed, is_full, is_writing;
-	/* Of a write transaction, by table; NULL: not opened. Each access goes through the one of its table: LMDB then
-	 * looks first where the last one was, and what is changed in the order of keys is found without a search from
-	 * the top. */
+	/* By table; NULL: not opened. kv_get_from() and all accesses of a write transaction use them. LMDB looks at the
+	 * cursor's page first, so keys that are accessed in order are found without a search from the root. */
 	MDB_cursor *at[KV_TABLES_MAX];
 };
 
@@ -56,11 +56,6 @@ static enum kv_result kv_result_of(struct kv_txn *t, int rc)
 	assert(rc != MDB_BAD_VALSIZE && rc != EINVAL);
 	return KV_FAILED;
 }
-
-/* LMDB's page: u64 number, u16 unused, u16 flags. */
-#define PAGE_HEAD 16
-#define PAGE_LEAF 2
-#define PAGE_OVERFLOW 4
 
 /* Whether V, lent by LMDB, is where it can be: outside of the map (what this transaction wrote), or in a page of its
  * kind that carries its own number. A page that is anything else is not what LMDB has written there. */
@@ -173,7 +168,25 @@ struct kv_txn *kv_read(struct kv *kv, struct fault *why)
 
 struct kv_txn *kv_write(struct kv *kv, struct fault *why)
 {
-	return begin_txn(kv, 0, why);
+	struct kv_txn *t;
+
+	(void)pthread_mutex_lock(&kv->turnstile);
+	(void)pthread_mutex_lock(&kv->write_lock);
+	(void)pthread_mutex_unlock(&kv->turnstile);
+	if (atomic_load(&kv->has_holes))
+		kv_back_holes(kv);
+	t = begin_txn(kv, 0, why);
+	if (t == NULL)
+		(void)pthread_mutex_unlock(&kv->write_lock);
+	return t;
+}
+
+static void free_txn(struct kv_txn **t)
+{
+	if ((*t)->is_writing)
+		(void)pthread_mutex_unlock(&(*t)->kv->write_lock);
+	free(*t);
+	*t = NULL;
 }
 
 /* LMDB reports a short write as EIO, which would send the operator after a broken disk. */
@@ -194,8 +207,7 @@ bool kv_commit(struct kv_txn **t, struct fault *why)
 		mdb_txn_abort((*t)->txn);
 	else
 		KV_CALL(kv, rc, mdb_txn_commit((*t)->txn));
-	free(*t);
-	*t = NULL;
+	free_txn(t);
 	if (rc > 0) /* the system's error, not LMDB's */
 		return fault_errno(why, FAULT_OPERATOR, cause_of_write_error(kv, rc), "%s/data.mdb: cannot commit",
 		                   kv->dir);
@@ -208,13 +220,24 @@ void kv_end(struct kv_txn **t)
 		return;
 	close_cursors(*t);
 	mdb_txn_abort((*t)->txn);
-	free(*t);
-	*t = NULL;
+	free_txn(t);
 }
 
 struct kv *kv_of(const struct kv_txn *t)
 {
 	return t->kv;
+}
+
+bool kv_table_record(struct kv_txn *t, size_t table, struct database *d_r)
+{
+	MDB_val k = val_of(bytes_of(t->kv->names[table])), v = { 0 };
+	int rc;
+
+	KV_CALL(t->kv, rc, mdb_get(t->txn, t->kv->names_dbi, &k, &v));
+	if (rc != 0 || v.mv_size != DATABASE_SIZE)
+		return false;
+	*d_r = database_at(v.mv_data);
+	return true;
 }
 
 bool kv_has_failed(const struct kv_txn *t)
@@ -250,44 +273,23 @@ enum kv_result kv_get(struct kv_txn *t, size_t table, struct bytes key, struct b
 	return result;
 }
 
-static bool is_key(MDB_val k, struct bytes key)
+enum kv_result kv_get_from(struct kv_txn *t, size_t table, struct bytes key, struct bytes *key_r, struct bytes *value_r)
 {
-	return bytes_equal(bytes_of_val(k), key);
-}
-
-/* Stand at KEY, by one step from where the last access was if it follows that. */
-static int step_to(struct kv_txn *t, size_t table, struct bytes key, MDB_cursor **c_r, MDB_val *v_r)
-{
-	MDB_val k;
-	int rc = writer_at(t, table, c_r);
-
-	if (rc != 0)
-		return rc;
-	rc = cursor_step(t->kv, *c_r, &k, v_r, MDB_NEXT);
-	if ((rc == 0 && is_key(k, key)) || (rc != 0 && rc != MDB_NOTFOUND))
-		return rc;
-	k = val_of(key);
-	KV_CALL(t->kv, rc, mdb_cursor_get(*c_r, &k, v_r, MDB_SET));
-	return rc == 0 && !is_sound(t->kv, *v_r) ? MDB_CORRUPTED : rc;
-}
-
-enum kv_result kv_get_next(struct kv_txn *t, size_t table, struct bytes key, struct bytes *value_r)
-{
-	enum kv_result result;
+	MDB_val k = val_of(key), v = { 0 };
 	MDB_cursor *c;
-	MDB_val v;
 	int rc;
 
-	assert(t->is_writing);
-	if (key.n == 0 || key.n > KV_KEY_MAX)
+	assert(key.n > 0 && key.n <= KV_KEY_MAX);
+	if (t->kv->is_missing[table])
 		return KV_NOT_FOUND;
-	rc = step_to(t, table, key, &c, &v);
+	rc = writer_at(t, table, &c);
+	if (rc == 0)
+		rc = cursor_step(t->kv, c, &k, &v, MDB_SET_RANGE);
 	if (rc == MDB_NOTFOUND)
 		rc = confirm_absent(t, table, val_of(key));
-	result = kv_result_of(t, rc);
-	if (result == KV_OK)
-		*value_r = bytes_of_val(v);
-	return result;
+	*key_r = bytes_of_val(k);
+	*value_r = bytes_of_val(v);
+	return kv_result_of(t, rc);
 }
 
 static enum kv_result put_with(struct kv_txn *t, size_t table, struct bytes key, struct bytes value, unsigned flags)
@@ -305,17 +307,6 @@ static enum kv_result put_with(struct kv_txn *t, size_t table, struct bytes key,
 enum kv_result kv_put(struct kv_txn *t, size_t table, struct bytes key, struct bytes value)
 {
 	return put_with(t, table, key, value, 0);
-}
-
-enum kv_result kv_put_here(struct kv_txn *t, size_t table, struct bytes key, struct bytes value)
-{
-	MDB_val k, v;
-	MDB_cursor *c;
-	int rc = writer_at(t, table, &c);
-
-	if (rc == 0)
-		KV_CALL(t->kv, rc, mdb_cursor_get(c, &k, &v, MDB_GET_CURRENT));
-	return put_with(t, table, key, value, rc == 0 && is_key(k, key) ? MDB_CURRENT : 0);
 }
 
 enum kv_result kv_put_last(struct kv_txn *t, size_t table, struct bytes key, struct bytes value)

@@ -77,6 +77,8 @@ void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r);
  * before anybody else takes them: what a commit cannot write is lost. False with WHY: there is no room. Where the file
  * system cannot do that it is true. */
 bool kv_hold_room(struct kv *kv, size_t bytes, struct fault *why);
+/* Give that room back. No write transaction is open. */
+void kv_release_room(struct kv *kv);
 /* Whether a reader is behind the last commit, so that the pages which commits replace are not reused. */
 bool kv_has_lagging_reader(struct kv *kv);
 /* Whether there is such a reader, and neither the file nor the disk has BYTES for the next commit. On the writer's
@@ -92,6 +94,9 @@ bool kv_has_failed(const struct kv_txn *t);
 
 /* KV_OK, KV_NOT_FOUND or KV_FAILED. */
 enum kv_result kv_get(struct kv_txn *t, size_t table, struct bytes key, struct bytes *value_r);
+/* The same for the first key that is not less than KEY (1..KV_KEY_MAX bytes). */
+enum kv_result kv_get_from(struct kv_txn *t, size_t table, struct bytes key, struct bytes *key_r,
+                           struct bytes *value_r);
 /* Set KEY (1..KV_KEY_MAX bytes), whether it is there or not. KV_OK, KV_FULL or KV_FAILED. */
 enum kv_result kv_put(struct kv_txn *t, size_t table, struct bytes key, struct bytes value);
 /* The same for a KEY behind all that are there, which is quick and leaves pages full. KV_FAILED also where it is not.
@@ -99,10 +104,6 @@ enum kv_result kv_put(struct kv_txn *t, size_t table, struct bytes key, struct b
 enum kv_result kv_put_last(struct kv_txn *t, size_t table, struct bytes key, struct bytes value);
 /* KV_OK, KV_NOT_FOUND, KV_FULL or KV_FAILED. */
 enum kv_result kv_del(struct kv_txn *t, size_t table, struct bytes key);
-/* What kv_get() and kv_put() do, in a write transaction, quicker for a row of keys in their order: the first where KEY
- * is the next one behind that of the last access to the table, the second where it is the same. */
-enum kv_result kv_get_next(struct kv_txn *t, size_t table, struct bytes key, struct bytes *value_r);
-enum kv_result kv_put_here(struct kv_txn *t, size_t table, struct bytes key, struct bytes value);
 /* Number of keys in the table. */
 size_t kv_count(struct kv_txn *t, size_t table);
 /* Remove all keys of the table. */

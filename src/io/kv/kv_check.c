@@ -1,13 +1,6 @@
 /* kv_check.c - whether a file is as LMDB writes it: all pages in use are there, carry their own numbers and kinds, hold
  * what they say in its order, and are as many as is said. It is read as a file, before LMDB, which trusts its pages,
- * sees it. The layout is that of LMDB 0.9 on 64-bit little-endian machines:
- *
- *   page      u64 number, u16 unused, u16 flags, u16 lower, u16 upper (of an overflow's first: u32 pages), u16 nodes[]
- *   node      u16 low, u16 high, u16 flags, u16 key length, key, value; low and high: the value's length, in a branch
- *             the child's number, whose highest part is in the flags
- *   database  u32 page size, u16 flags, u16 depth, u64 branches, leaves, overflow pages, entries, root
- *   head      page 0 or 1, the newer counts: u32 magic, u32 version, u64 address, u64 map size, databases of free pages
- *             and of tables, u64 last page, u64 transaction
+ * sees it. The layout is in kv_page.h.
  *
  * BUGS: bytes of a key or a value that are others than were written are not noticed. */
 #include "kv_private.h"
@@ -17,28 +10,13 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
-#define PAGE_HEAD 16u
-#define PAGE_BRANCH 1
-#define PAGE_LEAF 2
-#define PAGE_OVERFLOW 4
-#define NODE_HEAD 8u
-#define NODE_BIG 1
-#define NODE_TABLE 2
-#define DATABASE_SIZE 48u
-#define HEAD_SIZE 152u
+#include "kv_page.h"
+
 /* Of a database: which kind of keys and values it has. */
 #define FLAGS_KIND 0x7e
 #define FLAGS_NUMBERS 8
 #define MAGIC 0xbeefc0de
 #define VERSION 1
-#define DEPTH_MAX 32
-#define NO_PAGE UINT64_MAX
-
-struct database {
-	uint32_t page_size;
-	uint16_t flags, depth;
-	uint64_t branches, leaves, overflows, entries, root;
-};
 
 struct check {
 	const uint8_t *p;
@@ -54,41 +32,11 @@ struct check {
 	struct bytes last_key;
 };
 
-static uint16_t u16_at(const uint8_t *p)
-{
-	uint16_t v;
-
-	memcpy(&v, p, sizeof(v));
-	return v;
-}
-
-static uint32_t u32_at(const uint8_t *p)
-{
-	uint32_t v;
-
-	memcpy(&v, p, sizeof(v));
-	return v;
-}
-
-static uint64_t u64_at(const uint8_t *p)
-{
-	uint64_t v;
-
-	memcpy(&v, p, sizeof(v));
-	return v;
-}
-
 static bool bad_page(struct check *c, const char *problem)
 {
 	if (c->problem == NULL)
 		c->problem = problem;
 	return false;
-}
-
-static struct database database_at(const uint8_t *p)
-{
-	return (struct database){ u32_at(p),      u16_at(p + 4),  u16_at(p + 6),  u64_at(p + 8),
-		                  u64_at(p + 16), u64_at(p + 24), u64_at(p + 32), u64_at(p + 40) };
 }
 
 /* Pages NUMBER to NUMBER + COUNT - 1, the first of which carries its number and KIND. */
@@ -193,10 +141,7 @@ static bool check_page(struct check *c, const uint8_t *page, unsigned depth, boo
 		if (offset < upper || offset > c->page_size - NODE_HEAD)
 			return bad_page(c, "is damaged: an entry is not within its page");
 		if (is_leaf ? !check_leaf_node(c, node, c->page_size - offset)
-		            : !check_tree(c,
-		                          u16_at(node) | (uint64_t)u16_at(node + 2) << 16 |
-		                                  (uint64_t)u16_at(node + 4) << 32,
-		                          depth + 1))
+		            : !check_tree(c, node_child(node), depth + 1))
 			return false;
 	}
 	return true;
@@ -246,10 +191,7 @@ static bool check_tables(struct check *c, uint64_t number, unsigned depth, const
 		struct database d;
 
 		if (depth < names->depth) {
-			if (!check_tables(c,
-			                  u16_at(node) | (uint64_t)u16_at(node + 2) << 16 |
-			                          (uint64_t)u16_at(node + 4) << 32,
-			                  depth + 1, names))
+			if (!check_tables(c, node_child(node), depth + 1, names))
 				return false;
 			continue;
 		}

@@ -34,7 +34,8 @@ _Noreturn void kv_damaged(const struct kv *kv, const char *why)
 	} else if (kv->is_copy) {
 		char *aside = must_printf("%s.damaged", file);
 
-		what_to_do = rename(file, aside) == 0
+		/* Another thread may have met the same damage first. */
+		what_to_do = rename(file, aside) == 0 || errno == ENOENT
 		                     ? "nothing: it was set aside as data.mdb.damaged, the next start recreates it"
 		                     : "remove it: the next start recreates it";
 		free(aside);

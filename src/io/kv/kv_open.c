@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,19 +16,19 @@
 #include "file.h"
 #include "log.h"
 
-#define READERS_MAX 1024
-/* A head and a slot a reader, with what LMDB rounds up. */
-#define LOCK_FILE_SIZE ((READERS_MAX + 64) * 64)
-
 /* LMDB writes to its lock file through a mapping, where a full disk would be a SIGBUS: take the room beforehand. Not
- * while it is open, as closing any descriptor of it would drop LMDB's own locks. */
-static bool take_lock_room(const char *dir, struct fault *why)
+ * while it is open, as closing any descriptor of it would drop LMDB's own locks. For the same
+ * reason it is mapped here, so that it can be locked in memory later. */
+static bool take_lock_room(struct kv *kv, const char *dir, struct fault *why)
 {
 	char *path = must_printf("%s/lock.mdb", dir);
 	int fd = file_open(path, O_RDWR | O_CREAT, 0600, why), rc;
 
 	if (fd >= 0) {
-		rc = posix_fallocate(fd, 0, LOCK_FILE_SIZE);
+		void *map = mmap(NULL, KV_LOCK_FILE_SIZE, PROT_READ, MAP_SHARED, fd, 0);
+
+		kv->lock_map = map != MAP_FAILED ? map : NULL;
+		rc = posix_fallocate(fd, 0, KV_LOCK_FILE_SIZE);
 		file_close(&fd);
 		if (rc != 0 && rc != EOPNOTSUPP && rc != EINVAL) {
 			(void)fault_errno(why, FAULT_OPERATOR, rc, "%s", path);
@@ -126,6 +127,7 @@ static int find_base(struct kv *kv, MDB_txn *txn)
 	if (magic != 0xbeefc0de)
 		return MDB_CORRUPTED;
 	kv->base = page;
+	kv->names_dbi = names;
 	kv->page_size = shape.ms_psize;
 	return 0;
 }
@@ -185,7 +187,7 @@ static int prepare_env(struct kv *kv, size_t map_size)
 	if (rc == 0)
 		rc = mdb_env_set_maxdbs(kv->env, (MDB_dbi)kv->table_count);
 	if (rc == 0)
-		rc = mdb_env_set_maxreaders(kv->env, READERS_MAX);
+		rc = mdb_env_set_maxreaders(kv->env, KV_READERS_MAX);
 	/* A compile-time choice of the library's. */
 	if (rc == 0 && mdb_env_get_maxkeysize(kv->env) < KV_KEY_MAX)
 		rc = MDB_BAD_VALSIZE;
@@ -223,6 +225,8 @@ static bool open_env(struct kv *kv, size_t map_size, const char *const *tables, 
 	MDB_envinfo info;
 	int rc = prepare_env(kv, map_size), dead;
 
+	(void)pthread_mutex_init(&kv->turnstile, NULL);
+	(void)pthread_mutex_init(&kv->write_lock, NULL);
 	if (rc == 0) {
 		kv_guard(kv);
 		KV_CALL(kv, rc, mdb_env_open(kv->env, kv->dir, flags, 0600));
@@ -236,6 +240,10 @@ static bool open_env(struct kv *kv, size_t map_size, const char *const *tables, 
 		rc = mdb_env_info(kv->env, &info);
 	if (rc == 0) {
 		kv->map_size = info.me_mapsize;
+		for (size_t i = 0; i < kv->table_count; i++)
+			kv->names[i] = must_strdup(tables[i]);
+		atomic_store(&kv->has_holes, kv->is_copy && kv_find_holes(kv));
+		kv_cache_open(kv);
 		return true;
 	}
 	if (first.kind == FAULT_NONE)
@@ -261,7 +269,7 @@ struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, 
 	kv->is_copy = !is_durable && !is_reader;
 	kv->fd = -1;
 	if (!is_reader)
-		ok = file_make_dirs(dir, 0700, why) && take_lock_room(dir, why) && take_file(kv, why);
+		ok = file_make_dirs(dir, 0700, why) && take_lock_room(kv, dir, why) && take_file(kv, why);
 	ok = ok && open_env(kv, map_size, tables, is_reader, why) &&
 	     (!is_durable || is_reader || file_sync_dir(dir, why));
 	if (ok && is_durable)
@@ -291,7 +299,7 @@ static struct kv *open_shared(const char *dir, const char *path, size_t map_size
 	kv->dir = must_strdup(dir);
 	kv->is_durable = kv->is_copy = true;
 	kv->fd = -1;
-	if (!file_make_dirs(dir, 0700, why) || !take_lock_room(dir, why) || !share_file(kv, path, why) ||
+	if (!file_make_dirs(dir, 0700, why) || !take_lock_room(kv, dir, why) || !share_file(kv, path, why) ||
 	    !open_env(kv, map_size, tables, false, why) || !file_sync_dir(dir, why)) {
 		remove_empty(kv);
 		kv_close(&kv);
@@ -323,6 +331,11 @@ void kv_close(struct kv **kvp)
 		return;
 	*kvp = NULL;
 	kv_unguard(kv);
+	kv_cache_close(kv);
+	if (kv->lock_map != NULL)
+		(void)munmap(kv->lock_map, KV_LOCK_FILE_SIZE);
+	for (size_t i = 0; i < kv->table_count; i++)
+		free(kv->names[i]);
 	if (kv->env != NULL)
 		mdb_env_close(kv->env);
 	file_close(&kv->fd);

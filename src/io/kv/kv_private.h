@@ -3,14 +3,25 @@
 #define ROOST_KV_PRIVATE_H
 
 #include <lmdb.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <sys/types.h>
 
 #include "kv.h"
 
+#define KV_READERS_MAX 1024
+/* A head and a slot a reader, with what LMDB rounds up. */
+#define KV_LOCK_FILE_SIZE ((KV_READERS_MAX + 64) * 64)
+
+struct database;
+struct kv_cache;
+
 struct kv {
 	MDB_env *env;
 	MDB_dbi dbi[KV_TABLES_MAX];
+	MDB_dbi names_dbi; /* the table of tables */
+	char *names[KV_TABLES_MAX];
+	struct kv_cache *cache;         /* kv_cache.c; NULL: every page counts as being in memory */
 	bool is_missing[KV_TABLES_MAX]; /* of a reader: the file has no such table, so it is an empty one */
 	size_t table_count;
 	_Atomic(char *) dir;     /* for paths and messages, on any thread */
@@ -19,10 +30,15 @@ struct kv {
 	bool is_copy;            /* the content can be rebuilt: what is damaged is set aside */
 	bool is_durable;
 	const uint8_t *base; /* where the file is mapped; NULL: not known */
+	void *lock_map;      /* a second mapping of the lock file; may be NULL */
 	size_t map_size, page_size;
 	bool has_reserve;             /* the writer's thread */
 	atomic_uint_fast64_t held_to; /* the disk has room for the file up to here, kv_hold_room() */
 	int fd;                       /* of the file, under an exclusive lock; -1: a reader's */
+	atomic_bool has_holes;        /* free pages may have no space on the disk */
+	/* WRITE_LOCK is held during a write transaction. TURNSTILE is taken first, so a busy writer cannot starve
+	 * others. */
+	pthread_mutex_t turnstile, write_lock;
 };
 
 /* What to do about a durable file that is damaged. */
@@ -61,5 +77,40 @@ bool kv_check(const struct kv *kv, int fd, bool only_if_short, struct fault *why
 /* Have the reserve, if there is room. */
 void kv_take_reserve(struct kv *kv);
 struct kv *kv_of(const struct kv_txn *t);
+/* TABLE as it was last committed before T began. False: it does not exist. */
+bool kv_table_record(struct kv_txn *t, size_t table, struct database *d_r);
+
+/* The commit that the oldest reader sees, if there has been another since. Otherwise SIZE_MAX. */
+size_t kv_lagging_reader(struct kv *kv);
+
+/* kv_erase.c: wait until the write transaction has ended, and keep the next from beginning. False with WHY. */
+bool kv_pause_writer(struct kv *kv, const atomic_bool *is_stopping, struct fault *why);
+void kv_resume_writer(struct kv *kv);
+/* Sleep briefly. False with WHY: a reader has been in the way for too long since SINCE_MS. */
+bool kv_wait_for_reader(struct kv *kv, uint64_t since_ms, struct fault *why);
+bool kv_write_zeros(const struct kv *kv, uint64_t offset, uint64_t n, struct fault *why);
+
+/* kv_free.c: the part of kv_erase() for pages that are free now. */
+bool kv_clear_free_pages(struct kv *kv, bool releases, const atomic_bool *is_stopping, struct fault *why);
+bool kv_find_holes(const struct kv *kv);
+/* On a nearly full disk, allocate the holes that the next transaction will use. WRITE_LOCK is held. */
+void kv_back_holes(struct kv *kv);
+
+/* kv_cache.c: the record of the pages that are in memory. */
+struct kv_misses;
+void kv_cache_open(struct kv *kv);
+void kv_cache_close(struct kv *kv);
+/* The current period of that record, for kv_cache_has(). */
+uint32_t kv_cache_period(void);
+/* Whether page NUMBER, which is within the map, is in memory. If not, it is added to MISSES, which may be NULL. */
+bool kv_cache_has(const struct kv *kv, uint32_t period, uint64_t number, struct kv_misses *misses);
+/* The ranges that were found in memory during a period. A commit does not invalidate them, because the pages that it
+ * writes are in memory too. */
+struct kv_range;
+uint64_t kv_cache_range_id(const struct kv_range *r, uint32_t period);
+bool kv_cache_has_range(const struct kv *kv, uint64_t id);
+void kv_cache_add_range(const struct kv *kv, uint64_t id);
+/* kv_probe.c: store the numbers of up to MAX pages that RANGE needs and that are in memory. Returns their count. */
+size_t kv_range_pages(struct kv_txn *t, const struct kv_range *range, uint64_t *pages_r, size_t max);
 
 #endif

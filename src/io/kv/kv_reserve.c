@@ -51,8 +51,7 @@ static int note_reader(const char *line, void *arg)
 	return 0;
 }
 
-/* The transaction that the oldest reader sees, if there has been a commit since. Otherwise SIZE_MAX. */
-static size_t lagging_reader(struct kv *kv)
+size_t kv_lagging_reader(struct kv *kv)
 {
 	size_t oldest = SIZE_MAX;
 	MDB_envinfo info;
@@ -63,7 +62,7 @@ static size_t lagging_reader(struct kv *kv)
 
 bool kv_has_lagging_reader(struct kv *kv)
 {
-	return lagging_reader(kv) != SIZE_MAX;
+	return kv_lagging_reader(kv) != SIZE_MAX;
 }
 
 /* Bytes of the file that transactions before BEFORE have freed. Those of the last one can be used a little later. The
@@ -118,7 +117,7 @@ bool kv_may_grow(struct kv_txn *t, size_t bytes, struct fault *why)
 
 void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r)
 {
-	const size_t reader = lagging_reader(kv);
+	const size_t reader = kv_lagging_reader(kv);
 	uint64_t size, room, is_free, reusable;
 	MDB_envinfo info;
 	struct statvfs v;
@@ -129,6 +128,11 @@ void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r)
 	size = mdb_env_info(kv->env, &info) == 0 ? (info.me_last_pgno + 1) * kv->page_size : 0;
 	room = size < kv->map_size ? kv->map_size - size : 0;
 	held = held_to > size ? held_to - size : 0;
+	/* Holes are used before the file grows, and they need space on the disk. */
+	if (atomic_load(&kv->has_holes)) {
+		room += reusable;
+		reusable = held = 0;
+	}
 	if (statvfs(kv->dir, &v) == 0 && (uint64_t)v.f_bavail * v.f_frsize + held < room)
 		room = (uint64_t)v.f_bavail * v.f_frsize + held;
 	*used_r = is_free < size ? size - is_free : 0;
@@ -156,6 +160,15 @@ bool kv_hold_room(struct kv *kv, size_t bytes, struct fault *why)
 	return fault_errno(why, FAULT_OPERATOR, errno, "%s/data.mdb: no room to grow by %zu bytes", kv->dir, bytes);
 }
 
+void kv_release_room(struct kv *kv)
+{
+	struct stat file;
+
+	/* Truncation frees the blocks behind the end, even if the size stays the same. */
+	if (fstat(kv->fd, &file) == 0 && ftruncate(kv->fd, file.st_size) == 0)
+		kv->held_to = 0;
+}
+
 bool kv_must_wait_for_reader(struct kv *kv, size_t bytes)
 {
 	size_t reader, reusable;
@@ -163,7 +176,7 @@ bool kv_must_wait_for_reader(struct kv *kv, size_t bytes)
 	int dead;
 
 	if (mdb_env_info(kv->env, &info) != 0 || kv->held_to >= (info.me_last_pgno + 1) * kv->page_size + bytes ||
-	    (reader = lagging_reader(kv)) == SIZE_MAX)
+	    (reader = kv_lagging_reader(kv)) == SIZE_MAX)
 		return false;
 	KV_CALL(kv, reusable, free_bytes(kv, reader, bytes));
 	if (reusable >= bytes || kv_hold_room(kv, bytes, NULL))

@@ -6,6 +6,7 @@
 #include "crossing.h"
 #include "message_change.h"
 #include "quota.h"
+#include "view_keywords.h"
 
 #define ACROSS_MESSAGES 4000
 #define ACROSS_BYTES (32u << 20)
@@ -209,18 +210,13 @@ static struct attribute_changes copy_annotations(const struct copying *x, struct
 }
 
 /* Flags that RIGHTS do not allow stay behind (RFC 4314 section 4). */
-static struct place_message copy_message(const struct mailbox *from, const struct message *msg, acl_rights_t rights,
+static struct place_message copy_message(struct keyword_table keywords, const struct message *msg, acl_rights_t rights,
                                          struct arena *a)
 {
-	struct bytes *keywords = arena_array(a, (size_t)__builtin_popcountll(msg->keywords), sizeof(*keywords));
-	struct place_message m = { .flags = msg->flags & access_flags(rights),
-		                   .keywords = keywords,
-		                   .internaldate = msg->internaldate };
+	struct place_message m = { .flags = msg->flags & access_flags(rights), .internaldate = msg->internaldate };
 
-	for (unsigned i = 0; i < from->keyword_count && (rights & ACL_WRITE) != 0; i++) {
-		if ((msg->keywords >> i & 1) != 0)
-			keywords[m.keyword_count++] = arena_copy(a, from->keywords[i]);
-	}
+	if ((rights & ACL_WRITE) != 0)
+		m.keywords = keyword_names(keywords, msg->keywords, a, &m.keyword_count);
 	return m;
 }
 
@@ -250,7 +246,7 @@ static bool fill_batch(struct copying *x, struct store_view *v, acl_rights_t rig
 			return mail_fail_with(x->error, &b->why);
 		if (result != STORE_OK)
 			continue;
-		b->messages[b->count] = copy_message(&from, &msg, rights, a);
+		b->messages[b->count] = copy_message(store_view_keywords(v, &from), &msg, rights, a);
 		b->messages[b->count].attributes = copy_annotations(x, v, msg.uid, rights, a);
 		b->bodies[b->count].id = msg.body;
 		b->bytes += msg.size;

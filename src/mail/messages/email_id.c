@@ -28,10 +28,10 @@ static void write_strong(const uint8_t *id, char to[EMAIL_ID_MAX])
 	buffer_fini(&text);
 }
 
-enum store_result email_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID_MAX], struct fault *why)
+enum store_result email_id_of(struct store_view *v, const struct message *m, char to[EMAIL_ID_MAX], struct fault *why)
 {
 	struct bytes structure;
-	enum store_result result = store_view_structure(v, body, &structure, why);
+	enum store_result result = store_view_summary(v, m, &structure, why);
 	struct cyrus_ids ids;
 	const uint8_t *id;
 	struct body_handle h;
@@ -48,16 +48,17 @@ enum store_result email_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID
 		write_strong(id, to);
 		return STORE_OK;
 	}
-	if (body_find(v, body, &h, why) != BODY_OK)
+	if (body_of(v, m, &h, why) != BODY_OK)
 		return STORE_FAILED;
 	(void)snprintf(to, EMAIL_ID_MAX, "E%016llx", (unsigned long long)h.hash);
 	return STORE_OK;
 }
 
-enum store_result email_thread_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID_MAX], struct fault *why)
+enum store_result email_thread_id_of(struct store_view *v, const struct message *m, char to[EMAIL_ID_MAX],
+                                     struct fault *why)
 {
 	struct bytes structure;
-	const enum store_result result = store_view_structure(v, body, &structure, why);
+	const enum store_result result = store_view_summary(v, m, &structure, why);
 	struct cyrus_ids ids;
 
 	to[0] = '\0';

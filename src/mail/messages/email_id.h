@@ -8,9 +8,10 @@
 
 #define EMAIL_ID_MAX 36
 
-/* The EMAILID of the stored message BODY. OK; FAILED with WHY set, and it is empty. */
-enum store_result email_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID_MAX], struct fault *why);
+/* The EMAILID of the stored message M. OK; FAILED with WHY set, and it is empty. */
+enum store_result email_id_of(struct store_view *v, const struct message *m, char to[EMAIL_ID_MAX], struct fault *why);
 /* The same for its THREADID, which is empty if it has none. */
-enum store_result email_thread_id_of(struct store_view *v, lsn_t body, char to[EMAIL_ID_MAX], struct fault *why);
+enum store_result email_thread_id_of(struct store_view *v, const struct message *m, char to[EMAIL_ID_MAX],
+                                     struct fault *why);
 
 #endif

@@ -56,7 +56,7 @@ bool mail_annotation_has_part(struct bytes entry, struct bytes structure)
 }
 
 static bool range_has_part(struct store_view *v, mailbox_id_t mailbox, struct uid_range range,
-                           const struct mail_annotation *annotations, size_t count)
+                           const struct mail_annotation *annotations, size_t count, struct mail_error *e)
 {
 	struct view_messages it;
 	struct message msg;
@@ -66,10 +66,12 @@ static bool range_has_part(struct store_view *v, mailbox_id_t mailbox, struct ui
 	while (has && view_messages_next(&it, &msg) && msg.uid <= range.last) {
 		struct bytes structure;
 		struct fault why;
+		const enum store_result result = store_view_summary(v, &msg, &structure, &why);
 
-		has = store_view_structure(v, msg.body, &structure, &why) == STORE_OK;
-		for (size_t i = 0; has && i < count; i++)
-			has = mail_annotation_has_part(annotations[i].entry, structure);
+		has = result == STORE_OK || result == STORE_NO_MAILBOX || mail_fail_with(e, &why);
+		for (size_t i = 0; has && result == STORE_OK && i < count; i++)
+			has = mail_annotation_has_part(annotations[i].entry, structure) ||
+			      mail_fail(e, MAIL_NO_PART, "a message has no such part");
 	}
 	view_messages_end(&it);
 	return has;
@@ -90,9 +92,9 @@ static bool set_has_parts(const struct mail_user *u, const struct message_set *s
 	if ((v = mail_view(u, &why)) == NULL)
 		return mail_fail_with(e, &why);
 	for (size_t i = 0; has && i < set->uid_count; i++)
-		has = range_has_part(v, set->mailbox.id, set->uids[i], annotations, count);
+		has = range_has_part(v, set->mailbox.id, set->uids[i], annotations, count, e);
 	store_view_close(&v);
-	return has || mail_fail(e, MAIL_NO_PART, "a message has no such part");
+	return has;
 }
 
 void mail_annotate(const struct mail_user *u, const struct message_set *set, const struct mail_annotation *annotations,

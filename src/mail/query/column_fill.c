@@ -2,7 +2,8 @@
  * UIDs, for all drafts at once (column_read.c); then a draft is sorted and merged with the column that was there
  * (column_merge.c).
  *
- * A column with a message that could not be read is used for this query only. */
+ * A column with a message whose header could not be read is used for this query only. A damaged structure is repaired
+ * once, and otherwise fails the query. */
 #include "column_fill.h"
 
 #include <stdlib.h>
@@ -12,6 +13,11 @@
 #include "column_fill_private.h"
 #include "mail_user.h"
 #include "message_reader.h"
+
+/* It outlives a query that is cancelled. */
+struct column_repair {
+	struct column_fill *fill; /* NULL: it is gone */
+};
 
 static void free_draft(struct column_draft *d)
 {
@@ -25,6 +31,8 @@ static void free_draft(struct column_draft *d)
 void column_fill_fini(struct column_fill *f)
 {
 	body_read_cancel(&f->reader);
+	if (f->repair != NULL)
+		f->repair->fill = NULL;
 	for (size_t k = 0; k < COLUMN_KINDS; k++) {
 		column_release(&f->columns[k]);
 		if (f->drafts[k] != NULL)
@@ -78,14 +86,41 @@ static bool read_header(struct column_fill *f, struct column_source *m)
 
 	if (m->has_kept || !mime_blob_section(m->blob, NULL, 0, MIME_HEADER, &range.off, &range.len) || range.len == 0)
 		return true;
-	result = body_find(m->view, m->msg.body, &body, &why);
+	result = body_of(m->view, &m->msg, &body, &why);
 	if (result == BODY_OK)
 		result = body_read(&f->reader, &body, range, &m->header, &why);
 	m->is_partial = m->is_partial || result != BODY_OK;
 	return result != BODY_PENDING;
 }
 
-/* False: a read is pending, and no row was added. */
+/* client_told_fn. The next read shows whether the repair has worked. */
+static void column_repair_ended(struct client *c, bool is_repaired, void *arg)
+{
+	struct column_fill *f = ((struct column_repair *)arg)->fill;
+
+	(void)is_repaired;
+	free(arg);
+	if (f == NULL)
+		return;
+	f->repair = NULL;
+	if (c != NULL)
+		f->reader.done(f->reader.arg);
+}
+
+static void request_column_repair(struct column_fill *f, lsn_t body)
+{
+	f->repaired = body;
+	f->repair = must_alloc(sizeof(*f->repair));
+	f->repair->fill = f;
+	client_repair(f->user->client, body, column_repair_ended, f->repair);
+}
+
+static bool is_source_unreadable(const struct column_source *m)
+{
+	return m->result == BODY_DAMAGED || m->result == BODY_FAILED;
+}
+
+/* False: a read is pending or has failed, and no row was added. */
 static bool read_one(struct column_fill *f, struct message_reader *reader, struct column_source *m, uint32_t uid,
                      unsigned kinds)
 {
@@ -94,6 +129,7 @@ static bool read_one(struct column_fill *f, struct message_reader *reader, struc
 	m->envelope = (struct envelope){ 0 };
 	m->blob = m->kept = BYTES_NONE;
 	m->has_kept = m->is_partial = false;
+	m->result = BODY_OK;
 	buffer_clear(&m->header);
 	if (!message_reader_get(reader, uid, &m->msg)) {
 		m->msg = (struct message){ .uid = uid };
@@ -102,7 +138,9 @@ static bool read_one(struct column_fill *f, struct message_reader *reader, struc
 	} else {
 		column_read_source(m, kinds);
 	}
-	is_ready = (kinds & 1u << COLUMN_IDS) == 0 || read_header(f, m);
+	if (m->result == BODY_DAMAGED && f->repaired != m->msg.body)
+		request_column_repair(f, m->msg.body);
+	is_ready = !is_source_unreadable(m) && ((kinds & 1u << COLUMN_IDS) == 0 || read_header(f, m));
 	for (unsigned k = 0; is_ready && k < COLUMN_KINDS; k++) {
 		if ((kinds & 1u << k) == 0)
 			continue;
@@ -191,13 +229,23 @@ enum query_state column_fill_step(struct column_fill *f, uint64_t until_ns, stru
 		take_cached(f, store_view_epoch(m.view));
 		if (!has_drafts(f))
 			f->at = f->count;
+		f->pass = (struct message_pass){ .mailbox = f->mailbox,
+			                         .uids = f->scope->uids,
+			                         .positions = f->positions,
+			                         .count = f->count,
+			                         .parts = (f->kinds & ~(1u << COLUMN_ARRIVAL | 1u << COLUMN_SIZE)) != 0
+			                                          ? PREFETCH_SUMMARIES
+			                                          : 0 };
 	}
-	for (size_t done = 0; f->at < f->count; f->at++) {
+	for (size_t done = 0; f->at < f->count && f->repair == NULL; f->at++) {
 		uint32_t uid = f->scope->uids[f->positions[f->at]];
 		unsigned kinds = lacking(f, uid);
 
 		if (kinds == 0)
 			continue;
+		if ((done == 0 || f->at >= f->pass.ready) &&
+		    prefetcher_wait_for_pass(f->prefetcher, m.view, &f->pass, f->at))
+			break;
 		/* Header fields are kept beside a message unless they are large. */
 		if ((++done % 16 == 0 || (m.blob.n > 0 && !m.has_kept)) && clock_mono_ns() > until_ns)
 			break;
@@ -208,7 +256,11 @@ enum query_state column_fill_step(struct column_fill *f, uint64_t until_ns, stru
 	store_view_close(&m.view);
 	buffer_fini(&m.text);
 	buffer_fini(&m.header);
-	if (body_read_is_pending(&f->reader))
+	if (f->repair != NULL || body_read_is_pending(&f->reader) || prefetcher_is_pending(f->prefetcher))
 		return QUERY_WAITS;
+	if (is_source_unreadable(&m)) {
+		*why = m.why;
+		return QUERY_FAILED;
+	}
 	return f->at < f->count || !make_columns(f, until_ns) ? QUERY_AGAIN : QUERY_DONE;
 }

@@ -6,9 +6,11 @@
 #include "body_reader.h"
 #include "column.h"
 #include "number_list.h"
+#include "prefetcher.h"
 #include "query.h"
 
 struct column_draft;
+struct column_repair;
 
 struct column_fill {
 	/* Set by the caller, who zeroes the rest. The pointers are borrowed while steps or column_fill_rows() follow.
@@ -20,6 +22,7 @@ struct column_fill {
 	size_t count;
 	unsigned kinds; /* a bit for each wanted kind */
 	struct body_reader reader;
+	struct prefetcher *prefetcher;
 
 	size_t at; /* the number of hits that have been read */
 	/* After QUERY_DONE: */
@@ -28,8 +31,11 @@ struct column_fill {
 
 	/* column_fill.c's: */
 	bool has_begun;
+	struct message_pass pass;
 	struct column_draft *drafts[COLUMN_KINDS]; /* owned; the rows that the cache lacks */
 	enum column_kind making;
+	struct column_repair *repair; /* that is awaited */
+	lsn_t repaired;               /* the last body for which a repair was requested */
 };
 
 /* Work until about UNTIL_NS. After QUERY_WAITS the reader's DONE function is called. */

@@ -30,6 +30,8 @@ struct column_source {
 	struct envelope envelope;
 	int64_t sent;
 	bool has_kept, is_partial;
+	enum body_result result; /* of the lookup of the structure */
+	struct fault why;        /* with DAMAGED or FAILED */
 	struct arena arena;
 	struct buffer text;
 	struct buffer header; /* for COLUMN_IDS without HAS_KEPT: the caller of column_read_row() has read it */

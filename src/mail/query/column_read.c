@@ -185,11 +185,11 @@ static bool needs_envelope(unsigned kinds, enum envelope_field *up_to_r)
 void column_read_source(struct column_source *m, unsigned kinds)
 {
 	enum envelope_field up_to;
-	struct fault why;
 
 	if (!needs_envelope(kinds, &up_to))
 		return;
-	m->is_partial = store_view_structure(m->view, m->msg.body, &m->blob, &why) != STORE_OK;
+	m->result = body_result_of(store_view_summary(m->view, &m->msg, &m->blob, &m->why));
+	m->is_partial = m->result != BODY_OK;
 	m->has_kept = mime_blob_header(m->blob, &m->kept, &m->sent);
 	if (up_to > ENVELOPE_DATE || !m->has_kept)
 		(void)envelope_read(mime_blob_envelope(m->blob), up_to, &m->arena, &m->envelope);

@@ -8,18 +8,14 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "attachment_text.h"
 #include "list_pattern.h"
 #include "mail_user.h"
+#include "view_keywords.h"
 
 #define WORK_PER_MESSAGE 3
 #define BYTES_PER_WORK 64
 #define SECONDS_PER_DAY 86400
-
-struct term {
-	const struct search_key *key;
-	struct term *next, *children;
-	struct string_term *string; /* NULL unless the key searches for one */
-};
 
 void matcher_end_job(struct matcher_job *job, const struct client *c)
 {
@@ -50,7 +46,7 @@ static void stop_reading(struct matcher *m, enum body_result result)
 		return;
 	m->repaired = body;
 	m->job_result = BODY_OK;
-	m->job = must_alloc(sizeof(*m->job));
+	m->job = must_calloc(1, sizeof(*m->job));
 	m->job->matcher = m;
 	m->stop = MATCH_WAITS;
 	client_repair(m->user->client, body, repair_ended, m->job);
@@ -60,7 +56,7 @@ static void stop_reading(struct matcher *m, enum body_result result)
 static bool load(struct matcher *m, struct body_range range)
 {
 	struct body_handle body;
-	enum body_result result = body_find(m->candidate->view, m->candidate->message->body, &body, &m->why);
+	enum body_result result = body_of(m->candidate->view, m->candidate->message, &body, &m->why);
 
 	m->work += WORK_PER_CLOCK;
 	m->loaded = LOADED_NOTHING;
@@ -72,12 +68,20 @@ static bool load(struct matcher *m, struct body_range range)
 	return result == BODY_OK;
 }
 
+/* Whether a lookup of the structure has succeeded. A failure stops the evaluation, unless the message is gone. */
+static bool check_lookup(struct matcher *m, enum store_result result)
+{
+	if (result != STORE_OK && result != STORE_NO_MAILBOX)
+		stop_reading(m, body_result_of(result));
+	return result == STORE_OK;
+}
+
 /* Empty if it cannot be read. */
 static struct bytes structure_of(struct matcher *m)
 {
 	struct bytes structure;
 
-	return store_view_structure(m->candidate->view, m->candidate->message->body, &structure, &m->why) == STORE_OK
+	return check_lookup(m, store_view_summary(m->candidate->view, m->candidate->message, &structure, &m->why))
 	               ? structure
 	               : BYTES_NONE;
 }
@@ -96,7 +100,8 @@ static struct bytes header_of(struct matcher *m, bool is_kept)
 	structure = structure_of(m);
 	if (is_kept && mime_blob_header(structure, &kept, &sent))
 		return kept;
-	if (!mime_blob_section(structure, NULL, 0, MIME_HEADER, &range.off, &range.len) || !load(m, range))
+	if (m->stop != MATCH_NO || !mime_blob_section(structure, NULL, 0, MIME_HEADER, &range.off, &range.len) ||
+	    !load(m, range))
 		return BYTES_NONE;
 	m->loaded = LOADED_HEADER;
 	return buffer_bytes(&m->bytes);
@@ -111,14 +116,13 @@ static struct bytes message_of(struct matcher *m)
 
 static bool has_keyword(struct matcher *m, struct bytes name)
 {
-	const struct mailbox *mailbox = m->candidate->mailbox;
+	const struct match_candidate *c = m->candidate;
+	const uint64_t value = c->message->keywords;
 
-	m->work += mailbox->keyword_count;
-	for (size_t i = 0; i < mailbox->keyword_count; i++) {
-		if (bytes_equal_nocase(mailbox->keywords[i], name))
-			return (m->candidate->message->keywords >> i & 1) != 0;
-	}
-	return false;
+	if (value == 0)
+		return false;
+	m->work += c->mailbox->keyword_count + 8 * c->mailbox->keyword_rows;
+	return keyword_is_in(store_view_keywords(c->view, c->mailbox), value, name);
 }
 
 static int64_t day_of(int64_t t)
@@ -147,21 +151,18 @@ static bool has_sent_day(struct matcher *m)
 	return m->sent == SENT_VALID;
 }
 
-static bool has_thread_id(const struct match_candidate *c, struct bytes id)
+static bool has_thread_id(struct matcher *m, struct bytes id)
 {
 	char own[EMAIL_ID_MAX];
-	struct fault why;
 
-	return email_thread_id_of(c->view, c->message->body, own, &why) == STORE_OK && own[0] != '\0' &&
-	       bytes_equal_str(id, own);
+	return check_lookup(m, email_thread_id_of(m->candidate->view, m->candidate->message, own, &m->why)) &&
+	       own[0] != '\0' && bytes_equal_str(id, own);
 }
 
 static bool has_email_id(struct matcher *m, struct bytes id)
 {
-	struct fault why;
-
 	return (m->email_id[0] != '\0' ||
-	        email_id_of(m->candidate->view, m->candidate->message->body, m->email_id, &why) == STORE_OK) &&
+	        check_lookup(m, email_id_of(m->candidate->view, m->candidate->message, m->email_id, &m->why))) &&
 	       bytes_equal_str(id, m->email_id);
 }
 
@@ -215,6 +216,8 @@ static bool needs_pool(struct matcher *m, const struct string_term *s)
 	if (s->key->type != SEARCH_HEADER)
 		return true;
 	structure = structure_of(m);
+	if (m->stop != MATCH_NO)
+		return false;
 	if (s->is_kept && mime_blob_header(structure, &kept, &sent))
 		return kept.n * weight >= POOL_MIN_BYTES;
 	return mime_blob_section(structure, NULL, 0, MIME_HEADER, &off, &len) && len * weight >= POOL_MIN_BYTES;
@@ -230,6 +233,37 @@ unsigned matcher_score_text(enum search_type type, struct bytes field, struct by
 	if (fuzzy != NULL)
 		return mime_fuzzy_text(fuzzy, text, limits, type == SEARCH_TEXT);
 	return mime_text_contains(text, limits, folded, type == SEARCH_TEXT) ? SCORE_EXACT : 0;
+}
+
+bool matcher_needs_attachments(enum search_type type, unsigned score)
+{
+	return (type == SEARCH_BODY || type == SEARCH_TEXT) && score < SCORE_EXACT;
+}
+
+/* The message is loaded. */
+static bool has_attachments(struct matcher *m)
+{
+	const struct attachment_texts *t = m->user->server->attachment_texts[partition_of(m->candidate->mailbox->id)];
+
+	if (m->attachments == ATTACHMENTS_UNKNOWN)
+		m->attachments = attachment_texts_apply(t, buffer_bytes(&m->bytes)) ? ATTACHMENTS_SOME
+		                                                                    : ATTACHMENTS_NONE;
+	return m->attachments == ATTACHMENTS_SOME;
+}
+
+static void score_on_pool(struct matcher *m, struct string_term *s)
+{
+	struct body_handle body;
+	enum body_result result = m->job_result;
+
+	if (result == BODY_OK)
+		result = body_of(m->candidate->view, m->candidate->message, &body, &m->why);
+	if (result != BODY_OK) {
+		stop_reading(m, result);
+		return;
+	}
+	m->stop = MATCH_WAITS;
+	matcher_offload(m, s, &body);
 }
 
 static void score_on_loop(struct matcher *m, struct string_term *s)
@@ -250,24 +284,13 @@ static void score_on_loop(struct matcher *m, struct string_term *s)
 		m->work += (text.n * weight_of(s) + s->folded.n) / BYTES_PER_WORK;
 		s->score = matcher_score_text(k->type, k->field, s->folded, s->fuzzy, text,
 		                              &m->user->server->mime_limits);
+		if (matcher_needs_attachments(k->type, s->score) && has_attachments(m)) {
+			score_on_pool(m, s);
+			return;
+		}
 	}
 	s->attempt = m->attempt;
 	m->has_scored = true;
-}
-
-static void score_on_pool(struct matcher *m, struct string_term *s)
-{
-	struct body_handle body;
-	enum body_result result = m->job_result;
-
-	if (result == BODY_OK)
-		result = body_find(m->candidate->view, m->candidate->message->body, &body, &m->why);
-	if (result != BODY_OK) {
-		stop_reading(m, result);
-		return;
-	}
-	m->stop = MATCH_WAITS;
-	matcher_offload(m, s, &body);
 }
 
 static bool has_string(struct matcher *m, struct string_term *s)
@@ -275,9 +298,12 @@ static bool has_string(struct matcher *m, struct string_term *s)
 	if (m->stop != MATCH_NO || matcher_excludes(m, s, m->candidate->message))
 		return false;
 	if (s->attempt != m->attempt) {
-		if (needs_pool(m, s))
+		if (s->key->type != SEARCH_ANNOTATION && !matcher_has_summary(m))
+			return false;
+		if (needs_pool(m, s) ||
+		    (m->attachments == ATTACHMENTS_SOME && matcher_needs_attachments(s->key->type, 0)))
 			score_on_pool(m, s);
-		else
+		else if (m->stop == MATCH_NO)
 			score_on_loop(m, s);
 		if (m->stop != MATCH_NO)
 			return false;
@@ -330,11 +356,11 @@ static bool matches(struct matcher *m, const struct term *t, const struct messag
 	case SEARCH_SINCE:
 		return day_of(msg->internaldate) >= (int64_t)k->number;
 	case SEARCH_SENTBEFORE:
-		return has_sent_day(m) && m->sent_day < (int64_t)k->number;
+		return matcher_has_summary(m) && has_sent_day(m) && m->sent_day < (int64_t)k->number;
 	case SEARCH_SENTON:
-		return has_sent_day(m) && m->sent_day == (int64_t)k->number;
+		return matcher_has_summary(m) && has_sent_day(m) && m->sent_day == (int64_t)k->number;
 	case SEARCH_SENTSINCE:
-		return has_sent_day(m) && m->sent_day >= (int64_t)k->number;
+		return matcher_has_summary(m) && has_sent_day(m) && m->sent_day >= (int64_t)k->number;
 	case SEARCH_SAVEDBEFORE:
 		return saved_day(msg) < (int64_t)k->number;
 	case SEARCH_SAVEDON:
@@ -353,9 +379,9 @@ static bool matches(struct matcher *m, const struct term *t, const struct messag
 	case SEARCH_MODSEQ:
 		return msg->modseq >= k->number;
 	case SEARCH_EMAILID:
-		return has_email_id(m, k->string);
+		return matcher_has_summary(m) && has_email_id(m, k->string);
 	case SEARCH_THREADID:
-		return has_thread_id(m->candidate, k->string);
+		return matcher_has_summary(m) && has_thread_id(m, k->string);
 	case SEARCH_CUSTOM:
 		return m->spec.test_custom(m->spec.arg, k->custom, m->candidate);
 	}
@@ -369,6 +395,7 @@ enum match_verdict matcher_test_next(struct matcher *m, const struct match_candi
 	if (m->suspended_uid != c->message->uid) {
 		m->attempt++;
 		m->loaded = LOADED_NOTHING;
+		m->attachments = ATTACHMENTS_UNKNOWN;
 		m->sent = SENT_UNREAD;
 		m->email_id[0] = '\0';
 		m->job_result = BODY_OK;
@@ -399,6 +426,8 @@ enum match_verdict matcher_test(struct matcher *m, const struct match_candidate 
 
 	if (matcher_is_waiting(m))
 		return MATCH_WAITS;
+	if (m->suspended_uid != c->message->uid)
+		m->conversion_ns = 0; /* such a matcher may live as long as its session */
 	verdict = matcher_test_next(m, c, until_ns);
 	matcher_trim(m);
 	return verdict;
@@ -423,7 +452,7 @@ void matcher_discard(struct matcher *m)
 
 bool matcher_is_waiting(const struct matcher *m)
 {
-	return m->job != NULL || body_read_is_pending(&m->reader);
+	return m->job != NULL || body_read_is_pending(&m->reader) || prefetcher_is_pending(&m->prefetcher);
 }
 
 bool matcher_has_strings(const struct matcher *m)
@@ -482,6 +511,7 @@ struct matcher *matcher_new(struct mail_user *user, const struct filter_spec *sp
 	m->user = user;
 	m->spec = *spec;
 	m->reader = (struct body_reader){ .client = user->client, .done = spec->wake, .arg = spec->arg };
+	m->prefetcher = (struct prefetcher){ .client = user->client, .done = spec->wake, .arg = spec->arg };
 	(void)compile(m, spec->keys, &m->terms, &m->strings);
 	return m;
 }
@@ -493,9 +523,12 @@ void matcher_free(struct matcher **mp)
 	if (m == NULL)
 		return;
 	*mp = NULL;
-	if (m->job != NULL)
+	if (m->job != NULL) {
 		m->job->matcher = NULL;
+		atomic_store(&m->job->is_cancelled, true);
+	}
 	body_read_cancel(&m->reader);
+	prefetcher_cancel(&m->prefetcher);
 	matcher_leave_mailbox(m);
 	arena_fini(&m->arena);
 	free(m);

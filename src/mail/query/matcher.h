@@ -37,7 +37,7 @@ struct filter_spec {
 enum match_verdict {
 	MATCH_NO,
 	MATCH_YES,
-	MATCH_UNREADABLE, /* the message is damaged, or the store has failed */
+	MATCH_UNREADABLE, /* the message is damaged, the store has failed, or an attachment cannot be converted now */
 	MATCH_AGAIN,      /* suspended because the time is over */
 	MATCH_WAITS,      /* suspended until WAKE is called */
 };

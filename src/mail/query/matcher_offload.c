@@ -2,14 +2,17 @@
  *
  * One job reads the message and scores keys for a slice of time. The test then continues on its loop, and starts
  * another job only for a key that it still needs. So other users get their turn in between, and a search that has ended
- * causes no more work. */
+ * causes no more work. The text of attachments is only available here, because it may have to be read or converted. */
 #include "matcher_private.h"
 
 #include "alloc.h"
+#include "attachment_text.h"
 #include "loop_slice.h"
 #include "mail_user.h"
+#include "mime_attachment.h"
 #include "pool.h"
 
+#define NS_PER_S 1000000000u
 #define KEYS_PER_JOB 64
 /* A job scores keys for at least so many times as long as it took to read the message. */
 #define SCORING_PER_READ 4
@@ -32,16 +35,62 @@ struct scoring_job {
 	size_t count, scored;
 	enum body_result result;
 	struct fault why;
+
+	struct attachment_texts *texts;
+	struct text_request request;
+	bool has_attached;
+	struct buffer attached; /* the folded text of the attachments */
 };
 
-static unsigned score_of(const struct scoring_job *j, const struct offloaded_key *k, struct bytes text)
+/* False: the job ends. If it has not failed, the test starts another. Only the first key may cause a conversion,
+ * because the test may never reach the others. */
+static bool load_attached(struct scoring_job *j)
+{
+	enum text_result result;
+
+	if (!j->has_attached && j->scored > 0)
+		j->has_attached = !attachment_texts_apply(j->texts, j->request.message);
+	if (j->has_attached || j->scored > 0)
+		return j->has_attached;
+	result = attachment_texts_get(j->texts, &j->request, &j->attached);
+	j->has_attached = result == TEXT_COMPLETE || result == TEXT_PARTIAL;
+	if (result == TEXT_UNAVAILABLE) {
+		j->result = BODY_FAILED;
+		(void)fault_set(&j->why, FAULT_TRANSIENT, "attachments cannot be converted now");
+	} else if (result == TEXT_AGAIN && j->request.spent_ns >= j->request.budget_ns) {
+		j->result = BODY_FAILED;
+		(void)fault_set(&j->why, FAULT_LIMIT, "too many attachments have yet to be converted; search again");
+	}
+	return j->has_attached;
+}
+
+static unsigned score_with_attached(const struct scoring_job *j, const struct offloaded_key *k,
+                                    struct mime_fuzzy *fuzzy)
+{
+	const struct bytes attached = buffer_bytes(&j->attached);
+
+	if (fuzzy != NULL)
+		return mime_fuzzy_text_with(fuzzy, j->request.message, &j->limits, k->type == SEARCH_TEXT, attached);
+	return k->folded.n == 0 || bytes_search(attached, k->folded) < attached.n ? SCORE_EXACT : 0;
+}
+
+/* False: K has no score, and the job ends. */
+static bool score_key(struct scoring_job *j, struct offloaded_key *k, struct bytes text)
 {
 	struct arena a = { 0 };
-	const unsigned score = matcher_score_text(k->type, k->field, k->folded,
-	                                          k->is_fuzzy ? mime_fuzzy_new(&a, k->folded) : NULL, text, &j->limits);
+	struct mime_fuzzy *fuzzy = k->is_fuzzy ? mime_fuzzy_new(&a, k->folded) : NULL;
+	uint64_t began = clock_mono_ns();
+	bool ok = true;
 
+	k->score = matcher_score_text(k->type, k->field, k->folded, fuzzy, text, &j->limits);
+	loop_slice_spent(clock_mono_ns() - began);
+	if (matcher_needs_attachments(k->type, k->score) && (ok = load_attached(j)) && j->attached.n > 0) {
+		began = clock_mono_ns();
+		k->score = score_with_attached(j, k, fuzzy);
+		loop_slice_spent(clock_mono_ns() - began);
+	}
 	arena_fini(&a);
-	return score;
+	return ok;
 }
 
 /* loop_fn on a pool thread. */
@@ -54,15 +103,17 @@ static void score_keys(void *arg)
 	uint64_t until;
 
 	j->result = body_read_blocking(&j->body, BODY_ALL, &body, &j->why);
+	j->request.message = buffer_bytes(&body);
 	header = mime_header_of(buffer_bytes(&body));
 	until = began + (1 + SCORING_PER_READ) * (clock_mono_ns() - began) + POOL_SLICE_NS;
 	while (j->result == BODY_OK && j->scored < j->count && (j->scored == 0 || clock_mono_ns() < until)) {
-		struct offloaded_key *k = &j->keys[j->scored++];
-		const uint64_t key_began = clock_mono_ns();
+		struct offloaded_key *k = &j->keys[j->scored];
 
-		k->score = score_of(j, k, k->type == SEARCH_HEADER ? header : buffer_bytes(&body));
-		loop_slice_spent(clock_mono_ns() - key_began);
+		if (!score_key(j, k, k->type == SEARCH_HEADER ? header : buffer_bytes(&body)))
+			break;
+		j->scored++;
 	}
+	buffer_fini(&j->attached);
 	buffer_fini(&body);
 }
 
@@ -77,6 +128,7 @@ static void keys_scored(struct client *c, void *arg)
 			j->keys[i].term->score = j->keys[i].score;
 			j->keys[i].term->attempt = j->attempt;
 		}
+		m->conversion_ns = j->request.spent_ns;
 		m->job_result = j->result;
 		m->why = j->why;
 	}
@@ -92,6 +144,14 @@ void matcher_offload(struct matcher *m, struct string_term *first, const struct 
 	j->limits = m->user->server->mime_limits;
 	j->attempt = m->attempt;
 	j->body = *body;
+	j->texts = m->user->server->attachment_texts[partition_of(m->candidate->mailbox->id)];
+	j->request = (struct text_request){
+		.body = &j->body,
+		.is_cancelled = &j->job.is_cancelled,
+		.is_search = true,
+		.spent_ns = m->conversion_ns,
+		.budget_ns = config_number(m->user->server->cfg, "search_converter_wait_s") * NS_PER_S,
+	};
 	for (struct string_term *s = first; s != NULL && j->count < KEYS_PER_JOB; s = s->next) {
 		if (s->key->type == SEARCH_ANNOTATION || s->attempt == m->attempt ||
 		    matcher_excludes(m, s, m->candidate->message))

@@ -7,20 +7,20 @@
 #include "alloc.h"
 #include "indexer.h"
 #include "mail_user.h"
+#include "uid_block.h"
 
 /* This many messages can be searched in the time that a lookup takes. */
 #define MESSAGES_MIN 200
+/* The same for header fields that are in the summaries, of which so many take as few disk reads as a lookup. */
+#define SUMMARIES_MIN 2000
 /* Further strings are searched without the index. */
 #define KEYS_MAX 16
-/* The limit of hits for each message in the scope. Reading a hit costs about a tenth of searching a message. */
-#define HITS_EACH 4
-#define HITS_MIN 1000
 
 struct lookup_job {
 	struct matcher_job job;
 	struct indexer *indexer;
-	mailbox_id_t mailbox;
-	size_t limit, count;
+	struct fulltext_range range;
+	size_t count;
 	uint32_t next;
 	struct indexer_key keys[KEYS_MAX];
 	struct string_term *terms[KEYS_MAX]; /* valid while the job has its matcher */
@@ -32,7 +32,7 @@ static void look_up(void *arg)
 {
 	struct lookup_job *j = arg;
 
-	indexer_ask(j->indexer, j->mailbox, j->keys, j->count, j->limit, &j->next);
+	indexer_ask(j->indexer, &j->range, j->keys, j->count, &j->next);
 }
 
 /* client_worked_fn. */
@@ -43,11 +43,11 @@ static void looked_up(struct client *c, void *arg)
 
 	for (size_t i = 0; i < j->count; i++) {
 		if (m == NULL) {
-			free(j->keys[i].hits.bodies);
+			free(j->keys[i].hits.uids);
 			continue;
 		}
 		j->terms[i]->has_candidates = j->next > 0 && j->keys[i].is_known;
-		j->terms[i]->candidates = j->keys[i].hits.bodies;
+		j->terms[i]->candidates = j->keys[i].hits.uids;
 		j->terms[i]->candidate_count = j->keys[i].hits.count;
 		j->terms[i]->cursor = 0;
 	}
@@ -57,7 +57,7 @@ static void looked_up(struct client *c, void *arg)
 	matcher_end_job(&j->job, c);
 }
 
-void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, size_t count)
+void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, const uint32_t *uids, size_t count)
 {
 	struct indexer *indexer = m->user->server->indexers[partition_of(mailbox)];
 	struct lookup_job *j;
@@ -68,7 +68,8 @@ void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, size_t count
 	for (struct string_term *s = m->strings; s != NULL && j->count < KEYS_MAX; s = s->next) {
 		const enum search_type type = s->key->type;
 
-		if (s->fuzzy != NULL || type == SEARCH_ANNOTATION || !fulltext_may_ask(s->folded))
+		if (s->fuzzy != NULL || type == SEARCH_ANNOTATION || (s->is_kept && count < SUMMARIES_MIN) ||
+		    !fulltext_may_ask(s->folded))
 			continue;
 		j->terms[j->count] = s;
 		j->keys[j->count].key = arena_copy(&j->arena, s->folded);
@@ -82,8 +83,7 @@ void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, size_t count
 	}
 	j->job.matcher = m;
 	j->indexer = indexer;
-	j->mailbox = untagged(mailbox);
-	j->limit = count * HITS_EACH + HITS_MIN;
+	j->range = (struct fulltext_range){ untagged(mailbox), uids[0], uids[count - 1], count };
 	m->job = &j->job;
 	client_work(m->user->client, look_up, looked_up, j);
 }
@@ -95,31 +95,50 @@ void matcher_leave_mailbox(struct matcher *m)
 		s->candidates = NULL;
 		s->has_candidates = false;
 	}
+	m->indexed = 0;
 	matcher_discard(m);
+}
+
+/* The first UID from UID on that may contain the string. */
+static uint32_t next_candidate(const struct matcher *m, struct string_term *s, uint32_t uid)
+{
+	const uint32_t *uids = s->candidates;
+	const size_t count = s->candidate_count;
+
+	if (!s->has_candidates || uid >= m->indexed)
+		return uid;
+	/* Messages are tested in order, so the position rarely changes. */
+	if ((s->cursor > 0 && uids[s->cursor - 1] >= uid) || (s->cursor < count && uids[s->cursor] < uid))
+		s->cursor = uid_position(uids, count, uid);
+	return s->cursor < count ? uids[s->cursor] : m->indexed;
 }
 
 bool matcher_excludes(const struct matcher *m, struct string_term *s, const struct message *msg)
 {
-	const lsn_t body = untagged(msg->body), *bodies = s->candidates;
-	size_t from = 0, to = s->candidate_count;
+	return next_candidate(m, s, msg->uid) != msg->uid;
+}
 
-	if (!s->has_candidates || msg->uid >= m->indexed)
-		return false;
-	/* Bodies mostly come in order, so the position is often the last one or the one after it. */
-	if (s->cursor > 0 && bodies[s->cursor - 1] < body)
-		from = s->cursor;
-	if (from < to && bodies[from] >= body)
-		to = from;
-	else if (from + 1 < to && bodies[from + 1] >= body)
-		from = to = from + 1;
-	while (from < to) {
-		const size_t middle = from + (to - from) / 2;
+/* The same for a list of terms, of which all or only one must match. */
+static uint32_t next_possible(struct matcher *m, const struct term *t, bool needs_all, uint32_t uid)
+{
+	uint32_t bound = needs_all ? uid : UINT32_MAX;
 
-		if (bodies[middle] < body)
-			from = middle + 1;
-		else
-			to = middle;
+	for (; t != NULL; t = t->next) {
+		const enum search_type type = t->key->type;
+		uint32_t own = uid;
+
+		m->work++;
+		if (t->string != NULL)
+			own = next_candidate(m, t->string, uid);
+		else if (type == SEARCH_AND || type == SEARCH_OR)
+			own = next_possible(m, t->children, type == SEARCH_AND, uid);
+		if (needs_all ? own > bound : own < bound)
+			bound = own;
 	}
-	s->cursor = from;
-	return from == s->candidate_count || bodies[from] != body;
+	return bound;
+}
+
+uint32_t matcher_next_possible(struct matcher *m, uint32_t uid)
+{
+	return uid < m->indexed ? next_possible(m, m->terms, true, uid) : uid;
 }

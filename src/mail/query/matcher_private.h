@@ -2,10 +2,13 @@
 #ifndef ROOST_MAIL_QUERY_MATCHER_PRIVATE_H
 #define ROOST_MAIL_QUERY_MATCHER_PRIVATE_H
 
+#include <stdatomic.h>
+
 #include "body_reader.h"
 #include "clock.h"
 #include "email_id.h"
 #include "matcher.h"
+#include "prefetcher.h"
 
 #define SCORE_EXACT 100u
 /* Work is counted in simple keys, so that the clock is read often enough but not for each of them. */
@@ -25,14 +28,21 @@ struct string_term {
 
 	/* From the full-text index: the messages below UID matcher->indexed that may contain the string. */
 	bool has_candidates;
-	lsn_t *candidates; /* owned; their bodies, ascending */
+	uint32_t *candidates; /* owned; their UIDs, ascending */
 	size_t candidate_count;
-	size_t cursor; /* the position of the last body that was looked up */
+	size_t cursor; /* the position of the last UID that was looked up */
+};
+
+struct term {
+	const struct search_key *key;
+	struct term *next, *children;
+	struct string_term *string; /* NULL unless the key searches for one */
 };
 
 /* The first member of any work that a matcher waits for, other than a read. The job owns all that its thread uses. */
 struct matcher_job {
-	struct matcher *matcher; /* NULL: it was freed. Used on the loop only */
+	struct matcher *matcher;  /* NULL: it was freed. Used on the loop only */
+	atomic_bool is_cancelled; /* it was freed. For the job's thread */
 };
 
 struct matcher {
@@ -45,7 +55,12 @@ struct matcher {
 	uint32_t indexed;
 	struct matcher_job *job; /* NULL: there is none */
 	struct body_reader reader;
-	uint64_t work; /* since the clock was last read */
+	struct prefetcher prefetcher;
+	bool loads_summaries; /* otherwise its owner has prefetched them */
+	mailbox_id_t prefetched_mailbox;
+	struct uid_range prefetched; /* the messages of that mailbox whose summaries were last found in memory */
+	uint64_t work;               /* since the clock was last read */
+	uint64_t conversion_ns;      /* spent on converting attachments */
 
 	/* The current call: */
 	const struct match_candidate *candidate;
@@ -58,11 +73,12 @@ struct matcher {
 	uint64_t attempt;
 	uint32_t suspended_uid;
 	enum { LOADED_NOTHING, LOADED_HEADER, LOADED_MESSAGE } loaded;
-	struct buffer bytes; /* what LOADED names */
+	struct buffer bytes;                                                          /* what LOADED names */
+	enum { ATTACHMENTS_UNKNOWN, ATTACHMENTS_NONE, ATTACHMENTS_SOME } attachments; /* that are converted */
 	enum { SENT_UNREAD, SENT_VALID, SENT_INVALID } sent;
 	int64_t sent_day;
 	char email_id[EMAIL_ID_MAX]; /* "": not read */
-	enum body_result job_result; /* of the read in the attempt's last job on the pool */
+	enum body_result job_result; /* of the attempt's last job on the pool */
 	struct fault why;            /* with a failed read, and with MATCH_UNREADABLE */
 	lsn_t repaired;              /* the last body for which a repair was requested */
 };
@@ -75,9 +91,9 @@ static inline bool matcher_is_late(struct matcher *m, uint64_t until_ns)
 	return clock_mono_ns() > until_ns;
 }
 
-/* Prepare for testing about COUNT messages of MAILBOX. If it is worthwhile this consults the full-text index, and the
- * matcher waits. The index only saves reads: the verdicts are the same without it. */
-void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, size_t count);
+/* Prepare for testing the COUNT ascending UIDS of MAILBOX. If it is worthwhile this consults the full-text index, and
+ * the matcher waits. The index only saves reads: the verdicts are the same without it. */
+void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, const uint32_t *uids, size_t count);
 /* Free what was obtained for the mailbox. */
 void matcher_leave_mailbox(struct matcher *m);
 /* Like matcher_test(), for a matcher that is not waiting. It keeps its buffer for the next message, so call
@@ -89,13 +105,20 @@ uint8_t matcher_score(const struct matcher *m);
 
 /* Whether the full-text index has shown that MSG does not contain the string. */
 bool matcher_excludes(const struct matcher *m, struct string_term *s, const struct message *msg);
+/* The full-text index has shown that no message from UID on matches, up to the UID that is returned. */
+uint32_t matcher_next_possible(struct matcher *m, uint32_t uid);
 /* The score of TEXT, which is a header for SEARCH_HEADER and a message otherwise. FUZZY may be NULL. Any thread. */
 unsigned matcher_score_text(enum search_type type, struct bytes field, struct bytes folded, struct mime_fuzzy *fuzzy,
                             struct bytes text, const struct mime_limits *limits);
+/* Whether the text of attachments could change SCORE, which the message has without it. Any thread. */
+bool matcher_needs_attachments(enum search_type type, unsigned score);
 /* Start a job on the pool that scores FIRST for the candidate, whose body is BODY, and as many of the following strings
  * as fit into the job. */
 void matcher_offload(struct matcher *m, struct string_term *first, const struct body_handle *body);
 /* Free JOB, which has ended, and wake its matcher's owner. C is NULL if the client has left. */
 void matcher_end_job(struct matcher_job *job, const struct client *c);
+
+/* matcher_prefetch.c. Whether the candidate's summary is in memory. If not, the evaluation stops until it is. */
+bool matcher_has_summary(struct matcher *m);
 
 #endif

@@ -5,6 +5,7 @@ layer_sources += files(
   'column_read.c',
   'matcher.c',
   'matcher_offload.c',
+  'matcher_prefetch.c',
   'matcher_prefilter.c',
   'query.c',
   'query_ranks.c',

@@ -48,6 +48,7 @@ static enum query_state fill_part(struct query *q, struct query_part *p, uint64_
 			.count = p->hit_count,
 			.kinds = q->spec.mode == QUERY_THREADS ? query_thread_columns(&q->spec)
 			                                       : query_sort_columns(&q->spec),
+			.prefetcher = &q->prefetcher,
 			.reader = { .client = q->user->client, .done = q->spec.filter.wake, .arg = q->spec.filter.arg },
 		};
 	}
@@ -87,6 +88,8 @@ struct query *query_new(struct mail_user *user, const struct query_spec *spec, s
 		return NULL;
 	q = must_alloc(sizeof(*q));
 	*q = (struct query){ .user = user, .spec = *spec, .matcher = matcher, .now = clock_wall_s() };
+	q->prefetcher =
+		(struct prefetcher){ .client = user->client, .done = spec->filter.wake, .arg = spec->filter.arg };
 	return q;
 }
 
@@ -97,6 +100,7 @@ void query_free(struct query **qp)
 	if (q == NULL)
 		return;
 	*qp = NULL;
+	prefetcher_cancel(&q->prefetcher);
 	while (q->part_count > 0)
 		query_drop_part(q);
 	query_sort_fini(&q->sort);

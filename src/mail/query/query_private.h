@@ -56,6 +56,7 @@ struct query {
 	struct mail_user *user;
 	struct query_spec spec;
 	struct matcher *matcher;
+	struct prefetcher prefetcher;
 	int64_t now;
 	enum query_stage stage;
 
@@ -64,6 +65,7 @@ struct query {
 	size_t mailboxes_done;
 	bool is_scanning;          /* the last part */
 	size_t scan_at;            /* its next position */
+	struct message_pass pass;  /* over its scope */
 	uint64_t scanned, to_scan; /* messages of all parts */
 	size_t parts_filled;
 

@@ -10,6 +10,10 @@
 #include "uid_block.h"
 #include "uid_list.h"
 
+/* Passing more messages than this costs more than positioning the cursor again. */
+#define SEEK_MIN 64
+#define NEW_MESSAGES_MAX 100
+
 /* NO_MAILBOX: the user may not read M. */
 static enum store_result check_rights(const struct mail_user *u, const struct query_mailbox *named,
                                       const struct mailbox *m, struct fault *why)
@@ -69,8 +73,12 @@ static enum store_result enter_mailbox(struct query *q, struct store_view *v, st
 	q->parts[q->part_count++] = p;
 	q->is_scanning = true;
 	q->scan_at = p.scope.from;
+	q->pass = (struct message_pass){
+		.mailbox = p.mailbox, .uids = p.scope.uids, .count = p.scope.to, .parts = PREFETCH_ATTRIBUTES
+	};
 	q->to_scan += p.scope.to - p.scope.from;
-	matcher_enter_mailbox(q->matcher, p.mailbox, p.scope.to - p.scope.from);
+	q->matcher->loads_summaries = true;
+	matcher_enter_mailbox(q->matcher, p.mailbox, p.scope.uids + p.scope.from, p.scope.to - p.scope.from);
 	return STORE_OK;
 }
 
@@ -114,6 +122,31 @@ static void add_hit(struct query *q, struct query_part *p, const struct match_ca
 	p->hit_count++;
 }
 
+/* Whether all messages of the scope certainly still exist. Otherwise the walk must visit each, to count the others. */
+static bool is_intact(struct store_view *v, const struct mailbox *m, const struct query_scope *scope)
+{
+	struct view_messages it;
+	struct message msg;
+	size_t newer = 0;
+
+	if (m->uidnext - 1 <= scope->last_uid)
+		return m->exists == scope->count;
+	store_view_messages(v, m->id, scope->last_uid + 1, &it);
+	while (newer < NEW_MESSAGES_MAX && view_messages_next(&it, &msg))
+		newer++;
+	view_messages_end(&it);
+	return newer < NEW_MESSAGES_MAX && m->exists == scope->count + newer;
+}
+
+/* The next position from AT on that the full-text index does not exclude, or END. */
+static size_t skip_excluded(struct matcher *m, const uint32_t *uids, size_t at, size_t end)
+{
+	const uint32_t uid = matcher_next_possible(m, uids[at]);
+	const size_t distance = uid - uids[at];
+
+	return at + uid_position(uids + at, distance < end - at ? distance : end - at, uid);
+}
+
 static enum query_state walk(struct query *q, struct store_view *v, const struct mailbox *m, uint64_t until_ns,
                              struct fault *why)
 {
@@ -124,10 +157,25 @@ static enum query_state walk(struct query *q, struct store_view *v, const struct
 	enum match_verdict verdict = MATCH_NO;
 	struct view_messages it;
 	size_t at = q->scan_at, end = p->scope.to;
+	const bool may_skip = q->matcher->indexed > 0 && is_intact(v, m, &p->scope);
 	bool has_message = true;
 
-	store_view_messages(v, p->mailbox, at < end ? uids[at] : 0, &it);
-	for (; at < end && (at == q->scan_at || !matcher_is_late(q->matcher, until_ns)); at++) {
+	if (at >= end)
+		return QUERY_DONE;
+	if (prefetcher_wait_for_pass(&q->prefetcher, v, &q->pass, at))
+		return QUERY_WAITS;
+	store_view_messages(v, p->mailbox, uids[at], &it);
+	for (; at < end && at < q->pass.ready && (at == q->scan_at || !matcher_is_late(q->matcher, until_ns)); at++) {
+		const size_t next = may_skip ? skip_excluded(q->matcher, uids, at, end) : at;
+		const bool is_far = next - at > SEEK_MIN;
+
+		at = next;
+		if (at == end || at >= q->pass.ready)
+			break;
+		if (is_far && it.result == STORE_OK) {
+			view_messages_end(&it);
+			store_view_messages(v, p->mailbox, uids[at], &it);
+		}
 		while (has_message && msg.uid < uids[at])
 			has_message = view_messages_next(&it, &msg);
 		if (msg.uid != uids[at] || !has_message) {
@@ -159,6 +207,21 @@ static enum query_state walk(struct query *q, struct store_view *v, const struct
 	return QUERY_FAILED;
 }
 
+/* Whether the query waits for the record of its mailbox, or for the list of UIDs of one that it enters. */
+static bool waits_for_mailbox(struct query *q, struct store_view *v)
+{
+	const struct query_mailbox *named = &q->spec.mailboxes[q->mailboxes_done];
+	struct prefetch p = { .view = v };
+	struct mailbox m;
+
+	if (q->is_scanning)
+		return false;
+	/* A caller that supplies the rights has the mailbox open. */
+	if (named->rights == 0 && prefetch_mailbox(&p, named->id, &m))
+		uid_list_prefetch(&p, &q->user->server->columns, &m);
+	return prefetcher_wait(&q->prefetcher, &p);
+}
+
 enum query_state query_scan(struct query *q, uint64_t until_ns, struct fault *why)
 {
 	struct store_view *v = mail_view(q->user, why);
@@ -168,6 +231,10 @@ enum query_state query_scan(struct query *q, uint64_t until_ns, struct fault *wh
 
 	if (v == NULL)
 		return QUERY_FAILED;
+	if (waits_for_mailbox(q, v)) {
+		store_view_close(&v);
+		return QUERY_WAITS;
+	}
 	result = q->is_scanning ? find_again(&q->parts[q->part_count - 1], v, &m, why) : enter_mailbox(q, v, &m, why);
 	if (matcher_is_waiting(q->matcher))
 		state = QUERY_WAITS;

@@ -8,6 +8,7 @@
 #include "uid_block.h"
 
 #define KEPT_MIN 256     /* messages; fewer are read each time */
+#define UNSEEN_AHEAD 256 /* UIDs among which the next unseen message is expected */
 #define CHANGED_SHARE 16 /* to look one message up costs about as much as to read so many in order */
 
 /* Append the messages of C's mailbox from UID FROM on, and note the first that is not seen. A block that IS_NEW is
@@ -144,4 +145,22 @@ struct column *uid_list_take(struct column_cache *cache, struct store_view *v, c
 	if (is_newer && c->count >= KEPT_MIN)
 		column_cache_put(cache, c);
 	return c;
+}
+
+void uid_list_prefetch(struct prefetch *p, struct column_cache *cache, const struct mailbox *m)
+{
+	struct column *before = column_cache_get(cache, COLUMN_UIDS, m->id, store_view_epoch(p->view));
+
+	if (before == NULL || before->modseq > m->highestmodseq) {
+		(void)prefetch_messages(p, m->id, PREFETCH_ALL_UIDS, 0);
+	} else if (before->modseq < m->highestmodseq) {
+		const uint32_t unseen = before->first_unseen;
+
+		if (prefetch_changes(p, m, before->modseq, 0) > before->count / CHANGED_SHARE)
+			(void)prefetch_messages(p, m->id, PREFETCH_ALL_UIDS, 0);
+		(void)prefetch_messages(p, m->id, (struct uid_range){ before->last_uid + 1, UINT32_MAX }, 0);
+		if (unseen != 0)
+			(void)prefetch_messages(p, m->id, (struct uid_range){ unseen, unseen + UNSEEN_AHEAD }, 0);
+	}
+	column_release(&before);
 }

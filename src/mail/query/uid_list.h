@@ -4,6 +4,7 @@
 #define ROOST_MAIL_QUERY_UID_LIST_H
 
 #include "column.h"
+#include "prefetch.h"
 #include "store_view.h"
 
 /* The UIDs of M, which V has, as V has them: a column of the kind COLUMN_UIDS, held for the caller. NULL with WHY: the
@@ -11,5 +12,7 @@
  * ms. New messages and flags leave the list where it is (uid_block.h); after an expunge it is copied. */
 struct column *uid_list_take(struct column_cache *cache, struct store_view *v, const struct mailbox *m,
                              struct fault *why);
+/* What uid_list_take() would read. */
+void uid_list_prefetch(struct prefetch *p, struct column_cache *cache, const struct mailbox *m);
 
 #endif

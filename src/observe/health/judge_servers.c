@@ -189,12 +189,56 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 		judge_layout(h, s, m);
 }
 
+static void judge_upkeep(struct health *h, struct health_daemon *m, const json_t *page, const char *name)
+{
+	const int64_t overdue_s = health_number(page, "erasure_overdue_s");
+	/* This number is too large for health_number(). */
+	const json_t *purge = json_object_get(page, "purge_requested");
+	const char *step = health_string(page, "cleanup"), *not_erased = health_string(page, "not_erased");
+
+	if (overdue_s > 0)
+		health_blame(h, m, HEALTH_WARNING, "erasure_overdue",
+		             health_say(h, "%s is %s late in erasing removed mail%s%s", name,
+		                        health_duration(h, overdue_s), step[0] != '\0' ? ": " : "", step),
+		             "Remove the obstacle that its log names, or raise compact_rate or erase_within.");
+	else if (json_integer_value(purge) != 0 && !json_equal(purge, json_object_get(page, "purge_erased")))
+		health_blame(h, m, HEALTH_NOTICE, "erasure_pending",
+		             health_say(h, "%s has not erased purged mail yet%s%s", name, step[0] != '\0' ? ": " : "",
+		                        step),
+		             "It continues automatically. If it is waiting, remove the obstacle.");
+	if (strstr(not_erased, "set-aside-") != NULL)
+		health_blame(h, m, HEALTH_NOTICE, "not_erased",
+		             health_say(h, "%s keeps old mail that is never erased, in %s", name, not_erased),
+		             "Delete these directories of its partition when you no longer need them.");
+}
+
+#define PACKS_HELD_NOTICE_S 3600
+
+static void judge_packs(struct health *h, struct health_daemon *m, const json_t *page, const char *name)
+{
+	const long long missing = health_number(page, "packs_missing"), damaged = health_number(page, "packs_damaged");
+	const long long held_s = health_number(page, "packs_held_s");
+
+	if (missing + damaged > 0)
+		health_blame(
+			h, m, missing > 0 ? HEALTH_CRITICAL : HEALTH_WARNING, "packs_damaged",
+			health_say(h, "%s cannot read some messages (packs: %lld missing, %lld damaged)", name, missing,
+		                   damaged),
+			"Keep the other members running: the messages are fetched from them. roost verify there names the files and the mailboxes.");
+	if (held_s >= PACKS_HELD_NOTICE_S)
+		health_blame(h, m, HEALTH_NOTICE, "packs_held",
+		             health_say(h, "%s has not erased expunged mail for %s, because its packs are being copied",
+		                        name, health_duration(h, held_s)),
+		             "Check that roost backup there, or the copy to another member, makes progress.");
+}
+
 /* SUFFIX: "!" and the partition's name, if there are several. */
 static void judge_partition(struct health *h, struct health_daemon *m, const json_t *page, const char *suffix)
 {
 	const char *name = health_say(h, "%s%s", m->name, suffix);
 	long long kept = health_number(page, "salvage_kept"), pending = health_number(page, "salvage_pending");
-	long long damaged = health_number(page, "damaged"), lost = health_number(page, "not_mended");
+	long long damaged = health_number(page, "damaged");
+	long long lost = health_number(page, "not_mended") - health_number(page, "not_mended_gone");
 	const char *search = health_string(page, "search_index");
 
 	if (json_object_get(page, "no_room") != NULL)
@@ -218,6 +262,7 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 				"%s is not in sync: it has another history than its master, which may lack acknowledged mail",
 				name),
 			"Do not empty its partition. If this lasts, its log says why; run roost salvage take there, and restart it.");
+	judge_packs(h, m, page, name);
 	if (damaged > 0)
 		health_blame(
 			h, m, HEALTH_WARNING, "damaged",
@@ -230,6 +275,7 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 		             health_say(h, "%s differs from its master, last in %s: roost verify", name,
 		                        health_string(page, "differs_in")),
 		             "Verify both members, then rebuild or resync the wrong one.");
+	judge_upkeep(h, m, page, name);
 	if (kept + pending > 0)
 		health_blame(
 			h, m, kept > 0 ? HEALTH_WARNING : HEALTH_NOTICE, "salvaged",
@@ -274,10 +320,28 @@ static void judge_recovery(struct health *h, struct health_server *s, const json
 		                    "Later ones wait for it. See roost user jobs and the master's log.");
 }
 
+/* A master that is too old itself does not know that there is a higher level. */
+static const char *members_holding_level(struct health *h, const struct health_server *s)
+{
+	const char *held_by = health_string(s->serving->page, "format_level_held_by"), *old = "";
+	const int64_t level = health_number(s->serving->page, "format_level");
+	bool has_newer = false;
+
+	if (s->serving->page == NULL || health_number(s->serving->page, "format_level_max") > level)
+		return held_by;
+	HEALTH_EACH (m, s->members, s->count) {
+		if (health_number(m->page, "format_level_max") > level)
+			has_newer = true;
+		else
+			old = health_say(h, "%s%s%s", old, old[0] != '\0' ? " " : "", m->name);
+	}
+	return has_newer && held_by[0] == '\0' ? old : held_by;
+}
+
 static void judge_master(struct health *h, struct health_server *s)
 {
 	const json_t *page = s->serving->page;
-	const char *held_by = health_string(page, "format_level_held_by");
+	const char *held_by = members_holding_level(h, s);
 	long long contested = health_number(page, "contested"), jobs = health_number(page, "outbox_jobs");
 	int64_t oldest_s = health_number(page, "outbox_oldest_s");
 	long long failing = health_number(page, "sieve_failing_scripts");

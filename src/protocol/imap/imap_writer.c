@@ -88,8 +88,7 @@ void imap_write_text(struct buffer *to, struct bytes text)
 		buffer_add_u8(to, text.p[i] < ' ' || text.p[i] > '~' ? '?' : text.p[i]);
 }
 
-void imap_write_flags(struct buffer *to, uint32_t flags, bool is_recent, uint64_t mask, const struct bytes *keywords,
-                      size_t keyword_count)
+void imap_write_flags(struct buffer *to, uint32_t flags, bool is_recent)
 {
 	static const struct {
 		uint32_t bit;
@@ -108,15 +107,18 @@ void imap_write_flags(struct buffer *to, uint32_t flags, bool is_recent, uint64_
 	}
 	if (is_recent)
 		buffer_add(to, BYTES_LIT(" \\Recent"));
-	for (size_t i = 0; i < keyword_count && i < 64; i++) {
-		if ((mask >> i & 1) == 0)
-			continue;
-		buffer_add_u8(to, ' ');
-		buffer_add(to, keywords[i]);
-	}
 	if (to->n == start)
 		buffer_add_u8(to, ' ');
 	to->p[start] = '(';
+	buffer_add_u8(to, ')');
+}
+
+void imap_add_flag(struct buffer *to, struct bytes name)
+{
+	to->n--;
+	if (to->p[to->n - 1] != '(')
+		buffer_add_u8(to, ' ');
+	buffer_add(to, name);
 	buffer_add_u8(to, ')');
 }
 

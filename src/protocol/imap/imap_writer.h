@@ -22,8 +22,9 @@ void imap_write_literal_head(struct buffer *to, uint64_t n, bool non_sync);
 void imap_write_progress_tag(struct buffer *to, struct bytes tag);
 /* Text for humans behind a status: controls and 8-bit become '?', cut at 512 bytes. */
 void imap_write_text(struct buffer *to, struct bytes text);
-/* "(\Seen keyword)": system flags (imap_flags.h), \Recent if IS_RECENT, then KEYWORDS by the bits of MASK. */
-void imap_write_flags(struct buffer *to, uint32_t flags, bool is_recent, uint64_t mask, const struct bytes *keywords,
-                      size_t keyword_count);
+/* "(\Seen \Recent)": system flags (imap_flags.h), and \Recent if IS_RECENT. */
+void imap_write_flags(struct buffer *to, uint32_t flags, bool is_recent);
+/* Add NAME to the list that TO ends with. */
+void imap_add_flag(struct buffer *to, struct bytes name);
 
 #endif

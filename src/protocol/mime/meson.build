@@ -3,6 +3,7 @@ layer_sources += files(
   'charset_fold.c',
   'charset_labels.c',
   'mime_address.c',
+  'mime_attachment.c',
   'mime_blob.c',
   'mime_date.c',
   'mime_decode.c',

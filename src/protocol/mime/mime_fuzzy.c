@@ -15,6 +15,7 @@
  */
 #include <string.h>
 
+#include "mime_attachment.h"
 #include "mime_private.h"
 #include "utf8.h"
 
@@ -266,10 +267,17 @@ unsigned mime_fuzzy_header(struct mime_fuzzy *f, struct bytes header, struct byt
 	return best;
 }
 
+unsigned mime_fuzzy_text_with(struct mime_fuzzy *f, struct bytes message, const struct mime_limits *limits,
+                              bool with_headers, struct bytes attached)
+{
+	clear_scores(f);
+	if (!mime_each_text(message, limits, with_headers, score_text, f) && attached.n > 0)
+		(void)score_text(f, attached, 0);
+	return mean_score(f);
+}
+
 unsigned mime_fuzzy_text(struct mime_fuzzy *f, struct bytes message, const struct mime_limits *limits,
                          bool with_headers)
 {
-	clear_scores(f);
-	(void)mime_each_text(message, limits, with_headers, score_text, f);
-	return mean_score(f);
+	return mime_fuzzy_text_with(f, message, limits, with_headers, BYTES_NONE);
 }

@@ -68,17 +68,18 @@ class Site(Murder):
         shutil.copytree(self.dir + "/mupdate", self.dir + "/old")
         self.start_again(self.mupdate)
 
-    def replace_directory(self, is_old=False):
+    def replace_directory(self, is_old=False, meanwhile=lambda: None):
         self.mupdate.kill()
         shutil.rmtree(self.dir + "/mupdate")
         if is_old:
             shutil.copytree(self.dir + "/old", self.dir + "/mupdate")
-        self.start_again(self.mupdate)
+        self.start_again(self.mupdate, meanwhile)
 
-    def start_again(self, daemon):
+    def start_again(self, daemon, meanwhile=lambda: None):
         """Until the running servers have reported their mailboxes."""
         before = len(self.mupdate.text())
         daemon.start()
+        meanwhile()
         for d in self.members.values():
             if d.process and daemon in (d, self.mupdate):
                 told = f"directory.server.told name=mupdate server={d.values['servername']}"
@@ -86,7 +87,7 @@ class Site(Murder):
 
 
 @pytest.fixture(scope="module")
-def site():
+def shared_site():
     m = Site(limits={"autocreate": "yes", "autocreate_post": "yes", "autocreate_users": "nina"}, partitions=["slow"])
     m.mupdate.values["servers"] += " cyrus"
     m.start()
@@ -95,6 +96,13 @@ def site():
     wait_for_level(m)
     yield m
     m.stop()
+
+
+@pytest.fixture
+def site(shared_site):
+    """The frontend reconnects some seconds after an earlier test has restarted the directory."""
+    wait_for(lambda: [f for f in json.loads(shared_site.run("status", "--json", status=None))["frontends"] if f["up"]], "the frontend is connected")
+    return shared_site
 
 
 def test_a_job_changes_the_account_and_the_log(site):
@@ -234,20 +242,32 @@ def test_a_finished_move_is_not_repeated(site):
 
 @pytest.mark.parametrize("name,is_old", [("lostmover", False), ("oldmover", True)])
 def test_a_move_whose_commit_never_reached_the_registry_is_completed(site, name, is_old):
-    """The old copy of the directory has the user at the target, from an earlier stay."""
+    """The old copy of the directory has the user at the target, from an earlier stay. So has the frontend's registry, which is compared first."""
+    def frontend_connects_first():
+        site.frontends[0].start()
+        connect(site)
+        send_signal(site.b.process.pid, signal.SIGCONT)
+        wait_for(lambda: "driver.mailboxes.compared" in site.b.text()[log:], "the target has joined")
+        send_signal(site.a.process.pid, signal.SIGCONT)
+
     account = site.create(name, site.b)
+    site.frontends[0].stop()
     site.save_directory()
     site.run("user", "move", name, "backenda")
-    log = len(site.b.text())
+    source_log, log = len(site.a.text()), len(site.b.text())
     send_signal(site.b.process.pid, signal.SIGSTOP)
     try:
         Mupdate(site, "admin").ok("XUSER", f"user.{name}", f"user.{name}", "move=backendb")
         with writes_blocked(site.dir + "/mupdate/registry-mupdate"):
             send_signal(site.b.process.pid, signal.SIGCONT)
             wait_for(lambda: "backend.move.arrived" in site.b.text()[log:], "the move has committed")
-            site.replace_directory(is_old)
+            wait_for(lambda: "backend.move.left" in site.a.text()[source_log:], "the source has heard of it")
+            for member in site.a, site.b:
+                send_signal(member.process.pid, signal.SIGSTOP)
+            site.replace_directory(is_old, frontend_connects_first)
     finally:
-        send_signal(site.b.process.pid, signal.SIGCONT)
+        for member in site.a, site.b:
+            send_signal(member.process.pid, signal.SIGCONT)
     site.run("mailbox", "give-up", "cyrus")
     assert site.account(name, server="backendb", generation=3)["id"] == account["id"]
     wait_for(lambda: site.jobs() == [] and site.deliver(name) == 250, "the user gets mail")
@@ -442,7 +462,7 @@ def test_a_rename_without_a_job_keeps_the_account():
         assert m.account("name3")["id"] == first["id"] and m.changes(first) == []
         assert m.say(m.a, "DELETE user/name3").startswith("OK")
         assert m.say(m.a, "CREATE user/name3").startswith("OK")
-        assert m.account("name3")["id"] != first["id"] and m.missing() == []
+        wait_for(lambda: m.account("name3")["id"] != first["id"] and m.missing() == [], "the new INBOX has an account of its own")
     finally:
         m.stop()
 

@@ -6,11 +6,15 @@ import signal
 
 import pytest
 
-from imap_commands import must
+from imap_commands import append, must
 from mupdate import Mupdate, serves
 from recovering import Site
 from registry import writes_blocked
 from roost import free_port, send_signal, wait_for
+from slow_reads import SlowReads
+from tools import run_on
+
+READS_PER_USER = 8
 
 
 class LostMove(Site):
@@ -73,6 +77,22 @@ def test_the_thaw_of_the_next_move_does_not_end_the_freeze(site):
     site.check_opens()
 
 
+def test_a_restart_of_the_directory_does_not_end_the_freeze(site):
+    job = site.begin()
+    attempt, _ = site.freeze(job)
+    site.lose_directory()
+    wait_for(lambda: site.record(f"job/{job}") is None, "the registry has dropped the move")
+    site.m.mupdate.kill()
+    log = len(site.m.mupdate.text())
+    site.m.mupdate.start()
+    wait_for(lambda: "directory.server.told" in site.m.mupdate.text()[log:], "the source has reported")
+    site.join_as_target()
+    site.check_is_closed()
+    assert "has yet to report" in site.target.do("XUSERTHAW", "user.fred", job, attempt)[1]
+    site.check_opens()
+    wait_for(lambda: site.registry().all("lost-move/") == {}, "the lost move is forgotten")
+
+
 def test_a_cancelled_move_between_partitions_does_not_end_the_freeze(site):
     site.freeze(site.begin())
     site.lose_directory()
@@ -97,3 +117,35 @@ def test_the_next_move_does_not_open_a_tree_that_has_left(site):
     wait_for(lambda: site.source.cmd(f'XCARRY "THAW" "{job}"')[1].startswith("OK"), "the source knows the next move")
     site.check_is_closed()
     site.check_opens()
+
+
+def test_a_freeze_waits_for_a_change_whose_pages_are_being_loaded(site):
+    """The trace of a COPY needs a summary, which is not in memory after a start. Its load queues behind fred's other reads."""
+    reads, c = SlowReads(), site.at("fred", site.a)
+    must(c, "CREATE Cold")
+    append(c, "Cold", "cold")
+    append(c, "INBOX", "slow")
+    run_on(site.a, "compact")
+    site.a.stop()
+    with reads.environment():
+        site.a.start()
+    wait_for(lambda: site.m.is_master("a"), "the source serves again")
+    site.source, nina, copier = (site.at(user, site.a) for user in ("admin", "nina", "fred"))
+    readers = [site.at("fred", site.a) for _ in range(READS_PER_USER)]
+    for c in readers:
+        must(c, "SELECT INBOX")
+    must(copier, "SELECT Cold")
+    job, fetch = site.begin(), "t FETCH 1 BODY.PEEK[TEXT]\r\n"
+    wait_for(lambda: site.source.cmd(f'XCARRY "THAW" "{job}"')[1].startswith("OK"), "the source knows the move")
+    with reads.slow(0), reads.held(readers[0], fetch):
+        for c in readers[1:]:
+            c.send(fetch)
+        wait_for(lambda: len(reads.threads()) == READS_PER_USER, "fred's share of the threads is in use")
+        copier.send("c COPY 1 INBOX\r\n")
+        append(nina, "INBOX", "first")
+        site.source.send(f'f XCARRY "FREEZE" "{job}"\r\n')
+        for _ in range(10):
+            append(nina, "INBOX", "later")
+        assert copier.is_unanswered() and site.source.is_unanswered()
+    assert "XFROZEN" in site.source.until("f")[1]
+    assert "MESSAGES 2" in must(site.source, "STATUS user/fred (MESSAGES)")[0]

@@ -399,6 +399,7 @@ def test_a_deletion_does_not_wait_for_room(small_disk):
     disk = small_disk("32m")
     s.a.values["partition-default"] = disk.path + "/mail"
     s.m.expect_event("driver.turn.refused")
+    s.m.expect_event("driver.compaction.failed")
     try:
         s.start().create("ann", "backenda!default")
         ann = s.at("ann")

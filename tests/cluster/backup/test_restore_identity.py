@@ -137,7 +137,7 @@ def test_only_a_deleted_user_gets_rights_in_other_folders_back(w):
 
     def has_entry():
         return any(b"/private/comment" in path.read_bytes() and f"private/{ida}".encode() in path.read_bytes()
-                   for path in pathlib.Path(w.m.members["backendb1"].values["partition-default"], "journal").iterdir())
+                   for path in pathlib.Path(w.m.members["backendb1"].values["partition-default"], "journal").glob("*.seg"))
     ida = create(w, "ida")
     for name in "team", "again", "gone":
         must(w.admin, f"CREATE {name} backendb")

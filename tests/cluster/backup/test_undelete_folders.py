@@ -140,8 +140,8 @@ def test_deleted_folder_makes_room_on_a_full_disk(small_disk):
         admin = s.m.raw().login("admin")
         must(admin, "DELETE user/fred")
         must(admin, "CREATE user/fred")
-        wait_for(lambda: s.takes(LARGE), "there is room again", 60)
-        assert not [x for x in must(admin, 'LIST "" DELETED/*') if "DELETED" in x]
+        # Packing may first make room for a few more messages.
+        wait_for(lambda: s.takes(LARGE) and not [x for x in must(admin, 'LIST "" DELETED/*') if "DELETED" in x], "the folder has made room", 60)
         admin.close()
 
 

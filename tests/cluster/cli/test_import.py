@@ -192,11 +192,11 @@ def test_bad_messages_are_reported_and_come_later(site):
 
 
 def test_keep_and_too_many_keywords(site):
-    site.inbox.bodies, site.inbox.flags = {1: mail("a")}, {1: " ".join(f"k{i}" for i in range(70))}
+    site.inbox.bodies, site.inbox.flags = {1: mail("a")}, {1: " ".join(f"k{i}" for i in range(1030))}
     assert "keywords are left out" in site.run()
     site.inbox.bodies = {}
     site.run("--keep")
-    assert len(held(site.client())[1].split()) == 1 + 64
+    assert len(held(site.client())[1].split()) == 1 + 1024
 
 
 def test_a_killed_import_goes_on(site):

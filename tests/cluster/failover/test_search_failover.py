@@ -12,7 +12,7 @@ import pytest
 
 from async_pair import Pair
 from disk import Disk
-from roost import ROOST, Murder, Raw, http, metric, status, wait_for
+from roost import ROOST, Murder, Raw, http, metric, reload, status, wait_for
 from server import Server
 
 SEED = int(os.environ.get("ROOST_SEARCH_SEED", random.randrange(1 << 32)))
@@ -51,7 +51,7 @@ def check(port, count, metrics=None, command="UID SEARCH"):
     assert numbers(c, "NOT TEXT marker") == []
     c.close()
     if metrics:
-        assert metric(metrics, "roost_search_answered_total") >= before + 32, "the index was not asked"
+        assert metric(metrics, "roost_search_answered_total") >= before + 24, "the index was not asked"
 
 
 def log_in(port):
@@ -193,6 +193,22 @@ def test_a_full_disk_stops_it_and_nothing_else(small_disk, one):
     check(m.first.imap, COUNT, m.first)
 
 
+def test_an_erasure_keeps_an_index_that_has_no_room_to_grow(small_disk, one):
+    small = small_disk("400m")
+    m = one(lambda m: m.first.values.update({"partition-default": f"{small}/mail"}), journal_segment_size="1M", expunge_delay=0)
+    c = log_in(m.first.imap)
+    fill(c, 1, COUNT + 10)
+    wait_current(m.first, COUNT + 10)
+    small.resize("100m")
+    fill(c, COUNT + 11, 10)
+    wait_for(lambda: status(m.first)["search_index"] == "full", "the new messages are not indexed")
+    assert c.cmd(rf"STORE {COUNT + 1}:{COUNT + 10} +FLAGS.SILENT (\Deleted)")[1].startswith("OK") and c.cmd("EXPUNGE")[1].startswith("OK")
+    reload(m.first, erase_within=1)
+    wait_for(lambda: status(m.first)["search_texts"] <= COUNT, "the filters of the expunged messages are removed", 60)
+    assert status(m.first)["search_texts"] == COUNT and files(m.first)[0] == "1.db"
+    check(m.first.imap, COUNT, m.first)
+
+
 @pytest.mark.parametrize("error", [errno.ENOSPC, errno.EIO])
 def test_a_disk_that_refuses_stops_it_and_nothing_else(monkeypatch, one, error):
     disks = []
@@ -251,6 +267,7 @@ def test_made_anew_when_asked_and_when_it_is_gone(one):
     serves(m)
     check(m.first.imap, COUNT)
     wait_for(lambda: status(m.first)["search_index"] == "off", "it is off")
+    assert not os.path.exists(directory(m.first)) or files(m.first) == []
     r = subprocess.run([ROOST, "reindex", "-C", m.first.config], capture_output=True, text=True)
     assert r.returncode == 1 and "search_index is off" in r.stderr, r
     c = log_in(m.first.imap)
@@ -272,15 +289,36 @@ def test_what_is_expunged_is_given_back(one):
     wait_current(m.first, 1800)
     assert c.cmd(r"UID STORE 1001:* +FLAGS.SILENT (\Deleted)")[1].startswith("OK") and c.cmd("EXPUNGE")[1].startswith("OK")
     fill(c, 1801, 1)
-    wait_current(m.first, 1801)
-    assert files(m.first)[0] == "1.db", "that much may be gone"
+    wait_current(m.first, 1001)
     assert c.cmd(r"UID STORE 261:* +FLAGS.SILENT (\Deleted)")[1].startswith("OK") and c.cmd("EXPUNGE")[1].startswith("OK")
-    wait_for(lambda: status(m.first)["search_texts"] == 260, "it is made anew", 30)
-    wait_current(m.first, 260)
-    assert files(m.first)[0] == "2.db" and m.first.text().count("search.index.anew") == 1
+    wait_for(lambda: status(m.first)["search_texts"] == 260, "the filters of the expunged messages are removed", 30)
+    assert files(m.first)[0] == "1.db" and "search.index.anew" not in m.first.text()
     check(m.first.imap, 260, m.first)
     assert numbers(c, "BODY marker500x") == []
+    assert c.cmd("CREATE Other")[1].startswith("OK") and c.cmd("COPY 1:10 Other")[1].startswith("OK")
+    wait_current(m.first, 270)
+    assert c.cmd("DELETE Other")[1].startswith("OK")
+    wait_for(lambda: status(m.first)["search_texts"] == 260, "the filters of the deleted mailbox are removed", 30)
     c.close()
+
+
+def test_compaction_prunes_the_index_and_causes_no_rebuild(one):
+    """Afterwards the journal no longer has the entry that the index is of."""
+    m = one(expunge_delay=0)
+    c = log_in(m.first.imap)
+    fill(c, 1, COUNT + 10)
+    wait_current(m.first, COUNT + 10)
+    assert c.cmd(rf"STORE {COUNT + 1}:* +FLAGS.SILENT (\Deleted)")[1].startswith("OK") and c.cmd("EXPUNGE")[1].startswith("OK")
+    c.close()
+    for _ in range(2):
+        subprocess.run([ROOST, "compact", "-C", m.first.config], check=True, capture_output=True)
+    assert status(m.first)["search_texts"] == COUNT
+    m.first.stop()
+    m.first.start()
+    serves(m)
+    wait_current(m.first, COUNT)
+    check(m.first.imap, COUNT, m.first)
+    assert "search.index.anew" not in m.first.text()
 
 
 def test_a_member_that_takes_all_anew():

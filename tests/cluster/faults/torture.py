@@ -38,9 +38,14 @@ from watchdog import Watchdog  # noqa: E402
 # Errors that daemons must log when disks fail, and no others.
 DISK_ERRORS = ["driver.journal.failed", "driver.turn.refused", "driver.follow.refused", "driver.truncate.failed", "driver.commit.failed",
                "driver.apply.failed", "imap.command.failed", "directory.write.failed", "kv.access.failed", "store.apply.failed",
-               "driver.stream.unreadable", "imap.select.failed", "driver.suffix.unsaved", "store.segment.unreadable"]
+               "driver.stream.unreadable", "imap.select.failed", "driver.suffix.unsaved", "store.segment.unreadable",
+               "driver.compaction.failed"]
 # LMDB will not go on after a failed write of its first pages: the index is made anew. But only so long after the disk failed.
 INDEX_ERROR, INDEX_ERROR_WITHIN = "kv.store.damaged", 30
+# A file that cannot be opened is reported like a damaged one.
+OPEN_ERRORS, OPEN_ERRORS_WITHIN = ["store.pack.damaged", "store.segment.missing", "driver.entry.damaged", "driver.pack.not_repaired"], 5
+# Mail is packed, merged and swept within seconds, and a member that was away needs a snapshot.
+EARLY_PACKING = {"journal_segment_size": "256K", "journal_checkpoint": "512K", "journal_keep": "2M", "expunge_delay": 5}
 QUIET = 4.0  # seconds between faults, at most
 OPERATIONS_MAX = 300000  # the history and what it is checked against have to fit into memory: a long run goes slower
 
@@ -54,6 +59,7 @@ class Nemesis(threading.Thread):
         self.stopping = threading.Event()
         self.counts, self.told, self.deaths = collections.Counter(), [], []
         self.failure, self.disk_faults = None, []  # of those: name, and when
+        self.open_faults = []  # the same, for those that make open() fail
         self.faults = [f for f in (only or self.all_faults())]
 
     @classmethod
@@ -278,6 +284,8 @@ class Nemesis(threading.Thread):
         m = self.member()
         self.tell(f"{m.name}: {what}")
         self.disk_faults.append((m.name, time.time()))
+        if "open" in rule:
+            self.open_faults.append(self.disk_faults[-1])
         for op, values in rule.items():
             m.disk.rule(op, match=self.rng.choice(["/journal/", "/journal/", "/mail/"]), **values)
         self.pause(2.0)
@@ -311,6 +319,17 @@ class Nemesis(threading.Thread):
 
     # Orders.
 
+    def fault_power_while_compacting(self):
+        """The syncs of the packs are slow, so that the power fails between any two steps."""
+        m = self.member()
+        m.disk.rule("sync", delay_us=self.rng.choice([0, 30000, 100000]), match="/packs")
+        command = scratch.popen([ROOST, "compact", "-C", m.config], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.pause(3.0)
+        self.tell(f"{m.name} loses power during roost compact, which has ended with {command.poll()}: {m.lose_power(self.rng)}")
+        command.kill()
+        command.wait()
+        m.disk.heal()
+
     def fault_promote(self):
         m = self.rng.choice(self.cluster.members)
         r = m.run("promote", SERVER, m.name, timeout=90) if self.rng.random() < 0.7 else m.run("failover", SERVER, timeout=90)
@@ -335,10 +354,13 @@ class Watcher(threading.Thread):
             self.failure = e
 
     def look_at(self, m):
+        process = m.process
         try:
             r = m.run("dump")
         except subprocess.TimeoutExpired:
             return  # it was frozen, or its disk is slow
+        if m.process is not process or not m.is_up():
+            return  # a real power loss would have ended the dump too
         self.dumps.add(r.stdout, m.name)
         if re.search(r"\\x[89a-f]", r.stderr):
             raise ValueError(f"dump of {m.name} says: {r.stderr}")
@@ -348,8 +370,9 @@ class Torture:
     def __init__(self, seconds, seed, members=2, clients=4, frontends=1, only=None, network_kind=None, is_async=False):
         self.seconds, self.seed, self.history, self.is_async = seconds, seed, [], is_async
         self.users = [f"user{i + 1}" for i in range(clients)]
-        self.cluster = Cluster(self.users, members, frontends, network_kind, sync_mode="async" if is_async else "sync", lastlogin_interval_s=60)
-        self.cluster.members[-1].values["compression_level"] = 1  # so that mail of both forms is there
+        self.cluster = Cluster(self.users, members, frontends, network_kind, sync_mode="async" if is_async else "sync", lastlogin_interval_s=60,
+                               **(EARLY_PACKING if seed % 4 else {}))
+        self.cluster.members[-1].values["compression_level"] = 0  # so that the members' packs differ
         self.only, self.problems, self.dumps = only, [], Dumps()
         self.checks = collections.Counter()
         self.zero = time.monotonic()
@@ -461,10 +484,13 @@ class Torture:
         self.problems += [line for line in self.cluster.stop() if not self.is_due(line)]
 
     def is_due(self, line):
-        """Whether LINE of a log tells of an index that a disk has just spoiled."""
-        m = re.match(r"(\S+)\.log: (\S+)Z error " + re.escape(INDEX_ERROR), line)
-        at = m and datetime.datetime.fromisoformat(m[2] + "+00:00").timestamp()
-        return bool(m) and any(n == m[1] and t - 1 < at < t + INDEX_ERROR_WITHIN for n, t in self.nemesis.disk_faults)
+        """Whether LINE of a log is an error that a recent fault of that member's disk explains."""
+        m = re.match(r"(\S+)\.log: (\S+)Z error (\S+)", line)
+        if not m or m[3] not in (INDEX_ERROR, *OPEN_ERRORS):
+            return False
+        faults, within = (self.nemesis.disk_faults, INDEX_ERROR_WITHIN) if m[3] == INDEX_ERROR else (self.nemesis.open_faults, OPEN_ERRORS_WITHIN)
+        at = datetime.datetime.fromisoformat(m[2] + "+00:00").timestamp()
+        return any(n == m[1] and t - 1 < at < t + within for n, t in faults)
 
     def final_reads(self, text):
         """A read of every mailbox that the dump names, by its owner. Those that are deleted and kept are for nobody to read."""

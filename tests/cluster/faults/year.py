@@ -188,6 +188,22 @@ class Year:
         account.server, account.stay = next(server for server in SERVERS if server != account.server), object()
         self.command("user", "move", account.name, account.server, is_done=lambda: self.site.show(account.name).get("server") == account.server)
 
+    @step(4)
+    def compact(self):
+        """One member packs its mail, so that later steps meet packs on some members and journals on others."""
+        member = self.rng.choice(self.site.member_names(self.rng.choice(SERVERS)))
+        self.report(f"  roost compact on {member}")
+        command = self.site.begin_at(member, "compact")
+        has_accident = self.rng.random() < ACCIDENT_RATE
+        if has_accident:
+            self.accident(command)
+            self.site.heal()
+        said = command.communicate(timeout=2 * PATIENCE)[0]
+        assert command.returncode == 0 or has_accident, said
+        check = self.site.begin_at(member, "verify")
+        said = check.communicate(timeout=2 * PATIENCE)[0]
+        assert check.returncode == 0, said
+
     @step(1)
     def rename_during_a_move(self):
         """Either command may be refused. The operator repeats the move, under the name that the user has by then."""

@@ -5,6 +5,7 @@ import re
 import pytest
 
 import registry
+from full_disk import incompressible
 from imap_commands import must
 from recovering import Site
 from restoring import World, count_of, fill, master
@@ -41,8 +42,8 @@ def place(w, name):
 
 def add_large(c, name, count):
     for i in range(count):
-        large = f"Subject: large {i}\r\n\r\n" + ("x" * 98 + "\r\n") * 4000
-        must(c, f"APPEND {name} {{{len(large)}+}}\r\n{large}")
+        large = incompressible(5128, i)
+        must(c, b"APPEND %s {%d+}\r\n%s" % (name.encode(), len(large), large))
 
 
 def test_gather(w):

@@ -11,7 +11,7 @@ from tools import roost
 
 def has_stamp(member, account):
     stamp = f"{account['id']} {account['generation']}".encode()
-    return any(stamp in path.read_bytes() for path in Path(member.values["partition-default"], "journal").iterdir())
+    return any(stamp in path.read_bytes() for path in Path(member.values["partition-default"], "journal").glob("*.seg"))
 
 
 def test_salvaged_mail_follows_the_account():

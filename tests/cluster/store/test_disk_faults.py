@@ -210,4 +210,8 @@ def test_the_shim_knows_every_call_that_changes_files():
     undefined = subprocess.run(["nm", "--undefined-only", *layers], capture_output=True, text=True, check=True).stdout
     names = set(re.findall(r"(?m) U (\w+?)(?:64)?$", undefined))
     assert "fdatasync" in names
+    # The only links are in the cache of attachments' texts, and in the scratch directory from which a backup is read.
+    sources = {os.path.basename(path): pathlib.Path(path).read_text() for path in glob.glob(ROOT + "/src/**/*.c", recursive=True) if "/cli/" not in path}
+    assert {name for name, text in sources.items() if re.search(r"\b(sym)?link\(", text)} == {"text_cache.c", "backup_packs.c"}
+    known |= {"link", "symlink"}
     assert not (names & dangerous) - known, (names & dangerous) - known

@@ -4,7 +4,9 @@ import subprocess
 import pytest
 
 from full_disk import LARGE, Server, use_up
+from packed_mail import packs
 from roost import ROOST, wait_for
+from tools import roost
 
 SMALL = b"Subject: small\r\n\r\nx\r\n"
 
@@ -35,9 +37,24 @@ def test_deleting_brings_room_back_on_a_full_disk(small_disk, what):
         ok(s.m.imap("admin").delete("user/fred"))
 
 
+def test_deleting_packed_mail_brings_room_back_on_a_full_disk(small_disk):
+    with Server(1, [small_disk("32m")], search_index="no") as s:
+        assert s.deliver(LARGE, 60)[1] == 250
+        roost("compact", s.m.first)
+        assert sum(path.stat().st_size for path in packs(s.m.first)) > 50 * len(LARGE)
+        use_up(s, LARGE, 900)
+        c = s.m.imap("fred", mailbox="INBOX")
+        ok(c.store("1:9,11:29,31:59", "+FLAGS.SILENT", r"(\Deleted)"))  # the extents have to be written again
+        ok(c.expunge())
+        for _ in range(30):  # more than the journal alone could give back
+            wait_for(lambda: s.takes(LARGE), "there is room again", 60)
+        assert [part[1].endswith(LARGE[-100000:]) for part in ok(c.uid("FETCH", "1:60", "(BODY.PEEK[])"))[::2]] == [True] * 3
+        c.logout()
+
+
 def test_index_map_that_is_used_up_is_a_full_disk():
-    with Server(1, index_map_size="2M", expunge_delay=0) as s:
-        count = use_up(s, SMALL, 9000)
+    with Server(1, index_map_size="1M", expunge_delay=0) as s:
+        count = use_up(s, SMALL, 30000)
         c = s.m.imap("fred", mailbox="INBOX")
         ok(c.fetch("1:*", "(FLAGS)"))
         ok(c.store("1:*", "+FLAGS.SILENT", r"(\Deleted)"))

@@ -1,4 +1,5 @@
 """The replica's disk is full, the master's is not: mail goes on without it, and it comes back when there is room."""
+from full_disk import incompressible
 from local import Lmtp
 from roost import Murder, status, wait_for
 
@@ -13,9 +14,8 @@ def test_full_replica(small_disk):
         m.expect_event("driver.follow.refused")
         m.expect_event("driver.sync.dropped")
         c = Lmtp(f"127.0.0.1:{one.lmtp}")
-        message = b"Subject: x\r\n\r\n" + (b"x" * 76 + b"\r\n") * 1500
-        for _ in range(200):
-            assert c.deliver("s@example.org", ["fred"], message)[0][0] == 250
+        for i in range(200):
+            assert c.deliver("s@example.org", ["fred"], incompressible(1500, i))[0][0] == 250
         c.close()
         wait_for(lambda: status(one)["in_sync"] == "backenda1", "it goes on alone")
         assert status(one)["role"] == "master"

@@ -4,6 +4,7 @@ import re
 import shutil
 import subprocess
 
+from full_disk import incompressible
 from local import Lmtp
 from roost import ROOST, Murder, kill_together, status, wait_for
 from tools import run
@@ -139,8 +140,8 @@ def test_full_disk_has_room_for_compaction(small_disk):
         expunge_all_but(i, 5)
         i.logout()
         c = Lmtp(f"127.0.0.1:{one.lmtp}")
-        message = b"Subject: x\r\n\r\n" + (b"x" * 76 + b"\r\n") * 250
         for refused in range(2000):
+            message = incompressible(250, refused)
             if c.deliver("s@example.org", ["fred"], message)[0][0] != 250:
                 break
         assert 10 < refused < 2000

@@ -118,29 +118,28 @@ def test_what_comes_for_mending_is_not_believed():
         wait_for(lambda: p.imap("admin"), "the master serves").logout()
         wait_for(lambda: status(p.first)["keeps_accounts"], "the cluster keeps accounts")
         p.create_user("fred")
-        start = wait_for(p.first.applied, "its index can be read")
         c = p.fill(bodies(7))
-        lsn = start + 8  # seven messages, and the claim on them as recent
-        wait_for(lambda: status(p.first)["applied"] == lsn, "its status is up to date")
+        lsns = [damage.lsn_of(p.first, text) for text in bodies(7)]
+        lsn = lsns[-1]
         peer = SyncPeer.dial(int(p.first.values["sync_listen"].rsplit(":", 1)[1]))
         assert peer.login("backenda", "backenda2") == b"Obackenda1"
         # What it has it gives; what it has not it says.
         peer.say(sync.WANTED, 1, lsn)
         kind, _, of, _, _, raw = peer.hear(sync.ENTRY, sync.NONE)
         assert (kind, of, raw[:4]) == (sync.ENTRY, lsn, b"RNT1")
-        for bad in (0, lsn + 1, (1 << 64) - 1):
+        for bad in (0, lsn + 1000, (1 << 64) - 1):
             peer.say(sync.WANTED, 1, bad)
             assert peer.hear(sync.ENTRY, sync.NONE)[:3:2] == (sync.NONE, bad)
         # What was not asked for is passed over.
         peer.say(sync.ENTRY, 1, lsn, rest=raw)
         peer.say(sync.NONE, 1, lsn)
-        odd = [b"", os.urandom(100), raw, sync.append_entry(start + 4, 1, 1, 4, 5, b"another message"), sync.create_entry(start + 5, 1, 9, "user.x")]
+        odd = [b"", os.urandom(100), raw, sync.append_entry(lsns[3], 1, 1, 4, 5, b"another message"), sync.create_entry(lsns[4], 1, 9, "user.x")]
         for i, answer in enumerate(odd, 1):
             path, _ = damage.spoil(p.first, b"begin%d" % i, 2)
             before = open(path, "rb").read()
             c.send(b"a1 FETCH %d (BODY.PEEK[])\r\n" % i)
-            assert peer.hear(sync.WANTED)[2] == start + i
-            peer.say(sync.ENTRY, 1, start + i, rest=answer)
+            assert peer.hear(sync.WANTED)[2] == lsns[i - 1]
+            peer.say(sync.ENTRY, 1, lsns[i - 1], rest=answer)
             line = c.readline()
             assert line.startswith(b"a1 NO"), (answer[:40], line)
             assert open(path, "rb").read() == before

@@ -5,10 +5,9 @@ import subprocess
 
 import pytest
 
+from full_disk import LARGE
 from imap_commands import must
 from roost import ROOST, Murder, wait_for
-
-MESSAGE = "Subject: bulk\r\n\r\n" + ("y" * 78 + "\r\n") * 2500
 
 
 @pytest.fixture(name="cluster")
@@ -34,7 +33,7 @@ def cluster_on_small_disks(small_disk):
 
 
 def append(c):
-    return c.cmd(f"APPEND INBOX {{{len(MESSAGE)}+}}\r\n{MESSAGE}")[1].startswith("OK")
+    return c.cmd(b"APPEND INBOX {%d+}\r\n%s" % (len(LARGE), LARGE))[1].startswith("OK")
 
 
 def make_user(m, member, name, partition=""):

@@ -108,7 +108,7 @@ def test_a_deletion_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
     m.create_user("fred")
     c = connect(m)
     ok(c.cmd("CREATE Other"))
-    fill(c, "Other", 1 << 14)
+    fill(c, "Other", 1 << 17)
     ok(c.cmd("UNSELECT"))
     process = m.first.process
     with ThreadPoolExecutor() as pool, subprocess.Popen([ROOST, "dump", "-C", m.first.config], stdout=subprocess.PIPE) as dump:
@@ -117,7 +117,8 @@ def test_a_deletion_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
         deletion = pool.submit(c.cmd, "DELETE Other")
         wait_for(lambda: deletion.done() or "driver.turn.delayed" in m.first.text(), "the deletion waits", 60)
         assert not deletion.done(), deletion.result()
-        assert connect(m).cmd(b"APPEND INBOX {%d+}\r\n%s" % (len(TEXT), TEXT))[1].startswith("NO ")
+        # Other changes do not wait for it. They succeed only if packing has made room.
+        assert connect(m).cmd(b"APPEND INBOX {%d+}\r\n%s" % (len(TEXT), TEXT))[1].startswith(("NO ", "OK "))
         dump.kill()
         ok(deletion.result())
     assert process.poll() is None

@@ -1,4 +1,4 @@
-"""This version opens the cluster that commit 65d68b50 stored (tests/released/level-5.tar.xz), and restores and continues its backup."""
+"""This version opens the clusters that released versions stored (tests/released/make_cluster.py), and restores and continues their backups."""
 import json
 import os
 import shutil
@@ -7,7 +7,7 @@ import tarfile
 
 import pytest
 
-import level_5
+import released_cluster
 from local import Lmtp
 from roost import ROOST, ROOT, Raw
 
@@ -19,18 +19,18 @@ def roost(daemon, *args):
 
 
 def assert_unchanged(frontend, shown):
-    for user, lines in level_5.seen_by_users(frontend).items():
+    for user, lines in released_cluster.seen_by_users(frontend).items():
         assert lines == shown["users"][user], user
 
 
-@pytest.fixture
-def stored():
+@pytest.fixture(params=["level-5", "level-6"])
+def stored(request):
     """The cluster, not started, and what the released version showed of it."""
-    m = level_5.cluster()
+    m = released_cluster.cluster()
     os.rmdir(f"{m.dir}/mupdate")
     for daemon in m.mupdate, *m.members.values():
         daemon.write()
-    with tarfile.open(f"{ROOT}/tests/released/level-5.tar.xz") as tar:
+    with tarfile.open(f"{ROOT}/tests/released/{request.param}.tar.xz") as tar:
         tar.extractall(m.dir)
     with open(f"{m.dir}/shown.json") as f:
         yield m, json.load(f)
@@ -47,15 +47,15 @@ def test_users_find_everything_and_can_be_moved_back(stored):
     frontend = m.add_frontend()
     assert_unchanged(frontend, shown)
 
-    tools = level_5.tools(m)
+    tools = released_cluster.tools(m)
     roost(tools, "user", "move", "bob", "backenda")
     roost(tools, "user", "move", "eve", "--partition", "default")
     assert_unchanged(frontend, shown)
 
     lmtp = Lmtp(f"127.0.0.1:{frontend.lmtp}")
-    assert [code for code, _ in lmtp.deliver("zoe@example.org", level_5.USERS, b"Subject: list five\r\n\r\nx\r\n")] == [250] * 3
+    assert [code for code, _ in lmtp.deliver("zoe@example.org", released_cluster.USERS, b"Subject: list five\r\n\r\nx\r\n")] == [250] * 3
     lmtp.close()
-    for user in level_5.USERS:
+    for user in released_cluster.USERS:
         assert Raw(frontend.imap).login(user).cmd("STATUS Lists (MESSAGES)")[0] == ["* STATUS Lists (MESSAGES 5)"]
     roost(m.first, "backup", f"{m.dir}/backup")
     roost(None, "backup", "--verify", f"{m.dir}/backup")

@@ -183,9 +183,7 @@ def test_murder_is_upgraded_while_it_is_used(mupdate):
             u.use()
             assert u.standbys() == []
             assert u.levels() == [0, 0]
-            # Only a master knows who holds it back, and only a new one says so.
-            held = [s for s in USERS.values() if u.master(s).executable == ROOST]
-            wait_for(lambda held=held: u.status().count("at format level 0: ") == len(held), f"the status names who holds back {held}")
+            wait_for(lambda: u.status().count("at format level 0: ") == len(USERS), "the status names the old member of each server")
             assert u.create_odd_folders() == ["NO", "NO"]
             for s in USERS.values():
                 u.replace_replica(s)

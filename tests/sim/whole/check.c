@@ -5,11 +5,13 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "body.h"
 #include "entry.h"
 #include "file.h"
 #include "member_private.h"
 #include "store_copy.h"
 #include "store_tool.h"
+#include "store_view.h"
 #include "whole.h"
 
 static void know_op(uint64_t op)
@@ -195,6 +197,31 @@ void check_tell_state(void)
 	}
 }
 
+/* Read every message of M, wherever it is stored. IS_FOUND, unless it is NULL, marks their operations. */
+static void read_bodies(struct whole_member *m, bool *is_found)
+{
+	struct buffer text = { 0 };
+	struct fault why;
+	struct store_view *v = store_view_open(m->store, &why);
+
+	for (lsn_t body = 0; v != NULL && (body = store_view_next_body(v, body)) != 0; buffer_clear(&text)) {
+		struct body_handle h;
+		uint64_t op;
+
+		if (body_find(v, body, &h, &why) != BODY_OK || body_read_blocking(&h, BODY_ALL, &text, &why) != BODY_OK)
+			problem("%s cannot read the body %llu: %s", node_names[m->self], (unsigned long long)body,
+			        why.what);
+		buffer_add_u8(&text, 0);
+		op = bytes_starts(buffer_bytes(&text), BYTES_LIT("operation-"))
+		             ? strtoull((char *)text.p + 10, NULL, 10)
+		             : 0;
+		if (is_found != NULL && op < w.op_cap)
+			is_found[op] = true;
+	}
+	store_view_close(&v);
+	buffer_fini(&text);
+}
+
 /* Master and replica are the same, byte by byte. */
 void check_dumps(void)
 {
@@ -209,6 +236,7 @@ void check_dumps(void)
 		w.current = &w.members[i];
 		if (!store_dump_open(w.members[i].store, f, &why))
 			problem("%s cannot be dumped: %s", node_names[i], why.what);
+		read_bodies(&w.members[i], NULL);
 		w.current = NULL;
 		(void)fclose(f);
 		if (first != NULL && strcmp(first, text) != 0)
@@ -270,6 +298,7 @@ bool check_all_there(void)
 		check_new(m);
 		look_into(m, "salvage", is_found);
 		look_into(m, "journal", is_found); /* a copy has the bodies, without their entries */
+		read_bodies(m, is_found);
 	}
 	w.is_async = true;
 	for (uint64_t op = 1; op < w.op_cap; op++) {

@@ -153,16 +153,16 @@ static void undo_sectors(struct wdisk *d, const char *path)
 	(void)close(fd);
 }
 
-static void undo_all(struct wdisk *d)
+static void undo_all(struct wdisk *d, const char *folder)
 {
-	char *journal = must_printf("%s/journal", d->dir);
+	char *journal = must_printf("%s/%s", d->dir, folder);
 	DIR *dir = opendir(journal);
 	struct dirent *e;
 
 	while (dir != NULL && (e = readdir(dir)) != NULL) {
 		char *path = must_printf("%s/%s", journal, e->d_name);
 
-		if (e->d_name[0] != '.')
+		if (e->d_type == DT_REG)
 			undo_sectors(d, path);
 		free(path);
 	}
@@ -186,14 +186,15 @@ static void forget_renames(struct wdisk *d, bool with_kept)
 }
 
 /* Sectors are known by inode: those of the image are others. */
-static void adopt_sectors(struct wdisk *d, const char *image)
+static void adopt_sectors(struct wdisk *d, const char *image, const char *folder)
 {
-	char *journal = must_printf("%s/journal", d->dir);
+	char *journal = must_printf("%s/%s", d->dir, folder);
 	DIR *dir = opendir(journal);
 	struct dirent *e;
 
 	while (dir != NULL && (e = readdir(dir)) != NULL) {
-		char *a = must_printf("%s/%s", journal, e->d_name), *b = must_printf("%s/journal/%s", image, e->d_name);
+		char *a = must_printf("%s/%s", journal, e->d_name),
+		     *b = must_printf("%s/%s/%s", image, folder, e->d_name);
 		struct stat old, new;
 
 		if (e->d_name[0] != '.' && stat(a, &old) == 0 && stat(b, &new) == 0) {
@@ -209,8 +210,6 @@ static void adopt_sectors(struct wdisk *d, const char *image)
 	}
 	if (dir != NULL)
 		(void)closedir(dir);
-	for (size_t i = 0; i < d->sector_count; i++)
-		d->sectors[i].is_adopted = false;
 	free(journal);
 }
 
@@ -224,14 +223,18 @@ void disk_crash(struct whole_member *m, bool is_power)
 	d->crash_in = 0;
 	if (is_power) {
 		undo_renames(d);
-		undo_all(d);
+		undo_all(d, "journal");
+		undo_all(d, "journal/packs");
 		d->sector_count = 0;
 		d->boots++;
 		forget_renames(d, false);
 	}
 	image = must_printf("%s.image", d->dir);
 	copy_dir(d->dir, image);
-	adopt_sectors(d, image);
+	adopt_sectors(d, image, "journal");
+	adopt_sectors(d, image, "journal/packs");
+	for (size_t i = 0; i < d->sector_count; i++)
+		d->sectors[i].is_adopted = false;
 	free(image);
 	d->has_image = true;
 	m->wants_end = true;

@@ -1,6 +1,6 @@
 /* threads.c - the member's threads as coroutines: one that waits for a condition has nothing to do until it is
- * signalled and its time has come, which for the flusher is how long the disk takes. Locks are never contended, since
- * nobody is interrupted. */
+ * signalled and its time has come, which for the flusher is how long the disk takes. Nobody is interrupted, so a
+ * lock is contended only if its holder sleeps. */
 #include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -8,6 +8,8 @@
 #include <ucontext.h>
 
 #include "alloc.h"
+#include "kv_erase.h"
+#include "pool.h"
 #include "whole.h"
 
 #define STACK (256u << 10)
@@ -34,23 +36,25 @@ int __wrap_pthread_cond_signal(pthread_cond_t *c);
 int __wrap_pthread_cond_broadcast(pthread_cond_t *c);
 int __wrap_pthread_mutex_lock(pthread_mutex_t *lock);
 int __wrap_nanosleep(const struct timespec *for_so_long, struct timespec *left);
-int __wrap_pthread_mutex_unlock(pthread_mutex_t *lock);
 
 int __wrap_pthread_mutex_lock(pthread_mutex_t *lock)
 {
-	(void)lock;
-	return 0;
-}
-
-int __wrap_pthread_mutex_unlock(pthread_mutex_t *lock)
-{
-	(void)lock;
+	while (pthread_mutex_trylock(lock) != 0 && running != NULL)
+		(void)__wrap_nanosleep(&(const struct timespec){ .tv_nsec = 1000000 }, NULL);
 	return 0;
 }
 
 int __wrap_pthread_cond_broadcast(pthread_cond_t *c)
 {
 	return __wrap_pthread_cond_signal(c);
+}
+
+bool __wrap_kv_erase(struct kv *kv, bool releases, const atomic_bool *is_stopping, struct fault *why);
+
+/* It waits for LMDB's own lock, which another coroutine of the same thread may hold. */
+bool __wrap_kv_erase(struct kv *kv, bool releases, const atomic_bool *is_stopping, struct fault *why)
+{
+	return true;
 }
 
 static struct thread *starting;
@@ -123,6 +127,13 @@ void loop_work(struct loop *l, loop_fn *fn, loop_fn *done, void *arg)
 		t->due += chance(500 * MS);
 }
 
+struct pool_job *pool_run(struct loop *l, enum pool_class class, struct bytes user, loop_fn *fn, loop_fn *done,
+                          void *arg)
+{
+	loop_work(l, fn, done, arg);
+	return NULL;
+}
+
 int __wrap_pthread_join(pthread_t id, void **result)
 {
 	struct thread *t = (struct thread *)(uintptr_t)id;
@@ -178,7 +189,7 @@ static void wait_on_loop(pthread_cond_t *c)
 
 int __wrap_pthread_cond_wait(pthread_cond_t *c, pthread_mutex_t *lock)
 {
-	(void)lock;
+	(void)pthread_mutex_unlock(lock);
 	if (running == NULL) {
 		wait_on_loop(c);
 	} else {
@@ -187,7 +198,7 @@ int __wrap_pthread_cond_wait(pthread_cond_t *c, pthread_mutex_t *lock)
 		t->waits_for = c;
 		(void)swapcontext(&t->here, &t->back);
 	}
-	return 0;
+	return __wrap_pthread_mutex_lock(lock);
 }
 
 int __wrap_pthread_cond_signal(pthread_cond_t *c)

@@ -136,7 +136,7 @@ static struct config *make_config(const struct whole_member *m)
 		node_names[m->self], LEASE_MS, w.is_async ? "async" : "sync", m->disk.dir);
 	for (size_t i = 0; i < w.count; i++)
 		buffer_addf(&text, " %s=%s:1", node_names[i], node_names[i]);
-	buffer_addf(&text, "\n");
+	buffer_addf(&text, "\n%s", w.packs_early ? "erase_within: 1\n" : "");
 	c = config_parse(buffer_bytes(&text), "sim.conf", &why);
 	if (c == NULL) {
 		(void)fprintf(stderr, "%s\n", why.what);
@@ -507,6 +507,7 @@ static void init(uint64_t seed, enum lie lie, FILE *trace)
 		            .lie = lie,
 		            .trace = trace,
 		            .is_directory_up = true,
+		            .packs_early = seed % 2 == 0,
 		            .is_async = is_async };
 	w.count = 2 + chance(3) / 2;
 	directory_init();

@@ -159,6 +159,7 @@ enum lie {
 struct world {
 	uint64_t seed, random, now, conns, ops;
 	enum lie lie;
+	bool packs_early; /* each second, mail is packed and removed mail is erased */
 	bool is_async;
 	size_t count;
 	struct whole_member members[MEMBERS_MAX];

@@ -5,6 +5,8 @@ unit_tests = {
   'end_of_input': ['net'],
   'fulltext': ['fulltext'],
   'kv': ['kv'],
+  'kv_cache': ['kv'],
+  'kv_erase': ['kv'],
   'listener': ['net'],
   'loop_watch': ['net'],
   'net': ['net'],

@@ -13,10 +13,12 @@
 #include <cmocka.h>
 
 #include "buffer.h"
+#include "file.h"
 #include "fulltext.h"
 #include "fulltext_private.h"
 
 #define TEXTS 300
+#define MARKED 4000
 
 static unsigned seed = 11;
 static char dir[64], path[80];
@@ -51,8 +53,9 @@ static int remove_dir(void **state)
 /* Few different characters, of one to four bytes, so that strings are often there. */
 static void random_text(struct buffer *to, size_t characters)
 {
-	static const char *const alphabet[] = { "a",   "b", "\"", "\n", "\xc3\xa9", "\xe3\x81\x82", "\xf0\x9f\x90\xa6",
-		                                "\x01" };
+	static const char *const alphabet[] = {
+		"a", "b", "@", "7", "\n", "\xc3\xa9", "\xe3\x81\x82", "\xf0\x9f\x90\xa6", "\x01"
+	};
 
 	buffer_clear(to);
 	for (size_t i = 0; i < characters; i++)
@@ -77,189 +80,272 @@ static struct fulltext_reader *open_reader(void)
 	return r;
 }
 
-static bool is_among(const struct fulltext_hits *hits, uint64_t body)
+static bool is_among(const struct fulltext_hits *hits, uint32_t uid)
 {
 	for (size_t i = 0; i < hits->count; i++) {
-		assert_true(i == 0 || hits->bodies[i - 1] < hits->bodies[i]);
-		if (hits->bodies[i] == body)
+		assert_true(i == 0 || hits->uids[i - 1] < hits->uids[i]);
+		if (hits->uids[i] == uid)
 			return true;
 	}
 	return false;
 }
 
-static void every_text_that_holds_a_string_is_found(void **state)
+static struct filter_maker *maker;
+
+static void add(struct fulltext *f, uint64_t mailbox, uint32_t uid, struct bytes header, struct bytes body)
 {
-	struct buffer texts[TEXTS] = { 0 }, headers[TEXTS] = { 0 }, key = { 0 };
-	bool is_whole[TEXTS];
-	struct fulltext *f = open_it();
-	struct fulltext_reader *r;
-	struct fulltext_mailbox m;
+	struct filter_entry e = { .uid = uid, .seed = (uint8_t)uid };
+	struct buffer bits = { 0 };
+
+	for (size_t part = 0; part < FILTER_PARTS; part++) {
+		filter_add_text(maker, part == FILTER_HEADER ? header : body);
+		e.at[part] = (uint32_t)bits.n;
+		e.stride[part] = e.width[part] = filter_finish(maker, e.seed, 1, &bits);
+	}
+	assert_true(fulltext_add(f, mailbox, &e, 1, buffer_bytes(&bits)));
+	buffer_fini(&bits);
+}
+
+static void end(struct fulltext *f, bool is_kept)
+{
 	struct fault why;
-	uint32_t scope[2];
-	bool has;
+
+	assert_int_equal(fulltext_end(f, is_kept, &why), FULLTEXT_OK);
+}
+
+/* fulltext_keep_fn. ARG has a bool for each UID. */
+static bool is_alive(void *arg, uint32_t uid)
+{
+	return !((const bool *)arg)[uid];
+}
+
+/* Returns the bytes that were changed. */
+static uint64_t prune(struct fulltext *f, uint64_t mailbox, bool merges, bool *is_gone)
+{
+	assert_true(fulltext_begin(f));
+	for (uint32_t position = 1; position != 0;)
+		assert_true(fulltext_prune(f, mailbox, &position, merges, is_alive, is_gone));
+	end(f, true);
+	return fulltext_changed(f);
+}
+
+static struct fulltext_hits find(struct fulltext_reader *r, struct fulltext_range range, unsigned kinds,
+                                 struct bytes key)
+{
+	struct fulltext_hits hits;
+	struct fault why;
+
+	assert_int_equal(fulltext_find(r, &range, kinds, key, &hits, &why), FULLTEXT_OK);
+	return hits;
+}
+
+static bool contains(const struct buffer *text, const struct buffer *key)
+{
+	return bytes_search(buffer_bytes(text), buffer_bytes(key)) < text->n;
+}
+
+/* Message UID is in mailbox 1 or 2, by turns. */
+static void check_random_search(struct fulltext_reader *r, struct buffer texts[][FILTER_PARTS], const bool *is_gone)
+{
+	const struct fulltext_range range = { 1 + below(2), 1 + below(TEXTS / 2), TEXTS - below(TEXTS / 2), TEXTS };
+	const unsigned kinds = 1 + below(3);
+	struct buffer key = { 0 };
+	struct fulltext_hits hits;
+
+	do
+		random_text(&key, 2 + below(4));
+	while (!fulltext_may_ask(buffer_bytes(&key)));
+	hits = find(r, range, kinds, buffer_bytes(&key));
+	for (uint32_t uid = 1; uid <= TEXTS; uid++) {
+		if (1 + uid % 2 != range.mailbox || uid < range.first || uid > range.last || is_gone[uid])
+			assert_false(is_among(&hits, uid));
+		else if (((kinds & FULLTEXT_HEADER) != 0 && contains(&texts[uid][FILTER_HEADER], &key)) ||
+		         ((kinds & FULLTEXT_BODY) != 0 && contains(&texts[uid][FILTER_BODY], &key)))
+			assert_true(is_among(&hits, uid));
+	}
+	free(hits.uids);
+	buffer_fini(&key);
+}
+
+static void every_message_that_contains_a_string_is_found(void **state)
+{
+	struct buffer texts[TEXTS + 1][FILTER_PARTS] = { 0 };
+	bool is_gone[TEXTS + 1] = { false };
+	struct fulltext *f = open_it();
+	struct fulltext_reader *r = open_reader();
+	uint64_t count = TEXTS;
 
 	(void)state;
-	for (size_t i = 0; i < TEXTS; i++) {
-		random_text(&texts[i], below(60));
-		random_text(&headers[i], below(20));
-		is_whole[i] = below(20) > 0;
-		if (i % 25 == 0)
-			assert_true(fulltext_begin(f) && fulltext_scope(f, BYTES_LIT("user.a"), &scope[0]) &&
-			            fulltext_scope(f, BYTES_LIT("user.b"), &scope[1]));
-		/* Scopes may come in any order. */
-		assert_true(fulltext_add(f, scope[i % 2], i + 1, buffer_bytes(&headers[i]), buffer_bytes(&texts[i]),
-		                         is_whole[i]));
-		if (i % 25 == 24)
-			assert_int_equal(fulltext_end(f, true, &why), FULLTEXT_OK);
+	assert_true(fulltext_begin(f));
+	for (uint32_t uid = 1; uid <= TEXTS; uid++) {
+		random_text(&texts[uid][FILTER_HEADER], below(20));
+		random_text(&texts[uid][FILTER_BODY], below(200));
+		add(f, 1 + uid % 2, uid, buffer_bytes(&texts[uid][FILTER_HEADER]),
+		    buffer_bytes(&texts[uid][FILTER_BODY]));
 	}
-	assert_int_equal(fulltext_texts(f), TEXTS);
-	assert_true(fulltext_has(f, scope[0], 1, &has) && has && fulltext_has(f, scope[1], 1, &has) && !has);
-	assert_true(scope[0] != scope[1]);
-	r = open_reader();
-	assert_int_equal(fulltext_read_begin(r, 1, &m, &why), FULLTEXT_OK);
-	for (unsigned round = 0; round < 400; round++) {
-		struct fulltext_hits hits;
-		struct bytes of = buffer_bytes(&texts[below(TEXTS)]);
+	end(f, true);
+	for (unsigned round = 0; round < 8; round++) {
+		assert_int_equal(fulltext_texts(f), count);
+		for (unsigned i = 0; i < 60; i++)
+			check_random_search(r, texts, is_gone);
+		for (unsigned i = 0; i < round * round * 4; i++) {
+			const uint32_t uid = 1 + below(TEXTS);
 
-		random_text(&key, 3 + below(3));
-		if (round % 2 == 0 && of.n > 40) {
-			size_t from = below(20);
-
-			while ((of.p[from] & 0xc0) == 0x80)
-				from++;
-			buffer_clear(&key);
-			buffer_add(&key, bytes_from(of, from));
+			count -= !is_gone[uid];
+			is_gone[uid] = true;
 		}
-		if (!fulltext_may_ask(buffer_bytes(&key)))
-			continue;
-		for (unsigned s = 0; s < 2; s++) {
-			unsigned kinds = 1 + below(3);
-
-			assert_int_equal(fulltext_find(r, scope[s], kinds, buffer_bytes(&key), 2 * TEXTS, &hits, &why),
-			                 FULLTEXT_OK);
-			for (size_t i = 0; i < TEXTS; i++) {
-				struct bytes text = buffer_bytes(&texts[i]), header = buffer_bytes(&headers[i]);
-				bool is_there = !is_whole[i] ||
-				                ((kinds & FULLTEXT_BODY) != 0 &&
-				                 bytes_search(text, buffer_bytes(&key)) < text.n) ||
-				                ((kinds & FULLTEXT_HEADER) != 0 &&
-				                 bytes_search(header, buffer_bytes(&key)) < header.n);
-
-				if (i % 2 != s)
-					assert_false(is_among(&hits, i + 1));
-				else if (is_there)
-					assert_true(is_among(&hits, i + 1));
-			}
-			free(hits.bodies);
-		}
+		(void)prune(f, 1, round > 2, is_gone);
+		(void)prune(f, 2, false, is_gone);
 	}
-	{
-		struct fulltext_hits hits;
-
-		assert_int_equal(fulltext_find(r, scope[0], FULLTEXT_BODY, BYTES_LIT("aaa"), 1, &hits, &why),
-		                 FULLTEXT_OK);
-		assert_true(hits.is_over && hits.count == 0);
-	}
-	fulltext_read_end(r);
 	fulltext_reader_close(&r);
 	fulltext_close(&f);
-	for (size_t i = 0; i < TEXTS; i++) {
-		buffer_fini(&texts[i]);
-		buffer_fini(&headers[i]);
+	for (size_t i = 0; i <= TEXTS; i++) {
+		buffer_fini(&texts[i][FILTER_HEADER]);
+		buffer_fini(&texts[i][FILTER_BODY]);
 	}
-	buffer_fini(&key);
 }
 
 static struct bytes random_letters(struct buffer *to, size_t n)
 {
 	buffer_clear(to);
 	for (size_t i = 0; i < n; i++)
-		buffer_add_u8(to, (uint8_t)(' ' + below(95)));
+		buffer_add_u8(to, (uint8_t)(n > 100000 ? 0x80 + below(64) : 'a' + below(26)));
 	return buffer_bytes(to);
 }
 
-static int64_t rows_of_blocks(void)
+static int64_t count_blocks(void)
 {
 	enum fulltext_result result;
 	struct fault why;
 	sqlite3 *db = fulltext_connect(path, false, &result, &why);
-	sqlite3_stmt *s;
 	int64_t rows;
 
-	assert_int_equal(sqlite3_prepare_v2(db, "SELECT count(*) FROM slice", -1, &s, NULL), SQLITE_OK);
-	assert_int_equal(sqlite3_step(s), SQLITE_ROW);
-	rows = sqlite3_column_int64(s, 0);
-	(void)sqlite3_finalize(s);
+	assert_int_equal(fulltext_ask_number(db, "SELECT count(*) FROM block", &rows), SQLITE_OK);
 	(void)sqlite3_close(db);
 	return rows;
 }
 
-/* Texts of all widths, in blocks and behind them. Text 3 is not whole, and text 5 is too rich for a filter. */
-static void texts_in_blocks_are_found_and_few_others(void **state)
+/* Filters of all widths, which fill several blocks. Message 5 has too many words for a filter. */
+static void large_blocks_give_few_false_hits_and_are_pruned_one_by_one(void **state)
 {
+	const struct fulltext_range all = { 2, 1, UINT32_MAX, TEXTS };
+	bool is_gone[TEXTS + 1] = { false };
 	struct buffer text = { 0 };
 	struct fulltext *f = open_it();
-	struct fulltext_reader *r;
+	struct fulltext_reader *r = open_reader();
 	struct fulltext_hits hits;
-	struct fault why;
-	uint8_t keys[TEXTS][24];
-	size_t all = 0;
+	uint8_t keys[TEXTS + 1][40];
+	size_t found = 0;
 
 	(void)state;
-	for (size_t i = 0; i < TEXTS; i++) {
-		const struct bytes t = random_letters(&text, i == 5 ? 400000 : 30 + below(i % 5 == 0 ? 80000 : 2000));
+	for (uint32_t uid = 1; uid <= TEXTS; uid++) {
+		const struct bytes t = random_letters(&text, uid == 5 ? 200000 : 50 + below(30000));
 
-		memcpy(keys[i], t.p + below((unsigned)t.n - 23), 24);
-		/* An attempt that is taken back leaves no block. */
-		for (int is_kept = i > TEXTS / 2; is_kept < 2; is_kept++) {
-			assert_true(fulltext_begin(f) && fulltext_add(f, 2, i, BYTES_NONE, t, i != 3));
-			assert_int_equal(fulltext_end(f, is_kept, &why), FULLTEXT_OK);
+		memcpy(keys[uid], t.p + below((unsigned)t.n - 39), 40);
+		/* An attempt that is rolled back leaves nothing. */
+		for (int is_kept = uid % 7 > 0; is_kept < 2; is_kept++) {
+			assert_true(fulltext_begin(f));
+			add(f, 2, uid, BYTES_NONE, t);
+			end(f, is_kept);
 		}
 	}
-	fulltext_close(&f);
-	f = open_it();
-	assert_int_equal(fulltext_texts(f), TEXTS);
-	assert_true(rows_of_blocks() >= 2 * BLOCK_ROWS);
-	r = open_reader();
-	for (size_t i = 0; i < TEXTS; i++) {
-		assert_int_equal(fulltext_find(r, 2, FULLTEXT_BODY, bytes_make(keys[i], 3 + i % 22), TEXTS, &hits,
-		                               &why),
-		                 FULLTEXT_OK);
-		assert_true(is_among(&hits, i) && is_among(&hits, 3) && is_among(&hits, 5));
-		all += hits.count;
-		free(hits.bodies);
+	assert_in_range(count_blocks(), 3, 20);
+	is_gone[7] = true;
+	assert_in_range(prune(f, 2, false, is_gone), BLOCK_FULL, 4 * BLOCK_FULL);
+	assert_int_equal(prune(f, 2, false, is_gone), 0);
+	(void)prune(f, 2, true, is_gone);
+	assert_in_range(count_blocks(), 2, 4);
+	for (uint32_t uid = 1; uid <= TEXTS; uid++) {
+		hits = find(r, all, FULLTEXT_BODY, bytes_make(keys[uid], 7 + uid % 34));
+		assert_true(is_among(&hits, uid) == (uid != 7) && is_among(&hits, 5));
+		found += hits.count;
+		free(hits.uids);
 	}
-	assert_true(all < 4 * TEXTS);
-	assert_int_equal(fulltext_find(r, 2, FULLTEXT_BODY, BYTES_LIT("abcdef"), 1, &hits, &why), FULLTEXT_OK);
-	assert_true(hits.is_over);
-	for (uint32_t scope = 1; scope <= 3; scope += 2) {
-		assert_int_equal(fulltext_find(r, scope, FULLTEXT_HEADER | FULLTEXT_BODY, BYTES_LIT("abc"), TEXTS,
-		                               &hits, &why),
-		                 FULLTEXT_OK);
-		assert_int_equal(hits.count, 0);
-	}
+	assert_in_range(found, TEXTS, TEXTS * TEXTS / 50);
+	hits = find(r, (struct fulltext_range){ 2, 1, UINT32_MAX, 1 }, FULLTEXT_BODY, BYTES_LIT("abc"));
+	assert_true(hits.is_over && hits.count == 0);
 	fulltext_reader_close(&r);
 	fulltext_close(&f);
 	buffer_fini(&text);
 }
 
-static bool lets_pass(struct bytes filter, uint64_t filter_seed, struct bytes key)
+static bool files_contain(struct bytes marker)
+{
+	struct buffer content = { 0 };
+	struct fault why;
+	char log[100];
+	bool has;
+
+	(void)snprintf(log, sizeof(log), "%s-wal", path);
+	assert_true(file_read_all(path, SIZE_MAX / 2, &content, NULL, &why) &&
+	            file_read_all(log, SIZE_MAX / 2, &content, NULL, &why));
+	has = bytes_search(buffer_bytes(&content), marker) < content.n;
+	buffer_fini(&content);
+	return has;
+}
+
+/* Every slice of the message's filters is MARKER. */
+static void add_marked(struct fulltext *f, uint64_t mailbox, uint32_t uid, struct bytes marker)
+{
+	const struct filter_entry e = { .uid = uid, .width = { (uint8_t)marker.n, (uint8_t)marker.n } };
+
+	assert_true(fulltext_add(f, mailbox, &e, 1, marker));
+}
+
+/* Many small rows are added and deleted, so that SQLite moves them between pages. */
+static void removed_filters_leave_no_trace_after_a_scrub(void **state)
+{
+	const struct bytes secret = BYTES_LIT("SECRET"), kept = BYTES_LIT("remains");
+	static bool is_gone[MARKED + 1];
+	struct fulltext *f = open_it();
+	struct fulltext_reader *r = open_reader();
+	enum fulltext_result result;
+	struct fault why;
+	uint32_t next;
+
+	(void)state;
+	assert_true(fulltext_begin(f));
+	for (uint32_t uid = 1; uid <= MARKED; uid++) {
+		is_gone[uid] = below(4) == 0;
+		add_marked(f, 1 + below(MARKED / 8), uid, is_gone[uid] ? secret : kept);
+	}
+	end(f, true);
+	for (uint64_t mailbox = 1; mailbox <= MARKED / 8; mailbox++)
+		(void)prune(f, mailbox, false, is_gone);
+	assert_true(files_contain(secret));
+	assert_int_equal(fulltext_read_begin(r, 1, &next, &why), FULLTEXT_OK);
+	assert_int_equal(sqlite3_busy_timeout(f->db, 0), SQLITE_OK);
+	for (int i = 0; i < 3; i++)
+		assert_int_equal(fulltext_scrub(f, &why), FULLTEXT_BUSY);
+	fulltext_read_end(r);
+	do
+		result = fulltext_scrub(f, &why);
+	while (result == FULLTEXT_BUSY);
+	assert_int_equal(result, FULLTEXT_OK);
+	assert_true(files_contain(kept) && !files_contain(secret));
+	fulltext_reader_close(&r);
+	fulltext_close(&f);
+}
+
+static bool lets_pass(struct bytes text, uint8_t filter_seed, struct bytes key)
 {
 	struct filter_probe probes[FILTER_PROBES_MAX];
-	const size_t width = filter.n / FILTER_SLICES, count = filter_probes(key, probes);
+	const size_t count = filter_probes(key, probes);
+	struct buffer filter = { 0 };
+	bool passes = true;
+	uint8_t width;
 
-	assert_in_range(count, 1, FILTER_PROBES_MAX);
-	for (size_t i = 0; i < count; i++) {
-		if (!filter_passes(filter.p + probes[i].slice * width, width, filter_seed, probes[i].trigram))
-			return false;
-	}
-	return true;
+	filter_add_text(maker, text);
+	width = filter_finish(maker, filter_seed, 1, &filter);
+	for (size_t i = 0; passes && i < count; i++)
+		passes = filter_passes(filter.p + probes[i].slice * width, width, filter_seed, probes[i]);
+	buffer_fini(&filter);
+	return passes;
 }
 
 static void a_string_is_found_between_broken_characters(void **state)
 {
 	static const uint8_t broken[] = { 0, 0x80, 0xa9, 0xc0, 0xc3, 0xe3, 0x81, 0xf0, 0x9f, 0xff };
-	struct filter_maker *m = filter_maker_new();
 	struct buffer text = { 0 }, key = { 0 };
 
 	(void)state;
@@ -271,60 +357,68 @@ static void a_string_is_found_between_broken_characters(void **state)
 		buffer_add(&text, buffer_bytes(&key));
 		while (below(3) > 0)
 			buffer_add_u8(&text, broken[below(sizeof(broken))]);
-		assert_true(lets_pass(filter_make(m, buffer_bytes(&text), true, round), round, buffer_bytes(&key)));
+		assert_true(lets_pass(buffer_bytes(&text), (uint8_t)round, buffer_bytes(&key)));
 	}
 	buffer_fini(&text);
 	buffer_fini(&key);
-	free(m);
+}
+
+static void case_and_white_space_make_no_difference(void **state)
+{
+	(void)state;
+	assert_true(lets_pass(BYTES_LIT("Dear\r\n\t ANN@Example.org"), 1, BYTES_LIT("ear ann@example.org")));
+	assert_false(lets_pass(BYTES_LIT("Dear\r\n\t ANN@Example.org"), 1, BYTES_LIT("dearann")));
 }
 
 /* Other bits would hide the mail in existing files: whoever changes them raises FULLTEXT_FORMAT. */
 static void the_bits_are_those_of_the_format(void **state)
 {
-	struct filter_maker *m = filter_maker_new();
-	const struct bytes filter = filter_make(m, BYTES_LIT("caf\xc3\xa9 \xe3\x81\x82\xf0\x9f\x90\xa6 \xff end"), true,
-	                                        77);
+	struct buffer filter = { 0 };
 	uint32_t sum = 0;
 
 	(void)state;
+	filter_add_text(maker, BYTES_LIT("Caf\xc3\xa9 \xe3\x81\x82\xf0\x9f\x90\xa6 \xff a1@end"));
+	assert_int_equal(filter_finish(maker, 77, 1, &filter), 1);
 	for (size_t i = 0; i < filter.n; i++)
 		sum = sum * 31 + filter.p[i];
-	assert_int_equal(sum, 0xc3c20265);
-	free(m);
+	assert_int_equal(sum, 0x27d6681e);
+	buffer_fini(&filter);
 }
 
-static void short_and_broken_strings_are_not_asked_for(void **state)
+static void strings_without_a_trigram_are_not_asked_for(void **state)
 {
 	(void)state;
 	assert_false(fulltext_may_ask(BYTES_LIT("ab")));
+	assert_false(fulltext_may_ask(BYTES_LIT("ab-cd 12.5")));
 	assert_false(fulltext_may_ask(BYTES_LIT("\xc3\xa9\xc3\xa9")));
 	assert_true(fulltext_may_ask(BYTES_LIT("abc")));
 	assert_true(fulltext_may_ask(BYTES_LIT("\xc3\xa9\xc3\xa9\xc3\xa9")));
-	assert_false(fulltext_may_ask(BYTES_LIT("abcd\xc3")));
+	assert_true(fulltext_may_ask(BYTES_LIT("\xe6\x9d\xb1\xe4\xba\xac")));
 }
 
 static void what_is_not_kept_leaves_nothing(void **state)
 {
-	const struct fulltext_mailbox put = { 7, 100 };
 	struct fulltext_mailbox m;
 	struct fulltext *f = open_it();
-	struct fault why;
-	bool has;
+	uint64_t mailbox;
 
 	(void)state;
-	assert_true(fulltext_begin(f) && fulltext_put_mailbox(f, 5, &put) && fulltext_set_fact(f, FULLTEXT_LSN, 9));
-	assert_int_equal(fulltext_end(f, true, &why), FULLTEXT_OK);
-	assert_true(fulltext_begin(f) && fulltext_add(f, 1, 77, BYTES_LIT("text"), BYTES_NONE, true) &&
-	            fulltext_set_fact(f, FULLTEXT_LSN, 10));
-	assert_int_equal(fulltext_end(f, false, &why), FULLTEXT_OK);
-	assert_int_equal(fulltext_fact(f, FULLTEXT_LSN), 9);
-	assert_int_equal(fulltext_texts(f), 0);
-	fulltext_close(&f);
-	f = open_it();
-	assert_int_equal(fulltext_fact(f, FULLTEXT_LSN), 9);
-	assert_true(fulltext_has(f, 1, 77, &has) && !has);
-	assert_true(fulltext_mailbox(f, 5, &m) && m.scope == 7 && m.next == 100);
-	assert_true(fulltext_mailbox(f, 6, &m) && m.next == 0);
+	assert_true(fulltext_begin(f) && fulltext_set_fact(f, FULLTEXT_LSN, 9));
+	add(f, 5, 99, BYTES_LIT("text"), BYTES_NONE);
+	end(f, true);
+	assert_true(fulltext_begin(f) && fulltext_set_fact(f, FULLTEXT_LSN, 10));
+	add(f, 6, 77, BYTES_LIT("text"), BYTES_NONE);
+	end(f, false);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(fulltext_fact(f, FULLTEXT_LSN), 9);
+		assert_int_equal(fulltext_texts(f), 1);
+		assert_true(fulltext_mailbox(f, 5, &m) && m.count == 1 && m.next == 100);
+		assert_true(fulltext_mailbox(f, 6, &m) && m.count == 0 && m.next == 1);
+		assert_true(fulltext_next_mailbox(f, 0, &mailbox) && mailbox == 5);
+		assert_true(fulltext_next_mailbox(f, 5, &mailbox) && mailbox == 0);
+		fulltext_close(&f);
+		f = open_it();
+	}
 	fulltext_close(&f);
 }
 
@@ -332,20 +426,16 @@ static void fill(void)
 {
 	struct buffer text = { 0 };
 	struct fulltext *f = open_it();
-	struct fulltext_mailbox m = { 1, 101 };
-	struct fault why;
-	uint32_t scope;
 
-	assert_true(fulltext_begin(f) && fulltext_scope(f, BYTES_LIT("user.a"), &scope) &&
-	            fulltext_put_mailbox(f, 1, &m));
+	assert_true(fulltext_begin(f));
 	for (unsigned i = 0; i < 100; i++) {
 		buffer_clear(&text);
-		for (unsigned k = 0; k < 200; k++)
+		for (unsigned k = 0; k < 600; k++)
 			buffer_addf(&text, "%x ", below(65536));
 		buffer_addf(&text, "number%uend", i);
-		assert_true(fulltext_add(f, scope, i + 1, BYTES_NONE, buffer_bytes(&text), true));
+		add(f, 1, i + 1, BYTES_NONE, buffer_bytes(&text));
 	}
-	assert_int_equal(fulltext_end(f, true, &why), FULLTEXT_OK);
+	end(f, true);
 	fulltext_close(&f);
 	buffer_fini(&text);
 }
@@ -365,9 +455,10 @@ static void copy(const char *from, const char *to)
 static bool is_whole_or_damaged(void)
 {
 	struct fulltext_reader *r;
-	struct fulltext_mailbox m;
+	const struct fulltext_range all = { 1, 1, UINT32_MAX, TEXTS };
 	struct fulltext_hits hits;
 	struct fault why;
+	uint32_t next;
 	char key[32];
 	bool is_well = true;
 	enum fulltext_result result = fulltext_reader_open(path, &r, &why);
@@ -377,14 +468,13 @@ static bool is_whole_or_damaged(void)
 		return false;
 	}
 	for (unsigned i = 0; i < 100 && is_well; i++) {
-		result = fulltext_read_begin(r, 1, &m, &why);
+		result = fulltext_read_begin(r, 1, &next, &why);
 		(void)snprintf(key, sizeof(key), "number%uend", i);
 		if (result == FULLTEXT_OK) {
-			result = fulltext_find(r, 1, FULLTEXT_HEADER | FULLTEXT_BODY, bytes_of(key), TEXTS, &hits,
-			                       &why);
+			result = fulltext_find(r, &all, FULLTEXT_HEADER | FULLTEXT_BODY, bytes_of(key), &hits, &why);
 			if (result == FULLTEXT_OK)
-				assert_true(m.next == 101 && is_among(&hits, i + 1));
-			free(hits.bodies);
+				assert_true(next == 101 && is_among(&hits, i + 1));
+			free(hits.uids);
 		}
 		is_well = result == FULLTEXT_OK;
 		assert_true(is_well || result == FULLTEXT_DAMAGED);
@@ -414,6 +504,7 @@ static void a_damaged_file_loses_no_hit_unseen(void **state)
 		copy(kept, path);
 		fd = open(path, O_RDWR);
 		if (round % 3 == 0) {
+			at = round % 2 == 0 ? st.st_size - 1 - at % FULLTEXT_PAGE : at;
 			assert_int_equal(ftruncate(fd, at), 0);
 		} else {
 			assert_int_equal(pread(fd, &byte, 1, at), 1);
@@ -473,19 +564,55 @@ static void what_is_no_index_is_called_damaged(void **state)
 	assert_non_null(strstr(why.what, path));
 }
 
+static void execute(const char *sql)
+{
+	struct fulltext *f = open_it();
+
+	assert_int_equal(sqlite3_exec(f->db, sql, NULL, NULL, NULL), SQLITE_OK);
+	fulltext_close(&f);
+}
+
+/* A damaged log can leave pages of different commits, each with a correct hash. */
+static void pieces_of_another_block_are_noticed(void **state)
+{
+	(void)state;
+	fill();
+	execute("UPDATE piece SET owner = owner + 1");
+	assert_false(is_whole_or_damaged());
+}
+
+static void a_file_of_another_version_is_outdated(void **state)
+{
+	struct fulltext *f;
+	struct fault why;
+
+	(void)state;
+	execute("PRAGMA user_version = 3");
+	assert_int_equal(fulltext_open(path, &f, &why), FULLTEXT_OUTDATED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(every_text_that_holds_a_string_is_found, make_dir, remove_dir),
-		cmocka_unit_test(short_and_broken_strings_are_not_asked_for),
+		cmocka_unit_test_setup_teardown(every_message_that_contains_a_string_is_found, make_dir, remove_dir),
+		cmocka_unit_test(strings_without_a_trigram_are_not_asked_for),
 		cmocka_unit_test_setup_teardown(what_is_not_kept_leaves_nothing, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_damaged_file_loses_no_hit_unseen, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_page_without_its_end_is_compared_too, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(what_is_no_index_is_called_damaged, make_dir, remove_dir),
-		cmocka_unit_test_setup_teardown(texts_in_blocks_are_found_and_few_others, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(large_blocks_give_few_false_hits_and_are_pruned_one_by_one, make_dir,
+		                                remove_dir),
 		cmocka_unit_test(a_string_is_found_between_broken_characters),
+		cmocka_unit_test_setup_teardown(removed_filters_leave_no_trace_after_a_scrub, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(pieces_of_another_block_are_noticed, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(a_file_of_another_version_is_outdated, make_dir, remove_dir),
+		cmocka_unit_test(case_and_white_space_make_no_difference),
 		cmocka_unit_test(the_bits_are_those_of_the_format),
 	};
+	int failed;
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	maker = filter_maker_new();
+	failed = cmocka_run_group_tests(tests, NULL, NULL);
+	free(maker);
+	return failed;
 }

@@ -89,19 +89,21 @@ static void del(struct kv_txn *t, struct model *m, size_t table, unsigned i)
 	m->value[table][i] = 0;
 }
 
-/* As flags of one message behind the other are changed: each thing by its quick form, where the cursor stands there and
- * where it does not. */
+/* Look up and change consecutive keys, as a change of flags does. */
 static void change_next(struct kv_txn *t, struct model *m, size_t table, unsigned i, unsigned gone, unsigned v)
 {
 	uint8_t key[16], value[VALUE_MAX];
-	struct bytes found;
-	enum kv_result r = kv_get_next(t, table, key_of(i, key), &found);
+	struct bytes found_key, found;
+	const enum kv_result r = kv_get_from(t, table, key_of(i, key), &found_key, &found);
+	unsigned next = i;
 
-	assert_int_equal(r, m->value[table][i] == 0 ? KV_NOT_FOUND : KV_OK);
+	while (next < KEYS && m->value[table][next] == 0)
+		next++;
+	assert_int_equal(r, next == KEYS ? KV_NOT_FOUND : KV_OK);
 	if (r == KV_OK)
-		assert_true(bytes_equal(found, value_of(m->value[table][i], value)));
-	assert_int_equal(kv_put_here(t, table, key_of(i, key), value_of(v, value)), KV_OK);
-	m->value[table][i] = v;
+		assert_true(bytes_equal(found_key, key_of(next, key)) &&
+		            bytes_equal(found, value_of(m->value[table][next], value)));
+	put(t, m, table, i, v);
 	table = 1 - table;
 	assert_int_equal(kv_del(t, table, key_of(gone, key)), m->value[table][gone] == 0 ? KV_NOT_FOUND : KV_OK);
 	m->value[table][gone] = 0;

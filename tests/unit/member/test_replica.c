@@ -111,6 +111,34 @@ static void a_member_that_starts_as_master_waits_for_what_an_earlier_life_may_ha
 	replica_free(&core);
 }
 
+static void a_member_that_lacks_packs_asks_last(void **state)
+{
+	(void)state;
+	start();
+	step((struct replica_event){ .type = EVENT_PACKS_IN_DOUBT });
+	config(8, "b", "a b");
+	for (const uint64_t began = now; find(ACTION_ASK) == NULL; step((struct replica_event){ .type = EVENT_TICK })) {
+		assert_true(now < began + 11 * LEASE);
+		now += LEASE / 10;
+	}
+	assert_true(now >= 5000 + 10 * LEASE);
+	replica_free(&core);
+
+	start();
+	step((struct replica_event){ .type = EVENT_PACKS_IN_DOUBT });
+	config(8, "b", "a b");
+	step((struct replica_event){ .type = EVENT_PACKS_COMPLETE });
+	assert_non_null(find(ACTION_ASK));
+	replica_free(&core);
+
+	/* No other member could take the term. */
+	start();
+	step((struct replica_event){ .type = EVENT_PACKS_IN_DOUBT });
+	config(8, "b", "b");
+	assert_non_null(find(ACTION_ASK));
+	replica_free(&core);
+}
+
 static void a_handed_over_term_waits_for_nobody_that_it_names(void **state)
 {
 	const struct peer_message hello_ack = { .type = MESSAGE_BEACON_ACK, .epoch = 8, .lsn = 11, .time_ms = 0 };
@@ -510,6 +538,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_grant_to_an_earlier_life_waits_for_the_lease_that_this_one_gave),
 		cmocka_unit_test(a_member_that_starts_as_master_waits_for_what_an_earlier_life_may_have_promised),
+		cmocka_unit_test(a_member_that_lacks_packs_asks_last),
 		cmocka_unit_test(a_handed_over_term_waits_for_nobody_that_it_names),
 		cmocka_unit_test(a_replica_that_stood_still_listens_before_it_takes_over),
 		cmocka_unit_test(a_replica_that_hardly_runs_takes_over_in_the_end),

@@ -8,6 +8,7 @@
 #include "store.h"
 #include "store_checkpoint.h"
 #include "store_core.h"
+#include "store_index.h"
 
 static void forget_index(const char *name)
 {
@@ -191,6 +192,47 @@ static void what_is_cut_or_changed_is_no_checkpoint(void **state)
 	buffer_fini(&all);
 	arena_fini(&a);
 	store_close(&s);
+}
+
+static void compressed_checkpoint_is_smaller_and_gives_the_same_index(void **state)
+{
+	const struct intent raise = { .op = INTENT_LEVEL, .level = { STORE_LEVEL_COMPRESSED_CHECKPOINTS } };
+	struct store *s = must_open("zstd");
+	struct arena a = { 0 };
+	struct buffer all = { 0 };
+	struct fault why;
+	char *before, *after, *path;
+	uint64_t plain;
+
+	(void)state;
+	term(s, "m1");
+	some_life(s, 1);
+	checkpoint(s);
+	plain = store_checkpoint_bytes(s);
+	assert_int_equal(run(s, raise, &a).result, STORE_OK);
+	checkpoint(s);
+	assert_true(store_checkpoint_bytes(s) < plain / 2);
+	path = checkpoint_of("zstd", store_checkpoint_lsn(s));
+	assert_true(file_read_all(path, 1u << 20, &all, NULL, &why));
+	assert_int_equal(all.p[8], 2); /* the major version, which older programs refuse */
+	for (size_t i = 0; i < all.n; i += 17) {
+		struct checkpoint_reader changed = { 0 };
+
+		all.p[i] ^= 0x10;
+		assert_false(feed_in_pieces(buffer_bytes(&all), 1000, &changed, &why));
+		all.p[i] ^= 0x10;
+		checkpoint_reader_fini(&changed);
+	}
+	before = dump(s);
+	assert_true(store_load_checkpoint(s, NULL, store_checkpoint_lsn(s), &why));
+	after = dump(s);
+	assert_string_equal(before, after);
+	store_close(&s);
+	buffer_fini(&all);
+	arena_fini(&a);
+	free(before);
+	free(after);
+	free(path);
 }
 
 /* Copy what store S gives into partition NAME, in small pieces; every BREAK_OFF pieces the taking side begins again. */
@@ -516,6 +558,7 @@ int main(void)
 		cmocka_unit_test(new_index_begins_with_the_newest_whole_checkpoint),
 		cmocka_unit_test(two_checkpoints_are_kept_and_one_is_wanted_after_so_much),
 		cmocka_unit_test(what_is_cut_or_changed_is_no_checkpoint),
+		cmocka_unit_test(compressed_checkpoint_is_smaller_and_gives_the_same_index),
 		cmocka_unit_test(copy_by_a_checkpoint_is_the_same),
 		cmocka_unit_test(open_partition_takes_a_copy_when_nobody_looks),
 		cmocka_unit_test(partition_that_cannot_be_opened_again_says_so_and_closes),

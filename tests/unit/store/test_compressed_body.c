@@ -1,8 +1,10 @@
-/* Compressed messages: whoever reads one gets its bytes, or is told that it is damaged. */
-#include "store_lib.h"
+/* Messages that earlier versions compressed in the journal: whoever reads one gets its bytes, or is told that it is
+ * damaged. */
+#include "pack_lib.h"
 
 #include "backup_lib.h"
 #include "body.h"
+#include "compressed_body.h"
 #include "entry.h"
 #include "salvage_file.h"
 #include "store.h"
@@ -35,17 +37,41 @@ static struct store *open_at(const char *name, uint64_t level)
 	return s;
 }
 
-/* Returns its body. */
+/* Apply the entry that a master of such a version sends. Returns its body. */
 static lsn_t deliver_compressed(struct store *s, struct bytes message)
 {
-	struct arena a = { 0 };
-	struct append_target t = { .mailbox = BYTES_LIT(FRED) };
-	struct intent in = { .op = INTENT_APPEND, .append = { .targets = &t, .target_count = 1, .body = message } };
+	struct store_view *v = store_view_open(s, NULL);
+	struct buffer frames = { 0 }, ends = { 0 }, sums = { 0 }, raw = { 0 };
+	struct entry e = {
+		.type = ENTRY_APPEND, .lsn = store_last_lsn(s) + 1, .epoch = epoch, .count = 1, .body = message
+	};
+	struct entry_delivery delivery;
+	struct mailbox m;
 
-	intent_compress(&in, 1, &a);
-	assert_int_equal(run(s, in, &a).result, STORE_OK);
-	arena_fini(&a);
-	return store_last_lsn(s);
+	assert_int_equal(store_view_mailbox(v, BYTES_LIT(FRED), &m, NULL), STORE_OK);
+	store_view_close(&v);
+	delivery = (struct entry_delivery){ .mailbox = m.id, .uid = m.uidnext, .modseq = m.highestmodseq + 1 };
+	for (struct bytes rest = message; rest.n > 0; rest = bytes_from(rest, ENTRY_BLOCK)) {
+		assert_true(body_add_frame(&frames, bytes_sub(rest, 0, ENTRY_BLOCK), 1));
+		buffer_add_u32le(&ends, (uint32_t)frames.n);
+	}
+	entry_sums(message, &sums);
+	e.append = (struct entry_append){ entry_hash(message), buffer_bytes(&sums), .deliveries = &delivery };
+	if (frames.n < message.n) {
+		e.body = buffer_bytes(&frames);
+		e.append.compressed = (struct entry_compressed){ (uint32_t)message.n, entry_hash(e.body),
+			                                         buffer_bytes(&ends) };
+	}
+	entry_write(&raw, &e);
+	buffer_add(&raw, e.body);
+	assert_int_equal(store_follow_append(s, buffer_bytes(&raw), &(struct fault){ 0 }), STORE_FOLLOW_OK);
+	flush(s);
+	assert_int_equal(store_apply_committed(s, e.lsn, NULL, &(struct fault){ 0 }), STORE_OK);
+	buffer_fini(&frames);
+	buffer_fini(&ends);
+	buffer_fini(&sums);
+	buffer_fini(&raw);
+	return e.lsn;
 }
 
 static size_t stored_size(struct store *s, lsn_t body)
@@ -119,43 +145,21 @@ static void every_part_is_read_on_master_and_replica(void **state)
 	assert_int_equal(verify("parts-m") + verify("parts-f"), 0);
 }
 
-static void noise_and_lower_format_levels_are_stored_as_they_are(void **state)
+static void they_are_packed_like_others(void **state)
 {
-	struct store *old = open_at("plain-old", STORE_LEVEL_COMPRESSED - 1);
-	struct store *s = open_at("plain-new", STORE_LEVEL_COMPRESSED);
+	struct store *s = open_at("packed", STORE_LEVEL_COMPRESSED);
 	struct arena a = { 0 };
+	const struct bytes message = text_of(LONG_SIZE, 16, 1, &a);
+	const lsn_t body = deliver_compressed(s, message);
 
-	(void)state;
-	assert_int_equal(stored_size(old, deliver_compressed(old, text_of(9000, 16, 1, &a))), 9000);
-	assert_int_equal(stored_size(s, deliver_compressed(s, text_of(LONG_SIZE, 256, 1, &a))), LONG_SIZE);
-	arena_fini(&a);
-	store_close(&old);
-	store_close(&s);
-}
-
-static void each_message_of_a_batch_gets_its_own_frames(void **state)
-{
-	struct store *s = open_at("batch", STORE_LEVEL_COMPRESSED);
-	struct arena a = { 0 };
-	const struct place_message m[] = { { .body = text_of(4000, 16, 1, &a) },
-		                           { .body = text_of(4000, 256, 2, &a) },
-		                           { .body = text_of(4000, 16, 3, &a) } };
-	struct intent in = { .op = INTENT_PLACE, .place = { .target = BYTES_LIT(FRED), .messages = m, .count = 3 } };
-	const lsn_t first = store_last_lsn(s) + 1;
-	char *text;
-
-	(void)state;
-	intent_compress(&in, 3, &a);
-	assert_int_equal(run(s, in, &a).result, STORE_OK);
-	for (size_t i = 0; i < 3; i++) {
-		assert_int_equal(read_part(s, first + i, m[i].body, 0, SIZE_MAX), BODY_OK);
-		assert_int_equal(stored_size(s, first + i) < 4000, i != 1);
-	}
-	text = dump(s);
-	assert_non_null(strstr(text, " bytes=12000 ")); /* which is what quotas count */
-	free(text);
+	raise_level(s, STORE_LEVEL_PACKS);
+	pack_everything(s);
+	assert_true(store_first_lsn(s) > body);
+	assert_int_equal(read_part(s, body, message, 0, SIZE_MAX), BODY_OK);
+	assert_int_equal(read_part(s, body, message, ENTRY_BLOCK - 5, 10), BODY_OK);
 	arena_fini(&a);
 	store_close(&s);
+	assert_int_equal(verify("packed"), 0);
 }
 
 static void no_damaged_byte_is_handed_out(void **state)
@@ -313,8 +317,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_part_is_read_on_master_and_replica),
-		cmocka_unit_test(noise_and_lower_format_levels_are_stored_as_they_are),
-		cmocka_unit_test(each_message_of_a_batch_gets_its_own_frames),
+		cmocka_unit_test(they_are_packed_like_others),
 		cmocka_unit_test(no_damaged_byte_is_handed_out),
 		cmocka_unit_test(damage_costs_one_block_and_is_repaired),
 		cmocka_unit_test(frames_that_do_not_fit_their_body_are_refused),

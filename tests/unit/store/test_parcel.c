@@ -5,6 +5,8 @@
 #include "alloc.h"
 #include "entry.h"
 #include "index.h"
+#include "index_delivery.h"
+#include "index_modseq.h"
 #include "index_quota.h"
 #include "index_tables.h"
 #include "names.h"
@@ -15,7 +17,8 @@
 
 static const struct parcel_tree fred = { { (const uint8_t *)"user.fred", 9 },
 	                                 { (const uint8_t *)"fred", 4 },
-	                                 { (const uint8_t *)"old", 3 } };
+	                                 { (const uint8_t *)"old", 3 },
+	                                 STORE_FORMAT_LEVEL };
 
 static struct store *open_with_delay(const char *name, bool rebuilds)
 {
@@ -59,28 +62,49 @@ static void describe_rows(struct kv_txn *t, size_t table, mailbox_id_t id, FILE 
 		(void)fprintf(out, " %s", store_tables[table]);
 		for (size_t i = 8; i < key.n; i++)
 			(void)fprintf(out, "%02x", key.p[i]);
-		/* Of a delivery the UID: its LSN is each server's own. */
-		if (table == T_OP)
-			value = bytes_from(value, 8);
 		(void)fprintf(out, "=%016llx\n", (unsigned long long)entry_hash(value));
 	}
 	kv_cursor_end(&c);
 }
 
-static void describe_messages(struct kv_txn *t, size_t table, mailbox_id_t id, FILE *out)
+static void describe_changes(struct kv_txn *t, mailbox_id_t id, FILE *out)
 {
-	uint8_t start[8];
-	struct bytes prefix = bytes_make(start, key_u64(start, id)), key, value;
-	struct kv_cursor *c = kv_seek(t, table, prefix, &key, &value);
+	struct modseq_walk w;
+	struct view_change c;
 
-	for (bool has = c != NULL; has && bytes_starts(key, prefix); has = kv_next(c, &key, &value)) {
-		struct message m;
+	modseq_walk_begin(t, id, 0, 0, &w);
+	while (modseq_walk_next(&w, &c))
+		(void)fprintf(out, " change %llu uid=%u gone=%d\n", (unsigned long long)c.modseq, c.uid, c.is_gone);
+	modseq_walk_end(&w);
+}
+
+/* A sum, because their order depends on the format level. Their LSNs are each server's own. */
+static void describe_deliveries(struct kv_txn *t, mailbox_id_t id, FILE *out)
+{
+	struct delivery_scan scan;
+	struct index_delivery d;
+	uint64_t sum = 0;
+
+	index_scan_deliveries(t, id, &scan);
+	while (index_next_delivery(&scan, 0, &d))
+		sum += entry_hash(d.op_id) * (2 * (uint64_t)d.uid + 1);
+	delivery_scan_close(&scan);
+	(void)fprintf(out, " deliveries %016llx\n", (unsigned long long)sum);
+}
+
+static void describe_messages(struct store_view *v, size_t table, mailbox_id_t id, FILE *out)
+{
+	struct kv_txn *t = store_view_txn(v);
+	struct index_scan scan;
+	struct message m;
+	int64_t time = 0;
+
+	(table == T_MESSAGE ? index_scan_messages : index_scan_kept)(t, id, 0, &scan);
+	while (table == T_MESSAGE ? index_next_message(&scan, &m) : index_next_kept(&scan, &m, &time)) {
 		struct index_body b;
-		int64_t time = 0;
 
-		assert_true(table == T_MESSAGE ? index_decode_message(key, value, &m)
-		                               : index_decode_kept(key, value, &m, &time));
 		assert_int_equal(index_body(t, m.body, &b), KV_OK);
+		assert_int_equal(store_view_structure(v, m.body, &b.structure, NULL), STORE_OK);
 		(void)fprintf(out,
 		              " %s %u modseq=%llu date=%lld saved=%lld size=%u flags=%u keywords=%llx time=%lld "
 		              "hash=%016llx structure=%.*s\n",
@@ -88,11 +112,12 @@ static void describe_messages(struct kv_txn *t, size_t table, mailbox_id_t id, F
 		              (long long)m.savedate, m.size, m.flags, (unsigned long long)m.keywords, (long long)time,
 		              (unsigned long long)b.hash, BYTES_FMT(b.structure));
 	}
-	kv_cursor_end(&c);
+	assert_true(index_scan_end(&scan));
 }
 
-static void describe_mailbox(struct kv_txn *t, mailbox_id_t id, struct bytes server, FILE *out)
+static void describe_mailbox(struct store_view *v, mailbox_id_t id, struct bytes server, FILE *out)
 {
+	struct kv_txn *t = store_view_txn(v);
 	struct buffer object = { 0 };
 	struct mailbox m;
 	struct quota q = { .root = BYTES_NONE };
@@ -110,12 +135,12 @@ static void describe_mailbox(struct kv_txn *t, mailbox_id_t id, struct bytes ser
 	for (unsigned i = 0; i < m.keyword_count; i++)
 		(void)fprintf(out, " keyword %.*s\n", BYTES_FMT(m.keywords[i]));
 	buffer_fini(&object);
-	describe_messages(t, T_MESSAGE, id, out);
-	describe_messages(t, T_EXPUNGED, id, out);
-	describe_rows(t, T_MODSEQ, id, out);
+	describe_messages(v, T_MESSAGE, id, out);
+	describe_messages(v, T_EXPUNGED, id, out);
+	describe_changes(t, id, out);
 	describe_rows(t, T_ATTRIBUTE, id, out);
 	describe_rows(t, T_SEEN, id, out);
-	describe_rows(t, T_OP, id, out);
+	describe_deliveries(t, id, out);
 }
 
 static char *describe(struct store *s, const char *server)
@@ -132,7 +157,7 @@ static char *describe(struct store *s, const char *server)
 
 	store_view_names(v, fred.root, &it);
 	while (view_names_next(&it, &name, &id))
-		describe_mailbox(store_view_txn(v), id, bytes_of(server), out);
+		describe_mailbox(v, id, bytes_of(server), out);
 	view_names_end(&it);
 	store_view_subscriptions(v, fred.user, &subscribed);
 	while (view_subscriptions_next(&subscribed, &name))
@@ -284,8 +309,9 @@ static void one_move(unsigned seed)
 	from = open_with_delay(old, false);
 	to = open_with_delay(new, false);
 	follower = open_with_delay(behind, false);
-	raise_level(from, 2); /* an older source is good enough */
-	raise_level(to, 3);
+	/* The two may store their messages differently, and an older source is good enough. */
+	raise_level(from, seed % 3 == 0 ? STORE_LEVEL_MESSAGE_BLOCKS : 2);
+	raise_level(to, seed % 2 == 0 ? STORE_LEVEL_MESSAGE_BLOCKS : 3);
 	(void)do_one(to, create("user.bob"));
 	(void)do_one(from, create("user.fred"));
 	for (int round = 0; round < 4; round++) {

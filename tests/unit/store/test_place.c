@@ -114,17 +114,17 @@ static void too_many_keywords_leave_nothing(void **state)
 	struct intent in = { .op = INTENT_PLACE,
 		             .place = { .target = BYTES_LIT("user.fred"), m, 2, 0, 0, BYTES_NONE } };
 	struct arena a = { 0 };
-	struct bytes words[2][KEYWORDS_MAX];
+	struct bytes words[2][KEYWORD_BITS];
 	lsn_t last;
 
 	(void)state;
 	(void)make(s, "user.fred");
 	last = store_last_lsn(s);
 	for (int k = 0; k < 2; k++) {
-		for (int i = 0; i < KEYWORDS_MAX; i++)
+		for (int i = 0; i < KEYWORD_BITS; i++)
 			words[k][i] = bytes_of(arena_printf(&a, "w%d-%d", k, i));
 		m[k].keywords = words[k];
-		m[k].keyword_count = KEYWORDS_MAX / 2 + 1;
+		m[k].keyword_count = KEYWORD_BITS / 2 + 1;
 	}
 	assert_int_equal(run(s, in, &a).result, STORE_LIMIT);
 	assert_int_equal(store_last_lsn(s), last);

@@ -200,7 +200,24 @@ struct net_case {
 	const char *want; /* a line per item; "": none */
 };
 
+#define KEYWORD_OF(m, key, value) \
+	{ \
+		.type = ENTRY_KEYWORD_ROWS, .mailbox = m, .count = 1, .keyword_rows = &(struct entry_keyword_row) \
+		{ \
+			key, LIT(value) \
+		} \
+	}
+#define SET_OF_KEYWORDS 0xc5a3000000000001
+
 static const struct net_case net_cases[] = {
+	{ "a slot that got another name",
+	  { FLAGS_OF(1, 3, IMAP_FLAG_SEEN, 0), KEYWORD_OF(1, 0, ""), KEYWORD_OF(1, 0, "k2"),
+	    FLAGS_OF(1, 3, IMAP_FLAG_SEEN, 1) },
+	  "UID 3 in user.fred was flagged: +k2 -k1\n" },
+	{ "a set of keywords",
+	  { KEYWORD_OF(1, 70, "far"), KEYWORD_OF(1, SET_OF_KEYWORDS, "\0E"),
+	    FLAGS_OF(1, 3, IMAP_FLAG_SEEN, SET_OF_KEYWORDS) },
+	  "UID 3 in user.fred was flagged: +far\n" },
 	{ "attributes set, changed and removed",
 	  { ATTRIBUTE_OF(0, 0, "fred", "b", "x", true), ATTRIBUTE_OF(1, 0, "", "a", "new", true),
 	    ATTRIBUTE_OF(1, 1, "", "a", "", false), ATTRIBUTE_OF(1, 2, "fred", "a", "", true) },

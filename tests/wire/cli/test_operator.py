@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from full_disk import incompressible
 from imap_commands import ok
 from lmtp_commands import MESSAGE, deliver, say
 from roost import PASSWORD, ROOST, Murder, Raw, free_port, scram_line, wait_for
@@ -283,7 +284,7 @@ def test_a_full_disk(small_disk):
         l = lmtp(m)  # noqa: E741
         accepted, refused = 0, []
         for i in range(400):
-            code, text = deliver(l, ["fred"], b"X-N: %d\r\n\r\n" % i + (b"x" * 76 + b"\r\n") * 800)[0]
+            code, text = deliver(l, ["fred"], incompressible(800, i))[0]
             if code == 250:
                 accepted += 1
             else:
@@ -293,7 +294,7 @@ def test_a_full_disk(small_disk):
         assert refused and all(code in (452, 451) for code, _ in refused), refused
         assert exists(m) == accepted
         c = m.imap("fred", mailbox="INBOX")
-        typ, data = c.append("INBOX", None, None, MESSAGE * 3000)
+        typ, data = c.append("INBOX", None, None, incompressible(100_000))
         assert typ == "NO", data
         assert c.fetch("1", "(BODY.PEEK[HEADER])")[0] == "OK"
         c.logout()

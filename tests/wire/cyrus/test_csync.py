@@ -194,13 +194,13 @@ def test_bad_commands_are_refused_with_the_cause(receiver, s):
 def test_odd_messages_and_keywords_are_kept(receiver, s):
     bodies = [b"Subject: lf\n\nbare\n", b"Subject: nul\r\n\r\n\0\r\n", b""]
     s.upload(*bodies)
-    flags = " ".join(f"k{i}" for i in range(66)) + ' "a]b"'
+    flags = " ".join(f"k{i}" for i in range(1026)) + ' "a]b"'
     s.ok(mailbox("odd", 9, [record(i + 1, b, flags) for i, b in enumerate(bodies)] + [record(7, A, r"\Expunged")]))
     s.ok("EXIT")
     c = receiver.imap("fred", mailbox="odd")
     assert [part[1] for part in ok(c.fetch("1:2", "BODY.PEEK[]"))[::2]] == bodies[:2]
-    assert uids(receiver, "odd", "KEYWORD k63") == [1, 2, 3]
-    assert b"k64 k65 a]b" in ok(c.fetch("1", "(ANNOTATION (/vendor/roost/keywords value.shared))"))[0]
+    assert uids(receiver, "odd", "KEYWORD k1023") == [1, 2, 3]
+    assert b"k1024 k1025 a]b" in ok(c.fetch("1", "(ANNOTATION (/vendor/roost/keywords value.shared))"))[0]
     assert "3 messages have keywords" in wait_for(lambda: "have keywords" in receiver.first.text() and receiver.first.text(), "it is logged")
     raw = Raw(receiver.first.imap).login("fred")
     raw.cmd("ENABLE QRESYNC")

@@ -15,7 +15,7 @@ PARTITIONS = "default", "two", "three"
 
 
 def start_cluster():
-    m = Murder(users=USERS, partitions=PARTITIONS[1:], limits={**SMALL_BATCHES, "placement-three": "user.t[a-m]* archive*"}).start()
+    m = Murder(users=USERS, partitions=PARTITIONS[1:], limits={**SMALL_BATCHES, "imap_max_keywords": 64, "placement-three": "user.t[a-m]* archive*"}).start()
     wait_for(lambda: len(re.findall(rf"driver.level.raised.*level={FORMAT_LEVEL}", m.first.text())) == 3, "the format level is in force")
     m.add_frontend()
     m.unused = iter(USERS)

@@ -38,9 +38,9 @@ def append(c, box, text):
 
 @pytest.fixture(scope="module")
 def cluster():
-    """The mailbox "far" is on the second server, which compresses its messages and keeps nothing that is expunged."""
+    """The mailbox "far" is on the second server, which keeps nothing that is expunged."""
     m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=LIMITS, sieve=True)
-    m.members["backendb1"].values.update(compression_level=1, expunge_delay=0)
+    m.members["backendb1"].values.update(expunge_delay=0)
     m.start()
     certificate, key, _ = Authority().issue(m.dir, "frontend", ["localhost"], client=False)
     m.add_frontend({**LIMITS, "tls_server_cert": certificate, "tls_server_key": key})

@@ -94,8 +94,8 @@ def test_all_kinds_of_metadata_share_one_limit(m):
 
 
 def test_too_many_keywords_name_their_limit(m):
-    keywords = " ".join(f"k{i}" for i in range(65))
-    no(m.root.cmd(f"APPEND user/chief ({keywords}) {{4+}}\r\na: b")[1], "[LIMIT]", "imap_max_keywords = 64")
+    keywords = " ".join(f"k{i}" for i in range(1025))
+    no(m.root.cmd(f"APPEND user/chief ({keywords}) {{4+}}\r\na: b")[1], "[LIMIT]", "imap_max_keywords = 1024")
 
 
 def test_a_rename_ends_without_widening_rights(m):

@@ -57,6 +57,15 @@ def settle(world):
     wait_for(lambda: all(map(is_settled, world.m.members.values())), "no event waits")
 
 
+def set_server_script(world, value, other_entries=""):
+    """Returns when the change has reached the copy of each backend."""
+    ok(world.admin, f'SETMETADATA "" ({other_entries}{ENTRY} {value})')
+    for member in world.m.members.values():
+        c = world.m.raw(member.imap).login("admin")
+        wait_for(lambda c=c: ("site" in ok(c, f'GETMETADATA "" {ENTRY}')) == (value != "NIL"), "the backend has the entry")
+        c.close()
+
+
 class User:
     """The folder Box has SCRIPT."""
 
@@ -220,13 +229,13 @@ def test_the_servers_entry_applies_where_a_mailbox_has_none(world):
     store_script(world, "admin", REQUIRE + 'addflag "site";', "site")
     u.ok(f'SETMETADATA Empty ({ENTRY} "")', f'SETMETADATA Missing ({ENTRY} "site")')
     far = User(world, home="backendb")
-    ok(world.admin, f'SETMETADATA "" (/shared/comment "both" {ENTRY} "site")')
+    set_server_script(world, '"site"', '/shared/comment "both" ')
     try:
         u.ok(*(f"APPEND {box} {message()}" for box in ("Box", "Empty", "Missing")))
         far.ok(f"APPEND Box {message()}")
         settle(world)
     finally:
-        ok(world.admin, f'SETMETADATA "" ({ENTRY} NIL)')
+        set_server_script(world, "NIL")
     far.ok(f"APPEND Box {message()}")
     settle(world)
     assert [u.flags(box) for box in ("Box", "Empty", "Missing")] == [["site"], [""], [""]]

@@ -95,7 +95,7 @@ def test_a_script_that_fails_does_nothing_but_keep(world, script, reason):
 
 def test_an_inbox_without_room_for_the_keyword_gets_the_message(world):
     u = User(world, 'addflag "k1 one-more"; if exists "X-Fail" { fileinto "Missing"; }')
-    ok(u.imap, f"APPEND INBOX ({' '.join(f'k{i}' for i in range(64))}) {{4+}}\r\na: b")
+    ok(u.imap, f"APPEND INBOX ({' '.join(f'k{i}' for i in range(1024))}) {{4+}}\r\na: b")
     assert u.gets().gets(header="X-Fail: 1\r\n").flags()[1:] == ["k1", ""]
 
 

@@ -12,6 +12,7 @@
 #include "cyrus_ids.h"
 #include "mail_metadata.h"
 #include "mime.h"
+#include "view_keywords.h"
 #include "view_others.h"
 
 #define CYRUS_BATCH_RECORDS 1024
@@ -92,7 +93,7 @@ static void upload_message(struct cyrus_copy *c, struct copied_mailbox *k, const
 	struct fault why;
 
 	/* The view stays open, so that a message that is expunged meanwhile still matches the batch's records. */
-	if (msg->size == 0 || body_find(c->view, msg->body, &h, &why) != BODY_OK ||
+	if (msg->size == 0 || body_of(c->view, msg, &h, &why) != BODY_OK ||
 	    body_read_blocking(&h, BODY_ALL, &body, &why) != BODY_OK || body.n != msg->size) {
 		(void)fault_set(&c->why, FAULT_OPERATOR, "UID %u of %.*s is empty or damaged", msg->uid,
 		                BYTES_FMT(k->name));
@@ -111,19 +112,20 @@ static void upload_message(struct cyrus_copy *c, struct copied_mailbox *k, const
 	buffer_fini(&body);
 }
 
-static void put_record_flags(struct csync_writer *w, const struct mailbox *m, const struct message *msg, bool is_gone)
+static void put_record_flags(struct csync_writer *w, struct keyword_table keywords, const struct message *msg,
+                             bool is_gone)
 {
 	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
+	struct keyword_walk walk;
+	struct bytes name;
 
 	csync_open_list(w, "FLAGS");
 	for (unsigned i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
 		if ((msg->flags >> i & 1) != 0)
 			csync_put_words(w, by_bit[i]);
 	}
-	for (unsigned i = 0; i < m->keyword_count; i++) {
-		if ((msg->keywords >> i & 1) != 0)
-			csync_put_flag(w, m->keywords[i]);
-	}
+	for (keyword_walk_begin(keywords, msg->keywords, &walk); keyword_walk_next(&walk, &name);)
+		csync_put_flag(w, name);
 	if (is_gone)
 		csync_put_words(w, "\\Expunged");
 	csync_close(w);
@@ -135,9 +137,11 @@ static void put_message_thread(struct cyrus_copy *c, struct csync_writer *w, con
 	struct bytes structure;
 	struct cyrus_ids ids;
 	struct fault why;
+	const enum store_result result = store_view_summary(c->view, msg, &structure, &why);
 
-	if (store_view_structure(c->view, msg->body, &structure, &why) == STORE_OK &&
-	    mime_blob_cyrus_ids(structure, &ids) && ids.thread != 0)
+	if (result != STORE_OK && result != STORE_NO_MAILBOX)
+		(void)fault_set(&c->why, FAULT_OPERATOR, "UID %u is damaged: %s", msg->uid, why.what);
+	if (result == STORE_OK && mime_blob_cyrus_ids(structure, &ids) && ids.thread != 0)
 		put_annotation(w, BYTES_LIT(CYRUS_VENDOR "thrid"), BYTES_LIT(""),
 		               bytes_of(arena_printf(&c->batch, "%016llx", (unsigned long long)ids.thread)));
 }
@@ -149,7 +153,7 @@ static void put_message_record(struct cyrus_copy *c, struct csync_writer *w, con
 	csync_put_number(w, "UID", msg->uid);
 	csync_put_number(w, "MODSEQ", msg->modseq);
 	csync_put_number(w, "LAST_UPDATED", cyrus_time(clock_wall_s()));
-	put_record_flags(w, m, msg, sent->is_gone);
+	put_record_flags(w, store_view_keywords(c->view, m), msg, sent->is_gone);
 	csync_put_number(w, "INTERNALDATE", cyrus_time(msg->internaldate));
 	csync_put_number(w, "SIZE", msg->size);
 	csync_put_text(w, "GUID", guid_in_hex(c, sent));

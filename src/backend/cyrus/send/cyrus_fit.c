@@ -3,8 +3,10 @@
 
 #include <inttypes.h>
 
+#include "cyrus_files.h"
 #include "sieve.h"
 #include "sieve_records.h"
+#include "view_keywords.h"
 #include "view_others.h"
 #include "view_scripts.h"
 #include "words.h"
@@ -82,6 +84,7 @@ static bool is_open_to_many(struct bytes acl)
 
 static void fit_mailbox(struct fitting *f, const struct mailbox *m)
 {
+	struct keyword_set keywords = { 0 }, more;
 	struct view_messages it;
 	struct message msg;
 	struct fault why;
@@ -99,12 +102,20 @@ static void fit_mailbox(struct fitting *f, const struct mailbox *m)
 	store_view_each_attribute(f->view, m->id, 0, fit_attribute, f);
 	for (store_view_messages(f->view, m->id, 1, &it); view_messages_next(&it, &msg);) {
 		f->odd_dates += cyrus_time(msg.internaldate) != msg.internaldate;
+		if (keyword_count(m) > CYRUS_KEYWORDS) {
+			keyword_slots_of(store_view_keywords(f->view, m), msg.keywords, &more);
+			keyword_set_join(&keywords, &more);
+		}
 		if (msg.size == 0)
 			f->fn(f->arg, true,
 			      arena_printf(&f->arena, "Cyrus takes no empty message: expunge UID %u of %.*s", msg.uid,
 			                   BYTES_FMT(m->name)));
 	}
 	view_messages_end(&it);
+	if (keyword_set_count(&keywords) > CYRUS_KEYWORDS)
+		f->fn(f->arg, true,
+		      arena_printf(&f->arena, "Cyrus allows %d keywords in a mailbox, and %.*s has %u: remove some",
+		                   CYRUS_KEYWORDS, BYTES_FMT(m->name), keyword_set_count(&keywords)));
 }
 
 static void fit_user(struct fitting *f, struct bytes user, mailbox_id_t inbox)

@@ -20,6 +20,7 @@
 struct fetching {
 	uint32_t *index;
 	size_t count, at;
+	struct message_pass pass;
 	struct fetch_wanted wanted;
 	struct fetch_answer answer;
 	bool is_broken; /* a message could not be read */
@@ -29,6 +30,46 @@ struct fetching {
 };
 
 static enum cmd_step go_on(struct session *s, struct command *cmd);
+
+bool fetch_sets_seen(const struct imap_command *c)
+{
+	for (size_t i = 0; i < c->item_count; i++) {
+		const enum fetch_type type = c->items[i].type;
+
+		if (!c->items[i].is_peek && (type == FETCH_SECTION || type == FETCH_RFC822 ||
+		                             type == FETCH_RFC822_TEXT || type == FETCH_BINARY))
+			return true;
+	}
+	return false;
+}
+
+static unsigned parts_of_item(enum fetch_type type)
+{
+	switch (type) {
+	case FETCH_UID:
+	case FETCH_FLAGS:
+	case FETCH_INTERNALDATE:
+	case FETCH_SIZE:
+	case FETCH_MODSEQ:
+	case FETCH_SAVEDATE:
+		return 0;
+	case FETCH_ANNOTATION:
+	case FETCH_EMAILID:
+	case FETCH_THREADID:
+		return PREFETCH_SUMMARIES | PREFETCH_ATTRIBUTES;
+	default:
+		return PREFETCH_SUMMARIES;
+	}
+}
+
+static unsigned fetch_parts(const struct imap_command *c)
+{
+	unsigned parts = 0;
+
+	for (size_t i = 0; i < c->item_count; i++)
+		parts |= parts_of_item(c->items[i].type);
+	return parts;
+}
 
 /* client_told_fn: once more, whatever came of it. */
 static void repaired(struct client *c, bool is_repaired, void *arg)
@@ -79,11 +120,11 @@ static bool write_responses(struct session *s, struct command *cmd, struct store
 		if (o->phase == FETCH_IDLE) {
 			if (!has_mailbox)
 				f->at = f->count; /* it was deleted: the end tells */
-			if (!has_mailbox || done >= FETCH_TURN || fetch_answer_has_to_wait(o))
+			if (!has_mailbox || done >= FETCH_TURN || f->at >= f->pass.ready || fetch_answer_has_to_wait(o))
 				break;
-			if (m.keyword_count != s->selected->keyword_count) {
+			if (selected_needs_flags(s->selected, &m)) {
 				fetch_answer_flush(o);
-				selected_write_flags(s, &m);
+				selected_write_flags(s, v, &m);
 			}
 			if (!message_reader_get(&reader, s->selected->uids[f->index[f->at]], &o->msg)) {
 				cmd->missed++;
@@ -111,6 +152,11 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 	if (s->state != SESSION_SELECTED || (v = session_view(s, cmd)) == NULL) {
 		fetch_answer_drop(&f->answer);
 		return CMD_DONE;
+	}
+	f->pass.uids = s->selected->uids;
+	if (prefetcher_wait_for_pass(&s->prefetcher, v, &f->pass, f->at)) {
+		store_view_close(&v);
+		return CMD_WANT_BODY;
 	}
 	needs_repair = !write_responses(s, cmd, v);
 	store_view_close(&v);
@@ -145,6 +191,9 @@ static enum cmd_step begin(struct session *s, struct command *cmd)
 		f->index[i] = f->index[f->count - 1 - i];
 		f->index[f->count - 1 - i] = swap;
 	}
+	f->pass = (struct message_pass){
+		.mailbox = s->selected->id, .positions = f->index, .count = f->count, .parts = fetch_parts(&cmd->c)
+	};
 	return go_on(s, cmd);
 }
 
@@ -243,7 +292,6 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 {
 	struct fetching *f = arena_zalloc(&cmd->arena, sizeof(*f));
 	struct seqset named = cmd->c.set;
-	bool sets_seen = false;
 
 	cmd->state = f;
 	f->answer.s = s;
@@ -262,13 +310,6 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 	f->wanted.uid = cmd->c.is_uid && (s->features & IMAP_F_UIDONLY) == 0; /* RFC 9586: the UID stands in front */
 	f->wanted.modseq = cmd->c.has_modseq;
 	fetch_answer_want(&f->wanted, cmd->c.items, cmd->c.item_count);
-	for (size_t i = 0; i < cmd->c.item_count; i++) {
-		const struct fetch_item *item = &cmd->c.items[i];
-
-		sets_seen = sets_seen || ((item->type == FETCH_SECTION || item->type == FETCH_RFC822 ||
-		                           item->type == FETCH_RFC822_TEXT || item->type == FETCH_BINARY) &&
-		                          !item->is_peek);
-	}
 	if (cmd->c.has_partial) {
 		int64_t span = cmd->c.partial_to - cmd->c.partial_from;
 
@@ -280,7 +321,7 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 	if (cmd->c.has_modseq && !keep_changed(s, cmd, &named))
 		return CMD_DONE;
 	limit_cut(s, cmd, &f->index, &f->count);
-	if (sets_seen && f->count > 0 && !s->selected->is_readonly &&
+	if (fetch_sets_seen(&cmd->c) && f->count > 0 && !s->selected->is_readonly &&
 	    (access_flags(s->selected->rights) & IMAP_FLAG_SEEN) != 0 && submit_seen(s, cmd))
 		return CMD_WANT_COMMIT;
 	return begin(s, cmd);

@@ -30,18 +30,26 @@ static void created(struct client *c, const struct mail_result *r)
 	session_resume(s, CMD_DONE);
 }
 
-static enum cmd_step logged_in(struct session *s, struct command *cmd)
+static enum cmd_step finish_login(struct session *s, struct command *cmd)
 {
-	session_logged_in(s);
-	(void)answer_ok(cmd, "logged in");
-	buffer_add_str(answer_code(cmd), "CAPABILITY ");
-	session_capabilities(s, answer_code(cmd));
+	cmd->resume = finish_login;
+	if (session_prefetch(s, cmd))
+		return CMD_WANT_BODY;
 	note_login(s);
 	/* A frontend says when: his INBOX may be elsewhere. */
 	if (s->identity.is_proxy || !autocreate_is_due(&s->backend->mail, bytes_of(s->identity.user), false))
 		return long_name_transfer(s) ? CMD_WANT_COMMIT : CMD_DONE;
 	autocreate_start(&s->client, bytes_of(s->identity.user), created);
 	return CMD_WANT_COMMIT;
+}
+
+static enum cmd_step logged_in(struct session *s, struct command *cmd)
+{
+	session_logged_in(s);
+	(void)answer_ok(cmd, "logged in");
+	buffer_add_str(answer_code(cmd), "CAPABILITY ");
+	session_capabilities(s, answer_code(cmd));
+	return finish_login(s, cmd);
 }
 
 enum cmd_step cmd_xautocreate(struct session *s, struct command *cmd)

@@ -16,7 +16,7 @@ struct resync {
 	size_t at;
 };
 
-static void tell(struct session *s, const struct mailbox *m, uint32_t first_unseen)
+static void tell(struct session *s, struct store_view *v, const struct mailbox *m, uint32_t first_unseen)
 {
 	struct buffer out = { 0 };
 	bool is_rev2 = (s->features & IMAP_F_REV2) != 0;
@@ -25,7 +25,7 @@ static void tell(struct session *s, const struct mailbox *m, uint32_t first_unse
 	if (!is_rev2)
 		buffer_addf(&out, "* %zu RECENT\r\n", selected_recent_count(s->selected));
 	session_write(s, buffer_bytes(&out));
-	selected_write_flags(s, m);
+	selected_write_flags(s, v, m);
 	buffer_clear(&out);
 	if (is_rev2) { /* RFC 9051 section 6.3.2: the mailbox as LIST would have it */
 		struct buffer name = { 0 };
@@ -85,12 +85,14 @@ static enum cmd_step tell_changed(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	if (selected_mailbox(s->selected, v, &m, &why) != STORE_OK)
 		r->at = r->changes.count; /* it was deleted: the next command tells */
+	else if (selected_needs_flags(s->selected, &m))
+		selected_write_flags(s, v, &m);
 	for (; r->at < r->changes.count && !session_is_full(s) && told < RESYNC_TURN; r->at++, told++) {
 		uint32_t index = r->changes.index[r->at], uid = s->selected->uids[index];
 
 		if ((!cmd->c.qresync->has_known || seqset_has(&cmd->c.qresync->known, uid)) &&
 		    store_view_message(v, s->selected->id, uid, &msg, &why) == STORE_OK)
-			selected_write_fetch_flags(s, index + 1, &msg, &m, true);
+			selected_write_fetch_flags(s, v, index + 1, &msg, &m, true);
 	}
 	store_view_close(&v);
 	if (r->at < r->changes.count)
@@ -143,7 +145,7 @@ enum cmd_step cmd_select(struct session *s, struct command *cmd)
 		session_enter(s, SESSION_SELECTED);
 		client_watch(&s->client, m.id);
 		notify_selected_anew(s);
-		tell(s, &m, first_unseen);
+		tell(s, v, &m, first_unseen);
 		warn(s, v, &m);
 	}
 	store_view_close(&v);

@@ -61,6 +61,18 @@ void status_write(struct session *s, struct store_view *v, const struct mailbox 
 	buffer_add_str(to, ")\r\n");
 }
 
+void status_prefetch(struct prefetch *p, struct session *s, const struct mailbox *m, unsigned items)
+{
+	const uint32_t above = (items & STATUS_RECENT) != 0 && prefetch_is_complete(p)
+	                               ? recent_claimed(&s->backend->recent, p->view, m)
+	                               : 0;
+
+	if (above != 0)
+		(void)prefetch_messages(p, m->id, (struct uid_range){ above + 1, UINT32_MAX }, 0);
+	if ((items & STATUS_DELETED_STORAGE) != 0 && m->deleted > 0)
+		(void)prefetch_messages(p, m->id, PREFETCH_ALL_UIDS, 0);
+}
+
 #define STATUS_TURN 10000 /* messages looked at in one turn of the loop */
 
 /* Messages that are to go are added up some at a time; the rest is of one snapshot. */

@@ -84,8 +84,8 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 	reader.view = v;
 	reader.mailbox = s->selected->id;
 	if (selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
-		if (m.keyword_count != s->selected->keyword_count)
-			selected_write_flags(s, &m);
+		if (selected_needs_flags(s->selected, &m))
+			selected_write_flags(s, v, &m);
 		for (; st->at < st->count && !session_is_full(s) && told < STORE_TURN; st->at++, told++) {
 			/* As in FETCH: from the highest down where a limit was hit. */
 			uint32_t index = st->index[cmd->limited_uid != 0 ? st->count - 1 - st->at : st->at],
@@ -96,7 +96,7 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 			else if (cmd->c.is_silent)
 				selected_write_fetch_modseq(s, index + 1, &msg);
 			else
-				selected_write_fetch_flags(s, index + 1, &msg, &m, cmd->c.is_uid);
+				selected_write_fetch_flags(s, v, index + 1, &msg, &m, cmd->c.is_uid);
 		}
 	} else {
 		st->at = st->count;

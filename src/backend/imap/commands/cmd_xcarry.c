@@ -93,6 +93,14 @@ static uint64_t total_of(struct store *store, struct bytes root)
 	return total;
 }
 
+/* The format level that READ names; 0: it names none. */
+static uint64_t target_level_of(const struct command *cmd)
+{
+	uint64_t level;
+
+	return cmd->c.word_count > 2 && bytes_to_u64(cmd->c.words[2], UINT32_MAX, &level) ? level : 0;
+}
+
 /* What L reads, and from which partition. False: answered. */
 static bool find_tree_to_read(struct session *s, struct command *cmd, const struct leaving *l,
                               struct parcel_tree *tree_r, size_t *partition_r)
@@ -106,7 +114,7 @@ static bool find_tree_to_read(struct session *s, struct command *cmd, const stru
 		*tree_r = (struct parcel_tree){ bytes_of(l->root),
 			                        bytes_of(store_view_home(v, bytes_of(l->user)) == *partition_r ? l->user
 			                                                                                       : ""),
-			                        arena_copy(&cmd->arena, buffer_bytes(&origin)) };
+			                        arena_copy(&cmd->arena, buffer_bytes(&origin)), target_level_of(cmd) };
 	} else if (v != NULL) {
 		(void)answer_no(cmd, "CANNOT",
 		                "the mailboxes are on several partitions: move them to one of these first");
@@ -123,11 +131,9 @@ static bool check_target_filters(struct session *s, struct command *cmd, const s
 	struct mailbox inbox;
 	struct bytes name;
 	struct fault why;
-	uint64_t level;
 	bool has_script;
 
-	if (store_set_level(s->backend->stores) < STORE_LEVEL_SIEVE ||
-	    (cmd->c.word_count > 2 && bytes_to_u64(cmd->c.words[2], UINT32_MAX, &level) && level >= STORE_LEVEL_SIEVE))
+	if (store_set_level(s->backend->stores) < STORE_LEVEL_SIEVE || target_level_of(cmd) >= STORE_LEVEL_SIEVE)
 		return true;
 	v = session_view(s, cmd);
 	if (v == NULL)
@@ -153,7 +159,8 @@ static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 
 	if (l == NULL)
 		return CMD_DONE;
-	if (!check_target_filters(s, cmd, l) || !find_tree_to_read(s, cmd, l, &tree, &partition)) {
+	if (!check_target_filters(s, cmd, l) || !find_tree_to_read(s, cmd, l, &tree, &partition) ||
+	    !parcel_stream_check_target(s, cmd, b->stores->stores[partition], &tree)) {
 		release_job(l);
 		return CMD_DONE;
 	}

@@ -121,20 +121,23 @@ static bool is_still_kept(struct session *s, struct command *cmd)
 	return result == STORE_OK;
 }
 
-/* READ name partition */
+/* READ name partition [level]: the target names its format level only after CANNOT, since earlier sources refuse it. */
 static enum cmd_step read_kept_mailbox(struct session *s, struct command *cmd)
 {
+	struct parcel_tree tree = { .root = cmd->c.words[ARG_NAME] };
 	struct parcel_source *source;
 	struct buffer origin = { 0 };
 	struct fault why;
 	size_t partition;
 
-	if (!find_kept_partition(s, cmd, &partition))
+	if (cmd->c.word_count > ARG_THIRD && !bytes_to_u64(cmd->c.words[ARG_THIRD], UINT32_MAX, &tree.target_level))
+		return answer_bad(cmd, "READ takes a mailbox, a partition and a format level");
+	if (!find_kept_partition(s, cmd, &partition) ||
+	    !parcel_stream_check_target(s, cmd, s->backend->stores->stores[partition], &tree))
 		return CMD_DONE;
 	mail_partition_origin(s->user.server, partition, &origin);
-	source = parcel_source_new(&(struct parcel_tree){ .root = cmd->c.words[ARG_NAME],
-	                                                  .source = buffer_bytes(&origin) },
-	                           BYTES_NONE, false, &why);
+	tree.source = buffer_bytes(&origin);
+	source = parcel_source_new(&tree, BYTES_NONE, false, &why);
 	buffer_fini(&origin);
 	if (source == NULL)
 		return answer_fault(s, cmd, &why);
@@ -278,9 +281,10 @@ static const struct kept_subcommand {
 	size_t arguments;
 	enum cmd_step (*run)(struct session *s, struct command *cmd);
 } kept_subcommands[] = {
-	{ "LIST", 3, list_kept_mailboxes },        { "READ", 2, read_kept_mailbox },
-	{ "FETCH", 4, fetch_kept_mailbox },        { "REMOVE", 2, remove_kept_mailbox },
-	{ "EXPUNGED", 2, list_expunged_messages }, { "UNDELETE", 3, undelete_expunged },
+	{ "LIST", 3, list_kept_mailboxes },   { "READ", 2, read_kept_mailbox },
+	{ "READ", 3, read_kept_mailbox },     { "FETCH", 4, fetch_kept_mailbox },
+	{ "REMOVE", 2, remove_kept_mailbox }, { "EXPUNGED", 2, list_expunged_messages },
+	{ "UNDELETE", 3, undelete_expunged },
 };
 
 enum cmd_step cmd_xkept(struct session *s, struct command *cmd)

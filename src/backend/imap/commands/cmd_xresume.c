@@ -142,7 +142,7 @@ static void restore_rest(struct selected *selected, const struct ticket *t, cons
 	selected->modseq = t->modseq;
 	selected->modseq_uid = (uint32_t)t->modseq_uid;
 	selected->before_gone = 1; /* the ticket does not say; too low costs a client time, too high an expunge */
-	selected->keyword_count = (unsigned)t->keywords;
+	selected->keyword_stamp = (uint32_t)t->keywords;
 	selected->hears_annotations = (t->how & 2) != 0;
 	for (size_t i = 0; i < t->gone.count; i++) {
 		for (uint64_t uid = t->gone.ranges[i].first; uid <= t->gone.ranges[i].last; uid++)

@@ -313,6 +313,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	(void)c;
 	if (why != NULL)
 		log_event(LOG_DEBUG, "imap.session.broken", LOG_U64("conn", s->client.id), LOG_FAULT(why));
+	prefetcher_cancel(&s->prefetcher);
 	notify_free(&s->notify);
 	receiver_free(&s->receiver);
 	client_leave(&s->client);
@@ -420,6 +421,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 		                                   .done = session_login_done,
 		                                   .timeout_key = "imap_login_timeout_s",
 		                                   .timed_out = login_timed_out,
+		                                   .must_wait = session_prefetch_login,
 		                                   .takes_tokens = true,
 		                                   .has_mailboxes = true,
 		                                   .daemons = LOGIN_DAEMONS_ARE_PROXIES };
@@ -429,6 +431,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 
 	s->client.class = &class;
 	conn_set_events(conn, &events, s);
+	s->prefetcher = (struct prefetcher){ .client = &s->client, .done = session_read_ended, .arg = s };
 	session_input_init(s, b, conn);
 	login_init(&s->login, &logins, b->login_service, conn, &s->identity, s);
 	s->backend = b;

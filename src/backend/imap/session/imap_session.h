@@ -13,6 +13,7 @@
 #include "imap_input.h"
 #include "mail_access.h"
 #include "names.h"
+#include "prefetcher.h"
 #include "store_view.h"
 
 struct selected;
@@ -28,7 +29,7 @@ enum cmd_step {
 	CMD_WANT_OUTPUT, /* output waits: command->resume is called when it has drained */
 	CMD_WANT_COMMIT, /* a submission or mailbox_op is under way; its function calls session_resume() */
 	CMD_WANT_TURN,   /* others shall have their turn: command->resume is called in a later one */
-	CMD_WANT_BODY,   /* a read of session_body_reader() is pending: command->resume is called when it has ended */
+	CMD_WANT_BODY,   /* a session_body_reader() or the prefetcher is pending: command->resume is called after it */
 };
 
 typedef enum cmd_step cmd_fn(struct session *s, struct command *cmd);
@@ -41,6 +42,7 @@ struct command {
 	struct imap_command
 		c;          /* its bytes are in the arena; those of APPEND only during the first call of its handler */
 	struct bytes bytes; /* as it came, in the arena; none for APPEND */
+	size_t input_bytes; /* of an APPEND that has not begun, and is still in the input */
 	enum cmd_step step;
 	cmd_fn *resume;
 	/* LINE without its line end; lent during the call. */
@@ -87,9 +89,10 @@ struct session {
 	struct login login;
 	struct mail_user user; /* valid once authenticated */
 	struct imap_input input;
-	struct selected *selected; /* while SELECTED; owned */
-	struct command *cmd;       /* NULL: none; owned */
-	struct list ahead;         /* APPENDs that have begun behind CMD, oldest first; owned */
+	struct prefetcher prefetcher; /* resumes a command that waits with CMD_WANT_BODY */
+	struct selected *selected;    /* while SELECTED; owned */
+	struct command *cmd;          /* NULL: none; owned */
+	struct list ahead;            /* APPENDs that have begun behind CMD, oldest first; owned */
 	size_t ahead_count, ahead_bytes;
 	unsigned bad;        /* refused commands in a row */
 	unsigned features;   /* enum imap_feature: what the client enabled */
@@ -112,6 +115,9 @@ void session_enter(struct session *s, enum session_state state);
 void session_resume(struct session *s, enum cmd_step step);
 /* A reader whose DONE function resumes a command that waits with CMD_WANT_BODY, or else sends the session's news. */
 struct body_reader session_body_reader(struct session *s);
+/* Whether CMD has to wait with CMD_WANT_BODY until the records that it reads first are in memory. The session asks this
+ * before it calls a handler; a login asks when it knows the user. */
+bool session_prefetch(struct session *s, const struct command *cmd);
 /* CMD, the current command or one behind it, is done. Its answer is sent after those of all commands before it. */
 void session_done_in_order(struct session *s, struct command *cmd);
 /* There may be news: tell them in a later turn, unless a command that runs then tells them. */

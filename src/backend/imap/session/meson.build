@@ -6,5 +6,6 @@ layer_sources += files(
   'session_command.c',
   'session_input.c',
   'session_moved.c',
+  'session_prefetch.c',
   'session_receive.c',
 )

@@ -71,7 +71,7 @@ void session_take_rights(struct session *s)
 		if (!access_grants(MAY_READ, rights))
 			session_bye(s, "you may not read the mailbox any more");
 		else if (selected_take_rights(s->selected, rights))
-			selected_write_flags(s, &m);
+			selected_write_flags(s, v, &m);
 	}
 	store_view_close(&v);
 }

@@ -238,10 +238,12 @@ void session_resume(struct session *s, enum cmd_step step)
 	session_run(s);
 }
 
-static void body_arrived(void *arg)
+void session_read_ended(void *arg)
 {
 	struct session *s = arg;
 
+	if (login_resume(&s->login))
+		return;
 	if (s->cmd != NULL && s->cmd->step == CMD_WANT_BODY && s->state != SESSION_ENDING)
 		session_continue(s);
 	else
@@ -251,7 +253,7 @@ static void body_arrived(void *arg)
 
 struct body_reader session_body_reader(struct session *s)
 {
-	return (struct body_reader){ .client = &s->client, .done = body_arrived, .arg = s };
+	return (struct body_reader){ .client = &s->client, .done = session_read_ended, .arg = s };
 }
 
 static unsigned state_bit(const struct session *s)
@@ -305,46 +307,88 @@ void session_leave_for(struct session *s, struct bytes command)
 	session_write_str(s, "* OK [CLOSED] the former mailbox is closed\r\n");
 }
 
+/* A command with messages is parsed in the input, where it stays until its handler has been called. */
+static struct bytes text_of_command(const struct session *s, const struct command *cmd)
+{
+	return cmd->input_bytes > 0 ? bytes_sub(conn_input(s->client.conn), 0, cmd->input_bytes) : cmd->bytes;
+}
+
+static enum imap_parse parse_command(struct session *s, struct command *cmd, struct fault *why)
+{
+	const enum imap_parse parsed = imap_command_parse(text_of_command(s, cmd), &s->backend->limits->command,
+	                                                  &cmd->arena, &cmd->c, why);
+
+	if (cmd->input_bytes > 0)
+		cmd->c.tag = arena_copy(&cmd->arena, cmd->c.tag);
+	return parsed;
+}
+
+static void consume_command(struct session *s, struct command *cmd)
+{
+	if (cmd->input_bytes > 0 && s->client.conn != NULL) {
+		conn_consume(s->client.conn, cmd->input_bytes);
+		(void)imap_input_hold(&s->input, 0);
+	}
+	cmd->input_bytes = 0;
+}
+
+static enum cmd_step refuse_command(struct session *s, struct command *cmd, const struct fault *why)
+{
+	(void)operation_begin(s, cmd, text_of_command(s, cmd));
+	cmd->is_quiet = true;
+	if (why->kind == FAULT_LIMIT)
+		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
+	consume_command(s, cmd);
+	return answer_bad(cmd, why->what);
+}
+
+static cmd_fn begin_after_prefetch;
+
+static enum cmd_step begin_command(struct session *s, struct command *cmd)
+{
+	enum cmd_step step;
+
+	if (session_prefetch(s, cmd)) {
+		cmd->resume = begin_after_prefetch;
+		return CMD_WANT_BODY;
+	}
+	step = operation_begin(s, cmd, text_of_command(s, cmd)) ? session_dispatch(s, cmd) : CMD_DONE;
+	consume_command(s, cmd);
+	return step;
+}
+
+/* The input may have moved meanwhile. */
+static enum cmd_step begin_after_prefetch(struct session *s, struct command *cmd)
+{
+	struct fault why = { 0 };
+
+	cmd->resume = NULL;
+	if (cmd->input_bytes > 0 && parse_command(s, cmd, &why) != IMAP_PARSE_OK)
+		return refuse_command(s, cmd, &why);
+	return begin_command(s, cmd);
+}
+
 static void run_command(struct session *s, size_t n)
 {
-	struct bytes text = bytes_sub(conn_input(s->client.conn), 0, n);
-	bool in_place = imap_framer_has_messages(text);
+	const struct bytes text = bytes_sub(conn_input(s->client.conn), 0, n);
 	struct command *cmd = session_command_new(s);
 	struct fault why = { 0 };
-	enum imap_parse parsed;
-	enum cmd_step step;
-	bool may_run;
 
 	s->cmd = cmd;
 	atomic_fetch_add_explicit(&s->backend->counters.imap_commands, 1, memory_order_relaxed);
 	session_leave_for(s, text);
-	if (!in_place) {
-		text = cmd->bytes = arena_copy(&cmd->arena, text);
-		conn_consume(s->client.conn, n);
-	}
-	parsed = imap_command_parse(text, &s->backend->limits->command, &cmd->arena, &cmd->c, &why);
-	if (parsed == IMAP_PARSE_OK && operation_note(s, cmd)) {
-		session_free_command(s);
-		return;
-	}
-	may_run = operation_begin(s, cmd, text);
-	if (parsed == IMAP_PARSE_OK) {
-		if (in_place)
-			cmd->c.tag = arena_copy(&cmd->arena, cmd->c.tag);
-		step = may_run ? session_dispatch(s, cmd) : CMD_DONE;
+	if (imap_framer_has_messages(text)) {
+		cmd->input_bytes = n;
 	} else {
-		if (in_place)
-			cmd->c.tag = arena_copy(&cmd->arena, cmd->c.tag);
-		cmd->is_quiet = true;
-		step = answer_bad(cmd, why.what);
-		if (why.kind == FAULT_LIMIT)
-			atomic_fetch_add(&s->backend->counters.limits_hit, 1);
-	}
-	if (in_place && s->client.conn != NULL) {
+		cmd->bytes = arena_copy(&cmd->arena, text);
 		conn_consume(s->client.conn, n);
-		(void)imap_input_hold(&s->input, 0);
 	}
-	session_stepped(s, step);
+	if (parse_command(s, cmd, &why) != IMAP_PARSE_OK)
+		session_stepped(s, refuse_command(s, cmd, &why));
+	else if (operation_note(s, cmd))
+		session_free_command(s);
+	else
+		session_stepped(s, begin_command(s, cmd));
 }
 
 void session_command(struct session *s, size_t n)

@@ -21,6 +21,8 @@ void session_command(struct session *s, size_t n);
 void session_stepped(struct session *s, enum cmd_step step);
 /* Run the next step of the command at hand, which has waited for its turn or for room in the output. */
 void session_continue(struct session *s);
+/* loop_fn: a body or a prefetch of SESSION has been read. */
+void session_read_ended(void *session);
 /* Whether another pipelined command may begin in a slice that ends at UNTIL_NS. If not, session_run() is called again
  * in the user's next turn. */
 bool session_has_time(struct session *s, uint64_t until_ns);
@@ -31,6 +33,9 @@ void session_free_command(struct session *s);
 /* COMMAND, or its beginning, is about to be run or refused: if it asks for another mailbox, the selected one is left
  * first. */
 void session_leave_for(struct session *s, struct bytes command);
+
+/* session_prefetch.c. The must_wait() of a login_class. */
+bool session_prefetch_login(void *session, struct bytes authcid, struct bytes authzid);
 
 /* session_moved.c. Whether CMD is about a mailbox that is on another server now. */
 bool session_names_moved(struct session *s, const struct command *cmd);

@@ -11,6 +11,7 @@
 #include "names.h"
 #include "store_view.h"
 #include "writer.h"
+#include "writer_loads.h"
 
 #define LOOK_MS 500
 #define PURGE_REST_MS 100 /* between two, while there are more */
@@ -77,6 +78,8 @@ void deleted_mailboxes_tick(struct deleted_mailboxes *d)
 	struct fault why;
 
 	if (d->is_purging || clock_mono_ms() < d->look_ms || (!is_early && now < d->due_s))
+		return;
+	if (!writer_loads_tree(d->partition, BYTES_LIT("DELETED.")))
 		return;
 	d->look_ms = clock_mono_ms() + LOOK_MS;
 	v = store_view_open(d->partition->store, &why);

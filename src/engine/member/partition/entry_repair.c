@@ -12,11 +12,14 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "entry_serve.h"
 #include "journal_gap.h"
 #include "link.h"
 #include "links.h"
 #include "log.h"
 #include "member_private.h"
+#include "pack_repair.h"
+#include "store_pack_scan.h"
 #include "store_repair.h"
 
 #define ASK_MS 3000
@@ -28,11 +31,10 @@
 #define AGAIN_MS 5000
 #define AGAIN_LAST_MS 600000
 #define GIVEN_UP_MAX 64
-#define SERVINGS_MAX 8 /* entries read at once for others; one more is answered NONE */
 
 struct repairs {
 	struct list running; /* struct repair */
-	size_t running_count, serving_count;
+	size_t running_count;
 	struct given_up {
 		lsn_t lsn;
 		uint64_t until_ms, rest_ms;
@@ -52,16 +54,9 @@ struct repair {
 	size_t had;      /* bytes of what was coming from the peer, at the last look */
 	bool is_writing; /* on the pool, which has it until it is back */
 	struct buffer raw;
+	uint64_t pack; /* that had it; 0: none */
 	enum store_result result;
 	struct fault why;
-};
-
-struct serving {
-	struct member_partition *partition;
-	size_t peer;
-	lsn_t lsn;
-	struct buffer raw;
-	bool is_there;
 };
 
 void entry_repair_open(struct member_partition *p)
@@ -79,6 +74,16 @@ void entry_repair_free(struct member_partition *p)
 struct entry_repair_counts entry_repair_counts(const struct member_partition *p)
 {
 	return p->repairs->counts;
+}
+
+void entry_repair_count(struct member_partition *p, struct entry_repair_counts more)
+{
+	p->repairs->counts.damaged += more.damaged;
+	p->repairs->counts.repaired += more.repaired;
+	p->repairs->counts.not_repaired += more.not_repaired;
+	p->repairs->counts.gone += more.gone;
+	if (p->repairs->counts.gone > p->repairs->counts.not_repaired)
+		p->repairs->counts.gone = p->repairs->counts.not_repaired;
 }
 
 static void answer_waiting(struct member_repair *wish, bool is_repaired)
@@ -112,6 +117,7 @@ void entry_repair_retry(struct member_partition *p)
 	struct repairs *repairs = p->repairs;
 
 	memset(repairs->given_up, 0, sizeof(repairs->given_up));
+	pack_repair_retry(p);
 }
 
 static void finish_repair(struct repair *r, bool is_repaired)
@@ -242,6 +248,7 @@ static void write_back(void *arg)
 	struct repair *r = arg;
 	struct member_partition *p = r->partition;
 
+	r->pack = store_pack_of(p->store, r->lsn);
 	r->result = store_entry_repair(p->store, r->lsn, buffer_bytes(&r->raw), &r->why);
 	partition_reader_end(p);
 }
@@ -254,6 +261,9 @@ static void write_done(void *arg)
 
 	r->is_writing = false;
 	buffer_fini(&r->raw);
+	/* Other messages share its block. */
+	if (r->pack != 0)
+		pack_repair_request(p, r->pack);
 	if (r->result == STORE_OK) {
 		log_event(LOG_WARNING, "driver.entry.mended", LOG_U64("lsn", r->lsn),
 		          LOG_STR("from", w->peers[r->peer].name));
@@ -287,73 +297,17 @@ static void take_answer(struct member_partition *p, size_t peer, const struct pe
 	loop_work(w->loop, write_back, write_done, r);
 }
 
-/* On the pool. */
-static void read_for_other(void *arg)
-{
-	struct serving *s = arg;
-	struct member_partition *p = s->partition;
-	struct fault why;
-	enum store_result result = store_entry_read(p->store, s->lsn, &s->raw, &why);
-
-	s->is_there = result == STORE_OK;
-	partition_reader_end(p);
-	if (result == STORE_DAMAGED)
-		log_event(LOG_ERROR, "driver.entry.damaged", LOG_U64("lsn", s->lsn), LOG_FAULT(&why));
-}
-
-/* No more is made to wait for who does not take what waits already. */
-static bool may_serve(const struct member_partition *p, size_t peer)
-{
-	struct writer *w = p->writer;
-	const struct link *l = w->peers[peer].link;
-
-	return !p->is_replacing && l != NULL && conn_pending(l->conn) < CONN_OUTPUT_HIGH;
-}
-
-static void read_done(void *arg)
-{
-	struct serving *s = arg;
-	struct member_partition *p = s->partition;
-	struct repairs *repairs = p->repairs;
-	struct writer *w = p->writer;
-	bool is_given = s->is_there && may_serve(p, s->peer);
-	const struct peer_message msg = { .type = is_given ? MESSAGE_ENTRY : MESSAGE_NONE,
-		                          .epoch = replica_epoch(w->core),
-		                          .lsn = s->lsn,
-		                          .raw = is_given ? buffer_bytes(&s->raw) : BYTES_NONE };
-
-	repairs->serving_count--;
-	if (!w->is_closed)
-		links_send(w, s->peer, &msg);
-	buffer_fini(&s->raw);
-	free(s);
-}
-
-static void serve_other(struct member_partition *p, size_t peer, lsn_t lsn)
-{
-	struct repairs *repairs = p->repairs;
-	struct writer *w = p->writer;
-	const struct peer_message none = { .type = MESSAGE_NONE, .epoch = replica_epoch(w->core), .lsn = lsn };
-	struct serving *s;
-
-	if (repairs->serving_count >= SERVINGS_MAX || !may_serve(p, peer)) {
-		links_send(w, peer, &none);
-		return;
-	}
-	s = must_calloc(1, sizeof(*s));
-	s->partition = p;
-	s->peer = peer;
-	s->lsn = lsn;
-	repairs->serving_count++;
-	partition_reader_begin(p);
-	loop_work(w->loop, read_for_other, read_done, s);
-}
-
 bool entry_repair_message(struct member_partition *p, size_t peer, const struct peer_message *msg)
 {
 	switch (msg->type) {
 	case MESSAGE_WANTED:
-		serve_other(p, peer, msg->lsn);
+		entry_serve(p, peer, msg->lsn);
+		return true;
+	case MESSAGE_WANTED_BATCH:
+		entry_serve_batch(p, peer, msg);
+		return true;
+	case MESSAGE_BATCH:
+		pack_repair_message(p, peer, msg);
 		return true;
 	case MESSAGE_ENTRY:
 	case MESSAGE_NONE:

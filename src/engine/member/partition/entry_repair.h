@@ -23,7 +23,10 @@ void entry_repair_retry(struct member_partition *p);
 
 struct entry_repair_counts {
 	uint64_t damaged, repaired, not_repaired; /* entries: once for each time that one is named */
+	uint64_t gone;                            /* of NOT_REPAIRED, those that have been repaired or removed since */
 };
 struct entry_repair_counts entry_repair_counts(const struct member_partition *p);
+/* Add the messages of packs. */
+void entry_repair_count(struct member_partition *p, struct entry_repair_counts more);
 
 #endif

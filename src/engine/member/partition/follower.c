@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "cleanup.h"
 #include "core_events.h"
 #include "flusher.h"
 #include "links.h"
@@ -14,10 +15,11 @@
 #include "salvager.h"
 #include "store_term.h"
 #include "writer.h"
+#include "writer_loads.h"
 
 struct follower {
 	lsn_t apply_to;   /* committed by the master */
-	bool is_applying; /* the next piece is posted */
+	bool is_applying; /* the next piece is posted, or its pages are being loaded */
 };
 
 void follower_open(struct member_partition *p)
@@ -136,6 +138,9 @@ void follower_apply(struct member_partition *p, lsn_t lsn)
 	f->apply_to = lsn;
 	if (f->is_applying)
 		return;
+	f->is_applying = !writer_loads_entries(p, lsn, apply_more);
+	if (f->is_applying)
+		return;
 	result = store_apply_committed(p->store, lsn, &changes, &why);
 	w->o->events->on_changes(w->o->arg, w->number, &changes);
 	store_changes_fini(&changes);
@@ -171,6 +176,7 @@ void follower_truncate(struct member_partition *p, lsn_t lsn)
 		core_event_lsn(w, EVENT_LOCAL_FAILED, 0, 0);
 		writer_end_process(w);
 	}
+	cleanup_note_truncation(p);
 }
 
 void follower_quarantine(struct member_partition *p, lsn_t lsn)
@@ -189,6 +195,7 @@ void follower_quarantine(struct member_partition *p, lsn_t lsn)
 	}
 	f->apply_to = lsn; /* what was committed by the old journal's numbers */
 	result = store_save_after(p->store, lsn, &why);
+	cleanup_restart(p);
 	w->o->events->on_replaced(w->o->arg, w->number);
 	if (result == STORE_OK) {
 		salvage_want_no_more(store_salvage_dir(p->store));

@@ -1,27 +1,33 @@
-/* maintenance.c - what keeps the partition in shape, on a thread of its own: nothing that it does is waited for by a
- * turn.
- *
- * The writer's loop decides and begins a job, the maintenance thread runs it, the loop ends it. One job at a time. */
+/* maintenance.c - the writer's loop chooses and begins a job, the maintenance thread runs it, and the loop ends it. No
+ * turn waits for a job. */
 #include "maintenance.h"
 
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "cleanup.h"
 #include "clock.h"
+#include "conversion.h"
 #include "disk_space.h"
+#include "flusher.h"
+#include "link.h"
 #include "log.h"
 #include "snapshot_send.h"
 #include "store_compact.h"
 #include "store_copy.h"
+#include "store_erase.h"
+#include "store_tidy.h"
 #include "thread.h"
+#include "turn.h"
 #include "writer.h"
 
 /* After a job that failed; what made it fail (a full disk) may be repaired by then. */
 #define RETRY_MS 60000
 /* On a full disk somebody waits for it. */
 #define RETRY_FULL_MS 2000
+#define TRIM_MS 600000
 
-enum maintenance_job { MAINTENANCE_IDLE, MAINTENANCE_CHECKPOINT, MAINTENANCE_COMPACTION };
+enum maintenance_job { MAINTENANCE_IDLE, MAINTENANCE_CHECKPOINT, MAINTENANCE_COMPACTION, MAINTENANCE_OTHER };
 
 struct maintenance {
 	pthread_t thread;
@@ -30,12 +36,19 @@ struct maintenance {
 	enum maintenance_job job;
 	bool is_stopping; /* set on the loop */
 
+	/* Of the current job, which has them while it runs. */
+	maintenance_run_fn *run; /* of MAINTENANCE_OTHER */
+	maintenance_done_fn *done;
+	bool is_ok;
+	struct fault why;
+
 	/* The loop's. */
 	enum maintenance_job running; /* begun and not yet ended */
 	enum maintenance_job last;    /* that was begun */
 	bool wants_checkpoint;        /* as soon as may be */
 	uint64_t began_ns;
-	uint64_t not_before_ms[3]; /* of each job, after it failed; 0: its last run did not fail */
+	uint64_t trim_ms;          /* when the index's free pages are next counted */
+	uint64_t not_before_ms[4]; /* of each job, after it failed; 0: its last run did not fail */
 	bool is_urgent;            /* space was low, and not all that can be freed has been freed yet */
 	lsn_t urgent_lsn;          /* the end of the closed segments when space was last low */
 };
@@ -60,8 +73,10 @@ static void *maintenance_main(void *arg)
 		(void)pthread_mutex_unlock(&t->lock);
 		if (job == MAINTENANCE_CHECKPOINT)
 			store_checkpoint_run(p->store);
-		else
+		else if (job == MAINTENANCE_COMPACTION)
 			store_compact_run(p->store);
+		else
+			t->is_ok = t->run(p, &t->why);
 		(void)pthread_mutex_lock(&t->lock);
 		t->job = MAINTENANCE_IDLE;
 		loop_post(w->loop, job_done, p);
@@ -76,6 +91,7 @@ void maintenance_open(struct member_partition *p)
 
 	(void)pthread_mutex_init(&t->lock, NULL);
 	(void)pthread_cond_init(&t->wake, NULL);
+	t->trim_ms = clock_mono_ms() + TRIM_MS;
 }
 
 void maintenance_free(struct member_partition *p)
@@ -125,10 +141,11 @@ void maintenance_stop(struct member_partition *p)
 	(void)pthread_join(t->thread, NULL);
 }
 
-static void begin_job(struct member_partition *p, enum maintenance_job job)
+static void begin_job(struct member_partition *p, enum maintenance_job job, maintenance_done_fn *done)
 {
 	struct maintenance *t = p->maintenance;
 
+	t->done = done;
 	t->running = t->last = job;
 	t->began_ns = clock_mono_ns();
 	(void)pthread_mutex_lock(&t->lock);
@@ -148,60 +165,85 @@ static void job_failed(struct member_partition *p, enum maintenance_job job, con
 		log_event(LOG_WARNING, "driver.checkpoint.failed", LOG_FAULT(why));
 	else
 		log_event(LOG_ERROR, "driver.compaction.failed", LOG_FAULT(why));
-	p->maintenance->not_before_ms[job] = clock_mono_ms() + (p->maintenance->is_urgent ? RETRY_FULL_MS : RETRY_MS);
+	p->maintenance->not_before_ms[job] = clock_mono_ms() + RETRY_MS;
 }
 
-static void checkpoint_done(struct member_partition *p)
+static bool end_checkpoint(struct member_partition *p, struct fault *why)
 {
-	struct fault why;
-
-	if (store_checkpoint_done(p->store, &why))
-		log_event(LOG_INFO, "driver.checkpoint.made", LOG_U64("lsn", store_checkpoint_lsn(p->store)),
-		          LOG_NS("dur", clock_mono_ns() - p->maintenance->began_ns));
-	else
-		job_failed(p, MAINTENANCE_CHECKPOINT, &why);
+	if (!store_checkpoint_done(p->store, why))
+		return false;
+	log_event(LOG_INFO, "driver.checkpoint.made", LOG_U64("lsn", store_checkpoint_lsn(p->store)),
+	          LOG_NS("dur", clock_mono_ns() - p->maintenance->began_ns));
+	return true;
 }
 
-static void compaction_done(struct member_partition *p)
+static bool end_compaction(struct member_partition *p, struct fault *why)
 {
 	struct store_compacted what;
-	struct fault why;
 
-	if (!store_compact_done(p->store, &what, &why))
-		job_failed(p, MAINTENANCE_COMPACTION, &why);
-	else if (what.first != 0)
+	if (!store_compact_done(p->store, &what, why))
+		return false;
+	if (what.first != 0)
 		log_event(LOG_INFO, "driver.journal.compacted", LOG_U64("first", what.first),
 		          LOG_U64("last", what.last), LOG_U64("before", what.before), LOG_U64("after", what.after),
 		          LOG_NS("dur", clock_mono_ns() - p->maintenance->began_ns));
+	return true;
 }
+
+static void continue_cleanup(struct member_partition *p);
 
 static void job_done(void *arg)
 {
 	struct member_partition *p = arg;
-	enum maintenance_job job = p->maintenance->running;
+	struct maintenance *t = p->maintenance;
+	const enum maintenance_job job = t->running;
 
-	p->maintenance->running = MAINTENANCE_IDLE;
-	p->maintenance->not_before_ms[job] = 0;
-	if (job == MAINTENANCE_CHECKPOINT)
-		checkpoint_done(p);
-	else
-		compaction_done(p);
+	t->running = MAINTENANCE_IDLE;
+	t->not_before_ms[job] = 0;
+	if (job != MAINTENANCE_OTHER) {
+		t->is_ok = job == MAINTENANCE_CHECKPOINT ? end_checkpoint(p, &t->why) : end_compaction(p, &t->why);
+		if (!t->is_ok)
+			job_failed(p, job, &t->why);
+	}
+	if (t->done == NULL || t->is_stopping || p->writer->is_closed)
+		return;
+	t->done(p, t->is_ok ? NULL : &t->why);
+	continue_cleanup(p);
 }
 
-static bool may_try(const struct member_partition *p, enum maintenance_job job)
-{
-	return clock_mono_ms() >= p->maintenance->not_before_ms[job];
-}
-
-static void begin_checkpoint(struct member_partition *p)
+void maintenance_checkpoint(struct member_partition *p, maintenance_done_fn *done)
 {
 	struct fault why;
 
 	p->maintenance->wants_checkpoint = false;
-	if (store_checkpoint_begin(p->store, &why))
-		begin_job(p, MAINTENANCE_CHECKPOINT);
-	else
-		job_failed(p, MAINTENANCE_CHECKPOINT, &why);
+	if (store_checkpoint_begin(p->store, &why)) {
+		begin_job(p, MAINTENANCE_CHECKPOINT, done);
+		return;
+	}
+	job_failed(p, MAINTENANCE_CHECKPOINT, &why);
+	if (done != NULL)
+		done(p, &why);
+}
+
+void maintenance_compact(struct member_partition *p, const struct store_compact_options *o, maintenance_done_fn *done)
+{
+	store_compact_begin(p->store, o);
+	begin_job(p, MAINTENANCE_COMPACTION, done);
+}
+
+void maintenance_run(struct member_partition *p, maintenance_run_fn *run, maintenance_done_fn *done)
+{
+	if (p->maintenance->is_stopping)
+		return;
+	p->maintenance->run = run;
+	begin_job(p, MAINTENANCE_OTHER, done);
+}
+
+/* ---- choosing the next job ---- */
+
+static bool may_try(const struct member_partition *p, enum maintenance_job job)
+{
+	return clock_mono_ms() >= p->maintenance->not_before_ms[job];
 }
 
 /* Bytes of journal between checkpoints. Each has the complete index: at a fixed distance, what is written for one new
@@ -224,23 +266,81 @@ static bool is_checkpoint_due(const struct member_partition *p)
 	       store_wants_checkpoint(p->store, is_wanted ? 0 : checkpoint_distance(p));
 }
 
-static void begin_next_job(struct member_partition *p)
+/* The first entry that a connected member has not stored yet, or that a snapshot needs; 0: there is none. */
+static lsn_t first_needed_lsn(const struct member_partition *p)
+{
+	const struct writer *w = p->writer;
+	lsn_t hold = snapshot_send_first_wanted(p);
+
+	for (size_t i = 0; hold != 0 && i < w->count; i++) {
+		const lsn_t next = replica_acked(w->core, i) + 1;
+
+		if (w->peers[i].link != NULL && w->peers[i].link->is_streaming && next < hold)
+			hold = next;
+	}
+	return hold;
+}
+
+struct store_compact_options maintenance_options(const struct member_partition *p)
 {
 	const struct config *config = p->writer->o->config;
-	const struct maintenance *t = p->maintenance;
-	const struct store_compact_options o = { .keep = t->is_urgent ? 0 : config_number(config, "journal_keep"),
-		                                 .hold = snapshot_send_first_wanted(p),
-		                                 .rate = config_number(config, "compact_rate"),
-		                                 .is_urgent = t->is_urgent };
-	bool wants_checkpoint = is_checkpoint_due(p);
-	bool wants_compaction = may_try(p, MAINTENANCE_COMPACTION) && store_wants_compaction(p->store, &o);
+	const bool is_urgent = p->maintenance->is_urgent;
 
-	/* In turns: under much load there is always a checkpoint to be made. */
-	if (wants_compaction && (!wants_checkpoint || t->last == MAINTENANCE_CHECKPOINT)) {
-		store_compact_begin(p->store, &o);
-		begin_job(p, MAINTENANCE_COMPACTION);
+	return (struct store_compact_options){ .keep = is_urgent ? 0 : config_number(config, "journal_keep"),
+		                               .hold = first_needed_lsn(p),
+		                               .rate = config_number(config, "compact_rate"),
+		                               .is_urgent = is_urgent,
+		                               .level = (int)config_number(config, "compression_level"),
+		                               .now_ms = clock_mono_ms(),
+		                               .may_convert = conversion_state(p) == CONVERSION_RUNNING };
+}
+
+static bool trim_index(struct member_partition *p, struct fault *why)
+{
+	return store_trim_index(p->store, why);
+}
+
+static void begin_regular_job(struct member_partition *p)
+{
+	struct maintenance *t = p->maintenance;
+	const struct store_compact_options o = maintenance_options(p);
+	const bool wants_checkpoint = is_checkpoint_due(p);
+	const bool wants_compaction = !cleanup_is_compacting(p) && may_try(p, MAINTENANCE_COMPACTION) &&
+	                              store_wants_compaction(p->store, &o);
+
+	if (clock_mono_ms() >= t->trim_ms) {
+		t->trim_ms = clock_mono_ms() + TRIM_MS;
+		maintenance_run(p, trim_index, NULL);
+	} else if (wants_compaction) {
+		maintenance_compact(p, &o, NULL);
 	} else if (wants_checkpoint) {
-		begin_checkpoint(p);
+		maintenance_checkpoint(p, NULL);
+	}
+}
+
+/* Checkpoints alternate with other jobs, because under much load one is always due. */
+static void continue_cleanup(struct member_partition *p)
+{
+	if (p->maintenance->last != MAINTENANCE_CHECKPOINT && is_checkpoint_due(p))
+		maintenance_checkpoint(p, NULL);
+	else
+		cleanup_advance(p);
+}
+
+void maintenance_between_turns(struct member_partition *p)
+{
+	if (!p->is_replacing && !p->maintenance->is_stopping)
+		cleanup_between_turns(p);
+}
+
+/* This also covers a job that failed before space was found to be low. */
+static void shorten_pauses(struct maintenance *t)
+{
+	const uint64_t latest_ms = clock_mono_ms() + RETRY_FULL_MS;
+
+	for (enum maintenance_job job = MAINTENANCE_CHECKPOINT; job <= MAINTENANCE_OTHER; job++) {
+		if (t->not_before_ms[job] > latest_ms)
+			t->not_before_ms[job] = latest_ms;
 	}
 }
 
@@ -250,12 +350,19 @@ void maintenance_tick(struct member_partition *p)
 	bool is_low = disk_space_is_low(p);
 
 	store_note_replicated(p->store, replica_replicated(p->writer->core));
+	store_tidy_index(p->store, conversion_state(p) == CONVERSION_RUNNING);
 	if (is_low) {
 		t->is_urgent = true;
 		t->urgent_lsn = store_closed_lsn(p->store);
 	}
+	if (t->is_urgent)
+		shorten_pauses(t);
+	if (!turn_is_open(p) && !flusher_is_busy(p))
+		maintenance_between_turns(p);
 	if (!maintenance_is_busy(p) && !t->is_stopping)
-		begin_next_job(p);
+		continue_cleanup(p);
+	if (!maintenance_is_busy(p) && !t->is_stopping)
+		begin_regular_job(p);
 	/* Urgent compaction may leave only one checkpoint, which still refers to the messages that were removed. */
 	if (t->is_urgent && t->last == MAINTENANCE_COMPACTION && !maintenance_is_busy(p))
 		t->wants_checkpoint = true;

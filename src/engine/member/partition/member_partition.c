@@ -4,13 +4,18 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "cleanup.h"
+#include "conversion.h"
 #include "disk_space.h"
 #include "entry_repair.h"
+#include "erasure.h"
 #include "expunged_mail.h"
 #include "flusher.h"
 #include "follower.h"
 #include "journal_gap.h"
+#include "keyword_sweep.h"
 #include "maintenance.h"
+#include "pack_repair.h"
 #include "salvage_merge.h"
 #include "salvager.h"
 #include "scrub.h"
@@ -19,6 +24,7 @@
 #include "store_copy.h"
 #include "turn.h"
 #include "writer.h"
+#include "writer_loads.h"
 
 struct member_partition *partition_new(struct writer *w)
 {
@@ -34,13 +40,19 @@ struct member_partition *partition_new(struct writer *w)
 	(void)pthread_cond_init(&p->no_readers, NULL);
 	turn_open(p);
 	follower_open(p);
+	writer_loads_open(p);
 	flusher_open(p);
 	maintenance_open(p);
+	cleanup_open(p);
+	erasure_open(p);
+	conversion_open(p);
 	disk_space_open(p);
 	expunged_mail_open(p);
+	keyword_sweep_open(p);
 	scrub_open(p);
 	entry_repair_open(p);
 	journal_gap_open(p);
+	pack_repair_open(p);
 	snapshot_send_open(p);
 	snapshot_receive_open(p);
 	salvage_merges_open(p);
@@ -60,11 +72,17 @@ bool partition_start(struct member_partition *p, struct fault *why)
 void partition_tick(struct member_partition *p)
 {
 	store_raise_first_complete_lsn(p->store);
+	conversion_tick(p);
+	erasure_tick(p);
+	cleanup_tick(p);
+	writer_loads_tick(p);
 	maintenance_tick(p);
 	expunged_mail_tick(p);
+	keyword_sweep_tick(p);
 	salvager_tick(p);
 	entry_repair_tick(p);
 	journal_gap_tick(p);
+	pack_repair_tick(p);
 	scrub_tick(p);
 }
 
@@ -74,15 +92,21 @@ void partition_free(struct member_partition **pp)
 
 	*pp = NULL;
 	maintenance_free(p);
+	cleanup_free(p);
+	erasure_free(p);
+	conversion_free(p);
 	disk_space_free(p);
 	salvage_merges_free(p);
 	snapshot_receive_free(p);
 	snapshot_send_free(p);
+	pack_repair_free(p);
 	journal_gap_free(p);
 	entry_repair_free(p);
 	scrub_free(p);
 	expunged_mail_free(p);
+	keyword_sweep_free(p);
 	flusher_free(p);
+	writer_loads_free(p);
 	follower_free(p);
 	turn_free(p);
 	(void)pthread_cond_destroy(&p->no_readers);

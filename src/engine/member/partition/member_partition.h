@@ -19,14 +19,21 @@ struct member_partition {
 	struct turn *turn;
 	struct follower *follower;
 	struct flusher *flusher;
+	struct writer_loads *loads;
 
 	/* What keeps it in shape. */
 	struct maintenance *maintenance;
+	struct cleanup *cleanup;
+	struct erasure *erasure;
+	struct conversion *conversion;
 	struct disk_space *space;
 	struct expunged_mail *expunged;
+	struct keyword_sweep *keywords;
 	struct scrub *scrub;
 	struct repairs *repairs;
+	size_t servings; /* entry_serve.c: requests that the pool is reading */
 	struct journal_gap *gap;
+	struct pack_repair *pack_repair;
 
 	/* Snapshots to and from other members, and mail that only one member had. */
 	struct snapshot_sender *sender;

@@ -1,5 +1,6 @@
-/* scrub.c - the journal is read through, entry by entry, at the rate that verify_rate allows: what nobody reads
- * is found damaged while another member still has it. Each finding is logged, counted, and given to be repaired.
+/* scrub.c - the journal is read through, entry by entry, and then the packs, extent by extent, at the rate that
+ * verify_rate allows: what nobody reads is found damaged while another member still has it. Each finding is logged,
+ * counted, and given to be repaired.
  *
  * The tick gives the pool a piece at a time, of so much as the rate allows for a tenth of a second, and the next when
  * its time has come. A pass begins verify_interval_s after the one before it began, at its end if it takes longer; the
@@ -10,33 +11,102 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "entry_repair.h"
 #include "log.h"
 #include "pace.h"
+#include "pack_repair.h"
+#include "store_copy.h"
+#include "store_pack_scan.h"
 #include "store_repair.h"
 #include "writer.h"
 
 #define PIECES_PER_S 10
 #define PIECE_MIN (64u << 10)
-#define PIECE_ENTRIES 100000 /* most are gone where there are so many */
-#define ENTRY_COST 512       /* beside its bytes */
+#define BODY_COST 64   /* of comparing a record of the index with the catalog */
+#define ENTRY_COST 512 /* beside its bytes */
 #define KEEP_BUFFER (1u << 20)
 #define NS_PER_MS 1000000u
 #define FOUND_MAX 64
 
+enum scrub_phase { SCRUB_JOURNAL, SCRUB_PACKS, SCRUB_CATALOG, SCRUB_OVER };
+
 struct scrub {
 	/* The pool's while is_running. */
-	lsn_t next;
+	enum scrub_phase phase;
+	lsn_t next, next_body;
+	uint64_t pack;
+	struct pack_scan scan;
+	uint64_t damaged_pack; /* of the last piece; 0: none */
 	struct buffer raw;
 	uint64_t piece; /* bytes of the last piece */
 	lsn_t found[FOUND_MAX];
 	size_t found_count;
-	bool is_over; /* the pass */
 
-	bool is_running;
+	bool is_running, has_begun;
 	struct pace pace;
 	uint64_t due_ms, began_ms, pass_bytes, pass_found;
+	uint64_t not_repaired; /* when the pass began */
 	struct scrub_counts counts;
 };
+
+static void scrub_entry(struct store *store, struct scrub *s)
+{
+	const lsn_t lsn = store_next_entry(store, s->next);
+	struct fault why;
+
+	if (lsn == 0) {
+		s->phase = SCRUB_PACKS;
+		s->pack = 0;
+		return;
+	}
+	buffer_clear(&s->raw);
+	if (store_entry_read(store, lsn, &s->raw, &why) == STORE_DAMAGED)
+		s->found[s->found_count++] = lsn;
+	s->piece += s->raw.n + ENTRY_COST;
+	s->next = lsn + 1;
+}
+
+/* The repair examines the rest of a damaged pack. Summaries are rebuilt one extent at a time. */
+static void scrub_extent(struct store *store, struct scrub *s)
+{
+	struct pack_scan *scan = &s->scan;
+
+	scan->bytes = 0;
+	scan->is_damaged = false;
+	if (!pack_scan_step(scan)) {
+		s->pack = store_next_pack(store, s->pack);
+		if (s->pack != 0)
+			pack_scan_begin(scan, s->pack);
+		else
+			s->phase = SCRUB_CATALOG;
+	}
+	s->piece += scan->bytes + ENTRY_COST;
+	s->damaged_pack = scan->is_damaged ? s->pack : 0;
+	if (s->phase != SCRUB_PACKS || (scan->is_damaged && !store_pack_is_cache(s->pack)))
+		pack_scan_fini(scan);
+}
+
+static void scrub_catalog(struct store *store, struct scrub *s, uint64_t budget)
+{
+	struct number_set lost = { 0 };
+	struct fault why;
+	const bool ok = store_format_level(store) < STORE_LEVEL_PACKS ||
+	                ((s->next_body > 1 || store_check_catalog(store, &why)) &&
+	                 store_find_lost_bodies(store, &s->next_body, budget / BODY_COST, &lost, &why));
+
+	if (!ok)
+		log_event(LOG_ERROR, "driver.pack.unchecked", LOG_FAULT(&why));
+	if (lost.count > 0) {
+		s->damaged_pack = PACK_OF_LOST_BODIES;
+		(void)fault_set(&s->scan.damage, FAULT_OPERATOR, "%s: entry %llu is in no pack and not in the journal",
+		                store_dir(store), (unsigned long long)lost.at[0]);
+	}
+	if (!ok || lost.count > 0 || s->next_body <= 1)
+		s->phase = SCRUB_OVER;
+	else
+		s->piece += budget;
+	number_set_fini(&lost);
+}
 
 /* On the pool. */
 static void read_piece(void *arg)
@@ -44,22 +114,16 @@ static void read_piece(void *arg)
 	struct member_partition *p = arg;
 	struct scrub *s = p->scrub;
 	uint64_t budget = s->pace.rate / PIECES_PER_S > PIECE_MIN ? s->pace.rate / PIECES_PER_S : PIECE_MIN;
-	lsn_t last = store_applied_lsn(p->store);
-	struct fault why;
 
-	s->piece = 0;
+	s->piece = s->damaged_pack = 0;
 	s->found_count = 0;
-	s->is_over = s->next > last;
-	for (size_t i = 0; i < PIECE_ENTRIES && s->piece < budget && s->found_count < FOUND_MAX && !s->is_over; i++) {
-		enum store_result result;
-
-		buffer_clear(&s->raw);
-		result = store_entry_read(p->store, s->next, &s->raw, &why);
-		if (result == STORE_DAMAGED)
-			s->found[s->found_count++] = s->next;
-		if (result != STORE_GONE)
-			s->piece += s->raw.n + ENTRY_COST;
-		s->is_over = s->next++ >= last;
+	while (s->phase != SCRUB_OVER && s->piece < budget && s->found_count < FOUND_MAX && s->damaged_pack == 0) {
+		if (s->phase == SCRUB_JOURNAL)
+			scrub_entry(p->store, s);
+		else if (s->phase == SCRUB_PACKS)
+			scrub_extent(p->store, s);
+		else
+			scrub_catalog(p->store, s, budget);
 	}
 	if (s->raw.cap > KEEP_BUFFER)
 		buffer_fini(&s->raw);
@@ -71,13 +135,28 @@ static void pass_over(struct member_partition *p)
 	struct writer *w = p->writer;
 	struct scrub *s = p->scrub;
 	uint64_t interval_ms = config_number(w->o->config, "verify_interval_s") * 1000;
+	const uint64_t gone = entry_repair_counts(p).gone;
 
+	if (s->pass_found == 0 && s->not_repaired > gone)
+		entry_repair_count(p, (struct entry_repair_counts){ .gone = s->not_repaired - gone });
 	s->counts.passes++;
 	log_event(LOG_INFO, "driver.scrub.passed", LOG_U64("lsn", s->next - 1), LOG_U64("octets", s->pass_bytes),
 	          LOG_U64("found", s->pass_found), LOG_NS("dur", (clock_mono_ms() - s->began_ms) * NS_PER_MS));
-	s->next = 1;
+	s->has_begun = false;
 	if (s->due_ms < s->began_ms + interval_ms)
 		s->due_ms = s->began_ms + interval_ms;
+}
+
+static void report_pack(struct member_partition *p)
+{
+	struct scrub *s = p->scrub;
+
+	if (s->damaged_pack != PACK_OF_LOST_BODIES && store_pack_is_cache(s->damaged_pack)) {
+		log_event(LOG_WARNING, "store.summary.damaged", LOG_FAULT(&s->scan.damage));
+		return;
+	}
+	log_event(LOG_ERROR, "store.pack.damaged", LOG_FAULT(&s->scan.damage));
+	pack_repair_request(p, s->damaged_pack);
 }
 
 static void piece_done(void *arg)
@@ -95,12 +174,14 @@ static void piece_done(void *arg)
 		repair->lsn = s->found[i];
 		member_repair(w->member, w->number, repair);
 	}
+	if (s->damaged_pack != 0)
+		report_pack(p);
 	s->pass_bytes += s->piece;
-	s->pass_found += s->found_count;
+	s->pass_found += s->found_count + (s->damaged_pack != 0);
 	s->counts.bytes += s->piece;
 	s->counts.lsn = s->next - 1;
 	s->due_ms = clock_mono_ms() + pace_rest_ns(&s->pace, s->piece, clock_mono_ns()) / NS_PER_MS;
-	if (s->is_over)
+	if (s->phase == SCRUB_OVER)
 		pass_over(p);
 }
 
@@ -112,8 +193,15 @@ void scrub_tick(struct member_partition *p)
 
 	if (s->is_running || w->is_stopping || s->pace.rate == 0 || now < s->due_ms)
 		return;
-	if (s->next == 1) {
+	/* An incomplete snapshot lacks bodies that later entries expunge. */
+	if (store_first_complete_lsn(p->store) != 0)
+		return;
+	if (!s->has_begun) {
+		s->has_begun = true;
+		s->phase = SCRUB_JOURNAL;
+		s->next = s->next_body = 1;
 		s->began_ms = now;
+		s->not_repaired = entry_repair_counts(p).not_repaired;
 		s->pass_bytes = s->pass_found = 0;
 	}
 	s->is_running = true;
@@ -124,13 +212,21 @@ void scrub_tick(struct member_partition *p)
 void scrub_open(struct member_partition *p)
 {
 	p->scrub = must_calloc(1, sizeof(*p->scrub));
-	p->scrub->next = 1;
+	p->scrub->scan.store = p->store;
 	pace_init(&p->scrub->pace, config_number(p->writer->o->config, "verify_rate"));
+}
+
+void scrub_restart(struct member_partition *p)
+{
+	p->scrub->has_begun = false;
+	p->scrub->due_ms = 0;
+	pack_scan_fini(&p->scrub->scan);
 }
 
 void scrub_free(struct member_partition *p)
 {
 	buffer_fini(&p->scrub->raw);
+	pack_scan_fini(&p->scrub->scan);
 	free(p->scrub);
 	p->scrub = NULL;
 }

@@ -1,4 +1,5 @@
-/* scrub.h - the whole journal is read from time to time, to find what the disk has damaged. On the writer loop. */
+/* scrub.h - the journal and the packs are read from time to time, to find what the disk has damaged. On the writer
+ * loop. */
 #ifndef ROOST_MEMBER_SCRUB_H
 #define ROOST_MEMBER_SCRUB_H
 
@@ -8,6 +9,8 @@ struct member_partition;
 
 void scrub_open(struct member_partition *p);
 void scrub_free(struct member_partition *p);
+/* The partition was replaced. A new pass begins, which finds any damage that the snapshot has brought. */
+void scrub_restart(struct member_partition *p);
 void scrub_tick(struct member_partition *p);
 
 struct scrub_counts {

@@ -3,7 +3,8 @@
  *
  * What happens when all goes well, with all that touches the disk on a pool thread:
  * 1. snapshot_receive_begin(), for an OFFER: what an earlier try has left is opened, and TAKE says how far it goes.
- * 2. PIECE and BODIES: each is checked and stored, then TAKEN; what waits for that is bounded by the sender's window.
+ * 2. PIECE, BODIES and PACK: each is checked and stored, then TAKEN; what waits for that is bounded by the sender's
+ * window.
  * 3. The connection is ended. When nobody looks at the partition it is closed, finished, and opened again; the core
  * hears COPIED, and the master is dialled again.
  *
@@ -20,6 +21,7 @@
 #include <sys/statvfs.h>
 
 #include "alloc.h"
+#include "cleanup.h"
 #include "clock.h"
 #include "core_events.h"
 #include "flusher.h"
@@ -30,7 +32,10 @@
 #include "links.h"
 #include "log.h"
 #include "maintenance.h"
+#include "pack_copy.h"
+#include "pack_repair.h"
 #include "progress.h"
+#include "scrub.h"
 #include "snapshot_send.h"
 #include "store_copy.h"
 #include "turn.h"
@@ -52,6 +57,7 @@ struct piece {
 	enum message_type type;
 	uint64_t offset;
 	lsn_t next, committed;
+	uint64_t pack_id;
 	struct buffer raw;
 };
 
@@ -78,6 +84,7 @@ struct snapshot_receiver {
 	/* The job's. */
 	bool is_working, is_ok, is_placed;
 	lsn_t offered, opened;
+	uint64_t origin; /* store_source_origin() of the sender; 0: it is too old to have packs */
 	struct piece *piece;
 	struct fault why;
 };
@@ -159,7 +166,7 @@ static void open_job(void *arg)
 
 	r->opened = begun != 0 ? begun : r->offered;
 	r->in = store_incoming_open(r->dir, r->opened, config_number(w->o->config, "journal_segment_size"), &r->why);
-	r->is_ok = r->in != NULL;
+	r->is_ok = r->in != NULL && store_incoming_set_origin(r->in, r->origin, &r->why);
 }
 
 static bool store_bodies(struct snapshot_receiver *r, struct bytes raw)
@@ -181,8 +188,11 @@ static void piece_job(void *arg)
 {
 	struct snapshot_receiver *r = arg;
 	const struct piece *piece = r->piece;
+	const struct pack_piece of_pack = { piece->next, piece->pack_id, piece->offset, piece->committed };
 
-	if (piece->type == MESSAGE_BODIES)
+	if (piece->type == MESSAGE_PACK)
+		r->is_ok = pack_target_add(store_incoming_packs(r->in), &of_pack, buffer_bytes(&piece->raw), &r->why);
+	else if (piece->type == MESSAGE_BODIES)
 		r->is_ok = store_bodies(r, buffer_bytes(&piece->raw));
 	else if (piece->offset != store_incoming_size(r->in))
 		r->is_ok = fault_set(&r->why, FAULT_OPERATOR, "a piece of the checkpoint is out of order");
@@ -208,13 +218,18 @@ static void send_message(struct snapshot_receiver *r, enum message_type type)
 {
 	struct member_partition *p = r->partition;
 	struct writer *w = p->writer;
-	const struct peer_message msg = {
+	struct buffer staged = { 0 };
+	struct peer_message msg = {
 		.type = type,
 		.epoch = replica_epoch(w->core),
 		.copy = { .lsn = r->lsn, .offset = store_incoming_size(r->in), .next = store_incoming_next(r->in) }
 	};
 
+	if (type == MESSAGE_TAKE && r->origin != 0)
+		pack_target_list(store_incoming_packs(r->in), &staged);
+	msg.raw = buffer_bytes(&staged);
 	link_send(r->link, &msg);
+	buffer_fini(&staged);
 }
 
 /* A job is done. False: receiving it ended meanwhile, or it failed. */
@@ -323,6 +338,7 @@ static void place_done(void *arg)
 		return;
 	}
 	store_reopen_done(p->store);
+	cleanup_restart(p);
 	w->o->events->on_replaced(w->o->arg, w->number);
 	if (!r->is_ok) {
 		receiving_failed(r);
@@ -333,6 +349,8 @@ static void place_done(void *arg)
 		r->room = 0;
 		r->state = RECEIVE_IDLE;
 		core_event_journal(w, EVENT_COPIED);
+		pack_repair_restart(p);
+		scrub_restart(p);
 	}
 	tell_deferred_term(r);
 	links_dial_again(w);
@@ -360,6 +378,7 @@ void snapshot_receive_begin(struct member_partition *p, size_t peer, const struc
 	r->link = l;
 	l->is_receiving = true;
 	r->lsn = r->offered = msg->copy.lsn;
+	r->origin = msg->copy.offset;
 	r->total = msg->copy.total;
 	r->progress = (struct progress){ .left = msg->copy.left };
 	r->began_ms = clock_mono_ms();
@@ -385,6 +404,7 @@ void snapshot_receive_message(struct link *l, const struct peer_message *msg)
 	piece->offset = msg->copy.offset;
 	piece->next = msg->copy.next;
 	piece->committed = msg->committed;
+	piece->pack_id = msg->lsn;
 	buffer_add(&piece->raw, msg->raw);
 	r->queued += msg->raw.n + sizeof(*piece);
 	r->total = msg->copy.total;
@@ -435,7 +455,7 @@ static bool partition_is_quiet(struct member_partition *p)
 
 	return replica_role(w->core) != REPLICA_MASTER && !turn_is_open(p) && !flusher_is_busy(p) &&
 	       !follower_is_applying(p) && !maintenance_is_busy(p) && !journal_gap_is_busy(p) &&
-	       snapshot_send_is_idle(p) && !partition_has_readers(p);
+	       !pack_repair_is_busy(p) && snapshot_send_is_idle(p) && !partition_has_readers(p);
 }
 
 void snapshot_receive_tick(struct member_partition *p)

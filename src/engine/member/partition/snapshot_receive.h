@@ -16,7 +16,7 @@ void snapshot_receive_tick(struct member_partition *p);
 
 /* ACTION_TAKE: receive the snapshot that PEER's OFFER names. */
 void snapshot_receive_begin(struct member_partition *p, size_t peer, const struct peer_message *offer);
-/* PIECE or BODIES has come over L. */
+/* PIECE, BODIES or PACK has come over L. */
 void snapshot_receive_message(struct link *l, const struct peer_message *message);
 /* L ends. What was stored stays for the next time. */
 void snapshot_receive_end(struct link *l);

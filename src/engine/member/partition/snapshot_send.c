@@ -5,12 +5,16 @@
  * 2. TAKE: the receiver says which checkpoint it wants, that one or an earlier one of which it has a part, and what it
  * has.
  * 3. PIECE and BODIES bring what it lacks, no faster than copy_rate, and no more than a window ahead of what it has
- *    stored (TAKEN).
+ *    stored (TAKEN). PACK brings the packs, after the bodies of the journal: a body that leaves the journal
+ *    meanwhile is in a pack by then. The packs are held only during this step, and only while the connection lasts.
  * 4. HELLO: it has all and comes again.
  *
  * If the connection breaks the checkpoint stays open for KEPT_MS: sending can go on from there, even where it was
  * removed meanwhile. What cannot be read is logged and ends the connection; the receiver comes again, and is made to
- * wait for RETRY_MS. A receiver that stores nothing for STALL_MS is given up. */
+ * wait for RETRY_MS. A receiver that stores nothing for STALL_MS is given up.
+ *
+ * A snapshot replaces the receiver's data, which may have the only good copy of a message. So nothing is offered while
+ * a damaged pack may still be repaired. The packs that no connected member could repair are sent with their damage. */
 #include "snapshot_send.h"
 
 #include <stdlib.h>
@@ -19,10 +23,13 @@
 #include "alloc.h"
 #include "clock.h"
 #include "copy_rate.h"
+#include "format_level.h"
 #include "json.h"
 #include "link.h"
 #include "log.h"
 #include "maintenance.h"
+#include "pack_copy.h"
+#include "pack_repair.h"
 #include "progress.h"
 #include "store_copy.h"
 #include "writer.h"
@@ -38,7 +45,7 @@
 /* Percent of the disk that must be free for anything to be held for others. */
 #define HOLD_FREE 10
 
-enum send_job { JOB_NONE, JOB_OPEN, JOB_BEGIN, JOB_PIECE, JOB_BODIES };
+enum send_job { JOB_NONE, JOB_OPEN, JOB_BEGIN, JOB_PIECE, JOB_BODIES, JOB_PACK };
 
 struct snapshot_sender {
 	/* For each member. */
@@ -60,8 +67,10 @@ struct snapshot_sending {
 	struct store_source *src; /* NULL: not opened yet; the job's while there is one */
 	lsn_t lsn;                /* its */
 	bool is_offered, is_accepted, is_all_sent;
-	uint64_t offset; /* next to be sent */
-	lsn_t next;
+	uint64_t offset;              /* next to be sent */
+	lsn_t next;                   /* beyond the checkpoint: the packs are next */
+	struct buffer staged;         /* the packs that the receiver has */
+	struct number_set damaged;    /* the packs that are beyond repair */
 	uint64_t sizes[WINDOW_COUNT]; /* of the messages under way, a ring */
 	size_t first, count;
 	uint64_t under_way;
@@ -74,6 +83,8 @@ struct snapshot_sending {
 	lsn_t wanted;
 	struct buffer raw;
 	lsn_t raw_next;
+	struct pack_source *packs; /* NULL: not opened yet, or all are sent */
+	struct pack_piece piece;
 	uint64_t total, left;
 	bool is_ok;
 	struct fault why;
@@ -109,6 +120,9 @@ static void free_sending(struct snapshot_sending *s)
 		s->src = NULL;
 	}
 	store_source_close(&s->src);
+	pack_source_close(&s->packs);
+	buffer_fini(&s->staged);
+	number_set_fini(&s->damaged);
 	buffer_fini(&s->raw);
 	free(s);
 }
@@ -196,6 +210,31 @@ static bool open_wanted(struct snapshot_sending *s)
 	return true;
 }
 
+static bool read_pack(struct snapshot_sending *s)
+{
+	if (s->packs == NULL)
+		s->packs = pack_source_open(s->partition->store, buffer_bytes(&s->staged), &s->why);
+	if (s->packs == NULL)
+		return false;
+	pack_source_accept_damage(s->packs, &s->damaged, NULL);
+	if (!pack_source_next(s->packs, STREAM_PIECE, &s->piece, &s->raw, &s->why))
+		return false;
+	s->raw_next = 0;
+	if (s->piece.number == 0)
+		pack_source_close(&s->packs);
+	return true;
+}
+
+static bool read_bodies(struct snapshot_sending *s)
+{
+	store_source_omit_lost(s->src, number_set_has(&s->damaged, PACK_OF_LOST_BODIES));
+	if (!store_source_bodies(s->src, s->next, STREAM_PIECE, &s->raw, &s->raw_next, &s->why))
+		return false;
+	if (s->raw_next == 0 && store_may_have_packs(s->partition->store))
+		s->raw_next = store_source_lsn(s->src) + 1;
+	return true;
+}
+
 static void run_job(void *arg)
 {
 	struct snapshot_sending *s = arg;
@@ -212,7 +251,10 @@ static void run_job(void *arg)
 		s->is_ok = store_source_read(s->src, s->offset, STREAM_PIECE, &s->raw, &s->why);
 		break;
 	case JOB_BODIES:
-		s->is_ok = store_source_bodies(s->src, s->next, STREAM_PIECE, &s->raw, &s->raw_next, &s->why);
+		s->is_ok = read_bodies(s);
+		break;
+	case JOB_PACK:
+		s->is_ok = read_pack(s);
 		break;
 	case JOB_NONE:
 		break;
@@ -241,6 +283,8 @@ static void send_offer(struct snapshot_sending *s)
 	struct writer *w = p->writer;
 	struct peer_message msg = { .type = MESSAGE_OFFER, .lsn = s->common, .committed = replica_committed(w->core) };
 
+	if (format_level_of_peer(w, s->peer) >= STORE_LEVEL_PACKS)
+		msg.copy.offset = store_source_origin(s->src, w->name);
 	s->is_offered = true;
 	s->is_accepted = false;
 	s->progress.left = s->total += store_source_size(s->src);
@@ -276,6 +320,19 @@ static void send_piece(struct snapshot_sending *s)
 
 	note_progress(s, s->raw.n);
 	s->offset += s->raw.n;
+	send_message(s, &msg);
+	note_sent(s, msg.raw.n);
+}
+
+static void send_pack(struct snapshot_sending *s)
+{
+	struct peer_message msg = { .type = MESSAGE_PACK,
+		                    .lsn = s->piece.id,
+		                    .committed = s->piece.size,
+		                    .copy = { .offset = s->piece.offset, .next = s->piece.number },
+		                    .raw = buffer_bytes(&s->raw) };
+
+	note_progress(s, s->raw.n > 0 ? s->raw.n : s->piece.size);
 	send_message(s, &msg);
 	note_sent(s, msg.raw.n);
 }
@@ -340,6 +397,8 @@ static void job_done(void *arg)
 	}
 	s->lsn = s->src == NULL ? 0 : store_source_lsn(s->src);
 	if (!s->is_ok) {
+		if (job == JOB_PACK && s->piece.number != 0)
+			pack_repair_request(p, s->piece.number);
 		job_failed(s);
 		return;
 	}
@@ -352,6 +411,8 @@ static void job_done(void *arg)
 		s->progress = (struct progress){ .left = s->left };
 	} else if (job == JOB_PIECE) {
 		send_piece(s);
+	} else if (job == JOB_PACK && s->piece.number != 0) {
+		send_pack(s);
 	} else {
 		send_bodies(s);
 	}
@@ -370,6 +431,13 @@ static void start_job(struct snapshot_sending *s, enum send_job job)
 	loop_work(w->loop, run_job, job_done, s);
 }
 
+static enum send_job next_job(const struct snapshot_sending *s)
+{
+	if (s->offset < store_source_size(s->src))
+		return JOB_PIECE;
+	return s->next > s->lsn ? JOB_PACK : JOB_BODIES;
+}
+
 void snapshot_send_more(struct link *l)
 {
 	struct snapshot_sending *s = l->sending;
@@ -378,11 +446,12 @@ void snapshot_send_more(struct link *l)
 	if (s == NULL || s->job != JOB_NONE || l->is_dead || w->is_closed || s->partition->sender->jobs >= JOBS_MAX)
 		return;
 	if (s->src == NULL) {
-		if (clock_mono_ms() >= s->not_before_ms)
+		number_set_fini(&s->damaged);
+		if (clock_mono_ms() >= s->not_before_ms && pack_repair_is_exhausted(s->partition, &s->damaged))
 			start_job(s, JOB_OPEN);
 	} else if (s->is_accepted && !s->is_all_sent && s->count < WINDOW_COUNT && s->under_way < WINDOW_BYTES &&
 	           conn_pending(l->conn) < CONN_OUTPUT_HIGH && copy_rate_allows(w)) {
-		start_job(s, s->offset < store_source_size(s->src) ? JOB_PIECE : JOB_BODIES);
+		start_job(s, next_job(s));
 	}
 }
 
@@ -425,6 +494,8 @@ static void begin_sending(struct snapshot_sending *s, const struct peer_message 
 	s->wanted = msg->copy.lsn;
 	s->offset = msg->copy.offset;
 	s->next = msg->copy.next;
+	buffer_clear(&s->staged);
+	buffer_add(&s->staged, msg->raw);
 	log_event(LOG_INFO, "driver.copy.begun", LOG_STR("member", w->peers[s->peer].name),
 	          LOG_U64("lsn", msg->copy.lsn), LOG_U64("offset", msg->copy.offset), LOG_U64("next", msg->copy.next));
 	start_job(s, JOB_BEGIN);

@@ -16,9 +16,11 @@
 #include "format_level.h"
 #include "intent_subject.h"
 #include "log.h"
+#include "maintenance.h"
 #include "store_term.h"
 #include "turn_trace.h"
 #include "writer.h"
+#include "writer_loads.h"
 
 #define TURN_BYTES (16u << 20)
 #define TURN_INTENTS 2048
@@ -120,9 +122,12 @@ static void refuse_request(struct member_request *r, enum store_result result, b
 	member_request_done(r);
 }
 
-void turn_submit(struct member_partition *p, struct member_request *request)
+void turn_submit(struct member_partition *p, struct list *requests)
 {
-	list_push(&p->turn->waiting, &request->waiting);
+	struct list *at;
+
+	while ((at = list_shift(requests)) != NULL)
+		list_push(&p->turn->waiting, at);
 	turn_run(p);
 }
 
@@ -131,6 +136,7 @@ void turn_fail_waiting(struct member_partition *p)
 	struct turn *t = p->turn;
 	struct list *at;
 
+	writer_loads_withdraw(p, &t->waiting);
 	while ((at = list_shift(&t->waiting)) != NULL)
 		refuse_request(LIST_OBJECT(at, struct member_request, waiting), STORE_NOT_MASTER, true);
 }
@@ -430,6 +436,18 @@ static bool begin_turn(struct member_partition *p, struct extras *with)
 	return false;
 }
 
+/* Return the request at FIRST and all later ones of the turn to the front of the waiting ones, in their order. */
+static void postpone_requests(struct turn *t, struct list *first)
+{
+	struct list *at;
+
+	do {
+		at = t->requests.prev;
+		list_remove(at);
+		list_push(t->waiting.next, at);
+	} while (at != first);
+}
+
 /* Have the store make entries of all that is wanted. False: it could not, and the turn has to be given up. */
 static bool add_intents(struct member_partition *p, const struct extras *with)
 {
@@ -443,8 +461,15 @@ static bool add_intents(struct member_partition *p, const struct extras *with)
 	LIST_EACH(at, &t->requests)
 	{
 		struct member_request *r = LIST_OBJECT(at, struct member_request, waiting);
+		const bool has_room = store_turn_has_room(p->store, r->cost);
 
-		store_turn_add(p->store, r->intent, r->arena, &r->answer);
+		if (has_room)
+			store_turn_add(p->store, r->intent, r->arena, &r->answer);
+		/* A turn stays within one segment, so only the next one can continue in another. */
+		if (!has_room || r->answer.needs_next_turn) {
+			postpone_requests(t, at);
+			break;
+		}
 		if (r->answer.result == STORE_FAILED)
 			return false;
 		t->counts.intents++;
@@ -464,7 +489,8 @@ void turn_run(struct member_partition *p)
 	if (t->is_open || flusher_is_busy(p) || core_is_acting(w) || w->is_closed ||
 	    replica_role(w->core) != REPLICA_MASTER)
 		return;
-	with.digest = digest_is_due(p);
+	maintenance_between_turns(p);
+	with.digest = digest_is_due(p) && writer_loads_digest(p);
 	with.level = format_level_is_due(w);
 	if (!has_work(p, &with) || (!with.epoch && waits_for_reader(p)))
 		return;

@@ -6,14 +6,14 @@
 #include "replica.h"
 #include "store.h"
 
+struct list;
 struct member_partition;
-struct member_request;
 
 void turn_open(struct member_partition *p);
 void turn_free(struct member_partition *p);
 
-/* REQUEST is for the next turn. */
-void turn_submit(struct member_partition *p, struct member_request *request);
+/* Move REQUESTS, a list of struct member_request that may be empty, to the next turn. */
+void turn_submit(struct member_partition *p, struct list *requests);
 /* The next turn begins with the entry of the term that ACTION (ACTION_APPEND_EPOCH) names; or need not any more. */
 void turn_want_term(struct member_partition *p, const struct replica_action *action);
 void turn_forget_term(struct member_partition *p);

@@ -14,7 +14,6 @@
 #include "trace.h"
 #include "trace_header.h"
 
-#define NAMED_OF_INTENT 100 /* messages that get a line each */
 #define NAMED_OF_TURN 1000
 #define SET_BYTES (TRACE_VALUE_MAX - 32) /* one more range fits */
 
@@ -128,7 +127,7 @@ static void describe_stored(struct turn_tracer *t, struct trace_line *l, mailbox
 	if (mailbox == 0 || store_view_message(t->view, mailbox, uid, &m, &why) != STORE_OK)
 		return;
 	l->number[TRACE_SIZE] = m.size;
-	if (store_view_structure(t->view, m.body, &blob, &why) == STORE_OK && mime_blob_header(blob, &header, &sent))
+	if (store_view_summary(t->view, &m, &blob, &why) == STORE_OK && mime_blob_header(blob, &header, &sent))
 		trace_header_read(header, &l->text[TRACE_MSGID], NULL);
 }
 

@@ -101,6 +101,11 @@ bool format_level_message(struct link *l, const struct peer_message *msg)
 	return false;
 }
 
+uint64_t format_level_of_peer(const struct writer *w, size_t peer)
+{
+	return w->level->peers[peer].has_told ? w->level->peers[peer].reads : 0;
+}
+
 /* Member I is here and reads more than is in force. */
 static bool is_ready(const struct writer *w, size_t i)
 {
@@ -172,6 +177,7 @@ void format_level_status(const struct writer *w, struct buffer *to)
 			unable |= (member_set_t)1 << i;
 	}
 	json_key_u64(to, "format_level", level);
+	json_key_u64(to, "format_level_max", STORE_FORMAT_LEVEL);
 	member_names(w, holding, words, sizeof(words));
 	json_key_string(to, "format_level_held_by", bytes_of(words));
 	member_names(w, unable, words, sizeof(words));

@@ -27,5 +27,7 @@ void format_level_put_off(struct writer *w);
 void format_level_status(const struct writer *w, struct buffer *to);
 /* A partition but the first has yet to journal what all who follow it read: so long it does not serve. */
 bool format_level_is_too_low(const struct writer *w);
+/* The level that PEER has reported it can read, over its present link; 0: it has not. */
+uint64_t format_level_of_peer(const struct writer *w, size_t peer);
 
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "conversion.h"
 #include "core_events.h"
 #include "cursor.h"
 #include "entry_repair.h"
@@ -133,8 +134,10 @@ static void take_message(struct link *l, struct bytes frame)
 		salvager_message(p, l->peer, &msg);
 	} else if (msg.type == MESSAGE_TAKE || msg.type == MESSAGE_TAKEN) {
 		snapshot_send_message(l, &msg);
-	} else if (msg.type == MESSAGE_PIECE || msg.type == MESSAGE_BODIES) {
+	} else if (msg.type == MESSAGE_PIECE || msg.type == MESSAGE_BODIES || msg.type == MESSAGE_PACK) {
 		snapshot_receive_message(l, &msg);
+	} else if (msg.type == MESSAGE_CONVERSION) {
+		conversion_message(p, l->peer, &msg);
 	} else if (msg.type == MESSAGE_WITNESSED) {
 		process_end_note(l, &msg);
 	} else if (!entry_repair_message(p, l->peer, &msg)) {

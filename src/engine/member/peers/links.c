@@ -249,20 +249,29 @@ bool links_pass_on(struct link *l, struct bytes partition)
 	return true;
 }
 
+/* The amount must fit into the segment that is open, or a full disk would keep the member away although it has room. */
+static bool has_room_to_follow(struct writer *w)
+{
+	const uint64_t half = config_number(w->o->config, "journal_segment_size") / 2;
+	struct member_partition *p = w->partition;
+	struct fault why;
+
+	return !flusher_is_busy(p) && snapshot_receive_has_room(p) &&
+	       store_reserve_space(p->store, half < REFUSED_ROOM ? half : REFUSED_ROOM, INTENT_FREES, &why) == STORE_OK;
+}
+
 static void redial(void *arg)
 {
 	struct writer *w = arg;
 	struct links *links = w->links;
 	struct member_partition *p = w->partition;
-	struct fault why;
 	struct link *l;
 
 	if (links->connect_to < 0 || links->dialled != NULL || w->peers[links->connect_to].link != NULL ||
 	    w->is_closed || snapshot_receive_is_waiting(p) || w->has_given_up)
 		return;
 	/* While it stays away its lease at the master runs out, and the master goes on without it. */
-	if (links->has_refused && (flusher_is_busy(p) || !snapshot_receive_has_room(p) ||
-	                           store_reserve_space(p->store, REFUSED_ROOM, INTENT_FREES, &why) != STORE_OK)) {
+	if (links->has_refused && !has_room_to_follow(w)) {
 		timer_start(links->redial, REFUSED_MS, 0);
 		return;
 	}

@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "backup_manifest.h"
+#include "backup_packs.h"
 #include "checkpoint_file.h"
 #include "entry.h"
 #include "partition_files.h"
@@ -39,7 +40,7 @@ bool backup_check_files(const struct journal *j, lsn_t base, lsn_t lsn, struct f
 		if (j->segments[i]->is_absent)
 			ok = fault_set(why, FAULT_OPERATOR, "%s is missing or unreadable", j->segments[i]->path);
 	}
-	return ok;
+	return ok && backup_packs_check_files(j->dir, why);
 }
 
 /* Whether BASE, which ends with LAST, is as new as the manifest requires. A base that is not listed yet may end before

@@ -8,8 +8,8 @@
 bool backup_list_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct fault *why);
 /* Open BASE for reading. False with WHY, which names it; then there is nothing to close. */
 bool backup_open_base(struct journal *j, const char *dir, lsn_t base, struct fault *why);
-/* Whether BASE, which is open as J, has its checkpoint and every segment up to entry LSN. Their content is not read.
- * False with WHY, which names the first missing file. */
+/* Whether BASE, which is open as J, has its checkpoint, its packs and every segment up to entry LSN. Their content is
+ * not read. False with WHY, which names the first missing file. */
 bool backup_check_files(const struct journal *j, lsn_t base, lsn_t lsn, struct fault *why);
 /* Open the newest base that is not after *LSN (0: of all, and nothing that the manifest lists may be missing at its
  * end). *lsn is within it then. */

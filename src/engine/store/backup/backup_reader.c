@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "backup_base.h"
+#include "backup_packs.h"
 #include "file.h"
 #include "partition_files.h"
 #include "store_core.h"
@@ -24,6 +25,12 @@ static bool make_index(struct store *s, lsn_t base, lsn_t lsn, struct fault *why
 	return ok;
 }
 
+/* The catalog is rebuilt in the scratch directory, so the backup is only read. */
+static bool open_backup_packs(struct store *s, struct fault *why)
+{
+	return backup_packs_link(s->journal.dir, s->dir, why) && store_open_packs(s, s->dir, 0, false, why);
+}
+
 struct store *backup_reader_open(const char *dir, const char *scratch, lsn_t lsn, struct fault *why)
 {
 	struct store *s = must_calloc(1, sizeof(*s));
@@ -33,10 +40,24 @@ struct store *backup_reader_open(const char *dir, const char *scratch, lsn_t lsn
 	if (!backup_choose_base(dir, &lsn, &base, &s->journal, why)) {
 		s->journal = (struct journal){ 0 }; /* it is not open */
 		backup_reader_close(&s);
-	} else if (!make_index(s, base, lsn, why)) {
+	} else if (!open_backup_packs(s, why) || !make_index(s, base, lsn, why)) {
 		backup_reader_close(&s);
 	}
 	return s;
+}
+
+bool backup_reader_check_files(const char *dir, lsn_t lsn, struct fault *why)
+{
+	struct journal j;
+	lsn_t base;
+	bool ok;
+
+	if (!backup_choose_base(dir, &lsn, &base, &j, why))
+		return false;
+	ok = backup_check_files(&j, base, lsn, why) ||
+	     fault_context(why, "the backup is incomplete (--force tries it anyway)");
+	journal_close(&j);
+	return ok;
 }
 
 void backup_reader_close(struct store **sp)
@@ -48,7 +69,7 @@ void backup_reader_close(struct store **sp)
 		return;
 	*sp = NULL;
 	store_close_files(s);
-	(void)store_remove_tree(s->dir, 2, &ignored);
+	(void)store_remove_tree(s->dir, JOURNAL_TREE_DEPTH, &ignored);
 	store_fini(s);
 	free(s);
 }

@@ -8,6 +8,8 @@
 /* The backup in DIR as it was at LSN (0: the newest there is), for store_view_open(). SCRATCH: an empty directory
  * with room for the index, which goes with it. NULL with WHY: it is gone already. */
 struct store *backup_reader_open(const char *dir, const char *scratch, lsn_t lsn, struct fault *why);
+/* Whether the files that it needs for LSN exist. False with WHY, which names the first missing one. */
+bool backup_reader_check_files(const char *dir, lsn_t lsn, struct fault *why);
 /* Sets *S to NULL, which may be NULL. */
 void backup_reader_close(struct store **s);
 

@@ -3,12 +3,15 @@
 
 #include "alloc.h"
 #include "backup_base.h"
+#include "backup_damage.h"
+#include "backup_packs.h"
 #include "checkpoint_file.h"
 #include "index.h"
 #include "store_backup.h"
 
 struct check {
 	struct journal *j;
+	struct number_set packed;
 	uint64_t missing;
 };
 
@@ -18,7 +21,9 @@ static void check_body(void *arg, lsn_t lsn, const struct index_body *b)
 	struct bytes head, body;
 	struct fault ignored;
 
-	if (b == NULL || !journal_find(c->j, lsn, &head, &body, &ignored) || body.n != b->stored)
+	if (b != NULL && number_set_has(&c->packed, lsn))
+		return;
+	if (b == NULL || !journal_find(c->j, lsn, &head, &body, &ignored) || (body.n != b->stored && body.n != b->size))
 		c->missing++;
 }
 
@@ -42,11 +47,17 @@ static uint64_t verify_base(const char *dir, lsn_t base, lsn_t written, FILE *ou
 		              (unsigned long long)j.last + 1, (unsigned long long)written);
 		problems++;
 	}
+	if (backup_damage_exists(path)) {
+		(void)fprintf(out, "%s: was made from a damaged member, and may lack messages\n", path);
+		problems++;
+	}
+	problems += backup_packs_verify(path, &c.packed, out);
 	if (!backup_check_files(&j, base, j.last, &why) || !checkpoint_file_read(path, base, &r, &why)) {
 		(void)fprintf(out, "%s\n", why.what);
 		problems++;
 	}
 	checkpoint_reader_fini(&r);
+	number_set_fini(&c.packed);
 	if (c.missing > 0) {
 		(void)fprintf(out, "%s: %llu messages are missing\n", path, (unsigned long long)c.missing);
 		problems += c.missing;

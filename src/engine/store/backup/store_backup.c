@@ -1,6 +1,6 @@
 /* store_backup.c - see store_backup.h. A base is built from parts that are elsewhere, too: a checkpoint, and sparse
  * segments, of which those after the checkpoint happen to have all entries of their ranges. So it is read as a journal
- * is. */
+ * is, and has copies of the packs as a journal has packs. */
 #include "store_backup.h"
 
 #include <errno.h>
@@ -12,6 +12,8 @@
 
 #include "alloc.h"
 #include "backup_base.h"
+#include "backup_damage.h"
+#include "backup_packs.h"
 #include "checkpoint_file.h"
 #include "entry.h"
 #include "file.h"
@@ -21,7 +23,10 @@
 #include "sparse.h"
 #include "store_checkpoint.h"
 #include "store_core.h"
+#include "store_pack_scan.h"
 #include "store_reader.h"
+#include "store_repair.h"
+#include "verify_packs.h"
 #include "words.h"
 
 #define STALE_TRIES 5
@@ -37,8 +42,13 @@ struct backup {
 	char *base; /* directory being written to */
 	uint64_t segment_size;
 	struct sparse_writer segment;
+	struct buffer raw;
+	int hold;       /* on the packs, since before the snapshot of the index; -1: it was released */
+	bool is_adding; /* to an existing base */
+	lsn_t bare;     /* an entry whose original is not available, so that a new base is needed; 0: none */
 	uint64_t bytes;
-	lsn_t common;  /* bases above it are of a history that the partition has left */
+	struct pack_damage damage; /* of the base */
+	lsn_t common;              /* bases above it are of a history that the partition has left */
 	bool is_stale; /* a newer snapshot may help: this one is behind the backup, or an entry was compacted since */
 };
 
@@ -49,60 +59,110 @@ static bool end_backup_segment(struct backup *b, lsn_t last, struct fault *why)
 	return sparse_end_in(&b->segment, b->base, last, j->epochs, j->epoch_count, why);
 }
 
+/* Whether the entry that was read is the journal's. A copy from a pack is bare, and would deliver nothing when it is
+ * replayed. */
+static bool is_original(struct backup *b, lsn_t lsn)
+{
+	struct bytes head, body;
+
+	return journal_find(&b->s->journal, lsn, &head, &body, NULL) && bytes_starts(buffer_bytes(&b->raw), head);
+}
+
 /* Add entry LSN, in a new segment if the present one is full. */
 static bool add_entry(struct backup *b, lsn_t lsn, struct fault *why)
 {
-	struct arena a = { 0 };
+	const lsn_t next = b->segment.newest + 1;
+	struct entry_header h;
 	struct bytes head, body;
-	struct entry e;
-	lsn_t next = b->segment.newest + 1;
-	bool ok;
+	enum store_result result;
+	bool ok = true;
 
-	if (!journal_find(&b->s->journal, lsn, &head, &body, why)) {
-		b->is_stale = true;
+	buffer_clear(&b->raw);
+	result = store_entry_read(b->s, lsn, &b->raw, why);
+	if (result != STORE_OK) {
+		b->is_stale = result == STORE_GONE;
 		return false;
 	}
-	ok = entry_read(head, body, true, &a, &e, why) || fault_context(why, "%s", b->s->dir);
-	arena_fini(&a);
-	if (ok && b->segment.entries > 0 && b->segment.used + head.n + body.n > b->segment_size)
+	if (b->is_adding && !is_original(b, lsn)) {
+		b->bare = lsn;
+		b->is_stale = true;
+		return fault_set(why, FAULT_TRANSIENT, "%s: entry %llu is only in a pack", b->s->dir,
+		                 (unsigned long long)lsn);
+	}
+	(void)entry_header_read(buffer_bytes(&b->raw), &h);
+	head = bytes_sub(buffer_bytes(&b->raw), 0, h.head_size);
+	body = bytes_from(buffer_bytes(&b->raw), h.head_size);
+	if (b->segment.entries > 0 && b->segment.used + head.n + body.n > b->segment_size)
 		ok = end_backup_segment(b, b->segment.newest, why) && sparse_begin_in(&b->segment, b->base, next, why);
 	b->bytes += ok ? head.n + body.n : 0;
 	return ok && sparse_add(&b->segment, lsn, head, body, why);
 }
 
-/* The bodies that the snapshot refers to. */
-static bool list_bodies(struct kv_txn *t, lsn_t **lsns_r, size_t *count_r)
+static bool list_bodies(struct kv_txn *t, struct number_set *bodies)
 {
-	const size_t cap = index_count_bodies(t) + 1;
 	struct index_scan scan;
+	lsn_t lsn;
 
-	*lsns_r = must_calloc(cap, sizeof(**lsns_r));
 	index_scan_bodies(t, 0, &scan);
-	for (*count_r = 0; *count_r < cap && index_next_body(&scan, &(*lsns_r)[*count_r]);)
-		++*count_r;
+	while (index_next_body(&scan, &lsn))
+		number_set_add(bodies, lsn);
 	return index_scan_end(&scan);
 }
 
-static bool write_base(struct backup *b, struct kv_txn **t, struct fault *why)
+static void note_lost_body(struct backup *b, lsn_t body)
+{
+	number_set_add(&b->damage.bodies, body);
+	if (b->damage.first.kind == FAULT_NONE)
+		(void)fault_set(&b->damage.first, FAULT_OPERATOR,
+		                "%s: some messages are in no pack and not in the journal", b->s->dir);
+}
+
+/* Write the checkpoint and the BODIES that are in the journal. The others are left in BODIES. */
+static bool write_index_and_entries(struct backup *b, struct kv_txn **t, struct number_set *bodies, struct fault *why)
 {
 	atomic_bool never = false;
 	struct checkpoint_head head = { 0 };
 	char *texts = NULL;
-	lsn_t *bodies = NULL;
-	size_t count = 0;
-	bool ok = list_bodies(*t, &bodies, &count) && store_checkpoint_head(b->s, *t, &head, &texts);
+	size_t left = 0;
+	bool ok = list_bodies(*t, bodies) && store_checkpoint_head(b->s, *t, &head, &texts);
 
 	if (!ok)
 		(void)fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", b->s->dir);
 	ok = ok && checkpoint_file_write(b->base, t, &head, &never, why) &&
 	     sparse_begin_in(&b->segment, b->base, 1, why);
-	for (size_t i = 0; ok && i < count; i++)
-		ok = add_entry(b, bodies[i], why);
+	for (size_t i = 0; ok && i < bodies->count; i++) {
+		const bool is_lost = store_is_body_lost(b->s, bodies->at[i]);
+
+		if (is_lost && b->request->is_damaged_r != NULL)
+			note_lost_body(b, bodies->at[i]);
+		else if (is_lost || store_journal_has(b->s, bodies->at[i]))
+			ok = add_entry(b, bodies->at[i], why);
+		else
+			bodies->at[left++] = bodies->at[i];
+	}
+	bodies->count = left;
 	ok = ok && end_backup_segment(b, head.lsn, why);
 	sparse_drop(&b->segment);
 	free(head.epochs);
 	free(texts);
-	free(bodies);
+	return ok;
+}
+
+/* The partition's journal was opened before the packs are, so they have the bodies that it lacks. */
+static bool write_base(struct backup *b, struct kv_txn **t, struct fault *why)
+{
+	struct pack_source *packs = pack_source_open(b->s, BYTES_NONE, why);
+	struct number_set bodies = { 0 };
+	bool ok = packs != NULL && write_index_and_entries(b, t, &bodies, why);
+
+	if (ok && b->request->is_damaged_r != NULL)
+		pack_source_accept_damage(packs, NULL, &b->damage);
+	if (ok && !(ok = backup_packs_write(packs, b->base, &bodies, store_applied_lsn(b->s), &b->bytes, why)))
+		b->is_stale = why->kind == FAULT_TRANSIENT;
+	if (ok && b->damage.first.kind != FAULT_NONE)
+		ok = backup_damage_write(b->base, &b->damage.bodies, why);
+	pack_source_close(&packs);
+	number_set_fini(&bodies);
 	return ok;
 }
 
@@ -137,6 +197,23 @@ static bool quarantine_parted(const struct backup *b, lsn_t kept, FILE *out, str
 	return ok && file_sync_dir(b->dir, why);
 }
 
+/* Make room for a new base of the same LSN as the one at PATH. */
+static bool set_base_aside(const struct backup *b, const char *path, FILE *out, struct fault *why)
+{
+	char *aside = must_printf("%s.damaged", path);
+	bool ok = quarantine_parted(b, 0, out, why);
+
+	if (ok && backup_damage_exists(path)) {
+		ok = store_remove_tree(aside, JOURNAL_TREE_DEPTH, why) &&
+		     (rename(path, aside) == 0 ||
+		      fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be renamed to %s", path, aside));
+		if (ok)
+			(void)fprintf(out, "the damaged full backup was moved to %s\n", aside);
+	}
+	free(aside);
+	return ok;
+}
+
 static bool new_base(struct backup *b, struct kv_txn **t, FILE *out, struct fault *why)
 {
 	lsn_t lsn = store_applied_lsn(b->s);
@@ -144,8 +221,8 @@ static bool new_base(struct backup *b, struct kv_txn **t, FILE *out, struct faul
 	bool ok;
 
 	b->base = must_printf("%s/new", b->dir);
-	ok = store_remove_tree(b->base, 1, why) && file_make_dirs(b->base, 0700, why) && write_base(b, t, why) &&
-	     (access(path, F_OK) != 0 || quarantine_parted(b, 0, out, why)) &&
+	ok = store_remove_tree(b->base, JOURNAL_TREE_DEPTH, why) && file_make_dirs(b->base, 0700, why) &&
+	     write_base(b, t, why) && (access(path, F_OK) != 0 || set_base_aside(b, path, out, why)) &&
 	     (rename(b->base, path) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be created", path)) &&
 	     file_sync_dir(b->dir, why) && quarantine_parted(b, lsn, out, why);
 	if (ok)
@@ -161,6 +238,7 @@ static bool add_entries(struct backup *b, lsn_t base, lsn_t from, FILE *out, str
 	bool ok;
 
 	b->base = must_printf("%s/%016llx", b->dir, (unsigned long long)base);
+	b->is_adding = true;
 	ok = sparse_begin_in(&b->segment, b->base, from, why);
 	for (lsn_t lsn = from; ok && lsn <= last; lsn++)
 		ok = add_entry(b, lsn, why);
@@ -175,6 +253,20 @@ static bool add_entries(struct backup *b, lsn_t base, lsn_t from, FILE *out, str
 
 /* ---- what is there ---- */
 
+/* Whether the two heads are of the same message, and one of them is bare (store_repair.h). */
+static bool is_bare_copy(struct bytes one, struct bytes other)
+{
+	struct arena arena = { 0 };
+	struct entry a, b;
+	const bool is_copy = entry_read(one, BYTES_NONE, false, &arena, &a, NULL) &&
+	                     entry_read(other, BYTES_NONE, false, &arena, &b, NULL) && a.type == ENTRY_APPEND &&
+	                     b.type == ENTRY_APPEND && (a.count == 0 || b.count == 0) && a.epoch == b.epoch &&
+	                     a.append.body_hash == b.append.body_hash;
+
+	arena_fini(&arena);
+	return is_copy;
+}
+
 /* Whether both have entry LSN; *same_r: and the same one. */
 static bool both_have(struct journal *a, struct journal *b, lsn_t lsn, bool *same_r)
 {
@@ -182,7 +274,7 @@ static bool both_have(struct journal *a, struct journal *b, lsn_t lsn, bool *sam
 	struct fault ignored;
 	bool have = journal_find(a, lsn, &head, &body, &ignored) && journal_find(b, lsn, &other, &body, &ignored);
 
-	*same_r = have && bytes_equal(head, other);
+	*same_r = have && (bytes_equal(head, other) || is_bare_copy(head, other));
 	return have;
 }
 
@@ -193,12 +285,13 @@ static bool both_have(struct journal *a, struct journal *b, lsn_t lsn, bool *sam
 static lsn_t find_common(struct journal *j, struct journal *of, lsn_t applied, bool *is_proven_r)
 {
 	lsn_t common = journal_common(j, of);
+	const lsn_t first = journal_next(of, journal_next(j, 1));
 	bool is_same = false;
 
 	if (common > applied)
 		common = applied;
 	/* What a base has left out says nothing. */
-	for (lsn_t lsn = common; lsn > 0 && !is_same; lsn--) {
+	for (lsn_t lsn = common; lsn >= first && !is_same; lsn--) {
 		if (both_have(j, of, lsn, &is_same) && !is_same)
 			common = lsn - 1;
 	}
@@ -272,6 +365,10 @@ static bool compare_with_base(struct backup *b, struct kv_txn *t, struct journal
 			b->request->out,
 			"the journal is complete only from entry %llu, but full backup %llu ends with entry %llu: making a new full backup\n",
 			whole, (unsigned long long)*base, (unsigned long long)j->last);
+		*base = 0;
+	} else if (b->bare > j->last) {
+		(void)fprintf(b->request->out, "entry %llu is only in a pack: making a new full backup\n",
+		              (unsigned long long)b->bare);
 		*base = 0;
 	}
 	return true;
@@ -365,15 +462,42 @@ static int lock_backup(const char *dir, struct fault *why)
 	return fd;
 }
 
+/* Whether BASE has damage that a new base would not have. */
+static bool is_base_improvable(struct backup *b, lsn_t base)
+{
+	char *path = must_printf("%s/%016llx", b->dir, (unsigned long long)base);
+	const bool is_damaged = b->request->is_damaged_r != NULL && backup_damage_exists(path);
+	const bool remains = is_damaged && backup_damage_remains(path, b->s, &b->damage.bodies);
+
+	if (remains) {
+		(void)fault_set(&b->damage.first, FAULT_OPERATOR,
+		                "%s lacks messages that are still damaged on the member", path);
+	} else if (is_damaged) {
+		number_set_fini(&b->damage.bodies);
+		(void)fprintf(b->request->out, "full backup %llu is damaged: making a new full backup\n",
+		              (unsigned long long)base);
+	}
+	free(path);
+	return is_damaged && !remains;
+}
+
+static void report_base_damage(struct backup *b)
+{
+	(void)fprintf(b->request->out, "%s\n", b->damage.first.what);
+	print_affected_mailboxes(b->s, &b->damage.bodies, b->request->out);
+	*b->request->is_damaged_r = true;
+}
+
 static bool bring_up(struct backup *b, struct kv_txn **t, FILE *out, struct fault *why)
 {
 	lsn_t base, last;
 
 	if (!find_end(b, *t, &base, &last, why) || !claim_backup(b, why))
 		return false;
-	if (base == 0)
+	if (base == 0 || is_base_improvable(b, base))
 		return new_base(b, t, out, why);
 	kv_end(t);
+	file_close(&b->hold);
 	if (last < store_applied_lsn(b->s))
 		return add_entries(b, base, last + 1, out, why);
 	(void)fprintf(out, "full backup %llu: nothing to add, it ends with entry %llu\n", (unsigned long long)base,
@@ -384,14 +508,27 @@ static bool bring_up(struct backup *b, struct kv_txn **t, FILE *out, struct faul
 static bool back_up(const struct store_options *o, struct backup *b, struct fault *why)
 {
 	struct kv_txn *t = NULL;
-	bool ok = (b->s = store_open_reader(o, &t, why)) != NULL;
+	char *journal = must_printf("%s/journal", o->dir);
+	struct fault not_held;
+	bool ok;
 
+	/* The store has the better message for a partition that does not exist. */
+	b->hold = packs_hold(journal, &not_held);
+	free(journal);
+	ok = (b->s = store_open_reader(o, &t, why)) != NULL;
+	if (ok && b->hold < 0)
+		ok = fault_set(why, not_held.kind, "%s", not_held.what);
 	if (ok && store_applied_lsn(b->s) == 0)
 		ok = fault_set(why, FAULT_OPERATOR, "%s: the partition is still empty", o->dir);
 	ok = ok && bring_up(b, &t, b->request->out, why) && record_bases(b, why);
 	kv_end(&t);
+	if (ok && b->damage.first.kind != FAULT_NONE)
+		report_base_damage(b);
+	number_set_fini(&b->damage.bodies);
 	if (b->s != NULL)
 		store_close_reader(b->s);
+	file_close(&b->hold);
+	buffer_fini(&b->raw);
 	free(b->base);
 	return ok;
 }
@@ -409,6 +546,7 @@ bool store_backup(const struct store_options *o, const char *dir, const struct b
 {
 	struct backup_manifest manifest = { 0 };
 	int lock = file_make_dirs(dir, 0700, why) ? lock_backup(dir, why) : -1;
+	lsn_t bare = 0;
 	bool ok = false, may_try = lock >= 0 && read_own_manifest(dir, r->run.server, &manifest, why);
 
 	for (int tries = 1; may_try; tries++) {
@@ -416,9 +554,11 @@ bool store_backup(const struct store_options *o, const char *dir, const struct b
 			            .request = r,
 			            .manifest = &manifest,
 			            .segment_size = o->segment_size == 0 ? SEGMENT_DEFAULT : o->segment_size,
+			            .bare = bare,
 			            .common = UINT64_MAX };
 
 		ok = back_up(o, &b, why);
+		bare = b.bare;
 		may_try = !ok && b.is_stale && tries < STALE_TRIES;
 		if (may_try)
 			(void)nanosleep(&(const struct timespec){ .tv_nsec = STALE_PAUSE_NS }, NULL);

@@ -16,6 +16,9 @@ struct backup_request {
 	struct backup_run run;
 	bool is_forced; /* continue a backup without a manifest even if it appears to be another server's */
 	FILE *out;
+	/* Unless it is NULL, damage in packs does not end the backup. It is named on OUT, and this is set, also by
+	 * later runs that add to the same base. */
+	bool *is_damaged_r;
 };
 
 /* Bring the backup in DIR (made where missing) up to what is committed in the partition, beside a daemon that has it

@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "backup_base.h"
+#include "backup_packs.h"
 #include "checkpoint_file.h"
 #include "file.h"
 #include "partition_files.h"
@@ -14,6 +15,8 @@
 #include "restore_marker.h"
 #include "store_backup.h"
 #include "store_copy.h"
+#include "store_incoming.h"
+#include "store_pack_scan.h"
 #include "store_restored.h"
 #include "store_tool.h"
 
@@ -44,7 +47,7 @@ static bool clear_partition(const char *dir, struct fault *why)
 	for (size_t i = 0; ok && i < sizeof(names) / sizeof(names[0]); i++) {
 		char *path = must_printf("%s/%s", dir, names[i]);
 
-		ok = unlink(path) == 0 || store_remove_tree(path, 2, why);
+		ok = unlink(path) == 0 || store_remove_tree(path, JOURNAL_TREE_DEPTH + 1, why);
 		free(path);
 	}
 	return ok && file_sync_dir(dir, why);
@@ -188,6 +191,34 @@ static bool open_backup(struct target *t, const struct restore_request *r, struc
 	return true;
 }
 
+static bool take_packs(const struct target *t, const struct restore_request *r, struct fault *why)
+{
+	const char *dir = t->part->options->dir;
+	char *journal = must_printf("%s/journal", dir);
+	const bool ok = store_take_incoming(dir, why) &&
+	                backup_packs_restore(t->backup.dir, journal, r->is_forced ? r->out : NULL, why);
+
+	free(journal);
+	return ok;
+}
+
+/* The list of packs may have been lost together with them. */
+static bool check_lost_bodies(struct store *s, const struct target *t, const struct restore_request *r,
+                              struct fault *why)
+{
+	struct number_set lost = { 0 };
+	lsn_t from = 1;
+	bool ok = store_format_level(s) < STORE_LEVEL_PACKS || store_find_lost_bodies(s, &from, SIZE_MAX, &lost, why);
+
+	if (ok && lost.count > 0 && r->is_forced)
+		(void)fprintf(r->out, "warning: %s: %zu messages are missing\n", t->backup.dir, lost.count);
+	else if (ok && lost.count > 0)
+		ok = fault_set(why, FAULT_OPERATOR, "%s: %zu messages are missing (--force restores the rest)",
+		               t->backup.dir, lost.count);
+	number_set_fini(&lost);
+	return ok;
+}
+
 /* The name is written first: a journal without one passes for a first partition. */
 static bool fill_partition(struct target *t, const struct restore_request *r, struct fault *why)
 {
@@ -195,11 +226,12 @@ static bool fill_partition(struct target *t, const struct restore_request *r, st
 	struct store *s = NULL;
 	bool ok = (t->part->is_first || partition_name_write(o->dir, t->part->name, why)) &&
 	          (r->is_exact ? store_unmark_restored(o->dir, why) : store_mark_restored(o->dir, t->lsn, why)) &&
-	          take_base(o, t->part->from, t->base, &t->backup, why) && (s = store_open_marked(o, why)) != NULL;
+	          take_base(o, t->part->from, t->base, &t->backup, why) && take_packs(t, r, why) &&
+	          (s = store_open_marked(o, why)) != NULL;
 
 	if (ok)
 		store_raise_first_complete_lsn(s);
-	ok = ok && replay(s, &t->backup, t->lsn, why);
+	ok = ok && replay(s, &t->backup, t->lsn, why) && check_lost_bodies(s, t, r, why);
 	store_close(&s);
 	return ok;
 }

@@ -7,6 +7,8 @@
 
 enum body_result body_result_of(enum store_result result)
 {
+	if (result == STORE_DAMAGED)
+		return BODY_DAMAGED;
 	return result == STORE_OK ? BODY_OK : result == STORE_NO_MAILBOX ? BODY_GONE : BODY_FAILED;
 }
 
@@ -16,24 +18,28 @@ static enum body_result report_gone(struct fault *why)
 	return BODY_GONE;
 }
 
-enum body_result body_find(struct store_view *v, lsn_t id, struct body_handle *h_r, struct fault *why)
+enum body_result body_of(struct store_view *v, const struct message *m, struct body_handle *h_r, struct fault *why)
 {
 	const struct body_backend *slow = body_slow_backend();
-	struct index_body b;
-	const enum body_result result = body_result_of(view_body_record(v, id, &b, why));
+	struct view_body b;
+	const enum body_result result = body_result_of(view_body(v, m, &b, why));
 
 	if (result != BODY_OK) {
 		*h_r = (struct body_handle){ 0 };
 		return result == BODY_GONE ? report_gone(why) : result;
 	}
-	*h_r = (struct body_handle){ .id = id,
+	*h_r = (struct body_handle){ .id = m->body,
 		                     .size = b.size,
 		                     .hash = b.hash,
-		                     .stored = b.stored,
-		                     .structure_size = (uint32_t)b.structure.n,
-		                     .backend = slow != NULL ? slow : &body_journal,
-		                     .store = view_store_of(v, id) };
+		                     .home = b.home,
+		                     .backend = slow != NULL ? slow : &body_stored,
+		                     .store = b.store };
 	return BODY_OK;
+}
+
+enum body_result body_find(struct store_view *v, lsn_t id, struct body_handle *h_r, struct fault *why)
+{
+	return body_of(v, &(struct message){ .body = id }, h_r, why);
 }
 
 struct body_range body_clamp(const struct body_handle *h, struct body_range range)
@@ -64,7 +70,7 @@ static enum body_result diagnose(const struct body_handle *h, struct fault *why)
 	store_view_close(&v);
 	if (result != BODY_OK)
 		return result;
-	return now.hash == h->hash && now.stored == h->stored ? BODY_DAMAGED : report_gone(why);
+	return now.hash == h->hash ? BODY_DAMAGED : report_gone(why);
 }
 
 enum body_result body_read_blocking(const struct body_handle *h, struct body_range range, struct buffer *to,

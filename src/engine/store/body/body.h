@@ -1,6 +1,6 @@
 /* body.h - reading the bytes of a stored message. Any thread.
  *
- * body_find() makes a handle in an index view. A handle is a plain value that pins nothing: it may be copied, kept for
+ * body_of() makes a handle in an index view. A handle is a plain value that pins nothing: it may be copied, kept for
  * any time and dropped, and it is valid until its store is closed. Reads need no view.
  *
  * Every read is checked against the hash in the handle, so it returns the bytes of that message or an error, whatever
@@ -28,7 +28,7 @@ struct body_handle {
 	uint64_t hash; /* of the message: the same for the same bytes, on every member and server */
 
 	/* Private. */
-	uint32_t stored, structure_size;
+	mailbox_id_t home;
 	const struct body_backend *backend;
 	struct store *store;
 };
@@ -48,7 +48,10 @@ enum body_result {
 	BODY_FAILED,  /* the partition is unavailable */
 };
 
-/* The handle of the body ID. It does not read the body. OK, GONE or FAILED. */
+/* The handle of the body of M, a message that a view has returned. It does not read the body, but M's summary
+ * (store_view_summary()). OK, GONE or FAILED. */
+enum body_result body_of(struct store_view *v, const struct message *m, struct body_handle *h_r, struct fault *why);
+/* The same for the body ID, whose mailbox is not known. That takes more reads of the disk. */
 enum body_result body_find(struct store_view *v, lsn_t id, struct body_handle *h_r, struct fault *why);
 /* The meaning for a body of RESULT, which a view has returned for the message or its structure. */
 enum body_result body_result_of(enum store_result result);

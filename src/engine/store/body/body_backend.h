@@ -14,9 +14,12 @@ struct body_backend {
 	                         struct fault *why);
 };
 
-/* The entry of the journal that brought the message. */
-extern const struct body_backend body_journal;
-/* For tests: the journal, with slow reads. NULL unless the environment asks for it (body_slow.c). */
+/* The journal and the packs. */
+extern const struct body_backend body_stored;
+/* Its part for the journal, which is pinned. TO is unchanged after a failure. */
+bool body_read_journal(const struct body_handle *h, struct body_range range, bool may_wait, struct buffer *to,
+                       struct fault *why);
+/* For tests: the same, with slow reads. NULL unless the environment asks for it (body_slow.c). */
 const struct body_backend *body_slow_backend(void);
 
 #endif

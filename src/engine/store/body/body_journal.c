@@ -12,7 +12,7 @@
 
 _Static_assert(BODY_BLOCK == ENTRY_BLOCK, "readers align their pieces with the blocks of entries");
 
-#define HEAD_BESIDE_STRUCTURE 512 /* bytes that are enough for the rest of most heads */
+#define HEAD_EXPECTED 2048 /* bytes that are enough for most heads */
 
 /* Complete blocks of a message. */
 struct body_piece {
@@ -45,7 +45,7 @@ static void narrow_piece(struct body_piece *p, const struct body_handle *h, stru
 static bool read_piece(const struct journal_reader *entry, const struct body_handle *h, const struct body_piece *p,
                        struct buffer *to, struct fault *why)
 {
-	const bool is_compressed = h->stored != h->size;
+	const bool is_compressed = entry->header.is_compressed;
 	const size_t start = to->n, size = (size_t)(p->end - p->first);
 	struct buffer frames = { 0 };
 	struct bytes got;
@@ -63,13 +63,11 @@ static bool read_piece(const struct journal_reader *entry, const struct body_han
 	return ok;
 }
 
-static bool read_range(const struct body_handle *h, struct body_range range, bool may_wait, struct buffer *to,
+bool body_read_journal(const struct body_handle *h, struct body_range range, bool may_wait, struct buffer *to,
                        struct fault *why)
 {
-	const size_t start = to->n;
-	const size_t expected = HEAD_BESIDE_STRUCTURE + (size_t)h->structure_size +
-	                        (h->size > ENTRY_BLOCK ? 0 : h->stored);
-	struct body_piece p = { .end = h->size, .stored_end = h->stored };
+	const size_t start = to->n, expected = HEAD_EXPECTED + (h->size > ENTRY_BLOCK ? 0 : (size_t)h->size);
+	struct body_piece p = { .end = h->size, .stored_end = h->size };
 	struct journal_reader entry;
 	struct buffer head = { 0 };
 	bool ok = journal_reader_open(&entry, &h->store->journal, untagged(h->id), expected, may_wait, why);
@@ -82,39 +80,12 @@ static bool read_range(const struct body_handle *h, struct body_range range, boo
 	}
 	ok = ok && read_piece(&entry, h, &p, to, why);
 	buffer_fini(&head);
-	if (!ok)
+	if (!ok) {
+		to->n = start;
 		return false;
+	}
 	if (range.off > p.first)
 		memmove(to->p + start, to->p + start + (range.off - p.first), (size_t)range.len);
 	to->n = start + (size_t)range.len;
 	return true;
 }
-
-/* For the duration of the read, the partition is not reopened and replaced segments are not freed. */
-static enum body_result read_pinned(const struct body_handle *h, struct body_range range, bool may_wait,
-                                    struct buffer *to, struct fault *why)
-{
-	struct journal_pin pin;
-	bool ok;
-
-	if (!store_enter_reader(h->store, &pin, why))
-		return BODY_FAILED;
-	ok = read_range(h, range, may_wait, to, why);
-	store_leave_reader(h->store, &pin);
-	return ok ? BODY_OK : BODY_DAMAGED;
-}
-
-static bool journal_body_read_cached(const struct body_handle *h, struct body_range range, struct buffer *to)
-{
-	struct fault ignored;
-
-	return read_pinned(h, range, false, to, &ignored) == BODY_OK;
-}
-
-static enum body_result journal_body_read(const struct body_handle *h, struct body_range range, struct buffer *to,
-                                          struct fault *why)
-{
-	return read_pinned(h, range, true, to, why);
-}
-
-const struct body_backend body_journal = { .read_cached = journal_body_read_cached, .read = journal_body_read };

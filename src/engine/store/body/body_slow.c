@@ -65,7 +65,7 @@ static bool slow_read_cached(const struct body_handle *h, struct body_range rang
 {
 	unsigned long ms;
 
-	return !read_control("delay", &ms) && body_journal.read_cached(h, range, to);
+	return !read_control("delay", &ms) && body_stored.read_cached(h, range, to);
 }
 
 static enum body_result slow_read(const struct body_handle *h, struct body_range range, struct buffer *to,
@@ -79,7 +79,7 @@ static enum body_result slow_read(const struct body_handle *h, struct body_range
 		while (read_control("hold", &ms))
 			sleep_for(HOLD_POLL_MS);
 	}
-	return body_journal.read(h, range, to, why);
+	return body_stored.read(h, range, to, why);
 }
 
 static void find_control_dir(void)

@@ -13,7 +13,6 @@
 #define ROOST_STORE_CHANGES_INTENT_H
 
 #include "arena.h"
-#include "compressed_body.h"
 #include "salvage_item.h"
 #include "sieve_records.h"
 #include "store_types.h"
@@ -46,6 +45,7 @@
 	INTENT(INTENT_PURGE, intent_purge) \
 	INTENT(INTENT_RENEW, intent_renew) \
 	INTENT(INTENT_BARRIER, intent_barrier) /* no fields, no effect: answered when no change is half done */ \
+	INTENT(INTENT_FREE_KEYWORDS, intent_free_keywords) \
 	INTENT(INTENT_SCRIPT, intent_script) \
 	INTENT(INTENT_IMPORT, intent_import) \
 	INTENT(INTENT_ARRIVE, intent_arrive)
@@ -281,6 +281,16 @@ struct intent_reclaim {
 	size_t most;
 };
 
+/* Complete CENSUS (keyword_census.h), which was begun in term EPOCH, and free the keywords that it has not found.
+ * answer.is_partial: submit the same intent again for the rest. OK; NO_MAILBOX; CONFLICT: too much has changed since
+ * the census, or nothing may be freed now; BAD: the format level is too low. */
+struct intent_free_keywords {
+	mailbox_id_t mailbox;
+	epoch_t epoch;
+	struct keyword_census *census;
+	uint64_t next_set; /* 0 at first; the writer advances it */
+};
+
 /* Have messages back that were expunged and are kept, under new UIDs, without \Deleted; at most UNDELETE_MOST of them,
  * the lowest UIDs. answer.message_count; answer.uids: the old ones; answer.new_uids: one range, if there are any. OK,
  * NO_MAILBOX, LIMIT. */
@@ -431,6 +441,8 @@ struct intent_answer {
 	size_t at;             /* INTENT_RENAME: the pair that failed; INTENT_ATTRIBUTE: the change */
 	struct bytes taken_by; /* in the arena */
 	bool no_target;
+	/* With NO_SPACE: it has had no effect, and needs a new segment. The first intent of a turn can begin one. */
+	bool needs_next_turn;
 	bool has_more;   /* INTENT_PLACE */
 	bool is_partial; /* of EXPUNGE and DELETE, on a full disk: some messages are gone, and it has to be done again
 	                    for the others */
@@ -455,6 +467,7 @@ struct intent {
 	enum intent_op op;
 	struct intent_event event;
 	const struct intent_origin *origin; /* NULL: the server itself */
+	uint64_t session;                   /* its intents keep their order; 0: it follows all earlier intents */
 	struct user_limits limits;
 	bool ignores_quota; /* of INTENT_RENAME */
 	bool needs_in_sync; /* it is answered when the in-sync set has it, also in asynchronous mode */
@@ -462,8 +475,6 @@ struct intent {
 	 * and without taken_by and at. CONFLICT: another command of that number, or a later one, was done. */
 	struct operation_id operation;
 	bool only_repeats; /* nothing but the answer of then is wanted; CONFLICT: there is none */
-	const struct compressed_body *compressed; /* intent_compress(): of its messages, in their order */
-	size_t compressed_count;
 	union {
 		struct intent_epoch epoch;
 		struct intent_create create;
@@ -489,13 +500,10 @@ struct intent {
 		struct intent_user user;
 		struct intent_arrive arrive;
 		struct intent_renew renew;
+		struct intent_free_keywords free_keywords;
 		const struct intent_import *import; /* import.h */
 	};
 };
-
-/* Have IN's messages stored compressed at zstd's LEVEL (0: not), where that pays and the format level allows it. The
- * work is done here, on any thread, and not by the writer. A holds the result: it lives as long as the messages. */
-void intent_compress(struct intent *in, int level, struct arena *a);
 
 /* Bytes of journal the intent needs at most, roughly: for bounding a turn and store_reserve_space(). */
 uint64_t intent_cost(const struct intent *in);

@@ -7,6 +7,7 @@
 #include "intent_row.h"
 #include "ops_attribute.h"
 #include "ops_body.h"
+#include "ops_keywords.h"
 #include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_memory.h"
@@ -104,16 +105,17 @@ static enum store_result find_outbox(struct store_turn *turn, struct arena *a, s
 }
 
 /* A script's new keywords are left out if the mailbox has no room for them (RFC 5232 section 5). */
-static enum store_result keywords_of_target(struct store_turn *turn, struct mailbox *m, const struct append_target *t,
-                                            bool is_filing, uint64_t *mask_r)
+static enum store_result keywords_of_target(struct store_turn *turn, const struct mailbox *m,
+                                            const struct append_target *t, bool is_filing, uint64_t *value_r)
 {
-	const unsigned known = m->keyword_count;
-	enum store_result result = keyword_mask(turn, m, t->keywords, t->keyword_count, true, mask_r);
+	enum store_result result = keywords_from_names(turn, m->id, t->keywords, t->keyword_count, true, value_r);
 
+	if (result == STORE_LIMIT && is_filing)
+		result = keywords_from_names(turn, m->id, t->keywords, t->keyword_count, false, value_r);
 	if (result != STORE_LIMIT || !is_filing)
 		return result;
-	m->keyword_count = known;
-	return keyword_mask(turn, m, t->keywords, t->keyword_count, false, mask_r);
+	*value_r = 0; /* there is no room for their combination */
+	return STORE_OK;
 }
 
 static enum store_result prepare_delivery(struct store_turn *turn, const struct intent_append *in,
@@ -298,7 +300,7 @@ static enum store_result write_appended(struct store_turn *turn, const struct in
 	if (p->e.count == 0) /* it is discarded */
 		p->e.body = p->e.append.structure = BYTES_NONE;
 	give_to_deliveries(p);
-	result = turn_message(turn, &p->e, intent, 0);
+	result = turn_message(turn, &p->e);
 	return result == STORE_OK ? note_seen(turn, p) : result;
 }
 
@@ -356,9 +358,9 @@ enum store_result append_target_result(const struct append_target *t, enum store
 static uint64_t cost_of_target(const struct append_target *t)
 {
 	const struct append_decision *d = t->decision;
-	/* Keywords that are new to the mailbox are an entry of all that it has then. */
 	uint64_t cost = 1024 + attributes_cost(&t->attributes) +
-	                (t->keyword_count > 0 ? KEYWORDS_MAX * KEYWORD_NAME_MAX : 0);
+	                (t->keyword_count > 0 ? KEYWORDS_COST + keywords_cost_of_names(t->keywords, t->keyword_count)
+	                                      : 0);
 
 	for (size_t i = 0; d != NULL && i < d->filing_count; i++)
 		cost += cost_of_target(&d->filings[i]);

@@ -142,7 +142,7 @@ static enum store_result add_bodies(struct store_turn *turn, const struct intent
 		const struct parcel_body *b = &h->bodies[i];
 		const struct entry e = { .type = ENTRY_APPEND, .body = b->bytes, .append.structure = b->structure };
 
-		result = turn_message(turn, &e, intent, i);
+		result = turn_message(turn, &e);
 	}
 	return result;
 }

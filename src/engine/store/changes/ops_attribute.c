@@ -9,6 +9,7 @@
 #include "index_attribute.h"
 #include "index_grants.h"
 #include "intent_row.h"
+#include "keywords.h"
 #include "map.h"
 #include "ops_limit.h"
 #include "ops_mailbox.h"
@@ -297,10 +298,10 @@ static enum store_result run_attribute(struct store_turn *turn, struct intent *i
 	out->uidvalidity = m.uidvalidity;
 	out->modseq = m.highestmodseq;
 	note_last(&r);
-	if (is_of_messages)
-		index_each(turn->txn, m.id, in->uids, in->uid_count, false, each_message, &r);
-	else
+	if (!is_of_messages)
 		r.result = rows_of(&r, 0);
+	else if (!index_each(turn->txn, m.id, in->uids, in->uid_count, false, each_message, &r))
+		r.result = STORE_FAILED;
 	map_fini(&r.last);
 	if (r.result == STORE_OK)
 		r.result = limit_check_growth(turn, m.name, &r.growth);
@@ -374,9 +375,9 @@ enum store_result attributes_gather_own(struct store_turn *turn, mailbox_id_t fr
 
 	index_scan_mailbox_attributes(turn->txn, from, 0, &scan);
 	while (bytes <= RENAMED_BYTES_MAX && index_next_attribute(&scan, &of)) {
-		/* Sieve's data and the account's stamp are the user's, not the mailbox's. */
+		/* Sieve's data and the account's stamp are the user's. Keywords are added with the messages. */
 		if (bytes_equal_str(of.user, SCRIPTS_USER) || bytes_equal_str(of.user, MEMORY_USER) ||
-		    bytes_equal_str(of.user, ACCOUNT_USER))
+		    bytes_equal_str(of.user, ACCOUNT_USER) || bytes_equal_str(of.user, KEYWORDS_USER))
 			continue;
 		bytes += 17 + index_usage_size(of.user, of.name, of.value);
 		if (of.uid == 0)

@@ -7,8 +7,7 @@
 
 struct store_turn;
 
-/* As turn_entry(), for an APPEND whose body is message NUMBER of IN, from 0, or empty. Hashes are added here, and the
- * compressed form takes the body's place where intent_compress() has made one. */
-enum store_result turn_message(struct store_turn *turn, const struct entry *e, const struct intent *in, size_t number);
+/* As turn_entry(), for an APPEND. The hashes of its body are added here. */
+enum store_result turn_message(struct store_turn *turn, const struct entry *e);
 
 #endif

@@ -95,8 +95,7 @@ static bool pick_expunged(struct store_turn *turn, const struct intent_undelete 
 			e->count++;
 		}
 	}
-	index_scan_close(&scan);
-	return !kv_has_failed(turn->txn);
+	return index_scan_end(&scan);
 }
 
 static enum store_result run_undelete(struct store_turn *turn, struct intent *intent, struct arena *a,

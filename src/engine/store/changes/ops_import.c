@@ -6,6 +6,7 @@
 #include "intent_row.h"
 #include "names.h"
 #include "ops_attribute.h"
+#include "ops_keywords.h"
 #include "ops_mailbox.h"
 #include "ops_seen.h"
 #include "store_level.h"
@@ -146,7 +147,8 @@ static enum store_result import_seen(struct importing *w)
 
 	if (result != STORE_OK || range.first > range.last || !seen_is_own(w->turn, w->m.id, w->in->reader))
 		return result;
-	index_each(w->turn->txn, w->m.id, &range, 1, false, note_seen_difference, &d);
+	if (!index_each(w->turn->txn, w->m.id, &range, 1, false, note_seen_difference, &d))
+		return STORE_FAILED;
 	result = seen_begin(w->turn, w->m.id, w->in->reader, w->a);
 	for (int i = 0; result == STORE_OK && i < 2; i++) {
 		struct entry e = {
@@ -217,11 +219,11 @@ static uint64_t cost_of_import(const struct intent *intent)
 		const struct import_message *p = &in->messages[i];
 
 		cost += 1024 + p->body.n + p->body.n / 4096 + p->structure.n + 2 * attributes_cost(&p->attributes);
-		for (size_t k = 0; k < p->keyword_count; k++, keywords++)
-			cost += p->keywords[k].n + 1;
+		cost += 2 * keywords_cost_of_names(p->keywords, p->keyword_count);
+		keywords += p->keyword_count;
 	}
-	/* Each new keyword is an entry that names all. */
-	cost += (keywords < KEYWORDS_MAX ? keywords : KEYWORDS_MAX) * KEYWORDS_MAX * (KEYWORD_NAME_MAX + 8);
+	/* Before STORE_LEVEL_KEYWORD_SETS, each new keyword may be an entry that names all. */
+	cost += (keywords < KEYWORD_BITS ? keywords : KEYWORD_BITS) * KEYWORD_BITS * (KEYWORD_NAME_MAX + 8);
 	return cost + (uint64_t)in->exists * (in->is_complete_list ? 96 : in->how == IMPORT_SEEN ? 8 : 0);
 }
 

@@ -12,7 +12,7 @@ struct importing {
 	const struct intent *intent;
 	const struct intent_import *in; /* of INTENT */
 	struct intent_answer *out;
-	struct mailbox m;     /* as it was before the intent, but for its keywords */
+	struct mailbox m;     /* as it was before the intent */
 	bool is_live;         /* no standby copy */
 	uint32_t last_uid;    /* IMPORT_LAST_UID, as far as the intent has come */
 	struct entry numbers; /* the IMPORT entry that ends a batch */

@@ -7,6 +7,7 @@
 #include "index.h"
 #include "index_attribute.h"
 #include "ops_attribute.h"
+#include "ops_keywords.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
 
@@ -29,8 +30,9 @@ enum store_result import_check_own(struct importing *w, uint32_t last)
 	const struct uid_range others = { w->last_uid + 1, last };
 	uint32_t found = 0;
 
-	if (w->is_live && others.first <= last && others.first < w->m.uidnext)
-		index_each(w->turn->txn, w->m.id, &others, 1, false, note_first_uid, &found);
+	if (w->is_live && others.first <= last && others.first < w->m.uidnext &&
+	    !index_each(w->turn->txn, w->m.id, &others, 1, false, note_first_uid, &found))
+		return STORE_FAILED;
 	return found == 0 ? STORE_OK : import_conflict(w, found, NOT_IMPORTED);
 }
 
@@ -40,25 +42,40 @@ static modseq_t imported_modseq(const struct importing *w, modseq_t modseq)
 	return w->is_live && modseq <= w->m.highestmodseq ? w->m.highestmodseq + 1 : modseq;
 }
 
-/* Keywords that cannot be are joined in *REST_R. */
-static enum store_result import_keywords(struct importing *w, const struct import_message *p, uint64_t *mask_r,
+static void add_left_out_keyword(struct buffer *rest, struct bytes name)
+{
+	buffer_add_u8(rest, ' ');
+	buffer_add(rest, name);
+}
+
+/* Keywords that are invalid or exceed a limit are joined in *REST_R. */
+static enum store_result import_keywords(struct importing *w, const struct import_message *p, uint64_t *value_r,
                                          struct bytes *rest_r)
 {
-	enum store_result result = STORE_OK;
+	struct arena a = { 0 };
+	struct keyword_set set = { 0 };
 	struct buffer rest = { 0 };
+	struct keyword_edit *ed;
+	enum store_result result;
 
-	*mask_r = 0;
-	for (size_t i = 0; result == STORE_OK && i < p->keyword_count; i++) {
-		uint64_t bit;
-
-		result = keyword_mask(w->turn, &w->m, &p->keywords[i], 1, !p->is_expunged, &bit);
-		if (result == STORE_OK) {
-			*mask_r |= bit;
-		} else if (result == STORE_LIMIT || result == STORE_BAD) {
-			buffer_add_u8(&rest, ' ');
-			buffer_add(&rest, p->keywords[i]);
-			result = STORE_OK;
-		}
+	*value_r = 0;
+	*rest_r = BYTES_NONE;
+	if (p->keyword_count == 0)
+		return STORE_OK;
+	ed = keyword_edit_begin(w->turn, w->m.id, &a);
+	for (size_t i = 0; i < p->keyword_count; i++) {
+		if (keyword_edit_try(ed, p->keywords[i], !p->is_expunged, &set) != STORE_OK)
+			add_left_out_keyword(&rest, p->keywords[i]);
+	}
+	*value_r = keyword_edit_value(ed, &set);
+	result = keyword_edit_finish(ed);
+	arena_fini(&a);
+	if (result == STORE_LIMIT) {
+		*value_r = 0;
+		buffer_clear(&rest);
+		for (size_t i = 0; i < p->keyword_count; i++)
+			add_left_out_keyword(&rest, p->keywords[i]);
+		result = STORE_OK;
 	}
 	*rest_r = arena_copy(w->a, bytes_sub(buffer_bytes(&rest), 1, ATTRIBUTE_VALUE_MAX));
 	w->out->at += rest.n > 0;
@@ -93,7 +110,7 @@ static enum store_result import_new(struct importing *w, const struct import_mes
 	attributes_add_new(&e, 0, &p->attributes);
 	if (rest.n > 0)
 		e.given[e.given_count++] = (struct entry_given){ .name = BYTES_LIT(IMPORT_KEYWORDS), .value = rest };
-	result = turn_message(w->turn, &e, w->intent, (size_t)(p - w->in->messages));
+	result = turn_message(w->turn, &e);
 	w->out->message_count += result == STORE_OK;
 	return result;
 }
@@ -219,7 +236,8 @@ static enum store_result import_gap(struct importing *w, struct uid_range gap)
 	while (result == STORE_OK && w->in->is_complete_list && gap.first <= gap.last) {
 		uint32_t uid = 0;
 
-		index_each(w->turn->txn, w->m.id, &gap, 1, false, note_first_uid, &uid);
+		if (!index_each(w->turn->txn, w->m.id, &gap, 1, false, note_first_uid, &uid))
+			return STORE_FAILED;
 		if (uid == 0)
 			break;
 		result = import_expunge(w, uid, w->in->highestmodseq, 0);

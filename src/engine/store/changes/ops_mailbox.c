@@ -10,6 +10,7 @@
 #include "log.h"
 #include "names.h"
 #include "ops_attribute.h"
+#include "ops_keywords.h"
 #include "ops_limit.h"
 #include "ops_message.h"
 #include "ops_quota.h"
@@ -220,7 +221,6 @@ static enum store_result run_rename_inbox(struct store_turn *turn, struct intent
 	enum store_result result = find_mailbox(turn, in->from, &m);
 	struct intent_copy copy = { .uids = &all, .uid_count = 1, .target = in->to };
 	const struct intent *operation = turn->operation;
-	struct fault why;
 
 	if (result != STORE_OK)
 		return result;
@@ -231,11 +231,8 @@ static enum store_result run_rename_inbox(struct store_turn *turn, struct intent
 		result = limit_reached(turn, "the INBOX has too many messages to be renamed", NULL, RENAMED_MOST);
 	if (result == STORE_OK)
 		result = index_check_room(turn->store, m.exists);
-	if (result == STORE_OK) {
-		result = turn_reserve(turn, rename_inbox_cost(in, m.exists), &why);
-		if (result == STORE_NO_SPACE)
-			log_event(LOG_ERROR, "store.index.no_room", LOG_FAULT(&why));
-	}
+	if (result == STORE_OK)
+		result = turn_reserve(turn, rename_inbox_cost(in, m.exists) + keywords_cost_of_mailbox(&m));
 	/* It is done once the messages are there. */
 	if (m.exists > 0)
 		turn->operation = NULL;

@@ -12,78 +12,24 @@
 #include "index_seen.h"
 #include "intent_row.h"
 #include "ops_attribute.h"
+#include "ops_keywords.h"
 #include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_quota.h"
 #include "ops_seen.h"
 #include "store_room.h"
 
-void uid_list_add(struct uid_list *l, uint32_t uid)
+void uid_list_begin_range(struct uid_list *l, uint32_t uid)
 {
-	l->uids++;
-	if (l->count > 0 && l->at[l->count - 1].last + 1 == uid) {
-		l->at[l->count - 1].last = uid;
-		return;
-	}
 	l->at = arena_grow(l->a, l->at, l->count, &l->cap, sizeof(*l->at));
 	l->at[l->count++] = (struct uid_range){ uid, uid };
-}
-
-static bool is_good_keyword(struct bytes k)
-{
-	if (k.n == 0 || k.n > KEYWORD_NAME_MAX || k.p[0] == '\\')
-		return false;
-	for (size_t i = 0; i < k.n; i++) {
-		if (k.p[i] <= ' ' || k.p[i] >= 0x7f || strchr("(){%*\"\\]", k.p[i]) != NULL)
-			return false;
-	}
-	return true;
-}
-
-static int keyword_bit(const struct mailbox *m, struct bytes k)
-{
-	for (unsigned i = 0; i < m->keyword_count; i++) {
-		if (bytes_equal_nocase(m->keywords[i], k))
-			return (int)i;
-	}
-	return -1;
-}
-
-enum store_result keyword_mask(struct store_turn *turn, struct mailbox *m, const struct bytes *keywords, size_t count,
-                               bool create, uint64_t *mask_r)
-{
-	struct entry e = { .type = ENTRY_KEYWORDS, .mailbox = m->id };
-	unsigned known = m->keyword_count;
-
-	*mask_r = 0;
-	for (size_t i = 0; i < count; i++) {
-		int bit = keyword_bit(m, keywords[i]);
-
-		if (!is_good_keyword(keywords[i]))
-			return STORE_BAD;
-		if (bit < 0 && !create)
-			continue;
-		if (bit < 0) {
-			if (m->keyword_count >= turn->keywords_max)
-				return limit_reached(turn, "the mailbox has too many keywords", "imap_max_keywords",
-				                     turn->keywords_max);
-			bit = (int)m->keyword_count;
-			m->keywords[m->keyword_count++] = keywords[i];
-		}
-		*mask_r |= (uint64_t)1 << bit;
-	}
-	if (m->keyword_count == known)
-		return STORE_OK;
-	e.keywords = m->keywords;
-	e.count = m->keyword_count;
-	return turn_entry(turn, &e);
 }
 
 /* STORE. */
 
 struct store_op {
 	const struct intent_store *in;
-	uint64_t mask;
+	struct keyword_store keywords;
 	struct entry e;
 	struct arena *a;
 	size_t cap;
@@ -99,11 +45,15 @@ static bool change_flags(void *arg, const struct message *common)
 	struct store_op *op = arg;
 	uint32_t flags = op->in->flags & IMAP_FLAGS_ALL;
 	struct entry_flag f = { .uid = common->uid };
-	struct message as_read = *common;
-	const struct message *msg = &as_read;
+	struct message as_read;
+	const struct message *msg = common;
 	bool is_seen_other;
 
-	seen_look(&op->reader, &as_read);
+	if (op->is_own) {
+		as_read = *common;
+		seen_look(&op->reader, &as_read);
+		msg = &as_read;
+	}
 	if (op->in->is_conditional && msg->modseq > op->in->unchanged_since) {
 		uid_list_add(&op->refused, msg->uid);
 		return true;
@@ -111,17 +61,15 @@ static bool change_flags(void *arg, const struct message *common)
 	switch (op->in->how) {
 	case INTENT_FLAGS_REPLACE:
 		f.flags = (uint8_t)((flags & ~op->in->kept_flags) | (msg->flags & op->in->kept_flags));
-		f.keywords = op->in->keeps_keywords ? msg->keywords : op->mask;
 		break;
 	case INTENT_FLAGS_ADD:
 		f.flags = (uint8_t)(msg->flags | flags);
-		f.keywords = msg->keywords | op->mask;
 		break;
 	case INTENT_FLAGS_TAKE:
 		f.flags = (uint8_t)(msg->flags & ~flags);
-		f.keywords = msg->keywords & ~op->mask;
 		break;
 	}
+	f.keywords = keyword_store_apply(&op->keywords, msg->keywords);
 	is_seen_other = ((f.flags ^ msg->flags) & IMAP_FLAG_SEEN) != 0;
 	if (op->is_own) {
 		if (is_seen_other)
@@ -147,6 +95,8 @@ static enum store_result write_change(struct store_turn *turn, struct store_op *
 	const struct intent_store *in = op->in;
 	enum store_result result = STORE_OK;
 
+	op->e.flags.is_short = store_format_level(turn->store) >= STORE_LEVEL_MESSAGE_BLOCKS &&
+	                       op->e.count <= FLAG_LIST_SHORT_MAX;
 	if (op->seen.count > 0) {
 		op->e.type = ENTRY_SEEN;
 		op->e.flags.reader = in->reader;
@@ -170,20 +120,27 @@ static enum store_result run_store(struct store_turn *turn, struct intent *inten
 		               .seen = { .a = a },
 		               .e = { .type = ENTRY_FLAGS, .mailbox = in->mailbox } };
 	struct mailbox m;
+	bool is_intact;
 	enum store_result result = result_of_kv(index_mailbox(turn->txn, in->mailbox, &m));
 
 	out->mailbox = in->mailbox;
 	if (result == STORE_OK)
-		result = keyword_mask(turn, &m, in->keywords, in->keyword_count, in->how != INTENT_FLAGS_TAKE,
-		                      &op.mask);
+		result = keyword_store_begin(turn, in, a, &op.keywords);
 	op.is_own = seen_is_own(turn, in->mailbox, in->reader);
 	if (result == STORE_OK)
 		result = result_of_kv(
 			seen_open(turn->txn, in->mailbox, op.is_own ? in->reader : BYTES_NONE, &op.reader));
 	if (result != STORE_OK)
 		return result;
-	index_each(turn->txn, in->mailbox, in->uids, in->uid_count, false, change_flags, &op);
+	/* Growing a long list step by step would touch twice the memory. */
+	op.cap = intent_count_uids(in->uids, in->uid_count);
+	op.cap = op.cap < m.exists ? op.cap : m.exists;
+	op.e.flags.changes = arena_alloc(a, op.cap * sizeof(*op.e.flags.changes));
+	is_intact = index_each(turn->txn, in->mailbox, in->uids, in->uid_count, false, change_flags, &op);
 	seen_close(&op.reader);
+	result = is_intact ? keyword_store_finish(&op.keywords) : STORE_FAILED;
+	if (result != STORE_OK)
+		return result;
 	out->uidvalidity = m.uidvalidity;
 	out->modseq = m.highestmodseq;
 	out->new_uids = op.refused.at;
@@ -235,8 +192,9 @@ static enum store_result run_expunge(struct store_turn *turn, struct intent *int
 	out->mailbox = in->mailbox;
 	out->uidvalidity = m.uidvalidity;
 	out->modseq = m.highestmodseq;
-	if (!in->only_deleted || m.deleted > 0)
-		index_each(turn->txn, in->mailbox, in->uids, in->uid_count, in->is_all, pick_message, &p);
+	if ((!in->only_deleted || m.deleted > 0) &&
+	    !index_each(turn->txn, in->mailbox, in->uids, in->uid_count, in->is_all, pick_message, &p))
+		return STORE_FAILED;
 	if (p.count == 0)
 		return STORE_OK;
 	most = index_most_at_once(turn->store, p.count);
@@ -261,32 +219,6 @@ static enum store_result run_expunge(struct store_turn *turn, struct intent *int
 }
 
 /* COPY and MOVE. */
-
-/* KEYWORDS of FROM's numbering in TO's; what TO lacks is collected in MISSING. */
-static uint64_t translate(const struct mailbox *from, const struct mailbox *to, uint64_t mask, struct bytes *missing,
-                          size_t *missing_count)
-{
-	uint64_t result = 0;
-
-	for (unsigned i = 0; i < from->keyword_count; i++) {
-		int bit;
-
-		if ((mask >> i & 1) == 0)
-			continue;
-		bit = keyword_bit(to, from->keywords[i]);
-		if (bit >= 0)
-			result |= (uint64_t)1 << bit;
-		else if (missing != NULL)
-			missing[(*missing_count)++] = from->keywords[i];
-	}
-	return result;
-}
-
-void keep_keywords(struct mailbox *m, struct arena *a)
-{
-	for (unsigned i = 0; i < m->keyword_count; i++)
-		m->keywords[i] = arena_copy(a, m->keywords[i]);
-}
 
 /* One entry has them all, and their attributes. */
 #define COPY_ROW 37
@@ -332,10 +264,9 @@ enum store_result copy_messages(struct store_turn *turn, const struct intent_cop
 	struct entry e = { .type = ENTRY_COPY, .time = clock_wall_s() };
 	struct pick p = { .a = a };
 	struct uid_list sources = { .a = a }, made = { .a = a }, seen = { .a = a };
-	struct bytes missing[KEYWORDS_MAX], source;
-	size_t missing_count = 0;
+	struct bytes source;
 	struct mailbox from, to;
-	uint64_t all = 0, bytes = 0, attributes_most, ignored;
+	uint64_t bytes = 0, attributes_most;
 	enum store_result result = result_of_kv(index_mailbox(turn->txn, in->mailbox, &from));
 
 	if (result != STORE_OK)
@@ -345,9 +276,8 @@ enum store_result copy_messages(struct store_turn *turn, const struct intent_cop
 	if (result != STORE_OK)
 		return result;
 	source = arena_copy(a, from.name);
-	keep_keywords(&from, a);
-	keep_keywords(&to, a);
-	index_each(turn->txn, in->mailbox, in->uids, in->uid_count, false, pick_message, &p);
+	if (!index_each(turn->txn, in->mailbox, in->uids, in->uid_count, false, pick_message, &p))
+		return STORE_FAILED;
 	out->mailbox = to.id;
 	out->uidvalidity = to.uidvalidity;
 	if (p.count == 0 || p.count < in->least)
@@ -363,14 +293,12 @@ enum store_result copy_messages(struct store_turn *turn, const struct intent_cop
 		p.at[i].flags &= ~in->withheld;
 		if (in->withholds_keywords)
 			p.at[i].keywords = 0;
-		all |= p.at[i].keywords;
 		bytes += p.at[i].size;
 	}
 	result = check_quota_of_move(turn, is_move ? from.name : BYTES_NONE, in->target, bytes, p.count, false);
 	if (result != STORE_OK)
 		return result;
-	(void)translate(&from, &to, all, missing, &missing_count);
-	result = keyword_mask(turn, &to, missing, missing_count, true, &ignored);
+	result = keywords_translate(turn, from.id, to.id, p.at, p.count, is_whole);
 	if (result != STORE_OK)
 		return result;
 	e.mailbox = to.id;
@@ -380,13 +308,8 @@ enum store_result copy_messages(struct store_turn *turn, const struct intent_cop
 	for (size_t i = 0; i < p.count; i++) {
 		const struct message *m = &p.at[i];
 
-		e.copy.copies[i] = (struct entry_copy){ m->uid,
-			                                to.uidnext + (uint32_t)i,
-			                                m->body,
-			                                m->size,
-			                                m->internaldate,
-			                                (uint8_t)m->flags,
-			                                translate(&from, &to, m->keywords, NULL, NULL) };
+		e.copy.copies[i] = (struct entry_copy){ m->uid,          to.uidnext + (uint32_t)i, m->body,    m->size,
+			                                m->internaldate, (uint8_t)m->flags,        m->keywords };
 		uid_list_add(&sources, m->uid);
 		uid_list_add(&made, e.copy.copies[i].uid);
 	}
@@ -425,7 +348,8 @@ static enum store_result run_copy(struct store_turn *turn, struct intent *in, st
 
 static uint64_t cost_of_store(const struct intent *in)
 {
-	return intent_count_uids(in->store.uids, in->store.uid_count) * 13 + KEYWORDS_MAX * KEYWORD_NAME_MAX;
+	return intent_count_uids(in->store.uids, in->store.uid_count) * 16 + KEYWORDS_COST +
+	       keywords_cost_of_names(in->store.keywords, in->store.keyword_count);
 }
 
 static uint64_t cost_of_expunge(const struct intent *in)
@@ -438,8 +362,8 @@ static uint64_t cost_of_expunge(const struct intent *in)
 
 static uint64_t cost_of_copy(const struct intent *in)
 {
-	return intent_count_uids(in->copy.uids, in->copy.uid_count) * (COPY_ROW + 256) +
-	       KEYWORDS_MAX * KEYWORD_NAME_MAX + COPIED_ATTRIBUTES(0);
+	return intent_count_uids(in->copy.uids, in->copy.uid_count) * (COPY_ROW + 256) + KEYWORDS_COST +
+	       COPIED_ATTRIBUTES(0);
 }
 
 static void subjects_of_store(struct intent *in, const struct subject_sink *to)

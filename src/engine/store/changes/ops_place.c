@@ -7,6 +7,7 @@
 #include "intent_row.h"
 #include "ops_attribute.h"
 #include "ops_body.h"
+#include "ops_keywords.h"
 #include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
@@ -22,13 +23,13 @@
 
 static uint64_t place_cost(const struct intent_place *in)
 {
-	uint64_t cost = KEYWORDS_MAX * KEYWORD_NAME_MAX + 1024;
+	uint64_t cost = KEYWORDS_COST + 1024;
 
 	for (size_t i = 0; i < in->count; i++) {
 		const struct place_message *m = &in->messages[i];
 
 		cost += m->body.n + m->structure.n + m->body.n / ENTRY_BLOCK * 8 + 8 + MESSAGE_REST +
-		        attributes_cost(&m->attributes);
+		        attributes_cost(&m->attributes) + keywords_cost_of_names(m->keywords, m->keyword_count);
 	}
 	return cost;
 }
@@ -98,26 +99,19 @@ static enum store_result check_place(struct store_turn *turn, const struct inten
 	return result == STORE_OK ? check_room(turn, in, from, &old) : result;
 }
 
-/* All keywords become the mailbox's at once, before anything else is made. */
-static enum store_result take_keywords(struct store_turn *turn, const struct intent_place *in, struct mailbox *to,
-                                       struct arena *a)
+/* Find the value of each message's keywords, before any other entry is made. */
+static enum store_result find_placed_keywords(struct store_turn *turn, const struct intent_place *in, mailbox_id_t to,
+                                              struct arena *a, uint64_t *values)
 {
-	size_t count = 0;
-	struct bytes *all;
-	uint64_t mask;
+	struct keyword_edit *ed = keyword_edit_begin(turn, to, a);
 
-	for (size_t i = 0; i < in->count; i++)
-		count += in->messages[i].keyword_count;
-	if (count == 0)
-		return STORE_OK;
-	all = arena_array(a, count, sizeof(*all));
-	count = 0;
 	for (size_t i = 0; i < in->count; i++) {
-		for (size_t k = 0; k < in->messages[i].keyword_count; k++)
-			all[count++] = in->messages[i].keywords[k];
+		struct keyword_set set = { 0 };
+
+		keyword_edit_add(ed, in->messages[i].keywords, in->messages[i].keyword_count, true, &set);
+		values[i] = keyword_edit_value(ed, &set);
 	}
-	keep_keywords(to, a);
-	return keyword_mask(turn, to, all, count, true, &mask);
+	return keyword_edit_finish(ed);
 }
 
 /* Half of an intent cannot be taken back: there was room for all of it. */
@@ -160,11 +154,12 @@ static enum store_result run_place(struct store_turn *turn, struct intent *inten
 	struct entry e = { .type = ENTRY_PLACE, .time = clock_wall_s(), .count = in->count };
 	struct mailbox to, from;
 	struct uid_list seen = { .a = a };
+	uint64_t *keywords = arena_array(a, in->count, sizeof(*keywords));
 	uint32_t common_flags = IMAP_FLAGS_ALL;
 	enum store_result result = check_place(turn, in, a, out, &to, &from);
 
 	if (result == STORE_OK)
-		result = take_keywords(turn, in, &to, a);
+		result = find_placed_keywords(turn, in, to.id, a, keywords);
 	if (result == STORE_OK)
 		result = find_seen(turn, in, &to, &seen);
 	if (result != STORE_OK)
@@ -180,11 +175,8 @@ static enum store_result run_place(struct store_turn *turn, struct intent *inten
 		const struct entry waiting = { .type = ENTRY_APPEND,
 			                       .body = m->body,
 			                       .append.structure = m->structure };
-		uint64_t mask;
 
-		result = keyword_mask(turn, &to, m->keywords, m->keyword_count, false, &mask);
-		if (result == STORE_OK)
-			result = turn_message(turn, &waiting, intent, i);
+		result = turn_message(turn, &waiting);
 		if (result != STORE_OK)
 			return whole(result);
 		e.copy.copies[i] = (struct entry_copy){ .uid = to.uidnext + (uint32_t)i,
@@ -192,7 +184,7 @@ static enum store_result run_place(struct store_turn *turn, struct intent *inten
 			                                .size = (uint32_t)m->body.n,
 			                                .internaldate = m->internaldate,
 			                                .flags = (uint8_t)(m->flags & common_flags),
-			                                .keywords = mask };
+			                                .keywords = keywords[i] };
 	}
 	if (in->source != 0) {
 		e.copy.source = in->source;

@@ -9,9 +9,11 @@
 #include "imap_flags.h"
 #include "index.h"
 #include "index_attribute.h"
+#include "index_keywords.h"
 #include "index_quota.h"
 #include "intent_row.h"
 #include "names.h"
+#include "ops_keywords.h"
 #include "ops_mailbox.h"
 #include "quota.h"
 
@@ -47,8 +49,6 @@ static enum store_result find_target(struct store_turn *turn, const struct salva
 	if (r == KV_OK) {
 		m_r->name = arena_copy(a, m_r->name);
 		m_r->acl = arena_copy(a, m_r->acl);
-		for (unsigned i = 0; i < m_r->keyword_count; i++)
-			m_r->keywords[i] = arena_copy(a, m_r->keywords[i]);
 	}
 	return result_of_kv(r);
 }
@@ -164,9 +164,11 @@ static enum store_result do_flags(struct store_turn *turn, const struct intent_s
 {
 	const struct salvage_item *item = in->item;
 	const struct uid_range uid = { item->uid, item->uid };
-	struct bytes *words = arena_array(a, KEYWORDS_MAX + item->keyword_count, sizeof(*words));
+	struct bytes *words = arena_array(a, KEYWORD_SLOTS + item->keyword_count, sizeof(*words));
 	struct intent_store want = { .uids = &uid, .uid_count = 1, .how = INTENT_FLAGS_REPLACE, .keywords = words };
 	struct intent_answer stored = { 0 };
+	struct keyword_walk walk;
+	struct bytes name;
 	struct message msg;
 	struct mailbox m;
 	bool was_made, is_so;
@@ -181,13 +183,11 @@ static enum store_result do_flags(struct store_turn *turn, const struct intent_s
 	want.mailbox = m.id;
 	want.flags = (msg.flags | item->flags) & ~(uint32_t)item->taken_flags;
 	is_so = want.flags == msg.flags;
-	for (unsigned i = 0; i < m.keyword_count; i++) {
-		if ((msg.keywords >> i & 1) == 0)
-			continue;
-		if (has_word(item->taken_keywords, item->taken_count, m.keywords[i]))
+	for (keyword_walk_begin(index_keywords(turn->txn, &m), msg.keywords, &walk); keyword_walk_next(&walk, &name);) {
+		if (has_word(item->taken_keywords, item->taken_count, name))
 			is_so = false;
 		else
-			words[want.keyword_count++] = m.keywords[i];
+			words[want.keyword_count++] = arena_copy(a, name);
 	}
 	for (size_t i = 0; i < item->keyword_count; i++) {
 		if (has_word(words, want.keyword_count, item->keywords[i]))
@@ -534,8 +534,8 @@ static uint64_t cost_of_salvage(const struct intent *in)
 {
 	const struct salvage_item *item = in->salvage.item;
 
-	return item->body.n + item->body.n / ENTRY_BLOCK * 8 + item->structure.n + item->acl.n + 4096 +
-	       KEYWORDS_MAX * KEYWORD_NAME_MAX;
+	return item->body.n + item->body.n / ENTRY_BLOCK * 8 + item->structure.n + item->acl.n + 4096 + KEYWORDS_COST +
+	       keywords_cost_of_names(item->keywords, item->keyword_count);
 }
 
 static void effects_of_salvage(const struct intent *in, const struct intent_answer *answer,

@@ -5,7 +5,6 @@
 #include "imap_flags.h"
 #include "index.h"
 #include "index_seen.h"
-#include "log.h"
 #include "names.h"
 #include "ops_mailbox.h"
 
@@ -38,14 +37,12 @@ static enum store_result write_beginning(struct store_turn *turn, mailbox_id_t m
 	struct gathering g = { r, { .a = a } };
 	struct entry e = { .type = ENTRY_SEEN, .mailbox = mailbox, .flags.reader = user, .flags.is_seen = true };
 	enum store_result result;
-	struct fault why;
 
-	index_each(turn->txn, mailbox, NULL, 0, true, gather_seen, &g);
+	if (!index_each(turn->txn, mailbox, NULL, 0, true, gather_seen, &g))
+		return STORE_FAILED;
 	e.flags.seen = (struct entry_seen){ g.seen.at, g.seen.count };
 	/* Nobody could know how much this is. */
-	result = turn_reserve(turn, 4096 + 8 * (uint64_t)g.seen.count, &why);
-	if (result != STORE_OK)
-		log_event(LOG_ERROR, "store.index.no_room", LOG_FAULT(&why));
+	result = turn_reserve(turn, 4096 + 8 * (uint64_t)g.seen.count);
 	return result == STORE_OK ? turn_entry(turn, &e) : result;
 }
 

@@ -12,6 +12,7 @@
 #include "index_operation.h"
 #include "intent_answer.h"
 #include "intent_row.h"
+#include "keywords.h"
 #include "log.h"
 #include "ops_limit.h"
 #include "store_core.h"
@@ -25,7 +26,7 @@ void store_turns_init(struct store *s, const struct store_options *o)
 {
 	s->turn = must_calloc(1, sizeof(*s->turn));
 	s->turn->store = s;
-	s->turn->keywords_max = o->keywords_max == 0 ? KEYWORDS_MAX : o->keywords_max;
+	s->turn->keywords_max = o->keywords_max == 0 ? KEYWORDS_DEFAULT_LIMIT : o->keywords_max;
 	s->turn->expunge_delay = o->expunge_delay;
 }
 
@@ -35,9 +36,20 @@ void store_turns_fini(struct store *s)
 	s->turn = NULL;
 }
 
-enum store_result turn_reserve(struct store_turn *turn, uint64_t bytes, struct fault *why)
+bool store_turn_has_room(const struct store *s, uint64_t bytes)
 {
-	return journal_reserve(&turn->store->journal, bytes, false, why);
+	return !journal_must_flush(&s->journal, bytes);
+}
+
+enum store_result turn_reserve(struct store_turn *turn, uint64_t bytes)
+{
+	struct fault why;
+	const enum store_result result = journal_reserve(&turn->store->journal, bytes, false, &why);
+
+	turn->needs_segment = result == STORE_NO_SPACE && !store_turn_has_room(turn->store, bytes);
+	if (result != STORE_OK && (turn->has_effect || !turn->needs_segment))
+		log_event(LOG_ERROR, "store.index.no_room", LOG_FAULT(&why));
+	return result;
 }
 
 enum store_result store_reserve_space(struct store *s, uint64_t bytes, enum intent_need need, struct fault *why)
@@ -73,7 +85,7 @@ bool store_turn_is_full(const struct store *s)
 
 enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault *why)
 {
-	assert(!s->turn->is_open);
+	assert(!s->has_open_turn);
 	if (s->is_failed) {
 		*why = s->failure;
 		return STORE_FAILED;
@@ -102,7 +114,7 @@ enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault 
 			return STORE_FAILED;
 		}
 	}
-	s->turn->is_open = true;
+	s->has_open_turn = true;
 	s->turn->epoch = epoch;
 	s->turn->first = s->journal.last + 1;
 	s->turn->count = 0;
@@ -157,6 +169,7 @@ enum store_result turn_entry(struct store_turn *turn, struct entry *e)
 	buffer_fini(&head);
 	if (result == STORE_OK) {
 		s->turn->count++;
+		s->turn->has_effect |= e->type != ENTRY_KEYWORDS && e->type != ENTRY_KEYWORD_ROWS;
 		/* A message each; and two modseqs, where a message comes and one goes. */
 		s->turn->numbers += e->count + 2;
 		if (!apply_entry(s->turn->txn, e, &s->turn->changes, NULL))
@@ -196,12 +209,16 @@ void store_turn_add(struct store *s, struct intent *in, struct arena *a, struct 
 	if (in->operation.number != 0 && was_decided(s, in, a, answer_r))
 		return;
 	s->turn->operation = in->operation.number != 0 && store_format_level(s) >= STORE_LEVEL_OPERATIONS ? in : NULL;
+	s->turn->intent = in;
 	s->turn->answer = answer_r;
 	s->turn->event = in->event.cause != EVENT_NONE && store_format_level(s) >= STORE_LEVEL_EVENTS ? &in->event
 	                                                                                              : NULL;
 	s->turn->limits = in->limits;
 	s->turn->limit_hit = (struct limit_hit){ 0 };
+	s->turn->has_effect = s->turn->needs_segment = false;
 	answer_r->result = intent_run(s->turn, in, a, answer_r);
+	answer_r->needs_next_turn = answer_r->result == STORE_NO_SPACE && s->turn->needs_segment &&
+	                            !s->turn->has_effect;
 	answer_r->limit = s->turn->limit_hit;
 	s->turn->operation = NULL;
 	s->turn->event = NULL;
@@ -229,7 +246,7 @@ bool store_flush_begin(struct store *s)
 {
 	if (s->is_failed || !journal_flush_begin(&s->journal))
 		return false;
-	s->turn->is_flushed = s->turn->is_open;
+	s->turn->is_flushed = s->has_open_turn;
 	return true;
 }
 
@@ -252,7 +269,7 @@ bool store_flush_done(struct store *s, struct fault *why)
 {
 	struct journal *j = &s->journal;
 
-	if (s->turn->is_open && s->turn->is_flushed && !j->is_failed) {
+	if (s->has_open_turn && s->turn->is_flushed && !j->is_failed) {
 		s->turn->entries = must_calloc(s->turn->count, sizeof(*s->turn->entries));
 		memcpy(s->turn->entries, j->flushing.entries, s->turn->count * sizeof(*s->turn->entries));
 		s->turn->arena = j->flushing.arena;
@@ -267,7 +284,10 @@ bool store_flush_done(struct store *s, struct fault *why)
 
 static void turn_over(struct store *s)
 {
-	s->turn->is_open = false;
+	s->has_open_turn = false;
+	if (s->turn->crowded_mailbox != 0)
+		s->turn->crowded_before = s->turn->crowded_mailbox;
+	s->turn->crowded_mailbox = 0;
 	free(s->turn->entries);
 	s->turn->entries = NULL;
 	arena_fini(&s->turn->arena);
@@ -278,7 +298,7 @@ enum store_result store_turn_commit(struct store *s, lsn_t lsn, struct store_cha
 {
 	lsn_t last = s->turn->first + s->turn->count - 1;
 
-	assert(s->turn->is_open && lsn >= last && last <= s->journal.durable);
+	assert(s->has_open_turn && lsn >= last && last <= s->journal.durable);
 	if (s->turn->count == 0 && store_applied_lsn(s) == last) {
 		kv_end(&s->turn->txn);
 	} else if (!kv_commit(&s->turn->txn, why)) {
@@ -289,17 +309,27 @@ enum store_result store_turn_commit(struct store *s, lsn_t lsn, struct store_cha
 	atomic_store(&s->applied, last);
 	store_level_reached(s);
 	s->freed += s->turn->changes.freed;
+	store_note_changes(s, &s->turn->changes);
 	if (changes_r != NULL) {
 		*changes_r = s->turn->changes;
 		s->turn->changes = (struct store_changes){ 0 };
 	}
 	turn_over(s);
+	store_tidy_step(s);
 	return STORE_OK;
+}
+
+mailbox_id_t store_take_crowded_mailbox(struct store *s)
+{
+	const mailbox_id_t id = s->turn->crowded_before;
+
+	s->turn->crowded_before = 0;
+	return id;
 }
 
 void store_turn_abort(struct store *s)
 {
-	assert(s->turn->is_open);
+	assert(s->has_open_turn);
 	kv_end(&s->turn->txn);
 	if (!s->turn->is_flushed)
 		journal_drop_pending(&s->journal);

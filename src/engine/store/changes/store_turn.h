@@ -23,6 +23,8 @@ enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault 
  * lists in it live in A. IN and what it points to stay until the turn ends. Nothing changes unless the result is OK. On
  * FAILED (logged) the turn is good only for store_turn_abort(). */
 void store_turn_add(struct store *s, struct intent *in, struct arena *a, struct intent_answer *answer_r);
+/* Whether an intent that costs BYTES may still be added. Earlier ones may have used more than was reserved for them. */
+bool store_turn_has_room(const struct store *s, uint64_t bytes);
 /* The turn's entries in LSN order, for the followers: the bytes of entry I are HEAD then BODY. Lent until the turn
  * ends. */
 const struct store_entry *store_turn_entries(const struct store *s, size_t *count_r);
@@ -39,6 +41,9 @@ void store_turn_abort(struct store *s);
 
 /* Whether anything that is kept was expunged before BEFORE, for INTENT_RECLAIM. Any thread. */
 bool store_has_reclaimable(struct store *s, int64_t before);
+/* The mailbox whose keywords were last changed close to a limit, or 0. It is returned once, when views see the change.
+ */
+mailbox_id_t store_take_crowded_mailbox(struct store *s);
 
 /* ---- flushing ---- */
 

@@ -11,7 +11,6 @@ struct store_turn {
 	uint64_t expunge_delay;
 	const struct store_quotas *quotas; /* NULL: there is only this partition */
 
-	bool is_open;
 	struct kv_txn *txn;
 	epoch_t epoch;
 	lsn_t first;
@@ -21,6 +20,12 @@ struct store_turn {
 	struct store_entry *entries; /* a copy of the rows, as long as the turn */
 	struct arena arena;          /* heads and rows */
 	struct store_changes changes;
+
+	mailbox_id_t crowded_mailbox; /* for store_take_crowded_mailbox(): of this turn */
+	mailbox_id_t crowded_before;  /* of the turns that are over */
+	const struct intent *intent;  /* the current one, as it was submitted */
+	bool has_effect;              /* it has made an entry that cannot be made again */
+	bool needs_segment;           /* turn_reserve() has refused it because the segment is full */
 
 	/* The intent at hand, until one of its entries carries its id and ANSWER; NULL: none has to. */
 	const struct intent *operation;
@@ -34,9 +39,9 @@ struct store_turn {
 
 /* Journal and apply E; its lsn, epoch and committed are filled in. */
 enum store_result turn_entry(struct store_turn *turn, struct entry *e);
-/* Reserve BYTES more of journal, for an intent that finds out in the turn how much it needs. OK; NO_SPACE or FAILED
- * with WHY. */
-enum store_result turn_reserve(struct store_turn *turn, uint64_t bytes, struct fault *why);
+/* Reserve BYTES more of journal, for an intent that finds out in the turn how much it needs. OK, NO_SPACE or FAILED. A
+ * failure is logged, unless it only requires the next turn (answer.needs_next_turn). */
+enum store_result turn_reserve(struct store_turn *turn, uint64_t bytes);
 
 /* ops_expunged.c: whether INTENT_RECLAIM would find anything in T. */
 bool turn_has_reclaimable(struct kv_txn *t, int64_t before);

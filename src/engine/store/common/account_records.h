@@ -7,6 +7,8 @@
 #define REGISTRY_USER "-account-registry" /* of the server: a record's key -> its line (registry_batch.h) */
 #define ACCOUNT_STAMP "stamp"             /* ACCOUNT_USER's attribute of an INBOX: "ID GENERATION" */
 #define ACCOUNT_MARK "changes"            /* ACCOUNT_USER's attribute of a partition: "applied=NUMBER ..." */
+#define ERASURE_REQUEST "erase"           /* ACCOUNT_USER's attribute of a partition: a number that each purge raises */
+#define ERASURE_NOTE "purging" /* the same: a purge has deleted mailboxes, and has not raised that number yet */
 
 /* The name of a quarantined mailbox begins like this. names_is_moving() is true of it, so views leave it out. */
 #define QUARANTINE_PREFIX "MOVING.*"

@@ -12,9 +12,6 @@
 #include "liveness.h"
 #include "store_types.h"
 
-/* What the entry's head and the index hold more for a compressed body, beside the ends of its frames. */
-#define BOOKKEEPING_BYTES 16
-
 struct zstd_contexts {
 	ZSTD_CCtx *compress;
 	ZSTD_DCtx *decompress;
@@ -53,7 +50,7 @@ static struct zstd_contexts *contexts_of_thread(void)
 	return c;
 }
 
-static bool add_frame(struct buffer *to, struct bytes block, int level)
+bool body_add_frame(struct buffer *to, struct bytes block, int level)
 {
 	const size_t most = ZSTD_compressBound(block.n);
 	const size_t n = ZSTD_compressCCtx(contexts_of_thread()->compress, buffer_reserve(to, most), most, block.p,
@@ -64,28 +61,6 @@ static bool add_frame(struct buffer *to, struct bytes block, int level)
 		return false;
 	to->n += n;
 	return true;
-}
-
-struct compressed_body body_compress(struct bytes message, int level, struct arena *a)
-{
-	const size_t most = message.n - message.n / 8;
-	struct buffer frames = { 0 }, ends = { 0 };
-	struct compressed_body made = { 0 };
-	bool pays = message.n > 0 && message.n <= ENTRY_BODY_MAX;
-
-	for (struct bytes rest = message; pays && rest.n > 0; rest = bytes_from(rest, ENTRY_BLOCK)) {
-		pays = add_frame(&frames, bytes_sub(rest, 0, ENTRY_BLOCK), level);
-		buffer_add_u32le(&ends, (uint32_t)frames.n);
-		pays = pays && frames.n + ends.n + BOOKKEEPING_BYTES <= most;
-	}
-	if (pays) {
-		made = (struct compressed_body){ buffer_bytes(&frames), arena_copy(a, buffer_bytes(&ends)) };
-		arena_on_free(a, free, frames.p);
-	} else {
-		buffer_fini(&frames);
-	}
-	buffer_fini(&ends);
-	return made;
 }
 
 bool body_decompress(struct bytes frames, size_t size, struct buffer *to)

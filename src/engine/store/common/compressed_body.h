@@ -1,18 +1,13 @@
-/* compressed_body.h - a message as zstd frames, one for each ENTRY_BLOCK of it, so that a part can be read without the
- * rest (docs/internals/formats.md, "Entries"). Any thread. */
+/* compressed_body.h - zstd frames: the blocks of packs and checkpoints, and the bodies that versions at format levels 5
+ * and 6 compressed in the journal, with one frame for each ENTRY_BLOCK (docs/internals/formats.md, "Entries"). Any
+ * thread. */
 #ifndef ROOST_STORE_ENTRIES_COMPRESSED_BODY_H
 #define ROOST_STORE_ENTRIES_COMPRESSED_BODY_H
 
-#include "arena.h"
 #include "buffer.h"
 
-struct compressed_body {
-	struct bytes frames; /* empty: the message is stored as it is */
-	struct bytes ends;   /* u32 each: where that frame ends in FRAMES */
-};
-
-/* MESSAGE at zstd's LEVEL, in A. Empty where that saves less than an eighth: not worth the time of each reading. */
-struct compressed_body body_compress(struct bytes message, int level, struct arena *a);
+/* Append BLOCK to TO as one frame. False: zstd has failed; TO is unchanged. */
+bool body_add_frame(struct buffer *to, struct bytes block, int level);
 /* Append to TO the SIZE bytes that FRAMES hold. False: they are malformed or hold another number; TO is unchanged.
  * Frames have no checksum, so the caller compares hashes. */
 bool body_decompress(struct bytes frames, size_t size, struct buffer *to);

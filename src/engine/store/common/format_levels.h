@@ -33,8 +33,14 @@
 #define STORE_LEVEL_FOLDER_SCRIPTS 6    /* the mail of a folder script's failed job is returned to that folder */
 #define STORE_LEVEL_OUTBOX_MAILBOXIDS 6 /* jobs of the outbox name mailboxes by MAILBOXID */
 
+#define STORE_LEVEL_PACKS 7                  /* old messages leave the journal, and structures leave the index */
+#define STORE_LEVEL_MESSAGE_BLOCKS 7         /* a row of the index has the records of many messages */
+#define STORE_LEVEL_KEYWORD_SETS 7           /* a mailbox has more than 64 keywords, and unused ones are freed */
+#define STORE_LEVEL_ERASURE 7                /* a purge is journaled as a request to erase */
+#define STORE_LEVEL_COMPRESSED_CHECKPOINTS 7 /* the blocks of checkpoints are compressed */
+
 /* The highest level that this program reads and writes. */
-#define STORE_FORMAT_LEVEL 6
+#define STORE_FORMAT_LEVEL 7
 #define STORE_LEVEL_UNKNOWN \
 	"needs format level %llu, this program reads up to %d: run a newer one, as the other members do"
 

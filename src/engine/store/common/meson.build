@@ -1,8 +1,11 @@
 layer_sources += files(
   'compressed_body.c',
   'dump_text.c',
+  'keywords.c',
+  'number_set.c',
   'partition_files.c',
   'quota.c',
+  'record_block.c',
   'salvage_item.c',
   'sieve_records.c',
   'store_types.c',

@@ -7,6 +7,7 @@
 
 #include "cursor.h"
 #include "imap_flags.h"
+#include "keywords.h"
 #include "quota.h"
 #include "utc.h"
 
@@ -27,9 +28,13 @@ const char *salvage_outcome_text(enum salvage_outcome o)
 	return (size_t)o < SALVAGE_OUTCOMES ? texts[o] : "unknown";
 }
 
+#define MANY_WORDS 255 /* in place of a count above KEYWORD_BITS, which follows as a u16 */
+
 static void write_words(struct buffer *to, const struct bytes *words, size_t count)
 {
-	buffer_add_u8(to, (uint8_t)count);
+	buffer_add_u8(to, count > KEYWORD_BITS ? MANY_WORDS : (uint8_t)count);
+	if (count > KEYWORD_BITS)
+		buffer_add_u16le(to, (uint16_t)count);
 	for (size_t i = 0; i < count; i++)
 		buffer_add_bytes32(to, words[i]);
 }
@@ -61,9 +66,14 @@ void salvage_item_write(struct buffer *to, const struct salvage_item *item)
 static bool read_words(struct cursor *c, struct arena *a, const struct bytes **words_r, size_t *count_r)
 {
 	struct bytes *words;
-	uint8_t count;
+	uint8_t first;
+	uint16_t count;
 
-	if (!cursor_u8(c, &count) || count > KEYWORDS_MAX)
+	if (!cursor_u8(c, &first))
+		return false;
+	count = first;
+	if (first > KEYWORD_BITS &&
+	    (first != MANY_WORDS || !cursor_u16le(c, &count) || count <= KEYWORD_BITS || count > KEYWORD_SLOTS))
 		return false;
 	words = arena_array(a, count, sizeof(*words));
 	for (size_t i = 0; i < count; i++) {

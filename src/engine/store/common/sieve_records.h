@@ -21,7 +21,7 @@
 /* The cause of an IMAP event. The numbers are stored. */
 enum event_cause { EVENT_NONE, EVENT_APPEND, EVENT_COPY, EVENT_FLAG };
 struct event_flags {
-	uint64_t system, keywords; /* as in struct message */
+	uint64_t system, keywords; /* as in struct message; of a change, the XOR of the old and the new ones */
 };
 
 /* The mailbox of messages with which something remains to be done; each of their shared attributes is a job. The

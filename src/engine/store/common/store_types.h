@@ -14,7 +14,7 @@ typedef uint64_t mailbox_id_t; /* counts from 1, never used again; the same on a
 #define MAILBOX_NAME_MAX 480 /* bytes of an internal name, and of a user name */
 #define MAILBOX_ACL_MAX (64u << 10)
 #define KEYWORD_NAME_MAX 256
-#define KEYWORDS_MAX 64 /* different keywords in one mailbox: bits of struct message's keywords */
+#define KEYWORD_BITS 64 /* keywords whose names are in the record of their mailbox */
 #define OP_ID_MAX 64
 #define STRUCTURE_MAX (16u << 20)
 #define SESSION_ID_SIZE 16
@@ -72,13 +72,14 @@ struct attribute {
 struct message {
 	uint32_t uid;
 	uint32_t flags;    /* enum imap_flag (imap_flags.h); \Recent is not stored */
-	uint64_t keywords; /* bit I: keyword I of the mailbox */
+	uint64_t keywords; /* 0: none. Other values are read through keywords.h */
 	modseq_t modseq;
 	int64_t internaldate; /* seconds since 1970 UTC */
 	uint32_t size;        /* bytes of the body as stored: RFC822.SIZE */
 	lsn_t body;           /* names the body: equal for copies of one message */
 	int64_t savedate;     /* when it came into this mailbox, as internaldate; 0: nobody knows, it came under an old
 	                         version */
+	mailbox_id_t mailbox; /* set by a view, and not stored; 0: not known */
 };
 
 /* What a quota root limits (RFC 9208 section 5). */
@@ -167,8 +168,13 @@ struct mailbox {
 	uint64_t bytes;         /* sum of the sizes */
 	uint64_t digest;        /* over the messages' records */
 	struct bytes object_id; /* its MAILBOXID, if that came from another server; else empty: mailbox_object_id() */
-	unsigned keyword_count;
-	struct bytes keywords[KEYWORDS_MAX]; /* names, lent; index I is bit I */
+
+	/* For keywords.h. */
+	unsigned keyword_count;              /* the length of KEYWORDS */
+	uint32_t keyword_version;            /* rises when names change; 0: none has since STORE_LEVEL_KEYWORD_SETS */
+	uint32_t keyword_rows;               /* further names */
+	uint32_t keyword_set_bytes;          /* of the stored sets */
+	struct bytes keywords[KEYWORD_BITS]; /* names by slot, lent; empty: it is free */
 };
 
 /* An epoch of the journal, with the LSN of its first entry. */

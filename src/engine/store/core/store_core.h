@@ -9,7 +9,10 @@
 
 #include "journal.h"
 #include "kv.h"
+#include "map.h"
+#include "packs.h"
 #include "store_state.h"
+#include "store_tidy.h"
 
 /* Views that are open, and whether one may be opened. */
 struct store_readers {
@@ -48,12 +51,23 @@ struct store_room {
 	uint64_t records; /* bytes of their records in the index */
 };
 
+/* store_tidy.c */
+struct store_tidying {
+	bool is_due, may_convert;
+	struct store_stripping stripping;
+	unsigned rows_waits;   /* steps that have waited for the pages of the next rows to convert */
+	int64_t rows_retry_ms; /* after a failure, no rows are converted before this monotonic time */
+};
+
 struct store {
 	char *dir, *salvage_dir;
 	uint64_t map_size; /* as in struct store_options */
 
 	struct journal journal;
+	struct packs *packs;
 	struct kv *kv;
+	bool has_open_turn;
+	struct map changed; /* the set of mailboxes whose messages have changed since summaries were last made */
 	atomic_uint_fast64_t applied;
 	bool is_failed;
 	struct fault failure;
@@ -67,6 +81,7 @@ struct store {
 	struct store_room room;
 	struct store_newest_term term;
 	struct store_digest digest;
+	struct store_tidying tidy;
 
 	/* NULL in a store that is only read. */
 	struct store_turn *turn;         /* changes/ */
@@ -75,6 +90,10 @@ struct store {
 
 /* Initialize S, which is zeroed, for the partition in DIR. The caller opens its journal and its index. */
 void store_init(struct store *s, const char *dir);
+/* Open the packs in DIR, which is usually that of the journal. False with WHY. */
+bool store_open_packs(struct store *s, const char *dir, uint64_t map_size, bool is_reader, struct fault *why);
+/* Note the mailboxes that a commit has changed. */
+void store_note_changes(struct store *s, const struct store_changes *changes);
 /* Close the journal and the index where they are open. They may be opened again. */
 void store_close_files(struct store *s);
 /* Close them, and free all that S owns except for the state of other parts. */

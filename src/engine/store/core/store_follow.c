@@ -72,7 +72,6 @@ enum store_follow store_follow_append(struct store *s, struct bytes raw, struct 
 	               : refuse_entry(STORE_FOLLOW_NO_SPACE, why, "no room in the segment", h.lsn);
 }
 
-#define APPLY_ENTRIES 4000
 #define APPLY_BYTES (8u << 20)
 
 /* About how many bytes of the index it changes, where that is many. */
@@ -122,6 +121,7 @@ enum store_result store_apply_to(struct store *s, lsn_t lsn, size_t max_entries,
 		at += ok;
 	}
 	freed = changes->freed - freed;
+	store_note_changes(s, changes);
 	store_changes_fini(&own);
 	if (!ok) {
 		kv_end(&t);

@@ -19,7 +19,8 @@ enum store_follow {
 /* Append one entry as it came from the master. RAW is exactly one entry, borrowed until return (it is copied).
  * Unless OK nothing changed, and WHY is set. */
 enum store_follow store_follow_append(struct store *s, struct bytes raw, struct fault *why);
-/* LSN is committed: apply up to it, but no further than what is durable here and not more than some 4,000 entries or
+#define APPLY_ENTRIES 4000
+/* LSN is committed: apply up to it, but no further than what is durable here and not more than APPLY_ENTRIES or
  * 8 MiB at once; so call it until store_applied_lsn() gets there. No turn is open. Changes are added to *changes (NULL
  * allowed). OK; BAD: an entry is whole, but does not fit what is here; FAILED. Unless OK WHY is set and the store is
  * failed. */

@@ -14,6 +14,7 @@
 #include "sparse.h"
 #include "store_core.h"
 #include "store_entry.h"
+#include "store_message.h"
 
 struct store_gap {
 	struct store *store;
@@ -52,7 +53,7 @@ struct store_gap *store_gap_begin(struct store *s, struct fault *why)
 	return g;
 }
 
-/* The first entry from FROM on whose body the index refers to. */
+/* The first entry from FROM on whose body the index refers to, and that is not packed. */
 static bool find_wanted(struct store_gap *g, lsn_t from, struct fault *why)
 {
 	struct kv_txn *t = kv_read(g->store->kv, why);
@@ -62,6 +63,8 @@ static bool find_wanted(struct store_gap *g, lsn_t from, struct fault *why)
 	if (t == NULL)
 		return false;
 	body = index_first_body(t, from);
+	while (body != 0 && body <= g->last && store_is_packed(g->store, body))
+		body = index_first_body(t, body + 1);
 	g->wanted = body > g->last ? 0 : body;
 	ok = !kv_has_failed(t) ||
 	     fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", g->store->dir);

@@ -13,6 +13,7 @@
 #include "index_grants.h"
 #include "kv_boot.h"
 #include "log.h"
+#include "pack_reclaim.h"
 #include "store_core.h"
 #include "store_level.h"
 #include "store_room.h"
@@ -222,13 +223,21 @@ static void complete_grants(struct store *s)
 		log_event(LOG_WARNING, "store.grants.incomplete", LOG_STR("dir", s->dir), LOG_FAULT(&why));
 }
 
+/* UIDs and LSNs after LSN may be given to other messages. */
+static bool forget_summaries_after(struct store *s, lsn_t lsn, struct fault *why)
+{
+	buffer_fini(&s->tidy.stripping.bodies);
+	s->tidy.stripping = (struct store_stripping){ 0 };
+	return packs_number(s->packs, PACKS_SUMMARIZED) <= lsn || packs_drop_summaries(s->packs, why);
+}
+
 bool store_recover_index(struct store *s, const struct store_options *o, struct fault *why)
 {
 	lsn_t known;
 
 	if (!open_index(s, o, why))
 		return false;
-	if (!journal_settle(&s->journal, store_applied_lsn(s), why))
+	if (!journal_settle(&s->journal, store_applied_lsn(s), why) || !forget_summaries_after(s, s->journal.last, why))
 		return false;
 	complete_grants(s);
 	known = known_committed(s);
@@ -302,7 +311,8 @@ enum store_result store_rewind(struct store *s, lsn_t lsn, struct fault *why)
 	enum store_result result;
 
 	/* From here on whoever opens it makes the index again, with the journal whole or cut. */
-	if (is_applied && (!store_distrust_index(s->dir, why) || !remove_checkpoints(s, lsn, why)))
+	if (!forget_summaries_after(s, lsn, why) ||
+	    (is_applied && (!store_distrust_index(s->dir, why) || !remove_checkpoints(s, lsn, why))))
 		result = STORE_FAILED;
 	else
 		result = journal_truncate_after(&s->journal, lsn, why);

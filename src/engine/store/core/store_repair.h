@@ -13,14 +13,14 @@
 struct store;
 
 /* Append entry LSN to RAW, head and body, all of it read from the file now and checked, also against the index. OK;
- * GONE: not in the journal (any more); DAMAGED with WHY naming the file. RAW is unchanged unless OK. */
+ * GONE: not in the journal (any more); DAMAGED with WHY naming the file. RAW is unchanged unless OK.
+ * A packed body is returned as a *bare* APPEND: uncompressed, with its epoch, hash and structure and nothing else. */
 enum store_result store_entry_read(struct store *s, lsn_t lsn, struct buffer *raw, struct fault *why);
-/* The epoch of entry LSN; 0: it is not there, or its head is damaged. Where the partition may be replaced meanwhile a
- * view is open. */
-epoch_t store_entry_epoch(struct store *s, lsn_t lsn);
-/* RAW is said to be entry LSN: put it where it should be, and sync. OK: it is there, and whole; BAD: it is not that
- * entry; GONE: the journal has no place for it; DAMAGED: what is around it is damaged, too, so that its place is not
- * known; FAILED: the disk. WHY is set unless OK. */
+/* The first applied entry from FROM on that has not left the journal; 0: there is none. */
+lsn_t store_next_entry(struct store *s, lsn_t from);
+/* RAW is said to be entry LSN: put it where it should be, or into a new pack, and sync. OK: it is there, and whole;
+ * BAD: it is not that entry; GONE: the journal has no place for it; DAMAGED: what is around it is damaged, too, so that
+ * its place is not known; FAILED: the disk. WHY is set unless OK. */
 enum store_result store_entry_repair(struct store *s, lsn_t lsn, struct bytes raw, struct fault *why);
 
 #endif

@@ -115,15 +115,17 @@ static bool count_changed(struct store *s, struct kv_txn *t, const struct entry 
 bool index_has_room_for(struct store *s, struct kv_txn *t, const struct entry *e, struct fault *why)
 {
 	const struct entry_row *row = entry_row(e->type);
-	uint64_t count = e->count;
+	uint64_t count = e->count, bytes;
 
 	if (row->count != NULL && !count_changed(s, t, e, &count, why))
 		return false;
 	if (count < VERY_MANY || row->index_bytes == 0)
 		return true;
-	if (!has_room(s, count, row->index_bytes, false, why))
+	/* A large value may fill only half of its pages. */
+	bytes = row->index_bytes + (row->value_bytes != NULL ? 2 * row->value_bytes(e) / count : 0);
+	if (!has_room(s, count, bytes, false, why))
 		return false;
-	s->room.records += count * row->index_bytes;
+	s->room.records += count * bytes;
 	s->room.changed += count;
 	return true;
 }

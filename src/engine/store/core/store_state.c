@@ -5,7 +5,10 @@
 
 #include "alloc.h"
 #include "store_core.h"
+#include "store_room.h"
 #include "store_term.h"
+
+#define CATALOG_MAP_MIN (16u << 20)
 
 void store_init(struct store *s, const char *dir)
 {
@@ -14,8 +17,29 @@ void store_init(struct store *s, const char *dir)
 	(void)pthread_mutex_init(&s->readers.lock, NULL);
 }
 
+/* The catalog has a few dozen bytes for each message, and so needs less than the index. */
+bool store_open_packs(struct store *s, const char *dir, uint64_t map_size, bool is_reader, struct fault *why)
+{
+	const uint64_t size = (map_size == 0 ? MAP_DEFAULT : map_size) / 2 + CATALOG_MAP_MIN;
+
+	s->packs = packs_open(dir, (size_t)size, is_reader, why);
+	return s->packs != NULL;
+}
+
+void store_note_changes(struct store *s, const struct store_changes *changes)
+{
+	for (size_t i = 0; i < changes->n && store_format_level(s) >= STORE_LEVEL_PACKS; i++) {
+		if ((changes->of[i].what & STORE_CHANGE_MESSAGES) != 0)
+			(void)map_put_u64(&s->changed, changes->of[i].mailbox, s);
+	}
+}
+
 void store_close_files(struct store *s)
 {
+	packs_close(&s->packs);
+	map_fini(&s->changed);
+	buffer_fini(&s->tidy.stripping.bodies);
+	s->tidy = (struct store_tidying){ 0 };
 	kv_close(&s->kv);
 	if (s->journal.dir != NULL)
 		journal_close(&s->journal);

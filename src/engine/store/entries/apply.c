@@ -78,8 +78,6 @@ enum kv_result apply_add_message(struct kv_txn *t, struct mailbox *m, const stru
 	enum kv_result r = msg->uid < m->uidnext || msg->uid == UINT32_MAX ? KV_FAILED
 	                                                                   : index_put_message(t, m->id, msg);
 
-	if (r == KV_OK)
-		r = index_put_new_modseq(t, m->id, msg->modseq, msg->uid);
 	apply_count(m, msg, 1);
 	m->uidnext = msg->uid + 1;
 	if (msg->modseq > m->highestmodseq)
@@ -87,37 +85,27 @@ enum kv_result apply_add_message(struct kv_txn *t, struct mailbox *m, const stru
 	return r;
 }
 
-static enum kv_result remove_message(struct modseq_batch *modseqs, struct mailbox *m, uint32_t uid, const int64_t *kept,
-                                     struct store_changes *changes)
-{
-	struct kv_txn *t = modseqs->t;
-	struct message msg;
-	enum kv_result r = index_message(t, m->id, uid, &msg);
-
-	if (r != KV_OK)
-		return r;
-	r = index_del_message(t, m->id, uid);
-	if (r == KV_OK)
-		r = modseq_batch_remove(modseqs, msg.modseq, uid);
-	if (r == KV_OK)
-		r = kept != NULL ? index_keep(t, m->id, &msg, *kept) : index_ref_body(t, msg.body, -1, &changes->freed);
-	apply_count(m, &msg, -1);
-	return r;
-}
-
 enum kv_result apply_remove_messages(struct kv_txn *t, struct mailbox *m, const uint32_t *uids, size_t count,
                                      const modseq_t *modseq, const int64_t *kept, struct store_changes *changes)
 {
-	struct modseq_batch before = { .t = t, .mailbox = m->id };
+	struct message_edit *messages = message_edit_begin(t, m->id);
+	struct kept_edit *expunged = kept_edit_begin(t);
 	enum kv_result r = KV_OK;
 
-	for (size_t i = 0; r == KV_OK && i < count; i++)
-		r = remove_message(&before, m, uids[i], kept, changes);
-	if (r == KV_OK)
-		r = modseq_batch_end(&before);
+	for (size_t i = 0; r == KV_OK && i < count; i++) {
+		struct message msg;
+
+		r = message_edit_delete(messages, uids[i], &msg);
+		if (r != KV_OK)
+			break;
+		r = kept != NULL ? kept_edit_keep(expunged, m->id, &msg, *kept)
+		                 : index_ref_body(t, msg.body, -1, &changes->freed);
+		apply_count(m, &msg, -1);
+	}
+	r = kept_edit_end(&expunged, message_edit_end(&messages, r));
 	if (r != KV_OK || modseq == NULL || count == 0)
 		return r;
-	r = index_put_modseqs(t, m, *modseq, uids, count, true);
+	r = index_put_gone(t, m->id, *modseq, uids, count);
 	if (*modseq > m->highestmodseq)
 		m->highestmodseq = *modseq;
 	return r;

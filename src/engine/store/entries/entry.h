@@ -29,6 +29,9 @@ struct entry_delivery {
 	uint64_t keywords;
 };
 
+/* The most changes that a list in the short form has. */
+#define FLAG_LIST_SHORT_MAX (1u << 24)
+
 struct entry_flag {
 	uint32_t uid;
 	uint8_t flags;
@@ -129,6 +132,7 @@ struct entry_rename {
 /* FLAGS; and SEEN, which also changes the \Seen of a reader (index_seen.h). */
 struct entry_flags {
 	struct entry_flag *changes; /* COUNT */
+	bool is_short;              /* CHANGES are stored in the form of STORE_LEVEL_MESSAGE_BLOCKS */
 	struct bytes reader;        /* SEEN only, as the next two */
 	struct entry_seen seen;
 	bool is_seen;
@@ -209,6 +213,14 @@ struct entry_import {
 	struct entry_gone *gone; /* COUNT */
 };
 
+#define ENTRY_KEYWORD_ROW_BYTES (8 + 4) /* without its value */
+
+/* KEYWORD_ROWS */
+struct entry_keyword_row {
+	uint64_t key;       /* a slot or a reference (keywords.h) */
+	struct bytes value; /* its name or its set; empty: it is freed */
+};
+
 struct entry {
 	enum entry_type type;
 	lsn_t lsn;
@@ -236,7 +248,8 @@ struct entry {
 		struct entry_create create;
 		struct entry_rename rename;
 		struct bytes acl;
-		struct bytes *keywords; /* COUNT: all of the mailbox */
+		struct bytes *keywords;                 /* COUNT: all of the mailbox */
+		struct entry_keyword_row *keyword_rows; /* COUNT */
 		struct entry_flags flags;
 		struct entry_expunge expunge;
 		struct entry_copies copy;

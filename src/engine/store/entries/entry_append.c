@@ -109,19 +109,24 @@ static enum kv_result expire_deliveries(struct kv_txn *t, const struct entry *e)
 static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, struct arena *a,
                                    struct store_changes *changes)
 {
-	const struct index_body body = { .size = entry_message_size(e),
-		                         .stored = (uint32_t)e->body.n,
-		                         .hash = e->append.body_hash,
-		                         .refs = (uint32_t)e->count,
-		                         .structure = e->append.structure };
-	enum kv_result r = index_put_body(t, e->lsn, &body);
+	struct index_body body = { .size = entry_message_size(e),
+		                   .stored = (uint32_t)e->body.n,
+		                   .hash = e->append.body_hash,
+		                   .refs = (uint32_t)e->count,
+		                   .structure = e->append.structure };
+	uint64_t level;
+	enum kv_result r = index_meta(t, "level", &level);
 
+	if (level >= STORE_LEVEL_PACKS)
+		body.structure = BYTES_NONE;
+	if (r == KV_OK)
+		r = index_put_body(t, e->lsn, &body);
 	if (r == KV_OK)
 		r = decisions_apply(t, e);
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
 		const struct entry_delivery *d = &e->append.deliveries[i];
-		const struct message msg = { d->uid,          d->flags,  d->keywords, d->modseq,
-			                     d->internaldate, body.size, e->lsn,      e->time };
+		const struct message msg = { d->uid,    d->flags, d->keywords, d->modseq, d->internaldate,
+			                     body.size, e->lsn,   e->time,     d->mailbox };
 		struct mailbox m;
 
 		r = apply_read_mailbox(t, d->mailbox, a, &m);

@@ -103,8 +103,6 @@ static enum kv_result remove_old(struct arrival *w, const struct message *old, b
 	if (was_kept)
 		return index_drop(w->t, w->m->id, old->uid, &w->changes->freed);
 	r = index_del_message(w->t, w->m->id, old->uid);
-	if (r == KV_OK)
-		r = index_del_modseq(w->t, w->m->id, old->modseq, old->uid);
 	apply_count(w->m, old, -1);
 	return r == KV_OK ? index_ref_body(w->t, old->body, -1, &w->changes->freed) : r;
 }
@@ -117,8 +115,6 @@ static enum kv_result add_new(struct arrival *w, const struct parcel_message *p,
 	if (p->is_kept)
 		return index_keep(w->t, w->m->id, msg, p->expunged);
 	r = index_put_message(w->t, w->m->id, msg);
-	if (r == KV_OK)
-		r = index_put_modseq(w->t, w->m->id, msg->modseq, msg->uid, false);
 	apply_count(w->m, msg, 1);
 	if (r != KV_OK || p->attributes.count == 0)
 		return r;
@@ -156,7 +152,7 @@ static enum kv_result put_gone(struct arrival *w, const struct parcel_gone *g)
 		r = remove_old(w, &old, false);
 		w->gone[w->gone_count++] = g->uid;
 	}
-	return r == KV_OK || r == KV_NOT_FOUND ? index_put_modseq(w->t, w->m->id, g->modseq, g->uid, true) : r;
+	return r == KV_OK || r == KV_NOT_FOUND ? index_put_gone(w->t, w->m->id, g->modseq, &g->uid, 1) : r;
 }
 
 static enum kv_result put_delivered(struct arrival *w, const struct parcel_delivered *d)

@@ -3,7 +3,6 @@
 #include "entry_event.h"
 #include "entry_row.h"
 #include "index_attribute.h"
-#include "index_modseq.h"
 #include "suffix.h"
 
 static void write_attribute(struct buffer *to, const struct entry *e)
@@ -64,13 +63,10 @@ static enum kv_result touch_message(struct kv_txn *t, const struct entry *e, str
 
 	if (r != KV_OK || old.modseq == e->modseq)
 		return r;
-	r = index_del_modseq(t, m->id, old.modseq, uid);
 	msg = old;
 	msg.modseq = e->modseq;
 	apply_count_change(m, &old, &msg);
-	if (r == KV_OK)
-		r = index_put_message(t, m->id, &msg);
-	return r == KV_OK ? index_put_modseq(t, m->id, e->modseq, uid, false) : r;
+	return index_put_message(t, m->id, &msg);
 }
 
 static uint32_t change_of_attribute(const struct attribute *of)

@@ -155,8 +155,8 @@ static enum kv_result apply_copy(struct kv_txn *t, const struct entry *e, struct
 
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
 		const struct entry_copy *k = &e->copy.copies[i];
-		const struct message msg = { k->uid,          k->flags, k->keywords, e->modseq,
-			                     k->internaldate, k->size,  k->body,     e->time };
+		const struct message msg = { k->uid,  k->flags, k->keywords, e->modseq, k->internaldate,
+			                     k->size, k->body,  e->time,     e->mailbox };
 
 		r = index_ref_body(t, k->body, 1, &changes->freed);
 		if (r == KV_OK)

@@ -50,7 +50,7 @@ static enum kv_result apply_import(struct kv_txn *t, const struct entry *e, stru
 	enum kv_result r = apply_read_mailbox(t, e->mailbox, a, &m);
 
 	for (size_t i = 0; r == KV_OK && i < e->count; i++)
-		r = index_put_modseq(t, m.id, e->import.gone[i].modseq, e->import.gone[i].uid, true);
+		r = index_put_gone(t, m.id, e->import.gone[i].modseq, &e->import.gone[i].uid, 1);
 	if (r != KV_OK)
 		return r;
 	m.object_id = e->import.object_id;

@@ -1,4 +1,4 @@
-/* entry_keywords.c - KEYWORDS: the names of all keywords of a mailbox. Messages say by bits which of them they have. */
+/* entry_keywords.c - KEYWORDS: the names of all keywords of a mailbox, before STORE_LEVEL_KEYWORD_SETS. */
 #include "apply_private.h"
 #include "entry_row.h"
 #include "suffix.h"
@@ -14,7 +14,7 @@ static void write_keywords(struct buffer *to, const struct entry *e)
 static bool read_keywords(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	(void)h;
-	if (!cursor_u64le(c, &e->mailbox) || !entry_read_count(c, 4, e) || e->count > KEYWORDS_MAX)
+	if (!cursor_u64le(c, &e->mailbox) || !entry_read_count(c, 4, e) || e->count > KEYWORD_BITS)
 		return false;
 	e->keywords = arena_array(a, e->count, sizeof(*e->keywords));
 	for (size_t i = 0; i < e->count; i++) {
@@ -45,9 +45,8 @@ static bool salvage_keywords(struct salvage *s, const struct entry *e, struct fa
 
 	if (b == NULL)
 		return false;
-	b->keyword_count = (unsigned)e->count;
 	for (size_t i = 0; i < e->count; i++)
-		b->keywords[i] = arena_copy(&s->arena, e->keywords[i]);
+		salvage_put_keyword(s, b, i, e->keywords[i]);
 	return true;
 }
 

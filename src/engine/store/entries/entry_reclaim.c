@@ -28,12 +28,13 @@ static bool read_reclaim(struct cursor *c, struct arena *a, const struct entry_h
 static enum kv_result apply_reclaim(struct kv_txn *t, const struct entry *e, struct arena *a,
                                     struct store_changes *changes)
 {
+	struct kept_edit *edit = kept_edit_begin(t);
 	enum kv_result r = KV_OK;
 
 	(void)a;
 	for (size_t i = 0; r == KV_OK && i < e->count; i++)
-		r = index_drop(t, e->reclaim.mailboxes[i], e->reclaim.uids[i], &changes->freed);
-	return r;
+		r = kept_edit_drop(edit, e->reclaim.mailboxes[i], e->reclaim.uids[i], &changes->freed);
+	return kept_edit_end(&edit, r);
 }
 
 const struct entry_row entry_reclaim = {

@@ -28,6 +28,20 @@ static bool read_renew(struct cursor *c, struct arena *a, const struct entry_hea
 	return true;
 }
 
+/* The structure of BODY is back in the index, and summaries may be out of date. */
+static enum kv_result note_renewal(struct kv_txn *t, const struct entry *e, lsn_t body)
+{
+	uint64_t level, stripped;
+	enum kv_result r = index_meta(t, "level", &level);
+
+	if (r != KV_OK || level < STORE_LEVEL_PACKS)
+		return r;
+	r = index_meta(t, INDEX_STRIPPED, &stripped);
+	if (r == KV_OK && stripped >= body)
+		r = index_put_meta(t, INDEX_STRIPPED, body - 1);
+	return r == KV_OK ? index_put_meta(t, INDEX_RENEWAL, e->lsn) : r;
+}
+
 static enum kv_result apply_renew(struct kv_txn *t, const struct entry *e, struct arena *a,
                                   struct store_changes *changes)
 {
@@ -38,6 +52,8 @@ static enum kv_result apply_renew(struct kv_txn *t, const struct entry *e, struc
 		if (r == KV_OK && b.hash == e->renew.bodies[i].hash) {
 			b.structure = e->renew.bodies[i].structure;
 			r = index_put_body(t, e->renew.bodies[i].body, &b);
+			if (r == KV_OK)
+				r = note_renewal(t, e, e->renew.bodies[i].body);
 		}
 		if (r != KV_OK && r != KV_NOT_FOUND)
 			return r;

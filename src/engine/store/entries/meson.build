@@ -15,6 +15,7 @@ layer_sources += files(
   'entry_expunge.c',
   'entry_flags.c',
   'entry_import.c',
+  'entry_keyword_rows.c',
   'entry_keywords.c',
   'entry_level.c',
   'entry_quota.c',

@@ -128,7 +128,7 @@ struct parcel_place {
 	uint64_t rest;   /* hash over readers and attributes */
 	uint64_t record; /* hash of the record */
 	uint64_t kept;   /* sum of hashes of the UIDs of expunged messages that are kept */
-	modseq_t resync; /* resync_modseq of then */
+	modseq_t resync; /* resync_modseq of then, plus the gaps of struct old_keywords */
 };
 void parcel_write_place(struct buffer *to, const struct parcel_place *p);
 bool parcel_read_place(struct bytes b, struct parcel_place *p_r);

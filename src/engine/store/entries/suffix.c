@@ -29,6 +29,7 @@ void salvage_free(struct salvage **sp)
 	map_fini(&s->roots);
 	map_fini(&s->bodies);
 	map_fini(&s->values);
+	map_fini(&s->keyword_rows);
 	arena_fini(&s->arena);
 	free(s->items);
 	free(s);
@@ -51,9 +52,9 @@ struct box *salvage_find_box(struct salvage *s, mailbox_id_t id)
 	b->name = b->first_name = arena_copy(&s->arena, m.name);
 	b->acl = b->first_acl = arena_copy(&s->arena, m.acl);
 	b->partition = arena_copy(&s->arena, m.partition);
-	b->keyword_count = m.keyword_count;
 	for (unsigned i = 0; i < m.keyword_count; i++)
-		b->keywords[i] = arena_copy(&s->arena, m.keywords[i]);
+		keyword_put_in_record(&b->record, i, arena_copy(&s->arena, m.keywords[i]));
+	b->first_record = b->record;
 	(void)map_put_u64(&s->mailboxes, id, b);
 	return b;
 }
@@ -169,6 +170,54 @@ void salvage_set_value(struct salvage *s, const struct entry *e, struct box *b, 
 	v->is = arena_copy(&s->arena, of->value);
 	v->epoch = e->epoch;
 	v->lsn = e->lsn;
+}
+
+static void add_keyword_row_key(struct buffer *to, mailbox_id_t mailbox, const struct attribute *row)
+{
+	buffer_add_u64le(to, mailbox);
+	buffer_add(to, row->name);
+}
+
+void salvage_put_keyword(struct salvage *s, struct box *b, uint64_t key, struct bytes value)
+{
+	uint8_t room[KEYWORD_ROW_NAME_MAX];
+	const struct attribute row = keyword_row(key, room);
+	struct bytes *copy = arena_alloc(&s->arena, sizeof(*copy));
+	struct buffer name = { 0 };
+
+	*copy = arena_copy(&s->arena, value);
+	if (key < KEYWORD_BITS) {
+		keyword_put_in_record(&b->record, (unsigned)key, *copy);
+		return;
+	}
+	add_keyword_row_key(&name, b->id, &row);
+	(void)map_put(&s->keyword_rows, buffer_bytes(&name), copy);
+	buffer_fini(&name);
+}
+
+static bool get_salvaged_keyword_row(void *arg, mailbox_id_t mailbox, const struct attribute *row,
+                                     struct bytes *value_r)
+{
+	struct salvage *s = arg;
+	struct buffer name = { 0 };
+	const struct bytes *changed;
+
+	add_keyword_row_key(&name, mailbox, row);
+	changed = map_get(&s->keyword_rows, buffer_bytes(&name));
+	buffer_fini(&name);
+	if (changed != NULL)
+		*value_r = *changed;
+	return changed != NULL || s->before.attribute(s->before.arg, mailbox, row, value_r);
+}
+
+struct keyword_table salvage_keywords_of(struct salvage *s, const struct box *b)
+{
+	return (struct keyword_table){ &b->record, b->id, get_salvaged_keyword_row, s };
+}
+
+struct keyword_table salvage_first_keywords_of(struct salvage *s, const struct box *b)
+{
+	return (struct keyword_table){ &b->first_record, b->id, s->before.attribute, s->before.arg };
 }
 
 void salvage_given(struct salvage *s, const struct entry *e)

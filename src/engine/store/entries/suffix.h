@@ -3,6 +3,7 @@
 #define ROOST_STORE_ENTRIES_SUFFIX_H
 
 #include "entry.h"
+#include "keywords.h"
 #include "map.h"
 #include "salvage_item.h"
 
@@ -25,8 +26,7 @@ struct box {
 	struct bytes first_name, first_acl;        /* of the common point */
 	epoch_t name_epoch, acl_epoch, gone_epoch; /* of the last change */
 	lsn_t name_lsn, acl_lsn, gone_lsn;         /* 0: none */
-	unsigned keyword_count;
-	struct bytes keywords[KEYWORDS_MAX];
+	struct mailbox record, first_record;       /* only their keywords are set */
 };
 
 struct mail {
@@ -77,8 +77,9 @@ struct salvage {
 	struct salvage_before before;
 	struct arena arena; /* all below */
 	struct map mailboxes, mails, subscriptions, roots,
-		bodies;    /* by id; by mailbox and UID; by user NUL name; by name; by LSN */
-	struct map values; /* by mailbox, UID, user NUL name */
+		bodies;          /* by id; by mailbox and UID; by user NUL name; by name; by LSN */
+	struct map values;       /* by mailbox, UID, user NUL name */
+	struct map keyword_rows; /* those that the suffix has changed: struct bytes by mailbox and name */
 	struct salvage_item *items;
 	size_t count, cap;
 };
@@ -106,6 +107,11 @@ bool salvage_remove_mail(struct salvage *s, const struct entry *e, struct box *b
 /* E sets or removes an attribute of message M, of the mailbox itself (M is NULL), or of the server (B is NULL, too). */
 void salvage_set_value(struct salvage *s, const struct entry *e, struct box *b, struct mail *m,
                        const struct attribute *of, bool is_set);
+/* As index_put_keyword(). VALUE is copied. */
+void salvage_put_keyword(struct salvage *s, struct box *b, uint64_t key, struct bytes value);
+/* The keywords of B as the suffix has them so far, and at the common point. They cannot be looked up by name. */
+struct keyword_table salvage_keywords_of(struct salvage *s, const struct box *b);
+struct keyword_table salvage_first_keywords_of(struct salvage *s, const struct box *b);
 /* The attributes that come with what E makes, once that is there. */
 void salvage_given(struct salvage *s, const struct entry *e);
 /* E does not fit what is known: WHAT says how. Returns false. */

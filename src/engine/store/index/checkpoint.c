@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "compressed_body.h"
 #include "cursor.h"
 #include "index_tables.h"
 
@@ -16,7 +17,11 @@
 /* The largest record is a body's, with its structure. */
 #define BLOCK_MAX (STRUCTURE_MAX + (1u << 20))
 
-enum block_kind { BLOCK_HEAD = 1, BLOCK_RECORDS, BLOCK_END };
+#define BLOCK_ZSTD_LEVEL 3
+
+/* Major versions. The second may have blocks of the kind BLOCK_COMPRESSED. */
+enum { CHECKPOINT_PLAIN = 1, CHECKPOINT_COMPRESSED };
+enum block_kind { BLOCK_HEAD = 1, BLOCK_RECORDS, BLOCK_END, BLOCK_COMPRESSED };
 
 static uint64_t chained(uint64_t chain, uint64_t hash)
 {
@@ -29,6 +34,8 @@ struct writer {
 	checkpoint_sink_fn *sink;
 	void *arg;
 	struct buffer block; /* room for the block's header, then what is in it */
+	struct buffer frame;
+	bool compresses;
 	uint64_t chain;
 	uint64_t records[CHECKPOINT_TABLES_MAX];
 };
@@ -54,6 +61,19 @@ static bool end_block(struct writer *w, enum block_kind kind, struct fault *why)
 		return false;
 	begin_block(w);
 	return true;
+}
+
+static bool end_records(struct writer *w, struct fault *why)
+{
+	const struct bytes records = bytes_from(buffer_bytes(&w->block), BLOCK_HEADER);
+
+	buffer_clear(&w->frame);
+	buffer_add_u32le(&w->frame, (uint32_t)records.n);
+	if (!w->compresses || !body_add_frame(&w->frame, records, BLOCK_ZSTD_LEVEL) || w->frame.n >= records.n)
+		return end_block(w, BLOCK_RECORDS, why);
+	begin_block(w);
+	buffer_add(&w->block, buffer_bytes(&w->frame));
+	return end_block(w, BLOCK_COMPRESSED, why);
 }
 
 static bool write_head(struct writer *w, const struct checkpoint_head *h, struct fault *why)
@@ -87,7 +107,7 @@ static bool write_table(struct writer *w, struct kv_txn *t, size_t table, struct
 		if (index_grants_own(table, key))
 			continue;
 		if (w->block.n > BLOCK_HEADER && w->block.n + key.n + value.n > BLOCK_USUAL)
-			ok = end_block(w, BLOCK_RECORDS, why);
+			ok = end_records(w, why);
 		buffer_add_u8(&w->block, (uint8_t)table);
 		buffer_add_bytes32(&w->block, key);
 		buffer_add_bytes32(&w->block, value);
@@ -97,15 +117,15 @@ static bool write_table(struct writer *w, struct kv_txn *t, size_t table, struct
 	return ok;
 }
 
-bool checkpoint_write(struct kv_txn *t, size_t table_count, const struct checkpoint_head *head,
+bool checkpoint_write(struct kv_txn *t, size_t table_count, bool compresses, const struct checkpoint_head *head,
                       checkpoint_sink_fn *sink, void *arg, struct fault *why)
 {
-	struct writer w = { .sink = sink, .arg = arg };
+	struct writer w = { .sink = sink, .arg = arg, .compresses = compresses };
 	struct buffer b = { 0 };
 	bool ok;
 
 	buffer_add_str(&b, CHECKPOINT_MAGIC);
-	buffer_add_u32le(&b, 1);
+	buffer_add_u32le(&b, compresses ? CHECKPOINT_COMPRESSED : CHECKPOINT_PLAIN);
 	buffer_add_u32le(&b, 0);
 	buffer_add_u32le(&b, FILE_HEADER);
 	buffer_add_u32le(&b, 0);
@@ -114,7 +134,7 @@ bool checkpoint_write(struct kv_txn *t, size_t table_count, const struct checkpo
 	for (size_t i = 0; ok && i < table_count; i++)
 		ok = write_table(&w, t, i, why);
 	if (ok && w.block.n > BLOCK_HEADER)
-		ok = end_block(&w, BLOCK_RECORDS, why);
+		ok = end_records(&w, why);
 	/* An end that a damaged page has made up would be a smaller checkpoint, not a wrong one: it must not become
 	 * one. */
 	if (ok && kv_has_failed(t))
@@ -128,6 +148,7 @@ bool checkpoint_write(struct kv_txn *t, size_t table_count, const struct checkpo
 	}
 	buffer_fini(&b);
 	buffer_fini(&w.block);
+	buffer_fini(&w.frame);
 	return ok;
 }
 
@@ -154,11 +175,13 @@ static bool read_magic(struct checkpoint_reader *r, struct bytes all, struct fau
 		return damaged_checkpoint(r, why, "is not a checkpoint");
 	if (hash != entry_hash(bytes_sub(all, 0, 24)) || size != FILE_HEADER)
 		return damaged_checkpoint(r, why, "the header is damaged");
-	if (major != 1) {
+	if (major != CHECKPOINT_PLAIN && major != CHECKPOINT_COMPRESSED) {
 		r->is_bad = true;
-		return fault_set(why, FAULT_OPERATOR, "checkpoint: has format version %u, this program reads 1", major);
+		return fault_set(why, FAULT_OPERATOR, "checkpoint: has format version %u, this program reads up to %d",
+		                 major, CHECKPOINT_COMPRESSED);
 	}
 	r->has_magic = true;
+	r->is_compressed = major == CHECKPOINT_COMPRESSED;
 	return true;
 }
 
@@ -223,6 +246,18 @@ static bool read_records(struct checkpoint_reader *r, struct bytes data, struct 
 	return true;
 }
 
+static bool read_compressed(struct checkpoint_reader *r, struct bytes data, struct fault *why)
+{
+	struct cursor c = cursor_of(data);
+	uint32_t size;
+
+	buffer_clear(&r->expanded);
+	if (!cursor_u32le(&c, &size) || size == 0 || size > BLOCK_MAX ||
+	    !body_decompress(cursor_rest(&c), size, &r->expanded))
+		return damaged_checkpoint(r, why, "a block cannot be decompressed");
+	return read_records(r, buffer_bytes(&r->expanded), why);
+}
+
 static bool read_end(struct checkpoint_reader *r, struct bytes data, struct fault *why)
 {
 	struct cursor c = cursor_of(data);
@@ -272,6 +307,8 @@ static bool take_block(struct checkpoint_reader *r, struct bytes all, size_t *n_
 		ok = read_head(r, data, why);
 	else if (kind == BLOCK_RECORDS)
 		ok = read_records(r, data, why);
+	else if (kind == BLOCK_COMPRESSED && r->is_compressed)
+		ok = read_compressed(r, data, why);
 	else if (kind == BLOCK_END)
 		ok = read_end(r, data, why);
 	else
@@ -317,6 +354,7 @@ void checkpoint_reader_fini(struct checkpoint_reader *r)
 {
 	free(r->head.epochs);
 	buffer_fini(&r->held);
+	buffer_fini(&r->expanded);
 	buffer_fini(&r->texts);
 	buffer_fini(&r->last_key);
 	*r = (struct checkpoint_reader){ 0 };

@@ -28,9 +28,9 @@ struct checkpoint_head {
 /* Take PIECE, borrowed until return. false with WHY: it could not, and the writing ends. */
 typedef bool checkpoint_sink_fn(void *arg, struct bytes piece, struct fault *why);
 
-/* Write the checkpoint of the snapshot T with TABLE_COUNT tables, which is that of HEAD->lsn. false with WHY: the index
- * is damaged, or the sink's. */
-bool checkpoint_write(struct kv_txn *t, size_t table_count, const struct checkpoint_head *head,
+/* Write the checkpoint of the snapshot T with TABLE_COUNT tables, which is that of HEAD->lsn. COMPRESSES: in the form
+ * of STORE_LEVEL_COMPRESSED_CHECKPOINTS. false with WHY: the index is damaged, or the sink's. */
+bool checkpoint_write(struct kv_txn *t, size_t table_count, bool compresses, const struct checkpoint_head *head,
                       checkpoint_sink_fn *sink, void *arg, struct fault *why);
 
 /* Called with each record in the order of tables and keys. KEY and VALUE are lent during the call. */
@@ -53,9 +53,9 @@ struct checkpoint_reader {
 	uint64_t bytes; /* read and found good, up to the end of a block */
 
 	/* The reader's. */
-	struct buffer held;
+	struct buffer held, expanded;
 	struct buffer texts;
-	bool has_magic, is_bad;
+	bool has_magic, is_compressed, is_bad;
 	uint64_t chain;
 	uint64_t records[CHECKPOINT_TABLES_MAX];
 	size_t table;

@@ -71,7 +71,8 @@ bool checkpoint_file_write(const char *dir, struct kv_txn **t, const struct chec
 		             .is_stopping = is_stopping };
 	uint64_t level;
 	bool ok = to.fd >= 0 && index_meta(*t, "level", &level) == KV_OK &&
-	          checkpoint_write(*t, count_tables(level), head, write_piece, &to, why);
+	          checkpoint_write(*t, count_tables(level), level >= STORE_LEVEL_COMPRESSED_CHECKPOINTS, head,
+	                           write_piece, &to, why);
 
 	kv_end(t);
 	ok = ok && (fsync(to.fd) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: sync", fresh));

@@ -88,22 +88,50 @@ static enum kv_result take_skipped(struct kv_txn *t, struct cursor *c, struct ma
 	return KV_OK;
 }
 
-static bool read_record(struct cursor *c, struct mailbox *m)
+#define HAS_KEYWORD_NUMBERS 0x80 /* added to the count of keywords */
+
+static bool read_keywords_of_record(struct cursor *c, struct mailbox *m)
 {
 	uint8_t count;
 
+	m->keyword_version = m->keyword_rows = m->keyword_set_bytes = 0;
+	if (!cursor_u8(c, &count))
+		return false;
+	if ((count & HAS_KEYWORD_NUMBERS) != 0 &&
+	    (!cursor_u32le(c, &m->keyword_version) || !cursor_u32le(c, &m->keyword_rows) ||
+	     !cursor_u32le(c, &m->keyword_set_bytes)))
+		return false;
+	m->keyword_count = count & (HAS_KEYWORD_NUMBERS - 1);
+	for (unsigned i = 0; i < m->keyword_count; i++) {
+		if (i == KEYWORD_BITS || !cursor_bytes32(c, KEYWORD_NAME_MAX, &m->keywords[i]))
+			return false;
+	}
+	return true;
+}
+
+static void write_keywords_of_record(struct buffer *to, const struct mailbox *m)
+{
+	const bool has_numbers = m->keyword_version != 0 || m->keyword_set_bytes != 0;
+
+	buffer_add_u8(to, (uint8_t)(m->keyword_count | (has_numbers ? HAS_KEYWORD_NUMBERS : 0)));
+	if (has_numbers) {
+		buffer_add_u32le(to, m->keyword_version);
+		buffer_add_u32le(to, m->keyword_rows);
+		buffer_add_u32le(to, m->keyword_set_bytes);
+	}
+	for (unsigned i = 0; i < m->keyword_count; i++)
+		buffer_add_bytes32(to, m->keywords[i]);
+}
+
+static bool read_record(struct cursor *c, struct mailbox *m)
+{
 	if (!cursor_u32le(c, &m->uidvalidity) || !cursor_u32le(c, &m->uidnext) || !cursor_u64le(c, &m->highestmodseq) ||
 	    !cursor_u32le(c, &m->exists) || !cursor_u32le(c, &m->unseen) || !cursor_u32le(c, &m->deleted) ||
 	    !cursor_u64le(c, &m->bytes) || !cursor_u64le(c, &m->digest) ||
 	    !cursor_bytes32(c, MAILBOX_NAME_MAX, &m->name) || !cursor_bytes32(c, MAILBOX_ACL_MAX, &m->acl) ||
-	    !cursor_bytes32(c, 255, &m->partition) || !cursor_u8(c, &count) || count > KEYWORDS_MAX)
+	    !cursor_bytes32(c, 255, &m->partition))
 		return false;
-	m->keyword_count = count;
-	for (unsigned i = 0; i < count; i++) {
-		if (!cursor_bytes32(c, KEYWORD_NAME_MAX, &m->keywords[i]))
-			return false;
-	}
-	return true;
+	return read_keywords_of_record(c, m);
 }
 
 #define MAILBOX_NUMBERS 44 /* bytes of a record before the name */
@@ -128,9 +156,7 @@ static void write_record(struct buffer *to, const struct mailbox *m)
 	buffer_add_bytes32(to, m->name);
 	buffer_add_bytes32(to, m->acl);
 	buffer_add_bytes32(to, m->partition);
-	buffer_add_u8(to, (uint8_t)m->keyword_count);
-	for (unsigned i = 0; i < m->keyword_count; i++)
-		buffer_add_bytes32(to, m->keywords[i]);
+	write_keywords_of_record(to, m);
 }
 
 void index_write_mailbox(struct buffer *to, const struct mailbox *m)

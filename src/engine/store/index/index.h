@@ -61,15 +61,28 @@ uint64_t index_message_digest(mailbox_id_t mailbox, const struct message *m);
 /* What that changes by when a message changes from BEFORE to AFTER: half the work. */
 uint64_t index_message_digest_change(const struct message *before, const struct message *after);
 enum kv_result index_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r);
+/* Add or replace a message's record, and note its modseq for index_modseq.h. */
 enum kv_result index_put_message(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m);
-/* Delete a message's record and its attributes. The caller releases its body and its modseq. */
+/* Delete a message's record, its modseq and its attributes. The caller releases its body. */
 enum kv_result index_del_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid);
-/* The same as index_message() and index_put_message(), quicker for one message behind the other: see kv_get_next(). */
-enum kv_result index_message_next(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r);
-enum kv_result index_put_message_here(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m);
-/* Call FN for the messages of MAILBOX in RANGES (COUNT 0 with IS_ALL: all), in order, until it says false. */
+
+/* Changes many messages of one mailbox, fastest in the order of their UIDs. Nothing else may read or write messages or
+ * modseqs until message_edit_end(). */
+struct message_edit;
+struct message_edit *message_edit_begin(struct kv_txn *t, mailbox_id_t mailbox);
+/* Remove the record of UID and its modseq. */
+enum kv_result message_edit_take(struct message_edit *e, uint32_t uid, struct message *old_r);
+/* Add a record for the UID that was taken last, whether or not it was found. */
+enum kv_result message_edit_put(struct message_edit *e, const struct message *m);
+/* message_edit_take(), and delete the message's attributes. */
+enum kv_result message_edit_delete(struct message_edit *e, uint32_t uid, struct message *old_r);
+/* Complete the changes if RESULT, that of the calls so far, is OK, and free *E. Returns the overall result. */
+enum kv_result message_edit_end(struct message_edit **e, enum kv_result result);
+
+/* Call FN for the messages of MAILBOX in RANGES (COUNT 0 with IS_ALL: all), in order, until it returns false. Returns
+ * false if a damaged row has hidden messages from it. */
 typedef bool index_each_fn(void *arg, const struct message *m);
-void index_each(struct kv_txn *t, mailbox_id_t mailbox, const struct uid_range *ranges, size_t count, bool is_all,
+bool index_each(struct kv_txn *t, mailbox_id_t mailbox, const struct uid_range *ranges, size_t count, bool is_all,
                 index_each_fn *fn, void *arg);
 /* The messages of MAILBOX from UID FROM on. */
 void index_scan_messages(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, struct index_scan *s_r);
@@ -85,6 +98,12 @@ bool index_read_message(struct bytes b, uint32_t uid, struct message *m_r, int64
  * and of time. index_keep() takes over the reference; index_drop() gives it back. */
 enum kv_result index_keep(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m, int64_t time);
 enum kv_result index_drop(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, uint64_t *freed);
+/* The same for many, fastest in the order of time, mailboxes and UIDs. Use it as a message_edit. */
+struct kept_edit;
+struct kept_edit *kept_edit_begin(struct kv_txn *t);
+enum kv_result kept_edit_keep(struct kept_edit *e, mailbox_id_t mailbox, const struct message *m, int64_t time);
+enum kv_result kept_edit_drop(struct kept_edit *e, mailbox_id_t mailbox, uint32_t uid, uint64_t *freed);
+enum kv_result kept_edit_end(struct kept_edit **e, enum kv_result result);
 /* Drop all that are kept of MAILBOX. */
 enum kv_result index_drop_all(struct kv_txn *t, mailbox_id_t mailbox, uint64_t *freed);
 enum kv_result index_kept(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r, int64_t *time_r);
@@ -108,7 +127,7 @@ struct index_body {
 	uint32_t stored; /* of the entry's body: less if that is compressed */
 	uint64_t hash;
 	uint32_t refs;
-	struct bytes structure;
+	struct bytes structure; /* from STORE_LEVEL_PACKS on mostly empty: see store_message.h */
 };
 /* Whether STORED, an entry's body, holds the message that B speaks of. */
 bool index_body_is(const struct index_body *b, struct bytes stored);
@@ -118,6 +137,9 @@ enum kv_result index_put_body(struct kv_txn *t, lsn_t body, const struct index_b
 enum kv_result index_ref_body(struct kv_txn *t, lsn_t body, int by, uint64_t *freed);
 /* The same for a body that nothing refers to. */
 enum kv_result index_drop_body(struct kv_txn *t, lsn_t body, uint64_t *freed);
+
+/* Remove the structures of the COUNT BODIES, which ascend. */
+enum kv_result index_strip_bodies(struct kv_txn *t, const lsn_t *bodies, size_t count);
 
 uint64_t index_count_bodies(struct kv_txn *t);
 /* The first body from FROM on; 0: there is none. */
@@ -155,6 +177,11 @@ bool index_next_row(struct index_scan *s, struct index_row *row_r);
 enum kv_result index_replace_rows(const struct index_scan *range, const struct index_row *rows, size_t count);
 
 /* ---- "meta" ---- */
+
+/* From STORE_LEVEL_PACKS on. The last two differ between members. */
+#define INDEX_RENEWAL "renewal"       /* the newest RENEW entry that changed a structure */
+#define INDEX_STRIPPED "stripped"     /* the structures of the bodies up to this one were moved to packs */
+#define INDEX_CONVERTING "converting" /* the entry that brought the level, until INDEX_STRIPPED has passed it */
 
 enum kv_result index_meta(struct kv_txn *t, const char *key, uint64_t *v_r); /* 0 where not set */
 enum kv_result index_put_meta(struct kv_txn *t, const char *key, uint64_t v);

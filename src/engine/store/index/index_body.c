@@ -1,4 +1,7 @@
 /* index_body.c - the records of bodies. */
+#include <stdlib.h>
+
+#include "alloc.h"
 #include "compressed_body.h"
 #include "cursor.h"
 #include "index_tables.h"
@@ -23,11 +26,11 @@ bool index_decode_body(struct bytes value, struct index_body *b_r)
 bool index_body_is(const struct index_body *b, struct bytes stored)
 {
 	struct buffer message = { 0 };
-	bool is = stored.n == b->stored;
+	bool is;
 
-	if (b->stored == b->size)
-		return is && entry_hash(stored) == b->hash;
-	is = is && body_decompress(stored, b->size, &message) && entry_hash(buffer_bytes(&message)) == b->hash;
+	if (stored.n == b->size)
+		return entry_hash(stored) == b->hash;
+	is = body_decompress(stored, b->size, &message) && entry_hash(buffer_bytes(&message)) == b->hash;
 	buffer_fini(&message);
 	return is;
 }
@@ -86,6 +89,24 @@ enum kv_result index_drop_body(struct kv_txn *t, lsn_t body, uint64_t *freed)
 		return r;
 	*freed += b.stored;
 	return kv_del(t, T_BODY, bytes_make(key, key_u64(key, body)));
+}
+
+/* LMDB merges pages when records are deleted, but not when they shrink. */
+enum kv_result index_strip_bodies(struct kv_txn *t, const lsn_t *bodies, size_t count)
+{
+	struct index_body *records = must_calloc(count + 1, sizeof(*records));
+	enum kv_result r = KV_OK;
+	uint8_t key[KEY_MAX];
+
+	for (size_t i = 0; r == KV_OK && i < count; i++) {
+		if ((r = index_body(t, bodies[i], &records[i])) == KV_OK)
+			r = kv_del(t, T_BODY, bytes_make(key, key_u64(key, bodies[i])));
+		records[i].structure = BYTES_NONE;
+	}
+	for (size_t i = 0; r == KV_OK && i < count; i++)
+		r = index_put_body(t, bodies[i], &records[i]);
+	free(records);
+	return r;
 }
 
 uint64_t index_count_bodies(struct kv_txn *t)

@@ -14,11 +14,19 @@ struct index_delivery {
 /* The UID of the delivery to MAILBOX under OP_ID. */
 enum kv_result index_delivered(struct kv_txn *t, mailbox_id_t mailbox, struct bytes op_id, uint32_t *uid_r);
 enum kv_result index_put_delivery(struct kv_txn *t, mailbox_id_t mailbox, const struct index_delivery *d);
-/* Delete up to MAX of the oldest deliveries that have expired when the entry with that LSN and TIME is applied. */
+/* Delete some deliveries that have expired when the entry with that LSN and TIME is applied: up to MAX of those that
+ * have rows of their own. */
 enum kv_result index_expire_deliveries(struct kv_txn *t, lsn_t lsn, int64_t time, size_t max);
 
-/* The deliveries to MAILBOX. index_next_delivery() leaves out those up to LSN AFTER. */
-void index_scan_deliveries(struct kv_txn *t, mailbox_id_t mailbox, struct index_scan *s_r);
-bool index_next_delivery(struct index_scan *s, lsn_t after, struct index_delivery *d_r);
+/* The deliveries to MAILBOX. index_next_delivery() leaves out those up to LSN AFTER, and lends the id until its next
+ * call. */
+struct delivery_scan {
+	mailbox_id_t mailbox;
+	struct index_scan rows, blocks;
+	uint8_t id[OP_ID_MAX];
+};
+void index_scan_deliveries(struct kv_txn *t, mailbox_id_t mailbox, struct delivery_scan *s_r);
+bool index_next_delivery(struct delivery_scan *s, lsn_t after, struct index_delivery *d_r);
+void delivery_scan_close(struct delivery_scan *s);
 
 #endif

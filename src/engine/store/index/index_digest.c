@@ -23,24 +23,23 @@ enum kv_result index_mailbox_digest(struct kv_txn *t, mailbox_id_t id, uint64_t 
 uint64_t index_sum_messages(struct kv_txn *t, mailbox_id_t mailbox, uint32_t first, uint32_t last, size_t max,
                             size_t *rows_r, uint32_t *last_r)
 {
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_MESSAGE, bytes_make(start, key_message(start, mailbox, first)), &key,
-	                              &value);
+	struct index_scan scan;
+	struct message m;
 	uint64_t sum = 0;
-	bool has = c != NULL;
+	uint32_t summed = last;
 
+	*rows_r = 0;
 	*last_r = last;
-	for (*rows_r = 0; has && key_read_u64(key, 0) == mailbox && key_read_u32(key, 8) <= last;
-	     has = kv_next(c, &key, &value)) {
-		if (*rows_r == max)
+	index_scan_messages(t, mailbox, first, &scan);
+	while (index_next_message(&scan, &m) && m.uid <= last) {
+		if (*rows_r == max) {
+			*last_r = summed;
 			break;
-		sum += digest_of(key, value);
+		}
+		sum += index_message_digest(mailbox, &m);
 		++*rows_r;
-		*last_r = key_read_u32(key, 8);
+		summed = m.uid;
 	}
-	if (!has || key_read_u64(key, 0) != mailbox || key_read_u32(key, 8) > last)
-		*last_r = last;
-	kv_cursor_end(&c);
+	index_scan_close(&scan);
 	return sum;
 }

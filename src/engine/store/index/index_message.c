@@ -1,11 +1,26 @@
-/* index_message.c - the records of messages, and of those that were expunged and are kept. */
+/* index_message.c - the records of messages.
+ *
+ * The messages in a mailbox's last block need not be listed in the table "modseq", because a walk over the changes
+ * looks at that block, too. So deliveries and changes of recent messages do not write that table. A message is listed
+ * when it moves to another row. */
 #include <endian.h>
+#include <stdlib.h>
 #include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
+#include "alloc.h"
 #include "cursor.h"
-#include "index_tables.h"
+#include "index_forms.h"
 
-#define MESSAGE_RECORD 45 /* at most */
+#define MESSAGE_RECORD 45 /* bytes of the plain form, at most */
+
+/* An edit applies its changes to the table "modseq" after so many messages. Unsorted ones may touch each of its
+ * rows every time, so more of them are collected. */
+#define EDIT_SORTED_MAX 2048
+#define EDIT_UNSORTED_MAX 65536
+
+/* ---- the plain form, which digests and batches use, too ---- */
 
 static uint64_t get_le(const uint8_t *from, size_t width)
 {
@@ -17,9 +32,9 @@ static uint64_t get_le(const uint8_t *from, size_t width)
 
 /* A message: u64 modseq, u64 body, i64 internaldate, u32 size, u8 flags, u64 keywords, i64 savedate unless that is 0.
  */
-static inline bool decode_message(struct bytes key, struct bytes value, struct message *m)
+static bool decode_message(struct bytes value, uint32_t uid, struct message *m)
 {
-	m->uid = key_read_u32(key, 8);
+	m->uid = uid;
 	if (value.n < MESSAGE_RECORD && value.n != MESSAGE_RECORD - 8)
 		return false;
 	m->modseq = get_le(value.p, 8);
@@ -30,34 +45,6 @@ static inline bool decode_message(struct bytes key, struct bytes value, struct m
 	m->keywords = get_le(value.p + 29, 8);
 	m->savedate = value.n < MESSAGE_RECORD ? 0 : (int64_t)get_le(value.p + 37, 8);
 	return true;
-}
-
-bool index_decode_message(struct bytes key, struct bytes value, struct message *m_r)
-{
-	return decode_message(key, value, m_r);
-}
-
-typedef enum kv_result get_fn(struct kv_txn *t, size_t table, struct bytes key, struct bytes *value_r);
-
-static enum kv_result message_by(get_fn *get, struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r)
-{
-	uint8_t key[KEY_MAX];
-	struct bytes k = bytes_make(key, key_message(key, mailbox, uid)), value;
-	enum kv_result r = get(t, T_MESSAGE, k, &value);
-
-	if (r == KV_OK && !index_decode_message(k, value, m_r))
-		return KV_FAILED;
-	return r;
-}
-
-enum kv_result index_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r)
-{
-	return message_by(kv_get, t, mailbox, uid, m_r);
-}
-
-enum kv_result index_message_next(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r)
-{
-	return message_by(kv_get_next, t, mailbox, uid, m_r);
 }
 
 static uint8_t *put_le(uint8_t *to, uint64_t v, size_t width)
@@ -90,131 +77,19 @@ uint64_t index_message_digest(mailbox_id_t mailbox, const struct message *m)
 	return digest_of(bytes_make(key, key_message(key, mailbox, m->uid)), encode_message(value, m));
 }
 
+/* The same as entry_hash(), but compiled for the two lengths of a record. */
+__attribute__((flatten)) static uint64_t hash_record(struct bytes r)
+{
+	return r.n == MESSAGE_RECORD ? XXH3_64bits(r.p, MESSAGE_RECORD) : XXH3_64bits(r.p, MESSAGE_RECORD - 8);
+}
+
 /* The key's share of digest_of() is the same in both. */
 uint64_t index_message_digest_change(const struct message *before, const struct message *after)
 {
 	uint8_t was[MESSAGE_RECORD], is[MESSAGE_RECORD];
 	const struct bytes old = encode_message(was, before), new = encode_message(is, after);
 
-	return entry_hash(new) - entry_hash(old);
-}
-
-enum kv_result index_put_message(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m)
-{
-	uint8_t key[KEY_MAX], value[MESSAGE_RECORD];
-
-	return kv_put(t, T_MESSAGE, bytes_make(key, key_message(key, mailbox, m->uid)), encode_message(value, m));
-}
-
-enum kv_result index_put_message_here(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m)
-{
-	uint8_t key[KEY_MAX], value[MESSAGE_RECORD];
-
-	return kv_put_here(t, T_MESSAGE, bytes_make(key, key_message(key, mailbox, m->uid)), encode_message(value, m));
-}
-
-static size_t key_kept_order(uint8_t *to, int64_t time, mailbox_id_t mailbox, uint32_t uid)
-{
-	return key_u64(to, (uint64_t)time) + key_message(to + 8, mailbox, uid);
-}
-
-enum kv_result index_keep(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m, int64_t time)
-{
-	uint8_t key[KEY_MAX], value[8 + MESSAGE_RECORD];
-	struct bytes record = encode_message(put_le(value, (uint64_t)time, 8), m);
-	enum kv_result r = kv_put(t, T_EXPUNGED, bytes_make(key, key_message(key, mailbox, m->uid)),
-	                          bytes_make(value, 8 + record.n));
-
-	if (r != KV_OK)
-		return r;
-	return kv_put(t, T_EXPUNGED_ORDER, bytes_make(key, key_kept_order(key, time, mailbox, m->uid)), BYTES_NONE);
-}
-
-bool index_decode_kept(struct bytes key, struct bytes value, struct message *m_r, int64_t *time_r)
-{
-	struct cursor c = cursor_of(value);
-	uint64_t time;
-
-	if (!cursor_u64le(&c, &time) || !index_decode_message(key, cursor_rest(&c), m_r))
-		return false;
-	*time_r = (int64_t)time;
-	return true;
-}
-
-enum kv_result index_drop(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, uint64_t *freed)
-{
-	uint8_t key[KEY_MAX], order[KEY_MAX];
-	struct bytes k = bytes_make(key, key_message(key, mailbox, uid)), value;
-	struct message m;
-	int64_t time;
-	enum kv_result r = kv_get(t, T_EXPUNGED, k, &value);
-
-	if (r == KV_OK && !index_decode_kept(k, value, &m, &time))
-		r = KV_FAILED;
-	if (r == KV_OK)
-		r = kv_del(t, T_EXPUNGED, k);
-	if (r == KV_OK)
-		r = kv_del(t, T_EXPUNGED_ORDER, bytes_make(order, key_kept_order(order, time, mailbox, uid)));
-	return r == KV_OK ? index_ref_body(t, m.body, -1, freed) : r;
-}
-
-static bool each_range(struct kv_txn *t, mailbox_id_t mailbox, struct uid_range r, index_each_fn *fn, void *arg)
-{
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, T_MESSAGE, bytes_make(start, key_message(start, mailbox, r.first)), &key,
-	                              &value);
-	bool go_on = true;
-
-	if (c == NULL)
-		return true;
-	do {
-		struct message m;
-
-		if (key_read_u64(key, 0) != mailbox || key_read_u32(key, 8) > r.last)
-			break;
-		go_on = index_decode_message(key, value, &m) && fn(arg, &m);
-	} while (go_on && kv_next(c, &key, &value));
-	kv_cursor_end(&c);
-	return go_on;
-}
-
-void index_each(struct kv_txn *t, mailbox_id_t mailbox, const struct uid_range *ranges, size_t count, bool is_all,
-                index_each_fn *fn, void *arg)
-{
-	if (is_all) {
-		(void)each_range(t, mailbox, (struct uid_range){ 1, UINT32_MAX }, fn, arg);
-		return;
-	}
-	for (size_t i = 0; i < count; i++) {
-		if (!each_range(t, mailbox, ranges[i], fn, arg))
-			return;
-	}
-}
-
-enum kv_result index_del_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid)
-{
-	uint8_t room[KEY_MAX];
-	const struct bytes key = bytes_make(room, key_message(room, mailbox, uid));
-	const enum kv_result r = kv_del(t, T_MESSAGE, key);
-
-	return r == KV_OK ? index_del_prefix(t, T_ATTRIBUTE, key, true) : r;
-}
-
-void index_scan_messages(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, struct index_scan *s_r)
-{
-	uint8_t start[KEY_MAX];
-
-	scan_begin(t, T_MESSAGE, bytes_make(start, key_message(start, mailbox, from)), 8, s_r);
-}
-
-bool index_next_message(struct index_scan *s, struct message *m_r)
-{
-	for (; scan_step(s, sizeof(mailbox_id_t)); s->is_damaged = true) {
-		if (decode_message(s->key, s->value, m_r))
-			return true;
-	}
-	return false;
+	return hash_record(new) - hash_record(old);
 }
 
 void index_write_message(struct buffer *to, const struct message *m, const int64_t *expunged)
@@ -228,68 +103,212 @@ void index_write_message(struct buffer *to, const struct message *m, const int64
 
 bool index_read_message(struct bytes b, uint32_t uid, struct message *m_r, int64_t *expunged_r)
 {
-	uint8_t room[KEY_MAX];
-	const struct bytes key = bytes_make(room, key_message(room, 0, uid));
-
-	return expunged_r != NULL ? index_decode_kept(key, b, m_r, expunged_r) : index_decode_message(key, b, m_r);
+	if (expunged_r == NULL)
+		return decode_message(b, uid, m_r);
+	if (b.n < 8)
+		return false;
+	*expunged_r = (int64_t)get_le(b.p, 8);
+	return decode_message(bytes_from(b, 8), uid, m_r);
 }
 
-enum kv_result index_kept(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r, int64_t *time_r)
+static bool read_message_row(struct bytes value, struct row_reader *row)
 {
-	uint8_t room[KEY_MAX];
-	struct bytes key = bytes_make(room, key_message(room, mailbox, uid)), value;
-	const enum kv_result r = kv_get(t, T_EXPUNGED, key, &value);
+	struct message m;
 
-	return r == KV_OK && !index_decode_kept(key, value, m_r, time_r) ? KV_FAILED : r;
+	if (!decode_message(value, (uint32_t)row->plain.of[MESSAGE_UID], &m))
+		return false;
+	record_of_message(&m, &row->plain);
+	return true;
 }
 
-void index_scan_kept(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, struct index_scan *s_r)
+static size_t write_message_row(const struct block_record *records, size_t count, uint64_t level, struct buffer *value)
 {
-	uint8_t start[KEY_MAX];
+	struct message m;
 
-	scan_begin(t, T_EXPUNGED, bytes_make(start, key_message(start, mailbox, from)), 8, s_r);
+	message_of_record(records, &m);
+	index_write_message(value, &m, NULL);
+	return 1;
 }
 
-bool index_next_kept(struct index_scan *s, struct message *m_r, int64_t *time_r)
+const struct row_form message_rows = { .table = T_MESSAGE,
+	                               .group_size = 8,
+	                               .columns = MESSAGE_COLUMNS,
+	                               .key_columns = 1,
+	                               .key_sizes = { 4 },
+	                               .read_plain = read_message_row,
+	                               .write_plain = write_message_row };
+
+/* ---- reading ---- */
+
+enum kv_result index_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct message *m_r)
 {
-	for (; scan_next(s); s->is_damaged = true) {
-		if (index_decode_kept(s->key, s->value, m_r, time_r))
-			return true;
-	}
-	return false;
-}
+	struct block_record record = { { uid } };
+	const enum kv_result r = rows_get(t, &message_rows, mailbox, &record);
 
-enum kv_result index_drop_all(struct kv_txn *t, mailbox_id_t mailbox, uint64_t *freed)
-{
-	uint8_t prefix[8];
-	struct bytes start = bytes_make(prefix, key_u64(prefix, mailbox)), key, value;
-	enum kv_result r = KV_OK;
-
-	while (r == KV_OK) {
-		struct kv_cursor *c = kv_seek(t, T_EXPUNGED, start, &key, &value);
-		bool is_one = c != NULL && bytes_starts(key, start);
-		uint32_t uid = is_one ? key_read_u32(key, 8) : 0;
-
-		kv_cursor_end(&c);
-		if (!is_one)
-			break;
-		r = index_drop(t, mailbox, uid, freed);
-	}
+	if (r == KV_OK)
+		message_of_record(&record, m_r);
 	return r;
 }
 
-void index_scan_kept_by_time(struct kv_txn *t, int64_t time, mailbox_id_t mailbox, struct index_scan *s_r)
+void index_scan_messages(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, struct index_scan *s_r)
 {
-	uint8_t start[KEY_MAX];
-
-	scan_begin(t, T_EXPUNGED_ORDER, bytes_make(start, key_kept_order(start, time, mailbox, 0)), 0, s_r);
+	rows_scan(t, &message_rows, mailbox, &(struct block_record){ { from } }, s_r);
 }
 
-bool index_next_kept_by_time(struct index_scan *s, struct kept_message *k_r)
+bool index_next_message(struct index_scan *s, struct message *m_r)
 {
-	if (!scan_next(s))
+	struct block_record record;
+
+	if (!rows_next(s, &message_rows, &record))
 		return false;
-	*k_r = (struct kept_message){ (int64_t)key_read_u64(s->key, 0), key_read_u64(s->key, 8),
-		                      key_read_u32(s->key, 16) };
+	message_of_record(&record, m_r);
 	return true;
+}
+
+bool index_each(struct kv_txn *t, mailbox_id_t mailbox, const struct uid_range *ranges, size_t count, bool is_all,
+                index_each_fn *fn, void *arg)
+{
+	bool wants_more = true;
+
+	for (size_t i = 0; wants_more && i < (is_all ? 1 : count); i++) {
+		const struct uid_range r = is_all ? (struct uid_range){ 1, UINT32_MAX } : ranges[i];
+		struct index_scan scan;
+		struct message m = { .uid = 0 };
+
+		index_scan_messages(t, mailbox, r.first, &scan);
+		while (wants_more && m.uid < r.last && index_next_message(&scan, &m) && m.uid <= r.last)
+			wants_more = !scan.is_damaged && fn(arg, &m);
+		if (!index_scan_end(&scan))
+			return false;
+	}
+	return true;
+}
+
+/* ---- writing ---- */
+
+struct message_edit {
+	mailbox_id_t mailbox;
+	struct modseq_list removed, added; /* not applied to the table "modseq" yet */
+	uint32_t highest_added;
+	struct row_editor rows;
+};
+
+/* row_seal_fn */
+static void list_messages(void *arg, struct block_record *records, size_t count)
+{
+	struct message_edit *e = arg;
+
+	for (struct block_record *r = records; r < records + count; r++) {
+		const uint32_t uid = (uint32_t)r->of[MESSAGE_UID];
+
+		if ((r->of[MESSAGE_FLAGS] & MESSAGE_UNLISTED) == 0)
+			continue;
+		r->of[MESSAGE_FLAGS] &= ~MESSAGE_UNLISTED;
+		modseq_list_add(&e->added, r->of[MESSAGE_MODSEQ], uid);
+		e->highest_added = uid > e->highest_added ? uid : e->highest_added;
+	}
+}
+
+static enum kv_result apply_listing(struct message_edit *e)
+{
+	e->highest_added = 0;
+	return modseq_apply_lists(e->rows.t, e->mailbox, &e->removed, &e->added);
+}
+
+struct message_edit *message_edit_begin(struct kv_txn *t, mailbox_id_t mailbox)
+{
+	struct message_edit *e = must_realloc(NULL, 1, sizeof(*e));
+
+	e->mailbox = mailbox;
+	e->removed = e->added = (struct modseq_list){ 0 };
+	e->highest_added = 0;
+	rows_edit_begin(t, &message_rows, &e->rows);
+	e->rows.seal = list_messages;
+	e->rows.seal_arg = e;
+	return e;
+}
+
+enum kv_result message_edit_take(struct message_edit *e, uint32_t uid, struct message *old_r)
+{
+	enum kv_result r = rows_edit_take(&e->rows, &message_rows, e->mailbox, &(struct block_record){ { uid } });
+	const struct block_record *old;
+
+	if (r != KV_OK)
+		return r;
+	old = rows_edit_next(&e->rows);
+	message_of_record(old, old_r);
+	if ((old->of[MESSAGE_FLAGS] & MESSAGE_UNLISTED) != 0)
+		return KV_OK;
+	/* Removals are applied first, so this one must not wait beside the addition that it undoes. */
+	if (uid <= e->highest_added ||
+	    e->removed.count >= (e->removed.is_unsorted ? EDIT_UNSORTED_MAX : EDIT_SORTED_MAX))
+		r = apply_listing(e);
+	modseq_list_add(&e->removed, old_r->modseq, uid);
+	return r;
+}
+
+enum kv_result message_edit_put(struct message_edit *e, const struct message *m)
+{
+	struct block_record *record = rows_edit_next(&e->rows);
+
+	record_of_message(m, record);
+	record->of[MESSAGE_FLAGS] |= MESSAGE_UNLISTED;
+	return rows_edit_add(&e->rows);
+}
+
+enum kv_result message_edit_delete(struct message_edit *e, uint32_t uid, struct message *old_r)
+{
+	uint8_t key[KEY_MAX];
+	const enum kv_result r = message_edit_take(e, uid, old_r);
+
+	if (r != KV_OK)
+		return r;
+	return index_del_prefix(e->rows.t, T_ATTRIBUTE, bytes_make(key, key_message(key, e->mailbox, uid)), true);
+}
+
+enum kv_result message_edit_end(struct message_edit **e, enum kv_result result)
+{
+	if (result == KV_OK)
+		result = rows_edit_flush(&(*e)->rows);
+	if (result == KV_OK)
+		result = apply_listing(*e);
+	free((*e)->removed.at);
+	free((*e)->added.at);
+	free(*e);
+	*e = NULL;
+	return result;
+}
+
+enum kv_result index_put_message(struct kv_txn *t, mailbox_id_t mailbox, const struct message *m)
+{
+	struct block_record record;
+	struct message_edit *e;
+	struct message old;
+	enum kv_result r;
+
+	record_of_message(m, &record);
+	record.of[MESSAGE_FLAGS] |= MESSAGE_UNLISTED;
+	r = rows_append(t, &message_rows, mailbox, &record);
+	if (r != KV_NOT_FOUND)
+		return r;
+	e = message_edit_begin(t, mailbox);
+	r = message_edit_take(e, m->uid, &old);
+	if (r == KV_OK || r == KV_NOT_FOUND)
+		r = message_edit_put(e, m);
+	return message_edit_end(&e, r);
+}
+
+enum kv_result index_del_message(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid)
+{
+	struct message_edit *e = message_edit_begin(t, mailbox);
+	struct message old;
+
+	return message_edit_end(&e, message_edit_delete(e, uid, &old));
+}
+
+enum kv_result messages_rewrite(struct kv_txn *t, mailbox_id_t mailbox, const struct block_record *key)
+{
+	struct message_edit *e = message_edit_begin(t, mailbox);
+
+	return message_edit_end(&e, rows_edit_load(&e->rows, mailbox, key));
 }

@@ -1,185 +1,111 @@
-/* index_modseq.c - rows of the table "modseq". The key has a row's first UID; the value is u8 1 if that is gone, and
- * for a row of several u64 with a bit for each of the next UIDs. */
+/* index_modseq.c - the table "modseq". A walk merges it with the unlisted messages in the mailbox's last block. */
 #include "index_modseq.h"
 
-#include <endian.h>
-#include <string.h>
+#include <stdlib.h>
 
-#include "index_tables.h"
+#include "alloc.h"
+#include "cursor.h"
+#include "index_forms.h"
 
+/* From STORE_LEVEL_SHARED_ROWS on, a plain row has a bit for each of so many UIDs after its first. */
 #define MORE_MAX 64
 
-static struct modseq_row decode_modseq_row(struct bytes key, struct bytes value)
-{
-	struct modseq_row row = { .modseq = key_read_u64(key, 8),
-		                  .uid = key_read_u32(key, 16),
-		                  .is_gone = value.n > 0 && value.p[0] != 0 };
+enum { CHANGE_MODSEQ, CHANGE_UID, CHANGE_IS_GONE, CHANGE_COLUMNS };
 
-	if (value.n > sizeof(row.more))
-		memcpy(&row.more, value.p + 1, sizeof(row.more));
-	row.more = le64toh(row.more);
-	return row;
+static bool read_change_row(struct bytes value, struct row_reader *row)
+{
+	struct cursor c = cursor_of(bytes_from(value, 1));
+
+	row->plain.of[CHANGE_IS_GONE] = value.n > 0 && value.p[0] != 0;
+	(void)cursor_u64le(&c, &row->more);
+	return true;
 }
 
-static enum kv_result put_modseq_row(struct kv_txn *t, mailbox_id_t mailbox, const struct modseq_row *row)
+static bool can_share_row(const struct block_record *first, const struct block_record *r)
 {
-	uint8_t key[KEY_MAX], value[1 + sizeof(row->more)] = { row->is_gone };
-	const uint64_t more = htole64(row->more);
-
-	memcpy(value + 1, &more, sizeof(more));
-	return kv_put(t, T_MODSEQ, bytes_make(key, key_modseq(key, mailbox, row->modseq, row->uid)),
-	              bytes_make(value, more != 0 ? sizeof(value) : 1));
+	return r->of[CHANGE_MODSEQ] == first->of[CHANGE_MODSEQ] && r->of[CHANGE_IS_GONE] == first->of[CHANGE_IS_GONE] &&
+	       r->of[CHANGE_UID] - first->of[CHANGE_UID] - 1 < MORE_MAX;
 }
 
-/* The bit of UID in a row's MORE; 0: it can have none. */
-static uint64_t bit_in_row(const struct modseq_row *row, modseq_t modseq, uint32_t uid)
+static size_t write_change_row(const struct block_record *records, size_t count, uint64_t level, struct buffer *value)
 {
-	const bool is_near = row->uid != 0 && row->modseq == modseq && uid > row->uid && uid - row->uid <= MORE_MAX;
+	uint64_t more = 0;
+	size_t n = 1;
 
-	return is_near ? (uint64_t)1 << (uid - row->uid - 1) : 0;
+	for (; level >= STORE_LEVEL_SHARED_ROWS && n < count && can_share_row(records, &records[n]); n++)
+		more |= (uint64_t)1 << (records[n].of[CHANGE_UID] - records->of[CHANGE_UID] - 1);
+	buffer_add_u8(value, (uint8_t)records->of[CHANGE_IS_GONE]);
+	if (more != 0)
+		buffer_add_u64le(value, more);
+	return n;
 }
 
-static bool row_has_uid(const struct modseq_row *row, modseq_t modseq, uint32_t uid)
+const struct row_form change_rows = { .table = T_MODSEQ,
+	                              .group_size = 8,
+	                              .columns = CHANGE_COLUMNS,
+	                              .key_columns = 2,
+	                              .key_sizes = { 8, 4 },
+	                              .plain_span = MORE_MAX,
+	                              .read_plain = read_change_row,
+	                              .write_plain = write_change_row };
+
+/* ---- lists ---- */
+
+static int compare_changes(const void *x, const void *y)
 {
-	return (row->uid == uid && row->modseq == modseq) || (row->more & bit_in_row(row, modseq, uid)) != 0;
+	const struct view_change *a = x, *b = y;
+
+	if (a->modseq != b->modseq)
+		return a->modseq < b->modseq ? -1 : 1;
+	return a->uid < b->uid ? -1 : a->uid > b->uid;
 }
 
-/* Its next UID becomes the first; 0 if there is none. */
-static void drop_first_uid(struct modseq_row *row)
+void modseq_list_grow(struct modseq_list *l)
 {
-	const int gap = row->more == 0 ? 0 : __builtin_ctzll(row->more);
-
-	row->uid = row->more == 0 ? 0 : row->uid + 1 + (uint32_t)gap;
-	row->more = row->more >> gap >> 1;
+	l->cap = l->cap == 0 ? 16 : 2 * l->cap;
+	l->at = must_realloc(l->at, l->cap, sizeof(*l->at));
 }
 
-/* The row of MODSEQ that begins last below UID. NOT_FOUND: there is none. */
-static enum kv_result modseq_row_before(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid,
-                                        struct modseq_row *row_r)
+static void sort_changes(struct modseq_list *l)
 {
-	uint8_t at[KEY_MAX];
-	struct bytes key, value;
-	enum kv_result r = kv_before(t, T_MODSEQ, bytes_make(at, key_modseq(at, mailbox, modseq, uid)), &key, &value);
-
-	if (r != KV_OK)
-		return r;
-	if (key_read_u64(key, 0) != mailbox || key_read_u64(key, 8) != modseq)
-		return KV_NOT_FOUND;
-	*row_r = decode_modseq_row(key, value);
-	return KV_OK;
+	if (l->is_unsorted)
+		qsort(l->at, l->count, sizeof(*l->at), compare_changes);
+	l->is_unsorted = false;
 }
 
-/* Imports and moves bring modseqs that the mailbox may have had: a row that spans UID is cut in two there. */
-static enum kv_result cut_modseq_row(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid)
+/* ---- writing ---- */
+
+enum kv_result modseq_apply_lists(struct kv_txn *t, mailbox_id_t mailbox, struct modseq_list *removed,
+                                  struct modseq_list *added)
 {
-	struct modseq_row low, high;
-	enum kv_result r = modseq_row_before(t, mailbox, modseq, uid < UINT32_MAX ? uid + 1 : uid, &low);
-
-	if (r != KV_OK || low.more == 0 || (low.uid != uid && bit_in_row(&low, modseq, uid) == 0))
-		return r == KV_NOT_FOUND ? KV_OK : r;
-	for (high = low; high.uid != 0 && high.uid <= uid;)
-		drop_first_uid(&high);
-	low.more &= bit_in_row(&low, modseq, uid) - 1;
-	if (low.uid != uid)
-		r = put_modseq_row(t, mailbox, &low);
-	return r == KV_OK && high.uid != 0 ? put_modseq_row(t, mailbox, &high) : r;
-}
-
-enum kv_result index_put_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid, bool is_gone)
-{
-	const struct modseq_row row = { .modseq = modseq, .uid = uid, .is_gone = is_gone };
-	enum kv_result r = cut_modseq_row(t, mailbox, modseq, uid);
-
-	return r == KV_OK ? put_modseq_row(t, mailbox, &row) : r;
-}
-
-enum kv_result index_put_new_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid)
-{
-	return put_modseq_row(t, mailbox, &(struct modseq_row){ .modseq = modseq, .uid = uid });
-}
-
-static bool may_share_rows(struct kv_txn *t, const uint32_t *uids, size_t count)
-{
-	uint64_t level;
-
-	for (size_t i = 1; i < count; i++) {
-		if (uids[i] <= uids[i - 1])
-			return false;
-	}
-	return count == 1 || (index_meta(t, "level", &level) == KV_OK && level >= STORE_LEVEL_SHARED_ROWS);
-}
-
-enum kv_result index_put_modseqs(struct kv_txn *t, const struct mailbox *m, modseq_t modseq, const uint32_t *uids,
-                                 size_t count, bool are_gone)
-{
-	const bool shares = modseq > m->highestmodseq && may_share_rows(t, uids, count);
+	struct row_editor e;
 	enum kv_result r = KV_OK;
 
-	for (size_t i = 0; r == KV_OK && i < count;) {
-		struct modseq_row row = { .modseq = modseq, .uid = uids[i++], .is_gone = are_gone };
-
-		for (; shares && i < count && bit_in_row(&row, modseq, uids[i]) != 0; i++)
-			row.more |= bit_in_row(&row, modseq, uids[i]);
-		r = shares ? put_modseq_row(t, m->id, &row) : index_put_modseq(t, m->id, modseq, row.uid, are_gone);
-	}
-	return r;
+	sort_changes(removed);
+	sort_changes(added);
+	rows_edit_begin(t, &change_rows, &e);
+	for (size_t i = 0; r == KV_OK && i < removed->count; i++)
+		r = rows_edit_take(&e, &change_rows, mailbox,
+		                   &(struct block_record){ { removed->at[i].modseq, removed->at[i].uid } });
+	for (size_t i = 0; r == KV_OK && i < added->count; i++)
+		r = rows_edit_put(&e, &change_rows, mailbox,
+		                  &(struct block_record){ { added->at[i].modseq, added->at[i].uid } });
+	removed->count = added->count = 0;
+	if (r == KV_NOT_FOUND) /* the tables disagree */
+		return KV_FAILED;
+	return r == KV_OK ? rows_edit_flush(&e) : r;
 }
 
-enum kv_result modseq_batch_end(struct modseq_batch *b)
+enum kv_result index_put_gone(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, const uint32_t *uids,
+                              size_t count)
 {
-	uint8_t key[KEY_MAX];
+	struct row_editor e;
 	enum kv_result r = KV_OK;
 
-	if (b->stored_uid != 0 && b->stored_uid != b->row.uid)
-		r = kv_del(b->t, T_MODSEQ, bytes_make(key, key_modseq(key, b->mailbox, b->row.modseq, b->stored_uid)));
-	if (r == KV_OK && b->row.uid != 0)
-		r = put_modseq_row(b->t, b->mailbox, &b->row);
-	b->row = (struct modseq_row){ 0 };
-	b->stored_uid = 0;
-	return r;
-}
-
-static enum kv_result hold_modseq_row(struct modseq_batch *b, modseq_t modseq, uint32_t uid)
-{
-	uint8_t at[KEY_MAX];
-	struct bytes key = bytes_make(at, key_modseq(at, b->mailbox, modseq, uid)), value;
-	struct modseq_row row;
-	enum kv_result r = kv_get_next(b->t, T_MODSEQ, key, &value);
-
-	if (r == KV_OK)
-		row = decode_modseq_row(key, value);
-	else if (r == KV_NOT_FOUND)
-		r = modseq_row_before(b->t, b->mailbox, modseq, uid, &row);
-	if (r != KV_OK || !row_has_uid(&row, modseq, uid))
-		return r == KV_OK ? KV_NOT_FOUND : r;
-	b->row = row;
-	b->stored_uid = row.uid;
-	return KV_OK;
-}
-
-enum kv_result modseq_batch_remove(struct modseq_batch *b, modseq_t modseq, uint32_t uid)
-{
-	if (!row_has_uid(&b->row, modseq, uid)) {
-		enum kv_result r = modseq_batch_end(b);
-
-		if (r == KV_OK)
-			r = hold_modseq_row(b, modseq, uid);
-		if (r != KV_OK)
-			return r;
-	}
-	if (uid == b->row.uid)
-		drop_first_uid(&b->row);
-	else
-		b->row.more &= ~bit_in_row(&b->row, modseq, uid);
-	return KV_OK;
-}
-
-enum kv_result index_del_modseq(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid)
-{
-	struct modseq_batch b = { .t = t, .mailbox = mailbox };
-	enum kv_result r = modseq_batch_remove(&b, modseq, uid);
-
-	return r == KV_OK ? modseq_batch_end(&b) : r;
+	rows_edit_begin(t, &change_rows, &e);
+	for (size_t i = 0; r == KV_OK && i < count; i++)
+		r = rows_edit_put(&e, &change_rows, mailbox, &(struct block_record){ { modseq, uids[i], true } });
+	return r == KV_OK ? rows_edit_flush(&e) : r;
 }
 
 enum kv_result index_drop_modseqs(struct kv_txn *t, mailbox_id_t mailbox)
@@ -189,48 +115,76 @@ enum kv_result index_drop_modseqs(struct kv_txn *t, mailbox_id_t mailbox)
 	return index_del_prefix(t, T_MODSEQ, bytes_make(prefix, key_u64(prefix, mailbox)), false);
 }
 
-static void walk_to_row(struct modseq_walk *w, bool has, struct bytes key, struct bytes value)
+/* ---- walks ---- */
+
+static void gather_unlisted(struct kv_txn *t, struct modseq_walk *w)
 {
-	if (has && key_read_u64(key, 0) == w->mailbox)
-		w->row = decode_modseq_row(key, value);
-	else
-		kv_cursor_end(&w->cursor);
+	struct modseq_list list = { 0 };
+	struct record_block b;
+	uint8_t key[KEY_MAX];
+	struct bytes value;
+
+	if (kv_get(t, T_MESSAGE, row_key_of_last(&message_rows, w->mailbox, key), &value) != KV_OK)
+		return;
+	if (!record_block_open(value, MESSAGE_COLUMNS, &b)) {
+		w->scan.is_damaged = true;
+		return;
+	}
+	for (size_t i = 0; i < b.count; i++) {
+		const modseq_t modseq = record_block_value(&b, i, MESSAGE_MODSEQ);
+		uint32_t uid;
+
+		if (modseq < w->modseq || (record_block_value(&b, i, MESSAGE_FLAGS) & MESSAGE_UNLISTED) == 0)
+			continue;
+		uid = (uint32_t)record_block_value(&b, i, MESSAGE_UID);
+		if (modseq > w->modseq || uid >= w->uid)
+			modseq_list_add(&list, modseq, uid);
+	}
+	sort_changes(&list);
+	w->unlisted = list.at;
+	w->unlisted_count = list.count;
+}
+
+static void read_listed(struct modseq_walk *w)
+{
+	struct block_record r;
+
+	w->listed.uid = 0;
+	if (rows_next(&w->scan, &change_rows, &r))
+		w->listed = (struct view_change){ (uint32_t)r.of[CHANGE_UID], r.of[CHANGE_MODSEQ],
+			                          r.of[CHANGE_IS_GONE] != 0 };
 }
 
 void modseq_walk_begin(struct kv_txn *t, mailbox_id_t mailbox, modseq_t modseq, uint32_t uid, struct modseq_walk *w_r)
 {
-	uint8_t at[KEY_MAX];
-	/* The row that has UID may begin so far below it. */
-	const struct bytes start = bytes_make(at, key_modseq(at, mailbox, modseq, uid > MORE_MAX ? uid - MORE_MAX : 0));
-	struct bytes key = BYTES_NONE, value = BYTES_NONE;
-
-	*w_r = (struct modseq_walk){ .mailbox = mailbox, .modseq = modseq, .uid = uid };
-	w_r->cursor = kv_seek(t, T_MODSEQ, start, &key, &value);
-	walk_to_row(w_r, w_r->cursor != NULL, key, value);
+	w_r->mailbox = mailbox;
+	w_r->modseq = modseq;
+	w_r->uid = uid;
+	w_r->unlisted = NULL;
+	w_r->unlisted_count = w_r->unlisted_at = 0;
+	rows_scan(t, &change_rows, mailbox, &(struct block_record){ { modseq, uid } }, &w_r->scan);
+	read_listed(w_r);
+	gather_unlisted(t, w_r);
 }
 
 bool modseq_walk_next(struct modseq_walk *w, struct view_change *c_r)
 {
-	while (w->cursor != NULL) {
-		const struct modseq_row row = w->row;
-		struct bytes key = BYTES_NONE, value = BYTES_NONE;
-
-		if (row.uid == 0) {
-			const bool has = kv_next(w->cursor, &key, &value);
-
-			walk_to_row(w, has, key, value);
-			continue;
-		}
-		drop_first_uid(&w->row);
-		if (row.modseq > w->modseq || row.uid >= w->uid) {
-			*c_r = (struct view_change){ row.uid, row.modseq, row.is_gone };
-			return true;
-		}
+	if (w->unlisted_at < w->unlisted_count &&
+	    (w->listed.uid == 0 || compare_changes(&w->unlisted[w->unlisted_at], &w->listed) < 0)) {
+		*c_r = w->unlisted[w->unlisted_at++];
+		return true;
 	}
-	return false;
+	if (w->listed.uid == 0)
+		return false;
+	*c_r = w->listed;
+	read_listed(w);
+	return true;
 }
 
 void modseq_walk_end(struct modseq_walk *w)
 {
-	kv_cursor_end(&w->cursor);
+	index_scan_close(&w->scan);
+	free(w->unlisted);
+	w->unlisted = NULL;
+	w->unlisted_count = w->listed.uid = 0;
 }

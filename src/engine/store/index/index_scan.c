@@ -12,6 +12,7 @@ void scan_begin(struct kv_txn *t, size_t table, struct bytes start, size_t prefi
 	s_r->txn = t;
 	s_r->cursor = NULL;
 	s_r->table = table;
+	s_r->row.next = s_r->row.count = 0;
 	s_r->start_length = start.n;
 	s_r->prefix_length = prefix_length < start.n ? prefix_length : start.n;
 	if (start.n > 0)
@@ -34,6 +35,7 @@ bool scan_next(struct index_scan *s)
 void index_scan_close(struct index_scan *s)
 {
 	kv_cursor_end(&s->cursor);
+	s->row.next = s->row.count = 0;
 }
 
 bool index_scan_end(struct index_scan *s)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "grants.h"
+#include "index_probe.h"
 #include "index_tables.h"
 #include "names.h"
 #include "sieve_records.h"
@@ -152,4 +153,14 @@ enum kv_result index_usage_count_mailbox(struct kv_txn *t, mailbox_id_t id, stru
 		start[from.n++] = '\0';
 	}
 	return r;
+}
+
+void index_usage_probe(const struct index_probe *p, account_t account, mailbox_id_t id)
+{
+	uint8_t key[KEY_MAX];
+
+	for (uint8_t kind = 0; account != 0 && kind < USAGE_IN_MAILBOX; kind++)
+		(void)index_probe_prefix(p, T_META, usage_key(key, kind, account), 0);
+	if (id != 0)
+		(void)index_probe_prefix(p, T_META, usage_key(key, USAGE_IN_MAILBOX, id), 0);
 }

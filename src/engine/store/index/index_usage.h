@@ -23,4 +23,8 @@ enum kv_result index_usage(struct kv_txn *t, enum usage_kind kind, account_t acc
 /* The bytes of the shared attributes of mailbox ID and of its messages. */
 enum kv_result index_usage_shared(struct kv_txn *t, mailbox_id_t id, uint64_t *bytes_r);
 
+/* Probe the counters of ACCOUNT, and those of mailbox ID; either may be 0. */
+struct index_probe;
+void index_usage_probe(const struct index_probe *p, account_t account, mailbox_id_t id);
+
 #endif

@@ -6,6 +6,8 @@
 #include "arena.h"
 #include "dump_text.h"
 #include "imap_flags.h"
+#include "index_keywords.h"
+#include "index_modseq.h"
 #include "index_quota.h"
 #include "index_seen.h"
 #include "index_tables.h"
@@ -71,26 +73,43 @@ static void report_problem(struct verify *v, const struct mailbox *m, const char
 	(void)fprintf(v->out, ": %s\n", what);
 }
 
+/* What a message adds to a sum by which the messages are compared with the list of changes. */
+static uint64_t hash_change(modseq_t modseq, uint32_t uid)
+{
+	uint8_t key[KEY_MAX];
+
+	return entry_hash(bytes_make(key, key_message(key, modseq, uid)));
+}
+
+static void verify_changes(struct verify *v, const struct mailbox *m, uint64_t sum)
+{
+	struct modseq_walk w;
+	struct view_change c;
+
+	modseq_walk_begin(v->t, m->id, 0, 0, &w);
+	while (modseq_walk_next(&w, &c))
+		sum -= c.is_gone ? 0 : hash_change(c.modseq, c.uid);
+	if (sum != 0 || w.scan.is_damaged)
+		report_problem(v, m, "the list of changes is damaged, or differs from the messages");
+	modseq_walk_end(&w);
+}
+
 static void verify_mailbox(struct verify *v, const struct mailbox *m)
 {
 	struct mailbox sum = { 0 };
-	uint8_t start[KEY_MAX];
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->t, T_MESSAGE, bytes_make(start, key_message(start, m->id, 0)), &key, &value);
-	bool has = c != NULL;
+	struct index_scan scan;
+	struct message msg;
+	uint64_t changes = 0;
 
-	for (; has && key_read_u64(key, 0) == m->id; has = kv_next(c, &key, &value)) {
-		struct message msg;
+	index_scan_messages(v->t, m->id, 0, &scan);
+	while (index_next_message(&scan, &msg)) {
 		struct index_body b;
 
-		if (!index_decode_message(key, value, &msg)) {
-			report_problem(v, m, "a message's record is damaged");
-			continue;
-		}
+		changes += hash_change(msg.modseq, msg.uid);
 		v->messages++;
 		sum.exists++;
 		sum.bytes += msg.size;
-		sum.digest += digest_of(key, value);
+		sum.digest += index_message_digest(m->id, &msg);
 		sum.unseen += (msg.flags & IMAP_FLAG_SEEN) == 0;
 		sum.deleted += (msg.flags & IMAP_FLAG_DELETED) != 0;
 		if (msg.uid >= m->uidnext || msg.modseq > m->highestmodseq)
@@ -98,40 +117,60 @@ static void verify_mailbox(struct verify *v, const struct mailbox *m)
 		if (index_body(v->t, msg.body, &b) != KV_OK || b.size != msg.size)
 			report_problem(v, m, "a message has no body, or one of another size");
 	}
-	kv_cursor_end(&c);
+	if (!index_scan_end(&scan))
+		report_problem(v, m, "a message's record is damaged");
 	v->mailboxes++;
 	if (sum.exists != m->exists || sum.bytes != m->bytes || sum.unseen != m->unseen || sum.deleted != m->deleted ||
 	    sum.digest != m->digest)
 		report_problem(v, m, "the counters or the digest differ from the messages");
+	else
+		verify_changes(v, m, changes);
+	if (!index_keywords_are_intact(v->t, m))
+		report_problem(v, m, "the records of its keywords are damaged, or differ from the messages");
 }
 
-/* What is kept has its body, and its row in the order of time. */
-static void verify_kept(struct verify *v)
+/* Each expunged message of MAILBOX has its body. Returns their number. */
+static uint64_t verify_kept_of(struct verify *v, mailbox_id_t mailbox)
 {
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(v->t, T_EXPUNGED, BYTES_NONE, &key, &value);
-	uint64_t rows = 0;
-	bool has = c != NULL;
+	struct index_scan scan;
+	struct message m;
+	struct index_body b;
+	uint64_t count = 0;
+	int64_t time;
 
-	for (; has; has = kv_next(c, &key, &value)) {
-		struct message m;
-		struct index_body b;
-		int64_t time;
-
-		rows++;
-		if (index_decode_kept(key, value, &m, &time) && index_body(v->t, m.body, &b) == KV_OK &&
-		    b.size == m.size)
+	index_scan_kept(v->t, mailbox, 0, &scan);
+	for (; index_next_kept(&scan, &m, &time); count++) {
+		if (index_body(v->t, m.body, &b) == KV_OK && b.size == m.size)
 			continue;
 		v->problems++;
 		(void)fprintf(v->out, "mailbox %llu: expunged message %u has no body, or one of another size\n",
-		              (unsigned long long)key_read_u64(key, 0), key_read_u32(key, 8));
+		              (unsigned long long)mailbox, m.uid);
 	}
-	kv_cursor_end(&c);
-	if (rows == kv_count(v->t, T_EXPUNGED_ORDER))
+	if (!index_scan_end(&scan)) {
+		v->problems++;
+		(void)fprintf(v->out, "mailbox %llu: the record of an expunged message is damaged\n",
+		              (unsigned long long)mailbox);
+	}
+	return count;
+}
+
+/* Each expunged message also appears in the order of time. */
+static void verify_kept(struct verify *v)
+{
+	struct index_scan scan;
+	struct kept_message k;
+	uint64_t count = 0, ordered = 0;
+
+	for (mailbox_id_t id = 0, next; (next = scan_first_number(v->t, T_EXPUNGED, id + 1)) > id; id = next)
+		count += verify_kept_of(v, next);
+	index_scan_kept_by_time(v->t, 0, 0, &scan);
+	while (index_next_kept_by_time(&scan, &k))
+		ordered++;
+	if (index_scan_end(&scan) && count == ordered)
 		return;
 	v->problems++;
-	(void)fprintf(v->out, "%llu expunged messages are kept, but their order has %llu\n", (unsigned long long)rows,
-	              (unsigned long long)kv_count(v->t, T_EXPUNGED_ORDER));
+	(void)fprintf(v->out, "%llu expunged messages are kept, but their order has %llu\n", (unsigned long long)count,
+	              (unsigned long long)ordered);
 }
 
 /* What is said of something that is not there. */

@@ -53,7 +53,8 @@ enum entry_part {
 	TYPE(ENTRY_USER, 21, entry_user, 0) \
 	TYPE(ENTRY_ARRIVE, 22, entry_arrive, 0) \
 	TYPE(ENTRY_RENEW, 23, entry_renew, 0) \
-	TYPE(ENTRY_IMPORT, 24, entry_import, 0)
+	TYPE(ENTRY_IMPORT, 24, entry_import, 0) \
+	TYPE(ENTRY_KEYWORD_ROWS, 25, entry_keyword_rows, 0)
 
 #define NUMBER_OF_TYPE(type, number, row, parts) type = number,
 enum entry_type {

@@ -169,15 +169,19 @@ bool journal_flush_begin(struct journal *j)
 
 /* Larger batches gain less from zeros ahead than it costs to write their bytes twice. */
 #define SMALL_BATCH (32u << 10)
+#define AVERAGED_BATCHES 64
 #define ZEROS_AHEAD (256u << 10)
 
 /* How many zeros to write behind a batch of BYTES. The first write to allocated space changes the file's extents, which
- * makes its sync twice as slow. With zeros ahead only one sync in many does that. */
-static size_t zeros_ahead(struct segment *s, uint64_t bytes)
+ * makes its sync twice as slow. With zeros ahead only one sync in many does that. Most of the zeros would be covered by
+ * large batches if those are frequent, so the recent average decides too. */
+static size_t zeros_ahead(struct journal *j, uint64_t bytes)
 {
+	struct segment *s = j->flush_to;
 	const uint64_t end = s->used + bytes;
 
-	if (end <= s->zeroed || bytes > SMALL_BATCH)
+	j->average_batch += bytes / AVERAGED_BATCHES - j->average_batch / AVERAGED_BATCHES;
+	if (end <= s->zeroed || bytes > SMALL_BATCH || j->average_batch > SMALL_BATCH)
 		return 0;
 	s->zeroed = s->size - end < ZEROS_AHEAD ? s->size : end + ZEROS_AHEAD;
 	return file_overwrites_in_place(s->fd) ? (size_t)(s->zeroed - end) : 0;
@@ -191,7 +195,7 @@ static bool write_batch(struct journal *j, struct fault *why)
 	struct iovec *v = must_calloc(2 + b->count * 3, sizeof(*v));
 	uint8_t header[BATCH_HEADER];
 	int count = 1;
-	size_t written, ahead = zeros_ahead(s, BATCH_HEADER + b->bytes);
+	size_t written, ahead = zeros_ahead(j, BATCH_HEADER + b->bytes);
 	bool ok;
 
 	segment_write_batch_header(header, b->bytes, b->entries[0].lsn);

@@ -69,6 +69,7 @@ struct journal {
 	struct fault failure;
 	uint64_t flushes, flushed_bytes, flush_ns, entries;
 	uint64_t flushing_ns;     /* of the flush under way, written by the flusher */
+	uint64_t average_batch;   /* bytes, of recent flushes; written by the flusher */
 	pthread_mutex_t lock;     /* guards segments, count, retired, and the offsets, against views */
 	struct segment *retired;  /* cut off or replaced, newest first */
 	pthread_mutex_t pin_lock; /* guards the pins and generation; taken before the other */
@@ -89,6 +90,11 @@ void journal_close(struct journal *j);
 enum store_result journal_reserve(struct journal *j, uint64_t bytes, bool may_use_spare, struct fault *why);
 /* Have that room, before anything is added that needs some. */
 bool journal_keep_spare(struct journal *j, struct fault *why);
+/* Continue in a new, small segment, so that all entries so far can be compacted. Nothing is pending or being flushed.
+ * False with WHY: there is no room, or the journal has failed. */
+bool journal_close_segment(struct journal *j, struct fault *why);
+/* Remove the spare until journal_keep_spare() is called again. */
+void journal_drop_spare(struct journal *j);
 /* Whether the last segment is there that there was; and before it is removed. */
 bool journal_has_newest(const struct journal *j, struct fault *why);
 bool journal_forget_newest(const struct journal *j, struct fault *why);
@@ -122,6 +128,8 @@ enum journal_place {
 };
 enum journal_place journal_locate(struct journal *j, lsn_t lsn, struct segment **s_r, uint64_t *off_r,
                                   struct fault *why);
+/* The first LSN from FROM on that no sparse segment leaves out; it may be beyond the last entry. With a pin. */
+lsn_t journal_next(struct journal *j, lsn_t from);
 /* journal_repair.c: where entry LSN of N bytes belongs, also if its header is damaged; and writing RAW there, synced.
  */
 enum journal_place journal_place_for(struct journal *j, lsn_t lsn, uint64_t n, struct segment **s_r, uint64_t *at_r,

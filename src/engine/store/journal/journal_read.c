@@ -99,6 +99,43 @@ enum journal_place journal_locate(struct journal *j, lsn_t lsn, struct segment *
 	return found || is_missing ? JOURNAL_DAMAGED : JOURNAL_NOWHERE;
 }
 
+/* The first entry of a sparse segment from FROM on, or the first LSN behind its range. */
+static lsn_t next_in_sparse(const struct segment *s, lsn_t from)
+{
+	uint64_t low = 0, high = s->table_count, off;
+	lsn_t next = s->last + 1, lsn;
+
+	while (low < high) {
+		const uint64_t middle = low + (high - low) / 2;
+
+		segment_row(s, middle, &lsn, &off);
+		if (lsn < from) {
+			low = middle + 1;
+		} else {
+			high = middle;
+			next = lsn < next ? lsn : next;
+		}
+	}
+	return next;
+}
+
+lsn_t journal_next(struct journal *j, lsn_t from)
+{
+	for (;;) {
+		const struct segment *s;
+		lsn_t end;
+
+		(void)pthread_mutex_lock(&j->lock);
+		s = find_segment(j, from, &end);
+		(void)pthread_mutex_unlock(&j->lock);
+		if (s == NULL || !s->is_sparse || from > s->last)
+			return from;
+		from = next_in_sparse(s, from);
+		if (from <= s->last)
+			return from;
+	}
+}
+
 /* ---- without waiting for the disk ---- */
 
 static uint64_t page_start(uint64_t off)

@@ -158,10 +158,9 @@ lsn_t journal_first_before(const struct journal *j, lsn_t first)
 	return 0;
 }
 
-bool journal_new_segment(struct journal *j, uint64_t need, bool may_use_spare, struct fault *why)
+static bool begin_segment(struct journal *j, uint64_t size, uint64_t need, bool may_use_spare, struct fault *why)
 {
 	lsn_t first = j->last + 1;
-	uint64_t size = j->segment_size > need + SEGMENT_HEADER ? j->segment_size : need + SEGMENT_HEADER;
 	char *path = segment_path(j->dir, first);
 	char *fresh = must_printf("%s/new", j->dir);
 	struct buffer header = { 0 };
@@ -214,6 +213,32 @@ bool journal_new_segment(struct journal *j, uint64_t need, bool may_use_spare, s
 	free(path);
 	free(fresh);
 	return s != NULL;
+}
+
+bool journal_new_segment(struct journal *j, uint64_t need, bool may_use_spare, struct fault *why)
+{
+	const uint64_t size = j->segment_size > need + SEGMENT_HEADER ? j->segment_size : need + SEGMENT_HEADER;
+
+	return begin_segment(j, size, need, may_use_spare, why);
+}
+
+bool journal_close_segment(struct journal *j, struct fault *why)
+{
+	const struct segment *last = j->count > 0 ? j->segments[j->count - 1] : NULL;
+
+	if (last == NULL || (last->first > j->last && last->size <= SPARE_MIN))
+		return true;
+	/* The rest of the old segment is given up, so the spare must be there for deletions on a full disk. */
+	return journal_keep_spare(j, why) && begin_segment(j, SPARE_MIN, 0, false, why);
+}
+
+void journal_drop_spare(struct journal *j)
+{
+	char *path = spare_path(j);
+
+	(void)unlink(path);
+	j->has_spare = false;
+	free(path);
 }
 
 bool journal_is_short(const struct journal *j)

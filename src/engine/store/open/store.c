@@ -62,8 +62,8 @@ static bool open_parts(struct store *s, struct fault *why)
 	char *journal = must_printf("%s/journal", s->dir);
 	bool ok = store_take_incoming(s->dir, why) && store_read_first_complete_lsn(s, why) &&
 	          journal_open(&s->journal, journal, segment_size, false, entry_check, why) &&
-	          store_recover_index(s, &o, why) && store_find_term(s, why) && store_salvage_resume(s, why) &&
-	          store_read_restored(s, why);
+	          store_open_packs(s, journal, s->map_size, false, why) && store_recover_index(s, &o, why) &&
+	          store_find_term(s, why) && store_salvage_resume(s, why) && store_read_restored(s, why);
 
 	free(journal);
 	if (!ok)

@@ -10,6 +10,7 @@
 #include "restore_marker.h"
 #include "store_core.h"
 #include "store_index.h"
+#include "store_level.h"
 
 static bool read_meta(struct store *s, struct kv_txn *t, struct fault *why)
 {
@@ -18,10 +19,11 @@ static bool read_meta(struct store *s, struct kv_txn *t, struct fault *why)
 	(void)index_meta(t, "applied", &applied);
 	(void)index_meta(t, "format", &format);
 	atomic_store(&s->applied, applied);
-	return format == INDEX_FORMAT ||
-	       fault_set(why, FAULT_OPERATOR,
-	                 "%s/index: was written by another version; start the member, or run \"roost rebuild\"",
-	                 s->dir);
+	if (format != INDEX_FORMAT)
+		return fault_set(why, FAULT_OPERATOR,
+		                 "%s/index: was written by another version; start the member, or run \"roost rebuild\"",
+		                 s->dir);
+	return store_level_read(s, t, why);
 }
 
 struct store *store_open_reader(const struct store_options *o, struct kv_txn **t_r, struct fault *why)
@@ -32,7 +34,8 @@ struct store *store_open_reader(const struct store_options *o, struct kv_txn **t
 
 	store_init(s, o->dir);
 	if (restore_marker_check(o->dir, why) && store_open_kv(s, o, true, why) && (t = kv_read(s->kv, why)) != NULL &&
-	    journal_open(&s->journal, journal, 1 << 20, true, entry_check, why) && read_meta(s, t, why)) {
+	    journal_open(&s->journal, journal, 1 << 20, true, entry_check, why) &&
+	    store_open_packs(s, journal, o->map_size, true, why) && read_meta(s, t, why)) {
 		free(journal);
 		if (t_r != NULL)
 			*t_r = t;

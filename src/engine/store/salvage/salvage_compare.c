@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "arena_grow.h"
 #include "imap_flags.h"
 #include "import.h"
 #include "names.h"
@@ -55,19 +56,45 @@ static void compare_box(struct salvage *s, const struct box *b)
 		add_box_item(s, SALVAGE_ACL, b->acl_epoch, b->acl_lsn, b)->from = b->first_acl;
 }
 
-static const struct bytes *keyword_names(struct salvage *s, const struct box *b, uint64_t mask, size_t *count_r)
+/* The keywords of VALUE in TABLE that OTHER_VALUE lacks in OTHER. A slot may have another name in each table. */
+static const struct bytes *keywords_beyond(struct salvage *s, struct keyword_table table, uint64_t value,
+                                           struct keyword_table other, uint64_t other_value, size_t *count_r)
 {
-	struct bytes *names;
+	struct bytes *names = NULL, name;
+	struct keyword_set others;
+	struct keyword_walk w;
+	size_t cap = 0;
 
 	*count_r = 0;
-	if (mask == 0)
-		return NULL;
-	names = arena_array(&s->arena, KEYWORDS_MAX, sizeof(*names));
-	for (unsigned i = 0; i < b->keyword_count; i++) {
-		if ((mask >> i & 1) != 0)
-			names[(*count_r)++] = b->keywords[i];
+	keyword_slots_of(other, other_value, &others);
+	for (keyword_walk_begin(table, value, &w); keyword_walk_next(&w, &name);) {
+		if (keyword_set_has(&others, w.slot) && bytes_equal_nocase(keyword_lookup(other, w.slot), name))
+			continue;
+		names = arena_grow(&s->arena, names, *count_r, &cap, sizeof(*names));
+		names[(*count_r)++] = name;
 	}
 	return names;
+}
+
+/* NULL: the flags and keywords of M are as they were. */
+static struct salvage_item *compare_flags(struct salvage *s, const struct mail *m)
+{
+	const struct keyword_table now = salvage_keywords_of(s, m->box), first = salvage_first_keywords_of(s, m->box);
+	size_t added_count, taken_count;
+	const struct bytes *added = keywords_beyond(s, now, m->keywords, first, m->first_keywords, &added_count);
+	const struct bytes *taken = keywords_beyond(s, first, m->first_keywords, now, m->keywords, &taken_count);
+	struct salvage_item *item;
+
+	if (m->flags == m->first_flags && added_count == 0 && taken_count == 0)
+		return NULL;
+	item = add_box_item(s, SALVAGE_FLAGS, m->changed_epoch, m->changed_lsn, m->box);
+	item->flags = (uint8_t)(m->flags & ~m->first_flags);
+	item->taken_flags = (uint8_t)(m->first_flags & ~m->flags);
+	item->keywords = added;
+	item->keyword_count = added_count;
+	item->taken_keywords = taken;
+	item->taken_count = taken_count;
+	return item;
 }
 
 static bool compare_new_mail(struct salvage *s, const struct mail *m, struct fault *why)
@@ -77,7 +104,7 @@ static bool compare_new_mail(struct salvage *s, const struct mail *m, struct fau
 
 	item->uid = m->uid;
 	item->flags = m->flags;
-	item->keywords = keyword_names(s, m->box, m->keywords, &item->keyword_count);
+	item->keywords = keyword_names(salvage_keywords_of(s, m->box), m->keywords, &s->arena, &item->keyword_count);
 	item->internaldate = m->internaldate;
 	item->op_id = m->op_id;
 	if (bytes_equal_str(m->box->name, OUTBOX_NAME)) {
@@ -107,17 +134,10 @@ static bool compare_mail(struct salvage *s, const struct mail *m, struct fault *
 		return m->gone_lsn != 0 || compare_new_mail(s, m, why);
 	if (bytes_equal_str(m->box->name, OUTBOX_NAME))
 		return true; /* the master has worked on it itself */
-	if (m->gone_lsn != 0) {
-		item = add_box_item(s, SALVAGE_EXPUNGE, m->gone_epoch, m->gone_lsn, m->box);
-	} else if (m->flags != m->first_flags || m->keywords != m->first_keywords) {
-		item = add_box_item(s, SALVAGE_FLAGS, m->changed_epoch, m->changed_lsn, m->box);
-		item->flags = (uint8_t)(m->flags & ~m->first_flags);
-		item->taken_flags = (uint8_t)(m->first_flags & ~m->flags);
-		item->keywords = keyword_names(s, m->box, m->keywords & ~m->first_keywords, &item->keyword_count);
-		item->taken_keywords = keyword_names(s, m->box, m->first_keywords & ~m->keywords, &item->taken_count);
-	} else {
+	item = m->gone_lsn != 0 ? add_box_item(s, SALVAGE_EXPUNGE, m->gone_epoch, m->gone_lsn, m->box)
+	                        : compare_flags(s, m);
+	if (item == NULL)
 		return true;
-	}
 	item->uid = m->uid;
 	item->modseq = m->first_modseq;
 	return true;

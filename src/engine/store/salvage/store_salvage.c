@@ -23,12 +23,15 @@
 #include "salvage_file.h"
 #include "store_core.h"
 #include "store_index.h"
+#include "store_message.h"
+#include "store_repair.h"
 #include "store_transfer.h"
 
 struct before {
 	struct store *s;
 	struct kv_txn *t;
 	bool has_failed;
+	struct arena arena; /* the packed messages that items refer to */
 };
 
 static bool before_mailbox(void *arg, mailbox_id_t id, struct mailbox *m_r)
@@ -49,19 +52,38 @@ static bool before_message(void *arg, mailbox_id_t mailbox, uint32_t uid, struct
 	return r == KV_OK;
 }
 
+/* An entry of the journal stays in its mapping. A packed one is copied. */
+static bool find_entry(struct before *b, lsn_t lsn, struct entry *e_r)
+{
+	struct buffer raw = { 0 };
+	struct entry_header h;
+	struct bytes head, body;
+
+	if (store_prefers_packs(b->s, lsn) || !journal_find(&b->s->journal, lsn, &head, &body, NULL)) {
+		if (store_entry_read(b->s, lsn, &raw, NULL) != STORE_OK) {
+			buffer_fini(&raw);
+			return false;
+		}
+		arena_on_free(&b->arena, free, raw.p);
+		(void)entry_header_read(buffer_bytes(&raw), &h);
+		head = bytes_sub(buffer_bytes(&raw), 0, h.head_size);
+		body = bytes_from(buffer_bytes(&raw), h.head_size);
+	}
+	return entry_read(head, body, false, &b->arena, e_r, NULL) && e_r->type == ENTRY_APPEND;
+}
+
 static bool before_body(void *arg, lsn_t body, struct salvage_item *item)
 {
 	struct before *b = arg;
 	struct index_body record;
-	struct bytes head;
-	struct fault ignored;
+	struct entry e;
 
-	if (index_body(b->t, body, &record) != KV_OK ||
-	    !journal_find(&b->s->journal, body, &head, &item->body, &ignored))
+	if (index_body(b->t, body, &record) != KV_OK || !find_entry(b, body, &e) || !index_body_is(&record, e.body))
 		return false;
-	item->structure = record.structure;
-	item->full_size = record.stored != record.size ? record.size : 0;
-	return index_body_is(&record, item->body);
+	item->body = e.body;
+	item->structure = record.structure.n > 0 ? record.structure : e.append.structure;
+	item->full_size = e.append.compressed.size;
+	return true;
 }
 
 static bool before_is_subscribed(void *arg, struct bytes user, struct bytes name)
@@ -155,6 +177,7 @@ static bool finish_saving(struct store *s, struct salvage_name name, struct faul
 		return false;
 	b.t = kv_read(s->kv, why);
 	ok = b.t != NULL && write_items(s, &x, &b, why);
+	arena_fini(&b.arena);
 	kv_end(&b.t);
 	salvage_tail_close(&x);
 	return ok && salvage_tail_remove(s->salvage_dir, name, why);
@@ -198,18 +221,21 @@ static enum store_result save_after(struct store *s, lsn_t lsn, bool is_relic, s
 	struct salvage_name name = { journal_epoch_at(&s->journal, lsn + 1), lsn + 1 };
 	enum store_result result;
 	size_t count;
+	lsn_t dropped;
 
 	if (s->is_failed) {
 		*why = s->failure;
 		return STORE_FAILED;
 	}
+	dropped = packs_number(s->packs, PACKS_DROPPED);
+	dropped = dropped > journal_dropped(&s->journal) ? dropped : journal_dropped(&s->journal);
 	/* The index as of LSN would name messages that are not there any more. */
-	if (!is_relic && lsn < store_applied_lsn(s) && lsn < journal_dropped(&s->journal)) {
+	if (!is_relic && lsn < store_applied_lsn(s) && lsn < dropped) {
 		(void)fault_set(
 			why, FAULT_OPERATOR,
 			"%s: cannot go back to entry %llu: what was expunged up to entry %llu is given back already; \"roost resync\" this member, "
 			"then \"roost salvage take\" what that has set aside",
-			s->dir, (unsigned long long)lsn, (unsigned long long)journal_dropped(&s->journal));
+			s->dir, (unsigned long long)lsn, (unsigned long long)dropped);
 		return STORE_CONFLICT;
 	}
 	if (lsn < s->journal.last) {

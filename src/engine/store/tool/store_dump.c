@@ -5,31 +5,34 @@
 #include "dump_text.h"
 #include "index.h"
 #include "index_attribute.h"
+#include "index_keywords.h"
 #include "index_quota.h"
 #include "index_seen.h"
 #include "store_core.h"
 #include "store_reader.h"
 #include "store_tool.h"
 
-static void dump_messages(struct store_view *v, struct kv_txn *t, const struct mailbox *m, FILE *out)
+/* False: the record of a body is missing or damaged. */
+static bool dump_messages(struct store_view *v, struct kv_txn *t, const struct mailbox *m, FILE *out)
 {
 	struct view_messages it;
+	struct keyword_walk walk;
 	struct message msg;
+	struct bytes name;
+	bool has_bodies = true;
 
 	store_view_messages(v, m->id, 1, &it);
 	while (view_messages_next(&it, &msg)) {
 		struct index_body b = { 0 };
 
-		(void)index_body(t, msg.body, &b);
+		has_bodies = index_body(t, msg.body, &b) == KV_OK && has_bodies;
 		(void)fprintf(
 			out,
 			"message uid=%u modseq=%llu flags=%02x internaldate=%lld size=%u body=%llu hash=%016llx keywords=",
 			msg.uid, (unsigned long long)msg.modseq, msg.flags, (long long)msg.internaldate, msg.size,
 			(unsigned long long)msg.body, (unsigned long long)b.hash);
-		for (unsigned i = 0; i < m->keyword_count; i++) {
-			if ((msg.keywords >> i & 1) == 0)
-				continue;
-			dump_text(out, m->keywords[i]);
+		for (keyword_walk_begin(index_keywords(t, m), msg.keywords, &walk); keyword_walk_next(&walk, &name);) {
+			dump_text(out, name);
 			(void)fputc(',', out);
 		}
 		if (msg.savedate != 0)
@@ -37,6 +40,7 @@ static void dump_messages(struct store_view *v, struct kv_txn *t, const struct m
 		(void)fputc('\n', out);
 	}
 	view_messages_end(&it);
+	return has_bodies;
 }
 
 /* What was expunged and is kept of mailbox M. */
@@ -161,7 +165,7 @@ static bool dump_view(struct store *s, FILE *out, struct fault *why)
 	struct view_names it;
 	struct bytes name;
 	mailbox_id_t id;
-	bool is_whole;
+	bool is_whole = true;
 
 	if (v == NULL)
 		return false;
@@ -188,7 +192,7 @@ static bool dump_view(struct store *s, FILE *out, struct fault *why)
 		if (m.object_id.n > 0)
 			(void)fprintf(out, " mailboxid=%.*s", BYTES_FMT(m.object_id));
 		(void)fputc('\n', out);
-		dump_messages(v, t, &m, out);
+		is_whole = dump_messages(v, t, &m, out) && is_whole;
 		dump_kept(t, &m, out);
 		dump_attributes(t, m.id, out);
 		dump_seen(t, &m, out);
@@ -196,7 +200,7 @@ static bool dump_view(struct store *s, FILE *out, struct fault *why)
 	view_names_end(&it);
 	dump_quotas(t, out);
 	dump_subscriptions(t, out);
-	is_whole = !kv_has_failed(t) && it.result == STORE_OK;
+	is_whole = is_whole && !kv_has_failed(t) && it.result == STORE_OK;
 	store_view_close(&v);
 	if (!is_whole)
 		return fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);

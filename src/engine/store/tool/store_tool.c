@@ -1,8 +1,15 @@
 /* store_tool.c - listing mailboxes, and rebuilding the index; dump and verify have files of their own. */
 #include "store_tool.h"
 
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "file.h"
 #include "names.h"
+#include "packs.h"
+#include "partition_files.h"
 #include "sieve_records.h"
+#include "store_pack_scan.h"
 #include "store_reader.h"
 #include "view_outbox.h"
 
@@ -73,6 +80,26 @@ bool store_count_jobs(const struct store_options *options, uint64_t *jobs_r, str
 	return result != STORE_FAILED;
 }
 
+/* An intact catalog is kept, because it also describes the packs that are damaged or missing. */
+static bool rebuild_catalog(struct store **s, const struct store_options *o, FILE *out, struct fault *why)
+{
+	char *catalog;
+	int lock;
+	bool ok;
+
+	if (store_check_catalog(*s, NULL))
+		return true;
+	store_close(s);
+	catalog = must_printf("%s/journal/" PACKS_DIR "/catalog", o->dir);
+	lock = store_lock_stopped(o->dir, why);
+	ok = lock >= 0 && store_remove_tree(catalog, 1, why);
+	file_close(&lock);
+	free(catalog);
+	if (ok && (*s = store_open(o, why)) != NULL)
+		(void)fprintf(out, "rebuilt the catalog of packs\n");
+	return *s != NULL;
+}
+
 bool store_rebuild(const struct store_options *options, FILE *out, struct fault *why)
 {
 	struct store_options o = *options;
@@ -81,13 +108,13 @@ bool store_rebuild(const struct store_options *options, FILE *out, struct fault 
 
 	o.rebuilds = true;
 	s = store_open(&o, why);
-	if (s == NULL)
+	if (s == NULL || !rebuild_catalog(&s, options, out, why))
 		return false;
 	(void)fprintf(out, "rebuilt: %llu entries in the journal, applied up to %llu\n",
 	              (unsigned long long)store_last_lsn(s), (unsigned long long)store_applied_lsn(s));
 	store_close(&s);
 	/* The index needs no body: what is wrong with one is found only by looking. */
-	if (!store_verify(options, out, &problems, why))
+	if (!store_verify_mail(options, out, &problems, why))
 		return false;
 	return problems == 0 ||
 	       fault_set(

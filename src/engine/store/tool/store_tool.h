@@ -21,10 +21,12 @@ bool store_count_hidden(const struct store_options *options, const char *prefix,
 /* How many jobs wait in its outbox; in the same way. */
 bool store_count_jobs(const struct store_options *options, uint64_t *jobs_r, struct fault *why);
 
-/* Check every checksum of the journal and every invariant of the index; each finding is a line on OUT. Also while a
- * daemon has it open (then up to the last commit). *problems_r is the number of findings; "ok: ..." with counts is
- * printed where there is none. false with WHY set: it could not be checked at all. */
+/* Check every checksum of the journal and the packs, and every invariant of the index; each finding is a line on OUT.
+ * Also while a daemon has it open (then up to the last commit). *problems_r is the number of findings; "ok: ..." with
+ * counts is printed where there is none. false with WHY set: it could not be checked at all. */
 bool store_verify(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why);
+/* The same, but damaged summaries, which the member rebuilds, are only named and not counted. */
+bool store_verify_mail(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why);
 
 /* Throw the index away and rebuild it from the journal, up to the last entry known committed; prints what it did.
  * Then verify. No daemon has the partition open. false with WHY set, also where it is made but something is wrong. */

@@ -1,4 +1,4 @@
-/* store_verify.c - checking the index against itself and the journal. */
+/* store_verify.c - checking the index against itself, the journal and the packs. */
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -7,14 +7,18 @@
 #include "index.h"
 #include "index_verify.h"
 #include "store_core.h"
+#include "store_message.h"
+#include "store_pack_scan.h"
 #include "store_reader.h"
 #include "store_tool.h"
+#include "verify_packs.h"
 
 struct verify {
 	struct store *s;
 	struct kv_txn *t;
 	FILE *out;
 	uint64_t problems, bodies;
+	struct number_set damaged; /* bodies */
 };
 
 /* The bytes themselves were checked with the journal: what is left is that the index speaks of the same. */
@@ -26,7 +30,7 @@ static bool is_body(struct verify *v, lsn_t lsn)
 	struct entry e;
 	struct fault why;
 	bool ok = index_body(v->t, lsn, &b) == KV_OK && journal_find(&v->s->journal, lsn, &head, &body, &why) &&
-	          body.n == b.stored;
+	          (body.n == b.stored || body.n == b.size);
 
 	if (ok && entry_read(head, body, false, &a, &e, &why))
 		ok = e.type == ENTRY_APPEND && e.append.body_hash == b.hash;
@@ -50,16 +54,20 @@ static bool is_still_there(const struct verify *v, lsn_t body)
 
 static void verify_bodies(struct verify *v)
 {
+	const bool has_packs = store_format_level(v->s) >= STORE_LEVEL_PACKS;
 	struct index_scan scan;
 	lsn_t lsn;
 
 	index_scan_bodies(v->t, 0, &scan);
 	while (index_next_body(&scan, &lsn)) {
 		v->bodies++;
+		if (has_packs && (!store_journal_has(v->s, lsn) || store_is_packed(v->s, lsn)))
+			continue;
 		if (!is_body(v, lsn)) {
 			if (!is_still_there(v, lsn))
 				continue;
 			v->problems++;
+			number_set_add(&v->damaged, lsn);
 			(void)fprintf(v->out, "body of entry %llu: missing, or not the one that the index refers to\n",
 			              (unsigned long long)lsn);
 		}
@@ -92,7 +100,8 @@ static void verify_checkpoints(struct verify *v)
 	free(lsns);
 }
 
-bool store_verify(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why)
+static bool verify_store(const struct store_options *options, bool counts_caches, FILE *out, uint64_t *problems_r,
+                         struct fault *why)
 {
 	struct kv_txn *t = NULL;
 	struct store *s = store_open_reader(options, &t, why);
@@ -116,6 +125,10 @@ bool store_verify(const struct store_options *options, FILE *out, uint64_t *prob
 	s->journal.pace = &pace;
 	for (size_t i = 0; i < s->journal.count; i++)
 		v.problems += journal_verify_segment(&s->journal, i, s->journal.last, out);
+	if (store_format_level(s) >= STORE_LEVEL_PACKS)
+		v.problems += verify_packs(s, counts_caches, &pace, &v.damaged, out);
+	print_affected_mailboxes(s, &v.damaged, out);
+	number_set_fini(&v.damaged);
 	if (v.problems == 0)
 		(void)fprintf(out, "ok: %llu entries, %llu applied, %llu mailboxes, %llu messages, %llu bodies\n",
 		              (unsigned long long)s->journal.last, (unsigned long long)store_applied_lsn(s),
@@ -124,4 +137,14 @@ bool store_verify(const struct store_options *options, FILE *out, uint64_t *prob
 	*problems_r = v.problems;
 	store_close_reader(s);
 	return true;
+}
+
+bool store_verify(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why)
+{
+	return verify_store(options, true, out, problems_r, why);
+}
+
+bool store_verify_mail(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why)
+{
+	return verify_store(options, false, out, problems_r, why);
 }

@@ -1,9 +1,17 @@
 layer_sources += files(
+  'compact_packs.c',
+  'compact_segments.c',
+  'compact_summaries.c',
+  'compact_sweep.c',
+  'pack_source.c',
+  'pack_target.c',
+  'parcel_keywords.c',
   'parcel_mailbox.c',
   'parcel_source.c',
   'parcel_target.c',
   'store_checkpoint.c',
   'store_compact.c',
+  'store_erase.c',
   'store_incoming.c',
   'store_transfer.c',
 )

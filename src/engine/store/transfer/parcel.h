@@ -32,12 +32,16 @@ struct store_view;
 
 /* What moves: the same on both sides. All are borrowed. */
 struct parcel_tree {
-	struct bytes root;   /* an internal name; it and all below it. It need not be a mailbox itself */
-	struct bytes user;   /* whose root it is: his subscriptions come along. Empty: a shared tree */
-	struct bytes source; /* the name of the source's server, as its MAILBOXIDs have it */
+	struct bytes root;     /* an internal name; it and all below it. It need not be a mailbox itself */
+	struct bytes user;     /* whose root it is: his subscriptions come along. Empty: a shared tree */
+	struct bytes source;   /* the name of the source's server, as its MAILBOXIDs have it */
+	uint64_t target_level; /* for the source: the target's format level; 0 if it is not known */
 };
 
 /* ---- the source ---- */
+
+/* Whether the target's format level can express TREE as it is in V, a view of one partition. False with WHY. */
+bool parcel_fits_target(struct store_view *v, const struct parcel_tree *tree, struct fault *why);
 
 /* One answer to a target: what it has, and what it was sent since. Used by one thread at a time. */
 struct parcel_source;

@@ -15,6 +15,8 @@
 #include "index_delivery.h"
 #include "index_modseq.h"
 #include "index_seen.h"
+#include "parcel_keywords.h"
+#include "map.h"
 #include "store_view.h"
 
 /* A parcel of one, while it is filled. */
@@ -22,14 +24,18 @@ struct filling {
 	struct store_view *view;
 	struct kv_txn *t;
 	struct mailbox m;
+	struct old_keywords old_keywords;
 	struct parcel_place at; /* behind what is in it */
 	uint32_t first_uid;     /* messages from this one on are new in it */
 	struct parcel_list messages, gone, delivered, attributes, readers, kept;
 	bool has_rest, has_kept;
-	struct parcel_body *bodies; /* owned; their structures are lent by the view */
-	lsn_t *numbers;             /* owned: of the bodies */
+	struct parcel_body *bodies;  /* owned; their structures are in the arena */
+	struct body_handle *handles; /* owned: of the bodies */
+	struct map numbers;          /* number_body() by LSN */
 	size_t body_count, body_cap;
 	uint64_t body_bytes;
+	struct arena arena;
+	struct fault unreadable; /* why a message was not found */
 };
 
 static void end_filling(struct filling *f)
@@ -40,8 +46,10 @@ static void end_filling(struct filling *f)
 	buffer_fini(&f->attributes.b);
 	buffer_fini(&f->readers.b);
 	buffer_fini(&f->kept.b);
+	arena_fini(&f->arena);
 	free(f->bodies);
-	free(f->numbers);
+	free(f->handles);
+	map_fini(&f->numbers);
 }
 
 static bool is_full(const struct filling *f, uint64_t more)
@@ -56,24 +64,34 @@ static uint64_t hash_of_uid(uint32_t uid)
 	return entry_hash(bytes_make((const uint8_t *)&uid, sizeof(uid)));
 }
 
-/* The parcel's number for BODY, from 1. */
-static uint32_t number_body(struct filling *f, lsn_t number, const struct index_body *b)
+/* The parcel's number for BODY, from 1. Copies of one message that come together share it. */
+static uint32_t number_body(struct filling *f, const struct body_handle *body, struct bytes structure)
 {
-	/* Copies of one message that come together share it. */
-	for (size_t i = b->refs > 1 ? f->body_count : 0; i > 0; i--) {
-		if (f->numbers[i - 1] == number)
-			return (uint32_t)i;
-	}
+	uint32_t *number = map_get_u64(&f->numbers, body->id);
+
+	if (number != NULL)
+		return *number;
 	if (f->body_count == f->body_cap) {
 		f->body_cap = f->body_cap == 0 ? 64 : 2 * f->body_cap;
 		f->bodies = must_realloc(f->bodies, f->body_cap, sizeof(*f->bodies));
-		f->numbers = must_realloc(f->numbers, f->body_cap, sizeof(*f->numbers));
+		f->handles = must_realloc(f->handles, f->body_cap, sizeof(*f->handles));
 	}
-	f->numbers[f->body_count] = number;
-	f->bodies[f->body_count] = (struct parcel_body){ b->size, b->hash, entry_hash(b->structure), b->structure,
-		                                         BYTES_NONE };
-	f->body_bytes += b->size + b->structure.n;
-	return (uint32_t)++f->body_count;
+	f->handles[f->body_count] = *body;
+	f->bodies[f->body_count] = (struct parcel_body){ body->size, body->hash, entry_hash(structure),
+		                                         arena_copy(&f->arena, structure), BYTES_NONE };
+	f->body_bytes += body->size + structure.n;
+	number = arena_alloc(&f->arena, sizeof(*number));
+	*number = (uint32_t)++f->body_count;
+	(void)map_put_u64(&f->numbers, body->id, number);
+	return *number;
+}
+
+/* With its mailbox, a message is found among its neighbours in the summaries and packs. */
+static bool find_body_of(struct filling *f, struct message m, struct body_handle *body_r, struct bytes *structure_r)
+{
+	m.mailbox = f->m.id;
+	return body_of(f->view, &m, body_r, &f->unreadable) == BODY_OK &&
+	       store_view_summary(f->view, &m, structure_r, &f->unreadable) == STORE_OK;
 }
 
 /* EXPUNGED: as for index_write_message(). BODY: as in struct parcel_message. */
@@ -81,6 +99,7 @@ static void add_message(struct filling *f, const struct message *m, const int64_
 {
 	struct parcel_list attributes = { 0 };
 	struct buffer record = { 0 };
+	struct message sent = *m;
 	struct index_scan scan;
 
 	if (expunged != NULL) {
@@ -89,7 +108,8 @@ static void add_message(struct filling *f, const struct message *m, const int64_
 		index_scan_attributes(f->t, f->m.id, m->uid, &scan);
 		parcel_list_rows(&scan, &attributes);
 	}
-	index_write_message(&record, m, expunged);
+	sent.keywords = old_keywords_mask(&f->old_keywords, m->keywords);
+	index_write_message(&record, &sent, expunged);
 	buffer_add_u8(&f->messages.b, expunged != NULL);
 	buffer_add_u32le(&f->messages.b, m->uid);
 	buffer_add_bytes32(&f->messages.b, buffer_bytes(&record));
@@ -121,16 +141,18 @@ static bool add_new_messages(struct filling *f, enum kv_result *r)
 	while (has_live || has_kept) {
 		const bool is_kept = !has_live || (has_kept && kept.uid < live.uid);
 		const struct message *m = is_kept ? &kept : &live;
-		struct index_body body;
+		struct body_handle body;
+		struct bytes structure;
 
-		*r = index_body(f->t, m->body, &body);
-		if (*r != KV_OK)
+		if (!find_body_of(f, *m, &body, &structure)) {
+			*r = KV_FAILED;
 			break;
-		if (is_full(f, body.size + body.structure.n)) {
+		}
+		if (is_full(f, body.size + structure.n)) {
 			is_done = false;
 			break;
 		}
-		add_message(f, m, is_kept ? &expunged : NULL, number_body(f, m->body, &body));
+		add_message(f, m, is_kept ? &expunged : NULL, number_body(f, &body, structure));
 		f->at.next_uid = m->uid + 1;
 		if (is_kept)
 			has_kept = index_next_kept(&kept_scan, &kept, &expunged);
@@ -185,6 +207,8 @@ static bool add_changes(struct filling *f, enum kv_result *r)
 		f->at.changed_uid = c.uid;
 		*r = add_change(f, c.modseq, c.uid, c.is_gone);
 	}
+	if (w.scan.is_damaged)
+		*r = KV_FAILED;
 	modseq_walk_end(&w);
 	return is_done;
 }
@@ -192,7 +216,7 @@ static bool add_changes(struct filling *f, enum kv_result *r)
 /* Under which operation ids new messages were delivered, also those that scripts have put elsewhere. */
 static void add_delivered(struct filling *f)
 {
-	struct index_scan scan;
+	struct delivery_scan scan;
 	struct index_delivery d;
 
 	index_scan_deliveries(f->t, f->m.id, &scan);
@@ -202,7 +226,7 @@ static void add_delivered(struct filling *f)
 		buffer_add_u64le(&f->delivered.b, (uint64_t)d.time);
 		f->delivered.count++;
 	}
-	index_scan_close(&scan);
+	delivery_scan_close(&scan);
 	f->at.delivered = store_view_lsn(f->view);
 }
 
@@ -224,6 +248,21 @@ static void add_kept(struct filling *f)
 	f->at.kept = sum;
 }
 
+/* The mailbox's own attributes. */
+static void add_own_attributes(struct filling *f)
+{
+	const struct bytes keyword_rows = BYTES_LIT(KEYWORDS_USER "\0");
+	struct index_scan scan;
+	struct index_row row;
+
+	index_scan_attributes(f->t, f->m.id, 0, &scan);
+	while (index_next_row(&scan, &row)) {
+		if (!f->old_keywords.is_needed || !bytes_starts(row.key, keyword_rows))
+			parcel_list_add_row(&f->attributes, &row);
+	}
+	index_scan_close(&scan);
+}
+
 /* Step 3: what has no modseq, if it is not as it was. */
 static void add_rest(struct filling *f)
 {
@@ -236,8 +275,7 @@ static void add_rest(struct filling *f)
 	f->at.pass = 0;
 	f->at.changed = f->m.highestmodseq;
 	f->at.changed_uid = UINT32_MAX - 1;
-	index_scan_attributes(f->t, f->m.id, 0, &scan);
-	parcel_list_rows(&scan, &f->attributes);
+	add_own_attributes(f);
 	index_scan_seen(f->t, f->m.id, &scan);
 	parcel_list_rows(&scan, &f->readers);
 	parcel_list_write(&all, &f->attributes);
@@ -247,6 +285,14 @@ static void add_rest(struct filling *f)
 	f->at.rest = hash;
 	add_kept(f);
 	buffer_fini(&all);
+}
+
+static void write_sent_record(const struct filling *f, struct buffer *to)
+{
+	struct mailbox sent = f->m;
+
+	old_keywords_rewrite(&f->old_keywords, &sent);
+	index_write_mailbox(to, &sent);
 }
 
 /* IS_COMPLETE: 2: it starts again. */
@@ -276,11 +322,9 @@ static bool add_bodies(struct filling *f, struct buffer *parcel, struct fault *w
 	for (size_t i = 0; i < f->body_count; i++) {
 		const struct parcel_body *b = &f->bodies[i];
 		const size_t start = parcel->n + 4 + b->structure.n;
-		struct body_handle body;
 
 		buffer_add_bytes32(parcel, b->structure);
-		if (b->size > 0 && (body_find(f->view, f->numbers[i], &body, why) != BODY_OK ||
-		                    body_read_blocking(&body, BODY_ALL, parcel, why) != BODY_OK))
+		if (b->size > 0 && body_read_blocking(&f->handles[i], BODY_ALL, parcel, why) != BODY_OK)
 			return fault_context(why, "%.*s", BYTES_FMT(f->m.name));
 		if (parcel->n - start != b->size)
 			return fault_set(why, FAULT_OPERATOR, "%.*s: a message is shorter than it was",
@@ -300,7 +344,7 @@ static enum parcel_next write_filled(struct parcel_source *p, struct filling *f,
 	struct buffer record = { 0 }, data = { 0 };
 	enum parcel_next next = PARCEL_READ;
 
-	index_write_mailbox(&record, &f->m);
+	write_sent_record(f, &record);
 	f->at.record = entry_hash(buffer_bytes(&record));
 	if (is_complete && f->at.record == old->record && !f->has_rest && !f->has_kept && f->messages.count == 0 &&
 	    f->gone.count == 0 && f->delivered.count == 0) {
@@ -330,7 +374,7 @@ static void start_again(struct parcel_source *p, struct filling *f, struct buffe
 	struct parcel_head h = { .kind = PARCEL_MAILBOX };
 	struct buffer record = { 0 }, data = { 0 };
 
-	index_write_mailbox(&record, &f->m);
+	write_sent_record(f, &record);
 	write_mailbox(f, 2, buffer_bytes(&record), &data);
 	parcel_source_write(p, &h, buffer_bytes(&data), parcel);
 	p->next++;
@@ -344,6 +388,7 @@ enum parcel_next parcel_read_mailbox(struct parcel_source *p, struct store_view 
 	struct filling f = { .view = v, .t = store_view_txn(v), .at = p->at.places[p->next] };
 	enum kv_result r = index_mailbox(f.t, f.at.id, &f.m);
 	enum parcel_next next = PARCEL_FAILED;
+	uint64_t resync;
 	bool is_complete;
 
 	/* It has gone since: the next list says so. */
@@ -351,18 +396,25 @@ enum parcel_next parcel_read_mailbox(struct parcel_source *p, struct store_view 
 		p->next++;
 		return PARCEL_END;
 	}
-	if (r == KV_OK && f.at.next_uid > 1 && f.at.resync != f.m.resync_modseq) {
+	if (r == KV_OK && p->tree.target_level < STORE_LEVEL_KEYWORD_SETS &&
+	    !old_keywords_of(f.t, &f.m, &f.old_keywords, why))
+		return PARCEL_FAILED;
+	/* The target also starts again if the keywords would now get other bits. */
+	resync = r == KV_OK ? f.m.resync_modseq + f.old_keywords.gaps : 0;
+	if (r == KV_OK && f.at.next_uid > 1 && f.at.resync != resync) {
 		start_again(p, &f, parcel);
 		end_filling(&f);
 		return PARCEL_READ;
 	}
 	f.first_uid = f.at.next_uid;
-	f.at.resync = r == KV_OK ? f.m.resync_modseq : 0;
+	f.at.resync = resync;
 	is_complete = r == KV_OK && add_new_messages(&f, &r) && add_changes(&f, &r);
 	if (is_complete)
 		add_rest(&f);
 	if (r == KV_OK && !kv_has_failed(f.t))
 		next = write_filled(p, &f, is_complete, parcel, why);
+	else if (f.unreadable.kind != FAULT_NONE)
+		(void)fault_set(why, FAULT_OPERATOR, "%.*s: %s", BYTES_FMT(f.m.name), f.unreadable.what);
 	else
 		(void)fault_set(why, FAULT_OPERATOR, "%.*s: the index is damaged", BYTES_FMT(p->tree.root));
 	if (next != PARCEL_FAILED && is_complete)

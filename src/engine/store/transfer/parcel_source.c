@@ -23,7 +23,7 @@ struct parcel_source *parcel_source_new(const struct parcel_tree *tree, struct b
 
 	p->is_frozen = is_frozen;
 	p->tree = (struct parcel_tree){ arena_copy(&p->arena, tree->root), arena_copy(&p->arena, tree->user),
-		                        arena_copy(&p->arena, tree->source) };
+		                        arena_copy(&p->arena, tree->source), tree->target_level };
 	if (parcel_read_position(position, &p->arena, &p->at))
 		return p;
 	parcel_source_free(&p);
@@ -46,15 +46,19 @@ void parcel_list_write(struct buffer *to, const struct parcel_list *l)
 	buffer_add(to, buffer_bytes(&l->b));
 }
 
+void parcel_list_add_row(struct parcel_list *to, const struct index_row *row)
+{
+	buffer_add_bytes32(&to->b, row->key);
+	buffer_add_bytes32(&to->b, row->value);
+	to->count++;
+}
+
 void parcel_list_rows(struct index_scan *scan, struct parcel_list *to)
 {
 	struct index_row row;
 
-	while (index_next_row(scan, &row)) {
-		buffer_add_bytes32(&to->b, row.key);
-		buffer_add_bytes32(&to->b, row.value);
-		to->count++;
-	}
+	while (index_next_row(scan, &row))
+		parcel_list_add_row(to, &row);
 	index_scan_close(scan);
 }
 

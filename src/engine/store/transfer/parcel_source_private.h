@@ -24,6 +24,7 @@ struct parcel_list {
 	uint32_t count;
 };
 void parcel_list_write(struct buffer *to, const struct parcel_list *l);
+void parcel_list_add_row(struct parcel_list *to, const struct index_row *row);
 /* Add all records of SCAN, and end it. */
 void parcel_list_rows(struct index_scan *scan, struct parcel_list *to);
 

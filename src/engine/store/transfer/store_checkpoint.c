@@ -17,9 +17,12 @@
 #include "index_term.h"
 #include "log.h"
 #include "store_copy.h"
+#include "store_pack_scan.h"
+#include "store_repair.h"
 #include "transfer_private.h"
 
 #define CHECKPOINTS_KEPT 2
+#define SOURCE_BODIES 100000 /* that one call looks at */
 
 /* Between begin and done it belongs to the thread that runs it. */
 struct checkpoint_job {
@@ -190,6 +193,7 @@ struct store_source {
 	int fd;
 	lsn_t lsn;
 	uint64_t size;
+	bool omits_lost;
 };
 
 static bool find_newest(struct store *s, lsn_t *lsn, struct fault *why)
@@ -242,6 +246,20 @@ lsn_t store_source_lsn(const struct store_source *src)
 	return src->lsn;
 }
 
+/* A journal is replaced as a whole directory. */
+uint64_t store_source_origin(const struct store_source *src, const char *member)
+{
+	struct statx st = { 0 };
+	uint64_t words[4];
+
+	(void)statx(AT_FDCWD, src->s->journal.dir, 0, STATX_INO | STATX_BTIME, &st);
+	words[0] = entry_hash(bytes_of(member));
+	words[1] = st.stx_ino;
+	words[2] = (uint64_t)st.stx_btime.tv_sec;
+	words[3] = st.stx_btime.tv_nsec;
+	return entry_hash(bytes_make(words, sizeof(words))) | 1;
+}
+
 uint64_t store_source_size(const struct store_source *src)
 {
 	return src->size;
@@ -260,43 +278,35 @@ bool store_source_read(struct store_source *src, uint64_t offset, size_t max, st
 	return true;
 }
 
-/* Add entry LSN whole and checked: what this member's disk has spoilt must not become the other's. */
-static bool add_entry(struct store *s, lsn_t lsn, struct bytes head, struct bytes body, struct buffer *out,
-                      struct fault *why)
-{
-	struct arena a = { 0 };
-	struct entry e;
-	bool ok = entry_read(head, body, true, &a, &e, why) ||
-	          fault_context(why, "%s: entry %llu", s->dir, (unsigned long long)lsn);
-
-	arena_fini(&a);
-	if (!ok)
-		return false;
-	buffer_add(out, head);
-	buffer_add(out, body);
-	return true;
-}
-
 bool store_source_weigh(struct store_source *src, lsn_t from, uint64_t *bytes_r, struct fault *why)
 {
 	struct kv_txn *t = kv_read(src->s->kv, why);
+	struct journal_pin pin;
 	struct index_scan scan;
-	lsn_t lsn;
+	lsn_t lsn, next = 0;
 
-	*bytes_r = 0;
+	*bytes_r = store_packed_bytes(src->s);
 	if (t == NULL)
 		return false;
-	index_scan_bodies(t, from, &scan);
+	journal_pin(&src->s->journal, &pin);
+	index_scan_bodies(t, journal_next(&src->s->journal, from), &scan);
 	while (index_next_body(&scan, &lsn) && lsn <= src->lsn) {
 		struct index_body b;
 
+		next = lsn > next ? journal_next(&src->s->journal, lsn) : next;
 		/* The head of an entry is little more than the structure, which the record has, too. */
-		if (index_scanned_body(&scan, &b))
+		if (lsn == next && index_scanned_body(&scan, &b))
 			*bytes_r += b.stored + b.structure.n + ENTRY_HEADER;
 	}
 	index_scan_close(&scan);
 	kv_end(&t);
+	journal_unpin(&src->s->journal, &pin);
 	return true;
+}
+
+void store_source_omit_lost(struct store_source *src, bool omits)
+{
+	src->omits_lost = omits;
 }
 
 bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes, struct buffer *out, lsn_t *next_r,
@@ -307,7 +317,7 @@ bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes,
 	struct kv_txn *t;
 	struct index_scan scan;
 	lsn_t lsn;
-	size_t before = out->n;
+	size_t before = out->n, count = 0;
 	bool ok = true;
 
 	*next_r = 0;
@@ -319,14 +329,15 @@ bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes,
 	}
 	index_scan_bodies(t, from, &scan);
 	while (ok && index_next_body(&scan, &lsn) && lsn <= src->lsn) {
-		struct bytes head, body;
+		const size_t start = out->n;
 
-		ok = journal_find(&s->journal, lsn, &head, &body, why);
-		if (ok && out->n > before && out->n - before + head.n + body.n > max_bytes) {
+		if (store_journal_has(s, lsn) || (!src->omits_lost && store_is_body_lost(s, lsn)))
+			ok = store_entry_read(s, lsn, out, why) != STORE_DAMAGED;
+		if ((start > before && out->n - before > max_bytes) || count++ == SOURCE_BODIES) {
+			out->n = start;
 			*next_r = lsn;
 			break;
 		}
-		ok = ok && add_entry(s, lsn, head, body, out, why);
 	}
 	if (!index_scan_end(&scan) && ok)
 		ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);

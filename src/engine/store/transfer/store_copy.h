@@ -8,6 +8,7 @@
  *	src = store_source_open(s, 0)                the newest checkpoint (none: FAULT_TRANSIENT, have one made first)
  *	store_source_read(src, offset) ...           its bytes, from any offset
  *	store_source_bodies(src, from) ...           the entries whose bodies it refers to, in LSN order, from any LSN
+ *	pack_source_next() ...                       afterwards the packs, which have the bodies that the journal lacks
  *	then the entries after store_source_lsn(src), by store_read_entries()
  * A body that was expunged since is left out; the entry that expunged it is among those that follow. So the copy is
  *whole only once it has applied what was the giver's last LSN when the last body was sent.
@@ -56,18 +57,29 @@ struct store_source *store_source_open(struct store *s, lsn_t lsn, struct fault 
 void store_source_close(struct store_source **src);
 lsn_t store_source_lsn(const struct store_source *src);
 uint64_t store_source_size(const struct store_source *src);
+/* Identifies the journal of this MEMBER, in which a body that has left for the packs never returns. Never 0. */
+uint64_t store_source_origin(const struct store_source *src, const char *member);
+/* Whether messages are in packs, or the catalog cannot be read. */
+bool store_may_have_packs(struct store *s);
+/* Bytes of the messages in packs, as far as the catalog can be read. */
+uint64_t store_packed_bytes(struct store *s);
 /* Add up to MAX bytes from OFFSET to OUT; none: its end. */
 bool store_source_read(struct store_source *src, uint64_t offset, size_t max, struct buffer *out, struct fault *why);
-/* Bytes of the entries with live bodies from LSN FROM on and none beyond the checkpoint, about. Takes a moment for each
- * million of them. */
+/* Bytes of the entries with live bodies from LSN FROM on and none beyond the checkpoint, and of the packs, about. Takes
+ * a moment for each million of them. */
 bool store_source_weigh(struct store_source *src, lsn_t from, uint64_t *bytes_r, struct fault *why);
 /* Add raw entries with live bodies, from LSN FROM on and none beyond the checkpoint, to OUT: as many as fit MAX_BYTES
- * but at least one. *next_r: where to go on; 0: that were all. false with WHY: unreadable or damaged here. */
+ * but at least one. Packed bodies are left out, so there may be none. *next_r: where to go on; 0: that were all. false
+ * with WHY: unreadable or damaged here. */
 bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes, struct buffer *out, lsn_t *next_r,
                          struct fault *why);
 
+/* Set whether store_source_bodies() leaves out the bodies that are in no pack and not in the journal. */
+void store_source_omit_lost(struct store_source *src, bool omits);
+
 /* ---- taking a copy ---- */
 
+struct pack_target;
 struct store_incoming;
 
 /* LSN of the copy that was begun in DIR/incoming and is not finished; 0: none. */
@@ -79,6 +91,11 @@ bool store_incoming_remove(const char *dir, struct fault *why);
 struct store_incoming *store_incoming_open(const char *dir, lsn_t lsn, uint64_t segment_size, struct fault *why);
 /* Close without finishing; what was received stays for the next. Sets *IN to NULL; NULL is allowed. */
 void store_incoming_close(struct store_incoming **in);
+/* The sender has this store_source_origin(), or 0. Entries from another are removed, because that one may have left out
+ * bodies that this one does not have in packs. False with WHY. */
+bool store_incoming_set_origin(struct store_incoming *in, uint64_t origin, struct fault *why);
+/* Where the packs are stored. They are kept even if the next copy is of another checkpoint. */
+struct pack_target *store_incoming_packs(struct store_incoming *in);
 /* Bytes of the checkpoint that are here, and the LSN after the newest entry that is. */
 uint64_t store_incoming_size(const struct store_incoming *in);
 lsn_t store_incoming_next(const struct store_incoming *in);

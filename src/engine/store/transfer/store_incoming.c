@@ -15,6 +15,7 @@
 #include "file.h"
 #include "index_file.h"
 #include "log.h"
+#include "pack_copy.h"
 #include "partition_files.h"
 #include "sparse.h"
 #include "store_copy.h"
@@ -31,6 +32,7 @@ struct store_incoming {
 	uint64_t size;
 	struct checkpoint_reader reader;
 	struct sparse_writer segment;
+	struct pack_target *packs;
 	lsn_t next; /* after the newest entry of all, or of the last finished segment */
 };
 
@@ -59,7 +61,7 @@ static bool swap_journals(const char *dir, const char *incoming, struct fault *w
 			ok = fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", boot);
 		ok = ok && file_sync_dir(dir, why);
 		if (ok && path_exists(journal))
-			ok = store_unmark_restored(dir, why) && store_remove_tree(old, 1, why) &&
+			ok = store_unmark_restored(dir, why) && store_remove_tree(old, JOURNAL_TREE_DEPTH, why) &&
 			     rename_synced(journal, old, dir, why);
 		ok = ok && rename_synced(fresh, journal, dir, why);
 	}
@@ -80,9 +82,10 @@ bool store_take_incoming(const char *dir, struct fault *why)
 	if (path_exists(complete)) {
 		log_event(LOG_INFO, "store.copy.taken", LOG_STR("dir", dir));
 		ok = store_read_lsn(complete, &lsn, why) && swap_journals(dir, incoming, why) &&
-		     store_write_lsn(first_complete_lsn, lsn, why) && store_remove_tree(incoming, 2, why);
+		     store_write_lsn(first_complete_lsn, lsn, why) &&
+		     store_remove_tree(incoming, JOURNAL_TREE_DEPTH + 1, why);
 	}
-	ok = ok && store_remove_tree(old, 1, why);
+	ok = ok && store_remove_tree(old, JOURNAL_TREE_DEPTH, why);
 	free(incoming);
 	free(complete);
 	free(old);
@@ -184,14 +187,59 @@ static bool is_for(const struct store_incoming *in)
 	return ok;
 }
 
+static bool remove_incoming_file(const struct store_incoming *in, const char *name, struct fault *why)
+{
+	char *path = must_printf("%s/%s", in->dir, name);
+	bool ok = unlink(path) == 0 || errno == ENOENT ||
+	          fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", path);
+
+	free(path);
+	return ok;
+}
+
+static bool clear_incoming_journal(struct store_incoming *in, struct fault *why)
+{
+	in->next = 1;
+	return store_remove_tree(in->journal, JOURNAL_TREE_DEPTH, why) && file_make_dirs(in->journal, 0700, why);
+}
+
+/* Only the staged packs are kept. */
 static bool begin_incoming(struct store_incoming *in, struct fault *why)
 {
 	char *path = must_printf("%s/lsn", in->dir);
-	bool ok = store_remove_tree(in->dir, 2, why) && file_make_dirs(in->journal, 0700, why) &&
+	bool ok = file_make_dirs(in->dir, 0700, why) && remove_incoming_file(in, "complete", why) &&
+	          remove_incoming_file(in, "lsn", why) && file_sync_dir(in->dir, why) &&
+	          remove_incoming_file(in, "checkpoint.part", why) && clear_incoming_journal(in, why) &&
 	          store_write_lsn(path, in->lsn, why);
 
 	free(path);
 	return ok;
+}
+
+static bool resume_packs(struct store_incoming *in, struct fault *why)
+{
+	char *staging = must_printf("%s/packs", in->dir);
+
+	in->packs = pack_target_open(staging, why);
+	free(staging);
+	return in->packs != NULL;
+}
+
+bool store_incoming_set_origin(struct store_incoming *in, uint64_t origin, struct fault *why)
+{
+	char *path = must_printf("%s/origin", in->dir);
+	uint64_t before;
+	bool ok = store_read_lsn(path, &before, why);
+
+	if (ok && before != origin)
+		ok = (before == 0 || clear_incoming_journal(in, why)) && store_write_lsn(path, origin, why);
+	free(path);
+	return ok;
+}
+
+struct pack_target *store_incoming_packs(struct store_incoming *in)
+{
+	return in->packs;
 }
 
 lsn_t store_incoming_begun(const char *dir)
@@ -209,7 +257,7 @@ lsn_t store_incoming_begun(const char *dir)
 bool store_incoming_remove(const char *dir, struct fault *why)
 {
 	char *incoming = must_printf("%s/incoming", dir);
-	bool ok = store_remove_tree(incoming, 2, why);
+	bool ok = store_remove_tree(incoming, JOURNAL_TREE_DEPTH + 1, why);
 
 	free(incoming);
 	return ok;
@@ -226,7 +274,7 @@ struct store_incoming *store_incoming_open(const char *dir, lsn_t lsn, uint64_t 
 	in->segment_size = segment_size == 0 ? SEGMENT_DEFAULT : segment_size;
 	in->fd = -1;
 	if ((!is_for(in) && !begin_incoming(in, why)) || !file_make_dirs(in->journal, 0700, why) ||
-	    !resume_checkpoint(in, why) || !resume_segments(in, why))
+	    !resume_checkpoint(in, why) || !resume_segments(in, why) || !resume_packs(in, why))
 		store_incoming_close(&in);
 	return in;
 }
@@ -239,6 +287,7 @@ void store_incoming_close(struct store_incoming **inp)
 		return;
 	*inp = NULL;
 	sparse_drop(&in->segment);
+	pack_target_close(&in->packs);
 	checkpoint_reader_fini(&in->reader);
 	file_close(&in->fd);
 	free(in->dir);
@@ -342,8 +391,8 @@ bool store_incoming_finish(struct store_incoming *in, lsn_t first_complete_lsn, 
 		in->next = in->lsn + 1;
 		ok = fsync(in->fd) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: sync", in->path);
 	}
-	ok = ok && rename_synced(in->path, path, in->journal, why) && file_sync_dir(in->dir, why) &&
-	     store_write_lsn(complete, first_complete_lsn, why);
+	ok = ok && pack_target_finish(in->packs, in->journal, why) && rename_synced(in->path, path, in->journal, why) &&
+	     file_sync_dir(in->dir, why) && store_write_lsn(complete, first_complete_lsn, why);
 	free(complete);
 	free(path);
 	return ok;

@@ -11,11 +11,13 @@ void store_transfer_init(struct store *s)
 {
 	s->transfer = must_calloc(1, sizeof(*s->transfer));
 	atomic_store(&s->transfer->replicated, UINT64_MAX);
+	s->transfer->reserve_path = must_printf("%s/journal/reserve", s->dir);
 }
 
 void store_transfer_fini(struct store *s)
 {
 	store_transfer_close(s);
+	free(s->transfer->reserve_path);
 	free(s->transfer);
 	s->transfer = NULL;
 }

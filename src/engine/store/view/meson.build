@@ -1,10 +1,15 @@
 layer_sources += files(
   'imap_event.c',
+  'prefetch.c',
+  'prefetch_change.c',
+  'prefetch_names.c',
   'store_set.c',
   'store_view.c',
   'view_changes.c',
+  'view_keywords.c',
   'view_names.c',
   'view_others.c',
   'view_outbox.c',
   'view_scripts.c',
+  'view_summaries.c',
 )

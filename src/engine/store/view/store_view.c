@@ -13,7 +13,6 @@
 #include "index_term.h"
 #include "names.h"
 #include "store_view_private.h"
-#include "view_bodies.h"
 
 struct store_view *store_view_open(struct store *s, struct fault *why)
 {
@@ -26,6 +25,7 @@ struct store_view *store_view_open(struct store *s, struct fault *why)
 		free(v);
 		return NULL;
 	}
+	message_lookup_init(&v->lookup, s, v->txn);
 	(void)index_meta(v->txn, "applied", &v->lsn);
 	return v;
 }
@@ -35,7 +35,7 @@ void store_view_close(struct store_view **v)
 	if (*v == NULL)
 		return;
 	store_view_close(&(*v)->next);
-	index_body_finder_end(&(*v)->bodies);
+	message_lookup_fini(&(*v)->lookup);
 	seen_close(&(*v)->reader);
 	kv_end(&(*v)->txn);
 	store_leave_reader((*v)->store, &(*v)->pin);
@@ -60,7 +60,7 @@ uint64_t store_view_epoch(const struct store_view *v)
 	return index_term(v->txn, &term) == KV_OK ? term.epoch : 0;
 }
 
-static enum store_result result(struct store_view *v, enum kv_result r, struct fault *why)
+enum store_result view_result(struct store_view *v, enum kv_result r, struct fault *why)
 {
 	if (r == KV_OK || r == KV_NOT_FOUND)
 		return r == KV_OK ? STORE_OK : STORE_NO_MAILBOX;
@@ -138,7 +138,7 @@ enum store_result store_view_mailbox(struct store_view *v, struct bytes name, st
 
 	if (r == KV_NOT_FOUND && v->next != NULL)
 		return store_view_mailbox(v->next, name, m_r, why);
-	return result(v, r == KV_OK ? mailbox_of(v, id, m_r) : r, why);
+	return view_result(v, r == KV_OK ? mailbox_of(v, id, m_r) : r, why);
 }
 
 void mailbox_object_id(const struct mailbox *m, struct bytes server, struct buffer *to)
@@ -157,7 +157,7 @@ enum store_result store_view_mailbox_by_id(struct store_view *v, mailbox_id_t id
                                            struct fault *why)
 {
 	v = view_part(v, &id);
-	return result(v, mailbox_of(v, id, m_r), why);
+	return view_result(v, mailbox_of(v, id, m_r), why);
 }
 
 enum store_result store_view_operation(struct store_view *v, const struct operation_id *id,
@@ -175,7 +175,7 @@ enum store_result store_view_operation(struct store_view *v, const struct operat
 		enum kv_result r = index_operation(v->txn, id, &here, &ignored);
 
 		if (r != KV_OK)
-			return result(v, r, why);
+			return view_result(v, r, why);
 		if (weights[here] > weights[*state_r])
 			*state_r = here;
 	}
@@ -196,7 +196,7 @@ enum store_result store_view_quota_of(struct store_view *v, struct bytes mailbox
 
 	for (const struct store_view *part = v; part != NULL; part = part->next)
 		txns[set.count++] = part->txn;
-	return result(v, index_quota_in_use(&set, mailbox, q_r), why);
+	return view_result(v, index_quota_in_use(&set, mailbox, q_r), why);
 }
 
 void store_view_messages(struct store_view *v, mailbox_id_t mailbox, uint32_t from, struct view_messages *it_r)
@@ -217,6 +217,7 @@ bool view_messages_next(struct view_messages *it, struct message *m_r)
 	if (!has || it->scan.is_damaged)
 		return false;
 	m_r->body = tagged(it->view->number, m_r->body);
+	m_r->mailbox = tagged(it->view->number, it->mailbox);
 	if (it->view->names != NULL)
 		seen_look(store_view_reader(it->view, it->mailbox), m_r);
 	return true;
@@ -234,11 +235,12 @@ enum store_result store_view_message(struct store_view *v, mailbox_id_t mailbox,
 
 	v = view_part(v, &mailbox);
 	r = index_message(v->txn, mailbox, uid, m_r);
+	m_r->mailbox = tagged(v->number, mailbox);
 	if (r == KV_OK)
 		m_r->body = tagged(v->number, m_r->body);
 	if (r == KV_OK && v->names != NULL)
 		seen_look(store_view_reader(v, mailbox), m_r);
-	return result(v, r, why);
+	return view_result(v, r, why);
 }
 
 enum store_result store_view_deleted(struct store_view *v, const struct mailbox *m, size_t most, struct view_deleted *d,
@@ -259,33 +261,7 @@ enum store_result store_view_deleted(struct store_view *v, const struct mailbox 
 	if (!has || d->count >= m->deleted)
 		d->uid = 0;
 	view_messages_end(&it);
-	return result(v, it.result == STORE_OK ? KV_OK : KV_FAILED, why);
-}
-
-enum store_result view_body_record(struct store_view *v, lsn_t body, struct index_body *b_r, struct fault *why)
-{
-	enum kv_result r = KV_OK;
-
-	v = view_part(v, &body);
-	if (v->last_body == 0 || v->last_body != body)
-		r = index_find_body(v->txn, &v->bodies, body, &v->last);
-	v->last_body = r == KV_OK ? body : 0;
-	*b_r = v->last;
-	return result(v, r, why);
-}
-
-struct store *view_store_of(struct store_view *v, lsn_t body)
-{
-	return view_part(v, &body)->store;
-}
-
-enum store_result store_view_structure(struct store_view *v, lsn_t body, struct bytes *structure_r, struct fault *why)
-{
-	struct index_body b;
-	enum store_result found = view_body_record(v, body, &b, why);
-
-	*structure_r = found == STORE_OK ? b.structure : BYTES_NONE;
-	return found;
+	return view_result(v, it.result == STORE_OK ? KV_OK : KV_FAILED, why);
 }
 
 lsn_t store_view_next_body(struct store_view *v, lsn_t after)
@@ -298,11 +274,6 @@ uint64_t store_view_renewed(struct store_view *v)
 	uint64_t progress;
 
 	return index_meta(v->txn, "renewed", &progress) == KV_OK ? progress : 0;
-}
-
-uint64_t store_view_bodies(const struct store_view *v)
-{
-	return index_count_bodies(v->txn);
 }
 
 void store_view_subscriptions(struct store_view *v, struct bytes user, struct view_subscriptions *it_r)
@@ -360,7 +331,7 @@ enum store_result store_view_attribute(struct store_view *v, mailbox_id_t mailbo
                                        struct bytes *value_r, struct fault *why)
 {
 	v = view_part(v, &mailbox);
-	return result(v, index_attribute(v->txn, mailbox, of, value_r), why);
+	return view_result(v, index_attribute(v->txn, mailbox, of, value_r), why);
 }
 
 bool view_everyone_subscription(struct view_everyone *it, struct bytes *user_r, struct bytes *name_r)

@@ -125,14 +125,20 @@ enum store_result store_view_deleted(struct store_view *v, const struct mailbox 
 enum store_result store_view_operation(struct store_view *v, const struct operation_id *id,
                                        enum operation_state *state_r, struct fault *why);
 
-/* What was handed in as intent_append.structure; lent. NO_MAILBOX: no such body. */
+/* The structure of M, a message that a view has returned. It is lent until the next call that takes a message or a
+ * body. It may have to be read from the disk. NO_MAILBOX: there is no such body any more; DAMAGED with WHY. */
+enum store_result store_view_summary(struct store_view *v, const struct message *m, struct bytes *structure_r,
+                                     struct fault *why);
+/* The same for a body whose mailbox is not known, which is much slower for old mail. */
 enum store_result store_view_structure(struct store_view *v, lsn_t body, struct bytes *structure_r, struct fault *why);
+/* Whether store_view_summary() and body_of() would not wait for the disk. Missing pages of the index are added to
+ * MISSES, which may be NULL. Calling store_view_summary() on another thread loads all that is missing. */
+struct kv_misses;
+bool store_view_has_summary(struct store_view *v, const struct message *m, struct kv_misses *misses);
 /* The first body behind AFTER; 0: there is none, or it cannot be read. */
 lsn_t store_view_next_body(struct store_view *v, lsn_t after);
 /* The progress of the newest INTENT_RENEW; 0: there was none. */
 uint64_t store_view_renewed(struct store_view *v);
-/* How many bodies there are. */
-uint64_t store_view_bodies(const struct store_view *v);
 
 /* Names USER subscribed to, in byte order. */
 struct view_subscriptions {

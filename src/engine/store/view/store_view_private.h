@@ -5,6 +5,7 @@
 #include "index.h"
 #include "index_seen.h"
 #include "store_core.h"
+#include "store_message.h"
 #include "store_set.h"
 #include "store_view.h"
 
@@ -13,10 +14,8 @@ struct store_view {
 	struct kv_txn *txn;
 	struct journal_pin pin;
 	lsn_t lsn;
-	lsn_t last_body; /* the record of the body that was asked for last: a body and its structure are asked for in
-	                    turn */
-	struct index_body last;
-	struct index_body_finder bodies;
+	struct message_lookup lookup;
+	struct summary summary;    /* the one that was asked for last, if it has a body */
 	const struct names *names; /* whose view it is; NULL: nobody's */
 	struct seen_reader reader; /* as he sees the mailbox that was asked for last; mailbox 0: none was */
 
@@ -41,6 +40,8 @@ static inline struct store_view *view_part(struct store_view *v, uint64_t *id)
 	return v;
 }
 
+/* What R means for the user of a view. */
+enum store_result view_result(struct store_view *v, enum kv_result r, struct fault *why);
 /* MAILBOX as the user of V sees it. Lent until another mailbox is asked for. */
 struct seen_reader *store_view_reader(struct store_view *v, mailbox_id_t mailbox);
 

@@ -2,12 +2,16 @@
 #ifndef ROOST_STORE_VIEW_VIEW_BODIES_H
 #define ROOST_STORE_VIEW_VIEW_BODIES_H
 
-#include "index.h"
 #include "store_view.h"
 
-/* The index's record of BODY, which may have a tag. NO_MAILBOX: there is none. */
-enum store_result view_body_record(struct store_view *v, lsn_t body, struct index_body *b_r, struct fault *why);
-/* The partition of BODY, which may have a tag. */
-struct store *view_store_of(struct store_view *v, lsn_t body);
+struct view_body {
+	struct store *store;
+	uint32_t size;
+	uint64_t hash;
+	mailbox_id_t home; /* as in struct summary; 0: not known */
+};
+
+/* The body of M. If M has no mailbox, only its body counts. NO_MAILBOX: there is none. */
+enum store_result view_body(struct store_view *v, const struct message *m, struct view_body *b_r, struct fault *why);
 
 #endif

@@ -100,6 +100,8 @@ bool view_changes_next(struct view_changes *it, struct view_change *c_r)
 {
 	bool has_common = it->next.uid != 0 || modseq_walk_next(&it->common, &it->next), has_own;
 
+	if (it->common.scan.is_damaged)
+		it->result = STORE_FAILED;
 	if (it->seen_count == 0) {
 		*c_r = it->next;
 		it->next.uid = 0;

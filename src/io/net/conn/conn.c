@@ -120,7 +120,8 @@ static void describe_peer(struct conn *c)
 	int len = sizeof(addr);
 	char host[INET6_ADDRSTRLEN] = "?";
 
-	if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&addr, &len) != 0)
+	c->has_peer_address = uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&addr, &len) == 0;
+	if (!c->has_peer_address)
 		return;
 	if (addr.ss_family == AF_INET) {
 		const struct sockaddr_in *in = (const struct sockaddr_in *)&addr;

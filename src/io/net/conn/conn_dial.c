@@ -101,6 +101,11 @@ static void connected(struct dial *d)
 	free_dial(d);
 	if (!conn_adopt(c, fd))
 		return;
+	/* A peer on the loopback address would otherwise be taken for a remote one without TLS. */
+	if (!c->has_peer_address) {
+		conn_finish_uv(c, "cannot connect", UV_ECONNRESET);
+		return;
+	}
 	if (tls != NULL) {
 		conn_set_timeout(c, timeout_ms);
 		conn_start_tls_client(c, tls);

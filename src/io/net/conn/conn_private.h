@@ -120,6 +120,7 @@ struct conn {
 	struct bytes encrypted; /* input that SSL has yet to read; only during conn_tls_input() */
 	bool is_handshaking;
 	bool is_loopback, is_daemon;
+	bool has_peer_address; /* false if it was reset before it was adopted */
 	bool is_proxied;
 	bool has_outer_tls, trusts_outer_tls; /* between the client and a balancer */
 	char peer[64];

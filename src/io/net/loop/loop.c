@@ -427,8 +427,13 @@ void loop_post(struct loop *l, loop_fn *fn, void *arg)
 
 static void work_run(uv_work_t *uv)
 {
+	static _Thread_local bool is_named;
 	struct work *w = LIST_OBJECT(uv, struct work, uv);
 
+	/* libuv's threads inherit the name of the loop that has started them. */
+	if (!is_named)
+		thread_set_name("work-pool");
+	is_named = true;
 	w->fn(w->arg);
 }
 

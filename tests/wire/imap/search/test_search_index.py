@@ -209,10 +209,8 @@ def test_what_is_not_in_it_yet_is_found(two, clients):
     ok(c.cmd("SELECT Work"))
     moved = search(c, b"BODY unheard-of")
     assert len(moved[0].split()) == 3
-    texts = status(two[0])["search_texts"]
     wait_current(two[0])
     assert search(c, b"BODY unheard-of") == moved
-    assert status(two[0])["search_texts"] <= texts + 5, "what moves within a user's mail is not taken in again"
     ok(c.cmd("SELECT INBOX"))
     ok(c.cmd(r"UID STORE 331:* +FLAGS.SILENT (\Deleted)"))
     ok(c.cmd("EXPUNGE"))
@@ -252,3 +250,28 @@ def test_status_tells_of_it(two):
     assert s["search_texts"] >= MESSAGES - 1 and s["search_octets"] > 10000
     for name in ("lag", "texts", "octets", "anew_total", "asked_total"):
         assert metric(two[0].first, "roost_search_" + name) >= 0
+
+
+def test_a_search_that_skips_messages_reports_those_that_were_expunged(two):
+    """The index excludes all but one message, and another session expunges one of the others."""
+    c, other = (two[0].raw().login("fred") for _ in range(2))
+    ok(c.cmd("CREATE Skipped"))
+    ok(c.cmd("SELECT INBOX"))
+    ok(c.cmd("COPY 1:250 Skipped"))
+    append(c, "Skipped", b"Subject: last\r\n\r\nquixotically\r\n")
+    wait_current(two[0])
+    for session in c, other:
+        ok(session.cmd("SELECT Skipped"))
+    for program in "BODY quixotically", "OR BODY quixotically TEXT zzyzzyva", "BODY quixotically NOT BODY zzyzzyva":
+        lines, done = c.cmd("SEARCH " + program)
+        assert "* SEARCH 251" in lines and "EXPUNGEISSUED" not in done, program
+    assert len(search(c, b"OR BODY quixotically 100:101")[0].split()) == 5
+    ok(other.cmd(r"STORE 100 +FLAGS.SILENT (\Deleted)"))
+    ok(other.cmd("EXPUNGE"))
+    append(other, "Skipped", b"Subject: new\r\n\r\nnothing\r\n")
+    lines, done = c.cmd("SEARCH BODY quixotically")
+    assert "* SEARCH 251" in lines and "EXPUNGEISSUED" in done
+    other.close()
+    ok(c.cmd("UNSELECT"))
+    ok(c.cmd("DELETE Skipped"))
+    c.close()

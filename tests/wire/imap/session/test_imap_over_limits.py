@@ -143,10 +143,10 @@ def test_keywords(c):
     ok(c.cmd("CREATE Key"))
     ok(c.cmd(b"APPEND Key {10+}\r\nSubject: x"))
     ok(c.cmd("SELECT Key"))
-    for i in range(64):
-        ok(c.cmd(f"STORE 1 +FLAGS.SILENT (k{i})"))
-    assert "LIMIT" in no(c.cmd("STORE 1 +FLAGS.SILENT (k64)")[1])
-    no(c.cmd(b"APPEND Key (k65) {10+}\r\nSubject: x")[1])
+    for first in range(0, 1024, 64):
+        ok(c.cmd(f"STORE 1 +FLAGS.SILENT ({' '.join(f'k{first + i}' for i in range(64))})"))
+    assert "LIMIT" in no(c.cmd("STORE 1 +FLAGS.SILENT (k1024)")[1])
+    no(c.cmd(b"APPEND Key (k1025) {10+}\r\nSubject: x")[1])
     ok(c.cmd("STORE 1 -FLAGS.SILENT (k0)"))
     assert "FLAGS" in ok(c.cmd("FETCH 1 FLAGS"))[0]
     ok(c.cmd("CLOSE"))

@@ -43,8 +43,6 @@ size_t key_attributes(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, uint32_t uid
 
 /* Name and ACL of a RECORD in the table of mailboxes; they are parts of it. */
 bool index_decode_rights(struct bytes record, struct bytes *name_r, struct bytes *acl_r);
-bool index_decode_message(struct bytes key, struct bytes value, struct message *m_r);
-bool index_decode_kept(struct bytes key, struct bytes value, struct message *m_r, int64_t *time_r);
 bool index_decode_body(struct bytes value, struct index_body *b_r);
 bool index_decode_attribute(struct bytes key, struct bytes value, struct attribute *of_r);
 bool index_decode_seen(struct bytes key, struct bytes value, struct seen_record *r_r);
@@ -77,6 +75,14 @@ static inline bool scan_step(struct index_scan *s, size_t prefix_length)
 uint64_t scan_first_number(struct kv_txn *t, size_t table, uint64_t from);
 /* Delete the records of TABLE whose keys begin with PREFIX. IS_COUNTED: they count in the digest. */
 enum kv_result index_del_prefix(struct kv_txn *t, size_t table, struct bytes prefix, bool is_counted);
+
+/* kv_probe() for the keys that begin with PREFIX. */
+struct index_probe;
+bool index_probe_prefix(const struct index_probe *p, size_t table, struct bytes prefix, size_t max_pages);
+/* The same for the records from FROM to TO in a table of rows. */
+bool index_probe_rows(const struct index_probe *p, size_t table, struct bytes from, struct bytes to, size_t max_pages);
+/* The old deliveries that a new one removes. */
+void index_probe_expiring_deliveries(const struct index_probe *p);
 
 /* ---- derived records, which follow each change of the others ---- */
 

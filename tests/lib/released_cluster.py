@@ -1,4 +1,4 @@
-"""The cluster of tests/released/level-5.tar.xz, shared by the script that wrote the archive and the test that opens it."""
+"""The cluster of tests/released/level-5.tar.xz and level-6.tar.xz, shared by the script that wrote them and the tests that open them."""
 import re
 
 from managesieve import ManageSieve

@@ -1,0 +1,139 @@
+/* indexer_text.c - reads a message and makes the filters of its text.
+ *
+ * The text is what SEARCH looks at: all header fields and text parts, decoded and folded. A message whose text is too
+ * long, cannot be read, or has a header of which HEADER sees more, gets no filters, and every search reads it. */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "indexer_private.h"
+
+#define TEXT_MAX (1u << 20)
+/* Few headers of real mail need less, so it costs little to give short ones fewer false hits. */
+#define HEADER_WIDTH_MIN 5
+#define KEEP_BUFFER (1u << 20)
+/* The filters of recent bodies are kept for their other recipients and their copies. */
+#define RECENT_FILTERS 1024
+
+struct text_reader {
+	struct filter_maker *makers[FILTER_PARTS]; /* owned */
+	struct buffer message;
+	size_t room;      /* for more text of the message */
+	bool is_complete; /* all of its text has been added so far */
+	struct message_filters recent[RECENT_FILTERS];
+};
+
+struct text_reader *text_reader_new(void)
+{
+	struct text_reader *r = must_calloc(1, sizeof(*r));
+
+	for (size_t i = 0; i < FILTER_PARTS; i++)
+		r->makers[i] = filter_maker_new();
+	return r;
+}
+
+void text_reader_forget(struct text_reader *r)
+{
+	for (size_t i = 0; i < RECENT_FILTERS; i++) {
+		buffer_fini(&r->recent[i].bits);
+		r->recent[i].body = 0;
+	}
+	buffer_fini(&r->message);
+}
+
+void text_reader_free(struct text_reader *r)
+{
+	text_reader_forget(r);
+	for (size_t i = 0; i < FILTER_PARTS; i++)
+		free(r->makers[i]);
+	free(r);
+}
+
+/* mime_text_fn. The filters ignore case and white space, so the text needs no further preparation. */
+static bool add_text(void *arg, struct bytes text, unsigned what)
+{
+	struct text_reader *r = arg;
+
+	if (text.n >= r->room) {
+		r->is_complete = false;
+		return true;
+	}
+	r->room -= text.n + 1;
+	filter_add_text(r->makers[(what & MIME_TEXT_HEADER) != 0 ? FILTER_HEADER : FILTER_BODY], text);
+	return false;
+}
+
+/* Whether HEADER finds nothing in MESSAGE's header that is not among its texts: the header is within the limit, and no
+ * encoded word begins in the name of a field. */
+static bool has_plain_header(struct bytes message, const struct mime_limits *limits)
+{
+	struct bytes header = mime_header_of(message), name, body;
+
+	if (header.n > limits->header)
+		return false;
+	while (mime_next_field(&header, &name, &body)) {
+		if (bytes_search(name, BYTES_LIT("=?")) < name.n)
+			return false;
+	}
+	return true;
+}
+
+/* A conversion that has failed may succeed later, so such a message gets no filters. */
+static enum body_result collect_attachments(struct indexer *ix, const struct body_handle *h)
+{
+	struct text_reader *r = ix->reader;
+	struct text_request request = { .body = h,
+		                        .message = buffer_bytes(&r->message),
+		                        .is_cancelled = &ix->is_ending };
+	struct buffer text = { 0 };
+	const enum text_result result = attachment_texts_get(ix->attachments, &request, &text);
+
+	r->is_complete = r->is_complete && result == TEXT_COMPLETE;
+	if (r->is_complete && text.n > 0)
+		(void)add_text(r, buffer_bytes(&text), 0);
+	buffer_fini(&text);
+	return result == TEXT_AGAIN ? BODY_FAILED : BODY_OK;
+}
+
+/* Pass all text of the body H to add_text(), or clear r->is_complete. */
+static enum body_result collect_text(struct indexer *ix, const struct body_handle *h)
+{
+	struct text_reader *r = ix->reader;
+	struct fault ignored;
+	enum body_result result;
+
+	buffer_clear(&r->message);
+	result = h->id == 0 ? BODY_GONE : body_read_blocking(h, BODY_ALL, &r->message, &ignored);
+	r->room = TEXT_MAX;
+	r->is_complete = result == BODY_OK && has_plain_header(buffer_bytes(&r->message), ix->limits);
+	if (r->is_complete)
+		(void)mime_each_text(buffer_bytes(&r->message), ix->limits, true, add_text, r);
+	if (result == BODY_OK)
+		result = collect_attachments(ix, h);
+	if (r->message.cap > KEEP_BUFFER)
+		buffer_fini(&r->message);
+	return result;
+}
+
+const struct message_filters *text_filters(struct indexer *ix, const struct body_handle *h)
+{
+	struct text_reader *r = ix->reader;
+	struct message_filters *m = &r->recent[h->id % RECENT_FILTERS];
+	enum body_result result;
+
+	if (h->id != 0 && m->body == h->id && m->hash == h->hash)
+		return m;
+	result = collect_text(ix, h);
+	m->body = r->is_complete ? h->id : 0;
+	m->hash = h->hash;
+	m->seed = (uint8_t)h->id;
+	buffer_clear(&m->bits);
+	for (size_t i = 0; i < FILTER_PARTS; i++) {
+		const uint8_t width = filter_finish(r->makers[i], m->seed, i == FILTER_HEADER ? HEADER_WIDTH_MIN : 1,
+		                                    &m->bits);
+
+		m->width[i] = r->is_complete ? width : 0;
+	}
+	if (!r->is_complete)
+		buffer_clear(&m->bits);
+	return result == BODY_FAILED ? NULL : m;
+}

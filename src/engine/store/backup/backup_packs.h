@@ -1,0 +1,27 @@
+/* backup_packs.h - the packs of a base: copies in its directory "packs", and the file "packs.list", which names them so
+ * that a missing one is noticed. */
+#ifndef ROOST_STORE_BACKUP_BACKUP_PACKS_H
+#define ROOST_STORE_BACKUP_BACKUP_PACKS_H
+
+#include <stdio.h>
+
+#include "number_set.h"
+#include "pack_copy.h"
+
+/* Copy the packs of SRC to the directory BASE, list them, and add their size to *BYTES. They must have all
+ * BODIES, and none after LAST, because a restored partition gives those LSNs to other messages. False with WHY, which
+ * is FAULT_TRANSIENT if they do not. */
+bool backup_packs_write(struct pack_source *src, const char *base, struct number_set *bodies, lsn_t last,
+                        uint64_t *bytes, struct fault *why);
+/* Whether all listed packs exist. False with WHY, which names the first missing file. */
+bool backup_packs_check_files(const char *base, struct fault *why);
+/* Copy the packs that exist to the directory JOURNAL. If WARNINGS is not NULL, damage is reported there, and all that
+ * is intact is copied. False with WHY. */
+bool backup_packs_restore(const char *base, const char *journal, FILE *warnings, struct fault *why);
+/* Check every block of the packs that exist, and add their messages to BODIES. Returns the number of findings, each of
+ * which is a line on OUT. */
+uint64_t backup_packs_verify(const char *base, struct number_set *bodies, FILE *out);
+/* Make the packs available in the directory JOURNAL, by symbolic links. False with WHY. */
+bool backup_packs_link(const char *base, const char *journal, struct fault *why);
+
+#endif

@@ -1,0 +1,178 @@
+/* compact_private.h - the state of compaction, and its steps. store_compact.c chooses one step for each run. */
+#ifndef ROOST_STORE_TRANSFER_COMPACT_PRIVATE_H
+#define ROOST_STORE_TRANSFER_COMPACT_PRIVATE_H
+
+#include "map.h"
+#include "pack_job.h"
+#include "store_compact.h"
+#include "transfer_private.h"
+
+enum compact_step {
+	STEP_NONE,
+	STEP_SEGMENTS,  /* write old segments again, without dead entries */
+	STEP_SUMMARIES, /* summarize new messages */
+	STEP_PACK,      /* move the bodies of old segments to a pack */
+	STEP_STRIP,     /* find the structures that can leave the index */
+	STEP_RECLAIM,   /* give back the space of superseded extents */
+	STEP_SWEEP,     /* remove dead items from packs */
+};
+
+struct old_segment {
+	lsn_t first, last;
+	uint64_t used, live;
+	uint64_t entries, live_entries; /* ENTRIES only of a sparse one */
+	bool is_sparse, is_absent;
+};
+
+/* Neighbouring old segments that become one. */
+struct run {
+	lsn_t first, last;
+	uint64_t used, live;
+};
+
+/* compact_summaries.c. The maps are sets of mailboxes. */
+struct summarizing {
+	struct map changed;   /* have to be looked at */
+	struct map deferred;  /* have too few new messages for an extent */
+	mailbox_id_t scanned; /* each mailbox is examined after the opening: up to this one so far */
+	bool is_scanned;
+	bool may_defer;    /* not during that scan: after a start, the first read from a segment is expensive */
+	lsn_t taken_at;    /* what was applied when CHANGED was last filled */
+	bool is_flushing;  /* none are deferred */
+	lsn_t flushed_to;  /* all messages up to here have summaries, or the attempt has failed */
+	uint64_t taken_ms; /* the time of TAKEN_AT */
+	lsn_t seen;        /* what was applied at SEEN_MS, to notice a pause */
+	uint64_t seen_ms;
+};
+
+/* compact_sweep.c */
+enum sweep_phase {
+	SWEEP_IDLE,
+	SWEEP_HOMES,
+	SWEEP_STRAYS, /* messages whose owner is no mailbox */
+	SWEEP_MESSAGES,
+	SWEEP_ATTACHMENTS,
+	SWEEP_SUMMARIES,
+	SWEEP_MERGE_MESSAGES,
+	SWEEP_MERGE_SUMMARIES,
+	SWEEP_ERASE,
+};
+struct sweep {
+	enum sweep_phase phase;
+	struct pack_key at;
+	lsn_t started_at;
+	lsn_t renewal; /* INDEX_RENEWAL when it began */
+	bool erases, merges;
+	bool is_blocked; /* by damage, which BLOCKED_WHY describes */
+	struct fault blocked_why;
+	lsn_t erased_to, merged_to; /* STARTED_AT of the last complete sweep that did so */
+	uint64_t freed;             /* by the store, when the last one began */
+};
+
+/* Between begin and done all of it is the running thread's. */
+struct compaction {
+	struct store_compact_options o;
+	bool is_running, needs_reserve;
+	bool lacks_space;        /* steps are small, use the reserve, and neither merge nor summarize */
+	enum compact_step step;  /* the last that was begun */
+	struct old_segment *old; /* what may be written again; of this begin */
+	size_t old_count;
+	struct store_epoch *epochs;
+	size_t epoch_count;
+	lsn_t checkpoint; /* that has everything of the old segments */
+	lsn_t older;      /* of the two that are kept; 0: there is only one */
+
+	struct run *queue; /* of the last survey, the least live first */
+	size_t queue_count, queue_at;
+	lsn_t surveyed_to, surveyed_erasure;
+	uint64_t surveyed_freed;
+	bool must_survey; /* something could not be done */
+	lsn_t *damaged; /* first LSNs of segments that cannot be read whole: left alone until something was repaired */
+	size_t damaged_count;
+	uint64_t repaired; /* as it was when they were found */
+	lsn_t checked;     /* checkpoint that was found whole */
+	lsn_t asked;       /* what the index had applied when it was last asked what is live */
+
+	struct summarizing summarizing;
+	struct sweep sweep;
+	lsn_t renewal; /* INDEX_RENEWAL, which has not changed since RENEWAL_MS */
+	uint64_t renewal_ms;
+	struct store_stripping stripping; /* the result of STEP_STRIP */
+	lsn_t packed_to;                  /* all bodies up to here are in packs; of this begin */
+	bool has_packing_failed;
+	unsigned jobs_since_reclaim; /* RECLAIM_AFTER_JOBS or more: it is due */
+	uint64_t reclaim_ms;         /* not before, because the packs were held */
+	bool is_held;
+
+	struct segment *made;
+	struct store_compacted what;
+	uint64_t began_ns;
+	bool is_ok;
+	struct fault why;
+};
+
+#define RECLAIM_AFTER_JOBS 8
+
+bool compact_lacks_space(const struct store *s, const struct store_compact_options *o);
+
+/* A number of the index, or 0. */
+uint64_t compact_meta(struct store *s, const char *key);
+
+/* All steps return false with C->why. */
+
+/* ---- compact_segments.c ---- */
+
+/* How many segments, from the first on, are old. */
+size_t segments_count_old(const struct store *s, const struct store_compact_options *o);
+bool segments_want_run(struct store *s, const struct store_compact_options *o);
+/* Fill C's list of old segments. */
+void segments_begin(struct store *s, struct compaction *c);
+bool segments_step(struct store *s, struct compaction *c);
+bool segments_is_damaged(const struct compaction *c, lsn_t first);
+void segments_note_damage(struct compaction *c, lsn_t lsn);
+/* Whether the checkpoint that covers the old segments is intact. */
+bool segments_check_checkpoint(struct store *s, struct compaction *c);
+/* Replace R by a sparse segment. In STEP_PACK that is empty: the bodies that were alive at C->asked are in packs. */
+bool segments_replace(struct store *s, struct compaction *c, const struct run *r);
+void segments_take_reserve(struct store *s);
+/* Sleep until WRITTEN bytes are within the rate. False: the member stops. */
+bool segments_pace(struct store *s, const struct compaction *c, uint64_t written);
+
+/* ---- compact_packs.c ---- */
+
+/* Whether a segment holds nothing but its range. */
+bool segment_is_empty(const struct segment *s);
+/* The last entry of the first old segment that has to be packed or merged; 0: there is none. */
+lsn_t packing_next(struct store *s, const struct store_compact_options *o);
+bool packing_step(struct store *s, struct compaction *c);
+bool stripping_step(struct store *s, struct compaction *c);
+/* *IS_DONE_R: nothing is left. */
+bool reclaiming_step(struct store *s, struct compaction *c, bool erases_all, bool *is_done_r);
+
+/* A job with the options of C. */
+bool compact_job_begin(struct store *s, struct compaction *c, struct pack_job *j, bool is_summary);
+/* A snapshot of the index, whose LSN is noted in C->asked. */
+struct kv_txn *compact_snapshot(struct store *s, struct compaction *c);
+/* Commit J, once no entry up to C->asked can be taken back. *IS_COMMITTED_R is false if that takes too long. */
+bool compact_job_commit(struct store *s, struct compaction *c, struct pack_job *j, bool *is_committed_r);
+
+/* ---- compact_summaries.c ---- */
+
+/* Whether the changed mailboxes are due. Writer's thread, as the next. */
+bool summaries_are_due(struct store *s, struct summarizing *m, uint64_t now_ms);
+/* FLUSHES: also summarize the mailboxes that have few new messages. */
+void summaries_begin(struct store *s, struct summarizing *m, bool flushes, uint64_t now_ms);
+bool summaries_step(struct store *s, struct compaction *c);
+void summaries_fini(struct summarizing *m);
+/* Bring the extent E in line with its mailbox. IS_DAMAGED: all its items are made again. Returns the work, in items. */
+size_t summaries_revise(struct store *s, struct compaction *c, struct pack_job *j, const struct extent *e,
+                        bool is_damaged);
+
+/* ---- compact_sweep.c ---- */
+
+/* Writer's thread, as the next. */
+bool sweep_is_due(struct store *s, struct compaction *c, const struct store_compact_options *o);
+void sweep_begin(struct store *s, struct compaction *c);
+bool sweep_step(struct store *s, struct compaction *c);
+
+#endif

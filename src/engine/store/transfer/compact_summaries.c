@@ -1,0 +1,334 @@
+/* compact_summaries.c - writing the summaries of new messages, mailbox by mailbox, and revising older ones.
+ *
+ * A mailbox's extents end with the highest UID that was summarized, so nothing else has to be remembered. */
+#include <string.h>
+
+#include "compact_private.h"
+#include "index.h"
+#include "store_message.h"
+
+#define DUE_ENTRIES 1024
+#define DUE_PAUSE_MS 1000 /* without a new entry */
+#define DUE_AGE_MS 30000
+#define EXTENT_MESSAGES_MIN 8 /* fewer are left in the journal for now */
+#define STEP_MESSAGES 20000
+#define STEP_MAILBOXES 20000
+#define PLACEHOLDER_SIZE 10 /* bytes of a summary without a body */
+
+static void add_to_set(struct map *set, mailbox_id_t mailbox)
+{
+	(void)map_put_u64(set, mailbox, set);
+}
+
+static void move_set(struct map *to, struct map *from)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	if (to->n < from->n) {
+		const struct map larger = *from;
+
+		*from = *to;
+		*to = larger;
+	}
+	while (map_next(from, &it, &key, &value))
+		(void)map_put(to, key, value);
+	map_fini(from);
+}
+
+void summaries_fini(struct summarizing *m)
+{
+	map_fini(&m->changed);
+	map_fini(&m->deferred);
+}
+
+bool summaries_are_due(struct store *s, struct summarizing *m, uint64_t now_ms)
+{
+	const lsn_t applied = store_applied_lsn(s);
+
+	if (applied != m->seen) {
+		m->seen = applied;
+		m->seen_ms = now_ms;
+	}
+	if (!m->is_scanned || m->changed.n > 0 || packs_have_damaged_summary(s->packs))
+		return true;
+	return s->changed.n > 0 && (applied - m->taken_at >= DUE_ENTRIES || now_ms >= m->seen_ms + DUE_PAUSE_MS ||
+	                            now_ms >= m->taken_ms + DUE_AGE_MS);
+}
+
+void summaries_begin(struct store *s, struct summarizing *m, bool flushes, uint64_t now_ms)
+{
+	/* A flush would never end if it kept getting new work. */
+	if (m->is_flushing)
+		return;
+	move_set(&m->changed, &s->changed);
+	m->taken_at = store_applied_lsn(s);
+	m->taken_ms = now_ms;
+	m->is_flushing = flushes;
+}
+
+/* ---- making summaries ---- */
+
+/* Changes to the summaries of one mailbox, from one snapshot of the index. */
+struct summary_batch {
+	struct pack_job *job;
+	mailbox_id_t mailbox;
+	struct journal_pin pin;
+	struct message_lookup lookup;
+	uint64_t renewal;
+	struct buffer changes; /* struct pack_change each */
+};
+
+static bool batch_begin(struct store *s, struct compaction *c, mailbox_id_t mailbox, struct summary_batch *b)
+{
+	struct kv_txn *t;
+
+	*b = (struct summary_batch){ .mailbox = mailbox };
+	journal_pin(&s->journal, &b->pin);
+	if ((t = compact_snapshot(s, c)) == NULL) {
+		journal_unpin(&s->journal, &b->pin);
+		return false;
+	}
+	message_lookup_init(&b->lookup, s, t);
+	(void)index_meta(t, INDEX_RENEWAL, &b->renewal);
+	return true;
+}
+
+static void batch_end(struct summary_batch *b)
+{
+	message_lookup_fini(&b->lookup);
+	kv_end(&b->lookup.t);
+	journal_unpin(&b->lookup.store->journal, &b->pin);
+	buffer_fini(&b->changes);
+}
+
+static void batch_add(struct summary_batch *b, uint64_t uid, bool is_removal)
+{
+	const struct pack_change change = { uid, is_removal };
+
+	buffer_add(&b->changes, bytes_make(&change, sizeof(change)));
+}
+
+static size_t batch_count(const struct summary_batch *b)
+{
+	return b->changes.n / sizeof(struct pack_change);
+}
+
+/* pack_load_fn. A message that cannot be read gets a summary without a body, which readers ignore and a
+ * sweep replaces. */
+static bool load_summary(void *arg, uint64_t uid, struct pack_item *item)
+{
+	struct summary_batch *b = arg;
+	struct catalog_home home;
+	struct summary summary;
+	struct message m;
+	const bool exists = index_message(b->lookup.t, b->mailbox, (uint32_t)uid, &m) == KV_OK;
+
+	if (!exists || lookup_summary(&b->lookup, b->mailbox, m.body, &summary, NULL) != STORE_OK)
+		summary = (struct summary){ .home = b->mailbox };
+	if (exists && (!catalog_home(b->job->t, m.body, &home) || (!home.is_packed && home.owner != b->mailbox)))
+		catalog_put_home(b->job->t, m.body, &(struct catalog_home){ .owner = b->mailbox });
+	summary_write(&item->bytes, b->mailbox, &summary);
+	return true;
+}
+
+/* False: the extent is damaged. */
+static bool batch_apply(struct summary_batch *b, struct pack_job *j)
+{
+	const struct pack_changes changes = { PACK_SUMMARIES, b->mailbox,   (const void *)b->changes.p,
+		                              batch_count(b), load_summary, b };
+	struct fault why;
+
+	b->job = j;
+	j->o.tag = b->renewal;
+	return pack_job_apply(j, &changes, &why) == changes.count;
+}
+
+/* ---- revising ---- */
+
+/* List what differs between E and the messages in its range. */
+static void compare_extent(struct summary_batch *b, const struct extent *e, bool replaces_all)
+{
+	struct index_scan scan;
+	struct message m;
+	size_t item = 0;
+
+	buffer_clear(&b->changes);
+	index_scan_messages(b->lookup.t, b->mailbox, (uint32_t)e->first, &scan);
+	while (index_next_message(&scan, &m) && m.uid <= e->last) {
+		for (; item < e->item_count && e->items[item].key < m.uid; item++)
+			batch_add(b, e->items[item].key, true);
+		if (replaces_all || item == e->item_count || e->items[item].key != m.uid ||
+		    e->items[item].size <= PLACEHOLDER_SIZE)
+			batch_add(b, m.uid, false);
+		item += item < e->item_count && e->items[item].key == m.uid;
+	}
+	index_scan_close(&scan);
+	for (; item < e->item_count; item++)
+		batch_add(b, e->items[item].key, true);
+}
+
+size_t summaries_revise(struct store *s, struct compaction *c, struct pack_job *j, const struct extent *e,
+                        bool is_damaged)
+{
+	struct summary_batch b;
+	size_t changed;
+
+	if (!batch_begin(s, c, e->owner, &b)) {
+		j->is_failed = true;
+		j->why = c->why;
+		return 0;
+	}
+	compare_extent(&b, e, is_damaged || e->tag < b.renewal);
+	if (!batch_apply(&b, j)) {
+		compare_extent(&b, e, true);
+		(void)batch_apply(&b, j);
+	}
+	changed = batch_count(&b);
+	batch_end(&b);
+	return changed;
+}
+
+/* ---- new messages ---- */
+
+struct summary_step {
+	struct store *store;
+	struct compaction *c;
+	struct kv_txn *catalog; /* as it was before the step; NULL: there is none */
+	struct pack_job job;
+	bool has_job;
+	size_t messages;
+	struct map finished; /* mailboxes that have left CHANGED */
+};
+
+static bool need_job(struct summary_step *st)
+{
+	return st->has_job || (st->has_job = compact_job_begin(st->store, st->c, &st->job, true));
+}
+
+static uint64_t last_summarized(const struct summary_step *st, mailbox_id_t mailbox)
+{
+	struct pack_key end;
+
+	return st->catalog != NULL && catalog_end_before(st->catalog,
+	                                                 (struct pack_key){ PACK_SUMMARIES, mailbox, UINT64_MAX }, &end)
+	               ? end.key
+	               : 0;
+}
+
+/* *IS_COMPLETE_R is false if the step has no room for all its new messages. */
+static bool summarize_mailbox(struct summary_step *st, mailbox_id_t mailbox, bool *is_complete_r)
+{
+	struct summarizing *m = &st->c->summarizing;
+	const uint64_t last = last_summarized(st, mailbox);
+	struct summary_batch b;
+	struct index_scan scan;
+	struct message message;
+	bool ok = true;
+
+	*is_complete_r = true;
+	if (last >= UINT32_MAX)
+		return true;
+	if (!batch_begin(st->store, st->c, mailbox, &b))
+		return false;
+	index_scan_messages(b.lookup.t, mailbox, (uint32_t)last + 1, &scan);
+	while (index_next_message(&scan, &message) && (*is_complete_r = batch_count(&b) < STEP_MESSAGES))
+		batch_add(&b, message.uid, false);
+	index_scan_close(&scan);
+	if (batch_count(&b) >= (m->may_defer && !m->is_flushing ? EXTENT_MESSAGES_MIN : 1)) {
+		(void)map_take_u64(&m->deferred, mailbox);
+		st->messages += batch_count(&b);
+		if ((ok = need_job(st)))
+			(void)batch_apply(&b, &st->job);
+	} else if (batch_count(&b) > 0) {
+		add_to_set(&m->deferred, mailbox);
+	}
+	batch_end(&b);
+	return ok;
+}
+
+static bool scan_mailboxes(struct store *s, struct compaction *c)
+{
+	struct summarizing *m = &c->summarizing;
+	struct kv_txn *t = kv_read(s->kv, &c->why);
+
+	if (t == NULL)
+		return false;
+	while (!m->is_scanned && m->changed.n < STEP_MAILBOXES) {
+		m->scanned = index_next_mailbox(t, m->scanned);
+		m->is_scanned = m->scanned == 0;
+		if (!m->is_scanned)
+			add_to_set(&m->changed, m->scanned);
+	}
+	kv_end(&t);
+	return true;
+}
+
+static bool summarize_changed(struct summary_step *st)
+{
+	struct map *changed = &st->c->summarizing.changed;
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	for (size_t n = 0; n < STEP_MAILBOXES && st->messages < STEP_MESSAGES && map_next(changed, &it, &key, &value);
+	     n++) {
+		mailbox_id_t mailbox;
+		bool is_complete;
+
+		memcpy(&mailbox, key.p, sizeof(mailbox));
+		if (!summarize_mailbox(st, mailbox, &is_complete))
+			return false;
+		if (is_complete) {
+			(void)map_take_u64(changed, mailbox);
+			add_to_set(&st->finished, mailbox);
+		}
+	}
+	return true;
+}
+
+static bool replace_damaged(struct summary_step *st, struct pack_key at)
+{
+	struct extent e;
+	enum kv_result r;
+
+	if (!need_job(st))
+		return false;
+	if ((r = catalog_extent(st->job.t, at, &e)) == KV_OK)
+		(void)summaries_revise(st->store, st->c, &st->job, &e, true);
+	else if (r == KV_FAILED)
+		catalog_drop_description(st->job.t, at);
+	extent_fini(&e);
+	return true;
+}
+
+bool summaries_step(struct store *s, struct compaction *c)
+{
+	struct summarizing *m = &c->summarizing;
+	struct summary_step st = { .store = s, .c = c };
+	bool is_failed, is_committed = true, ok;
+	struct pack_key damaged;
+
+	if (m->is_flushing)
+		move_set(&m->changed, &m->deferred);
+	st.catalog = packs_snapshot(s->packs, &is_failed, &c->why);
+	ok = !is_failed &&
+	     (packs_take_damaged_summary(s->packs, &damaged) ? replace_damaged(&st, damaged)
+	                                                     : scan_mailboxes(s, c) && summarize_changed(&st));
+	kv_end(&st.catalog);
+	if (st.has_job && ok)
+		ok = compact_job_commit(s, c, &st.job, &is_committed);
+	else if (st.has_job)
+		pack_job_cancel(&st.job);
+	if (!ok || !is_committed)
+		move_set(&m->changed, &st.finished);
+	map_fini(&st.finished);
+	m->may_defer = m->may_defer || (m->is_scanned && m->changed.n == 0);
+	/* Urgent packing does not wait for summaries that cannot be written, because it may be what frees the disk. */
+	if (m->is_flushing && ((!ok && c->o.is_urgent) || (m->is_scanned && m->changed.n == 0))) {
+		m->flushed_to = m->taken_at;
+		m->is_flushing = false;
+	}
+	return ok;
+}

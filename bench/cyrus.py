@@ -31,7 +31,7 @@ def start_master(directory):
                             stderr=subprocess.DEVNULL, start_new_session=True)
 
 
-def stop_master(process, directory):
+def halt_master(process):
     if process:
         process.send_signal(signal.SIGTERM)
         try:
@@ -40,6 +40,10 @@ def stop_master(process, directory):
             process.kill()
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)  # services that it has left behind
+
+
+def stop_master(process, directory):
+    halt_master(process)
     shutil.rmtree(directory, ignore_errors=True)
 
 
@@ -93,23 +97,35 @@ EVENTS {{
 
     def start(self):
         self.write()
+        self.resume()
+        c = self.admin()
+        for user in self.users:
+            typ, data = c.create(f"user/{user}")
+            assert typ == "OK", data
+        c.logout()
+        return self
+
+    def resume(self):
         self.process = start_master(self.dir)
+        self.admin().logout()
+
+    def admin(self):
         host, port = self.imap.split(":")
         end = time.monotonic() + 30
         while True:
             try:
                 c = imaplib.IMAP4(host, int(port), timeout=10)
                 c.login("cyrus", "pw")
-                break
+                return c
             except (OSError, imaplib.IMAP4.error):
                 if time.monotonic() > end:
                     raise
                 time.sleep(0.2)  # it is starting
-        for user in self.users:
-            typ, data = c.create(f"user/{user}")
-            assert typ == "OK", data
-        c.logout()
-        return self
+
+    def halt(self):
+        """Ends its processes and keeps its files, for resume()."""
+        halt_master(self.process)
+        self.process = None
 
     def stop(self):
         stop_master(self.process, self.dir)

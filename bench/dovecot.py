@@ -34,21 +34,24 @@ def available():
 
 class Dovecot:
     """One that is durable as Debian's is by default, and uses its processes again, which is when it is fastest. HIBERNATE: seconds after
-    which an idle client leaves its process. CERTIFICATE: (certificate, key) for IMAP over TLS. COMPRESSES: mail is stored by zstd."""
+    which an idle client leaves its process. CERTIFICATE: (certificate, key) for IMAP over TLS. COMPRESSES: mail is stored by zstd.
+    SPOOL: a directory for the mail, outside DIRECTORY. SPARE: IMAP processes that wait for a client."""
 
-    def __init__(self, directory, users, imap_port, lmtp_port, imaps_port=None, certificate=None, hibernate=0, compresses=False):
+    def __init__(self, directory, users, imap_port, lmtp_port, imaps_port=None, certificate=None, hibernate=0, compresses=False,
+                 storage="sdbox", spool=None, spare=8):
         self.dir, self.users = directory, users
         self.imap, self.lmtp = f"127.0.0.1:{imap_port}", f"127.0.0.1:{lmtp_port}"
         self.imaps = f"127.0.0.1:{imaps_port}" if imaps_port else None
         self.certificate, self.hibernate, self.compresses = certificate, hibernate, compresses
+        self.storage, self.spool, self.spare = storage, spool or f"{directory}/mail", spare
         self.process = None
 
     def write(self):
         shutil.rmtree(self.dir, ignore_errors=True)
-        for sub in ("run", "state", "mail"):
-            os.makedirs(f"{self.dir}/{sub}")
+        for path in f"{self.dir}/run", f"{self.dir}/state", self.spool:
+            os.makedirs(path)
         os.chmod(self.dir, 0o755)
-        shutil.chown(f"{self.dir}/mail", "mail", "mail")
+        shutil.chown(self.spool, "mail", "mail")
         with open(f"{self.dir}/passwd", "w") as f:
             f.write("".join(f"{u}:{{PLAIN}}pw\n" for u in self.users))
         port = lambda address: address.split(":")[1]
@@ -69,7 +72,7 @@ disable_plaintext_auth = no
 auth_mechanisms = plain
 auth_cache_size = 10M
 first_valid_uid = 1
-mail_location = sdbox:~/sdbox
+mail_location = {self.storage}:~/{self.storage}
 {plugins}
 mail_max_userip_connections = 0
 imap_hibernate_timeout = {self.hibernate}s
@@ -80,7 +83,7 @@ passdb {{
 }}
 userdb {{
   driver = static
-  args = uid=mail gid=mail home={self.dir}/mail/%u
+  args = uid=mail gid=mail home={self.spool}/%u
 }}
 service anvil {{
   client_limit = 15000
@@ -114,7 +117,7 @@ service imap {{
   service_count = 0
   client_limit = 1
   process_limit = 6000
-  process_min_avail = 8
+  process_min_avail = {self.spare}
   unix_listener imap-master {{
     mode = 0666
   }}
@@ -139,6 +142,9 @@ protocol imap {{
 
     def start(self):
         self.write()
+        return self.resume()
+
+    def resume(self):
         inside = f"mount -t overlay overlay -o lowerdir={TREE}/usr:/usr /usr && exec /usr/sbin/dovecot -F -c {self.dir}/dovecot.conf"
         self.process = subprocess.Popen(["unshare", "--mount", "sh", "-c", inside], stdin=subprocess.DEVNULL,
                                         stdout=subprocess.DEVNULL, stderr=open(f"{self.dir}/stderr", "ab"), start_new_session=True)
@@ -172,11 +178,16 @@ protocol imap {{
                 return sorted(mine)
             mine |= more
 
-    def stop(self):
+    def halt(self):
+        """Ends its processes and keeps its files, for resume()."""
         if self.process:
             self.process.send_signal(signal.SIGTERM)
             try:
                 self.process.wait(20)
             except subprocess.TimeoutExpired:
                 self.process.kill()
+            self.process = None
+
+    def stop(self):
+        self.halt()
         shutil.rmtree(self.dir, ignore_errors=True)

@@ -17,6 +17,7 @@ class Client:
         self.s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer = bytearray(1 << 20)
         self.tags = 0
+        self.transcript = None  # a bytearray here collects the answers
         self.read_until(b"\r\n")
         self.cmd(f"LOGIN {user} {password}")
 
@@ -31,6 +32,8 @@ class Client:
             n = self.s.recv_into(self.buffer)
             if n == 0:
                 raise EOFError(tail)
+            if self.transcript is not None:
+                self.transcript += memoryview(self.buffer)[:n]
             tail = (tail + bytes(self.buffer[max(0, n - 4096):n]))[-4096:] if n < 4096 else bytes(self.buffer[n - 4096:n])
             at = tail.rfind(mark)
             if at >= 0 and tail.endswith(b"\r\n") and (mark == b"\r\n" or at == 0 or tail[at - 1:at] == b"\n"):

@@ -10,7 +10,7 @@ import time
 from typing import Any, Callable
 
 from local import Lmtp
-from roost import Murder, Raw, free_port, http, wait_for
+from roost import Murder, Raw, free_port, http, status, wait_for
 
 PATIENCE_S = 1800
 NEVER = "16384G"  # of journal: a checkpoint is written only when it is measured
@@ -67,12 +67,12 @@ def disk_mb(path: str) -> float:
     for top, _, names in os.walk(path):
         for name in names:
             with contextlib.suppress(FileNotFoundError):  # the daemons are running
-                total += os.path.getsize(f"{top}/{name}")
+                total += os.stat(f"{top}/{name}").st_blocks * 512
     return total / 1e6
 
 
 class Site(Murder):
-    VALUES = {"log_level": "info", "index_map_size": "256G", "max_connections": "1M"}
+    VALUES = {"log_level": "info", "index_map_size": "256G", "max_connections": "1M", "max_connections_per_user": "0"}
 
     def __init__(self) -> None:
         super().__init__(backends={"backenda": ["backenda1", "backenda2"]}, limits={**self.VALUES, "copy_rate": 0, "journal_checkpoint": NEVER})
@@ -90,6 +90,9 @@ class Site(Murder):
         self.serve()
         self.create_user("fred")
         self.front = self.add_frontend({**self.VALUES, "tls_server_cert": cert, "tls_server_key": key, "imaps_listen": f"127.0.0.1:{self.imaps}"})
+        self.second.start()  # the format level rises only after both members have run
+        until(self.first, lambda: (page := status(self.first))["format_level"] == page["format_level_max"] and page["conversion"] == "done", "it has converted")
+        self.remove_second()
 
     def close(self) -> None:
         for d in (*self.frontends, *self.members.values(), self.mupdate):
@@ -129,6 +132,9 @@ class Site(Murder):
         self.checkpoint_after(NEVER)
         return float(made[1]) * 1000
 
+    def compact(self) -> float:
+        return timed(lambda: subprocess.run([self.first.executable, "compact", "-C", self.first.config], stdout=subprocess.DEVNULL, check=True))
+
     def crash(self, of_machine: bool) -> float:
         self.first.kill()
         if of_machine:
@@ -140,6 +146,7 @@ class Site(Murder):
         self.second.start()
         taken = logged(self.second, r"driver.copy.taken .*dur=([0-9.]+)", self.second.said)
         until(self.second, lambda: self.in_sync_master() and http(f"127.0.0.1:{self.second.admin}", "/readyz")[0] == 200, "it is in sync")
+        until(self.second, lambda: status(self.second)["registry"]["current"], "it has the accounts that it has missed")
         return float(taken[1]) * 1000
 
     def failover(self) -> tuple[float, float]:
@@ -155,6 +162,9 @@ class Site(Murder):
     def fail_back(self) -> None:
         self.first.start()
         until(self.first, self.in_sync_master, "it is in sync")
+        self.remove_second()
+
+    def remove_second(self) -> None:
         self.deliver(1)
         self.second.kill()
         self.deliver(1)

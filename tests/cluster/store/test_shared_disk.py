@@ -1,5 +1,6 @@
 """A full disk is freed by whichever partition has garbage, on both members, and kept mail is the last to go."""
 import os
+import pathlib
 import re
 import subprocess
 
@@ -7,7 +8,7 @@ import pytest
 
 from full_disk import LARGE
 from imap_commands import must
-from roost import ROOST, Murder, wait_for
+from roost import ROOST, Murder, status, wait_for
 
 
 @pytest.fixture(name="cluster")
@@ -95,3 +96,29 @@ def test_one_partition_makes_room_for_another(cluster, delay):
     for d in m.members["small1"], m.members["small2"]:
         assert d.stop() == 0
         assert roost(d, "rebuild").count("rebuilt: ") >= 2
+
+
+def occupy(disk, megabytes_left):
+    """Returns a file that takes the rest of DISK."""
+    path = pathlib.Path(f"{disk}/ballast")
+    path.write_bytes(bytes(free_megabytes(disk) - megabytes_left << 20))
+    return path
+
+
+def test_a_nearly_full_master_keeps_the_entries_that_its_replica_has_just_missed(cluster):
+    """The replica would have no room for a snapshot beside its own copy."""
+    m = cluster("32m")
+    replica = next(m.members[name] for name in m.servers["small"] if m.members[name] is not m.master)
+    fred = make_user(m, m.master, "fred")
+    assert all(append(fred) for _ in range(60))
+    replica.kill()
+    for _ in range(15):
+        wait_for(lambda: append(fred), "the master continues alone")
+    for disk in m.disks:
+        occupy(disk, 5)
+    wait_for(lambda: "driver.journal.compacted" in m.master.text() and status(m.master)["packs"] >= 8, "the master packs")
+    for disk in m.disks:
+        disk.resize("36m")
+    replica.start()
+    wait_for(lambda: m.in_sync_master("small"), "the replica has caught up")
+    assert "driver.copy." not in replica.text()

@@ -26,8 +26,17 @@
 /* On a full disk somebody waits for it. */
 #define RETRY_FULL_MS 2000
 #define TRIM_MS 600000
+/* A member that has left the in-sync set has this long to return before a lack of space costs it the entries it needs.
+ */
+#define RETURN_MS 60000
 
 enum maintenance_job { MAINTENANCE_IDLE, MAINTENANCE_CHECKPOINT, MAINTENANCE_COMPACTION, MAINTENANCE_OTHER };
+
+/* A member's position when it was last in sync, as the master saw it. */
+struct sync_position {
+	lsn_t acked;
+	uint64_t until_ms; /* the entries after it are kept */
+};
 
 struct maintenance {
 	pthread_t thread;
@@ -51,6 +60,7 @@ struct maintenance {
 	uint64_t not_before_ms[4]; /* of each job, after it failed; 0: its last run did not fail */
 	bool is_urgent;            /* space was low, and not all that can be freed has been freed yet */
 	lsn_t urgent_lsn;          /* the end of the closed segments when space was last low */
+	struct sync_position positions[REPLICA_MEMBERS_MAX];
 };
 
 static void job_done(void *arg);
@@ -281,13 +291,43 @@ static lsn_t first_needed_lsn(const struct member_partition *p)
 	return hold;
 }
 
+/* At the start of a term the master does not know the positions yet. */
+static void note_positions(struct member_partition *p)
+{
+	const struct writer *w = p->writer;
+
+	for (size_t i = 0; replica_role(w->core) == REPLICA_MASTER && i < w->count; i++) {
+		const lsn_t acked = replica_acked(w->core, i);
+
+		if (i != w->self && (replica_in_sync(w->core) >> i & 1) != 0 && acked != 0)
+			p->maintenance->positions[i] = (struct sync_position){ acked, clock_mono_ms() + RETURN_MS };
+	}
+}
+
+/* Urgent compaction ignores journal_keep. A member that has just left probably has a disk that is as full as this one,
+ * so it could not store the snapshot that it would then need. */
+static lsn_t first_held_lsn(const struct member_partition *p)
+{
+	const struct writer *w = p->writer;
+	lsn_t hold = first_needed_lsn(p);
+
+	for (size_t i = 0; p->maintenance->is_urgent && i < w->count; i++) {
+		const struct sync_position *at = &p->maintenance->positions[i];
+		const lsn_t acked = replica_acked(w->core, i), next = (acked > at->acked ? acked : at->acked) + 1;
+
+		if (clock_mono_ms() < at->until_ms && next <= store_closed_lsn(p->store) && (hold == 0 || next < hold))
+			hold = next;
+	}
+	return hold;
+}
+
 struct store_compact_options maintenance_options(const struct member_partition *p)
 {
 	const struct config *config = p->writer->o->config;
 	const bool is_urgent = p->maintenance->is_urgent;
 
 	return (struct store_compact_options){ .keep = is_urgent ? 0 : config_number(config, "journal_keep"),
-		                               .hold = first_needed_lsn(p),
+		                               .hold = first_held_lsn(p),
 		                               .rate = config_number(config, "compact_rate"),
 		                               .is_urgent = is_urgent,
 		                               .level = (int)config_number(config, "compression_level"),
@@ -349,6 +389,7 @@ void maintenance_tick(struct member_partition *p)
 	struct maintenance *t = p->maintenance;
 	bool is_low = disk_space_is_low(p);
 
+	note_positions(p);
 	store_note_replicated(p->store, replica_replicated(p->writer->core));
 	store_tidy_index(p->store, conversion_state(p) == CONVERSION_RUNNING);
 	if (is_low) {

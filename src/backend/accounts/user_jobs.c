@@ -204,6 +204,12 @@ struct told {
 	struct open_job *job; /* NULL: these were all */
 };
 
+static bool is_reversed(const struct open_job *o)
+{
+	return o->kind == USER_JOB_MOVE && option_words_find(bytes_of(o->options), "back").n > 0;
+}
+
+/* The source has a part after the commit, so a move that ends without it hearing of one has failed. */
 static void drop_job(struct user_jobs *j, const char *id)
 {
 	struct open_job *o = map_take(&j->all, bytes_of(id));
@@ -211,6 +217,8 @@ static void drop_job(struct user_jobs *j, const char *id)
 	if (o == NULL)
 		return;
 	if (o->kind == USER_JOB_MOVE) {
+		if (!o->is_moved || is_reversed(o))
+			user_jobs_note_failure(j, o);
 		move_source_over(j->backend->move_source, bytes_of(id));
 		if (strcmp(o->target, j->server) == 0)
 			move_source_serve(j->backend->move_source, bytes_of(o->from));
@@ -237,10 +245,7 @@ static void take_news(struct user_jobs *j, struct open_job *news)
 	(void)map_put(&j->all, bytes_of(news->id), news);
 	if (news->missing[0] != '\0')
 		return;
-	if (news->kind == USER_JOB_MOVE &&
-	    (!news->is_moved || option_words_find(bytes_of(news->options), "back").n > 0))
-		user_jobs_answer_failure(j, news);
-	if (news->kind == USER_JOB_MOVE && option_words_find(bytes_of(news->options), "back").n > 0)
+	if (is_reversed(news))
 		note_finished(j, news);
 	drop_job(j, news->id);
 }
@@ -389,6 +394,7 @@ void user_jobs_free(struct user_jobs **jp)
 	map_fini(&j->all);
 	map_fini(&j->arrivals);
 	map_fini(&j->finished);
+	user_jobs_free_failures(j);
 	free(j->server);
 	free(j);
 }

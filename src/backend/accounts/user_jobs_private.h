@@ -7,6 +7,13 @@
 
 #define USER_JOBS_TICK_MS 250
 
+#define FAILURES_KEPT 1024
+
+/* A job can fail before the command that has begun it starts to wait. */
+struct job_failure {
+	char *id, *reason;
+};
+
 struct user_jobs {
 	struct backend *backend;
 	struct loop *loop;
@@ -15,6 +22,8 @@ struct user_jobs {
 	struct map finished; /* a set of the ids of recent moves that were reversed */
 	struct map arrivals; /* the running parts that bring a tree here, by its root */
 	struct list waiters;
+	struct job_failure failures[FAILURES_KEPT]; /* a ring of the newest */
+	size_t failure_count;
 	unsigned round; /* of the directory's lists: what is not in one is done */
 	bool are_known; /* a list has been complete */
 	struct timer *ticker;
@@ -45,7 +54,8 @@ void user_jobs_run(struct user_jobs *j);
 
 /* Answer the commands that need not wait any longer. */
 void user_jobs_check_waiters(struct user_jobs *j);
-/* O is over and was not done. */
-void user_jobs_answer_failure(struct user_jobs *j, const struct open_job *o);
+/* O is over and was not done. The commands that wait for it, now or later, are told so. */
+void user_jobs_note_failure(struct user_jobs *j, const struct open_job *o);
+void user_jobs_free_failures(struct user_jobs *j);
 
 #endif

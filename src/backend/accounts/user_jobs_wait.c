@@ -39,17 +39,35 @@ static void answer_waiter(struct waiter *w, const char *missing, bool are_down)
 	loop_post(w->loop, waiter_called, w);
 }
 
-void user_jobs_answer_failure(struct user_jobs *j, const struct open_job *o)
+static void free_failure(struct job_failure *f)
 {
-	LIST_EACH(at, &j->waiters)
-	{
-		struct waiter *w = LIST_OBJECT(at, struct waiter, in_jobs);
+	free(f->id);
+	free(f->reason);
+}
 
-		if (strcmp(w->id, o->id) != 0)
-			continue;
-		w->failure = must_strdup(o->note[0] != '\0' ? o->note : "it was given up");
-		answer_waiter(w, "", false);
+void user_jobs_note_failure(struct user_jobs *j, const struct open_job *o)
+{
+	struct job_failure *f = &j->failures[j->failure_count++ % FAILURES_KEPT];
+
+	free_failure(f);
+	f->id = must_strdup(o->id);
+	f->reason = must_strdup(o->note[0] != '\0' ? o->note : "it was given up");
+}
+
+void user_jobs_free_failures(struct user_jobs *j)
+{
+	for (size_t i = 0; i < FAILURES_KEPT; i++)
+		free_failure(&j->failures[i]);
+}
+
+/* The job of W is over. */
+static void answer_outcome(const struct user_jobs *j, struct waiter *w)
+{
+	for (size_t i = 0; i < FAILURES_KEPT && j->failures[i].id != NULL && w->failure == NULL; i++) {
+		if (strcmp(j->failures[i].id, w->id) == 0)
+			w->failure = must_strdup(j->failures[i].reason);
 	}
+	answer_waiter(w, "", false);
 }
 
 void user_jobs_check_waiters(struct user_jobs *j)
@@ -64,7 +82,7 @@ void user_jobs_check_waiters(struct user_jobs *j)
 		if (o != NULL)
 			w->omissions = o->omissions;
 		if (o == NULL)
-			answer_waiter(w, "", false);
+			answer_outcome(j, w);
 		else if (strcmp(o->missing, o->down) == 0 || now >= w->deadline_ms || j->is_stopping)
 			answer_waiter(w, o->missing, strcmp(o->missing, o->down) == 0);
 	}

@@ -3,11 +3,12 @@ meanwhile, he is complete on exactly one side."""
 import os
 import random
 import re
+import signal
 
 from imap_commands import append, must
 from move_workload import Mta, Worker, deliver, idle, login, move_and_kill, person, picture, same, start, store
 from retrying import retried
-from roost import wait_for
+from roost import send_signal, wait_for
 from tools import tool
 
 KILLS = 8
@@ -150,3 +151,22 @@ def test_killed_daemons_leave_him_complete_on_one_side():
         assert len(mta.accepted) > KILLS
     finally:
         m.stop()
+
+
+def test_xfer_fails_if_its_server_has_missed_that_the_move_was_given_up():
+    m = start()
+    source, target = (d.process.pid for d in m.members.values())
+    admin = m.raw().login("admin")
+    must(admin, "CREATE user/fred")
+    send_signal(target, signal.SIGSTOP)
+    admin.send("x XFER user/fred backendb\r\n")
+    wait_for(lambda: "directory.move.begun" in m.mupdate.text(), "the move has begun")
+    must(m.raw().login("admin"), "CREATE other")  # the directory's answers arrive in order
+    send_signal(source, signal.SIGSTOP)
+    m.mupdate.kill()
+    m.mupdate.start()
+    assert tool(m, "move", "--cancel", "fred")[0] == 0
+    for pid in source, target:
+        send_signal(pid, signal.SIGCONT)
+    assert admin.until("x")[1].startswith("NO [CANNOT]")
+    m.stop()

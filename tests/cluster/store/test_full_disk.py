@@ -16,6 +16,11 @@ def ok(answer):
     return answer[1]
 
 
+def says_that_it_is_full(s):
+    shown = subprocess.run([ROOST, "status", "-C", s.m.first.config], capture_output=True, text=True, check=True, timeout=60).stdout
+    return "backenda has no room for mail: " in shown and any("no room for mail" in problem for problem in s.problems())
+
+
 @pytest.mark.parametrize("what", ["octets", "inodes"])
 def test_deleting_brings_room_back_on_a_full_disk(small_disk, what):
     """What was expunged would be kept for a week. With two members, both disks are full."""
@@ -23,9 +28,8 @@ def test_deleting_brings_room_back_on_a_full_disk(small_disk, what):
     with Server(len(disks), disks) as s:
         s.m.expect_event("driver.follow.refused")  # the replica may get its room back a moment after the master
         count = use_up(s, LARGE, 900)
-        wait_for(lambda: any("no room for mail" in problem for problem in s.problems()), "it says so")
-        shown = subprocess.run([ROOST, "status", "-C", s.m.first.config], capture_output=True, text=True, check=True, timeout=60).stdout
-        assert "backenda has no room for mail: " in shown
+        # Packing needs space for a moment, so the first refusal may not last.
+        wait_for(lambda: not s.takes(LARGE) and says_that_it_is_full(s), "it says so")
         c = s.m.imap("fred", mailbox="INBOX")
         assert len(ok(c.fetch(str(count), "(BODY.PEEK[])"))[0][1]) > len(LARGE)
         ok(c.store(f"1:{count // 2}", "+FLAGS.SILENT", r"(\Deleted)"))

@@ -62,6 +62,14 @@ def load_code(pid: int) -> None:
         pathlib.Path(path).read_bytes()
 
 
+def map_locked(pid: int, top: pathlib.Path) -> None:
+    """Paging out a part of a large folio unmaps all of it, including locked pages. Reading those locks them again."""
+    with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
+        for start, (_, pages) in locked(pid, top).items():
+            with contextlib.suppress(OSError):  # it was unmapped meanwhile
+                os.pread(memory.fileno(), len(pages) * mmap.PAGESIZE, start)
+
+
 def page_out(pid: int, top: pathlib.Path) -> None:
     """Mapped pages cannot be evicted through their file. The kernel refuses to page out a locked mapping."""
     pidfd = os.pidfd_open(pid)
@@ -74,6 +82,7 @@ def page_out(pid: int, top: pathlib.Path) -> None:
                     checked(result, "process_madvise")
     finally:
         os.close(pidfd)
+    map_locked(pid, top)
 
 
 def evict(paths: Iterable[str]) -> None:

@@ -52,13 +52,23 @@ class Site:
                 must(c, b"APPEND INBOX " + b" ".join(literal(message(at + i + 1)) for i in range(BATCH)))
         install(self.front.sieve, USERS[1], SCRIPT)
 
+    def lsn(self):
+        return status(self.members[0])["lsn"]
+
+    def select(self, c):
+        """Also waits until the claim of recent messages is stored, which can take a second and relies on pages that SELECT has read."""
+        lsn = self.lsn()
+        lines = must(c, "SELECT INBOX")
+        wait_for(lambda: "* 0 RECENT" in lines or self.lsn() > lsn, "the claim is stored")
+        return lines
+
     def wait_for_replica(self):
         wait_for(lambda: len({status(d)[key] for d in self.members for key in ("lsn", "applied")}) == 1, "the replica has applied everything")
 
     def evict(self):
         """Returns whether most of the master's index has left the memory, with no commit meanwhile that could have moved its roots."""
         self.wait_for_replica()
-        lsn = status(self.members[0])["lsn"]
+        before = self.lsn(), self.waits()
         time.sleep(REMEMBERED_S)
         for d in self.members:
             top = pathlib.Path(d.values["configdirectory"])
@@ -70,7 +80,7 @@ class Site:
         index = pathlib.Path(self.members[0].values["partition-default"], "index", "data.mdb")
         left = sum(len(pages) for pages in cold_cache.cached([str(index)]).get(str(index), []))
         time.sleep(REMEMBERED_S)
-        return left * 4096 < index.stat().st_size / 2 and status(self.members[0])["lsn"] == lsn
+        return left * 4096 < index.stat().st_size / 2 and (self.lsn(), self.waits()) == before
 
     def waits(self):
         return [metric(d, "roost_loop_disk_waits_total") for d in self.members]
@@ -103,7 +113,7 @@ def filled_site():
 
 def test_login_and_select(site):
     c = site.cold(lambda: site.login(USERS[2]))
-    assert f"* {MESSAGES} EXISTS" in site.cold(lambda: must(c, "SELECT INBOX"))
+    assert f"* {MESSAGES} EXISTS" in site.cold(lambda: site.select(c))
     must(c, "ENABLE QRESYNC")
     must(c, "STORE 7,300 +FLAGS (\\Flagged)")
     valid = re.search(r"UIDVALIDITY (\d+)", " ".join(must(c, "SELECT INBOX")))[1]
@@ -133,14 +143,14 @@ def test_login_and_select(site):
 ], ids=lambda value: str(value)[:20])
 def test_imap_command(site, command, pattern, count):
     c = site.login(USERS[5])
-    must(c, "SELECT INBOX")
+    site.select(c)
     lines = site.cold(lambda: must(c, command))
     assert sum(bool(re.search(pattern, line)) for line in lines) == count, lines[:5]
 
 
 def test_expunge_reaches_an_idling_session(site):
     c, idler = site.login(USERS[7]), site.login(USERS[7])
-    must(c, "SELECT INBOX")
+    site.select(c)
     must(c, "STORE 3,250 +FLAGS (\\Deleted)")
     must(idler, "SELECT INBOX")
     idler.send("i IDLE\r\n")

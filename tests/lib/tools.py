@@ -38,6 +38,11 @@ def dump(member):
     return subprocess.run([ROOST, "dump", "-C", member.config], capture_output=True, text=True, timeout=60, check=True).stdout
 
 
+def dump_without_lsn(member):
+    """A master also writes entries of its own, which change no mail."""
+    return re.sub(r"(?m)^lsn \d+\n", "", dump(member), count=1)
+
+
 def roost(*words, status=0, env=None):
     words = [x for word in words for x in (("-C", word.config) if isinstance(word, Daemon) else (str(word),))]
     r = subprocess.run([ROOST, *words], capture_output=True, text=True, timeout=120, check=False, env=env)

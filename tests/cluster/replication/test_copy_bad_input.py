@@ -9,7 +9,7 @@ from roost import kill_together, status, wait_for
 from server import Server
 from snapshots import LIMITS, fill
 from sync_peer import FakeMaster, SyncPeer, port
-from tools import dump
+from tools import dump, dump_without_lsn
 
 
 @pytest.fixture(scope="module")
@@ -18,9 +18,9 @@ def giver():
     with Server(2, {**LIMITS, "copy_rate": "0"}) as s:
         s.begin()
         fill(s, 40)
-        before = s.dump(s.first)
+        before = dump_without_lsn(s.first)
         yield s
-        assert s.dump(s.first) == before and s.master() is s.first
+        assert dump_without_lsn(s.first) == before and s.master() is s.first
 
 
 def offered(s, have=0):

@@ -12,7 +12,7 @@ import pytest
 import sync_peer as sync
 from roost import Murder, status, wait_for
 from sync_peer import FakeMaster, SyncPeer, port
-from tools import dump
+from tools import dump, dump_without_lsn
 
 
 @pytest.fixture(scope="module")
@@ -36,10 +36,10 @@ def master():
 @pytest.fixture
 def unharmed(master):
     """What a bad peer must not change: the process, the mail, and that new mail is taken."""
-    pid, before = master.first.process.pid, dump(master.first)
+    pid, before = master.first.process.pid, dump_without_lsn(master.first)
     yield master
     assert master.first.process.poll() is None and master.first.process.pid == pid, master.first.tail()
-    assert dump(master.first) == before
+    assert dump_without_lsn(master.first) == before
     assert status(master.first)["in_sync"] == "backenda1"
     c = master.imap("fred", mailbox="INBOX")
     assert c.noop()[0] == "OK"

@@ -23,7 +23,7 @@ def names(writers):
 
 
 def create(s, users):
-    with s.imap("admin", member=s.master()) as c:
+    with wait_for(lambda: s.imap("admin", member=s.master()), "the master serves") as c:
         for user in users:
             assert c.create("user/" + user)[0] == "OK"
 

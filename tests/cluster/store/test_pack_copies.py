@@ -47,8 +47,11 @@ def test_a_snapshot_sends_packs_resumes_and_keeps_damage_as_damage(world):
     replica.stop()
     wait_for(lambda: status(master)["in_sync"] == master.name, "the master continues alone")
     roost("resync", "--yes", replica)
+    master.stop()  # its cache may have an intact copy of the block
     damage = find_text(reversed(packs(master)))
     flip(*damage)
+    master.start()
+    wait_for(lambda: world.m.is_master(master.name), "the master serves again")
     replica.start()
     # The first attempt ends at the damage. On a busy machine, that may happen before the replica has stored a pack.
     staging, inodes = Path(replica.values["partition-default"], "incoming", "packs"), set()

@@ -15,6 +15,7 @@
 
 #include "alloc.h"
 #include "dir_accounts.h"
+#include "job_log.h"
 #include "location.h"
 #include "log.h"
 #include "option_words.h"
@@ -417,7 +418,7 @@ void dir_jobs_noted(struct directory *d, const struct dir_change *c)
 	} else {
 		free_job(map_take(&d->jobs.open, job->from));
 		atomic_store(&d->user_jobs, d->jobs.open.n);
-		if (!job_is_move(job) || (job->move.is_moved && option_words_find(job->options, "back").n == 0))
+		if (!job_is_move(job) || job_stage(job) == 1)
 			remember_done(d, job);
 		if (!job_is_move(job))
 			log_event(LOG_INFO, "directory.user.done", LOG_BYTES("from", job->from),

@@ -136,23 +136,12 @@ static bool is_still_current(struct pack_scan *scan, const struct extent *e)
 	return is_current;
 }
 
-/* In doubt it is. */
-static bool is_in_index(struct store *s, lsn_t body)
-{
-	struct kv_txn *t = kv_read(s->kv, NULL);
-	struct index_body b;
-	const bool has = t == NULL || index_body(t, body, &b) != KV_NOT_FOUND;
-
-	kv_end(&t);
-	return has;
-}
-
 bool store_needs_copy(struct store *s, uint64_t owner, lsn_t body)
 {
 	struct pack_reader r = { .packs = s->packs, .may_wait = true };
 	uint64_t home;
 
-	return is_in_index(s, body) && (pack_find_home(&r, body, &home, NULL) != PACK_OK || home == owner);
+	return !store_is_body_gone(s, body) && (pack_find_home(&r, body, &home, NULL) != PACK_OK || home == owner);
 }
 
 static bool is_item_intact(const struct extent *e, const struct extent_item *item, const bool *is_intact)
@@ -309,7 +298,7 @@ bool store_journal_has(struct store *s, lsn_t lsn)
 /* A body is packed before it leaves the journal, and expunged before it leaves the catalog. Hence this order. */
 bool store_is_body_lost(struct store *s, lsn_t body)
 {
-	return !store_journal_has(s, body) && !store_is_packed(s, body) && is_in_index(s, body);
+	return !store_journal_has(s, body) && !store_is_packed(s, body) && !store_is_body_gone(s, body);
 }
 
 bool store_find_lost_bodies(struct store *s, lsn_t *from, size_t max, struct number_set *lost, struct fault *why)

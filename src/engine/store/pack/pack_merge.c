@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "extent_builder.h"
 #include "log.h"
+#include "pack_check.h"
 #include "pack_job.h"
 
 #define TIER_EXTENTS 4
@@ -76,9 +77,7 @@ static bool check_unit(const struct merge *m, size_t source, const struct extent
 	if (m->stored[source].n == 0)
 		return false;
 	for (size_t i = u->first_block; i < u->block_end; i++) {
-		const struct extent_block *b = &e->blocks[i];
-
-		if (entry_hash(bytes_sub(buffer_bytes(&m->stored[source]), b->offset, b->stored)) != b->hash)
+		if (!extent_block_is_intact(e, i, buffer_bytes(&m->stored[source])))
 			return pack_report_damage(m->job->packs->dir, e, i, why);
 	}
 	return true;
@@ -267,8 +266,7 @@ static bool prepare_merge(struct merge *m, struct fault *why)
 	const enum kv_result r = catalog_extent(m->job->t, (struct pack_key){ c->stream, c->owner, c->at->key }, &next);
 
 	if (r == KV_FAILED)
-		return fault_set(why, FAULT_OPERATOR, "%s/catalog: damaged; \"roost rebuild\" recreates it",
-		                 m->job->packs->dir);
+		return packs_report_catalog(m->job->packs->dir, why);
 	if (r == KV_OK && next.first <= c->at->key) {
 		c->count = next.last == UINT64_MAX ? c->count : count_changes_below(c, next.last + 1);
 		m->sources[m->count++] = next;

@@ -8,6 +8,7 @@
 #include "cursor.h"
 #include "file.h"
 #include "pack_cache.h"
+#include "pack_check.h"
 #include "pack_file.h"
 
 /* Summaries and attachments are mostly needed together with their neighbours, so this much is read in one request. */
@@ -23,7 +24,7 @@ void pack_reader_fini(struct pack_reader *r)
 
 static enum pack_result report_catalog(const struct pack_reader *r, struct fault *why)
 {
-	(void)fault_set(why, FAULT_OPERATOR, "%s/catalog: damaged; \"roost rebuild\" recreates it", r->packs->dir);
+	(void)packs_report_catalog(r->packs->dir, why);
 	return PACK_DAMAGED;
 }
 

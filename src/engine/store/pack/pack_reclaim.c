@@ -220,15 +220,6 @@ static struct catalog_pack *choose_small(struct pack_job *j, const struct pack_r
 	return (void *)list.p;
 }
 
-static bool is_extent_intact(const struct packs *p, const struct extent *e, struct bytes stored, struct fault *why)
-{
-	for (size_t i = 0; i < e->block_count; i++) {
-		if (entry_hash(bytes_sub(stored, e->blocks[i].offset, e->blocks[i].stored)) != e->blocks[i].hash)
-			return pack_report_damage(p->dir, e, i, why);
-	}
-	return true;
-}
-
 /* A damaged extent stays where it is until it is repaired. True: the pack is now empty. */
 static bool move_pack(struct pack_job *j, uint64_t pack)
 {
@@ -239,8 +230,7 @@ static bool move_pack(struct pack_job *j, uint64_t pack)
 
 	for (; moved < count; moved++) {
 		buffer_clear(&stored);
-		if (!pack_read_extent(j->packs->dir, &extents[moved], &stored, &why) ||
-		    !is_extent_intact(j->packs, &extents[moved], buffer_bytes(&stored), &why)) {
+		if (!pack_read_checked(j->packs->dir, &extents[moved], &stored, &why)) {
 			log_event(LOG_WARNING, "store.pack.merge_skipped", LOG_FAULT(&why));
 			break;
 		}

@@ -29,10 +29,11 @@ static bool strip_structures(struct kv_txn *t, const struct packed_structure *bo
 
 	for (size_t i = 0; i < count; i++) {
 		struct index_body b;
+		const enum kv_result r = index_body(t, bodies[i].body, &b);
 
-		if (index_body(t, bodies[i].body, &b) == KV_OK && store_structure_hash(b.structure) == bodies[i].hash)
+		if (r == KV_OK && store_structure_hash(b.structure) == bodies[i].hash)
 			stripped[n++] = bodies[i].body;
-		else if (index_body(t, bodies[i].body, &b) != KV_NOT_FOUND)
+		else if (r != KV_NOT_FOUND)
 			return false;
 	}
 	return index_strip_bodies(t, stripped, n) == KV_OK;

@@ -368,6 +368,7 @@ bool pack_job_put_attachment(struct pack_job *j, struct attachment_id id, struct
 			builder_add(&b, id.key, content, BYTES_NONE);
 			builder_finish(&b, id.key);
 			*known = entry_hash(content);
+			return true;
 		}
 	}
 	return *known == entry_hash(content);

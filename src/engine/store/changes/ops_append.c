@@ -293,7 +293,7 @@ static void make_room_for_targets(const struct intent_append *in, struct appendi
 	p->e.append.decisions = arena_array(&p->a, in->target_count, sizeof(*p->e.append.decisions));
 }
 
-static enum store_result write_appended(struct store_turn *turn, const struct intent *intent, struct appending *p)
+static enum store_result write_appended(struct store_turn *turn, struct appending *p)
 {
 	enum store_result result;
 
@@ -343,7 +343,7 @@ static enum store_result run_append(struct store_turn *turn, struct intent *inte
 	else if (in->target_count > 0)
 		result = in->targets[0].result;
 	if (p.e.count > 0 || p.e.append.decision_count > 0)
-		result = write_appended(turn, intent, &p);
+		result = write_appended(turn, &p);
 	arena_fini(&p.a);
 	return result;
 }

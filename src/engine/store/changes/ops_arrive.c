@@ -134,7 +134,7 @@ static enum store_result find_arriving(struct store_turn *turn, const struct par
 	return r == KV_OK ? check_messages(turn, h, row.mailbox) : result_of_kv(r);
 }
 
-static enum store_result add_bodies(struct store_turn *turn, const struct intent *intent, const struct parcel_head *h)
+static enum store_result add_bodies(struct store_turn *turn, const struct parcel_head *h)
 {
 	enum store_result result = STORE_OK;
 
@@ -197,7 +197,7 @@ static enum store_result take_parcel(struct store_turn *turn, const struct inten
 	}
 	if (result != STORE_OK)
 		return result;
-	result = add_bodies(turn, intent, &h);
+	result = add_bodies(turn, &h);
 	if (result == STORE_OK)
 		result = turn_entry(turn, &e);
 	if (result == STORE_OK && h.is_complete)

@@ -200,7 +200,7 @@ static enum store_result import_rename(struct importing *w)
 static enum store_result run_import(struct store_turn *turn, struct intent *intent, struct arena *a,
                                     struct intent_answer *out)
 {
-	struct importing w = { .turn = turn, .a = a, .intent = intent, .in = intent->import, .out = out };
+	struct importing w = { .turn = turn, .a = a, .in = intent->import, .out = out };
 
 	if (store_level_in_turn(turn->store) < STORE_LEVEL_IMPORT || !can_be_stored_name(w.in->name))
 		return STORE_BAD;

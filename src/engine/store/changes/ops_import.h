@@ -9,8 +9,7 @@
 struct importing {
 	struct store_turn *turn;
 	struct arena *a;
-	const struct intent *intent;
-	const struct intent_import *in; /* of INTENT */
+	const struct intent_import *in;
 	struct intent_answer *out;
 	struct mailbox m;     /* as it was before the intent */
 	bool is_live;         /* no standby copy */

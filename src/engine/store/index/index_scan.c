@@ -19,7 +19,8 @@ void scan_begin(struct kv_txn *t, size_t table, struct bytes start, size_t prefi
 		memcpy(s_r->start, start.p, start.n);
 }
 
-bool scan_seek(struct index_scan *s)
+/* The first step of a scan, which seeks its start. False: there is no record, or the scan has ended. */
+static bool scan_seek(struct index_scan *s)
 {
 	if (!s->is_started)
 		s->cursor = kv_seek(s->txn, s->table, bytes_make(s->start, s->start_length), &s->key, &s->value);
@@ -29,7 +30,12 @@ bool scan_seek(struct index_scan *s)
 
 bool scan_next(struct index_scan *s)
 {
-	return scan_step(s, s->prefix_length);
+	const bool has = s->cursor != NULL ? kv_next(s->cursor, &s->key, &s->value) : scan_seek(s);
+
+	if (has && s->key.n >= s->prefix_length && memcmp(s->key.p, s->start, s->prefix_length) == 0)
+		return true;
+	index_scan_close(s);
+	return false;
 }
 
 void index_scan_close(struct index_scan *s)

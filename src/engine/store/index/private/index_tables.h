@@ -59,18 +59,6 @@ enum kv_result index_del_counted(struct kv_txn *t, size_t table, struct bytes ke
 void scan_begin(struct kv_txn *t, size_t table, struct bytes start, size_t prefix_length, struct index_scan *s_r);
 /* Advance to the next record, which is then in S's key and value. False: the range has ended. */
 bool scan_next(struct index_scan *s);
-/* The first step of a scan, which seeks its start. False: there is no record, or the scan has ended. */
-bool scan_seek(struct index_scan *s);
-/* scan_next() for a caller that knows the scan's PREFIX_LENGTH, so that the comparison compiles to one instruction. */
-static inline bool scan_step(struct index_scan *s, size_t prefix_length)
-{
-	const bool has = s->cursor != NULL ? kv_next(s->cursor, &s->key, &s->value) : scan_seek(s);
-
-	if (has && s->key.n >= prefix_length && memcmp(s->key.p, s->start, prefix_length) == 0)
-		return true;
-	index_scan_close(s);
-	return false;
-}
 /* The number that the first key of TABLE from FROM on begins with; 0: there is no such key. */
 uint64_t scan_first_number(struct kv_txn *t, size_t table, uint64_t from);
 /* Delete the records of TABLE whose keys begin with PREFIX. IS_COUNTED: they count in the digest. */

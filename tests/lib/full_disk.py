@@ -1,9 +1,10 @@
 """A server on small disks, and mail that fills them."""
 import json
+import os
 import random
 
 from local import Lmtp
-from roost import Murder, http
+from roost import Murder, http, wait_for
 
 
 def incompressible(lines, seed=1):
@@ -14,6 +15,20 @@ def incompressible(lines, seed=1):
 
 LARGE = incompressible(2600)
 LIMITS = {"log_level": "info", "journal_segment_size": "1M", "journal_checkpoint": "2M", "journal_keep": "1M"}
+
+
+def leave(disk, octets):
+    """Fill DISK until only OCTETS are free. With None, it is not filled."""
+    def filled():
+        v = os.statvfs(str(disk))
+        if octets is not None and v.f_bavail * v.f_frsize > octets:
+            try:
+                os.posix_fallocate(f.fileno(), 0, v.f_bavail * v.f_frsize - octets)
+            except OSError:  # the member has taken some meanwhile
+                return False
+        return True
+    with open(f"{disk}/ballast", "wb") as f:
+        wait_for(filled, "the disk is filled")
 
 
 class Server:

@@ -1,15 +1,14 @@
 """Packed mail takes little space, on whichever way it came, and no client can tell that it is packed."""
 import base64
 import contextlib
-import glob
-import os
 import poplib
 import random
-import subprocess
 
 from local import Lmtp
 from move_workload import start
-from roost import PASSWORD, ROOST, wait_for
+from packed_mail import packs
+from roost import PASSWORD, wait_for
+from tools import roost
 
 PAIRS = {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}
 ATTACHMENT = random.Random(1).randbytes(300_001)
@@ -30,17 +29,12 @@ def with_attachment(word, *line_lengths):
             "Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: base64\r\n\r\n").encode() + b"".join(lines) + b"--b--\r\n"
 
 
-def run(command, member):
-    done = subprocess.run([ROOST, command, "-C", member.config], capture_output=True, text=True, timeout=120, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-
-
 def pack(m):
     """Returns the bytes of the master's packs."""
     for name in PAIRS["backenda"]:
-        run("compact", m.members[name])
+        roost("compact", m.members[name])
     master = wait_for(m.in_sync_master, "the pair is in sync")
-    return sum(os.stat(path).st_blocks * 512 for path in glob.glob(master.values["partition-default"] + "/journal/packs/*.pack"))
+    return sum(path.stat().st_blocks * 512 for path in packs(master))
 
 
 def append(m, user, *messages):
@@ -93,4 +87,4 @@ def test_an_attachment_is_stored_once_and_survives_a_move_and_a_failover(m):
     master.kill()
     assert bodies(m, "bob") == bobs and bodies(m, "ann") == anns
     assert bodies(m, "ann", "BINARY.PEEK[2]") == [ATTACHMENT] * 2
-    run("verify", master)
+    roost("verify", master)

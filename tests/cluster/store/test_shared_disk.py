@@ -1,12 +1,11 @@
 """A full disk is freed by whichever partition has garbage, on both members, and kept mail is the last to go."""
 import os
-import pathlib
 import re
 import subprocess
 
 import pytest
 
-from full_disk import LARGE
+from full_disk import LARGE, leave
 from imap_commands import must
 from roost import ROOST, Murder, status, wait_for
 
@@ -98,13 +97,6 @@ def test_one_partition_makes_room_for_another(cluster, delay):
         assert roost(d, "rebuild").count("rebuilt: ") >= 2
 
 
-def occupy(disk, megabytes_left):
-    """Returns a file that takes the rest of DISK."""
-    path = pathlib.Path(f"{disk}/ballast")
-    path.write_bytes(bytes(free_megabytes(disk) - megabytes_left << 20))
-    return path
-
-
 def test_a_nearly_full_master_keeps_the_entries_that_its_replica_has_just_missed(cluster):
     """The replica would have no room for a snapshot beside its own copy."""
     m = cluster("32m")
@@ -115,7 +107,7 @@ def test_a_nearly_full_master_keeps_the_entries_that_its_replica_has_just_missed
     for _ in range(15):
         wait_for(lambda: append(fred), "the master continues alone")
     for disk in m.disks:
-        occupy(disk, 5)
+        leave(disk, 5 << 20)
     wait_for(lambda: "driver.journal.compacted" in m.master.text() and status(m.master)["packs"] >= 8, "the master packs")
     for disk in m.disks:
         disk.resize("36m")

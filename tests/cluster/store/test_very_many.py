@@ -1,10 +1,10 @@
 """One command over very many messages while the disk is nearly full: it is done or refused, as a whole, and the member goes on; so at a replica whose
 disk is fuller than the master's. What makes room is always done."""
-import os
 import re
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+from full_disk import leave
 from imap_commands import ok
 from roost import ROOST, Murder, Raw, status, wait_for
 
@@ -23,20 +23,6 @@ def fill(c, mailbox, count=COUNT):
 
 def exists(c, mailbox):
     return int(re.search(r"MESSAGES (\d+)", "\n".join(ok(c.cmd(f"STATUS {mailbox} (MESSAGES)")))).group(1))
-
-
-def leave(disk, octets):
-    """Fill DISK but for so many; None: not at all."""
-    def filled():
-        v = os.statvfs(str(disk))
-        if octets is not None and v.f_bavail * v.f_frsize > octets:
-            try:
-                os.posix_fallocate(f.fileno(), 0, v.f_bavail * v.f_frsize - octets)
-            except OSError:  # the member has taken some meanwhile
-                return False
-        return True
-    with open(f"{disk}/ballast", "wb") as f:
-        wait_for(filled, "the disk is filled")
 
 
 def until_it_fits(m, disk, run):

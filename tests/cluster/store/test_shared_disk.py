@@ -109,6 +109,9 @@ def test_a_nearly_full_master_keeps_the_entries_that_its_replica_has_just_missed
     for disk in m.disks:
         leave(disk, 5 << 20)
     wait_for(lambda: "driver.journal.compacted" in m.master.text() and status(m.master)["packs"] >= 8, "the master packs")
+    # Urgent packing ends with a checkpoint, if there is a new entry.
+    wait_for(lambda: fred.cmd("SUBSCRIBE INBOX")[1].startswith("OK"), "a change is accepted")
+    wait_for(lambda: "driver.checkpoint.made" in m.master.text().partition("driver.journal.compacted")[2], "packing has ended")
     for disk in m.disks:
         disk.resize("36m")
     replica.start()

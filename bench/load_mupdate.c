@@ -2,12 +2,15 @@
  * line of JSON.
  *
  * usage: load-mupdate MODE --to HOST:PORT --user NAME:PASSWORD [options]
- * pairs   RESERVE and ACTIVATE of new names, for --seconds on --connections; with --depth D so many pairs of each
- * connection are on their way at once, without it each command waits for the answer to the one before. --id TEXT goes
- * into the names update  UPDATE, until the list is complete follow  --connections followers, then --count changes,
- * --gap-ms between two on average: from reading ACTIVATE's OK to reading the change at each follower; what was read
- * before the OK counts as 0. Nobody sends NOOP find    FIND of --count names out of those that names prints for --names
- * N names   --names N mailboxes, as lines of an exported directory, or --json as Cyrus's ctl_mboxlist -u reads them */
+ *
+ * - pairs: RESERVE and ACTIVATE of new names, for --seconds on --connections. With --depth D each connection pipelines
+ *   that many pairs; otherwise each command waits for the previous answer. --id TEXT goes into the names.
+ * - update: UPDATE, until the list is complete.
+ * - follow: --connections followers, then --count changes, --gap-ms apart on average. Measures from ACTIVATE's OK to
+ *   the change at each follower; a change read before the OK counts as 0. Nobody sends NOOP.
+ * - find: FIND of --count names out of those that "names" prints for --names N.
+ * - names: --names N mailboxes as an exported directory, or with --json as Cyrus's ctl_mboxlist -u reads them. With
+ *   --servers S the users of the export are spread over the servers filler0 to filler(S-1). */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -43,7 +46,7 @@ static struct {
 	const char *id;
 	size_t connections, depth;
 	double seconds;
-	uint64_t count, names, gap_ms;
+	uint64_t count, names, servers, gap_ms;
 	bool is_json;
 	struct peer peers[CONNECTIONS_MAX];
 } run = {
@@ -520,7 +523,7 @@ static void mode_find(void)
 
 static void mode_names(void)
 {
-	char name[128];
+	char name[128], location[64] = LOCATION;
 
 	(void)printf(run.is_json ? "{\n" : "roost-directory\t1\n");
 	for (uint64_t n = 0; n < run.names; n++) {
@@ -528,13 +531,16 @@ static void mode_names(void)
 
 		made_name(name, n);
 		user = (int)strcspn(name + 5, ".");
+		if (run.servers > 0)
+			(void)snprintf(location, sizeof(location), "filler%llu!default",
+			               (unsigned long long)(n / 5 % run.servers));
 		if (run.is_json)
 			(void)printf(
 				"%s\"%s\":{\"mbtype\":\"r\",\"server\":\"backenda\",\"partition\":\"default\",\"acl\":{\"%.*s\":\"lrswipkxtecdan\"},"
 				"\"uniqueid\":\"bench%llu\",\"uidvalidity\":1,\"createdmodseq\":1,\"foldermodseq\":1}",
 				n > 0 ? ",\n" : "", name, user, name + 5, (unsigned long long)n);
 		else
-			(void)printf("active\t%s\t" LOCATION "\t%.*s%%09lrswipkxtecdan%%09\n", name, user, name + 5);
+			(void)printf("active\t%s\t%s\t%.*s%%09lrswipkxtecdan%%09\n", name, location, user, name + 5);
 	}
 	if (run.is_json)
 		(void)printf("\n}\n");
@@ -582,6 +588,8 @@ static void take_option(const char *option, char *value)
 		run.count = strtoull(value, NULL, 10);
 	} else if (strcmp(option, "--names") == 0) {
 		run.names = strtoull(value, NULL, 10);
+	} else if (strcmp(option, "--servers") == 0) {
+		run.servers = strtoull(value, NULL, 10);
 	} else if (strcmp(option, "--gap-ms") == 0) {
 		run.gap_ms = strtoull(value, NULL, 10);
 	} else if (strcmp(option, "--id") == 0) {

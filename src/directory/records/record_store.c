@@ -10,8 +10,7 @@
 #include "kv_copy.h"
 #include "log.h"
 #include "record_codec.h"
-
-enum { TABLE_MAILBOX, TABLE_DELETED, TABLE_DELETED_ORDER, TABLE_SERVER, TABLE_SEEN, TABLE_COUNT };
+#include "record_tables.h"
 
 /* So many deletions are remembered also where there is no room. */
 #define DELETED_MIN 1000
@@ -31,16 +30,24 @@ static bool has_content(const char *dir, struct fault *why)
 	return ok;
 }
 
+/* Released versions write the records without updating what is derived from them. See kv_series(). */
+static struct kv *stamped(struct kv *kv)
+{
+	if (kv != NULL)
+		kv_stamp_commits(kv, TABLE_DELETED, BYTES_LIT("\002\000stamp"));
+	return kv;
+}
+
 struct kv *record_store_open(const char *dir, size_t map_size, bool is_durable, struct fault *why)
 {
 	if (is_durable && !has_content(dir, why))
 		return NULL;
-	return kv_open(dir, map_size, tables, TABLE_COUNT, is_durable, false, why);
+	return stamped(kv_open(dir, map_size, tables, TABLE_COUNT, is_durable, false, why));
 }
 
 struct kv *record_store_open_copy(const char *dir, size_t map_size, bool *is_whole_r, struct fault *why)
 {
-	return kv_copy_open(dir, map_size, tables, TABLE_COUNT, is_whole_r, why);
+	return stamped(kv_copy_open(dir, map_size, tables, TABLE_COUNT, is_whole_r, why));
 }
 
 static bool decode(struct bytes value, struct record *record_r)

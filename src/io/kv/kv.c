@@ -5,9 +5,11 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/statvfs.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "kv_page.h"
 #include "log.h"
 
@@ -16,7 +18,7 @@
 struct kv_txn {
 	struct kv *kv;
 	MDB_txn *txn;
-	bool has_failed, is_full, is_writing;
+	bool has_failed, is_full, is_writing, has_changes;
 	/* By table; NULL: not opened. kv_get_from() and all accesses of a write transaction use them. LMDB looks at the
 	 * cursor's page first, so keys that are accessed in order are found without a search from the root. */
 	MDB_cursor *at[KV_TABLES_MAX];
@@ -197,11 +199,43 @@ static int cause_of_write_error(const struct kv *kv, int rc)
 	return rc == EIO && statvfs(kv->dir, &v) == 0 && v.f_bavail == 0 ? ENOSPC : rc;
 }
 
+void kv_stamp_commits(struct kv *kv, size_t table, struct bytes key)
+{
+	uint64_t random = 0;
+
+	(void)!getrandom(&random, sizeof(random), GRND_NONBLOCK);
+	kv->stamp.table = table;
+	kv->stamp.key = key;
+	kv->stamp.next_series = random ^ (uint64_t)clock_wall_us();
+}
+
+/* A stamp is the id of the series, and the number of its last commit. */
+uint64_t kv_series(struct kv_txn *t)
+{
+	const uint64_t last_commit = mdb_txn_id(t->txn) - (t->is_writing ? 1 : 0);
+	struct bytes stamp;
+
+	if (!t->has_failed && kv_get(t, t->kv->stamp.table, t->kv->stamp.key, &stamp) == KV_OK &&
+	    stamp.n == 2 * sizeof(uint64_t) && u64_at(stamp.p + sizeof(uint64_t)) == last_commit)
+		return u64_at(stamp.p);
+	return t->kv->stamp.next_series;
+}
+
+static void put_stamp(struct kv_txn *t)
+{
+	const uint64_t stamp[2] = { kv_series(t), mdb_txn_id(t->txn) };
+
+	if (!t->has_failed)
+		(void)kv_put(t, t->kv->stamp.table, t->kv->stamp.key, bytes_make(stamp, sizeof(stamp)));
+}
+
 bool kv_commit(struct kv_txn **t, struct fault *why)
 {
 	struct kv *kv = (*t)->kv;
 	int rc = MDB_BAD_TXN;
 
+	if ((*t)->has_changes && kv->stamp.key.n > 0)
+		put_stamp(*t);
 	close_cursors(*t);
 	if ((*t)->has_failed)
 		mdb_txn_abort((*t)->txn);
@@ -301,6 +335,7 @@ static enum kv_result put_with(struct kv_txn *t, size_t table, struct bytes key,
 	assert(key.n > 0 && key.n <= KV_KEY_MAX);
 	if (rc == 0)
 		KV_CALL(t->kv, rc, mdb_cursor_put(c, &k, &v, flags));
+	t->has_changes = true;
 	return kv_result_of(t, rc);
 }
 
@@ -327,6 +362,7 @@ enum kv_result kv_del(struct kv_txn *t, size_t table, struct bytes key)
 		KV_CALL(t->kv, rc, mdb_cursor_get(c, &k, &v, MDB_SET));
 	if (rc == 0)
 		KV_CALL(t->kv, rc, mdb_cursor_del(c, 0));
+	t->has_changes = t->has_changes || rc == 0;
 	return kv_result_of(t, rc);
 }
 
@@ -344,6 +380,7 @@ enum kv_result kv_clear(struct kv_txn *t, size_t table)
 	int rc;
 
 	KV_CALL(t->kv, rc, mdb_drop(t->txn, t->kv->dbi[table], 0));
+	t->has_changes = true;
 	return kv_result_of(t, rc);
 }
 

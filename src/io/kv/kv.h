@@ -60,6 +60,13 @@ bool kv_commit(struct kv_txn **t, struct fault *why);
 /* End any transaction, dropping changes. Sets *T to NULL; NULL is allowed. */
 void kv_end(struct kv_txn **t);
 
+/* From now on each commit that changes something stores its own number under KEY in TABLE. That reveals the commits of
+ * a program that does not, such as an earlier release. Call it before the first transaction. KEY is lent. */
+void kv_stamp_commits(struct kv *kv, size_t table, struct bytes key);
+/* The id of the unbroken series of stamped commits that T belongs to. Data that is derived from other data stores the
+ * id, and is outdated once it differs. */
+uint64_t kv_series(struct kv_txn *t);
+
 /* Of a durable store's write transactions, on the one thread that writes. Some room is kept back for what makes room:
  *
  * kv_may_grow         whether T may add about so many bytes; false with WHY: what is left is kept for others

@@ -39,6 +39,11 @@ struct kv {
 	/* WRITE_LOCK is held during a write transaction. TURNSTILE is taken first, so a busy writer cannot starve
 	 * others. */
 	pthread_mutex_t turnstile, write_lock;
+	struct {
+		size_t table;
+		struct bytes key;     /* empty: commits are not stamped */
+		uint64_t next_series; /* the id that replaces the stored one if that series is broken */
+	} stamp;
 };
 
 /* What to do about a durable file that is damaged. */

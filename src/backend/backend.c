@@ -27,6 +27,7 @@
 #include "managesieve_session.h"
 #include "metric.h"
 #include "move_gate.h"
+#include "move_record.h"
 #include "move_source.h"
 #include "outbox.h"
 #include "peer_link.h"
@@ -129,6 +130,7 @@ static void on_user_jobs(void *arg)
 {
 	struct backend *b = arg;
 
+	move_record_note_jobs(b->move_record);
 	user_jobs_all_told(b->user_jobs);
 }
 
@@ -136,14 +138,20 @@ static void expect_user_jobs(void *arg)
 {
 	struct backend *b = arg;
 
+	move_record_expect_jobs(b->move_record);
+	catch_up_note_directory(b->catch_up);
 	user_jobs_expect_list(b->user_jobs);
 }
 
-static void on_server(void *arg, struct bytes server, struct bytes master)
+static void on_server(void *arg, struct bytes server, uint64_t epoch, struct bytes master)
 {
 	struct backend *b = arg;
 
 	server_addresses_note_master(b->server_addresses, server, master);
+	if (bytes_equal_nocase_str(server, b->server)) {
+		move_record_note_term(b->move_record, epoch, master);
+		user_jobs_serve(b->user_jobs);
+	}
 }
 
 static void on_node(void *arg, const struct node_line *n)
@@ -158,6 +166,11 @@ static bool divert_salvage(void *arg, size_t partition, const struct salvage_ite
 {
 	struct backend *b = arg;
 
+	/* Items do not pass the gate, and the member does not know yet which trees are moving. */
+	if (move_record_is_unconfirmed(b->move_record)) {
+		*outcome_r = SALVAGE_RETRY;
+		return true;
+	}
 	return salvage_forward(b->salvage_forwards, partition, item, is_forced, outcome_r);
 }
 
@@ -381,6 +394,8 @@ static bool start_member(struct backend *b, struct fault *why)
 		.arg = b,
 		.witness = b->witness,
 		.moves_users = true,
+		.resumable_epoch = catch_up_knows_changes(b->catch_up) ? move_record_resumable_epoch(b->move_record)
+		                                                       : 0,
 	};
 
 	if (options.at.at[SERVICE_IMAP][0] == '\0')
@@ -429,6 +444,7 @@ static bool begin(void *arg, struct fault *why)
 	login_service_know_servers(b->login_service, is_known_server, b);
 	b->user_jobs = user_jobs_new(b);
 	b->holds = holds_new();
+	b->move_record = move_record_open(b);
 	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
 	b->quota_setter = quota_setter_new(b);
@@ -564,6 +580,7 @@ static bool close_disk(void *arg, struct fault *why)
 	outbox_free(&b->outbox);
 	lists_free(&b->lists);
 	domains_free(&b->domains);
+	move_record_close(&b->move_record);
 	move_source_free(&b->move_source);
 	salvage_forwards_free(&b->salvage_forwards);
 	move_gate_free(&b->move_gate);

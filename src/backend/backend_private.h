@@ -26,6 +26,7 @@ struct event_queue;
 struct holds;
 struct lists;
 struct move_gate;
+struct move_record;
 struct move_source;
 struct salvage_forwards;
 struct outbox;
@@ -100,6 +101,7 @@ struct backend {
 	struct quota_setter *quota_setter;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
+	struct move_record *move_record;
 	struct server_addresses *server_addresses;
 	struct wind_down wind_down;
 	struct backend_counters counters;

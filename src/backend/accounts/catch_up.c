@@ -21,6 +21,7 @@
 #define CHECK_MS 1000
 #define LAST_PAUSE_MS 30000
 #define REGISTRY_WAIT_MS 5000 /* then a master that has not been restored serves by its own copy */
+#define DIRECTORY_WAIT_MS 500 /* the same, if it has resumed its term and cannot reach the directory */
 #define LATE_US 10000000      /* a change that arrives so long after it was made is late */
 #define MAX_COMPARED_CHANGES 200
 
@@ -39,6 +40,7 @@ struct catch_up {
 		struct change_position position;
 	} term;
 	bool was_current;     /* the registry, at any time in this process */
+	bool has_waited;      /* for the registry, in vain; once is enough */
 	bool wants_compare;   /* the directory has not been sent everything */
 	uint64_t backlog_end; /* the last change when the holds were found */
 	struct change_survey survey;
@@ -49,6 +51,7 @@ struct catch_up {
 	atomic_uint flips; /* of the role: the term above is out of date unless SEEN_FLIPS is equal */
 	unsigned seen_flips;
 	atomic_bool serves, wants_holds, is_survey_posted, is_idle, is_recovered, may_report, was_report_refused;
+	atomic_bool has_met_directory;
 	atomic_uint_fast64_t cursor, stuck_since_ms, news_ms;
 	_Atomic lsn_t followed[PARTITIONS_MAX]; /* a restore after which another member has been the master */
 };
@@ -219,12 +222,14 @@ static void take_step(struct catch_up *c)
 /* ---- surveys ---- */
 
 /* A server that has been down or restored does not know which names have changed until the registry is current. */
-static bool must_wait_for_registry(const struct catch_up *c, const struct change_survey *s)
+static bool must_wait_for_registry(struct catch_up *c, const struct change_survey *s)
 {
+	const uint64_t wait_ms = atomic_load(&c->has_met_directory) ? REGISTRY_WAIT_MS : DIRECTORY_WAIT_MS;
+
 	if (s->is_recovering)
 		return !c->term.has_offered;
-	return s->are_kept && !c->was_current &&
-	       !(c->term.serves && clock_mono_ms() >= c->term.since_ms + REGISTRY_WAIT_MS);
+	c->has_waited = c->has_waited || (c->term.serves && clock_mono_ms() >= c->term.since_ms + wait_ms);
+	return s->are_kept && !c->was_current && !c->has_waited;
 }
 
 /* A recovering server keeps its holds until the audit, which may find copies under their new names. */
@@ -403,6 +408,11 @@ void catch_up_note_commit(struct catch_up *c, size_t partition, const struct sto
 		post_survey(c);
 }
 
+void catch_up_note_directory(struct catch_up *c)
+{
+	atomic_store(&c->has_met_directory, true);
+}
+
 void catch_up_note_jobs(struct catch_up *c)
 {
 	if (c->term.serves && !atomic_load(&c->is_idle) && !is_pausing(c))
@@ -422,6 +432,11 @@ bool catch_up_may_report(struct catch_up *c)
 }
 
 /* ---- questions ---- */
+
+bool catch_up_knows_changes(const struct catch_up *c)
+{
+	return c->survey.is_ok && (!c->survey.are_kept || registry_is_complete());
+}
 
 uint64_t catch_up_cursor(const struct catch_up *c)
 {

@@ -8,6 +8,8 @@
 
 /* Once B has its shards and holds, and before its member starts. It works on the first shard's loop. */
 struct catch_up *catch_up_new(struct backend *b);
+/* Whether the copy of the registry still has the changes that the previous process knew. Before the member starts. */
+bool catch_up_knows_changes(const struct catch_up *c);
 /* Nothing new is begun. While the loops run. */
 void catch_up_stop(struct catch_up *c);
 /* When they have ended. Sets *C to NULL; NULL is allowed. */
@@ -16,6 +18,7 @@ void catch_up_free(struct catch_up **c);
 /* The member's events, on a writer's thread. CHANGES is NULL if the partition was replaced. */
 void catch_up_set_serving(struct catch_up *c, bool serves);
 void catch_up_note_commit(struct catch_up *c, size_t partition, const struct store_changes *changes);
+void catch_up_note_directory(struct catch_up *c); /* a connection to it is established */
 bool catch_up_may_report(struct catch_up *c);
 /* The directory's jobs have changed. On the first shard's loop. */
 void catch_up_note_jobs(struct catch_up *c);

@@ -265,11 +265,6 @@ static void end_round(struct user_jobs *j)
 	j->wants_sweep = j->purge.is_wanted = true;
 }
 
-static void tick(void *arg)
-{
-	user_jobs_run(arg);
-}
-
 static void told_here(void *arg)
 {
 	struct told *t = arg;
@@ -280,11 +275,6 @@ static void told_here(void *arg)
 	else
 		end_round(j);
 	free(t);
-	if (j->all.n > 0 && !j->is_stopping) {
-		if (j->ticker == NULL)
-			j->ticker = timer_new(j->loop, tick, j);
-		timer_start(j->ticker, USER_JOBS_TICK_MS, USER_JOBS_TICK_MS);
-	}
 	user_jobs_run(j);
 	catch_up_note_jobs(j->backend->catch_up);
 }

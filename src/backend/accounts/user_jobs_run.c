@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "move_leftovers.h"
 #include "move_out.h"
+#include "move_record.h"
 #include "move_removal.h"
 #include "move_source.h"
 #include "move_target.h"
@@ -204,6 +205,23 @@ static void sweep_if_due(struct user_jobs *j)
 	move_leftovers_remove(j->backend, is_arriving, swept, j);
 }
 
+static void run_again(void *jobs)
+{
+	user_jobs_run(jobs);
+}
+
+static void look_after_moves(struct user_jobs *j)
+{
+	const bool has_moves = move_source_tick(j->backend->move_source);
+	const bool is_recording = move_record_tick(j->backend->move_record);
+
+	if (j->is_stopping || (!has_moves && !is_recording && j->all.n == 0))
+		return;
+	if (j->ticker == NULL)
+		j->ticker = timer_new(j->loop, run_again, j);
+	timer_start(j->ticker, USER_JOBS_TICK_MS, 0);
+}
+
 void user_jobs_run(struct user_jobs *j)
 {
 	struct map_iter it = { 0 };
@@ -230,6 +248,5 @@ void user_jobs_run(struct user_jobs *j)
 		move_out_break_off(j->backend);
 	sweep_if_due(j);
 	move_purge_if_wanted(&j->purge, j->backend);
-	if (!move_source_tick(j->backend->move_source) && j->ticker != NULL && j->all.n == 0)
-		timer_stop(j->ticker);
+	look_after_moves(j);
 }

@@ -4,6 +4,7 @@ layer_sources += files(
   'move_leftovers.c',
   'move_partition.c',
   'move_purge.c',
+  'move_record.c',
   'move_removal.c',
   'move_source.c',
   'move_target.c',

@@ -15,6 +15,7 @@ struct gate_tree {
 	struct list in_gate;
 	char *root, *user; /* USER: whose INBOX ROOT is; NULL: it is shared */
 	bool has_moved;
+	bool is_restored;    /* HAS_MOVED is from before the restart */
 	size_t freezes;      /* by move_gate_freeze() */
 	bool is_held;        /* by move_gate_hold() */
 	struct list waiting; /* struct gate_waiter */
@@ -325,7 +326,7 @@ static void follow_state(struct move_gate *g, struct gate_tree *t)
 	}
 }
 
-void move_gate_set_moved(struct move_gate *g, struct bytes root, bool has_moved)
+static void set_moved(struct move_gate *g, struct bytes root, bool has_moved, bool is_restored)
 {
 	struct gate_tree *t;
 
@@ -335,7 +336,46 @@ void move_gate_set_moved(struct move_gate *g, struct bytes root, bool has_moved)
 		t = add_tree(g, root);
 	if (t != NULL) {
 		t->has_moved = has_moved;
+		t->is_restored = is_restored;
 		follow_state(g, t);
+	}
+	(void)pthread_rwlock_unlock(&g->backend->member_lock);
+}
+
+void move_gate_set_moved(struct move_gate *g, struct bytes root, bool has_moved)
+{
+	set_moved(g, root, has_moved, false);
+}
+
+void move_gate_restore_moved(struct move_gate *g, struct bytes root)
+{
+	set_moved(g, root, true, true);
+}
+
+void move_gate_open_restored(struct move_gate *g)
+{
+	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
+	LIST_EACH(at, &g->trees)
+	{
+		struct gate_tree *t = LIST_OBJECT(at, struct gate_tree, in_gate);
+
+		if (t->is_restored) {
+			t->is_restored = t->has_moved = false;
+			follow_state(g, t);
+		}
+	}
+	(void)pthread_rwlock_unlock(&g->backend->member_lock);
+}
+
+void move_gate_each_moved(struct move_gate *g, void (*fn)(void *arg, struct bytes root), void *arg)
+{
+	(void)pthread_rwlock_rdlock(&g->backend->member_lock);
+	LIST_EACH(at, &g->trees)
+	{
+		const struct gate_tree *t = LIST_OBJECT(at, struct gate_tree, in_gate);
+
+		if (t->has_moved)
+			fn(arg, bytes_of(t->root));
 	}
 	(void)pthread_rwlock_unlock(&g->backend->member_lock);
 }

@@ -15,6 +15,11 @@ void move_gate_free(struct move_gate **g);
 /* Begin or end refusing the changes of ROOT and all below it, and of what belongs to its user, including those that
  * wait. What was let through before has been handed to the writer. */
 void move_gate_set_moved(struct move_gate *g, struct bytes root, bool has_moved);
+/* For move_record.h: refuse ROOT as the previous process did; stop refusing those that have not been set since; and
+ * list all that are refused. FN must not call the gate. */
+void move_gate_restore_moved(struct move_gate *g, struct bytes root);
+void move_gate_open_restored(struct move_gate *g);
+void move_gate_each_moved(struct move_gate *g, void (*fn)(void *arg, struct bytes root), void *arg);
 /* Begin or end a freeze, during which the same changes wait. Freezes are counted, because a tree can have one for a
  * move that the directory has lost and one for the next. */
 void move_gate_freeze(struct move_gate *g, struct bytes root, bool freezes);

@@ -2,7 +2,7 @@
  *
  * What goes wrong: the target is silent, or lost, while changes wait: the directory is asked whether it may still
  * commit, until it answers; another member becomes master here: it has nothing frozen, and its epoch is another one, so
- * that a commit that counts on the old one is refused. */
+ * that a commit that counts on the old one is refused; this member restarts: move_record.h. */
 #include "move_source_private.h"
 
 #include <stdlib.h>
@@ -165,7 +165,7 @@ static void dismiss_leaving(struct leaving *l)
 	serve_unless_left(l->moves, bytes_of(l->root));
 }
 
-static struct leaving *add_leaving(struct move_source *m, const struct user_job_line *line)
+static struct leaving *add_leaving(struct move_source *m, const struct user_job_line *line, size_t kept)
 {
 	const struct names names = names_of(m->backend->cfg, BYTES_NONE, true);
 	struct leaving *l = must_calloc(1, sizeof(*l));
@@ -174,9 +174,7 @@ static struct leaving *add_leaving(struct move_source *m, const struct user_job_
 	if (names_is_user_root(line->from))
 		(void)names_owner(&names, line->from, &user);
 	l->moves = m;
-	l->kept = m->backend->stores->count > 1 && bytes_equal(line->source, line->target)
-	                  ? move_partition_of_target(m->backend, line)
-	                  : PARTITION_NONE;
+	l->kept = kept;
 	l->id = bytes_to_str(line->id);
 	l->root = bytes_to_str(line->from);
 	l->target = bytes_to_str(line->target);
@@ -210,6 +208,7 @@ static void forget_moves(struct move_source *m, struct bytes root, bool needs_ve
 
 void move_source_told(struct move_source *m, const struct user_job_line *line)
 {
+	const bool is_local = m->backend->stores->count > 1 && bytes_equal(line->source, line->target);
 	struct leaving *l;
 
 	/* An earlier move may still be remembered: Cyrus has sent the tree back, or the directory has lost the commit.
@@ -219,7 +218,8 @@ void move_source_told(struct move_source *m, const struct user_job_line *line)
 	(void)pthread_mutex_lock(&m->lock);
 	l = map_get(&m->all, line->id);
 	if (l == NULL)
-		l = add_leaving(m, line);
+		l = add_leaving(m, line, is_local ? move_partition_of_target(m->backend, line) : PARTITION_NONE);
+	l->is_restored = false;
 	if (!l->has_returned) {
 		l->is_over = false;
 		l->forget_ms = 0;
@@ -251,6 +251,51 @@ void move_source_over(struct move_source *m, struct bytes id)
 			forget_soon(l);
 	}
 	(void)pthread_mutex_unlock(&m->lock);
+}
+
+/* ---- freezes of the previous process ---- */
+
+void leaving_restore(struct move_source *m, const struct user_job_line *job, size_t kept)
+{
+	struct leaving *l;
+
+	(void)pthread_mutex_lock(&m->lock);
+	l = add_leaving(m, job, kept);
+	l->attempt = job->attempt;
+	l->is_restored = true;
+	leaving_set(l, LEAVING_FROZEN);
+	(void)pthread_mutex_unlock(&m->lock);
+}
+
+static void settle_restored(struct move_source *m, bool thaws)
+{
+	struct bytes key;
+	void *value;
+
+	(void)pthread_mutex_lock(&m->lock);
+	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
+		struct leaving *l = value;
+
+		if (!l->is_restored)
+			continue;
+		l->is_restored = false;
+		l->is_over = true;
+		if (thaws) {
+			end_freeze(l);
+			forget_soon(l);
+		}
+	}
+	(void)pthread_mutex_unlock(&m->lock);
+}
+
+void leaving_close_restored(struct move_source *m)
+{
+	settle_restored(m, false);
+}
+
+void leaving_end_restored(struct move_source *m)
+{
+	settle_restored(m, true);
 }
 
 /* ---- is the target still there? ---- */
@@ -367,7 +412,7 @@ bool move_source_tick(struct move_source *m)
 				dismiss_leaving(l);
 			(void)map_take(&m->all, key);
 			free_leaving(l);
-		} else if (l->state == LEAVING_FROZEN && !l->is_asking &&
+		} else if (l->state == LEAVING_FROZEN && !l->is_asking && !l->is_restored &&
 		           (l->client == 0 || now >= l->heard_ms + SILENT_MS)) {
 			ask_to_thaw(l);
 		}

@@ -1,4 +1,4 @@
-/* move_source_private.h - private to move_source.c, cmd_xcarry.c and move_out.c. */
+/* move_source_private.h - private to move_source.c, move_record.c, cmd_xcarry.c and move_out.c. */
 #ifndef ROOST_BACKEND_USER_MOVE_SOURCE_PRIVATE_H
 #define ROOST_BACKEND_USER_MOVE_SOURCE_PRIVATE_H
 
@@ -22,6 +22,7 @@ struct leaving {
 	struct buffer position;  /* what the target has */
 	unsigned copies;         /* begun at a Cyrus server */
 	bool is_asking;
+	bool is_restored;  /* from the record, and the directory has not confirmed it */
 	bool is_over;      /* as the directory told last */
 	bool has_verdict;  /* the directory has answered a thaw since the job ended */
 	bool has_returned; /* a later job has brought it back: its changes are that one's matter */
@@ -38,5 +39,14 @@ struct move_source {
 
 /* Under the lock. What has moved stays so. */
 void leaving_set(struct leaving *l, enum leaving_state state);
+
+/* The functions below take the lock. */
+
+/* Freeze the tree of JOB as the previous process did. Only the job's id, root, target and attempt are used. */
+void leaving_restore(struct move_source *m, const struct user_job_line *job, size_t kept);
+/* The directory's first list lacks the jobs that are still restored ones. They stay frozen until it grants the thaw. */
+void leaving_close_restored(struct move_source *m);
+/* Another member has become the master, so the restored freezes are obsolete. */
+void leaving_end_restored(struct move_source *m);
 
 #endif

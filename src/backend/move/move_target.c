@@ -198,9 +198,7 @@ static void round_over(struct arriving *a)
 	} else if (a->is_stale || (!a->is_frozen && a->round_bytes > LITTLE_BYTES && a->rounds < ROUNDS_MOST)) {
 		begin_round(a);
 	} else if (a->is_frozen) {
-		/* From the commit on frontends come, who must not hear that there is nothing yet. */
-		arriving_refuse_changes(a, true);
-		arriving_commit(a);
+		arriving_prepare_commit(a);
 	} else {
 		a->open++;
 		loop_work(loop_current(), check_arrived, checked, a);

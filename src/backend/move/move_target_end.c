@@ -4,6 +4,7 @@
 
 #include "clock.h"
 #include "log.h"
+#include "move_record.h"
 #include "move_removal.h"
 #include "move_target_private.h"
 
@@ -83,7 +84,8 @@ void arriving_give_up(struct arriving *a, const char *why)
 
 /* ---- the last steps ---- */
 
-void arriving_refuse_changes(struct arriving *a, bool refuses)
+/* Unless the source is this server, whose gate it is then. */
+static void arriving_refuse_changes(struct arriving *a, bool refuses)
 {
 	if (!a->is_local)
 		move_gate_set_moved(a->backend->move_gate, bytes_of(a->root), refuses);
@@ -190,4 +192,35 @@ void arriving_commit(struct arriving *a)
 		                                          .done = commit_answered,
 		                                          .arg = a };
 	backend_call_directory(a->backend, &a->directory);
+}
+
+static void record_refusal(void *arg)
+{
+	struct arriving *a = arg;
+
+	a->worked = move_record_sync(a->backend->move_record, &a->why) ? STORE_OK : STORE_FAILED;
+}
+
+static void refusal_recorded(void *arg)
+{
+	struct arriving *a = arg;
+
+	a->open--;
+	if (a->worked == STORE_OK) {
+		arriving_commit(a);
+		return;
+	}
+	arriving_refuse_changes(a, false);
+	arriving_fail(a, a->why.what);
+	arriving_free_if_over(a);
+}
+
+/* Frontends come as soon as the move is committed, and must not be answered that the mailboxes do not exist. */
+void arriving_prepare_commit(struct arriving *a)
+{
+	arriving_refuse_changes(a, true);
+	a->phase = ARRIVING_COMMITS;
+	a->is_asking = true;
+	a->open++;
+	loop_work(loop_current(), record_refusal, refusal_recorded, a);
 }

@@ -64,8 +64,8 @@ void arriving_free_if_over(struct arriving *a);
 void arriving_fail(struct arriving *a, const char *why);
 /* It cannot get better by itself: the job is over, and who asked for it is told WHY. */
 void arriving_give_up(struct arriving *a, const char *why);
-/* Unless the source is this server, whose gate it is then. */
-void arriving_refuse_changes(struct arriving *a, bool refuses);
+/* Refuse the tree until it has its names, also after a restart, and then call arriving_commit(). */
+void arriving_prepare_commit(struct arriving *a);
 /* Ask the directory for the commit, and settle if it is made. */
 void arriving_commit(struct arriving *a);
 void arriving_settle(struct arriving *a);

@@ -47,7 +47,7 @@ struct member_events {
 	void (*expect_user_jobs)(void *arg);
 	/* SERVER, which may be this one, has another master; empty: none. A member or frontend has come or gone. NULL:
 	 * not wanted. */
-	void (*on_server)(void *arg, struct bytes server, struct bytes master);
+	void (*on_server)(void *arg, struct bytes server, uint64_t epoch, struct bytes master);
 	void (*on_node)(void *arg, const struct node_line *n);
 	/* Whether the list of mailboxes may be compared with the directory's now, and whether NAME must be left out of
 	 * that. The owner calls member_compare() when either obstacle is gone. NULL: there are no obstacles. */
@@ -72,6 +72,8 @@ struct member_options {
 	void *arg;
 	struct witness *witness; /* of this process; NULL: none */
 	bool moves_users;        /* it can do its part when users move to other servers: the directory is told */
+	/* The owner knows the moves of terms up to this epoch. As their master it must not resume a later one. */
+	uint64_t resumable_epoch;
 };
 
 /* Open the sync port and start the threads. NULL with WHY naming the configuration key or address. */

@@ -67,7 +67,7 @@ static void on_server(void *arg, struct bytes server, uint64_t epoch, struct byt
 	if (m->is_closed)
 		return;
 	if (m->o.events->on_server != NULL)
-		m->o.events->on_server(m->o.arg, server, master);
+		m->o.events->on_server(m->o.arg, server, epoch, master);
 	if (!bytes_equal_nocase_str(server, m->server)) {
 		mailbox_list_retry_soon(m); /* its new master may give up contested names */
 		return;

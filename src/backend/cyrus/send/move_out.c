@@ -17,6 +17,7 @@
 #include "cyrus_copy.h"
 #include "imap_peer.h"
 #include "log.h"
+#include "move_record.h"
 #include "move_source_private.h"
 #include "option_words.h"
 #include "role.h"
@@ -49,7 +50,7 @@ struct move_out {
 	struct cursor lacking; /* in COPY: those that are not kept yet */
 	struct bytes kept;
 
-	bool is_moved, has_sent, is_giving_up;
+	bool is_moved, has_sent, is_recorded, is_giving_up;
 	unsigned passes, barriers;
 	size_t partition; /* here, of a move that is taken back */
 	uint64_t attempt, epoch, pass_ms, told_ms;
@@ -329,6 +330,24 @@ static void out_pass_barrier(void *arg)
 	}
 }
 
+static void out_record_freeze(void *arg)
+{
+	struct move_out *o = arg;
+	struct fault why;
+
+	o->is_recorded = move_record_sync(o->backend->move_record, &why);
+}
+
+static void out_freeze_recorded(void *arg)
+{
+	struct move_out *o = arg;
+
+	if (o->is_recorded)
+		out_pass_barrier(o);
+	else
+		out_fail(o, false, "the freeze cannot be recorded on the disk");
+}
+
 static bool out_freeze(struct move_out *o)
 {
 	struct leaving *l = lock_leaving(o);
@@ -349,7 +368,7 @@ static void out_copy_more(struct move_out *o)
 	if (o->passes++ == 0 || (clock_mono_ms() > o->pass_ms + OUT_SHORT_PASS_MS && o->passes <= OUT_PASSES_MOST))
 		out_run(o, CYRUS_UPDATE, out_copy_more);
 	else if (user_jobs_begin_freeze(o->backend->user_jobs, o->id) && out_freeze(o))
-		out_pass_barrier(o);
+		loop_work(loop_current(), out_record_freeze, out_freeze_recorded, o);
 	else
 		out_fail(o, false, "a user is being renamed or deleted, or another attempt has begun");
 }

@@ -5,12 +5,16 @@
  *  - XCARRY "FREEZE" "id" "cursor" with "OK [XFROZEN attempt epoch]": changes wait, if both servers have applied the
  *    same renames and deletions. It says so again while it is at work;
  *  - XCARRY "THAW" "id": it could not commit. */
+#include <stdlib.h>
+
+#include "alloc.h"
 #include "answer.h"
 #include "base64.h"
 #include "catch_up.h"
 #include "clock.h"
 #include "dispatch.h"
 #include "move_partition.h"
+#include "move_record.h"
 #include "move_source_private.h"
 #include "parcel_stream.h"
 #include "scripts.h"
@@ -28,7 +32,7 @@ static struct leaving *find_job(struct session *s, struct command *cmd)
 	if (cmd->c.word_count >= 2)
 		l = map_get(&m->all, cmd->c.words[1]);
 	/* Only the target's own daemons, and only while the directory says that it is theirs to take. */
-	if (l != NULL && !l->is_over && l->forget_ms == 0 &&
+	if (l != NULL && !l->is_over && !l->is_restored && l->forget_ms == 0 &&
 	    (s->identity.is_admin || bytes_equal_nocase_str(bytes_of(s->identity.authcid), l->target))) {
 		l->heard_ms = clock_mono_ms();
 		return l;
@@ -223,6 +227,43 @@ static void first_barrier_passed(struct client *c, struct submission *sub)
 		session_resume(s, answer_result(s, s->cmd, sub));
 }
 
+struct freeze_sync {
+	struct move_record *record;
+	bool is_ok;
+	struct fault why;
+};
+
+static void sync_freeze(void *arg)
+{
+	struct freeze_sync *f = arg;
+
+	f->is_ok = move_record_sync(f->record, &f->why);
+}
+
+static void freeze_synced(struct client *c, void *arg)
+{
+	struct session *s = (struct session *)c;
+	struct freeze_sync *f = arg;
+
+	if (c != NULL && f->is_ok) {
+		wait_for_writer(s, first_barrier_passed);
+	} else if (c != NULL) {
+		move_source_left(s->backend->move_source, c->id);
+		session_resume(s, answer_no(s->cmd, "UNAVAILABLE", "the source cannot record the freeze on its disk"));
+	}
+	free(f);
+}
+
+/* The freeze must survive a restart before the target learns of it. */
+static enum cmd_step record_freeze(struct session *s)
+{
+	struct freeze_sync *f = must_calloc(1, sizeof(*f));
+
+	f->record = s->backend->move_record;
+	client_work(&s->client, sync_freeze, freeze_synced, f);
+	return CMD_WANT_COMMIT;
+}
+
 static enum cmd_step freeze(struct session *s, struct command *cmd)
 {
 	struct leaving *l = find_job(s, cmd);
@@ -247,10 +288,7 @@ static enum cmd_step freeze(struct session *s, struct command *cmd)
 	l->client = s->client.id;
 	leaving_set(l, LEAVING_FROZEN);
 	release_job(l);
-	if (is_again)
-		return answer_frozen(s, cmd);
-	wait_for_writer(s, first_barrier_passed);
-	return CMD_WANT_COMMIT;
+	return is_again ? answer_frozen(s, cmd) : record_freeze(s);
 }
 
 static enum cmd_step thaw(struct session *s, struct command *cmd)

@@ -97,7 +97,6 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 
 	p->o = *options;
 	p->home = home;
-	p->names = names_of(options->config, BYTES_NONE, false);
 	p->part = options->is_successor ? LOCATIONS_SUCCESSOR : LOCATIONS_ONLY;
 	(void)pthread_mutex_init(&p->lock, NULL);
 	p->dir = place_of(options->config, options->is_successor);
@@ -111,6 +110,8 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 		locations_free(&p);
 		return NULL;
 	}
+	kv_stamp_commits(p->kv, T_META, BYTES_LIT("stamp"));
+	locations_open_grants(p);
 	t = kv_read(p->kv, why);
 	if (is_whole && t != NULL && kv_get(t, T_META, BYTES_LIT("generation"), &value) == KV_OK) {
 		struct cursor c = cursor_of(value);

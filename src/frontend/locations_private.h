@@ -63,9 +63,7 @@ struct locations {
 	atomic_bool has_user_jobs;
 	atomic_bool is_followed; /* connected, and the whole list was read since */
 	atomic_bool has_awaited;
-	struct names names;       /* of no user: tells who owns a mailbox */
-	atomic_bool has_grants;   /* locations_set_grants() has seen every record, */
-	atomic_bool lacks_grants; /* but could not note one */
+	bool has_grants; /* false: the index of grants is outdated, and could not be rebuilt */
 
 	pthread_mutex_t lock; /* guards the servers */
 	struct map servers;   /* struct known_server by lower-cased name */
@@ -95,9 +93,11 @@ void locations_count_inbox(struct locations *p, struct bytes name, struct bytes 
 void locations_count_list(struct locations *p, bool is_complete);
 void locations_free_loads(struct locations *p);
 
-/* locations_grants.c, on the home loop: the mailbox NAME has ACL from now on; empty: it goes. To be called in the
- * turn's transaction, before the record is changed. Neither argument may be lent by that transaction. */
-void locations_set_grants(struct locations *p, struct bytes name, struct bytes acl);
+/* locations_grants.c. The mailbox NAME has ACL from now on; empty: it is deleted. Call it before the record changes in
+ * T. Neither argument may be lent by T. */
+void locations_set_grants(struct kv_txn *t, struct bytes name, struct bytes acl);
+/* Rebuild the index of grants if an earlier version has written the copy. */
+void locations_open_grants(struct locations *p);
 
 /* locations_update.c */
 extern const struct mupdate_client_events locations_events; /* ARG is the struct places */

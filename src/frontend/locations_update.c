@@ -110,7 +110,7 @@ static void on_record(void *arg, struct bytes name, struct bytes location, bool 
 	if (name.n == 0 || name.n > KV_KEY_MAX || locations_writing(p) == NULL)
 		return;
 	locations_count_inbox(p, name, location);
-	locations_set_grants(p, name, acl);
+	locations_set_grants(p->txn, name, acl);
 	buffer_add_u64le(&b, p->generation);
 	buffer_add_u8(&b, is_active);
 	buffer_add_bytes32(&b, location);
@@ -126,7 +126,7 @@ static void on_deleted(void *arg, struct bytes name)
 	if (locations_writing(p) == NULL)
 		return;
 	locations_count_inbox(p, name, BYTES_NONE);
-	locations_set_grants(p, name, BYTES_NONE);
+	locations_set_grants(p->txn, name, BYTES_NONE);
 	(void)kv_del(p->txn, T_MAILBOX, name);
 }
 
@@ -182,12 +182,10 @@ static size_t drop_gone(struct locations *p)
 
 		if (locations_decode(buffer_bytes(&record), &generation, &active, &location, &acl) &&
 		    is_awaited(p, location)) {
-			if (!atomic_load(&p->has_grants)) /* an earlier version may have written it */
-				locations_set_grants(p, buffer_bytes(&at), acl);
 			p->doubtful++;
 			continue;
 		}
-		locations_set_grants(p, buffer_bytes(&at), BYTES_NONE);
+		locations_set_grants(p->txn, buffer_bytes(&at), BYTES_NONE);
 		(void)kv_del(p->txn, T_MAILBOX, buffer_bytes(&at));
 		dropped++;
 	}
@@ -210,7 +208,6 @@ static void on_list_end(void *arg)
 		return;
 	if (p->part != LOCATIONS_RETIRED && !kv_copy_mark(p->dir, false, &why))
 		log_event(LOG_ERROR, "frontend.list.unwritable", LOG_FAULT(&why));
-	atomic_store(&p->has_grants, true);
 	atomic_store(&p->is_ready, true);
 	atomic_store(&p->is_followed, true);
 	drop_hosts(p);

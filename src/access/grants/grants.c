@@ -56,6 +56,8 @@ static enum kv_result each_key(struct kv_txn *t, size_t table, struct bytes name
 	struct bytes who;
 	acl_rights_t rights;
 
+	if (name.n > GRANTS_NAME_MAX)
+		return KV_OK;
 	while (r == KV_OK && repeated <= REPEATED_BYTES_MAX && acl_next(&acl, &who, &rights)) {
 		if ((rights & ACL_LOOKUP) == 0 || who.p[0] == '-')
 			continue;

@@ -16,7 +16,7 @@
 #include "names.h"
 
 #define GRANTS_MARK "+"
-/* The longest name of a mailbox that a key can hold. */
+/* The longest name of a mailbox that a key can hold. No backend accepts a longer one, which has no keys. */
 #define GRANTS_NAME_MAX (KV_KEY_MAX - 2)
 
 struct arena;
@@ -24,8 +24,8 @@ struct grants_scope;
 struct grants_walk;
 struct kv_misses;
 
-/* Put the keys of the mailbox NAME (at most GRANTS_NAME_MAX bytes) with ACL into TABLE, or remove them. NAME and ACL
- * must not be lent by T. KV_OK, KV_FULL or KV_FAILED. */
+/* Put the keys of the mailbox NAME with ACL into TABLE, or remove them. NAME and ACL must not be lent by T. KV_OK,
+ * KV_FULL or KV_FAILED. */
 enum kv_result grants_add(struct kv_txn *t, size_t table, struct bytes name, struct bytes acl);
 enum kv_result grants_remove(struct kv_txn *t, size_t table, struct bytes name, struct bytes acl);
 

@@ -1,9 +1,11 @@
 """LIST by the index of grants has the rows of a walk of the complete list. SEED= chooses other mailboxes."""
 import os
 import random
+import re
 
+import released
 from mupdate import Mupdate
-from roost import Murder, Raw, wait_for
+from roost import ROOST, Murder, Raw, wait_for
 
 LONG = "l" * 60
 USERS = ["fred", "freddy", "fred-x", "Bob", "a.b", "r&d", "eve@example.org", LONG]
@@ -58,9 +60,32 @@ def test_the_index_finds_what_a_walk_finds(tmp_path):
         c.ok("ACTIVATE", f"user.{usual}.x", "backenda!default", f"{usual}\tl\t")
     indexed = answers(frontend)
     assert all(indexed[user, COMMANDS[0]] for user in USERS)
-    c.ok("ACTIVATE", "y" * 511, "backenda!default", "nobody\tl\t")  # too long for the index, so the frontend walks
+    # No key can hold this grantee, so the index proposes every mailbox to every user.
+    for name, acl in re.findall(r' MAILBOX "(.*?)" ".*?" "(.*?)"', "\n".join(c.ok("LIST"))):
+        c.ok("ACTIVATE", name, "backenda!default", f"{acl}{'y' * 511}\tl\t")
     assert answers(frontend) == indexed
+    assert "frontend.list.indexed" not in frontend.text()
     c.close()
+    m.stop()
+
+
+def test_the_index_is_rebuilt_after_the_first_release_has_written_the_copy():
+    m = Murder().start()
+    wait_for(lambda: "driver.mailboxes.compared" in m.first.text(), "the backend leaves the directory alone")
+    frontend = m.add_frontend()
+    assert frontend.stop() == 0
+    Mupdate(m, "admin").ok("ACTIVATE", "news", "backenda!default", "fred\tlr\t")
+    frontend.executable = released.executable()
+    frontend.start()
+    wait_for(lambda: any("news" in row for row in Raw(frontend.imap).login("fred").cmd('LIST "" *')[0]), "it has the folder")
+    assert frontend.stop() == m.mupdate.stop() == 0
+    frontend.executable = ROOST
+    for _ in range(2):
+        frontend.start()
+        rows, done = wait_for(lambda: Raw(frontend.imap), "it listens").login("fred").cmd('LIST "" *')
+        assert done.startswith("OK") and any("news" in row for row in rows)
+        assert frontend.stop() == 0
+        assert frontend.text().count("frontend.list.indexed") == 1
     m.stop()
 
 

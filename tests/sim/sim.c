@@ -207,6 +207,7 @@ static void init(struct sim *s, uint64_t seed, const struct how *how)
 	*s = (struct sim){
 		.seed = seed, .random = seed * 0x9e3779b97f4a7c15ull + 1, .bug = how->bug, .is_async = how->is_async
 	};
+	s->is_far = seed % 4 == 1;
 	s->count = 2 + sim_random(s, 3) / 2;
 	faults_make(s);
 	for (size_t i = 0; i < s->fault_count; i++)

@@ -67,6 +67,8 @@ enum sim_bug {
 	BUG_ASK_UNREAD,
 	BUG_ENDED_EARLIER,
 	BUG_ENDED_CLOSED,
+	BUG_COMMIT_LATER_TURNS,
+	BUG_REPEAT_EARLY,
 	BUG_TRUST_EXPORT, /* these two need a directory that is replaced */
 	BUG_NO_TERM_IDS,
 	BUG_SAVE_NOTHING, /* asynchronous mode; so are these */
@@ -168,7 +170,8 @@ struct sim_link {
 struct sim_request {
 	uint64_t conn, op;
 	size_t client;
-	uint64_t lsn; /* in the turn: its entry */
+	uint64_t lsn;       /* in the turn: its entry */
+	uint64_t turn_last; /* it is answered when this entry is committed */
 };
 
 /* A machine with the name of a member, and switched off. */
@@ -212,6 +215,8 @@ struct member {
 	member_set_t epoch_in_sync;
 	struct sim_request waiting[SIM_REQUESTS_MAX], in_turn[SIM_REQUESTS_MAX];
 	size_t waiting_count, in_turn_count;
+	struct sim_request pending[SIM_REQUESTS_MAX]; /* of the turns that await their commit */
+	size_t pending_count;
 	const struct packet *packet; /* being taken in */
 	struct sim_link links[SIM_MEMBERS_MAX];
 	int connect_to;
@@ -268,6 +273,7 @@ struct sim {
 	uint64_t seed, random, now, conns;
 	enum sim_bug bug;
 	bool is_async;
+	bool is_far;  /* the members are at different sites, so turns are pipelined */
 	size_t count; /* members */
 	struct member members[SIM_MEMBERS_MAX];
 	struct client clients[SIM_CLIENTS];

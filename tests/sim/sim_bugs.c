@@ -30,6 +30,8 @@ const char *sim_bug_name(enum sim_bug bug)
 		[BUG_ENDED_EARLIER] =
 			"a witness tells of the end of an earlier process of the member as if it was this one",
 		[BUG_ENDED_CLOSED] = "a connection that is lost is taken for the end of the process",
+		[BUG_COMMIT_LATER_TURNS] = "the commit of one turn also answers the turns behind it",
+		[BUG_REPEAT_EARLY] = "a repeated operation is answered while its first attempt awaits the commit",
 		[BUG_ASK_UNREAD] =
 			"a replica that was stopped takes its master for silent before it has read what came",
 	};

@@ -216,7 +216,7 @@ void member_event(struct member *m, const struct replica_event *ev)
 
 static void forget_process(struct member *m)
 {
-	m->queue_count = m->waiting_count = m->in_turn_count = 0;
+	m->queue_count = m->waiting_count = m->in_turn_count = m->pending_count = 0;
 	m->is_stepping = m->is_gate_open = m->wants_epoch = m->is_turn_open = m->is_joined = m->has_refused = false;
 	m->is_stopping = false;
 	m->connect_to = -1;

@@ -1,5 +1,5 @@
 /* sim_turn.c - a member's turns and its journal, as src/engine/member/partition/turn.c and the store have them: one
- * turn at a time, one flush at a time; a follower appends while a flush runs. */
+ * flush at a time; a follower appends while a flush runs. Between sites, a turn begins before the last is committed. */
 #include <string.h>
 
 #include "sim.h"
@@ -27,6 +27,44 @@ static void answer_turn(struct member *m, enum sim_result result)
 	for (size_t i = 0; i < m->in_turn_count; i++)
 		answer(m, &m->in_turn[i], result);
 	m->in_turn_count = 0;
+}
+
+/* Answer the turns that end at or before LAST. */
+static void answer_pending(struct member *m, uint64_t last, enum sim_result result)
+{
+	size_t n = 0;
+
+	while (n < m->pending_count && (m->pending[n].turn_last <= last || m->sim->bug == BUG_COMMIT_LATER_TURNS))
+		answer(m, &m->pending[n++], result);
+	m->pending_count -= n;
+	memmove(m->pending, m->pending + n, m->pending_count * sizeof(m->pending[0]));
+}
+
+static void add_pending(struct member *m)
+{
+	for (size_t i = 0; i < m->in_turn_count; i++) {
+		m->in_turn[i].turn_last = m->turn_last;
+		m->pending[m->pending_count++] = m->in_turn[i];
+	}
+	m->in_turn_count = 0;
+}
+
+/* The end of the newest turn that is committed with LSN; 0: there is none. */
+static uint64_t committed_turn(const struct member *m, uint64_t lsn)
+{
+	uint64_t last = 0;
+
+	for (size_t i = 0; i < m->pending_count && m->pending[i].turn_last <= lsn; i++)
+		last = m->pending[i].turn_last;
+	return lsn >= m->turn_last ? m->turn_last : last;
+}
+
+/* As may_follow() of the member. A turn that begins a term has no follower, and follows none. */
+static bool may_follow(const struct member *m)
+{
+	return m->sim->is_far && !m->sim->is_async && !m->wants_epoch && m->pending_count > 0 &&
+	       m->disk.at[m->applied + 1].op != 0 && m->disk.safe >= m->turn_last &&
+	       m->pending_count + TURN_REQUESTS <= SIM_REQUESTS_MAX;
 }
 
 void turn_fail_waiting(struct member *m)
@@ -71,7 +109,7 @@ void turn_finish_flush(struct member *m)
 		return;
 	}
 	if (m->sim->bug == BUG_ACK_EARLY && m->is_turn_open && m->disk.safe >= m->turn_last)
-		answer_turn(m, RESULT_OK);
+		answer_pending(m, m->turn_last, RESULT_OK);
 	if (m->sim->bug == BUG_APPLY_AHEAD && replica_role(m->core) != REPLICA_MASTER)
 		turn_commit(m, m->disk.safe);
 	member_tell(m, EVENT_LOCAL_DURABLE, m->disk.safe, 0);
@@ -165,7 +203,8 @@ void turn_begin(struct member *m)
 	bool may_act = member_acts(m) || m->sim->bug == BUG_TURN_NO_LEASE, with_epoch = m->wants_epoch;
 	struct replica_event appended = { .type = EVENT_LOCAL_APPENDED };
 
-	if (m->is_turn_open || m->disk.is_flushing || m->is_stepping || replica_role(m->core) != REPLICA_MASTER)
+	if ((m->is_turn_open && !may_follow(m)) || m->disk.is_flushing || m->is_stepping ||
+	    replica_role(m->core) != REPLICA_MASTER)
 		return;
 	/* Without the lease nothing is begun: it would be answered from what may be out of date. */
 	if (!m->wants_epoch && (!m->is_gate_open || m->waiting_count == 0 || !may_act))
@@ -182,10 +221,13 @@ void turn_begin(struct member *m)
 	}
 	append_writes(m);
 	m->turn_last = m->disk.last;
-	if (m->turn_last < m->turn_first) {
+	if (m->turn_last < m->turn_first && (!m->is_turn_open || m->sim->bug == BUG_REPEAT_EARLY)) {
 		answer_turn(m, RESULT_OK); /* all of it was there already, and committed */
 		return;
 	}
+	add_pending(m);
+	if (m->turn_last < m->turn_first)
+		return;
 	m->is_turn_open = true;
 	appended.lsn = m->turn_last;
 	appended.epoch = replica_epoch(m->core);
@@ -202,19 +244,19 @@ void turn_abort(struct member *m)
 		return;
 	wait_flush(m);
 	m->is_turn_open = false;
-	answer_turn(m, RESULT_NOT_MASTER);
+	answer_pending(m, m->turn_last, RESULT_NOT_MASTER);
 }
 
 void turn_commit(struct member *m, uint64_t lsn)
 {
 	if (replica_role(m->core) == REPLICA_MASTER) {
-		if (!m->is_turn_open || lsn < m->turn_last)
+		if (!m->is_turn_open || (lsn = committed_turn(m, lsn)) == 0)
 			return;
-		check_commit(m->sim, m, m->applied + 1, m->turn_last);
-		check_numbers(m->sim, m, m->applied + 1, m->turn_last);
-		m->is_turn_open = false;
-		m->applied = m->turn_last;
-		answer_turn(m, RESULT_OK);
+		check_commit(m->sim, m, m->applied + 1, lsn);
+		check_numbers(m->sim, m, m->applied + 1, lsn);
+		m->is_turn_open = lsn < m->turn_last;
+		m->applied = lsn;
+		answer_pending(m, lsn, RESULT_OK);
 	} else {
 		if (lsn > m->disk.safe)
 			lsn = m->disk.safe;

@@ -73,6 +73,8 @@ void sim_send(struct sim *s, int from, int to, const struct packet *p)
 	struct packet *copy = must_alloc(sizeof(*copy)), **at = &s->to[to];
 	uint64_t delay = 50 + sim_random(s, 400);
 
+	if (s->is_far && from < SIM_MEMBERS_MAX && to < SIM_MEMBERS_MAX)
+		delay += 10 * MS;
 	if (sim_random(s, s->delays_until > s->now ? 4 : 50) == 0)
 		delay += sim_random(s, 60 * MS);
 	if (sim_random(s, 2000) == 0)

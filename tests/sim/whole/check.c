@@ -12,6 +12,7 @@
 #include "store_copy.h"
 #include "store_tool.h"
 #include "store_view.h"
+#include "turn.h"
 #include "whole.h"
 
 static void know_op(uint64_t op)
@@ -111,6 +112,17 @@ bool member_acts(struct whole_member *m)
 	return yes;
 }
 
+/* The newest entry that a reader of M sees. */
+static lsn_t visible_lsn(struct whole_member *m)
+{
+	struct fault why;
+	struct store_view *v = store_view_open(m->store, &why);
+	const lsn_t lsn = v != NULL ? store_view_lsn(v) : 0;
+
+	store_view_close(&v);
+	return lsn;
+}
+
 void check_all(void)
 {
 	int acting = -1;
@@ -139,6 +151,10 @@ void check_all(void)
 		    store_durable_lsn(m->store) < w.acked_last)
 			problem("%s is in the in-sync set, and acknowledged entry %llu is not on its disk",
 			        node_names[i], (unsigned long long)w.acked_last);
+		if (!w.is_async && acting >= 0 && m->is_alive && !member_is_unseen(m) && directory_in_sync((int)i) &&
+		    store_durable_lsn(m->store) < visible_lsn(&w.members[acting]))
+			problem("readers of %s see an entry that %s, which is in sync, lacks", node_names[acting],
+			        node_names[i]);
 	}
 }
 
@@ -158,6 +174,8 @@ void check_ack(struct whole_member *m, uint64_t op, uint64_t lsn)
 	know_op(op);
 	w.is_acked[op] = true;
 	w.acked++;
+	w.pipelined += store_last_lsn(m->store) > store_applied_lsn(m->store) &&
+	               turn_first_lsn(m->local_member->writers[0]->partition) == 0;
 	if (lsn > w.acked_last)
 		w.acked_last = lsn;
 }

@@ -74,6 +74,8 @@ void packet_send(int from, int to, struct packet *p)
 		buffer_fini(&p->data);
 		return;
 	}
+	if (w.is_far && from < MEMBERS_MAX && to < MEMBERS_MAX)
+		delay += 10 * MS;
 	if (chance(50) == 0)
 		delay += chance(60 * MS);
 	if (chance(2000) == 0)
@@ -81,7 +83,7 @@ void packet_send(int from, int to, struct packet *p)
 	copy = must_alloc(sizeof(*copy));
 	*copy = *p;
 	copy->from = from;
-	copy->at = w.now + delay;
+	copy->at = (p->at > w.now ? p->at : w.now) + delay;
 	if (w.cut_until[from][to] > w.now)
 		copy->at = w.cut_until[from][to] + delay;
 	for (const struct packet *q = w.to[to]; q != NULL; q = q->next) {
@@ -508,6 +510,7 @@ static void init(uint64_t seed, enum lie lie, FILE *trace)
 		            .trace = trace,
 		            .is_directory_up = true,
 		            .packs_early = seed % 2 == 0,
+		            .is_far = seed % 3 == 0,
 		            .is_async = is_async };
 	w.count = 2 + chance(3) / 2;
 	directory_init();
@@ -612,7 +615,7 @@ static void begin_process(void)
 int main(int argc, char **argv)
 {
 	unsigned long long first = 1, last = 100, count, seed;
-	uint64_t acked = 0, failed = 0;
+	uint64_t acked = 0, pipelined = 0, failed = 0;
 	char *end;
 
 	begin_process();
@@ -646,8 +649,9 @@ int main(int argc, char **argv)
 			             is_async ? " --async" : "", i);
 		}
 		acked += w.acked;
+		pipelined += w.pipelined;
 	}
-	(void)printf("seeds %llu..%llu: %llu operations acknowledged, %llu failed\n", first, last,
-	             (unsigned long long)acked, (unsigned long long)failed);
+	(void)printf("seeds %llu..%llu: %llu operations acknowledged, %llu of them ahead of later turns, %llu failed\n",
+	             first, last, (unsigned long long)acked, (unsigned long long)pipelined, (unsigned long long)failed);
 	return failed == 0 ? 0 : 1;
 }

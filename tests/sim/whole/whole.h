@@ -160,6 +160,7 @@ struct world {
 	uint64_t seed, random, now, conns, ops;
 	enum lie lie;
 	bool packs_early; /* each second, mail is packed and removed mail is erased */
+	bool is_far;      /* the members are at different sites, so turns are pipelined */
 	bool is_async;
 	size_t count;
 	struct whole_member members[MEMBERS_MAX];
@@ -176,6 +177,7 @@ struct world {
 	uint64_t *lsn_of_op, op_cap;
 	bool *is_acked; /* by operation, as many; asynchronous mode */
 	uint64_t acked, acked_last;
+	uint64_t pipelined; /* operations that were acknowledged while a later turn awaited its commit */
 	/* Asynchronous mode: what was given to clients, by what kind of number and whose: a hash table of entries'
 	 * hashes. */
 	struct given {

@@ -208,6 +208,11 @@ static void writer_submit(struct sim_client *r, bool creates)
 	r->conn = p.conn;
 	r->give_up_at = w.now + PATIENCE;
 	packet_send(CLIENTS, r->to, &p);
+	/* A repetition that arrives while the first attempt awaits its commit. */
+	if (w.is_far && chance(4) == 0) {
+		p.at = w.now + chance(20 * MS);
+		packet_send(CLIENTS, r->to, &p);
+	}
 }
 
 uint64_t writer_due(const struct sim_client *r)

@@ -4,5 +4,6 @@ unit_tests = {
   'histories': ['store', 'directory'],
   'listed': ['member'],
   'moving_trees': ['member'],
+  'pipeline': ['member', 'store'],
   'replica': ['replica'],
 }

@@ -16,6 +16,7 @@ layer_sources += files(
   'maintenance.c',
   'member_partition.c',
   'pack_repair.c',
+  'pipeline.c',
   'salvage_merge.c',
   'salvager.c',
   'scrub.c',

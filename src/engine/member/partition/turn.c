@@ -1,7 +1,7 @@
 /* turn.c - a master's turn: intents to entries, one write and one sync for all, and, once committed, the answers.
  *
- * One turn at a time: while it is being made durable here and there, what comes meanwhile waits and makes up the next.
- * So the busier it is, the more share one sync. */
+ * Requests that arrive while a turn is synced make up the next one, so turns grow with the load. If the replicas are
+ * far away, the next turn does not wait for their acknowledgement (pipeline.h). */
 #include "turn.h"
 
 #include <stdio.h>
@@ -17,13 +17,11 @@
 #include "intent_subject.h"
 #include "log.h"
 #include "maintenance.h"
+#include "pipeline.h"
 #include "store_term.h"
 #include "turn_trace.h"
 #include "writer.h"
 #include "writer_loads.h"
-
-#define TURN_BYTES (16u << 20)
-#define TURN_INTENTS 2048
 
 struct turn {
 	struct list waiting; /* struct member_request, for the next one */
@@ -36,9 +34,12 @@ struct turn {
 	struct intent digest_intent;
 	uint64_t digest_due_ms; /* 0: never */
 
-	/* The present one: from its beginning until it is committed. */
-	bool is_open;
-	struct list requests;
+	struct list requests; /* of the turn that is being decided, or of those that are being answered */
+	struct pipeline pipeline;
+	struct timer *timer; /* begins the next turn; NULL while the pipeline is empty */
+
+	/* The newest turn. */
+	bool is_open; /* the store has its transaction and its entries */
 	struct arena arena;
 	lsn_t first, last;
 
@@ -92,12 +93,12 @@ void turn_forget_term(struct member_partition *p)
 
 bool turn_is_open(const struct member_partition *p)
 {
-	return p->turn->is_open;
+	return p->turn->pipeline.count > 0;
 }
 
 lsn_t turn_first_lsn(const struct member_partition *p)
 {
-	return p->turn->first;
+	return p->turn->is_open ? p->turn->first : 0;
 }
 
 lsn_t turn_last_lsn(const struct member_partition *p)
@@ -147,12 +148,12 @@ static uint64_t gather_requests(struct member_partition *p)
 	struct turn *t = p->turn;
 	struct writer *w = p->writer;
 	uint64_t cost = t->wants_epoch ? intent_cost(&t->epoch_intent) : 0;
-	size_t count = 0;
+	size_t count = t->pipeline.size.intents;
 
 	while (w->is_gate_open && !list_is_empty(&t->waiting) && count < TURN_INTENTS) {
 		struct member_request *r = LIST_OBJECT(t->waiting.next, struct member_request, waiting);
 
-		if (count > 0 && cost + r->cost > TURN_BYTES)
+		if (count > 0 && t->pipeline.size.bytes + cost + r->cost > TURN_BYTES)
 			break;
 		list_remove(&r->waiting);
 		list_push(&t->requests, &r->waiting);
@@ -254,7 +255,18 @@ static void close_turn(struct member_partition *p)
 	struct turn *t = p->turn;
 
 	t->is_open = false;
+	if (t->pipeline.count > 0)
+		return;
 	arena_fini(&t->arena);
+	timer_free(&t->timer);
+}
+
+/* End the transaction of the newest turn, which stays in the journal and in the pipeline. */
+static void suspend_turn(struct member_partition *p)
+{
+	if (p->turn->is_open)
+		store_turn_suspend(p->store);
+	p->turn->is_open = false;
 }
 
 /* There were changes since the last one, and some time has passed. */
@@ -478,20 +490,81 @@ static bool add_intents(struct member_partition *p, const struct extras *with)
 	       (!with->level || format_level_add(p->writer, &t->arena) != STORE_FAILED);
 }
 
-void turn_run(struct member_partition *p)
+static void run_when_due(void *arg)
+{
+	turn_run(arg);
+}
+
+/* Whether the next turn may begin although others await their commit. A new term or format level waits for them. */
+static bool may_follow(struct member_partition *p, uint64_t now_ns)
+{
+	struct turn *t = p->turn;
+	struct writer *w = p->writer;
+	uint64_t next_ns;
+
+	if (store_durable_lsn(p->store) < t->last)
+		return false;
+	pipeline_note_synced(&t->pipeline, now_ns);
+	if (t->wants_epoch || !has_work(p, &(struct extras){ 0 }))
+		return false;
+	next_ns = pipeline_next_ns(&t->pipeline, LIST_OBJECT(t->waiting.next, struct member_request, waiting)->cost);
+	if (next_ns == UINT64_MAX || format_level_is_due(w))
+		return false;
+	if (next_ns <= now_ns)
+		return true;
+	if (t->timer == NULL)
+		t->timer = timer_new(w->loop, run_when_due, p);
+	timer_start(t->timer, (next_ns - now_ns + 999999) / 1000000, 0);
+	return false;
+}
+
+/* Whether another turn may follow the one that was just decided. An asynchronous master does not wait for replicas, and
+ * a barrier must not overtake the rest of a partial request. */
+static bool may_be_followed(const struct member_partition *p, const struct extras *with)
+{
+	return !p->writer->is_async && !with->epoch && !with->level && !has_partial(&p->turn->requests) &&
+	       store_turn_may_be_followed(p->store);
+}
+
+/* The followers get the entries while they are being written here: the two syncs run side by side. */
+static void replicate_turn(struct member_partition *p, const struct extras *with, size_t count, uint64_t began_ns)
 {
 	struct turn *t = p->turn;
 	struct writer *w = p->writer;
 	struct replica_event appended = { .type = EVENT_LOCAL_APPENDED, .epoch = replica_epoch(w->core) };
+
+	t->last = appended.lsn = store_last_lsn(p->store);
+	t->first = t->last - count + 1;
+	appended.term_id = store_term_id(p->store, appended.epoch);
+	appended.needs = count > 0 ? needed_by_in_sync(p, with) : 0;
+	pipeline_add(&t->pipeline, &t->requests, t->last, began_ns, clock_mono_ns(), may_be_followed(p, with));
+	/* Its answers rest on the earlier turns, as that to a repeated delivery does, so they wait for their commit. */
+	if (count == 0) {
+		suspend_turn(p);
+		return;
+	}
+	core_event(w, &appended);
+	entry_stream_pump_all(w);
+	flusher_begin(p);
+}
+
+void turn_run(struct member_partition *p)
+{
+	struct turn *t = p->turn;
+	struct writer *w = p->writer;
 	struct extras with = { .epoch = t->wants_epoch };
+	uint64_t began_ns;
 	size_t count;
 
-	if (t->is_open || flusher_is_busy(p) || core_is_acting(w) || w->is_closed ||
-	    replica_role(w->core) != REPLICA_MASTER)
+	if (flusher_is_busy(p) || core_is_acting(w) || w->is_closed || replica_role(w->core) != REPLICA_MASTER)
 		return;
+	began_ns = clock_mono_ns();
+	if (turn_is_open(p) && !may_follow(p, began_ns))
+		return;
+	suspend_turn(p);
 	maintenance_between_turns(p);
 	with.digest = digest_is_due(p) && writer_loads_digest(p);
-	with.level = format_level_is_due(w);
+	with.level = !turn_is_open(p) && format_level_is_due(w);
 	if (!has_work(p, &with) || (!with.epoch && waits_for_reader(p)))
 		return;
 	/* What was followed until now, and is not on the disk yet, becomes part of the turn, which reads it from there.
@@ -508,19 +581,10 @@ void turn_run(struct member_partition *p)
 	}
 	t->counts.turns++;
 	(void)store_turn_entries(p->store, &count);
-	if (count == 0) {
+	if (count == 0 && !turn_is_open(p))
 		end_empty_turn(p);
-		return;
-	}
-	t->last = store_last_lsn(p->store);
-	t->first = t->last - count + 1;
-	/* The followers get the entries while they are being written here: the two syncs run side by side. */
-	appended.lsn = t->last;
-	appended.term_id = store_term_id(p->store, appended.epoch);
-	appended.needs = needed_by_in_sync(p, &with);
-	core_event(w, &appended);
-	entry_stream_pump_all(w);
-	flusher_begin(p);
+	else
+		replicate_turn(p, &with, count, began_ns);
 }
 
 void turn_commit(struct member_partition *p, lsn_t lsn)
@@ -528,11 +592,12 @@ void turn_commit(struct member_partition *p, lsn_t lsn)
 	struct turn *t = p->turn;
 	struct writer *w = p->writer;
 	struct store_changes changes = { 0 };
+	const lsn_t last = pipeline_commit(&t->pipeline, lsn, clock_mono_ns(), &t->requests);
 	struct fault why;
 
-	if (!t->is_open || lsn < t->last)
+	if (last == 0)
 		return;
-	if (!turn_trace_commit(p->store, &t->requests, t->last, &changes, &why)) {
+	if (!turn_trace_commit(p->store, &t->requests, last, &changes, &why)) {
 		fail_commit(p, &why, false);
 		return;
 	}
@@ -548,12 +613,12 @@ void turn_abort(struct member_partition *p)
 {
 	struct turn *t = p->turn;
 
-	if (!t->is_open)
+	if (!turn_is_open(p))
 		return;
 	flusher_wait(p);
-	if (!t->is_open)
-		return;
-	store_turn_abort(p->store);
+	if (t->is_open)
+		store_turn_abort(p->store);
+	pipeline_clear(&t->pipeline, &t->requests);
 	refuse_requests(p, STORE_NOT_MASTER, false);
 	close_turn(p);
 }

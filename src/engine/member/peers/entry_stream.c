@@ -45,21 +45,22 @@ static void send_entries(struct link *l, struct buffer *raw)
 	buffer_clear(raw);
 }
 
-/* The present turn's entries, from memory: they are not on the disk yet. */
-static void send_turn(struct link *l)
+/* The newest turn's entries, from memory: they are not on the disk yet. Only a little is queued at a time, because on a
+ * slow line the beacons behind a large turn would be late. */
+static void send_turn(struct link *l, lsn_t first)
 {
-	size_t count;
+	size_t count, i = (size_t)(l->next - first);
 	const struct store_entry *e = store_turn_entries(l->writer->partition->store, &count);
 	struct buffer raw = { 0 };
 
-	for (size_t i = 0; i < count; i++) {
+	for (; i < count && conn_pending(l->conn) < CONN_OUTPUT_HIGH; i++) {
 		buffer_add(&raw, e[i].head);
 		buffer_add(&raw, e[i].body);
 		if (raw.n >= STREAM_PIECE || i + 1 == count)
 			send_entries(l, &raw);
 	}
 	buffer_fini(&raw);
-	l->next = turn_last_lsn(l->writer->partition) + 1;
+	l->next = first + i;
 	l->kept_pace = store_flushed_bytes(l->writer->partition->store);
 }
 
@@ -133,13 +134,14 @@ void entry_stream_pump(struct link *l)
 {
 	struct writer *w = l->writer;
 	struct member_partition *p = w->partition;
+	const lsn_t first = turn_first_lsn(p);
 	bool is_waited_for = (replica_in_sync(w->core) >> l->peer & 1) != 0;
 
 	if (w->is_closed || !l->is_streaming || l->is_dead || l->reading != NULL ||
 	    conn_pending(l->conn) >= CONN_OUTPUT_HIGH)
 		return;
-	if (turn_is_open(p) && l->next == turn_first_lsn(p))
-		send_turn(l);
+	if (first != 0 && l->next >= first && l->next <= turn_last_lsn(p))
+		send_turn(l, first);
 	else if (l->next <= store_durable_lsn(p->store) && (is_waited_for || copy_rate_allows(w)))
 		begin_reading(l);
 }

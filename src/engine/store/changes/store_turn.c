@@ -83,22 +83,21 @@ bool store_turn_is_full(const struct store *s)
 	return s->turn->txn != NULL && kv_is_full(s->turn->txn);
 }
 
-enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault *why)
+/* Begin the write transaction, and apply to it the entries up to LAST that the index lacks. */
+static bool begin_transaction(struct store *s, lsn_t last, struct fault *why)
 {
-	assert(!s->has_open_turn);
 	if (s->is_failed) {
 		*why = s->failure;
-		return STORE_FAILED;
+		return false;
 	}
 	s->turn->changes = (struct store_changes){ 0 };
 	s->level.next = 0;
-	/* A suffix that earlier terms left becomes visible with this turn. Large ones are brought close first. */
 	s->turn->txn = kv_write(s->kv, why);
 	if (s->turn->txn == NULL) {
 		store_fail(s, why);
-		return STORE_FAILED;
+		return false;
 	}
-	for (lsn_t lsn = store_applied_lsn(s) + 1; lsn <= s->journal.last; lsn++) {
+	for (lsn_t lsn = store_applied_lsn(s) + 1; lsn <= last; lsn++) {
 		struct arena a = { 0 };
 		struct entry e;
 		bool ok = store_read_entry(s, lsn, false, &a, &e, why) &&
@@ -111,9 +110,17 @@ enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault 
 			kv_end(&s->turn->txn);
 			store_changes_fini(&s->turn->changes);
 			store_fail(s, why);
-			return STORE_FAILED;
+			return false;
 		}
 	}
+	return true;
+}
+
+enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault *why)
+{
+	assert(!s->has_open_turn);
+	if (!begin_transaction(s, s->journal.last, why))
+		return STORE_FAILED;
 	s->has_open_turn = true;
 	s->turn->epoch = epoch;
 	s->turn->first = s->journal.last + 1;
@@ -285,8 +292,10 @@ bool store_flush_done(struct store *s, struct fault *why)
 static void turn_over(struct store *s)
 {
 	s->has_open_turn = false;
-	if (s->turn->crowded_mailbox != 0)
+	if (s->turn->crowded_mailbox != 0 && s->turn->crowded_mailbox != s->turn->crowded_before) {
 		s->turn->crowded_before = s->turn->crowded_mailbox;
+		s->turn->crowded_lsn = s->journal.last;
+	}
 	s->turn->crowded_mailbox = 0;
 	free(s->turn->entries);
 	s->turn->entries = NULL;
@@ -294,12 +303,29 @@ static void turn_over(struct store *s)
 	store_changes_fini(&s->turn->changes);
 }
 
+/* The room for a large change is checked once, so the next one must find it committed. */
+bool store_turn_may_be_followed(const struct store *s)
+{
+	return s->room.changed == 0 && !s->is_full;
+}
+
+void store_turn_suspend(struct store *s)
+{
+	assert(s->has_open_turn);
+	kv_end(&s->turn->txn);
+	turn_over(s);
+}
+
 enum store_result store_turn_commit(struct store *s, lsn_t lsn, struct store_changes *changes_r, struct fault *why)
 {
-	lsn_t last = s->turn->first + s->turn->count - 1;
+	const lsn_t last = lsn < s->journal.last ? lsn : s->journal.last;
 
-	assert(s->has_open_turn && lsn >= last && last <= s->journal.durable);
-	if (s->turn->count == 0 && store_applied_lsn(s) == last) {
+	assert(last >= store_applied_lsn(s) && last <= s->journal.durable);
+	if (s->has_open_turn && last < s->journal.last)
+		store_turn_suspend(s);
+	if (!s->has_open_turn && !begin_transaction(s, last, why))
+		return STORE_FAILED;
+	if (store_applied_lsn(s) == last) {
 		kv_end(&s->turn->txn);
 	} else if (!kv_commit(&s->turn->txn, why)) {
 		store_fail(s, why);
@@ -323,17 +349,17 @@ mailbox_id_t store_take_crowded_mailbox(struct store *s)
 {
 	const mailbox_id_t id = s->turn->crowded_before;
 
+	if (store_applied_lsn(s) < s->turn->crowded_lsn)
+		return 0;
 	s->turn->crowded_before = 0;
 	return id;
 }
 
 void store_turn_abort(struct store *s)
 {
-	assert(s->has_open_turn);
-	kv_end(&s->turn->txn);
 	if (!s->turn->is_flushed)
 		journal_drop_pending(&s->journal);
-	turn_over(s);
+	store_turn_suspend(s);
 }
 
 bool store_has_reclaimable(struct store *s, int64_t before)

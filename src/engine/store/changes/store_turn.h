@@ -16,8 +16,8 @@ void store_turns_fini(struct store *s);
 enum store_result store_reserve_space(struct store *s, uint64_t bytes, enum intent_need need, struct fault *why);
 /* Of a turn in which something FAILED: it was for want of room, and the next one may have it. */
 bool store_turn_is_full(const struct store *s);
-/* Open a turn whose entries are of EPOCH (not below the journal's last). A suffix that was not applied yet is applied
- * to the turn's transaction first, so that it becomes visible with this turn. OK, FAILED with WHY set. */
+/* Open a turn whose entries are of EPOCH (not below the journal's last). Entries that the index lacks, of earlier terms
+ * or of suspended turns, must be durable. They are applied to the turn's transaction first. OK, FAILED with WHY set. */
 enum store_result store_turn_begin(struct store *s, epoch_t epoch, struct fault *why);
 /* Do IN within the turn. The answer, also in.append.targets[], is set at once but may be told only after the commit;
  * lists in it live in A. IN and what it points to stay until the turn ends. Nothing changes unless the result is OK. On
@@ -30,9 +30,15 @@ bool store_turn_has_room(const struct store *s, uint64_t bytes);
 const struct store_entry *store_turn_entries(const struct store *s, size_t *count_r);
 /* How many numbers of one kind the turn's entries give at most: UIDs or modseqs of a mailbox, ids of mailboxes. */
 uint64_t store_turn_numbers(const struct store *s);
-/* The turn is committed (LSN is not below its last entry, all flushed): make it visible to readers.
+/* Whether the next turn may begin before this one is committed. */
+bool store_turn_may_be_followed(const struct store *s);
+/* End the turn's transaction without a commit, so that the next turn can begin. Its entries stay in the journal, and
+ * their bodies are lent until they are flushed. */
+void store_turn_suspend(struct store *s);
+/* The turns up to LSN, which is durable and ends one of them, are committed: make them visible to readers in one step.
+ * If the open turn is a later one, it is suspended.
  * *changes_r (NULL allowed) is filled; the caller frees with store_changes_fini().
- * OK; FAILED with WHY set: durable but not visible, the store is failed. Either way the turn is over. A turn without
+ * OK; FAILED with WHY set: durable but not visible, the store is failed. Either way no turn is open. A turn without
  * entries is over at once, with LSN store_last_lsn(). */
 enum store_result store_turn_commit(struct store *s, lsn_t lsn, struct store_changes *changes_r, struct fault *why);
 /* Drop the turn's changes of the index. Entries whose flush has begun stay in the journal as a suffix that is not

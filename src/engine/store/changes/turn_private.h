@@ -23,6 +23,7 @@ struct store_turn {
 
 	mailbox_id_t crowded_mailbox; /* for store_take_crowded_mailbox(): of this turn */
 	mailbox_id_t crowded_before;  /* of the turns that are over */
+	lsn_t crowded_lsn;            /* views see that change from this entry on */
 	const struct intent *intent;  /* the current one, as it was submitted */
 	bool has_effect;              /* it has made an entry that cannot be made again */
 	bool needs_segment;           /* turn_reserve() has refused it because the segment is full */

@@ -10,7 +10,7 @@
  *	store_turn_add() ...                  each intent becomes an entry and is applied to the open transaction
  *	store_turn_entries()                  for the followers
  *	store_flush_begin(); store_flush_run() on the flusher thread; store_flush_done()
- *	store_turn_commit() | store_turn_abort()
+ *	store_turn_commit() | store_turn_abort() | store_turn_suspend(), to begin the next and commit later
  *
  * A follower: store_follow_append() ..., the same three flush calls, store_apply_committed(). New entries may be
  *appended while a flush runs; they go with the next.

@@ -17,6 +17,7 @@ void replica_beacon(struct replica *r)
 		                             .time_ms = r->now_ms };
 
 	r->beacon_ms = r->now_ms;
+	r->beacon_lsn = r->committed;
 	for (size_t i = 0; i < r->o.count; i++) {
 		if (i != r->o.self && r->peers[i].is_welcomed)
 			replica_send(r, i, &beacon);
@@ -60,27 +61,39 @@ static int find_lost(const struct replica *r)
 	return -1;
 }
 
-/* A member that follows, has everything committed, and is not in the set. It has heard a beacon lately and is getting
+/* A member that follows, has everything up to LSN, and is not in the set. It has heard a beacon lately and is getting
  * on: one that is dropped because it does not would else be taken in again at once, and dropped again, as fast as the
  * directory answers. */
-static int find_ready(const struct replica *r)
+static int find_ready(const struct replica *r, uint64_t lsn)
 {
 	for (size_t n = 0; n < r->o.count; n++) {
 		size_t i = (r->ready_from + n) % r->o.count;
 		const struct replica_peer *p = &r->peers[i];
 
 		if (i != r->o.self && ((r->in_sync | r->o.remote) & MEMBER_BIT(i)) == 0 && p->is_welcomed &&
-		    p->acked >= r->committed && r->now_ms + r->o.lease_ms / 2 < p->lease_until && !is_stalled(r, p))
+		    p->acked >= lsn && r->now_ms + r->o.lease_ms / 2 < p->lease_until && !is_stalled(r, p))
 			return (int)i;
 	}
 	return -1;
+}
+
+/* A distant member never has everything while the master keeps committing without it. So once it has reached the last
+ * beacon's position, commits wait for it, at most until the next beacon. */
+static void admit_member(struct replica *r)
+{
+	const int ready = find_ready(r, r->committed);
+
+	if (ready >= 0)
+		replica_ask(r, r->o.self, r->in_sync | MEMBER_BIT(ready));
+	else
+		r->is_admitting = r->is_directory_up && !r->ask.is_open && find_ready(r, r->beacon_lsn) >= 0;
 }
 
 static void hand_over(struct replica *r)
 {
 	size_t to = (size_t)r->hand_over_to;
 
-	if (!r->peers[to].is_welcomed || (r->in_sync & MEMBER_BIT(to)) == 0 ||
+	if (!r->peers[to].is_welcomed || ((r->in_sync | r->o.remote) & MEMBER_BIT(to)) == 0 ||
 	    r->now_ms > r->hand_over_ms + 2 * r->o.lease_ms) {
 		if (r->ask.is_open)
 			return; /* it may have been granted: nothing is accepted until we know */
@@ -89,8 +102,10 @@ static void hand_over(struct replica *r)
 		return;
 	}
 	/* Everything we have is committed, and on the member that takes over: nothing is left to lose. */
-	if (r->committed == r->last && r->applied == r->last && r->peers[to].acked == r->last)
-		replica_ask(r, to, r->in_sync);
+	if (r->committed != r->last || r->applied != r->last || r->peers[to].acked != r->last)
+		return;
+	/* The directory names only a member of the set, so a remote member enters it first. */
+	replica_ask(r, (r->in_sync & MEMBER_BIT(to)) != 0 ? to : r->o.self, r->in_sync | MEMBER_BIT(to));
 }
 
 static void note_progress(struct replica *r)
@@ -103,7 +118,7 @@ static void note_progress(struct replica *r)
 
 static void master_due(struct replica *r)
 {
-	int lost, ready;
+	int lost;
 
 	/* One whose journal is broken beacons no more, so that an in-sync member takes over. */
 	if (r->opened_lsn == 0 || r->is_failed)
@@ -112,6 +127,7 @@ static void master_due(struct replica *r)
 	if (r->now_ms >= r->beacon_ms + r->o.lease_ms / 5)
 		replica_beacon(r);
 	replica_advance(r);
+	r->is_admitting = false;
 	replica_set_gate(r, r->is_opened && r->hand_over_to < 0 && !r->is_failed);
 	if (r->hand_over_to >= 0) {
 		hand_over(r);
@@ -122,9 +138,8 @@ static void master_due(struct replica *r)
 		replica_ask(r, r->o.self, r->in_sync & ~MEMBER_BIT(lost));
 		return;
 	}
-	ready = r->is_opened ? find_ready(r) : -1;
-	if (ready >= 0)
-		replica_ask(r, r->o.self, r->in_sync | MEMBER_BIT(ready));
+	if (r->is_opened)
+		admit_member(r);
 }
 
 /* Whether the master acts no more. Its process has ended, and what it had said is read to the end; or it is silent. */

@@ -106,7 +106,7 @@ void replica_advance(struct replica *r)
 	/* A disk that was given up since it hung may still say that all is there. */
 	if (r->role != REPLICA_MASTER || r->opened_lsn == 0 || r->is_failed)
 		return;
-	if (!r->is_opened && is_promised(r))
+	if (r->is_opened ? r->is_admitting : is_promised(r))
 		return;
 	/* PacificA, Commit Invariant: committed at the primary is within prepared at every replica. And section 2.5:
 	 * without the lease of every member the primary processes no request. */

@@ -48,8 +48,8 @@ struct replica_options {
 	bool begins_again; /* with an empty journal, where nobody else is in sync: an operator has given up what the
 	                      server had */
 	bool is_new; /* the partition was added to this member, and has lost nothing: it may be empty in any term */
-	member_set_t remote; /* they follow and nothing else: nobody waits for them, and they do not ask to term; the
-	                        same on all */
+	member_set_t remote; /* nobody waits for them, and they become master only by an operator's order; the same on
+	                        all */
 };
 
 enum replica_role {

@@ -61,6 +61,8 @@ struct replica {
 	int hand_over_to;      /* -1: nobody */
 	uint64_t hand_over_ms; /* since when */
 	uint64_t beacon_ms;    /* when the last beacons were sent */
+	uint64_t beacon_lsn;   /* committed at that time */
+	bool is_admitting;     /* commits wait for a member that has nearly caught up */
 
 	/* Follower. */
 	uint64_t heard_ms;         /* last sign of life of the master; later by the time for which we stood still */

@@ -111,6 +111,53 @@ static void a_member_that_starts_as_master_waits_for_what_an_earlier_life_may_ha
 	replica_free(&core);
 }
 
+static void write_locally(uint64_t lsn)
+{
+	step((struct replica_event){ .type = EVENT_LOCAL_APPENDED, .lsn = lsn, .epoch = 9 });
+	step((struct replica_event){ .type = EVENT_LOCAL_DURABLE, .lsn = lsn });
+}
+
+static void hear_follower(enum message_type type, uint64_t lsn)
+{
+	static struct history h;
+	const struct peer_message m = { .type = type, .epoch = 9, .lsn = lsn, .time_ms = now };
+
+	h.count = 0;
+	history_append(&h, 7, 0, 1);
+	step((struct replica_event){ .type = EVENT_MESSAGE, .peer = 0, .message = &m, .history = &h });
+}
+
+static void commits_wait_briefly_for_a_member_that_has_nearly_caught_up(void **state)
+{
+	(void)state;
+	start();
+	config(8, "b", "b");
+	config(9, "b", "b");
+	now += 2 * LEASE;
+	open_term();
+	step((struct replica_event){ .type = EVENT_APPLIED, .lsn = 11 });
+	step((struct replica_event){ .type = EVENT_PEER_UP, .peer = 0 });
+	hear_follower(MESSAGE_HELLO, 10);
+	write_locally(12);
+	hear_follower(MESSAGE_BEACON_ACK, 11);
+	write_locally(13);
+	assert_int_equal(replica_committed(core), 12);
+
+	/* It has not used its chance. */
+	now += LEASE / 5;
+	step((struct replica_event){ .type = EVENT_TICK });
+	write_locally(14);
+	assert_int_equal(replica_committed(core), 14);
+
+	hear_follower(MESSAGE_BEACON_ACK, 13);
+	write_locally(15);
+	assert_null(find(ACTION_ASK));
+	hear_follower(MESSAGE_ACK, 14);
+	assert_int_equal(find(ACTION_ASK)->in_sync, 3);
+	assert_int_equal(replica_committed(core), 14);
+	replica_free(&core);
+}
+
 static void a_member_that_lacks_packs_asks_last(void **state)
 {
 	(void)state;
@@ -538,6 +585,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_grant_to_an_earlier_life_waits_for_the_lease_that_this_one_gave),
 		cmocka_unit_test(a_member_that_starts_as_master_waits_for_what_an_earlier_life_may_have_promised),
+		cmocka_unit_test(commits_wait_briefly_for_a_member_that_has_nearly_caught_up),
 		cmocka_unit_test(a_member_that_lacks_packs_asks_last),
 		cmocka_unit_test(a_handed_over_term_waits_for_nobody_that_it_names),
 		cmocka_unit_test(a_replica_that_stood_still_listens_before_it_takes_over),

@@ -1,11 +1,11 @@
 /* load.c - the load generator of bench/: options, connections, the loop, the figures as one line of JSON.
  *
  * usage: load MODE --to HOST:PORT --connections N (--count M | --seconds S) --words FILE [--size B] [--id TEXT]
- *             [--journal FILE] [--idle] [--tls] [--command TEXT] [--messages FILE]
+ *             [--journal FILE] [--idle] [--tls] [--command TEXT] [--messages FILE] [--rate N]
  * MODE: lmtp (WORDS: recipients), noop, append, login, idle (WORDS: user:password); idle holds its connections until
  * standard input ends. With --tls the port is one of TLS from the first byte; no certificate is checked.
  * noop sends --command in place of NOOP. lmtp takes its messages from --messages, each behind a line with its size,
- * and gives each a Message-ID. */
+ * and gives each a Message-ID. With --rate, N messages a second arrive at random times, whatever the answers take. */
 #include "load.h"
 
 #include <arpa/inet.h>
@@ -144,7 +144,7 @@ void client_again(struct client *c)
 			(void)fprintf(r->journal, "%s-%llu --- %s\n", r->id, (unsigned long long)c->id,
 			              r->words[c->id % r->word_count]);
 	}
-	c->id = 0;
+	c->id = c->due_ns = 0;
 	c->again_ns = now_ns() + (r->mode == &mode_login ? 0 : AGAIN_NS);
 }
 
@@ -286,6 +286,8 @@ static void connect_due(struct run *r)
 			else
 				c->is_settled = true;
 		}
+		if (c->due_ns != 0 && c->due_ns <= now)
+			lmtp_send_due(c);
 		flush(c);
 	}
 }
@@ -298,10 +300,10 @@ static void loop(struct run *r)
 
 	if (is_idle && epoll_ctl(r->epoll, EPOLL_CTL_ADD, STDIN_FILENO, &in) != 0)
 		die("standard input");
-	r->begun_ns = now_ns();
+	r->begun_ns = r->arrival_ns = now_ns();
 	r->end_ns = r->begun_ns + (uint64_t)(r->seconds * 1e9);
 	while (is_idle || !all_settled(r)) {
-		int n = epoll_wait(r->epoll, events, 256, 5);
+		int n = epoll_wait(r->epoll, events, 256, r->rate > 0 ? 1 : 5);
 
 		for (int i = 0; i < n; i++) {
 			struct client *c = events[i].data.ptr;
@@ -377,6 +379,8 @@ static void take_option(struct run *r, const char *option, const char *value)
 		r->count = strtoul(value, NULL, 10);
 	} else if (strcmp(option, "--seconds") == 0) {
 		r->seconds = strtod(value, NULL);
+	} else if (strcmp(option, "--rate") == 0) {
+		r->rate = strtod(value, NULL);
 	} else if (strcmp(option, "--size") == 0) {
 		r->size = strtoul(value, NULL, 10);
 	} else if (strcmp(option, "--words") == 0) {

@@ -27,6 +27,7 @@ struct client {
 	uint64_t begun_ns; /* the operation under way */
 	uint64_t id;       /* of the message under way; 0: none */
 	uint64_t again_ns; /* when to connect again; 0: not waiting */
+	uint64_t due_ns;   /* when its next message arrives, with a rate; 0: not waiting */
 	bool is_settled;   /* logged in and idle */
 };
 
@@ -56,6 +57,8 @@ struct run {
 	bool wants_idle; /* mode idle: send IDLE */
 
 	const char *command; /* mode noop: sent in place of NOOP */
+	double rate;         /* mode lmtp: random arrivals a second; 0: each connection sends without pause */
+	uint64_t arrival_ns; /* of the newest message */
 	FILE *messages;      /* mode lmtp: sent in turn; NULL: always BODY */
 
 	uint64_t started, done, errors, lost;
@@ -69,6 +72,9 @@ struct run {
 };
 
 extern const struct mode mode_lmtp, mode_noop, mode_append, mode_login, mode_idle;
+
+/* Send the message that C has waited for. */
+void lmtp_send_due(struct client *c);
 
 uint64_t now_ns(void);
 void client_send(struct client *c, const char *data, size_t n);

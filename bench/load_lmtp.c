@@ -1,10 +1,27 @@
 /* load_lmtp.c - deliveries as an MTA makes them: the envelope pipelined, then the message. */
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "load.h"
 
 enum { LMTP_BANNER, LMTP_LHLO, LMTP_MAIL, LMTP_RCPT, LMTP_DATA, LMTP_DONE };
+
+static void send_envelope(struct client *c, uint64_t begun_ns)
+{
+	struct run *r = c->run;
+
+	c->id = ++r->started;
+	c->begun_ns = begun_ns;
+	c->step = LMTP_MAIL;
+	client_sendf(c, "MAIL FROM:<bench@example.org>\r\nRCPT TO:<%s>\r\nDATA\r\n", r->words[c->id % r->word_count]);
+}
+
+void lmtp_send_due(struct client *c)
+{
+	c->due_ns = 0;
+	send_envelope(c, now_ns());
+}
 
 static void begin(struct client *c)
 {
@@ -14,10 +31,16 @@ static void begin(struct client *c)
 		c->is_settled = true;
 		return;
 	}
-	c->id = ++r->started;
-	c->begun_ns = now_ns();
-	c->step = LMTP_MAIL;
-	client_sendf(c, "MAIL FROM:<bench@example.org>\r\nRCPT TO:<%s>\r\nDATA\r\n", r->words[c->id % r->word_count]);
+	if (r->rate <= 0) {
+		send_envelope(c, now_ns());
+		return;
+	}
+	/* The time for which a message has waited for a free connection counts. */
+	r->arrival_ns += (uint64_t)(-log(1 - drand48()) / r->rate * 1e9);
+	if (r->arrival_ns <= now_ns())
+		send_envelope(c, r->arrival_ns);
+	else
+		c->due_ns = r->arrival_ns;
 }
 
 static void connected(struct client *c)

@@ -1,4 +1,4 @@
-executable('load', 'load.c', 'load_imap.c', 'load_lmtp.c', dependencies: [dep_threads, dep_ssl])
+executable('load', 'load.c', 'load_imap.c', 'load_lmtp.c', dependencies: [dep_threads, dep_ssl, meson.get_compiler('c').find_library('m')])
 executable('load-mupdate', 'load_mupdate.c')
 
 dep_rocksdb = dependency('rocksdb', required: false, include_type: 'system')

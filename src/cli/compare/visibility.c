@@ -51,7 +51,7 @@ static void note_visible_record(void *arg, struct bytes name, struct bytes locat
 bool visibility_check(struct visibility *v, const struct config *config, struct fault *why)
 {
 	struct standby_list copies = { 0 };
-	bool ok = cluster_list(config, v->root, VISIBILITY_LIST_MS, note_visible_record, v, why);
+	bool ok = cluster_list_tree(config, v->root, VISIBILITY_LIST_MS, note_visible_record, v, why);
 
 	for (size_t i = 0; ok && i < v->cluster->server_count; i++) {
 		const struct cluster_node *master = standby_master(v->cluster, &v->cluster->servers[i]);

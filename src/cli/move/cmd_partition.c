@@ -149,7 +149,8 @@ static bool drain_partition(const struct args *a, struct fault *why)
 	for (size_t round = 0; ok && !is_empty; round++) {
 		struct partition_drain d = { .from = from, .to = to };
 
-		ok = cluster_command(a->config, "LIST", NULL, 0, LIST_MS, wish_off_partition, &d, why) &&
+		ok = cluster_list_server(a->config, location_of(bytes_of(from)).server, LIST_MS, wish_off_partition, &d,
+		                         why) &&
 		     move_jobs_drain(a->config, from, round, &d.wishes, args_number(a, "--at-once", MOVES_AT_ONCE),
 		                     why);
 		is_empty = d.wishes.count == 0;

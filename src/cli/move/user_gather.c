@@ -130,10 +130,21 @@ static bool run_pass(struct gathering *g, size_t pass, size_t *count, struct fau
 	return ok;
 }
 
+static bool list_placed(struct gathering *g, struct fault *why)
+{
+	const struct gather_request *r = g->request;
+
+	if (r->inbox != NULL)
+		return cluster_list_tree(r->config, bytes_of(r->inbox), LIST_MS, note_placed, g, why);
+	if (r->server != NULL)
+		return cluster_list_server(r->config, bytes_of(r->server), LIST_MS, note_placed, g, why);
+	return cluster_list(r->config, BYTES_NONE, LIST_MS, note_placed, g, why);
+}
+
 bool user_gather(const struct gather_request *r, size_t *count_r, struct fault *why)
 {
 	struct gathering g = { .request = r };
-	bool ok = cluster_list(r->config, bytes_of(r->inbox), LIST_MS, note_placed, &g, why), has_failed = false;
+	bool ok = list_placed(&g, why), has_failed = false;
 
 	*count_r = 0;
 	plan_moves(&g);

@@ -23,6 +23,7 @@ struct visit {
 	const struct bytes *args;
 	size_t count;
 	struct bytes prefix; /* of a LIST: other names are not needed */
+	struct bytes root;   /* except for this one, unless it is empty */
 	uint64_t timeout_ms;
 	mupdate_record_fn *record;
 	void *arg;
@@ -114,6 +115,19 @@ static void watch_answered(void *arg, enum mupdate_outcome outcome, struct bytes
 		visit_answered(v, outcome, text);
 }
 
+static void root_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
+{
+	if (outcome != MUPDATE_OUTCOME_OK)
+		visit_answered(arg, outcome, text);
+}
+
+static void send_prefix(struct visit *v)
+{
+	if (v->root.n > 0)
+		(void)mupdate_client_send(v->visit.client, "FIND", &v->root, 1, on_record, root_answered, v);
+	(void)mupdate_client_send(v->visit.client, "XPREFIX", &v->prefix, 1, on_record, visit_answered, v);
+}
+
 static void on_up(void *arg, bool is_roost)
 {
 	struct visit *v = arg;
@@ -133,7 +147,7 @@ static void on_up(void *arg, bool is_roost)
 	else if (v->cluster != NULL)
 		(void)mupdate_client_watch(v->visit.client, watch_answered, v);
 	else if (v->prefix.n > 0 && mupdate_client_level(v->visit.client) >= MUPDATE_LEVEL_PREFIX)
-		(void)mupdate_client_send(v->visit.client, "XPREFIX", &v->prefix, 1, on_record, visit_answered, v);
+		send_prefix(v);
 	else
 		(void)mupdate_client_send(v->visit.client, v->verb, v->args, v->count, on_record, visit_answered, v);
 }
@@ -327,6 +341,34 @@ bool cluster_list(const struct config *config, struct bytes prefix, uint64_t tim
 	};
 
 	return run_visit(&v, config);
+}
+
+bool cluster_list_tree(const struct config *config, struct bytes root, uint64_t timeout_ms, mupdate_record_fn *record,
+                       void *arg, struct fault *why)
+{
+	char *prefix = must_printf("%.*s.", BYTES_FMT(root));
+	struct visit v = { .verb = "LIST",
+		           .prefix = bytes_of(prefix),
+		           .root = root,
+		           .timeout_ms = timeout_ms,
+		           .record = record,
+		           .arg = arg,
+		           .why = why };
+	const bool ok = run_visit(&v, config);
+
+	free(prefix);
+	return ok;
+}
+
+bool cluster_list_server(const struct config *config, struct bytes server, uint64_t timeout_ms,
+                         mupdate_record_fn *record, void *arg, struct fault *why)
+{
+	char *prefix = must_printf("%.*s!", BYTES_FMT(server));
+	const struct bytes location = bytes_of(prefix);
+	const bool ok = cluster_command(config, "LIST", &location, 1, timeout_ms, record, arg, why);
+
+	free(prefix);
+	return ok;
 }
 
 bool cluster_commands(const struct config *config, const char *verb, cluster_next_fn *next, void *arg,

@@ -43,6 +43,13 @@ bool cluster_command(const struct config *config, const char *verb, const struct
 bool cluster_list(const struct config *config, struct bytes prefix, uint64_t timeout_ms, mupdate_record_fn *record,
                   void *arg, struct fault *why);
 
+/* The same for the mailboxes at and below ROOT. */
+bool cluster_list_tree(const struct config *config, struct bytes root, uint64_t timeout_ms, mupdate_record_fn *record,
+                       void *arg, struct fault *why);
+/* The same for the mailboxes of SERVER. */
+bool cluster_list_server(const struct config *config, struct bytes server, uint64_t timeout_ms,
+                         mupdate_record_fn *record, void *arg, struct fault *why);
+
 /* Write the location of the active mailbox NAME, if there is one, to the empty buffer LOCATION. False with WHY also if
  * its server is awaited, because the record may then be from an old copy of the directory. */
 bool cluster_locate(const struct config *config, struct bytes name, struct buffer *location, struct fault *why);

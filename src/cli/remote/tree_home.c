@@ -59,7 +59,8 @@ static const struct services *home_address(const struct cluster *c, const struct
 
 static bool find_home(struct tree_home *h, const struct config *config, struct home_search *s, struct fault *why)
 {
-	if (!cluster_list(config, s->root, HOME_LIST_MS, note_home, s, why) || !cluster_read(config, &h->cluster, why))
+	if (!cluster_list_tree(config, s->root, HOME_LIST_MS, note_home, s, why) ||
+	    !cluster_read(config, &h->cluster, why))
 		return false;
 	if (s->server.n == 0)
 		return fault_set(why, FAULT_CLIENT, "there is no mailbox %.*s", BYTES_FMT(s->root));

@@ -197,10 +197,9 @@ static size_t print_left(struct printer *out, struct map *records)
 static bool check_against(const struct config *config, const char *server, const struct partition_options *all,
                           struct printer *out, struct fault *why)
 {
-	struct bytes args[1] = { bytes_of(server) };
 	struct map records = { 0 };
 	struct comparison c = { .out = out, .config = config, .server = server, .records = &records };
-	bool ok = cluster_command(config, "LIST", args, 1, LIST_MS, keep_record, &c, why);
+	bool ok = cluster_list_server(config, bytes_of(server), LIST_MS, keep_record, &c, why);
 
 	for (size_t i = 0; ok && i < all->count; i++) {
 		c.partition = all->count > 1 ? all->names[i] : NULL;

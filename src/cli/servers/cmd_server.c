@@ -26,9 +26,7 @@ static void keep_name(void *arg, struct bytes name, struct bytes location, bool 
 
 	(void)is_active;
 	(void)acl;
-	/* The filter is a prefix: another server's name may begin like this one's. */
-	if (!location_same_server(location_of(location).server, m->server))
-		return;
+	(void)location;
 	if (m->count == m->room) {
 		m->room = m->room * 2 + 1024;
 		m->names = must_realloc(m->names, m->room, sizeof(*m->names));
@@ -74,7 +72,7 @@ static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 	size_t refused;
 
 	if (!is_lost(a->config, m->server, why) ||
-	    !cluster_command(a->config, "LIST", &m->server, 1, LIST_MS, keep_name, m, why))
+	    !cluster_list_server(a->config, m->server, LIST_MS, keep_name, m, why))
 		return false;
 	if (!args_has(a, "--yes")) {
 		(void)printf("%zu mailboxes of %s would be forgotten; add --yes to do so\n", m->count, a->operands[0]);

@@ -399,7 +399,7 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 	s->inbox = buffer_bytes(&inbox);
 	ok = cluster_command(s->config, "FIND", &s->inbox, 1, LIST_MS, print_server, s, why);
 	printer_list(s->out, "not_mail", not_mail_columns);
-	ok = ok && (s->server.n == 0 || cluster_list(s->config, s->inbox, LIST_MS, print_not_mail, s, why));
+	ok = ok && (s->server.n == 0 || cluster_list_tree(s->config, s->inbox, LIST_MS, print_not_mail, s, why));
 	buffer_fini(&inbox);
 	show_quotas(s);
 	printer_field(s->out, "sessions", cell_number(s->sessions));

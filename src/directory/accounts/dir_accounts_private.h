@@ -49,8 +49,10 @@ struct dir_accounts {
 	struct {
 		enum scan_phase phase;
 		struct buffer at;
-		bool is_wanted, covers_all; /* all servers: in the next scan, and in this one */
-		struct map wanted, covered; /* single servers, likewise */
+		bool is_wanted;
+		struct map deferred;   /* users who are checked again after each report */
+		struct map overflowed; /* servers of the users who did not fit; a report of theirs causes a scan */
+		bool has_new_report;
 	} scan;
 
 	uint64_t lost_moves_retry_ms; /* UINT64_MAX while a record is being removed */
@@ -93,6 +95,10 @@ bool contests_await_home(struct dir_accounts *a, struct bytes user, struct bytes
 void contests_fini(struct dir_accounts *a);
 
 /* dir_inbox_scan.c */
+/* The account and the INBOX of USER may differ until SERVER has reported. */
+void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes server);
+/* They agree. */
+void scan_settle(struct dir_accounts *a, struct bytes user);
 /* C is a decided CHANGE_TOLD. */
 void scan_note_report(struct dir_accounts *a, const struct dir_change *c);
 /* What the directory's records prove about SERVER. */

@@ -1,23 +1,43 @@
-/* dir_inbox_scan.c - after a server's report, its INBOXes and accounts are checked in the background. */
+/* dir_inbox_scan.c - all INBOXes and accounts are checked in the background when the registry has become current.
+ *
+ * A difference that cannot be repaired yet, usually because a server has not reported, is deferred. A report then
+ * causes only those users to be checked again, unless there were too many to remember. */
 #include "dir_accounts_private.h"
 #include "json.h"
-#include "location.h"
+#include "log.h"
 #include "missing.h"
 #include "record_store.h"
 
 #define STEP_RECORDS 2048
+#define MAX_DEFERRED 10000
 #define STATUS_MAX_COUNTED 1000
 #define STATUS_MAX_NAMED 5
 
 /* The values of dir_accounts.reports. */
 static char has_reported, has_reported_part, was_given_up;
 
+void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes server)
+{
+	struct buffer name = { 0 };
+
+	if (a->scan.deferred.n < MAX_DEFERRED || map_get(&a->scan.deferred, user) != NULL) {
+		(void)map_put(&a->scan.deferred, user, a);
+		return;
+	}
+	for (size_t i = 0; i < server.n; i++)
+		buffer_add_u8(&name, ascii_lower(server.p[i]));
+	if (name.n > 0)
+		(void)map_put(&a->scan.overflowed, buffer_bytes(&name), a);
+	buffer_fini(&name);
+}
+
+void scan_settle(struct dir_accounts *a, struct bytes user)
+{
+	(void)map_take(&a->scan.deferred, user);
+}
+
 void scan_note_report(struct dir_accounts *a, const struct dir_change *c)
 {
-	struct dir_session *s = dir_session_find(a->dir, c->session);
-	char *report = c->member.n > 0 ? &has_reported : &was_given_up;
-	const void *earlier;
-
 	if (!c->is_ok)
 		return;
 	/* The records of held names may be from an old copy of the directory. A full report follows. */
@@ -26,13 +46,9 @@ void scan_note_report(struct dir_accounts *a, const struct dir_change *c)
 			(void)map_put(&a->reports, c->server, &has_reported_part);
 		return;
 	}
-	earlier = map_put(&a->reports, c->server, report);
-	/* Since its first report, each write of the server was seen, unless another mupdate server received it. */
-	if (earlier != &has_reported || report != &has_reported ||
-	    (a->dir->etcd != NULL && (s == NULL || !s->has_reported)))
-		(void)map_put(&a->scan.wanted, c->server, report);
-	if (s != NULL)
-		s->has_reported = true;
+	(void)map_put(&a->reports, c->server, c->member.n > 0 ? &has_reported : &was_given_up);
+	a->scan.has_new_report = true;
+	a->scan.is_wanted = a->scan.is_wanted || map_get(&a->scan.overflowed, c->server) != NULL;
 	accounts_wake(a, 0);
 }
 
@@ -51,17 +67,6 @@ struct server_facts scan_server_facts(struct dir_accounts *a, struct bytes serve
 		                               !dir_is_configured(a->dir, s->name)),
 		.is_partial = !is_awaited && report == &has_reported_part,
 	};
-}
-
-/* Returns no facts about a server that this scan does not cover, or that the next one covers anyway. */
-static struct server_facts facts_if_covered(struct dir_accounts *a, struct bytes server)
-{
-	const struct server *s = node_table_server(&a->dir->nodes, server, false);
-	const struct bytes name = s != NULL ? bytes_of(s->name) : server;
-
-	if ((a->scan.covers_all || map_get(&a->scan.covered, name) != NULL) && map_get(&a->scan.wanted, name) == NULL)
-		return scan_server_facts(a, server);
-	return (struct server_facts){ 0 };
 }
 
 static void remember_position(struct dir_accounts *a, struct bytes key)
@@ -86,8 +91,7 @@ static bool scan_mailboxes(struct dir_accounts *a)
 	record_cursor_open(t, buffer_bytes(&a->scan.at), false, &c);
 	while ((has_more = record_cursor_get(&c, &name, &record)) && records++ < STEP_RECORDS &&
 	       inboxes < ACCOUNTS_ROUND) {
-		if (record.state == RECORD_ACTIVE && job_is_inbox(name) &&
-		    facts_if_covered(a, location_of(record.location).server).is_reported) {
+		if (record.state == RECORD_ACTIVE && job_is_inbox(name)) {
 			inboxes_check_owner(a, name);
 			inboxes++;
 		}
@@ -114,7 +118,7 @@ static bool has_inbox(struct account_step *step, const char *user)
 
 	buffer_clear(&step->inbox);
 	inbox_name(bytes_of(user), true, &step->inbox);
-	return record_get(step->records, buffer_bytes(&step->inbox), &record) == KV_OK && record.state != RECORD_NONE;
+	return record_get(step->records, buffer_bytes(&step->inbox), &record) == KV_OK && record.state == RECORD_ACTIVE;
 }
 
 static bool check_account(void *arg, struct bytes id, const json_t *record)
@@ -123,8 +127,7 @@ static bool check_account(void *arg, struct bytes id, const json_t *record)
 	struct account account;
 
 	account_from_record("", record, &account);
-	if (account.state == ACCOUNT_ACTIVE && facts_if_covered(step->accounts, bytes_of(account.server)).is_complete &&
-	    !has_inbox(step, account.name))
+	if (account.state == ACCOUNT_ACTIVE && !has_inbox(step, account.name))
 		inboxes_check(step->accounts, bytes_of(account.name), 0);
 	remember_position(step->accounts, id);
 	return ++step->count < ACCOUNTS_ROUND;
@@ -150,16 +153,28 @@ static bool scan_accounts(struct dir_accounts *a)
 
 bool scan_has_work(const struct dir_accounts *a)
 {
-	return a->scan.phase != SCAN_IDLE || a->scan.is_wanted || a->scan.wanted.n > 0;
+	return a->scan.phase != SCAN_IDLE || a->scan.is_wanted || a->scan.has_new_report;
+}
+
+static void check_deferred(struct dir_accounts *a)
+{
+	struct bytes user;
+	void *value;
+
+	a->scan.has_new_report = false;
+	for (struct map_iter it = { 0 }; map_next(&a->scan.deferred, &it, &user, &value);)
+		inboxes_check(a, user, 0);
 }
 
 void scan_work(struct dir_accounts *a)
 {
-	if (a->scan.phase == SCAN_IDLE && scan_has_work(a)) {
-		map_fini(&a->scan.covered);
-		a->scan.covered = a->scan.wanted;
-		a->scan.wanted = (struct map){ 0 };
-		a->scan.covers_all = a->scan.is_wanted;
+	if (a->scan.has_new_report) {
+		check_deferred(a);
+		return;
+	}
+	if (a->scan.phase == SCAN_IDLE && a->scan.is_wanted) {
+		map_fini(&a->scan.deferred);
+		map_fini(&a->scan.overflowed);
 		a->scan.is_wanted = false;
 		a->scan.phase = SCAN_MAILBOXES;
 	}
@@ -167,13 +182,15 @@ void scan_work(struct dir_accounts *a)
 		return;
 	a->scan.phase = a->scan.phase == SCAN_MAILBOXES ? SCAN_ACCOUNTS : SCAN_IDLE;
 	buffer_clear(&a->scan.at);
+	if (a->scan.phase == SCAN_IDLE)
+		log_event(LOG_INFO, "directory.accounts.scanned", LOG_U64("deferred", a->scan.deferred.n));
 }
 
 void scan_fini(struct dir_accounts *a)
 {
 	map_fini(&a->reports);
-	map_fini(&a->scan.wanted);
-	map_fini(&a->scan.covered);
+	map_fini(&a->scan.deferred);
+	map_fini(&a->scan.overflowed);
 	buffer_fini(&a->scan.at);
 }
 

@@ -236,20 +236,38 @@ static bool is_activation(struct dir_accounts *a, const struct dir_change *c)
 	        .is_foreign;
 }
 
+static void defer_owner(struct dir_accounts *a, const struct dir_change *c)
+{
+	struct buffer user = { 0 };
+
+	if (c->is_changed &&
+	    (c->before.state != c->after.state || !bytes_equal(c->before.location, c->after.location)) &&
+	    job_is_inbox(c->name) && inbox_owner(c->name, &user)) {
+		scan_defer(a, buffer_bytes(&user), location_of(c->before.location).server);
+		scan_defer(a, buffer_bytes(&user), location_of(c->after.location).server);
+	}
+	buffer_fini(&user);
+}
+
 void inboxes_noted(struct dir_accounts *a, const struct dir_change *c)
 {
-	/* The mupdate server that has received a write looks after the account. */
-	if (c->session == 0 || !a->are_kept || c->is_ignored)
+	if (!a->are_kept || c->is_ignored)
 		return;
+	/* The mupdate server that has received a write looks after the account. If it fails, its clients report here.
+	 */
+	if (c->session == 0) {
+		defer_owner(a, c);
+		return;
+	}
 	end_deletion(a, c);
 	if (!job_is_inbox(c->name))
 		return;
 	if (!c->is_ok) {
 		contests_note_refusal(a, c);
+	} else if (c->is_report && !scan_server_facts(a, c->server).is_reported) {
+		defer_owner(a, c);
 	} else if (c->is_report || a->checks.n >= ACCOUNTS_MAX_QUEUED) {
-		/* A scan follows a server's first report. */
-		if (!c->is_report || scan_server_facts(a, c->server).is_reported)
-			inboxes_check_owner(a, c->name);
+		inboxes_check_owner(a, c->name);
 	} else if (c->command == RECORD_DELETE && c->before.state == RECORD_ACTIVE) {
 		note_deletion(a, c);
 	} else if (is_activation(a, c)) {
@@ -288,26 +306,35 @@ static void make_plan(struct dir_accounts *a, struct kv_txn *kv, struct inbox_ch
 	struct inbox_facts f = { .user = k->user, .events = k->events, .new_user = k->new_user };
 	struct registry_txn *t;
 	struct account account;
+	struct bytes home = BYTES_NONE;
 	bool has_job = false;
 
-	k->plan.action = INBOX_KEEP;
-	if (!find_inbox(kv, k, &f, &has_job) || has_job || is_expected(a, f.mailbox))
+	k->plan = (struct inbox_plan){ .action = INBOX_KEEP };
+	if (!find_inbox(kv, k, &f, &has_job) || has_job || is_expected(a, f.mailbox)) {
+		scan_defer(a, k->user, location_of(f.record.location).server);
 		return;
+	}
 	t = registry_read();
 	f.server = scan_server_facts(a, location_of(f.record.location).server);
 	if (account_by_exact_name(t, k->user, &account)) {
-		f.home = scan_server_facts(a, bytes_of(account.server));
-		if (contests_await_home(a, k->user, bytes_of(account.server), &f.record) &&
-		    f.record.state == RECORD_NONE) {
+		home = bytes_of(account.server);
+		f.home = scan_server_facts(a, home);
+		if (contests_await_home(a, k->user, home, &f.record) && f.record.state == RECORD_NONE) {
 			f.home.is_complete = false;
 			inboxes_check(a, k->user, ACCOUNTS_RETRY_MS);
 		}
-		if (k->deleted_at.n > 0 && !location_same_server(k->deleted_at, bytes_of(account.server)))
+		if (k->deleted_at.n > 0 && !location_same_server(k->deleted_at, home))
 			f.events.is_deleted = false;
 	}
 	k->plan = inbox_plan_make(t, &f);
 	if (registry_has_failed(t, NULL))
-		k->plan.action = INBOX_KEEP;
+		k->plan = (struct inbox_plan){ .action = INBOX_KEEP };
+	if (k->plan.action != INBOX_KEEP || k->plan.is_settled) {
+		scan_settle(a, k->user);
+	} else {
+		scan_defer(a, k->user, home);
+		scan_defer(a, k->user, location_of(f.record.location).server);
+	}
 	registry_end(&t);
 }
 

@@ -52,6 +52,14 @@ static enum inbox_action without_inbox(struct registry_txn *t, const struct inbo
 	return f->home.is_complete && !is_missing ? INBOX_MARK_MISSING : INBOX_KEEP;
 }
 
+static bool is_at_home(const struct record *inbox, const struct account *a)
+{
+	const struct location at = location_of(inbox->location);
+
+	return location_same_server(at.server, bytes_of(a->server)) &&
+	       (at.partition.n == 0 || bytes_equal_str(at.partition, a->partition));
+}
+
 static enum inbox_action with_inbox(struct registry_txn *t, const struct inbox_facts *f, const struct account *a,
                                     bool is_missing)
 {
@@ -60,7 +68,7 @@ static enum inbox_action with_inbox(struct registry_txn *t, const struct inbox_f
 	if (is_missing)
 		return INBOX_SET_HOME;
 	if (location_same_server(at.server, bytes_of(a->server)))
-		return at.partition.n > 0 && !bytes_equal_str(at.partition, a->partition) ? INBOX_SET_HOME : INBOX_KEEP;
+		return is_at_home(&f->record, a) ? INBOX_KEEP : INBOX_SET_HOME;
 	/* The second case is an XFER during which the mupdate server failed. */
 	return f->events.is_activated || (f->home.is_foreign && !f->server.is_foreign && !has_had_job(t, f->user))
 	               ? INBOX_SET_HOME
@@ -83,6 +91,17 @@ static enum inbox_action choose(struct registry_txn *t, const struct inbox_facts
 	return exists ? with_inbox(t, f, a, is_missing) : INBOX_KEEP;
 }
 
+static bool is_settled(struct registry_txn *t, const struct record *inbox, const struct account *a)
+{
+	if (a == NULL || a->state == ACCOUNT_EMPTY)
+		return inbox->state == RECORD_NONE;
+	if (a->state == ACCOUNT_NEW)
+		return true;
+	if (registry_get(t, MISSING_RECORDS, bytes_of(a->id)) != NULL)
+		return inbox->state == RECORD_NONE;
+	return inbox->state == RECORD_ACTIVE && is_at_home(inbox, a);
+}
+
 /* Returns A, filled with the account, or NULL. */
 static struct account *read_versions(struct registry_txn *t, struct bytes user, struct account *a, uint64_t versions[3])
 {
@@ -99,8 +118,10 @@ struct inbox_plan inbox_plan_make(struct registry_txn *t, const struct inbox_fac
 {
 	struct inbox_plan plan = { .facts = *facts };
 	struct account account;
+	const struct account *a = read_versions(t, facts->user, &account, plan.versions);
 
-	plan.action = choose(t, facts, read_versions(t, facts->user, &account, plan.versions));
+	plan.action = choose(t, facts, a);
+	plan.is_settled = plan.action == INBOX_KEEP && is_settled(t, &facts->record, a);
 	return plan;
 }
 

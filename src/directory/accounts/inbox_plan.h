@@ -47,6 +47,7 @@ enum inbox_action {
 struct inbox_plan {
 	struct inbox_facts facts; /* borrowed */
 	enum inbox_action action;
+	bool is_settled; /* the account agrees with the record, whatever the servers report */
 	uint64_t versions[3];
 };
 

@@ -220,12 +220,16 @@ void dir_awaited_done(struct directory *d, const struct dir_change *c)
 	dir_awaited_changed(d);
 }
 
+void dir_awaited_reporting(struct dir_session *s, struct bytes server)
+{
+	s->is_telling = s->server != NULL && location_same_server(server, bytes_of(s->server));
+}
+
 void dir_awaited_listing(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct bytes filter = line->count == 1 ? line->args[0] : BYTES_NONE;
+	const bool names_server = line->count == 1 && bytes_ends(line->args[0], BYTES_LIT("!"));
 
-	s->is_telling = s->server != NULL && filter.n > 0 && filter.p[filter.n - 1] == '!' &&
-	                location_same_server(location_of(filter).server, bytes_of(s->server));
+	dir_awaited_reporting(s, names_server ? location_of(line->args[0]).server : BYTES_NONE);
 }
 
 void dir_awaited_listed(struct dir_session *s)

@@ -17,6 +17,7 @@
 #include "dir_etcd_registry.h"
 #include "dir_follow.h"
 #include "dir_frontends.h"
+#include "dir_indexer.h"
 #include "dir_jobs.h"
 #include "dir_lmdb.h"
 #include "dir_members.h"
@@ -246,6 +247,8 @@ static bool open_store(void *arg, struct role *r, struct fault *why)
 	d->url = d->is_follower ? dir_follow_url(d->config) : must_strdup("(master)");
 	dir_registry_start(d);
 	d->kv = open_records(d, why);
+	if (d->kv != NULL)
+		d->indexer = dir_indexer_start(d->kv, d->loop);
 	return d->kv != NULL && start_writer(d, why) && dir_terms_load(d, why) && dir_jobs_load(d, why) &&
 	       (!d->is_follower || begin_following(d, why));
 }
@@ -296,6 +299,7 @@ static void stop(void *arg)
 		log_event(LOG_INFO, "directory.role.stopping");
 	timer_free(&d->settling);
 	timer_free(&d->patience);
+	dir_indexer_stop(&d->indexer);
 	dir_hold_stop(d);
 	dir_accounts_stop(d);
 	dir_sessions_end(d, "shutting down");

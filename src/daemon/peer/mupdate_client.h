@@ -55,6 +55,7 @@ struct user_job_line {
 #define MUPDATE_LEVEL_MOVES 4
 #define MUPDATE_LEVEL_PREFIX 5
 #define MUPDATE_LEVEL_HOLDS 5
+#define MUPDATE_LEVEL_DIGESTS 6
 
 /* Told without being asked; NULL where not wanted. Bytes are lent during the call. */
 struct mupdate_client_events {

@@ -138,10 +138,10 @@ bool dir_has_mailboxes(struct directory *d, struct bytes root, struct bytes serv
 	if (t == NULL)
 		return false;
 	record_cursor_open(t, root, false, &c);
-	for (; record_cursor_get(&c, &name, &record) && bytes_starts(name, root); record_cursor_next(&c)) {
+	for (; record_cursor_get_in_tree(&c, root, &name, &record); record_cursor_next(&c)) {
 		struct bytes at = location_of(record.location).server;
 
-		if ((name.n > root.n && name.p[root.n] != '.') || (server.n > 0 && !location_same_server(at, server)))
+		if (server.n > 0 && !location_same_server(at, server))
 			continue;
 		has = true;
 		if (elsewhere_r != NULL) {

@@ -55,7 +55,6 @@ bool dir_move_has(struct directory *d, struct bytes name)
  * records cannot be read. */
 static bool find_source(struct directory *d, struct bytes root, struct arena *a, struct bytes *server_r)
 {
-	const struct job tree = { .from = root };
 	struct record_cursor c;
 	struct record record;
 	struct bytes name;
@@ -67,11 +66,8 @@ static bool find_source(struct directory *d, struct bytes root, struct arena *a,
 	if (t == NULL)
 		return false;
 	record_cursor_open(t, root, false, &c);
-	for (; server_r->n == 0 && record_cursor_get(&c, &name, &record) && bytes_starts(name, root);
-	     record_cursor_next(&c)) {
-		if (job_concerns(&tree, name))
-			*server_r = arena_copy(a, location_of(record.location).server);
-	}
+	for (; server_r->n == 0 && record_cursor_get_in_tree(&c, root, &name, &record); record_cursor_next(&c))
+		*server_r = arena_copy(a, location_of(record.location).server);
 	ok = record_cursor_close(&c);
 	kv_end(&t);
 	return ok;
@@ -124,8 +120,8 @@ static bool has_rows_to_move(struct directory *d, const struct job *job)
 	if (t == NULL)
 		return true;
 	record_cursor_open(t, job->from, false, &c);
-	for (; !has && record_cursor_get(&c, &name, &record) && bytes_starts(name, job->from); record_cursor_next(&c))
-		has = job_concerns(job, name) && job_leaves(job, record.location);
+	for (; !has && record_cursor_get_in_tree(&c, job->from, &name, &record); record_cursor_next(&c))
+		has = job_leaves(job, record.location);
 	has = !record_cursor_close(&c) || has;
 	kv_end(&t);
 	return has;
@@ -337,9 +333,8 @@ static size_t add_rows(struct directory *d, const struct job *job, struct dir_ch
 	if (t == NULL)
 		return 0;
 	record_cursor_open(t, job->from, false, &at);
-	for (; n < ROWS_MAX && record_cursor_get(&at, &name, &record) && bytes_starts(name, job->from);
-	     record_cursor_next(&at)) {
-		if (!job_concerns(job, name) || !job_leaves(job, record.location))
+	for (; n < ROWS_MAX && record_cursor_get_in_tree(&at, job->from, &name, &record); record_cursor_next(&at)) {
+		if (!job_leaves(job, record.location))
 			continue;
 		if (dir_is_cyrus_scripts(name) && option_words_find(job->options, "back").n > 0)
 			continue;

@@ -24,9 +24,8 @@ static const char *first_at_target(struct directory *d, const struct job *job, s
 	if (t == NULL)
 		return NULL;
 	record_cursor_open(t, job->from, false, &c);
-	for (; found == NULL && record_cursor_get(&c, &name, &record) && bytes_starts(name, job->from);
-	     record_cursor_next(&c)) {
-		if (job_concerns(job, name) && !dir_is_cyrus_scripts(name) &&
+	for (; found == NULL && record_cursor_get_in_tree(&c, job->from, &name, &record); record_cursor_next(&c)) {
+		if (!dir_is_cyrus_scripts(name) &&
 		    location_same_server(location_of(record.location).server, job->move.target))
 			found = arena_str(a, name);
 	}

@@ -8,7 +8,7 @@
 #include "dir_move_private.h"
 #include "kv.h"
 #include "record_codec.h"
-#include "record_store.h"
+#include "server_index.h"
 
 #define LINE_MAX_BYTES (1u << 20)
 #define FIELDS_MAX 6
@@ -243,6 +243,8 @@ static bool import_lmdb(const struct config *c, struct in *i)
 		ok = fault_set(i->why, FAULT_OPERATOR,
 		               "%s has records; import into a new store (move that directory away first)", path);
 	ok = ok && read_all(i);
+	if (ok)
+		(void)server_index_build(i->txn, SIZE_MAX); /* the commit reports a failure */
 	if (ok)
 		ok = kv_commit(&i->txn, i->why);
 	kv_end(&i->txn);

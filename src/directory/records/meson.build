@@ -12,5 +12,6 @@ layer_sources += files(
   'record.c',
   'record_codec.c',
   'record_store.c',
+  'server_index.c',
   'term.c',
 )

@@ -11,6 +11,7 @@
 #include "log.h"
 #include "record_codec.h"
 #include "record_tables.h"
+#include "server_index.h"
 
 /* So many deletions are remembered also where there is no room. */
 #define DELETED_MIN 1000
@@ -75,7 +76,7 @@ enum kv_result record_get(struct kv_txn *t, struct bytes name, struct record *re
 	return result;
 }
 
-enum kv_result record_put(struct kv_txn *t, struct bytes name, const struct record *record)
+static enum kv_result store_record(struct kv_txn *t, struct bytes name, const struct record *record)
 {
 	struct buffer value = { 0 };
 	enum kv_result result;
@@ -88,6 +89,14 @@ enum kv_result record_put(struct kv_txn *t, struct bytes name, const struct reco
 	result = kv_put(t, TABLE_MAILBOX, name, buffer_bytes(&value));
 	buffer_fini(&value);
 	return result;
+}
+
+enum kv_result record_put(struct kv_txn *t, struct bytes name, const struct record *record)
+{
+	const struct index_update update = server_index_prepare(t, name, record);
+	const enum kv_result result = kv_has_failed(t) ? KV_FAILED : store_record(t, name, record);
+
+	return result == KV_OK ? server_index_apply(t, name, &update) : result;
 }
 
 size_t record_count(struct kv_txn *t)
@@ -121,6 +130,25 @@ bool record_cursor_get(struct record_cursor *c, struct bytes *name_r, struct rec
 void record_cursor_next(struct record_cursor *c)
 {
 	c->has = kv_next(c->cursor, &c->key, &c->value);
+}
+
+void record_cursor_seek(struct record_cursor *c, struct bytes prefix, uint8_t last)
+{
+	struct buffer from = { 0 };
+
+	buffer_add(&from, prefix);
+	buffer_add_u8(&from, last);
+	c->has = kv_reseek(c->cursor, buffer_bytes(&from), &c->key, &c->value);
+	buffer_fini(&from);
+}
+
+bool record_cursor_get_in_tree(struct record_cursor *c, struct bytes root, struct bytes *name_r,
+                               struct record *record_r)
+{
+	if (c->has && c->key.n > root.n && bytes_starts(c->key, root) && c->key.p[root.n] < '.')
+		record_cursor_seek(c, root, '.');
+	return c->has && bytes_starts(c->key, root) && (c->key.n == root.n || c->key.p[root.n] == '.') &&
+	       record_cursor_get(c, name_r, record_r);
 }
 
 bool record_cursor_close(struct record_cursor *c)

@@ -38,6 +38,12 @@ void record_cursor_open(struct kv_txn *t, struct bytes from, bool after, struct 
 /* The present record, RECORD_NONE where it is damaged; false at the end, or where no more can be read. */
 bool record_cursor_get(struct record_cursor *c, struct bytes *name_r, struct record *record_r);
 void record_cursor_next(struct record_cursor *c);
+/* As record_cursor_get(), for a cursor that was opened at ROOT and walks the names at and below it. Names that only
+ * begin like ROOT are skipped without being read. */
+bool record_cursor_get_in_tree(struct record_cursor *c, struct bytes root, struct bytes *name_r,
+                               struct record *record_r);
+/* Continue at the first name that is not less than PREFIX followed by LAST. */
+void record_cursor_seek(struct record_cursor *c, struct bytes prefix, uint8_t last);
 /* False (logged): the walk met damage, and what it found may lack records. */
 bool record_cursor_close(struct record_cursor *c);
 

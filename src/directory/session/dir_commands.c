@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "dir_accounts.h"
+#include "dir_digests.h"
 #include "dir_frontends.h"
 #include "dir_jobs.h"
 #include "dir_members.h"
@@ -253,13 +254,19 @@ static bool cmd_below(struct dir_session *s, const struct mupdate_line *line)
 	buffer_add_u8(&prefix, '.');
 	if (ok) {
 		record_cursor_open(t, buffer_bytes(&prefix), false, &c);
-		for (; out.n == 0 && record_cursor_get(&c, &name, &record) && bytes_starts(name, buffer_bytes(&prefix));
-		     record_cursor_next(&c)) {
-			/* "example.com!news" is not below "example". */
+		while (out.n == 0 && record_cursor_get(&c, &name, &record) &&
+		       bytes_starts(name, buffer_bytes(&prefix))) {
+			const size_t mark = prefix.n + bytes_find(bytes_from(name, prefix.n), '!');
+
+			/* No name of the domain "example.com!" is below "example". */
+			if (mark < name.n) {
+				record_cursor_seek(&c, bytes_sub(name, 0, mark), '!' + 1);
+				continue;
+			}
 			if (record.state == RECORD_ACTIVE &&
-			    bytes_find(bytes_from(name, prefix.n), '!') == name.n - prefix.n &&
 			    !location_same_server(location_of(record.location).server, line->args[1]))
 				dir_write_record(&out, line->tag, name, &record);
+			record_cursor_next(&c);
 		}
 		ok = record_cursor_close(&c);
 	}
@@ -304,6 +311,7 @@ static const struct command_row rows[] = {
 	{ "RESERVE", 2, 2, T_WRITES | T_MASTER, cmd_reserve, NULL },
 	{ "UPDATE", 0, DIR_FILTERS_MAX, 0, cmd_update, NULL },
 	{ "XBELOW", 2, 2, 0, cmd_below, NULL },
+	{ "XDIGEST", 1, 2, 0, NULL, dir_digests_send },
 	{ "XFORCE", 2, 2, T_MASTER, NULL, dir_force },
 	{ "XFORGET", 1, 1, T_MASTER, NULL, dir_frontends_forget },
 	{ "XFRONTEND", 4, 5, T_STREAMING | T_MASTER, NULL, dir_front },
@@ -321,6 +329,7 @@ static const struct command_row rows[] = {
 	{ "XREGSYNCED", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_synced },
 	{ "XREGWAIT", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_wait },
 	{ "XREIGN", 4, 4, T_STREAMING | T_MASTER, NULL, dir_term },
+	{ "XROWS", 3, 3, 0, NULL, dir_digests_send_rows },
 	{ "XSERVE", 7, 7, T_STREAMING | T_MASTER, NULL, dir_serve },
 	{ "XTOLD", 1, 2, T_MASTER, NULL, dir_told },
 	{ "XUSER", 3, 3, T_STREAMING | T_MASTER, NULL, dir_job_begin },

@@ -40,23 +40,11 @@ static struct {
 	bool has_compared; /* a daemon's copy, in this run */
 } server;
 
-static void answer_with(struct dir_session *s, struct bytes tag, struct bytes data)
-{
-	struct buffer out = { 0 };
-
-	buffer_add(&out, tag);
-	buffer_add_str(&out, " OK");
-	mupdate_add_string(&out, data);
-	buffer_add_str(&out, "\r\n");
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
-}
-
 /* Ends T and frees DATA. */
 static void answer_read(struct dir_session *s, struct bytes tag, struct registry_txn *t, bool ok, struct buffer *data)
 {
 	if (ok && !registry_has_failed(t, NULL))
-		answer_with(s, tag, buffer_bytes(data));
+		dir_answer_data(s, tag, buffer_bytes(data));
 	else
 		dir_answer(s, tag, "NO", "the registry cannot be read now");
 	registry_end(&t);
@@ -242,7 +230,7 @@ static void answer_pending(void *arg)
 	if (s != NULL && p->is_offer && !registry_result_next(&results, &why))
 		dir_answer(s, buffer_bytes(&p->tag), "NO", why.what);
 	else if (s != NULL)
-		answer_with(s, buffer_bytes(&p->tag), results);
+		dir_answer_data(s, buffer_bytes(&p->tag), results);
 	if (s != NULL)
 		resume(s);
 	buffer_fini(&all);

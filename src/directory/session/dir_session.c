@@ -46,6 +46,18 @@ void dir_answer(struct dir_session *s, struct bytes tag, const char *status, con
 	buffer_fini(&out);
 }
 
+void dir_answer_data(struct dir_session *s, struct bytes tag, struct bytes data)
+{
+	struct buffer out = { 0 };
+
+	buffer_add(&out, tag);
+	buffer_add_str(&out, " OK");
+	mupdate_add_string(&out, data);
+	buffer_add_str(&out, "\r\n");
+	conn_write(s->conn, buffer_bytes(&out));
+	buffer_fini(&out);
+}
+
 static void send_banner(struct dir_session *s)
 {
 	struct buffer out = { 0 }, words = { 0 };
@@ -64,7 +76,7 @@ static void send_banner(struct dir_session *s)
 		buffer_add_str(&out, "* STARTTLS\r\n");
 	buffer_add_str(&out, "* COMPRESS \"DEFLATE\"\r\n* PARTIAL-UPDATE\r\n");
 	if (!s->dir->is_follower)
-		buffer_add_str(&out, "* X-ROOST \"1\" \"2\" \"3\" \"4\" \"5\"\r\n");
+		buffer_add_str(&out, "* X-ROOST \"1\" \"2\" \"3\" \"4\" \"5\" \"6\"\r\n");
 	buffer_add_str(&out, "* OK MUPDATE");
 	mupdate_add_text(&out, bytes_of(host));
 	buffer_addf(&out, " \"Roost\" \"%s\"", roost_version);

@@ -30,6 +30,7 @@
 
 struct dir_accounts;
 struct dir_etcd;
+struct dir_indexer;
 struct role;
 
 /* What the admin's thread tells of servers and frontends (dir_status.c). LOCK guards the rest: JSON; lines of metrics;
@@ -49,6 +50,7 @@ struct directory {
 
 	struct kv *kv;
 	struct dir_writer *writer;
+	struct dir_indexer *indexer;
 	struct dir_etcd *etcd;     /* the store is shared; else NULL */
 	bool is_follower;          /* of another mupdate server: */
 	struct dir_follow *follow; /* else NULL */
@@ -130,7 +132,6 @@ struct dir_session {
 	bool uses_registry;                      /* it may send the registry's long strings */
 	bool follows_registry;                   /* a daemon with a copy of the registry; set before it joins */
 	bool has_synced_registry;                /* its copy has been compared */
-	bool has_reported;                       /* its server's mailboxes, completely */
 	uint64_t waiting_since_ms;               /* when a command first had to wait for it */
 	bool is_awaiting_registry;               /* nothing else is taken */
 	uint64_t registry_asked, registry_acked; /* numbers of XREGASK */
@@ -153,6 +154,8 @@ struct dir_session *dir_session_find(struct directory *d, uint64_t id);
 void dir_sessions_end(struct directory *d, const char *text);
 /* Append "TAG OK "TEXT"" (or NO, BAD) to the output. */
 void dir_answer(struct dir_session *s, struct bytes tag, const char *status, const char *text);
+/* The same for an OK whose text is DATA, as a literal. */
+void dir_answer_data(struct dir_session *s, struct bytes tag, struct bytes data);
 /* Answer BAD; after too many in a row end the session with BYE. False: it has ended. */
 bool dir_bad(struct dir_session *s, struct bytes tag, const char *text);
 /* Answer LOGOUT and end the session. */
@@ -244,6 +247,8 @@ void dir_awaited_changed(struct directory *d);
 /* S begins a LIST; or sends what is no write, and all its writes are answered. */
 void dir_awaited_listing(struct dir_session *s, const struct mupdate_line *line);
 void dir_awaited_listed(struct dir_session *s);
+/* S begins to compare the records of SERVER with its own list. */
+void dir_awaited_reporting(struct dir_session *s, struct bytes server);
 /* XTOLD server ["partial"] */
 void dir_told(struct dir_session *s, const struct mupdate_line *line);
 

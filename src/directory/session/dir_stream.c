@@ -8,9 +8,10 @@
 
 #include "alloc.h"
 #include "dir_session.h"
+#include "location.h"
 #include "log.h"
 #include "mailbox_type.h"
-#include "record_store.h"
+#include "server_index.h"
 
 /* A piece of a list ends with the first of these. */
 #define PIECE_RECORDS 512
@@ -59,6 +60,14 @@ static bool is_wanted(const struct dir_session *s, struct bytes location)
 			return true;
 	}
 	return false;
+}
+
+/* The server that has all records of the list; empty: there may be several. */
+static struct bytes only_server(const struct dir_session *s)
+{
+	const struct bytes filter = s->list.filter_count == 1 ? bytes_of(s->list.filters[0]) : BYTES_NONE;
+
+	return bytes_find(filter, '!') < filter.n ? location_of(filter).server : BYTES_NONE;
 }
 
 static void list_over(struct dir_session *s)
@@ -143,7 +152,7 @@ void dir_list_go_on(struct dir_session *s)
 				buffer_add(&s->list.at, name);
 				s->list.is_started = true;
 			}
-			record_cursor_next(&c);
+			server_index_next(&c, only_server(s));
 		}
 		is_whole = record_cursor_close(&c);
 		kv_end(&t);

@@ -3,7 +3,9 @@
 #ifndef ROOST_MEMBER_COMPARISON_H
 #define ROOST_MEMBER_COMPARISON_H
 
+#include "list_digest.h"
 #include "listed.h"
+#include "store_set.h"
 #include "store_view.h"
 
 /* The most names that a step looks at. */
@@ -17,11 +19,14 @@ struct comparison_events {
 	void (*on_surplus)(void *arg, struct bytes name);
 };
 
-/* Zero-initialise, fill LISTED, and call listed_finish() before the first step. */
+/* Zero-initialise. It then covers all names. */
 struct comparison {
 	struct listed_names listed;
 	size_t row;         /* the next of LISTED */
 	struct buffer from; /* the next name here is not before this */
+	struct buffer end;  /* it covers the names before this one; empty: all */
+	struct list_digest sum;
+	size_t summed; /* mailboxes in SUM */
 };
 
 enum comparison_state {
@@ -30,7 +35,12 @@ enum comparison_state {
 	COMPARISON_FAILED, /* V cannot be read; nothing wrong was reported */
 };
 
-/* Compare the next names. Each is judged by V alone, so mailboxes may come and go between steps. */
+/* Begin again, with the names from FROM to END. Neither borrows from C. */
+void comparison_restart(struct comparison *c, struct bytes from, struct bytes end);
+/* Add the next mailboxes to C->sum, as the directory should have them. V is a view of SET. */
+enum comparison_state comparison_sum(struct comparison *c, struct store_view *v, const struct store_set *set);
+/* Compare the next names with C->listed, which listed_finish() has completed. Each is judged by V alone, so mailboxes
+ * may come and go between steps. */
 enum comparison_state comparison_step(struct comparison *c, struct store_view *v,
                                       const struct comparison_events *events, void *arg);
 /* C is empty afterwards, and can be used again. */

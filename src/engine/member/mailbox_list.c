@@ -1,11 +1,8 @@
 /* mailbox_list.c - this server's mailboxes as the directory has them.
  *
- * Whenever this member serves and the directory has it on record as the master, the two lists are compared in steps and
- * the difference is repaired, ours being the truth about our own server: what the directory lacks is reserved and
- * activated, what it has too much is deleted. When all is answered the directory is told that this was all (XTOLD).
+ * A mailbox is reserved and then activated, and one that is gone is deleted. mailbox_report.c finds the differences.
  * Names that a session is working on are left alone: the session tells the directory itself. So are those that have
- * just moved from or to another server: the directory knows better (moving_trees.h). Names that the owner holds
- * are reported once it has applied the changes that concern them. Until then XTOLD says that the report is partial.
+ * just moved from or to another server: the directory knows better (moving_trees.h).
  *
  * A mailbox that the directory has at another server is contested: a user who was moved while the directory has an old
  * copy, or a server that was given up and has come back. It is never taken over, but asked for again after a pause, as
@@ -21,7 +18,6 @@
 #include "location.h"
 #include "log.h"
 #include "mailbox_list_private.h"
-#include "member_join.h"
 #include "names.h"
 #include "store_view.h"
 
@@ -32,7 +28,7 @@ struct contest {
 	bool is_logged;
 };
 
-/* One mailbox on its way into the directory. */
+/* One mailbox on its way into the directory, or out of it. */
 struct announcement {
 	struct local_member *member;
 	char *name, *acl, *at; /* AT: where the directory has it */
@@ -52,31 +48,6 @@ static void clear_contested(struct mailbox_list *l)
 	l->pause_ms = FIRST_PAUSE_MS;
 }
 
-static void end_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
-{
-	struct local_member *m = arg;
-
-	(void)text;
-	if (outcome != MUPDATE_OUTCOME_OK)
-		m->mailboxes->is_compared = false; /* it begins again with the next connection */
-}
-
-/* All that was to be said is answered. */
-static void end_if_settled(struct local_member *m)
-{
-	const struct bytes args[] = { bytes_of(m->server), BYTES_LIT("partial") };
-	struct mailbox_list *l = m->mailboxes;
-	unsigned level;
-
-	if (!l->owes_end || l->open > 0 || l->is_comparing || m->is_closed)
-		return;
-	l->owes_end = false;
-	level = mupdate_client_level(m->directory);
-	if (level > 1)
-		(void)mupdate_client_send(m->directory, "XTOLD", args,
-		                          l->is_partial && level >= MUPDATE_LEVEL_HOLDS ? 2 : 1, NULL, end_answered, m);
-}
-
 static void end_announcement(struct announcement *a)
 {
 	struct local_member *m = a->member;
@@ -86,7 +57,7 @@ static void end_announcement(struct announcement *a)
 	free(a->at);
 	free(a);
 	m->mailboxes->open--;
-	end_if_settled(m);
+	mailbox_report_continue(m);
 }
 
 static void activated(void *arg, enum mupdate_outcome outcome, struct bytes text)
@@ -232,17 +203,21 @@ void mailbox_list_add(struct local_member *m, const struct mailbox *mailbox)
 
 static void retracted(void *arg, enum mupdate_outcome outcome, struct bytes text)
 {
+	struct announcement *a = arg;
+
 	if (outcome == MUPDATE_OUTCOME_NO)
-		log_event(LOG_WARNING, "driver.mailbox.untold", LOG_STR("mbox", arg), LOG_BYTES("why", text));
-	free(arg);
+		log_event(LOG_WARNING, "driver.mailbox.untold", LOG_STR("mbox", a->name), LOG_BYTES("why", text));
+	end_announcement(a);
 }
 
 void mailbox_list_retract(struct local_member *m, struct bytes name)
 {
-	char *copy = bytes_to_str(name);
+	struct announcement *a = must_alloc(sizeof(*a));
 
-	if (!mupdate_client_send(m->directory, "DELETE", &name, 1, NULL, retracted, copy))
-		free(copy);
+	*a = (struct announcement){ .member = m, .name = bytes_to_str(name) };
+	m->mailboxes->open++;
+	if (!mupdate_client_send(m->directory, "DELETE", &name, 1, NULL, retracted, a))
+		end_announcement(a);
 }
 
 static void tell_as_it_is(struct writer *w, const void *name)
@@ -265,15 +240,6 @@ void mailbox_list_changed(struct writer *w, struct bytes name)
 
 	writer_report(w, tell_as_it_is, text, name.n + 1);
 	free(text);
-}
-
-static void on_listed(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
-{
-	struct local_member *m = arg;
-	struct listed row = { .name = name, .acl = acl, .is_active = is_active };
-
-	row.partition = m->count == 1 ? 0 : store_set_find(&m->o.partitions->set, location_of(location).partition);
-	listed_add(&m->mailboxes->comparison.listed, row);
 }
 
 void member_name_begin(struct local_member *m, struct bytes name)
@@ -328,168 +294,6 @@ bool mailbox_list_announce(struct local_member *m, struct bytes name)
 	return true;
 }
 
-static void on_missing(void *arg, const struct mailbox *mailbox)
-{
-	struct local_member *m = arg;
-
-	if (mailbox_list_is_busy(m, mailbox->name))
-		return;
-	mailbox_list_add(m, mailbox);
-	m->mailboxes->tally.announced++;
-}
-
-static void on_surplus(void *arg, struct bytes name)
-{
-	struct local_member *m = arg;
-
-	if (mailbox_list_is_busy(m, name))
-		return;
-	mailbox_list_retract(m, name);
-	m->mailboxes->tally.removed++;
-}
-
-static void end_comparison(struct local_member *m)
-{
-	struct mailbox_list *l = m->mailboxes;
-
-	l->is_comparing = l->is_stepping = false;
-	(void)pthread_mutex_lock(&l->lock);
-	moving_trees_compared(&l->moving);
-	(void)pthread_mutex_unlock(&l->lock);
-	comparison_fini(&l->comparison);
-	end_if_settled(m);
-}
-
-/* False: that was the last one. */
-static bool compare_some(struct local_member *m)
-{
-	static const struct comparison_events events = { on_missing, on_surplus };
-	struct mailbox_list *l = m->mailboxes;
-	const bool has_holds = m->o.events->has_holds != NULL && m->o.events->has_holds(m->o.arg);
-	struct fault why;
-	struct store_view *v = store_set_view(&m->o.partitions->set, &why);
-	enum comparison_state state = v == NULL ? COMPARISON_FAILED : comparison_step(&l->comparison, v, &events, m);
-
-	l->tally.steps++;
-	l->tally.has_met_holds = l->tally.has_met_holds || has_holds;
-	if (state == COMPARISON_FAILED) {
-		if (v != NULL)
-			(void)fault_set(&why, FAULT_OPERATOR, "the names cannot be read: see the line before");
-		log_event(LOG_ERROR, "driver.compare.failed", LOG_FAULT(&why));
-		/* The directory must not take this for all there is. */
-		mupdate_client_again(m->directory, "the mailboxes here could not be read");
-	} else if (state == COMPARISON_DONE) {
-		log_event(LOG_INFO, "driver.mailboxes.compared", LOG_U64("directory", l->comparison.listed.n),
-		          LOG_U64("announced", l->tally.announced), LOG_U64("removed", l->tally.removed),
-		          LOG_U64("steps", l->tally.steps));
-		l->is_compared = l->owes_end = true;
-		l->is_partial = l->tally.has_met_holds;
-	}
-	store_view_close(&v);
-	return state == COMPARISON_MORE;
-}
-
-static void take_step(struct local_member *m);
-
-static void resume_steps(void *arg)
-{
-	struct local_member *m = arg;
-
-	m->mailboxes->is_step_posted = false;
-	if (m->mailboxes->is_stepping)
-		take_step(m);
-}
-
-/* Whether the next step waits for its names and records. */
-static bool waits_for_records(struct local_member *m)
-{
-	struct mailbox_list *l = m->mailboxes;
-	struct prefetch p = { 0 };
-	struct fault why;
-
-	if (l->load.misses != NULL)
-		return true;
-	if ((p.view = store_set_view(&m->o.partitions->set, &why)) == NULL)
-		return false;
-	prefetch_names_from(&p, buffer_bytes(&l->comparison.from), COMPARISON_STEP + 1);
-	l->load.loaded = resume_steps;
-	l->load.arg = m;
-	return writer_load_start(&l->load, &p);
-}
-
-static void take_step(struct local_member *m)
-{
-	struct mailbox_list *l = m->mailboxes;
-
-	if (m->is_serving && !m->is_closed && waits_for_records(m))
-		return;
-	if (!m->is_serving || m->is_closed || !compare_some(m)) {
-		end_comparison(m);
-	} else if (!l->is_step_posted) {
-		l->is_step_posted = true;
-		loop_post(m->loop, resume_steps, m);
-	}
-}
-
-static void list_ended(void *arg, enum mupdate_outcome outcome, struct bytes text)
-{
-	struct local_member *m = arg;
-	struct mailbox_list *l = m->mailboxes;
-
-	(void)text;
-	if (outcome != MUPDATE_OUTCOME_OK) {
-		end_comparison(m);
-		return;
-	}
-	listed_finish(&l->comparison.listed);
-	l->tally = (struct tally){ 0 };
-	l->is_stepping = true;
-	take_step(m);
-}
-
-void mailbox_list_compare(struct local_member *m)
-{
-	struct mailbox_list *l = m->mailboxes;
-	char *prefix;
-	struct bytes arg;
-
-	if (l->is_stepping) /* what has changed may be among the names that it has passed */
-		end_comparison(m);
-	if (!member_has_joined(m) || !l->is_named || !m->is_serving || l->is_comparing || m->is_closed)
-		return;
-	if (m->o.events->may_report != NULL && !m->o.events->may_report(m->o.arg))
-		return;
-	prefix = must_printf("%s!", m->server);
-	arg = bytes_of(prefix);
-	l->is_comparing = mupdate_client_send(m->directory, "LIST", &arg, 1, on_listed, list_ended, m);
-	l->moving.is_comparing = l->is_comparing;
-	free(prefix);
-}
-
-static void compare_here(void *member)
-{
-	mailbox_list_compare(member);
-}
-
-void member_compare(struct local_member *m)
-{
-	loop_post(m->loop, compare_here, m);
-}
-
-void mailbox_list_named(struct local_member *m, bool is_named)
-{
-	struct mailbox_list *l = m->mailboxes;
-
-	l->is_named = is_named;
-	if (!is_named) {
-		l->is_compared = false;
-		if (l->is_stepping)
-			end_comparison(m);
-	} else if (!l->is_compared && !l->is_comparing) {
-		mailbox_list_compare(m);
-	}
-}
-
 /* Ask for the contested ones again, those that are still here. */
 void mailbox_list_tick(struct local_member *m)
 {
@@ -500,7 +304,8 @@ void mailbox_list_tick(struct local_member *m)
 	struct fault why;
 	void *value;
 
-	if (l->contested.n == 0 || l->open > 0 || !l->is_compared || !m->is_serving || clock_mono_ms() < l->again_ms)
+	if (l->contested.n == 0 || l->open > 0 || !l->report.is_compared || !m->is_serving ||
+	    clock_mono_ms() < l->again_ms)
 		return;
 	l->pause_ms = l->pause_ms * 2 > LAST_PAUSE_MS ? LAST_PAUSE_MS : l->pause_ms * 2;
 	l->again_ms = clock_mono_ms() + l->pause_ms;
@@ -544,7 +349,7 @@ void mailbox_list_free(struct local_member *m)
 {
 	struct mailbox_list *l = m->mailboxes;
 
-	comparison_fini(&l->comparison);
+	mailbox_report_fini(&l->report);
 	clear_contested(l);
 	moving_trees_fini(&l->moving);
 	map_fini(&l->busy_names);

@@ -1,4 +1,4 @@
-/* mailbox_list_private.h - shared by mailbox_list.c and mailbox_list_moves.c. */
+/* mailbox_list_private.h - shared by mailbox_list.c, mailbox_list_moves.c and mailbox_report.c. */
 #ifndef ROOST_MEMBER_MAILBOX_LIST_PRIVATE_H
 #define ROOST_MEMBER_MAILBOX_LIST_PRIVATE_H
 
@@ -12,21 +12,39 @@
 
 /* What a comparison has done so far. */
 struct tally {
+	size_t agreed, rows; /* the directory's records: in ranges with equal digests, and those that it has sent */
 	size_t announced, removed, steps;
 	bool has_met_holds;
 };
 
-struct mailbox_list {
-	bool is_named; /* the directory has this member on record as the master */
+enum report_stage {
+	REPORT_IDLE,
+	REPORT_ASKING,  /* the directory has yet to answer */
+	REPORT_SUMMING, /* the digest of the current range */
+	REPORT_MERGING, /* a page of its rows */
+};
+
+struct mailbox_report {
+	enum report_stage stage;
+	bool is_outdated;            /* while asking: it begins again when the answer has come */
+	bool is_total;               /* the current range is the one that covers the whole server */
+	struct buffer from, end;     /* the names of the current range that are left; END is empty for the last one */
+	struct list_digest expected; /* of that range */
+	struct buffer ranges;        /* those that follow, as the directory has sent them */
 	struct comparison comparison;
 	struct writer_load load; /* for its next step */
 	struct tally tally;
-	bool is_stepping, is_step_posted; /* stepping: comparing, and the directory's list has come */
-	bool is_comparing, is_compared;   /* compared: since the directory knows us as the master */
-	size_t open;                      /* announcements that are not settled */
-	bool owes_end;                    /* XTOLD is to follow them */
-	bool is_partial;                  /* the last comparison left out held names */
-	struct map contested;             /* struct contest by name */
+	bool is_step_posted, is_throttled;
+	bool is_compared; /* since the directory knows us as the master */
+	bool owes_end;    /* XTOLD is to follow the announcements */
+	bool is_partial;  /* the last comparison left out held names */
+};
+
+struct mailbox_list {
+	bool is_named; /* the directory has this member on record as the master */
+	struct mailbox_report report;
+	size_t open;          /* announcements that are not settled */
+	struct map contested; /* struct contest by name */
 	struct moving_trees moving;
 	uint64_t again_ms, pause_ms;
 	uint64_t conflicts; /* logged since the start */
@@ -41,5 +59,9 @@ bool mailbox_list_is_busy(struct local_member *m, struct bytes name);
 void mailbox_list_add(struct local_member *m, const struct mailbox *mailbox);
 /* Delete the record of NAME. */
 void mailbox_list_retract(struct local_member *m, struct bytes name);
+
+/* An announcement is settled. */
+void mailbox_report_continue(struct local_member *m);
+void mailbox_report_fini(struct mailbox_report *r);
 
 #endif

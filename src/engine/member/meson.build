@@ -6,6 +6,7 @@ layer_sources += files(
   'local_member.c',
   'mailbox_list.c',
   'mailbox_list_moves.c',
+  'mailbox_report.c',
   'member_directory.c',
   'member_join.c',
   'member_status.c',

@@ -1,7 +1,9 @@
 layer_sources += files(
   'known_epochs.c',
+  'list_digest.c',
   'location.c',
   'mupdate_line.c',
   'node_line.c',
   'option_words.c',
 )
+layer_deps = [dep_xxhash]

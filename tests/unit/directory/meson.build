@@ -1,3 +1,4 @@
 unit_tests = {
   'directory': ['directory'],
+  'server_index': ['directory'],
 }

@@ -4,6 +4,8 @@ import re
 import select
 import signal
 
+import pytest
+
 from mupdate import Mupdate
 from roost import Murder, Raw, wait_for
 
@@ -42,14 +44,15 @@ def test_a_master_compares_in_steps_and_repairs_all():
     activate(m, [f"m{i:03}" for i in range(600)], "backenda!default")  # ours get another ACL
     m.first.start()
     line = wait_for(lambda: re.findall("driver.mailboxes.compared (.*)\n", m.first.text())[1:], "it has compared again")[0]
-    assert "announced=300 removed=300 steps=3" in line
+    assert "directory=600 announced=300 removed=300" in line
     c = Mupdate(m, "admin")
     wait_for(lambda: re.findall(r'MAILBOX "(m\d+)"', "\n".join(c.cmd('LIST "backenda!"')[0])) == ours, "the directory has ours")
     c.close()
     m.stop()
 
 
-def test_others_are_answered_while_a_list_passes_over_many_records():
+@pytest.mark.parametrize("location, is_indexed", [("backenda", False), ("BackendA!", True)])
+def test_a_list_takes_turns_only_if_it_has_to_pass_over_other_records(location, is_indexed):
     m = Murder()
     wait_for(m.mupdate.start().has_started, "it listens")
     activate(m, [f"m{i}" for i in range(7000)], "elsewhere!default")
@@ -60,10 +63,10 @@ def test_others_are_answered_while_a_list_passes_over_many_records():
             arrivals.register(c.s, select.EPOLLIN)
         m.mupdate.process.send_signal(signal.SIGSTOP)
         os.waitpid(m.mupdate.process.pid, os.WUNTRACED)
-        lister.send('l LIST "backenda!"\r\nn NOOP\r\n')
+        lister.send(f'l LIST "{location}"\r\nn NOOP\r\n')
         other.send("n NOOP\r\n")
         m.mupdate.process.send_signal(signal.SIGCONT)
-        assert arrivals.poll(20)[0][0] == other.s.fileno()
+        assert arrivals.poll(20)[0][0] == (lister if is_indexed else other).s.fileno()
     assert [lister.record() for _ in range(3)] == ['l MAILBOX "z" "backenda!default" ""', 'l OK "list complete"', 'n OK "Noop done"']
     lister.close()
     other.close()

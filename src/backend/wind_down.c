@@ -1,4 +1,4 @@
-/* wind_down.c - a master waits for the commands that were under way at the signal, then hands over.
+/* wind_down.c - a master waits for the commands that were under way at the signal, then hands over and leaves.
  *
  * It serves everybody meanwhile, so one slow client causes no outage. Later commands are not waited for, or a busy
  * master would never be done; frontends repeat them at the next master. */
@@ -80,8 +80,10 @@ enum role_wind wind_down_step(void *backend)
 	struct wind_down *w = &b->wind_down;
 	struct local_member *m = atomic_load(&b->local_member);
 
-	if (member_is_ending(m) || !member_may_serve(m))
+	if (member_is_ending(m))
 		return ROLE_WIND_DONE;
+	if (!member_may_serve(m))
+		w->stage = WIND_LEAVING;
 	if (w->stage == WIND_SERVING && !member_has_successor(m) && config_switch(b->cfg, "drain_at_stop")) {
 		survey_clients(b, dismiss_if_pooled);
 		return ROLE_WIND_DRAIN;
@@ -95,11 +97,7 @@ enum role_wind wind_down_step(void *backend)
 		if (clock_mono_ms() < w->until_ms && has_awaited_commands(b))
 			return ROLE_WIND_WAIT;
 		outbox_stop(b->outbox); /* only a master can note that a job is done */
-		w->stage = WIND_HANDING_OVER;
-		w->until_ms = clock_mono_ms() + MEMBER_HAND_OVER_MS;
+		w->stage = WIND_LEAVING;
 	}
-	if (!member_has_successor(m) || clock_mono_ms() >= w->until_ms)
-		return ROLE_WIND_DONE;
-	member_hand_over(m);
-	return ROLE_WIND_WAIT;
+	return member_leave(m) ? ROLE_WIND_DONE : ROLE_WIND_WAIT;
 }

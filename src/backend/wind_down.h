@@ -6,8 +6,8 @@
 
 /* Zeroed at first. The main thread's, but for the counts. */
 struct wind_down {
-	enum { WIND_SERVING, WIND_FINISHING, WIND_HANDING_OVER } stage;
-	uint64_t until_ms;         /* the latest end of the stage */
+	enum { WIND_SERVING, WIND_FINISHING, WIND_LEAVING } stage;
+	uint64_t until_ms;         /* the latest end of WIND_FINISHING */
 	atomic_size_t shards_left; /* that have yet to look at their clients */
 	atomic_size_t awaited;     /* commands that they have found */
 };

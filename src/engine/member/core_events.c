@@ -152,6 +152,8 @@ void core_publish_role(struct writer *w)
 	                        replica_is_connected(w->core, (size_t)replica_master(w->core))));
 	atomic_store(&w->is_used, replica_committed(w->core) > 0);
 	atomic_store(&w->has_successor, serves && writer_sees_successor(w));
+	atomic_store(&w->successors, replica_successors(w->core));
+	atomic_store(&w->follows_begun_term, replica_follows_begun_term(w->core));
 	if (serves == w->is_serving)
 		return;
 	w->is_serving = serves;

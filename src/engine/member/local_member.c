@@ -155,33 +155,18 @@ static void close_member(struct local_member *m)
 	count_closed(m);
 }
 
-/* A stopping master first hands over, so that nobody has to wait for its lease to end. False: that is done, or cannot
- * be. */
-static bool try_hand_over(struct local_member *m)
+static void leave_on_loop(void *arg)
 {
-	const struct writer *w = m->writers[0];
+	struct local_member *m = arg;
 
-	if (m->stop_ms == 0)
-		m->stop_ms = clock_mono_ms();
-	if (replica_role(w->core) != REPLICA_MASTER || clock_mono_ms() >= m->stop_ms + MEMBER_HAND_OVER_MS)
-		return false;
-	for (size_t i = 0; i < w->count; i++) {
-		if (i != w->self && (replica_in_sync(w->core) >> i & 1) != 0 && w->peers[i].link != NULL) {
-			member_term_hand_over(m, i);
-			return true;
-		}
-	}
-	return false;
+	if (!atomic_load(&m->has_left))
+		atomic_store(&m->has_left, !member_leave_step(m));
 }
 
-static void hand_over_on_loop(void *arg)
+bool member_leave(struct local_member *m)
 {
-	(void)try_hand_over(arg);
-}
-
-void member_hand_over(struct local_member *m)
-{
-	loop_post(m->loop, hand_over_on_loop, m);
+	loop_post(m->loop, leave_on_loop, m);
+	return atomic_load(&m->has_left);
 }
 
 bool member_is_ending(const struct local_member *m)
@@ -191,7 +176,8 @@ bool member_is_ending(const struct local_member *m)
 
 static void stop_tick(struct local_member *m)
 {
-	if (!try_hand_over(m))
+	leave_on_loop(m);
+	if (atomic_load(&m->has_left))
 		close_member(m);
 }
 

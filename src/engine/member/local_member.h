@@ -80,13 +80,12 @@ struct member_options {
 struct local_member *member_start(const struct member_options *options, struct fault *why);
 /* False with WHY: member_start() would refuse the sync_ keys of C. */
 bool member_check_config(const struct config *c, struct fault *why);
-/* Hand the term over to an in-sync member if there is one (at most 2 s), answer what waits with NOT_MASTER, close the
- * connections, end the threads and free. Not on a loop that requests were submitted from, unless it goes on running.
- * Sets *M to NULL; NULL is allowed. */
+/* Finish member_leave(), answer what waits with NOT_MASTER, close the connections, end the threads and free. Not on a
+ * loop that requests were submitted from, unless it goes on running. Sets *M to NULL; NULL is allowed. */
 void member_stop(struct local_member **m);
-/* Try that hand-over ahead of member_stop(), without waiting. Its time counts from the first call. Any thread. */
-#define MEMBER_HAND_OVER_MS 2000
-void member_hand_over(struct local_member *m);
+/* Hand the term over, and leave the in-sync set, without waiting. Repeat the call until it returns true, which is at
+ * most 4 s after the first one. Any thread. */
+bool member_leave(struct local_member *m);
 /* Whether the member is being stopped, or has had the process end since a disk failed. Any thread. */
 bool member_is_ending(const struct local_member *m);
 

@@ -6,6 +6,7 @@
 #include "ballot.h"
 #include "conversion.h"
 #include "last_failover.h"
+#include "member_leave.h"
 #include "writer.h"
 
 struct local_member {
@@ -27,9 +28,10 @@ struct local_member {
 	bool is_serving;                    /* all writers do, as sessions were told last */
 	size_t serving_count, closed_count; /* of writers */
 	bool is_stopping, is_closed;
-	uint64_t stop_ms;
+	struct departure departure;
 
 	/* For other threads. */
+	atomic_bool has_left;                /* member_leave() */
 	atomic_bool is_ending;               /* the process */
 	atomic_uint_fast64_t paced_until_ns; /* copy_rate.c: it is used up until then */
 	pthread_mutex_t lock;

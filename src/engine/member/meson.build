@@ -9,6 +9,7 @@ layer_sources += files(
   'mailbox_report.c',
   'member_directory.c',
   'member_join.c',
+  'member_leave.c',
   'member_status.c',
   'member_term.c',
   'moving_trees.c',

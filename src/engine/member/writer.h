@@ -60,8 +60,10 @@ struct writer {
 	atomic_bool is_whole_alone;     /* it would act if an operator made it the master */
 	atomic_bool has_started;        /* the values here describe the partition */
 	atomic_bool is_ready, has_successor;
-	atomic_bool is_used;        /* the partition has committed entries */
-	struct journal_claim claim; /* under the member's lock */
+	_Atomic member_set_t successors; /* replica_successors() */
+	atomic_bool follows_begun_term;  /* replica_follows_begun_term() */
+	atomic_bool is_used;             /* the partition has committed entries */
+	struct journal_claim claim;      /* under the member's lock */
 	struct status *status;
 };
 

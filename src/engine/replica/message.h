@@ -40,6 +40,9 @@ enum message_type {
 	MESSAGE_CONVERSION, /* follower, then master: whose turn it is to convert (conversion.c), in COMMITTED */
 };
 
+/* COMMITTED of an ACK whose sender is stopping. Earlier releases send 0, and ignore the field. */
+#define MESSAGE_ACK_LEAVES 1
+
 /* LSNs in a WANTED_BATCH. */
 #define MESSAGE_BATCH_MAX 1024
 

@@ -98,6 +98,16 @@ void replica_on_saved(struct replica *r, uint64_t lsn)
 	r->heard_committed = r->heard_replicated = 0;
 }
 
+void replica_on_leave(struct replica *r)
+{
+	const struct peer_message ack = {
+		.type = MESSAGE_ACK, .epoch = r->epoch, .lsn = r->durable, .committed = MESSAGE_ACK_LEAVES
+	};
+
+	if (replica_follows_begun_term(r) && !r->ask.is_open)
+		replica_send(r, (size_t)r->master, &ack);
+}
+
 void replica_on_promote(struct replica *r, size_t peer)
 {
 	if (r->role != REPLICA_MASTER || peer == r->o.self || r->hand_over_to >= 0)

@@ -23,6 +23,7 @@ void replica_on_peer_up(struct replica *r, size_t peer)
 
 	p->is_connected = true;
 	p->incarnation = 0;
+	p->is_leaving = false;
 	p->is_welcomed = false;
 	if ((int)peer == r->master)
 		r->has_missed = false;
@@ -255,6 +256,8 @@ static void on_ack(struct replica *r, size_t peer, const struct peer_message *m)
 		disconnect(r, peer); /* of what was never made */
 		return;
 	}
+	if (m->type == MESSAGE_ACK && m->committed == MESSAGE_ACK_LEAVES)
+		p->is_leaving = true;
 	if (m->lsn > p->acked) {
 		p->acked = m->lsn;
 		p->progress_ms = r->now_ms;

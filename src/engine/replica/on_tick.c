@@ -46,7 +46,7 @@ static int find_lost(const struct replica *r)
 
 		if (i == r->o.self || (r->in_sync & MEMBER_BIT(i)) == 0)
 			continue;
-		if ((r->o.remote & MEMBER_BIT(i)) != 0)
+		if ((r->o.remote & MEMBER_BIT(i)) != 0 || p->is_leaving)
 			return (int)i;
 		if (!p->is_welcomed && r->now_ms >= p->lost_ms + r->o.lease_ms / 4 && p->lease_until != 0)
 			return (int)i;
@@ -71,7 +71,8 @@ static int find_ready(const struct replica *r, uint64_t lsn)
 		const struct replica_peer *p = &r->peers[i];
 
 		if (i != r->o.self && ((r->in_sync | r->o.remote) & MEMBER_BIT(i)) == 0 && p->is_welcomed &&
-		    p->acked >= lsn && r->now_ms + r->o.lease_ms / 2 < p->lease_until && !is_stalled(r, p))
+		    !p->is_leaving && p->acked >= lsn && r->now_ms + r->o.lease_ms / 2 < p->lease_until &&
+		    !is_stalled(r, p))
 			return (int)i;
 	}
 	return -1;
@@ -167,7 +168,7 @@ static void follower_due(struct replica *r)
 
 	if ((r->in_sync & MEMBER_BIT(r->o.self)) == 0 || r->is_failed || r->ask.is_open || !replica_is_whole(r))
 		return;
-	if (yields_term(r))
+	if (r->is_stopping || yields_term(r))
 		return;
 	if (!is_own_term && (r->o.remote & MEMBER_BIT(r->o.self)) != 0)
 		return;

@@ -243,6 +243,12 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	case EVENT_PROMOTE:
 		replica_on_promote(r, ev->peer);
 		break;
+	case EVENT_STOPPING:
+		r->is_stopping = true;
+		break;
+	case EVENT_LEAVE:
+		replica_on_leave(r);
+		break;
 	case EVENT_PACKS_IN_DOUBT:
 	case EVENT_PACKS_COMPLETE:
 		r->may_lack_packs = ev->type == EVENT_PACKS_IN_DOUBT;
@@ -310,6 +316,29 @@ uint64_t replica_replicated(const struct replica *r)
 bool replica_may_act(const struct replica *r, uint64_t now_ms)
 {
 	return r->role == REPLICA_MASTER && r->is_opened && !r->is_failed && now_ms < replica_act_until(r);
+}
+
+member_set_t replica_successors(const struct replica *r)
+{
+	member_set_t set = 0;
+
+	for (size_t i = 0; i < r->o.count; i++)
+		set |= r->peers[i].is_welcomed && !r->peers[i].is_leaving ? MEMBER_BIT(i) : 0;
+	return set & r->in_sync & ~r->o.remote;
+}
+
+member_set_t replica_leaving(const struct replica *r)
+{
+	member_set_t set = 0;
+
+	for (size_t i = 0; i < r->o.count; i++)
+		set |= r->peers[i].is_leaving ? MEMBER_BIT(i) : 0;
+	return set;
+}
+
+bool replica_follows_begun_term(const struct replica *r)
+{
+	return r->role == REPLICA_FOLLOWER && r->is_welcome && history_epoch(&r->history, r->committed) >= r->epoch;
 }
 
 uint64_t replica_acked(const struct replica *r, size_t peer)

@@ -83,6 +83,8 @@ enum replica_event_type {
 	EVENT_SAVED,          /* SAVE is done: LSN is the last entry, durable and applied */
 	EVENT_COPIED, /* TAKE is done: what the journal holds now (START); there is no connection with the master now */
 	EVENT_PROMOTE,        /* master: hand over to PEER */
+	EVENT_STOPPING,       /* the process is about to end, so it requests no term any more */
+	EVENT_LEAVE,          /* follower: ask the master for a set without this member. May be repeated */
 	EVENT_PACKS_IN_DOUBT, /* packs are missing, or may be: other in-sync members get time to take the term first */
 	EVENT_PACKS_COMPLETE,
 };
@@ -188,6 +190,11 @@ bool replica_is_able(const struct replica *r);
 bool replica_is_whole_alone(const struct replica *r);
 /* Until when that holds without further news; 0: not now; UINT64_MAX: alone in the set. */
 uint64_t replica_act_until(const struct replica *r);
+/* A master: the members that it could hand over to now, and those that have asked to leave. */
+member_set_t replica_successors(const struct replica *r);
+member_set_t replica_leaving(const struct replica *r);
+/* A follower: whether it receives its master's entries, and knows that the master has committed in this term. */
+bool replica_follows_begun_term(const struct replica *r);
 /* Durable on PEER as far as known (self: here). */
 uint64_t replica_acked(const struct replica *r, size_t peer);
 /* A follower: whether it has entries that may have been acknowledged and that its master lacks. It is not in sync until

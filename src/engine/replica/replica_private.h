@@ -8,6 +8,7 @@ struct replica_peer {
 	bool is_connected;
 	uint64_t incarnation; /* of the process that is connected; 0: nobody would tell of its end */
 	bool is_welcomed;     /* master: its journal is a prefix of ours, entries are streamed */
+	bool is_leaving;      /* master: it is stopping, and has asked for a set without it */
 	uint64_t acked;       /* master: durable there */
 	uint64_t lease_until; /* master: lease_ms after the send time of the last beacon it acknowledged; 0: none */
 	uint64_t progress_ms; /* master: when it last had all, or acknowledged more */
@@ -45,6 +46,7 @@ struct replica {
 	uint64_t last, durable, applied, committed;
 	uint64_t first_complete_lsn; /* of the copy that the journal began as: whole once this is durable */
 	bool is_failed;
+	bool is_stopping;
 	bool may_lack_packs;
 
 	bool is_directory_up;
@@ -130,6 +132,7 @@ void replica_on_failed(struct replica *r);
 void replica_on_applied(struct replica *r, uint64_t lsn);
 void replica_on_saved(struct replica *r, uint64_t lsn);
 void replica_on_copied(struct replica *r, const struct replica_event *ev);
+void replica_on_leave(struct replica *r);
 void replica_on_promote(struct replica *r, size_t peer);
 
 #endif

@@ -4,7 +4,8 @@ import contextlib
 import pytest
 
 from partitioned import Server, said
-from roost import PASSWORD, Raw, terminate, wait_for
+from relay import Relay
+from roost import PASSWORD, Raw, status, terminate, wait_for
 
 LONG = {"drain_at_stop": "yes", "drain_commands_ms": 600000}
 
@@ -59,6 +60,38 @@ def test_a_master_finishes_commands_then_hands_over(pair, connect):
     assert through.cmd("NOOP")[1].startswith("OK")
     assert "* SEARCH 2 3" in through.cmd("SEARCH SUBJECT late")[0]
     front.kill()
+
+
+def test_nobody_waits_for_a_member_that_has_stopped():
+    """Without its request to leave, the others would accept no mail for a quarter of a lease, or for a whole one."""
+    s = Server(3, partitions=("two",), lease_ms=60000).begin()
+    first, *replicas = s.all_in_sync()
+    with s.load():
+        assert first.stop() == 0
+        wait_for(lambda: first.name not in status(s.master())["in_sync"], "the master has left the set", 10)
+        last = s.master()
+        assert next(d for d in replicas if d is not last).stop() == 0
+        wait_for(lambda: status(last)["in_sync"] == last.name, "the replica has left the set", 10)
+    s.check()
+    s.stop()
+
+
+def test_a_master_waits_for_a_replica_that_reconnects():
+    s = Server(partitions=(), lease_ms=60000)
+    master, replica = s.members.values()
+    line = Relay(int(master.values["sync_listen"].split(":")[1]))
+    replica.values["sync_peers"] = replica.values["sync_peers"].replace(master.values["sync_listen"], f"127.0.0.1:{line.port}")
+    s.start_pair()
+    port = line.target
+    line.move(None)
+    wait_for(lambda: not status(master)["peers"][replica.name]["connected"], "the connection is lost")
+    terminate(master)
+    wait_for(lambda: "driver.successor.awaited" in said(master), "it waits")
+    line.move(port)
+    ends(master)
+    assert wait_for(lambda: status(replica).get("last_failover"), "the replica has the term")["why"] == "handed_over"
+    s.stop()
+    line.close()
 
 
 def test_a_lone_master_drains_until_a_partner_is_back(pair, connect):

@@ -387,13 +387,14 @@ int directory_master(void)
 
 bool directory_in_sync(int member)
 {
-	return term_has_member(bytes_of(server->in_sync), bytes_of(node_names[member]));
+	return term_has_member(bytes_of(server->in_sync), bytes_of(node_names[member])) &&
+	       (member != w.remote || member == directory_master());
 }
 
 bool directory_all_in_sync(void)
 {
 	for (int i = 0; i < (int)w.count; i++) {
-		if (!directory_in_sync(i))
+		if (!directory_in_sync(i) && i != w.remote)
 			return false;
 	}
 	return true;

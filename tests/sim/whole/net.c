@@ -112,6 +112,8 @@ void loop_join(struct loop **l)
 			next = t->next;
 			if (t->due == NEVER)
 				continue;
+			if (t->repeat == 0)
+				t->due = NEVER;
 			t->fn(t->arg);
 			break;
 		}

@@ -139,6 +139,8 @@ static struct config *make_config(const struct whole_member *m)
 	for (size_t i = 0; i < w.count; i++)
 		buffer_addf(&text, " %s=%s:1", node_names[i], node_names[i]);
 	buffer_addf(&text, "\n%s", w.packs_early ? "erase_within: 1\n" : "");
+	if (w.remote >= 0)
+		buffer_addf(&text, "sync_remote: %s\n", node_names[w.remote]);
 	c = config_parse(buffer_bytes(&text), "sim.conf", &why);
 	if (c == NULL) {
 		(void)fprintf(stderr, "%s\n", why.what);
@@ -513,6 +515,7 @@ static void init(uint64_t seed, enum lie lie, FILE *trace)
 		            .is_far = seed % 3 == 0,
 		            .is_async = is_async };
 	w.count = 2 + chance(3) / 2;
+	w.remote = seed % 7 == 0 ? (int)w.count - 1 : -1;
 	directory_init();
 	for (size_t i = 0; i < WRITERS; i++)
 		w.writers[i].next_at = chance(200 * MS);

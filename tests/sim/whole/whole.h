@@ -161,6 +161,7 @@ struct world {
 	enum lie lie;
 	bool packs_early; /* each second, mail is packed and removed mail is erased */
 	bool is_far;      /* the members are at different sites, so turns are pipelined */
+	int remote;       /* the member in sync_remote; -1: none */
 	bool is_async;
 	size_t count;
 	struct whole_member members[MEMBERS_MAX];
@@ -252,6 +253,7 @@ void directory_client_close(struct whole_member *m);
 void directory_down(uint64_t until);
 void directory_promote(int to);
 int directory_master(void);
+/* Whether MEMBER is the master, or may take over. */
 bool directory_in_sync(int member);
 bool directory_all_in_sync(void);
 

@@ -1,4 +1,4 @@
-/* pipeline.c - see pipeline.h. */
+/* pipeline.c - a ring of the turns that await their commit, and an estimate of the delay of the replicas. */
 #include "pipeline.h"
 
 #include <assert.h>

@@ -97,12 +97,10 @@ static const char *force_refusal(const struct dir_session *s, struct server *ser
 		return "no such server";
 	if (!dir_may_promote(s, server))
 		return "only an administrator or the server's own account may do that";
-	if (!server_awaits_members(server))
-		return "the server is not waiting for its members, so there is nothing to override: leave out --yes";
+	if (!server_awaits_members(server) && !server_has_lost_in_sync_set(server))
+		return "a member that has all mail is connected, so there is nothing to override: leave out --yes";
 	if (m == NULL || m->node.session == 0)
 		return "that member is not connected";
-	if (member_is_remote(m))
-		return "that member is remote (sync_remote)";
 	if ((m->claim_epoch == 0 || bytes_equal_str(journal_epoch(m), "0")) &&
 	    option_words_find(bytes_of(m->node.options), "replaces").n == 0)
 		return "that member is empty: restore a backup on it, or run \"roost replace --yes\" there";

@@ -238,7 +238,7 @@ const struct config_key config_keys[] = {
 	{ "sync_peers", "B", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "All members of the server, MEMBER=HOST:PORT of their sync_listen; the same on all members" },
 	{ "sync_remote", "B", CONFIG_WORDS, NULL, 0, 0, NULL,
-	  "Members that only follow: no write waits for them, and they never become master; the same on all members" },
+	  "Members that only follow: no write waits for them, and only roost promote makes one the master; the same on all members" },
 	{ "sync_mode", "B", CONFIG_CHOICE, "sync", 0, 0, "sync async",
 	  "When a write is acknowledged: sync waits for every in-sync member, async for the master's own disk only; the same on all members" },
 	{ "lease_ms", "B", CONFIG_NUMBER, "1000", 100, MS_MAX, NULL,

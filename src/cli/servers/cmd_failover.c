@@ -121,14 +121,15 @@ const struct cli_command roost_promote = {
 	.name = "promote",
 	.summary = "Make a specific member the master",
 	.operands = "SERVER MEMBER",
-	.description = "The master of SERVER hands over to MEMBER, which must be in sync. The command returns when "
-	               "MEMBER is serving. No mail is rejected or lost.",
+	.description = "The master of SERVER hands over to MEMBER, which must be in sync or remote. The command "
+	               "returns when MEMBER is serving. No mail is rejected or lost.",
 	.example = "roost promote backenda backenda1",
 	.manual = "cluster.md",
 	.options = OPTIONS(
 		{ .name = "--yes",
 		  .help = "Force the promotion on a server that is waiting for all its members because the "
-		          "directory may be out of date. Mail that only a missing member has is unavailable until "
+		          "directory may be out of date, or whose in-sync members are all down. Make sure that they "
+		          "are not serving. Mail that only a missing member has is unavailable until "
 		          "that member returns and salvages it. A member that is empty, or whose snapshot or "
 		          "restore is unfinished, is still rejected." },
 		OPTION_CLUSTER),

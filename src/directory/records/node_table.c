@@ -218,6 +218,19 @@ bool server_awaits_members(const struct server *s)
 	return s->held_epoch != 0 && !s->is_foreign;
 }
 
+bool server_has_lost_in_sync_set(const struct server *s)
+{
+	LIST_EACH(at, &s->members)
+	{
+		const struct member *m = LIST_OBJECT(at, struct member, in_server);
+
+		if (m->node.session != 0 && term_has_member(bytes_of(s->in_sync), bytes_of(m->node.name)) &&
+		    (!member_is_remote(m) || strcmp(m->node.name, s->master) == 0))
+			return false;
+	}
+	return s->epoch > 0 && !s->is_foreign;
+}
+
 bool server_has_all_members(const struct server *s)
 {
 	struct term_claim claims[SERVER_MEMBERS_MAX];

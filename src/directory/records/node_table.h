@@ -81,6 +81,8 @@ size_t server_claims(const struct server *s, struct term_claim claims_r[SERVER_M
 bool server_awaits_members(const struct server *s);
 /* Whether as many members are connected as they report to have. */
 bool server_has_all_members(const struct server *s);
+/* Whether neither the master nor a member that could take over is connected. */
+bool server_has_lost_in_sync_set(const struct server *s);
 
 /* Whether M only follows, and is never in sync. */
 bool member_is_remote(const struct member *m);

@@ -244,6 +244,8 @@ bool dir_may_promote(const struct dir_session *s, const struct server *server)
 
 static const char *promote_refusal(struct dir_session *s, struct server *server, struct bytes member)
 {
+	const struct member *m = server == NULL ? NULL : server_member(server, member, false);
+
 	if (server == NULL || (server->epoch == 0 && !server_awaits_members(server)))
 		return "no such server";
 	if (!dir_may_promote(s, server))
@@ -252,6 +254,10 @@ static const char *promote_refusal(struct dir_session *s, struct server *server,
 		return "the directory may be out of date, so the server waits for all its members: start them, or override that with \"roost promote SERVER MEMBER --yes\"";
 	if (server->is_foreign)
 		return member.n == 0 || server_member(server, member, false) != NULL ? NULL : "it has no such member";
+	if (member.n > 0 && server_has_lost_in_sync_set(server))
+		return "no member that has all mail is connected: start one, or override that with \"roost promote SERVER MEMBER --yes\"";
+	if (m != NULL && member_is_remote(m))
+		return m->node.session != 0 ? NULL : "that member is not connected";
 	if (member.n > 0 && !term_has_member(bytes_of(server->in_sync), member))
 		return "that member is not in the in-sync set; wait until it has caught up";
 	return NULL;

@@ -60,17 +60,19 @@ static bool awaits_members(const struct health *h, const struct health_server *s
 
 static void judge_waiting(struct health *h, struct health_server *s)
 {
-	const char *missing = "", *candidate = s->serving != NULL ? s->serving->name : NULL;
+	const char *missing = "", *candidate = s->serving != NULL ? s->serving->name : NULL, *remote = NULL;
 	size_t joined = 0;
 
 	HEALTH_EACH (m, s->members, s->count) {
 		if (m->is_remote)
-			continue;
-		if (!m->is_joined)
+			remote = m->is_joined ? m->name : remote;
+		else if (!m->is_joined)
 			missing = health_join(h, missing, m->name);
 		else if (s->serving == NULL)
 			candidate = joined++ == 0 ? m->name : NULL;
 	}
+	if (candidate == NULL && joined == 0)
+		candidate = remote;
 	health_blame_server(
 		h, s, s->serving == NULL ? HEALTH_CRITICAL : HEALTH_WARNING, "members_awaited",
 		health_say(h, "%s waits for %s before it gets a new master, because the directory may be out of date",

@@ -1,5 +1,5 @@
 sim = executable('sim', 'sim.c', 'sim_arbiter.c', 'sim_bugs.c', 'sim_check.c', 'sim_client.c', 'sim_disk.c', 'sim_faults.c',
-  'sim_link.c', 'sim_machines.c', 'sim_member.c', 'sim_turn.c', 'sim_world.c',
+  'sim_link.c', 'sim_machines.c', 'sim_member.c', 'sim_move.c', 'sim_roll_call.c', 'sim_turn.c', 'sim_world.c',
   include_directories: [layer_visible_dirs_of['base'], layer_visible_dirs_of['replica'], layer_visible_dirs_of['directory'], include_directories('.')],
   dependencies: [layer_dep_of['replica'], layer_dep_of['directory'], dep_threads])
 # Not among what runs by default (tests/meson.build); make simulate names it.

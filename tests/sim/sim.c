@@ -113,6 +113,7 @@ static void advance(struct sim *s, uint64_t limit)
 		deliver(s);
 	}
 	client_run(s);
+	move_run_arbiter(s);
 	check_all(s);
 }
 
@@ -137,12 +138,51 @@ static void trace_state(struct sim *s)
 	}
 }
 
+/* Whether each member has its own disk and is known to the others, and no hand-over was left half done. */
+static bool may_resume(const struct sim *s)
+{
+	struct sim_config newest = { 0 };
+
+	for (size_t i = 0; i < s->count; i++) {
+		const struct member *m = &s->members[i];
+		const struct sim_config known = member_newest_config(m);
+		bool is_known = false;
+
+		for (size_t k = 0; k < s->count; k++)
+			is_known = is_known || s->members[k].disk.peers[i].id != 0;
+		if (!is_known || m->other.is_there || m->was_refused || !roll_call_may_begin(m))
+			return false;
+		newest = known.epoch > newest.epoch ? known : newest;
+	}
+	return newest.epoch != 0 && member_newest_config(&s->members[newest.master]).master == newest.master;
+}
+
+/* The members are healthy, and must accept writes while the arbiter stays down. */
+static void recover_without_arbiter(struct sim *s)
+{
+	uint64_t until = s->now + ACCEPT_BEACONS * BEACON, acked_then = s->acked_count;
+
+	sim_arbiter_down(s, NEVER);
+	s->arbiter_up_at = NEVER;
+	while (s->problem[0] == '\0' && s->acked_count < acked_then + 2 * SIM_CLIENTS && s->now < until)
+		advance(s, until);
+	if (s->now >= until && may_resume(s)) {
+		trace_state(s);
+		sim_problem(s, "all members are present, and no write is accepted without the arbiter");
+	}
+}
+
 /* The faults have ended: it goes on until writes have been accepted again and everybody is the same. */
 static void recover(struct sim *s, struct result *r)
 {
-	uint64_t healed_at = s->now, acked_then = s->acked_count, look_at = s->now + SECOND;
+	uint64_t healed_at, acked_then, look_at;
 
 	faults_heal(s);
+	if (s->has_outages)
+		recover_without_arbiter(s);
+	healed_at = s->arbiter_up_at = s->now;
+	acked_then = s->acked_count;
+	look_at = s->now + SECOND;
 	while (s->problem[0] == '\0') {
 		advance(s, NEVER);
 		/* What a process that has gone said last may have come since, and another disk is the newest then. */
@@ -332,7 +372,7 @@ static int find_bugs(void)
 {
 	/* The search for a rare bug begins near a seed that shows it, and wraps around. */
 	static const uint64_t hints[BUG_COUNT] = {
-		[BUG_BEACON_AFTER_ASK] = 3800, [BUG_ASK_UNREAD] = 5940, [BUG_NO_TERM_IDS] = 770
+		[BUG_BEACON_AFTER_ASK] = 3800, [BUG_ASK_UNREAD] = 9640, [BUG_NO_TERM_IDS] = 1220
 	};
 	int missed = 0;
 

@@ -22,6 +22,7 @@
 
 #include "ahead.h"
 #include "replica.h"
+#include "roll_call.h"
 
 #define SIM_MEMBERS_MAX 3
 #define SIM_CLIENTS 3
@@ -38,6 +39,7 @@
 #define LEASE_MS 200
 #define SIM_COPIES 6
 #define SIM_TOKENS 32
+#define RUN_TEXT 1024
 #define MS 1000ull
 #define SECOND 1000000ull
 #define NEVER UINT64_MAX
@@ -69,6 +71,9 @@ enum sim_bug {
 	BUG_ENDED_CLOSED,
 	BUG_COMMIT_LATER_TURNS,
 	BUG_REPEAT_EARLY,
+	BUG_ANY_CALLER, /* these three need long outages of the arbiter */
+	BUG_FREEZE_IN_MEMORY,
+	BUG_MASTER_BY_HEARSAY,
 	BUG_TRUST_EXPORT, /* these two need a directory that is replaced */
 	BUG_NO_TERM_IDS,
 	BUG_SAVE_NOTHING, /* asynchronous mode; so are these */
@@ -82,12 +87,12 @@ const char *sim_bug_name(enum sim_bug bug);
 struct sim_entry {
 	uint64_t epoch;
 	uint64_t term_id;   /* of its term */
-	uint64_t op;        /* the client's operation; 0: an epoch entry */
+	uint64_t op;        /* the client's operation; 0: an epoch entry, or a mark */
 	uint64_t committed; /* known when it was made */
 	uint32_t size;      /* bytes in the file */
 	uint64_t number; /* the highest that was given up to here, as a mailbox's UIDs and modseqs: each operation has
 	                    the next */
-	int8_t master;   /* of an epoch entry */
+	int8_t master;   /* of an epoch entry; otherwise -1 */
 	bool is_torn;    /* its bytes are not what was written; only by BUG_TORN_TAKEN */
 	member_set_t in_sync;
 };
@@ -112,6 +117,10 @@ struct sim_disk {
 	int owner;                                   /* whose it is; with ID 0 nobody's */
 	struct sim_run run;                          /* of the next process to join */
 	struct sim_run joined;                       /* the last one that has */
+	struct sim_run peers[SIM_MEMBERS_MAX];       /* the other members, as they were seen last */
+	uint64_t renewed_in;                         /* the epoch in which it turned out to be an old copy */
+	uint64_t move_version;                       /* sim_move.c */
+	bool is_frozen;
 };
 
 enum packet_kind {
@@ -123,10 +132,14 @@ enum packet_kind {
 	PACKET_CLOSED,
 	PACKET_WITNESSED, /* a master's, to a follower */
 	PACKET_ENDED,     /* of a process that has ended, from its witness */
-	PACKET_JOIN,      /* to the arbiter */
+	PACKET_IDENTITY,
+	PACKET_CALL, /* a roll call, and its answer */
+	PACKET_CALLED,
+	PACKET_JOIN, /* to the arbiter */
 	PACKET_ASK,
 	PACKET_CONFIG, /* from the arbiter */
 	PACKET_JOINED,
+	PACKET_REFUSED,
 	PACKET_RENEW, /* an older copy may join, under another id */
 	PACKET_ANSWER,
 	PACKET_PROMOTE,
@@ -153,6 +166,11 @@ struct packet {
 	member_set_t in_sync;
 	bool is_granted;
 	bool is_serving; /* of a JOIN */
+	bool has_joined; /* of a roll call */
+	enum roll_answer answer;
+	uint64_t process;      /* that it is sent to */
+	uint64_t move_version; /* of a CONFIG */
+	bool is_frozen;
 	uint64_t op;
 	enum sim_result result;
 	size_t client;
@@ -164,6 +182,7 @@ struct sim_link {
 	uint64_t traffic_at;
 	bool is_streaming;
 	bool has_told; /* which process this is */
+	bool has_identified;
 	uint64_t next; /* to be sent */
 };
 
@@ -210,7 +229,7 @@ struct member {
 	struct replica_event queue[128];
 	size_t queue_count;
 	struct ahead ahead;
-	bool is_stepping, is_gate_open, wants_epoch, epoch_skips, is_turn_open;
+	bool is_stepping, is_gate_open, wants_epoch, wants_mark, epoch_skips, is_turn_open;
 	uint64_t turn_first, turn_last;
 	member_set_t epoch_in_sync;
 	struct sim_request waiting[SIM_REQUESTS_MAX], in_turn[SIM_REQUESTS_MAX];
@@ -227,7 +246,14 @@ struct member {
 	bool is_joined;
 	struct sim_config received; /* the newest from the arbiter */
 	unsigned asked;             /* questions without answer on this connection */
+	uint64_t asked_at;
 	uint64_t join_at, join_pause, next_tick;
+
+	/* Without the arbiter. */
+	uint64_t process; /* counts the starts */
+	uint64_t unjoined_at, call_at;
+	bool was_refused;
+	enum roll_answer answers[SIM_MEMBERS_MAX];
 };
 
 /* A client of the server, as the LMTP frontend is: one operation at a time, sent again under its id to whoever is
@@ -259,6 +285,7 @@ enum sim_fault_kind {
 	SIM_DISKS,
 	SIM_OLD_EXPORT, /* the directory is replaced by an import */
 	SIM_OLD_COPY,   /* or by a copy of its files, which it cannot notice before a member joins */
+	SIM_ISOLATE,    /* what a member sends to the arbiter arrives late, and it hears nothing meanwhile */
 	SIM_KINDS,
 };
 
@@ -268,6 +295,8 @@ struct sim_fault {
 	int a, b;
 	bool is_left_out;
 };
+
+enum move_state { MOVE_NONE, MOVE_FROZEN, MOVE_COMMITTED };
 
 struct sim {
 	uint64_t seed, random, now, conns;
@@ -295,14 +324,25 @@ struct sim {
 	struct sim_config copies[SIM_COPIES]; /* earlier records, in a ring by GRANTS */
 	bool is_replaced;                     /* while it is down */
 	uint64_t first_conn;                  /* earlier connections were with the directory that has been replaced */
-	bool is_careless;     /* the operator puts copies back, and overrides the wait for all members */
-	bool may_have_forked; /* that has happened */
+	bool is_careless;      /* the operator puts copies back, and overrides the wait for all members */
+	bool may_have_forked;  /* that has happened */
+	bool is_term_unstored; /* the newest commit was made in an epoch that no journal has */
 	uint64_t term_ids;
 	struct sim_run noted[SIM_MEMBERS_MAX]; /* with which each has joined last */
+	bool was_seen[SIM_MEMBERS_MAX];        /* another member has noted that run, too */
 	uint64_t granted_at[SIM_GRANTS];       /* the newest grants, in a ring */
 	uint64_t grants;
 	int join_order[SIM_MEMBERS_MAX];
 	size_t join_count;
+
+	bool has_outages; /* the arbiter is often away for long, and is the last to return */
+	bool has_moves;
+	struct {
+		enum move_state state;
+		uint64_t version, next_at;
+		uint64_t epoch, lsn; /* at the freeze */
+		bool has_changed;
+	} move;
 
 	/* The network. */
 	struct packet *to[SIM_NODES];
@@ -345,6 +385,7 @@ void sim_lose_packets(struct sim *s, int from, int to);
 
 /* sim_arbiter.c */
 void sim_arbiter_take(struct sim *s, struct packet *p);
+void sim_arbiter_tell_config(struct sim *s, int member);
 void sim_arbiter_down(struct sim *s, uint64_t until);
 /* The arbiter goes down, and comes back with one of its earlier records. */
 void sim_arbiter_replace(struct sim *s, bool is_import, uint64_t until);
@@ -378,6 +419,9 @@ uint64_t member_due(const struct member *m);
 void member_run(struct member *m);
 uint64_t member_clock_ms(const struct member *m);
 bool member_acts(const struct member *m);
+/* The newest configuration in its journal, or that it has heard of. */
+struct sim_config member_newest_config(const struct member *m);
+void member_tell_config(struct member *m, enum replica_event_type type, const struct sim_config *c);
 /* For sim_link.c: */
 void member_event(struct member *m, const struct replica_event *ev);
 void member_tell(struct member *m, enum replica_event_type type, uint64_t lsn, uint64_t epoch);
@@ -389,6 +433,10 @@ void machine_renew(struct member *m);
 /* The arbiter has let it join; with this run it did, or asks to. */
 void machine_has_joined(struct member *m);
 const struct sim_run *machine_run(const struct member *m);
+/* As partition_run.h reads it, with COUNT tokens. MEMBER < 0: without a name before it. */
+struct bytes machine_write_run(char to[RUN_TEXT], int member, const struct sim_run *r, size_t count);
+/* The other members admit a process that has not joined. False: the schedule does not let it take part. */
+bool machine_may_be_admitted(struct member *m);
 /* The disk that counts as M's, wherever it is. */
 const struct sim_disk *machine_disk(const struct member *m);
 /* M, which is down, is cloned; from then on one machine of the name takes the place of the other. */
@@ -432,6 +480,21 @@ void link_run(struct member *m);
 void link_tell_end(struct member *m);
 /* Without telling the core: the process is gone. */
 void link_close_all(struct member *m);
+
+/* sim_roll_call.c */
+void roll_call_send_identity(struct member *m, size_t peer);
+void roll_call_take(struct member *m, const struct packet *p);
+/* Whether the last process that joined with this disk has left its note. */
+bool roll_call_may_begin(const struct member *m);
+void roll_call_tick(struct member *m);
+
+/* sim_move.c */
+void move_run_arbiter(struct sim *s);
+void move_run_source(struct member *m);
+/* The state of the move reaches a member with each configuration. */
+void move_describe(const struct sim *s, struct packet *config);
+void move_take(struct member *m, const struct packet *config);
+void move_check_ack(struct sim *s, const struct member *m, const struct sim_request *r);
 
 /* sim_client.c */
 uint64_t client_due(const struct sim *s);

@@ -1,21 +1,21 @@
 /* sim_arbiter.c - the directory as the members' arbiter: the real rules (term.h) in the directory's order: what is
  * granted is durable and told to all before it is answered. It forgets connections when it goes down, configurations
  * only when it is replaced by an old copy. */
-#include <stdio.h>
 #include <string.h>
 
 #include "partition_claim.h"
 #include "term.h"
 #include "sim.h"
 
-static void tell_config(struct sim *s, int member)
+void sim_arbiter_tell_config(struct sim *s, int member)
 {
-	const struct packet p = { .kind = PACKET_CONFIG,
-		                  .conn = s->joined[member],
-		                  .epoch = s->epoch,
-		                  .master = s->master,
-		                  .in_sync = s->in_sync };
+	struct packet p = { .kind = PACKET_CONFIG,
+		            .conn = s->joined[member],
+		            .epoch = s->epoch,
+		            .master = s->master,
+		            .in_sync = s->in_sync };
 
+	move_describe(s, &p);
 	if (s->joined[member] != 0 && s->epoch != 0)
 		sim_send(s, ARBITER, member, &p);
 }
@@ -32,7 +32,7 @@ static void set_config(struct sim *s, uint64_t epoch, int master, member_set_t i
 	sim_trace(s, "arbiter: epoch %llu, master %s, in-sync {%s}", (unsigned long long)epoch, sim_names[master],
 	          (const char *)sim_words(in_sync, words).p);
 	for (int i = 0; i < (int)s->count; i++)
-		tell_config(s, i);
+		sim_arbiter_tell_config(s, i);
 	check_grant(s);
 }
 
@@ -69,7 +69,7 @@ static void take_ask(struct sim *s, const struct packet *p)
 	} else {
 		sim_trace(s, "arbiter: %s is refused: %s", sim_names[p->from], refusal);
 		if (s->joined[p->from] == p->conn)
-			tell_config(s, p->from);
+			sim_arbiter_tell_config(s, p->from);
 	}
 	/* Of a connection that has gone meanwhile nobody hears, but what was asked on it holds. */
 	if (s->joined[p->from] == p->conn)
@@ -137,31 +137,16 @@ static void compare_claim(struct sim *s, int member)
 	s->held_epoch = shown.epoch;
 }
 
-#define RUN_TEXT 1024
-
-/* COUNT tokens; MEMBER < 0: without a name before it. */
-static struct bytes write_run(char to[RUN_TEXT], int member, const struct sim_run *r, size_t count)
-{
-	size_t n = member < 0 ? 0 : (size_t)snprintf(to, RUN_TEXT, "%s=", sim_names[member]);
-
-	n += (size_t)snprintf(to + n, RUN_TEXT - n, "%llu.%llu.%llu", (unsigned long long)r->id,
-	                      (unsigned long long)r->number, (unsigned long long)r->tokens[0]);
-	for (size_t i = 1; i < count && r->tokens[i] != 0; i++)
-		n += (size_t)snprintf(to + n, RUN_TEXT - n, ",%llu", (unsigned long long)r->tokens[i]);
-	return bytes_make(to, n);
-}
-
 /* Whether the member may join with that disk; else it is told to come again, or is left alone. */
 static bool is_claim_good(struct sim *s, const struct packet *p)
 {
-	const struct packet renew = { .kind = PACKET_RENEW, .conn = p->conn };
 	char words[8], noted[RUN_TEXT], claimed[RUN_TEXT];
 	const struct term now = { .epoch = s->epoch,
 		                  .master = bytes_of(sim_names[s->master]),
 		                  .in_sync = sim_words(s->in_sync, words),
-		                  .partitions = write_run(noted, p->from, &s->noted[p->from], 1) };
+		                  .partitions = machine_write_run(noted, p->from, &s->noted[p->from], 1) };
 	const struct partition_claim claim = { .member = bytes_of(sim_names[p->from]),
-		                               .partition = write_run(claimed, -1, &p->run, SIM_TOKENS) };
+		                               .partition = machine_write_run(claimed, -1, &p->run, SIM_TOKENS) };
 	enum claim_verdict verdict;
 	bool is_old;
 
@@ -172,14 +157,15 @@ static bool is_claim_good(struct sim *s, const struct packet *p)
 		if (s->epoch != 0 && s->noted[p->from].id != 0 &&
 		    partition_is_other(bytes_from(now.partitions, 2), claim.partition))
 			set_config(s, s->epoch + 1, s->master, s->in_sync);
+		s->was_seen[p->from] = s->was_seen[p->from] && s->noted[p->from].tokens[0] == p->run.tokens[0];
 		s->noted[p->from] = p->run;
 		return true;
 	}
 	sim_trace(s, "arbiter: %s has %s", sim_names[p->from],
 	          verdict == CLAIM_RENEWS ? "an old copy, which will do" : "the wrong disk");
-	if (verdict == CLAIM_RENEWS)
-		sim_send(s, ARBITER, p->from, &renew);
-	else
+	sim_send(s, ARBITER, p->from,
+	         &(struct packet){ .kind = verdict == CLAIM_RENEWS ? PACKET_RENEW : PACKET_REFUSED, .conn = p->conn });
+	if (verdict != CLAIM_RENEWS)
 		sim_close(s, ARBITER, p->from, p->conn);
 	return false;
 }
@@ -210,7 +196,7 @@ static void take_join(struct sim *s, const struct packet *p)
 		is_known = is_known || s->join_order[i] == p->from;
 	if (!is_known)
 		s->join_order[s->join_count++] = p->from;
-	tell_config(s, p->from);
+	sim_arbiter_tell_config(s, p->from);
 	sim_send(s, ARBITER, p->from, &joined);
 	compare_claim(s, p->from);
 	try_first(s);
@@ -252,7 +238,8 @@ void sim_arbiter_replace(struct sim *s, bool is_import, uint64_t until)
 {
 	const struct sim_config *copy;
 
-	if (s->grants == 0)
+	/* Members cannot show that a record is old if only the directory knew the newest term. */
+	if (s->grants == 0 || s->is_term_unstored)
 		return;
 	sim_arbiter_down(s, until);
 	copy = &s->copies[sim_random(s, s->grants < SIM_COPIES ? s->grants : SIM_COPIES)];

@@ -25,6 +25,9 @@ const char *sim_bug_name(enum sim_bug bug)
 		[BUG_SAVE_NOTHING] = "in asynchronous mode a suffix is dropped, not put aside",
 		[BUG_TRUST_EXPORT] = "an imported directory grants terms without waiting for all members",
 		[BUG_NO_TERM_IDS] = "two terms with the same number are taken for one",
+		[BUG_ANY_CALLER] = "a member answers a roll call without looking at the caller's disk",
+		[BUG_FREEZE_IN_MEMORY] = "a restarted member forgets that an account is frozen",
+		[BUG_MASTER_BY_HEARSAY] = "a replica becomes the master because a peer knows of that grant",
 		[BUG_OLD_COPY] = "a member joins with an old copy of its partition",
 		[BUG_ANY_DISK] = "a member starts and joins with another one's disk",
 		[BUG_ENDED_EARLIER] =

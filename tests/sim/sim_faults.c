@@ -24,6 +24,7 @@ static const char *const kinds[SIM_KINDS] = {
 	[SIM_DISKS] = "exchange the disks of",
 	[SIM_OLD_EXPORT] = "directory replaced by an old export, and power loss of",
 	[SIM_OLD_COPY] = "directory replaced by an old copy, and power loss of",
+	[SIM_ISOLATE] = "no arbiter for",
 };
 
 /* How often each comes, out of their sum. */
@@ -98,6 +99,28 @@ static void replace_directories(struct sim *s)
 	}
 }
 
+static bool needs_outages(enum sim_bug bug)
+{
+	return bug == BUG_ANY_CALLER || bug == BUG_FREEZE_IN_MEMORY || bug == BUG_MASTER_BY_HEARSAY;
+}
+
+/* In one schedule of four, members mostly have to restart without the arbiter. */
+static void add_outages(struct sim *s)
+{
+	s->has_outages = needs_outages(s->bug) || (s->bug == BUG_NONE && s->seed % 4 == 2);
+	s->has_moves = s->has_outages && !s->is_async;
+	for (struct sim_fault *f = s->faults; s->has_outages && f < s->faults + s->fault_count; f++) {
+		if (f->kind == SIM_PAUSE || f->kind == SIM_SLOW || f->kind == SIM_FULL) {
+			f->kind = sim_random(s, 4) == 0 ? SIM_ARBITER_DOWN : SIM_ISOLATE;
+			f->b = sim_random(s, 2) == 0 ? f->a : ARBITER;
+			f->for_us = SECOND + sim_random(s, 4 * SECOND);
+		} else if (f->kind != SIM_LONG_PAUSE) {
+			f->kind = f->kind == SIM_DISKS ? SIM_POWER : f->kind;
+			f->for_us %= 4 * LEASE_MS * MS;
+		}
+	}
+}
+
 /* Some schedules are long, with members that sleep for half a minute; most are dense. */
 void faults_make(struct sim *s)
 {
@@ -131,6 +154,7 @@ void faults_make(struct sim *s)
 		at += sim_random(s, pause);
 	}
 	replace_directories(s);
+	add_outages(s);
 }
 
 static void break_connection(struct sim *s, int a, int b)
@@ -194,6 +218,17 @@ static void begin(struct sim *s, const struct sim_fault *f)
 		break;
 	case SIM_CUT_ONE_WAY:
 		s->cut_until[f->a][f->b] = until;
+		break;
+	case SIM_ISOLATE:
+		/* With B set to the arbiter, it concerns all members. The request that a hand-over sends is late. */
+		for (int i = 0; i < (int)s->count; i++) {
+			if (i == f->a || f->b == ARBITER)
+				s->cut_until[i][ARBITER] = until;
+		}
+		if (sim_random(s, 2) == 0)
+			sim_arbiter_promote(s, f->a);
+		else if (sim_random(s, 2) == 0)
+			s->cut_until[ARBITER][f->a] = until;
 		break;
 	case SIM_BREAK:
 		break_connection(s, f->a, f->b);
@@ -264,7 +299,6 @@ void faults_heal(struct sim *s)
 		if (!m->is_alive)
 			m->restart_at = s->now;
 	}
-	s->arbiter_up_at = s->now;
 	/* What was kept back by a cut is sent again soon. */
 	for (int to = 0; to < SIM_NODES; to++) {
 		uint64_t at = s->now;

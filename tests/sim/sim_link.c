@@ -50,13 +50,15 @@ void link_disconnect(struct member *m, size_t peer)
 
 static void link_up(struct member *m, size_t peer, uint64_t conn)
 {
-	const struct replica_event up = { .type = EVENT_PEER_UP, .peer = peer };
+	const struct replica_event up = { .type = EVENT_PEER_UP,
+		                          .peer = peer,
+		                          .is_old_copy = m->disk.renewed_in == disk_epoch(&m->disk, m->disk.last) };
 
 	link_disconnect(m, peer);
 	sim_trace(m->sim, "%s: connected with %s (%llu)", name(m), sim_names[peer], (unsigned long long)conn);
 	m->links[peer].conn = conn;
 	m->links[peer].traffic_at = m->sim->now;
-	m->links[peer].has_told = false;
+	m->links[peer].has_told = m->links[peer].has_identified = false;
 	member_event(m, &up);
 }
 
@@ -220,7 +222,7 @@ static void take_message(struct member *m, struct packet *p)
 		return;
 	if (p->message.type == MESSAGE_WELCOME || p->message.type == MESSAGE_OFFER) {
 		for (uint64_t lsn = p->message.lsn + 1; lsn <= m->disk.last; lsn++) {
-			if (m->disk.at[lsn].op == 0)
+			if (m->disk.at[lsn].master >= 0)
 				ev.has_term_without_master = (m->disk.at[lsn].in_sync >> p->from & 1) == 0;
 		}
 	}
@@ -230,8 +232,10 @@ static void take_message(struct member *m, struct packet *p)
 			history_append(p->history, m->disk.at[lsn].epoch, m->disk.at[lsn].term_id, lsn);
 	}
 	m->links[p->from].traffic_at = m->sim->now;
-	if (p->message.type == MESSAGE_ACK)
+	if (p->message.type == MESSAGE_ACK) {
 		tell_incarnation(m, (size_t)p->from);
+		roll_call_send_identity(m, (size_t)p->from);
+	}
 	m->packet = p;
 	member_event(m, &ev);
 	m->packet = NULL;

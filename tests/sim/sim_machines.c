@@ -3,6 +3,7 @@
  * Each disk knows whose it is, and by its runs how new it is (store_identity.h). A member does not start with
  * another's; whether it may join with a copy of its own is for the arbiter, by the real rule. Whoever is kept out stays
  * so until somebody has corrected the mistake: at the latest when all faults end. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,6 +43,17 @@ const struct sim_run *machine_run(const struct member *m)
 	return m->disk.run.tokens[0] == 0 ? &m->disk.joined : &m->disk.run;
 }
 
+struct bytes machine_write_run(char to[RUN_TEXT], int member, const struct sim_run *r, size_t count)
+{
+	size_t n = member < 0 ? 0 : (size_t)snprintf(to, RUN_TEXT, "%s=", sim_names[member]);
+
+	n += (size_t)snprintf(to + n, RUN_TEXT - n, "%llu.%llu.%llu", (unsigned long long)r->id,
+	                      (unsigned long long)r->number, (unsigned long long)r->tokens[0]);
+	for (size_t i = 1; i < count && r->tokens[i] != 0; i++)
+		n += (size_t)snprintf(to + n, RUN_TEXT - n, ",%llu", (unsigned long long)r->tokens[i]);
+	return bytes_make(to, n);
+}
+
 /* Whether the newest process that has joined is one that this disk goes on from. */
 static bool is_noted(const struct member *m, const struct sim_disk *d)
 {
@@ -58,6 +70,27 @@ static bool is_noted(const struct member *m, const struct sim_disk *d)
 			return true;
 	}
 	return false;
+}
+
+/* Schedules leave out two mistakes that nobody could notice: an old copy that starts without the arbiter when no member
+ * has seen the newer run, and a copy from after the last join that replaces a disk which has served since. */
+bool machine_may_be_admitted(struct member *m)
+{
+	struct sim *s = m->sim;
+
+	if (!m->other.is_there)
+		return true;
+	if (!is_noted(m, &m->disk))
+		return s->was_seen[m->self];
+	if (!is_noted(m, &m->other.disk))
+		return true;
+	free(m->other.disk.at);
+	m->other = (struct sim_machine){ 0 };
+	for (struct packet *p = s->to[ARBITER]; p != NULL; p = p->next) {
+		if (p->from == m->self && p->kind == PACKET_JOIN && p->conn != m->directory)
+			p->kind = PACKET_CLOSED;
+	}
+	return true;
 }
 
 /* A disk that IS_RIGHT for M: in its place, or with another machine; NULL: there is none. */
@@ -119,6 +152,8 @@ static void switch_machines(struct member *m)
 
 	exchange(&now, &m->other);
 	put_in(m, &now);
+	for (int i = 0; i < SIM_MEMBERS_MAX; i++)
+		m->sim->was_seen[i] = m->sim->was_seen[i] && i == m->self;
 	sim_trace(m->sim, "%s: another machine of that name, with %llu entries", sim_names[m->self],
 	          (unsigned long long)m->disk.last);
 }

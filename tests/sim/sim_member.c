@@ -9,6 +9,8 @@
 #define JOIN_FIRST (50 * MS)
 #define JOIN_LAST (5 * SECOND)
 #define STOP_LIMIT (2 * SECOND)
+/* A request without an answer ends the connection with the arbiter. */
+#define ANSWER_LIMIT (2 * LEASE_MS * MS)
 
 static const char *name(const struct member *m)
 {
@@ -34,14 +36,14 @@ void member_tell(struct member *m, enum replica_event_type type, uint64_t lsn, u
 
 /* The core's actions. */
 
-static void config(struct member *m, uint64_t epoch, int master, member_set_t in_sync)
+void member_tell_config(struct member *m, enum replica_event_type type, const struct sim_config *c)
 {
-	struct replica_event ev = { .type = EVENT_CONFIG };
+	struct replica_event ev = { .type = type };
 	char words[8];
 
-	ev.term.epoch = epoch;
-	ev.term.master = bytes_of(sim_names[master]);
-	ev.term.in_sync = sim_words(in_sync, words);
+	ev.term.epoch = c->epoch;
+	ev.term.master = bytes_of(sim_names[c->master]);
+	ev.term.in_sync = sim_words(c->in_sync, words);
 	member_event(m, &ev);
 }
 
@@ -62,6 +64,7 @@ static void ask(struct member *m, const struct replica_action *a)
 		return;
 	}
 	m->asked++;
+	m->asked_at = m->sim->now;
 	sim_send(m->sim, m->self, ARBITER, &p);
 }
 
@@ -77,7 +80,7 @@ static void role_changed(struct member *m)
 	}
 	turn_abort(m);
 	turn_fail_waiting(m);
-	m->wants_epoch = false;
+	m->wants_epoch = m->wants_mark = false;
 }
 
 static void do_action(struct member *m, const struct replica_action *a)
@@ -116,8 +119,13 @@ static void do_action(struct member *m, const struct replica_action *a)
 		break;
 	case ACTION_APPEND_EPOCH:
 		m->wants_epoch = true;
+		m->wants_mark = false;
 		m->epoch_in_sync = a->in_sync;
 		m->epoch_skips = a->skips && m->sim->bug != BUG_SKIP_NOTHING;
+		break;
+	case ACTION_APPEND_MARK:
+		sim_trace(m->sim, "%s: resumes the term", name(m));
+		m->wants_epoch = m->wants_mark = true;
 		break;
 	case ACTION_COMMIT:
 		turn_commit(m, a->lsn);
@@ -226,6 +234,12 @@ static void forget_process(struct member *m)
 	m->received.epoch = 0;
 	m->paused_until = 0;
 	memset(m->links, 0, sizeof(m->links));
+	m->process++;
+	m->unjoined_at = m->sim->now;
+	m->was_refused = false;
+	memset(m->answers, 0, sizeof(m->answers));
+	if (m->sim->bug == BUG_FREEZE_IN_MEMORY)
+		m->disk.is_frozen = false;
 }
 
 void member_start(struct member *m)
@@ -297,23 +311,28 @@ void member_crash(struct member *m, bool is_power)
 
 /* The directory. */
 
+struct sim_config member_newest_config(const struct member *m)
+{
+	for (uint64_t lsn = m->disk.last; lsn > 0; lsn--) {
+		const struct sim_entry *e = &m->disk.at[lsn];
+
+		if (e->master >= 0 && e->epoch >= m->received.epoch)
+			return (struct sim_config){ e->epoch, e->master, e->in_sync };
+		if (e->master >= 0)
+			break;
+	}
+	return m->received;
+}
+
 static void join(struct member *m)
 {
-	struct packet p = { .kind = PACKET_JOIN, .conn = ++m->sim->conns };
+	const struct sim_config known = member_newest_config(m);
+	struct packet p = { .kind = PACKET_JOIN,
+		            .conn = ++m->sim->conns,
+		            .epoch = known.epoch,
+		            .master = known.master,
+		            .in_sync = known.in_sync };
 
-	for (uint64_t lsn = m->disk.last; lsn > 0; lsn--) {
-		if (m->disk.at[lsn].op != 0)
-			continue;
-		p.epoch = m->disk.at[lsn].epoch;
-		p.master = m->disk.at[lsn].master;
-		p.in_sync = m->disk.at[lsn].in_sync;
-		break;
-	}
-	if (m->received.epoch > p.epoch) {
-		p.epoch = m->received.epoch;
-		p.master = m->received.master;
-		p.in_sync = m->received.in_sync;
-	}
 	p.is_serving = member_acts(m) && p.master == m->self;
 	p.run = *machine_run(m);
 	m->directory = p.conn;
@@ -330,7 +349,8 @@ static void take_directory(struct member *m, const struct packet *p)
 	case PACKET_CONFIG:
 		if (p->epoch > m->received.epoch)
 			m->received = (struct sim_config){ p->epoch, p->master, p->in_sync };
-		config(m, p->epoch, p->master, p->in_sync);
+		move_take(m, p);
+		member_tell_config(m, EVENT_CONFIG, &(struct sim_config){ p->epoch, p->master, p->in_sync });
 		break;
 	case PACKET_JOINED:
 		m->is_joined = true;
@@ -339,8 +359,20 @@ static void take_directory(struct member *m, const struct packet *p)
 		sim_trace(m->sim, "%s: has joined", name(m));
 		member_tell(m, EVENT_DIRECTORY_UP, 0, 0);
 		break;
+	case PACKET_REFUSED:
 	case PACKET_RENEW:
+		m->was_refused = true;
+		/* A process that the other members have admitted by mistake ends, and its successor is not admitted. */
+		if (replica_role(m->core) != REPLICA_WAITING && m->disk.run.tokens[0] != 0) {
+			m->disk.joined.id = 0;
+			member_crash(m, false);
+			m->restart_at = m->sim->now + 100 * MS;
+			break;
+		}
+		if (p->kind == PACKET_REFUSED)
+			break;
 		machine_renew(m);
+		m->disk.renewed_in = disk_epoch(&m->disk, m->disk.last);
 		m->directory = 0;
 		m->join_at = m->sim->now;
 		break;
@@ -360,8 +392,10 @@ static void take_directory(struct member *m, const struct packet *p)
 		if (m->asked > 0)
 			member_tell(m, EVENT_ASK_LOST, 0, 0);
 		m->asked = 0;
-		if (m->is_joined)
+		if (m->is_joined) {
 			member_tell(m, EVENT_DIRECTORY_DOWN, 0, 0);
+			m->unjoined_at = m->sim->now;
+		}
 		m->is_joined = false;
 	}
 }
@@ -377,6 +411,8 @@ void member_take(struct member *m, struct packet *p)
 		/* That a client has gone changes nothing: what it has given is done. */
 		if (p->kind == PACKET_WRITE)
 			turn_submit(m, p);
+	} else if (p->kind == PACKET_IDENTITY || p->kind == PACKET_CALL || p->kind == PACKET_CALLED) {
+		roll_call_take(m, p);
 	} else {
 		link_take(m, p);
 	}
@@ -430,6 +466,12 @@ void member_run(struct member *m)
 		m->next_tick = m->sim->now + LEASE_MS * MS / 20;
 		link_look(m);
 		member_tell(m, EVENT_TICK, 0, 0);
+		if (m->sim->has_outages && m->asked > 0 && m->sim->now > m->asked_at + ANSWER_LIMIT) {
+			sim_close(m->sim, m->self, ARBITER, m->directory);
+			take_directory(m, &(struct packet){ .kind = PACKET_CLOSED, .conn = m->directory });
+		}
+		roll_call_tick(m);
+		move_run_source(m);
 		if (m->is_stopping)
 			stop_run(m);
 	}

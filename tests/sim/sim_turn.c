@@ -17,8 +17,10 @@ static void answer(struct member *m, const struct sim_request *r, enum sim_resul
 		.kind = PACKET_RESULT, .conn = r->conn, .op = r->op, .client = r->client, .result = result
 	};
 
-	if (result == RESULT_OK)
+	if (result == RESULT_OK) {
 		check_ack(m->sim, m, r->op, r->lsn);
+		move_check_ack(m->sim, m, r);
+	}
 	sim_send(m->sim, m->self, CLIENTS, &p);
 }
 
@@ -155,6 +157,8 @@ static bool append_epoch(struct member *m)
 {
 	struct sim_entry e = entry(m, 0);
 
+	if (m->wants_mark)
+		return disk_append(m->sim, &m->disk, &e);
 	e.term_id = m->sim->bug == BUG_NO_TERM_IDS ? 0 : ++m->sim->term_ids;
 	e.master = (int8_t)m->self;
 	e.in_sync = m->epoch_in_sync;
@@ -180,8 +184,13 @@ static void gather(struct member *m)
 	size_t n = m->is_gate_open ? m->waiting_count : 0;
 
 	n = n < TURN_REQUESTS ? n : TURN_REQUESTS;
-	memcpy(m->in_turn, m->waiting, n * sizeof(m->in_turn[0]));
-	m->in_turn_count = n;
+	m->in_turn_count = 0;
+	for (size_t i = 0; i < n; i++) {
+		if (m->waiting[i].client == 0 && m->disk.is_frozen)
+			answer(m, &m->waiting[i], RESULT_NOT_MASTER);
+		else
+			m->in_turn[m->in_turn_count++] = m->waiting[i];
+	}
 	m->waiting_count -= n;
 	memmove(m->waiting, m->waiting + n, m->waiting_count * sizeof(m->waiting[0]));
 }

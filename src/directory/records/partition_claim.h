@@ -7,7 +7,7 @@
 #ifndef ROOST_DIRECTORY_PARTITION_CLAIM_H
 #define ROOST_DIRECTORY_PARTITION_CLAIM_H
 
-#include "buffer.h"
+#include "partition_run.h"
 #include "term.h"
 
 struct partition_claim {
@@ -30,16 +30,5 @@ enum claim_verdict {
 /* What becomes of C while NOW is the server's configuration. *IS_OLD_R: the partition is the member's, but an older
  * copy of it. */
 enum claim_verdict partition_claim_decide(const struct term *now, const struct partition_claim *c, bool *is_old_r);
-
-/* What is noted of a claimed PARTITION: "ID.RUN.TOKEN", borrowed from it. */
-struct bytes partition_noted(struct bytes partition);
-/* Whether PARTITION is another than the one NOTED, which may be empty, and not a later run of that. Where such a one is
- * granted the server's epoch has to grow: a master may have asked for the member to be in sync for what it had before.
- */
-bool partition_is_other(struct bytes noted, struct bytes partition);
-/* The partition noted for MEMBER in WORDS, which are "MEMBER=PARTITION" separated by blanks; empty: none. */
-struct bytes partition_words_find(struct bytes words, struct bytes member);
-/* Append WORDS with PARTITION for MEMBER. */
-void partition_words_set(struct buffer *to, struct bytes words, struct bytes member, struct bytes partition);
 
 #endif

@@ -4,9 +4,6 @@
 #include "history.h"
 #include "words.h"
 
-/* An epoch above this is no evidence: counting on from it could overflow. */
-#define MAX_EPOCH (UINT64_C(1) << 62)
-
 bool term_has_member(struct bytes words, struct bytes member)
 {
 	struct bytes word;

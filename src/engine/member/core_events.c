@@ -117,6 +117,9 @@ static void do_action(struct writer *w, const struct replica_event *ev, const st
 	case ACTION_APPEND_EPOCH:
 		turn_want_term(p, a);
 		break;
+	case ACTION_APPEND_MARK:
+		turn_want_mark(p);
+		break;
 	case ACTION_COMMIT:
 		if (replica_role(w->core) == REPLICA_MASTER)
 			turn_commit(p, a->lsn);

@@ -11,6 +11,7 @@
 #include "member_directory.h"
 #include "member_join.h"
 #include "member_private.h"
+#include "member_roll_call.h"
 #include "member_term.h"
 
 bool member_may_serve(const struct local_member *m)
@@ -185,6 +186,7 @@ void member_tick(struct local_member *m)
 {
 	member_term_tick(m);
 	member_join_tick(m);
+	member_roll_call_tick(m);
 	mailbox_list_tick(m);
 	if (m->is_stopping && !m->is_closed)
 		stop_tick(m);
@@ -220,6 +222,7 @@ static void start_on_loop(void *arg)
 static void free_member(struct local_member *m)
 {
 	mailbox_list_free(m);
+	member_roll_call_free(m);
 	member_join_free(m);
 	(void)pthread_mutex_destroy(&m->lock);
 	free(m);
@@ -237,6 +240,7 @@ struct local_member *member_start(const struct member_options *options, struct f
 	(void)pthread_mutex_init(&m->lock, NULL);
 	mailbox_list_open(m);
 	member_join_open(m);
+	member_roll_call_open(m);
 	for (size_t i = 0; i < m->count; i++) {
 		m->writers[i] = writer_new(m, i, why);
 		if (m->writers[i] != NULL)

@@ -13,6 +13,7 @@
 #include "mailbox_list.h"
 #include "member_join.h"
 #include "member_private.h"
+#include "member_roll_call.h"
 #include "member_term.h"
 #include "names_escape.h"
 #include "option_words.h"
@@ -40,6 +41,7 @@ static void on_up(void *arg, bool is_roost)
 {
 	struct local_member *m = arg;
 
+	member_roll_call_directory(m, true);
 	if (!is_roost) {
 		log_event(LOG_ERROR, "driver.directory.foreign",
 		          LOG_STR("why", "this mupdate server cannot appoint masters: a backend needs roost mupdate"));
@@ -55,6 +57,7 @@ static void on_down(void *arg)
 {
 	struct local_member *m = arg;
 
+	member_roll_call_directory(m, false);
 	member_join_lost(m);
 	mailbox_list_named(m, false);
 	member_term_directory(m, false);

@@ -12,12 +12,14 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "ending.h"
 #include "instance.h"
 #include "links.h"
 #include "location.h"
 #include "log.h"
 #include "mailbox_list.h"
 #include "member_private.h"
+#include "member_roll_call.h"
 #include "member_term.h"
 #include "option_words.h"
 
@@ -150,10 +152,12 @@ static void join_answered(void *arg, enum mupdate_outcome outcome, struct bytes 
 	struct local_member *m = arg;
 	struct join *j = m->join;
 	uint64_t now = clock_mono_ms();
+	struct fault why;
 
 	if (m->is_closed)
 		return;
 	if (bytes_starts(text, BYTES_LIT("[XWAIT] "))) {
+		member_roll_call_rejected(m, text);
 		if (j->waits_since_ms == 0) {
 			log_event(LOG_WARNING, "driver.join.waits", LOG_BYTES("why", text));
 			j->waits_since_ms = now;
@@ -166,13 +170,17 @@ static void join_answered(void *arg, enum mupdate_outcome outcome, struct bytes 
 		return;
 	}
 	if (bytes_starts(text, BYTES_LIT("[XRENEW] "))) {
-		write_identity(m, true);
+		member_roll_call_rejected(m, text);
+		if (!ending_has_begun(&why))
+			write_identity(m, true);
 		return;
 	}
 	if (outcome != MUPDATE_OUTCOME_OK) {
 		if (outcome != MUPDATE_OUTCOME_LOST)
 			log_event(LOG_ERROR, "driver.join.refused", LOG_BYTES("why", text));
 		instance_end_if_taken(text);
+		if (ending_has_begun(&why))
+			member_roll_call_rejected(m, text);
 		return;
 	}
 	j->waits_since_ms = 0;
@@ -183,6 +191,7 @@ static void join_answered(void *arg, enum mupdate_outcome outcome, struct bytes 
 		j->replaces = j->identity.replaces = false;
 	}
 	j->is_joined = true;
+	member_roll_call_joined(m);
 	member_term_directory(m, true);
 	mailbox_list_compare(m);
 }
@@ -216,6 +225,23 @@ static struct journal_claim newest_claim(struct local_member *m)
 	return newest;
 }
 
+struct journal_claim member_join_newest_term(struct local_member *m)
+{
+	const struct journal_claim journal = newest_claim(m);
+	struct journal_claim newest = m->join->received.epoch > journal.epoch ? m->join->received : journal;
+
+	newest.is_restored = journal.is_restored;
+	return newest;
+}
+
+char *member_join_partition(const struct local_member *m)
+{
+	const struct store_identity *id = &m->join->identity;
+
+	return id->id[0] == '\0' ? must_strdup("")
+	                         : must_printf("%s.%llu.%s", id->id, (unsigned long long)id->run, id->tokens);
+}
+
 static void add_partition_names(const struct local_member *m, struct buffer *to)
 {
 	struct buffer names = { 0 };
@@ -226,7 +252,7 @@ static void add_partition_names(const struct local_member *m, struct buffer *to)
 	buffer_fini(&names);
 }
 
-static bool have_writers_started(const struct local_member *m)
+bool member_have_writers_started(const struct local_member *m)
 {
 	for (size_t i = 0; i < m->count; i++) {
 		if (!atomic_load(&m->writers[i]->has_started))
@@ -273,8 +299,7 @@ static void add_options(struct local_member *m, const struct journal_claim *jour
 	if ((w->remote >> w->self & 1) != 0)
 		option_words_add(to, "remote", BYTES_LIT("1"));
 	if (j->identity.id[0] != '\0') {
-		char *partition = must_printf("%s.%llu.%s", j->identity.id, (unsigned long long)j->identity.run,
-		                              j->identity.tokens);
+		char *partition = member_join_partition(m);
 
 		option_words_add(to, "partition", bytes_of(partition));
 		free(partition);
@@ -296,12 +321,12 @@ void member_join(struct local_member *m)
 	struct buffer epoch = { 0 }, options = { 0 }, text = { 0 };
 	struct bytes args[NODE_LINE_ARGS_MAX];
 	const struct journal_claim journal = newest_claim(m);
-	const struct journal_claim last = j->received.epoch > journal.epoch ? j->received : journal;
+	const struct journal_claim last = member_join_newest_term(m);
 	const char *verb;
 	size_t count;
 
 	/* A partition would be reported as incomplete until its writer has examined it. */
-	if (!have_writers_started(m)) {
+	if (!member_have_writers_started(m)) {
 		j->again_ms = clock_mono_ms();
 		return;
 	}

@@ -19,6 +19,7 @@ struct local_member {
 	/* The directory. */
 	struct mupdate_client *directory;
 	struct join *join;
+	struct roll_call *roll_call;
 	struct mailbox_list *mailboxes;
 	struct last_failover last_failover;
 	struct ballot ballot;

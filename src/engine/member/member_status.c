@@ -13,6 +13,7 @@
 #include "format_level.h"
 #include "json.h"
 #include "mailbox_list.h"
+#include "member_join.h"
 #include "member_private.h"
 #include "metric.h"
 #include "pack_repair.h"
@@ -130,6 +131,8 @@ static void write_problems(struct writer *w, struct buffer *to)
 	}
 	if (!is_master && (master < 0 || w->peers[master].link == NULL))
 		add_problem(w, to, must_strdup("this member follows no master"));
+	if (w->number == 0 && replica_is_unconfirmed(w->core) && !member_has_joined(w->member))
+		add_problem(w, to, must_strdup("this master needs every member until it reaches the directory"));
 	if (replica_has_diverged(w->core))
 		add_problem(w, to, must_strdup("this member and its master have different histories"));
 	if (no_room != NULL && is_master)

@@ -101,6 +101,7 @@ void member_term_tick(struct local_member *m)
 }
 
 struct told_term {
+	enum replica_event_type type;
 	uint64_t epoch;
 	size_t master, in_sync; /* bytes of NAMES */
 	uint8_t names[];
@@ -109,27 +110,40 @@ struct told_term {
 static void give_term(struct writer *w, const void *data)
 {
 	const struct told_term *t = data;
-	const struct replica_event ev = { .type = EVENT_CONFIG,
+	const struct replica_event ev = { .type = t->type,
 		                          .term = { t->epoch, bytes_make(t->names, t->master),
 		                                    bytes_make(t->names + t->master, t->in_sync) } };
 
-	if (w->partition->is_replacing)
-		snapshot_receive_defer_term(w->partition, t->epoch, ev.term.master, ev.term.in_sync);
-	else
+	if (!w->partition->is_replacing)
 		core_event(w, &ev);
+	else if (t->type == EVENT_CONFIG)
+		snapshot_receive_defer_term(w->partition, t->epoch, ev.term.master, ev.term.in_sync);
 }
 
-void member_term_told(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync)
+static void tell_term(struct local_member *m, enum replica_event_type type, uint64_t epoch, struct bytes master,
+                      struct bytes in_sync)
 {
-	const struct told_term head = { epoch, master.n, in_sync.n };
+	const struct told_term head = { type, epoch, master.n, in_sync.n };
 	struct buffer told = { 0 };
 
-	last_failover_note(&m->last_failover, &m->ballot, m->name, master);
 	buffer_add(&told, bytes_make(&head, offsetof(struct told_term, names)));
 	buffer_add(&told, master);
 	buffer_add(&told, in_sync);
 	member_tell_all(m, give_term, told.p, told.n);
 	buffer_fini(&told);
+}
+
+void member_term_roll_call(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync)
+{
+	if (ballot_withdraw(&m->ballot))
+		m->is_answer_lost = false;
+	tell_term(m, EVENT_ROLL_CALL, epoch, master, in_sync);
+}
+
+void member_term_told(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync)
+{
+	last_failover_note(&m->last_failover, &m->ballot, m->name, master);
+	tell_term(m, EVENT_CONFIG, epoch, master, in_sync);
 	if (m->is_answer_lost && m->ballot.asked.epoch < epoch) {
 		m->is_answer_lost = false;
 		answer_cores(m, ballot_answered(&m->ballot), m->ballot.asked.epoch, false);

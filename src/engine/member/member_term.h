@@ -9,6 +9,8 @@
 void member_term_ask(struct writer *w, const struct replica_action *action);
 /* The directory says which configuration is in force. */
 void member_term_told(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync);
+/* The same from the other members, while the directory is down. */
+void member_term_roll_call(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync);
 /* The member has joined the directory, or has lost it. */
 void member_term_directory(struct local_member *m, bool is_up);
 void member_term_hand_over(struct local_member *m, size_t peer);

@@ -10,6 +10,7 @@ layer_sources += files(
   'member_directory.c',
   'member_join.c',
   'member_leave.c',
+  'member_roll_call.c',
   'member_status.c',
   'member_term.c',
   'moving_trees.c',

@@ -73,6 +73,20 @@ core_set_t ballot_answered(struct ballot *b)
 	return voters;
 }
 
+static bool is_for_new_master(const struct vote *v)
+{
+	return v->kind == VOTE_TAKE || v->kind == VOTE_TAKE_EMPTY || v->kind == VOTE_HAND_OVER;
+}
+
+bool ballot_withdraw(struct ballot *b)
+{
+	for (size_t i = 0; i < b->count; i++) {
+		if (is_for_new_master(&b->votes[i]))
+			b->votes[i].kind = VOTE_NONE;
+	}
+	return is_for_new_master(&b->asked) && ballot_answered(b) != 0;
+}
+
 bool ballot_expire(struct ballot *b, size_t core, uint64_t now_ms)
 {
 	struct vote *v = &b->votes[core];

@@ -43,6 +43,9 @@ struct vote ballot_vote(const struct replica *r, size_t core, const struct repli
 bool ballot_decide(struct ballot *b, uint64_t now_ms);
 /* The cores that get the directory's answer. */
 core_set_t ballot_answered(struct ballot *b);
+/* The cores are about to withdraw their requests for a new master (EVENT_ROLL_CALL). True: ASKED was one of those, and
+ * must not be repeated. */
+bool ballot_withdraw(struct ballot *b);
 /* Take back CORE's question if it has waited long enough. The directory has not heard of it, so it is refused. */
 bool ballot_expire(struct ballot *b, size_t core, uint64_t now_ms);
 

@@ -20,6 +20,9 @@ struct history_row {
  * master of another history. That term then counts as newer than the other history, and members recognize it. */
 #define HISTORY_GAP 10000
 
+/* An epoch above this is no evidence: counting on from it could overflow. */
+#define MAX_EPOCH (UINT64_C(1) << 62)
+
 struct history {
 	size_t count;
 	struct history_row rows[HISTORY_MAX];

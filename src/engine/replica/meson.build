@@ -7,5 +7,8 @@ layer_sources += files(
   'on_local.c',
   'on_peer.c',
   'on_tick.c',
+  'partition_run.c',
   'replica.c',
+  'resume.c',
+  'roll_call.c',
 )

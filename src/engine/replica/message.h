@@ -38,10 +38,12 @@ enum message_type {
 	MESSAGE_BATCH, /* the answer: RAW has the intact entries among the first COMMITTED of them; 0: ask again later
 	                */
 	MESSAGE_CONVERSION, /* follower, then master: whose turn it is to convert (conversion.c), in COMMITTED */
+	MESSAGE_IDENTITY,   /* master, then follower: RAW names the sender's disk and process (partition_run.h) */
 };
 
-/* COMMITTED of an ACK whose sender is stopping. Earlier releases send 0, and ignore the field. */
-#define MESSAGE_ACK_LEAVES 1
+/* Bits in COMMITTED of an ACK. Earlier releases send 0, and ignore the field. */
+#define MESSAGE_ACK_LEAVES 1 /* the sender is stopping */
+#define MESSAGE_ACK_READS_IDENTITY 2
 
 /* LSNs in a WANTED_BATCH. */
 #define MESSAGE_BATCH_MAX 1024

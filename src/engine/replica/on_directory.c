@@ -7,7 +7,7 @@
  * for so many leases after an older one. */
 #define UNCONFIRMED_LEASES 10
 
-static member_set_t set_of(const struct replica *r, struct bytes words)
+member_set_t replica_set_of(const struct replica *r, struct bytes words)
 {
 	member_set_t set = 0;
 	struct bytes word;
@@ -21,7 +21,7 @@ static member_set_t set_of(const struct replica *r, struct bytes words)
 	return set;
 }
 
-static int number_of(const struct replica *r, struct bytes name)
+int replica_number_of(const struct replica *r, struct bytes name)
 {
 	for (size_t i = 0; i < r->o.count; i++) {
 		if (bytes_equal_str(name, r->o.names[i]))
@@ -30,7 +30,7 @@ static int number_of(const struct replica *r, struct bytes name)
 	return -1;
 }
 
-static void append_epoch(struct replica *r)
+void replica_append_epoch(struct replica *r)
 {
 	struct replica_action *a = replica_act(r, ACTION_APPEND_EPOCH);
 
@@ -43,7 +43,7 @@ static void append_epoch(struct replica *r)
 /* Whether a master of before us may have told clients of entries that we have not. Not if we ourselves were the last
  * one and have begun that term; nor if OLD_MASTER has handed over, which it does only to who has all: who takes over
  * without being asked to leaves it out of the set. */
-static bool may_lack(const struct replica *r, int old_master, uint64_t old_epoch)
+bool replica_may_lack(const struct replica *r, int old_master, uint64_t old_epoch)
 {
 	/* In either mode, a term behind a gap follows a history that this member may not have. */
 	if (r->last > 0 && r->epoch - history_epoch(&r->history, r->last) >= HISTORY_GAP)
@@ -55,14 +55,14 @@ static bool may_lack(const struct replica *r, int old_master, uint64_t old_epoch
 	return old_master < 0 || (r->in_sync & MEMBER_BIT(old_master)) == 0;
 }
 
-static void become_master(struct replica *r)
+void replica_take_role(struct replica *r)
 {
 	struct replica_action *a;
 
 	r->role = REPLICA_MASTER;
 	r->opened_lsn = 0;
 	r->needs = 0;
-	r->is_opened = false;
+	r->is_opened = r->is_gathering = r->is_unconfirmed = false;
 	r->hand_over_to = -1;
 	r->beacon_ms = 0;
 	r->is_welcome = r->is_stuck = r->is_forked = false;
@@ -78,16 +78,15 @@ static void become_master(struct replica *r)
 	}
 	a = replica_act(r, ACTION_ROLE);
 	a->epoch = r->epoch;
-	append_epoch(r);
 }
 
-static void become_follower(struct replica *r)
+void replica_become_follower(struct replica *r)
 {
 	bool was_master = r->role == REPLICA_MASTER;
 	struct replica_action *a;
 
 	r->role = REPLICA_FOLLOWER;
-	r->is_opened = false;
+	r->is_opened = r->is_gathering = r->is_unconfirmed = false;
 	r->opened_lsn = 0;
 	r->hand_over_to = -1;
 	r->is_welcome = r->is_stuck = r->is_forked = false;
@@ -110,10 +109,11 @@ static void become_follower(struct replica *r)
 	}
 }
 
-static void take_up(struct replica *r, uint64_t epoch, int master, member_set_t in_sync)
+void replica_take_up(struct replica *r, uint64_t epoch, int master, member_set_t in_sync)
 {
 	int old_master = r->master;
 	uint64_t old_epoch = r->epoch;
+	const bool may_be_inherited = r->first_told_epoch == 0 || epoch <= r->first_told_epoch;
 
 	r->epoch = epoch;
 	r->master = master;
@@ -130,12 +130,12 @@ static void take_up(struct replica *r, uint64_t epoch, int master, member_set_t 
 			r->has_promised_ended = false;
 			return;
 		}
-		become_follower(r);
+		replica_become_follower(r);
 		return;
 	}
 	if (!replica_is_whole(r)) {
 		/* Another in-sync member takes over when it hears nothing of us. */
-		become_follower(r);
+		replica_become_follower(r);
 		replica_act(r, ACTION_REPORT)->text =
 			"the directory names this member master, but what it has is not whole: it does not act; if there is no other, restore a "
 			"backup, or begin again without mail (roost replace --yes)";
@@ -144,35 +144,45 @@ static void take_up(struct replica *r, uint64_t epoch, int master, member_set_t 
 	if (r->role == REPLICA_MASTER && old_master == (int)r->o.self && r->opened_lsn != 0) {
 		/* Our own change of the in-sync set: the term goes on in the next epoch. */
 		r->skips = false;
-		append_epoch(r);
+		r->is_unconfirmed = r->is_unconfirmed && may_be_inherited;
+		replica_append_epoch(r);
 		return;
 	}
-	if (old_epoch == 0 && (r->last > 0 ? epoch >= history_epoch(&r->history, r->last) : epoch > 1)) {
+	if (may_be_inherited && (r->last > 0 ? epoch >= history_epoch(&r->history, r->last) : epoch > 1)) {
 		/* We were master when we went down, with this journal or the one that was given up. Whether a lease of
 		 * that life still holds cannot be known, and PacificA's configurations name one life of a primary: ask
 		 * for the next epoch before acting. */
-		become_follower(r);
+		replica_become_follower(r);
 		return;
 	}
 	/* A directory that had lost terms has granted an epoch that the journal already has: ask for the next. */
 	if (epoch <= history_epoch(&r->history, r->last)) {
-		become_follower(r);
+		replica_become_follower(r);
 		return;
 	}
-	r->skips = may_lack(r, old_master, old_epoch);
-	become_master(r);
+	r->skips = replica_may_lack(r, old_master, old_epoch);
+	replica_take_role(r);
+	replica_append_epoch(r);
+}
+
+static void believe_directory(struct replica *r, uint64_t epoch, int master, member_set_t in_sync)
+{
+	if (r->first_told_epoch == 0)
+		r->first_told_epoch = epoch;
+	if (epoch > r->epoch)
+		replica_take_up(r, epoch, master, in_sync);
 }
 
 void replica_on_config(struct replica *r, const struct replica_event *ev)
 {
 	uint64_t epoch = ev->term.epoch;
-	int master = number_of(r, ev->term.master);
-	member_set_t in_sync = set_of(r, ev->term.in_sync);
+	int master = replica_number_of(r, ev->term.master);
+	member_set_t in_sync = replica_set_of(r, ev->term.in_sync);
 
-	if (epoch < r->epoch || epoch == 0 || (epoch == r->epoch && r->role != REPLICA_WAITING))
+	if (epoch < r->epoch || epoch == 0 || (epoch == r->epoch && r->first_told_epoch != 0))
 		return;
 	if (epoch >= r->seen_epoch) {
-		take_up(r, epoch, master, in_sync);
+		believe_directory(r, epoch, master, in_sync);
 		return;
 	}
 	/* Old news: a term that was over before the master that we have heard since began. Taking it up would put
@@ -198,7 +208,8 @@ void replica_reconsider(struct replica *r)
 		return;
 	replica_act(r, ACTION_REPORT)->text =
 		"the master spoke of an epoch that the directory does not know: the directory is followed";
-	take_up(r, r->passed_over.epoch, r->passed_over.master, r->passed_over.in_sync);
+	believe_directory(r, r->passed_over.epoch, r->passed_over.master, r->passed_over.in_sync);
+	r->passed_over.epoch = 0;
 }
 
 void replica_on_ask_answered(struct replica *r, const struct replica_event *ev)
@@ -231,6 +242,9 @@ void replica_on_directory(struct replica *r, bool is_up)
 
 	r->is_directory_up = is_up;
 	r->passed_over.since_ms = r->now_ms; /* it has yet to say what is in force */
+	/* With the directory, a new term is quicker, and does not need every member. */
+	if (is_up && r->is_gathering)
+		replica_become_follower(r);
 	if (!is_up || !r->ask.is_open || !r->ask.is_lost)
 		return;
 	/* Whether it was granted is not known, and reading would not tell: it may still be on its way. The same

@@ -1,11 +1,12 @@
 /* on_peer.c - connections between members, and what is said over them. */
 #include "replica_private.h"
 
-static void say_hello(struct replica *r, size_t master)
+/* An old copy may have uncommitted entries that were replaced when their term was resumed, so it reports none. */
+static void say_hello(struct replica *r, size_t master, bool is_old_copy)
 {
 	const struct peer_message hello = { .type = MESSAGE_HELLO,
 		                            .epoch = r->epoch,
-		                            .lsn = r->durable,
+		                            .lsn = is_old_copy ? r->applied : r->durable,
 		                            .committed = r->applied,
 		                            .history = &r->history };
 
@@ -17,7 +18,7 @@ static void disconnect(struct replica *r, size_t peer)
 	replica_act(r, ACTION_DISCONNECT)->peer = peer;
 }
 
-void replica_on_peer_up(struct replica *r, size_t peer)
+void replica_on_peer_up(struct replica *r, size_t peer, bool is_old_copy)
 {
 	struct replica_peer *p = &r->peers[peer];
 
@@ -32,7 +33,7 @@ void replica_on_peer_up(struct replica *r, size_t peer)
 		if (r->is_failed)
 			disconnect(r, peer);
 		else
-			say_hello(r, peer);
+			say_hello(r, peer, is_old_copy && (r->in_sync & MEMBER_BIT(r->o.self)) == 0);
 	}
 }
 
@@ -75,7 +76,7 @@ static void on_hello(struct replica *r, size_t peer, const struct replica_event 
 	struct peer_message answer = { .epoch = r->epoch, .committed = r->committed };
 	struct replica_action *a;
 
-	if (r->role != REPLICA_MASTER || r->opened_lsn == 0 || m->epoch > r->epoch) {
+	if (r->role != REPLICA_MASTER || (r->opened_lsn == 0 && !r->is_gathering) || m->epoch > r->epoch) {
 		answer.type = MESSAGE_REFUSE;
 		replica_send(r, peer, &answer);
 		return;
@@ -256,7 +257,7 @@ static void on_ack(struct replica *r, size_t peer, const struct peer_message *m)
 		disconnect(r, peer); /* of what was never made */
 		return;
 	}
-	if (m->type == MESSAGE_ACK && m->committed == MESSAGE_ACK_LEAVES)
+	if (m->type == MESSAGE_ACK && (m->committed & MESSAGE_ACK_LEAVES) != 0)
 		p->is_leaving = true;
 	if (m->lsn > p->acked) {
 		p->acked = m->lsn;
@@ -342,6 +343,7 @@ void replica_on_message(struct replica *r, const struct replica_event *ev)
 	case MESSAGE_SALVAGED:
 	case MESSAGE_CONVERSION:
 	case MESSAGE_WITNESSED:
+	case MESSAGE_IDENTITY:
 		break; /* the drivers' */
 	}
 }

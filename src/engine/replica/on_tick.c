@@ -96,7 +96,7 @@ static void hand_over(struct replica *r)
 
 	if (!r->peers[to].is_welcomed || ((r->in_sync | r->o.remote) & MEMBER_BIT(to)) == 0 ||
 	    r->now_ms > r->hand_over_ms + 2 * r->o.lease_ms) {
-		if (r->ask.is_open)
+		if (r->ask.is_open && r->ask.master != r->o.self)
 			return; /* it may have been granted: nothing is accepted until we know */
 		r->hand_over_to = -1;
 		replica_act(r, ACTION_REPORT)->text = "the hand-over did not come about; the reign goes on";
@@ -139,7 +139,10 @@ static void master_due(struct replica *r)
 		replica_ask(r, r->o.self, r->in_sync & ~MEMBER_BIT(lost));
 		return;
 	}
-	if (r->is_opened)
+	/* A new epoch voids the requests that may still be on their way. */
+	if (r->is_unconfirmed)
+		replica_ask(r, r->o.self, r->in_sync);
+	else if (r->is_opened)
 		admit_member(r);
 }
 
@@ -182,7 +185,9 @@ static void follower_due(struct replica *r)
 void replica_on_tick(struct replica *r)
 {
 	replica_reconsider(r);
-	if (r->role == REPLICA_MASTER)
+	if (r->is_gathering)
+		replica_gather(r);
+	else if (r->role == REPLICA_MASTER)
 		master_due(r);
 	else if (r->role == REPLICA_FOLLOWER)
 		follower_due(r);

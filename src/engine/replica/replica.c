@@ -47,6 +47,9 @@ void replica_send(struct replica *r, size_t peer, const struct peer_message *m)
 
 member_set_t replica_required(const struct replica *r)
 {
+	/* An earlier process may have asked to add any member. */
+	if (r->is_unconfirmed)
+		return MEMBER_BIT(r->o.count) - 1;
 	/* PacificA, section 2.4, adding replicas: the new member takes part in the prepare phase before the
 	 * configuration names it, so that at no moment a member of a configuration lacks a committed entry. */
 	return r->ask.is_open ? r->in_sync | r->ask.in_sync : r->in_sync;
@@ -115,7 +118,8 @@ void replica_advance(struct replica *r)
 			continue;
 		if (!r->peers[i].is_welcomed || r->now_ms >= r->peers[i].lease_until)
 			return;
-		if (!r->o.is_async && r->peers[i].acked < lsn)
+		/* A hand-over that is granted late tells the successor that it has everything. */
+		if ((!r->o.is_async || r->is_unconfirmed) && r->peers[i].acked < lsn)
 			lsn = r->peers[i].acked;
 		/* Too far ahead of who may take over. */
 		if (r->o.is_async && r->peers[i].acked < r->needs)
@@ -139,7 +143,7 @@ void replica_ask(struct replica *r, size_t master, member_set_t in_sync)
 {
 	struct replica_action *a;
 
-	if (r->ask.is_open || !r->is_directory_up || r->is_failed)
+	if (r->ask.is_open || !r->is_directory_up || r->first_told_epoch == 0 || r->is_failed)
 		return;
 	r->ask = (struct replica_ask){ .is_open = true, .epoch = r->epoch, .master = master, .in_sync = in_sync };
 	r->last_ask_ms = r->now_ms;
@@ -201,8 +205,11 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	case EVENT_DIRECTORY_DOWN:
 		replica_on_directory(r, false);
 		break;
+	case EVENT_ROLL_CALL:
+		replica_on_roll_call(r, ev);
+		break;
 	case EVENT_PEER_UP:
-		replica_on_peer_up(r, ev->peer);
+		replica_on_peer_up(r, ev->peer, ev->is_old_copy);
 		break;
 	case EVENT_PEER_DOWN:
 		replica_on_peer_down(r, ev->peer);
@@ -349,6 +356,11 @@ uint64_t replica_acked(const struct replica *r, size_t peer)
 bool replica_has_diverged(const struct replica *r)
 {
 	return r->is_stuck || r->is_forked;
+}
+
+bool replica_is_unconfirmed(const struct replica *r)
+{
+	return r->is_unconfirmed;
 }
 
 bool replica_is_connected(const struct replica *r, size_t peer)

@@ -23,7 +23,10 @@
  * Story of a copy: a follower's HELLO shows that it needs entries which the master has no more. GIVE tells the master's
  * member to offer a copy, TAKE the follower's to take it; the drivers do that between themselves, then COPIED says what
  * the follower holds now, and it says HELLO again. What was expunged while the copy was made is not in it, so it is
- * whole only from its FLOOR on: until then the member is nobody who could term. */
+ * whole only from its FLOOR on: until then the member is nobody who could term.
+ *
+ * Without the directory, a restarted member learns the configuration from a ROLL_CALL, and its master resumes the term
+ * (resume.c). */
 #ifndef ROOST_REPLICA_H
 #define ROOST_REPLICA_H
 
@@ -67,7 +70,9 @@ enum replica_event_type {
 	EVENT_ASK_LOST,     /* no answer will come: it may or may not have been granted */
 	EVENT_DIRECTORY_UP, /* it can be asked (again) */
 	EVENT_DIRECTORY_DOWN,
-	EVENT_PEER_UP, /* a connection with PEER stands: for a follower, the one it was told to CONNECT */
+	EVENT_ROLL_CALL, /* the directory has been down for a while. TERM is the newest configuration that the members
+	                    know, and they have accepted this member's disk. May be repeated */
+	EVENT_PEER_UP,   /* a connection with PEER stands: for a follower, the one it was told to CONNECT */
 	EVENT_PEER_DOWN,
 	EVENT_WITNESSED, /* should the process that PEER's connection is with end, a witness will tell; it is
 	                    INCARNATION */
@@ -94,6 +99,7 @@ struct replica_event {
 	uint64_t now_ms;
 	size_t peer;
 	bool is_granted;
+	bool is_old_copy; /* PEER_UP: this member's disk is a restored or outdated copy, and has seen no term since */
 	uint64_t incarnation; /* one process of one member; never 0 */
 	uint64_t lsn, epoch;
 	uint64_t term_id; /* FOLLOWED, LOCAL_APPENDED: the id of the term EPOCH (history.h) */
@@ -137,6 +143,7 @@ enum replica_action_type {
 	ACTION_APPEND_EPOCH, /* append an epoch entry of EPOCH, MASTER, IN_SYNC as the next. IF SKIPS: an earlier master
 	                        may have told clients of entries that are not here: leave out AHEAD_SKIP numbers of each
 	                        kind */
+	ACTION_APPEND_MARK,  /* append an entry without an effect as the next, even if the gate is closed */
 	ACTION_COMMIT,       /* entries up to LSN are committed: apply, tell, answer */
 	ACTION_ASK,          /* ask the directory for the change from EPOCH to MASTER, IN_SYNC */
 	ACTION_ROLE,         /* the role is now replica_role(); EPOCH */
@@ -200,6 +207,8 @@ uint64_t replica_acked(const struct replica *r, size_t peer);
 /* A follower: whether it has entries that may have been acknowledged and that its master lacks. It is not in sync until
  * they are salvaged. */
 bool replica_has_diverged(const struct replica *r);
+/* A master: whether it has resumed its term, and still needs every member because the directory has not renewed it. */
+bool replica_is_unconfirmed(const struct replica *r);
 bool replica_is_connected(const struct replica *r, size_t peer);
 
 #endif

@@ -33,7 +33,9 @@ struct replica {
 
 	uint64_t epoch;
 	uint64_t seen_epoch; /* the newest that a master or the journal spoke of; the directory may lag behind */
-	int master;          /* -1: none */
+	/* The first epoch from the directory. An earlier process may have known it, but no later one. 0: none yet. */
+	uint64_t first_told_epoch;
+	int master; /* -1: none */
 	member_set_t in_sync;
 	struct {
 		uint64_t epoch; /* 0: none */
@@ -58,6 +60,8 @@ struct replica {
 	uint64_t needs_ms;   /* since when */
 	bool skips;          /* of the term's epoch entry */
 	bool is_opened;      /* committed and applied up to it: may act while the lease holds */
+	bool is_gathering;   /* it resumes a term, and appends nothing until every member follows it */
+	bool is_unconfirmed; /* the directory may still grant a request that this process no longer tracks */
 	bool is_gate_open;
 	size_t ready_from;     /* whom it asks first to be added to the set */
 	int hand_over_to;      /* -1: nobody */
@@ -111,14 +115,28 @@ void replica_beacon(struct replica *r);
 /* Follower: the master says LSN is committed; what of it is durable here may be applied. */
 void replica_note_committed(struct replica *r, uint64_t lsn);
 
+/* on_directory.c, for resume.c. */
+void replica_append_epoch(struct replica *r);
+bool replica_may_lack(const struct replica *r, int old_master, uint64_t old_epoch);
+/* Become the master, without opening the term. */
+void replica_take_role(struct replica *r);
+void replica_become_follower(struct replica *r);
+void replica_take_up(struct replica *r, uint64_t epoch, int master, member_set_t in_sync);
+/* The number of the member NAME, or -1; the members among WORDS. */
+int replica_number_of(const struct replica *r, struct bytes name);
+member_set_t replica_set_of(const struct replica *r, struct bytes words);
+
 /* One file per kind of event. */
+void replica_on_roll_call(struct replica *r, const struct replica_event *ev);
+/* A master that is gathering: open the term if every member follows. */
+void replica_gather(struct replica *r);
 void replica_on_config(struct replica *r, const struct replica_event *ev);
 /* Take up what was passed over, if the directory has not said better for so long that it will not. */
 void replica_reconsider(struct replica *r);
 void replica_on_ask_answered(struct replica *r, const struct replica_event *ev);
 void replica_on_ask_lost(struct replica *r);
 void replica_on_directory(struct replica *r, bool is_up);
-void replica_on_peer_up(struct replica *r, size_t peer);
+void replica_on_peer_up(struct replica *r, size_t peer, bool is_old_copy);
 void replica_on_peer_down(struct replica *r, size_t peer);
 void replica_on_ended(struct replica *r, uint64_t incarnation);
 void replica_on_arriving(struct replica *r, size_t peer);

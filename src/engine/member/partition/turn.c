@@ -86,6 +86,13 @@ void turn_want_term(struct member_partition *p, const struct replica_action *a)
 	t->wants_epoch = true;
 }
 
+/* A digest is the one entry that changes nothing, and that every release reads. */
+void turn_want_mark(struct member_partition *p)
+{
+	p->turn->epoch_intent = (struct intent){ .op = INTENT_DIGEST };
+	p->turn->wants_epoch = true;
+}
+
 void turn_forget_term(struct member_partition *p)
 {
 	p->turn->wants_epoch = false;

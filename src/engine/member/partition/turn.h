@@ -16,6 +16,8 @@ void turn_free(struct member_partition *p);
 void turn_submit(struct member_partition *p, struct list *requests);
 /* The next turn begins with the entry of the term that ACTION (ACTION_APPEND_EPOCH) names; or need not any more. */
 void turn_want_term(struct member_partition *p, const struct replica_action *action);
+/* The same for a term that is resumed (ACTION_APPEND_MARK). */
+void turn_want_mark(struct member_partition *p);
 void turn_forget_term(struct member_partition *p);
 
 /* Begin a turn if there is something to do, and nothing in the way. */

@@ -14,6 +14,7 @@
 #include "link_login.h"
 #include "links.h"
 #include "log.h"
+#include "member_roll_call.h"
 #include "process_end.h"
 #include "salvager.h"
 #include "snapshot_receive.h"
@@ -79,8 +80,10 @@ static void write_head(struct link *l, struct buffer *to, const struct peer_mess
 	head.raw = BYTES_NONE; /* not copied twice */
 	head.reads = STORE_FORMAT_LEVEL;
 	head.needs = (uint32_t)store_format_level(l->writer->partition->store);
-	if (msg->type == MESSAGE_ACK)
+	if (msg->type == MESSAGE_ACK) {
 		head.time_ms = ACK_READS_WITNESSED;
+		head.committed |= MESSAGE_ACK_READS_IDENTITY;
+	}
 	message_write(to, &head);
 }
 
@@ -140,6 +143,8 @@ static void take_message(struct link *l, struct bytes frame)
 		conversion_message(p, l->peer, &msg);
 	} else if (msg.type == MESSAGE_WITNESSED) {
 		process_end_note(l, &msg);
+	} else if (msg.type == MESSAGE_IDENTITY) {
+		member_roll_call_identify(l, &msg);
 	} else if (!entry_repair_message(p, l->peer, &msg)) {
 		ev.message = &msg;
 		ev.history = history;
@@ -147,8 +152,10 @@ static void take_message(struct link *l, struct bytes frame)
 			note_kept(w, &ev);
 		else if (msg.type == MESSAGE_WELCOME || msg.type == MESSAGE_OFFER)
 			ev.has_term_without_master = store_has_term_without(p->store, msg.lsn, w->peers[l->peer].name);
-		else if (msg.type == MESSAGE_ACK && replica_role(w->core) == REPLICA_MASTER)
+		if (msg.type == MESSAGE_ACK && replica_role(w->core) == REPLICA_MASTER) {
 			process_end_offer(l, &msg);
+			member_roll_call_identify(l, &msg);
+		}
 		core_event(w, &ev);
 		if (msg.type == MESSAGE_WELCOME)
 			snapshot_receive_discard(p);

@@ -26,6 +26,9 @@ struct link {
 	struct list calling; /* incoming and not authenticated: in the callers of links.c */
 	size_t peer;         /* known once authenticated, or dialled */
 	bool is_witnessed;   /* it was told which process this is */
+	bool is_identified;  /* it was told which disk this member has */
+	bool is_roll_call;   /* it ends with the login, and carries nothing else */
+	struct buffer call;  /* of an incoming roll call */
 	size_t had;          /* links_note_arriving(): of a frame that is not complete */
 	struct sasl_server *server;
 	struct sasl_client *client;

@@ -1,6 +1,7 @@
 /* link_login.c - the two ends of a connection between members authenticate by SASL: 'A' mechanism NUL response, then
  * 'C' for each challenge and response, until the acceptor says 'O' and its name, or 'F' and why not. A witness says 'W'
- * and its secret instead (process_end.h). */
+ * and its secret instead (process_end.h). A roll call begins with 'R', and is answered with 'R' instead of 'O'
+ * (member_roll_call.h). */
 #include "link_login.h"
 
 #include <stdio.h>
@@ -8,6 +9,7 @@
 #include "link.h"
 #include "links.h"
 #include "log.h"
+#include "member_roll_call.h"
 #include "process_end.h"
 #include "writer.h"
 
@@ -49,6 +51,20 @@ static bool is_member(struct link *l)
 	return false;
 }
 
+static void answer_roll_call(struct link *l)
+{
+	struct buffer answer = { 0 };
+
+	if (member_roll_call_answer(l->writer->member, l->peer, buffer_bytes(&l->call), &answer)) {
+		link_frame(l, BYTES_LIT("R"), buffer_bytes(&answer));
+		l->is_over = true;
+		conn_close(l->conn);
+	} else {
+		refuse_login(l, "the roll call is invalid");
+	}
+	buffer_fini(&answer);
+}
+
 static void check_identity(struct link *l)
 {
 	struct writer *w = l->writer;
@@ -57,6 +73,10 @@ static void check_identity(struct link *l)
 	if (!is_member(l))
 		return;
 	l->peer = (size_t)peer;
+	if (l->is_roll_call) {
+		answer_roll_call(l);
+		return;
+	}
 	link_frame(l, BYTES_LIT("O"), bytes_of(w->name));
 	links_authenticated(l);
 }
@@ -101,7 +121,11 @@ void link_login_accept(struct link *l, struct bytes frame)
 			link_drop(l, "a mechanism that is not offered");
 		else
 			server_step(l, bytes_from(rest, n + 1));
-	} else if (frame.n > 0 && frame.p[0] == 'P' && l->server == NULL) {
+	} else if (frame.n > 0 && frame.p[0] == 'R' && l->server == NULL && l->writer->number == 0 &&
+	           !l->is_roll_call) {
+		l->is_roll_call = true;
+		buffer_add(&l->call, rest);
+	} else if (frame.n > 0 && frame.p[0] == 'P' && l->server == NULL && !l->is_roll_call) {
 		if (!links_pass_on(l, rest))
 			refuse_login(l, "it has no partition of that name, or it is its first one");
 	} else if (frame.n > 0 && frame.p[0] == 'W' && l->server == NULL) {
@@ -146,9 +170,13 @@ void link_login_dial(struct link *l, struct bytes frame)
 	struct fault why;
 	enum sasl_result result;
 
-	if (frame.n > 0 && frame.p[0] == 'O') {
+	if (frame.n > 0 && frame.p[0] == (l->is_roll_call ? 'R' : 'O')) {
 		if (!l->is_proven)
 			link_drop(l, "it has not proved that it knows the password");
+		else if (l->is_roll_call)
+			link_drop(l, member_roll_call_answered(l->writer->member, l->peer, rest)
+			                     ? NULL
+			                     : "its answer to the roll call is invalid, or is another member's");
 		else if (!bytes_equal_str(rest, l->writer->peers[l->peer].name))
 			link_drop(l, "another member than the one dialled answers");
 		else

@@ -21,6 +21,7 @@
 #include "listener.h"
 #include "log.h"
 #include "member_private.h"
+#include "member_roll_call.h"
 #include "peer_link.h"
 #include "policy.h"
 #include "snapshot_receive.h"
@@ -41,7 +42,7 @@
 struct links {
 	struct loops loops; /* the writer's, alone */
 	struct listener *listener;
-	struct list callers;  /* who has not authenticated yet */
+	struct list callers;  /* who has not authenticated yet, and this member's roll calls */
 	int connect_to;       /* the master; -1: nobody */
 	struct link *dialled; /* being set up */
 	struct timer *redial;
@@ -78,7 +79,7 @@ void links_authenticated(struct link *l)
 	struct links *links = w->links;
 	struct peer *peer = &w->peers[l->peer];
 	const struct replica_event down = { .type = EVENT_PEER_DOWN, .peer = l->peer };
-	const struct replica_event up = { .type = EVENT_PEER_UP, .peer = l->peer };
+	struct replica_event up = { .type = EVENT_PEER_UP, .peer = l->peer };
 	uint64_t times;
 
 	/* What it would have us read or append is being put aside. */
@@ -109,6 +110,7 @@ void links_authenticated(struct link *l)
 	if (link_tells(l, "connected", &times))
 		log_event(LOG_INFO, "driver.sync.connected", LOG_STR("member", peer->name),
 		          LOG_STR("peer", conn_peer(l->conn)), LOG_U64("times", times));
+	up.is_old_copy = store_restored_lsn(w->partition->store) == store_last_lsn(w->partition->store);
 	core_event(w, &up);
 }
 
@@ -155,6 +157,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	struct writer *w = l->writer;
 	struct links *links = w->links;
 	const struct replica_event down = { .type = EVENT_PEER_DOWN, .peer = l->peer };
+	const bool is_roll_call = l->is_roll_call;
 
 	(void)c;
 	tell_end(l, why);
@@ -170,8 +173,9 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	sasl_client_free(&l->client);
 	entry_stream_end(l);
 	end_snapshots(l);
+	buffer_fini(&l->call);
 	free(l);
-	if (!w->is_closed && links->connect_to >= 0 && links->dialled == NULL &&
+	if (!is_roll_call && !w->is_closed && links->connect_to >= 0 && links->dialled == NULL &&
 	    w->peers[links->connect_to].link == NULL)
 		dial_later(w);
 }
@@ -194,6 +198,10 @@ static void on_ready(struct conn *c, void *arg)
 		return;
 	}
 	conn_write(c, BYTES_LIT(LINK_MAGIC));
+	if (l->is_roll_call) {
+		member_roll_call_ask(l->writer->member, &l->call);
+		link_frame(l, BYTES_LIT("R"), buffer_bytes(&l->call));
+	}
 	if (l->writer->number > 0)
 		link_frame(l, BYTES_LIT("P"), bytes_of(l->writer->partition->name));
 	else
@@ -260,12 +268,38 @@ static bool has_room_to_follow(struct writer *w)
 	       store_reserve_space(p->store, half < REFUSED_ROOM ? half : REFUSED_ROOM, INTENT_FREES, &why) == STORE_OK;
 }
 
+static struct link *dial_peer(struct writer *w, size_t peer)
+{
+	struct link *l = must_calloc(1, sizeof(*l));
+
+	l->writer = w;
+	l->peer = peer;
+	list_init(&l->calling);
+	l->conn = conn_dial(w->loop, w->peers[peer].address, w->o->tls_server != NULL ? w->o->tls_client : NULL,
+	                    DIAL_MS, &events, l);
+	return l;
+}
+
+void links_call(struct writer *w, size_t peer)
+{
+	struct link *l;
+
+	LIST_EACH(at, &w->links->callers)
+	{
+		l = LIST_OBJECT(at, struct link, calling);
+		if (!l->is_incoming && l->peer == peer)
+			return;
+	}
+	l = dial_peer(w, peer);
+	l->is_roll_call = true;
+	list_push(&w->links->callers, &l->calling);
+}
+
 static void redial(void *arg)
 {
 	struct writer *w = arg;
 	struct links *links = w->links;
 	struct member_partition *p = w->partition;
-	struct link *l;
 
 	if (links->connect_to < 0 || links->dialled != NULL || w->peers[links->connect_to].link != NULL ||
 	    w->is_closed || snapshot_receive_is_waiting(p) || w->has_given_up)
@@ -276,13 +310,7 @@ static void redial(void *arg)
 		return;
 	}
 	links->has_refused = false;
-	l = must_calloc(1, sizeof(*l));
-	l->writer = w;
-	l->peer = (size_t)links->connect_to;
-	list_init(&l->calling);
-	links->dialled = l;
-	l->conn = conn_dial(w->loop, w->peers[l->peer].address, w->o->tls_server != NULL ? w->o->tls_client : NULL,
-	                    DIAL_MS, &events, l);
+	links->dialled = dial_peer(w, (size_t)links->connect_to);
 }
 
 void links_dial(struct writer *w, int peer)

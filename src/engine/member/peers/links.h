@@ -21,6 +21,8 @@ const char *links_address(const struct writer *w);
 void links_dial(struct writer *w, int peer);
 /* Dial the same again, where there is no connection. */
 void links_dial_again(struct writer *w);
+/* Open a connection of its own with PEER for a roll call (member_roll_call.h), unless one is under way. */
+void links_call(struct writer *w, size_t peer);
 void links_disconnect(struct writer *w, size_t peer);
 /* An entry of the master's, or a snapshot, had to be refused: stay away for some seconds before dialling again, until
  * there is room. */

@@ -6,4 +6,5 @@ layer_sources += files(
   'link_login.c',
   'links.c',
   'process_end.c',
+  'seen_disks.c',
 )

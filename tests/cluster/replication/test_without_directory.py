@@ -1,0 +1,183 @@
+"""Members that restart while the directory is down find each other, check each other's disks, and continue the term."""
+import contextlib
+import os
+import shutil
+import signal
+
+import pytest
+
+from partitioned import Server, put_disk, said, take_disk
+from relay import Relay
+from roost import Daemon, free_port, kill_together, send_signal, status, wait_for
+from tools import run_on
+
+
+@contextlib.contextmanager
+def server(count=2, partitions=("two",), **limits):
+    s = Server(count, partitions, **limits)
+    try:
+        yield s.begin()
+    finally:
+        s.stop()
+
+
+def seen_by(d):
+    with contextlib.suppress(FileNotFoundError), open(d.values["partition-default"] + "/peers") as f:
+        return dict(word.split("=") for word in f.read().split())
+    return {}
+
+
+def acquainted(s):
+    """All members, the master first, once the master and each replica have stored what they know of each other."""
+    master, *replicas = s.all_in_sync()
+    wait_for(lambda: all(seen_by(master).get(name, "") == seen_by(d).get(name) for d in replicas for name in (master.name, d.name)),
+             "the members have noted each other")
+    return master, *replicas
+
+
+def check_copies(s):
+    s.check()
+    wait_for(lambda: len({run_on(d, "dump") for d in s.members.values()}) == 1, "the members are the same")
+
+
+def wait_for_objection(d, why):
+    wait_for(lambda: why in said(d), f"{d.name} is not admitted")
+    assert "driver.rollcall.admitted" not in said(d) and "driver.role.changed" not in said(d)
+
+
+@pytest.mark.parametrize("count, mode", [(2, "sync"), (3, "async")])
+def test_any_member_restarts_under_load(count, mode):
+    with server(count, sync_mode=mode) as s:
+        master, *replicas = acquainted(s)
+        epoch = status(master)["epoch"]
+        with s.load():
+            s.mupdate.kill()
+            for victims in ([replicas[0]], [master], [master, *replicas]):
+                kill_together(*victims)
+                for d in victims:
+                    d.start()
+                wait_for(lambda: all("driver.rollcall.admitted" in said(d) for d in victims), "the members are admitted")
+                s.mail_flows()
+                assert s.master() is master and status(master)["epoch"] == epoch
+            assert "every member" in " ".join(wait_for(lambda: status(master)["problems"], "the status names the risk"))
+            s.mupdate.start()
+            wait_for(lambda: status(master)["epoch"] > epoch and not status(master)["problems"], "the directory renews the term")
+            s.all_in_sync()[0].kill()
+            s.mail_flows()
+        s.all_in_sync()
+        check_copies(s)
+
+
+def test_a_resumed_master_needs_a_member_that_is_not_in_sync():
+    with server() as s:
+        master, replica = acquainted(s)
+        s.leave_alone(master)
+        kill_together(s.mupdate, master)
+        master.start()
+        wait_for(lambda: "driver.sync.unreachable" in said(master), "the master calls the replica")
+        assert not s.is_master(master.name)
+        replica.start()
+        s.deliver()
+        assert s.master() is master
+        check_copies(s)
+        replica.kill()
+        wait_for(lambda: not s.is_master(master.name), "the master stops serving")
+        s.mupdate.start()
+        s.deliver()
+
+
+def test_a_former_master_learns_who_has_taken_over():
+    with server() as s:
+        former, successor = acquainted(s)
+        former.kill()
+        s.deliver()
+        kill_together(s.mupdate, successor)
+        former.start()
+        successor.start()
+        s.deliver()
+        assert s.master() is successor and "driver.serving.began" not in said(former)
+        check_copies(s)
+
+
+def test_a_takeover_that_is_granted_late_loses_nothing():
+    s = Server(2, ("two",), peer_timeout_ms=1000)
+    relays = {name: Relay(s.mupdate_port) for name in s.members}
+    for name, d in s.members.items():
+        d.values["mupdate_port"] = relays[name].port
+    try:
+        master, replica = acquainted(s.begin())
+        # The request waits in the socket of the stopped server, long after the replica has given it up.
+        send_signal(s.mupdate.process.pid, signal.SIGSTOP)
+        for relay in relays.values():
+            relay.target = free_port()
+        master.kill()
+        wait_for(lambda: "driver.reign.asked" in said(replica), "the replica asks for the term")
+        master.start()
+        with s.load():
+            assert s.master() is master
+            send_signal(s.mupdate.process.pid, signal.SIGCONT)
+            wait_for(lambda: f"master={replica.name}" in s.mupdate.text(), "the request is granted")
+            s.mail_flows()
+            assert s.master() is master
+            relays[replica.name].target = s.mupdate_port
+            wait_for(lambda: s.is_master(replica.name), "the replica learns of its term")
+            s.mail_flows()
+            relays[master.name].target = s.mupdate_port
+        s.all_in_sync()
+        check_copies(s)
+    finally:
+        s.stop()
+        for relay in relays.values():
+            relay.close()
+
+
+def test_an_old_copy_and_a_second_process_are_not_admitted():
+    with server(partitions=()) as s:
+        master, replica = acquainted(s)
+        replica.stop()
+        old = take_disk(replica, "default", "old")
+        acquainted(s)
+        s.deliver()
+        s.mupdate.kill()
+
+        values = {**replica.values, **{key: f"127.0.0.1:{free_port()}" for key in replica.values if key.endswith("_listen")},
+                  "configdirectory": s.dir + "/twin", "partition-default": take_disk(replica, "default", "twin")}
+        os.mkdir(values["configdirectory"])
+        twin = Daemon(s.dir, "backend", "twin", values).start()
+        try:
+            wait_for_objection(twin, "another process with this member's name")
+        finally:
+            twin.kill()
+            shutil.rmtree(values["partition-default"])
+        s.deliver()
+
+        replica.kill()
+        newest = take_disk(replica, "default", "newest")
+        put_disk(replica, "default", old)
+        replica.start()
+        wait_for_objection(replica, "with a newer copy of this one")
+        assert not s.is_master(master.name)
+
+        replica.kill()
+        put_disk(replica, "default", newest)
+        replica.start()
+        s.deliver()
+        check_copies(s)
+
+
+def test_the_directory_ends_members_that_were_both_put_back():
+    with server(partitions=()) as s:
+        master, replica = acquainted(s)
+        kill_together(master, replica)
+        copies = {d: take_disk(d, "default", "old") for d in (master, replica)}
+        s.all_in_sync()
+        kill_together(s.mupdate, master, replica)
+        for d, copy in copies.items():
+            put_disk(d, "default", copy)
+            d.start()
+        s.master()
+        s.mupdate.start()
+        for d in copies:
+            assert d.process.wait(60) == 1 and "which now rejects its disk" in said(d), d.tail()
+            d.process = None
+            assert d.name not in seen_by(d)

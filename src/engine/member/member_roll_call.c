@@ -2,6 +2,7 @@
 #include "member_roll_call.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -30,6 +31,7 @@ struct roll_call {
 	bool may_ask;         /* the last process that joined with this disk kept the notes, and nobody has objected */
 	bool has_begun, is_admitted;
 	uint64_t call_ms;
+	const char *obstacle; /* that was logged last */
 	enum roll_answer answers[REPLICA_MEMBERS_MAX];
 };
 
@@ -136,13 +138,29 @@ static bool are_all_configured(const struct local_member *m, struct bytes names)
 	return true;
 }
 
+/* Why this member cannot continue the term KNOWN, whatever the others answer. NULL: it can. */
+static const char *find_obstacle(const struct local_member *m, const struct journal_claim *known)
+{
+	if (!are_all_configured(m, bytes_of(known->in_sync)))
+		return "sync_peers lacks a member that was in sync";
+	if (known->is_restored)
+		return "this member was restored, or is an old copy";
+	if (!m->roll_call->has_joined && strcmp(known->master, m->name) == 0 && known->epoch > m->o.resumable_epoch)
+		return "this member has no record of the moves and changes of accounts in its last term";
+	return NULL;
+}
+
 static void tell_cores(struct local_member *m)
 {
 	struct roll_call *r = m->roll_call;
 	const struct writer *w = m->writers[0];
 	const struct journal_claim known = member_join_newest_term(m);
+	const char *obstacle = find_obstacle(m, &known);
 
-	if (known.epoch == 0 || known.is_restored || !are_all_configured(m, bytes_of(known.in_sync)))
+	if (obstacle != NULL && obstacle != r->obstacle)
+		log_event(LOG_WARNING, "driver.rollcall.refused", LOG_STR("member", m->name), LOG_STR("why", obstacle));
+	r->obstacle = obstacle;
+	if (known.epoch == 0 || obstacle != NULL)
 		return;
 	if (!r->has_joined && !r->is_admitted) {
 		if (!roll_call_admits(r->answers, w->count, w->self))

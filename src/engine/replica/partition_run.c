@@ -1,4 +1,4 @@
-/* partition_run.c - see partition_run.h. */
+/* partition_run.c - parses and compares the identities of partitions. */
 #include "partition_run.h"
 
 bool partition_is_valid(struct bytes partition)

@@ -2,11 +2,9 @@
  *
  * A restarted master normally asks for the next epoch. That voids the requests of its previous process, and keeps its
  * new entries apart from those that the previous process sent but did not store. Without the directory it stays in the
- * same epoch, and needs every member instead:
- *
- *	- It appends nothing until all members, including remote ones, have dropped the entries that it lacks.
- *	- Until the directory grants a new epoch, each commit waits for every member that a late grant could make the
- *master.
+ * same epoch, and needs every member instead. It appends nothing until all have dropped the entries that it lacks. And
+ * until the directory grants a new epoch, each commit waits for all, since a late grant could make any of them the
+ * master.
  *
  * A member that learns of such a grant stops acknowledging, and waits for the lease that it has given. */
 #include "replica_private.h"

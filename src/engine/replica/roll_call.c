@@ -1,4 +1,4 @@
-/* roll_call.c - see roll_call.h. */
+/* roll_call.c - the decisions of a roll call, and its message. */
 #include "roll_call.h"
 
 #include "cursor.h"

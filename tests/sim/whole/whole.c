@@ -160,7 +160,8 @@ static void start_member(struct whole_member *m)
 	const struct store_options so = { .dir = m->disk.dir, .map_size = 16u << 20, .segment_size = 48u << 10 };
 	struct member_options o = { .config = m->config,
 		                    .at.at = { [SERVICE_IMAP] = "i", [SERVICE_LMTP] = "l", [SERVICE_ADMIN] = "h" },
-		                    .events = &events };
+		                    .events = &events,
+		                    .resumable_epoch = UINT64_MAX };
 	struct fault why;
 
 	m->restart_at = w.now + 200 * MS + chance(SECOND);
@@ -192,6 +193,8 @@ static void start_member(struct whole_member *m)
 	m->is_starting = true;
 	m->partitions = (struct own_partitions){ .set = { .count = 1, .stores = { m->store }, .names = { "default" } },
 		                                 .at = { { .dir = m->disk.dir } } };
+	(void)store_identity_begin(m->disk.dir, config_string(m->config, "servername"), node_names[m->self],
+	                           &m->partitions.at[0].identity, &why);
 	o.partitions = &m->partitions;
 	o.witness = witness_of_next_life(m);
 	m->local_member = member_start(&o, &why);
@@ -502,6 +505,37 @@ static void recover(void)
 	}
 }
 
+static void await_writes(const char *when)
+{
+	const uint64_t until = w.now + 2 * ACCEPT_BEACONS * BEACON, acked_then = w.acked;
+
+	while (w.problem[0] == '\0' && w.acked < acked_then + 2 * WRITERS) {
+		world_advance(until);
+		if (w.now >= until)
+			problem("no writes are accepted %s", when);
+	}
+}
+
+/* Some members of a server that is in sync lose power or crash under load, while the directory is down. */
+static void restart_without_directory(void)
+{
+	w.writers_rest = false;
+	await_writes("before the directory goes down");
+	directory_down(NEVER);
+	for (int round = 0; round < 2 && w.problem[0] == '\0'; round++) {
+		const uint64_t victims = 1 + chance((1u << w.count) - 1), crash_at = w.now + chance(30 * MS);
+
+		while (w.problem[0] == '\0' && w.now < crash_at)
+			world_advance(crash_at);
+		for (size_t i = 0; i < w.count; i++) {
+			if ((victims >> i & 1) != 0)
+				member_crash(&w.members[i], chance(2) == 0);
+		}
+		await_writes("without the directory");
+	}
+	recover();
+}
+
 static bool is_async;
 
 static void init(uint64_t seed, enum lie lie, FILE *trace)
@@ -574,6 +608,8 @@ static bool run(uint64_t seed, enum lie lie, FILE *trace)
 	}
 	if (w.problem[0] == '\0')
 		recover();
+	if (w.problem[0] == '\0' && seed % 4 == 2)
+		restart_without_directory();
 	ok = w.problem[0] == '\0';
 	if (!ok && trace == NULL)
 		(void)printf("seed %llu: %s\n", (unsigned long long)seed, w.problem);

@@ -1,4 +1,4 @@
-/* seen_disks.c - see seen_disks.h. */
+/* seen_disks.c - the notes are kept in memory, and the file is rewritten after each change. */
 #include "seen_disks.h"
 
 #include <stdlib.h>

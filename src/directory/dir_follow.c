@@ -37,6 +37,7 @@ struct dir_follow {
 	struct mupdate_client *client;
 	struct timer *commit, *patience;
 	size_t puts;                            /* since the commit */
+	struct buffer position; /* in the master's stream */
 	bool is_awaiting;                       /* servers have yet to tell the master what they have */
 	bool owes_sweep;                        /* what the last list did not have is still here */
 	bool is_skipping;                       /* a put has failed: nothing is taken until the next list begins */
@@ -126,9 +127,18 @@ static void fail(struct dir_follow *f, const struct fault *why)
 {
 	log_event(LOG_ERROR, "directory.follow.failed", LOG_FAULT(why));
 	f->is_skipping = true;
+	buffer_clear(&f->position);
 	f->puts = 0;
 	if (f->client != NULL)
 		mupdate_client_again(f->client, why->what);
+}
+
+/* A copy that keeps names which the last list lacked needs a full list to sweep them. */
+static struct bytes position(void *arg)
+{
+	const struct dir_follow *f = arg;
+
+	return f->owes_sweep ? BYTES_NONE : buffer_bytes(&f->position);
 }
 
 static void commit(void *arg)
@@ -141,7 +151,8 @@ static void commit(void *arg)
 	if (f->puts == 0)
 		return;
 	f->puts = 0;
-	if (!dir_mirror_commit(f->mirror, &first, &why))
+	if (!dir_mirror_mark(f->mirror, NULL, &why) || !dir_mirror_set_source(f->mirror, position(f), &why) ||
+	    !dir_mirror_commit(f->mirror, &first, &why))
 		fail(f, &why);
 	else if (first != NULL)
 		deliver(f, first, count, false);
@@ -175,13 +186,36 @@ static void on_deleted(void *arg, struct bytes name)
 	put(arg, name, &none);
 }
 
+static void on_position(void *arg, struct bytes text)
+{
+	struct dir_follow *f = arg;
+
+	if (f->is_skipping)
+		return;
+	buffer_clear(&f->position);
+	buffer_add(&f->position, text);
+	if (f->puts++ == 0)
+		timer_start(f->commit, 0, 0);
+}
+
+static void on_caught_up(void *arg)
+{
+	struct dir_follow *f = arg;
+
+	commit(f);
+	if (!f->is_skipping)
+		log_event(LOG_INFO, "directory.follow.resumed");
+}
+
 static void on_list_begin(void *arg)
 {
 	struct dir_follow *f = arg;
 	struct fault why;
 
-	f->is_skipping = false;
+	f->is_skipping = f->owes_sweep = false;
+	buffer_clear(&f->position);
 	f->puts++;
+	timer_start(f->commit, 0, 0);
 	if (!dir_mirror_list_begin(f->mirror, &why))
 		fail(f, &why);
 }
@@ -192,7 +226,6 @@ static void sweep(struct dir_follow *f)
 	bool has_more = true;
 	struct fault why;
 
-	f->owes_sweep = false;
 	while (has_more && !f->is_skipping) {
 		f->puts++;
 		if (!dir_mirror_list_end(f->mirror, &has_more, &why))
@@ -200,6 +233,7 @@ static void sweep(struct dir_follow *f)
 		else
 			commit(f);
 	}
+	f->owes_sweep = false;
 }
 
 static void on_list_end(void *arg)
@@ -229,8 +263,11 @@ static void on_awaited(void *arg, struct bytes servers)
 	struct dir_follow *f = arg;
 
 	f->is_awaiting = servers.n > 0;
-	if (f->owes_sweep && !f->is_awaiting)
-		sweep(f);
+	if (!f->owes_sweep || f->is_awaiting)
+		return;
+	sweep(f);
+	f->puts++; /* the position counts now */
+	commit(f);
 }
 
 static void on_up(void *arg, bool is_roost)
@@ -238,6 +275,8 @@ static void on_up(void *arg, bool is_roost)
 	struct dir_follow *f = arg;
 
 	(void)is_roost;
+	if (f->owes_sweep)
+		buffer_clear(&f->position);
 	f->is_awaiting = f->owes_sweep = false; /* who is awaited is told next */
 	atomic_store(&f->is_connected, true);
 }
@@ -257,6 +296,9 @@ static const struct mupdate_client_events events = {
 	.on_record = on_record,
 	.on_deleted = on_deleted,
 	.on_list_end = on_list_end,
+	.on_position = on_position,
+	.position = position,
+	.on_caught_up = on_caught_up,
 	.on_awaited = on_awaited,
 };
 
@@ -362,7 +404,12 @@ static void begin_here(void *arg)
 	const struct mupdate_client_options o = {
 		.config = f->config, .tls = f->tls, .is_follower = true, .is_watcher = true, .events = &events, .arg = f
 	};
+	struct fault why;
+	struct kv_txn *t = kv_read(f->copy, &why);
 
+	if (t != NULL)
+		buffer_add(&f->position, history_source(t));
+	kv_end(&t);
 	f->commit = timer_new(f->own, commit, f);
 	f->patience = timer_new(f->own, patience_over, f);
 	f->client = mupdate_client_start(f->own, &o);
@@ -435,6 +482,7 @@ void dir_follow_stop(struct dir_follow **fp)
 	free(dir);
 	free_changes(f->first);
 	free_changes(f->kicks);
+	buffer_fini(&f->position);
 	dir_mirror_free(&f->mirror);
 	(void)pthread_mutex_destroy(&f->lock);
 	(void)pthread_cond_destroy(&f->taken);

@@ -4,11 +4,9 @@
  * and that is the writer's. */
 #include "directory.h"
 
-#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "config_advice.h"
@@ -18,6 +16,7 @@
 #include "dir_follow.h"
 #include "dir_frontends.h"
 #include "dir_indexer.h"
+#include "dir_history.h"
 #include "dir_jobs.h"
 #include "dir_lmdb.h"
 #include "dir_members.h"
@@ -104,6 +103,8 @@ static void metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_directory_mailboxes", atomic_load(&d->records));
 	metric_add(to, "roost_directory_sessions", atomic_load(&d->session_count));
 	metric_add(to, "roost_directory_followers", atomic_load(&d->follower_count));
+	metric_add(to, "roost_directory_full_lists_total", atomic_load(&d->full_lists));
+	metric_add(to, "roost_directory_resumptions_total", atomic_load(&d->resumptions));
 	metric_add(to, "roost_directory_commands_total", atomic_load(&d->commands));
 	metric_add(to, "roost_directory_logins_total", atomic_load(&d->logins));
 	metric_add(to, "roost_directory_moves_total", atomic_load(&d->moves));
@@ -178,37 +179,27 @@ static const struct dir_etcd_events etcd_events = {
 	.on_forgotten = dir_presence_forgotten,
 };
 
-static bool forget_copy(const char *dir, struct fault *why)
-{
-	char *data = must_printf("%s/data.mdb", dir);
-	bool ok = unlink(data) == 0 || errno == ENOENT ||
-	          fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", data);
-
-	free(data);
-	return ok;
-}
-
-/* The records' own LMDB; or the copy of those in etcd, which is always rebuilt, since what it missed is not known; or
- * that of a followed server's. */
+/* The records' own LMDB, or the copy of those in etcd or at a followed server. */
 static struct kv *open_records(struct directory *d, struct fault *why)
 {
 	const struct config *c = d->config;
 	bool is_whole = !dir_store_is_etcd(c);
-	char *dir;
-	struct kv *kv = NULL;
+	struct kv *kv;
 
 	if (d->is_follower) {
 		kv = dir_follow_open(c, &is_whole, why);
+	} else if (dir_store_is_etcd(c)) {
+		kv = dir_etcd_open_copy(c, why);
 	} else {
-		dir = dir_store_is_etcd(c) ? must_printf("%s/directory-copy", config_string(c, "configdirectory"))
-		                           : dir_store_path(c);
-		if (!dir_store_is_etcd(c) || forget_copy(dir, why))
-			kv = record_store_open(dir, (size_t)config_number(c, "index_map_size"), !dir_store_is_etcd(c),
-			                       why);
+		char *dir = dir_store_path(c);
+
+		kv = record_store_open(dir, (size_t)config_number(c, "index_map_size"), true, why);
 		free(dir);
 	}
 	if (kv == NULL)
 		(void)fault_context(why, "the directory's records");
+	else if (!dir_store_is_etcd(c))
+		history_begin_run(kv);
 	d->is_out_of_reach = !is_whole;
 	atomic_store(&d->is_in_reach, is_whole);
 	return kv;
@@ -219,7 +210,7 @@ static bool start_writer(struct directory *d, struct fault *why)
 	if (dir_store_is_etcd(d->config)) {
 		if (!dir_etcd_registry_start(d->config, why))
 			return false;
-		d->etcd = dir_etcd_start(d->config, d->kv, d->loop, &etcd_events, d, why);
+		d->etcd = dir_etcd_new(d->config, d->kv, d->loop, &etcd_events, d, why);
 		if (d->etcd != NULL)
 			d->writer = dir_writer_start(dir_etcd_batch, d->etcd, d->loop, dir_changes_done, d, why);
 	} else {
@@ -250,7 +241,7 @@ static bool open_store(void *arg, struct role *r, struct fault *why)
 	if (d->kv != NULL)
 		d->indexer = dir_indexer_start(d->kv, d->loop);
 	return d->kv != NULL && start_writer(d, why) && dir_terms_load(d, why) && dir_jobs_load(d, why) &&
-	       (!d->is_follower || begin_following(d, why));
+	       (!d->is_follower || begin_following(d, why)) && (d->etcd == NULL || dir_etcd_start(d->etcd, why));
 }
 
 static bool begin(void *arg, struct fault *why)
@@ -261,9 +252,9 @@ static bool begin(void *arg, struct fault *why)
 	if (!d->is_follower) {
 		dir_first_begin(d);
 		dir_accounts_start(d);
+		dir_frontends_load(d);
 	}
 	if (!d->is_follower && d->etcd == NULL) {
-		dir_frontends_load(d);
 		dir_awaited_begin(d);
 		dir_moves_resume(d);
 	}
@@ -379,6 +370,7 @@ bool directory_run(const struct config *config, struct fault *why)
 	bool ok;
 
 	list_init(&d.followers);
+	list_init(&d.resumers);
 	list_init(&d.watchers);
 	list_init(&d.promotions);
 	list_init(&d.questions);

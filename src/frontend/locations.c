@@ -117,6 +117,7 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 		struct cursor c = cursor_of(value);
 
 		atomic_store(&p->is_ready, cursor_u64le(&c, &p->generation));
+		locations_read_position(p, t);
 	}
 	kv_end(&t);
 	p->commit = timer_new(home, locations_commit, p);
@@ -186,7 +187,7 @@ void locations_free(struct locations **pp)
 	map_fini(&p->servers);
 	map_fini(&p->awaited);
 	map_fini(&p->settling);
-	map_fini(&p->hosts);
+	buffer_fini(&p->position);
 	locations_free_loads(p);
 	kv_close(&p->kv);
 	if (p->part == LOCATIONS_SUCCESSOR)

@@ -1,98 +1,8 @@
-/* locations_choose.c - which server gets something new: how many users each has, and whose turn it is. */
-#include <stdlib.h>
-
-#include "alloc.h"
+/* locations_choose.c - which server gets something new. */
 #include "drained.h"
 #include "location.h"
 #include "locations_private.h"
-#include "names.h"
 #include "registry.h"
-
-struct load {
-	uint64_t inboxes;
-	uint64_t listed; /* while a list of all mailboxes comes: those that it has named so far */
-};
-
-/* Of LOCATION's server; under the lock. */
-static struct load *load_of(struct locations *p, struct bytes location)
-{
-	char lower[LOCATIONS_SERVER_MAX];
-	struct bytes server = location_of(location).server;
-	struct load *l;
-
-	if (server.n == 0 || server.n >= sizeof(lower))
-		return NULL;
-	bytes_lower((uint8_t *)lower, server);
-	server = bytes_make(lower, server.n);
-	l = map_get(&p->loads, server);
-	if (l == NULL) {
-		l = must_calloc(1, sizeof(*l));
-		(void)map_put(&p->loads, server, l);
-	}
-	return l;
-}
-
-void locations_count_inbox(struct locations *p, struct bytes name, struct bytes location)
-{
-	struct bytes value, acl, before = BYTES_NONE;
-	struct load *from, *to;
-	uint64_t generation;
-	bool is_active;
-
-	if (!names_is_user_root(name))
-		return;
-	/* A list names each once. */
-	if (!p->is_listing && (kv_get(p->txn, T_MAILBOX, name, &value) != KV_OK ||
-	                       !locations_decode(value, &generation, &is_active, &before, &acl)))
-		before = BYTES_NONE;
-	(void)pthread_mutex_lock(&p->lock);
-	from = load_of(p, before);
-	to = load_of(p, location);
-	if (p->is_listing && to != NULL) {
-		to->listed++;
-	} else if (from != to) {
-		if (to != NULL)
-			to->inboxes++;
-		if (from != NULL && from->inboxes > 0)
-			from->inboxes--;
-	}
-	(void)pthread_mutex_unlock(&p->lock);
-}
-
-void locations_count_list(struct locations *p, bool is_complete)
-{
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	(void)pthread_mutex_lock(&p->lock);
-	while (map_next(&p->loads, &it, &name, &value)) {
-		struct load *l = value;
-
-		if (is_complete)
-			l->inboxes = l->listed;
-		l->listed = 0;
-	}
-	(void)pthread_mutex_unlock(&p->lock);
-}
-
-void locations_free_loads(struct locations *p)
-{
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	while (map_next(&p->loads, &it, &name, &value))
-		free(value);
-	map_fini(&p->loads);
-}
-
-static uint64_t inboxes_of(const struct locations *p, struct bytes server)
-{
-	const struct load *l = map_get(&p->loads, server);
-
-	return l == NULL ? 0 : l->inboxes;
-}
 
 /* The highest hash of key and server wins, so that a new server moves as little as can be. */
 static uint64_t affinity(struct bytes key, struct bytes server)
@@ -142,7 +52,7 @@ static uint64_t most_inboxes(const struct locations *p, bool is_up)
 	uint64_t least = UINT64_MAX;
 
 	while (map_next(&p->servers, &it, &name, &value)) {
-		uint64_t n = inboxes_of(p, name);
+		uint64_t n = locations_inboxes_of(p, name);
 
 		if (is_candidate(p, name, value, is_up) && n < least)
 			least = n;
@@ -161,7 +71,8 @@ static bool choose(const struct locations *p, struct bytes key, bool is_up, char
 	while (map_next(&p->servers, &it, &name, &value)) {
 		uint64_t h = affinity(key, name);
 
-		if (!is_candidate(p, name, value, is_up) || inboxes_of(p, name) > most || (found && h <= best))
+		if (!is_candidate(p, name, value, is_up) || locations_inboxes_of(p, name) > most ||
+		    (found && h <= best))
 			continue;
 		best = h;
 		found = true;

@@ -55,10 +55,10 @@ struct locations {
 	struct timer *commit;
 	uint64_t generation;
 	bool is_listing, is_skipping; /* skipping: what comes is of no use until a list begins */
-	struct map hosts; /* servers of mailboxes: name to the generation of the list that had them last, as a pointer's
-	                     value */
-	size_t doubtful;  /* records that the last whole list did not have, of servers that are awaited */
-	char last_move[64]; /* the id of the job for which `moved` was called last */
+	struct buffer position;       /* in the directory's stream, of all that was put so far; empty: none */
+	bool are_loads_changed;       /* since they were stored */
+	size_t doubtful;              /* records that the last whole list did not have, of servers that are awaited */
+	char last_move[64];           /* the id of the job for which `moved` was called last */
 	atomic_bool is_ready, is_connected;
 	atomic_bool has_user_jobs;
 	atomic_bool is_followed; /* connected, and the whole list was read since */
@@ -67,7 +67,7 @@ struct locations {
 
 	pthread_mutex_t lock; /* guards the servers */
 	struct map servers;   /* struct known_server by lower-cased name */
-	struct map loads;     /* likewise: how many users it has (locations_choose.c) */
+	struct map loads;     /* likewise: how many users it has (locations_loads.c) */
 	struct map settling;  /* roots of locations_is_settling(): a mark that is not NULL */
 	struct map awaited;   /* servers that have yet to tell what they have, in lower case: a mark that is not NULL */
 };
@@ -86,11 +86,18 @@ bool locations_is_foreign(const struct known_server *s);
 /* TEXT as a string, cut to SIZE. */
 void locations_copy_text(char *to, size_t size, struct bytes text);
 
-/* locations_choose.c, on the home loop: the INBOX, or other mailbox, NAME is at LOCATION from now on; empty: nowhere.
- * To be called in the turn's transaction, before that is written. */
-void locations_count_inbox(struct locations *p, struct bytes name, struct bytes location);
+/* locations_loads.c, on the home loop: the mailbox NAME is at LOCATION from now on; empty: nowhere. To be called in the
+ * turn's transaction, before that is written. */
+void locations_count_mailbox(struct locations *p, struct bytes name, struct bytes location);
 /* A list of all mailboxes begins, or IS_COMPLETE. */
 void locations_count_list(struct locations *p, bool is_complete);
+/* The list is current. Report the servers that have mailboxes, and those that have lost them and have no members. */
+void locations_announce_servers(struct locations *p);
+/* SERVER is in lower case. Any thread, under the lock. */
+uint64_t locations_inboxes_of(const struct locations *p, struct bytes server);
+/* Store the counts in the turn's transaction, or read them at the start. */
+void locations_store_loads(struct locations *p);
+void locations_read_loads(struct locations *p, struct kv_txn *t);
 void locations_free_loads(struct locations *p);
 
 /* locations_grants.c. The mailbox NAME has ACL from now on; empty: it is deleted. Call it before the record changes in
@@ -105,6 +112,8 @@ extern const struct mupdate_client_events locations_events; /* ARG is the struct
 struct kv_txn *locations_writing(struct locations *p);
 /* End it; ARG is the struct places. */
 void locations_commit(void *arg);
+/* Continue from the position that is stored in T. */
+void locations_read_position(struct locations *p, struct kv_txn *t);
 /* Tell the directory that this process is the frontend, and where it serves. */
 void locations_introduce(struct locations *p);
 

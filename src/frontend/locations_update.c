@@ -1,8 +1,8 @@
 /* locations_update.c - the update stream into LMDB, many records a transaction. A list that begins again gets a new
- * generation number; when it is complete, what still has the old one is dropped. */
+ * generation number; when it is complete, what still has the old one is dropped. The stream's position is
+ * stored in the same transactions. */
 #include "locations_private.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -14,13 +14,30 @@
 #include "option_words.h"
 #include "words.h"
 
+#define POSITION_KEY BYTES_LIT("position")
+
 /* What was told is lost where it cannot be written: the whole list is asked for again. */
 static void fail(struct locations *p, const struct fault *why)
 {
 	log_event(LOG_ERROR, "frontend.list.unwritable", LOG_FAULT(why));
 	p->is_skipping = true;
+	buffer_clear(&p->position);
 	if (p->client != NULL)
 		mupdate_client_again(p->client, why->what);
+}
+
+/* A copy with doubtful records differs from the directory's list, and only a full list finds them again. */
+static struct bytes resume_position(void *arg)
+{
+	const struct locations *p = arg;
+
+	return p->doubtful > 0 ? BYTES_NONE : buffer_bytes(&p->position);
+}
+
+void locations_read_position(struct locations *p, struct kv_txn *t)
+{
+	buffer_add(&p->position, kv_get_in_series(t, T_META, POSITION_KEY));
+	locations_read_loads(p, t);
 }
 
 void locations_commit(void *arg)
@@ -28,7 +45,11 @@ void locations_commit(void *arg)
 	struct locations *p = arg;
 	struct fault why;
 
-	if (p->txn != NULL && !kv_commit(&p->txn, &why))
+	if (p->txn == NULL)
+		return;
+	kv_put_in_series(p->txn, T_META, POSITION_KEY, resume_position(p));
+	locations_store_loads(p);
+	if (!kv_commit(&p->txn, &why))
 		fail(p, &why);
 }
 
@@ -64,41 +85,19 @@ static void on_list_begin(void *arg)
 	atomic_store(&p->is_followed, false);
 	p->is_listing = true;
 	p->is_skipping = false;
+	buffer_clear(&p->position);
 	locations_count_list(p, false);
+	put_generation(p); /* now, so that a list after a restart does not share it with an unfinished one */
 }
 
-/* A mailbox is at SERVER. */
-static void see_host(struct locations *p, struct bytes server)
+static void on_position(void *arg, struct bytes text)
 {
-	void *now = (void *)(uintptr_t)(p->generation + 1); /* not NULL */
+	struct locations *p = arg;
 
-	if (server.n == 0 || server.n >= LOCATIONS_SERVER_MAX)
+	if (locations_writing(p) == NULL)
 		return;
-	if (map_get(&p->hosts, server) != now && map_put(&p->hosts, server, now) == NULL)
-		p->o.events->changed(p->o.arg, server);
-}
-
-/* What no mailbox of the whole list was at is gone, but for servers that the directory itself knows. */
-static void drop_hosts(struct locations *p)
-{
-	struct map_iter it = { 0 };
-	struct bytes host;
-	void *seen;
-
-	while (map_next(&p->hosts, &it, &host, &seen)) {
-		char name[LOCATIONS_SERVER_MAX];
-		bool is_member;
-
-		if (seen == (void *)(uintptr_t)(p->generation + 1))
-			continue;
-		(void)snprintf(name, sizeof(name), "%.*s", BYTES_FMT(host));
-		(void)map_take(&p->hosts, host);
-		(void)pthread_mutex_lock(&p->lock);
-		is_member = locations_server_of(p, bytes_of(name), false) != NULL;
-		(void)pthread_mutex_unlock(&p->lock);
-		if (!is_member)
-			p->o.events->gone(p->o.arg, bytes_of(name));
-	}
+	buffer_clear(&p->position);
+	buffer_add(&p->position, text);
 }
 
 static void on_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
@@ -106,10 +105,9 @@ static void on_record(void *arg, struct bytes name, struct bytes location, bool 
 	struct locations *p = arg;
 	struct buffer b = { 0 };
 
-	see_host(p, location_of(location).server);
 	if (name.n == 0 || name.n > KV_KEY_MAX || locations_writing(p) == NULL)
 		return;
-	locations_count_inbox(p, name, location);
+	locations_count_mailbox(p, name, location);
 	locations_set_grants(p->txn, name, acl);
 	buffer_add_u64le(&b, p->generation);
 	buffer_add_u8(&b, is_active);
@@ -125,7 +123,7 @@ static void on_deleted(void *arg, struct bytes name)
 
 	if (locations_writing(p) == NULL)
 		return;
-	locations_count_inbox(p, name, BYTES_NONE);
+	locations_count_mailbox(p, name, BYTES_NONE);
 	locations_set_grants(p->txn, name, BYTES_NONE);
 	(void)kv_del(p->txn, T_MAILBOX, name);
 }
@@ -182,16 +180,41 @@ static size_t drop_gone(struct locations *p)
 
 		if (locations_decode(buffer_bytes(&record), &generation, &active, &location, &acl) &&
 		    is_awaited(p, location)) {
+			if (p->is_listing)
+				locations_count_mailbox(p, buffer_bytes(&at), location);
 			p->doubtful++;
 			continue;
 		}
 		locations_set_grants(p->txn, buffer_bytes(&at), BYTES_NONE);
+		if (!p->is_listing)
+			locations_count_mailbox(p, buffer_bytes(&at), BYTES_NONE);
 		(void)kv_del(p->txn, T_MAILBOX, buffer_bytes(&at));
 		dropped++;
 	}
 	buffer_fini(&at);
 	buffer_fini(&record);
 	return dropped;
+}
+
+static void become_current(struct locations *p)
+{
+	atomic_store(&p->is_followed, true);
+	locations_announce_servers(p);
+	p->o.events->whole(p->o.arg);
+	p->o.events->moved(p->o.arg, BYTES_NONE);
+}
+
+static void on_caught_up(void *arg)
+{
+	struct locations *p = arg;
+	const bool is_resumed = !atomic_load(&p->is_followed);
+
+	locations_commit(p);
+	if (p->is_skipping)
+		return;
+	become_current(p);
+	if (is_resumed)
+		log_event(LOG_INFO, "frontend.list.resumed", LOG_U64("mailboxes", locations_count(p)));
 }
 
 static void on_list_end(void *arg)
@@ -202,17 +225,13 @@ static void on_list_end(void *arg)
 
 	p->is_listing = false;
 	locations_count_list(p, true);
-	put_generation(p);
 	locations_commit(p);
 	if (p->is_skipping)
 		return;
 	if (p->part != LOCATIONS_RETIRED && !kv_copy_mark(p->dir, false, &why))
 		log_event(LOG_ERROR, "frontend.list.unwritable", LOG_FAULT(&why));
 	atomic_store(&p->is_ready, true);
-	atomic_store(&p->is_followed, true);
-	drop_hosts(p);
-	p->o.events->whole(p->o.arg);
-	p->o.events->moved(p->o.arg, BYTES_NONE);
+	become_current(p);
 	log_event(LOG_INFO, "frontend.list.complete", LOG_U64("mailboxes", locations_count(p)),
 	          LOG_U64("dropped", dropped), LOG_U64("doubtful", p->doubtful));
 }
@@ -423,6 +442,9 @@ const struct mupdate_client_events locations_events = {
 	.on_record = on_record,
 	.on_deleted = on_deleted,
 	.on_list_end = on_list_end,
+	.on_position = on_position,
+	.position = resume_position,
+	.on_caught_up = on_caught_up,
 	.on_server = on_server,
 	.on_node = on_node,
 	.on_awaited = on_awaited,

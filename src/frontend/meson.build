@@ -10,6 +10,7 @@ layer_sources += files(
   'locations.c',
   'locations_choose.c',
   'locations_grants.c',
+  'locations_loads.c',
   'locations_site.c',
   'locations_sync.c',
   'locations_update.c',

@@ -25,8 +25,9 @@ static void on_pair(void *arg, struct bytes key, struct bytes value)
 	}
 }
 
-static void on_event(void *arg, struct bytes key, const struct bytes *value)
+static void on_event(void *arg, int64_t revision, struct bytes key, const struct bytes *value)
 {
+	(void)revision;
 	on_pair(arg, key, value == NULL ? BYTES_NONE : *value);
 }
 

@@ -104,6 +104,8 @@ const struct metric_row metric_rows[] = {
 	{ "roost_directory_mailboxes", "gauge", "mailboxes on record" },
 	{ "roost_directory_sessions", "gauge", "open connections" },
 	{ "roost_directory_followers", "gauge", "sessions that receive updates: frontends and followers" },
+	{ "roost_directory_full_lists_total", "counter", "followers that could not resume, and got the complete list" },
+	{ "roost_directory_resumptions_total", "counter", "followers that resumed from their position" },
 	{ "roost_directory_commands_total", "counter", "commands" },
 	{ "roost_directory_logins_total", "counter", "successful logins" },
 	{ "roost_directory_moves_total", "counter", "active mailboxes that went to another server" },

@@ -17,6 +17,8 @@
 
 #define FIRST_PAUSE_MS 50
 #define LAST_PAUSE_MS 5000
+/* While no server answers. An attempt costs little then, and a server that starts is found at once. */
+#define ABSENT_PAUSE_MS 500
 #define DIAL_MS 5000
 #define LOGIN_MS 10000 /* without a word before it is up */
 /* Servers without the extension are not Roost's: such a one may be busy for longer. */
@@ -51,7 +53,7 @@ static void drop_commands(struct mupdate_client *c)
 static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 {
 	struct mupdate_client *c = arg;
-	bool was_up = c->state == CLIENT_UP;
+	const bool was_up = c->state == CLIENT_UP, is_absent = c->state == CLIENT_BANNER;
 	uint64_t now = clock_mono_ms(), pause_ms, times;
 
 	(void)conn;
@@ -67,6 +69,8 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 	(void)snprintf(c->last, sizeof(c->last), "%s", c->problem);
 	/* First, for after a connection that lasted everything is news again. */
 	pause_ms = backoff_failed(&c->backoff, now);
+	if (is_absent && pause_ms > ABSENT_PAUSE_MS)
+		pause_ms = ABSENT_PAUSE_MS;
 	if (backoff_tells(&c->backoff, c->problem, now, &times)) {
 		if (was_up)
 			log_event(LOG_WARNING, "peer.mupdate.lost", LOG_STR("why", c->problem),
@@ -156,6 +160,9 @@ static void on_input(struct conn *conn, void *arg)
 
 	if (c->pulse != NULL)
 		pulse_heard(c->pulse);
+	/* The server's request for a sign of life waits behind a long list, so a slow reader gives one unasked. */
+	if (c->o.is_follower && c->offers_resume && clock_mono_ms() > c->sent_ms + conn_daemon_patience() / 4)
+		(void)mupdate_client_send(c, "NOOP", NULL, 0, NULL, NULL, NULL);
 	for (;;) {
 		struct bytes in = conn_input(conn);
 		struct mupdate_line line;
@@ -193,7 +200,7 @@ static void on_ready(struct conn *conn, void *arg)
 
 	/* After a TLS handshake the banner comes again. */
 	buffer_clear(&c->mechanisms);
-	c->offers_tls = false;
+	c->offers_tls = c->offers_resume = false;
 	c->level = 0;
 	buffer_clear(&c->told_names);
 	c->state = CLIENT_BANNER;
@@ -242,6 +249,7 @@ static void dial(void *arg)
 void client_came_up(struct mupdate_client *c)
 {
 	c->state = CLIENT_UP;
+	c->sent_ms = clock_mono_ms();
 	backoff_worked(&c->backoff, clock_mono_ms());
 	conn_set_timeout(c->conn, 0);
 	c->pulse = pulse_new(c->loop, conn_daemon_patience() * (c->level > 0 ? 1 : OTHERS_PATIENCE), ask, is_silent, c);
@@ -253,12 +261,8 @@ void client_came_up(struct mupdate_client *c)
 		c->o.events->on_up(c->o.arg, c->level > 0);
 	if (c->o.is_watcher && c->level > 0)
 		(void)mupdate_client_watch(c, NULL, NULL);
-	if (c->o.is_follower) {
-		c->is_listing = true;
-		if (c->o.events->on_list_begin != NULL)
-			c->o.events->on_list_begin(c->o.arg);
-		conn_write(c->conn, BYTES_LIT(CLIENT_UPDATE_TAG " UPDATE\r\n"));
-	}
+	if (c->o.is_follower)
+		client_follow(c);
 }
 
 bool mupdate_client_send(struct mupdate_client *c, const char *verb, const struct bytes *args, size_t count,
@@ -270,6 +274,7 @@ bool mupdate_client_send(struct mupdate_client *c, const char *verb, const struc
 	if (c->state != CLIENT_UP)
 		return false;
 	cmd = must_calloc(1, sizeof(*cmd));
+	c->sent_ms = clock_mono_ms();
 	cmd->tag = ++c->next_tag;
 	cmd->record = record;
 	cmd->done = done;
@@ -364,6 +369,11 @@ bool mupdate_client_is_up(const struct mupdate_client *c)
 unsigned mupdate_client_level(const struct mupdate_client *c)
 {
 	return c->level;
+}
+
+bool mupdate_client_can_resume(const struct mupdate_client *c)
+{
+	return c->offers_resume;
 }
 
 struct services mupdate_client_advertised(const struct mupdate_client *c, const struct services *at)

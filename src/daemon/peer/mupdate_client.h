@@ -2,8 +2,8 @@
  * stream, and the extension's pushes. One client lives on one loop; all functions and callbacks are for that loop's
  * thread.
  *
- * It connects, authenticates, follows if asked to, and on any loss begins again after a pause that grows to 5 s, going
- * through the addresses in turn. */
+ * It connects, authenticates, follows if asked to, and on any loss begins again after a pause, going through the
+ * addresses in turn. The pause grows to 0.5 s while no server answers, and to 5 s while one refuses the login. */
 #ifndef ROOST_PEER_MUPDATE_CLIENT_H
 #define ROOST_PEER_MUPDATE_CLIENT_H
 
@@ -69,6 +69,13 @@ struct mupdate_client_events {
 	void (*on_record)(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl);
 	void (*on_deleted)(void *arg, struct bytes name);
 	void (*on_list_end)(void *arg);
+	/* The position of the copy is POSITION, once all that came before is stored; empty: it has none. A list that
+	 * begins makes it empty, too. */
+	void (*on_position)(void *arg, struct bytes position);
+	/* The position to resume from; empty: ask for a full list. */
+	struct bytes (*position)(void *arg);
+	/* The stream has resumed, or was behind, and all changes so far have come. */
+	void (*on_caught_up)(void *arg);
 	/* The extension. MASTER is empty while there is none; IN_SYNC: names separated by blanks. */
 	void (*on_server)(void *arg, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync);
 	/* A member or frontend, where it serves, and whether it is up. From a mupdate server of level 1 those that
@@ -90,7 +97,7 @@ struct mupdate_client_options {
 	const struct config *config;
 	const char *authzid;     /* NULL: none */
 	struct tls_context *tls; /* for STARTTLS where offered and the peer is not on loopback; NULL: none. Lent */
-	bool is_follower;        /* send UPDATE */
+	bool is_follower;        /* send UPDATE, or XUPDATE if that is offered; set all events of the stream */
 	bool is_watcher;         /* send XWATCH where the extension is offered */
 	bool syncs_registry;     /* keep the copy of registry.h synchronized; one client of a process does */
 	struct roster *roster;   /* is told all that concerns it; NULL: none. Lent */
@@ -110,6 +117,8 @@ void mupdate_client_reconnect(struct mupdate_client *c, const char *why);
 bool mupdate_client_is_up(const struct mupdate_client *c);
 /* Which level of the extension the server offers (node_line.h); 0: none. */
 unsigned mupdate_client_level(const struct mupdate_client *c);
+/* Whether it offers XUPDATE and XREGSINCE. */
+bool mupdate_client_can_resume(const struct mupdate_client *c);
 /* What the server, and others through it, are told of AT, where this daemon listens (advertised.h). While it is up. */
 struct services mupdate_client_advertised(const struct mupdate_client *c, const struct services *at);
 /* Append the epochs that it has received to the OPTIONS of XSERVE, as the last one (known_epochs.h). */

@@ -40,7 +40,7 @@ struct mupdate_client {
 	char last[FAULT_WHAT_MAX]; /* why the last connection ended, for status */
 
 	struct buffer mechanisms; /* offered, separated by blanks */
-	bool offers_tls;
+	bool offers_tls, offers_resume;
 	unsigned level; /* of the extension; 0: it is not offered */
 	struct sasl_client *sasl;
 	struct pulse *pulse; /* while it is up */
@@ -49,6 +49,7 @@ struct mupdate_client {
 
 	struct list commands;
 	uint64_t next_tag;
+	uint64_t sent_ms; /* when the last command was sent */
 	bool is_listing; /* UPDATE's list is coming */
 	/* Level 1: the node that was told of last, with the memory for its names; POP3 may follow. */
 	struct node_line told;
@@ -61,6 +62,7 @@ void client_login_line(struct mupdate_client *c, const struct mupdate_line *line
 void client_auth_challenge(struct mupdate_client *c, struct bytes text);
 /* mupdate_follow.c: an untagged line, or one of the update stream. */
 void client_pushed_line(struct mupdate_client *c, const struct mupdate_line *line);
+void client_follow(struct mupdate_client *c);
 void client_update_line(struct mupdate_client *c, const struct mupdate_line *line);
 /* mupdate_client.c */
 void client_came_up(struct mupdate_client *c);

@@ -1,23 +1,51 @@
 /* mupdate_follow.c - what the server says unasked: the update stream and the extension's pushes. */
 #include "mupdate_client_private.h"
 
+#define POSITION_MAX 256
+
+static void begin_list(struct mupdate_client *c)
+{
+	c->is_listing = true;
+	c->o.events->on_list_begin(c->o.arg);
+}
+
+void client_follow(struct mupdate_client *c)
+{
+	struct buffer out = { 0 };
+
+	if (c->offers_resume) {
+		buffer_add_str(&out, CLIENT_UPDATE_TAG " XUPDATE");
+		mupdate_add_string(&out, c->o.events->position(c->o.arg));
+	} else {
+		buffer_add_str(&out, CLIENT_UPDATE_TAG " UPDATE");
+		begin_list(c);
+	}
+	buffer_add_str(&out, "\r\n");
+	conn_write(c->conn, buffer_bytes(&out));
+	buffer_fini(&out);
+}
+
 void client_update_line(struct mupdate_client *c, const struct mupdate_line *line)
 {
 	const struct mupdate_client_events *e = c->o.events;
 
-	if (bytes_equal_str(line->word, "MAILBOX") && line->count == 3) {
-		if (e->on_record != NULL)
-			e->on_record(c->o.arg, line->args[0], line->args[1], true, line->args[2]);
+	if (!c->o.is_follower) {
+		client_fail(c, "an update stream that was not asked for");
+	} else if (bytes_equal_str(line->word, "MAILBOX") && line->count == 3) {
+		e->on_record(c->o.arg, line->args[0], line->args[1], true, line->args[2]);
 	} else if (bytes_equal_str(line->word, "RESERVE") && line->count == 2) {
-		if (e->on_record != NULL)
-			e->on_record(c->o.arg, line->args[0], line->args[1], false, BYTES_NONE);
+		e->on_record(c->o.arg, line->args[0], line->args[1], false, BYTES_NONE);
 	} else if (bytes_equal_str(line->word, "DELETE") && line->count == 1) {
-		if (e->on_deleted != NULL)
-			e->on_deleted(c->o.arg, line->args[0]);
+		e->on_deleted(c->o.arg, line->args[0]);
+	} else if (bytes_equal_str(line->word, "XPOSITION") && line->count == 1 && !c->is_listing) {
+		e->on_position(c->o.arg, line->args[0].n <= POSITION_MAX ? line->args[0] : BYTES_NONE);
+	} else if (bytes_equal_str(line->word, "XLIST") && c->offers_resume) {
+		begin_list(c);
 	} else if (bytes_equal_str(line->word, "OK") && c->is_listing) {
 		c->is_listing = false;
-		if (e->on_list_end != NULL)
-			e->on_list_end(c->o.arg);
+		e->on_list_end(c->o.arg);
+	} else if (bytes_equal_str(line->word, "OK") && c->offers_resume) {
+		e->on_caught_up(c->o.arg);
 	} else {
 		client_fail(c, "not of an update stream: %.*s", BYTES_FMT(line->word));
 	}

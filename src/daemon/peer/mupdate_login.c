@@ -60,6 +60,8 @@ static void banner_line(struct mupdate_client *c, const struct mupdate_line *lin
 		}
 	} else if (bytes_equal_str(line->word, "STARTTLS")) {
 		c->offers_tls = true;
+	} else if (bytes_equal_str(line->word, "X-ROOST-RESUME")) {
+		c->offers_resume = true;
 	} else if (bytes_equal_str(line->word, "X-ROOST")) {
 		/* Strings "1", "2" and so on, by ascending level: one may know fewer than are offered. */
 		c->level = line->count > 0 ? (unsigned)line->count : 1;

@@ -233,15 +233,18 @@ static bool open_all(struct dir_etcd *e, struct fault *why)
 	e->writing = dir_etcd_client(e->config, why);
 	e->watching = e->writing == NULL ? NULL : dir_etcd_client(e->config, why);
 	e->leasing = e->watching == NULL ? NULL : dir_etcd_client(e->config, why);
-	if (e->leasing == NULL)
-		return false;
+	return e->leasing != NULL;
+}
+
+bool dir_etcd_start(struct dir_etcd *e, struct fault *why)
+{
 	e->has_watcher = thread_start(&e->watcher, "etcd-watch", dir_etcd_watcher, e, why);
 	e->has_maintenance = e->has_watcher &&
 	                     thread_start(&e->lease_thread, "etcd-lease", dir_etcd_hold_lease, e, why);
 	return e->has_maintenance;
 }
 
-struct dir_etcd *dir_etcd_start(const struct config *c, struct kv *copy, struct loop *l,
+struct dir_etcd *dir_etcd_new(const struct config *c, struct kv *copy, struct loop *l,
                                 const struct dir_etcd_events *events, void *arg, struct fault *why)
 {
 	struct dir_etcd *e = must_calloc(1, sizeof(*e));
@@ -329,6 +332,7 @@ void dir_etcd_stop(struct dir_etcd **ep)
 	free_sayings(e);
 	dir_etcd_forget(e, true);
 	dir_mirror_free(&e->mirror);
+	dir_etcd_close_copy(e);
 	buffer_fini(&e->witness_key);
 	buffer_fini(&e->witness_value);
 	etcd_close(&e->writing);

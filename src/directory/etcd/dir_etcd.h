@@ -48,9 +48,14 @@ struct dir_etcd_events {
 	void (*on_forgotten)(void *arg);
 };
 
-/* COPY is an empty store of records that nobody else writes. NULL with WHY: the configuration cannot be right. */
-struct dir_etcd *dir_etcd_start(const struct config *c, struct kv *copy, struct loop *l,
-                                const struct dir_etcd_events *events, void *arg, struct fault *why);
+/* The copy in configdirectory: that of the last run if the watch can continue from it, otherwise an empty one. NULL
+ * with WHY. */
+struct kv *dir_etcd_open_copy(const struct config *c, struct fault *why);
+/* Nobody else writes the records of COPY. NULL with WHY: the configuration cannot be right. */
+struct dir_etcd *dir_etcd_new(const struct config *c, struct kv *copy, struct loop *l,
+                              const struct dir_etcd_events *events, void *arg, struct fault *why);
+/* Start the threads. The copy does not change before. False with WHY. */
+bool dir_etcd_start(struct dir_etcd *e, struct fault *why);
 /* A write_batch_fn whose ARG is the struct dir_etcd. */
 void dir_etcd_batch(void *etcd, struct dir_writer *w, struct dir_change *first);
 /* Make changes that are on their way be refused rather than tried again; before dir_writer_stop(). */

@@ -13,6 +13,9 @@
 /* The key of frontend_list.h, after the prefix. Earlier versions ignore it. */
 #define DIR_ETCD_FRONTENDS "frontends"
 
+/* The key that a mupdate server writes when it starts or copies all keys. Earlier versions ignore it. */
+#define DIR_ETCD_RUN "run"
+
 /* A chain that is decided, and is answered when the copy has come to REVISION. */
 struct waiting {
 	struct waiting *next;
@@ -53,10 +56,14 @@ struct dir_etcd {
 	uint64_t event_ms;           /* when the last event came, or the watch began */
 	bool has_heard;              /* an event came since it began */
 	struct etcd_history history; /* of what was copied */
+	int64_t revision;            /* of the copy, even while it is not served; 0: all keys must be copied */
+	int64_t start_revision;      /* the copy is served once it has reached this one */
+	uint64_t registry_digest;    /* dir_etcd_registry_digest() at that revision */
+	struct history_mark mark;    /* of the last change of a mailbox */
+	bool is_mark_due;            /* the history lacks it so far */
 	/* The last event: what the store that was copied had at that revision. */
 	struct buffer witness_key, witness_value;
 	bool has_witness_value, is_witness_there;
-	int64_t witness_revision;
 	bool has_failed; /* the copy could not be written: begin again */
 
 	pthread_mutex_t lock; /* guards the rest */
@@ -81,6 +88,13 @@ void dir_etcd_deliver(struct dir_etcd *e, struct dir_change *changes, struct pre
 void dir_etcd_begin_again(struct dir_etcd *e);
 /* Tell the loop if being in reach has changed. */
 void dir_etcd_check_reach(struct dir_etcd *e);
+
+/* dir_etcd_copy.c. Store the watcher's progress in the open transaction, or load that of the last run. */
+bool dir_etcd_save_progress(struct dir_etcd *e, struct fault *why);
+void dir_etcd_load_progress(struct dir_etcd *e);
+/* Let the next process use the copy if the host keeps running; or, once the watcher has ended, in any case. */
+void dir_etcd_keep_copy(struct dir_etcd *e);
+void dir_etcd_close_copy(struct dir_etcd *e);
 
 void *dir_etcd_watcher(void *e);
 void *dir_etcd_hold_lease(void *e);

@@ -39,6 +39,7 @@ static struct {
 	struct list queue;
 	bool is_running;
 	bool needs_upload; /* etcd may lack any record of the copy */
+	bool is_uploading;
 } shared = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 struct merging {
@@ -282,6 +283,7 @@ static void *run(void *unused)
 				continue;
 			}
 			shared.needs_upload = false;
+			shared.is_uploading = true;
 		}
 		(void)pthread_mutex_unlock(&shared.lock);
 		if (task == NULL)
@@ -293,6 +295,7 @@ static void *run(void *unused)
 		if (task != NULL)
 			free_task(task);
 		(void)pthread_mutex_lock(&shared.lock);
+		shared.is_uploading = last.n > 0;
 		if (!ok) {
 			shared.needs_upload = true;
 			upload_at_ms = clock_mono_ms() + RETRY_MS;
@@ -322,9 +325,15 @@ void dir_etcd_registry_offer(struct bytes batch)
 
 /* Watching. */
 
-void dir_etcd_registry_note(struct bytes key, struct bytes value)
+void dir_etcd_registry_note(struct bytes key, const struct bytes *value)
 {
-	add_stored(&shared.noted, key, value);
+	if (value != NULL) {
+		add_stored(&shared.noted, key, *value);
+		return;
+	}
+	(void)pthread_mutex_lock(&shared.lock);
+	shared.needs_upload = true;
+	(void)pthread_mutex_unlock(&shared.lock);
 }
 
 bool dir_etcd_registry_flush(struct fault *why)
@@ -344,17 +353,34 @@ void dir_etcd_registry_begin_list(void)
 	shared.listed_digest = 0;
 }
 
-void dir_etcd_registry_end_list(void)
+static uint64_t copy_digest(void)
 {
 	struct registry_txn *t = registry_read();
-	uint64_t digests[REGISTRY_BUCKETS], difference = shared.listed_digest;
+	uint64_t digests[REGISTRY_BUCKETS], all = 0;
 
 	(void)registry_digests(t, digests);
 	registry_end(&t);
 	for (size_t i = 0; i < REGISTRY_BUCKETS; i++)
-		difference ^= digests[i];
+		all ^= digests[i];
+	return all;
+}
+
+uint64_t dir_etcd_registry_digest(void)
+{
+	bool is_ahead;
+
 	(void)pthread_mutex_lock(&shared.lock);
-	shared.needs_upload = shared.needs_upload || difference != 0;
+	is_ahead = shared.needs_upload || shared.is_uploading;
+	(void)pthread_mutex_unlock(&shared.lock);
+	return is_ahead ? 0 : copy_digest();
+}
+
+void dir_etcd_registry_end_list(void)
+{
+	const bool differs = copy_digest() != shared.listed_digest;
+
+	(void)pthread_mutex_lock(&shared.lock);
+	shared.needs_upload = shared.needs_upload || differs;
 	(void)pthread_cond_signal(&shared.wake);
 	(void)pthread_mutex_unlock(&shared.lock);
 }

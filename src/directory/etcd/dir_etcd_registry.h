@@ -16,12 +16,14 @@ void dir_etcd_registry_stop(void);
 void dir_etcd_registry_commit(uint64_t id, struct bytes request);
 void dir_etcd_registry_offer(struct bytes batch);
 
-/* For the watcher: etcd has this record. */
-void dir_etcd_registry_note(struct bytes key, struct bytes value);
+/* For the watcher: etcd has this record. VALUE NULL: it has lost it, and gets it again. */
+void dir_etcd_registry_note(struct bytes key, const struct bytes *value);
 /* Wait until the copy has the records that were noted. False with WHY. */
 bool dir_etcd_registry_flush(struct fault *why);
 /* A list of all keys begins, or has ended and is flushed. Records that etcd lacks are then uploaded. */
 void dir_etcd_registry_begin_list(void);
 void dir_etcd_registry_end_list(void);
+/* A digest of the copy; 0 while etcd may lack some of its records. */
+uint64_t dir_etcd_registry_digest(void);
 
 #endif

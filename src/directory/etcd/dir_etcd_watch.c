@@ -1,7 +1,11 @@
-/* dir_etcd_watch.c - the thread that keeps the copy: a whole list when it begins (or has missed what etcd has since
- * compacted), then each change as it comes. If nothing comes for SILENCE_MS, not even what this process itself writes
- * to be heard (dir_etcd_lease.c), the endpoint is cut off from the others, and the next is tried. */
+/* dir_etcd_watch.c - the thread that keeps the copy: each change as it comes, and all keys if there is no copy or etcd
+ * no longer has the revisions that it lacks. If nothing comes for SILENCE_MS, not even what this process itself writes
+ * to be heard (dir_etcd_lease.c), the endpoint is cut off from the others, and the next is tried.
+ *
+ * All mupdate servers put the same marks into their histories. A mark's number is the revision, and its run is a hash
+ * of the last value of DIR_ETCD_RUN and all changes of mailboxes since. */
 #include <stdlib.h>
+#include <xxhash.h>
 
 #include "alloc.h"
 #include "backoff.h"
@@ -78,14 +82,32 @@ static bool take_job(struct dir_etcd *e, struct bytes root, const struct bytes *
 	return dir_mirror_put_job(e->mirror, root, &job, why);
 }
 
-static void on_event(void *arg, struct bytes key, const struct bytes *value)
+/* The text after the prefix in KEY is that of a member or frontend that is connected. */
+static bool is_connection(struct bytes key)
 {
-	struct dir_etcd *e = arg;
+	return bytes_starts(key, BYTES_LIT("member/")) || bytes_starts(key, BYTES_LIT("frontend/"));
+}
+
+/* It is a request to a master, or the answer. Only a new one counts. */
+static bool is_request(struct bytes key)
+{
+	return bytes_starts(key, BYTES_LIT("promote/")) || bytes_starts(key, BYTES_LIT("ask/")) ||
+	       bytes_starts(key, BYTES_LIT("alive/"));
+}
+
+static void fail_copy(struct dir_etcd *e, const struct fault *why)
+{
+	log_event(LOG_ERROR, "directory.copy.failed", LOG_FAULT(why));
+	e->has_failed = true;
+}
+
+/* KEY is without the prefix. */
+static void take_key(struct dir_etcd *e, struct bytes key, const struct bytes *value)
+{
 	struct bytes name;
 	struct fault why;
 	bool ok = true;
 
-	key = bytes_from(key, e->prefix.n);
 	if (e->has_failed)
 		return;
 	if (in_table(key, "mailbox/", &name))
@@ -94,60 +116,96 @@ static void on_event(void *arg, struct bytes key, const struct bytes *value)
 		ok = take_server(e, name, value, &why);
 	else if (in_table(key, "job/", &name) || in_table(key, "move/", &name))
 		ok = take_job(e, name, value, &why);
-	else if (in_table(key, DIR_ETCD_REGISTRY, &name) && value != NULL)
-		dir_etcd_registry_note(name, *value);
+	else if (in_table(key, DIR_ETCD_REGISTRY, &name))
+		dir_etcd_registry_note(name, value);
 	else if (bytes_equal_str(key, DIR_ETCD_FRONTENDS))
 		ok = dir_mirror_put_frontends(e->mirror, value != NULL ? *value : BYTES_NONE, &why);
-	else if (in_table(key, "member/", &name) || in_table(key, "frontend/", &name) ||
-	         in_table(key, "promote/", &name) || in_table(key, "ask/", &name) || in_table(key, "alive/", &name))
+	else if (is_connection(key) || is_request(key))
 		push_presence(e, value == NULL ? PRESENCE_GONE : PRESENCE_PUT, key,
 		              value == NULL ? BYTES_NONE : *value);
-	if (!ok) {
-		log_event(LOG_ERROR, "directory.copy.failed", LOG_FAULT(&why));
-		e->has_failed = true;
-	}
+	if (!ok)
+		fail_copy(e, &why);
 }
 
-/* Keep what was heard and hand it to the loop; REVISION 0: the list is not whole. */
-static bool hand_over(struct dir_etcd *e, int64_t revision)
+static void put_mark(struct dir_etcd *e)
 {
-	struct dir_change *changes;
-	struct presence *heard = e->heard;
 	struct fault why;
 
-	if (!e->has_failed && (!dir_etcd_registry_flush(&why) || !dir_mirror_commit(e->mirror, &changes, &why))) {
-		log_event(LOG_ERROR, "directory.copy.failed", LOG_FAULT(&why));
-		e->has_failed = true;
-	}
+	if (e->is_mark_due && !e->has_failed && !dir_mirror_mark(e->mirror, &e->mark, &why))
+		fail_copy(e, &why);
+	e->is_mark_due = false;
+}
+
+/* Keep what was heard and hand it to the loop; REVISION 0: the list is not whole. Presence waits until the copy has
+ * caught up after the start. */
+static bool hand_over(struct dir_etcd *e, int64_t revision)
+{
+	const bool is_current = revision == 0 || revision >= e->start_revision;
+	struct presence *heard = is_current ? e->heard : NULL;
+	struct dir_change *changes;
+	struct fault why;
+
+	put_mark(e);
+	e->revision = revision;
+	if (!e->has_failed && (!dir_etcd_registry_flush(&why) || !dir_etcd_save_progress(e, &why) ||
+	                       !dir_mirror_commit(e->mirror, &changes, &why)))
+		fail_copy(e, &why);
 	if (e->has_failed)
 		return false;
-	e->heard = NULL;
-	e->heard_last = &e->heard;
-	dir_etcd_deliver(e, changes, heard, revision);
+	if (is_current) {
+		e->heard = NULL;
+		e->heard_last = &e->heard;
+	}
+	dir_etcd_deliver(e, changes, heard, is_current ? revision : 0);
 	return true;
 }
 
-static void on_watched(void *arg, struct bytes key, const struct bytes *value)
+static void set_witness(struct dir_etcd *e, struct bytes key, const struct bytes *value)
 {
-	struct dir_etcd *e = arg;
-
 	buffer_clear(&e->witness_key);
 	buffer_add(&e->witness_key, key);
 	buffer_clear(&e->witness_value);
 	if (value != NULL)
 		buffer_add(&e->witness_value, *value);
 	e->has_witness_value = value != NULL;
-	on_event(arg, key, value);
+}
+
+/* A change of KEY, which is without the prefix, belongs to the mark of REVISION. */
+static void extend_mark(struct dir_etcd *e, int64_t revision, struct bytes key, struct bytes value)
+{
+	const uint64_t before = bytes_equal_str(key, DIR_ETCD_RUN) ? 0 : e->mark.run;
+
+	e->mark = (struct history_mark){ (uint64_t)revision, XXH64(value.p, value.n, XXH64(key.p, key.n, before)) };
+	e->is_mark_due = true;
+}
+
+static void on_watched(void *arg, int64_t revision, struct bytes key, const struct bytes *value)
+{
+	struct dir_etcd *e = arg;
+
+	set_witness(e, key, value);
+	key = bytes_from(key, e->prefix.n);
+	if ((uint64_t)revision != e->mark.number)
+		put_mark(e);
+	if (bytes_starts(key, BYTES_LIT("mailbox/")) || bytes_equal_str(key, DIR_ETCD_RUN))
+		extend_mark(e, revision, key, value != NULL ? *value : BYTES_NONE);
+	if (revision > e->start_revision || !(is_connection(key) || is_request(key)))
+		take_key(e, key, value);
 }
 
 static void on_events_end(void *arg, int64_t revision)
 {
 	struct dir_etcd *e = arg;
+	const bool was_served = atomic_load(&e->copied) > 0;
 
-	e->witness_revision = revision;
 	e->event_ms = dir_etcd_now_ms();
 	e->has_heard = true;
-	(void)hand_over(e, revision);
+	/* The deletions that follow the end of this process's lease would be a poor witness for the next one. */
+	if (atomic_load(&e->is_stopping) || !hand_over(e, revision) || was_served || revision < e->start_revision)
+		return;
+	log_event(LOG_INFO, "directory.etcd.resumed", LOG_STR("endpoint", etcd_endpoint(e->watching)),
+	          LOG_I64("revision", revision));
+	dir_etcd_check_reach(e);
 }
 
 static bool go_on(void *arg)
@@ -168,11 +226,50 @@ static void on_listed(void *arg, struct bytes key, struct bytes value)
 
 	buffer_clear(&l->last);
 	buffer_add(&l->last, key);
-	/* What was asked of a master before is not asked now. */
-	if (!bytes_starts(bytes_from(key, l->e->prefix.n), BYTES_LIT("promote/")) &&
-	    !bytes_starts(bytes_from(key, l->e->prefix.n), BYTES_LIT("ask/")) &&
-	    !bytes_starts(bytes_from(key, l->e->prefix.n), BYTES_LIT("alive/")))
-		on_event(l->e, key, &value);
+	key = bytes_from(key, l->e->prefix.n);
+	if (!is_request(key))
+		take_key(l->e, key, &value);
+}
+
+/* Take the keys below TABLE as of *REVISION, as in etcd_range(). With COMMITS, each page is handed over. */
+static enum etcd_result list_table(struct dir_etcd *e, const char *table, int64_t *revision, bool commits,
+                                   struct fault *why)
+{
+	struct listing l = { .e = e };
+	struct buffer to = { 0 };
+	enum etcd_result result = ETCD_OK;
+	bool more = true;
+
+	dir_etcd_key(e, &l.last, table, BYTES_NONE);
+	dir_prefix_end(buffer_bytes(&l.last), &to);
+	while (result == ETCD_OK && more && !e->has_failed && !atomic_load(&e->is_stopping)) {
+		result = etcd_range(e->watching, buffer_bytes(&l.last), buffer_bytes(&to), PAGE_KEYS, revision,
+		                    on_listed, &l, &more, why);
+		buffer_add_u8(&l.last, 0); /* the next key that there can be */
+		if (result == ETCD_OK && commits)
+			(void)hand_over(e, 0);
+		else if (result == ETCD_OK && !dir_etcd_registry_flush(why))
+			fail_copy(e, why);
+	}
+	buffer_fini(&to);
+	buffer_fini(&l.last);
+	return result == ETCD_OK && (more || e->has_failed) ? ETCD_UNKNOWN : result;
+}
+
+/* Write DIR_ETCD_RUN with a VALUE that it never had, so that all histories get a mark at *REVISION_R. */
+static enum etcd_result begin_run(struct dir_etcd *e, struct buffer *value, int64_t *revision_r, struct fault *why)
+{
+	struct etcd_txn txn = { 0 };
+	struct buffer key = { 0 };
+	enum etcd_result result;
+
+	dir_etcd_key(e, &key, DIR_ETCD_RUN, BYTES_NONE);
+	buffer_addf(value, "%s %llu", e->owner, (unsigned long long)dir_etcd_now_ms());
+	etcd_txn_put(&txn, buffer_bytes(&key), buffer_bytes(value), 0);
+	result = etcd_txn_do(e->watching, &txn, revision_r, NULL, NULL, why);
+	etcd_txn_fini(&txn);
+	buffer_fini(&key);
+	return result;
 }
 
 static bool end_list(struct dir_etcd *e, struct fault *why)
@@ -188,44 +285,96 @@ static bool end_list(struct dir_etcd *e, struct fault *why)
 	return !e->has_failed;
 }
 
-/* Copy all there is. */
+/* The list of REVISION is complete. RUN is the value of DIR_ETCD_RUN, which that revision has written if IS_WRITTEN. */
+static bool finish_list(struct dir_etcd *e, int64_t revision, struct bytes run, bool is_written)
+{
+	struct buffer key = { 0 };
+
+	if (is_written)
+		dir_etcd_key(e, &key, DIR_ETCD_RUN, BYTES_NONE);
+	set_witness(e, buffer_bytes(&key), &run);
+	buffer_fini(&key);
+	extend_mark(e, revision, BYTES_LIT(DIR_ETCD_RUN), run);
+	push_presence(e, PRESENCE_LISTED, BYTES_NONE, BYTES_NONE);
+	e->history = etcd_history(e->watching);
+	dir_etcd_registry_end_list();
+	return hand_over(e, revision);
+}
+
+/* Copy all there is. That is possible even if etcd is full, but the mark is then this server's own. */
 static enum etcd_result list(struct dir_etcd *e, struct fault *why)
 {
-	struct listing l = { .e = e };
-	struct buffer to = { 0 };
+	const uint64_t began = dir_etcd_now_ms();
+	struct buffer run = { 0 };
 	int64_t revision = 0;
-	uint64_t began = dir_etcd_now_ms();
-	bool more = true;
-	enum etcd_result result = ETCD_OK;
+	enum etcd_result result = begin_run(e, &run, &revision, why);
+	const bool is_written = result == ETCD_OK;
 
-	e->has_failed = !dir_mirror_list_begin(e->mirror, why);
-	dir_etcd_registry_begin_list();
-	dir_prefix_end(e->prefix, &to);
-	buffer_add(&l.last, e->prefix);
-	push_presence(e, PRESENCE_RESET, BYTES_NONE, BYTES_NONE);
-	while (result == ETCD_OK && more && !e->has_failed && !atomic_load(&e->is_stopping)) {
-		result = etcd_range(e->watching, buffer_bytes(&l.last), buffer_bytes(&to), PAGE_KEYS, &revision,
-		                    on_listed, &l, &more, why);
-		e->history = etcd_history(e->watching);
-		buffer_add_u8(&l.last, 0); /* the next key that there can be */
-		if (result == ETCD_OK && more)
-			(void)hand_over(e, 0);
+	e->revision = e->start_revision = 0;
+	e->is_mark_due = false;
+	if (is_written || result == ETCD_FULL) {
+		revision = is_written ? revision : 0;
+		e->has_failed = !dir_mirror_list_begin(e->mirror, why);
+		dir_etcd_registry_begin_list();
+		push_presence(e, PRESENCE_RESET, BYTES_NONE, BYTES_NONE);
+		result = list_table(e, "", &revision, true, why);
 	}
-	if (result == ETCD_OK && !atomic_load(&e->is_stopping) && !e->has_failed && end_list(e, why)) {
-		push_presence(e, PRESENCE_LISTED, BYTES_NONE, BYTES_NONE);
-		(void)hand_over(e, revision);
-		dir_etcd_registry_end_list();
+	if (result == ETCD_OK && end_list(e, why) && finish_list(e, revision, buffer_bytes(&run), is_written)) {
+		dir_etcd_keep_copy(e);
 		log_event(LOG_INFO, "directory.etcd.copied", LOG_STR("endpoint", etcd_endpoint(e->watching)),
 		          LOG_I64("revision", revision), LOG_U64("ms", dir_etcd_now_ms() - began));
 	} else if (result == ETCD_OK) {
 		result = ETCD_UNKNOWN;
 	}
-	buffer_fini(&to);
-	buffer_fini(&l.last);
+	buffer_fini(&run);
+	return result;
+}
+
+/* Prepare to continue with the copy of the last run. Presence is not stored, so it is read as of the start. So is the
+ * registry, unless its copy is as the last run has left it. */
+static enum etcd_result resume(struct dir_etcd *e, struct fault *why)
+{
+	struct buffer run = { 0 };
+	int64_t revision = 0;
+	enum etcd_result result = begin_run(e, &run, &revision, why);
+
+	buffer_fini(&run);
+	if (result != ETCD_OK)
+		return result == ETCD_FULL ? ETCD_GONE : result;
+	if (e->registry_digest == 0 || e->registry_digest != dir_etcd_registry_digest()) {
+		dir_etcd_registry_begin_list();
+		result = list_table(e, DIR_ETCD_REGISTRY, &revision, false, why);
+		if (result != ETCD_OK)
+			return result;
+		dir_etcd_registry_end_list();
+	}
+	push_presence(e, PRESENCE_RESET, BYTES_NONE, BYTES_NONE);
+	result = list_table(e, "frontend/", &revision, false, why);
+	if (result == ETCD_OK)
+		result = list_table(e, "member/", &revision, false, why);
+	if (result == ETCD_OK) {
+		push_presence(e, PRESENCE_LISTED, BYTES_NONE, BYTES_NONE);
+		e->start_revision = revision;
+	}
 	return result;
 }
 
 static void ignore(void *arg, struct bytes key, struct bytes value) {}
+
+/* It reads a single key, because etcd counts all keys of a range, whatever the limit. */
+static enum etcd_result read_revision(struct dir_etcd *e, int64_t *revision_r, struct fault *why)
+{
+	struct buffer key = { 0 };
+	enum etcd_result result;
+	bool more;
+
+	dir_etcd_key(e, &key, DIR_ETCD_RUN, BYTES_LIT("\0"));
+	*revision_r = 0;
+	result = etcd_range(e->watching, bytes_sub(buffer_bytes(&key), 0, key.n - 1), buffer_bytes(&key), 1, revision_r,
+	                    ignore, NULL, &more, why);
+	buffer_fini(&key);
+	return result;
+}
 
 static void compare_witness(void *arg, struct bytes key, struct bytes value)
 {
@@ -240,12 +389,12 @@ static void compare_witness(void *arg, struct bytes key, struct bytes value)
 static enum etcd_result check_witness(struct dir_etcd *e, bool *is_same_r, struct fault *why)
 {
 	struct buffer to = { 0 };
-	int64_t revision = e->witness_revision;
+	int64_t revision = e->revision;
 	enum etcd_result result;
 	bool more;
 
 	*is_same_r = true;
-	if (revision == 0 || revision != atomic_load(&e->copied))
+	if (e->witness_key.n == 0)
 		return ETCD_OK;
 	buffer_add(&to, buffer_bytes(&e->witness_key));
 	buffer_add_u8(&to, 0);
@@ -258,18 +407,17 @@ static enum etcd_result check_witness(struct dir_etcd *e, bool *is_same_r, struc
 }
 
 /* An etcd that was restored from a backup, or made again, is not the one that was copied. */
-static enum etcd_result check_history(struct dir_etcd *e, struct bytes to, struct fault *why)
+static enum etcd_result check_history(struct dir_etcd *e, struct fault *why)
 {
 	int64_t revision = 0;
-	bool more, is_same = true;
+	bool is_same = true;
 	struct fault failure;
-	enum etcd_result result = etcd_range(e->watching, e->prefix, to, 1, &revision, ignore, NULL, &more, why);
+	enum etcd_result result = read_revision(e, &revision, why);
 	struct etcd_history history = etcd_history(e->watching);
 
 	if (result != ETCD_OK)
 		return result;
-	if (history.cluster != e->history.cluster || history.term < e->history.term ||
-	    revision < atomic_load(&e->copied))
+	if (history.cluster != e->history.cluster || history.term < e->history.term || revision < e->revision)
 		is_same = false;
 	else
 		result = check_witness(e, &is_same, why);
@@ -280,7 +428,7 @@ static enum etcd_result check_history(struct dir_etcd *e, struct bytes to, struc
 	(void)fault_set(why, FAULT_TRANSIENT, "etcd at %s is another than was copied, or was restored from a backup",
 	                etcd_endpoint(e->watching));
 	dir_etcd_begin_again(e);
-	if (!dir_mirror_forget_terms(e->mirror, &failure) || !hand_over(e, 0))
+	if (!dir_mirror_forget(e->mirror, &failure) || !hand_over(e, 0))
 		e->has_failed = true;
 	return ETCD_GONE;
 }
@@ -288,7 +436,7 @@ static enum etcd_result check_history(struct dir_etcd *e, struct bytes to, struc
 static enum etcd_result watch(struct dir_etcd *e, struct fault *why)
 {
 	struct buffer to = { 0 };
-	struct etcd_watch w = { .start = atomic_load(&e->copied) + 1,
+	struct etcd_watch w = { .start = e->revision + 1,
 		                .on_event = on_watched,
 		                .on_events_end = on_events_end,
 		                .go_on = go_on,
@@ -298,9 +446,11 @@ static enum etcd_result watch(struct dir_etcd *e, struct fault *why)
 	dir_prefix_end(e->prefix, &to);
 	w.from = e->prefix;
 	w.to = buffer_bytes(&to);
-	e->event_ms = dir_etcd_now_ms();
 	e->has_heard = false;
-	result = check_history(e, w.to, why);
+	result = check_history(e, why);
+	if (result == ETCD_OK && atomic_load(&e->copied) == 0 && e->start_revision == 0)
+		result = resume(e, why);
+	e->event_ms = dir_etcd_now_ms();
 	if (result == ETCD_OK)
 		result = etcd_watch(e->watching, &w, why);
 	if (result == ETCD_OK && !atomic_load(&e->is_stopping)) {
@@ -315,11 +465,13 @@ static enum etcd_result watch(struct dir_etcd *e, struct fault *why)
 void *dir_etcd_watcher(void *arg)
 {
 	struct dir_etcd *e = arg;
-	bool is_whole = false;
+	bool is_whole;
 	struct backoff backoff;
 	struct fault why;
 	uint64_t times;
 
+	dir_etcd_load_progress(e);
+	is_whole = e->revision > 0;
 	backoff_init(&backoff, AGAIN_FIRST_MS, AGAIN_LAST_MS);
 	while (!atomic_load(&e->is_stopping)) {
 		enum etcd_result result = ETCD_OK;

@@ -1,5 +1,6 @@
 layer_sources += files(
   'dir_etcd.c',
+  'dir_etcd_copy.c',
   'dir_etcd_lease.c',
   'dir_etcd_registry.c',
   'dir_etcd_watch.c',

@@ -67,6 +67,7 @@ struct dir_change {
 	bool is_ok;
 	const char *text; /* of the answer; in the arena or fixed */
 	bool is_changed;
+	uint64_t history_serial; /* the end of the history after it (dir_history.h); 0: it has added nothing */
 	bool is_move;
 	bool is_not_master; /* refused for that */
 	bool is_ignored; /* of another mail server's member that is not master: answered positively, and nothing changed

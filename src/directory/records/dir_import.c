@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "dir_etcd.h"
+#include "dir_history.h"
 #include "dir_move_private.h"
 #include "kv.h"
 #include "record_codec.h"
@@ -242,6 +243,8 @@ static bool import_lmdb(const struct config *c, struct in *i)
 	if (ok && (has_server || record_count(i->txn) > 0))
 		ok = fault_set(i->why, FAULT_OPERATOR,
 		               "%s has records; import into a new store (move that directory away first)", path);
+	if (ok)
+		history_clear(i->txn);
 	ok = ok && read_all(i);
 	if (ok)
 		(void)server_index_build(i->txn, SIZE_MAX); /* the commit reports a failure */

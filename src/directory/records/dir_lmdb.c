@@ -1,6 +1,7 @@
 /* dir_lmdb.c - the records in LMDB. Changes decide inside the transaction, so two that meet see each other. */
 #include "dir_lmdb.h"
 
+#include "dir_history.h"
 #include "log.h"
 #include "record_store.h"
 
@@ -20,7 +21,8 @@ static enum kv_result put_record(void *at, struct bytes name, const struct recor
 
 	if (result == KV_OK && record->state == RECORD_NONE)
 		result = record_note_deleted(at, name, deleted_by);
-	return result;
+	history_add(at, name);
+	return kv_has_failed(at) ? KV_FAILED : result;
 }
 
 static enum kv_result get_term(void *at, struct bytes server, struct term *term_r)
@@ -58,10 +60,16 @@ static const struct dir_view view = { get_record, get_deleted_by, put_record,   
 
 static bool decide_all(struct kv_txn *t, struct dir_change *first)
 {
+	bool is_changed = false;
+
 	for (struct dir_change *c = first; c != NULL; c = c->next) {
 		if (change_decide(&view, t, c) != KV_OK)
 			return false;
+		c->history_serial = c->is_changed ? history_end(t).serial : 0;
+		is_changed = is_changed || c->is_changed;
 	}
+	if (is_changed)
+		history_seal(t);
 	return true;
 }
 

@@ -90,7 +90,9 @@ static enum kv_result set_record(struct dir_mirror *m, struct bytes name, const 
 		return result;
 	c = change_of_record(name, &now, record);
 	push(m, c);
-	return record_put(m->txn, c->name, &c->after);
+	history_add(m->txn, c->name);
+	c->history_serial = history_end(m->txn).serial;
+	return kv_has_failed(m->txn) ? KV_FAILED : record_put(m->txn, c->name, &c->after);
 }
 
 bool dir_mirror_put(struct dir_mirror *m, struct bytes name, const struct record *record, struct bytes deleted_by,
@@ -234,7 +236,7 @@ static void add_name(void *arg, struct bytes server, const struct term *term)
 	buffer_add_bytes32(arg, server);
 }
 
-bool dir_mirror_forget_terms(struct dir_mirror *m, struct fault *why)
+bool dir_mirror_forget(struct dir_mirror *m, struct fault *why)
 {
 	static const struct term none = { 0 };
 	struct buffer names = { 0 };
@@ -242,6 +244,8 @@ bool dir_mirror_forget_terms(struct dir_mirror *m, struct fault *why)
 	struct bytes name;
 	bool ok = begin(m, why) && (term_each(m->txn, add_name, &names) || failed(m, why));
 
+	if (ok)
+		history_clear(m->txn);
 	c = cursor_of(buffer_bytes(&names));
 	while (ok && cursor_bytes32(&c, UINT32_MAX, &name))
 		ok = dir_mirror_put_term(m, name, &none, why);
@@ -254,7 +258,7 @@ bool dir_mirror_list_begin(struct dir_mirror *m, struct fault *why)
 	m->is_listing = true;
 	m->has_seen_frontends = false;
 	buffer_clear(&m->swept);
-	return begin(m, why) && (record_clear_seen(m->txn) == KV_OK || failed(m, why));
+	return dir_mirror_set_source(m, BYTES_NONE, why) && (record_clear_seen(m->txn) == KV_OK || failed(m, why));
 }
 
 /* The next name at or after m->swept that was not seen, into m->swept; false: none. */
@@ -301,6 +305,27 @@ bool dir_mirror_list_end(struct dir_mirror *m, bool *more_r, struct fault *why)
 		result = record_clear_seen(m->txn);
 	m->is_listing = false;
 	return result == KV_OK || failed(m, why);
+}
+
+bool dir_mirror_mark(struct dir_mirror *m, const struct history_mark *mark, struct fault *why)
+{
+	if (!begin(m, why))
+		return false;
+	if (mark == NULL) {
+		history_seal(m->txn);
+	} else {
+		history_add_mark(m->txn, *mark);
+		push(m, change_new(CHANGE_NONE)); /* followers get the new position even if nothing has changed */
+	}
+	return !kv_has_failed(m->txn) || failed(m, why);
+}
+
+bool dir_mirror_set_source(struct dir_mirror *m, struct bytes source, struct fault *why)
+{
+	if (!begin(m, why))
+		return false;
+	history_set_source(m->txn, source);
+	return !kv_has_failed(m->txn) || failed(m, why);
 }
 
 size_t dir_mirror_pending(const struct dir_mirror *m)

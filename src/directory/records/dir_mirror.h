@@ -5,6 +5,7 @@
 #define ROOST_DIRECTORY_DIR_MIRROR_H
 
 #include "dir_change.h"
+#include "dir_history.h"
 
 struct dir_mirror;
 
@@ -26,13 +27,18 @@ bool dir_mirror_put_job(struct dir_mirror *m, struct bytes scope, const struct j
 /* LIST is as frontend_list.h has it. */
 bool dir_mirror_put_frontends(struct dir_mirror *m, struct bytes list, struct fault *why);
 
-/* No server has a configuration until it is put again: the list that follows may be older than the copy. */
-bool dir_mirror_forget_terms(struct dir_mirror *m, struct fault *why);
+/* The history is dropped, and no server has a configuration until it is put again: the list that follows may be older than the copy. */
+bool dir_mirror_forget(struct dir_mirror *m, struct fault *why);
 
 /* A whole list begins: what is put from now on is in it, in any order. */
 bool dir_mirror_list_begin(struct dir_mirror *m, struct fault *why);
 /* The list has ended: remove a number of the names that were not in it. *MORE_R: not all yet, commit and call again. */
 bool dir_mirror_list_end(struct dir_mirror *m, bool *more_r, struct fault *why);
+
+/* What was put so far is the state MARK; NULL: the next mark of this process's run, if a mailbox has changed. */
+bool dir_mirror_mark(struct dir_mirror *m, const struct history_mark *mark, struct fault *why);
+/* See history_set_source(). */
+bool dir_mirror_set_source(struct dir_mirror *m, struct bytes source, struct fault *why);
 
 /* Changes since the last commit; commit before they are too many. */
 size_t dir_mirror_pending(const struct dir_mirror *m);

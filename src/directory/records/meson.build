@@ -1,6 +1,7 @@
 layer_sources += files(
   'dir_change.c',
   'dir_export.c',
+  'dir_history.c',
   'dir_import.c',
   'dir_lmdb.c',
   'dir_members.c',

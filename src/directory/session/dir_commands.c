@@ -7,6 +7,7 @@
 #include "dir_jobs.h"
 #include "dir_members.h"
 #include "dir_registry.h"
+#include "dir_resume.h"
 #include "dir_session.h"
 #include "location.h"
 #include "log.h"
@@ -332,6 +333,7 @@ static const struct command_row rows[] = {
 	{ "XROWS", 3, 3, 0, NULL, dir_digests_send_rows },
 	{ "XSERVE", 7, 7, T_STREAMING | T_MASTER, NULL, dir_serve },
 	{ "XTOLD", 1, 2, T_MASTER, NULL, dir_told },
+	{ "XUPDATE", 1, 1, 0, NULL, dir_resume_begin },
 	{ "XUSER", 3, 3, T_STREAMING | T_MASTER, NULL, dir_job_begin },
 	{ "XUSERDONE", 3, 3, T_STREAMING | T_MASTER, NULL, dir_job_done },
 	{ "XUSERMOVED", 5, 5, T_STREAMING | T_MASTER, NULL, dir_move_commit },
@@ -420,6 +422,8 @@ void dir_changes_done(void *arg, struct dir_change *first)
 	for (struct dir_change *c = first; c != NULL; c = c->next) {
 		if (c->kind == CHANGE_NONE)
 			continue;
+		if (c->is_changed && c->history_serial != 0)
+			d->history_serial = c->history_serial;
 		if (c->is_ignored)
 			ignored(d, c);
 		if (c->kind == CHANGE_PARTITION) {
@@ -432,6 +436,7 @@ void dir_changes_done(void *arg, struct dir_change *first)
 		} else if (c->kind == CHANGE_AWAIT || c->kind == CHANGE_TOLD) {
 			dir_awaited_done(d, c);
 		} else if (c->kind >= CHANGE_JOB && c->kind != CHANGE_MOVE_ROW) {
+			dir_resume_before_job(d);
 			dir_jobs_noted(d, c);
 		} else if (c->kind != CHANGE_RECORD && c->kind != CHANGE_MOVE_ROW) {
 			dir_term_done(d, c);
@@ -450,6 +455,7 @@ void dir_changes_done(void *arg, struct dir_change *first)
 			dir_move_row_noted(d, c);
 		dir_accounts_noted(d, c);
 	}
+	dir_resume_send_all(d);
 	while (first != NULL) {
 		struct dir_change *c = first;
 		struct dir_session *s = dir_session_find(d, c->session);

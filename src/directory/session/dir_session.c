@@ -74,7 +74,7 @@ static void send_banner(struct dir_session *s)
 	buffer_add_str(&out, "\r\n");
 	if (s->dir->tls != NULL && !conn_is_tls(s->conn))
 		buffer_add_str(&out, "* STARTTLS\r\n");
-	buffer_add_str(&out, "* COMPRESS \"DEFLATE\"\r\n* PARTIAL-UPDATE\r\n");
+	buffer_add_str(&out, "* COMPRESS \"DEFLATE\"\r\n* PARTIAL-UPDATE\r\n* X-ROOST-RESUME\r\n");
 	if (!s->dir->is_follower)
 		buffer_add_str(&out, "* X-ROOST \"1\" \"2\" \"3\" \"4\" \"5\" \"6\"\r\n");
 	buffer_add_str(&out, "* OK MUPDATE");
@@ -449,6 +449,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 		log_event(why->kind == FAULT_CLIENT ? LOG_INFO : LOG_DEBUG, "directory.session.lost",
 		          LOG_U64("conn", s->id), LOG_FAULT(why));
 	pulse_free(&s->pulse);
+	timer_free(&s->resume.wait);
 	dir_left(s);
 	(void)map_take_u64(&s->dir->sessions, s->id);
 	dir_rival_left(s);

@@ -12,6 +12,7 @@
 #include "config.h"
 #include "conn.h"
 #include "dir_follow.h"
+#include "dir_history.h"
 #include "dir_writer.h"
 #include "kv.h"
 #include "list.h"
@@ -23,6 +24,11 @@
 #define DIR_FILTERS_MAX MUPDATE_ARGS_MAX
 /* Writes of one session on their way at once. */
 #define DIR_WRITES_MAX 256
+/* A piece of a list ends with the first of these. */
+#define DIR_PIECE_RECORDS 512
+#define DIR_PIECE_BYTES (64 * 1024)
+/* A list with a filter may never fill the output, and the loop also grants terms. */
+#define DIR_TURN_PIECES 4
 /* Of the extension, that is offered (docs/internals/formats.md, "MUPDATE"). */
 #define DIR_LEVEL 4
 #define DIR_LEVEL_JOBS 3  /* from which on clients know of jobs */
@@ -58,6 +64,8 @@ struct directory {
 	bool is_out_of_reach;      /* the shared store is, or there is no whole list yet: nobody is served here */
 	struct map sessions;       /* struct dir_session by id */
 	struct list followers;     /* sessions in UPDATE */
+	struct list resumers;      /* sessions in XUPDATE */
+	uint64_t history_serial;   /* the last entry of the history whose change the loop has received */
 	struct list watchers;      /* sessions after XWATCH, or of members */
 	struct list promotions;
 	struct list questions; /* dir_rival.c */
@@ -79,10 +87,18 @@ struct directory {
 	/* For the admin's thread. */
 	atomic_bool is_ready, is_in_reach;
 	atomic_uint_fast64_t user_jobs, records, moves, ignored, commands, logins, follower_count, session_count;
+	atomic_uint_fast64_t full_lists, resumptions; /* answers to XUPDATE */
 	struct dir_told told;
 };
 
-enum list_kind { LIST_NONE, LIST_FIND_ALL, LIST_PREFIX, LIST_UPDATE };
+enum list_kind {
+	LIST_NONE,
+	LIST_FIND_ALL,
+	LIST_PREFIX,
+	LIST_UPDATE,
+	LIST_CHANGES, /* XUPDATE is behind the history's end */
+	LIST_WAITING, /* XUPDATE has a position that the history may reach in a moment */
+};
 
 /* LIST and UPDATE of a session (dir_stream.c). */
 struct dir_list {
@@ -95,6 +111,15 @@ struct dir_list {
 	struct buffer held; /* updates that wait for the list's end */
 	size_t filter_count;
 	char *filters[DIR_FILTERS_MAX];
+};
+
+/* XUPDATE of a session (dir_resume.c). */
+struct dir_resume {
+	bool is_used, owes_ok;
+	struct history_place at;          /* the last entry sent */
+	struct history_position position; /* that the follower has */
+	struct timer *wait;
+	unsigned waits;
 };
 
 struct dir_session {
@@ -142,6 +167,7 @@ struct dir_session {
 	struct list follower, watcher;
 	bool is_streaming;
 	struct dir_list list;
+	struct dir_resume resume;
 };
 
 /* Session life (dir_session.c). */
@@ -170,6 +196,14 @@ void dir_changes_done(void *dir, struct dir_change *first);
 /* LIST and UPDATE (dir_stream.c). */
 void dir_list_begin(struct dir_session *s, enum list_kind kind, const struct mupdate_line *line);
 void dir_list_go_on(struct dir_session *s);
+/* Continue in the loop's next turn. */
+void dir_list_post(struct dir_session *s);
+/* Log WHY and end the connection: a list that only seems complete would make a follower drop mailboxes. */
+void dir_list_fail(struct dir_session *s, const struct fault *why);
+/* S gets updates with TAG from now on, as one of FOLLOWERS. */
+void dir_stream_begin(struct dir_session *s, struct bytes tag, struct list *followers);
+/* Append the line of S's stream for NAME, whose RECORD may be none. */
+void dir_write_update(const struct dir_session *s, struct buffer *to, struct bytes name, struct record record);
 void dir_broadcast(struct directory *d, const struct dir_change *c);
 void dir_write_record(struct buffer *to, struct bytes tag, struct bytes name, const struct record *record);
 

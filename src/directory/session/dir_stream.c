@@ -3,23 +3,19 @@
  * among the held ones, one that it has not yet reached is sent twice, which changes nothing.
  *
  * A follower that does not read costs mupdate_max_pending bytes of changes at most, besides what of the list is on its
- * way, and all together mupdate_max_pending_all; then it is disconnected; nobody waits for it. */
+ * way, and all together mupdate_max_pending_all; then it is disconnected; nobody waits for it.
+ * XUPDATE (dir_resume.c) uses only the list, and takes its changes from the history. */
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "dir_session.h"
 #include "location.h"
+#include "dir_resume.h"
 #include "log.h"
 #include "mailbox_type.h"
 #include "server_index.h"
 
-/* A piece of a list ends with the first of these. */
-#define PIECE_RECORDS 512
-#define PIECE_BYTES (64 * 1024)
-/* A list with a filter may never fill the output, and the loop also grants terms. */
-#define TURN_PIECES 4
 /* What of a list may be on its way: a piece after one that was just below the high-water mark, its last record long. */
-#define LIST_PENDING_MAX (CONN_OUTPUT_HIGH + 4 * PIECE_BYTES)
+#define LIST_PENDING_MAX (CONN_OUTPUT_HIGH + 4 * DIR_PIECE_BYTES)
 
 void dir_write_record(struct buffer *to, struct bytes tag, struct bytes name, const struct record *record)
 {
@@ -32,9 +28,21 @@ void dir_write_record(struct buffer *to, struct bytes tag, struct bytes name, co
 	buffer_add_str(to, "\r\n");
 }
 
-/* A frontend that does not know types would list a calendar for its owner, but it ignores a reserved name. */
-static void write_record_for(const struct dir_session *s, struct buffer *to, struct bytes name, struct record record)
+static void write_delete(struct buffer *to, struct bytes tag, struct bytes name)
 {
+	buffer_add(to, tag);
+	buffer_add_str(to, " DELETE");
+	mupdate_add_string(to, name);
+	buffer_add_str(to, "\r\n");
+}
+
+/* A frontend that does not know types would list a calendar for its owner, but it ignores a reserved name. */
+void dir_write_update(const struct dir_session *s, struct buffer *to, struct bytes name, struct record record)
+{
+	if (record.state == RECORD_NONE) {
+		write_delete(to, bytes_of(s->list.tag), name);
+		return;
+	}
 	if (s->lacks_types && !mailbox_is_mail(record.acl))
 		record.state = RECORD_RESERVED;
 	dir_write_record(to, bytes_of(s->list.tag), name, &record);
@@ -87,6 +95,8 @@ static void list_over(struct dir_session *s)
 	s->list.kind = LIST_NONE;
 	buffer_fini(&s->list.at);
 	buffer_fini(&s->list.prefix);
+	if (s->resume.is_used)
+		dir_resume_send(s);
 	dir_session_resume(s);
 }
 
@@ -108,22 +118,35 @@ static void resume_list(void *arg)
 	dir_list_go_on(s);
 }
 
-static void post_list(struct dir_session *s)
+void dir_list_post(struct dir_session *s)
 {
-	struct next_turn *turn = must_alloc(sizeof(*turn));
+	struct next_turn *turn;
 
+	if (s->list.is_posted)
+		return;
+	turn = must_alloc(sizeof(*turn));
 	*turn = (struct next_turn){ s->dir, s->id };
 	s->list.is_posted = true;
 	loop_post(s->dir->loop, resume_list, turn);
+}
+
+void dir_list_fail(struct dir_session *s, const struct fault *why)
+{
+	log_event(LOG_ERROR, "directory.read.failed", LOG_FAULT(why));
+	conn_abort(s->conn);
 }
 
 void dir_list_go_on(struct dir_session *s)
 {
 	bool has_more = true;
 
-	if (s->list.is_posted)
+	if (s->list.is_posted || s->list.kind == LIST_WAITING)
 		return;
-	for (size_t pieces = 0; has_more && pieces < TURN_PIECES && conn_pending(s->conn) < CONN_OUTPUT_HIGH;
+	if (s->list.kind == LIST_CHANGES) {
+		dir_resume_send(s);
+		return;
+	}
+	for (size_t pieces = 0; has_more && pieces < DIR_TURN_PIECES && conn_pending(s->conn) < CONN_OUTPUT_HIGH;
 	     pieces++) {
 		struct buffer out = { 0 };
 		struct record_cursor c;
@@ -134,8 +157,7 @@ void dir_list_go_on(struct dir_session *s)
 		bool is_last = false, is_whole;
 
 		if (t == NULL) {
-			log_event(LOG_ERROR, "directory.read.failed", LOG_FAULT(&why));
-			conn_abort(s->conn);
+			dir_list_fail(s, &why);
 			return;
 		}
 		record_cursor_open(t, buffer_bytes(&s->list.at), s->list.is_started, &c);
@@ -145,8 +167,8 @@ void dir_list_go_on(struct dir_session *s)
 			if (!has_more)
 				break;
 			if (record.state != RECORD_NONE && is_wanted(s, record.location))
-				write_record_for(s, &out, name, record);
-			is_last = i + 1 == PIECE_RECORDS || out.n >= PIECE_BYTES;
+				dir_write_update(s, &out, name, record);
+			is_last = i + 1 == DIR_PIECE_RECORDS || out.n >= DIR_PIECE_BYTES;
 			if (is_last) {
 				buffer_clear(&s->list.at);
 				buffer_add(&s->list.at, name);
@@ -157,11 +179,9 @@ void dir_list_go_on(struct dir_session *s)
 		is_whole = record_cursor_close(&c);
 		kv_end(&t);
 		if (!is_whole) {
-			/* A list that only seems to end would have followers forget what is behind. */
 			(void)fault_set(&why, FAULT_OPERATOR, "the records cannot be read: see the line before");
-			log_event(LOG_ERROR, "directory.read.failed", LOG_FAULT(&why));
+			dir_list_fail(s, &why);
 			buffer_fini(&out);
-			conn_abort(s->conn);
 			return;
 		}
 		conn_write(s->conn, buffer_bytes(&out));
@@ -170,35 +190,38 @@ void dir_list_go_on(struct dir_session *s)
 	if (!has_more)
 		list_over(s);
 	else if (conn_pending(s->conn) < CONN_OUTPUT_HIGH)
-		post_list(s);
+		dir_list_post(s);
+}
+
+static void set_tag(struct dir_session *s, struct bytes tag)
+{
+	free(s->list.tag);
+	s->list.tag = bytes_to_str(tag);
+}
+
+void dir_stream_begin(struct dir_session *s, struct bytes tag, struct list *followers)
+{
+	set_tag(s, tag);
+	s->is_streaming = true;
+	list_push(followers, &s->follower);
+	(void)atomic_fetch_add(&s->dir->follower_count, 1);
 }
 
 void dir_list_begin(struct dir_session *s, enum list_kind kind, const struct mupdate_line *line)
 {
 	s->list.kind = kind;
 	s->list.is_started = false;
-	free(s->list.tag);
-	s->list.tag = bytes_to_str(line->tag);
 	if (kind == LIST_PREFIX) {
 		buffer_add(&s->list.prefix, line->args[0]);
 		buffer_add(&s->list.at, bytes_sub(line->args[0], 0, RECORD_NAME_MAX));
 	}
 	for (size_t i = 0; kind != LIST_PREFIX && i < line->count; i++)
 		s->list.filters[s->list.filter_count++] = bytes_to_str(line->args[i]);
-	if (kind == LIST_UPDATE) {
-		s->is_streaming = true;
-		list_push(&s->dir->followers, &s->follower);
-		(void)atomic_fetch_add(&s->dir->follower_count, 1);
-	}
+	if (kind == LIST_UPDATE)
+		dir_stream_begin(s, line->tag, &s->dir->followers);
+	else
+		set_tag(s, line->tag);
 	dir_list_go_on(s);
-}
-
-static void write_delete(struct buffer *to, struct bytes tag, struct bytes name)
-{
-	buffer_add(to, tag);
-	buffer_add_str(to, " DELETE");
-	mupdate_add_string(to, name);
-	buffer_add_str(to, "\r\n");
 }
 
 static size_t pending(const struct dir_session *s)
@@ -247,7 +270,7 @@ void dir_broadcast(struct directory *d, const struct dir_change *c)
 
 		buffer_clear(&d->line);
 		if (wants_after)
-			write_record_for(s, &d->line, c->name, c->after);
+			dir_write_update(s, &d->line, c->name, c->after);
 		else if (wants_before)
 			write_delete(&d->line, tag, c->name);
 		else

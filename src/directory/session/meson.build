@@ -5,6 +5,7 @@ layer_sources += files(
   'dir_frontends.c',
   'dir_nodes.c',
   'dir_registry.c',
+  'dir_resume.c',
   'dir_rival.c',
   'dir_session.c',
   'dir_stream.c',

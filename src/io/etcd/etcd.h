@@ -81,8 +81,8 @@ enum etcd_result etcd_lease_revoke(struct etcd *e, int64_t lease, struct fault *
 struct etcd_watch {
 	struct bytes from, to; /* without TO */
 	int64_t start;         /* the first revision wanted */
-	/* A key was written, or deleted (VALUE is then NULL). */
-	void (*on_event)(void *arg, struct bytes key, const struct bytes *value);
+	/* A key was written in REVISION, or deleted (VALUE is then NULL). */
+	void (*on_event)(void *arg, int64_t revision, struct bytes key, const struct bytes *value);
 	/* All events of one revision or several are given; REVISION is the last. */
 	void (*on_events_end)(void *arg, int64_t revision);
 	/* Asked several times a second: whether to go on. */

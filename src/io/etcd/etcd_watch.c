@@ -22,7 +22,7 @@ static bool give_event(const struct etcd_watch *w, const json_t *event)
 		struct bytes v = buffer_bytes(&value);
 		bool is_delete = type != NULL && strcmp(type, "DELETE") == 0;
 
-		w->on_event(w->arg, buffer_bytes(&key), is_delete ? NULL : &v);
+		w->on_event(w->arg, etcd_int(kv, "mod_revision"), buffer_bytes(&key), is_delete ? NULL : &v);
 	}
 	buffer_fini(&key);
 	buffer_fini(&value);

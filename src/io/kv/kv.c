@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 
 #include "alloc.h"
+#include "buffer.h"
 #include "clock.h"
 #include "kv_page.h"
 #include "log.h"
@@ -219,6 +220,27 @@ uint64_t kv_series(struct kv_txn *t)
 	    stamp.n == 2 * sizeof(uint64_t) && u64_at(stamp.p + sizeof(uint64_t)) == last_commit)
 		return u64_at(stamp.p);
 	return t->kv->stamp.next_series;
+}
+
+void kv_put_in_series(struct kv_txn *t, size_t table, struct bytes key, struct bytes value)
+{
+	struct buffer stored = { 0 };
+
+	buffer_add_u64le(&stored, kv_series(t));
+	buffer_add(&stored, value);
+	if (!t->has_failed)
+		(void)kv_put(t, table, key, buffer_bytes(&stored));
+	buffer_fini(&stored);
+}
+
+struct bytes kv_get_in_series(struct kv_txn *t, size_t table, struct bytes key)
+{
+	const uint64_t series = kv_series(t);
+	struct bytes stored;
+
+	if (kv_get(t, table, key, &stored) != KV_OK || stored.n < sizeof(series) || u64_at(stored.p) != series)
+		return BYTES_NONE;
+	return bytes_from(stored, sizeof(series));
 }
 
 static void put_stamp(struct kv_txn *t)

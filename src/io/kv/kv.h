@@ -66,6 +66,9 @@ void kv_stamp_commits(struct kv *kv, size_t table, struct bytes key);
 /* The id of the unbroken series of stamped commits that T belongs to. Data that is derived from other data stores the
  * id, and is outdated once it differs. */
 uint64_t kv_series(struct kv_txn *t);
+/* A value that is stored with that id, and reads as empty once the series has ended. A failure shows at the commit. */
+void kv_put_in_series(struct kv_txn *t, size_t table, struct bytes key, struct bytes value);
+struct bytes kv_get_in_series(struct kv_txn *t, size_t table, struct bytes key);
 
 /* Of a durable store's write transactions, on the one thread that writes. Some room is kept back for what makes room:
  *

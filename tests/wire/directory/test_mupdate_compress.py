@@ -78,7 +78,7 @@ def lost(server):
 def test_offered_in_its_place(server):
     c = Mupdate(server)
     words = [line.split()[1] for line in c.banner]
-    assert words == ["AUTH", "STARTTLS", "COMPRESS", "PARTIAL-UPDATE", "X-ROOST", "OK"]
+    assert words == ["AUTH", "STARTTLS", "COMPRESS", "PARTIAL-UPDATE", "X-ROOST-RESUME", "X-ROOST", "OK"]
     assert c.banner[2] == '* COMPRESS "DEFLATE"'
     c.close()
     c = Mupdate(server, tls=server.client_tls)

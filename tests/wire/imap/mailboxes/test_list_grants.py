@@ -51,7 +51,7 @@ def test_the_index_finds_what_a_walk_finds(tmp_path):
     assert frontend.stop() == 0
     change(m, rng, 100)
     frontend.start()
-    wait_for(lambda: frontend.text().count("frontend.list.complete") == 2 and frontend.has_started(), "it has read the list again")
+    wait_for(lambda: "frontend.list.resumed" in frontend.text() and frontend.has_started(), "it has read the changes")
     change(m, rng, 150)
     # Users who are stored under another spelling, with rights in the tree of the usual one.
     for stored, usual in ("Bob", "bob"), ("r&-d", "r&d"):

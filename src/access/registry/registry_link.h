@@ -57,4 +57,14 @@ bool registry_digests(struct registry_txn *t, uint64_t digests_r[REGISTRY_BUCKET
 bool registry_export_buckets(struct registry_txn *t, struct bytes wanted, struct buffer *position,
                              struct buffer *batch);
 
+/* Catching up. The mupdate server indexes this many of its newest records by their versions. */
+#define REGISTRY_MAX_RECENT 100000
+
+/* Keep that index from now on. */
+void registry_index_recent(void);
+/* Set POSITION to a little before the newest version in the snapshot T. It is empty if T has no records. */
+void registry_recent_position(struct registry_txn *t, struct buffer *position);
+/* Like registry_export_buckets(), for the records of that index from POSITION on. */
+bool registry_export_recent(struct registry_txn *t, struct buffer *position, struct buffer *batch);
+
 #endif

@@ -1,7 +1,9 @@
-/* registry_store.c - three tables: the records by key, their keys by bucket, and the digests with a few counters. */
+/* registry_store.c - three tables: the records by key, their keys by bucket, and the digests with a few counters.
+ * The last one also has the index of recent records, because released versions refuse another table. */
 #include "registry_store.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +21,11 @@ static const char *const tables[T_COUNT] = { "records", "buckets", "numbers" };
 #define BUCKET_DIGITS 4 /* of a bucket's name, which also begins the keys of T_BUCKETS */
 #define HIGHEST BYTES_LIT("highest")
 #define COMPLETE BYTES_LIT("complete")
+#define RECENT BYTES_LIT("v") /* begins the keys of that index: then the version, big-endian, and the record's key */
+/* Mupdate servers that share an etcd do not commit in the order of their versions. */
+#define RECENT_MARGIN_US 2000000
+
+static atomic_bool indexes_recent;
 
 struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *why)
 {
@@ -96,6 +103,39 @@ uint64_t registry_line_digest(const struct registry_line *line)
 	return line->version == 0 ? 0 : XXH64(line->key.p, line->key.n, line->version);
 }
 
+void registry_index_recent(void)
+{
+	atomic_store(&indexes_recent, true);
+}
+
+static struct bytes recent_key(struct buffer *to, uint64_t version, struct bytes key)
+{
+	buffer_clear(to);
+	buffer_add(to, RECENT);
+	for (int shift = 56; shift >= 0; shift -= 8)
+		buffer_add_u8(to, (uint8_t)(version >> shift));
+	buffer_add(to, key);
+	return buffer_bytes(to);
+}
+
+/* The index may lack any record, since the digests are compared afterwards. */
+static void index_line(struct kv_txn *t, const struct registry_line *line, uint64_t old_version, struct buffer *scratch)
+{
+	struct bytes oldest, unused;
+
+	if (!atomic_load(&indexes_recent) || kv_has_failed(t) ||
+	    kv_put(t, T_NUMBERS, recent_key(scratch, line->version, line->key), BYTES_NONE) != KV_OK)
+		return;
+	if (old_version != 0)
+		(void)kv_del(t, T_NUMBERS, recent_key(scratch, old_version, line->key));
+	if (!kv_has_failed(t) && kv_count(t, T_NUMBERS) > REGISTRY_MAX_RECENT + REGISTRY_BUCKETS &&
+	    kv_get_from(t, T_NUMBERS, RECENT, &oldest, &unused) == KV_OK) {
+		buffer_clear(scratch);
+		buffer_add(scratch, oldest);
+		(void)kv_del(t, T_NUMBERS, buffer_bytes(scratch));
+	}
+}
+
 static void put_line(struct kv_txn *t, const struct registry_line *line, uint64_t old_version, struct buffer *scratch)
 {
 	const struct registry_line old = { .key = line->key, .version = old_version };
@@ -125,6 +165,7 @@ void registry_store_merge(struct kv_txn *t, struct bytes batch, bool only_new, s
 
 		if (line.version > version) {
 			put_line(t, &line, version, &scratch);
+			index_line(t, &line, version, &scratch);
 			highest = line.version > highest ? line.version : highest;
 		}
 		if (line.version > version || (line.version == version && !only_new))
@@ -272,6 +313,48 @@ bool registry_digests(struct registry_txn *t, uint64_t digests_r[REGISTRY_BUCKET
 		digests_r[bucket] = line_of(name, value).version;
 	kv_cursor_end(&c);
 	return txn != NULL && !kv_has_failed(txn);
+}
+
+void registry_recent_position(struct registry_txn *t, struct buffer *position)
+{
+	struct kv_txn *txn = tables_of(t);
+	const uint64_t highest = txn != NULL ? get_number(txn, HIGHEST) : 0;
+
+	buffer_clear(position);
+	if (highest > 0)
+		buffer_add_u64(position, highest > RECENT_MARGIN_US ? highest - RECENT_MARGIN_US : 0);
+}
+
+/* A position is a version, and optionally a space and a key. A malformed one stands for the beginning. */
+bool registry_export_recent(struct registry_txn *t, struct buffer *position, struct buffer *batch)
+{
+	const struct bytes from = buffer_bytes(position);
+	const size_t space = bytes_find(from, ' ');
+	struct kv_txn *txn = tables_of(t);
+	struct buffer scratch = { 0 };
+	struct bytes key, unused;
+	struct kv_cursor *c;
+	uint64_t version;
+
+	if (txn == NULL)
+		return false;
+	if (!bytes_to_u64(bytes_sub(from, 0, space), UINT64_MAX, &version))
+		version = 0;
+	c = kv_seek(txn, T_NUMBERS, recent_key(&scratch, version, bytes_from(from, space + 1)), &key, &unused);
+	buffer_clear(position);
+	for (bool has = c != NULL; has && position->n == 0; has = kv_next(c, &key, &unused)) {
+		const struct registry_line line = get_line(txn, bytes_from(key, RECENT.n + sizeof(version)));
+
+		if (!bytes_equal(key, recent_key(&scratch, line.version, line.key)))
+			continue; /* a released version has changed the record */
+		if (batch->n < REGISTRY_PAGE_BYTES)
+			registry_batch_add(batch, &line);
+		else
+			buffer_addf(position, "%llu %.*s", (unsigned long long)line.version, BYTES_FMT(line.key));
+	}
+	kv_cursor_end(&c);
+	buffer_fini(&scratch);
+	return !kv_has_failed(txn);
 }
 
 /* Move C to the first key of a wanted bucket, unless *KEY is one. */

@@ -1,6 +1,6 @@
-/* registry_sync.c - a round compares the digests and pulls the buckets that differ. It then compares them again, and
- * uploads the buckets that still differ, in which this copy has newer records. From the round's start on, the
- * directory pushes each change. Commands: docs/internals/formats.md. */
+/* registry_sync.c - a round compares the digests. While they differ, it asks for the records that are newer than this
+ * copy, then pulls the buckets that differ, and finally uploads them, since this copy has newer records there. From the
+ * round's start on, the directory pushes each change. Commands: docs/internals/formats.md. */
 #include "registry_sync.h"
 
 #include <pthread.h>
@@ -36,6 +36,7 @@ static struct {
 	bool has_pulled, has_failed_before;
 	char wanted[REGISTRY_BUCKETS];
 	struct buffer position;
+	struct buffer since; /* where the recent records begin; empty once they were asked for */
 	struct list waiting, sent; /* steps with requests to commit */
 } sync_state = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
@@ -178,7 +179,8 @@ static void pull_page(struct step *s);
 static void on_pulled_all(struct step *s)
 {
 	(void)s;
-	sync_state.has_pulled = true;
+	sync_state.has_pulled = sync_state.since.n == 0;
+	buffer_clear(&sync_state.since);
 	ask_for_digests();
 }
 
@@ -195,8 +197,12 @@ static void pull_page(struct step *s)
 {
 	const struct bytes args[] = { bytes_make(sync_state.wanted, REGISTRY_BUCKETS),
 		                      s != NULL ? buffer_bytes(&s->text) : BYTES_NONE };
+	const struct bytes since = buffer_bytes(s != NULL ? &s->text : &sync_state.since);
 
-	send_command("XREGPULL", args, 2, on_page);
+	if (sync_state.since.n > 0)
+		send_command("XREGSINCE", &since, 1, on_page);
+	else
+		send_command("XREGPULL", args, 2, on_page);
 }
 
 /* THEIRS has 16 hexadecimal digits for each bucket. False: the copy cannot be read. */
@@ -252,8 +258,16 @@ static void begin_round(void *unused)
 	(void)unused;
 	sync_state.round++;
 	sync_state.has_pulled = false;
-	if (has_registry())
-		ask_for_digests();
+	buffer_clear(&sync_state.since);
+	if (!has_registry())
+		return;
+	if (mupdate_client_can_resume(sync_state.client)) {
+		struct registry_txn *t = registry_read();
+
+		registry_recent_position(t, &sync_state.since);
+		registry_end(&t);
+	}
+	ask_for_digests();
 }
 
 static void acknowledge(struct step *s)
@@ -399,4 +413,5 @@ void registry_sync_stop(void)
 	sync_state.client = NULL;
 	timer_free(&sync_state.retry);
 	buffer_fini(&sync_state.position);
+	buffer_fini(&sync_state.since);
 }

@@ -327,6 +327,7 @@ static const struct command_row rows[] = {
 	{ "XREGOPEN", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_open },
 	{ "XREGPULL", 2, 2, T_STREAMING | T_MASTER, NULL, dir_registry_pull },
 	{ "XREGPUT", 1, MUPDATE_ARGS_MAX, T_STREAMING | T_MASTER, NULL, dir_registry_put },
+	{ "XREGSINCE", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_since },
 	{ "XREGSYNCED", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_synced },
 	{ "XREGWAIT", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_wait },
 	{ "XREIGN", 4, 4, T_STREAMING | T_MASTER, NULL, dir_term },

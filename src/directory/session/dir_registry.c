@@ -154,6 +154,19 @@ void dir_registry_pull(struct dir_session *s, const struct mupdate_line *line)
 	answer_read(s, line->tag, t, ok, &out);
 }
 
+/* XREGSINCE position */
+void dir_registry_since(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer position = { 0 }, batch = { 0 }, out = { 0 };
+	bool ok;
+
+	buffer_add(&position, line->args[0]);
+	ok = registry_export_recent(t, &position, &batch);
+	add_page(&out, &position, &batch);
+	answer_read(s, line->tag, t, ok, &out);
+}
+
 /* XREGLIST prefix after */
 void dir_registry_list(struct dir_session *s, const struct mupdate_line *line)
 {
@@ -400,5 +413,6 @@ void dir_registry_start(struct directory *d)
 
 	server.dir = d;
 	list_init(&server.barriers);
+	registry_index_recent();
 	registry_set_link(dir_store_is_etcd(d->config) ? &in_etcd : &in_lmdb);
 }

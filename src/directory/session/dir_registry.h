@@ -21,6 +21,7 @@ void dir_registry_put(struct dir_session *s, const struct mupdate_line *line);
 /* For commands. */
 void dir_registry_open(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_get(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_since(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_list(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_wait(struct dir_session *s, const struct mupdate_line *line);
 

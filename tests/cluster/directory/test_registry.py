@@ -1,4 +1,5 @@
 """The registry: updates at the directory, the daemons' copies, and what remains when copies are lost or old."""
+import contextlib
 import json
 import shutil
 
@@ -7,6 +8,7 @@ import pytest
 from etcd import At
 from fixtures import directories_on_etcd, single_etcd  # noqa: F401
 from registry import Registry, connect, request
+from relay import Relay
 from roost import Murder, http, wait_for
 
 
@@ -55,6 +57,20 @@ def test_an_update_depends_on_what_it_has_read(site):
         done = r.do("XREGPUT", bad)[1]
         assert done.startswith("NO") and cause in done
     assert list(r.all("test/")) == ["test/b"]
+
+
+def test_a_daemon_that_was_away_reads_only_the_newer_records(site):
+    r, front = connect(site), site.frontends[0]
+    r.ask("XREGOFFER", "".join(request(f"old/{i}", 1 + i, {}) for i in range(3000)))
+    r.put("test/seen", {})
+    wait_for(lambda: copy_of(front).get("records") == r.count(), "it has the old records")
+    front.stop()
+    fill(r, 2000)
+    with contextlib.closing(Relay(site.mupdate_port, records=True)) as line:
+        front.values["mupdate_port"] = line.port
+        front.start()
+        wait_for(lambda: copy_of(front).get("current") and copy_of(front)["records"] == r.count(), "it has caught up")
+        assert line.talks[0]["C"].count(b"XREGSINCE") > 1 and b"old/" not in line.talks[0]["S"]
 
 
 def test_the_newest_record_survives_a_lost_and_an_old_directory(site):

@@ -6,6 +6,8 @@
  * - pairs: RESERVE and ACTIVATE of new names, for --seconds on --connections. With --depth D each connection pipelines
  *   that many pairs; otherwise each command waits for the previous answer. --id TEXT goes into the names.
  * - update: UPDATE, until the list is complete.
+ * - position: XUPDATE without a position. Prints the size of the list and the position after it.
+ * - resume: --connections frontends wait for the server as real ones do, and resume from the position in --id.
  * - follow: --connections followers, then --count changes, --gap-ms apart on average. Measures from ACTIVATE's OK to
  *   the change at each follower; a change read before the OK counts as 0. Nobody sends NOOP.
  * - find: FIND of --count names out of those that "names" prints for --names N.
@@ -29,6 +31,7 @@
 #define CONNECTIONS_MAX 1024
 #define LOCATION "backenda!default"
 #define SILENCE_S 60
+#define RETRY_MS 500 /* the longest pause of a frontend whose mupdate server is down */
 
 struct peer {
 	int fd;
@@ -37,6 +40,7 @@ struct peer {
 	char *out; /* what is not sent yet; owned */
 	size_t out_size, out_at, out_cap;
 	uint64_t begun, answered; /* pairs */
+	uint64_t received;        /* bytes */
 	uint64_t heard;           /* follow: changes */
 };
 
@@ -156,6 +160,7 @@ static bool fill(struct peer *p, int flags)
 	if (n < 0)
 		die_errno("recv");
 	p->in_size += (size_t)n;
+	p->received += (uint64_t)n;
 	return true;
 }
 
@@ -221,18 +226,25 @@ static void base64(const char *from, size_t n, char *to)
 	*to = '\0';
 }
 
-static void connect_peer(struct peer *p)
+/* False: the server is not serving yet. */
+static bool try_connect(struct peer *p)
 {
 	const struct timeval patience = { .tv_sec = SILENCE_S };
 	char plain[256], words[400];
 	int on = 1, n;
 
-	p->in = grow(NULL, ROOM + 1);
+	p->in = grow(p->in, ROOM + 1);
+	p->in_at = p->in_size = 0;
 	p->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (p->fd < 0 || connect(p->fd, (const struct sockaddr *)&run.to, sizeof(run.to)) != 0)
-		die_errno("connect");
+	if (p->fd < 0)
+		die_errno("socket");
 	(void)setsockopt(p->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	(void)setsockopt(p->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	if (connect(p->fd, (const struct sockaddr *)&run.to, sizeof(run.to)) != 0 ||
+	    strncmp(wait_answer(p), "* BYE", 5) == 0) {
+		(void)close(p->fd);
+		return false;
+	}
 	while (strncmp(wait_answer(p), "* OK", 4) != 0)
 		;
 	n = snprintf(plain, sizeof(plain), "%c%s%c%s", 0, run.user, 0, run.password);
@@ -241,6 +253,13 @@ static void connect_peer(struct peer *p)
 	base64(plain, (size_t)n, words);
 	say(p, "a AUTHENTICATE \"PLAIN\" {%zu+}\r\n%s\r\n", strlen(words), words);
 	expect(p, "a OK");
+	return true;
+}
+
+static void connect_peer(struct peer *p)
+{
+	if (!try_connect(p))
+		die("the server is not serving");
 }
 
 static void connect_all(void)
@@ -417,6 +436,56 @@ static void mode_update(void)
 	             (unsigned long long)records, (unsigned long long)bytes, seconds, (double)records / seconds);
 }
 
+/* position, resume */
+
+/* Ask as a frontend does. The NOOP is answered when the stream is current. */
+static void ask_as_frontend(struct peer *p, const char *position)
+{
+	say(p, "r XREGFOLLOW\r\nw XWATCH \"4\"\r\nu XUPDATE \"%s\"\r\nn NOOP\r\n", position);
+	flush(p);
+}
+
+static void read_stream(struct peer *p, char position[128])
+{
+	const char *line;
+
+	while (strncmp(line = wait_answer(p), "n OK", 4) != 0)
+		(void)(line[2] == 'X' && sscanf(line, "u XPOSITION \"%127[^\"]", position));
+}
+
+static void mode_position(void)
+{
+	char position[128] = "";
+
+	connect_peer(&run.peers[0]);
+	ask_as_frontend(&run.peers[0], "");
+	read_stream(&run.peers[0], position);
+	(void)printf("{\"position\": \"%s\", \"bytes\": %llu}\n", position, (unsigned long long)run.peers[0].received);
+}
+
+static void mode_resume(void)
+{
+	const struct timespec pause = { 0, RETRY_MS * 1000000L };
+	const uint64_t deadline = now_ns() + SILENCE_S * 1000000000ull;
+	char position[128] = "";
+	uint64_t max_bytes = 0;
+
+	for (size_t i = 0; i < run.connections; i++) {
+		while (!try_connect(&run.peers[i])) {
+			if (now_ns() > deadline)
+				die("the server has not come back within a minute");
+			(void)nanosleep(&pause, NULL);
+		}
+		ask_as_frontend(&run.peers[i], run.id);
+	}
+	for (size_t i = 0; i < run.connections; i++) {
+		read_stream(&run.peers[i], position);
+		max_bytes = run.peers[i].received > max_bytes ? run.peers[i].received : max_bytes;
+	}
+	(void)printf("{\"position\": \"%s\", \"bytes\": %llu, \"current_at\": %.3f}\n", position,
+	             (unsigned long long)max_bytes, (double)now_ns() / 1e9);
+}
+
 /* follow */
 
 static void hear(struct peer *p, const char *name, uint64_t told_ns)
@@ -553,10 +622,8 @@ static void mode_names(void)
 static const struct {
 	const char *name;
 	void (*fn)(void);
-} modes[] = { { "pairs", mode_pairs },
-	      { "update", mode_update },
-	      { "follow", mode_follow },
-	      { "find", mode_find },
+} modes[] = { { "pairs", mode_pairs },   { "update", mode_update }, { "position", mode_position },
+	      { "resume", mode_resume }, { "follow", mode_follow }, { "find", mode_find },
 	      { "names", mode_names } };
 
 static void take_option(const char *option, char *value)
@@ -618,7 +685,7 @@ int main(int argc, char **argv)
 	if (mode == NULL || (mode != mode_names && (run.user == NULL || run.to.sin_port == 0))) {
 		(void)fprintf(
 			stderr,
-			"usage: load-mupdate pairs|update|follow|find|names --to HOST:PORT --user NAME:PASSWORD ...\n");
+			"usage: load-mupdate pairs|update|position|resume|follow|find|names --to HOST:PORT --user NAME:PASSWORD ...\n");
 		return 2;
 	}
 	if (run.connections == 0 || run.connections > CONNECTIONS_MAX)

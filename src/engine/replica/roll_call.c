@@ -6,7 +6,8 @@
 
 enum roll_answer roll_call_judge(const struct roll_caller *caller)
 {
-	if (caller->has_joined || bytes_equal(partition_noted(caller->partition), caller->noted))
+	if (caller->has_joined ||
+	    (caller->noted.n > 0 && bytes_equal(partition_noted(caller->partition), caller->noted)))
 		return ROLL_KNOWN;
 	switch (partition_relate(caller->noted, caller->partition)) {
 	case PARTITION_CURRENT:

@@ -6,4 +6,5 @@ unit_tests = {
   'moving_trees': ['member'],
   'pipeline': ['member', 'store'],
   'replica': ['replica'],
+  'resume': ['replica'],
 }

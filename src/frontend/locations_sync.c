@@ -51,6 +51,9 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 	struct locations *p = arg;
 
 	locations_commit(p);
+	/* The waiters run on other threads, perhaps before the loss of the connection is reported. */
+	if (outcome == MUPDATE_OUTCOME_LOST)
+		atomic_store(&p->is_followed, false);
 	timer_free(&p->sync.patience);
 	p->sync.is_asking = p->sync.is_slow = false;
 	release(&p->sync.current, true);

@@ -1,7 +1,10 @@
 /* fe_address.c - a lookup that has to wait for LDAP or SQL starts from the beginning when the answer has arrived. */
 #include "fe_address.h"
 
+#include <stdlib.h>
+
 #include "alias_edit.h"
+#include "alloc.h"
 #include "registry.h"
 #include "user_name.h"
 
@@ -259,6 +262,36 @@ static struct bytes unmarked_address(struct fe_lookup *l, struct bytes address)
 	                             BYTES_FMT(bytes_from(address, local.n))));
 }
 
+struct lookup_sync {
+	struct fe_lookup *lookup; /* NULL: it has ended */
+};
+
+static void lookup_synced(void *arg)
+{
+	struct fe_lookup *l = ((struct lookup_sync *)arg)->lookup;
+
+	free(arg);
+	if (l == NULL)
+		return;
+	l->sync = NULL;
+	l->has_synced = true;
+	l->asker.wake(l->asker.arg);
+}
+
+/* A bounce is final, so the directory must confirm that the list is current. This host may have been cut off a moment
+ * ago, and the address created since. */
+static enum fe_address_result confirm_unknown(struct fe_lookup *l)
+{
+	if (l->has_synced || !locations_is_complete(l->fe->locations))
+		return FE_ADDRESS_UNKNOWN;
+	if (l->sync == NULL) {
+		l->sync = must_alloc(sizeof(*l->sync));
+		l->sync->lookup = l;
+		locations_sync(l->fe->locations, lookup_synced, l->sync);
+	}
+	return FE_ADDRESS_WAITS;
+}
+
 enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes address)
 {
 	struct registry_txn *t;
@@ -273,7 +306,7 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	if (result != FE_ADDRESS_WAITS && registry_has_failed(t, NULL))
 		result = unknown_if_certain(l, t);
 	registry_end(&t);
-	return result;
+	return result == FE_ADDRESS_UNKNOWN ? confirm_unknown(l) : result;
 }
 
 enum fe_address_result fe_address_domain(struct fe_lookup *l, struct bytes domain)
@@ -296,6 +329,10 @@ enum fe_address_result fe_address_is_ours(struct fe_lookup *l, struct bytes addr
 
 void fe_lookup_end(struct fe_lookup *l)
 {
+	if (l->sync != NULL)
+		l->sync->lookup = NULL;
+	l->sync = NULL;
+	l->has_synced = false;
 	sources_end(&l->asker);
 	forget_results(l);
 }

@@ -30,6 +30,8 @@ struct fe_lookup {
 	/* Private. */
 	struct arena arena;
 	struct map visited;
+	struct lookup_sync *sync; /* while it waits for the directory */
+	bool has_synced;
 };
 
 /* For a RCPT: call ADD with each mailbox, or with none unless the result is FE_ADDRESS_FOUND. ADD owns the recipient's

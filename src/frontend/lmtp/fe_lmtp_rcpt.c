@@ -78,7 +78,7 @@ static void accept_rcpt(struct fe_lmtp *s, size_t first, bool ignores_quota)
 		line_session_reply(&s->line, "250 2.1.5 ok");
 }
 
-/* False: LDAP or SQL has yet to answer. */
+/* False: the directory, LDAP or SQL has yet to answer. */
 static bool look_up_rcpt(struct fe_lmtp *s, struct bytes address, bool ignores_quota)
 {
 	const size_t first = s->rcpt_count;

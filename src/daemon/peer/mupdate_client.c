@@ -21,6 +21,8 @@
 #define ABSENT_PAUSE_MS 500
 #define DIAL_MS 5000
 #define LOGIN_MS 10000 /* without a word before it is up */
+/* The limit for connecting and for the banner, while another mupdate server has yet to be tried. */
+#define BRIEF_MS 1500
 /* Servers without the extension are not Roost's: such a one may be busy for longer. */
 #define OTHERS_PATIENCE 4
 #define STRING_MAX (1024 * 1024)
@@ -35,6 +37,14 @@ void client_fail(struct mupdate_client *c, const char *fmt, ...)
 	(void)vsnprintf(c->problem, sizeof(c->problem), fmt, ap);
 	va_end(ap);
 	conn_abort(c->conn);
+}
+
+/* Whether fewer attempts have failed in a row than there are other mupdate servers. */
+static bool has_untried_server(const struct mupdate_client *c)
+{
+	struct bytes word;
+
+	return config_word(c->o.config, "mupdate_server", c->failures + 1, &word);
 }
 
 static void drop_commands(struct mupdate_client *c)
@@ -79,6 +89,9 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 			log_event(LOG_WARNING, "peer.mupdate.unreachable", LOG_STR("why", c->problem),
 			          LOG_U64("times", times));
 	}
+	if (!was_up && has_untried_server(c))
+		pause_ms = FIRST_PAUSE_MS;
+	c->failures = was_up ? 0 : c->failures + 1;
 	timer_start(c->again, c->is_to_rest ? LAST_PAUSE_MS : pause_ms, 0);
 	c->is_to_rest = false;
 	if (c->o.syncs_registry)
@@ -160,6 +173,8 @@ static void on_input(struct conn *conn, void *arg)
 
 	if (c->pulse != NULL)
 		pulse_heard(c->pulse);
+	else
+		conn_set_timeout(conn, LOGIN_MS);
 	/* The server's request for a sign of life waits behind a long list, so a slow reader gives one unasked. */
 	if (c->o.is_follower && c->offers_resume && clock_mono_ms() > c->sent_ms + conn_daemon_patience() / 4)
 		(void)mupdate_client_send(c, "NOOP", NULL, 0, NULL, NULL, NULL);
@@ -204,7 +219,7 @@ static void on_ready(struct conn *conn, void *arg)
 	c->level = 0;
 	buffer_clear(&c->told_names);
 	c->state = CLIENT_BANNER;
-	conn_set_timeout(conn, LOGIN_MS);
+	conn_set_timeout(conn, has_untried_server(c) ? BRIEF_MS : LOGIN_MS);
 }
 
 static void ask(void *arg)
@@ -242,7 +257,7 @@ static void dial(void *arg)
 	address = net_address_with_port(word, config_number(c->o.config, "mupdate_port"));
 	c->problem[0] = '\0';
 	c->state = CLIENT_BANNER;
-	c->conn = conn_dial(c->loop, address, NULL, DIAL_MS, &events, c);
+	c->conn = conn_dial(c->loop, address, NULL, has_untried_server(c) ? BRIEF_MS : DIAL_MS, &events, c);
 	free(address);
 }
 

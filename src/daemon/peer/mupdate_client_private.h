@@ -36,6 +36,7 @@ struct mupdate_client {
 	struct backoff backoff;
 	bool is_to_rest; /* the longest pause comes next */
 	size_t next_address;
+	size_t failures; /* attempts since it was last up */
 	char problem[FAULT_WHAT_MAX];
 	char last[FAULT_WHAT_MAX]; /* why the last connection ended, for status */
 

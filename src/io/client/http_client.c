@@ -144,6 +144,8 @@ static void set_request_options(struct http_transfer *t)
 	}
 	if (r->is_post)
 		set_post_options(t);
+	if (r->avoids_http2)
+		(void)curl_easy_setopt(t->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	if (r->tunnel != NULL)
 		set_tunnel_options(t);
 	if (r->on_body != NULL)

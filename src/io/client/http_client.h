@@ -26,6 +26,7 @@ struct http_request {
 	struct bytes body;
 	bool is_never_repeated;  /* do not send the body again if a reused connection closes without a response */
 	bool waits_for_continue; /* send the body only after "100 Continue" */
+	bool avoids_http2;       /* use HTTP/1.1, whose connection also ends with a request that times out */
 	bool closes_connection;  /* do not keep the connection for later requests */
 
 	uint64_t timeout_ms;         /* for the complete exchange; with ON_BODY only for connecting */

@@ -5,8 +5,11 @@
 #ifndef ROOST_ETCD_H
 #define ROOST_ETCD_H
 
+#include "arena.h"
 #include "buffer.h"
 #include "fault.h"
+
+#define ETCD_ENDPOINTS_MAX 16
 
 struct etcd;
 
@@ -77,6 +80,24 @@ enum etcd_result etcd_lease_grant(struct etcd *e, unsigned ttl_s, int64_t *lease
 /* Renew it. ETCD_GONE: it has run out. */
 enum etcd_result etcd_lease_keep(struct etcd *e, int64_t lease, struct fault *why);
 enum etcd_result etcd_lease_revoke(struct etcd *e, int64_t lease, struct fault *why);
+
+/* A text that etcd has not given is empty. A member has no client URL until it has run. */
+struct etcd_member {
+	const char *id, *name, *peer_url, *client_url;
+};
+struct etcd_members {
+	struct etcd_member *at;
+	size_t count;
+};
+
+/* The members that an endpoint knows; they live in A. */
+enum etcd_result etcd_members_list(struct etcd *e, struct arena *a, struct etcd_members *all_r, struct fault *why);
+/* The same without ids, from a peer URL, which also answers while there is no majority. */
+enum etcd_result etcd_members_of_peer(struct etcd *e, struct arena *a, struct etcd_members *all_r, struct fault *why);
+enum etcd_result etcd_member_add(struct etcd *e, const char *peer_url, struct fault *why);
+enum etcd_result etcd_member_remove(struct etcd *e, const struct etcd_member *m, struct fault *why);
+/* The size of an endpoint's database file, to which the quota applies. */
+enum etcd_result etcd_database_size(struct etcd *e, uint64_t *bytes_r, struct fault *why);
 
 struct etcd_watch {
 	struct bytes from, to; /* without TO */

@@ -1,6 +1,7 @@
 /* etcd_call.c - one HTTP exchange: endpoints, login, errors. */
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -96,13 +97,17 @@ bool etcd_post(struct etcd *e, const char *path, struct http_request request, st
 	bool ok;
 
 	request.url = url;
-	request.is_post = true;
+	request.is_post = request.body.n > 0;
+	request.avoids_http2 = true; /* a peer port takes HTTP/2 for gRPC */
 	request.headers[0] = "Content-Type: application/json";
 	request.headers[1] = authorization;
 	request.tls = (struct client_tls){ .ca_file = e->ca_file, .cert_file = e->cert_file, .key_file = e->key_file };
 	request.timeout_ms = e->timeout_ms;
 	request.max_body = ETCD_ANSWER_MAX;
 	ok = http_client_send(e->http, &request, response_r);
+	/* A duration in the text would make each failure look like a new one, which is then logged. */
+	if (!ok && strstr(response_r->detail, " after ") != NULL)
+		(void)snprintf(response_r->detail, sizeof(response_r->detail), "%s", response_r->error);
 	free(url);
 	free(authorization);
 	return ok;

@@ -7,7 +7,6 @@
 #include "etcd.h"
 #include "http_client.h"
 
-#define ETCD_ENDPOINTS_MAX 16
 /* Longest answer, or line of a watch. */
 #define ETCD_ANSWER_MAX (256u << 20)
 
@@ -27,8 +26,8 @@ struct etcd {
  * turn, each once: after the first that may have got a write (IS_WRITE), no other. */
 enum etcd_result etcd_call(struct etcd *e, const char *path, struct bytes body, bool is_write, json_t **answer_r,
                            struct fault *why);
-/* POST to PATH at the present endpoint. REQUEST holds the body and any further options; this adds the address, the
- * token, TLS and the limits. The result is that of http_client_send(). */
+/* POST to PATH at the present endpoint, or GET it if there is no body. REQUEST holds the body and any further options;
+ * this adds the address, the token, TLS and the limits. The result is that of http_client_send(). */
 bool etcd_post(struct etcd *e, const char *path, struct http_request request, struct http_response *response_r);
 /* Have a token where there is a user. */
 enum etcd_result etcd_login(struct etcd *e, struct fault *why);

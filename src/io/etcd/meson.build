@@ -1,5 +1,6 @@
 layer_sources += files(
   'etcd_call.c',
+  'etcd_cluster.c',
   'etcd_error.c',
   'etcd_kv.c',
   'etcd_lease.c',

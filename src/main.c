@@ -4,6 +4,8 @@
 #include "backend.h"
 #include "cli_daemon.h"
 #include "command.h"
+#include "dir_convert.h"
+#include "dir_etcd_member.h"
 #include "dir_move.h"
 #include "directory.h"
 #include "frontend.h"
@@ -16,7 +18,9 @@ static const struct cli_daemon daemons[] = {
 	  .examine_host = directory_examine_host,
 	  .keys = "users_file mupdate_listen",
 	  .export_records = directory_export,
-	  .import_records = directory_import },
+	  .import_records = directory_import,
+	  .convert_records = directory_convert,
+	  .run_etcd = dir_etcd_member_run },
 	{ .name = "backend",
 	  .run = backend_run,
 	  .examine = backend_examine,

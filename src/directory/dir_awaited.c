@@ -20,6 +20,7 @@
 #include "dir_accounts.h"
 #include "dir_jobs.h"
 #include "dir_members.h"
+#include "dir_presence.h"
 #include "dir_session.h"
 #include "location.h"
 #include "log.h"
@@ -71,9 +72,9 @@ void dir_awaited_changed(struct directory *d)
 	dir_status_changed(d);
 }
 
-static void submit(struct directory *d, enum dir_change_kind kind, const struct server *s, const char *member)
+static void submit_told(struct directory *d, const struct server *s, const char *member)
 {
-	struct dir_change *c = change_new(kind);
+	struct dir_change *c = change_new(CHANGE_TOLD);
 
 	c->server = arena_copy(&c->arena, bytes_of(s->name));
 	c->member = arena_copy(&c->arena, bytes_of(member));
@@ -81,15 +82,19 @@ static void submit(struct directory *d, enum dir_change_kind kind, const struct 
 }
 
 /* At once for who connects now; on record when the writer has come to it. */
-static void await(struct directory *d, struct bytes name)
+static void await(struct directory *d, struct bytes name, bool is_store_empty)
 {
 	struct server *s = node_table_server(&d->nodes, name, true);
+	struct dir_change *c = change_new(CHANGE_AWAIT);
 
 	s->is_awaited = true;
-	submit(d, CHANGE_AWAIT, s, "");
+	c->server = arena_copy(&c->arena, bytes_of(s->name));
+	/* Another mupdate server may have found the store empty too, and have received the report since. */
+	c->is_for_new = is_store_empty && d->etcd != NULL && !dir_members_has(d->config, name);
+	dir_writer_submit(d->writer, c);
 }
 
-static void await_all(struct directory *d, const char *why)
+static void await_all(struct directory *d, bool is_store_empty, const char *why)
 {
 	const char *name, *value;
 	struct bytes word;
@@ -97,9 +102,9 @@ static void await_all(struct directory *d, const char *why)
 	log_event(LOG_WARNING, "directory.servers.awaited", LOG_STR("why", why));
 	dir_accounts_forget_reports(d);
 	for (size_t i = 0; config_word(d->config, "servers", i, &word); i++)
-		await(d, word);
+		await(d, word, is_store_empty);
 	for (size_t i = 0; config_family(d->config, "members-", i, &name, &value); i++)
-		await(d, bytes_of(name));
+		await(d, bytes_of(name), is_store_empty);
 }
 
 /* Nobody who has joined had a configuration, and somebody has: there was none. */
@@ -139,7 +144,7 @@ static void settled(void *arg)
 		has_changed = has_changed || s->is_unheard;
 		s->is_unheard = s->is_unheard && s->held_epoch != 0; /* a held record may lack mailboxes, too */
 		if (is_new && s->is_awaited)
-			submit(d, CHANGE_TOLD, s, "");
+			submit_told(d, s, "");
 	}
 	if (has_changed)
 		dir_awaited_changed(d);
@@ -175,7 +180,7 @@ void dir_awaited_begin(struct directory *d)
 	d->began_empty = !has_servers && atomic_load(&d->records) == 0;
 	d->has_members = false;
 	if (d->began_empty && !is_known)
-		await_all(d, "there are no records: the directory is new, or was lost");
+		await_all(d, true, "there are no records: the directory is new, or was lost");
 	if (d->is_stopping)
 		return;
 	if (d->settling == NULL)
@@ -197,7 +202,7 @@ void dir_awaited_again(struct directory *d, const char *why)
 	struct bytes name;
 	void *value;
 
-	await_all(d, why);
+	await_all(d, false, why);
 	while (map_next(&d->sessions, &it, &name, &value)) {
 		struct dir_session *s = value;
 
@@ -216,6 +221,7 @@ void dir_awaited_done(struct directory *d, const struct dir_change *c)
 	if (c->kind == CHANGE_TOLD) {
 		s->is_awaited = s->is_unheard = false;
 		log_event(LOG_INFO, "directory.server.told", LOG_STR("server", s->name));
+		dir_presence_told(d, s);
 	}
 	dir_awaited_changed(d);
 }
@@ -240,7 +246,7 @@ void dir_awaited_listed(struct dir_session *s)
 		return; /* it knows XTOLD, and its NOOP may only say that it lives */
 	s->is_telling = false;
 	if (server != NULL && !s->was_refused && (server->is_awaited || server->is_unheard))
-		submit(s->dir, CHANGE_TOLD, server, s->member != NULL ? s->member : "");
+		submit_told(s->dir, server, s->member != NULL ? s->member : "");
 }
 
 void dir_told(struct dir_session *s, const struct mupdate_line *line)

@@ -1,12 +1,13 @@
 /* dir_presence.c - presence to and from the shared store.
  *
- * Keys: member/SERVER/MEMBER, frontend/NAME, promote/SERVER, and ask/ and alive/ with one of the first two behind it.
- * Every value begins with a bytes32 of who wrote it; what this process wrote itself comes back by the watch and is
- * passed over. */
+ * Keys: member/SERVER/MEMBER, frontend/NAME, promote/SERVER, told/SERVER, and ask/ and alive/ with one of the first two
+ * behind it. Every value begins with a bytes32 of who wrote it; what this process wrote itself comes back by the watch
+ * and is passed over. */
 #include "dir_presence.h"
 
 #include "cursor.h"
 #include "dir_frontends.h"
+#include "dir_registry.h"
 #include "dir_rival.h"
 #include "log.h"
 #include "node_line.h"
@@ -192,6 +193,22 @@ void dir_presence_ask(struct directory *d, struct bytes key)
 	say_about(d, "ask/", key);
 }
 
+void dir_presence_told(struct directory *d, const struct server *server)
+{
+	if (d->etcd != NULL)
+		say_about(d, "told/", bytes_of(server->name));
+}
+
+static void heard_told(struct directory *d, struct bytes name)
+{
+	struct server *server = node_table_server(&d->nodes, name, false);
+
+	if (server == NULL || !server->is_unheard)
+		return;
+	server->is_unheard = false;
+	dir_awaited_changed(d);
+}
+
 void dir_presence_again(struct directory *d, struct bytes key)
 {
 	const struct node *n = find_node(d, key);
@@ -253,7 +270,9 @@ void dir_presence_heard(void *arg, struct presence *p)
 	struct bytes name = bytes_from(p->key, mark + 1);
 	bool is_gone = p->kind == PRESENCE_GONE;
 
-	if (p->kind == PRESENCE_RESET || p->kind == PRESENCE_LISTED) {
+	if (p->kind == PRESENCE_COMPARED) {
+		dir_registry_compared(d);
+	} else if (p->kind == PRESENCE_RESET || p->kind == PRESENCE_LISTED) {
 		node_table_each(&d->nodes, p->kind == PRESENCE_LISTED ? drop_stale : doubt, d);
 	} else if (bytes_starts(p->key, BYTES_LIT("promote/"))) {
 		/* Also one's own: the master may have come here meanwhile. */
@@ -267,6 +286,9 @@ void dir_presence_heard(void *arg, struct presence *p)
 		} else if (bytes_starts(p->key, BYTES_LIT("alive/"))) {
 			if (!is_gone)
 				dir_rival_heard_elsewhere(d, name, true);
+		} else if (bytes_starts(p->key, BYTES_LIT("told/"))) {
+			if (!is_gone)
+				heard_told(d, name);
 		} else if (bytes_starts(p->key, BYTES_LIT("member/"))) {
 			heard_member(d, name, is_gone ? NULL : &c);
 		} else {

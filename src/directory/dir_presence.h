@@ -24,5 +24,7 @@ void dir_presence_again(struct directory *d, struct bytes key);
 /* As struct dir_etcd_events has them; ARG is the directory. */
 void dir_presence_heard(void *arg, struct presence *p);
 void dir_presence_forgotten(void *arg);
+/* SERVER has reported its mailboxes here, so no other mupdate server needs to wait for that. */
+void dir_presence_told(struct directory *d, const struct server *server);
 
 #endif

@@ -10,9 +10,12 @@
 
 #include "alloc.h"
 #include "config_advice.h"
+#include "conversion_stage.h"
 #include "dir_accounts.h"
 #include "dir_etcd.h"
+#include "dir_etcd_member.h"
 #include "dir_etcd_registry.h"
+#include "dir_etcd_survey.h"
 #include "dir_follow.h"
 #include "dir_frontends.h"
 #include "dir_indexer.h"
@@ -24,6 +27,7 @@
 #include "dir_presence.h"
 #include "dir_registry.h"
 #include "dir_session.h"
+#include "file.h"
 #include "json.h"
 #include "log.h"
 #include "metric.h"
@@ -59,6 +63,16 @@ static bool is_ready(void *arg)
 	return atomic_load(&d->is_ready) && atomic_load(&d->is_in_reach);
 }
 
+static bool names_etcd(const struct config *c)
+{
+	return strcmp(config_string(c, "directory_store"), "etcd") == 0;
+}
+
+static bool awaits_conversion(const struct directory *d)
+{
+	return d->etcd != NULL ? dir_etcd_awaits_conversion(d->etcd) : names_etcd(d->config);
+}
+
 static void status_json(void *arg, struct buffer *to)
 {
 	struct directory *d = arg;
@@ -78,12 +92,14 @@ static void status_json(void *arg, struct buffer *to)
 		json_key_string(to, "follows", bytes_of(d->url));
 		json_key_bool(to, "connected", dir_follow_is_connected(d->follow));
 	}
-	json_key_string(to, "store", bytes_of(config_string(d->config, "directory_store")));
+	json_key_string(to, "store", bytes_of(d->is_on_etcd ? "etcd" : "lmdb"));
+	json_key_bool(to, "awaits_conversion", awaits_conversion(d));
+	if (d->surveyor != NULL)
+		dir_etcd_surveyor_json(d->surveyor, to);
 	json_key_bool(to, "store_in_reach", atomic_load(&d->is_in_reach));
 	/* With etcd, Cyrus frontends may follow another mupdate server, which this one cannot see. */
 	json_key_bool(to, "expects_frontends",
-	              !d->is_follower && !dir_store_is_etcd(d->config) &&
-	                      config_word(d->config, "proxyservers", 0, &word));
+	              !d->is_follower && !d->is_on_etcd && config_word(d->config, "proxyservers", 0, &word));
 	if (!d->is_follower)
 		dir_accounts_missing_json(to);
 	role_facts_json(d->role, to);
@@ -134,12 +150,14 @@ static bool check_config(const struct config *c, struct fault *why)
 	    (config_string(c, "mupdate_authname") == NULL || config_string(c, "mupdate_password") == NULL))
 		return config_fault(c, "mupdate_server", why,
 		                    "makes this server a follower: set mupdate_authname and mupdate_password, too");
-	if (is_follower(c) && dir_store_is_etcd(c))
+	if (is_follower(c) && names_etcd(c))
 		return config_fault(c, "directory_store", why,
 		                    "is for masters; with mupdate_server this one follows another");
-	if (dir_store_is_etcd(c) && !config_is_set(c, "etcd_endpoints"))
+	if (names_etcd(c) && !config_is_set(c, "etcd_endpoints"))
 		return config_fault(c, "etcd_endpoints", why, "is missing; directory_store: etcd needs it");
-	return (!dir_store_is_etcd(c) || dir_etcd_check(c, why)) && dir_members_check(c, why);
+	if (!names_etcd(c) && strcmp(config_string(c, "directory_conversion"), "none") != 0)
+		return config_fault(c, "directory_conversion", why, "needs directory_store: etcd");
+	return (!names_etcd(c) || dir_etcd_check(c, why)) && dir_etcd_member_check(c, why) && dir_members_check(c, why);
 }
 
 static void on_followed(void *arg)
@@ -183,22 +201,24 @@ static const struct dir_etcd_events etcd_events = {
 static struct kv *open_records(struct directory *d, struct fault *why)
 {
 	const struct config *c = d->config;
-	bool is_whole = !dir_store_is_etcd(c);
+	bool is_whole = !d->is_on_etcd;
 	struct kv *kv;
 
 	if (d->is_follower) {
 		kv = dir_follow_open(c, &is_whole, why);
-	} else if (dir_store_is_etcd(c)) {
+	} else if (d->is_on_etcd) {
 		kv = dir_etcd_open_copy(c, why);
 	} else {
 		char *dir = dir_store_path(c);
 
 		kv = record_store_open(dir, (size_t)config_number(c, "index_map_size"), true, why);
 		free(dir);
+		if (kv != NULL && !conversion_claim_store(c, &d->owner_lock, why))
+			kv_close(&kv);
 	}
 	if (kv == NULL)
 		(void)fault_context(why, "the directory's records");
-	else if (!dir_store_is_etcd(c))
+	else if (!d->is_on_etcd)
 		history_begin_run(kv);
 	d->is_out_of_reach = !is_whole;
 	atomic_store(&d->is_in_reach, is_whole);
@@ -207,8 +227,11 @@ static struct kv *open_records(struct directory *d, struct fault *why)
 
 static bool start_writer(struct directory *d, struct fault *why)
 {
-	if (dir_store_is_etcd(d->config)) {
+	if (d->is_on_etcd) {
 		if (!dir_etcd_registry_start(d->config, why))
+			return false;
+		if (config_is_set(d->config, "etcd_member") &&
+		    (d->surveyor = dir_etcd_surveyor_start(d->config, why)) == NULL)
 			return false;
 		d->etcd = dir_etcd_new(d->config, d->kv, d->loop, &etcd_events, d, why);
 		if (d->etcd != NULL)
@@ -236,6 +259,9 @@ static bool open_store(void *arg, struct role *r, struct fault *why)
 	d->tls_client = r->tls_client;
 	d->is_follower = is_follower(d->config);
 	d->url = d->is_follower ? dir_follow_url(d->config) : must_strdup("(master)");
+	if (!conversion_catch_up(d->config, why))
+		return false;
+	d->is_on_etcd = dir_store_is_etcd(d->config);
 	dir_registry_start(d);
 	d->kv = open_records(d, why);
 	if (d->kv != NULL)
@@ -305,6 +331,7 @@ static void stop_threads(void *arg)
 	dir_writer_stop(&d->writer);
 	dir_etcd_stop(&d->etcd);
 	dir_etcd_registry_stop();
+	dir_etcd_surveyor_stop(&d->surveyor);
 	dir_follow_stop(&d->follow);
 }
 
@@ -315,6 +342,7 @@ static bool close_store(void *arg, struct fault *why)
 	(void)why;
 	free(d->url);
 	kv_close(&d->kv);
+	file_close(&d->owner_lock);
 	dir_accounts_free(d);
 	dir_jobs_fini(d);
 	node_table_fini(&d->nodes);
@@ -345,6 +373,7 @@ static const struct role_class directory_class = {
 	           .status_json = status_json,
 	           .metrics = metrics },
 	.checks = directory_checks,
+	.check_host = dir_etcd_member_check_host,
 	.open = open_store,
 	.begin = begin,
 	.started = started,
@@ -366,7 +395,7 @@ void directory_examine_host(const struct config *config, struct fault_list *to)
 
 bool directory_run(const struct config *config, struct fault *why)
 {
-	struct directory d = { .config = config };
+	struct directory d = { .config = config, .owner_lock = -1 };
 	bool ok;
 
 	list_init(&d.followers);

@@ -8,5 +8,5 @@ layer_sources += files(
   'dir_status.c',
   'directory.c',
 )
-layer_dirs = ['accounts', 'etcd', 'jobs', 'records', 'session']
+layer_dirs = ['accounts', 'conversion', 'etcd', 'jobs', 'records', 'session']
 layer_deps = [dep_xxhash]

@@ -76,8 +76,10 @@ class Host:
         return self.roost("setup", "install", copy, *options, **more)
 
     def start(self, name, before=(), **more):
+        """NAME is that of a configuration, or etcd."""
+        words, config = (["mupdate", "etcd"], "mupdate") if name == "etcd" else ([name.split("-")[0]], name)
         with self.inside(), open(self.root / f"{name}.log", "w") as log:
-            command = [*before, self.program, name.split("-")[0], "-C", self.etc / f"{name}.conf"]
+            command = [*before, self.program, *words, "-C", self.etc / f"{config}.conf"]
             self.processes[name] = scratch.popen(command, stderr=log, cwd=self.root, **more)
         return self.processes[name]
 
@@ -98,7 +100,11 @@ class Host:
 
     def create_user(self, *args):
         """As soon as the murder serves. An attempt that fails may still lead to the INBOX."""
+        failures = []
+
         def succeeds():
-            with contextlib.suppress(AssertionError):
+            try:
                 return "INBOX" in self.roost("user", "create", *args, input="secret\n")
-        wait_for(succeeds, "a new user")
+            except AssertionError as e:
+                failures[:] = [e]
+        wait_for(succeeds, failures)

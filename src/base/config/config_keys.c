@@ -251,7 +251,11 @@ const struct config_key config_keys[] = {
 	  "Members of SERVER that do not join (Cyrus), each MEMBER=AUTHNAME, MEMBER=ADDRESS or MEMBER=AUTHNAME@ADDRESS; the first one starts as master" },
 	{ "directory_store", "M", CONFIG_CHOICE, "lmdb", 0, 0, "lmdb etcd",
 	  "Where the records are kept: in LMDB below configdirectory, or in an etcd that several mupdate servers share" },
+	{ "directory_conversion", "M", CONFIG_CHOICE, "none", 0, 0, "none source target",
+	  "Until roost mupdate convert has filled etcd, the source continues to serve from LMDB, and a target serves nobody" },
 	{ "etcd_endpoints", "M", CONFIG_WORDS, NULL, 0, 0, NULL, "URLs of the etcd servers" },
+	{ "etcd_member", "M", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "The URL in etcd_endpoints that roost mupdate etcd serves on this host; the members connect to each other at the next port" },
 	{ "etcd_prefix", "M", CONFIG_STRING, "/roost/", 0, 0, NULL,
 	  "Prefix of the keys in etcd; each cluster needs its own" },
 	{ "etcd_ca_file", "M", CONFIG_STRING, NULL, 0, 0, NULL,
@@ -612,7 +616,7 @@ const char config_keys_of_start[] =
 	"pop3s_listen sieve_listen csync_listen sync_listen admin_listen listen_wait_s advertised_host users_file "
 	/* what all daemons of a server or of the murder have alike */
 	"sync_peers sync_remote sync_mode lease_ms members- altnamespace unixhierarchysep virtdomains defaultdomain username_tolower "
-	"directory_store etcd_endpoints etcd_prefix etcd_ca_file etcd_cert_file etcd_key_file etcd_user etcd_password "
+	"directory_store directory_conversion etcd_endpoints etcd_member etcd_prefix etcd_ca_file etcd_cert_file etcd_key_file etcd_user etcd_password "
 	/* what threads, caches, files and checks are made of */
 	"loops verify_rate digest_interval_s mailbox_cache pack_cache index_map_size journal_segment_size imap_max_keywords expunge_delay search_index mime_max_parts mime_max_depth "
 	"search_converter search_converter_types search_converter_max_input search_converter_max_output "

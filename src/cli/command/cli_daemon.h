@@ -19,6 +19,8 @@ struct cli_daemon {
 	/* Only for the mupdate server. */
 	bool (*export_records)(const struct config *c, FILE *to, struct fault *why);
 	bool (*import_records)(const struct config *c, FILE *from, struct fault *why);
+	bool (*convert_records)(const struct config *c, FILE *to, struct fault *why);
+	bool (*run_etcd)(const struct config *c, struct fault *why);
 };
 
 #endif

@@ -1,5 +1,5 @@
-/* cmd_daemons.c - `roost mupdate`, `roost backend` and `roost frontend` run a daemon in the foreground. `roost mupdate
- * export` and `roost mupdate import` work on the directory's store. */
+/* cmd_daemons.c - `roost mupdate`, `roost backend` and `roost frontend` run a daemon in the foreground. The subcommands
+ * of `roost mupdate` work on the directory's store. */
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -14,7 +14,7 @@
 /* Another process has the daemon's identity, so a restart cannot help. */
 #define EXIT_TAKEN 3
 
-enum daemon_action { ACTION_SERVE, ACTION_EXPORT, ACTION_IMPORT };
+enum daemon_action { ACTION_SERVE, ACTION_EXPORT, ACTION_IMPORT, ACTION_CONVERT, ACTION_ETCD };
 
 static int run_with_log(const struct cli_daemon *d, const struct config *config, enum daemon_action action)
 {
@@ -29,6 +29,10 @@ static int run_with_log(const struct cli_daemon *d, const struct config *config,
 		ok = d->run(config, &why);
 	else if (action == ACTION_EXPORT)
 		ok = d->export_records(config, stdout, &why);
+	else if (action == ACTION_CONVERT)
+		ok = d->convert_records(config, stdout, &why);
+	else if (action == ACTION_ETCD)
+		ok = d->run_etcd(config, &why);
 	else
 		ok = d->import_records(config, stdin, &why);
 	if (ending_has_begun(&why))
@@ -88,6 +92,16 @@ static int run_mupdate_export(const struct args *a)
 static int run_mupdate_import(const struct args *a)
 {
 	return run_daemon(a, "mupdate", ACTION_IMPORT);
+}
+
+static int run_mupdate_convert(const struct args *a)
+{
+	return run_daemon(a, "mupdate", ACTION_CONVERT);
+}
+
+static int run_mupdate_etcd(const struct args *a)
+{
+	return run_daemon(a, "mupdate", ACTION_ETCD);
 }
 
 /* clang-format off */
@@ -153,5 +167,28 @@ const struct cli_command roost_mupdate_import = {
 	.example = "roost mupdate import < directory.txt",
 	.options = OPTIONS(OPTION_CONFIG),
 	.run = run_mupdate_import,
+};
+
+const struct cli_command roost_mupdate_convert = {
+	.name = "mupdate convert",
+	.summary = "Move a running directory to etcd",
+	.description = "Run it on the host of the single mupdate server, after `roost setup` has added two more. It "
+	               "copies the directory while that server runs, stops the server, copies the last changes, and "
+	               "lets etcd take over. If it is interrupted, run it again.",
+	.example = "roost mupdate convert",
+	.options = OPTIONS(OPTION_CONFIG),
+	.run = run_mupdate_convert,
+};
+
+const struct cli_command roost_mupdate_etcd = {
+	.name = "mupdate etcd",
+	.summary = "Run this host's member of etcd",
+	.description = "Runs the installed `etcd` in the foreground, with the settings that `etcd_member` and the "
+	               "other keys imply. Its systemd unit is `roost-etcd`. A member without data joins the others, "
+	               "in the place of the member that it replaces. A new cluster starts when all members run.",
+	.example = "systemctl enable --now roost-etcd\n"
+	           "roost mupdate etcd -C /etc/roost/mupdate.conf",
+	.options = OPTIONS(OPTION_CONFIG),
+	.run = run_mupdate_etcd,
 };
 /* clang-format on */

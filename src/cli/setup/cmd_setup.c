@@ -50,8 +50,11 @@ static bool gather_plan(struct setup *s, const struct args *a, struct fault *why
 
 	for (size_t i = 0; i < a->given_count; i++)
 		asks = asks && plan_kind(&a->given[i]) == NULL;
-	return setup_plan_read(s, why) && add_to_plan(s, a, false, why) && add_to_plan(s, a, true, why) &&
-	       (!asks || setup_ask(s, why)) && setup_plan_check(s, why) && setup_writers_choose(s, why);
+	if (!setup_plan_read(s, why) || !add_to_plan(s, a, false, why) || !add_to_plan(s, a, true, why) ||
+	    (asks && !setup_ask(s, why)))
+		return false;
+	setup_mupdates_choose(s);
+	return setup_plan_check(s, why) && setup_mupdates_check(s, why) && setup_writers_choose(s, why);
 }
 
 /* PATH as one word for a shell. It begins so that scp does not take an IPv6 address in it for a host. */
@@ -141,11 +144,12 @@ static bool write_setup(struct setup *s, struct fault *why)
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = setup_fill_folder(s, s->hosts.at[i], &folders[i], why) &&
 		     setup_folder_compare(s, &folders[i], why);
-	ok = ok && setup_plan_write(s, why);
+	ok = ok && setup_mupdates_write(s, why) && setup_plan_write(s, why);
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = setup_folder_write(s, &folders[i], why);
 	if (ok) {
 		setup_writers_print(s);
+		setup_mupdates_print(s);
 		print_install_steps(s, folders);
 		print_later_steps(s);
 	}
@@ -207,8 +211,9 @@ const struct cli_command roost_setup = {
 	.options = OPTIONS(
 		{ .name = "--dir", .value = "DIR", .flags = SETUP_VALUE,
 		  .help = "Keep the plan, the secrets and the hosts' folders in DIR. The default is `roost-setup`." },
-		{ .name = "--mupdate", .value = "HOST", .flags = SETUP_VALUE,
-		  .help = "The name or address of the host that runs the mupdate server." },
+		{ .name = "--mupdate", .value = "HOST,HOST,HOST", .flags = SETUP_VALUE | OPTION_REPEATS,
+		  .help = "Run a mupdate server and etcd on each of three hosts, or a single mupdate server on one. "
+		          "By default, three hosts of a new cluster are chosen." },
 		{ .name = "--server", .value = "NAME=HOST,HOST", .flags = SETUP_VALUE | OPTION_REPEATS,
 		  .help = "Add a server with a member on each of these hosts." },
 		{ .name = "--frontend", .value = "HOST", .flags = SETUP_VALUE | OPTION_REPEATS,

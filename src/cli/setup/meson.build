@@ -7,6 +7,7 @@ layer_sources += files(
   'setup_configs.c',
   'setup_folder.c',
   'setup_install.c',
+  'setup_mupdates.c',
   'setup_plan.c',
   'setup_secrets.c',
   'setup_writers.c',

@@ -64,7 +64,8 @@ bool setup_ask(struct setup *s, struct fault *why)
 		(void)printf("%s already holds a cluster. Your answers are added to it.\n", s->dir);
 	(void)printf("Give hosts as DNS names or IP addresses, separated by spaces. A host may have several "
 	             "roles.\n");
-	return (s->mupdate != NULL || ask_for_option(s, "Host of the mupdate server", "mupdate", "", true, why)) &&
+	return (s->mupdates.count > 0 ||
+	        ask_for_option(s, "Hosts of the mupdate servers, three or one", "mupdate", "", true, why)) &&
 	       ask_for_servers(s, why) &&
 	       ask_for_option(s, "Hosts of frontends", "frontend", "", s->frontends.count == 0, why) &&
 	       ask_for_option(s, "Public name of the frontends, such as mail.example.org", "public-name", "", false,

@@ -142,7 +142,7 @@ static bool provide_authority(struct setup *s, struct signer *ca, struct fault *
 		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back: every host has a copy", path);
 	if (!provide_key(s, arena_printf(&s->arena, "%s/ca.key", s->dir), &ca->key, why))
 		return false;
-	ca->cert = draft_certificate(s, arena_printf(&s->arena, "Roost authority of %s", s->mupdate), ca->key,
+	ca->cert = draft_certificate(s, arena_printf(&s->arena, "Roost authority of %s", s->mupdates.at[0]), ca->key,
 	                             AUTHORITY_DAYS);
 	if (ca->cert == NULL ||
 	    !add_x509_extension(ca->cert, ca->cert, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
@@ -185,6 +185,8 @@ static X509 *draft_for_host(struct setup *s, const char *host, EVP_PKEY *key, X5
 {
 	X509 *cert = draft_certificate(s, host, key, (int)s->days);
 	const char *names = alternative_name(s, host);
+	/* etcd admits every client certificate of the CA, so only its own hosts get one. */
+	const char *usage = setup_runs_etcd(s, host) ? "serverAuth,clientAuth" : "serverAuth";
 	bool ok;
 
 	for (size_t i = 0; setup_list_has(&s->frontends, host) && i < s->public_names.count; i++)
@@ -192,21 +194,27 @@ static X509 *draft_for_host(struct setup *s, const char *host, EVP_PKEY *key, X5
 	ok = cert != NULL && add_x509_extension(cert, issuer, NID_subject_alt_name, names) &&
 	     add_x509_extension(cert, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
 	     add_x509_extension(cert, issuer, NID_key_usage, "critical,digitalSignature") &&
-	     add_x509_extension(cert, issuer, NID_ext_key_usage, "serverAuth") &&
+	     add_x509_extension(cert, issuer, NID_ext_key_usage, usage) &&
 	     add_x509_extension(cert, issuer, NID_authority_key_identifier, "keyid,issuer");
 	return ok ? cert : NULL;
 }
 
-static const ASN1_OCTET_STRING *certified_names(const X509 *cert)
+static const ASN1_OCTET_STRING *x509_extension(const X509 *cert, int nid)
 {
-	return X509_EXTENSION_get_data(X509_get_ext(cert, X509_get_ext_by_NID(cert, NID_subject_alt_name, -1)));
+	return X509_EXTENSION_get_data(X509_get_ext(cert, X509_get_ext_by_NID(cert, nid, -1)));
+}
+
+static bool has_extension_of(const X509 *old, const X509 *draft, int nid)
+{
+	return x509_extension(old, nid) != NULL &&
+	       ASN1_OCTET_STRING_cmp(x509_extension(old, nid), x509_extension(draft, nid)) == 0;
 }
 
 static bool is_as_good_as(X509 *old, const X509 *draft, const X509 *issuer)
 {
 	return is_valid_for_days(old, RENEW_WITHIN_DAYS) && X509_verify(old, X509_get0_pubkey(issuer)) == 1 &&
-	       EVP_PKEY_eq(X509_get0_pubkey(old), X509_get0_pubkey(draft)) == 1 && certified_names(old) != NULL &&
-	       ASN1_OCTET_STRING_cmp(certified_names(old), certified_names(draft)) == 0;
+	       EVP_PKEY_eq(X509_get0_pubkey(old), X509_get0_pubkey(draft)) == 1 &&
+	       has_extension_of(old, draft, NID_subject_alt_name) && has_extension_of(old, draft, NID_ext_key_usage);
 }
 
 static bool provide_certificate(struct setup *s, const char *host, struct signer *ca, struct fault *why)

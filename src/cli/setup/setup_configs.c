@@ -9,6 +9,8 @@
 
 #define SETUP_STATUS_PORT 8080
 #define SETUP_SYNC_PORT 2005
+/* Not etcd's usual port, at which Debian's package starts an etcd of its own. */
+#define SETUP_ETCD_PORT 3906
 #define SETUP_SLOT_STEP 1000
 
 struct host_files {
@@ -49,8 +51,10 @@ static bool add_login_keys(struct host_files *h, const char *prefix, const char 
 
 static bool add_client_keys(struct host_files *h, const char *account, struct fault *why)
 {
-	buffer_addf(&h->text, "mupdate_server: %s\n", bracketed_host(h->s, h->s->mupdate));
-	buffer_add_str(&h->text, "tls_client_ca_file: " INSTALLED_DIR "/ca.pem\n");
+	buffer_add_str(&h->text, "mupdate_server:");
+	for (size_t i = 0; i < h->s->mupdates.count; i++)
+		buffer_addf(&h->text, " %s", bracketed_host(h->s, setup_mupdate_for(h->s, h->host, i)));
+	buffer_add_str(&h->text, "\ntls_client_ca_file: " INSTALLED_DIR "/ca.pem\n");
 	return add_login_keys(h, "mupdate", account, why);
 }
 
@@ -125,6 +129,23 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	return true;
 }
 
+static void add_etcd_keys(struct host_files *h)
+{
+	struct setup *s = h->s;
+
+	buffer_add_str(&h->text, "\ndirectory_store: etcd\netcd_endpoints:");
+	for (size_t i = 0; i < s->mupdates.count; i++)
+		buffer_addf(&h->text, " https://%s:%u", bracketed_host(s, setup_mupdate_for(s, h->host, i)),
+		            SETUP_ETCD_PORT);
+	buffer_addf(&h->text, "\netcd_member: https://%s:%u\n", bracketed_host(s, h->host), SETUP_ETCD_PORT);
+	buffer_add_str(&h->text, "etcd_ca_file: " INSTALLED_DIR "/ca.pem\n");
+	buffer_add_str(&h->text, "etcd_cert_file: " INSTALLED_DIR "/cert.pem\n");
+	buffer_add_str(&h->text, "etcd_key_file: " INSTALLED_DIR "/key.pem\n");
+	if (s->converted_from != NULL)
+		buffer_addf(&h->text, "directory_conversion: %s\n",
+		            strcmp(s->converted_from, h->host) == 0 ? "source" : "target");
+}
+
 static void add_mupdate_conf(struct host_files *h)
 {
 	begin_conf(h, "The mupdate server");
@@ -134,6 +155,8 @@ static void add_mupdate_conf(struct host_files *h)
 	for (size_t i = 0; i < h->s->servers.count; i++)
 		buffer_addf(&h->text, " %s", h->s->servers.at[i]);
 	buffer_add_u8(&h->text, '\n');
+	if (setup_runs_etcd(h->s, h->host))
+		add_etcd_keys(h);
 	end_conf(h, "mupdate.conf");
 }
 
@@ -153,7 +176,7 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 static bool add_all_confs(struct host_files *h, struct fault *why)
 {
 	const struct setup *s = h->s;
-	bool has_mupdate = strcmp(h->host, s->mupdate) == 0;
+	bool has_mupdate = setup_list_has(&s->mupdates, h->host);
 
 	for (size_t i = 0; i < s->frontends.count; i++) {
 		if (strcmp(s->frontends.at[i], h->host) == 0 && !add_frontend_conf(h, i + 1, why))

@@ -109,6 +109,39 @@ static bool takes_restart(const char *path, const struct setup_file *file)
 	return is_needed;
 }
 
+static bool has_etcd_member(struct bytes text)
+{
+	struct fault why;
+	struct config *c = config_parse(text, "mupdate.conf", &why);
+	const bool has = c != NULL && config_is_set(c, "etcd_member");
+
+	config_free(&c);
+	return has;
+}
+
+static bool is_updated(const struct setup *s, const struct setup_folder *f, const char *name)
+{
+	for (const struct setup_file *file = f->files; file < f->files + f->count; file++) {
+		if (strcmp(file->name, name) == 0)
+			return file->action != SETUP_NEW && setup_file_changes(s, file);
+	}
+	return false;
+}
+
+/* The command for roost-etcd, or "". FILE is mupdate.conf. etcd reads its certificate for each connection, but its CA
+ * only when it starts. */
+static const char *etcd_command(struct setup *s, const struct setup_folder *f, const struct setup_file *file)
+{
+	struct bytes present = BYTES_NONE;
+
+	if (!has_etcd_member(file->content))
+		return "";
+	(void)setup_read(s, arena_printf(&s->arena, "%s/%s", f->path, file->name), &present, NULL);
+	if (!has_etcd_member(present))
+		return "    systemctl enable --now roost-etcd\n";
+	return is_updated(s, f, "ca.pem") ? "    systemctl restart roost-etcd\n" : "";
+}
+
 /* Before F is written. */
 static const char *unit_commands(struct setup *s, const struct setup_folder *f, const struct installed_file *c)
 {
@@ -120,6 +153,8 @@ static const char *unit_commands(struct setup *s, const struct setup_folder *f, 
 
 		if (strcmp(c->role, "admin") == 0)
 			continue;
+		if (strcmp(c->role, "mupdate") == 0)
+			lines = arena_printf(&s->arena, "%s%s", lines, etcd_command(s, f, file));
 		if (hyphen != NULL)
 			*hyphen = '@';
 		if (file->action == SETUP_NEW)

@@ -133,12 +133,7 @@ static bool plan_one(struct setup *s, const char *kind, const char *server, cons
 		return plan_member(s, server, host, why);
 	if (strcmp(kind, "frontend") == 0)
 		return plan_list_add(&s->frontends, host, why);
-	if (s->mupdate != NULL && strcmp(s->mupdate, host) != 0)
-		return fault_set(why, FAULT_CLIENT,
-		                 "this cluster's mupdate server is on %s; another cluster needs another --dir",
-		                 s->mupdate);
-	s->mupdate = host;
-	return true;
+	return plan_list_add(&s->mupdates, host, why);
 }
 
 bool setup_plan_takes(const char *kind)
@@ -181,7 +176,7 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 
 bool setup_plan_check(const struct setup *s, struct fault *why)
 {
-	const char *missing = s->mupdate == NULL        ? "--mupdate HOST"
+	const char *missing = s->mupdates.count == 0    ? "--mupdate HOST"
 	                      : s->member_count == 0    ? "--server NAME=HOST,HOST"
 	                      : s->frontends.count == 0 ? "--frontend HOST"
 	                                                : NULL;
@@ -236,10 +231,10 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 	struct buffer text = { 0 };
 	bool ok;
 
-	buffer_addf(
-		&text,
-		"# Read and written by `roost setup`. Members and frontends are numbered in this order.\nmupdate %s\n",
-		s->mupdate);
+	buffer_add_str(&text,
+	               "# Read and written by `roost setup`. Members and frontends are numbered in this order.\n");
+	for (size_t i = 0; i < s->mupdates.count; i++)
+		buffer_addf(&text, "mupdate %s\n", s->mupdates.at[i]);
 	for (size_t i = 0; i < s->member_count; i++)
 		buffer_addf(&text, "server %s=%s\n", s->members[i].server, s->members[i].host);
 	for (size_t i = 0; i < s->servers.count; i++) {

@@ -12,6 +12,7 @@
 
 #define SETUP_LIST_MAX 256
 #define SETUP_HOST_MEMBERS_MAX 8
+#define SETUP_ETCD_MEMBERS 3
 
 /* Without duplicates, in the order of their first mention. */
 struct setup_list {
@@ -34,11 +35,14 @@ struct setup {
 	bool renews;
 
 	/* The plan. Hosts are names in lower case, or addresses in their shortest form without brackets. */
-	const char *mupdate; /* NULL: not given yet */
-	struct setup_list hosts, frontends, servers, public_names;
+	struct setup_list hosts, mupdates, frontends, servers, public_names;
 	struct setup_member members[SETUP_LIST_MAX];
 	size_t member_count;
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
+
+	/* setup_mupdates.c's. */
+	const char *converted_from; /* the host of the single mupdate server that the three replace; NULL: none */
+	bool begins_conversion;     /* this run is the first with three */
 
 	/* setup_writers.c's. 0: not known yet, or not given. */
 	unsigned writers[SETUP_LIST_MAX]; /* of each of SERVERS */
@@ -59,6 +63,22 @@ bool setup_plan_check(const struct setup *s, struct fault *why);
 /* DIR/plan; there may be none. */
 bool setup_plan_read(struct setup *s, struct fault *why);
 bool setup_plan_write(struct setup *s, struct fault *why);
+
+/* setup_mupdates.c */
+
+/* Choose three hosts if the plan names none and has enough. */
+void setup_mupdates_choose(struct setup *s);
+/* Check their number, and find out whether they replace a single mupdate server. */
+bool setup_mupdates_check(struct setup *s, struct fault *why);
+/* Record that, before the plan is written. */
+bool setup_mupdates_write(struct setup *s, struct fault *why);
+/* Whether HOST runs a member of etcd. */
+bool setup_runs_etcd(const struct setup *s, const char *host);
+/* The mupdate server that HOST tries in place I. Its own comes first, so that losing another host does not affect it.
+ */
+const char *setup_mupdate_for(const struct setup *s, const char *host, size_t i);
+/* Print what the operator must know about the chosen layout. */
+void setup_mupdates_print(const struct setup *s);
 
 /* setup_writers.c */
 

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/random.h>
 
 #include "alloc.h"
@@ -126,12 +127,22 @@ static void tell_reach(void *arg)
 	free(r);
 }
 
+bool dir_etcd_awaits_conversion(const struct dir_etcd *e)
+{
+	return atomic_load(&e->awaits_conversion);
+}
+
+void dir_etcd_set_compared(struct dir_etcd *e)
+{
+	atomic_store(&e->has_compared, true);
+}
+
 void dir_etcd_check_reach(struct dir_etcd *e)
 {
 	bool is_in_reach;
 
 	(void)pthread_mutex_lock(&e->lock);
-	is_in_reach = e->holds_lease && atomic_load(&e->copied) > 0;
+	is_in_reach = e->holds_lease && atomic_load(&e->copied) > 0 && !dir_etcd_awaits_conversion(e);
 	if (is_in_reach != e->is_in_reach) {
 		struct reach *r = must_alloc(sizeof(*r));
 
@@ -183,9 +194,10 @@ static bool check_endpoints(const struct config *c, struct fault *why)
 	return true;
 }
 
-static struct etcd *open_client(const struct config *c, struct buffer *endpoints, struct fault *why)
+struct etcd *dir_etcd_client_at(const struct config *c, struct bytes endpoints, struct fault *why)
 {
-	struct etcd_options o = {
+	const struct etcd_options o = {
+		.endpoints = endpoints,
 		.ca_file = config_string(c, "etcd_ca_file"),
 		.cert_file = config_string(c, "etcd_cert_file"),
 		.key_file = config_string(c, "etcd_key_file"),
@@ -193,16 +205,8 @@ static struct etcd *open_client(const struct config *c, struct buffer *endpoints
 		.password = config_string(c, "etcd_password"),
 		.timeout_ms = CALL_MS,
 	};
-	struct etcd *client;
-	struct bytes url;
+	struct etcd *client = etcd_open(&o, why);
 
-	buffer_clear(endpoints);
-	for (size_t i = 0; config_word(c, "etcd_endpoints", i, &url); i++) {
-		buffer_add_str(endpoints, i > 0 ? " " : "");
-		buffer_add(endpoints, url);
-	}
-	o.endpoints = buffer_bytes(endpoints);
-	client = etcd_open(&o, why);
 	if (client == NULL)
 		(void)config_fault(c, "etcd_endpoints", why, "%s", why->what);
 	return client;
@@ -212,9 +216,12 @@ struct etcd *dir_etcd_client(const struct config *c, struct fault *why)
 {
 	struct buffer endpoints = { 0 };
 	struct etcd *client = NULL;
+	struct bytes url;
 
+	for (size_t i = 0; config_word(c, "etcd_endpoints", i, &url); i++)
+		buffer_addf(&endpoints, "%.*s ", BYTES_FMT(url));
 	if (check_endpoints(c, why))
-		client = open_client(c, &endpoints, why);
+		client = dir_etcd_client_at(c, buffer_bytes(&endpoints), why);
 	buffer_fini(&endpoints);
 	return client;
 }
@@ -263,6 +270,7 @@ struct dir_etcd *dir_etcd_new(const struct config *c, struct kv *copy, struct lo
 	e->events = events;
 	e->arg = arg;
 	e->prefix = bytes_of(config_string(c, "etcd_prefix"));
+	e->awaits_conversion = strcmp(config_string(c, "directory_conversion"), "none") != 0;
 	e->mirror = dir_mirror_new(copy);
 	e->heard_last = &e->heard;
 	e->waiting_last = &e->waiting;

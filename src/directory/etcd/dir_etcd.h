@@ -18,6 +18,8 @@
 #include "etcd.h"
 
 #define DIR_ETCD_LEASE_S 10
+/* After the prefix: the key that a conversion or an import writes last. */
+#define DIR_ETCD_CONVERTED "converted"
 
 struct dir_etcd;
 
@@ -29,7 +31,8 @@ struct presence {
 		PRESENCE_RESET, /* all that was heard before is void; what is there follows */
 		PRESENCE_PUT,
 		PRESENCE_GONE,
-		PRESENCE_LISTED, /* all that is there has been given */
+		PRESENCE_LISTED,   /* all that is there has been given */
+		PRESENCE_COMPARED, /* a running mupdate server has called dir_etcd_set_compared(); given once */
 	} kind;
 	struct bytes key; /* without the prefix: "member/..." */
 	struct bytes value;
@@ -64,8 +67,16 @@ void dir_etcd_give_up(struct dir_etcd *e);
 void dir_etcd_stop(struct dir_etcd **e);
 /* A client by the configuration's etcd_ keys, for whoever else works on the records. NULL with WHY. */
 struct etcd *dir_etcd_client(const struct config *c, struct fault *why);
+/* The same for other ENDPOINTS. */
+struct etcd *dir_etcd_client_at(const struct config *c, struct bytes endpoints, struct fault *why);
 /* Whether those keys are valid. Connects to nobody. */
 bool dir_etcd_check(const struct config *c, struct fault *why);
+
+/* Whether nobody is served because directory_conversion is set and etcd has not taken over. Any thread. */
+bool dir_etcd_awaits_conversion(const struct dir_etcd *e);
+
+/* A daemon's copy of the registry has been compared here. Mupdate servers without daemons rely on that. Any thread. */
+void dir_etcd_set_compared(struct dir_etcd *e);
 
 /* Say (VALUE), or take back what this server said (NULL), under KEY. Any thread. */
 void dir_etcd_say(struct dir_etcd *e, struct bytes key, const struct bytes *value);

@@ -41,11 +41,17 @@ static enum etcd_result put(struct lease_thread *k, struct bytes key, struct byt
 
 static enum etcd_result beat(struct lease_thread *k, struct fault *why)
 {
+	const char *member = config_string(k->e->config, "etcd_member");
 	struct buffer key = { 0 }, value = { 0 };
 	enum etcd_result result;
 
-	dir_etcd_key(k->e, &key, "mupdate/", dir_etcd_owner(k->e));
+	dir_etcd_key(k->e, &key, DIR_ETCD_HEARTBEATS, dir_etcd_owner(k->e));
 	buffer_add_u64(&value, ++k->beats);
+	buffer_addf(&value, " %s", member != NULL ? member : "-");
+	if (dir_etcd_awaits_conversion(k->e))
+		buffer_add_str(&value, " " DIR_ETCD_WAITING);
+	else if (atomic_load(&k->e->has_compared))
+		buffer_add_str(&value, " " DIR_ETCD_COMPARED);
 	result = put(k, buffer_bytes(&key), buffer_bytes(&value), why);
 	buffer_fini(&key);
 	buffer_fini(&value);

@@ -12,6 +12,10 @@
 
 /* The key of frontend_list.h, after the prefix. Earlier versions ignore it. */
 #define DIR_ETCD_FRONTENDS "frontends"
+/* The heartbeats of the mupdate servers, and the words that may end them. */
+#define DIR_ETCD_HEARTBEATS "mupdate/"
+#define DIR_ETCD_WAITING "waiting"
+#define DIR_ETCD_COMPARED "compared"
 
 /* The key that a mupdate server writes when it starts or copies all keys. Earlier versions ignore it. */
 #define DIR_ETCD_RUN "run"
@@ -42,7 +46,7 @@ struct dir_etcd {
 	struct etcd *writing, *watching, *leasing; /* each of its own thread */
 	pthread_t watcher, lease_thread;
 	bool has_watcher, has_maintenance;
-	atomic_bool is_stopping;
+	atomic_bool is_stopping, awaits_conversion, has_compared;
 	atomic_int_fast64_t copied; /* revision that the copy has come to; 0: not whole yet */
 
 	/* The writer's thread only. */
@@ -64,6 +68,8 @@ struct dir_etcd {
 	/* The last event: what the store that was copied had at that revision. */
 	struct buffer witness_key, witness_value;
 	bool has_witness_value, is_witness_there;
+	bool is_converted; /* an event was about DIR_ETCD_CONVERTED */
+	bool has_told_compared;
 	bool has_failed; /* the copy could not be written: begin again */
 
 	pthread_mutex_t lock; /* guards the rest */

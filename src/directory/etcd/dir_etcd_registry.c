@@ -116,6 +116,13 @@ static void on_found(void *arg, struct bytes key, struct bytes value)
 	(void)map_put(&a->found, bytes_from(key, shared.prefix.n + sizeof(DIR_ETCD_REGISTRY) - 1), copy);
 }
 
+void dir_etcd_registry_encode(struct buffer *to, const struct registry_line *line)
+{
+	buffer_add_u64(to, line->version);
+	buffer_add_u8(to, '\t');
+	buffer_add(to, line->value);
+}
+
 static void encode(const struct registry_line *line, struct buffer *key, struct buffer *value)
 {
 	buffer_clear(key);
@@ -123,9 +130,7 @@ static void encode(const struct registry_line *line, struct buffer *key, struct 
 	buffer_add_str(key, DIR_ETCD_REGISTRY);
 	buffer_add(key, line->key);
 	buffer_clear(value);
-	buffer_add_u64(value, line->version);
-	buffer_add_u8(value, '\t');
-	buffer_add(value, line->value);
+	dir_etcd_registry_encode(value, line);
 }
 
 static uint64_t found_version(const struct attempt *a, struct bytes key)

@@ -5,8 +5,12 @@
 
 #include "config.h"
 #include "fault.h"
+#include "registry_batch.h"
 
 #define DIR_ETCD_REGISTRY "registry/"
+
+/* Append the value that etcd has for LINE. */
+void dir_etcd_registry_encode(struct buffer *to, const struct registry_line *line);
 
 bool dir_etcd_registry_start(const struct config *c, struct fault *why);
 /* After the watcher has ended. Allowed if it was not started. */

@@ -92,7 +92,7 @@ static bool is_connection(struct bytes key)
 static bool is_request(struct bytes key)
 {
 	return bytes_starts(key, BYTES_LIT("promote/")) || bytes_starts(key, BYTES_LIT("ask/")) ||
-	       bytes_starts(key, BYTES_LIT("alive/"));
+	       bytes_starts(key, BYTES_LIT("alive/")) || bytes_starts(key, BYTES_LIT("told/"));
 }
 
 static void fail_copy(struct dir_etcd *e, const struct fault *why)
@@ -118,6 +118,8 @@ static void take_key(struct dir_etcd *e, struct bytes key, const struct bytes *v
 		ok = take_job(e, name, value, &why);
 	else if (in_table(key, DIR_ETCD_REGISTRY, &name))
 		dir_etcd_registry_note(name, value);
+	else if (bytes_equal_str(key, DIR_ETCD_CONVERTED))
+		e->is_converted = true;
 	else if (bytes_equal_str(key, DIR_ETCD_FRONTENDS))
 		ok = dir_mirror_put_frontends(e->mirror, value != NULL ? *value : BYTES_NONE, &why);
 	else if (is_connection(key) || is_request(key))
@@ -157,6 +159,8 @@ static bool hand_over(struct dir_etcd *e, int64_t revision)
 		e->heard_last = &e->heard;
 	}
 	dir_etcd_deliver(e, changes, heard, is_current ? revision : 0);
+	if (is_current && revision > 0 && e->is_converted && atomic_exchange(&e->awaits_conversion, false))
+		dir_etcd_check_reach(e);
 	return true;
 }
 
@@ -191,6 +195,12 @@ static void on_watched(void *arg, int64_t revision, struct bytes key, const stru
 		extend_mark(e, revision, key, value != NULL ? *value : BYTES_NONE);
 	if (revision > e->start_revision || !(is_connection(key) || is_request(key)))
 		take_key(e, key, value);
+	/* An earlier heartbeat does not count, because it may come from a backup of etcd. */
+	if (!e->has_told_compared && revision > e->start_revision && value != NULL && bytes_starts(key, BYTES_LIT(DIR_ETCD_HEARTBEATS)) &&
+	    bytes_ends(*value, BYTES_LIT(" " DIR_ETCD_COMPARED))) {
+		e->has_told_compared = true;
+		push_presence(e, PRESENCE_COMPARED, BYTES_NONE, BYTES_NONE);
+	}
 }
 
 static void on_events_end(void *arg, int64_t revision)
@@ -352,6 +362,8 @@ static enum etcd_result resume(struct dir_etcd *e, struct fault *why)
 	result = list_table(e, "frontend/", &revision, false, why);
 	if (result == ETCD_OK)
 		result = list_table(e, "member/", &revision, false, why);
+	if (result == ETCD_OK && dir_etcd_awaits_conversion(e))
+		result = list_table(e, DIR_ETCD_CONVERTED, &revision, false, why);
 	if (result == ETCD_OK) {
 		push_presence(e, PRESENCE_LISTED, BYTES_NONE, BYTES_NONE);
 		e->start_revision = revision;
@@ -451,6 +463,8 @@ static enum etcd_result watch(struct dir_etcd *e, struct fault *why)
 	if (result == ETCD_OK && atomic_load(&e->copied) == 0 && e->start_revision == 0)
 		result = resume(e, why);
 	e->event_ms = dir_etcd_now_ms();
+	if (result == ETCD_OK && dir_etcd_awaits_conversion(e) && !e->is_converted)
+		log_event(LOG_WARNING, "directory.etcd.awaits_conversion");
 	if (result == ETCD_OK)
 		result = etcd_watch(e->watching, &w, why);
 	if (result == ETCD_OK && !atomic_load(&e->is_stopping)) {

@@ -419,6 +419,22 @@ static void refuse(struct dir_change *first, const struct dir_change *end, const
 		change_refuse(c, "the directory cannot write now");
 }
 
+/* Whether the answers to a read at REVISION wait until the copy has come up to it. */
+static bool awaits_copy(struct dir_etcd *e, const struct dir_change *first, const struct dir_change *end,
+                        int64_t revision)
+{
+	const struct bytes nothing = BYTES_NONE;
+
+	while (first != end && !first->is_barrier)
+		first = first->next;
+	if (first == end || revision <= atomic_load(&e->copied))
+		return false;
+	/* In an etcd that others use too, the watch may never see that revision. It does see a later one. */
+	if (!config_is_set(e->config, "etcd_member"))
+		dir_etcd_say(e, BYTES_LIT("barrier"), &nothing);
+	return true;
+}
+
 /* Make changes from FIRST on until it is known what became of them. Returns the first that was not among them;
  * *REVISION_R: when they are in the copy, 0 where nothing was written. */
 static struct dir_change *make(struct dir_etcd *e, struct dir_writer *w, struct dir_change *first, int64_t *revision_r)
@@ -430,6 +446,11 @@ static struct dir_change *make(struct dir_etcd *e, struct dir_writer *w, struct 
 
 	backoff_init(&backoff, AGAIN_FIRST_MS, AGAIN_LAST_MS);
 	*revision_r = 0;
+	if (dir_etcd_awaits_conversion(e)) {
+		for (struct dir_change *c = first; c != NULL; c = c->next)
+			change_refuse(c, "the directory is being converted");
+		return NULL;
+	}
 	for (;;) {
 		struct attempt a = { .e = e };
 		bool writes = false;
@@ -445,7 +466,7 @@ static struct dir_change *make(struct dir_etcd *e, struct dir_writer *w, struct 
 		result = commit(&a, &writes, &why);
 		attempt_fini(&a);
 		if (result == ETCD_OK) {
-			*revision_r = writes ? a.revision : 0;
+			*revision_r = writes || awaits_copy(e, first, end, a.revision) ? a.revision : 0;
 			dir_writer_count(w, writes ? 1 : 0);
 			return end;
 		}

@@ -7,6 +7,7 @@
 
 #define DIR_MOVE_HEAD "roost-directory\t1"
 
+/* False also for the source of a conversion, until it has closed its store. */
 bool dir_store_is_etcd(const struct config *c);
 /* Where the records' LMDB is; the caller frees. */
 char *dir_store_path(const struct config *c);

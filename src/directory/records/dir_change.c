@@ -213,6 +213,8 @@ static enum kv_result decide_awaited(const struct dir_view *v, void *at, struct 
 	}
 	c->is_ok = true;
 	c->text = "done";
+	if (c->is_for_new && now.epoch > 0)
+		return KV_OK;
 	c->term.is_awaited = c->kind == CHANGE_AWAIT;
 	if (c->term.is_awaited == now.is_awaited)
 		return KV_OK;

@@ -49,6 +49,9 @@ struct dir_change {
 	bool is_report;      /* the server is reporting the mailboxes that it has */
 	bool is_partial;     /* of CHANGE_TOLD: the report left out names that the server holds */
 
+	bool is_for_new; /* of CHANGE_AWAIT: only if the server has no term yet */
+	bool is_barrier; /* of CHANGE_NONE: it is answered after all that the store has committed before */
+
 	uint64_t asked_epoch;
 	struct term wanted; /* of a change of configuration */
 	bool may_be_done;   /* it was tried before and nobody knows with what success */

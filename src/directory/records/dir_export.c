@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "conversion_stage.h"
 #include "dir_etcd.h"
 #include "dir_follow.h"
 #include "dir_move_private.h"
@@ -24,7 +25,7 @@ struct out {
 
 bool dir_store_is_etcd(const struct config *c)
 {
-	return strcmp(config_string(c, "directory_store"), "etcd") == 0;
+	return strcmp(config_string(c, "directory_store"), "etcd") == 0 && !conversion_is_pending(c);
 }
 
 char *dir_store_path(const struct config *c)

@@ -221,7 +221,9 @@ static bool read_all(struct in *i)
 		if (!take_line(i, &is_whole))
 			return false;
 	}
-	return i->etcd == NULL || flush_batch(i);
+	/* Mupdate servers that wait for a conversion accept an import instead. */
+	return i->etcd == NULL ||
+	       (flush_batch(i) && put_etcd(i, DIR_ETCD_CONVERTED, BYTES_NONE, BYTES_LIT("1")) && flush_batch(i));
 }
 
 static void note_server(void *arg, struct bytes server, const struct term *term)

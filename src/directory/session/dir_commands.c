@@ -29,10 +29,27 @@ struct command_row {
 	void (*extends)(struct dir_session *s, const struct mupdate_line *line);
 };
 
+/* Several mupdate servers share the store: what another has answered a moment ago may not have come here yet. */
+static void read_in_store(struct dir_session *s, struct bytes tag, struct bytes name, bool is_barrier)
+{
+	struct dir_change *c = change_new(CHANGE_NONE);
+
+	c->session = s->id;
+	c->tag = arena_copy(&c->arena, tag);
+	c->name = arena_copy(&c->arena, name);
+	c->is_barrier = is_barrier;
+	s->writes++;
+	dir_writer_submit(s->dir->writer, c);
+}
+
 static bool cmd_noop(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct dir_change *c;
 
+	if (s->is_streaming && s->dir->etcd != NULL) {
+		read_in_store(s, line->tag, BYTES_LIT("."), true); /* any name will do */
+		return true;
+	}
 	if (!s->dir->is_follower) {
 		dir_awaited_listed(s);
 		dir_answer(s, line->tag, "OK", "Noop done");
@@ -209,18 +226,6 @@ static bool find_here(struct dir_session *s, const struct mupdate_line *line)
 	return true;
 }
 
-/* Several mupdate servers share the store: what another has answered a moment ago may not have come here yet. */
-static void find_in_store(struct dir_session *s, const struct mupdate_line *line)
-{
-	struct dir_change *c = change_new(CHANGE_NONE);
-
-	c->session = s->id;
-	c->tag = arena_copy(&c->arena, line->tag);
-	c->name = arena_copy(&c->arena, line->args[0]);
-	s->writes++;
-	dir_writer_submit(s->dir->writer, c);
-}
-
 static void answer_found(struct dir_session *s, const struct dir_change *c)
 {
 	struct buffer out = { 0 };
@@ -234,7 +239,7 @@ static void answer_found(struct dir_session *s, const struct dir_change *c)
 static bool cmd_find(struct dir_session *s, const struct mupdate_line *line)
 {
 	if (s->dir->etcd != NULL && line->args[0].n > 0 && line->args[0].n <= RECORD_NAME_MAX) {
-		find_in_store(s, line);
+		read_in_store(s, line->tag, line->args[0], false);
 		return true;
 	}
 	return find_here(s, line);
@@ -462,13 +467,18 @@ void dir_changes_done(void *arg, struct dir_change *first)
 		struct dir_session *s = dir_session_find(d, c->session);
 
 		first = c->next;
-		if (s != NULL) {
+		if (s != NULL && c->is_barrier && !c->is_ok) {
+			/* Clients take any answer to NOOP as proof that their list is current. */
+			conn_abort(s->conn);
+		} else if (s != NULL) {
 			if (c->is_not_master)
 				dir_refused(s);
-			if (c->kind == CHANGE_NONE)
+			if (c->kind == CHANGE_NONE && !c->is_barrier)
 				answer_found(s, c);
 			if (c->kind == CHANGE_PARTITION)
 				dir_partition_decided(s, c);
+			else if (c->is_barrier)
+				s->noop_tag = bytes_to_str(c->tag);
 			else
 				dir_answer(s, c->tag, c->is_ok ? "OK" : "NO", c->text);
 			s->writes--;

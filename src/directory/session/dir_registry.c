@@ -5,8 +5,8 @@
 
 #include "account.h"
 #include "alloc.h"
+#include "dir_etcd.h"
 #include "dir_etcd_registry.h"
-#include "dir_move_private.h"
 #include "registry_link.h"
 
 #define WAIT_MS 1000
@@ -304,14 +304,22 @@ void dir_registry_reach_changed(struct directory *d)
 	registry_set_state(server.has_compared && !d->is_out_of_reach ? REGISTRY_CURRENT : REGISTRY_DETACHED);
 }
 
+void dir_registry_compared(struct directory *d)
+{
+	server.has_compared = true;
+	dir_registry_reach_changed(d);
+}
+
 void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line)
 {
 	if (!s->follows_registry) {
 		dir_answer(s, line->tag, "BAD", "XREGFOLLOW comes first");
 		return;
 	}
-	server.has_compared = s->has_synced_registry = true;
-	dir_registry_reach_changed(s->dir);
+	s->has_synced_registry = true;
+	dir_registry_compared(s->dir);
+	if (s->dir->etcd != NULL)
+		dir_etcd_set_compared(s->dir->etcd);
 	dir_answer(s, line->tag, "OK", "done");
 }
 
@@ -414,5 +422,5 @@ void dir_registry_start(struct directory *d)
 	server.dir = d;
 	list_init(&server.barriers);
 	registry_index_recent();
-	registry_set_link(dir_store_is_etcd(d->config) ? &in_etcd : &in_lmdb);
+	registry_set_link(d->is_on_etcd ? &in_etcd : &in_lmdb);
 }

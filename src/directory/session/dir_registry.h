@@ -7,6 +7,8 @@
 void dir_registry_start(struct directory *d);
 /* The shared store has been reached or lost. */
 void dir_registry_reach_changed(struct directory *d);
+/* A daemon's copy has been compared, here or at another mupdate server with the same etcd. */
+void dir_registry_compared(struct directory *d);
 /* S has ended. */
 void dir_registry_left(struct dir_session *s);
 

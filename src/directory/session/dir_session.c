@@ -401,6 +401,11 @@ static void on_input(struct conn *c, void *arg)
 
 void dir_session_resume(struct dir_session *s)
 {
+	if (s->noop_tag != NULL && s->list.kind == LIST_NONE) {
+		dir_answer(s, bytes_of(s->noop_tag), "OK", "Noop done");
+		free(s->noop_tag);
+		s->noop_tag = NULL;
+	}
 	if (s->has_eof) {
 		conn_want(s->conn, 0);
 		if (conn_input(s->conn).n == 0)
@@ -450,6 +455,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 		          LOG_U64("conn", s->id), LOG_FAULT(why));
 	pulse_free(&s->pulse);
 	timer_free(&s->resume.wait);
+	free(s->noop_tag);
 	dir_left(s);
 	(void)map_take_u64(&s->dir->sessions, s->id);
 	dir_rival_left(s);

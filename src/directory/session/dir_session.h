@@ -37,6 +37,7 @@
 struct dir_accounts;
 struct dir_etcd;
 struct dir_indexer;
+struct etcd_surveyor;
 struct role;
 
 /* What the admin's thread tells of servers and frontends (dir_status.c). LOCK guards the rest: JSON; lines of metrics;
@@ -57,16 +58,19 @@ struct directory {
 	struct kv *kv;
 	struct dir_writer *writer;
 	struct dir_indexer *indexer;
-	struct dir_etcd *etcd;     /* the store is shared; else NULL */
-	bool is_follower;          /* of another mupdate server: */
-	struct dir_follow *follow; /* else NULL */
-	char *url;                 /* the banner's last string: "(master)", or where that is */
-	bool is_out_of_reach;      /* the shared store is, or there is no whole list yet: nobody is served here */
-	struct map sessions;       /* struct dir_session by id */
-	struct list followers;     /* sessions in UPDATE */
-	struct list resumers;      /* sessions in XUPDATE */
-	uint64_t history_serial;   /* the last entry of the history whose change the loop has received */
-	struct list watchers;      /* sessions after XWATCH, or of members */
+	bool is_on_etcd;                /* decided once, because a conversion can change the answer */
+	int owner_lock;                 /* conversion_claim_store() */
+	struct etcd_surveyor *surveyor; /* NULL without etcd_member */
+	struct dir_etcd *etcd;          /* the store is shared; else NULL */
+	bool is_follower;               /* of another mupdate server: */
+	struct dir_follow *follow;      /* else NULL */
+	char *url;                      /* the banner's last string: "(master)", or where that is */
+	bool is_out_of_reach;           /* the shared store is, or there is no whole list yet: nobody is served here */
+	struct map sessions;            /* struct dir_session by id */
+	struct list followers;          /* sessions in UPDATE */
+	struct list resumers;           /* sessions in XUPDATE */
+	uint64_t history_serial;        /* the last entry of the history whose change the loop has received */
+	struct list watchers;           /* sessions after XWATCH, or of members */
 	struct list promotions;
 	struct list questions; /* dir_rival.c */
 	struct node_table nodes;
@@ -166,6 +170,7 @@ struct dir_session {
 	size_t looked_at; /* so much input was no whole line, for want of its end */
 	struct list follower, watcher;
 	bool is_streaming;
+	char *noop_tag; /* of a NOOP whose answer waits until the stream has caught up */
 	struct dir_list list;
 	struct dir_resume resume;
 };

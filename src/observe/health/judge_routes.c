@@ -42,6 +42,35 @@ static void judge_link_to_mupdate(struct health *h, struct health_daemon *d)
 	             health_say(h, "Check the firewall, and its mupdate_server and mupdate_password. %s", why));
 }
 
+/* The hosts that run etcd and a mupdate server each. */
+static void judge_etcd_members(struct health *h)
+{
+	const json_t *page = h->mupdate->page, *members = json_object_get(page, "etcd_members"), *m;
+	size_t i;
+
+	json_array_foreach(members, i, m)
+	{
+		const char *url = health_string(m, "url");
+
+		if (!health_flag(m, "up"))
+			health_blame(
+				h, h->mupdate, HEALTH_WARNING, "etcd_member_down",
+				health_say(h, "etcd at %s is down: if another member fails, there is no failover", url),
+				health_say(
+					h,
+					"Check that host, then run there: systemctl start roost-etcd roost-mupdate (%s)",
+					health_string(m, "problem")));
+		else if (!health_flag(m, "mupdate_up"))
+			health_blame(h, h->mupdate, HEALTH_WARNING, "mupdate_spare_down",
+			             health_say(h, "The mupdate server beside %s is down", url),
+			             "Run on that host: systemctl start roost-mupdate");
+		if (health_number(m, "bytes") > health_number(page, "etcd_quota") / 5 * 4)
+			health_blame(h, h->mupdate, HEALTH_WARNING, "etcd_nearly_full",
+			             health_say(h, "etcd at %s has used more than 80%% of its quota", url),
+			             "Defragment it with etcdctl. A full etcd allows no failover.");
+	}
+}
+
 void judge_mupdate(struct health *h)
 {
 	struct health_daemon *m = h->mupdate;
@@ -56,12 +85,17 @@ void judge_mupdate(struct health *h)
 		                        health_host(h, m), health_string(h->facts, "disconnected")));
 		return;
 	}
-	if (json_is_false(json_object_get(m->page, "store_in_reach"))) {
+	if (health_flag(m->page, "awaits_conversion")) {
+		health_blame(h, m, HEALTH_WARNING, "conversion_pending",
+		             "The directory is not in etcd yet, so the additional mupdate servers serve nobody",
+		             "Run on the host of the first mupdate server: roost mupdate convert");
+	} else if (json_is_false(json_object_get(m->page, "store_in_reach"))) {
 		health_blame(h, m, HEALTH_WARNING, "etcd_unreachable",
 		             "The mupdate server cannot reach etcd: no failover, no new mailboxes",
 		             "Check etcd and etcd_endpoints. Masters continue to serve.");
 		return;
 	}
+	judge_etcd_members(h);
 	if (json_is_false(json_object_get(m->page, "connected")))
 		health_blame(h, m, HEALTH_WARNING, "mupdate_unreachable",
 		             "This follower is not connected to its mupdate server",

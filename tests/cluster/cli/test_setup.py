@@ -60,6 +60,33 @@ def test_another_run_changes_only_what_it_must(site):
     assert "scp root@f1.test:/etc/roost/users 'root@[2001:db8::3]':/etc/roost/users" in said
 
 
+def values_of(site, key):
+    """By host and file."""
+    return {f"{f.parent.name}/{f.stem}": m[1] for f in site.glob("hosts/*/*.conf") if (m := re.search(rf"(?m)^{key}: (.*)$", f.read_text()))}
+
+
+def test_three_hosts_get_three_mupdate_servers_by_default(tmp_path):
+    assert "needs --mupdate" in roost("setup", "--server", "b=a1.test,a2.test", "--frontend", "a1.test", cwd=tmp_path, status=1)
+    assert "not 4" in roost("setup", *FOUR, "--mupdate", "a1.test,a2.test,f1.test", cwd=tmp_path, status=1)
+    assert "etcd-server" in roost("setup", "--server", "b=a1.test,a2.test", "--frontend", "f1.test,2001:db8::2", cwd=tmp_path)
+    site = tmp_path / "roost-setup"
+    assert values_of(site, "etcd_member") == {"f1.test/mupdate": "https://f1.test:3906", "a1.test/mupdate": "https://a1.test:3906",
+                                              "2001:db8::2/mupdate": "https://[2001:db8::2]:3906"}
+    lists = values_of(site, "mupdate_server")
+    assert {frozenset(words.split()) for words in lists.values()} == {frozenset(["f1.test", "[2001:db8::2]", "a1.test"])}
+    assert lists["a1.test/backend-b1"].startswith("a1.test ")
+    assert changed_by(site)[0] == set()
+    assert {name.split("/")[0] for name in changed_by(site, "--frontend", "f3.test")[0]} == {"f3.test"}
+    assert not values_of(site, "directory_conversion")
+
+
+def test_an_edited_plan_cannot_skip_the_conversion(site):
+    edit(site / "plan", "mupdate dir.test", "mupdate dir.test,a1.test,a2.test")
+    assert "roost mupdate convert" in changed_by(site)[1]
+    assert changed_by(site)[0] == set()
+    assert values_of(site, "directory_conversion") == {"dir.test/mupdate": "source", "a1.test/mupdate": "target", "a2.test/mupdate": "target"}
+
+
 def writers_in(site):
     found = {f.stem[8:]: re.findall(r"(?m)^writers: (\d+)$", f.read_text()) for f in site.glob("hosts/*/backend-*.conf")}
     return {member: int(lines[0]) for member, lines in found.items() if lines}

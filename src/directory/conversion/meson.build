@@ -1,0 +1,5 @@
+layer_sources += files(
+  'conversion_copy.c',
+  'conversion_stage.c',
+  'dir_convert.c',
+)

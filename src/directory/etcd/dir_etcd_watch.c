@@ -350,7 +350,7 @@ static enum etcd_result resume(struct dir_etcd *e, struct fault *why)
 
 	buffer_fini(&run);
 	if (result != ETCD_OK)
-		return result == ETCD_FULL ? ETCD_GONE : result;
+		return result;
 	if (e->registry_digest == 0 || e->registry_digest != dir_etcd_registry_digest()) {
 		dir_etcd_registry_begin_list();
 		result = list_table(e, DIR_ETCD_REGISTRY, &revision, false, why);

@@ -387,6 +387,7 @@ static void stop(void *arg)
 	for (size_t i = 0; i < fe->loops.count; i++)
 		loop_post(fe->loops.at[i], end_shard, &fe->shards[i]);
 	probes_stop(fe);
+	frontend_names_stop(fe);
 	account_placer_stop(fe->placer);
 	reach_stop(fe->reach);
 	if (fe->capabilities != NULL)

@@ -1,10 +1,15 @@
 /* frontend_names.c - names of mailboxes and users as this frontend's sessions have them: looked up in the mailbox list.
  */
+#include <stdlib.h>
+
+#include "alloc.h"
 #include "frontend_private.h"
 #include "log.h"
 #include "user_name.h"
 
-#define NAMED_MAX 200 /* bytes of names in a warning */
+#define NAMED_MAX 200   /* bytes of names in a warning */
+#define CHECK_STEP 2000 /* mailboxes */
+#define CHECK_PAUSE_MS 2
 
 static bool note_name(void *arg, struct bytes name, struct bytes location, struct bytes acl)
 {
@@ -36,20 +41,27 @@ struct names frontend_names(const struct frontend *fe, struct bytes user, bool i
 	return n;
 }
 
-struct alike {
+struct name_check {
 	struct frontend *fe;
+	struct timer *next;
+	struct buffer from; /* where the next step begins; empty after the last */
+	size_t left;        /* of this step's mailboxes */
 	struct buffer lower, names;
 	size_t count;
 };
 
 static bool look_at_name(void *arg, struct bytes name, struct bytes location, struct bytes acl)
 {
-	struct alike *a = arg;
+	struct name_check *a = arg;
 	struct arena arena = { 0 };
 	struct place place;
 
 	(void)location;
 	(void)acl;
+	if (a->left-- == 0) {
+		buffer_add(&a->from, name);
+		return false;
+	}
 	if (!names_is_user_root(name))
 		return true;
 	buffer_clear(&a->lower);
@@ -67,19 +79,45 @@ static bool look_at_name(void *arg, struct bytes name, struct bytes location, st
 	return true;
 }
 
-void frontend_names_check(struct frontend *fe)
+static void check_step(void *arg)
 {
-	struct alike a = { .fe = fe };
+	struct name_check *a = arg;
+	struct buffer from = a->from;
 
-	if (!config_switch(fe->config, "username_tolower"))
-		return;
-	locations_each(fe->locations, BYTES_NONE, look_at_name, &a);
-	if (a.count > 0)
-		log_event(LOG_WARNING, "frontend.names.alike", LOG_U64("users", a.count),
-		          LOG_BYTES("such_as", buffer_bytes(&a.names)),
+	a->from = (struct buffer){ 0 };
+	a->left = CHECK_STEP;
+	locations_each_from(a->fe->locations, BYTES_NONE, buffer_bytes(&from), look_at_name, a);
+	buffer_fini(&from);
+	if (a->from.n > 0)
+		timer_start(a->next, CHECK_PAUSE_MS, 0);
+	else if (a->count > 0)
+		log_event(LOG_WARNING, "frontend.names.alike", LOG_U64("users", a->count),
+		          LOG_BYTES("such_as", buffer_bytes(&a->names)),
 		          LOG_STR("why",
 		                  "there are INBOXes of the same names in lower case: move the mail of one to the "
 		                  "other, and delete what is empty"));
-	buffer_fini(&a.lower);
-	buffer_fini(&a.names);
+}
+
+void frontend_names_check(struct frontend *fe)
+{
+	if (fe->name_check != NULL || fe->is_stopping || !config_switch(fe->config, "username_tolower"))
+		return;
+	fe->name_check = must_calloc(1, sizeof(*fe->name_check));
+	fe->name_check->fe = fe;
+	fe->name_check->next = timer_new(fe->home, check_step, fe->name_check);
+	check_step(fe->name_check);
+}
+
+void frontend_names_stop(struct frontend *fe)
+{
+	struct name_check *a = fe->name_check;
+
+	if (a == NULL)
+		return;
+	fe->name_check = NULL;
+	timer_free(&a->next);
+	buffer_fini(&a->from);
+	buffer_fini(&a->lower);
+	buffer_fini(&a->names);
+	free(a);
 }

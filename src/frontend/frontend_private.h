@@ -55,6 +55,7 @@ struct frontend {
 	struct locations *locations;
 	struct account_placer *placer;
 	struct names_source mailbox_names; /* the list's */
+	struct name_check *name_check;     /* frontend_names.c */
 	struct capabilities *capabilities;
 	struct reach *reach;
 	struct domain_watch *domain_watch;
@@ -125,8 +126,10 @@ struct names frontend_names(const struct frontend *fe, struct bytes user, bool i
 void frontend_names_init(struct frontend *fe);
 /* After frontend_names_init(). False with WHY. */
 bool frontend_open_sources(struct frontend *fe, struct fault *why);
-/* Warn of users who have mailboxes under two names that differ in capitals only. Reads the list. */
+/* Warn of users who have mailboxes under two names that differ in capitals only. The first call reads the list,
+ * in the background. */
 void frontend_names_check(struct frontend *fe);
+void frontend_names_stop(struct frontend *fe);
 struct fe_shard *fe_shard_of(struct frontend *fe, const struct loop *loop);
 /* An id that no other has, chosen at random: 32 hex digits. Backends know by it what they are sent twice. */
 #define FRONTEND_ID_SIZE 33

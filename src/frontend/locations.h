@@ -23,7 +23,7 @@ struct locations;
  * changed  a server has another master, or none; or is heard of for the first time, be it as the place of a mailbox
  * lost     the directory has lost the connection of a server's master
  * gone     a server of which the directory knows no members is no mailbox's place any more, in a whole list
- * whole    a whole list was read */
+ * whole    the list is complete and current */
 struct locations_events {
 	void (*changed)(void *arg, struct bytes server);
 	void (*lost)(void *arg, struct bytes server);

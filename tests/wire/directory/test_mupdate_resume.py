@@ -232,6 +232,12 @@ def test_a_frontend_that_resumes_knows_how_many_users_each_server_has():
         m.stop()
 
 
+def test_a_frontend_finds_names_that_differ_in_case_in_a_long_list(directory):
+    activate(admin(directory), ["user.Ann", "user.ann", "user.zoE", "user.zoe", *(f"user.v{i}" for i in range(5000))])
+    front = directory.add_frontend()
+    wait_for(lambda: 'users=2 such_as="user.Ann user.zoE"' in front.text(), "it names them")
+
+
 def test_a_released_frontend_has_written_the_copy(directory):
     front = directory.add_frontend()
     wait_for(lambda: logged(front, "frontend.list.complete"), "it has the list")

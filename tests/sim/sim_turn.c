@@ -42,16 +42,23 @@ static void answer_pending(struct member *m, uint64_t last, enum sim_result resu
 	memmove(m->pending, m->pending + n, m->pending_count * sizeof(m->pending[0]));
 }
 
+/* A turn that begins a term is neither divided nor followed. */
+static bool is_pipelined(const struct member *m)
+{
+	return m->sim->is_far && !m->sim->is_async && m->disk.at[m->applied + 1].op != 0;
+}
+
 static void add_pending(struct member *m)
 {
 	for (size_t i = 0; i < m->in_turn_count; i++) {
-		m->in_turn[i].turn_last = m->turn_last;
+		if (!is_pipelined(m))
+			m->in_turn[i].turn_last = m->turn_last;
 		m->pending[m->pending_count++] = m->in_turn[i];
 	}
 	m->in_turn_count = 0;
 }
 
-/* The end of the newest turn that is committed with LSN; 0: there is none. */
+/* The end of the newest turn, or part of a turn, that is committed with LSN; 0: there is none. */
 static uint64_t committed_turn(const struct member *m, uint64_t lsn)
 {
 	uint64_t last = 0;
@@ -61,11 +68,10 @@ static uint64_t committed_turn(const struct member *m, uint64_t lsn)
 	return lsn >= m->turn_last ? m->turn_last : last;
 }
 
-/* As may_follow() of the member. A turn that begins a term has no follower, and follows none. */
+/* As may_follow() of the member. */
 static bool may_follow(const struct member *m)
 {
-	return m->sim->is_far && !m->sim->is_async && !m->wants_epoch && m->pending_count > 0 &&
-	       m->disk.at[m->applied + 1].op != 0 && m->disk.safe >= m->turn_last &&
+	return !m->wants_epoch && m->pending_count > 0 && is_pipelined(m) && m->disk.safe >= m->turn_last &&
 	       m->pending_count + TURN_REQUESTS <= SIM_REQUESTS_MAX;
 }
 
@@ -176,6 +182,7 @@ static void append_writes(struct member *m)
 		r->lsn = find_op(m, r->op);
 		if (r->lsn == 0 && disk_append(m->sim, &m->disk, &e))
 			r->lsn = m->disk.last;
+		r->turn_last = m->disk.last;
 	}
 }
 

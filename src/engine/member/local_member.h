@@ -112,6 +112,7 @@ struct member_request {
 	struct list waiting;
 	struct loop *loop;
 	uint64_t cost;
+	lsn_t last; /* the newest entry when it was decided */
 };
 
 /* Give REQUEST, which the caller keeps until DONE. On a loop's thread. */

@@ -15,8 +15,9 @@ static void add(struct pipeline *l, lsn_t last, uint64_t bytes, uint64_t now_ns,
 
 	list_init(&one);
 	r->cost = bytes;
+	r->last = last;
 	list_push(&one, &r->waiting);
-	pipeline_add(l, &one, last, now_ns, now_ns + work_ns, true);
+	pipeline_add(l, &one, last, now_ns, now_ns + work_ns, false);
 	pipeline_note_synced(l, now_ns + work_ns);
 }
 
@@ -72,6 +73,27 @@ static void turns_are_spread_over_the_delay_and_limited(void **state)
 	assert_int_equal(commit(&l, 19, 124 * MS), 1);
 	assert_int_not_equal(pipeline_next_ns(&l, 100), UINT64_MAX);
 	assert_int_equal(commit(&l, 20, 129 * MS), PIPELINE_TURNS - 1);
+}
+
+static void a_turn_is_committed_in_parts_unless_it_is_exclusive(void **state)
+{
+	(void)state;
+	for (int is_exclusive = 0; is_exclusive < 2; is_exclusive++) {
+		struct pipeline l = { 0 };
+		struct list three;
+
+		wait_often(&l, 20 * MS, 100);
+		list_init(&three);
+		for (size_t i = 0; i < 3; i++) {
+			requests[i].last = 10 * (i + 1);
+			list_push(&three, &requests[i].waiting);
+		}
+		pipeline_add(&l, &three, 30, MS, MS, is_exclusive);
+		pipeline_note_synced(&l, MS);
+		assert_int_equal(pipeline_next_ns(&l, 100) == UINT64_MAX, is_exclusive);
+		assert_int_equal(pipeline_commit(&l, 25, 21 * MS, &three), is_exclusive ? 0 : 20);
+		assert_int_equal(commit(&l, 30, 22 * MS), is_exclusive ? 3 : 1);
+	}
 }
 
 static enum store_result decide(struct store *s, const char *name)
@@ -132,6 +154,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_near_replica_gets_one_turn_at_a_time),
 		cmocka_unit_test(turns_are_spread_over_the_delay_and_limited),
+		cmocka_unit_test(a_turn_is_committed_in_parts_unless_it_is_exclusive),
 		cmocka_unit_test(a_turn_sees_the_turns_before_it_and_readers_do_not),
 	};
 

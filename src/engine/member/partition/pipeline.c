@@ -20,14 +20,14 @@ static struct pipeline_turn *turn_at(struct pipeline *l, size_t i)
 }
 
 void pipeline_add(struct pipeline *l, struct list *requests, lsn_t last, uint64_t began_ns, uint64_t now_ns,
-                  bool may_follow)
+                  bool is_exclusive)
 {
 	const uint64_t spread_ns = l->delay_ns / TURNS_PER_DELAY, work_ns = (now_ns - began_ns) * WORK_FACTOR;
 	struct pipeline_turn *t = turn_at(l, l->count);
 	struct list *at;
 
 	assert(l->count < PIPELINE_TURNS);
-	*t = (struct pipeline_turn){ .last = last };
+	*t = (struct pipeline_turn){ .last = last, .is_exclusive = is_exclusive };
 	list_init(&t->requests);
 	while ((at = list_shift(requests)) != NULL) {
 		list_push(&t->requests, at);
@@ -37,8 +37,12 @@ void pipeline_add(struct pipeline *l, struct list *requests, lsn_t last, uint64_
 	l->count++;
 	l->size.bytes += t->size.bytes;
 	l->size.intents += t->size.intents;
-	l->is_closed = !may_follow;
 	l->next_ns = began_ns + (spread_ns > work_ns ? spread_ns : work_ns);
+}
+
+bool pipeline_is_active(const struct pipeline *l)
+{
+	return l->delay_ns >= MIN_DELAY_NS;
 }
 
 void pipeline_note_synced(struct pipeline *l, uint64_t now_ns)
@@ -51,8 +55,8 @@ uint64_t pipeline_next_ns(const struct pipeline *l, uint64_t bytes)
 {
 	if (l->count == 0)
 		return 0;
-	if (l->is_closed || l->delay_ns < MIN_DELAY_NS || l->count == PIPELINE_TURNS ||
-	    l->size.intents >= TURN_INTENTS || l->size.bytes + bytes > TURN_BYTES)
+	if (l->turns[(l->first + l->count - 1) % PIPELINE_TURNS].is_exclusive || !pipeline_is_active(l) ||
+	    l->count == PIPELINE_TURNS || l->size.intents >= TURN_INTENTS || l->size.bytes + bytes > TURN_BYTES)
 		return UINT64_MAX;
 	return l->next_ns;
 }
@@ -71,19 +75,46 @@ static lsn_t remove_oldest(struct pipeline *l, struct list *to)
 	return t->last;
 }
 
-lsn_t pipeline_commit(struct pipeline *l, lsn_t committed, uint64_t now_ns, struct list *to)
+/* A line that paces its packets delivers a large turn slowly. If its senders were answered together, they would return
+ * together, and wait for each other again. */
+static lsn_t remove_part(struct pipeline_turn *t, lsn_t committed, struct list *to)
 {
-	const struct pipeline_turn *oldest = turn_at(l, 0);
-	uint64_t delay_ns;
 	lsn_t last = 0;
 
-	if (l->count == 0 || oldest->last > committed)
-		return 0;
-	delay_ns = oldest->synced_ns == 0 ? 0 : now_ns - oldest->synced_ns;
-	l->delay_ns = delay_ns < l->delay_ns ? delay_ns : l->delay_ns + (delay_ns - l->delay_ns) / DELAY_RISE;
+	LIST_EACH(at, &t->requests)
+	{
+		struct member_request *r = LIST_OBJECT(at, struct member_request, waiting);
+
+		if (r->last > committed)
+			break;
+		last = r->last;
+		list_remove(at);
+		list_push(to, at);
+	}
+	return last;
+}
+
+static void measure(struct pipeline *l, struct pipeline_turn *t, uint64_t now_ns)
+{
+	const uint64_t delay_ns = t->synced_ns == 0 ? 0 : now_ns - t->synced_ns;
+
+	if (!t->is_measured)
+		l->delay_ns = delay_ns < l->delay_ns ? delay_ns : l->delay_ns + (delay_ns - l->delay_ns) / DELAY_RISE;
+	t->is_measured = true;
+}
+
+lsn_t pipeline_commit(struct pipeline *l, lsn_t committed, uint64_t now_ns, struct list *to)
+{
+	struct pipeline_turn *oldest = turn_at(l, 0);
+	lsn_t last = 0, part = 0;
+
 	while (l->count > 0 && turn_at(l, 0)->last <= committed)
 		last = remove_oldest(l, to);
-	return last;
+	if (l->count > 0 && pipeline_is_active(l) && !turn_at(l, 0)->is_exclusive)
+		part = remove_part(turn_at(l, 0), committed, to);
+	if (last != 0 || part != 0)
+		measure(l, oldest, now_ns);
+	return part > last ? part : last;
 }
 
 void pipeline_clear(struct pipeline *l, struct list *to)

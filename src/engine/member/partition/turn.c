@@ -103,6 +103,11 @@ bool turn_is_open(const struct member_partition *p)
 	return p->turn->pipeline.count > 0;
 }
 
+bool turn_is_pipelined(const struct member_partition *p)
+{
+	return !p->writer->is_async && pipeline_is_active(&p->turn->pipeline);
+}
+
 lsn_t turn_first_lsn(const struct member_partition *p)
 {
 	return p->turn->is_open ? p->turn->first : 0;
@@ -491,6 +496,7 @@ static bool add_intents(struct member_partition *p, const struct extras *with)
 		}
 		if (r->answer.result == STORE_FAILED)
 			return false;
+		r->last = store_last_lsn(p->store);
 		t->counts.intents++;
 	}
 	return (!with->digest || add_digest(p) != STORE_FAILED) &&
@@ -525,12 +531,18 @@ static bool may_follow(struct member_partition *p, uint64_t now_ns)
 	return false;
 }
 
-/* Whether another turn may follow the one that was just decided. An asynchronous master does not wait for replicas, and
- * a barrier must not overtake the rest of a partial request. */
-static bool may_be_followed(const struct member_partition *p, const struct extras *with)
+/* Whether the turn that was just decided must be committed in one step, and before the next begins. An asynchronous
+ * master does not wait for replicas, and a barrier must not overtake the rest of a partial request. */
+static bool is_exclusive(const struct member_partition *p, const struct extras *with)
 {
-	return !p->writer->is_async && !with->epoch && !with->level && !has_partial(&p->turn->requests) &&
-	       store_turn_may_be_followed(p->store);
+	LIST_EACH(at, &p->turn->requests)
+	{
+		const struct member_request *r = LIST_OBJECT(at, struct member_request, waiting);
+
+		if (r->answer.is_partial || r->intent->op == INTENT_BARRIER)
+			return true;
+	}
+	return p->writer->is_async || with->epoch || with->level || !store_turn_may_be_followed(p->store);
 }
 
 /* The followers get the entries while they are being written here: the two syncs run side by side. */
@@ -544,7 +556,7 @@ static void replicate_turn(struct member_partition *p, const struct extras *with
 	t->first = t->last - count + 1;
 	appended.term_id = store_term_id(p->store, appended.epoch);
 	appended.needs = count > 0 ? needed_by_in_sync(p, with) : 0;
-	pipeline_add(&t->pipeline, &t->requests, t->last, began_ns, clock_mono_ns(), may_be_followed(p, with));
+	pipeline_add(&t->pipeline, &t->requests, t->last, began_ns, clock_mono_ns(), is_exclusive(p, with));
 	/* Its answers rest on the earlier turns, as that to a repeated delivery does, so they wait for their commit. */
 	if (count == 0) {
 		suspend_turn(p);

@@ -22,7 +22,7 @@ void turn_forget_term(struct member_partition *p);
 
 /* Begin a turn if there is something to do, and nothing in the way. */
 void turn_run(struct member_partition *p);
-/* All up to LSN is committed: answer the requests of the turns that end there or before. */
+/* All up to LSN is committed: answer the requests that were waiting for that. */
 void turn_commit(struct member_partition *p, lsn_t lsn);
 /* This member is no master any more: the outcome of the turns' requests is unknown; those that wait had no effect. */
 void turn_abort(struct member_partition *p);
@@ -30,6 +30,8 @@ void turn_fail_waiting(struct member_partition *p);
 
 /* Whether a turn awaits its commit. */
 bool turn_is_open(const struct member_partition *p);
+/* Whether a part of a turn is committed as soon as the replicas have it. */
+bool turn_is_pipelined(const struct member_partition *p);
 /* The entries of the newest turn. The first is 0 if store_turn_entries() does not have them any more. */
 lsn_t turn_first_lsn(const struct member_partition *p);
 lsn_t turn_last_lsn(const struct member_partition *p);

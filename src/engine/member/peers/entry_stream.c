@@ -28,6 +28,8 @@ struct reading {
 
 /* From so many bytes on they are not copied: that would keep the beacons of a busy machine waiting. */
 #define HELD_MIN (64u * 1024)
+/* A follower stores only complete frames, so a distant one gets small frames. */
+#define PIPELINED_PIECE (4u << 10)
 
 /* Sends what is in RAW, which is empty then. */
 static void send_entries(struct link *l, struct buffer *raw)
@@ -51,12 +53,13 @@ static void send_turn(struct link *l, lsn_t first)
 {
 	size_t count, i = (size_t)(l->next - first);
 	const struct store_entry *e = store_turn_entries(l->writer->partition->store, &count);
+	const size_t piece = turn_is_pipelined(l->writer->partition) ? PIPELINED_PIECE : STREAM_PIECE;
 	struct buffer raw = { 0 };
 
 	for (; i < count && conn_pending(l->conn) < CONN_OUTPUT_HIGH; i++) {
 		buffer_add(&raw, e[i].head);
 		buffer_add(&raw, e[i].body);
-		if (raw.n >= STREAM_PIECE || i + 1 == count)
+		if (raw.n >= piece || i + 1 == count)
 			send_entries(l, &raw);
 	}
 	buffer_fini(&raw);

@@ -35,8 +35,8 @@ bool store_turn_may_be_followed(const struct store *s);
 /* End the turn's transaction without a commit, so that the next turn can begin. Its entries stay in the journal, and
  * their bodies are lent until they are flushed. */
 void store_turn_suspend(struct store *s);
-/* The turns up to LSN, which is durable and ends one of them, are committed: make them visible to readers in one step.
- * If the open turn is a later one, it is suspended.
+/* The entries up to LSN, which is durable and ends an intent, are committed: make them visible to readers in one step.
+ * If the open turn has later entries, it is suspended.
  * *changes_r (NULL allowed) is filled; the caller frees with store_changes_fini().
  * OK; FAILED with WHY set: durable but not visible, the store is failed. Either way no turn is open. A turn without
  * entries is over at once, with LSN store_last_lsn(). */

@@ -91,3 +91,8 @@ enum kv_result grants_remove(struct kv_txn *t, size_t table, struct bytes name, 
 {
 	return each_key(t, table, name, acl, delete_key);
 }
+
+struct bytes grants_key_name(struct bytes key)
+{
+	return bytes_starts(key, BYTES_LIT(GRANTS_MARK)) ? bytes_from(key, bytes_find(key, '\t') + 1) : BYTES_NONE;
+}

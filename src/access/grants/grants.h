@@ -29,10 +29,24 @@ struct kv_misses;
 enum kv_result grants_add(struct kv_txn *t, size_t table, struct bytes name, struct bytes acl);
 enum kv_result grants_remove(struct kv_txn *t, size_t table, struct bytes name, struct bytes acl);
 
+/* The name of the mailbox in KEY. Empty: it is no key of a grant. */
+struct bytes grants_key_name(struct bytes key);
+
 /* The scope of N's user, who is no administrator, without his groups. It lives in A, and borrows N. */
 struct grants_scope *grants_scope_new(const struct names *n, struct arena *a);
 /* Add those of his present groups that have keys in TABLE. */
 void grants_scope_add_groups(struct grants_scope *scope, struct kv_txn *t, size_t table);
+
+/* Call FN for each range of SCOPE: the keys from LOW up to, and without, HIGH. They are those of grants if ARE_GRANTS
+ * is set, and otherwise names of mailboxes. Returns whether FN has returned true for all. */
+typedef bool grants_range_fn(void *arg, bool are_grants, struct bytes low, struct bytes high);
+bool grants_scope_each_range(const struct grants_scope *scope, grants_range_fn *fn, void *arg);
+
+/* Call FN for each group that has keys in TABLE, in order, from the group FROM on, until it returns false. */
+typedef bool grants_group_fn(void *arg, struct bytes group);
+void grants_each_group(struct kv_txn *t, size_t table, struct bytes from, grants_group_fn *fn, void *arg);
+/* Make GROUP count as having keys, in a table that has only some of them. */
+enum kv_result grants_note_group(struct kv_txn *t, size_t table, struct bytes group);
 
 /* Walk the records of NAMES_TABLE, whose keys are names of mailboxes, that are in SCOPE: in byte order, from the name
  * FROM on. Close the walk before T ends; closing sets *W to NULL, which is allowed. */

@@ -38,14 +38,29 @@ static void add_tree(struct grants_scope *scope, const struct names *n, struct b
 	buffer_fini(&stem);
 }
 
+/* Append what the names in the domain of N's user begin with; nothing for the default domain. */
+static void add_domain_prefix(const struct names *n, struct buffer *to)
+{
+	const size_t start = to->n;
+	size_t length;
+
+	names_inbox(n, n->user, to);
+	length = bytes_find(bytes_from(buffer_bytes(to), start), '!') + 1;
+	to->n = n->virt && start + length <= to->n ? start + length : start;
+}
+
+/* Users see no mailboxes of other domains. */
 static void add_granted(struct grants_scope *scope, struct bytes grantee)
 {
 	struct buffer stem = { 0 };
+	size_t skip;
 
 	buffer_add_str(&stem, GRANTS_MARK);
 	buffer_add(&stem, grantee);
 	buffer_add_u8(&stem, '\t');
-	add_range(scope, &stem, stem.n, stem.n);
+	skip = stem.n;
+	add_domain_prefix(scope->names, &stem);
+	add_range(scope, &stem, stem.n, skip);
 	buffer_fini(&stem);
 }
 
@@ -90,31 +105,69 @@ struct grants_scope *grants_scope_new(const struct names *n, struct arena *a)
 	return scope;
 }
 
-/* One seek for each group, however many mailboxes name it. */
-void grants_scope_add_groups(struct grants_scope *scope, struct kv_txn *t, size_t table)
+bool grants_scope_each_range(const struct grants_scope *scope, grants_range_fn *fn, void *arg)
 {
-	const struct acl_groups *groups = scope->names->source == NULL ? NULL : scope->names->source->groups;
-	struct buffer behind = { 0 }, scratch = { 0 };
-	struct bytes key, value, login, start = BYTES_LIT(GROUP_KEYS);
-	struct kv_cursor *c;
+	bool are_all_true = true;
 
-	if (groups == NULL)
-		return;
-	login = names_decode_user(scope->names->user, &scratch);
-	c = kv_seek(t, table, start, &key, &value);
+	for (const struct scope_range *r = scope->ranges; r != NULL; r = r->next)
+		are_all_true = fn(arg, r->skip > 0, r->low, r->high) && are_all_true;
+	return are_all_true;
+}
+
+static struct bytes group_stem(struct buffer *to, struct bytes group)
+{
+	buffer_clear(to);
+	buffer_add_str(to, GROUP_KEYS);
+	buffer_add(to, group);
+	return buffer_bytes(to);
+}
+
+/* One seek for each group, however many mailboxes name it. */
+void grants_each_group(struct kv_txn *t, size_t table, struct bytes from, grants_group_fn *fn, void *arg)
+{
+	const struct bytes start = BYTES_LIT(GROUP_KEYS);
+	struct buffer next = { 0 };
+	struct bytes key, value;
+	struct kv_cursor *c = kv_seek(t, table, group_stem(&next, from), &key, &value);
+
 	for (bool has = c != NULL; has && bytes_starts(key, start);) {
-		struct bytes stem = bytes_sub(key, 0, bytes_find(key, '\t'));
+		const struct bytes group = bytes_from(bytes_sub(key, 0, bytes_find(key, '\t')), start.n);
 
-		if (groups->has(groups->arg, bytes_from(stem, start.n), login))
-			add_granted(scope, bytes_from(stem, 1));
-		buffer_clear(&behind);
-		buffer_add(&behind, stem);
-		buffer_add_u8(&behind, '\t' + 1);
-		has = kv_reseek(c, buffer_bytes(&behind), &key, &value);
+		(void)group_stem(&next, group);
+		buffer_add_u8(&next, '\t' + 1);
+		has = fn(arg, group) && kv_reseek(c, buffer_bytes(&next), &key, &value);
 	}
 	kv_cursor_end(&c);
-	buffer_fini(&behind);
+	buffer_fini(&next);
+}
+
+/* A key without a TAB is in no range of a scope. */
+enum kv_result grants_note_group(struct kv_txn *t, size_t table, struct bytes group)
+{
+	struct buffer key = { 0 };
+	const enum kv_result result = kv_put(t, table, bytes_sub(group_stem(&key, group), 0, KV_KEY_MAX),
+	                                     BYTES_LIT(""));
+
+	buffer_fini(&key);
+	return result;
+}
+
+static bool add_group_of_user(void *arg, struct bytes group)
+{
+	struct grants_scope *scope = arg;
+	const struct acl_groups *groups = scope->names->source->groups;
+	struct buffer scratch = { 0 };
+
+	if (groups->has(groups->arg, group, names_decode_user(scope->names->user, &scratch)))
+		add_granted(scope, bytes_from(group_stem(&scratch, group), 1));
 	buffer_fini(&scratch);
+	return true;
+}
+
+void grants_scope_add_groups(struct grants_scope *scope, struct kv_txn *t, size_t table)
+{
+	if (scope->names->source != NULL && scope->names->source->groups != NULL)
+		grants_each_group(t, table, BYTES_NONE, add_group_of_user, scope);
 }
 
 bool grants_probe_groups(struct kv_txn *t, size_t grants_table, struct kv_misses *misses)

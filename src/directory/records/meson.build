@@ -8,6 +8,7 @@ layer_sources += files(
   'dir_mirror.c',
   'dir_writer.c',
   'frontend_list.c',
+  'grant_index.c',
   'node_table.c',
   'partition_claim.c',
   'record.c',

@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "buffer.h"
+#include "grant_index.h"
 #include "kv_copy.h"
 #include "log.h"
 #include "record_codec.h"
@@ -94,8 +95,10 @@ static enum kv_result store_record(struct kv_txn *t, struct bytes name, const st
 enum kv_result record_put(struct kv_txn *t, struct bytes name, const struct record *record)
 {
 	const struct index_update update = server_index_prepare(t, name, record);
-	const enum kv_result result = kv_has_failed(t) ? KV_FAILED : store_record(t, name, record);
+	enum kv_result result;
 
+	grant_index_update(t, name, record);
+	result = kv_is_full(t) ? KV_FULL : kv_has_failed(t) ? KV_FAILED : store_record(t, name, record);
 	return result == KV_OK ? server_index_apply(t, name, &update) : result;
 }
 
@@ -164,10 +167,11 @@ bool record_cursor_close(struct record_cursor *c)
 #define MOVE_MARK 0
 #define JOB_MARK 1
 
-/* Whether a deleted NAME would stand where a job does. */
-static bool is_job_key(struct bytes name)
+/* Whether a deleted NAME would stand where a job or a grant does. */
+static bool is_other_key(struct bytes name)
 {
-	return name.n > 0 && name.p[0] == JOB_MARK && job_is_inbox(bytes_from(name, 1));
+	return (name.n > 0 && name.p[0] == JOB_MARK && job_is_inbox(bytes_from(name, 1))) ||
+	       grants_key_name(name).n > 0;
 }
 
 /* "deleted": name -> u64 number, server. "deleted-order": the number, big-endian -> name. */
@@ -177,7 +181,7 @@ enum kv_result record_deleted_by(struct kv_txn *t, struct bytes name, struct byt
 	enum kv_result result = kv_get(t, TABLE_DELETED, name, &value);
 
 	*server_r = BYTES_NONE;
-	if (result == KV_NOT_FOUND || is_job_key(name))
+	if (result == KV_NOT_FOUND || is_other_key(name))
 		return KV_OK;
 	if (result == KV_OK)
 		*server_r = bytes_from(value, 8);
@@ -234,7 +238,7 @@ enum kv_result record_note_deleted(struct kv_txn *t, struct bytes name, struct b
 	struct buffer value = { 0 };
 	enum kv_result result = kv_get(t, TABLE_DELETED, name, &old);
 
-	if (is_job_key(name))
+	if (is_other_key(name))
 		return KV_OK;
 	if (result == KV_OK && old.n >= 8) {
 		for (size_t i = 0; i < 8; i++)
@@ -270,7 +274,7 @@ enum kv_result record_forget_deleted(struct kv_txn *t, struct bytes name)
 	uint8_t order[8];
 	enum kv_result result = kv_get(t, TABLE_DELETED, name, &value);
 
-	if (result == KV_NOT_FOUND || is_job_key(name) || (result == KV_OK && value.n < 8))
+	if (result == KV_NOT_FOUND || is_other_key(name) || (result == KV_OK && value.n < 8))
 		return KV_OK;
 	for (size_t i = 0; result == KV_OK && i < 8; i++)
 		order[i] = value.p[i];

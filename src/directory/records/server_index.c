@@ -12,6 +12,7 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "grant_index.h"
 #include "location.h"
 #include "record_codec.h"
 #include "record_tables.h"
@@ -441,6 +442,7 @@ static size_t append_records(struct record_cursor *c, uint64_t server, size_t ma
 
 		if (record.server != server)
 			break;
+		grant_index_add(c);
 		range.count++;
 		list_digest_add(&range.digest, record.digest);
 	}

@@ -6,6 +6,7 @@
 #include "dir_frontends.h"
 #include "dir_jobs.h"
 #include "dir_members.h"
+#include "dir_ranges.h"
 #include "dir_registry.h"
 #include "dir_resume.h"
 #include "dir_session.h"
@@ -304,6 +305,13 @@ static bool cmd_update(struct dir_session *s, const struct mupdate_line *line)
 	return s->list.kind == LIST_NONE;
 }
 
+/* UPDATE with an empty list: no name contains a NUL. */
+static bool cmd_changes(struct dir_session *s, const struct mupdate_line *line)
+{
+	buffer_add_u8(&s->list.prefix, '\0');
+	return cmd_update(s, line);
+}
+
 static const struct command_row rows[] = {
 	{ "ACTIVATE", 3, 3, T_WRITES | T_MASTER, cmd_activate, NULL },
 	{ "AUTHENTICATE", 0, MUPDATE_ARGS_MAX, 0, cmd_again, NULL },
@@ -317,13 +325,17 @@ static const struct command_row rows[] = {
 	{ "RESERVE", 2, 2, T_WRITES | T_MASTER, cmd_reserve, NULL },
 	{ "UPDATE", 0, DIR_FILTERS_MAX, 0, cmd_update, NULL },
 	{ "XBELOW", 2, 2, 0, cmd_below, NULL },
+	{ "XCHANGES", 0, 0, 0, cmd_changes, NULL },
 	{ "XDIGEST", 1, 2, 0, NULL, dir_digests_send },
 	{ "XFORCE", 2, 2, T_MASTER, NULL, dir_force },
 	{ "XFORGET", 1, 1, T_MASTER, NULL, dir_frontends_forget },
 	{ "XFRONTEND", 4, 5, T_STREAMING | T_MASTER, NULL, dir_front },
+	{ "XGRANTS", 3, 3, T_STREAMING, NULL, dir_range_of_grants },
+	{ "XGROUPS", 1, 1, T_STREAMING, NULL, dir_range_of_groups },
 	{ "XJOIN", 9, 10, T_MASTER, NULL, dir_join },
 	{ "XPREFIX", 1, 1, 0, cmd_prefix, NULL },
 	{ "XPROMOTE", 2, 2, T_STREAMING | T_MASTER, NULL, dir_promote },
+	{ "XRANGE", 3, 3, T_STREAMING, NULL, dir_range_of_names },
 	{ "XREGACK", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_ack },
 	{ "XREGFOLLOW", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_follow },
 	{ "XREGGET", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_get },

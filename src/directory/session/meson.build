@@ -4,6 +4,7 @@ layer_sources += files(
   'dir_digests.c',
   'dir_frontends.c',
   'dir_nodes.c',
+  'dir_ranges.c',
   'dir_registry.c',
   'dir_resume.c',
   'dir_rival.c',

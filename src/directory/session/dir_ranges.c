@@ -1,0 +1,130 @@
+/* dir_ranges.c - each answer is one page from one snapshot. Its OK has the key at which the next page begins. */
+#include "dir_ranges.h"
+
+#include "grant_index.h"
+#include "server_index.h"
+
+#define PAGE_MAX_RECORDS 1000
+#define PAGE_MAX_BYTES (256u << 10)
+
+struct page {
+	struct kv_txn *txn;
+	struct bytes tag, to;
+	uint64_t room;               /* for records */
+	struct buffer lines, groups; /* the groups each follow a TAB */
+	struct buffer next;
+};
+
+typedef bool page_fn(struct page *p, struct bytes from);
+
+/* False: the page ends before KEY. */
+static bool page_admits(struct page *p, struct bytes key)
+{
+	if (p->room > 0 && p->lines.n + p->groups.n < PAGE_MAX_BYTES &&
+	    (p->to.n == 0 || bytes_compare(key, p->to) < 0)) {
+		p->room--;
+		return true;
+	}
+	buffer_add(&p->next, key);
+	return false;
+}
+
+static void page_add(struct page *p, struct bytes name, const struct record *record)
+{
+	if (record->state != RECORD_NONE)
+		dir_write_record(&p->lines, p->tag, name, record);
+}
+
+static bool read_names(struct page *p, struct bytes from)
+{
+	struct record_cursor c;
+	struct record record;
+	struct bytes name;
+
+	for (record_cursor_open(p->txn, from, false, &c); record_cursor_get(&c, &name, &record) && page_admits(p, name);
+	     record_cursor_next(&c))
+		page_add(p, name, &record);
+	return record_cursor_close(&c);
+}
+
+static bool read_grants(struct page *p, struct bytes from)
+{
+	struct bytes key, value;
+	struct kv_cursor *c = grant_index_seek(p->txn, from, &key, &value);
+	bool ok = true;
+
+	for (bool has = c != NULL; ok && has && page_admits(p, key); has = kv_next(c, &key, &value)) {
+		struct record record;
+
+		ok = record_get(p->txn, grants_key_name(key), &record) == KV_OK;
+		if (ok)
+			page_add(p, grants_key_name(key), &record);
+	}
+	kv_cursor_end(&c);
+	return ok;
+}
+
+static bool page_add_group(void *arg, struct bytes group)
+{
+	struct page *p = arg;
+
+	if (!page_admits(p, group))
+		return false;
+	buffer_add_u8(&p->groups, '\t');
+	buffer_add(&p->groups, group);
+	return true;
+}
+
+static bool read_groups(struct page *p, struct bytes from)
+{
+	grant_index_each_group(p->txn, from, page_add_group, p);
+	return true;
+}
+
+static void send_page(struct dir_session *s, struct page *p)
+{
+	buffer_add(&p->next, buffer_bytes(&p->groups));
+	buffer_add(&p->lines, p->tag);
+	buffer_add_str(&p->lines, " OK");
+	mupdate_add_string(&p->lines, buffer_bytes(&p->next));
+	buffer_add_str(&p->lines, "\r\n");
+	conn_write(s->conn, buffer_bytes(&p->lines));
+}
+
+static void answer_range(struct dir_session *s, const struct mupdate_line *line, page_fn *read)
+{
+	struct page p = { .tag = line->tag,
+		          .to = line->count > 1 ? line->args[1] : BYTES_NONE,
+		          .room = PAGE_MAX_RECORDS };
+
+	if (line->count > 2 && (!bytes_to_u64(line->args[2], PAGE_MAX_RECORDS, &p.room) || p.room == 0)) {
+		dir_answer(s, line->tag, "BAD", "the number of records must be from 1 to 1000");
+		return;
+	}
+	p.txn = kv_read(s->dir->kv, NULL);
+	if (p.txn != NULL && read != read_names && !server_index_is_complete(p.txn))
+		dir_answer(s, line->tag, "NO", "the index is still being built");
+	else if (p.txn == NULL || !read(&p, line->args[0]) || kv_has_failed(p.txn))
+		dir_answer(s, line->tag, "NO", "the directory cannot be read now");
+	else
+		send_page(s, &p);
+	kv_end(&p.txn);
+	buffer_fini(&p.lines);
+	buffer_fini(&p.groups);
+	buffer_fini(&p.next);
+}
+
+void dir_range_of_names(struct dir_session *s, const struct mupdate_line *line)
+{
+	answer_range(s, line, read_names);
+}
+
+void dir_range_of_grants(struct dir_session *s, const struct mupdate_line *line)
+{
+	answer_range(s, line, read_grants);
+}
+
+void dir_range_of_groups(struct dir_session *s, const struct mupdate_line *line)
+{
+	answer_range(s, line, read_groups);
+}

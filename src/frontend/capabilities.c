@@ -59,7 +59,7 @@ struct capabilities {
 	struct map servers; /* struct known by its name */
 	size_t looks;       /* under way */
 	struct timer *settle;
-	bool is_list_whole, is_stopped;
+	bool knows_servers, is_stopped;
 	pthread_mutex_t lock; /* guards what follows, and OFFERED of each server */
 	struct buffer inside, outside;
 	atomic_uint_fast64_t version;
@@ -84,7 +84,7 @@ static void consider_settled(struct capabilities *c)
 	struct bytes key;
 	void *value;
 
-	if (!c->is_list_whole || atomic_load(&c->is_settled))
+	if (!c->knows_servers || atomic_load(&c->is_settled))
 		return;
 	while (map_next(&c->servers, &it, &key, &value)) {
 		const struct known *k = value;
@@ -369,7 +369,12 @@ void capabilities_list_is_whole(struct capabilities *c)
 		if (!k->was_heard_of)
 			capabilities_forget(c, bytes_of(k->name));
 	}
-	c->is_list_whole = true;
+	capabilities_servers_are_known(c);
+}
+
+void capabilities_servers_are_known(struct capabilities *c)
+{
+	c->knows_servers = true;
 	consider_settled(c);
 }
 

@@ -29,6 +29,8 @@ void capabilities_look(struct capabilities *c, struct bytes server);
 void capabilities_forget(struct capabilities *c, struct bytes server);
 /* A whole mailbox list was read: all servers have been heard of. */
 void capabilities_list_is_whole(struct capabilities *c);
+/* The directory has reported its servers. Those of Cyrus may follow with the list. */
+void capabilities_servers_are_known(struct capabilities *c);
 /* A session has logged in to SERVER at ADDRESS, and was offered OFFERED, words. Any thread. */
 void capabilities_learn(struct capabilities *c, const char *server, const char *address, struct bytes offered);
 

@@ -26,6 +26,7 @@
 #include "policy.h"
 #include "probe.h"
 #include "reach.h"
+#include "registry_link.h"
 #include "role.h"
 #include "sieve_config.h"
 #include "trace.h"
@@ -213,10 +214,18 @@ static void on_list_whole(void *arg)
 	frontend_names_check(fe);
 }
 
+static void on_interim_serving(void *arg)
+{
+	struct frontend *fe = arg;
+
+	capabilities_servers_are_known(fe->capabilities);
+}
+
 static const struct locations_events list_events = { .changed = on_server_changed,
 	                                             .lost = on_master_lost,
 	                                             .gone = on_server_gone,
 	                                             .whole = on_list_whole,
+	                                             .serving = on_interim_serving,
 	                                             .user_leaves = on_user_leaves,
 	                                             .moved = frontend_tree_moved };
 
@@ -316,12 +325,12 @@ static bool begin(void *arg, struct fault *why)
 	return frontend_open_sources(fe, why);
 }
 
-/* The directory has told who is master of each server, too. */
+/* The process that it replaces serves from complete copies, so an interim copy is not enough. */
 static bool can_succeed(void *arg)
 {
 	struct frontend *fe = arg;
 
-	return frontend_is_ready(fe) && locations_is_followed(fe->locations);
+	return frontend_is_ready(fe) && locations_is_followed(fe->locations) && !registry_is_loading();
 }
 
 static void succeed(void *arg)

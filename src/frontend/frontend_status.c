@@ -3,6 +3,7 @@
 #include "frontend_private.h"
 #include "json.h"
 #include "metric.h"
+#include "on_demand.h"
 #include "reach.h"
 #include "role.h"
 #include "registry_link.h"
@@ -18,7 +19,7 @@ bool frontend_is_ready(void *arg)
 	struct frontend *fe = arg;
 
 	return !role_is_draining(fe->role) && locations_is_ready(fe->locations) &&
-	       capabilities_is_settled(fe->capabilities) && !registry_is_loading();
+	       capabilities_is_settled(fe->capabilities) && (on_demand_is_active() || !registry_is_loading());
 }
 
 void frontend_probe(void *arg)

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "cursor.h"
+#include "interim.h"
 #include "json.h"
 #include "kv_copy.h"
 #include "location.h"
@@ -30,6 +31,20 @@ bool locations_decode(struct bytes value, uint64_t *generation_r, bool *active_r
 		return false;
 	*active_r = active != 0;
 	return true;
+}
+
+void locations_put(struct kv_txn *t, uint64_t generation, struct bytes name, struct bytes location, bool is_active,
+                   struct bytes acl)
+{
+	struct buffer b = { 0 };
+
+	locations_set_grants(t, name, acl);
+	buffer_add_u64le(&b, generation);
+	buffer_add_u8(&b, is_active);
+	buffer_add_bytes32(&b, location);
+	buffer_add_bytes32(&b, acl);
+	(void)kv_put(t, T_MAILBOX, name, buffer_bytes(&b));
+	buffer_fini(&b);
 }
 
 struct known_server *locations_server_of(struct locations *p, struct bytes name, bool create)
@@ -121,6 +136,7 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 	}
 	kv_end(&t);
 	p->commit = timer_new(home, locations_commit, p);
+	locations_open_interim(p);
 	p->client = mupdate_client_start(home, &mo);
 	return p;
 }
@@ -156,6 +172,7 @@ void locations_stop(struct locations *p)
 	struct fault why;
 
 	mupdate_client_stop(&p->client);
+	locations_stop_interim(p);
 	locations_commit(p);
 	timer_free(&p->commit);
 	if (p->part == LOCATIONS_ONLY && kv_copy_is_whole(p->dir) &&
@@ -189,6 +206,7 @@ void locations_free(struct locations **pp)
 	map_fini(&p->settling);
 	buffer_fini(&p->position);
 	locations_free_loads(p);
+	interim_free(&p->interim);
 	kv_close(&p->kv);
 	if (p->part == LOCATIONS_SUCCESSOR)
 		kv_copy_discard(p->dir);
@@ -202,19 +220,24 @@ bool locations_has_user_jobs(const struct locations *p)
 	return atomic_load(&p->has_user_jobs);
 }
 
-bool locations_is_ready(const struct locations *p)
+bool locations_has_copy(const struct locations *p)
 {
 	return atomic_load(&p->is_ready);
 }
 
+bool locations_is_ready(const struct locations *p)
+{
+	return atomic_load(&p->uses_interim) || locations_has_copy(p);
+}
+
 bool locations_has_awaited(const struct locations *p)
 {
-	return atomic_load(&p->has_awaited);
+	return atomic_load(&p->has_awaited) || interim_has_awaited(p->interim);
 }
 
 bool locations_is_complete(const struct locations *p)
 {
-	return atomic_load(&p->is_followed) && !locations_has_awaited(p);
+	return (atomic_load(&p->uses_interim) || atomic_load(&p->is_followed)) && !locations_has_awaited(p);
 }
 
 /* Whether NAME is at or below a "#calendars" that a backend of an earlier version has received as mail. It is known by
@@ -226,10 +249,12 @@ static bool is_unconverted_calendar(struct locations *p, struct bytes name)
 	uint64_t generation;
 	bool is_active, is;
 	struct fault why;
-	struct kv_txn *t = kv_read(p->kv, &why);
+	struct kv_txn *t;
 
 	while (names_type_at_cyrus(names_above(name)) != MAILBOX_MAIL)
 		name = names_above(name);
+	if ((t = locations_read_interim_at(p, name)) == NULL)
+		t = kv_read(p->kv, &why);
 	is = t != NULL && kv_get(t, T_MAILBOX, name, &value) == KV_OK &&
 	     locations_decode(value, &generation, &is_active, &location, &acl) && mailbox_is_mail(acl) &&
 	     bytes_search(acl, BYTES_LIT("\tanyone\t9\t")) < acl.n &&
@@ -267,9 +292,13 @@ enum locations_result locations_find(struct locations *p, struct bytes name, str
 	struct bytes value, location, acl;
 	struct fault why;
 	uint64_t generation;
-	struct kv_txn *t = kv_read(p->kv, &why);
-	enum kv_result result = t == NULL ? KV_FAILED : kv_get(t, T_MAILBOX, name, &value);
+	struct kv_txn *t = locations_read_interim_at(p, name);
+	const bool is_current = t != NULL || locations_is_followed(p);
+	enum kv_result result;
 
+	if (t == NULL)
+		t = kv_read(p->kv, &why);
+	result = t == NULL ? KV_FAILED : kv_get(t, T_MAILBOX, name, &value);
 	if (t == NULL)
 		log_event(LOG_ERROR, "frontend.list.unreadable", LOG_FAULT(&why));
 	if (result == KV_OK && !locations_decode(value, &generation, &place_r->is_active, &location, &acl))
@@ -283,13 +312,8 @@ enum locations_result locations_find(struct locations *p, struct bytes name, str
 	}
 	kv_end(&t);
 	if (result == KV_NOT_FOUND)
-		return locations_is_complete(p) ? LOCATIONS_NONE : LOCATIONS_UNKNOWN;
+		return is_current && !locations_has_awaited(p) ? LOCATIONS_NONE : LOCATIONS_UNKNOWN;
 	return result == KV_OK ? LOCATIONS_FOUND : LOCATIONS_FAILED;
-}
-
-void locations_each(struct locations *p, struct bytes prefix, locations_each_fn *fn, void *arg)
-{
-	locations_each_from(p, prefix, prefix, fn, arg);
 }
 
 bool locations_visit(struct locations *p, struct bytes name, struct bytes value, locations_each_fn *fn, void *arg)
@@ -303,23 +327,29 @@ bool locations_visit(struct locations *p, struct bytes name, struct bytes value,
 	return foreign_type(p, name, location) != MAILBOX_MAIL || fn(arg, name, location, acl);
 }
 
-void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg)
+bool locations_walk(struct locations *p, struct kv_txn *t, struct bytes prefix, struct bytes from, struct bytes to,
+                    locations_each_fn *fn, void *arg)
 {
 	struct bytes key, value;
-	struct fault why;
-	struct kv_txn *t = kv_read(p->kv, &why);
-	struct kv_cursor *c;
+	struct kv_cursor *c = kv_seek(t, T_MAILBOX, from, &key, &value);
+	bool has = c != NULL, wants_more = true;
 
-	if (t == NULL)
-		return;
-	c = kv_seek(t, T_MAILBOX, bytes_compare(from, prefix) > 0 ? from : prefix, &key, &value);
-	if (c != NULL) {
-		do {
-			if (!bytes_starts(key, prefix) || !locations_visit(p, key, value, fn, arg))
-				break;
-		} while (kv_next(c, &key, &value));
+	while (has && wants_more && bytes_starts(key, prefix) && (to.n == 0 || bytes_compare(key, to) < 0)) {
+		wants_more = locations_visit(p, key, value, fn, arg);
+		has = wants_more && kv_next(c, &key, &value);
 	}
 	kv_cursor_end(&c);
+	return wants_more;
+}
+
+void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg)
+{
+	struct fault why;
+	struct kv_txn *t = kv_read(p->kv, &why);
+
+	if (t != NULL)
+		(void)locations_walk(p, t, prefix, bytes_compare(from, prefix) > 0 ? from : prefix, BYTES_NONE, fn,
+		                     arg);
 	kv_end(&t);
 }
 
@@ -558,6 +588,7 @@ void locations_status_json(struct locations *p, struct buffer *to)
 
 	json_key_u64(to, "mailboxes", locations_count(p));
 	json_key_bool(to, "directory", atomic_load(&p->is_connected));
+	json_key_bool(to, "loading", interim_is_active(p->interim));
 	json_key(to, "awaited");
 	buffer_add_u8(to, '[');
 	(void)pthread_mutex_lock(&p->lock);

@@ -1,7 +1,8 @@
 /* locations.h - where every mailbox is, and who is master of every server: the directory as the frontend knows it.
  *
  * The mailbox list is kept in LMDB beside the frontend and follows the update stream; while the stream is being read
- * again (after a reconnect) the old list goes on serving. Reading is for any thread. */
+ * again (after a reconnect) the old list goes on serving. If that takes long, an interim copy answers instead, and
+ * reads may count a miss (on_demand.h). Reading is for any thread. */
 #ifndef ROOST_FRONTEND_LOCATIONS_H
 #define ROOST_FRONTEND_LOCATIONS_H
 
@@ -29,6 +30,8 @@ struct locations_events {
 	void (*lost)(void *arg, struct bytes server);
 	void (*gone)(void *arg, struct bytes server);
 	void (*whole)(void *arg);
+	/* The interim copy has begun to answer. */
+	void (*serving)(void *arg);
 	/* The user with the INBOX ROOT (an internal name) is being renamed or deleted, or was. */
 	void (*user_leaves)(void *arg, struct bytes root);
 	/* The tree ROOT has moved to another server, which serves it now. An empty ROOT: moves may have been missed. */
@@ -65,6 +68,8 @@ bool locations_is_followed(const struct locations *p);
 /* The directory has users renamed and deleted on all servers together. */
 bool locations_has_user_jobs(const struct locations *p);
 /* A full list has been read, in this process's life or an earlier one. */
+bool locations_has_copy(const struct locations *p);
+/* That, or the interim copy answers. */
 bool locations_is_ready(const struct locations *p);
 
 struct place {
@@ -97,14 +102,15 @@ bool locations_has_awaited(const struct locations *p);
  * is given is lent during the call. A Cyrus server's folders that hold no mail are left out. */
 typedef bool locations_each_fn(void *arg, struct bytes name, struct bytes location, struct bytes acl);
 void locations_each(struct locations *p, struct bytes prefix, locations_each_fn *fn, void *arg);
-/* The same from the name FROM on, if that is behind PREFIX. */
-void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg);
 
 /* The part of the list in which N's user may have the right to look up, with the groups that he has now; in A.
  * NULL: the complete list. */
 struct grants_scope;
 const struct grants_scope *locations_scope_of(struct locations *p, const struct names *n, struct arena *a);
-/* As locations_each_from(), within SCOPE. FN may get other mailboxes, too: it has to check the rights. */
+/* Whether a walk of SCOPE omits nothing. Check it after the walk, too, since the interim copy can end at any time. */
+bool locations_has_scope(struct locations *p, const struct grants_scope *scope);
+/* As locations_each(), within SCOPE, and from the name FROM on if that is after PREFIX. FN may get other mailboxes,
+ * too: it has to check the rights. */
 void locations_each_within(struct locations *p, const struct grants_scope *scope, struct bytes prefix,
                            struct bytes from, locations_each_fn *fn, void *arg);
 

@@ -3,10 +3,12 @@
 #include "locations_private.h"
 
 #include "grants.h"
+#include "interim.h"
 #include "log.h"
+#include "on_demand.h"
 
-/* The kv_series() that the keys belong to. An earlier version may change the records without them. */
-#define SERIES_KEY BYTES_LIT("grants")
+/* It ends with the series of commits, since an earlier version may change the records without the keys. */
+#define COMPLETE_KEY BYTES_LIT("grants")
 #define REBUILD_BATCH 100000 /* records in one transaction */
 
 void locations_set_grants(struct kv_txn *t, struct bytes name, struct bytes acl)
@@ -34,7 +36,7 @@ static bool add_all_grants(struct kv *kv, struct kv_txn *snapshot, struct fault 
 	struct bytes name, value, location, acl;
 	struct kv_txn *t = kv_write(kv, why);
 	struct kv_cursor *c = kv_seek(snapshot, T_MAILBOX, BYTES_NONE, &name, &value);
-	uint64_t generation, series, count = 0;
+	uint64_t generation, count = 0;
 	bool is_active;
 
 	for (bool has = c != NULL; has && t != NULL; has = kv_next(c, &name, &value)) {
@@ -46,8 +48,7 @@ static bool add_all_grants(struct kv *kv, struct kv_txn *snapshot, struct fault 
 	kv_cursor_end(&c);
 	if (t == NULL)
 		return false;
-	series = kv_series(t);
-	(void)kv_put(t, T_META, SERIES_KEY, bytes_make(&series, sizeof(series)));
+	kv_put_in_series(t, T_META, COMPLETE_KEY, BYTES_LIT("1"));
 	if (count > 0)
 		log_event(LOG_INFO, "frontend.list.indexed", LOG_U64("mailboxes", count));
 	return kv_commit(&t, why);
@@ -56,16 +57,8 @@ static bool add_all_grants(struct kv *kv, struct kv_txn *snapshot, struct fault 
 static bool complete_grants(struct kv *kv, struct fault *why)
 {
 	struct kv_txn *t = kv_read(kv, why);
-	struct bytes stored;
-	uint64_t series;
-	bool ok;
+	const bool ok = t != NULL && (kv_get_in_series(t, T_META, COMPLETE_KEY).n > 0 || add_all_grants(kv, t, why));
 
-	if (t == NULL)
-		return false;
-	series = kv_series(t);
-	ok = (kv_get(t, T_META, SERIES_KEY, &stored) == KV_OK &&
-	      bytes_equal(stored, bytes_make(&series, sizeof(series)))) ||
-	     add_all_grants(kv, t, why);
 	kv_end(&t);
 	return ok;
 }
@@ -88,13 +81,50 @@ const struct grants_scope *locations_scope_of(struct locations *p, const struct 
 
 	if (n->is_admin || !p->has_grants)
 		return NULL;
-	t = kv_read(p->kv, &why);
-	if (t == NULL)
+	t = locations_read_interim(p);
+	if (t != NULL && !interim_require(p->interim, t, KNOWN_GROUPS, BYTES_NONE, BYTES_NONE))
+		kv_end(&t);
+	if (t == NULL && (t = kv_read(p->kv, &why)) == NULL)
 		return NULL;
 	scope = grants_scope_new(n, a);
 	grants_scope_add_groups(scope, t, T_META);
 	kv_end(&t);
 	return scope;
+}
+
+struct range_check {
+	struct interim *interim;
+	struct kv_txn *txn;
+};
+
+static bool require_range(void *arg, bool are_grants, struct bytes low, struct bytes high)
+{
+	const struct range_check *c = arg;
+
+	return interim_require(c->interim, c->txn, are_grants ? KNOWN_GRANTS : KNOWN_NAMES, low, high);
+}
+
+/* A snapshot of the interim copy if that has all of SCOPE, else NULL. It never fetches the complete list. */
+static struct kv_txn *read_interim_within(struct locations *p, const struct grants_scope *scope)
+{
+	struct range_check c = { p->interim, locations_read_interim(p) };
+
+	if (c.txn != NULL && scope == NULL)
+		on_demand_count_miss();
+	if (c.txn != NULL &&
+	    (scope == NULL || !interim_require(p->interim, c.txn, KNOWN_GROUPS, BYTES_NONE, BYTES_NONE) ||
+	     !grants_scope_each_range(scope, require_range, &c)))
+		kv_end(&c.txn);
+	return c.txn;
+}
+
+bool locations_has_scope(struct locations *p, const struct grants_scope *scope)
+{
+	struct kv_txn *t = read_interim_within(p, scope);
+	const bool has = t != NULL || locations_has_copy(p);
+
+	kv_end(&t);
+	return has;
 }
 
 void locations_each_within(struct locations *p, const struct grants_scope *scope, struct bytes prefix,
@@ -109,8 +139,8 @@ void locations_each_within(struct locations *p, const struct grants_scope *scope
 		locations_each_from(p, prefix, from, fn, arg);
 		return;
 	}
-	t = kv_read(p->kv, &why);
-	if (t == NULL)
+	t = read_interim_within(p, scope);
+	if (t == NULL && (t = kv_read(p->kv, &why)) == NULL)
 		return;
 	w = grants_walk_open(t, T_MAILBOX, T_META, scope, bytes_compare(from, prefix) > 0 ? from : prefix);
 	while (grants_walk_next(w, &name, &value) && bytes_starts(name, prefix) &&

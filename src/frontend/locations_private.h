@@ -40,6 +40,8 @@ struct locations_sync {
 	struct sync_waiter *next;    /* they came after it was sent, and need another one */
 	struct timer *patience;
 	bool is_asking, is_slow;
+	bool asks_stream; /* that NOOP was sent on the connection of the list, not of the interim copy */
+	size_t abandoned; /* earlier NOOPs on that connection, whose answers no longer count */
 };
 
 struct locations {
@@ -50,6 +52,11 @@ struct locations {
 	char *dir;
 	struct mupdate_client *client;
 	struct locations_sync sync;
+	/* locations_interim.c */
+	struct interim *interim;
+	struct timer *interim_timer; /* NULL: it is not needed */
+	bool is_behind;              /* the list may lack changes that the interim copy has */
+	atomic_bool uses_interim;
 	/* Writing, on the home loop: changes of one turn share a transaction. */
 	struct kv_txn *txn;
 	struct timer *commit;
@@ -76,6 +83,14 @@ struct locations {
 /* A record: u64 generation of the list that had it, u8 active, location, ACL. False: it is none. */
 bool locations_decode(struct bytes value, uint64_t *generation_r, bool *active_r, struct bytes *location_r,
                       struct bytes *acl_r);
+/* Store a record and its grants. A failure shows at the commit. */
+void locations_put(struct kv_txn *t, uint64_t generation, struct bytes name, struct bytes location, bool is_active,
+                   struct bytes acl);
+/* As locations_each() in the snapshot T, from the name FROM up to TO (empty: no end). False: FN has ended it. */
+bool locations_walk(struct locations *p, struct kv_txn *t, struct bytes prefix, struct bytes from, struct bytes to,
+                    locations_each_fn *fn, void *arg);
+/* The same in the complete copy, from the name FROM on if that is after PREFIX. */
+void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg);
 /* Give the record VALUE of NAME to FN, unless locations_each() leaves it out. Whether to go on. */
 bool locations_visit(struct locations *p, struct bytes name, struct bytes value, locations_each_fn *fn, void *arg);
 /* The server of that name, under the lock; NULL: it is not known, and CREATE is not set. */
@@ -105,6 +120,21 @@ void locations_free_loads(struct locations *p);
 void locations_set_grants(struct kv_txn *t, struct bytes name, struct bytes acl);
 /* Rebuild the index of grants if an earlier version has written the copy. */
 void locations_open_grants(struct locations *p);
+
+/* locations_interim.c, on the home loop. Start it whenever the list may be behind; it stops when both
+ * copies are current. */
+void locations_open_interim(struct locations *p);
+void locations_start_interim(struct locations *p);
+void locations_stop_interim(struct locations *p);
+/* A NOOP was answered after the list. */
+void locations_caught_up(struct locations *p);
+/* Any thread: a snapshot of the interim copy if that answers now, else NULL. The second function also returns NULL if
+ * the copy has yet to fetch NAME. */
+struct kv_txn *locations_read_interim(struct locations *p);
+struct kv_txn *locations_read_interim_at(struct locations *p, struct bytes name);
+
+/* locations_sync.c, on the home loop: those who wait behind the list are served by the interim copy instead. */
+void locations_sync_again(struct locations *p);
 
 /* locations_update.c */
 extern const struct mupdate_client_events locations_events; /* ARG is the struct places */

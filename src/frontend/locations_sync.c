@@ -2,10 +2,11 @@
  *
  * A NOOP in an update session is answered after all pending changes (RFC 3656 section 4.10). Only one is in flight at a
  * time, and the callers that arrive meanwhile share the next one, so the directory's load does not grow with the
- * number of clients. */
+ * number of clients. While the list is still arriving, it is sent on the connection of the interim copy. */
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "interim.h"
 #include "locations_private.h"
 
 #define REFRESH_PATIENCE_MS 2000
@@ -53,9 +54,10 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 	locations_commit(p);
 	/* The waiters run on other threads, perhaps before the loss of the connection is reported. */
 	if (outcome == MUPDATE_OUTCOME_LOST)
-		atomic_store(&p->is_followed, false);
+		atomic_store(p->sync.asks_stream ? &p->is_followed : &p->uses_interim, false);
 	timer_free(&p->sync.patience);
 	p->sync.is_asking = p->sync.is_slow = false;
+	interim_commit(p->interim);
 	release(&p->sync.current, true);
 	if (outcome == MUPDATE_OUTCOME_LOST)
 		release(&p->sync.next, true);
@@ -63,17 +65,52 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 		ask(p);
 }
 
+/* Only one NOOP counts at a time, so the list now has everything that anybody was promised by the interim copy. */
+static void stream_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
+{
+	struct locations *p = arg;
+
+	if (p->sync.abandoned > 0) {
+		p->sync.abandoned--;
+		return;
+	}
+	locations_commit(p);
+	if (outcome == MUPDATE_OUTCOME_OK && locations_is_followed(p))
+		locations_caught_up(p);
+	answered(p, outcome, text);
+}
+
 static void ask(struct locations *p)
 {
+	const bool asks_stream = locations_is_followed(p) || !atomic_load(&p->uses_interim);
+	struct mupdate_client *c = asks_stream ? p->client : interim_client(p->interim);
+
 	p->sync.current = p->sync.next;
 	p->sync.next = NULL;
-	p->sync.is_asking = p->client != NULL && mupdate_client_send(p->client, "NOOP", NULL, 0, NULL, answered, p);
+	p->sync.asks_stream = asks_stream;
+	p->sync.is_asking = c != NULL &&
+	                    mupdate_client_send(c, "NOOP", NULL, 0, NULL, asks_stream ? stream_answered : answered, p);
 	if (!p->sync.is_asking) {
 		answered(p, MUPDATE_OUTCOME_LOST, BYTES_NONE);
 		return;
 	}
 	p->sync.patience = timer_new(p->home, lose_patience, &p->sync);
 	timer_start(p->sync.patience, REFRESH_PATIENCE_MS, 0);
+}
+
+void locations_sync_again(struct locations *p)
+{
+	struct sync_waiter **end = &p->sync.next;
+
+	if (!p->sync.is_asking || !p->sync.asks_stream)
+		return;
+	while (*end != NULL)
+		end = &(*end)->next;
+	*end = p->sync.current;
+	p->sync.abandoned++;
+	p->sync.is_slow = false;
+	timer_free(&p->sync.patience);
+	ask(p);
 }
 
 static void enqueue(void *arg)

@@ -87,6 +87,7 @@ static void on_list_begin(void *arg)
 	p->is_skipping = false;
 	buffer_clear(&p->position);
 	locations_count_list(p, false);
+	locations_start_interim(p);
 	put_generation(p); /* now, so that a list after a restart does not share it with an unfinished one */
 }
 
@@ -103,18 +104,11 @@ static void on_position(void *arg, struct bytes text)
 static void on_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
 	struct locations *p = arg;
-	struct buffer b = { 0 };
 
 	if (name.n == 0 || name.n > KV_KEY_MAX || locations_writing(p) == NULL)
 		return;
 	locations_count_mailbox(p, name, location);
-	locations_set_grants(p->txn, name, acl);
-	buffer_add_u64le(&b, p->generation);
-	buffer_add_u8(&b, is_active);
-	buffer_add_bytes32(&b, location);
-	buffer_add_bytes32(&b, acl);
-	(void)kv_put(p->txn, T_MAILBOX, name, buffer_bytes(&b));
-	buffer_fini(&b);
+	locations_put(p->txn, p->generation, name, location, is_active, acl);
 }
 
 static void on_deleted(void *arg, struct bytes name)
@@ -408,6 +402,7 @@ static void on_user_jobs(void *arg)
 	struct locations *p = arg;
 
 	atomic_store(&p->has_user_jobs, true);
+	locations_start_interim(p);
 }
 
 static void on_up(void *arg, bool is_roost)

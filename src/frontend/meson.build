@@ -10,6 +10,7 @@ layer_sources += files(
   'locations.c',
   'locations_choose.c',
   'locations_grants.c',
+  'locations_interim.c',
   'locations_loads.c',
   'locations_site.c',
   'locations_sync.c',
@@ -17,4 +18,4 @@ layer_sources += files(
   'probe.c',
   'reach.c',
 )
-layer_dirs = ['imap', 'imap/operations', 'link', 'lmtp', 'managesieve', 'mta', 'pop3']
+layer_dirs = ['imap', 'imap/operations', 'interim', 'link', 'lmtp', 'managesieve', 'mta', 'pop3']

@@ -15,6 +15,7 @@
 #include "clock.h"
 #include "log.h"
 #include "login_canonical.h"
+#include "login_fetch.h"
 #include "login_limits.h"
 #include "login_private.h"
 #include "login_source.h"
@@ -72,6 +73,7 @@ void login_end_attempt(struct login *l)
 		throttle_leave(l->service->throttle, &l->address);
 	l->is_inside = l->has_spoken_last = l->waits_for_owner = false;
 	l->proof = (struct login_proof){ 0 };
+	l->fetch = (struct on_demand_wait){ 0 };
 	l->phase = LOGIN_IDLE;
 }
 
@@ -301,10 +303,27 @@ static bool must_wait_for_owner(struct login *l, struct bytes response)
 	return l->waits_for_owner;
 }
 
+/* The canonical name may be that of another account. */
+static enum canonical_result prepare_step(struct login *l, struct bytes response, uint64_t *delay_ms_r,
+                                          struct fault *why)
+{
+	enum canonical_result result = login_fetch_before_step(l, response, why);
+
+	if (result == CANONICAL_DONE && (result = login_canonical_before_step(l, response, why)) == CANONICAL_WAITS) {
+		*delay_ms_r = login_canonical_poll_ms(l);
+		return result;
+	}
+	if (result == CANONICAL_DONE && l->canonical != NULL)
+		result = login_fetch_before_step(l, response, why);
+	*delay_ms_r = l->fetch.delay_ms;
+	return result;
+}
+
 /* The name is made canonical first, so that the credentials that are checked are those of the account that it opens. */
 static enum login_result step(struct login *l, bool has_response, struct bytes response)
 {
 	struct fault why = { 0 };
+	uint64_t delay_ms = 0;
 
 	if (has_response && must_wait_for_owner(l, response)) {
 		l->has_response = true;
@@ -312,11 +331,11 @@ static enum login_result step(struct login *l, bool has_response, struct bytes r
 		l->phase = LOGIN_HELD;
 		return LOGIN_WAITS;
 	}
-	switch (has_response ? login_canonical_before_step(l, response, &why) : CANONICAL_DONE) {
+	switch (has_response ? prepare_step(l, response, &delay_ms, &why) : CANONICAL_DONE) {
 	case CANONICAL_WAITS:
 		l->has_response = true;
 		buffer_add(&l->response, response);
-		login_wait(l, LOGIN_HELD, hold_over, login_canonical_poll_ms(l));
+		login_wait(l, LOGIN_HELD, hold_over, delay_ms);
 		return LOGIN_WAITS;
 	case CANONICAL_UNAVAILABLE:
 		return login_unavailable(l, &why);

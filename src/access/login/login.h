@@ -16,6 +16,7 @@
 #include "login_throttle.h"
 #include "login_service.h"
 #include "login_stay.h"
+#include "on_demand.h"
 
 /* Longest line of an exchange, bytes. */
 #define LOGIN_LINE_MAX 16384
@@ -103,6 +104,7 @@ struct login {
 	struct login_canonical *canonical; /* owned; NULL unless this attempt has looked a name up in LDAP */
 	struct login_check *check;         /* while CHECKING; the service's, which is told if we go */
 	struct login_source *external;     /* owned; NULL unless this attempt has asked `account_source` */
+	struct on_demand_wait fetch;
 	struct login_proof proof;
 	struct registry_txn *registry; /* owned; while a check and its verdict share their reads */
 	struct throttle_address address;

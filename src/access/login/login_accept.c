@@ -6,6 +6,7 @@
 #include "login_admins.h"
 #include "login_canonical.h"
 #include "login_cluster.h"
+#include "login_fetch.h"
 #include "login_limits.h"
 #include "login_private.h"
 #include "login_source.h"
@@ -198,19 +199,38 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 
 static void accept_again(void *arg);
 
+static enum canonical_result fetch_users(struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why)
+{
+	const enum canonical_result result = login_fetch_users(l, authcid, authzid, why);
+
+	if (result == CANONICAL_WAITS)
+		login_wait(l, LOGIN_LOOKING_UP, accept_again, l->fetch.delay_ms);
+	return result;
+}
+
+/* After CANONICAL_WAITS, login_accept() is called again. */
+static enum canonical_result find_names(struct login *l, struct buffer *by, struct buffer *as, struct fault *why)
+{
+	enum canonical_result result = fetch_users(l, sasl_server_authcid(l->sasl), BYTES_NONE, why);
+
+	if (result != CANONICAL_DONE)
+		return result;
+	result = login_canonical_after_proof(l, login_uses_token(l), by, as, why);
+	if (result == CANONICAL_WAITS)
+		login_wait(l, LOGIN_LOOKING_UP, accept_again, login_canonical_poll_ms(l));
+	else if (result == CANONICAL_DONE)
+		result = login_source_after_proof(l, by, as, why);
+	return result == CANONICAL_DONE ? fetch_users(l, buffer_bytes(by), buffer_bytes(as), why) : result;
+}
+
 /* The exchange is over and right. */
 enum login_result login_accept(struct login *l)
 {
 	struct buffer by = { 0 }, as = { 0 };
 	struct fault why = { 0 };
 	enum login_result result = LOGIN_WAITS;
-	enum canonical_result names = login_canonical_after_proof(l, login_uses_token(l), &by, &as, &why);
 
-	if (names == CANONICAL_WAITS)
-		login_wait(l, LOGIN_LOOKING_UP, accept_again, login_canonical_poll_ms(l));
-	else if (names == CANONICAL_DONE)
-		names = login_source_after_proof(l, &by, &as, &why);
-	switch (names) {
+	switch (find_names(l, &by, &as, &why)) {
 	case CANONICAL_WAITS:
 		break;
 	case CANONICAL_UNAVAILABLE:

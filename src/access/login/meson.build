@@ -6,6 +6,7 @@ layer_sources += files(
   'login_canonical.c',
   'login_check.c',
   'login_cluster.c',
+  'login_fetch.c',
   'login_http.c',
   'login_limits.c',
   'login_oauth.c',

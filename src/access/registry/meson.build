@@ -1,4 +1,5 @@
 layer_sources += files(
+  'on_demand.c',
   'registry.c',
   'registry_batch.c',
   'registry_store.c',

@@ -54,6 +54,7 @@ static struct {
 	_Atomic(enum registry_state) state;
 	atomic_uint_fast64_t outdated_since_ms; /* the last connection, or the end of REGISTRY_CURRENT */
 	_Atomic(const struct registry_link *) link;
+	_Atomic(const struct registry_stand_in *) stand_in;
 
 	/* The thread's own. */
 	struct map sent;      /* struct job by id */
@@ -69,17 +70,31 @@ static struct {
 	struct fault problem; /* FAULT_NONE: the copy can be written */
 } registry = { .lock = PTHREAD_MUTEX_INITIALIZER, .wake = PTHREAD_COND_INITIALIZER };
 
+void registry_set_stand_in(const struct registry_stand_in *stand_in)
+{
+	atomic_store(&registry.stand_in, stand_in);
+}
+
+static const struct registry_stand_in *available_stand_in(void)
+{
+	const struct registry_stand_in *s = atomic_load(&registry.stand_in);
+
+	return s != NULL && !registry_is_current() && s->is_available(s->arg) ? s : NULL;
+}
+
 struct registry_txn *registry_read(void)
 {
 	struct registry_view *v = must_calloc(1, sizeof(*v));
 
 	v->kv = registry.kv;
+	v->stand_in = available_stand_in();
+	v->is_complete = atomic_load(&registry.is_complete);
 	return registry_txn_new(&registry_snapshot_source, v);
 }
 
 bool registry_is_complete(void)
 {
-	return registry.kv == NULL || atomic_load(&registry.is_complete);
+	return registry.kv == NULL || atomic_load(&registry.is_complete) || available_stand_in() != NULL;
 }
 
 bool registry_is_current(void)
@@ -94,7 +109,7 @@ bool registry_is_stuck(void)
 	(void)pthread_mutex_lock(&registry.lock);
 	has_problem = registry.problem.kind != FAULT_NONE;
 	(void)pthread_mutex_unlock(&registry.lock);
-	return has_problem && registry_is_complete() && !registry_is_current();
+	return has_problem && atomic_load(&registry.is_complete) && !registry_is_current();
 }
 
 bool registry_is_loading(void)

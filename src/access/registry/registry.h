@@ -13,8 +13,8 @@ struct registry_txn *registry_read(void);
 /* Sets *T to NULL; NULL is allowed. */
 void registry_end(struct registry_txn **t);
 
-/* Whether the copy has been synchronized at some time, or the cluster has no registry. Until then, a missing record
- * proves nothing. */
+/* Whether the copy has been synchronized at some time, or the cluster has no registry, or this thread's reads are
+ * fetched on demand (on_demand.h). Otherwise a missing record proves nothing. */
 bool registry_is_complete(void);
 /* Whether the copy is synchronized and receives changes now, or the directory is of a release without a registry. */
 bool registry_is_current(void);

@@ -5,6 +5,7 @@
 
 #include "registry.h"
 #include "registry_batch.h"
+#include "registry_source.h"
 
 /* The MUPDATE extension's level that has the registry's commands. */
 #define REGISTRY_LEVEL 5
@@ -22,6 +23,18 @@ enum registry_state {
 void registry_set_state(enum registry_state state);
 /* Whether this process's first synchronization is in progress. */
 bool registry_is_loading(void);
+
+/* Answers reads while the copy is not current. A function that returns false does not know the answer yet, and has
+ * counted a miss (on_demand.h). The read then fails, unless the copy is complete. */
+struct registry_stand_in {
+	bool (*is_available)(void *arg); /* for the calling thread */
+	/* Append the record's line; nothing, or version 0, if there never was one. */
+	bool (*get)(void *arg, struct bytes key, struct buffer *line_r);
+	bool (*scan)(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg);
+	void *arg;
+};
+/* STAND_IN is lent until the next call; NULL: none. */
+void registry_set_stand_in(const struct registry_stand_in *stand_in);
 
 struct registry_link {
 	/* Pass REQUEST on, and call registry_answer(ID). NULL: this copy is the master, and commits locally. */

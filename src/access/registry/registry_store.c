@@ -2,12 +2,10 @@
  * The last one also has the index of recent records, because released versions refuse another table. */
 #include "registry_store.h"
 
-#include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 #include <xxhash.h>
 
 #include "alloc.h"
@@ -34,24 +32,7 @@ struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *w
 
 struct kv *registry_store_open_temporary(size_t map_size, struct fault *why)
 {
-	const char *parent = getenv("TMPDIR");
-	char *dir = must_printf("%s/roost-registry.XXXXXX", parent != NULL && parent[0] != '\0' ? parent : "/tmp");
-	struct kv *kv = NULL;
-
-	if (mkdtemp(dir) == NULL) {
-		(void)fault_errno(why, FAULT_OPERATOR, errno, "%s", dir);
-	} else {
-		kv = kv_open(dir, map_size, tables, T_COUNT, false, false, why);
-		for (size_t i = 0; i < 2; i++) {
-			char *path = must_printf("%s/%s", dir, i == 0 ? "data.mdb" : "lock.mdb");
-
-			(void)unlink(path);
-			free(path);
-		}
-		(void)rmdir(dir);
-	}
-	free(dir);
-	return kv;
+	return kv_open_temporary("registry", map_size, tables, T_COUNT, why);
 }
 
 static uint64_t get_number(struct kv_txn *t, struct bytes name)
@@ -256,16 +237,54 @@ static bool view_scan(void *arg, struct bytes prefix, struct bytes after, regist
 	return check_view(v, why);
 }
 
+static bool fail_unfetched(struct fault *why)
+{
+	return fault_set(why, FAULT_TRANSIENT, "this daemon has not yet received the accounts from the mupdate server");
+}
+
+/* The highest version wins, since a directory that was lost has older records than the copy. */
+static bool snapshot_get(void *arg, struct bytes key, struct registry_line *line_r, struct fault *why)
+{
+	struct registry_view *v = arg;
+	struct registry_line fetched;
+	struct bytes text;
+
+	if (!view_get(v, key, line_r, why))
+		return false;
+	if (v->stand_in == NULL)
+		return true;
+	buffer_clear(&v->line);
+	if (!v->stand_in->get(v->stand_in->arg, key, &v->line))
+		return v->is_complete || fail_unfetched(why);
+	text = buffer_bytes(&v->line);
+	if (registry_batch_next(&text, &fetched) && fetched.version > line_r->version)
+		*line_r = fetched;
+	return true;
+}
+
+static bool snapshot_scan(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
+                          struct fault *why)
+{
+	struct registry_view *v = arg;
+
+	if (v->stand_in == NULL || v->is_complete)
+		return view_scan(v, prefix, after, fn, fn_arg, why);
+	return v->stand_in->scan(v->stand_in->arg, prefix, after, fn, fn_arg) || fail_unfetched(why);
+}
+
 static void free_view(void *arg)
 {
 	struct registry_view *v = arg;
 
+	buffer_fini(&v->line);
 	kv_end(&v->txn);
 	free(v);
 }
 
 const struct registry_source registry_store_source = { .get = view_get, .scan = view_scan };
-const struct registry_source registry_snapshot_source = { .get = view_get, .scan = view_scan, .end = free_view };
+const struct registry_source registry_snapshot_source = { .get = snapshot_get,
+	                                                  .scan = snapshot_scan,
+	                                                  .end = free_view };
 
 char *registry_directory(const char *configdirectory, const char *role)
 {

@@ -11,6 +11,10 @@
 struct registry_view {
 	struct kv *kv; /* NULL: the registry is empty */
 	struct kv_txn *txn;
+	/* Only of registry_snapshot_source. */
+	const struct registry_stand_in *stand_in; /* may be NULL */
+	struct buffer line;                       /* its last answer */
+	bool is_complete;
 };
 extern const struct registry_source registry_store_source;
 /* The same for a view that the transaction owns. */

@@ -17,6 +17,7 @@
 #include "loop.h"
 #include "map.h"
 #include "names.h"
+#include "on_demand.h"
 #include "policy.h"
 #include "registry.h"
 #include "source_account.h"
@@ -316,6 +317,7 @@ static enum source_result ask_the_source(struct source_asker *asker, enum source
                                          struct fault *why)
 {
 	struct asking k = { .question = question, .user = "", .why = why };
+	const uint64_t mark = on_demand_mark();
 	struct buffer canonical = { 0 };
 	enum source_result result;
 
@@ -333,7 +335,9 @@ static enum source_result ask_the_source(struct source_asker *asker, enum source
 		                         buffer_bytes(&canonical), password == NULL ? BYTES_NONE : *password };
 	k.t = registry_read();
 	result = question == SOURCE_DOMAIN ? look_up_entry(&k) : answer_for_name(&k, password != NULL);
-	if (registry_has_failed(k.t, why)) {
+	if (mark != on_demand_mark()) {
+		result = end_with(&k, SOURCE_WAITS, ON_DEMAND_LATE_TEXT);
+	} else if (registry_has_failed(k.t, why)) {
 		why->kind = FAULT_TRANSIENT;
 		result = SOURCE_UNAVAILABLE;
 	}

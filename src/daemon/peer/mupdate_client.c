@@ -304,6 +304,11 @@ bool mupdate_client_send(struct mupdate_client *c, const char *verb, const struc
 	return true;
 }
 
+void mupdate_client_follow_changes(struct mupdate_client *c)
+{
+	conn_write(c->conn, BYTES_LIT(CLIENT_UPDATE_TAG " XCHANGES\r\n"));
+}
+
 bool mupdate_client_watch(struct mupdate_client *c, mupdate_done_fn *done, void *arg)
 {
 	const struct bytes level = c->level >= MUPDATE_LEVEL_MOVES  ? BYTES_LIT("4")

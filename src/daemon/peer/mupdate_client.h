@@ -56,6 +56,7 @@ struct user_job_line {
 #define MUPDATE_LEVEL_PREFIX 5
 #define MUPDATE_LEVEL_HOLDS 5
 #define MUPDATE_LEVEL_DIGESTS 6
+#define MUPDATE_LEVEL_RANGES 6
 
 /* Told without being asked; NULL where not wanted. Bytes are lent during the call. */
 struct mupdate_client_events {
@@ -90,6 +91,8 @@ struct mupdate_client_events {
 	void (*on_user_jobs)(void *arg);
 	/* The master is asked to hand over to MEMBER. */
 	void (*on_promote)(void *arg, struct bytes server, struct bytes member);
+	/* After XREGFOLLOW on a client without SYNCS_REGISTRY: a line whose WORD begins with XREG. */
+	void (*on_registry)(void *arg, struct bytes word, struct bytes text);
 };
 
 struct mupdate_client_options {
@@ -130,6 +133,9 @@ const char *mupdate_client_problem(const struct mupdate_client *c);
  * for it. False: not up; nothing is called. */
 bool mupdate_client_send(struct mupdate_client *c, const char *verb, const struct bytes *args, size_t count,
                          mupdate_record_fn *record, mupdate_done_fn *done, void *arg);
+/* Begin an update stream without a list, which leaves all commands legal that a stream allows. While it is up, at
+ * MUPDATE_LEVEL_RANGES. */
+void mupdate_client_follow_changes(struct mupdate_client *c);
 /* Send XWATCH: servers, members and frontends are told from now on, those that there are before DONE is called. False
  * as above. */
 bool mupdate_client_watch(struct mupdate_client *c, mupdate_done_fn *done, void *arg);

@@ -29,7 +29,7 @@ void client_update_line(struct mupdate_client *c, const struct mupdate_line *lin
 {
 	const struct mupdate_client_events *e = c->o.events;
 
-	if (!c->o.is_follower) {
+	if (e->on_record == NULL) {
 		client_fail(c, "an update stream that was not asked for");
 	} else if (bytes_equal_str(line->word, "MAILBOX") && line->count == 3) {
 		e->on_record(c->o.arg, line->args[0], line->args[1], true, line->args[2]);
@@ -37,6 +37,9 @@ void client_update_line(struct mupdate_client *c, const struct mupdate_line *lin
 		e->on_record(c->o.arg, line->args[0], line->args[1], false, BYTES_NONE);
 	} else if (bytes_equal_str(line->word, "DELETE") && line->count == 1) {
 		e->on_deleted(c->o.arg, line->args[0]);
+	} else if (!c->o.is_follower) {
+		if (!bytes_equal_str(line->word, "OK"))
+			client_fail(c, "XCHANGES was answered with %.*s", BYTES_FMT(line->word));
 	} else if (bytes_equal_str(line->word, "XPOSITION") && line->count == 1 && !c->is_listing) {
 		e->on_position(c->o.arg, line->args[0].n <= POSITION_MAX ? line->args[0] : BYTES_NONE);
 	} else if (bytes_equal_str(line->word, "XLIST") && c->offers_resume) {
@@ -152,6 +155,9 @@ void client_pushed_line(struct mupdate_client *c, const struct mupdate_line *lin
 	} else if (bytes_equal_str(line->word, "XPROMOTE") && line->count == 2) {
 		if (e->on_promote != NULL)
 			e->on_promote(c->o.arg, a[0], a[1]);
+	} else if (bytes_starts(line->word, BYTES_LIT("XREG")) && line->count == 1) {
+		if (e->on_registry != NULL)
+			e->on_registry(c->o.arg, line->word, a[0]);
 	} else if (bytes_equal_str(line->word, "XALIVE")) {
 		/* Another process claims to be this one. Whatever is said now shows that we live. */
 		(void)mupdate_client_send(c, "NOOP", NULL, 0, NULL, NULL, NULL);

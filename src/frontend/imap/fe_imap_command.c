@@ -116,7 +116,7 @@ void fe_imap_run(struct fe_imap *s, fe_handler *handler)
 {
 	s->cmd.handler = handler;
 	fe_moved_follow(s);
-	switch (handler(s)) {
+	switch (fe_imap_fetch_then(s, handler)) {
 	case FE_DONE:
 		fe_imap_done(s);
 		return;
@@ -128,6 +128,11 @@ void fe_imap_run(struct fe_imap *s, fe_handler *handler)
 		return;
 	case FE_LATER:
 		fe_imap_retry(s, run_later);
+		return;
+	case FE_FETCH:
+		timer_free(&s->cmd.retry);
+		s->cmd.retry = timer_new(s->base.shard->loop, run_later, s);
+		timer_start(s->cmd.retry, s->cmd.fetch.delay_ms, 0);
 		return;
 	case FE_WAITS:
 		return;

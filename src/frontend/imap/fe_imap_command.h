@@ -23,6 +23,7 @@ enum fe_step {
 	FE_FORWARD, /* send the command as it stands to the server that was chosen (fe_imap_choose()) */
 	FE_SYNC,    /* bring the mailbox list up to date, then call the handler again; at most once for a command */
 	FE_LATER,   /* call the handler again in a moment */
+	FE_FETCH,   /* the same, when the directory may have answered (fe_imap_fetch.c) */
 	FE_WAITS,   /* nothing: an operation is under way, or the client has to say more; fe_imap_end() follows */
 };
 typedef enum fe_step fe_handler(struct fe_imap *s);
@@ -35,7 +36,8 @@ struct fe_command {
 	struct arena arena; /* lives as long as the command */
 	uint64_t deadline_ms;
 	fe_handler *handler;
-	bool has_synced;                /* the mailbox list was brought up to date for it */
+	bool has_synced; /* the mailbox list was brought up to date for it */
+	struct on_demand_wait fetch;
 	bool is_idling, is_idling_here; /* IDLE: the next line is DONE; no server knows of it */
 
 	char server[LOCATIONS_SERVER_MAX]; /* the one that was chosen, */
@@ -59,6 +61,7 @@ struct fe_command {
 	struct buffer final;            /* the tagged line that waits for the list */
 };
 
+#define FE_LIST_INCOMPLETE "[UNAVAILABLE] this frontend has not received the mailbox list yet, try again later"
 #define FE_OUTCOME_UNKNOWN "[UNAVAILABLE] the server was lost; whether the command was done is not known"
 
 /* The handler of VERB; NULL: clients have no such command. */
@@ -73,6 +76,12 @@ void fe_imap_command(struct fe_imap *s, struct bytes bytes);
 void fe_imap_begin(struct fe_imap *s, uint64_t patience_ms);
 /* Carry out the command at hand by HANDLER. */
 void fe_imap_run(struct fe_imap *s, fe_handler *handler);
+/* fe_imap_fetch.c: call HANDLER if the frontend has the mailboxes and records that the command needs. */
+enum fe_step fe_imap_fetch_then(struct fe_imap *s, fe_handler *handler);
+/* locations_has_scope() for the session's user. */
+bool fe_imap_has_scope(struct fe_imap *s);
+/* fe_imap_url.c: look up the mailboxes of the command's URLs, without any effect on the command. */
+void fe_urls_read_places(struct fe_imap *s);
 /* Parse the command at hand again, since handlers change it, and run its handler from the beginning. */
 void fe_imap_reroute(struct fe_imap *s);
 /* Bring the mailbox list up to date, then call NEXT, if the command at hand is still the same. */

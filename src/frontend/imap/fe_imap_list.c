@@ -273,7 +273,9 @@ static void tell_rows(struct fe_imap *s)
 		continue;
 	conn_write(s->conn, buffer_bytes(&j->out));
 	buffer_clear(&j->out);
-	if (j->has_all_rows || j->want_count >= MAX_WANTS) {
+	if (!locations_has_scope(fe_imap_locations(s), j->scope)) {
+		fe_imap_end(s, "NO", FE_LIST_INCOMPLETE);
+	} else if (j->has_all_rows || j->want_count >= MAX_WANTS) {
 		j->phase = ASK_STATUS;
 		ask_status(s);
 	} else {

@@ -5,6 +5,7 @@ layer_sources += files(
   'fe_imap_command.c',
   'fe_imap_dispatch.c',
   'fe_imap_enable.c',
+  'fe_imap_fetch.c',
   'fe_imap_forward.c',
   'fe_imap_link.c',
   'fe_imap_list.c',

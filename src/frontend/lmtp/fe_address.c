@@ -327,12 +327,32 @@ enum fe_address_result fe_address_is_ours(struct fe_lookup *l, struct bytes addr
 	return result;
 }
 
+enum fe_address_result fe_lookup_check(struct fe_lookup *l, uint64_t mark, enum fe_address_result result)
+{
+	timer_free(&l->retry);
+	if (result == FE_ADDRESS_WAITS)
+		return result;
+	switch (on_demand_check(&l->fetch, mark)) {
+	case ON_DEMAND_COMPLETE:
+		return result;
+	case ON_DEMAND_LATE:
+		return fe_address_defer(l, ON_DEMAND_LATE_TEXT);
+	case ON_DEMAND_RETRY:
+		break;
+	}
+	l->retry = timer_new(loop_current(), l->asker.wake, l->asker.arg);
+	timer_start(l->retry, l->fetch.delay_ms, 0);
+	return FE_ADDRESS_WAITS;
+}
+
 void fe_lookup_end(struct fe_lookup *l)
 {
 	if (l->sync != NULL)
 		l->sync->lookup = NULL;
 	l->sync = NULL;
 	l->has_synced = false;
+	timer_free(&l->retry);
+	l->fetch = (struct on_demand_wait){ 0 };
 	sources_end(&l->asker);
 	forget_results(l);
 }

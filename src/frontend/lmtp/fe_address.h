@@ -5,6 +5,7 @@
 
 #include "address.h"
 #include "fe_lmtp.h"
+#include "on_demand.h"
 #include "sources.h"
 
 enum fe_address_result {
@@ -32,6 +33,8 @@ struct fe_lookup {
 	struct map visited;
 	struct lookup_sync *sync; /* while it waits for the directory */
 	bool has_synced;
+	struct on_demand_wait fetch;
+	struct timer *retry;
 };
 
 /* For a RCPT: call ADD with each mailbox, or with none unless the result is FE_ADDRESS_FOUND. ADD owns the recipient's
@@ -45,6 +48,8 @@ enum fe_address_result fe_address_domain(struct fe_lookup *l, struct bytes domai
 /* Whether ADDRESS is in such a domain, or a record names it with its domain. Otherwise it may be anybody's on the
  * Internet, even if a user or an alias has the same local part. */
 enum fe_address_result fe_address_is_ours(struct fe_lookup *l, struct bytes address);
+/* RESULT, or what replaces it if the lookup has missed something since MARK (on_demand.h). */
+enum fe_address_result fe_lookup_check(struct fe_lookup *l, uint64_t mark, enum fe_address_result result);
 /* Set WHY, which the sender may see, and return FE_ADDRESS_DEFERRED. */
 enum fe_address_result fe_address_defer(struct fe_lookup *l, const char *why);
 /* Free the results and cancel the wake. L can be used again. */

@@ -82,9 +82,13 @@ static void accept_rcpt(struct fe_lmtp *s, size_t first, bool ignores_quota)
 static bool look_up_rcpt(struct fe_lmtp *s, struct bytes address, bool ignores_quota)
 {
 	const size_t first = s->rcpt_count;
-	const enum fe_address_result result = fe_address_route(&s->lookup, address, add_recipient, s);
+	const uint64_t mark = on_demand_mark();
+	const enum fe_address_result result = fe_lookup_check(&s->lookup, mark,
+	                                                      fe_address_route(&s->lookup, address, add_recipient, s));
 	char text[FAULT_WHAT_MAX + 16];
 
+	if (result != FE_ADDRESS_FOUND)
+		fe_lmtp_drop_recipients(s, first);
 	if (result == FE_ADDRESS_WAITS)
 		return false;
 	line_session_enter(&s->line, LINE_COMMAND);

@@ -141,10 +141,11 @@ static map_fn *address_map(struct bytes name)
 	                                           : NULL;
 }
 
-/* False: LDAP or SQL has yet to answer. */
+/* False: LDAP, SQL or the directory has yet to answer. */
 static bool answer_request(struct fe_socketmap *s, const struct socketmap_request *request)
 {
 	map_fn *fn = address_map(request->map);
+	const uint64_t mark = on_demand_mark();
 	struct buffer value = { 0 };
 	enum fe_address_result result;
 
@@ -154,6 +155,7 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 	}
 	result = fn != NULL ? look_up_address(fn, &s->lookup, request->key, &value)
 	                    : look_up_domain(&s->lookup, request->key, &value);
+	result = fe_lookup_check(&s->lookup, mark, result);
 	if (result == FE_ADDRESS_DEFERRED)
 		send_map_reply(s, SOCKETMAP_TEMP, bytes_of(s->lookup.why.what));
 	else if (result == FE_ADDRESS_UNKNOWN && (fn == look_up_recipient || fn == look_up_sender) &&

@@ -139,11 +139,12 @@ static void open_inbox(struct fe_pop3 *s)
 	struct locations *locations = fe_pop3_frontend(s)->locations;
 	char address[LOCATIONS_ADDRESS_MAX];
 	bool is_active = false;
+	const enum locations_result found = find_inbox(s, &is_active);
 
-	switch (find_inbox(s, &is_active)) {
+	switch (found) {
 	case LOCATIONS_NONE:
 	case LOCATIONS_UNKNOWN:
-		if (s->has_synced && !locations_is_complete(locations)) {
+		if (s->has_synced && found == LOCATIONS_UNKNOWN) {
 			try_later(s, "the mailbox list is not complete");
 			return;
 		}

@@ -46,6 +46,9 @@ struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, 
  * opened because it is damaged is set aside, as with later damage. WHY is not NULL. */
 struct kv *kv_open_shared(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
                           struct fault *why);
+/* An environment without files, in TMPDIR, that ends with the process. PURPOSE is a word for messages. */
+struct kv *kv_open_temporary(const char *purpose, size_t map_size, const char *const *tables, size_t table_count,
+                             struct fault *why);
 /* All transactions have ended before. Sets *KV to NULL; NULL is allowed. */
 void kv_close(struct kv **kv);
 /* Bring all commits to the disk. */

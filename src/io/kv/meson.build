@@ -10,5 +10,6 @@ layer_sources += files(
   'kv_open.c',
   'kv_probe.c',
   'kv_reserve.c',
+  'kv_temporary.c',
 )
 layer_deps = [dep_lmdb, dep_xxhash]

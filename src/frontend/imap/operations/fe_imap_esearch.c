@@ -177,6 +177,8 @@ static void collected(struct fe_imap *s)
 
 	if (j->is_over) {
 		fe_imap_end(s, "NO", "[LIMIT] too many mailboxes");
+	} else if (!locations_has_scope(fe_imap_locations(s), j->scope)) {
+		fe_imap_end(s, "NO", FE_LIST_INCOMPLETE);
 	} else if (j->count == 0) {
 		fe_imap_end(s, "OK", "no such mailboxes");
 	} else if (!j->wants_subscriptions && are_all_on(s, j->targets[0].server)) {

@@ -158,7 +158,9 @@ static void collect_targets(void *arg)
 	j->until_ns = clock_mono_ns() + loop_slice_ns();
 	locations_each_within(fe_imap_locations(s), j->scope, BYTES_NONE, buffer_bytes(&from), collect_target, s);
 	buffer_fini(&from);
-	if (j->from.n > 0 && !is_batch_full(s))
+	if (!locations_has_scope(fe_imap_locations(s), j->scope))
+		fe_imap_end(s, "NO", FE_LIST_INCOMPLETE);
+	else if (j->from.n > 0 && !is_batch_full(s))
 		loop_step_queue(s->base.shard->loop, &j->step, s->user, collect_targets, s);
 	else
 		ask_next_target(s);

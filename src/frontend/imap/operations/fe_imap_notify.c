@@ -343,7 +343,8 @@ static void follow_move(struct fe_imap *s, struct bytes root)
 	struct bytes rest, server;
 	bool has_changed;
 
-	if (!fe_notify_is_wanted(s) || (root.n > 0 && !is_affected(s, root)))
+	/* The end of the list counts as a move of everything. */
+	if (!fe_notify_is_wanted(s) || (root.n > 0 && !is_affected(s, root)) || !fe_imap_has_scope(s))
 		return;
 	has_changed = find_servers(s, s->notify) || root.n > 0;
 	LIST_EACH(m, &s->links)
@@ -474,6 +475,10 @@ static void begin_asking(struct fe_imap *s)
 	size_t bytes = 0;
 
 	(void)find_servers(s, j->next);
+	if (!fe_imap_has_scope(s)) {
+		end_update(s, "NO", FE_LIST_INCOMPLETE);
+		return;
+	}
 	for (size_t i = 0; i < j->next->subscribed_count; i++) {
 		if (strcmp(j->next->subscribed[i].server, j->next->inbox_server) != 0)
 			bytes += j->next->subscribed[i].external.n;

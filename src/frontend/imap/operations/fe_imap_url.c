@@ -147,6 +147,16 @@ static void collect_items(struct fe_imap *s, struct urls *j)
 	}
 }
 
+void fe_urls_read_places(struct fe_imap *s)
+{
+	const struct arena kept = s->cmd.arena;
+
+	s->cmd.arena = (struct arena){ 0 };
+	collect_items(s, &(struct urls){ 0 });
+	arena_fini(&s->cmd.arena);
+	s->cmd.arena = kept;
+}
+
 static void ask_next(struct fe_imap *s);
 
 static void write_nil(struct fe_imap *s, struct bytes url)

@@ -50,9 +50,9 @@ struct dir_accounts {
 		enum scan_phase phase;
 		struct buffer at;
 		bool is_wanted;
-		struct map deferred;   /* users who are checked again after each report */
+		struct map deferred;   /* users who are checked again after a report of their server */
 		struct map overflowed; /* servers of the users who did not fit; a report of theirs causes a scan */
-		bool has_new_report;
+		uintptr_t reported;    /* bits of the servers whose deferred users are due */
 	} scan;
 
 	uint64_t lost_moves_retry_ms; /* UINT64_MAX while a record is being removed */
@@ -95,8 +95,8 @@ bool contests_await_home(struct dir_accounts *a, struct bytes user, struct bytes
 void contests_fini(struct dir_accounts *a);
 
 /* dir_inbox_scan.c */
-/* The account and the INBOX of USER may differ until SERVER has reported. */
-void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes server);
+/* The account and the INBOX of USER may differ until the server ONE or OTHER has reported. Either may be empty. */
+void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes one, struct bytes other);
 /* They agree. */
 void scan_settle(struct dir_accounts *a, struct bytes user);
 /* C is a decided CHANGE_TOLD. */

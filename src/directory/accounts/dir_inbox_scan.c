@@ -16,18 +16,31 @@
 /* The values of dir_accounts.reports. */
 static char has_reported, has_reported_part, was_given_up;
 
-void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes server)
+/* A deferred user has the bits of the servers that they wait for. Servers may share a bit, which costs a few checks. */
+static uintptr_t server_bit(struct bytes lower_case_name)
 {
+	return (uintptr_t)1 << map_hash(lower_case_name) % (8 * sizeof(uintptr_t));
+}
+
+void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes one, struct bytes other)
+{
+	const struct bytes servers[] = { one, other };
+	uintptr_t bits = (uintptr_t)map_get(&a->scan.deferred, user);
+	const bool fits = bits != 0 || a->scan.deferred.n < MAX_DEFERRED;
 	struct buffer name = { 0 };
 
-	if (a->scan.deferred.n < MAX_DEFERRED || map_get(&a->scan.deferred, user) != NULL) {
-		(void)map_put(&a->scan.deferred, user, a);
-		return;
+	for (size_t i = 0; i < 2; i++) {
+		if (servers[i].n == 0)
+			continue;
+		buffer_clear(&name);
+		buffer_add(&name, servers[i]);
+		bytes_lower(name.p, servers[i]);
+		bits |= server_bit(buffer_bytes(&name));
+		if (!fits)
+			(void)map_put(&a->scan.overflowed, buffer_bytes(&name), a);
 	}
-	for (size_t i = 0; i < server.n; i++)
-		buffer_add_u8(&name, ascii_lower(server.p[i]));
-	if (name.n > 0)
-		(void)map_put(&a->scan.overflowed, buffer_bytes(&name), a);
+	if (fits)
+		(void)map_put(&a->scan.deferred, user, (void *)(bits != 0 ? bits : UINTPTR_MAX));
 	buffer_fini(&name);
 }
 
@@ -47,7 +60,7 @@ void scan_note_report(struct dir_accounts *a, const struct dir_change *c)
 		return;
 	}
 	(void)map_put(&a->reports, c->server, c->member.n > 0 ? &has_reported : &was_given_up);
-	a->scan.has_new_report = true;
+	a->scan.reported |= server_bit(c->server);
 	a->scan.is_wanted = a->scan.is_wanted || map_get(&a->scan.overflowed, c->server) != NULL;
 	accounts_wake(a, 0);
 }
@@ -153,7 +166,7 @@ static bool scan_accounts(struct dir_accounts *a)
 
 bool scan_has_work(const struct dir_accounts *a)
 {
-	return a->scan.phase != SCAN_IDLE || a->scan.is_wanted || a->scan.has_new_report;
+	return a->scan.phase != SCAN_IDLE || a->scan.is_wanted || a->scan.reported != 0;
 }
 
 static void check_deferred(struct dir_accounts *a)
@@ -161,14 +174,16 @@ static void check_deferred(struct dir_accounts *a)
 	struct bytes user;
 	void *value;
 
-	a->scan.has_new_report = false;
-	for (struct map_iter it = { 0 }; map_next(&a->scan.deferred, &it, &user, &value);)
-		inboxes_check(a, user, 0);
+	for (struct map_iter it = { 0 }; map_next(&a->scan.deferred, &it, &user, &value);) {
+		if (((uintptr_t)value & a->scan.reported) != 0)
+			inboxes_check(a, user, 0);
+	}
+	a->scan.reported = 0;
 }
 
 void scan_work(struct dir_accounts *a)
 {
-	if (a->scan.has_new_report) {
+	if (a->scan.reported != 0) {
 		check_deferred(a);
 		return;
 	}

@@ -242,10 +242,9 @@ static void defer_owner(struct dir_accounts *a, const struct dir_change *c)
 
 	if (c->is_changed &&
 	    (c->before.state != c->after.state || !bytes_equal(c->before.location, c->after.location)) &&
-	    job_is_inbox(c->name) && inbox_owner(c->name, &user)) {
-		scan_defer(a, buffer_bytes(&user), location_of(c->before.location).server);
-		scan_defer(a, buffer_bytes(&user), location_of(c->after.location).server);
-	}
+	    job_is_inbox(c->name) && inbox_owner(c->name, &user))
+		scan_defer(a, buffer_bytes(&user), location_of(c->before.location).server,
+		           location_of(c->after.location).server);
 	buffer_fini(&user);
 }
 
@@ -311,7 +310,7 @@ static void make_plan(struct dir_accounts *a, struct kv_txn *kv, struct inbox_ch
 
 	k->plan = (struct inbox_plan){ .action = INBOX_KEEP };
 	if (!find_inbox(kv, k, &f, &has_job) || has_job || is_expected(a, f.mailbox)) {
-		scan_defer(a, k->user, location_of(f.record.location).server);
+		scan_defer(a, k->user, BYTES_NONE, BYTES_NONE);
 		return;
 	}
 	t = registry_read();
@@ -329,12 +328,10 @@ static void make_plan(struct dir_accounts *a, struct kv_txn *kv, struct inbox_ch
 	k->plan = inbox_plan_make(t, &f);
 	if (registry_has_failed(t, NULL))
 		k->plan = (struct inbox_plan){ .action = INBOX_KEEP };
-	if (k->plan.action != INBOX_KEEP || k->plan.is_settled) {
+	if (k->plan.action != INBOX_KEEP || k->plan.is_settled)
 		scan_settle(a, k->user);
-	} else {
-		scan_defer(a, k->user, home);
-		scan_defer(a, k->user, location_of(f.record.location).server);
-	}
+	else
+		scan_defer(a, k->user, home, location_of(f.record.location).server);
 	registry_end(&t);
 }
 

@@ -5,7 +5,6 @@ import subprocess
 import pytest
 
 import released
-from etcd import At
 from fixtures import directories_on_etcd, single_etcd  # noqa: F401
 from mupdate import Directory, Mupdate
 from registry import connect, request
@@ -34,6 +33,11 @@ def import_records(daemon, records):
     text = "".join(f"active\t{name}\t{location}\t\n" for name, location in records)
     daemon.write()
     subprocess.run([daemon.executable, "mupdate", "import", "-C", daemon.config], input=f"roost-directory\t1\n{text}end\t{len(records)}\n", text=True, check=True)
+
+
+def new_account(number, name):
+    record = {"name": name, "state": "active", "server": "backenda", "partition": "default", "generation": 1}
+    return request(f"account/{number:032x}", 0, record) + request(f"name/{name}", 0, {"account": f"{number:032x}"})
 
 
 def since_start(daemon):
@@ -127,21 +131,26 @@ def test_any_names_may_limit_a_page():
     m.stop()
 
 
-def test_a_report_repairs_the_account_that_another_mupdate_server_has_left(directories_on_etcd):  # noqa: F811
+def test_a_report_repairs_the_account_that_another_mupdate_server_has_left(directories_on_etcd, single_etcd):  # noqa: F811
     m = Murder()
-    m.first.values["mupdate_port"] = port = directories_on_etcd.ports[0]
+    m.first.values["mupdate_port"] = m.mupdate_port = directories_on_etcd.ports[0]
     one, other = directories_on_etcd.daemons
     other.stop()
     m.first.start()
     try:
-        wait_for(lambda: "directory.accounts.scanned" in one.text() and "directory.server.told" in one.text(), "the accounts are checked")
+        wait_for(lambda: connect(m).get("site/id"), "the cluster keeps accounts")
+        m.add_frontend()  # its copy makes the registry current
         m.first.stop()
-        scans = one.text().count("directory.accounts.scanned")
-        import_records(other, [("user.nina", "cyrus!default")])
-        wait_for(lambda: rows(At(port), "cyrus!"), "the copy has the INBOX")
+        import_records(other, [("user.nina", "backenda!default")])
+        connect(m).ask("XREGPUT", new_account(1, "nina"))
+        one.stop()
+        one.start()
+        wait_for(lambda: "directory.accounts.scanned" in since_start(one), "all accounts are checked")
+        single_etcd.ctl("del", one.values["etcd_prefix"] + "mailbox/user.nina")
+        wait_for(lambda: rows(m) == [], "the copy has lost the INBOX")
         m.first.start()
-        assert wait_for(lambda: connect(At(port)).account("nina"), "the INBOX has an account")["server"] == "cyrus"
-        assert one.text().count("directory.accounts.scanned") == scans
+        wait_for(lambda: connect(m).all("missing/"), "the account is marked as missing")
+        assert since_start(one).count("directory.accounts.scanned") == 1
     finally:
         m.stop()
 
@@ -151,16 +160,13 @@ def test_a_report_causes_a_scan_if_too_many_users_wait_for_it():
     try:
         wait_for_level(m)
         wait_for(lambda: connect(m).get("site/id"), "the cluster keeps accounts")
-        m.create_user("fred")
         m.first.stop()
         m.mupdate.stop()
         m.mupdate.start()
         m.add_frontend()  # its copy makes the registry current
         r = connect(m)
-        model = {key: value for key, value in r.account("fred").items() if key != "id"}
         for start in range(0, 10300, 50):
-            r.ask("XREGPUT", "".join(request(f"account/{i:032x}", 0, {**model, "name": f"u{i}"}) + request(f"name/u{i}", 0, {"account": f"{i:032x}"})
-                                     for i in range(start, start + 50)))
+            r.ask("XREGPUT", "".join(new_account(i, f"u{i}") for i in range(start, start + 50)))
         m.mupdate.stop()
         m.mupdate.start()
         wait_for(lambda: re.search("directory.accounts.scanned .*deferred=10000", since_start(m.mupdate)), "all accounts are checked")

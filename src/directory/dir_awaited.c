@@ -24,18 +24,14 @@
 #include "dir_session.h"
 #include "location.h"
 #include "log.h"
+#include "words.h"
 
 #define SETTLE_MS 30000
 
 bool dir_is_configured(const struct directory *d, const char *server)
 {
-	struct bytes word;
-
-	for (size_t i = 0; config_word(d->config, "servers", i, &word); i++) {
-		if (location_same_server(word, bytes_of(server)))
-			return true;
-	}
-	return dir_members_has(d->config, bytes_of(server));
+	return words_have(config_words(d->config, "servers"), bytes_of(server)) ||
+	       dir_members_has(d->config, bytes_of(server));
 }
 
 bool dir_is_awaited(const struct directory *d, const struct server *s)

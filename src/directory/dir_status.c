@@ -12,6 +12,11 @@
 #include "node_line.h"
 #include "role.h"
 
+/* Writing it takes time for each server, and after a restart all of them join and report together. In a larger cluster,
+ * the changes of DELAY_MS are therefore written together. */
+#define MAX_SERVERS_UNDELAYED 16
+#define DELAY_MS 100
+
 static const char *role_of_member(const struct server *server, const struct member *m)
 {
 	return strcmp(m->node.name, server->master) == 0 ? "master" : "replica";
@@ -300,8 +305,9 @@ static void forget(struct directory *d)
 	map_fini(&d->told.roles);
 }
 
-void dir_status_changed(struct directory *d)
+static void write_status(void *arg)
 {
+	struct directory *d = arg;
 	struct buffer status = { 0 }, metrics = { 0 };
 	struct map roles = { 0 };
 	struct map_iter it = { 0 };
@@ -333,6 +339,17 @@ void dir_status_changed(struct directory *d)
 	d->told.metrics = metrics;
 	d->told.roles = roles;
 	(void)pthread_mutex_unlock(&d->told.lock);
+	timer_free(&d->status_timer);
+}
+
+void dir_status_changed(struct directory *d)
+{
+	if (d->nodes.servers.n <= MAX_SERVERS_UNDELAYED) {
+		write_status(d);
+	} else if (d->status_timer == NULL && !d->is_stopping) {
+		d->status_timer = timer_new(d->loop, write_status, d);
+		timer_start(d->status_timer, DELAY_MS, 0);
+	}
 }
 
 void dir_status_fini(struct directory *d)

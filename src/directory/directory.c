@@ -316,6 +316,7 @@ static void stop(void *arg)
 		log_event(LOG_INFO, "directory.role.stopping");
 	timer_free(&d->settling);
 	timer_free(&d->patience);
+	timer_free(&d->status_timer);
 	dir_indexer_stop(&d->indexer);
 	dir_hold_stop(d);
 	dir_accounts_stop(d);

@@ -361,9 +361,14 @@ bool config_switch(const struct config *c, const char *key)
 	return is_on;
 }
 
+struct bytes config_words(const struct config *c, const char *key)
+{
+	return bytes_of(value_of(c, key, CONFIG_WORDS));
+}
+
 bool config_word(const struct config *c, const char *key, size_t i, struct bytes *word_r)
 {
-	struct bytes rest = bytes_of(value_of(c, key, CONFIG_WORDS));
+	struct bytes rest = config_words(c, key);
 
 	while (words_next(&rest, word_r)) {
 		if (i-- == 0)

@@ -72,6 +72,8 @@ uint64_t config_number(const struct config *c, const char *key);
 bool config_switch(const struct config *c, const char *key);
 /* Whether WORD is among the words of KEY. */
 bool config_has_word(const struct config *c, const char *key, struct bytes word);
+/* All words of KEY, for words.h. */
+struct bytes config_words(const struct config *c, const char *key);
 /* Word I of KEY; false past the last. */
 bool config_word(const struct config *c, const char *key, size_t i, struct bytes *word_r);
 /* Member I of a family such as "partition-": its NAME and value; false past the last. In the file's order;

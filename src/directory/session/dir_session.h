@@ -80,11 +80,12 @@ struct directory {
 	} jobs;                        /* dir_jobs.c */
 	struct dir_accounts *accounts; /* NULL at a follower */
 	bool is_stopping;
-	struct buffer line;     /* scratch of a broadcast */
-	bool began_empty;       /* the store had no records, and nobody knew of any, when this process came to it */
-	bool has_members;       /* one has joined since */
-	struct timer *settling; /* dir_awaited.c */
-	struct timer *patience; /* dir_first.c, as below */
+	struct buffer line;         /* scratch of a broadcast */
+	bool began_empty;           /* the store had no records, and nobody knew of any, when this process came to it */
+	bool has_members;           /* one has joined since */
+	struct timer *settling;     /* dir_awaited.c */
+	struct timer *status_timer; /* dir_status.c; NULL: no update is pending */
+	struct timer *patience;     /* dir_first.c, as below */
 	struct dir_change *deferred; /* dir_hold.c: requests for terms that have to wait */
 	struct timer *refusals;      /* of those */
 

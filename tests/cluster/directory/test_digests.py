@@ -77,6 +77,17 @@ def test_one_difference_costs_the_rows_of_one_range(m, damage, announced, remove
     assert rows(m) == before
 
 
+def test_more_differences_than_may_be_unanswered_are_repaired(m):
+    before = rows(m)
+    m.first.stop()
+    c = Mupdate(m, "admin")
+    c.send("".join(f'a DELETE "{name}"\r\na RESERVE "{name}x" "backenda!default"\r\n' for name in OURS))
+    assert all(c.line().startswith("a OK") for _ in range(2 * len(OURS)))
+    c.close()
+    assert report(m) == dict.fromkeys(["directory", "announced", "removed", "rows"], len(OURS))
+    assert rows(m) == before
+
+
 def test_the_index_is_rebuilt_after_a_released_version_has_written(m):
     before = rows(m)
     m.first.stop()

@@ -102,6 +102,8 @@ bool locations_has_awaited(const struct locations *p);
  * is given is lent during the call. A Cyrus server's folders that hold no mail are left out. */
 typedef bool locations_each_fn(void *arg, struct bytes name, struct bytes location, struct bytes acl);
 void locations_each(struct locations *p, struct bytes prefix, locations_each_fn *fn, void *arg);
+/* The same from the name FROM on, if that is after PREFIX. It never reads the interim copy. */
+void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg);
 
 /* The part of the list in which N's user may have the right to look up, with the groups that he has now; in A.
  * NULL: the complete list. */

@@ -89,8 +89,6 @@ void locations_put(struct kv_txn *t, uint64_t generation, struct bytes name, str
 /* As locations_each() in the snapshot T, from the name FROM up to TO (empty: no end). False: FN has ended it. */
 bool locations_walk(struct locations *p, struct kv_txn *t, struct bytes prefix, struct bytes from, struct bytes to,
                     locations_each_fn *fn, void *arg);
-/* The same in the complete copy, from the name FROM on if that is after PREFIX. */
-void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg);
 /* Give the record VALUE of NAME to FN, unless locations_each() leaves it out. Whether to go on. */
 bool locations_visit(struct locations *p, struct bytes name, struct bytes value, locations_each_fn *fn, void *arg);
 /* The server of that name, under the lock; NULL: it is not known, and CREATE is not set. */

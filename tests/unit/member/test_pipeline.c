@@ -53,6 +53,13 @@ static void a_near_replica_gets_one_turn_at_a_time(void **state)
 	assert_int_equal(pipeline_next_ns(&l, 100), 0);
 	add(&l, 1, 100, MS, 0);
 	assert_int_equal(pipeline_next_ns(&l, 100), UINT64_MAX);
+
+	/* It is busy for a while. */
+	assert_int_equal(commit(&l, 1, 2 * MS), 1);
+	wait_often(&l, 30 * MS, 10);
+	add(&l, 1, 100, 300 * MS, 0);
+	assert_false(pipeline_is_active(&l, 300 * MS));
+	assert_int_equal(pipeline_next_ns(&l, 100), 502 * MS);
 }
 
 static void turns_are_spread_over_the_delay_and_limited(void **state)

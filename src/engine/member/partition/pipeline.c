@@ -7,6 +7,10 @@
 
 /* With nearer replicas, one turn at a time is faster. */
 #define MIN_DELAY_NS 2000000
+/* A commit within NEAR_NS shows that the replicas are near. If later turns wait longer, they are only busy, and smaller
+ * turns would add to their load. */
+#define NEAR_NS 5000000
+#define NEAR_FOR_NS 500000000
 /* Turns are spread over the delay, so a request waits for at most this part of it before its turn begins. */
 #define TURNS_PER_DELAY 8
 /* A turn that took some time to decide is followed only after this multiple of that time. */
@@ -27,7 +31,7 @@ void pipeline_add(struct pipeline *l, struct list *requests, lsn_t last, uint64_
 	struct list *at;
 
 	assert(l->count < PIPELINE_TURNS);
-	*t = (struct pipeline_turn){ .last = last, .is_exclusive = is_exclusive };
+	*t = (struct pipeline_turn){ .last = last, .began_ns = began_ns, .is_exclusive = is_exclusive };
 	list_init(&t->requests);
 	while ((at = list_shift(requests)) != NULL) {
 		list_push(&t->requests, at);
@@ -40,9 +44,9 @@ void pipeline_add(struct pipeline *l, struct list *requests, lsn_t last, uint64_
 	l->next_ns = began_ns + (spread_ns > work_ns ? spread_ns : work_ns);
 }
 
-bool pipeline_is_active(const struct pipeline *l)
+bool pipeline_is_active(const struct pipeline *l, uint64_t now_ns)
 {
-	return l->delay_ns >= MIN_DELAY_NS;
+	return l->delay_ns >= MIN_DELAY_NS && now_ns >= l->near_until_ns;
 }
 
 void pipeline_note_synced(struct pipeline *l, uint64_t now_ns)
@@ -55,10 +59,10 @@ uint64_t pipeline_next_ns(const struct pipeline *l, uint64_t bytes)
 {
 	if (l->count == 0)
 		return 0;
-	if (l->turns[(l->first + l->count - 1) % PIPELINE_TURNS].is_exclusive || !pipeline_is_active(l) ||
+	if (l->turns[(l->first + l->count - 1) % PIPELINE_TURNS].is_exclusive || l->delay_ns < MIN_DELAY_NS ||
 	    l->count == PIPELINE_TURNS || l->size.intents >= TURN_INTENTS || l->size.bytes + bytes > TURN_BYTES)
 		return UINT64_MAX;
-	return l->next_ns;
+	return l->next_ns > l->near_until_ns ? l->next_ns : l->near_until_ns;
 }
 
 static lsn_t remove_oldest(struct pipeline *l, struct list *to)
@@ -101,6 +105,8 @@ static void measure(struct pipeline *l, struct pipeline_turn *t, uint64_t now_ns
 	if (!t->is_measured)
 		l->delay_ns = delay_ns < l->delay_ns ? delay_ns : l->delay_ns + (delay_ns - l->delay_ns) / DELAY_RISE;
 	t->is_measured = true;
+	if (now_ns - t->began_ns < NEAR_NS)
+		l->near_until_ns = now_ns + NEAR_FOR_NS;
 }
 
 lsn_t pipeline_commit(struct pipeline *l, lsn_t committed, uint64_t now_ns, struct list *to)
@@ -110,7 +116,7 @@ lsn_t pipeline_commit(struct pipeline *l, lsn_t committed, uint64_t now_ns, stru
 
 	while (l->count > 0 && turn_at(l, 0)->last <= committed)
 		last = remove_oldest(l, to);
-	if (l->count > 0 && pipeline_is_active(l) && !turn_at(l, 0)->is_exclusive)
+	if (l->count > 0 && pipeline_is_active(l, now_ns) && !turn_at(l, 0)->is_exclusive)
 		part = remove_part(turn_at(l, 0), committed, to);
 	if (last != 0 || part != 0)
 		measure(l, oldest, now_ns);

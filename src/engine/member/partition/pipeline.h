@@ -23,6 +23,7 @@ struct pipeline_turn {
 	struct list requests; /* struct member_request */
 	lsn_t last;
 	struct turn_size size;
+	uint64_t began_ns;
 	uint64_t synced_ns; /* when the master's own disk had it; 0: not yet */
 	bool is_exclusive;  /* it is committed in one step, and before the next turn begins */
 	bool is_measured;
@@ -32,16 +33,17 @@ struct pipeline_turn {
 struct pipeline {
 	struct pipeline_turn turns[PIPELINE_TURNS]; /* a ring */
 	size_t first, count;
-	struct turn_size size; /* of all */
-	uint64_t next_ns;      /* the next one does not begin earlier */
-	uint64_t delay_ns;     /* how long turns usually wait for replicas after the master's own sync */
+	struct turn_size size;  /* of all */
+	uint64_t next_ns;       /* the next one does not begin earlier */
+	uint64_t near_until_ns; /* the replicas count as near until then */
+	uint64_t delay_ns;      /* how long turns usually wait for replicas after the master's own sync */
 };
 
 /* Add the turn that began at BEGAN_NS and ends with entry LAST, and move REQUESTS to it. */
 void pipeline_add(struct pipeline *l, struct list *requests, lsn_t last, uint64_t began_ns, uint64_t now_ns,
                   bool is_exclusive);
 /* Whether the replicas are so far away that turns overlap, and are committed in parts. */
-bool pipeline_is_active(const struct pipeline *l);
+bool pipeline_is_active(const struct pipeline *l, uint64_t now_ns);
 /* The master's own disk has all turns. */
 void pipeline_note_synced(struct pipeline *l, uint64_t now_ns);
 /* When a turn whose first request costs BYTES may begin. UINT64_MAX: not before a commit. */

@@ -105,7 +105,7 @@ bool turn_is_open(const struct member_partition *p)
 
 bool turn_is_pipelined(const struct member_partition *p)
 {
-	return !p->writer->is_async && pipeline_is_active(&p->turn->pipeline);
+	return !p->writer->is_async && pipeline_is_active(&p->turn->pipeline, clock_mono_ns());
 }
 
 lsn_t turn_first_lsn(const struct member_partition *p)

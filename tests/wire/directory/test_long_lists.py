@@ -6,6 +6,7 @@ import signal
 
 import pytest
 
+from fixtures import own_directory  # noqa: F401
 from mupdate import Mupdate
 from roost import Murder, Raw, wait_for
 
@@ -30,6 +31,15 @@ def test_a_list_by_prefix_has_only_those_names():
     assert c.ok("XPREFIX", "user.bb") == c.ok("XPREFIX", "zz") == c.ok("XPREFIX", "u" * 900) == []
     assert len(c.ok("LIST")) == len(wanted) + 3
     m.mupdate.stop()
+
+
+def test_a_domain_is_not_below_a_folder_of_the_same_name(own_directory):  # noqa: F811
+    activate(own_directory, ["example.com!news", "example.com!user.fred", "example.com.old", "example.org!news"], "backendb!default")
+    c = Mupdate(own_directory, "admin")
+    assert [line.split('"')[1] for line in c.ok("XBELOW", "example", "backenda")] == ["example.com.old"]
+    c.ok("DELETE", "example.com.old")
+    assert c.ok("XBELOW", "example", "backenda") == []
+    c.close()
 
 
 def test_a_master_compares_in_steps_and_repairs_all():

@@ -121,12 +121,12 @@ class Cluster(Murder):
         logged(self.frontends[0], "frontend.list.complete", 0)
         logged(self.mupdate, "directory.accounts.scanned", self.mupdate.said)
         until(self.first, lambda: status(self.first)["registry_journaled"], "the accounts are journaled")
-        until(self.mupdate, self.is_idle, "the mupdate server is idle")
+        until(self.mupdate, self.is_idle, "the mupdate server and the frontend are idle")
 
     def is_idle(self) -> bool:
-        before = processor_time(self.mupdate)
+        before = {d: processor_time(d) for d in (self.mupdate, *self.frontends)}
         time.sleep(1)
-        return processor_time(self.mupdate) - before < 0.01
+        return all(processor_time(d) - used < 0.01 for d, used in before.items())
 
     def start_pair(self) -> None:
         for d in self.members.values():

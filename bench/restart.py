@@ -49,7 +49,7 @@ def register_servers(d: Directory) -> None:
 def received_bytes(front: Daemon, port: int) -> int:
     """On its present connection to the mupdate server."""
     sockets = subprocess.run(["ss", "-tinpHO", "state", "established", "dport", "=", str(port)], capture_output=True, text=True, check=True).stdout
-    return int(re.search(rf"pid={front.process.pid},.* bytes_received:(\d+)", sockets)[1])
+    return max(int(n) for n in re.findall(rf"pid={front.process.pid},.* bytes_received:(\d+)", sockets))
 
 
 def one_restart(d: Directory, front: Daemon, position: str) -> dict[str, Any]:
@@ -75,11 +75,7 @@ def report(d: Directory, name: str, say: Callable[..., None]) -> None:
     register_servers(d)
     admin(d).close()
     first = result(start_load(d, "position"))
-    try:
-        d.add_frontend({"index_map_size": filled.MAP_SIZE, "log_level": "info"})
-    except AssertionError:
-        pass  # a long list may take longer than it waits
-    front = d.frontends[0]
+    front = d.add_frontend({"index_map_size": filled.MAP_SIZE, "log_level": "info"})
     logged(front, "frontend.list.complete", 0)
     rounds = [first]
     for _ in range(ROUNDS):

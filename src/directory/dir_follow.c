@@ -37,7 +37,7 @@ struct dir_follow {
 	struct mupdate_client *client;
 	struct timer *commit, *patience;
 	size_t puts;                            /* since the commit */
-	struct buffer position; /* in the master's stream */
+	struct buffer position;                 /* in the master's stream */
 	bool is_awaiting;                       /* servers have yet to tell the master what they have */
 	bool owes_sweep;                        /* what the last list did not have is still here */
 	bool is_skipping;                       /* a put has failed: nothing is taken until the next list begins */

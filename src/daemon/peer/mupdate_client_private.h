@@ -51,7 +51,7 @@ struct mupdate_client {
 	struct list commands;
 	uint64_t next_tag;
 	uint64_t sent_ms; /* when the last command was sent */
-	bool is_listing; /* UPDATE's list is coming */
+	bool is_listing;  /* UPDATE's list is coming */
 	/* Level 1: the node that was told of last, with the memory for its names; POP3 may follow. */
 	struct node_line told;
 	struct buffer told_names;

@@ -36,7 +36,7 @@ static struct {
 	bool has_pulled, has_failed_before;
 	char wanted[REGISTRY_BUCKETS];
 	struct buffer position;
-	struct buffer since; /* where the recent records begin; empty once they were asked for */
+	struct buffer since;       /* where the recent records begin; empty once they were asked for */
 	struct list waiting, sent; /* steps with requests to commit */
 } sync_state = { .lock = PTHREAD_MUTEX_INITIALIZER };
 

@@ -252,7 +252,7 @@ bool dir_etcd_start(struct dir_etcd *e, struct fault *why)
 }
 
 struct dir_etcd *dir_etcd_new(const struct config *c, struct kv *copy, struct loop *l,
-                                const struct dir_etcd_events *events, void *arg, struct fault *why)
+                              const struct dir_etcd_events *events, void *arg, struct fault *why)
 {
 	struct dir_etcd *e = must_calloc(1, sizeof(*e));
 	pthread_condattr_t monotonic;

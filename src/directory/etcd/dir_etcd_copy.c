@@ -82,8 +82,8 @@ void dir_etcd_load_progress(struct dir_etcd *e)
 
 	if (find_progress(e->config, t, &c) && cursor_u64le(&c, &revision) && cursor_u64le(&c, &e->history.cluster) &&
 	    cursor_u64le(&c, &e->history.term) && cursor_u64le(&c, &e->mark.run) &&
-	    cursor_u64le(&c, &e->registry_digest) && cursor_u8(&c, &has_value) && cursor_bytes32(&c, UINT32_MAX, &key) &&
-	    cursor_bytes32(&c, UINT32_MAX, &value)) {
+	    cursor_u64le(&c, &e->registry_digest) && cursor_u8(&c, &has_value) &&
+	    cursor_bytes32(&c, UINT32_MAX, &key) && cursor_bytes32(&c, UINT32_MAX, &value)) {
 		e->revision = (int64_t)revision;
 		e->has_witness_value = has_value != 0;
 		buffer_add(&e->witness_key, key);

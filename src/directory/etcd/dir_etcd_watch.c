@@ -196,8 +196,8 @@ static void on_watched(void *arg, int64_t revision, struct bytes key, const stru
 	if (revision > e->start_revision || !(is_connection(key) || is_request(key)))
 		take_key(e, key, value);
 	/* An earlier heartbeat does not count, because it may come from a backup of etcd. */
-	if (!e->has_told_compared && revision > e->start_revision && value != NULL && bytes_starts(key, BYTES_LIT(DIR_ETCD_HEARTBEATS)) &&
-	    bytes_ends(*value, BYTES_LIT(" " DIR_ETCD_COMPARED))) {
+	if (!e->has_told_compared && revision > e->start_revision && value != NULL &&
+	    bytes_starts(key, BYTES_LIT(DIR_ETCD_HEARTBEATS)) && bytes_ends(*value, BYTES_LIT(" " DIR_ETCD_COMPARED))) {
 		e->has_told_compared = true;
 		push_presence(e, PRESENCE_COMPARED, BYTES_NONE, BYTES_NONE);
 	}

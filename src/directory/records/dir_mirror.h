@@ -27,7 +27,8 @@ bool dir_mirror_put_job(struct dir_mirror *m, struct bytes scope, const struct j
 /* LIST is as frontend_list.h has it. */
 bool dir_mirror_put_frontends(struct dir_mirror *m, struct bytes list, struct fault *why);
 
-/* The history is dropped, and no server has a configuration until it is put again: the list that follows may be older than the copy. */
+/* The history is dropped, and no server has a configuration until it is put again: the list that follows may be older
+ * than the copy. */
 bool dir_mirror_forget(struct dir_mirror *m, struct fault *why);
 
 /* A whole list begins: what is put from now on is in it, in any order. */

@@ -439,12 +439,15 @@ bool locations_is_replica(struct locations *p, const char *server, enum service 
 	return is_replica;
 }
 
-/* The present master of S, if the directory has lost it; else NULL. Under the lock. */
+/* The present master of S, if the directory has lost it; else NULL. A silent one counts as lost until it answers, also
+ * while the directory is down, because it can resume its term then. Under the lock. */
 static const struct where *lost_master(struct locations *p, const struct known_server *s)
 {
 	const struct where *w = s == NULL ? NULL : map_get(&s->members, bytes_of(s->master));
 
-	return atomic_load(&p->is_connected) && w != NULL && !w->is_up && w->at.at[SERVICE_IMAP][0] != '\0' ? w : NULL;
+	if (w == NULL || w->is_up || w->at.at[SERVICE_IMAP][0] == '\0')
+		return NULL;
+	return atomic_load(&p->is_connected) || s->is_silent ? w : NULL;
 }
 
 bool locations_lost_master(struct locations *p, const char *server, char address_r[LOCATIONS_ADDRESS_MAX])

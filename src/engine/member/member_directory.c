@@ -69,15 +69,16 @@ static void on_server(void *arg, struct bytes server, uint64_t epoch, struct byt
 
 	if (m->is_closed)
 		return;
+	if (bytes_equal_nocase_str(server, m->server)) {
+		member_join_note_term(m, epoch, master, in_sync);
+		member_term_told(m, epoch, master, in_sync);
+		mailbox_list_named(m, epoch > 0 && bytes_equal_str(master, m->name));
+	} else {
+		mailbox_list_retry_soon(m); /* its new master may give up contested names */
+	}
+	/* The owner may release frozen requests, which must reach the writers after the end of the term. */
 	if (m->o.events->on_server != NULL)
 		m->o.events->on_server(m->o.arg, server, epoch, master);
-	if (!bytes_equal_nocase_str(server, m->server)) {
-		mailbox_list_retry_soon(m); /* its new master may give up contested names */
-		return;
-	}
-	member_join_note_term(m, epoch, master, in_sync);
-	member_term_told(m, epoch, master, in_sync);
-	mailbox_list_named(m, epoch > 0 && bytes_equal_str(master, m->name));
 }
 
 static void on_node(void *arg, const struct node_line *n)

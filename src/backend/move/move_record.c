@@ -15,6 +15,7 @@
 #include "log.h"
 #include "move_gate.h"
 #include "move_source_private.h"
+#include "store.h"
 
 #define RECORD_HEAD "roost-moves 1\n"
 #define MAX_RECORD_BYTES (64u << 20)
@@ -29,8 +30,9 @@ struct move_record {
 	bool is_syncing; /* for the tick; on the first shard's loop */
 
 	/* On the member's loop. */
-	uint64_t granted_epoch; /* 0: the directory names another master */
-	bool has_jobs;          /* on this connection */
+	uint64_t granted_epoch;   /* 0: the directory names another master */
+	uint64_t inherited_epoch; /* up to this one, an earlier process may have frozen trees that the file lacks */
+	bool has_jobs;            /* on this connection */
 
 	pthread_mutex_t file_lock; /* held while the file is changed */
 
@@ -208,7 +210,7 @@ static void advance_record(struct move_record *r)
 {
 	(void)pthread_mutex_lock(&r->backend->move_source->lock);
 	r->is_master = r->granted_epoch != 0 && r->has_jobs;
-	if (r->is_master)
+	if (r->is_master && r->granted_epoch > r->inherited_epoch)
 		r->epoch = r->granted_epoch;
 	(void)pthread_mutex_unlock(&r->backend->move_source->lock);
 }
@@ -224,6 +226,8 @@ void move_record_note_term(struct move_record *r, uint64_t epoch, struct bytes m
 
 	if (!is_master && master.n > 0 && epoch > r->epoch)
 		leaving_end_restored(r->backend->move_source);
+	if (epoch != 0 && epoch < r->inherited_epoch)
+		r->inherited_epoch = epoch;
 	r->granted_epoch = is_master ? epoch : 0;
 	advance_record(r);
 }
@@ -258,6 +262,7 @@ struct move_record *move_record_open(struct backend *b)
 	int error = 0;
 
 	r->backend = b;
+	r->inherited_epoch = store_last_lsn(b->stores->stores[0]) > 0 ? UINT64_MAX : 0;
 	r->path = must_printf("%s/moves", b->own.at[0].dir);
 	(void)pthread_mutex_init(&r->file_lock, NULL);
 	if (file_read_all(r->path, MAX_RECORD_BYTES, &r->written, &error, &why) &&

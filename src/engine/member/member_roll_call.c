@@ -70,12 +70,34 @@ void member_roll_call_directory(struct local_member *m, bool is_connected)
 		r->unjoined_ms = clock_mono_ms();
 }
 
+static bool is_configured(const struct local_member *m, struct bytes name)
+{
+	return bytes_equal_str(name, m->name) || links_find(m->writers[0], name) >= 0;
+}
+
+static void forget_removed_members(struct local_member *m)
+{
+	struct buffer names = { 0 };
+	struct bytes name;
+
+	seen_disks_members(m->roll_call->seen, &names);
+	for (struct bytes rest = buffer_bytes(&names); words_next(&rest, &name);) {
+		char *member = bytes_to_str(name);
+
+		if (!is_configured(m, name))
+			seen_disks_note(m->roll_call->seen, m->loop, member, BYTES_NONE);
+		free(member);
+	}
+	buffer_fini(&names);
+}
+
 void member_roll_call_joined(struct local_member *m)
 {
 	struct roll_call *r = m->roll_call;
 
 	r->has_joined = r->may_ask = true;
 	r->has_begun = false;
+	forget_removed_members(m);
 	if (m->writers[0]->count > 1)
 		note_own_disk(m, true);
 }
@@ -126,26 +148,44 @@ static bool is_offline(const struct local_member *m)
 	       member_have_writers_started(m);
 }
 
-/* A member that was removed from sync_peers may still be entitled to take over. */
 static bool are_all_configured(const struct local_member *m, struct bytes names)
 {
 	struct bytes name;
 
 	while (words_next(&names, &name)) {
-		if (!bytes_equal_str(name, m->name) && links_find(m->writers[0], name) < 0)
+		if (!is_configured(m, name))
 			return false;
 	}
 	return true;
 }
 
+static bool has_removed_member(const struct local_member *m)
+{
+	struct buffer names = { 0 };
+	bool has;
+
+	seen_disks_members(m->roll_call->seen, &names);
+	has = !are_all_configured(m, buffer_bytes(&names));
+	buffer_fini(&names);
+	return has;
+}
+
 /* Why this member cannot continue the term KNOWN, whatever the others answer. NULL: it can. */
 static const char *find_obstacle(const struct local_member *m, const struct journal_claim *known)
 {
+	/* A process that has joined may still have lost the directory before it was granted a term of its own. */
+	const bool resumes = strcmp(known->master, m->name) == 0 &&
+	                     (!m->roll_call->has_joined || replica_role(m->writers[0]->core) != REPLICA_MASTER);
+
+	/* That member may still be entitled to take over. */
 	if (!are_all_configured(m, bytes_of(known->in_sync)))
 		return "sync_peers lacks a member that was in sync";
 	if (known->is_restored)
 		return "this member was restored, or is an old copy";
-	if (!m->roll_call->has_joined && strcmp(known->master, m->name) == 0 && known->epoch > m->o.resumable_epoch)
+	/* It may have entries that the resumed term replaces, and could not tell them apart when it returns. */
+	if (resumes && has_removed_member(m))
+		return "sync_peers lacks a member that has followed this one";
+	if (resumes && known->epoch > m->o.resumable_epoch)
 		return "this member has no record of the moves and changes of accounts in its last term";
 	return NULL;
 }

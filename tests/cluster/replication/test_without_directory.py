@@ -86,6 +86,45 @@ def test_a_resumed_master_needs_a_member_that_is_not_in_sync():
         s.deliver()
 
 
+def test_a_master_does_not_resume_without_a_member_that_was_removed():
+    with server(3, partitions=()) as s:
+        master, replica, removed = acquainted(s)
+        assert removed.stop() == 0
+        wait_for(lambda: removed.name not in status(master)["in_sync"], "it has left the set")
+        s.deliver()
+        kill_together(s.mupdate, master, replica)
+        for d in master, replica:
+            d.values["sync_peers"] = " ".join(peer for peer in d.values["sync_peers"].split() if not peer.startswith(removed.name))
+            d.start()
+        wait_for_objection(master, "lacks a member that has followed")
+        s.mupdate.start()
+        s.deliver()
+        wait_for(lambda: removed.name not in seen_by(master), "the member is forgotten")
+
+
+def test_joining_does_not_replace_a_lost_record_of_moves():
+    """Until the directory grants a new epoch, it can commit a move that the previous process froze."""
+    s = Server(2, ())
+    with contextlib.closing(Relay(s.mupdate_port)) as line, contextlib.ExitStack() as stack:
+        stack.callback(s.stop)
+        for d in s.members.values():
+            d.values["mupdate_port"] = line.port
+        master, replica = acquainted(s.begin())
+        line.hold(b"XREIGN")
+        master.kill()
+        record = master.values["partition-default"] + "/moves"
+        os.remove(record)
+        master.start()
+        wait_for(lambda: "driver.reign.asked" in said(master) and os.path.exists(record), "it has joined, and has the jobs")
+        s.mupdate.kill()
+        line.cut()
+        for _ in "this process", "the next":
+            wait_for(lambda: "has no record of the moves" in said(master), "it does not resume")
+            assert "driver.serving.began" not in said(master)
+            master.kill()
+            master.start()
+
+
 def test_a_former_master_learns_who_has_taken_over():
     with server() as s:
         former, successor = acquainted(s)

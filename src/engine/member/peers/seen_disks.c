@@ -7,6 +7,7 @@
 #include "file.h"
 #include "log.h"
 #include "partition_run.h"
+#include "words.h"
 
 #define SEEN_FILE_MAX (64 * 1024)
 
@@ -47,6 +48,14 @@ void seen_disks_free(struct seen_disks **s)
 struct bytes seen_disks_find(const struct seen_disks *s, const char *member)
 {
 	return partition_words_find(buffer_bytes(&s->words), bytes_of(member));
+}
+
+void seen_disks_members(const struct seen_disks *s, struct buffer *to)
+{
+	struct bytes words = buffer_bytes(&s->words), word;
+
+	while (words_next(&words, &word))
+		buffer_addf(to, "%.*s ", BYTES_FMT(bytes_sub(word, 0, bytes_rfind(word, '='))));
 }
 
 static void write_file(void *arg)

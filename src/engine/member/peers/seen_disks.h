@@ -5,7 +5,7 @@
 #ifndef ROOST_MEMBER_SEEN_DISKS_H
 #define ROOST_MEMBER_SEEN_DISKS_H
 
-#include "bytes.h"
+#include "buffer.h"
 #include "loop.h"
 
 struct seen_disks;
@@ -17,6 +17,8 @@ void seen_disks_free(struct seen_disks **s);
 
 /* As partition_run.h reads it; empty: never seen. It is valid until the next note. */
 struct bytes seen_disks_find(const struct seen_disks *s, const char *member);
+/* Append the names of all noted members, separated by spaces. */
+void seen_disks_members(const struct seen_disks *s, struct buffer *to);
 /* An empty PARTITION forgets the member. The file is written on a pool thread of LOOP. */
 void seen_disks_note(struct seen_disks *s, struct loop *loop, const char *member, struct bytes partition);
 

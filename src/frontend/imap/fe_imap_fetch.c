@@ -54,6 +54,15 @@ static void read_filter(struct fe_imap *s, const struct mailbox_filter *f, struc
 		(void)read_named(s, f->names[i], a);
 }
 
+/* The spelling of the users that LIST's patterns name. */
+static void read_patterns(struct fe_imap *s)
+{
+	struct lister l;
+
+	lister_init(&l, &s->names, &s->cmd.c, NULL);
+	lister_fini(&l);
+}
+
 static bool has_plain_owner(struct bytes name)
 {
 	size_t at;
@@ -150,6 +159,8 @@ static void read_for_command(struct fe_imap *s)
 		read_filter(s, &c->filters[i], &a);
 	for (size_t i = 0; i < c->group_count; i++)
 		read_filter(s, &c->groups[i].filter, &a);
+	if (c->verb == IMAP_LIST)
+		read_patterns(s);
 	if (needs_scope(c))
 		(void)read_scope(s, &a);
 	else if (is_for_quota(c))

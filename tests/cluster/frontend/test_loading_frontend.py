@@ -14,7 +14,7 @@ USERS = {"fred": "backenda", "bob": "backendb", "eve@other.test": "backenda"}
 SHARED = [("news", "backendb", "anyone lrp"), ("team", "backendb", "group:staff lrswi"), ("board", "backenda", "group:chiefs lr"),
           ("open", "backenda", "anyone lr"), ("open", "", "-group:staff lr"), ("user/bob/plans", "", "fred lr"), ("user/bob/unlisted", "", "fred r"),
           ("user/bob/secret", "", "bob lrswi"), ("user/fred/far", "backendb", "fred lrswi"), ("notes@other.test", "backendb", "anyone lr")]
-COMMANDS = ['LIST "" * RETURN (MYRIGHTS CHILDREN STATUS (UIDNEXT))', 'LIST (SUBSCRIBED) "" *', 'LSUB "" *', 'LIST "" "Other Users/%"', "EXAMINE INBOX",
+COMMANDS = ['LIST "" * RETURN (MYRIGHTS CHILDREN STATUS (UIDNEXT))', 'LIST (SUBSCRIBED) "" *', 'LSUB "" *', 'LIST "" "Other Users/greta/*"', "EXAMINE INBOX",
             'STATUS "Shared Folders/team" (MESSAGES)', 'MYRIGHTS "Shared Folders/open"', 'STATUS "Other Users/BOB/unlisted" (MESSAGES)',
             'SELECT "Other Users/bob/secret"', "SELECT nowhere", 'CREATE "Other Users/bob/x/y"', "CREATE INBOX", "RENAME INBOX/x y", "GETQUOTAROOT a/b",
             'ESEARCH IN (personal subtree "Shared Folders/team" mailboxes "Other Users/bob/unlisted") RETURN (COUNT) ALL',
@@ -48,7 +48,7 @@ class HeldList(Relay):
 
 @pytest.fixture(scope="module")
 def site():
-    """Gina has her password in the registry only."""
+    """Gina's password is in the registry only, and Greta is stored with a capital."""
     m = AliasSite(users=USERS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=SETTINGS, sieve=True).open(USERS, **SETTINGS)
     with open(m.dir + "/users.csv", "w") as f:
         f.write("name,hash\n" + scram_line("gina", PASSWORD).replace(":", ",", 1))
@@ -62,6 +62,7 @@ def site():
         assert admin.cmd(f"DELETEACL {name} anyone" if entry.startswith("group") else "NOOP")[1].startswith("OK")
         assert admin.cmd(f"SETACL {name} {entry}")[1].startswith("OK")
     assert Raw(m.front.imap).login("fred").cmd('SUBSCRIBE "Other Users/bob/plans"')[1].startswith("OK")
+    Mupdate(m, "admin").ok("ACTIVATE", "user.Greta.old", "backenda!default", "fred\tl\t")
     m.complete = m.front
     yield m
     m.stop()

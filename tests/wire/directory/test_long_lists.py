@@ -81,3 +81,25 @@ def test_a_list_takes_turns_only_if_it_has_to_pass_over_other_records(location, 
     lister.close()
     other.close()
     assert m.mupdate.stop() == 0
+
+
+def test_ranges_of_names_grants_and_groups():
+    m = Murder()
+    m.mupdate.start()
+    c = wait_for(lambda: Mupdate(m, "admin"), "it listens")
+
+    def page(*words):
+        lines, done = c.do(*words)
+        return [line.split('"')[1] for line in lines], done
+
+    for name, acl in ("a", "bob\tl\t"), ("b", "bob\tl\tgroup:x\tl\t"), ("c", "bob\tr\tgroup:y\tl\t"), ("user.bob", "bob\tl\t"):
+        c.ok("ACTIVATE", name, "backenda!default", acl)
+    assert page("XRANGE", "", "", "2") == (["a", "b"], 'OK "c"')
+    assert page("XRANGE", "b", "d", "9") == (["b", "c"], 'OK "user.bob"')
+    assert page("XRANGE", "u" * 900, "", "9") == ([], 'OK ""')
+    assert page("XGRANTS", "+bob\t", "+bob\n", "9")[0] == ["a", "b"]
+    assert page("XGROUPS", "") == ([], 'OK "\tx\ty"')
+    c.ok("DELETE", "b")
+    assert page("XGRANTS", "+bob\t", "+bob\n", "9")[0] == ["a"] and page("XGROUPS", "") == ([], 'OK "\ty"')
+    assert all(page("XRANGE", "", "", count)[1].startswith("BAD") for count in ("0", "1001", "x"))
+    m.mupdate.stop()

@@ -19,6 +19,7 @@ from roost import ROOT, wait_for
 
 PASSWORD = "choose a password"
 UNITS = {"dir": "roost-mupdate", "backenda1": "roost-backend@backenda1", "backenda2": "roost-backend@backenda2", "front1": "roost-frontend"}
+MUPDATE_HOSTS = ["dir", "backenda1", "backenda2"]
 
 
 @functools.cache
@@ -56,8 +57,15 @@ def manual(page):
 
 
 def steps(page):
-    """(host, commands) of each block that follows "On HOST:"."""
-    return [(where.strip("`"), textwrap.dedent(block)) for where, block in re.findall(r"^On ([^:\n]+):\n\n((?:    .*\n)+)", manual(page), re.M)]
+    """(hosts, commands) of each block that follows "On HOSTS:"."""
+    return [(where, textwrap.dedent(block)) for where, block in re.findall(r"^On ([^:\n]+):\n\n((?:    .*\n)+)", manual(page), re.M)]
+
+
+def steps_with_one_mupdate_server():
+    """Those of install.md, without etcd."""
+    def without_etcd(commands):
+        return re.sub(r"(--mupdate [^,]+)\S+", r"\1", commands).replace("roost-etcd roost-mupdate roost-", "roost-").replace("roost-etcd ", "")
+    return [(where, without_etcd(commands)) for where, commands in steps("install.md") if "etcd-server" not in commands]
 
 
 def follow(site, some_steps):
@@ -66,7 +74,8 @@ def follow(site, some_steps):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             if commands == "roost status\n":  # the manual gives it a few seconds
                 site["dir"].until("[ $(roost status | grep -c ' in-sync ') = 2 ]")
-            said = list(pool.map(lambda host: host.sh(commands), site if where == "every host" else [site[where]]))
+            hosts = site if where == "every host" else [site[name] for name in re.findall(r"`(\w+)`", where)]
+            said = list(pool.map(lambda host: host.sh(commands), hosts))
     return said[-1]
 
 
@@ -78,7 +87,7 @@ def copy_package(host, deb):
 @contextlib.contextmanager
 def fresh_site(folder):
     """The manual's hosts, each with the package's file and nothing installed."""
-    wanted = run("dpkg-deb", "--show", "--showformat=${Depends}, ${Recommends}, curl, sasl2-bin, exim4-daemon-light", package())
+    wanted = run("dpkg-deb", "--show", "--showformat=${Depends}, ${Recommends}, curl, etcd-server, sasl2-bin, exim4-daemon-light", package())
     addresses = dict(re.findall(r"^\| `(\w+)\.example\.org` \| ([\d.]+) \|", manual("install.md"), re.M))
     with contextlib.closing(debian_hosts.Site(folder, debian_hosts.image(wanted), addresses)) as site:
         for host in site:
@@ -111,12 +120,18 @@ def imap(site, user="fred"):
     return client
 
 
+@functools.cache
+def mta_password(site):
+    """It is remembered, because its host may lose power."""
+    return (site["dir"].root / "root/roost-setup/passwords/mta").read_text().strip()
+
+
 def deliver(site, user="fred"):
     """As an MTA on another host, over a new connection. Returns the subject."""
     subject = uuid.uuid4().hex
     with site.network(), smtplib.LMTP(site["front1"].address, 24, "mta.example.org", timeout=60) as client:
         client.starttls(context=tls(site))
-        client.login("mta", (site["dir"].root / "root/roost-setup/passwords/mta").read_text().strip())
+        client.login("mta", mta_password(site))
         client.sendmail("me@example.org", user, f"Subject: {subject}\r\n\r\nHello.\r\n")
     return subject
 

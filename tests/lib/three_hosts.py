@@ -72,9 +72,12 @@ class ThreeHosts:
         for host in hosts:
             host.start_all()
 
-    def restart(self, host, name):
+    def stop(self, host, name):
         host.processes[name].terminate()
         host.processes[name].wait()
+
+    def restart(self, host, name):
+        self.stop(host, name)
         host.start(name)
         host.wait_for_line(name, ".role.started")
 

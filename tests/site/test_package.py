@@ -6,7 +6,8 @@ import pytest
 
 import threads
 from debian_hosts import run
-from packaged import PASSWORD, UNITS, assert_has_once, deliver, follow, fresh_site, imap, load, main_pid, manual, master_and_replica, package, steps
+from packaged import (MUPDATE_HOSTS, PASSWORD, UNITS, assert_has_once, deliver, follow, fresh_site, imap, load, main_pid, manual, master_and_replica,
+                      package, steps)
 from roost import ROOT, wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make hosts")
@@ -40,6 +41,14 @@ def test_the_units_are_sound_and_confined(site):
         print(host.sh(f"systemd-analyze security --threshold=29 {unit} | tail -n 1"))
         status = host.sh(f"cat /proc/{main_pid(host)}/status")
         assert "NoNewPrivs:\t1" in status and "Uid:\t0" not in status
+
+
+def test_etcd_is_confined_and_survives_a_reload(site):
+    host = site["dir"]
+    assert host.sh("systemd-analyze verify --man=no roost-etcd.service") == ""
+    host.sh("systemd-analyze security --threshold=29 roost-etcd; systemctl reload 'roost-*'")
+    host.until("roost status | grep 'All is well'")
+    assert host.sh("systemctl show --value -p NRestarts roost-etcd; ps -o user= -C etcd").split() == ["0", "roost"]
 
 
 def test_the_master_loses_power_and_then_all_do(site):
@@ -144,6 +153,8 @@ def test_purge_keeps_the_mail(site):
         assert host.sh("pgrep -u roost || true; find /etc/systemd /etc/roost -type l -name 'roost*' -o -name samples") == ""
     for host in site:
         host.sh(f"apt-get install -y ./roost_*.deb; systemctl enable --now {UNITS[host.name]}")
+    for name in MUPDATE_HOSTS:
+        site[name].sh("systemctl enable --now roost-etcd roost-mupdate")
     master_and_replica(site)
     site["front1"].until("roost user show fred")
     assert_has_once(site, [subject])

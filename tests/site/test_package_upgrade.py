@@ -4,7 +4,8 @@ import os
 import pytest
 
 from debian_hosts import run
-from packaged import PASSWORD, UNITS, copy_package, follow, fresh_site, load, main_pid, master_and_replica, package, program_of, repacked, steps
+from packaged import (PASSWORD, UNITS, copy_package, follow, fresh_site, load, main_pid, master_and_replica, package, program_of, repacked, steps,
+                      steps_with_one_mupdate_server)
 from roost import ROOT
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make hosts")
@@ -23,7 +24,7 @@ def site(tmp_path_factory):
     folder = tmp_path_factory.mktemp("upgrade")
     old = repacked(folder, "0.0.1", program_of(RELEASE))
     with fresh_site(folder) as site:
-        follow(site, steps("install.md")[:2])
+        follow(site, steps_with_one_mupdate_server()[:2])
         site["front1"].sh("cp /usr/bin/roost today")
         for host in site:
             host.sh(f"roost setup install {host.name}.example.org")

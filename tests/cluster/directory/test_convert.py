@@ -12,9 +12,10 @@ from pathlib import Path
 import pytest
 
 import scratch
-from hosts import edit
 from roost import ROOST, send_signal, wait_for
 from three_hosts import ThreeHosts
+
+STAGE = "lib/roost/mupdate/directory/converted"
 
 
 @pytest.fixture(scope="module")
@@ -85,8 +86,7 @@ def test_the_single_server_continues_until_then(site):
 
 def test_an_interrupted_conversion_is_repeated_and_loses_nothing(site):
     a, b, c = site.hosts
-    b.processes["backend-other1"].terminate()
-    b.processes["backend-other1"].wait()
+    site.stop(b, "backend-other1")
     a.roost("user", "rename", "leaving", "left", status=None)
     wait_for(lambda: "leaving" in a.roost("user", "jobs"), "a job that waits for its server")
     created, stop, client = [], threading.Event(), site.clients(a).imap("fred")
@@ -130,14 +130,23 @@ def test_an_interrupted_conversion_is_repeated_and_loses_nothing(site):
 def test_it_is_not_repeated_and_the_old_store_is_not_served(site):
     c = site.c
     assert "already in etcd" in convert(c)
-    stage = c.root / "lib/roost/mupdate/directory/converted"
-    c.processes["mupdate"].terminate()
-    c.processes["mupdate"].wait()
-    stage.unlink()  # as after a restore of the host
+    site.stop(c, "mupdate")
+    (c.root / STAGE).unlink()  # as after a restore of the host
     c.start("mupdate")
     c.wait_for_line("mupdate", "directory.etcd.reached")
-    c.processes["mupdate"].terminate()
-    c.processes["mupdate"].wait()
-    edit(c.etc / "mupdate.conf", "directory_store: etcd", "")
-    edit(c.etc / "mupdate.conf", "directory_conversion: source", "")
-    assert "was converted to etcd" in c.roost("mupdate", status=1)
+    site.stop(c, "mupdate")
+    earlier = c.root / "earlier.conf"
+    earlier.write_text((c.etc / "mupdate.conf").read_text().split("directory_store")[0])
+    assert "was converted to etcd" in c.roost("mupdate", "-C", earlier, status=1)
+
+
+def test_it_completes_a_conversion_that_has_only_closed_the_store(site):
+    for host in site.hosts:
+        site.stop(host, "mupdate")
+    site.etcdctl(site.a, "del", "/roost/converted")
+    (site.c.root / STAGE).write_text("closed\n")
+    site.c.start("mupdate")
+    site.c.wait_for_line("mupdate", "directory.etcd.awaits_conversion")
+    assert not site.page(site.c, "mupdate")["store_in_reach"]
+    assert "etcd has taken over" in convert(site.c)
+    site.c.wait_for_line("mupdate", "directory.etcd.reached")

@@ -306,7 +306,9 @@ static const char *initial_cluster(struct local_member *l)
 
 	for (const struct etcd_member *m = l->initial.at; m < l->initial.at + l->initial.count; m++) {
 		/* A member that was added has no name until it has run. */
-		const char *name = strcmp(m->peer_url, l->self->peer_url) == 0 ? l->self->name : m->name[0] != '\0' ? m->name : address_of(m->peer_url);
+		const char *name = strcmp(m->peer_url, l->self->peer_url) == 0 ? l->self->name
+		                   : m->name[0] != '\0'                        ? m->name
+		                                                               : address_of(m->peer_url);
 
 		text = arena_printf(&l->arena, "%s%s%s=%s", text, text[0] != '\0' ? "," : "", name, m->peer_url);
 	}

@@ -16,12 +16,15 @@
 #define TRY_EVERY_MS 10000
 #define JUST_BEGUN_MS 250
 #define GREETING_MS 3000
+#define NEW_MASTER_MS 2000 /* a new master refuses clients until its term has begun */
 
 struct reach_target {
 	struct reach *owner;
 	char name[LOCATIONS_SERVER_MAX];
 	char *imap_failure, *lmtp_failure; /* NULL: none */
 	bool is_known;                     /* something was tried since the master changed */
+	bool is_open;                      /* the attempt came too early, and has to be repeated */
+	uint64_t changed_ms;               /* when the master changed; 0: it is the first one */
 	/* On the home loop: */
 	struct conn *conn; /* waits for LMTP's greeting at ADDRESS */
 	char address[LOCATIONS_ADDRESS_MAX];
@@ -64,6 +67,11 @@ void reach_note(struct reach *r, const char *server, enum service service, const
 	(void)pthread_mutex_lock(&r->lock);
 	t = target_of(r, bytes_of(server));
 	t->is_known = true;
+	t->is_open = why != NULL && t->changed_ms != 0 && clock_mono_ms() < t->changed_ms + NEW_MASTER_MS;
+	if (t->is_open) {
+		r->tried_ms = 0;
+		why = NULL;
+	}
 	failure = service == SERVICE_IMAP ? &t->imap_failure : &t->lmtp_failure;
 	free(*failure);
 	*failure = why == NULL ? NULL : must_printf("%s: %s", service == SERVICE_IMAP ? "IMAP" : "LMTP", why);
@@ -85,8 +93,13 @@ static void clear_target(struct reach_target *t)
 
 void reach_forget(struct reach *r, struct bytes server)
 {
+	struct reach_target *t;
+
 	(void)pthread_mutex_lock(&r->lock);
-	clear_target(target_of(r, server));
+	t = target_of(r, server);
+	if (t->is_known)
+		t->changed_ms = clock_mono_ms();
+	clear_target(t);
 	r->tried_ms = 0;
 	(void)pthread_mutex_unlock(&r->lock);
 }
@@ -179,6 +192,8 @@ void reach_json(struct reach *r, struct buffer *to)
 	json_key(to, "reaches");
 	buffer_add_u8(to, '{');
 	while ((t = next_known(r, &it)) != NULL) {
+		if (t->is_open && failure_of(t) == NULL)
+			continue;
 		json_sep(to);
 		json_add_text(to, bytes_of(t->name));
 		buffer_add_str(to, ":{");
@@ -199,10 +214,12 @@ void reach_metrics(struct reach *r, struct buffer *to)
 
 	(void)pthread_mutex_lock(&r->lock);
 	while ((t = next_known(r, &it)) != NULL) {
+		has_failure = has_failure || t->is_open || failure_of(t) != NULL;
+		if (t->is_open && failure_of(t) == NULL)
+			continue;
 		buffer_add_str(to, "roost_frontend_reaches{");
 		metric_add_label(to, "target", t->name);
 		buffer_addf(to, "} %d\n", failure_of(t) == NULL);
-		has_failure = has_failure || failure_of(t) != NULL;
 	}
 	(void)pthread_mutex_unlock(&r->lock);
 	/* An alarm has to end even if no mail comes that would show it. */

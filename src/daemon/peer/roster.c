@@ -21,6 +21,7 @@ struct roster_daemon {
 	enum roster_kind kind;
 	struct buffer server, name, at;
 	bool is_up, is_self;
+	bool was_up;      /* before this connection with the mupdate server, and it has not come back since */
 	bool is_named;    /* on this connection with the mupdate server */
 	uint64_t lost_ms; /* since when it is not up */
 };
@@ -36,6 +37,7 @@ struct roster {
 	struct map daemons; /* struct roster_daemon by "server/name"; the mupdate server's key is "mupdate" */
 	struct map terms;   /* struct roster_term by server */
 	struct roster_daemon *directory;
+	const struct roster_daemon *joining; /* this daemon, until the mupdate server has named it or has failed */
 	struct buffer awaited, why;
 	uint64_t connected_ms;
 };
@@ -85,8 +87,10 @@ struct roster *roster_new(enum roster_kind self, const struct config *c)
 	r->directory->is_self = r->directory->is_up = self == ROSTER_MUPDATE;
 	if (self == ROSTER_MEMBER || self == ROSTER_FRONTEND) {
 		const char *server = self == ROSTER_MEMBER ? config_string(c, "servername") : "";
+		struct roster_daemon *d = daemon_of(r, self, bytes_of(server), bytes_of(config_string(c, "member")));
 
-		daemon_of(r, self, bytes_of(server), bytes_of(config_string(c, "member")))->is_self = true;
+		d->is_self = true;
+		r->joining = d;
 	}
 	return r;
 }
@@ -140,6 +144,7 @@ void roster_connected(struct roster *r)
 		struct roster_daemon *d = value;
 
 		d->is_named = d == r->directory;
+		d->was_up = d->is_up && !d->is_self;
 		set_presence(d, d->is_named || d->is_self);
 	}
 	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);)
@@ -155,6 +160,7 @@ void roster_disconnected(struct roster *r, const char *why)
 {
 	if (!lock_roster(r))
 		return;
+	r->joining = NULL;
 	set_presence(r->directory, false);
 	replace_text(&r->why, bytes_of(why));
 	(void)pthread_mutex_unlock(&r->lock);
@@ -184,6 +190,9 @@ void roster_note_node(struct roster *r, const struct node_line *n)
 		return;
 	d = daemon_of(r, n->server.n > 0 ? ROSTER_MEMBER : ROSTER_FRONTEND, n->server, n->name);
 	d->is_named = true;
+	if (d == r->joining && n->is_up)
+		r->joining = NULL;
+	d->was_up = d->was_up && !n->is_up;
 	set_presence(d, n->is_up);
 	buffer_clear(&d->at);
 	services_write(&d->at, &n->at);
@@ -290,7 +299,7 @@ static bool is_cyrus_member(const struct roster_daemon *d)
 	return d->kind == ROSTER_MEMBER && d->at.n == 0 && !d->is_self;
 }
 
-static void daemon_json(const struct roster_daemon *d, struct buffer *to)
+static void daemon_json(const struct roster *r, const struct roster_daemon *d, struct buffer *to)
 {
 	static const char *const kinds[] = {
 		[ROSTER_MUPDATE] = "mupdate", [ROSTER_MEMBER] = "member", [ROSTER_FRONTEND] = "frontend"
@@ -304,6 +313,8 @@ static void daemon_json(const struct roster_daemon *d, struct buffer *to)
 	json_key_string(to, "at", buffer_bytes(&d->at));
 	json_key_bool(to, "up", d->is_up);
 	json_key_bool(to, "self", d->is_self);
+	if (d->was_up && clock_mono_ms() - r->connected_ms < SETTLED_MS)
+		json_key_bool(to, "expected", true);
 	buffer_add_u8(to, '}');
 }
 
@@ -329,7 +340,7 @@ void roster_json(struct roster *r, struct buffer *to)
 		const struct roster_daemon *d = value;
 
 		if (d->is_self || is_kept(r, d->is_named))
-			daemon_json(d, to);
+			daemon_json(r, d, to);
 	}
 	buffer_add_str(to, "],\"servers\":[");
 	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);) {
@@ -343,6 +354,16 @@ void roster_json(struct roster *r, struct buffer *to)
 	json_key_string(to, "disconnected", buffer_bytes(&r->why));
 	buffer_add_u8(to, '}');
 	(void)pthread_mutex_unlock(&r->lock);
+}
+
+bool roster_is_joining(struct roster *r)
+{
+	bool is_joining;
+
+	(void)pthread_mutex_lock(&r->lock);
+	is_joining = r->joining != NULL;
+	(void)pthread_mutex_unlock(&r->lock);
+	return is_joining;
 }
 
 void roster_lost_json(struct roster *r, struct buffer *to)

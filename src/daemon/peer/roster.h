@@ -29,6 +29,8 @@ bool roster_has_frontend_on(struct roster *r, struct bytes host);
 
 /* Append all as one JSON object: the facts of health.h, before any daemon was asked. */
 void roster_json(struct roster *r, struct buffer *to);
+/* Whether this daemon's first attempt to join the mupdate server is still under way. */
+bool roster_is_joining(struct roster *r);
 /* Append "lost_s" to a JSON object: for how long this process has known of each absence. */
 void roster_lost_json(struct roster *r, struct buffer *to);
 

@@ -130,7 +130,7 @@ struct role {
 	struct listener *listeners[ROLE_SERVICES_MAX]; /* by row of class->services; NULL: not offered */
 	struct admin *admin;
 	struct admin_source source;
-	bool is_stopping;
+	atomic_bool is_stopping;
 	struct timer *watchdog;      /* NULL: the supervisor expects no signs of life */
 	struct takeover *takeover;   /* of another process's place, which this one has yet to take; NULL: none */
 	struct successor *successor; /* waits for a process that takes over; NULL: none could */

@@ -121,6 +121,10 @@ void role_facts_json(struct role *r, struct buffer *to)
 	json_key_string(to, "version", bytes_of(roost_version));
 	json_key_u64(to, "time", (uint64_t)clock_wall_s());
 	json_key_u64(to, "uptime_s", (clock_mono_ms() - r->began_ms) / 1000);
+	if (roster_is_joining(r->roster))
+		json_key_bool(to, "joining", true);
+	if (r->is_stopping)
+		json_key_bool(to, "exiting", true);
 	certificate_json(r, to);
 	disks_json(r, to);
 	roster_lost_json(r->roster, to);

@@ -16,6 +16,7 @@
 #include "links.h"
 #include "log.h"
 #include "member_private.h"
+#include "member_status.h"
 #include "member_term.h"
 #include "salvager.h"
 #include "snapshot_receive.h"
@@ -147,6 +148,7 @@ void core_publish_role(struct writer *w)
 	bool serves = replica_may_act(w->core, now) && !w->is_closed && !format_level_is_too_low(w);
 
 	writer_note_claim(w);
+	member_status_follow_term(w, serves && !w->is_serving);
 	atomic_store(&w->able_in, replica_is_able(w->core) ? replica_epoch(w->core) : 0);
 	atomic_store(&w->is_whole_alone, replica_is_whole_alone(w->core));
 	atomic_store(&w->act_until, serves ? replica_act_until(w->core) : 0);

@@ -26,6 +26,7 @@
 
 struct status {
 	struct store_stats stats; /* of the last look */
+	uint64_t epoch;           /* likewise */
 	/* For each member. */
 	struct lag {
 		struct progress progress; /* as entries */
@@ -41,6 +42,9 @@ void member_status_open(struct writer *w)
 {
 	w->status = must_calloc(1, sizeof(*w->status));
 	(void)pthread_mutex_init(&w->status->lock, NULL);
+	/* Until the first refresh, or the page would pass for another program's. */
+	json_key_string(&w->status->json, "server", bytes_of(w->server));
+	json_key_string(&w->status->json, "member", bytes_of(w->name));
 }
 
 void member_status_free(struct writer *w)
@@ -83,6 +87,8 @@ static void peer_json(struct writer *w, size_t i, uint64_t last, struct buffer *
 	json_key(to, w->peers[i].name);
 	buffer_add_u8(to, '{');
 	json_key_bool(to, "connected", w->peers[i].link != NULL);
+	if ((replica_leaving(w->core) >> i & 1) != 0)
+		json_key_bool(to, "leaving", true);
 	json_key_u64(to, "acked", replica_acked(w->core, i));
 	lag_json(w, i, last, to);
 	snapshot_send_status(w->partition, i, to);
@@ -261,6 +267,7 @@ void member_status_refresh(struct writer *w)
 
 	if (!p->is_replacing)
 		store_get_stats(p->store, &s->stats);
+	s->epoch = replica_epoch(w->core);
 	write_status(w, &json);
 	write_problems(w, &problems);
 	write_metrics(w, &metrics);
@@ -272,6 +279,12 @@ void member_status_refresh(struct writer *w)
 	s->problems = problems;
 	s->metrics = metrics;
 	(void)pthread_mutex_unlock(&s->lock);
+}
+
+void member_status_follow_term(struct writer *w, bool begins_to_serve)
+{
+	if (begins_to_serve || w->status->epoch != replica_epoch(w->core))
+		member_status_refresh(w);
 }
 
 /* Append TEXT, which is one of S's, behind a comma where JSON needs one. */

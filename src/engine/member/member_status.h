@@ -8,5 +8,7 @@ void member_status_open(struct writer *w);
 void member_status_free(struct writer *w);
 /* Write the figures again. On the writer loop. */
 void member_status_refresh(struct writer *w);
+/* Refresh before the next tick if the term has changed, so that the figures never contradict the role. */
+void member_status_follow_term(struct writer *w, bool begins_to_serve);
 
 #endif

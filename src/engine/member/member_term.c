@@ -8,6 +8,7 @@
 #include "log.h"
 #include "member_join.h"
 #include "member_private.h"
+#include "member_status.h"
 #include "snapshot_receive.h"
 
 _Static_assert(PARTITIONS_MAX <= BALLOT_CORES_MAX, "each partition has a vote");
@@ -143,6 +144,7 @@ void member_term_roll_call(struct local_member *m, uint64_t epoch, struct bytes 
 void member_term_told(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync)
 {
 	last_failover_note(&m->last_failover, &m->ballot, m->name, master);
+	member_status_refresh(m->writers[0]); /* before the role changes, which the status reads directly */
 	tell_term(m, EVENT_CONFIG, epoch, master, in_sync);
 	if (m->is_answer_lost && m->ballot.asked.epoch < epoch) {
 		m->is_answer_lost = false;

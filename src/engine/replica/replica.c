@@ -338,8 +338,12 @@ member_set_t replica_leaving(const struct replica *r)
 {
 	member_set_t set = 0;
 
-	for (size_t i = 0; i < r->o.count; i++)
-		set |= r->peers[i].is_leaving ? MEMBER_BIT(i) : 0;
+	for (size_t i = 0; i < r->o.count; i++) {
+		const struct replica_peer *p = &r->peers[i];
+
+		if (p->is_leaving && (p->is_connected || r->now_ms < p->lost_ms + r->o.lease_ms))
+			set |= MEMBER_BIT(i);
+	}
 	return set;
 }
 

@@ -197,7 +197,7 @@ bool replica_is_able(const struct replica *r);
 bool replica_is_whole_alone(const struct replica *r);
 /* Until when that holds without further news; 0: not now; UINT64_MAX: alone in the set. */
 uint64_t replica_act_until(const struct replica *r);
-/* A master: the members that it could hand over to now, and those that have asked to leave. */
+/* A master: the members that it could hand over to now; and those that are leaving, or have left within a lease. */
 member_set_t replica_successors(const struct replica *r);
 member_set_t replica_leaving(const struct replica *r);
 /* A follower: whether it receives its master's entries, and knows that the master has committed in this term. */

@@ -45,7 +45,7 @@ void health_judge(json_t *facts, struct health *h)
 	*h = (struct health){ .facts = json_incref(facts), .problems = must_alloc(0) };
 	health_read_facts(h);
 	judge_certificates(h);
-	if (!judge_isolation(h)) {
+	if (!judge_start(h) && !judge_isolation(h)) {
 		judge_mupdate(h);
 		judge_servers(h);
 		judge_missing_accounts(h);

@@ -2,7 +2,7 @@
  *
  * The facts are a roster (peer/roster.h):
  *
- *   {"daemons": [{"kind", "server", "name", "at", "up", "self"}],
+ *   {"daemons": [{"kind", "server", "name", "at", "up", "self", "expected"}],
  *    "servers": [{"name", "epoch", "master", "in_sync"}], "awaited", "disconnected"}
  *
  * A daemon that was asked has either "status", its /status.json, with "heard", the asker's clock at that moment; or
@@ -38,8 +38,10 @@ struct health_daemon {
 	bool is_listed;         /* by the mupdate server; else only a term or a partner names it */
 	bool is_joined;         /* connected to the mupdate server; of that one: the asker is */
 	bool is_self, is_cyrus, is_remote;
-	json_t *page;        /* NULL: it was not asked, or is silent */
-	const char *silence; /* why; "" otherwise */
+	bool is_expected;              /* the mupdate server may just have restarted, so its absence proves nothing */
+	bool is_starting, is_stopping; /* its state is about to change, so its connections are not judged */
+	json_t *page;                  /* NULL: it was not asked, or is silent */
+	const char *silence;           /* why; "" otherwise */
 	enum health_life life;
 	int64_t lost_s;  /* for how long the mupdate server has missed it, at least; 0: not known */
 	int64_t ahead_s; /* its clock, against most others */
@@ -52,6 +54,7 @@ struct health_server {
 	struct health_daemon *members;
 	size_t count;
 	struct health_daemon *serving; /* NULL: nobody, or Cyrus */
+	const char *successor;         /* of a hand-over that has just been granted; NULL: there is none */
 	bool is_listed, is_cyrus, is_awaited;
 	enum health_severity severity;
 };

@@ -10,6 +10,9 @@
 
 #define NUMBER_MAX (INT64_C(1) << 50)
 #define NAMES_MAX 4096     /* of daemons, and of servers */
+#define HAND_OVER_S 2      /* by then the successor must serve */
+#define STARTING_S 2       /* by then a daemon must have its connections */
+#define RECONNECT_S 6      /* daemons try the mupdate server at least every 5 s */
 #define MISSED_WITHIN_S 15 /* after a failover; a member that is missed later may have been back meanwhile */
 
 int64_t health_count(const json_t *value)
@@ -97,6 +100,11 @@ static bool is_page_of(const json_t *page, const struct health_daemon *d)
 	       strcasecmp(health_string(page, "server"), d->server) == 0;
 }
 
+static bool is_younger_than(const struct health_daemon *d, int64_t seconds)
+{
+	return json_object_get(d->page, "uptime_s") != NULL && health_number(d->page, "uptime_s") < seconds;
+}
+
 static void read_daemon(struct health *h, const json_t *j)
 {
 	const char *kind = health_string(j, "kind"), *name = clean_string(h, j, "name");
@@ -113,6 +121,7 @@ static void read_daemon(struct health *h, const json_t *j)
 	d->is_listed = true;
 	d->is_joined = health_flag(j, "up");
 	d->is_self = health_flag(j, "self");
+	d->is_expected = health_flag(j, "expected");
 	d->is_cyrus = strcmp(kind, "cyrus") == 0;
 	d->silence = clean_string(h, j, "silence");
 	d->page = json_object_get(j, "status");
@@ -120,6 +129,8 @@ static void read_daemon(struct health *h, const json_t *j)
 		d->page = NULL;
 		d->silence = "another program answers there";
 	}
+	d->is_starting = is_younger_than(d, STARTING_S);
+	d->is_stopping = health_flag(d->page, "draining") || health_flag(d->page, "exiting");
 	if (health_number(d->page, "time") > 0)
 		d->ahead_s = health_number(d->page, "time") - health_number(j, "heard");
 }
@@ -236,6 +247,28 @@ static void date_loss_by_failover(const struct health *h, struct health_daemon *
 	}
 }
 
+/* A member that has left the in-sync set closes its status port first. Its master knows when it is gone. */
+static void note_departure(const struct health *h, struct health_daemon *d)
+{
+	HEALTH_EACH (other, h->daemons, h->daemon_count) {
+		const json_t *peer = strcmp(other->server, d->server) == 0 ? health_peer(other->page, d->name) : NULL;
+
+		if (!health_flag(peer, "leaving"))
+			continue;
+		d->is_stopping = health_flag(peer, "connected");
+		if (!d->is_stopping)
+			d->life = HEALTH_DOWN;
+	}
+}
+
+/* A restarted mupdate server lists only the members that have come back. Others have to be asked, if that is possible.
+ */
+static bool may_be_reconnecting(const struct health *h, const struct health_daemon *d)
+{
+	return h->mupdate->is_stopping ||
+	       (is_younger_than(h->mupdate, RECONNECT_S) && (!d->is_listed || d->admin[0] != '\0'));
+}
+
 static void find_life(struct health *h, struct health_daemon *d)
 {
 	const char *key = d->role == HEALTH_MUPDATE ? d->name : health_say(h, "%s/%s", d->server, d->name);
@@ -251,12 +284,30 @@ static void find_life(struct health *h, struct health_daemon *d)
 		    bytes_has_word(bytes_of(health_string(other->page, "remote")), bytes_of(d->name)))
 			d->is_remote = true;
 	}
+	d->is_expected = d->is_expected || may_be_reconnecting(h, d);
 	if (lives)
 		d->life = HEALTH_UP;
-	else if (!d->is_cyrus && (!d->is_joined || d->silence[0] != '\0'))
+	else if (!d->is_cyrus && ((!d->is_joined && !d->is_expected) || d->silence[0] != '\0'))
 		d->life = HEALTH_DOWN;
+	if (d->page == NULL)
+		note_departure(h, d);
 	if (d->life == HEALTH_DOWN)
 		date_loss_by_failover(h, d);
+}
+
+/* The old master of a hand-over stays in the set. Only the new one reports the reason. */
+static void find_successor(struct health *h, struct health_server *s)
+{
+	HEALTH_EACH (m, s->members, s->count) {
+		const json_t *f = json_object_get(m->page, "last_failover");
+		const char *why = health_string(f, "why");
+		const bool has_stayed = bytes_has_word(bytes_of(health_string(m->page, "in_sync")),
+		                                       bytes_of(health_string(f, "from")));
+
+		if (f != NULL && health_number(f, "ago_s") < HAND_OVER_S &&
+		    (strcmp(why, "handed_over") == 0 || (why[0] == '\0' && has_stayed)))
+			s->successor = clean_string(h, f, "to");
+	}
 }
 
 static void find_serving(struct health_server *s)
@@ -303,7 +354,9 @@ void health_read_facts(struct health *h)
 	sort_into_groups(h);
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		find_life(h, d);
-	HEALTH_EACH (s, h->servers, h->server_count)
+	HEALTH_EACH (s, h->servers, h->server_count) {
 		find_serving(s);
+		find_successor(h, s);
+	}
 	compare_clocks(h);
 }

@@ -21,6 +21,8 @@ void health_blame_server(struct health *h, struct health_server *s, enum health_
 void judge_certificates(struct health *h);
 /* True: the asker hears nobody, so that nothing can be said of others. */
 bool judge_isolation(struct health *h);
+/* True: the asker has just started, and nothing can be concluded about the others. */
+bool judge_start(struct health *h);
 void judge_mupdate(struct health *h);
 void judge_servers(struct health *h);
 void judge_missing_accounts(struct health *h);

@@ -166,11 +166,11 @@ static void judge_host(struct health *h, struct health_daemon *d)
 			health_say(h, "The clock of %s is %s %s the others", name, health_duration(h, d->ahead_s),
 		                   d->ahead_s > 0 ? "ahead of" : "behind"),
 			"Turn on NTP there: timedatectl set-ntp true. Dates of mail, tokens and certificates need it.");
-	if (health_flag(d->page, "draining"))
+	if (d->is_stopping)
 		health_blame(h, d, HEALTH_NOTICE, "draining",
 		             health_say(h, "%s is stopping, and waits for its sessions to end", name),
 		             "No action is needed: it exits automatically.");
-	if (d->life == HEALTH_UP && d->silence[0] != '\0')
+	if (d->life == HEALTH_UP && !d->is_stopping && d->silence[0] != '\0')
 		health_blame(h, d, HEALTH_NOTICE, "status_unreadable",
 		             health_say(h, "%s is connected, but its status cannot be read", name),
 		             health_say(h, "Check admin_listen and the firewall (%s: %s).", d->admin, d->silence));

@@ -8,6 +8,22 @@
 
 #define CHECK_ROUTE "Check the firewall between them, tls_client_ca_file, and the frontend's proxy_password."
 
+bool judge_start(struct health *h)
+{
+	struct health_daemon *self = NULL;
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count)
+		self = d->is_self && d->is_starting && health_flag(d->page, "joining") ? d : self;
+	if (self == NULL)
+		return false;
+	HEALTH_EACH (d, h->daemons, h->daemon_count)
+		d->life = d == self ? HEALTH_UP : HEALTH_UNKNOWN;
+	health_blame(h, self, HEALTH_NOTICE, "starting",
+	             health_say(h, "%s is starting, and does not know the other daemons yet", self->name),
+	             "Ask again in a moment.");
+	return true;
+}
+
 bool judge_isolation(struct health *h)
 {
 	struct health_daemon *self = NULL;
@@ -35,7 +51,8 @@ static void judge_link_to_mupdate(struct health *h, struct health_daemon *d)
 	const char *why = health_string(d->page, "directory");
 	bool says_so = json_object_get(d->page, "directory") != NULL && !health_has_directory(d);
 
-	if (d->life != HEALTH_UP || !(says_so || (d->page == NULL && !d->is_joined && h->mupdate->is_joined)))
+	if (d->life != HEALTH_UP || d->is_starting || d->is_stopping || h->mupdate->is_starting ||
+	    !(says_so || (d->page == NULL && !d->is_joined && h->mupdate->is_joined)))
 		return;
 	health_blame(h, d, HEALTH_WARNING, "mupdate_unreachable",
 	             health_say(h, "%s is not connected to the mupdate server", health_name(h, d)),
@@ -100,15 +117,20 @@ void judge_mupdate(struct health *h)
 		health_blame(h, m, HEALTH_WARNING, "mupdate_unreachable",
 		             "This follower is not connected to its mupdate server",
 		             "Check that server, mupdate_server and mupdate_password.");
-	HEALTH_EACH (d, h->daemons, h->daemon_count - 1)
+	HEALTH_EACH (d, h->daemons, h->daemon_count - 1) {
 		judge_link_to_mupdate(h, d);
+		if (d->is_expected && !d->is_joined && !d->is_cyrus && d->life != HEALTH_DOWN && !m->is_stopping)
+			health_blame(h, m, HEALTH_NOTICE, "starting",
+			             "The mupdate server has just started, and some daemons have yet to connect",
+			             "Ask again in a moment.");
+	}
 }
 
 /* A server without a master, or whose certificate is refused, has its problem already. */
 static bool should_be_reached(const struct health_server *s)
 {
 	return s->is_cyrus || (s->serving != NULL && !health_certificate(s->serving).locks_out &&
-	                       !health_flag(s->serving->page, "draining"));
+	                       !s->serving->is_stopping && s->successor == NULL);
 }
 
 /* Then the fault is the frontend's. */
@@ -161,7 +183,7 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
 	} else if (reaches_nobody(h, f, &why)) {
 		health_blame(h, f, HEALTH_CRITICAL, "frontend_isolated", health_say(h, "%s reaches no server", f->name),
 		             health_say(h, CHECK_ROUTE " %s", why));
-	} else if (json_is_false(json_object_get(f->page, "ready")) && !health_flag(f->page, "draining")) {
+	} else if (json_is_false(json_object_get(f->page, "ready")) && !f->is_stopping) {
 		health_blame(h, f, HEALTH_WARNING, "frontend_not_ready",
 		             health_say(h, "%s does not serve yet", f->name),
 		             "It needs the mailbox list from the mupdate server. If this lasts, read its log.");
@@ -172,7 +194,8 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
  * `proxyservers`, or users who log in at the backends. Earlier versions do not report those logins. */
 static void judge_lack_of_frontends(struct health *h)
 {
-	if (!health_flag(h->mupdate->page, "expects_frontends") || health_number(h->mupdate->page, "followers") > 0)
+	if (!health_flag(h->mupdate->page, "expects_frontends") || h->mupdate->is_starting ||
+	    health_number(h->mupdate->page, "followers") > 0)
 		return;
 	HEALTH_EACH (d, h->daemons, h->daemon_count) {
 		const json_t *logins = json_object_get(d->page, "user_logins");

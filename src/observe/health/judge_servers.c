@@ -53,6 +53,19 @@ static void judge_masterless(struct health *h, struct health_server *s)
 	                    advice);
 }
 
+static bool judge_hand_over(struct health *h, struct health_server *s)
+{
+	HEALTH_EACH (m, s->members, s->count) {
+		if (s->successor == NULL || strcmp(m->name, s->successor) != 0 || m->life == HEALTH_DOWN)
+			continue;
+		health_blame_server(h, s, HEALTH_NOTICE, "handing_over",
+		                    health_say(h, "%s is being handed over to %s", s->name, m->name),
+		                    "No action is needed: clients wait for a moment.");
+		return true;
+	}
+	return false;
+}
+
 static bool awaits_members(const struct health *h, const struct health_server *s)
 {
 	return health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "awaits_members");
@@ -171,14 +184,16 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 		blame_replica(h, s, m, "member_down", health_down_text(h, m),
 		              health_say(h, "Check %s, then run there: systemctl start roost-backend@%s",
 		                         health_host(h, m), m->name));
-	else if (health_certificate(s->serving).locks_out || health_flag(m->page, "draining"))
+	else if (health_certificate(s->serving).locks_out || m->is_stopping)
 		return;
 	else if (is_too_old(s, m))
 		health_blame(h, m, HEALTH_WARNING, "member_too_old",
 		             health_say(h, "%s does not follow, it is too old for format level %lld: upgrade it",
 		                        m->name, needed > 0 ? needed : health_number(master, "format_level")),
 		             "Install the master's version there, and restart it.");
-	else if (json_is_false(json_object_get(health_peer(master, m->name), "connected")))
+	else if (m->is_starting && !is_in_sync(s, m) && !m->is_remote)
+		blame_replica(h, s, m, "member_behind", "is starting", "Leave the master running until it is in sync.");
+	else if (!is_in_sync(s, m) && json_is_false(json_object_get(health_peer(master, m->name), "connected")))
 		blame_replica(h, s, m, "member_not_following", "does not follow",
 		              "Its log says why. Check sync_peers, the firewall between the members, and its disk.");
 	else if (!is_in_sync(s, m) && missing != NULL)
@@ -394,7 +409,7 @@ static void judge_server(struct health *h, struct health_server *s)
 		judge_master(h, s);
 	if (awaits_members(h, s))
 		judge_waiting(h, s);
-	else if (s->serving == NULL && s->count > 0 && !s->is_cyrus)
+	else if (s->serving == NULL && s->count > 0 && !s->is_cyrus && !judge_hand_over(h, s))
 		judge_masterless(h, s);
 	else if (s->is_awaited)
 		health_blame_server(

@@ -28,6 +28,13 @@
 #define NO_A "'reaches':{'a':{'ok':false,'why':'refused'}}"
 #define NO_A2 SAYS("a1", "'peers':{'a2':{'connected':false}}")
 #define TOOK_OVER(ago) "'last_failover':{'from':'a2','to':'a1','why':'silent','ago_s':" #ago "}"
+#define NO_MASTER SAYS("a1", "'role':'replica'")
+#define HANDED_OVER(ago) "'last_failover':{'from':'a1','to':'a2','why':'handed_over','ago_s':" #ago "}"
+#define LEAVING(connected) SAYS("a1", "'peers':{'a2':{'leaving':true,'connected':" #connected "}}")
+#define JOINING(uptime) \
+	"'f1':{'self':true}", SAYS("f1", "'joining':true,'directory':false,'uptime_s':" #uptime), \
+		"'mupdate':{'up':false,'status':null},'a1':null,'a2':null,'f2':null,'a':null"
+#define RESTARTED(uptime) "'a1':null,'a2':null", SAYS("mupdate", "'uptime_s':" #uptime)
 #define NEW_RULES "'site_naming':'virtdomains: off'"
 #define ALONE "'a':{'in_sync':'a1'}"
 #define NO_FRONTEND "'f1':null,'f2':null", SAYS("a2", "'user_logins':0")
@@ -87,6 +94,29 @@ static const struct row {
 	{ "nobody was asked", { "'a1':{'status':null},'a2':{'status':null},'f1':{'status':null}" }, "", "" },
 	{ "behind", { ALONE }, "w member_behind a2;", "no second copy" },
 	{ "not following", { ALONE, NO_A2 }, "w member_not_following a2;", "" },
+	{ "hand-over", { NO_MASTER, SAYS("a2", HANDED_OVER(1)) }, "n handing_over a;", "over to a2" },
+	{ "only the old master knows of it",
+	  { NO_MASTER, SAYS("a1", "'in_sync':'a1 a2','last_failover':{'from':'a1','to':'a2','why':'','ago_s':0}") },
+	  "n handing_over a;",
+	  "" },
+	{ "stuck hand-over", { NO_MASTER, SAYS("a2", HANDED_OVER(2)) }, "c no_master a;", "" },
+	{ "dead successor", { NO_MASTER, DEAD("a2"), NO_A2, SAYS("a1", HANDED_OVER(0)) }, "c no_master a;", "a2 down" },
+	{ "takeover", { NO_MASTER, SAYS("a1", TOOK_OVER(0)) }, "c no_master a;", "" },
+	{ "reconnecting while in sync", { NO_A2 }, "", "" },
+	{ "leaving", { ALONE, SILENT("a2"), LEAVING(true) }, "n draining a2;", "" },
+	{ "has left", { ALONE, SILENT("a2"), LEAVING(false) }, "w member_down a2;", "" },
+	{ "starting member",
+	  { ALONE, NO_A2, SAYS("a2", "'uptime_s':1,'directory':'x'") },
+	  "w member_behind a2;",
+	  "is starting" },
+	{ "starting asker", { JOINING(1) }, "n starting f1;", "" },
+	{ "asker that cannot join", { JOINING(2) }, "w mupdate_down mupdate;", "" },
+	{ "restarted mupdate server", { RESTARTED(5) }, "n starting mupdate;", "" },
+	{ "members that have not come back", { RESTARTED(6) }, "c no_master a;", "" },
+	{ "a silent member is not expected",
+	  { DEAD("a2"), NO_A2, ALONE, SAYS("mupdate", "'uptime_s':0") },
+	  "w member_down a2;",
+	  "" },
 	{ "fewer writers",
 	  { ALONE, SAYS("a1", "'partitions':{'default':{},'default-2':{}}") },
 	  "w member_not_following a2;",

@@ -21,7 +21,6 @@
 #define CHECK_MS 1000
 #define LAST_PAUSE_MS 30000
 #define REGISTRY_WAIT_MS 5000 /* then a master that has not been restored serves by its own copy */
-#define DIRECTORY_WAIT_MS 500 /* the same, if it has resumed its term and cannot reach the directory */
 #define LATE_US 10000000      /* a change that arrives so long after it was made is late */
 #define MAX_COMPARED_CHANGES 200
 
@@ -224,7 +223,8 @@ static void take_step(struct catch_up *c)
 /* A server that has been down or restored does not know which names have changed until the registry is current. */
 static bool must_wait_for_registry(struct catch_up *c, const struct change_survey *s)
 {
-	const uint64_t wait_ms = atomic_load(&c->has_met_directory) ? REGISTRY_WAIT_MS : DIRECTORY_WAIT_MS;
+	/* A master that serves without having met the directory has waited for it already. */
+	const uint64_t wait_ms = atomic_load(&c->has_met_directory) ? REGISTRY_WAIT_MS : 0;
 
 	if (s->is_recovering)
 		return !c->term.has_offered;

@@ -419,6 +419,10 @@ static void judge_server(struct health *h, struct health_server *s)
 				h,
 				"Start it; on Cyrus run ctl_mboxlist -m. If it is gone for good: roost mailbox give-up %s",
 				s->name));
+	else if (s->serving != NULL && s->serving->is_expected && s->serving->life == HEALTH_UNKNOWN)
+		health_blame_server(h, s, HEALTH_WARNING, "server_awaited",
+		                    health_say(h, "%s has not connected to the mupdate server again yet", s->name),
+		                    "Whether it serves is not known. Ask again in a few seconds.");
 }
 
 void judge_servers(struct health *h)

@@ -33,8 +33,8 @@ def test_who_is_gone_is_told():
         m.kill_together(replica, master, "mupdate")
         m.revive("mupdate")
         wait_for(lambda: server()["served"] is False, "nobody serves")
-        text = lines()
-        assert "has not yet reported its mailboxes" in text
+        assert "has not yet reported its mailboxes" in lines()
+        text = wait_for(lambda: "has no master" in (text := lines()) and text, "the members have had time to connect")
         waits = next(x for x in text.splitlines() if "backenda has no master that serves" in x)
         assert f"{master} down" in waits and "members that have all its mail" in text
         down = {x["name"]: x["up"] for x in server()["members"]}

@@ -111,7 +111,7 @@ static const struct row {
 	  "is starting" },
 	{ "starting asker", { JOINING(1) }, "n starting f1;", "" },
 	{ "asker that cannot join", { JOINING(2) }, "w mupdate_down mupdate;", "" },
-	{ "restarted mupdate server", { RESTARTED(5) }, "n starting mupdate;", "" },
+	{ "restarted mupdate server", { RESTARTED(5) }, "w server_awaited a;n starting mupdate;", "" },
 	{ "members that have not come back", { RESTARTED(6) }, "c no_master a;", "" },
 	{ "a silent member is not expected",
 	  { DEAD("a2"), NO_A2, ALONE, SAYS("mupdate", "'uptime_s':0") },

@@ -50,7 +50,7 @@ struct dir_change {
 	bool is_partial;     /* of CHANGE_TOLD: the report left out names that the server holds */
 
 	bool is_for_new; /* of CHANGE_AWAIT: only if the server has no term yet */
-	bool is_barrier; /* of CHANGE_NONE: it is answered after all that the store has committed before */
+	bool is_barrier; /* a NOOP: it is answered once the session has all that was committed before */
 
 	uint64_t asked_epoch;
 	struct term wanted; /* of a change of configuration */

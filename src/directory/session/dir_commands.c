@@ -60,8 +60,7 @@ static bool cmd_noop(struct dir_session *s, const struct mupdate_line *line)
 	c = change_new(CHANGE_RECORD);
 	c->session = s->id;
 	c->tag = arena_copy(&c->arena, line->tag);
-	c->is_ok = true;
-	c->text = "Noop done";
+	c->is_ok = c->is_barrier = true;
 	s->writes++;
 	dir_follow_kick(s->dir->follow, c);
 	return true;

@@ -1,13 +1,14 @@
 """XUPDATE: a follower gets the changes since its position, and a full list only if the history cannot provide them."""
 import contextlib
 import shutil
+import signal
 
 import pytest
 
 import released
 from mupdate import Directory, Mupdate, is_plain
 from relay import Relay
-from roost import PASSWORD, ROOST, Murder, free_port, status, wait_for
+from roost import PASSWORD, ROOST, Murder, free_port, send_signal, status, wait_for
 from streams import Follower, activate, records
 
 ANOTHER = "the position belongs to another history"
@@ -41,6 +42,11 @@ def restart(d, executable=ROOST):
     d.mupdate.kill()
     d.mupdate.executable = executable
     return admin(d.start())
+
+
+def start_following(d):
+    return Directory(mupdate_server="127.0.0.1", mupdate_port=d.mupdate_port, mupdate_authname="frontend", mupdate_password=PASSWORD,
+                     admin_listen=f"127.0.0.1:{free_port()}").start()
 
 
 def files(d):
@@ -155,6 +161,21 @@ def test_a_follower_that_does_not_read():
             session.close()
 
 
+def test_a_following_server_answers_noop_after_the_changes(directory):
+    """They reach it after the NOOP, and are more than it sends in one turn."""
+    with contextlib.ExitStack() as stack:
+        source = start_following(directory)
+        stack.callback(source.stop)
+        f, c = Follower().follow(source), admin(directory)
+        send_signal(source.mupdate.process.pid, signal.SIGSTOP)
+        activate(c, (f"user.v{i}" for i in range(200)), "x" * 8000)
+        f.c.send("n NOOP\r\n")
+        send_signal(source.mupdate.process.pid, signal.SIGCONT)
+        while f.read_line() != "n":
+            pass
+        assert len(f.copy) == 250
+
+
 def test_a_frontend_on_a_slow_line_finishes_its_list():
     """The list takes longer than the time after which a silent daemon is disconnected."""
     with filled(peer_timeout_ms=2000) as d, contextlib.closing(Relay(d.mupdate_port, rate=200_000)) as line:
@@ -169,8 +190,7 @@ def test_daemons_resume_after_their_own_restarts(directory, through_follower):
     source = directory
     with contextlib.ExitStack() as stack:
         if through_follower:
-            source = Directory(mupdate_server="127.0.0.1", mupdate_port=directory.mupdate_port, mupdate_authname="frontend", mupdate_password=PASSWORD,
-                               admin_listen=f"127.0.0.1:{free_port()}").start()
+            source = start_following(directory)
             stack.callback(source.stop)
         front = source.add_frontend()
         wait_for(lambda: logged(front, "frontend.list.complete"), "it has the list")

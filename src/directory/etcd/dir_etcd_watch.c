@@ -371,50 +371,42 @@ static enum etcd_result resume(struct dir_etcd *e, struct fault *why)
 	return result;
 }
 
-static void ignore(void *arg, struct bytes key, struct bytes value) {}
-
 /* It reads a single key, because etcd counts all keys of a range, whatever the limit. */
 static enum etcd_result read_revision(struct dir_etcd *e, int64_t *revision_r, struct fault *why)
 {
 	struct buffer key = { 0 };
 	enum etcd_result result;
-	bool more;
+	int64_t written;
 
-	dir_etcd_key(e, &key, DIR_ETCD_RUN, BYTES_LIT("\0"));
+	dir_etcd_key(e, &key, DIR_ETCD_RUN, BYTES_NONE);
 	*revision_r = 0;
-	result = etcd_range(e->watching, bytes_sub(buffer_bytes(&key), 0, key.n - 1), buffer_bytes(&key), 1, revision_r,
-	                    ignore, NULL, &more, why);
+	result = etcd_get(e->watching, buffer_bytes(&key), revision_r, NULL, &written, why);
 	buffer_fini(&key);
 	return result;
 }
 
-static void compare_witness(void *arg, struct bytes key, struct bytes value)
-{
-	struct dir_etcd *e = arg;
-
-	(void)key;
-	e->is_witness_there = e->has_witness_value && bytes_equal(value, buffer_bytes(&e->witness_value));
-}
-
-/* Whether the store had, at the revision that was copied last, what it said then. One that was restored may have come
- * further since. */
+/* Whether etcd has the copy's last event at the same revision. The key's state would not prove it: an etcd that was
+ * restored and has advanced again may lack a deleted key too, or may have received the same record in a report. */
 static enum etcd_result check_witness(struct dir_etcd *e, bool *is_same_r, struct fault *why)
 {
-	struct buffer to = { 0 };
-	int64_t revision = e->revision;
+	const struct bytes key = buffer_bytes(&e->witness_key);
+	struct buffer value = { 0 };
+	int64_t revision = e->revision, before = e->revision - 1, written;
 	enum etcd_result result;
-	bool more;
 
 	*is_same_r = true;
-	if (e->witness_key.n == 0)
+	if (key.n == 0)
 		return ETCD_OK;
-	buffer_add(&to, buffer_bytes(&e->witness_key));
-	buffer_add_u8(&to, 0);
-	e->is_witness_there = !e->has_witness_value;
-	result = etcd_range(e->watching, buffer_bytes(&e->witness_key), buffer_bytes(&to), 1, &revision,
-	                    compare_witness, e, &more, why);
-	*is_same_r = result != ETCD_OK || e->is_witness_there;
-	buffer_fini(&to);
+	result = etcd_get(e->watching, key, &revision, &value, &written, why);
+	if (e->has_witness_value) {
+		*is_same_r = written == revision && bytes_equal(buffer_bytes(&value), buffer_bytes(&e->witness_value));
+	} else if (result == ETCD_OK && written == 0) {
+		result = etcd_get(e->watching, key, &before, NULL, &written, why);
+		*is_same_r = written != 0;
+	} else {
+		*is_same_r = false;
+	}
+	buffer_fini(&value);
 	return result;
 }
 

@@ -67,6 +67,10 @@ enum etcd_result etcd_txn_do(struct etcd *e, const struct etcd_txn *t, int64_t *
  * is 0. */
 enum etcd_result etcd_range(struct etcd *e, struct bytes from, struct bytes to, size_t limit, int64_t *revision,
                             etcd_pair_fn *fn, void *arg, bool *more_r, struct fault *why);
+/* The same for one KEY, whose value is appended to VALUE unless that is NULL. *WRITTEN_R is the revision that wrote it;
+ * 0: there is no such key. */
+enum etcd_result etcd_get(struct etcd *e, struct bytes key, int64_t *revision, struct buffer *value, int64_t *written_r,
+                          struct fault *why);
 
 /* Which history the last range or transaction answered was of: a cluster that was restored from a backup has another id
  * or begins at an early term again, and what its revisions stand for is new. */

@@ -163,11 +163,10 @@ enum etcd_result etcd_take_range(struct etcd *e, const json_t *answer, int64_t *
 	return ETCD_OK;
 }
 
-enum etcd_result etcd_range(struct etcd *e, struct bytes from, struct bytes to, size_t limit, int64_t *revision,
-                            etcd_pair_fn *fn, void *arg, bool *more_r, struct fault *why)
+static enum etcd_result call_range(struct etcd *e, struct bytes from, struct bytes to, size_t limit, int64_t revision,
+                                   json_t **answer_r, struct fault *why)
 {
 	struct buffer body = { 0 };
-	json_t *answer;
 	enum etcd_result result;
 
 	buffer_add_u8(&body, '{');
@@ -175,14 +174,46 @@ enum etcd_result etcd_range(struct etcd *e, struct bytes from, struct bytes to, 
 	etcd_add_bytes(&body, "rangeEnd", to);
 	if (limit > 0)
 		etcd_add_int(&body, "limit", (int64_t)limit);
-	if (*revision > 0)
-		etcd_add_int(&body, "revision", *revision);
+	if (revision > 0)
+		etcd_add_int(&body, "revision", revision);
 	buffer_add_u8(&body, '}');
-	result = etcd_call(e, "/v3/kv/range", buffer_bytes(&body), false, &answer, why);
+	result = etcd_call(e, "/v3/kv/range", buffer_bytes(&body), false, answer_r, why);
 	buffer_fini(&body);
+	return result;
+}
+
+enum etcd_result etcd_range(struct etcd *e, struct bytes from, struct bytes to, size_t limit, int64_t *revision,
+                            etcd_pair_fn *fn, void *arg, bool *more_r, struct fault *why)
+{
+	json_t *answer;
+	enum etcd_result result = call_range(e, from, to, limit, *revision, &answer, why);
+
 	if (result != ETCD_OK)
 		return result;
 	result = etcd_take_range(e, answer, revision, fn, arg, more_r, why);
+	json_decref(answer);
+	return result;
+}
+
+static void keep_value(void *to, struct bytes key, struct bytes value)
+{
+	(void)key;
+	if (to != NULL)
+		buffer_add(to, value);
+}
+
+enum etcd_result etcd_get(struct etcd *e, struct bytes key, int64_t *revision, struct buffer *value, int64_t *written_r,
+                          struct fault *why)
+{
+	json_t *answer;
+	enum etcd_result result = call_range(e, key, BYTES_NONE, 0, *revision, &answer, why);
+	bool more;
+
+	*written_r = 0;
+	if (result != ETCD_OK)
+		return result;
+	result = etcd_take_range(e, answer, revision, keep_value, value, &more, why);
+	*written_r = etcd_int(json_array_get(json_object_get(answer, "kvs"), 0), "mod_revision");
 	json_decref(answer);
 	return result;
 }

@@ -3,6 +3,8 @@ import json
 import os
 import shutil
 
+import pytest
+
 from etcd import At, Directories, Etcd, session
 from fixtures import directories_on_etcd as pair, single_etcd  # noqa: F401
 from roost import wait_for
@@ -80,8 +82,9 @@ def test_etcd_is_compacted_past_a_position(single_etcd, pair):
     assert early.copy == missed.copy == records(a)
 
 
-def test_etcd_was_restored_while_the_server_was_down(tmp_path):
-    """It has the same cluster id and term, and has advanced past the copy's revision."""
+@pytest.mark.parametrize("last_event", ["put", "del"])
+def test_etcd_was_restored_while_the_server_was_down(tmp_path, last_event):
+    """It has the same cluster id and term, has advanced past the copy's revision, and agrees about the key that changed last."""
     etcd = Etcd(1).start()
     d = Directories(etcd, 1)
     peer = f"http://127.0.0.1:{etcd.ports[0][1]}"
@@ -97,10 +100,16 @@ def test_etcd_was_restored_while_the_server_was_down(tmp_path):
         activate(session(d.start(), 0), ["user.kept"])
         ctl(etcd, "snapshot", "save", str(tmp_path / "snapshot"))
         activate(session(d, 0), ["user.lost"])
+        note = d.daemons[0].values.get("etcd_prefix", "/roost/") + "note"
+        ctl(etcd, "put", note, "x")
+        if last_event == "del":
+            ctl(etcd, "del", note)
         f = Follower().follow(At(d.ports[0]))
         d.daemons[0].kill()
         copied = json.loads(ctl(etcd, "get", "/x", "-w", "json"))["header"]["revision"]
         restore("old")
+        if last_event == "put":
+            ctl(etcd, "put", note, "x")
         while json.loads(ctl(etcd, "put", "/other", "x", "-w", "json"))["header"]["revision"] <= copied:
             pass
         assert "directory.etcd.copied" in start(d, 0)

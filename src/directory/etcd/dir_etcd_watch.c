@@ -11,11 +11,12 @@
 #include "backoff.h"
 #include "dir_etcd_private.h"
 #include "dir_etcd_registry.h"
+#include "dir_etcd_scan.h"
 #include "dir_move_private.h"
 #include "log.h"
 #include "record_codec.h"
 
-#define PAGE_KEYS 2000
+#define PAGE_ATTEMPTS 4 /* so that one late answer does not void a long list */
 #define SILENCE_MS 6000
 #define AGAIN_FIRST_MS 50
 #define AGAIN_LAST_MS 2000
@@ -225,45 +226,40 @@ static bool go_on(void *arg)
 	return !atomic_load(&e->is_stopping) && !e->has_failed && dir_etcd_now_ms() < e->event_ms + SILENCE_MS;
 }
 
-struct listing {
-	struct dir_etcd *e;
-	struct buffer last;
-};
-
 static void on_listed(void *arg, struct bytes key, struct bytes value)
 {
-	struct listing *l = arg;
+	struct dir_etcd *e = arg;
 
-	buffer_clear(&l->last);
-	buffer_add(&l->last, key);
-	key = bytes_from(key, l->e->prefix.n);
+	key = bytes_from(key, e->prefix.n);
 	if (!is_request(key))
-		take_key(l->e, key, &value);
+		take_key(e, key, &value);
 }
 
 /* Take the keys below TABLE as of *REVISION, as in etcd_range(). With COMMITS, each page is handed over. */
 static enum etcd_result list_table(struct dir_etcd *e, const char *table, int64_t *revision, bool commits,
                                    struct fault *why)
 {
-	struct listing l = { .e = e };
-	struct buffer to = { 0 };
+	struct etcd_scan scan = { .fn = on_listed, .arg = e, .revision = *revision };
+	struct buffer prefix = { 0 };
 	enum etcd_result result = ETCD_OK;
-	bool more = true;
+	unsigned failures = 0;
 
-	dir_etcd_key(e, &l.last, table, BYTES_NONE);
-	dir_prefix_end(buffer_bytes(&l.last), &to);
-	while (result == ETCD_OK && more && !e->has_failed && !atomic_load(&e->is_stopping)) {
-		result = etcd_range(e->watching, buffer_bytes(&l.last), buffer_bytes(&to), PAGE_KEYS, revision,
-		                    on_listed, &l, &more, why);
-		buffer_add_u8(&l.last, 0); /* the next key that there can be */
-		if (result == ETCD_OK && commits)
+	dir_etcd_key(e, &prefix, table, BYTES_NONE);
+	scan.prefix = buffer_bytes(&prefix);
+	while (result == ETCD_OK && !scan.is_done && !e->has_failed && !atomic_load(&e->is_stopping)) {
+		result = etcd_scan_page(e->watching, &scan, why);
+		failures = result == ETCD_OK ? 0 : failures + 1;
+		if (result == ETCD_UNKNOWN && failures < PAGE_ATTEMPTS)
+			result = ETCD_OK;
+		else if (result == ETCD_OK && commits)
 			(void)hand_over(e, 0);
 		else if (result == ETCD_OK && !dir_etcd_registry_flush(why))
 			fail_copy(e, why);
 	}
-	buffer_fini(&to);
-	buffer_fini(&l.last);
-	return result == ETCD_OK && (more || e->has_failed) ? ETCD_UNKNOWN : result;
+	*revision = scan.revision;
+	etcd_scan_fini(&scan);
+	buffer_fini(&prefix);
+	return result == ETCD_OK && (!scan.is_done || e->has_failed) ? ETCD_UNKNOWN : result;
 }
 
 /* Write DIR_ETCD_RUN with a VALUE that it never had, so that all histories get a mark at *REVISION_R. */

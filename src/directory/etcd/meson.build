@@ -5,6 +5,7 @@ layer_sources += files(
   'dir_etcd_member.c',
   'dir_etcd_registry.c',
   'dir_etcd_survey.c',
+  'dir_etcd_scan.c',
   'dir_etcd_watch.c',
   'dir_etcd_write.c',
 )

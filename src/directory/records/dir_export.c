@@ -7,19 +7,17 @@
 #include "alloc.h"
 #include "conversion_stage.h"
 #include "dir_etcd.h"
+#include "dir_etcd_scan.h"
 #include "dir_follow.h"
 #include "dir_move_private.h"
 #include "kv_copy.h"
 #include "record_codec.h"
 #include "record_store.h"
 
-#define PAGE_KEYS 2000
-
 struct out {
 	FILE *to;
 	uint64_t lines;
 	struct bytes prefix; /* etcd's */
-	struct buffer last;
 	bool is_damaged;
 };
 
@@ -121,8 +119,6 @@ static void on_pair(void *arg, struct bytes key, struct bytes value)
 	struct record r;
 	struct term term;
 
-	buffer_clear(&o->last);
-	buffer_add(&o->last, key);
 	if (bytes_starts(rest, BYTES_LIT("mailbox/"))) {
 		if (!record_decode(value, &r))
 			o->is_damaged = true;
@@ -152,20 +148,12 @@ static bool export_etcd(const struct config *c, struct out *o, struct fault *why
 {
 	struct etcd *etcd = dir_etcd_client(c, why);
 	enum etcd_result result = etcd == NULL ? ETCD_REFUSED : ETCD_OK;
-	struct buffer to = { 0 };
-	int64_t revision = 0;
-	bool more = true;
+	struct etcd_scan scan = { .prefix = bytes_of(config_string(c, "etcd_prefix")), .fn = on_pair, .arg = o };
 
-	o->prefix = bytes_of(config_string(c, "etcd_prefix"));
-	dir_prefix_end(o->prefix, &to);
-	buffer_add(&o->last, o->prefix);
-	while (result == ETCD_OK && more) {
-		result = etcd_range(etcd, buffer_bytes(&o->last), buffer_bytes(&to), PAGE_KEYS, &revision, on_pair, o,
-		                    &more, why);
-		buffer_add_u8(&o->last, 0);
-	}
-	buffer_fini(&to);
-	buffer_fini(&o->last);
+	o->prefix = scan.prefix;
+	while (result == ETCD_OK && !scan.is_done)
+		result = etcd_scan_page(etcd, &scan, why);
+	etcd_scan_fini(&scan);
 	etcd_close(&etcd);
 	return result == ETCD_OK;
 }

@@ -51,6 +51,16 @@ def test_a_position_is_valid_at_every_server(pair):
     assert f.follow(At(pair.ports[1])).listed is None and f.copy == records(a)
 
 
+def test_a_server_without_a_copy_reads_every_page(pair):
+    """The ranges of the pages follow the names' common prefixes."""
+    names = [f"{prefix}{i}" for prefix in ("a", "user.with.a.long.prefix.", "é") for i in range(2100)] + ["user", "user.x", "ê"]
+    activate(session(pair, 0), names)
+    pair.daemons[1].kill()
+    shutil.rmtree(pair.daemons[1].values["configdirectory"] + "/directory-copy")
+    start(pair, 1)
+    assert sorted(records(session(pair, 1))) == sorted(names)
+
+
 def test_a_restarted_server_reads_what_it_does_not_store(pair):
     """That is who is connected elsewhere, and the registry if its copy was lost."""
     a = session(pair, 0, "frontend")

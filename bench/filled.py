@@ -10,7 +10,7 @@ import tempfile
 from typing import Callable
 
 from etcd import Etcd
-from roost import ROOST
+from roost import ROOST, wait_for
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 LOAD = os.path.join(ROOT, "build", "bench", "load-mupdate")
@@ -65,4 +65,6 @@ def filled_etcd(count: int) -> Etcd:
     peer = f"http://127.0.0.1:{store.ports[0][1]}"
     subprocess.run(["etcdctl", "snapshot", "restore", snapshot, "--name", "n0", "--data-dir", store.dir + "/n0", "--initial-cluster", f"n0={peer}",
                     "--initial-advertise-peer-urls", peer], check=True, capture_output=True)
-    return store.start()
+    store.start_node(0)
+    wait_for(lambda: store.healthy(0), "etcd has indexed its keys", 600)
+    return store

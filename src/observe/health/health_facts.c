@@ -262,10 +262,16 @@ static void note_departure(const struct health *h, struct health_daemon *d)
 }
 
 /* A restarted mupdate server lists only the members that have come back. Others have to be asked, if that is possible.
- */
+ * A partner that answers knows whether D is there, and a server that waits for its members has no master to presume. */
 static bool may_be_reconnecting(const struct health *h, const struct health_daemon *d)
 {
-	return h->mupdate->is_stopping ||
+	HEALTH_EACH (other, h->daemons, h->daemon_count) {
+		if (strcmp(other->server, d->server) == 0 && health_peer(other->page, d->name) != NULL)
+			return false;
+	}
+	if (health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), d->server), "awaits_members"))
+		return false;
+	return d->is_expected || h->mupdate->is_stopping ||
 	       (is_younger_than(h->mupdate, RECONNECT_S) && (!d->is_listed || d->admin[0] != '\0'));
 }
 
@@ -284,7 +290,7 @@ static void find_life(struct health *h, struct health_daemon *d)
 		    bytes_has_word(bytes_of(health_string(other->page, "remote")), bytes_of(d->name)))
 			d->is_remote = true;
 	}
-	d->is_expected = d->is_expected || may_be_reconnecting(h, d);
+	d->is_expected = may_be_reconnecting(h, d);
 	if (lives)
 		d->life = HEALTH_UP;
 	else if (!d->is_cyrus && ((!d->is_joined && !d->is_expected) || d->silence[0] != '\0'))

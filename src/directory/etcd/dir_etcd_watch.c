@@ -211,8 +211,7 @@ static void on_events_end(void *arg, int64_t revision)
 
 	e->event_ms = dir_etcd_now_ms();
 	e->has_heard = true;
-	/* The deletions that follow the end of this process's lease would be a poor witness for the next one. */
-	if (atomic_load(&e->is_stopping) || !hand_over(e, revision) || was_served || revision < e->start_revision)
+	if (!hand_over(e, revision) || was_served || revision < e->start_revision)
 		return;
 	log_event(LOG_INFO, "directory.etcd.resumed", LOG_STR("endpoint", etcd_endpoint(e->watching)),
 	          LOG_I64("revision", revision));

@@ -110,7 +110,7 @@ def test_etcd_was_restored_while_the_server_was_down(tmp_path, last_event):
         activate(session(d.start(), 0), ["user.kept"])
         ctl(etcd, "snapshot", "save", str(tmp_path / "snapshot"))
         activate(session(d, 0), ["user.lost"])
-        note = d.daemons[0].values.get("etcd_prefix", "/roost/") + "note"
+        note = "/roost/note"
         ctl(etcd, "put", note, "x")
         if last_event == "del":
             ctl(etcd, "del", note)

@@ -91,6 +91,7 @@ bench: deps-test all
 	@bench/directory
 	@bench/replication
 	@bench/failover
+	@bench/handover
 	@bench/sites
 	@bench/imap
 	@bench/cost

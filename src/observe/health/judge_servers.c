@@ -191,7 +191,7 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 		             health_say(h, "%s does not follow, it is too old for format level %lld: upgrade it",
 		                        m->name, needed > 0 ? needed : health_number(master, "format_level")),
 		             "Install the master's version there, and restart it.");
-	else if (m->is_starting && !is_in_sync(s, m) && !m->is_remote)
+	else if (m->is_starting && !is_in_sync(s, m) && !m->is_remote && missing == NULL)
 		blame_replica(h, s, m, "member_behind", "is starting", "Leave the master running until it is in sync.");
 	else if (!is_in_sync(s, m) && json_is_false(json_object_get(health_peer(master, m->name), "connected")))
 		blame_replica(h, s, m, "member_not_following", "does not follow",

@@ -61,6 +61,7 @@ struct locations {
 	struct kv_txn *txn;
 	struct timer *commit;
 	uint64_t generation;
+	bool began_empty;             /* before this list, so there is nothing to drop at its end */
 	bool is_listing, is_skipping; /* skipping: what comes is of no use until a list begins */
 	struct buffer position;       /* in the directory's stream, of all that was put so far; empty: none */
 	bool are_loads_changed;       /* since they were stored */

@@ -82,6 +82,7 @@ static void on_list_begin(void *arg)
 	struct locations *p = arg;
 
 	p->generation++;
+	p->began_empty = p->txn == NULL && p->doubtful == 0 && !locations_has_copy(p) && locations_count(p) == 0;
 	atomic_store(&p->is_followed, false);
 	p->is_listing = true;
 	p->is_skipping = false;
@@ -215,7 +216,7 @@ static void on_list_end(void *arg)
 {
 	struct locations *p = arg;
 	struct fault why;
-	size_t dropped = drop_gone(p);
+	const size_t dropped = p->began_empty ? 0 : drop_gone(p);
 
 	p->is_listing = false;
 	locations_count_list(p, true);

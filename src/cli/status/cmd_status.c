@@ -86,13 +86,14 @@ static json_t *server_json(const struct health *h, const struct health_server *s
 static json_t *collect_status(const struct config *config, const struct health *h)
 {
 	json_t *servers = json_array(), *fronts = json_array();
-	struct bytes host = BYTES_LIT("");
+	struct bytes host = bytes_of(health_string(h->facts, "mupdate_server"));
 	struct buffer drained = { 0 };
 	struct fault ignored;
 
 	if (h->mupdate->is_joined)
 		(void)drained_servers_read(config, &drained, &ignored);
-	(void)config_word(config, "mupdate_server", 0, &host);
+	if (!h->mupdate->is_joined || host.n == 0)
+		(void)config_word(config, "mupdate_server", 0, &host);
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		if (s->is_listed || s->epoch > 0)
 			(void)json_array_append_new(servers, server_json(h, s, buffer_bytes(&drained)));

@@ -263,13 +263,16 @@ static void dial(void *arg)
 
 void client_came_up(struct mupdate_client *c)
 {
+	struct bytes server = BYTES_NONE;
+
 	c->state = CLIENT_UP;
 	c->sent_ms = clock_mono_ms();
 	backoff_worked(&c->backoff, clock_mono_ms());
 	conn_set_timeout(c->conn, 0);
 	c->pulse = pulse_new(c->loop, conn_daemon_patience() * (c->level > 0 ? 1 : OTHERS_PATIENCE), ask, is_silent, c);
 	log_event(LOG_INFO, "peer.mupdate.connected", LOG_STR("peer", conn_peer(c->conn)));
-	roster_connected(c->o.roster);
+	(void)config_word(c->o.config, "mupdate_server", c->next_address - 1, &server);
+	roster_connected(c->o.roster, server);
 	if (c->o.syncs_registry)
 		registry_sync_connected();
 	if (c->o.events->on_up != NULL)

@@ -38,7 +38,7 @@ struct roster {
 	struct map terms;   /* struct roster_term by server */
 	struct roster_daemon *directory;
 	const struct roster_daemon *joining; /* this daemon, until the mupdate server has named it or has failed */
-	struct buffer awaited, why;
+	struct buffer mupdate_server, awaited, why;
 	uint64_t connected_ms;
 };
 
@@ -120,6 +120,7 @@ void roster_free(struct roster **rp)
 	}
 	map_fini(&r->daemons);
 	map_fini(&r->terms);
+	buffer_fini(&r->mupdate_server);
 	buffer_fini(&r->awaited);
 	buffer_fini(&r->why);
 	(void)pthread_mutex_destroy(&r->lock);
@@ -133,7 +134,7 @@ static bool lock_roster(struct roster *r)
 	return r != NULL && pthread_mutex_lock(&r->lock) == 0;
 }
 
-void roster_connected(struct roster *r)
+void roster_connected(struct roster *r, struct bytes mupdate_server)
 {
 	struct bytes key;
 	void *value;
@@ -149,6 +150,7 @@ void roster_connected(struct roster *r)
 	}
 	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);)
 		((struct roster_term *)value)->is_named = false;
+	replace_text(&r->mupdate_server, mupdate_server);
 	buffer_clear(&r->directory->at);
 	buffer_clear(&r->awaited);
 	buffer_clear(&r->why);
@@ -350,6 +352,7 @@ void roster_json(struct roster *r, struct buffer *to)
 			term_json(key, t, to);
 	}
 	buffer_add_u8(to, ']');
+	json_key_string(to, "mupdate_server", buffer_bytes(&r->mupdate_server));
 	json_key_string(to, "awaited", buffer_bytes(&r->awaited));
 	json_key_string(to, "disconnected", buffer_bytes(&r->why));
 	buffer_add_u8(to, '}');

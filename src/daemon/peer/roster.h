@@ -14,8 +14,8 @@ struct roster;
 struct roster *roster_new(enum roster_kind self, const struct config *c);
 void roster_free(struct roster **r);
 
-/* What the mupdate server tells. R may be NULL. */
-void roster_connected(struct roster *r);
+/* What the mupdate server tells. R may be NULL. MUPDATE_SERVER is the word of that key that has answered. */
+void roster_connected(struct roster *r, struct bytes mupdate_server);
 void roster_disconnected(struct roster *r, const char *why);
 /* Its own addresses, as services_write() has them. */
 void roster_note_directory(struct roster *r, struct bytes services);

@@ -3,7 +3,7 @@
  * The facts are a roster (peer/roster.h):
  *
  *   {"daemons": [{"kind", "server", "name", "at", "up", "self", "expected"}],
- *    "servers": [{"name", "epoch", "master", "in_sync"}], "awaited", "disconnected"}
+ *    "servers": [{"name", "epoch", "master", "in_sync"}], "mupdate_server", "awaited", "disconnected"}
  *
  * A daemon that was asked has either "status", its /status.json, with "heard", the asker's clock at that moment; or
  * "silence", why there is none. Any fact may be missing or of another type: what is not known raises no alarm. */

@@ -13,7 +13,7 @@ import threading
 import released
 import scratch
 from local import Lmtp
-from roost import ROOST, Daemon, Murder, wait_for
+from roost import ROOST, Daemon, Murder, free_port, wait_for
 from watched import VALID_S, WatchedMurder, get, problems, wait_problems
 
 
@@ -125,6 +125,14 @@ def test_a_frontend_that_is_refused_or_locks_users_out(m):
     m.certify(VALID_S)
     wait_problems(front)
     assert get(front, "/readyz")[0] == 200
+
+
+def test_status_names_the_mupdate_server_that_has_answered(m, tmp_path):
+    values = {k: v for k, v in m.first.values.items() if k.startswith("mupdate_")}
+    tool = Daemon(tmp_path, "tool", "tool", {**values, "mupdate_server": f"127.0.0.1:{free_port()} 127.0.0.1"})
+    tool.write()
+    report = subprocess.run([ROOST, "status", "-C", tool.config], capture_output=True, text=True, timeout=60).stdout
+    assert report.startswith(f"mupdate server 127.0.0.1, port {m.mupdate_port}\n")
 
 
 def test_without_the_mupdate_server(m, tmp_path):

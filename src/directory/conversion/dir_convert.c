@@ -99,6 +99,16 @@ static size_t store_map_size(const struct conversion *v)
 	return (size_t)config_number(v->config, "index_map_size");
 }
 
+/* A mupdate server of an earlier version does not claim the store, so take_store() could not stop it. */
+static bool check_store_owner(const struct conversion *v, struct fault *why)
+{
+	return conversion_store_owner(v->config) != 0 || !kv_is_in_use(v->path, NULL) ||
+	       fault_set(why, FAULT_OPERATOR,
+	                 "%s: its mupdate server runs an earlier version, or is still starting; "
+	                 "restart roost-mupdate, and try again when it serves",
+	                 v->path);
+}
+
 static bool copy_while_serving(struct conversion *v, struct fault *why)
 {
 	struct kv *store = record_store_open_reader(v->path, store_map_size(v), why);
@@ -134,8 +144,6 @@ static struct kv *take_store(const struct conversion *v, struct fault *why)
 		}
 		thread_sleep_us(POLL_MS * 1000);
 	}
-	if (store == NULL && stopped == 0)
-		(void)fault_context(why, "if the mupdate server runs an earlier version, restart it");
 	return store;
 }
 
@@ -163,6 +171,8 @@ static bool convert_store(struct conversion *v, struct fault *why)
 	const enum conversion_stage stage = conversion_stage(v->config);
 	bool is_committed;
 
+	if (stage == STAGE_PENDING && !check_store_owner(v, why))
+		return false;
 	if (conversion_is_committed(v->config, v->etcd, &is_committed, why) && is_committed) {
 		if (stage == STAGE_PENDING)
 			return fault_set(

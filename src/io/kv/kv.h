@@ -49,6 +49,8 @@ struct kv *kv_open_shared(const char *dir, size_t map_size, const char *const *t
 /* An environment without files, in TMPDIR, that ends with the process. PURPOSE is a word for messages. */
 struct kv *kv_open_temporary(const char *purpose, size_t map_size, const char *const *tables, size_t table_count,
                              struct fault *why);
+/* Whether a process has the environment in DIR open for writing. WHY then says so; it may be NULL. */
+bool kv_is_in_use(const char *dir, struct fault *why);
 /* All transactions have ended before. Sets *KV to NULL; NULL is allowed. */
 void kv_close(struct kv **kv);
 /* Bring all commits to the disk. */

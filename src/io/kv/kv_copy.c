@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -54,28 +53,13 @@ static bool remove_copy(const char *dir, struct fault *why)
 	return ok;
 }
 
-/* Whether a process has the copy open: what it has must not be removed. */
-static bool is_in_use(const char *dir, struct fault *why)
-{
-	char *data = must_printf("%s/data.mdb", dir);
-	int fd = open(data, O_RDWR | O_CLOEXEC);
-	bool is = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0;
-
-	if (fd >= 0)
-		(void)close(fd);
-	if (is)
-		(void)fault_set(why, FAULT_OPERATOR, "%s: in use by another process: stop it first", data);
-	free(data);
-	return is;
-}
-
 struct kv *kv_copy_open(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
                         bool *is_whole_r, struct fault *why)
 {
 	struct kv *kv = NULL;
 
 	*is_whole_r = false;
-	if (is_in_use(dir, why))
+	if (kv_is_in_use(dir, why)) /* its files must not be removed */
 		return NULL;
 	*is_whole_r = kv_copy_is_whole(dir) && kv_copy_mark(dir, false, why);
 	if (*is_whole_r) {

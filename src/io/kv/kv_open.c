@@ -58,6 +58,20 @@ static bool take_file(struct kv *kv, struct fault *why)
 	return ok && kv_check(kv, kv->fd, kv->is_copy, why);
 }
 
+bool kv_is_in_use(const char *dir, struct fault *why)
+{
+	char *data = must_printf("%s/data.mdb", dir);
+	int fd = open(data, O_RDWR | O_CLOEXEC);
+	bool is = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0;
+
+	if (fd >= 0)
+		(void)close(fd);
+	if (is)
+		(void)fault_set(why, FAULT_OPERATOR, "%s: in use by another process: stop it first", data);
+	free(data);
+	return is;
+}
+
 /* Each table of the file is one of TABLES. */
 static int check_names(const struct kv *kv, MDB_txn *txn, const char *const *tables, struct fault *why)
 {

@@ -1,4 +1,5 @@
 """The layout "Two hosts and a small third one" of docs/install.md, with real etcd, each host in a network of its own."""
+import concurrent.futures
 import contextlib
 import functools
 import imaplib
@@ -11,7 +12,6 @@ import shutil
 import signal
 import ssl
 import subprocess
-import time
 
 import pytest
 
@@ -108,10 +108,10 @@ class ThreeHosts:
         name = wait_for(lambda: agreed_master([self.page(host, "backend-backenda") for host in (self.a, self.b)], 2), "a pair", 60)
         return self.a if name == "backenda1" else self.b
 
-    def wait_for_status(self, text, host=None):
+    def wait_for_status(self, text):
         said = []
         try:
-            wait_for(lambda: said.append((host or self.a).roost("status", status=None)) or text in said[-1], text, 60)
+            wait_for(lambda: said.append(self.a.roost("status", status=None)) or text in said[-1], text, 60)
         except AssertionError as e:
             raise AssertionError(said[-1]) from e
 
@@ -121,12 +121,12 @@ class ThreeHosts:
     def clients(self, host):
         return Clients(self.folder, host)
 
-    def create_users(self):
-        for user in load.USERS:
-            self.a.create_user(user)
+    def create_users(self, *server):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda user: self.a.create_user(user, *server), load.USERS))
 
-    def etcdctl(self, host, *args, certificate_of=None):
-        etc = (certificate_of or host).etc
+    def etcdctl(self, host, *args):
+        etc = host.etc
         with host.inside():
             return subprocess.run(["etcdctl", "--endpoints", f"https://{host.name}:3906", "--cacert", etc / "ca.pem", "--cert", etc / "cert.pem",
                                    "--key", etc / "key.pem", "-w", "json", *args], capture_output=True, text=True, timeout=60)
@@ -139,10 +139,13 @@ class ThreeHosts:
         wanted = self.etcd_members(host)[host.name]
         wait_for(lambda: any(self.etcdctl(h, "move-leader", f"{wanted:x}").returncode == 0 for h in self.hosts), "another leader of etcd")
 
+    @contextlib.contextmanager
     def cut_off(self, host):
-        node = NODES[self.all.index(host)]
-        self.net.cut(node, NODES)
-        return time.monotonic()
+        self.net.cut(NODES[self.all.index(host)], NODES)
+        try:
+            yield
+        finally:
+            self.net.heal()
 
     @contextlib.contextmanager
     def unrefused_load(self, host):

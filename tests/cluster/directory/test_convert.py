@@ -15,7 +15,8 @@ import scratch
 from roost import ROOST, send_signal, wait_for
 from three_hosts import ThreeHosts
 
-STAGE = "lib/roost/mupdate/directory/converted"
+STORE = "lib/roost/mupdate/directory"
+STAGE = f"{STORE}/converted"
 
 
 @pytest.fixture(scope="module")
@@ -25,14 +26,13 @@ def site(tmp_path_factory):
         site.setup("--mupdate", c, "--server", f"backenda={a},{b}", "--server", f"other={b}", "--frontend", a)
         site.start(site.hosts)
         site.master()
-        for user in "fred", "mary", "ann", "bob":
-            site.a.create_user(user, "backenda")
+        site.create_users("backenda")
         site.a.create_user("leaving", "other")
         yield site
 
 
-def convert(host, status=0):
-    return host.roost("mupdate", "convert", status=status)
+def convert(host, status=0, *options):
+    return host.roost("mupdate", "convert", *options, status=status)
 
 
 def records(site):
@@ -68,12 +68,18 @@ def test_it_names_what_is_not_ready(site):
     assert "apt-get install etcd-server" in a.roost("config", "check", status=1, env={"PATH": "/nonexistent"})
     assert "apt-get install etcd-server" in a.roost("mupdate", "etcd", status=1, env={"PATH": "/nonexistent"})
     assert "this host is a target" in convert(a, 1)
-    assert "etcd is not ready" in convert(c, 1)
+    owner = (c.root / STORE / "owner").rename(c.root / "owner")  # earlier releases do not have that file
+    assert "runs an earlier version" in convert(c, 1)
+    owner.rename(c.root / STORE / "owner")
     for host in site.hosts:
         site.start_etcd(host)
     a.start_all()
     a.wait_for_line("mupdate", "directory.etcd.awaits_conversion")
-    wait_for(lambda: f"no mupdate server runs beside https://{b.name}:3906" in convert(c, 1), "etcd on all hosts")
+    (c.root / "wrong-ports.conf").write_text((c.etc / "mupdate.conf").read_text().replace(":3906", ":3916"))
+    with concurrent.futures.ThreadPoolExecutor() as pool:  # each waits five seconds for the hosts
+        without_etcd = pool.submit(convert, c, 1, "-C", c.root / "wrong-ports.conf")
+        wait_for(lambda: f"no mupdate server runs beside https://{b.name}:3906" in convert(c, 1), "etcd on all hosts")
+    assert "etcd is not ready" in without_etcd.result()
     b.start_all()
 
 

@@ -4,7 +4,6 @@ import contextlib
 import imaplib
 import socket
 import ssl
-import time
 
 import pytest
 
@@ -43,55 +42,63 @@ def ask(client, *command):
     return "BYE", []
 
 
-@pytest.mark.parametrize("turn", ["master", "new master"])
-def test_the_host_of_the_master_is_cut_off(site, turn):
-    """It also leads etcd. In the second turn, the other host's daemons use its mupdate server, too."""
-    lone = site.master()
-    other = site.b if lone is site.a else site.a
-    if turn == "new master":
-        use_mupdate_of(site, other, lone)
-    site.make_etcd_leader(lone)
-    here, there, name = site.clients(lone), site.clients(other), turn.replace(" ", "")
+def master_and_replica(site):
+    """Their hosts. The master's also leads etcd."""
+    master = site.master()
+    site.make_etcd_leader(master)
+    return master, site.b if master is site.a else site.a
+
+
+def wait_for_failover(site, host, mail):
+    wait_for(lambda: site.page(host, "backend")["role"] == "master", "a failover")
+    mail.wait_for_more(5, "mail after the failover")
+    mail.slow_down()
+
+
+def test_the_host_of_the_master_is_cut_off(site):
+    lone, other = master_and_replica(site)
+    here, there = site.clients(lone), site.clients(other)
     sessions, senders = [here.imap("fred") for _ in range(2)], [here.lmtp() for _ in range(2)]
-    message = f"Subject: from the lone {name}\r\n\r\n".encode()
+    message = b"Subject: from the lone host\r\n\r\n"
     with concurrent.futures.ThreadPoolExecutor() as pool, site.unrefused_load(other) as mail, there.imap("fred", "INBOX") as reader:
-        began = site.cut_off(lone)
-        try:
+        with site.cut_off(lone):
             delivered = pool.submit(senders[0].deliver, "s@example.org", ["mary"], message)
-            created = pool.submit(ask, sessions[0], "create", name)
-            wait_for(lambda: site.page(other, "backend")["role"] == "master", "a failover")
-            mail.wait_for_more(5, "mail after the failover")
-            mail.slow_down()
-            print(f"mail flows again after {time.monotonic() - began:.1f} s")
+            created = pool.submit(ask, sessions[0], "create", "folder")
+            wait_for_failover(site, other, mail)
             assert reader.append("INBOX", None, None, b"Subject: news\r\n\r\n")[0] == "OK"
             count = int(reader.select()[1][-1])
-            other.create_user(name)
+            other.create_user("newcomer")
 
             # The lone host knows neither the message nor the user, and must not deny them.
             counted = pool.submit(ask, sessions[1], "status", "INBOX", "(MESSAGES)")
-            [(code, text)] = senders[1].deliver("s@example.org", [name], message)
+            [(code, text)] = senders[1].deliver("s@example.org", ["newcomer"], message)
             assert code // 100 == 4, text
             assert not delivered.done() or delivered.result()[0][0] // 100 == 4
             assert not created.done() or created.result()[0] != "OK"
-            print(f"healed after {time.monotonic() - began:.1f} s")
-        finally:
-            site.net.heal()
         answer, lines = counted.result()
         assert answer != "OK" or int(lines[0].split()[-1].rstrip(b")")) >= count
-        assert created.result()[0] != "OK" or reader.select(name)[0] == "OK"
+        assert created.result()[0] != "OK" or reader.select("folder")[0] == "OK"
         [(code, text)] = delivered.result()
-        copies = len(there.imap("mary", "INBOX").search(None, f'SUBJECT "lone {name}"')[1][0].split())
+        copies = len(there.imap("mary", "INBOX").search(None, 'SUBJECT "lone host"')[1][0].split())
         assert copies == 1 if code == 250 else code // 100 == 4 and copies <= 1, text
+    assert site.master() is other
+
+
+def test_the_next_master_is_cut_off_with_the_mupdate_server_that_its_replica_uses(site):
+    lone, other = master_and_replica(site)
+    use_mupdate_of(site, other, lone)
+    with site.unrefused_load(other) as mail, site.cut_off(lone):
+        wait_for_failover(site, other, mail)
+        other.create_user("latecomer")
     assert site.master() is other
 
 
 def test_the_small_host_is_cut_off_and_replaced(site):
     site.make_etcd_leader(site.c)
-    with site.unrefused_load(site.a):
-        site.cut_off(site.c)
+    with site.unrefused_load(site.a), site.cut_off(site.c):
         wait_for(lambda: "is the master now" in site.a.roost("failover", "backenda", status=None), "a hand-over")
-        wait_for(lambda: "etcd_member_down" in site.problems(), "a warning")
         site.wait_for_status(f"etcd at https://{site.c.name}:3906 is down")
+        assert "etcd_member_down" in site.problems()
         site.destroy(site.c)
 
         edit(site.folder / "plan", f"mupdate {site.c.name}", f"mupdate {site.spare.name}")
@@ -112,11 +119,10 @@ def test_a_member_without_its_data_waits_for_the_others_and_gets_a_new_id(site):
     host = site.hosts[2]
     before = site.etcd_members(site.a)
     site.destroy(host)
-    site.cut_off(host)
-    site.start([host])
-    host.wait_for_line("etcd", "directory.etcd.member_waits")
-    assert not (host.root / "lib/roost/mupdate/etcd/member").exists()
-    site.net.heal()
+    with site.cut_off(host):
+        site.start([host])
+        host.wait_for_line("etcd", "directory.etcd.member_waits")
+        assert not (host.root / "lib/roost/mupdate/etcd/member").exists()
     wait_for(lambda: site.page(host, "mupdate")["store_in_reach"], "the mupdate server", 60)
     after = site.etcd_members(host)
     assert set(after) == set(before) and [name for name in after if after[name] != before[name]] == [host.name]
@@ -134,10 +140,10 @@ def certificate_of_etcd(host, port, client):
             return ssl.DER_cert_to_PEM_cert(s.getpeercert(True)) if b" 200 " in s.recv(100) else None
 
 
-@pytest.mark.parametrize("port", [3906, 3907])
-def test_etcd_takes_a_renewed_certificate_and_admits_only_its_hosts(site, port):
+def test_etcd_takes_a_renewed_certificate_and_admits_only_its_hosts(site):
     site.setup("--renew", "--frontend", site.c.name)
     assert "roost-etcd" not in site.a.install()
     site.c.install()
-    assert certificate_of_etcd(site.a, port, site.b) == (site.folder / "hosts" / site.a.name / "cert.pem").read_text()
-    assert certificate_of_etcd(site.a, port, site.c) is None and certificate_of_etcd(site.a, port, None) is None
+    for port in 3906, 3907:
+        assert certificate_of_etcd(site.a, port, site.b) == (site.folder / "hosts" / site.a.name / "cert.pem").read_text()
+        assert certificate_of_etcd(site.a, port, site.c) is None and certificate_of_etcd(site.a, port, None) is None

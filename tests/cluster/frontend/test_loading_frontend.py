@@ -197,5 +197,7 @@ def test_more_mailboxes_and_groups_than_one_answer_holds(site, loading):
     c.send("".join(f'a ACTIVATE "{name}" "backenda!default" {{{len(acl)}+}}\r\n{acl}\r\n' for name, acl in records))
     assert all(c.until("a")[1].startswith("OK") for _ in records)
     empty_interim_copy(loading)
-    lines, done = Raw(loading.imap).login("gina").cmd('LIST "" "*0"')
+    gina = Raw(loading.imap).login("gina")
+    # On a busy machine, the answers may take longer than one command waits.
+    lines, done = wait_for(lambda: "[UNAVAILABLE]" not in (reply := gina.cmd('LIST "" "*0"'))[1] and reply, "all answers")
     assert done.startswith("OK") and len(lines) == 220

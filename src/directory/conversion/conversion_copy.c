@@ -12,6 +12,7 @@
 #include "clock.h"
 #include "dir_etcd_private.h"
 #include "dir_etcd_registry.h"
+#include "dir_etcd_scan.h"
 #include "dir_move_private.h"
 #include "record_codec.h"
 #include "record_store.h"
@@ -21,7 +22,6 @@
 #include "thread.h"
 
 #define STEP_KEY "converting"
-#define COPY_PAGE_KEYS 2000
 #define COPY_TXN_KEYS 100
 #define COPY_TXN_BYTES (256u << 10)
 #define COPY_PATIENCE_MS 30000
@@ -143,27 +143,15 @@ static void note_copied(void *arg, struct bytes key, struct bytes value)
 	struct conversion_copy *c = arg;
 
 	(void)new_copied_value(c, bytes_from(key, c->prefix.n), value);
-	buffer_clear(&c->value);
-	buffer_add(&c->value, key);
 }
 
 static void read_copied(struct conversion_copy *c)
 {
-	struct buffer from = { 0 }, to = { 0 };
-	int64_t revision = 0;
-	bool more = true;
+	struct etcd_scan scan = { .prefix = c->prefix, .fn = note_copied, .arg = c };
 
-	dir_prefix_end(c->prefix, &to);
-	buffer_add(&from, c->prefix);
-	while (more && !c->has_failed) {
-		c->has_failed = etcd_range(c->etcd, buffer_bytes(&from), buffer_bytes(&to), COPY_PAGE_KEYS, &revision,
-		                           note_copied, c, &more, &c->why) != ETCD_OK;
-		buffer_clear(&from);
-		buffer_add(&from, buffer_bytes(&c->value));
-		buffer_add_u8(&from, 0);
-	}
-	buffer_fini(&from);
-	buffer_fini(&to);
+	while (!scan.is_done && !c->has_failed)
+		c->has_failed = etcd_scan_page(c->etcd, &scan, &c->why) != ETCD_OK;
+	etcd_scan_fini(&scan);
 }
 
 struct conversion_copy *conversion_copy_begin(const struct config *config, struct etcd *etcd, struct fault *why)

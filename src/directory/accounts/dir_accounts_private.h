@@ -12,6 +12,9 @@
 #define ACCOUNTS_RETRY_MS 1000
 #define ACCOUNTS_MAX_QUEUED 100000 /* users who await a check; beyond that, a scan finds them */
 #define ACCOUNTS_ROUND 256         /* users who are checked in one turn of the loop */
+/* Most writes are deferred only until their check, so the users of a server that is down must leave room for them. */
+#define ACCOUNTS_MAX_DEFERRED 10000
+#define ACCOUNTS_MAX_DEFERRED_WITH_WRITES 20000
 
 /* Changes of the registry that the loop has yet to see. LOCK guards the rest. */
 struct registry_news {
@@ -95,8 +98,9 @@ bool contests_await_home(struct dir_accounts *a, struct bytes user, struct bytes
 void contests_fini(struct dir_accounts *a);
 
 /* dir_inbox_scan.c */
-/* The account and the INBOX of USER may differ until the server ONE or OTHER has reported. Either may be empty. */
-void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes one, struct bytes other);
+/* The account and the INBOX of USER may differ until the server ONE or OTHER has reported. Either may be empty.
+ * LIMIT is the number of deferred users at which no more are remembered. */
+void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes one, struct bytes other, size_t limit);
 /* They agree. */
 void scan_settle(struct dir_accounts *a, struct bytes user);
 /* C is a decided CHANGE_TOLD. */

@@ -9,7 +9,6 @@
 #include "record_store.h"
 
 #define STEP_RECORDS 2048
-#define MAX_DEFERRED 10000
 #define STATUS_MAX_COUNTED 1000
 #define STATUS_MAX_NAMED 5
 
@@ -22,11 +21,11 @@ static uintptr_t server_bit(struct bytes lower_case_name)
 	return (uintptr_t)1 << map_hash(lower_case_name) % (8 * sizeof(uintptr_t));
 }
 
-void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes one, struct bytes other)
+void scan_defer(struct dir_accounts *a, struct bytes user, struct bytes one, struct bytes other, size_t limit)
 {
 	const struct bytes servers[] = { one, other };
 	uintptr_t bits = (uintptr_t)map_get(&a->scan.deferred, user);
-	const bool fits = bits != 0 || a->scan.deferred.n < MAX_DEFERRED;
+	const bool fits = bits != 0 || a->scan.deferred.n < limit;
 	struct buffer name = { 0 };
 
 	for (size_t i = 0; i < 2; i++) {

@@ -244,7 +244,7 @@ static void defer_owner(struct dir_accounts *a, const struct dir_change *c)
 	    (c->before.state != c->after.state || !bytes_equal(c->before.location, c->after.location)) &&
 	    job_is_inbox(c->name) && inbox_owner(c->name, &user))
 		scan_defer(a, buffer_bytes(&user), location_of(c->before.location).server,
-		           location_of(c->after.location).server);
+		           location_of(c->after.location).server, ACCOUNTS_MAX_DEFERRED_WITH_WRITES);
 	buffer_fini(&user);
 }
 
@@ -310,7 +310,7 @@ static void make_plan(struct dir_accounts *a, struct kv_txn *kv, struct inbox_ch
 
 	k->plan = (struct inbox_plan){ .action = INBOX_KEEP };
 	if (!find_inbox(kv, k, &f, &has_job) || has_job || is_expected(a, f.mailbox)) {
-		scan_defer(a, k->user, BYTES_NONE, BYTES_NONE);
+		scan_defer(a, k->user, BYTES_NONE, BYTES_NONE, ACCOUNTS_MAX_DEFERRED);
 		return;
 	}
 	t = registry_read();
@@ -331,7 +331,7 @@ static void make_plan(struct dir_accounts *a, struct kv_txn *kv, struct inbox_ch
 	if (k->plan.action != INBOX_KEEP || k->plan.is_settled)
 		scan_settle(a, k->user);
 	else
-		scan_defer(a, k->user, home, location_of(f.record.location).server);
+		scan_defer(a, k->user, home, location_of(f.record.location).server, ACCOUNTS_MAX_DEFERRED);
 	registry_end(&t);
 }
 

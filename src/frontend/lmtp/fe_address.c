@@ -279,10 +279,14 @@ static void lookup_synced(void *arg)
 }
 
 /* A bounce is final, so the directory must confirm that the list is current. This host may have been cut off a moment
- * ago, and the address created since. */
-static enum fe_address_result confirm_unknown(struct fe_lookup *l)
+ * ago, and the address created since. After a reconnection, the aliases catch up later than the list. */
+static enum fe_address_result confirm_unknown(struct fe_lookup *l, bool has_current_aliases)
 {
-	if (l->has_synced || !locations_is_complete(l->fe->locations))
+	if (!locations_is_complete(l->fe->locations))
+		return FE_ADDRESS_UNKNOWN;
+	if (!has_current_aliases)
+		on_demand_count_miss();
+	if (l->has_synced)
 		return FE_ADDRESS_UNKNOWN;
 	if (l->sync == NULL) {
 		l->sync = must_alloc(sizeof(*l->sync));
@@ -294,6 +298,7 @@ static enum fe_address_result confirm_unknown(struct fe_lookup *l)
 
 enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes address)
 {
+	const bool has_current_aliases = registry_is_current() || on_demand_is_active();
 	struct registry_txn *t;
 	enum fe_address_result result;
 
@@ -306,7 +311,7 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	if (result != FE_ADDRESS_WAITS && registry_has_failed(t, NULL))
 		result = unknown_if_certain(l, t);
 	registry_end(&t);
-	return result == FE_ADDRESS_UNKNOWN ? confirm_unknown(l) : result;
+	return result == FE_ADDRESS_UNKNOWN ? confirm_unknown(l, has_current_aliases) : result;
 }
 
 enum fe_address_result fe_address_domain(struct fe_lookup *l, struct bytes domain)

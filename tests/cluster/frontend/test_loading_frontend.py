@@ -22,14 +22,18 @@ COMMANDS = ['LIST "" * RETURN (MYRIGHTS CHILDREN STATUS (UIDNEXT))', 'LIST (SUBS
 
 
 class HeldList(Relay):
-    """Holds a frontend's request for the list, and all that follows on that connection. Other connections pass unless REFUSES is set."""
-    is_held, refuses = True, False
+    """Holds a frontend's request for the list, and all that follows on that connection. Other connections pass unless REFUSES is set.
+    With DELAYS_REGISTRY, requests for the registry's records fail until the next NOOP."""
+    is_held, refuses, delays_registry = True, False, False
 
     def pump(self, source, to, heard):
         try:
             while data := source.recv(65536):
                 if self.refuses and b"XCHANGES" in data:
                     break
+                if self.delays_registry:
+                    data = re.sub(rb"XREG(SINCE|PULL)", b"XREGFAIL", data)
+                    self.delays_registry = b"NOOP" not in data
                 if request := re.search(rb"U1 X?UPDATE", data):
                     to.sendall(data[:request.start()])
                     data = data[request.start():]
@@ -188,6 +192,17 @@ def test_an_old_copy_is_not_used_while_it_is_replaced(site, loading):
     assert c.cmd(f"LOGIN gina {PASSWORD}")[1].startswith("NO [AUTHENTICATIONFAILED]")
     site.roost("user", "enable", "gina")
     assert admin.cmd("RENAME user/bob/moved user/bob/plans")[1].startswith("OK")
+
+
+def test_a_new_alias_does_not_bounce_when_only_the_list_has_caught_up(site, loading):
+    loading.relay.release()
+    wait_for(lambda: not status(loading)["loading"], "it has both copies")
+    assert loading.stop() == 0
+    site.roost("alias", "add", "ida@example.org", "fred")
+    loading.relay.refuses = loading.relay.delays_registry = True
+    loading.start()
+    wait_for(lambda: "frontend.list.resumed" in loading.text(), "the list is current")
+    assert site.codes("ida@example.org") in ([250], [451])
 
 
 def test_more_mailboxes_and_groups_than_one_answer_holds(site, loading):

@@ -16,7 +16,7 @@ import filled
 from local import Lmtp
 from mupdate import Mupdate, join
 from registry import Registry, request
-from roost import PASSWORD, Murder, processor_time, scram_line, status
+from roost import PASSWORD, Daemon, Murder, processor_time, scram_line, status
 from scale_site import PATIENCE_S, kilobytes, logged, login, timed, until
 
 Figures = dict[str, float]
@@ -131,7 +131,7 @@ class Cluster(Murder):
     def start_pair(self) -> None:
         for d in self.members.values():
             d.start()
-        self.first = until(self.first, self.in_sync_master, "both members are in sync")
+        self.first: Daemon = until(self.mupdate, self.in_sync_master, "both members are in sync")
         self.create_user("fred")
 
     def fail_over(self) -> Figures:
@@ -144,9 +144,13 @@ class Cluster(Murder):
             answer, = c.deliver("a@example.org", ["fred"], b"Subject: %d\r\n\r\ntext\r\n" % time.time_ns())
             if answer[0] != 250:
                 raise SystemExit(f"bench: a delivery was refused: {answer}")
+
+        def kill_and_deliver() -> None:
+            master.kill()
+            deliver()
         deliver()
         before = processor_time(self.mupdate)
-        first, later = timed(lambda: (master.kill(), deliver())), [timed(deliver)]
+        first, later = timed(kill_and_deliver), [timed(deliver)]
         while "directory.server.told" not in self.mupdate.text()[offsets[0]:]:
             later.append(timed(deliver))
         end = time.monotonic() + AFTERMATH_S
@@ -155,7 +159,7 @@ class Cluster(Murder):
         used = processor_time(self.mupdate) - before
         c.close()
         master.start()
-        rows = re.search(r"driver.mailboxes.compared .*?(?:rows=(\d+))?\n", successor.text()[offsets[1]:])[1]
+        rows = re.findall(r"driver.mailboxes.compared .*?(?:rows=(\d+))?\n", successor.text()[offsets[1]:])[0]
         return {"failover: processor time of the mupdate server, ms": used * 1000, "  first delivery, ms": first,
                 "  longest later delivery, ms": max(later), "  rows sent to the new master": float(rows or "nan")}
 

@@ -116,6 +116,16 @@ static void accounts_json(struct buffer *to)
 	registry_end(&t);
 }
 
+static void mupdate_addresses_json(const struct role *r, struct buffer *to)
+{
+	struct bytes word;
+	size_t count = 0;
+
+	while (config_word(r->config, "mupdate_server", count, &word))
+		count++;
+	json_key_u64(to, "mupdate_addresses", count);
+}
+
 void role_facts_json(struct role *r, struct buffer *to)
 {
 	json_key_string(to, "version", bytes_of(roost_version));
@@ -135,6 +145,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	accounts_json(to);
 	if (!r->class->serves_people)
 		return;
+	mupdate_addresses_json(r, to);
 	json_key_u64(to, "user_logins", login_service_user_logins(r->login_service));
 	login_service_lookups_json(to);
 	deferrals_json(to);

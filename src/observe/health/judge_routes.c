@@ -59,6 +59,38 @@ static void judge_link_to_mupdate(struct health *h, struct health_daemon *d)
 	             health_say(h, "Check the firewall, and its mupdate_server and mupdate_password. %s", why));
 }
 
+/* Only clusters with `etcd_member` list their members. Elsewhere, one name may stand for several mupdate servers. */
+static void judge_mupdate_addresses(struct health *h, struct health_daemon *d)
+{
+	const size_t servers = json_array_size(json_object_get(h->mupdate->page, "etcd_members"));
+
+	if (servers < 2 || health_flag(h->mupdate->page, "awaits_conversion") ||
+	    health_number(d->page, "mupdate_addresses") != 1)
+		return;
+	health_blame(
+		h, d, HEALTH_WARNING, "single_mupdate_address",
+		health_say(h, "%s knows only one of the %zu mupdate servers, and has no directory if that one fails",
+	                   health_name(h, d), servers),
+		health_say(
+			h,
+			"Install the folder from roost setup on %s, or list all of them in mupdate_server. Then reload %s.",
+			health_host(h, d), health_name(h, d)));
+}
+
+/* Only a member of the majority answers the survey. */
+static bool etcd_lacks_majority(const json_t *page)
+{
+	const json_t *members = json_object_get(page, "etcd_members"), *m;
+	size_t i;
+
+	json_array_foreach(members, i, m)
+	{
+		if (health_flag(m, "up"))
+			return false;
+	}
+	return json_array_size(members) > 0;
+}
+
 /* The hosts that run etcd and a mupdate server each. */
 static void judge_etcd_members(struct health *h)
 {
@@ -106,6 +138,12 @@ void judge_mupdate(struct health *h)
 		health_blame(h, m, HEALTH_WARNING, "conversion_pending",
 		             "The directory is not in etcd yet, so the additional mupdate servers serve nobody",
 		             "Run on the host of the first mupdate server: roost mupdate convert");
+	} else if (etcd_lacks_majority(m->page)) {
+		health_blame(
+			h, m, HEALTH_WARNING, "etcd_unreachable",
+			"etcd has no majority that the mupdate server can reach: no failover, no new mailboxes",
+			"Check roost-etcd on all its hosts, and the firewall between them. Masters continue to serve.");
+		return;
 	} else if (json_is_false(json_object_get(m->page, "store_in_reach"))) {
 		health_blame(h, m, HEALTH_WARNING, "etcd_unreachable",
 		             "The mupdate server cannot reach etcd: no failover, no new mailboxes",
@@ -119,6 +157,7 @@ void judge_mupdate(struct health *h)
 		             "Check that server, mupdate_server and mupdate_password.");
 	HEALTH_EACH (d, h->daemons, h->daemon_count - 1) {
 		judge_link_to_mupdate(h, d);
+		judge_mupdate_addresses(h, d);
 		if (d->is_expected && !d->is_joined && !d->is_cyrus && d->life != HEALTH_DOWN && !m->is_stopping)
 			health_blame(h, m, HEALTH_NOTICE, "starting",
 			             "The mupdate server has just started, and some daemons have yet to connect",

@@ -64,7 +64,9 @@ def test_it_names_what_is_not_ready(site):
     assert "roost mupdate convert" in site.setup("--mupdate", f"{a.name},{b.name}")
     for host in site.hosts:
         assert "enable --now roost-etcd" in host.install()
+        assert host is not a or site.page(a, "backend-backenda")["mupdate_addresses"] == 1
         site.reload(host)
+    assert site.page(a, "backend-backenda")["mupdate_addresses"] == site.page(a, "frontend")["mupdate_addresses"] == 3
     assert "apt-get install etcd-server" in a.roost("config", "check", status=1, env={"PATH": "/nonexistent"})
     assert "apt-get install etcd-server" in a.roost("mupdate", "etcd", status=1, env={"PATH": "/nonexistent"})
     assert "this host is a target" in convert(a, 1)

@@ -38,6 +38,8 @@
 #define NEW_RULES "'site_naming':'virtdomains: off'"
 #define ALONE "'a':{'in_sync':'a1'}"
 #define NO_FRONTEND "'f1':null,'f2':null", SAYS("a2", "'user_logins':0")
+#define ETCD(up) "'etcd_members':[{'up':" #up ",'mupdate_up':true},{'up':" #up ",'mupdate_up':true}]"
+#define ONE_ADDRESS SAYS("f1", "'mupdate_addresses':1"), SAYS("a1", "'mupdate_addresses':2")
 #define NO_DIRECTORY \
 	SAYS("a1", "'directory':'x'"), SAYS("a2", "'directory':'x'"), SAYS("f1", "'directory':false"), \
 		SAYS("f2", "'directory':false")
@@ -84,6 +86,16 @@ static const struct row {
 	  "w mupdate_unreachable a1;",
 	  "" },
 	{ "etcd", { SAYS("mupdate", "'store_in_reach':false"), NO_DIRECTORY }, "w etcd_unreachable mupdate;", "" },
+	{ "etcd without a majority", { SAYS("mupdate", ETCD(false)) }, "w etcd_unreachable mupdate;", "no majority" },
+	{ "one address of several",
+	  { SAYS("mupdate", ETCD(true)), ONE_ADDRESS },
+	  "w single_mupdate_address f1;",
+	  "reload f1" },
+	{ "one address without etcd_member", { ONE_ADDRESS }, "", "" },
+	{ "one address before the conversion",
+	  { SAYS("mupdate", "'awaits_conversion':true," ETCD(true)), ONE_ADDRESS },
+	  "w conversion_pending mupdate;",
+	  "" },
 	{ "cut off",
 	  { "'f1':{'self':true}", SAYS("f1", "'directory':false"), DEAD("mupdate"), SILENT("a1"), SILENT("a2"),
 	    SILENT("f2") },

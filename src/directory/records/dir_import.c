@@ -118,7 +118,10 @@ static bool flush_batch(struct in *i)
 		return fault_context(i->why, "line %llu: it is not known whether it was written; run the import again",
 		                     (unsigned long long)i->line);
 	if (result == ETCD_DIFFERS && i->differs)
-		return bad(i, "the store has another record for one of the last names");
+		return fault_set(i->why, FAULT_CLIENT,
+		                 "the store is not empty: etcd has records that differ from the input up to line %llu; "
+		                 "import into an empty etcd, or under another etcd_prefix",
+		                 (unsigned long long)i->line);
 	if (result != ETCD_OK && result != ETCD_DIFFERS)
 		return fault_context(i->why, "line %llu", (unsigned long long)i->line);
 	etcd_txn_fini(&i->batch);

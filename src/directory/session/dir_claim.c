@@ -101,6 +101,10 @@ static void refuse(struct dir_session *s, const struct dir_change *c)
 	struct arena a = { 0 };
 	const char *which = c->is_old ? "an older copy of that member's partition"
 	                              : "another partition than that member's";
+	const char *otherwise =
+		c->is_old
+			? "If none of them appears within 10 seconds, it takes over with its old data, and newer mail is missing"
+			: "If they are lost, restore a backup, or \"roost replace --yes\" goes on with what is here";
 	const char *text;
 
 	if (c->verdict == CLAIM_REFUSED)
@@ -114,8 +118,8 @@ static void refuse(struct dir_session *s, const struct dir_change *c)
 		text = arena_printf(
 			&a,
 			"[XWAIT] this is %s, and \"%.*s\" have all that was acknowledged: it joins when another of them serves without "
-			"it. If they are lost, restore a backup, or \"roost replace --yes\" goes on with what is here",
-			which, BYTES_FMT(c->term.in_sync));
+			"it. %s",
+			which, BYTES_FMT(c->term.in_sync), otherwise);
 	/* Who waits asks again every second. */
 	if (c->verdict == CLAIM_REFUSED || !s->was_told_to_wait)
 		log_event(LOG_WARNING, "directory.partition.refused", LOG_BYTES("server", c->server),

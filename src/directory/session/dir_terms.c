@@ -259,7 +259,8 @@ static const char *promote_refusal(struct dir_session *s, struct server *server,
 	if (m != NULL && member_is_remote(m))
 		return m->node.session != 0 ? NULL : "that member is not connected";
 	if (member.n > 0 && !term_has_member(bytes_of(server->in_sync), member))
-		return "that member is not in the in-sync set; wait until it has caught up";
+		return m == NULL ? "the server has no such member, or it has not connected to the mupdate server"
+		                 : "that member is not in the in-sync set; wait until it has caught up";
 	return NULL;
 }
 

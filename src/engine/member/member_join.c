@@ -24,7 +24,7 @@
 #include "option_words.h"
 
 #define AGAIN_MS 1000
-#define ALONE_MS 10000
+#define ALONE_MS 10000 /* dir_claim.c names it in its answer */
 #define OUTDATED_MS 2000
 
 struct join {

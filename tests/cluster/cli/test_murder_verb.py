@@ -86,7 +86,7 @@ def test_made_up_users_and_status(tmp_path):
         out = subprocess.run([ROOST, "mailbox", "check", "-C", info["servers"]["backenda"]["members"]["backenda1"]["config"]], capture_output=True, text=True)
         assert out.returncode == 0 and "no difference" in out.stdout, out
         r = subprocess.run([ROOST, "promote", "backenda", "nobody", "--murder", d], capture_output=True, text=True)
-        assert r.returncode == 1 and "in-sync" in r.stderr, r
+        assert r.returncode == 1 and "no such member" in r.stderr, r
         r = subprocess.run([ROOST, "failover", "nosuch", "--murder", d], capture_output=True, text=True)
         assert r.returncode == 1 and "nosuch" in r.stderr, r
     finally:

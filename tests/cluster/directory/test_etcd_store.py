@@ -111,7 +111,7 @@ def test_moving_a_directory(plain, tmp_path):
     assert r.returncode == 0, r.stderr
     other = text.stdout.replace("active\tuser.fred\tbackenda!default", "active\tuser.fred\tbackendb!default")
     r = roost("mupdate", "import", "-C", conf, text=other)
-    assert r.returncode == 1 and "another record" in r.stderr, r.stderr
+    assert r.returncode == 1 and "the store is not empty" in r.stderr, r.stderr
     second.start()
     try:
         c = Mupdate(At(second.ports[0]), "admin")

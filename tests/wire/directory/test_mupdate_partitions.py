@@ -28,7 +28,7 @@ def test_who_waits_is_logged_once(server):
     begin(server)
     one, answer = joins(server, "backenda1", "cc.1.t1", "1", "backenda1 backenda2")
     for _ in range(3):
-        assert answer.startswith('NO "[XWAIT]'), answer
+        assert answer.startswith('NO "[XWAIT]') and "roost replace --yes" in answer, answer
         answer = one.do(*serves("backenda", "backenda1", AT, "1", options="instance=backenda1 partition=cc.1.t1"))[1]
     assert server.mupdate.text().count("directory.partition.refused") == 1
     one.close()

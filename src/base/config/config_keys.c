@@ -11,7 +11,7 @@ const struct config_key config_keys[] = {
 	  "Name of the server, the left side of a location; the same on all its members" },
 	{ "member", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Name of this member or frontend; unique in the cluster" },
 	{ "configdirectory", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,
-	  "Directory for everything that is not mail: the directory's records, the mailbox list, the record for `roost trace`" },
+	  "Directory for everything that is not mail: the directory's records, the mailbox list, the accounts, the record for `roost trace`" },
 	{ "defaultpartition", "B", CONFIG_STRING, "default", 0, 0, NULL,
 	  "Partition of new users and shared trees; over several, separated by spaces, they are spread evenly" },
 	{ "partition-", "B", CONFIG_STRING, NULL, 0, 0, NULL,

@@ -185,6 +185,8 @@ static const char *find_obstacle(const struct local_member *m, const struct jour
 	/* It may have entries that the resumed term replaces, and could not tell them apart when it returns. */
 	if (resumes && has_removed_member(m))
 		return "sync_peers lacks a member that has followed this one";
+	if (resumes && known->epoch > m->o.resumable_epoch && !config_is_set(m->o.config, "configdirectory"))
+		return "this member has no configdirectory, so it has no copy of the accounts";
 	if (resumes && known->epoch > m->o.resumable_epoch)
 		return "this member has no record of the moves and changes of accounts in its last term";
 	return NULL;

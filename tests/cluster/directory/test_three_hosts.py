@@ -93,6 +93,20 @@ def test_the_next_master_is_cut_off_with_the_mupdate_server_that_its_replica_use
     assert site.master() is other
 
 
+def test_the_master_restarts_while_all_mupdate_servers_are_down(site):
+    master, replica = master_and_replica(site)
+    member, = (name for name in master.processes if name.startswith("backend"))
+    for host in site.hosts:
+        site.stop(host, "mupdate")
+    site.restart(master, member)
+    master.wait_for_line(member, "driver.serving.began")
+    with site.unrefused_load(replica):
+        for host in site.hosts:
+            host.start("mupdate")
+        wait_for(lambda: site.problems() <= {"mail_deferred"}, "no problem but earlier deferrals", 60)
+    assert site.master() is master
+
+
 def test_the_small_host_is_cut_off_and_replaced(site):
     site.make_etcd_leader(site.c)
     with site.unrefused_load(site.a), site.cut_off(site.c):

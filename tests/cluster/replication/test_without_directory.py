@@ -68,6 +68,17 @@ def test_any_member_restarts_under_load(count, mode):
         check_copies(s)
 
 
+def test_mail_flows_through_a_frontend_after_a_restart_with_accounts():
+    with server(partitions=()) as s:
+        frontend = s.add_frontend()
+        master, replica = acquainted(s)
+        wait_for(lambda: status(master)["registry_journaled"], "the cluster keeps accounts")
+        kill_together(s.mupdate, master)
+        master.start()
+        wait_for(lambda: s.offer(frontend, "fred") == 250, "the frontend delivers")
+        check_copies(s)
+
+
 def test_a_resumed_master_needs_a_member_that_is_not_in_sync():
     with server() as s:
         master, replica = acquainted(s)

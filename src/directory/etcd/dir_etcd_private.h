@@ -68,7 +68,7 @@ struct dir_etcd {
 	/* The last event: what the store that was copied had at that revision. */
 	struct buffer witness_key, witness_value;
 	bool has_witness_value;
-	bool is_converted; /* an event was about DIR_ETCD_CONVERTED */
+	bool is_converted; /* etcd has the key DIR_ETCD_CONVERTED */
 	bool has_told_compared;
 	bool has_failed; /* the copy could not be written: begin again */
 

@@ -120,7 +120,7 @@ static void take_key(struct dir_etcd *e, struct bytes key, const struct bytes *v
 	else if (in_table(key, DIR_ETCD_REGISTRY, &name))
 		dir_etcd_registry_note(name, value);
 	else if (bytes_equal_str(key, DIR_ETCD_CONVERTED))
-		e->is_converted = true;
+		e->is_converted = value != NULL;
 	else if (bytes_equal_str(key, DIR_ETCD_FRONTENDS))
 		ok = dir_mirror_put_frontends(e->mirror, value != NULL ? *value : BYTES_NONE, &why);
 	else if (is_connection(key) || is_request(key))

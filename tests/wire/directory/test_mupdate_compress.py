@@ -82,7 +82,7 @@ def test_offered_in_its_place(server):
     assert c.banner[2] == '* COMPRESS "DEFLATE"'
     c.close()
     c = Mupdate(server, tls=server.client_tls)
-    assert [line.split()[1] for line in c.banner] == ["AUTH", "COMPRESS", "PARTIAL-UPDATE", "X-ROOST", "OK"]
+    assert [line.split()[1] for line in c.banner] == ["AUTH", "COMPRESS", "PARTIAL-UPDATE", "X-ROOST-RESUME", "X-ROOST", "OK"]
     assert c.cmd("STARTTLS")[1].startswith("NO"), "RFC 3656 section 4.10"
     c.close()
 

@@ -29,7 +29,6 @@
 #define SETTLE_MS 5000 /* whoever is not known then does not keep clients away */
 #define LOOKS_AT_ONCE 16
 #define LINE_MAX_BYTES 65536
-#define KEY_PREFIX "capabilities/"
 
 struct known {
 	struct capabilities *owner;
@@ -144,7 +143,7 @@ static void keep(struct capabilities *c, const struct known *k)
 {
 	struct buffer key = { 0 };
 
-	buffer_add_str(&key, KEY_PREFIX);
+	buffer_add_str(&key, CAPABILITIES_KEY_PREFIX);
 	buffer_add_str(&key, k->name);
 	locations_note(c->fe->locations, buffer_bytes(&key), buffer_bytes(&k->offered));
 	buffer_fini(&key);
@@ -477,7 +476,7 @@ struct capabilities *capabilities_new(struct frontend *fe)
 static void recall(void *arg, struct bytes key, struct bytes value)
 {
 	struct capabilities *c = arg;
-	struct known *k = known_of(c, bytes_from(key, strlen(KEY_PREFIX)), true);
+	struct known *k = known_of(c, bytes_from(key, strlen(CAPABILITIES_KEY_PREFIX)), true);
 
 	buffer_add(&k->offered, value);
 	k->was_looked_at = true;
@@ -486,7 +485,7 @@ static void recall(void *arg, struct bytes key, struct bytes value)
 
 void capabilities_recall(struct capabilities *c)
 {
-	locations_notes(c->fe->locations, BYTES_LIT(KEY_PREFIX), recall, c);
+	locations_notes(c->fe->locations, BYTES_LIT(CAPABILITIES_KEY_PREFIX), recall, c);
 	merge(c);
 }
 

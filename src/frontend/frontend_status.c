@@ -19,7 +19,8 @@ bool frontend_is_ready(void *arg)
 	struct frontend *fe = arg;
 
 	return !role_is_draining(fe->role) && locations_is_ready(fe->locations) &&
-	       capabilities_is_settled(fe->capabilities) && (on_demand_is_active() || !registry_is_loading());
+	       !locations_lacks_servers(fe->locations) && capabilities_is_settled(fe->capabilities) &&
+	       (on_demand_is_active() || !registry_is_loading());
 }
 
 void frontend_probe(void *arg)

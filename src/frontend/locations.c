@@ -135,6 +135,7 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 		locations_read_position(p, t);
 	}
 	kv_end(&t);
+	locations_recall_servers(p);
 	p->commit = timer_new(home, locations_commit, p);
 	locations_open_interim(p);
 	p->client = mupdate_client_start(home, &mo);
@@ -190,17 +191,8 @@ void locations_free(struct locations **pp)
 	if (p == NULL)
 		return;
 	*pp = NULL;
-	while (map_next(&p->servers, &it, &key, &value)) {
-		struct known_server *s = value;
-		struct map_iter inner = { 0 };
-		void *where;
-
-		while (map_next(&s->members, &inner, &key, &where))
-			free(where);
-		map_fini(&s->members);
-		free(s->in_sync);
-		free(s);
-	}
+	while (map_next(&p->servers, &it, &key, &value))
+		locations_free_server(value);
 	map_fini(&p->servers);
 	map_fini(&p->awaited);
 	map_fini(&p->settling);

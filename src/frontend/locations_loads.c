@@ -125,6 +125,13 @@ uint64_t locations_inboxes_of(const struct locations *p, struct bytes server)
 	return l == NULL ? 0 : l->now.inboxes;
 }
 
+bool locations_has_mailboxes(const struct locations *p, struct bytes server)
+{
+	const struct load *l = map_get(&p->loads, server);
+
+	return l != NULL && l->now.mailboxes > 0;
+}
+
 void locations_store_loads(struct locations *p)
 {
 	struct buffer all = { 0 };

@@ -15,6 +15,7 @@ enum { T_MAILBOX, T_META, T_COUNT };
 struct where {
 	struct services at;
 	bool is_up;
+	bool is_recalled; /* from the copy: the directory has not reported it to this process */
 };
 
 struct known_server {
@@ -24,6 +25,7 @@ struct known_server {
 	struct map members; /* struct where by name */
 	uint64_t down_ms;   /* since when no member is up that could be its master; 0: one is */
 	bool is_silent;     /* the directory has lost its master, and it does not answer us, either */
+	bool is_recalled;   /* as that of a member */
 	uint64_t tried_ms;  /* when a connection was tried while it was down */
 };
 
@@ -65,15 +67,16 @@ struct locations {
 	bool is_listing, is_skipping; /* skipping: what comes is of no use until a list begins */
 	struct buffer position;       /* in the directory's stream, of all that was put so far; empty: none */
 	bool are_loads_changed;       /* since they were stored */
+	bool are_servers_changed;     /* likewise */
 	size_t doubtful;              /* records that the last whole list did not have, of servers that are awaited */
 	char last_move[64];           /* the id of the job for which `moved` was called last */
 	atomic_bool is_ready, is_connected;
 	atomic_bool has_user_jobs;
 	atomic_bool is_followed; /* connected, and the whole list was read since */
-	atomic_bool has_awaited;
+	atomic_bool has_awaited, lacks_servers;
 	bool has_grants; /* false: the index of grants is outdated, and could not be rebuilt */
 
-	pthread_mutex_t lock; /* guards the servers */
+	pthread_mutex_t lock; /* guards the servers; only the home loop changes what is stored of them */
 	struct map servers;   /* struct known_server by lower-cased name */
 	struct map loads;     /* likewise: how many users it has (locations_loads.c) */
 	struct map settling;  /* roots of locations_is_settling(): a mark that is not NULL */
@@ -109,10 +112,21 @@ void locations_count_list(struct locations *p, bool is_complete);
 void locations_announce_servers(struct locations *p);
 /* SERVER is in lower case. Any thread, under the lock. */
 uint64_t locations_inboxes_of(const struct locations *p, struct bytes server);
+/* SERVER is in lower case. */
+bool locations_has_mailboxes(const struct locations *p, struct bytes server);
 /* Store the counts in the turn's transaction, or read them at the start. */
 void locations_store_loads(struct locations *p);
 void locations_read_loads(struct locations *p, struct kv_txn *t);
 void locations_free_loads(struct locations *p);
+
+/* locations_servers.c, on the home loop. Read the stored servers at the start. */
+void locations_recall_servers(struct locations *p);
+/* The directory has reported all its servers: drop those that are only recalled, unless it awaits them. */
+void locations_drop_recalled(struct locations *p);
+/* An epoch, a master or an address has changed. The next commit stores them with the second function. */
+void locations_servers_changed(struct locations *p);
+void locations_store_servers(struct locations *p);
+void locations_free_server(struct known_server *s);
 
 /* locations_grants.c. The mailbox NAME has ACL from now on; empty: it is deleted. Call it before the record changes in
  * T. Neither argument may be lent by T. */

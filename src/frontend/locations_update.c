@@ -49,7 +49,10 @@ void locations_commit(void *arg)
 		return;
 	kv_put_in_series(p->txn, T_META, POSITION_KEY, resume_position(p));
 	locations_store_loads(p);
-	if (!kv_commit(&p->txn, &why))
+	locations_store_servers(p);
+	if (kv_commit(&p->txn, &why))
+		p->are_servers_changed = false;
+	else
 		fail(p, &why);
 }
 
@@ -194,6 +197,7 @@ static size_t drop_gone(struct locations *p)
 static void become_current(struct locations *p)
 {
 	atomic_store(&p->is_followed, true);
+	locations_drop_recalled(p);
 	locations_announce_servers(p);
 	p->o.events->whole(p->o.arg);
 	p->o.events->moved(p->o.arg, BYTES_NONE);
@@ -249,6 +253,8 @@ static void on_awaited(void *arg, struct bytes servers)
 		log_event(LOG_INFO, "frontend.list.settled", LOG_U64("dropped", dropped),
 		          LOG_U64("doubtful", p->doubtful));
 	}
+	if (locations_is_followed(p))
+		locations_drop_recalled(p);
 	locations_commit(p);
 	atomic_store(&p->has_awaited, count > 0);
 }
@@ -291,11 +297,13 @@ static void on_server(void *arg, struct bytes server, uint64_t epoch, struct byt
 {
 	struct locations *p = arg;
 	struct known_server *s;
-	bool is_new;
+	bool is_changed, is_new;
 
 	(void)pthread_mutex_lock(&p->lock);
 	s = locations_server_of(p, server, true);
-	is_new = !bytes_equal_str(master, s->master) || s->epoch != epoch;
+	is_changed = !bytes_equal_str(master, s->master) || s->epoch != epoch;
+	is_new = is_changed || (s->is_recalled && epoch > 0);
+	s->is_recalled = false;
 	s->is_silent = s->is_silent && !is_new;
 	s->epoch = epoch;
 	locations_copy_text(s->master, sizeof(s->master), master);
@@ -303,6 +311,8 @@ static void on_server(void *arg, struct bytes server, uint64_t epoch, struct byt
 	s->in_sync = bytes_to_str(in_sync);
 	look_if_up(s);
 	(void)pthread_mutex_unlock(&p->lock);
+	if (is_changed)
+		locations_servers_changed(p);
 	if (!is_new)
 		return;
 	log_event(LOG_INFO, "frontend.server.changed", LOG_BYTES("server", server), LOG_U64("epoch", epoch),
@@ -315,7 +325,7 @@ static void on_node(void *arg, const struct node_line *n)
 	struct locations *p = arg;
 	struct known_server *s;
 	struct where *w;
-	bool is_created, is_new_master, is_lost, is_back;
+	bool is_created, is_changed, is_new_master, is_lost, is_back;
 
 	if (n->server.n == 0)
 		return; /* another frontend */
@@ -328,7 +338,11 @@ static void on_node(void *arg, const struct node_line *n)
 		(void)map_put(&s->members, n->name, w);
 	}
 	is_new_master = bytes_equal_str(n->name, s->master) &&
-	                (is_created || !services_same(&n->at, &w->at, SERVICE_IMAP));
+	                (is_created || w->is_recalled || !services_same(&n->at, &w->at, SERVICE_IMAP));
+	is_changed = is_created;
+	for (enum service service = 0; service < SERVICE_COUNT; service++)
+		is_changed = is_changed || !services_same(&n->at, &w->at, service);
+	w->is_recalled = false;
 	w->at = n->at;
 	is_lost = bytes_equal_str(n->name, s->master) && w->is_up && !n->is_up;
 	is_back = s->is_silent && bytes_equal_str(n->name, s->master) && n->is_up;
@@ -336,6 +350,8 @@ static void on_node(void *arg, const struct node_line *n)
 	w->is_up = n->is_up;
 	look_if_up(s);
 	(void)pthread_mutex_unlock(&p->lock);
+	if (is_changed)
+		locations_servers_changed(p);
 	if (is_new_master || is_back)
 		p->o.events->changed(p->o.arg, n->server);
 	if (is_lost)
@@ -403,6 +419,7 @@ static void on_user_jobs(void *arg)
 	struct locations *p = arg;
 
 	atomic_store(&p->has_user_jobs, true);
+	locations_drop_recalled(p);
 	locations_start_interim(p);
 }
 
@@ -419,7 +436,9 @@ static void on_up(void *arg, bool is_roost)
 	(void)pthread_mutex_unlock(&p->lock);
 	atomic_store(&p->has_awaited, false);
 	atomic_store(&p->is_connected, true);
-	if (is_roost && p->part == LOCATIONS_ONLY)
+	if (!is_roost)
+		locations_drop_recalled(p);
+	else if (p->part == LOCATIONS_ONLY)
 		locations_introduce(p);
 }
 

@@ -12,6 +12,7 @@ layer_sources += files(
   'locations_grants.c',
   'locations_interim.c',
   'locations_loads.c',
+  'locations_servers.c',
   'locations_site.c',
   'locations_sync.c',
   'locations_update.c',

@@ -2,6 +2,7 @@
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from local import Lmtp, LocalMurder
 from outages import MESSAGE, deliver, server_of
@@ -50,6 +51,34 @@ def test_mail_goes_on_without_the_directory():
         assert c.create("New")[0] == "OK"
         c.logout()
         assert messages(m, "fred") == 6
+
+
+def test_a_frontend_starts_without_the_directory():
+    with LocalMurder(["fred"], pairs=1, restart=False) as m:
+        def started(has_status):
+            m.revive("frontend1")
+            wait_for(lambda: has_status(m.own_status("frontend1")), "the frontend has started")
+
+        master, admin = m.wait_in_sync("backenda"), m.daemon("frontend1")["admin"]
+        assert deliver(m, "fred")[0] == 250
+        m.kill("mupdate")
+        m.kill("frontend1")
+        started(lambda s: s.get("ready"))
+        assert m.own_status("frontend1")["masters"] == {"backenda": master}  # else its name would be looked up
+        assert deliver(m, "fred")[0] == 250
+        assert messages(m, "fred") == 2
+
+        # The copy of an earlier release lacks this key.
+        m.kill("frontend1")
+        config = Path(m.daemon("frontend1")["config"]).read_text()
+        copy = Path(m.dir, config.split("configdirectory:")[1].split()[0], "mailboxes/data.mdb")
+        copy.write_bytes(copy.read_bytes().replace(b"servers", b"serverz"))
+        started(lambda s: s.get("mailboxes"))
+        assert m.own_status("frontend1")["masters"] == {"backenda": ""}
+        assert m.http(admin, "/readyz")[0] == 503
+        m.revive("mupdate")
+        wait_for(lambda: m.http(admin, "/readyz")[0] == 200, "the frontend is ready")
+        assert deliver(m, "fred")[0] == 250
 
 
 def test_clients_of_a_dead_master_go_on():

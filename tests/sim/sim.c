@@ -372,7 +372,7 @@ static int find_bugs(void)
 {
 	/* The search for a rare bug begins near a seed that shows it, and wraps around. */
 	static const uint64_t hints[BUG_COUNT] = {
-		[BUG_BEACON_AFTER_ASK] = 3800, [BUG_ASK_UNREAD] = 9640, [BUG_NO_TERM_IDS] = 1220
+		[BUG_BEACON_AFTER_ASK] = 3800, [BUG_ASK_UNREAD] = 8000, [BUG_NO_TERM_IDS] = 2280
 	};
 	int missed = 0;
 

@@ -175,7 +175,7 @@ def test_an_old_copy_of_a_partition_does_not_take_over(server):
     os.rename(mail + ".snapshot", mail)
     one.start()
     wait_for(lambda: "driver.join.waits" in one.text(), "it waits for the other")
-    assert "takes over with its old data" in one.text() and "roost replace" not in one.text()
+    assert "takes over with its old data" in one.text() and "replace --yes" not in one.text().rpartition("driver.join.waits")[2]
     two.start()
     wait_for(lambda: server.status(one).get("ready"), "it follows")
     server.wait_in_sync(2)

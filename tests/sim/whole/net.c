@@ -120,8 +120,11 @@ void loop_join(struct loop **l)
 		threads_run(m, true);
 		net_settle(m);
 	}
-	threads_run(m, true); /* a loop does not end before its work on the pool has */
-	net_settle(m);
+	/* A loop does not end before its work on the pool has, and a job that ends may begin another. */
+	do {
+		threads_run(m, true);
+		net_settle(m);
+	} while (threads_have_work(m));
 	/* Nor before its last connection; those that are not authenticated yet nobody closes. */
 	for (struct conn *c = m->conns; c != NULL; c = c->next)
 		end(c, false, "timed out");

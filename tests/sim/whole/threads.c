@@ -226,6 +226,15 @@ uint64_t threads_due(const struct whole_member *m)
 	return due;
 }
 
+bool threads_have_work(const struct whole_member *m)
+{
+	for (const struct thread *t = m->threads; t != NULL; t = t->next) {
+		if (t->work != NULL && t->waits_for == NULL)
+			return true;
+	}
+	return false;
+}
+
 void threads_run(struct whole_member *m, bool is_all)
 {
 	for (struct thread *t = m->threads, *next; t != NULL; t = next) {

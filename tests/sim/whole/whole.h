@@ -241,6 +241,8 @@ uint64_t world_of_ms(const struct whole_member *m, uint64_t ms);
 /* threads.c */
 uint64_t threads_due(const struct whole_member *m);
 void threads_run(struct whole_member *m, bool is_all);
+/* Whether a job of the pool can still run. */
+bool threads_have_work(const struct whole_member *m);
 
 /* directory.c */
 void directory_init(void);

@@ -41,6 +41,8 @@ void log_fields(enum log_level level, const char *name, const struct log_field *
 {
 	struct buffer line = { 0 };
 
+	if (w.current != NULL && strcmp(name, "backend.identity.unwritten") == 0)
+		w.current->needs_directory = true;
 	if (w.trace == NULL || w.current == NULL || w.current->is_ghost || level == LOG_DEBUG)
 		return;
 	for (const struct log_field *f = fields; f->key != NULL; f++) {

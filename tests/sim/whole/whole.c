@@ -165,7 +165,7 @@ static void start_member(struct whole_member *m)
 	struct fault why;
 
 	m->restart_at = w.now + 200 * MS + chance(SECOND);
-	m->is_ghost = m->wants_end = m->was_acting = false;
+	m->is_ghost = m->wants_end = m->was_acting = m->needs_directory = false;
 	m->ghost_ms = 0;
 	m->paused_until = 0;
 	m->life++;
@@ -519,6 +519,10 @@ static void await_writes(const char *when)
 /* Some members of a server that is in sync lose power or crash under load, while the directory is down. */
 static void restart_without_directory(void)
 {
+	for (size_t i = 0; i < w.count; i++) {
+		if (w.members[i].needs_directory)
+			return;
+	}
 	w.writers_rest = false;
 	await_writes("before the directory goes down");
 	directory_down(NEVER);

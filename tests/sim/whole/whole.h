@@ -117,6 +117,7 @@ struct whole_member {
 	int self;
 	bool is_alive, is_starting, is_running; /* RUNNING: on its stack, from the world */
 	bool is_stopping;                       /* in order */
+	bool needs_directory;                   /* for its next start: this process could not write its identity */
 	bool is_ghost;  /* dead: what it still does, while it is taken apart, is seen by nobody */
 	bool wants_end; /* it sent itself SIGTERM */
 	uint64_t life, paused_until, restart_at;

@@ -321,8 +321,8 @@ def test_data_under_names_that_were_allowed_before():
         m.first.start()
         wait_for(lambda: m.imap("admin"), "the backend serves").logout()
         vera = m.raw(m.add_frontend(DOMAINS).imap).login("vera")
-        assert ok(vera.cmd('LSUB "" "*"'))[0].endswith("Old")
-        assert "mine" in ok(vera.cmd("GETMETADATA Old /private/comment"))[0]
+        assert ok(vera.cmd('LSUB "" "*"'))[-1].endswith("Old")  # a new frontend may first announce its capabilities
+        assert "mine" in ok(vera.cmd("GETMETADATA Old /private/comment"))[-1]
         ok(vera.cmd("SELECT Old"))
     finally:
         m.stop()

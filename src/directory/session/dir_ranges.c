@@ -84,11 +84,8 @@ static bool read_groups(struct page *p, struct bytes from)
 static void send_page(struct dir_session *s, struct page *p)
 {
 	buffer_add(&p->next, buffer_bytes(&p->groups));
-	buffer_add(&p->lines, p->tag);
-	buffer_add_str(&p->lines, " OK");
-	mupdate_add_string(&p->lines, buffer_bytes(&p->next));
-	buffer_add_str(&p->lines, "\r\n");
 	conn_write(s->conn, buffer_bytes(&p->lines));
+	dir_answer_data(s, p->tag, buffer_bytes(&p->next));
 }
 
 static void answer_range(struct dir_session *s, const struct mupdate_line *line, page_fn *read)

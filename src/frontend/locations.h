@@ -1,7 +1,7 @@
 /* locations.h - where every mailbox is, and who is master of every server: the directory as the frontend knows it.
  *
  * The mailbox list is kept in LMDB beside the frontend and follows the update stream; while the stream is being read
- * again (after a reconnect) the old list goes on serving. If that takes long, an interim copy answers instead, and
+ * again (after a reconnect) the old list still serves. If that takes long, an interim copy answers instead, and
  * reads may count a miss (on_demand.h). Reading is for any thread. */
 #ifndef ROOST_FRONTEND_LOCATIONS_H
 #define ROOST_FRONTEND_LOCATIONS_H

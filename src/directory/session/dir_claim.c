@@ -104,7 +104,7 @@ static void refuse(struct dir_session *s, const struct dir_change *c)
 	const char *otherwise =
 		c->is_old
 			? "If none of them appears within 10 seconds, it takes over with its old data, and newer mail is missing"
-			: "If they are lost, restore a backup, or \"roost replace --yes\" goes on with what is here";
+			: "If they are lost, restore a backup, or \"roost replace --yes\" continues with this disk";
 	const char *text;
 
 	if (c->verdict == CLAIM_REFUSED)

@@ -81,7 +81,7 @@ struct local_member *member_start(const struct member_options *options, struct f
 /* False with WHY: member_start() would refuse the sync_ keys of C. */
 bool member_check_config(const struct config *c, struct fault *why);
 /* Finish member_leave(), answer what waits with NOT_MASTER, close the connections, end the threads and free. Not on a
- * loop that requests were submitted from, unless it goes on running. Sets *M to NULL; NULL is allowed. */
+ * loop that requests were submitted from, unless it continues to run. Sets *M to NULL; NULL is allowed. */
 void member_stop(struct local_member **m);
 /* Hand the term over, and leave the in-sync set, without waiting. Repeat the call until it returns true, which is at
  * most 4 s after the first one. Any thread. */

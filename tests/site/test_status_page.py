@@ -1,21 +1,17 @@
 """The status page in headless Chromium. With ROOST_PICTURES=DIR each state is also saved there, for the manual."""
 import contextlib
 import json
-import os
 import random
-import shutil
 import signal
 import threading
 
 import pytest
-from selenium import webdriver
-from selenium.webdriver.chrome.service import Service
 
+from browser import PICTURES, chromium, emulate, wait_text
 from local import Lmtp
 from roost import wait_for
 from watched import VALID_S, WatchedMurder, get
 
-PICTURES = os.environ.get("ROOST_PICTURES")
 SCREENS = {"phone": (360, 1100, "light"), "dark": (900, 900, "dark"), "desktop": (1100, 860, "light")}
 
 
@@ -43,32 +39,15 @@ def m():
 
 @pytest.fixture(scope="module")
 def browser(m):
-    options = webdriver.ChromeOptions()
-    options.binary_location = shutil.which("chromium")
-    for flag in ["headless", "disable-gpu", "disable-quic", "no-first-run", "disable-background-networking", "disable-sync",
-                 "disable-component-update", "no-proxy-server", "hide-scrollbars", "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-                 "disable-lcd-text", *(["no-sandbox"] if os.geteuid() == 0 else [])]:
-        options.add_argument("--" + flag)
-    with webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options) as b:
+    with chromium() as b:
         b.get(f"http://127.0.0.1:{m.frontends[0].admin}/")
         yield b
-
-
-def wait_text(browser, selector, words):
-    """Without loading the page again."""
-    def shows():
-        text = browser.execute_script("return document.querySelector(arguments[0]).innerText", selector)
-        if words not in text:
-            raise KeyError(text)
-        return True
-    wait_for(shows, f"{selector} says {words}")
 
 
 def look(browser, state):
     backgrounds = set()
     for screen, (width, height, scheme) in SCREENS.items():
-        browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
-        browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
+        emulate(browser, width, height, scheme)
         assert browser.execute_script("return document.documentElement.scrollWidth") <= width
         assert browser.execute_script("return document.querySelector('.verdict').getBoundingClientRect().bottom") < 500
         backgrounds.add(browser.execute_script("return getComputedStyle(document.body).backgroundColor"))

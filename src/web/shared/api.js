@@ -1,0 +1,111 @@
+// The client of the REST API. Each function returns the JSON of the response, or throws an ApiError.
+
+const TIMEOUT_MS = 60000;
+
+export class ApiError extends Error {
+	// STATUS is 0 if there was no response.
+	constructor(status, message) {
+		super(message);
+		this.status = status;
+	}
+}
+
+let renewSession = null;
+// The last change whose outcome is unknown. If the user repeats it, it is sent with the same Idempotency-Key.
+let unsettled = null;
+
+// RENEW is called after a 401. When its promise is fulfilled, the request is sent again.
+export function onSessionExpired(renew) {
+	renewSession = renew;
+}
+
+// A template tag that encodes each value as one segment: path`/users/${name}`.
+export function path(parts, ...values) {
+	return parts.reduce((text, part, i) => text + encodeURIComponent(values[i - 1]) + part);
+}
+
+function urlOf(route, query) {
+	// Browsers resolve these segments even if they are encoded, and the request would reach another route.
+	if (route.split("/").some(segment => segment === "." || segment === ".."))
+		throw new ApiError(400, "A browser cannot send the names \".\" and \"..\".");
+	const given = Object.entries(query ?? {}).filter(([, value]) => value !== null && value !== undefined && value !== "");
+	return "/api/v1" + route + (given.length ? "?" + given.map(([name, value]) => path`${name}=${value}`).join("&") : "");
+}
+
+function basic({ name, password }) {
+	return "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(`${name}:${password}`)));
+}
+
+function idempotencyKey(change) {
+	if (unsettled?.change !== change) {
+		const bytes = crypto.getRandomValues(new Uint8Array(16));
+		unsettled = { change, key: Array.from(bytes, byte => byte.toString(16).padStart(2, "0")).join("") };
+	}
+	return unsettled.key;
+}
+
+function sentence(text) {
+	return text[0].toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? "" : ".");
+}
+
+async function exchange(url, init, timeoutMs) {
+	let response, text;
+	try {
+		response = await fetch(url, { ...init, cache: "no-store", signal: AbortSignal.timeout(timeoutMs) });
+		text = await response.text();
+	} catch {
+		const doubt = init.method === "GET" || url.endsWith("/login") ? "" : " The change may have been made. It is safe to try again.";
+		throw new ApiError(0, "The server did not answer." + doubt);
+	}
+	const answer = text && response.headers.get("Content-Type")?.includes("json") ? JSON.parse(text) : null;
+	if (!response.ok || (text && !answer))
+		throw new ApiError(response.status, sentence(answer?.detail || answer?.title || `Unexpected response (HTTP ${response.status})`));
+	return answer;
+}
+
+// CREDENTIALS, {name, password}, are for routes that need the password again.
+export async function request(method, route, { query, body, credentials, timeoutMs = TIMEOUT_MS } = {}) {
+	const url = urlOf(route, query);
+	const init = { method, headers: { "X-Requested-With": "fetch" }, body: JSON.stringify(body) };
+	const isLogin = route === "/login";
+	const isChange = method !== "GET" && !isLogin;
+
+	if (body !== undefined)
+		init.headers["Content-Type"] = "application/json";
+	if (credentials)
+		init.headers.Authorization = basic(credentials);
+	if (isChange)
+		init.headers["Idempotency-Key"] = idempotencyKey(`${method} ${url} ${init.body}`);
+	for (;;) {
+		try {
+			const answer = await exchange(url, init, timeoutMs);
+			if (isChange)
+				unsettled = null;
+			return answer;
+		} catch (error) {
+			if (isChange && error.status >= 400 && error.status < 500 && error.status !== 401)
+				unsettled = null;
+			if (error.status !== 401 || isLogin || credentials || !renewSession)
+				throw error;
+			await renewSession();
+		}
+	}
+}
+
+export const get = (route, query, options) => request("GET", route, { query, ...options });
+export const post = (route, body = {}, options) => request("POST", route, { body, ...options });
+export const put = (route, body = {}, options) => request("PUT", route, { body, ...options });
+export const patch = (route, body, options) => request("PATCH", route, { body, ...options });
+export const remove = (route, query, options) => request("DELETE", route, { query, ...options });
+
+// All items of a list that is known to be short.
+export async function getAll(route, query) {
+	const items = [];
+	let after = null;
+	do {
+		const page = await get(route, { ...query, after });
+		items.push(...page.items);
+		after = page.next;
+	} while (after);
+	return items;
+}

@@ -1,0 +1,63 @@
+// Parts of a page that show data from the API. Data that could not be renewed is marked as out of date.
+
+import { h, recoverFocus, replace, update } from "./dom.js";
+import { clock } from "./format.js";
+import { banner, button } from "./widgets.js";
+
+// Returns an element that shows RENDER(await FETCH(), reload). Its method reload() fetches the data again.
+// With EVERY_MS it also does so periodically while it is visible. RENDER must then follow the rules of update().
+export function loaded(fetch, render, { everyMs } = {}) {
+	const problem = h("div.problem", { role: "alert" });
+	const content = h("div.stack", h("p.empty.loading", "Loading…"));
+	const element = h("div.loaded", problem, content);
+	let newest = 0, loadedAt = null, timer;
+
+	function markStale(reason) {
+		content.classList.add("stale");
+		if (!loadedAt)
+			replace(content);
+		update(problem, banner("critical", h("p", reason, loadedAt && ` The data below is from ${clock(loadedAt)}.`),
+			button("Try again", reload, { kind: "small" })));
+	}
+
+	function poll() {
+		if (!element.isConnected)
+			return;
+		if (!document.hidden)
+			return reload();
+		content.classList.add("stale");
+		document.addEventListener("visibilitychange", poll, { once: true });
+	}
+
+	async function reload() {
+		const attempt = ++newest;
+		const overdue = everyMs && loadedAt && !problem.hasChildNodes() && setTimeout(markStale, everyMs + 5000, "The answer is overdue.");
+		const hadFocus = element.contains(document.activeElement);
+
+		clearTimeout(timer);
+		element.ariaBusy = loadedAt && everyMs ? null : "true";
+		try {
+			const data = await fetch();
+			if (attempt === newest) {
+				(everyMs ? update : replace)(content, render(data, reload));
+				content.classList.remove("stale");
+				replace(problem);
+				loadedAt = Date.now();
+			}
+		} catch (error) {
+			if (attempt === newest)
+				markStale(error.message);
+		}
+		clearTimeout(overdue);
+		if (attempt !== newest)
+			return;
+		element.ariaBusy = null;
+		if (hadFocus)
+			recoverFocus();
+		if (everyMs)
+			timer = setTimeout(poll, everyMs);
+	}
+
+	reload();
+	return Object.assign(element, { reload });
+}

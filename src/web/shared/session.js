@@ -1,0 +1,75 @@
+// Logs in and out. When a session expires, a dialog asks for the password, so the page keeps what was typed.
+
+import { ApiError, get, onSessionExpired, post, remove } from "./api.js";
+import { openDialog } from "./dialog.js";
+import { h, replace } from "./dom.js";
+import { field, form } from "./form.js";
+import { banner, button } from "./widgets.js";
+
+const passwordField = autofocus =>
+	field("Password", "password", { type: "password", autocomplete: "current-password", required: true, autofocus });
+
+async function sendLogin(credentials) {
+	try {
+		return await post("/login", credentials);
+	} catch (error) {
+		throw error.status === 401 ? new ApiError(401, "The name or the password is wrong.") : error;
+	}
+}
+
+function askForLogin(root, { title, nameLabel = "Name", refusal }, problem) {
+	return new Promise(resolve => {
+		async function submit(credentials) {
+			const caller = await sendLogin(credentials);
+			const reason = refusal?.(caller);
+			if (reason) {
+				await remove("/login");
+				throw new Error(reason);
+			}
+			resolve(caller);
+		}
+		const fields = [field(nameLabel, "name", { autocomplete: "username", required: true }), passwordField(false)];
+
+		document.title = `Log in · ${title}`;
+		replace(root, h("main.login", h("img", { src: "/shared/icon.svg", alt: "", width: 44, height: 44 }), h("h1", title),
+			problem && banner("critical", problem), h("div.card", form({ fields, action: "Log in", submit }))));
+		root.querySelector("input").focus();
+	});
+}
+
+async function renew(name) {
+	const isRenewed = await openDialog("Your session has expired", close => form({
+		fields: [h("p", "Log in again to continue where you were."),
+			field("Name", "name", { value: name, readonly: true, autocomplete: "username" }), passwordField(true)],
+		action: "Log in",
+		buttons: button("Log out", () => location.reload()),
+		submit: credentials => sendLogin(credentials).then(close),
+	}));
+	if (!isRenewed)
+		throw new ApiError(401, "Your session has expired.");
+}
+
+// Shows the login form in ROOT unless there is a session. The promise gives the caller, {name, role, domain}.
+// OPTIONS are title, nameLabel, and refusal(caller), which returns the reason if the caller may not use these pages.
+export async function logIn(root, options) {
+	let caller, problem, renewal;
+	try {
+		caller = await get("/login");
+	} catch (error) {
+		problem = error.status !== 401 && error.message;
+	}
+	if (!caller || options.refusal?.(caller))
+		caller = await askForLogin(root, options, problem);
+	onSessionExpired(() => renewal ??= renew(caller.name).finally(() => renewal = null));
+	return caller;
+}
+
+export async function logOut() {
+	try {
+		await remove("/login");
+	} catch (error) {
+		if (error.status !== 401)
+			throw error;
+	}
+	location.replace(location.pathname);
+}

@@ -282,6 +282,7 @@ static bool open_role(void *arg, struct role *r, struct fault *why)
 	fe->login_service = r->login_service;
 	fe->tls = r->tls_server;
 	fe->tls_client = r->tls_client;
+	frontend_load_certificates(fe);
 	return trace_start(r->config, NULL, why);
 }
 
@@ -375,6 +376,7 @@ static void reloaded(void *arg, const struct fault *tls_why)
 
 	if (tls_why != NULL)
 		log_event(LOG_ERROR, "frontend.tls.unreadable", LOG_FAULT(tls_why));
+	frontend_load_certificates(fe);
 	take_limits(fe);
 	log_event(LOG_INFO, "frontend.role.reloaded");
 }
@@ -437,7 +439,7 @@ static const struct role_service services[] = {
 };
 
 static config_check_fn *const frontend_checks[] = { sieve_config_check, fe_mta_check_config, source_check_config,
-	                                            NULL };
+	                                            frontend_check_certificate_keys, NULL };
 
 static const struct role_class frontend_class = {
 	.kind = ROSTER_FRONTEND,
@@ -475,6 +477,7 @@ void frontend_examine(const struct config *config, struct fault_list *to)
 void frontend_examine_host(const struct config *config, struct fault_list *to)
 {
 	role_examine_host(&frontend_class, config, to);
+	frontend_examine_certificates(config, to);
 }
 
 bool frontend_run(const struct config *config, struct fault *why)

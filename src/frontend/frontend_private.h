@@ -115,6 +115,11 @@ void frontend_probe(void *arg);
 void frontend_status_json(void *arg, struct buffer *to);
 void frontend_metrics(void *arg, struct buffer *to);
 
+/* frontend_certificates.c: read tls_public_dir at the start and on SIGHUP; check its files; check the keys. */
+void frontend_load_certificates(struct frontend *fe);
+void frontend_examine_certificates(const struct config *c, struct fault_list *to);
+bool frontend_check_certificate_keys(const struct config *c, struct fault *why);
+
 /* frontend_moves.c: the `moved` of struct locations_events; ARG is the frontend. */
 void frontend_tree_moved(void *arg, struct bytes root);
 /* Have all links check whether they wait for a former or frozen master of SERVER. On the home loop. */

@@ -3,6 +3,7 @@ layer_sources += files(
   'capabilities.c',
   'capabilities_merge.c',
   'frontend.c',
+  'frontend_certificates.c',
   'frontend_moves.c',
   'frontend_names.c',
   'frontend_sources.c',

@@ -1,9 +1,14 @@
-"""Self-signed certificates, and a cluster that uses TLS on every link."""
+"""Self-signed certificates, a CA that stands in for a public one, and a cluster that uses TLS on every link."""
+import datetime
 import pathlib
+import socket
 import ssl
 import subprocess
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
 
 import released
 from network import own_address
@@ -16,6 +21,46 @@ def certificate(directory, address="127.0.0.1", names=None):
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN=roost",
                     "-addext", f"subjectAltName={names or f'IP:{address},IP:127.0.0.1'}", "-keyout", str(key), "-out", str(cert)], check=True, capture_output=True)
     return cert, key
+
+
+class PublicCa:
+    """Issues through an intermediate CA, so a client that trusts FILE needs the complete chain."""
+
+    def __init__(self, directory):
+        self.signer = None
+        self.signer = self.sign("Root", x509.BasicConstraints(True, None))
+        self.file = pathlib.Path(directory, "public-ca.pem")
+        self.file.write_bytes(self.signer[0].public_bytes(serialization.Encoding.PEM))
+        self.signer = self.sign("Intermediate", x509.BasicConstraints(True, None))
+
+    def sign(self, name, extension, days=(-1, 89), key=None):
+        key = key or ec.generate_private_key(ec.SECP256R1())
+        subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
+        begin, end = (datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=n) for n in days)
+        issuer, issuer_key = (self.signer[0].subject, self.signer[1]) if self.signer else (subject, key)
+        draft = x509.CertificateBuilder(issuer, subject, key.public_key(), x509.random_serial_number(), begin, end)
+        return draft.add_extension(extension, True).sign(issuer_key, hashes.SHA256()), key
+
+    def issue(self, directory, *names, **more):
+        """Write the files as certbot does, and return the certificate in DER."""
+        cert, key = self.sign(names[0], x509.SubjectAlternativeName(map(x509.DNSName, names)), **more)
+        pem = serialization.Encoding.PEM
+        directory.mkdir(parents=True, exist_ok=True)
+        (directory / "fullchain.pem").write_bytes(cert.public_bytes(pem) + self.signer[0].public_bytes(pem))
+        (directory / "privkey.pem").write_bytes(key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
+        return cert.public_bytes(serialization.Encoding.DER)
+
+
+def presented(port, name, host="127.0.0.1"):
+    """The certificate, in DER, that a TLS port presents for NAME."""
+    with socket.create_connection((host, port), timeout=20) as s, unverified().wrap_socket(s, server_hostname=name) as tls:
+        return tls.getpeercert(True)
+
+
+def unverified():
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return context
 
 
 @pytest.fixture

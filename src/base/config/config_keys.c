@@ -228,11 +228,11 @@ const struct config_key config_keys[] = {
 	/* TLS */
 	{ "tls_server_cert", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "Certificate chain, PEM" },
 	{ "tls_server_key", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "Private key, PEM" },
-	{ "tls_public_dir", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
+	{ "tls_public_dir", "F", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Directory of certificates for clients, chosen by name (SNI): a subdirectory for each, with fullchain.pem and privkey.pem" },
 	{ "acme_challenge_dir", "F", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "An ACME client's webroot, whose .well-known/acme-challenge is served at http_listen" },
-	{ "public_name", "BFT", CONFIG_STRING, NULL, 0, 0, NULL,
+	{ "public_name", "FT", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Host name by which clients reach the site, for their automatic set-up, `roost dns` and the default certificate" },
 	{ "tls_client_ca_file", "MBFT", CONFIG_STRING, NULL, 0, 0, NULL, "CAs for other daemons' certificates, PEM" },
 	{ "tls_login_ca_file", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,

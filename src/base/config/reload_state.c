@@ -32,6 +32,7 @@ void reload_state_json(struct buffer *to)
 	static const char *const names[RELOAD_SUBJECT_COUNT] = {
 		[RELOAD_CONFIGURATION] = "configuration",
 		[RELOAD_CERTIFICATE] = "certificate",
+		[RELOAD_PUBLIC_CERTIFICATES] = "tls_public_dir",
 		[RELOAD_USERS] = "users_file",
 		[RELOAD_GROUPS] = "groups_file",
 		[RELOAD_TOKEN_KEYS] = "oauth_jwks_file",

@@ -154,6 +154,8 @@ const struct metric_row metric_rows[] = {
 	/* Certificates */
 	{ "roost_tls_certificate_expires_seconds", "gauge",
 	  "when this daemon's certificate expires, in seconds since 1970" },
+	{ "roost_tls_public_certificate_expires_seconds", "gauge",
+	  "the same for each certificate in a frontend's tls_public_dir, by its name" },
 
 	/* The process */
 	{ "roost_build_info", "gauge", "always 1, with the version and the role: mupdate, backend or frontend" },

@@ -39,6 +39,7 @@ static struct imap_client *new_admin_client(const struct config *config, const s
 	}
 	options.scheme = service_name(service);
 	options.idle_timeout_ms = idle_ms;
+	options.tls.wants_cluster_certificate = true;
 	return imap_client_new(client_stream_new(&options));
 }
 

@@ -15,6 +15,7 @@
 #include "reload_state.h"
 #include "role_naming.h"
 #include "role_private.h"
+#include "tls_public.h"
 #include "version.h"
 
 struct disk {
@@ -136,6 +137,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	if (r->is_stopping)
 		json_key_bool(to, "exiting", true);
 	certificate_json(r, to);
+	tls_public_json(r->tls_server, to);
 	disks_json(r, to);
 	roster_lost_json(r->roster, to);
 	full_ports_json(r, to);

@@ -198,7 +198,7 @@ static void start_trace_tls(struct trace_request *q, struct tls_context *tls)
 		return;
 	}
 	conn_write(q->session.conn, BYTES_LIT("HTTP/1.1 200 OK\r\n\r\n"));
-	conn_start_tls_server(q->session.conn, tls);
+	conn_start_tls_server_for(q->session.conn, tls, TLS_FOR_CLUSTER);
 }
 
 void trace_http_serve(struct role *r, struct conn *c, struct bytes head)

@@ -50,7 +50,7 @@ static void command_of_stranger(struct line_session *line, struct bytes command,
 		buffer_fini(&text);
 	} else if (bytes_equal_str(command, "STLS") && offers_tls) {
 		line_session_reply(line, "+OK");
-		conn_start_tls_server(line->conn, line->server.tls);
+		conn_start_tls_server_for(line->conn, line->server.tls, TLS_FOR_CLUSTER);
 	} else if (bytes_equal_str(command, "AUTH")) {
 		const struct bytes mechanism = trace_take(&rest, ' ');
 

@@ -11,7 +11,7 @@ static enum fe_step cmd_starttls(struct fe_imap *s)
 	if (tls == NULL || conn_is_tls(s->conn))
 		return fe_imap_reply(s, "BAD", "not offered");
 	(void)fe_imap_reply(s, "OK", "begin TLS");
-	conn_start_tls_server(s->conn, tls);
+	conn_start_tls_server_for(s->conn, tls, TLS_FOR_ALL);
 	return FE_DONE;
 }
 

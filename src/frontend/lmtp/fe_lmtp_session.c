@@ -157,7 +157,7 @@ static void cmd_starttls(struct line_session *line, const struct lmtp_command *c
 	line_session_reply(line, "220 2.0.0 go ahead");
 	fe_lmtp_of(line)->has_lhlo = false;
 	line_session_log_out(line);
-	conn_start_tls_server(line->conn, line->server.tls);
+	conn_start_tls_server_for(line->conn, line->server.tls, TLS_FOR_CLUSTER);
 }
 
 static void reset_line(struct line_session *line)

@@ -1,7 +1,10 @@
 /* client_curl.c - every libcurl handle of the program is created here, with the restrictions that all clients share. */
 #include "client_private.h"
 
+#include <openssl/ssl.h>
 #include <pthread.h>
+
+#include "tls.h"
 
 static void init_libcurl(void)
 {
@@ -23,6 +26,20 @@ static size_t discard_data(char *data, size_t size, size_t count, void *arg)
 	return size * count;
 }
 
+/* IMAP follows in the list, because Cyrus rejects a client that offers only unknown protocols. */
+static CURLcode offer_cluster_protocol(CURL *curl, void *ctx, void *arg)
+{
+	static const uint8_t protocols[] = "\5" TLS_CLUSTER_PROTOCOL "\4imap";
+
+	(void)curl, (void)arg;
+	return SSL_CTX_set_alpn_protos(ctx, protocols, sizeof(protocols) - 1) == 0 ? CURLE_OK : CURLE_OUT_OF_MEMORY;
+}
+
+static bool libcurl_uses_openssl(void)
+{
+	return bytes_starts(bytes_of(curl_version_info(CURLVERSION_NOW)->ssl_version), BYTES_LIT("OpenSSL/"));
+}
+
 static void set_tls_options(CURL *curl, const struct client_tls *tls)
 {
 	(void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, tls->is_unverified ? 0L : 1L);
@@ -33,6 +50,8 @@ static void set_tls_options(CURL *curl, const struct client_tls *tls)
 		(void)curl_easy_setopt(curl, CURLOPT_CAINFO, tls->ca_file);
 	if (tls->ca_file != NULL && tls->ignores_ca_directory)
 		(void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+	if (tls->wants_cluster_certificate && libcurl_uses_openssl())
+		(void)curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, offer_cluster_protocol);
 	if (tls->cert_file != NULL)
 		(void)curl_easy_setopt(curl, CURLOPT_SSLCERT, tls->cert_file);
 	if (tls->key_file != NULL)

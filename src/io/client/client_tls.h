@@ -10,6 +10,7 @@ struct client_tls {
 	bool ignores_ca_directory;        /* with CA_FILE: the system's directory of CAs is not trusted either */
 	const char *cert_file, *key_file; /* the client's own certificate; NULL: none */
 	bool is_unverified;               /* any certificate is accepted */
+	bool wants_cluster_certificate;   /* ask a frontend for that, and not for a public one; not for HTTPS */
 	bool allows_old_versions;         /* the TLS library's configuration sets the lowest version */
 };
 

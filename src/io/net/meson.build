@@ -13,6 +13,8 @@ layer_sources += files(
   'proxy_header.c',
   'pulse.c',
   'tls.c',
+  'tls_certificates.c',
+  'tls_public.c',
 )
 layer_deps = [dep_uv, dep_ssl, dep_zlib]
 layer_dirs = ['conn', 'loop']

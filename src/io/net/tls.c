@@ -17,9 +17,6 @@
 #include "tls_private.h"
 #include "utc.h"
 
-#define DAY_S (24 * 3600)
-#define SOON_S (14 * DAY_S)
-
 /* What a context is made of. A server's ca_file is its clients'. */
 struct tls_files {
 	const char *cert, *key, *ca_file;
@@ -27,7 +24,8 @@ struct tls_files {
 
 struct tls_context {
 	bool is_server;
-	pthread_mutex_t lock; /* guards ctx */
+	struct tls_public *public; /* a server's other certificates */
+	pthread_mutex_t lock;      /* guards ctx */
 	SSL_CTX *ctx; /* NULL: of the system's authorities, and nobody was dialled yet; reading all of them takes 0.1 s
 	               */
 	atomic_int_least64_t expires_s; /* of a server's certificate */
@@ -89,18 +87,16 @@ static bool ask_clients(SSL_CTX *ctx, const char *ca_file)
 	return SSL_CTX_set_session_id_context(ctx, (const unsigned char *)"roost", 5) == 1;
 }
 
-static int64_t seconds_of(const ASN1_TIME *time)
+int64_t tls_seconds(const ASN1_TIME *time)
 {
 	struct tm tm;
 
 	return ASN1_TIME_to_tm(time, &tm) == 1 ? (int64_t)timegm(&tm) : 0;
 }
 
-/* Whether the certificate of CTX, from FILE, is valid now. */
-static bool is_valid_now(const SSL_CTX *ctx, const char *file, struct fault *why)
+bool tls_check_dates(const X509 *cert, const char *file, const char *cure, struct fault *why)
 {
-	const X509 *cert = SSL_CTX_get0_certificate(ctx);
-	int64_t from_s = seconds_of(X509_get0_notBefore(cert)), to_s = seconds_of(X509_get0_notAfter(cert)),
+	int64_t from_s = tls_seconds(X509_get0_notBefore(cert)), to_s = tls_seconds(X509_get0_notAfter(cert)),
 		now_s = clock_wall_s();
 	char text[UTC_TEXT], now[UTC_TEXT];
 
@@ -110,7 +106,13 @@ static bool is_valid_now(const SSL_CTX *ctx, const char *file, struct fault *why
 	utc_text(now_s, UTC_READABLE, now);
 	return fault_set(why, FAULT_OPERATOR, "%s: the certificate %s %s, and this host's clock says %s; %s", file,
 	                 now_s < from_s ? "is not valid before" : "has expired at", text, now,
-	                 now_s < from_s ? TLS_CURE_EARLY : TLS_CURE_LATE);
+	                 now_s < from_s ? TLS_CURE_EARLY : cure);
+}
+
+/* Whether the certificate of CTX, from FILE, is valid now. */
+static bool is_valid_now(const SSL_CTX *ctx, const char *file, struct fault *why)
+{
+	return tls_check_dates(SSL_CTX_get0_certificate(ctx), file, TLS_CURE_LATE, why);
 }
 
 static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *why)
@@ -132,6 +134,7 @@ static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *wh
 			return refuse(ctx, why, t->key, "does not belong to the certificate");
 		if (t->ca_file != NULL && !ask_clients(ctx, t->ca_file))
 			return refuse(ctx, why, t->ca_file, "cannot use as authorities of clients");
+		SSL_CTX_set_client_hello_cb(ctx, tls_public_on_hello, NULL);
 		return ctx;
 	}
 	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
@@ -147,13 +150,13 @@ static void watch(struct tls_context *t)
 	int64_t now_s = clock_wall_s(), left_s = atomic_load(&t->expires_s) - now_s,
 		warned_s = atomic_load(&t->warned_s);
 
-	if (!t->is_server || left_s >= SOON_S || now_s - warned_s < DAY_S ||
+	if (!t->is_server || left_s >= TLS_SOON_S || now_s - warned_s < TLS_DAY_S ||
 	    !atomic_compare_exchange_strong(&t->warned_s, &warned_s, now_s))
 		return;
 	if (left_s > 0)
-		log_event(LOG_WARNING, "tls.certificate.expires_soon", LOG_I64("days", left_s / DAY_S));
+		log_event(LOG_WARNING, "tls.certificate.expires_soon", LOG_I64("days", left_s / TLS_DAY_S));
 	else
-		log_event(LOG_ERROR, "tls.certificate.expired", LOG_I64("days_ago", -left_s / DAY_S));
+		log_event(LOG_ERROR, "tls.certificate.expired", LOG_I64("days_ago", -left_s / TLS_DAY_S));
 }
 
 static void put(struct tls_context *t, SSL_CTX *ctx)
@@ -166,8 +169,8 @@ static void put(struct tls_context *t, SSL_CTX *ctx)
 	(void)pthread_mutex_unlock(&t->lock);
 	SSL_CTX_free(old);
 	if (t->is_server) {
-		atomic_store(&t->begins_s, seconds_of(X509_get0_notBefore(SSL_CTX_get0_certificate(ctx))));
-		atomic_store(&t->expires_s, seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(ctx))));
+		atomic_store(&t->begins_s, tls_seconds(X509_get0_notBefore(SSL_CTX_get0_certificate(ctx))));
+		atomic_store(&t->expires_s, tls_seconds(X509_get0_notAfter(SSL_CTX_get0_certificate(ctx))));
 	}
 	atomic_store(&t->warned_s, 0);
 }
@@ -187,6 +190,7 @@ static struct tls_context *open_context(bool is_server, const struct tls_files *
 		return NULL;
 	t = must_calloc(1, sizeof(*t));
 	t->is_server = is_server;
+	t->public = is_server ? tls_public_new() : NULL;
 	(void)pthread_mutex_init(&t->lock, NULL);
 	put(t, ctx);
 	if (is_server && !is_valid_now(ctx, files->cert, &invalid)) {
@@ -243,8 +247,15 @@ bool tls_validity(const struct tls_context *t, int64_t *from_r, int64_t *to_r)
 
 void tls_metrics(const struct tls_context *t, struct buffer *to)
 {
-	if (t != NULL)
-		buffer_addf(to, "roost_tls_certificate_expires_seconds %lld\n", (long long)atomic_load(&t->expires_s));
+	if (t == NULL)
+		return;
+	buffer_addf(to, "roost_tls_certificate_expires_seconds %lld\n", (long long)atomic_load(&t->expires_s));
+	tls_public_metrics(t->public, to);
+}
+
+struct tls_public *tls_public_of(const struct tls_context *t)
+{
+	return t->public;
 }
 
 void tls_free(struct tls_context **tp)
@@ -255,6 +266,7 @@ void tls_free(struct tls_context **tp)
 		return;
 	*tp = NULL;
 	SSL_CTX_free(t->ctx);
+	tls_public_free(&t->public);
 	(void)pthread_mutex_destroy(&t->lock);
 	free(t);
 }

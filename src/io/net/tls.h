@@ -7,6 +7,12 @@
 
 struct tls_context;
 
+/* Who connects to a server's port. It decides whether the certificates of tls_public.h are used there. */
+enum tls_audience { TLS_FOR_CLIENTS, TLS_FOR_CLUSTER, TLS_FOR_ALL };
+
+/* A client that offers this protocol first (ALPN) gets the cluster's certificate. Servers never select it. */
+#define TLS_CLUSTER_PROTOCOL "roost"
+
 /* A server's: CERT and KEY are paths. LOGIN_CA: authorities (and, in the same file, their lists of what they revoked)
  * of clients' certificates, which are then asked for; one that cannot be checked, or none, does not end the handshake,
  * but proves nothing (conn_peer_name()). NULL: none is asked for. A certificate that has expired, or is not valid yet,
@@ -23,7 +29,7 @@ struct tls_context *tls_client_new(const char *ca_file, struct fault *why);
 bool tls_reload(struct tls_context *t, const char *cert, const char *key, const char *ca_file, struct fault *why);
 /* From when to when the certificate of T is valid, in seconds since 1970. False: T is NULL. Any thread. */
 bool tls_validity(const struct tls_context *t, int64_t *from_r, int64_t *to_r);
-/* Append a metric that tells when the certificate of T expires. NULL: nothing. Any thread. */
+/* Append metrics for the expiry of the certificates of T. NULL: nothing. Any thread. */
 void tls_metrics(const struct tls_context *t, struct buffer *to);
 void tls_free(struct tls_context **t);
 

@@ -52,6 +52,32 @@ static void report_group(struct health *h, const struct certificate_group *g, co
 		                                       health_say(h, "The %s", text), advice });
 }
 
+static void judge_public_certificate(struct health *h, struct health_daemon *d, const json_t *c)
+{
+	const int64_t now = health_number(d->page, "time") - d->ahead_s, end = health_number(c, "not_after");
+	const bool is_valid = health_certificate_is_valid(health_number(c, "not_before"), end, now);
+	const bool locks_out = !is_valid && health_flag(c, "default");
+	const char *state = "is not valid yet";
+
+	if (is_valid && !health_flag(c, "expires_soon"))
+		return;
+	if (is_valid || end <= now)
+		state = health_say(h, is_valid ? "will expire in %s" : "expired %s ago", health_duration(h, end - now));
+	health_blame(h, d, locks_out ? HEALTH_CRITICAL : HEALTH_WARNING,
+	             locks_out ? "certificate_invalid" : "certificate_expiring",
+	             health_say(h, "%s public certificate %s of %s %s", locks_out ? "Users are locked out: the" : "The",
+	                        health_string(c, "name"), health_name(h, d), state),
+	             "Renew it (certbot renew) or remove it from tls_public_dir, then reload the frontend.");
+}
+
+static void judge_public_certificates(struct health *h, struct health_daemon *d)
+{
+	const json_t *all = json_object_get(d->page, "public_certificates");
+
+	for (size_t i = 0; i < json_array_size(all); i++)
+		judge_public_certificate(h, d, json_array_get(all, i));
+}
+
 void judge_certificates(struct health *h)
 {
 	struct certificate_group for_users = { 0 }, for_daemons = { 0 }, unused = { 0 }, soon = { 0 };
@@ -63,6 +89,7 @@ void judge_certificates(struct health *h)
 			add_to_group(h, d->role == HEALTH_FRONTEND ? &for_users : &for_daemons, d, HEALTH_CRITICAL);
 		else if (c.is_invalid || c.ends_soon)
 			add_to_group(h, c.is_invalid ? &unused : &soon, d, HEALTH_WARNING);
+		judge_public_certificates(h, d);
 	}
 	report_group(h, &for_users, "Users are locked out");
 	report_group(h, &for_daemons, "Other daemons are locked out");

@@ -81,6 +81,8 @@ struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *
  * the certificate against the host's name. */
 void conn_start_tls_server(struct conn *c, struct tls_context *tls);
 void conn_start_tls_client(struct conn *c, struct tls_context *tls);
+/* conn_start_tls_server() for a port that not only mail clients and browsers connect to. */
+void conn_start_tls_server_for(struct conn *c, struct tls_context *tls, enum tls_audience audience);
 
 /* From here on both directions are DEFLATE (raw, RFC 4978), for either end: of the server when it has written the OK
  * and consumed the command, of the client when it has consumed the OK. Input that is not consumed by then is taken for

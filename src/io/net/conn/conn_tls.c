@@ -208,10 +208,18 @@ static void start(struct conn *c, struct tls_context *tls, const char *host)
 	handshake(c);
 }
 
+void conn_start_tls_server_for(struct conn *c, struct tls_context *tls, enum tls_audience audience)
+{
+	if (c->state != CONN_OPEN || c->ssl != NULL)
+		return;
+	start(c, tls, NULL);
+	if (c->state == CONN_OPEN)
+		tls_public_prepare(tls_public_of(tls), c->ssl, audience); /* no input has been read yet */
+}
+
 void conn_start_tls_server(struct conn *c, struct tls_context *tls)
 {
-	if (c->state == CONN_OPEN && c->ssl == NULL)
-		start(c, tls, NULL);
+	conn_start_tls_server_for(c, tls, TLS_FOR_CLIENTS);
 }
 
 void conn_start_tls_client(struct conn *c, struct tls_context *tls)

@@ -1,0 +1,36 @@
+/* frontend_certificates.c - the certificates of tls_public_dir. One that cannot be used is reported, and never keeps a
+ * frontend from starting or from using the others. */
+#include "frontend_private.h"
+
+#include "log.h"
+#include "reload_state.h"
+#include "tls_public.h"
+
+void frontend_load_certificates(struct frontend *fe)
+{
+	const struct config *c = fe->config;
+	const struct tls_public_options options = { .dir = config_string(c, "tls_public_dir"),
+		                                    .default_name = config_string(c, "public_name"),
+		                                    .own_name = config_string(c, "advertised_host") };
+	struct fault_list problems = { 0 };
+
+	if (fe->tls == NULL)
+		return;
+	tls_public_load(fe->tls, &options, &problems);
+	for (size_t i = 0; i < problems.count; i++)
+		log_event(LOG_ERROR, "tls.certificate.unusable", LOG_FAULT(&problems.at[i]));
+	reload_state_set(RELOAD_PUBLIC_CERTIFICATES, problems.count > 0 ? problems.at[0].what : NULL);
+	fault_list_fini(&problems);
+}
+
+void frontend_examine_certificates(const struct config *c, struct fault_list *to)
+{
+	if (config_is_set(c, "tls_public_dir"))
+		tls_public_check(config_string(c, "tls_public_dir"), to);
+}
+
+bool frontend_check_certificate_keys(const struct config *c, struct fault *why)
+{
+	return !config_is_set(c, "tls_public_dir") || config_is_set(c, "tls_server_cert") ||
+	       config_fault(c, "tls_public_dir", why, "needs tls_server_cert and tls_server_key");
+}

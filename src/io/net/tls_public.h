@@ -1,0 +1,28 @@
+/* tls_public.h - certificates for clients, which a server presents instead of its own (the cluster's) certificate. One
+ * is chosen for each connection, by the name that the client asks for (SNI). docs/certificates.md has the rules.
+ *
+ * Any thread, but only one at a time may load. */
+#ifndef ROOST_NET_TLS_PUBLIC_H
+#define ROOST_NET_TLS_PUBLIC_H
+
+#include "tls.h"
+
+#define TLS_PUBLIC_MAX 1000
+
+struct tls_public_options {
+	const char *dir;          /* has NAME/fullchain.pem and NAME/privkey.pem; may be missing, or NULL */
+	const char *default_name; /* stands in for a name that is missing or unknown; may be NULL */
+	const char *own_name;     /* by which the cluster's tools connect; may be NULL */
+};
+
+/* Read the certificates, and use them for new connections of the server T. Each one that cannot be used adds a fault to
+ * PROBLEMS, and its previous version stays in use. A certificate that is not valid now is a problem too, but is used
+ * if there is no previous version. This blocks. */
+void tls_public_load(struct tls_context *t, const struct tls_public_options *o, struct fault_list *problems);
+/* Only find the problems of the certificates in DIR. */
+void tls_public_check(const char *dir, struct fault_list *problems);
+/* Append "public_certificates" to a JSON object: of many, only the default one and those that are invalid or expire
+ * soon. T may be NULL. */
+void tls_public_json(const struct tls_context *t, struct buffer *to);
+
+#endif

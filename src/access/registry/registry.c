@@ -489,6 +489,27 @@ bool registry_open(const char *directory, size_t map_size, bool is_shared, struc
 	return registry.is_running;
 }
 
+bool registry_open_reader(const char *directory, struct fault *why)
+{
+	struct kv_txn *t;
+
+	registry.kv = registry_store_open_reader(directory, why);
+	if (registry.kv == NULL)
+		return false;
+	t = kv_read(registry.kv, NULL);
+	atomic_store(&registry.is_complete, t != NULL && registry_store_is_complete(t));
+	atomic_store(&registry.state, REGISTRY_CURRENT);
+	kv_end(&t);
+	return registry_is_complete() || fault_set(why, FAULT_TRANSIENT, "the accounts have not been loaded yet");
+}
+
+void registry_release(struct registry_txn *t)
+{
+	struct registry_view *v = registry_txn_source(t);
+
+	kv_end(&v->txn);
+}
+
 void registry_stop(void)
 {
 	bool was_running;

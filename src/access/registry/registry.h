@@ -50,6 +50,10 @@ void registry_offer(struct bytes batch, registry_done_fn *done, void *arg);
 /* For the role. If DIRECTORY is NULL or cannot be used, the copy ends with the process. With IS_SHARED a second process
  * may write it, and watchers are also called for records that are received again. */
 bool registry_open(const char *directory, size_t map_size, bool is_shared, struct fault *why);
+/* For a process that only reads the copy of a running daemon. False with WHY, also if that copy is not complete. */
+bool registry_open_reader(const char *directory, struct fault *why);
+/* Let the daemon reuse the pages that T has read. T's values stay valid, and its next read sees a newer state. */
+void registry_release(struct registry_txn *t);
 /* Fail the pending updates and end the thread. No callback follows, but reading still works. The role calls this when
  * it begins to stop, before the `stop` of its class. */
 void registry_stop(void);

@@ -22,12 +22,19 @@ static const char *const tables[T_COUNT] = { "records", "buckets", "numbers" };
 #define RECENT BYTES_LIT("v") /* begins the keys of that index: then the version, big-endian, and the record's key */
 /* Mupdate servers that share an etcd do not commit in the order of their versions. */
 #define RECENT_MARGIN_US 2000000
+/* LMDB extends a reader's map to the size of the data. This leaves room for the data to grow afterwards. */
+#define READER_MAP_SIZE ((size_t)16 << 30)
 
 static atomic_bool indexes_recent;
 
 struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *why)
 {
 	return kv_open_shared(dir, map_size, tables, T_COUNT, why);
+}
+
+struct kv *registry_store_open_reader(const char *dir, struct fault *why)
+{
+	return kv_open(dir, READER_MAP_SIZE, tables, T_COUNT, false, true, why);
 }
 
 struct kv *registry_store_open_temporary(size_t map_size, struct fault *why)
@@ -293,8 +300,7 @@ char *registry_directory(const char *configdirectory, const char *role)
 
 bool registry_read_offline(const char *directory, registry_update_fn *fn, void *arg, struct fault *why)
 {
-	/* LMDB extends the map to the size of the data. */
-	struct registry_view v = { .kv = kv_open(directory, 1u << 20, tables, T_COUNT, false, true, why) };
+	struct registry_view v = { .kv = registry_store_open_reader(directory, why) };
 	struct registry_txn *t = registry_txn_new(&registry_store_source, &v);
 	const bool ok = v.kv != NULL && fn(arg, t, why) && !registry_has_failed(t, why);
 

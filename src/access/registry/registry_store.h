@@ -22,6 +22,7 @@ extern const struct registry_source registry_snapshot_source;
 
 /* A damaged copy is set aside. NULL with WHY. */
 struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *why);
+struct kv *registry_store_open_reader(const char *dir, struct fault *why);
 /* A copy without files, which ends with the process. */
 struct kv *registry_store_open_temporary(size_t map_size, struct fault *why);
 

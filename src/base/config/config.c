@@ -172,6 +172,33 @@ struct config *config_read(const char *path, struct fault *why)
 	return unless_refused(config_examine(path, why), why);
 }
 
+void config_pack_setting(const char *name, const char *value, struct buffer *to)
+{
+	buffer_add(to, bytes_make(name, strlen(name) + 1));
+	buffer_add(to, bytes_make(value, strlen(value) + 1));
+}
+
+void config_pack(const struct config *c, struct buffer *to)
+{
+	for (const struct setting *s = atomic_load(&c->current->settings)->first; s != NULL; s = s->next)
+		config_pack_setting(s->name, s->value, to);
+}
+
+struct config *config_unpack(struct bytes packed, const char *path)
+{
+	struct config *c = examine_text(BYTES_NONE, path, false);
+
+	while (packed.n > 0) {
+		struct setting s = { .name = (const char *)packed.p, .path = path };
+
+		s.key = config_key_of(bytes_of(s.name));
+		s.value = s.name + strlen(s.name) + 1;
+		add(atomic_load(&c->current->settings), &s);
+		packed = bytes_from(packed, strlen(s.name) + strlen(s.value) + 2);
+	}
+	return c;
+}
+
 const struct config_line *config_first_line(const struct config *c)
 {
 	return c->lines.first;

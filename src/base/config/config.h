@@ -50,6 +50,12 @@ struct config *config_read(const char *path, struct fault *why);
 /* The same from TEXT, without @include; PATH is for messages. */
 struct config *config_parse(struct bytes text, const char *path, struct fault *why);
 void config_free(struct config **c);
+/* Append the present settings of C, for another process of the same executable. */
+void config_pack(const struct config *c, struct buffer *to);
+/* Append one setting, which is valid. Of two with the same name, the first counts. */
+void config_pack_setting(const char *name, const char *value, struct buffer *to);
+/* The configuration that these two have written. The caller frees it. */
+struct config *config_unpack(struct bytes packed, const char *path);
 
 /* What a daemon that runs with RUNNING takes of the file READ again: all but the keys in config_keys_of_start and
  * ALSO_FIXED. The names of those that change are appended to TAKEN, of those that differ and stay as they are to LEFT.

@@ -71,6 +71,8 @@ const struct config_key config_keys[] = {
 	{ "mupdate_authname", "MBFT", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Account for logging in at the mupdate server and at other members" },
 	{ "mupdate_password", "MBFT", CONFIG_STRING, NULL, 0, 0, NULL, "Password of mupdate_authname" },
+	{ "mupdate_authzid", "T", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "The administrator as whom commands act, if they log in as one of proxyservers" },
 
 	/* Accounts and their rights */
 	{ "users_file", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "File of user names and SCRAM keys" },

@@ -16,9 +16,18 @@
 
 /* The first word of the running command, for error messages. */
 static const char *running_name = "";
+static struct command_embedding *embedding; /* NULL if the command was run from a shell */
+
+void command_progress(uint64_t done, uint64_t total)
+{
+	if (embedding != NULL)
+		embedding->on_progress(done, total);
+}
 
 int command_failed(const struct fault *why)
 {
+	if (embedding != NULL)
+		embedding->why = *why;
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "%sroost %s: %s\n", log_error_prefix(), running_name, why->what);
 	return 1;
@@ -26,6 +35,8 @@ int command_failed(const struct fault *why)
 
 int command_usage_error(const struct cli_command *c, const struct fault *why)
 {
+	if (embedding != NULL)
+		(void)fault_set(&embedding->why, FAULT_CLIENT, "%s", why->what);
 	(void)fprintf(stderr, "%sroost %s: %s\n", log_error_prefix(), c->name, why->what);
 	help_print_usage(c, stderr);
 	(void)fprintf(stderr, "Run `roost %s --help` for details.\n", c->name);
@@ -142,15 +153,12 @@ static int start_error_status(const struct args *a, int status)
 	return status;
 }
 
-static int run_parsed(struct args *a)
+static int run_configured(struct args *a)
 {
-	struct printer out = { .is_json = args_find(a, "--json") != NULL };
+	struct printer out = { .is_json = args_find(a, "--json") != NULL, .copies_text = embedding != NULL };
 	struct fault why;
 	int status;
 
-	log_set_level(LOG_ERROR); /* commands print their own messages; a daemon sets its configured level */
-	if (!load_config(a, &why))
-		return start_error_status(a, command_failed(&why));
 	a->out = &out;
 	status = a->command->run(a);
 	a->out = NULL;
@@ -158,6 +166,56 @@ static int run_parsed(struct args *a)
 		(void)fault_errno(&why, FAULT_OPERATOR, errno, "cannot write to standard output");
 		return command_failed(&why);
 	}
+	return status;
+}
+
+static int run_parsed(struct args *a)
+{
+	struct fault why;
+
+	log_set_level(LOG_ERROR); /* commands print their own messages; a daemon sets its configured level */
+	if (!load_config(a, &why))
+		return start_error_status(a, command_failed(&why));
+	return run_configured(a);
+}
+
+static bool has_json_option(const struct cli_command *c)
+{
+	for (const struct cli_option *o = c->options; o != NULL && o->name != NULL; o++) {
+		if (strcmp(o->name, "--json") == 0)
+			return true;
+	}
+	return false;
+}
+
+int command_run_embedded(struct command_embedding *e, int argc, char **argv)
+{
+	static char json_option[] = "--json";
+	char **with_json = must_calloc((size_t)argc + 2, sizeof(*with_json));
+	struct args a = { 0 };
+	int status;
+
+	embedding = e;
+	running_name = argv[0];
+	status = command_parse(&a, argc, argv);
+	e->is_json = status == 0 && has_json_option(a.command);
+	if (e->is_json) {
+		with_json[0] = argv[0];
+		with_json[1] = json_option;
+		memcpy(with_json + 2, argv + 1, ((size_t)argc - 1) * sizeof(*argv));
+		args_fini(&a);
+		a = (struct args){ 0 };
+		status = command_parse(&a, argc + 1, with_json);
+	}
+	if (status == 0) {
+		a.config = e->config;
+		status = run_configured(&a);
+		a.config = NULL;
+	}
+	args_fini(&a);
+	free(with_json);
+	running_name = "";
+	embedding = NULL;
 	return status;
 }
 

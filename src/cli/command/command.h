@@ -87,6 +87,18 @@ int command_main(int argc, char **argv, const struct cli_daemon *daemons);
 /* Find the command that ARGV[0] names, and parse its arguments into *A. Returns 0, or the exit status after printing a
  * usage error. The caller calls args_fini() in both cases. */
 int command_parse(struct args *a, int argc, char **argv);
+/* For the API, which runs commands in its own process with a configuration that is loaded already. */
+struct command_embedding {
+	struct config *config;
+	void (*on_progress)(uint64_t done, uint64_t total);
+	bool is_json;     /* set before the command prints anything: it has --json, which is then given */
+	struct fault why; /* its last error; FAULT_NONE if it has reported none */
+};
+/* Run the command that ARGV[0] names, and return its exit status. */
+int command_run_embedded(struct command_embedding *e, int argc, char **argv);
+/* Report that DONE of TOTAL units of long work are finished. An API job shows this. */
+void command_progress(uint64_t done, uint64_t total);
+
 /* Print "roost COMMAND: WHY" on standard error, and return 1. */
 int command_failed(const struct fault *why);
 /* Print WHY and the synopsis of C on standard error, and return EXIT_USAGE. */

@@ -144,10 +144,10 @@ void printer_text(struct printer *p, const char *format, ...)
 {
 	va_list ap;
 
-	if (p->is_json)
+	if (p->is_json && !p->copies_text)
 		return;
 	va_start(ap, format);
-	(void)vprintf(format, ap);
+	(void)vfprintf(p->is_json ? stderr : stdout, format, ap);
 	va_end(ap);
 }
 

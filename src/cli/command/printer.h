@@ -33,6 +33,7 @@ struct cell {
 /* Initialize IS_JSON, and leave the rest zero. */
 struct printer {
 	bool is_json;
+	bool copies_text;                   /* with IS_JSON, text goes to standard error */
 	const struct table_column *columns; /* of the open list; NULL if there is none */
 	size_t rows;                        /* printed so far in the latest list */
 	bool has_headings, has_members, has_written;

@@ -9,14 +9,17 @@
 struct client_stream_options imap_admin_options(const struct config *config, const char *address)
 {
 	const bool is_local = net_address_is_loopback(bytes_of(address));
+	const char *authzid = config_string(config, "mupdate_authzid");
+	const bool is_proxy = authzid != NULL && config_is_set(config, "proxy_authname");
 
 	return (struct client_stream_options){
 		.address = address,
 		.is_plain = is_local || config_switch(config, "allowplaintext"),
 		/* No certificate is issued for 127.0.0.1. */
 		.tls = { .ca_file = config_string(config, "tls_client_ca_file"), .is_unverified = is_local },
-		.user = config_string(config, "mupdate_authname"),
-		.password = config_string(config, "mupdate_password"),
+		.user = config_string(config, is_proxy ? "proxy_authname" : "mupdate_authname"),
+		.password = config_string(config, is_proxy ? "proxy_password" : "mupdate_password"),
+		.authzid = authzid,
 		.connect_timeout_ms = ADMIN_CONNECT_MS,
 		.idle_timeout_ms = ADMIN_IDLE_MS,
 	};

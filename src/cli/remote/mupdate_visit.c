@@ -60,6 +60,7 @@ bool mupdate_visit_run(struct mupdate_visit *v, const struct config *config, str
 	if (v->loop != NULL) {
 		o->config = config;
 		o->tls = tls;
+		o->authzid = config_string(config, "mupdate_authzid");
 		v->deadline = timer_new(v->loop, on_deadline, v);
 		timer_start(v->deadline, CONNECT_MS, 0);
 		v->client = mupdate_client_start(v->loop, o);

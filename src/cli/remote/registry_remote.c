@@ -97,9 +97,11 @@ static void begin_call(void *arg)
 	r->has_record = false;
 	buffer_clear(&r->text);
 	if (r->command == NULL) {
-		const struct mupdate_client_options o = {
-			.config = r->config, .tls = r->tls, .events = &events, .arg = r
-		};
+		const struct mupdate_client_options o = { .config = r->config,
+			                                  .tls = r->tls,
+			                                  .authzid = config_string(r->config, "mupdate_authzid"),
+			                                  .events = &events,
+			                                  .arg = r };
 
 		r->deadline = timer_new(r->loop, on_deadline, r);
 		timer_start(r->deadline, CONNECT_MS, 0);

@@ -19,8 +19,9 @@ static void post_trace(const struct story_host *h, bool has_terms, struct http_r
 	const struct client_stream_options admin = imap_admin_options(h->story->config, address);
 	const bool is_tls = h->protocol == STORY_HTTPS;
 	char *url = must_printf("%s://%s/trace", is_tls ? "https" : "http", address);
+	char *act_as = admin.authzid != NULL ? must_printf("Roost-Act-As: %s", admin.authzid) : NULL;
 	struct http_request request = { .url = url,
-		                        .headers = { "Content-Type: text/plain" },
+		                        .headers = { "Content-Type: text/plain", act_as },
 		                        .tls = admin.tls,
 		                        .tunnel = is_tls ? ADMIN_TRACE_TUNNEL : NULL,
 		                        .is_post = true,
@@ -35,6 +36,7 @@ static void post_trace(const struct story_host *h, bool has_terms, struct http_r
 		request.waits_for_continue = true;
 	}
 	(void)http_client_send(NULL, &request, response_r);
+	free(act_as);
 	free(url);
 }
 

@@ -19,6 +19,7 @@ struct trace_request {
 	enum { TRACE_READS_HEAD, TRACE_LOGS_IN, TRACE_READS_TERMS, TRACE_HAS_ALL } state;
 	const struct config *config;
 	struct identity identity;
+	bool acts_as_admin;
 	struct login login;
 	uint64_t body_left;
 };
@@ -129,6 +130,7 @@ static void handle_trace_head(struct trace_request *q, struct bytes head)
 		reject_trace_request(q, "400 Bad Request", "the request needs the field \"Expect: 100-continue\"");
 	} else {
 		q->state = TRACE_LOGS_IN;
+		q->acts_as_admin = auth_is_admin(q->config, http_head_field(head, "Roost-Act-As"));
 		handle_trace_login(q, login_password(&q->login, user, password));
 	}
 	if (secret.p != NULL)
@@ -186,7 +188,9 @@ static void on_trace_login_timeout(void *arg)
 
 static bool is_trace_admin(void *arg, struct fault *why)
 {
-	return ((const struct trace_request *)arg)->identity.is_admin ||
+	const struct trace_request *q = arg;
+
+	return q->identity.is_admin || (q->identity.is_proxy && q->acts_as_admin) ||
 	       fault_set(why, FAULT_CLIENT, "not one of admins");
 }
 

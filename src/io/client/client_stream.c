@@ -127,6 +127,8 @@ struct client_stream *client_stream_new(const struct client_stream_options *o)
 	(void)curl_easy_setopt(s->curl, CURLOPT_NOPROGRESS, 0L);
 	(void)curl_easy_setopt(s->curl, CURLOPT_XFERINFOFUNCTION, check_opening);
 	(void)curl_easy_setopt(s->curl, CURLOPT_XFERINFODATA, s);
+	if (o->authzid != NULL)
+		client_stream_act_as(s, o->authzid);
 	if (o->upgrade_of != NULL) {
 		(void)curl_easy_setopt(s->curl, CURLOPT_OPENSOCKETFUNCTION, copy_stream_socket);
 		(void)curl_easy_setopt(s->curl, CURLOPT_OPENSOCKETDATA, o->upgrade_of);

@@ -19,6 +19,7 @@ struct client_stream_options {
 	bool is_plain;         /* do not require STARTTLS */
 	struct client_tls tls;
 	const char *user, *password; /* NULL: no login */
+	const char *authzid;         /* see client_stream_act_as(); may be NULL */
 
 	uint64_t open_timeout_ms;    /* for all of the opening; 0: two minutes */
 	uint64_t connect_timeout_ms; /* 0: as OPEN_TIMEOUT_MS */

@@ -213,6 +213,43 @@ void registry_list(struct registry_txn *t, const char *kind, struct bytes prefix
 	scan(t, key_of(t, kind, prefix), after.n > 0 ? key_of(t, kind, after) : BYTES_NONE, list_line, &l);
 }
 
+struct raw_listing {
+	size_t kind_length;
+	registry_raw_fn *fn;
+	void *arg;
+};
+
+static bool list_raw_line(void *arg, const struct registry_line *line)
+{
+	const struct raw_listing *l = arg;
+
+	return line->value.n == 0 || l->fn(l->arg, bytes_from(line->key, l->kind_length), line->value);
+}
+
+void registry_list_raw(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
+                       registry_raw_fn *fn, void *arg)
+{
+	struct raw_listing l = { .kind_length = bytes_of(kind).n, .fn = fn, .arg = arg };
+
+	scan(t, key_of(t, kind, prefix), after.n > 0 ? key_of(t, kind, after) : BYTES_NONE, list_raw_line, &l);
+}
+
+/* OPENING cannot occur inside a string, where its quotes would be escaped. */
+struct bytes registry_raw_text(struct bytes record, struct bytes opening, struct buffer *scratch)
+{
+	const struct bytes quoted = bytes_from(record, bytes_search(record, opening) + opening.n - 1);
+	const struct bytes rest = bytes_from(quoted, 1), text = bytes_sub(rest, 0, bytes_find(rest, '"'));
+	json_t *value;
+
+	if (bytes_find(text, '\\') == text.n)
+		return text;
+	value = json_loadb((const char *)quoted.p, quoted.n, JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, NULL);
+	buffer_clear(scratch);
+	buffer_add(scratch, bytes_of(json_string_value(value)));
+	json_decref(value);
+	return buffer_bytes(scratch);
+}
+
 struct export
 {
 	size_t max;

@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "bytes.h"
+#include "buffer.h"
 #include "fault.h"
 
 #define REGISTRY_MAX_KEY 500            /* bytes; a key has no control characters */
@@ -39,6 +39,15 @@ typedef bool registry_list_fn(void *arg, struct bytes name, const json_t *record
  * empty. FN may use T. The list ignores T's own changes, and an update does not depend on it. */
 void registry_list(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
                    registry_list_fn *fn, void *arg);
+/* The same, but faster, because FN gets the record as compact JSON. */
+typedef bool registry_raw_fn(void *arg, struct bytes name, struct bytes record);
+void registry_list_raw(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
+                       registry_raw_fn *fn, void *arg);
+/* These read such a RECORD, in which no nested object may have the member FIELD. FIELD and VALUE, which is JSON, are
+ * literals. The text is empty if it is missing, and is lent by RECORD or by the buffer SCRATCH. */
+#define REGISTRY_RAW_HAS(record, field, value) (bytes_search(record, BYTES_LIT("\"" field "\":" value)) < (record).n)
+#define REGISTRY_RAW_TEXT(record, field, scratch) registry_raw_text(record, BYTES_LIT("\"" field "\":\""), scratch)
+struct bytes registry_raw_text(struct bytes record, struct bytes opening, struct buffer *scratch);
 
 /* A copy of TEXT with a NUL, which belongs to T. */
 const char *registry_copy(struct registry_txn *t, struct bytes text);

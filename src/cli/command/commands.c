@@ -30,9 +30,11 @@ extern const struct cli_command
 	roost_user_gather,
 	roost_user_compare, roost_session, roost_session_list, roost_session_end, roost_sieve, roost_sieve_check,
 	roost_sieve_run, roost_sieve_list, roost_sieve_failing, roost_sieve_audit;
+extern const struct cli_command roost_sieve_put, roost_sieve_activate, roost_sieve_deactivate, roost_sieve_delete;
+extern const struct cli_command roost_user_search;
 extern const struct cli_command roost_user_set;
 static const struct cli_command *const user_commands[] = {
-	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list,
+	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list, &roost_user_search,
 	&roost_user_disable, &roost_user_enable, &roost_user_blocked, &roost_user_confirm,
 	&roost_user_app_password, &roost_user_import_logins,
 	&roost_user_set,
@@ -40,7 +42,8 @@ static const struct cli_command *const user_commands[] = {
 	&roost_user_gather, &roost_user_missing, &roost_user_recreate,
 	&roost_user_lookup, &roost_user_rebind,
 	&roost_user_adopt, &roost_user_compare, &roost_session, &roost_session_list, &roost_session_end, &roost_sieve,
-	&roost_sieve_check, &roost_sieve_run, &roost_sieve_list, &roost_sieve_failing, &roost_sieve_audit, NULL
+	&roost_sieve_check, &roost_sieve_run, &roost_sieve_list, &roost_sieve_put, &roost_sieve_activate,
+	&roost_sieve_deactivate, &roost_sieve_delete, &roost_sieve_failing, &roost_sieve_audit, NULL
 };
 
 extern const struct cli_command

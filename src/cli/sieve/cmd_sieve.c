@@ -19,6 +19,7 @@ struct sieve_trial {
 	const char **files, *from, *to;
 	size_t file_count;
 	struct sieve_config config;
+	struct printer *out;
 };
 
 static void free_tried_script(void *arg)
@@ -44,14 +45,19 @@ static const struct sieve_script *compile_file(struct sieve_trial *t, const char
 
 static int check_files(struct sieve_trial *t)
 {
+	static const struct table_column columns[] = { { .key = "file" }, { .key = "problem" }, { 0 } };
 	struct fault why;
 	int status = 0;
 
+	printer_list(t->out, "scripts", columns);
 	for (size_t i = 0; i < t->file_count; i++) {
-		if (compile_file(t, t->files[i], NULL, &why) == NULL)
-			status = command_failed(&why);
+		const bool is_valid = compile_file(t, t->files[i], NULL, &why) != NULL;
+
+		PRINTER_ROW(t->out, cell_str(t->files[i]), cell_str(is_valid ? NULL : why.what));
+		if (is_valid)
+			printer_text(t->out, "%s: valid\n", t->files[i]);
 		else
-			(void)printf("%s: valid\n", t->files[i]);
+			status = command_failed(&why);
 	}
 	return status;
 }
@@ -177,6 +183,7 @@ static int run_trial(const struct args *a, int (*action)(struct sieve_trial *t))
 	struct fault why;
 	int status;
 
+	t.out = a->out;
 	t.files = arena_array(&t.arena, a->count, sizeof(*t.files));
 	for (size_t i = 0; i < a->count; i++)
 		t.files[i] = strcmp(a->operands[i], "-") == 0 ? "/dev/stdin" : a->operands[i];
@@ -198,7 +205,7 @@ static int run_sieve_run(const struct args *a)
 /* clang-format off */
 const struct cli_command roost_sieve = {
 	.name = "sieve",
-	.summary = "Check, test and list Sieve scripts",
+	.summary = "Check, test, store and list Sieve scripts",
 	.description = "`check`, `run` and `audit` do not need a running cluster. If you give them a backend's "
 	               "configuration, they apply its limits.",
 	.example = "roost sieve run work.sieve message.eml --to fred@example.org",
@@ -213,7 +220,7 @@ const struct cli_command roost_sieve_check = {
 	               "running cluster is needed.",
 	.example = "roost sieve check work.sieve",
 	.options = OPTIONS(
-		OPTION_SIEVE_CONFIG,
+		OPTION_JSON, OPTION_SIEVE_CONFIG,
 		{ .name = "--from", .value = "ADDRESS" },
 		{ .name = "--to", .value = "ADDRESS" }),
 	.accepts_stdin = true,

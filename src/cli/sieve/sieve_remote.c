@@ -245,3 +245,52 @@ bool sieve_remote_get(struct sieve_remote *r, struct bytes name, struct bytes *t
 	*text_r = r->text;
 	return ok;
 }
+
+/* Replace WHY with the reason in the server's last line, if that is a refusal. */
+static bool explain_remote_refusal(struct sieve_remote *r, struct fault *why)
+{
+	const struct bytes line = bytes_make(r->in.p, r->taken);
+	const struct managesieve_response response = managesieve_read_response(line);
+	const size_t quote = bytes_find(line, '"'), literal = bytes_find(line, '{');
+	struct cursor c = cursor_of(bytes_from(line, quote < literal ? quote : literal));
+	struct bytes text;
+
+	if (response.status == MANAGESIEVE_BYE || bytes_equal_str(response.code, "TRYLATER"))
+		why->kind = FAULT_TRANSIENT;
+	else if (bytes_starts(response.code, BYTES_LIT("QUOTA")) || bytes_equal_str(response.code, "ACTIVE"))
+		why->kind = FAULT_LIMIT;
+	return response.status != MANAGESIEVE_DATA && managesieve_take_string(&c, r->arena, &text) &&
+	       fault_set(why, why->kind, "%.*s", BYTES_FMT(text));
+}
+
+static bool change_remote(struct sieve_remote *r, const char *verb, const struct bytes *args, size_t count,
+                          struct fault *why)
+{
+	struct buffer command = { 0 };
+	bool ok;
+
+	buffer_add_str(&command, verb);
+	for (size_t i = 0; i < count; i++) {
+		buffer_addf(&command, " {%zu+}\r\n", args[i].n);
+		buffer_add(&command, args[i]);
+	}
+	buffer_add_str(&command, "\r\n");
+	ok = ask_remote(r, buffer_bytes(&command), NULL, why);
+	buffer_fini(&command);
+	return ok || (why->kind == FAULT_CLIENT && explain_remote_refusal(r, why));
+}
+
+bool sieve_remote_put(struct sieve_remote *r, struct bytes name, struct bytes text, struct fault *why)
+{
+	return change_remote(r, "PUTSCRIPT", (struct bytes[]){ name, text }, 2, why);
+}
+
+bool sieve_remote_activate(struct sieve_remote *r, struct bytes name, struct fault *why)
+{
+	return change_remote(r, "SETACTIVE", &name, 1, why);
+}
+
+bool sieve_remote_delete(struct sieve_remote *r, struct bytes name, struct fault *why)
+{
+	return change_remote(r, "DELETESCRIPT", &name, 1, why);
+}

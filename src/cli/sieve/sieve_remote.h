@@ -1,5 +1,5 @@
-/* sieve_remote.h - reads scripts from any ManageSieve server (RFC 5804). Each call blocks, at most 30 s for each
- * response. */
+/* sieve_remote.h - reads and changes scripts at any ManageSieve server (RFC 5804). Each call blocks, at most 30 s for
+ * each response. */
 #ifndef ROOST_VERBS_SIEVE_REMOTE_H
 #define ROOST_VERBS_SIEVE_REMOTE_H
 
@@ -24,5 +24,12 @@ bool sieve_remote_active(struct sieve_remote *r, struct bytes *name_r, struct fa
 const struct map *sieve_remote_names(const struct sieve_remote *r);
 /* The text of the script NAME. Its P is NULL if there is no such script. */
 bool sieve_remote_get(struct sieve_remote *r, struct bytes name, struct bytes *text_r, struct fault *why);
+
+/* These do not update the results of the functions above. A refusal is FAULT_TRANSIENT if it may be tried again,
+ * FAULT_LIMIT for a quota or the deletion of the active script, and otherwise FAULT_CLIENT. */
+bool sieve_remote_put(struct sieve_remote *r, struct bytes name, struct bytes text, struct fault *why);
+/* An empty NAME deactivates the active script. */
+bool sieve_remote_activate(struct sieve_remote *r, struct bytes name, struct fault *why);
+bool sieve_remote_delete(struct sieve_remote *r, struct bytes name, struct fault *why);
 
 #endif

@@ -140,6 +140,8 @@ static bool add_app_password(struct access_change *c, struct fault *why)
 	if (ok) {
 		(void)fprintf(stderr, "This password is valid for %s, and will not be shown again:\n",
 		              c->password.protocols);
+		printer_field(c->args->out, "name", cell_str(c->password.name));
+		printer_field(c->args->out, "password", cell_str(password));
 		printer_text(c->args->out, "%s\n", password);
 	}
 	explicit_bzero(password, sizeof(password));
@@ -206,8 +208,6 @@ static bool check_app_password(const struct args *a, struct fault *why)
 		return fault_set(why, FAULT_CLIENT, a->count == 2 ? "NAME is missing" : "list takes no NAME");
 	if (!is_action(a, "add"))
 		return !args_has(a, "--protocols") || fault_set(why, FAULT_CLIENT, "--protocols is only for add");
-	if (args_has(a, "--json"))
-		return fault_set(why, FAULT_CLIENT, "add prints only the password, and has no --json");
 	ok = read_protocols(a, &protocols, why);
 	buffer_fini(&protocols);
 	return ok;
@@ -254,7 +254,7 @@ const struct cli_command roost_user_app_password = {
 	.name = "user app-password",
 	.summary = "Add, list or revoke a user's application passwords",
 	.operands = "ACTION USER [NAME]",
-	.usage = "add USER NAME [--protocols LIST] [-C FILE | --murder DIR]\n"
+	.usage = "add USER NAME [--protocols LIST] [--json] [-C FILE | --murder DIR]\n"
 	         "list USER [--json] [-C FILE | --murder DIR]\n"
 	         "revoke USER NAME [--json] [-C FILE | --murder DIR]",
 	.description = "An application password is an additional password for one device or program. `add` generates "

@@ -1,0 +1,71 @@
+/* cmd_user_search.c - `roost user search`: lists accounts without asking the servers of their mailboxes. */
+#include "command.h"
+#include "domain_edit.h"
+#include "registry_remote.h"
+#include "user_search.h"
+
+struct search_command {
+	const struct args *args;
+	struct user_query query;
+	struct arena arena;
+};
+
+static struct cell text_or_null_cell(const char *text)
+{
+	return cell_str(text[0] != '\0' ? text : NULL);
+}
+
+/* It changes nothing, so it is not repeated. */
+static bool print_found_users(void *arg, struct registry_txn *t, struct fault *why)
+{
+	static const struct table_column columns[] = {
+		{ .key = "name", .heading = "USER", .width = -32 },
+		{ .key = "server", .heading = "SERVER", .width = -12 },
+		{ .key = "display_name", .heading = "DISPLAY-NAME" },
+		{ .key = "id" },
+		{ 0 },
+	};
+	struct search_command *c = arg;
+	struct found_user *users;
+	const size_t count = user_search(t, c->args->config, &c->query, &c->arena, &users);
+
+	if (registry_has_failed(t, why))
+		return false;
+	printer_list(c->args->out, "users", columns);
+	for (size_t i = 0; i < count; i++) {
+		const json_t *record = registry_peek(t, ACCOUNT_RECORDS, bytes_of(users[i].id));
+
+		PRINTER_ROW(c->args->out, cell_str(users[i].name), text_or_null_cell(registry_text(record, "server")),
+		            text_or_null_cell(registry_text(record, "display_name")), cell_str(users[i].id));
+	}
+	return true;
+}
+
+static int run_user_search(const struct args *a)
+{
+	struct search_command c = { .args = a, .query.text = bytes_of(a->operands[0]) };
+	const char *domain = args_text(a, "--domain");
+	struct fault why;
+	const bool ok = (domain == NULL || domain_operand(domain, &c.arena, &c.query.domain, &why)) &&
+	                registry_remote_once(a->config, print_found_users, &c, &why);
+
+	arena_fini(&c.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
+/* clang-format off */
+const struct cli_command roost_user_search = {
+	.name = "user search",
+	.summary = "Find users by a part of their name or display name",
+	.operands = "[TEXT]",
+	.description = "Lists the accounts whose name or display name contains TEXT, in any case. It includes users who "
+	               "have no mailbox yet.",
+	.example = "roost user search flint",
+	.options = OPTIONS(
+		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List only the users of this domain." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_user_search,
+};
+/* clang-format on */

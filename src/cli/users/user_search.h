@@ -1,0 +1,25 @@
+/* user_search.h - finds users in the registry by a part of their names. It reads every account, but parses none. */
+#ifndef ROOST_CLI_USER_SEARCH_H
+#define ROOST_CLI_USER_SEARCH_H
+
+#include "account.h"
+#include "arena.h"
+
+/* An empty member selects all users. */
+struct user_query {
+	struct bytes text;   /* a part of the name or the display name, in any case */
+	struct bytes domain; /* normalized */
+	struct bytes after;  /* only greater names */
+	bool only_blocked;   /* disabled or held */
+	size_t limit;
+};
+
+struct found_user {
+	const char *name, *id;
+};
+
+/* Sets *USERS_R, which belongs to A, to the first users in the order of their names. Returns their number. */
+size_t user_search(struct registry_txn *t, const struct config *config, const struct user_query *query, struct arena *a,
+                   struct found_user **users_r);
+
+#endif

@@ -1,0 +1,58 @@
+// The audit log. A job is a record of the same kind, so the pages of jobs use these functions too.
+
+import { showDialog } from "../shared/dialog.js";
+import { h } from "../shared/dom.js";
+import { time } from "../shared/format.js";
+import { pagedList } from "../shared/list.js";
+import { rememberQuery } from "../shared/shell.js";
+import { banner, card, facts, heading, state } from "../shared/widgets.js";
+import { rowButton } from "./parts.js";
+
+const OUTCOMES = {
+	running: ["notice", "Running"],
+	succeeded: ["ok", "Done"],
+	failed: ["critical", "Failed"],
+	interrupted: ["warning", "Interrupted"],
+};
+// The inputs that name the subject of a change, the most specific first.
+const SUBJECTS = ["user", "alias", "group", "folder", "mailbox", "domain", "name", "address", "server", "frontend", "id"];
+
+export const outcome = record => state(...OUTCOMES[record.state] ?? ["unknown", record.state]);
+
+export function subjectOf({ input }) {
+	return SUBJECTS.map(name => input[name]).find(value => typeof value === "string");
+}
+
+export function recordFacts(record, moreRows = []) {
+	const inputs = Object.entries(record.input).map(([name, value]) => `${name}: ${typeof value === "string" ? value : JSON.stringify(value)}`);
+	return [record.error && banner("critical", record.error),
+		record.state === "interrupted" && banner("warning", "The work ended before it was complete. A part of it may have been done."),
+		facts([
+			["Input", inputs.length > 0 && inputs.map(line => h("p", h("code", line)))],
+			["By", [record.caller, record.address && ` from ${record.address}`, record.token && `, with the token ${record.token}`]],
+			["Started", time(record.time)],
+			...moreRows,
+		])];
+}
+
+function showRecord(record) {
+	return showDialog(record.summary, recordFacts(record, [["Outcome", outcome(record)], ["Operation", h("code", record.operation)]]), { kind: "wide" });
+}
+
+export function auditPage({ query }) {
+	return [heading("Audit log", { about: "The changes that were made, newest first." }), card(null, {}, pagedList({
+		route: "/audit",
+		search: "Search the audit log",
+		q: query.q,
+		onSearch: q => rememberQuery({ q }),
+		none: "Nothing has been changed yet.",
+		columns: [
+			{ title: "Change", cell: record => h("strong", record.summary) },
+			{ title: "Subject", cell: subjectOf },
+			{ title: "By", cell: record => record.caller },
+			{ title: "Outcome", kind: "tight", cell: outcome },
+			{ title: "Time", kind: "tight", cell: record => time(record.time) },
+			{ kind: "actions", cell: record => rowButton("Details", `of ${record.summary}`, () => showRecord(record)) },
+		],
+	}))];
+}

@@ -1,0 +1,132 @@
+// The overview: the cluster's problems, its servers and frontends, and the latest events.
+
+import { get, path, post, remove } from "../shared/api.js";
+import { h } from "../shared/dom.js";
+import { clock, count, duration, number, size } from "../shared/format.js";
+import { icon } from "../shared/icons.js";
+import { loaded } from "../shared/load.js";
+import { badge, card, heading, quiet, state, table } from "../shared/widgets.js";
+import { backupSummary } from "./backups.js";
+import { recentEvents } from "./events.js";
+import { change, link, rowButton, showJob } from "./parts.js";
+
+const EVERY_MS = 3000;
+const MEMBER_STATES = { "in-sync": ["ok", "In sync"], behind: ["warning", "Behind"], down: ["critical", "Down"] };
+
+const optional = (value, format) => value === null ? quiet("–") : format(value);
+
+function verdict({ severity, headline, time, servers, frontends, directory }) {
+	return h("section.verdict", { class: severity }, icon(severity),
+		h("div", h("span.unseen", { role: "status" }, `State of the cluster: ${severity}`), h("h2", headline),
+			h("p", `${count(servers.length, "server")} and ${count(frontends.length, "frontend")}, checked at ${clock(time)}`)),
+		state(directory.up ? "ok" : "critical", directory.up ? "Directory is up" : `Directory at ${directory.address} is down`));
+}
+
+function problemList(problems) {
+	return h("section.card.problems", { "aria-label": "Problems", hidden: !problems.length }, problems.map(problem =>
+		h("div", state(problem.severity, [h("span.unseen", `${problem.severity}: `), h("strong", problem.text)]),
+			problem.advice && h("p", quiet("Next: "), problem.advice))));
+}
+
+function failOver(server, reload) {
+	return change({
+		title: `Fail over ${server.name}?`,
+		text: `${server.master} hands over to a replica that is in sync. Clients notice a short pause, and no mail is lost.`,
+		action: "Fail over",
+		submit: () => post(path`/servers/${server.name}/failover`),
+		done: result => `${result.master} is now the master of ${server.name}.`,
+		after: reload,
+	});
+}
+
+function drain(server) {
+	return change({
+		title: `Drain ${server.name}?`,
+		text: "All of its users and shared folders move to the other servers, and it gets no new users. This can take a long time.",
+		action: "Drain",
+		danger: true,
+		submit: () => post(path`/servers/${server.name}/drain`),
+		after: showJob,
+	});
+}
+
+function undrain(server, reload) {
+	return change({
+		title: `Undrain ${server.name}?`,
+		text: "It gets new users again. Users who have moved away stay where they are.",
+		action: "Undrain",
+		submit: () => post(path`/servers/${server.name}/undrain`),
+		done: `${server.name} accepts new users.`,
+		after: reload,
+	});
+}
+
+function memberState(member, server) {
+	if (member.role === "master" && member.state !== "down" && server.serving !== true)
+		return server.serving === false ? state("critical", "Not serving") : state("unknown", "Unknown");
+	const [tone, text] = MEMBER_STATES[member.state] ?? ["unknown", "Unknown"];
+	if (member.role === "master" && tone === "ok")
+		return state(tone, "Master");
+	return state(tone, member.state === "behind" && member.lag ? `Behind by ${number(member.lag)}` : text);
+}
+
+function freeDisk({ disk_free_bytes: free, disk_bytes: total }) {
+	return optional(free, () => [size(free), total > 0 && quiet(` ${Math.floor(100 * free / total)}%`)]);
+}
+
+function serverCard(server, status, reload) {
+	const canFailOver = server.master && server.members.some(member => member.role === "replica" && member.state === "in-sync");
+	const title = [server.name, " ", server.drained && badge("notice", "Drained"), server.serving === false && badge("critical", "Not serving")];
+	const actions = status.directory.up && [
+		server.drained ? rowButton("Undrain", server.name, () => undrain(server, reload))
+			: status.servers.length > 1 && rowButton("Drain", server.name, () => drain(server)),
+		canFailOver && rowButton("Fail over", server.name, () => failOver(server, reload))];
+	const about = server.mailboxes !== null && count(server.mailboxes, "mailbox", "mailboxes");
+
+	return h("div", { "data-key": server.name }, card(title, { about, actions }, table([
+		{ title: "Member", cell: member => h("strong", { title: member.address }, member.name) },
+		{ title: "State", kind: "tight", cell: member => memberState(member, server) },
+		{ title: "Free disk", kind: "tight", cell: freeDisk },
+		{ title: "Up for", kind: "tight", cell: member => optional(member.uptime_seconds, duration) },
+		{ title: "Version", cell: member => optional(member.version, String) },
+	], server.members)));
+}
+
+function forgetFrontend({ name }, reload) {
+	return change({
+		title: `Forget ${name}?`,
+		text: "It is no longer reported as down. It is listed again when it starts.",
+		action: "Forget",
+		submit: () => remove(path`/frontends/${name}`),
+		done: `${name} is forgotten.`,
+		after: reload,
+	});
+}
+
+function frontendCard({ frontends, directory }, reload) {
+	return card("Frontends", {}, table([
+		{ title: "Frontend", cell: frontend => h("strong", frontend.name) },
+		{ title: "State", kind: "tight", cell: frontend => frontend.up ? state("ok", "Up") : state("critical", "Down") },
+		{ title: "Address", cell: frontend => optional(frontend.address, String) },
+		{ title: "Sessions", cell: frontend => optional(frontend.sessions, number) },
+		{ title: "Deliveries", cell: frontend => optional(frontend.deliveries, number) },
+		{ title: "Up for", kind: "tight", cell: frontend => optional(frontend.uptime_seconds, duration) },
+		{ title: "Version", cell: frontend => optional(frontend.version, String) },
+		directory.up && frontends.some(frontend => !frontend.up) &&
+			{ kind: "actions", cell: frontend => !frontend.up && rowButton("Forget", frontend.name, () => forgetFrontend(frontend, reload)) },
+	], frontends, frontend => frontend.name));
+}
+
+function render(status, reload) {
+	return [verdict(status), problemList(status.problems),
+		h("div.columns.servers", status.servers.map(server => serverCard(server, status, reload))),
+		status.frontends.length > 0 && frontendCard(status, reload)];
+}
+
+export function clusterPage() {
+	return [heading("Overview"),
+		loaded(() => get("/status", {}, { timeoutMs: 20000 }), render, { everyMs: EVERY_MS }),
+		h("div.columns.uneven",
+			card("Latest events", { actions: link("/events", "All events") }, recentEvents()),
+			card("Last backups", { actions: link("/backups", "Details") }, backupSummary()))];
+}

@@ -1,0 +1,64 @@
+// A user's open sessions and application passwords.
+
+import { path, remove } from "../shared/api.js";
+import { ago, count, day } from "../shared/format.js";
+import { pagedList } from "../shared/list.js";
+import { button, card } from "../shared/widgets.js";
+import { change, rowButton } from "./parts.js";
+import { userTabs } from "./user-tabs.js";
+
+const PROTOCOLS = { imap: "IMAP", pop3: "POP3", sieve: "ManageSieve", smtp: "SMTP" };
+
+const protocolName = protocol => PROTOCOLS[protocol] ?? protocol;
+
+function sessionCard(user) {
+	const list = pagedList({
+		route: "/sessions",
+		query: { user },
+		none: "No client is connected.",
+		everyMs: 10000,
+		columns: [
+			{ title: "Client", cell: session => session.address },
+			{ title: "Protocol", cell: session => protocolName(session.protocol) },
+			{ title: "Folder", cell: session => session.folder },
+			{ title: "Frontend", cell: session => session.frontend },
+			{ title: "Connected", kind: "number", cell: session => ago(session.since) },
+		],
+	});
+	const disconnect = () => change({
+		title: `Disconnect ${user}?`,
+		text: "Clients can connect again. To prevent that, change the password or disable the user.",
+		action: "Disconnect",
+		submit: () => remove(path`/users/${user}/sessions`),
+		done: ({ ended }) => `${count(ended.length, "session")} ended.`,
+		after: list.reload,
+	});
+	return card("Sessions", { actions: button("Disconnect all", disconnect, { kind: "small" }) }, list);
+}
+
+function appPasswordCard(user) {
+	const revoke = ({ name }) => change({
+		title: `Revoke ${name}?`,
+		text: "The client that uses this password can no longer log in.",
+		action: "Revoke",
+		danger: true,
+		submit: () => remove(path`/users/${user}/app-passwords/${name}`),
+		done: `${name} was revoked.`,
+		after: list.reload,
+	});
+	const list = pagedList({
+		route: path`/users/${user}/app-passwords`,
+		none: "The user has no application passwords.",
+		columns: [
+			{ title: "Name", cell: password => password.name },
+			{ title: "Valid for", cell: password => password.protocols.map(protocolName).join(", ") || "All protocols" },
+			{ title: "Created", kind: "tight", cell: password => day(password.created) },
+			{ kind: "actions", cell: password => rowButton("Revoke", password.name, () => revoke(password)) },
+		],
+	});
+	return card("Application passwords", { about: "Users create these on their own page, one for each device." }, list);
+}
+
+export function userLoginsPage({ names: [name] }) {
+	return [userTabs(name, "/logins"), sessionCard(name), appPasswordCard(name)];
+}

@@ -1,0 +1,82 @@
+// A user's Sieve scripts.
+
+import { get, getAll, patch, path, put, remove } from "../shared/api.js";
+import { h } from "../shared/dom.js";
+import { field, textArea } from "../shared/form.js";
+import { size } from "../shared/format.js";
+import { pagedList } from "../shared/list.js";
+import { notify } from "../shared/notice.js";
+import { badge, button, card, state } from "../shared/widgets.js";
+import { change, rowButton } from "./parts.js";
+import { userTabs } from "./user-tabs.js";
+
+const routeOf = (user, script) => path`/users/${user}/scripts/${script}`;
+const editor = value => textArea("Script", "text", { value, rows: 14, class: "code", spellcheck: "false", required: true });
+
+function create(user, after) {
+	return change({
+		title: "New script",
+		kind: "wide",
+		fields: [field("Name", "name", { required: true }), editor("")],
+		action: "Save",
+		async submit({ name, text }) {
+			if ((await getAll(path`/users/${user}/scripts`)).some(script => script.name === name))
+				throw new Error(`There is already a script named ${name}.`);
+			return put(routeOf(user, name), { text });
+		},
+		done: "The script was saved. It is not active yet.",
+		after,
+	});
+}
+
+async function edit(user, { name }, after) {
+	const script = await get(routeOf(user, name));
+	return change({
+		title: `Edit ${name}`,
+		kind: "wide",
+		fields: editor(script.text),
+		action: "Save",
+		submit: values => put(routeOf(user, name), values),
+		done: "The script was saved.",
+		after,
+	});
+}
+
+async function toggle(user, { name, active }, after) {
+	await patch(routeOf(user, name), { active: !active });
+	notify(`${name} is ${active ? "no longer" : "now"} active.`);
+	await after();
+}
+
+function deleteScript(user, { name }, after) {
+	return change({
+		title: `Delete ${name}?`,
+		text: "A deleted script cannot be restored here.",
+		action: "Delete",
+		danger: true,
+		submit: () => remove(routeOf(user, name)),
+		done: `${name} was deleted.`,
+		after,
+	});
+}
+
+export function userScriptsPage({ names: [user] }) {
+	const actions = script => [
+		rowButton("Edit", script.name, () => edit(user, script, list.reload)),
+		rowButton(script.active ? "Deactivate" : "Activate", script.name, () => toggle(user, script, list.reload)),
+		!script.active && rowButton("Delete", script.name, () => deleteScript(user, script, list.reload))];
+	const list = pagedList({
+		route: path`/users/${user}/scripts`,
+		none: "The user has no scripts.",
+		columns: [
+			{ title: "Name", cell: script => [h("strong", script.name), script.active && [" ", badge(script.problem ? "warning" : "ok", "Active")],
+				script.problem && h("p", state("warning", script.problem))] },
+			{ title: "Size", kind: "number", cell: script => size(script.bytes) },
+			{ kind: "actions", cell: actions },
+		],
+	});
+	return [userTabs(user, "/scripts"), card("Sieve scripts", {
+		about: "The active script filters the user's new mail.",
+		actions: button("New script", () => create(user, list.reload), { kind: "small", symbol: "plus" }),
+	}, list)];
+}

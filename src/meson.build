@@ -37,6 +37,7 @@ layer_uses = {
   'observe/admin': ['base', 'health', 'net', 'client'],
   'daemon/peer': ['base', 'names', 'imap', 'mupdate', 'net', 'client', 'auth', 'registry', 'accounts'],
   'daemon/session': ['base', 'names', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login', 'registry', 'accounts', 'sources'],
+  'daemon/http': ['base', 'http', 'net', 'auth', 'registry', 'login'],
   'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'http', 'events', 'auth', 'groups', 'login', 'session', 'peer', 'admin', 'registry', 'accounts', 'sources'],
   'engine/replica': ['base'],
   'engine/store/common': ['base', 'names'],
@@ -61,20 +62,26 @@ layer_uses = {
   'engine/indexer': ['base', 'mime', 'fulltext', 'store', 'converter'],
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts'],
   'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sources'],
-  'frontend': ['base', 'trace', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'sieve', 'mupdate', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources'],
+  'frontend': ['base', 'trace', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources'],
   'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts'],
   'cli': ['base', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources'],
 }
+
+# The exceptions to the rule for names, where two paths have the same last part.
+layer_names = { 'daemon/http': 'http_server' }
 
 if meson.get_compiler('c').sizeof('size_t') < 8
   error('roost maps its journal and index into memory, and needs a 64-bit system')
 endif
 
+embed_files = find_program('embed-files')
+subdir('web')
+
 layer_dirs_of = {}
 layer_visible_dirs_of = {}
 layer_dep_of = {}
 foreach path, uses : layer_uses
-  name = path.split('/')[-1]
+  name = layer_names.get(path, path.split('/')[-1])
   layer_sources = []
   layer_deps = []
   layer_dirs = []

@@ -19,6 +19,8 @@
 	ROW(SERVICE_SIEVE, "sieve", 4190, false) \
 	ROW(SERVICE_CSYNC, "csync", 2005, false) \
 	ROW(SERVICE_HTTP, "http", 80, false) \
+	ROW(SERVICE_HTTPS, "https", 443, true) \
+	ROW(SERVICE_API, "api", 0, false) \
 	ROW(SERVICE_SYNC, "sync", 0, false) \
 	ROW(SERVICE_ADMIN, "admin", 0, false)
 

@@ -17,6 +17,7 @@
 #include "fe_managesieve.h"
 #include "fe_mta.h"
 #include "fe_pop3.h"
+#include "fe_web.h"
 #include "frontend_private.h"
 #include "log.h"
 #include "login_admins.h"
@@ -314,6 +315,7 @@ static bool begin(void *arg, struct fault *why)
 	};
 
 	open_shards(fe);
+	fe_web_begin(fe);
 	fe->capabilities = capabilities_new(fe);
 	fe->locations = locations_open(fe->home, &po, why);
 	if (fe->locations == NULL)
@@ -431,6 +433,9 @@ static const struct role_service services[] = {
 	{ .key = "pop3_listen", .accept = fe_pop3_accept, POP3_SERVICE },
 	{ .key = "pop3s_listen", .is_tls = true, .accept = fe_pop3_accept, POP3_SERVICE },
 	{ .key = "sieve_listen", .accept = fe_managesieve_accept, MANAGESIEVE_SERVICE },
+	{ .key = "http_listen", .accept = fe_web_accept_user, HTTP_SERVICE },
+	{ .key = "https_listen", .is_tls = true, .accept = fe_web_accept_user, HTTP_SERVICE },
+	{ .key = "api_listen", .may_be_tls = true, .accept = fe_web_accept_admin, HTTP_SERVICE },
 	{ .key = "socketmap_listen", .accept = fe_socketmap_accept },
 	{ .key = "socketmap_socket", .is_local = true, .accept = fe_socketmap_accept },
 	{ .key = "dovecot_auth_listen", .accept = fe_dovecot_auth_accept },

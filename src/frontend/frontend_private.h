@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "conn.h"
+#include "http_connection.h"
 #include "imap_login.h"
 #include "inflight.h"
 #include "list.h"
@@ -64,6 +65,8 @@ struct frontend {
 	_Atomic uint64_t max_message; /* of the configuration; SIGHUP sets them */
 	_Atomic uint64_t progress_ms;
 	struct inflight inflight;
+	struct http_service http;
+	unsigned http_port, https_port; /* 0: not offered */
 	atomic_uint_fast64_t imap_sessions, lmtp_sessions, pop3_sessions, logins, login_failures, commands, accepted,
 		refused, resent;
 	atomic_uint_fast64_t waiting_deliveries; /* under way, after an attempt that failed */

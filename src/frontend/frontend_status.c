@@ -1,5 +1,6 @@
 /* frontend_status.c - what a frontend tells of itself on admin_listen. Any thread. */
 #include "capabilities.h"
+#include "fe_web.h"
 #include "frontend_private.h"
 #include "json.h"
 #include "metric.h"
@@ -43,6 +44,7 @@ void frontend_status_json(void *arg, struct buffer *to)
 	json_key_u64(to, "lmtp_sessions", atomic_load(&fe->lmtp_sessions));
 	json_key_u64(to, "managesieve_sessions", role_connections(fe->role, "sieve_listen"));
 	json_key_u64(to, "pop3_sessions", atomic_load(&fe->pop3_sessions));
+	json_key_u64(to, "http_connections", fe_web_connections(fe));
 	json_key_u64(to, "accepted", atomic_load(&fe->accepted));
 	json_key_u64(to, "refused", atomic_load(&fe->refused));
 	json_key_u64(to, "resent", atomic_load(&fe->resent));
@@ -61,6 +63,9 @@ void frontend_metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_frontend_lmtp_sessions", atomic_load(&fe->lmtp_sessions));
 	metric_add(to, "roost_frontend_managesieve_sessions", role_connections(fe->role, "sieve_listen"));
 	metric_add(to, "roost_frontend_pop3_sessions", atomic_load(&fe->pop3_sessions));
+	metric_add(to, "roost_frontend_http_connections", fe_web_connections(fe));
+	metric_add(to, "roost_frontend_http_responses_total", atomic_load(&fe->http.responses));
+	metric_add(to, "roost_frontend_http_refusals_total", atomic_load(&fe->http.refusals));
 	metric_add(to, "roost_frontend_draining", role_is_draining(fe->role));
 	metric_add(to, "roost_frontend_logins_total", atomic_load(&fe->logins));
 	metric_add(to, "roost_frontend_login_failures_total", atomic_load(&fe->login_failures));

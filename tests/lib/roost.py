@@ -303,10 +303,11 @@ class Murder:
         self.first = next(iter(self.members.values()))
         self.frontends = []
 
-    def add_frontend(self, limits=None, executable=ROOST):
-        """A frontend beside it, serving when this returns."""
+    def add_frontend(self, limits=None, executable=ROOST, web=False):
+        """A frontend beside it, serving when this returns. WEB: it serves HTTP at the ports .http and .api, and at .https if it has a certificate."""
         name = f"frontend{len(self.frontends) + 1}"
-        ports = {k: free_port() for k in self.services}
+        web_services = ("http", "api", *(["https"] if "tls_server_cert" in (limits or {}) else [])) if web else ()
+        ports = {k: free_port() for k in (*self.services, *web_services)}
         config = {"member": name, "configdirectory": f"{self.dir}/{name}", "users_file": self.users, "admins": "admin",
                   "proxyservers": "frontend", "proxy_authname": "frontend", "proxy_password": PASSWORD,
                   "mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate_port, "mupdate_authname": "frontend",
@@ -315,7 +316,7 @@ class Murder:
         config.update(limits or {})
         d = Daemon(self.dir, "frontend", name, config)
         d.imap, d.lmtp, d.pop3, d.admin = ports["imap"], ports["lmtp"], ports["pop3"], ports["admin"]
-        d.sieve = ports.get("sieve")
+        d.sieve, d.http, d.https, d.api = (ports.get(k) for k in ("sieve", "http", "https", "api"))
         d.executable = executable
         self.frontends.append(d)
         d.start()

@@ -372,6 +372,8 @@ static enum login_result enter(struct login *l, bool has_response, struct bytes 
 
 	l->what = 0;
 	l->is_counted = false;
+	if (login_is_repeated(l))
+		return step(l, has_response, response);
 	if (!throttle_enter(l->service->throttle, &l->address, clock_mono_ms(), &wait_ms)) {
 		atomic_fetch_add(&l->service->turned_away, 1);
 		log_event(LOG_INFO, "login.attempt.turned_away", LOG_STR("protocol", l->class->protocol),
@@ -459,6 +461,17 @@ enum login_result login_password(struct login *l, struct bytes name, struct byte
 	result = enter(l, true, buffer_bytes(&message));
 	login_wipe(&message);
 	return result;
+}
+
+enum login_result login_password_of_request(struct login *l, struct bytes name, struct bytes password)
+{
+	l->given = print_of(l, &(struct sasl_question){ .name = name, .secret = password });
+	return login_password(l, name, password);
+}
+
+bool login_is_repeated(const struct login *l)
+{
+	return l->given != 0 && l->given == l->accepted;
 }
 
 enum login_result login_line(struct login *l, struct bytes line)

@@ -113,7 +113,8 @@ struct login {
 	bool is_counted;   /* it has failed already */
 	unsigned failures; /* on this connection */
 	bool is_spent;
-	struct timer *deadline; /* login_limits.c; NULL: none is running */
+	uint64_t given, accepted; /* login_password_of_request(): keyed hashes of credentials; 0: none */
+	struct timer *deadline;   /* login_limits.c; NULL: none is running */
 	bool is_overdue;
 };
 
@@ -137,6 +138,9 @@ enum login_result login_start(struct login *l, struct bytes mechanism, bool has_
 enum login_result login_line(struct login *l, struct bytes line);
 /* A bare name and its password. */
 enum login_result login_password(struct login *l, struct bytes name, struct bytes password);
+/* The same where every request carries the password. It is checked each time, but the credentials that were last
+ * accepted on this connection are neither throttled nor logged and counted again. */
+enum login_result login_password_of_request(struct login *l, struct bytes name, struct bytes password);
 /* With LOGIN_CONTINUE: base64 for the client, lent until the next call. */
 struct bytes login_challenge(const struct login *l);
 /* After LOGIN_OK: base64 that goes with the OK, or nothing. The caller owns it, and gets it once. */

@@ -182,6 +182,8 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 		identity_fini(id);
 		return login_refuse(l, REASON_AUTHORIZATION, &why);
 	}
+	if (login_is_repeated(l))
+		return let_in(l);
 	if (!login_limits_accept(l)) {
 		identity_fini(id);
 		login_end_attempt(l);
@@ -191,6 +193,7 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 		conn_mark_daemon(l->conn);
 		throttle_trust(l->service->throttle, &l->address, clock_mono_ms());
 	}
+	l->accepted = l->given;
 	atomic_fetch_add(&l->service->accepted, 1);
 	log_login(l);
 	id->stay = login_stay_begin(l);

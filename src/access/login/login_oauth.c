@@ -17,7 +17,7 @@
 #include "backoff.h"
 #include "clock.h"
 #include "file.h"
-#include "http_head.h"
+#include "http_url.h"
 #include "jwt.h"
 #include "list.h"
 #include "log.h"

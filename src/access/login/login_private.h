@@ -85,6 +85,8 @@ void login_report(struct login *l, enum login_result result);
 void login_wait(struct login *l, enum login_phase phase, loop_fn *fn, uint64_t ms);
 const char *login_mechanism_name(const struct login *l);
 bool login_uses_token(const struct login *l);
+/* Whether the attempt has the credentials that the connection has last proved. */
+bool login_is_repeated(const struct login *l);
 
 /* login_accept.c: the exchange has succeeded. */
 enum login_result login_accept(struct login *l);

@@ -41,6 +41,7 @@ void login_note_failure(struct login *l, enum login_reason reason, const struct 
 	unsigned there = is_genuine ? 0 : throttle_failed(s->throttle, &l->address, clock_mono_ms(), l->what);
 
 	l->is_counted = true;
+	l->accepted = 0;
 	l->failures++;
 	l->is_spent = l->failures >= s->max_failures;
 	atomic_fetch_add(&s->refused[reason], 1);

@@ -44,6 +44,11 @@ const struct config_key config_keys[] = {
 	{ "pop3s_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL, "Address for POP3 over TLS" },
 	{ "sieve_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address for ManageSieve, which clients expect at port 4190; a frontend needs it at the backends, too" },
+	{ "http_listen", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Address for users' HTTP: the account page, the configuration of clients, and ACME challenges" },
+	{ "https_listen", "F", CONFIG_STRING, NULL, 0, 0, NULL, "Address for the same over TLS" },
+	{ "api_listen", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Address for the console and the REST API; it accepts both HTTP and, if there is a certificate, HTTPS" },
 	{ "csync_listen", "B", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address for Cyrus's `sync_client`, which expects port 2005" },
 	{ "sync_listen", "B", CONFIG_STRING, NULL, 0, 0, NULL, "Address for the other members of the server" },
@@ -52,7 +57,7 @@ const struct config_key config_keys[] = {
 	{ "proxy_protocol_networks", "BF", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Addresses or networks of balancers, whose connections must begin with a PROXY header" },
 	{ "proxy_protocol_services", "BF", CONFIG_WORDS, NULL, 0, 0, NULL,
-	  "Where balancers send that header: any of imap, imaps, pop3, pop3s, lmtp, sieve" },
+	  "Where balancers send that header: any of imap, imaps, pop3, pop3s, lmtp, sieve, http, https, api" },
 	{ "proxy_protocol_timeout_ms", "BF", CONFIG_NUMBER, "5000", 100, 60000, NULL,
 	  "How long a balancer may take for that header" },
 	{ "proxy_protocol_tls", "BF", CONFIG_SWITCH, "no", 0, 0, NULL,
@@ -603,6 +608,11 @@ const struct config_key config_keys[] = {
 	  "Bytes of memory for compiled scripts that are not in use" },
 
 	/* Limits between daemons */
+	{ "http_request_timeout_s", "F", CONFIG_NUMBER, "30", 1, 3600, NULL,
+	  "Seconds within which the head of an HTTP request must arrive, and as many again for its body" },
+	{ "http_idle_timeout_s", "F", CONFIG_NUMBER, "120", 1, 1u << 20, NULL,
+	  "Seconds after which an HTTP connection is closed if it has no request, or does not read its responses" },
+	{ "http_max_body", "F", CONFIG_NUMBER, "1M", 1024, 1u << 30, "B", "Largest body of an HTTP request" },
 	{ "mupdate_login_timeout_s", "M", CONFIG_NUMBER, "60", 0, 1u << 20, NULL,
 	  "Seconds a client of the mupdate server may take to log in; 0: no limit" },
 	{ "mupdate_max_string", "M", CONFIG_NUMBER, "64K", 4096, 1u << 24, "B",
@@ -631,6 +641,7 @@ const char config_keys_of_start[] =
 	"mime_max_header sasl_pwcheck_method sieve_cache sasl_saslauthd_path login_max_addresses login_check_threads oauth_issuer oauth_audience oauth_scope "
 	"oauth_username_claim oauth_username_domain oauth_leeway_s oauth_jwks_file oauth_jwks_url oauth_jwks_refresh_s oauth_introspection_url "
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url "
+	"http_listen https_listen api_listen "
 	"lmtpsocket socketmap_listen socketmap_socket dovecot_auth_listen dovecot_auth_socket expunge_mode "
 	"log_target log_facility log_socket "
 	"account_source account_source_threads account_sql_host account_sql_port account_sql_database account_sql_user "

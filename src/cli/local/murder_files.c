@@ -55,12 +55,15 @@ static bool choose_address(struct ports *p, uint64_t offset, char to[SERVICE_ADD
 /* Where a member or frontend serves: ports from FIRST on, in this order. */
 static bool choose_services(struct ports *p, bool is_member, uint64_t first, struct services *at_r, struct fault *why)
 {
-	static const enum service served[] = { SERVICE_IMAP, SERVICE_LMTP,  SERVICE_SYNC, SERVICE_ADMIN,
-		                               SERVICE_POP3, SERVICE_SIEVE, SERVICE_CSYNC };
+	static const enum service served[] = { SERVICE_IMAP,  SERVICE_LMTP,  SERVICE_SYNC, SERVICE_ADMIN, SERVICE_POP3,
+		                               SERVICE_SIEVE, SERVICE_CSYNC, SERVICE_HTTP, SERVICE_API };
 
 	*at_r = (struct services){ 0 };
 	for (size_t i = 0; i < sizeof(served) / sizeof(served[0]); i++) {
-		if ((is_member || (served[i] != SERVICE_SYNC && served[i] != SERVICE_CSYNC)) &&
+		const bool is_for_members = served[i] == SERVICE_SYNC || served[i] == SERVICE_CSYNC;
+		const bool is_for_frontends = served[i] == SERVICE_HTTP || served[i] == SERVICE_API;
+
+		if (!(is_member ? is_for_frontends : is_for_members) &&
 		    !choose_address(p, first++, at_r->at[served[i]], why))
 			return false;
 	}

@@ -48,6 +48,8 @@ bool murder_write_json(const struct murder *m, struct fault *why)
 		if (d->kind == DAEMON_MUPDATE) {
 			(void)json_object_set_new(all, "mupdate", report_daemon(d));
 		} else if (d->kind == DAEMON_FRONTEND) {
+			if (json_array_size(fronts) == 0 && config_is_set(d->config, "api_listen"))
+				set_string(all, "api", daemon_address(d, "api_listen"));
 			(void)json_array_append_new(fronts, report_daemon(d));
 		} else {
 			server = json_object_get(servers, d->server);
@@ -96,6 +98,17 @@ static void print_tries(const struct murder *m, const struct daemon *front)
 	             m->daemons[1].name);
 }
 
+static void print_pages(const struct daemon *front)
+{
+	if (config_is_set(front->config, "api_listen"))
+		(void)printf("  Console:      http://%s/\n", daemon_address(front, "api_listen"));
+	else
+		(void)printf("  For the console, add api_listen to %s.\n", front->path);
+	if (config_is_set(front->config, "http_listen"))
+		(void)printf("  Account page: http://%s/account/\n", daemon_address(front, "http_listen"));
+	(void)printf("\n");
+}
+
 void murder_print(const struct murder *m)
 {
 	const struct daemon *front = NULL;
@@ -122,6 +135,7 @@ void murder_print(const struct murder *m)
 			(void)printf(" %s (%s)", m->users[i].name, m->users[i].password);
 	}
 	(void)printf(" admin (%s)\n\n", m->admin_password);
+	print_pages(front);
 	print_tries(m, front);
 	(void)printf("Logs are in %s/log. Ctrl-C stops all daemons; the mail is kept.\n", m->dir);
 	(void)fflush(stdout);

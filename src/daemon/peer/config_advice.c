@@ -29,7 +29,7 @@ static bool has(const struct config *c, const char *key)
 /* Not for daemons and administrators alone. */
 static bool is_for_clients(enum service service)
 {
-	return service != SERVICE_SYNC && service != SERVICE_ADMIN;
+	return service != SERVICE_SYNC && service != SERVICE_ADMIN && service != SERVICE_API;
 }
 
 static bool is_for_all_addresses(const struct config *c, const char *key)

@@ -126,6 +126,10 @@ static bool open_listeners(struct role *r, struct fault *why)
 		listener_set_balancers(r->listeners[i], r->config, s[i].key);
 		if (s[i].login_timeout_key != NULL)
 			listener_set_deadline(r->listeners[i], r->config, s[i].login_timeout_key);
+		if (s[i].may_be_tls && r->tls_server != NULL)
+			listener_set_optional_tls(r->listeners[i], r->tls_server);
+		if (s[i].is_http)
+			listener_offer_http2(r->listeners[i]);
 		if (s[i].is_for_users)
 			listener_set_for_users(r->listeners[i], admit_client, r);
 		if (r->takeover != NULL)

@@ -26,6 +26,8 @@ struct role;
 struct role_service {
 	const char *key;               /* such as "imap_listen" */
 	bool is_tls;                   /* from the first byte: it needs a certificate */
+	bool may_be_tls;               /* the client's first byte decides, if there is a certificate */
+	bool is_http;                  /* TLS offers HTTP/2 */
 	bool is_local;                 /* the key names a UNIX socket */
 	listener_fn *accept;           /* called with the role's ARG */
 	const char *too_many;          /* what a connection over max_connections is told */
@@ -43,6 +45,10 @@ struct role_service {
 #define MANAGESIEVE_SERVICE \
 	.too_many = "BYE (TRYLATER) \"too many connections\"\r\n", .is_for_users = true, \
 	.login_timeout_key = "sieve_login_timeout_s"
+#define HTTP_SERVICE \
+	.too_many = \
+		"HTTP/1.1 503 Too Many Connections\r\nRetry-After: 5\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", \
+	.is_http = true, .is_for_users = true, .login_timeout_key = "http_request_timeout_s"
 #define LMTP_SERVICE \
 	.too_many = "421 4.3.2 too many connections, try later\r\n", .login_timeout_key = "lmtp_login_timeout_s"
 
@@ -100,7 +106,7 @@ struct role_class {
 	bool (*close)(void *arg, struct fault *why);
 };
 
-#define ROLE_SERVICES_MAX 16
+#define ROLE_SERVICES_MAX 20
 
 struct takeover;
 struct successor;

@@ -172,7 +172,7 @@ static void sample_traffic(void *arg)
 
 	for (const struct role_service *s = r->class->services; s->key != NULL; s++) {
 		if (strncmp(s->key, "lmtp", 4) != 0 && strcmp(s->key, "csync_listen") != 0 &&
-		    strncmp(s->key, "socketmap", 9) != 0 && strncmp(s->key, "dovecot", 7) != 0)
+		    strncmp(s->key, "socketmap", 9) != 0 && strncmp(s->key, "dovecot", 7) != 0 && !s->is_http)
 			sessions += role_connections(r, s->key);
 	}
 	traffic_sample(&r->traffic, sessions);

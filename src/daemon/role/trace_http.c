@@ -8,6 +8,7 @@
 #include "admin.h"
 #include "alloc.h"
 #include "http_head.h"
+#include "http_url.h"
 #include "login.h"
 #include "policy.h"
 #include "trace_private.h"
@@ -121,7 +122,7 @@ static void handle_trace_head(struct trace_request *q, struct bytes head)
 			reject_trace_request(q, "501 Not Implemented", "PLAIN is not in sasl_mech_list");
 		else
 			reject_trace_request(q, "403 Forbidden", "a password is accepted only over TLS");
-	} else if (!http_head_credentials(head, &secret, &user, &password)) {
+	} else if (!http_basic_credentials(http_head_field(head, "Authorization"), &secret, &user, &password)) {
 		reject_trace_request(q, "401 Unauthorized", "the record is for administrators: use `roost trace`");
 	} else if (!bytes_to_u64(http_head_field(head, "Content-Length"), INT32_MAX, &q->body_left)) {
 		reject_trace_request(q, "411 Length Required", "Content-Length is missing or not valid");

@@ -10,7 +10,7 @@
 #include "alloc.h"
 #include "client_private.h"
 #include "clock.h"
-#include "http_head.h"
+#include "http_url.h"
 
 #define STREAM_POLL_MS 100
 #define STREAM_READ_SIZE 16384

@@ -13,9 +13,11 @@
 #include "balancers.h"
 #include "conn_private.h"
 #include "log.h"
+#include "tls_private.h"
 
 #define HANDSHAKE_MS 30000
 #define ADMISSION_LOOK_MS 250
+#define TLS_HANDSHAKE_RECORD 22
 
 struct admission {
 	struct admission_terms terms;
@@ -64,9 +66,38 @@ static void begin_handshake(struct admission *a)
 	conn_set_events(c, &events, a);
 	conn_set_timeout(c, HANDSHAKE_MS);
 	conn_start_tls_server(c, a->terms.tls);
+	if (a->terms.offers_http2 && c->state == CONN_OPEN)
+		tls_session_offer_http2(c->ssl);
 	if (early.n > 0 && c->state == CONN_OPEN)
 		conn_tls_input(c, buffer_bytes(&early));
 	buffer_fini(&early);
+}
+
+static void on_first_byte(struct conn *c, void *arg)
+{
+	if (conn_input(c).p[0] == TLS_HANDSHAKE_RECORD) {
+		begin_handshake(arg);
+	} else {
+		admit(c, arg);
+		conn_kick(c);
+	}
+}
+
+static void on_closed_unused(struct conn *c, void *arg, const struct fault *why)
+{
+	admission_free(arg);
+}
+
+static void begin_tls(struct admission *a)
+{
+	static const struct conn_events events = { .on_input = on_first_byte, .on_closed = on_closed_unused };
+
+	if (!a->terms.is_tls_optional) {
+		begin_handshake(a);
+		return;
+	}
+	conn_set_events(a->conn, &events, a);
+	conn_kick(a->conn);
 }
 
 static void refuse_header(struct admission *a, const char *why)
@@ -84,7 +115,7 @@ void admission_refuse(int fd, const struct admission_terms *terms, enum conn_lim
 	int end;
 
 	conn_limit_refused(limit);
-	if (refusal == NULL || terms->tls != NULL)
+	if (refusal == NULL || (terms->tls != NULL && !terms->is_tls_optional))
 		return;
 	/* The name belongs inside the quotes of a protocol that has them. */
 	end = (int)strcspn(refusal, "\r");
@@ -122,7 +153,7 @@ static void take_header(struct admission *a, const struct proxy_header *h)
 	if (!a->is_check && !check_address(a))
 		return;
 	if (a->terms.tls != NULL) {
-		begin_handshake(a);
+		begin_tls(a);
 	} else {
 		admit(c, a);
 		conn_kick(c);
@@ -205,7 +236,7 @@ static void admission_arrive(void *arg)
 		a->header_due_ms = loop_now_ms(a->loop) + config_number(t->config, "proxy_protocol_timeout_ms");
 		conn_set_events(c, &events, a);
 	} else {
-		begin_handshake(a);
+		begin_tls(a);
 	}
 }
 

@@ -8,6 +8,7 @@
 /* What a listener was told (listener.h). All is lent until the loops have ended, but COUNT. */
 struct admission_terms {
 	struct tls_context *tls;
+	bool is_tls_optional, offers_http2;
 	const struct config *config; /* NULL: there are no balancers */
 	const char *key;
 	const struct config *deadline_config; /* NULL: there is no deadline */

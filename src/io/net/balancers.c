@@ -3,7 +3,7 @@
 
 #include "net_address.h"
 
-#define BALANCED_SERVICES "imap imaps pop3 pop3s lmtp sieve"
+#define BALANCED_SERVICES "imap imaps pop3 pop3s lmtp sieve http https api"
 
 bool balancers_check(const struct config *c, struct fault *why)
 {

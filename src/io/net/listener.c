@@ -223,6 +223,17 @@ void listener_set_deadline(struct listener *l, const struct config *config, cons
 	l->terms.deadline_key = key;
 }
 
+void listener_set_optional_tls(struct listener *l, struct tls_context *tls)
+{
+	l->terms.tls = tls;
+	l->terms.is_tls_optional = true;
+}
+
+void listener_offer_http2(struct listener *l)
+{
+	l->terms.offers_http2 = true;
+}
+
 void listener_set_for_users(struct listener *l, listener_admit_fn *admit, void *arg)
 {
 	l->terms.admit = admit;

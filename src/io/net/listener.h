@@ -36,6 +36,10 @@ void listener_set_balancers(struct listener *l, const struct config *config, con
 /* Close connections whose PROXY header and TLS handshake are not complete after the seconds in CONFIG's KEY (0: never).
  * Both are lent until the loops have ended. */
 void listener_set_deadline(struct listener *l, const struct config *config, const char *key);
+/* Use TLS with the clients whose first byte begins a handshake. Only for protocols in which the client sends first. */
+void listener_set_optional_tls(struct listener *l, struct tls_context *tls);
+/* Offer HTTP/2 and HTTP/1.1 in TLS handshakes (ALPN). */
+void listener_offer_http2(struct listener *l);
 /* Whether C's address may open another connection. Called on C's loop, after the PROXY header and before TLS. */
 typedef bool listener_admit_fn(struct conn *c, void *arg);
 /* Mail clients connect here. They are refused first when descriptors run short, and whenever ADMIT(ARG) is false. */

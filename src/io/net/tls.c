@@ -115,6 +115,27 @@ static bool is_valid_now(const SSL_CTX *ctx, const char *file, struct fault *why
 	return tls_check_dates(SSL_CTX_get0_certificate(ctx), file, TLS_CURE_LATE, why);
 }
 
+/* With their lengths in front, the preferred one first. */
+static unsigned char http_protocols[] = "\x02h2\x08http/1.1";
+
+void tls_session_offer_http2(SSL *ssl)
+{
+	(void)SSL_set_app_data(ssl, http_protocols);
+}
+
+static int select_protocol(SSL *ssl, const unsigned char **out, unsigned char *out_length, const unsigned char *in,
+                           unsigned in_length, void *arg)
+{
+	unsigned char *chosen;
+
+	if (SSL_get_app_data(ssl) != http_protocols ||
+	    SSL_select_next_proto(&chosen, out_length, http_protocols, sizeof(http_protocols) - 1, in, in_length) !=
+	            OPENSSL_NPN_NEGOTIATED)
+		return SSL_TLSEXT_ERR_NOACK;
+	*out = chosen;
+	return SSL_TLSEXT_ERR_OK;
+}
+
 static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *why)
 {
 	SSL_CTX *ctx = SSL_CTX_new(is_server ? TLS_server_method() : TLS_client_method());
@@ -126,6 +147,7 @@ static SSL_CTX *make(bool is_server, const struct tls_files *t, struct fault *wh
 	                                    SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
 	(void)SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
 	if (is_server) {
+		SSL_CTX_set_alpn_select_cb(ctx, select_protocol, NULL);
 		if (SSL_CTX_use_certificate_chain_file(ctx, t->cert) != 1)
 			return refuse(ctx, why, t->cert, "cannot use as certificate chain");
 		if (SSL_CTX_use_PrivateKey_file(ctx, t->key, SSL_FILETYPE_PEM) != 1)

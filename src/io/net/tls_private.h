@@ -10,6 +10,8 @@
  * client's peer must prove to be (name or address); NULL for servers. The caller frees with SSL_free(). NULL with WHY
  * where OpenSSL refuses. Any thread. */
 SSL *tls_session_new(struct tls_context *t, const char *host, struct fault *why);
+/* Have a server's session negotiate HTTP/2 or HTTP/1.1 (ALPN). Other sessions ignore what the client offers. */
+void tls_session_offer_http2(SSL *ssl);
 /* The oldest of OpenSSL's queued errors as text; the queue is then empty. */
 const char *tls_error(char *text, size_t size);
 

@@ -119,7 +119,7 @@ static enum MHD_Result answer_of_murder(const struct admin *a, struct MHD_Connec
 		return reply(a, conn, MHD_HTTP_OK, "application/json", &body);
 	}
 	if (is_style || strcmp(url, "/status.js") == 0) {
-		buffer_add_str(&body, is_style ? status_css : status_js);
+		buffer_add(&body, embedded_find(status_files, bytes_of(url + 1))->content);
 		return reply(a, conn, MHD_HTTP_OK, is_style ? "text/css" : "text/javascript", &body);
 	}
 	return reply_text(a, conn, MHD_HTTP_NOT_FOUND,

@@ -6,5 +6,5 @@ layer_sources += files(
   'status_page.c',
 )
 layer_sources += configure_file(input: ['status.css', 'status.js'], output: 'page_files.c', capture: true,
-  command: [find_program('embed-files'), '@INPUT@'])
+  command: [embed_files, 'status_files', 'admin', '@INPUT@'])
 layer_deps = [dep_microhttpd]

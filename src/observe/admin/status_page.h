@@ -3,11 +3,12 @@
 #define ROOST_ADMIN_STATUS_PAGE_H
 
 #include "buffer.h"
+#include "embedded.h"
 #include "health.h"
 
 void status_page_write(struct health *h, int64_t now_s, struct buffer *to);
 
 /* status.css and status.js */
-extern const char status_css[], status_js[];
+extern const struct embedded_file status_files[];
 
 #endif

@@ -1,8 +1,6 @@
 /* http_head.c - see http_head.h. Lines end with CRLF or a bare LF (RFC 9112 section 2.2). */
 #include "http_head.h"
 
-#include "base64.h"
-
 /* Remove the part up to SEPARATOR from *IN, and return it without the separator. */
 static struct bytes split_off(struct bytes *in, uint8_t separator)
 {
@@ -41,27 +39,4 @@ struct bytes http_head_field(struct bytes head, const char *name)
 			return bytes_trim(line);
 	}
 	return BYTES_NONE;
-}
-
-bool http_head_credentials(struct bytes head, struct buffer *secret, struct bytes *user_r, struct bytes *password_r)
-{
-	struct bytes value = http_head_field(head, "Authorization");
-
-	if (!bytes_equal_nocase_str(split_off(&value, ' '), "Basic") || !base64_decode(secret, bytes_trim(value)))
-		return false;
-	*password_r = buffer_bytes(secret);
-	*user_r = split_off(password_r, ':');
-	return user_r->n < secret->n;
-}
-
-void http_percent_encode(struct buffer *to, struct bytes text)
-{
-	const struct bytes unreserved = BYTES_LIT("-._~");
-
-	for (size_t i = 0; i < text.n; i++) {
-		if (ascii_is_alnum(text.p[i]) || bytes_find(unreserved, text.p[i]) < unreserved.n)
-			buffer_add_u8(to, text.p[i]);
-		else
-			buffer_addf(to, "%%%02X", text.p[i]);
-	}
 }

@@ -15,6 +15,7 @@
 
 #include "http_client.h"
 #include "http_head.h"
+#include "http_url.h"
 #include "imap_client.h"
 #include "thread.h"
 
@@ -127,7 +128,8 @@ static void http_ignores_proxies_and_redirects_and_reuses_its_connection(void **
 	assert_int_equal(pthread_join(s.thread, NULL), 0);
 	/* A proxy would have received the complete URL. */
 	assert_true(http_head_is_request(buffer_bytes(&s.request), "GET", "/a"));
-	assert_true(http_head_credentials(buffer_bytes(&s.request), &secret, &user, &password));
+	assert_true(http_basic_credentials(http_head_field(buffer_bytes(&s.request), "Authorization"), &secret, &user,
+	                                   &password));
 	assert_true(bytes_equal_str(user, "u") && bytes_equal_str(password, "p:q"));
 	buffer_fini(&secret);
 	buffer_fini(&s.request);

@@ -1,0 +1,236 @@
+/* http_exchange.c - one request and its response, in either version of HTTP. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "http_private.h"
+#include "json.h"
+#include "log.h"
+#include "policy.h"
+#include "utc.h"
+
+/* A request up to this size is never refused for lack of memory. */
+#define SMALL_REQUEST (16 * 1024)
+
+static void on_request_late(void *arg)
+{
+	struct http_exchange *x = arg;
+	struct http_connection *h = x->connection;
+
+	/* An empty line after the last request does not begin another one. */
+	if (h->version == &http1_version && !http_parser_has_begun(&x->parser)) {
+		http_connection_close(h);
+		return;
+	}
+	(void)http_message_refuse(&x->message, 408,
+	                          "The request did not arrive in time (limit: http_request_timeout_s).");
+	http_exchange_refuse(x);
+}
+
+static void start_request_deadline(struct http_exchange *x)
+{
+	timer_start(x->deadline, http_timeout_ms(x->connection, "http_request_timeout_s"), 0);
+}
+
+struct http_exchange *http_exchange_new(struct http_connection *h)
+{
+	struct http_exchange *x = must_calloc(1, sizeof(*x));
+
+	x->connection = h;
+	x->message.max_body = config_number(h->service->config, "http_max_body");
+	x->began_ns = clock_mono_ns();
+	x->deadline = timer_new(conn_loop(h->conn), on_request_late, x);
+	start_request_deadline(x);
+	list_push(&h->exchanges, &x->in_connection);
+	return x;
+}
+
+static void free_exchange(struct http_exchange *x)
+{
+	list_remove(&x->in_connection);
+	http_login_cancel(x);
+	timer_free(&x->deadline);
+	(void)inflight_set(x->connection->service->inflight, &x->share, 0);
+	http_message_fini(&x->message);
+	http_parser_fini(&x->parser);
+	arena_fini(&x->joined);
+	buffer_fini(&x->fields);
+	free(x);
+}
+
+void http_exchange_await_body(struct http_exchange *x)
+{
+	x->stage = HTTP_STAGE_BODY;
+	start_request_deadline(x);
+}
+
+/* Only the oldest request of a connection is exempt, so that streams cannot multiply the exemption. The others are
+ * exempt while they have the usual size of a browser's request. */
+bool http_exchange_charge(struct http_exchange *x)
+{
+	const size_t size = http_message_size(&x->message) + x->parser.line.n;
+	const bool is_oldest = x->connection->exchanges.next == &x->in_connection;
+
+	return size <= (is_oldest ? SMALL_REQUEST : SMALL_REQUEST / 8) ||
+	       conn_charge(x->connection->conn, &x->share, size) ||
+	       http_message_refuse(&x->message, 503, x->share.refusal);
+}
+
+void http_exchange_set_ready(struct http_exchange *x)
+{
+	x->stage = HTTP_STAGE_READY;
+	timer_free(&x->deadline);
+}
+
+void http_exchange_handle(struct http_exchange *x)
+{
+	const struct http_connection *h = x->connection;
+	const struct bytes target = buffer_bytes(&x->message.target);
+	const size_t mark = bytes_find(target, '?');
+
+	x->stage = HTTP_STAGE_HANDLED;
+	x->request = (struct http_request){ .method = buffer_bytes(&x->message.method),
+		                            .path = bytes_sub(target, 0, mark),
+		                            .query = bytes_from(target, mark + 1),
+		                            .host = buffer_bytes(&x->message.host),
+		                            .body = buffer_bytes(&x->message.body),
+		                            .peer = conn_peer(h->conn),
+		                            .is_tls = conn_is_tls(h->conn) };
+	h->service->handle(h->arg, x);
+}
+
+void http_exchange_refuse(struct http_exchange *x)
+{
+	http_note_refusal(x->connection, x->message.refusal, x->message.reason);
+	http_respond_problem(x, x->message.refusal, "%s", x->message.reason);
+}
+
+static void abort_handler(struct http_exchange *x)
+{
+	loop_fn *fn = x->on_abort;
+
+	x->on_abort = NULL;
+	if (fn != NULL)
+		fn(x->abort_arg);
+}
+
+void http_exchange_fail(struct http_exchange *x, unsigned status, const char *detail)
+{
+	abort_handler(x);
+	http_respond_problem(x, status, "%s", detail);
+}
+
+void http_exchange_abort(struct http_exchange *x)
+{
+	abort_handler(x);
+	free_exchange(x);
+}
+
+const struct http_request *http_request_of(const struct http_exchange *x)
+{
+	return &x->request;
+}
+
+struct bytes http_field(struct http_exchange *x, const char *name)
+{
+	struct bytes fields = buffer_bytes(&x->message.fields), other, value;
+	struct buffer joined = { 0 };
+
+	while (http_fields_next(&fields, &other, &value)) {
+		if (!bytes_equal_nocase_str(other, name))
+			continue;
+		if (http_fields_get(fields, name, NULL) == 0)
+			return value;
+		(void)http_fields_get(buffer_bytes(&x->message.fields), name, &joined);
+		value = arena_copy(&x->joined, buffer_bytes(&joined));
+		buffer_fini(&joined);
+		return value;
+	}
+	return BYTES_NONE;
+}
+
+struct loop *http_loop(const struct http_exchange *x)
+{
+	return conn_loop(x->connection->conn);
+}
+
+const struct conn *http_conn(const struct http_exchange *x)
+{
+	return x->connection->conn;
+}
+
+bool http_accepts_secrets(const struct http_exchange *x)
+{
+	const struct http_connection *h = x->connection;
+
+	return auth_may_send_plain(h->service->config, conn_is_tls(h->conn), conn_is_loopback(h->conn));
+}
+
+void http_on_abort(struct http_exchange *x, loop_fn *fn, void *arg)
+{
+	x->on_abort = fn;
+	x->abort_arg = arg;
+}
+
+void http_add_field(struct http_exchange *x, const char *name, struct bytes value)
+{
+	http_fields_add(&x->fields, bytes_of(name), value);
+}
+
+static void add_default_field(struct http_exchange *x, const char *name, const char *value)
+{
+	if (http_fields_get(buffer_bytes(&x->fields), name, NULL) == 0)
+		http_add_field(x, name, bytes_of(value));
+}
+
+static void add_standard_fields(struct http_exchange *x, unsigned status)
+{
+	char date[UTC_TEXT];
+
+	utc_text(clock_wall_s(), "%a, %d %b %Y %H:%M:%S GMT", date);
+	add_default_field(x, "Date", date);
+	add_default_field(x, "Cache-Control", "no-store");
+	add_default_field(x, "X-Content-Type-Options", "nosniff");
+	if (status == 429 || status == 503)
+		add_default_field(x, "Retry-After", "5");
+}
+
+void http_respond(struct http_exchange *x, unsigned status, const char *type, struct bytes body)
+{
+	struct http_connection *h = x->connection;
+	const struct bytes method = buffer_bytes(&x->message.method);
+	const bool has_content = status != 204 && status != 304;
+
+	add_standard_fields(x, status);
+	if (has_content && type != NULL)
+		http_add_field(x, "Content-Type", bytes_of(type));
+	if (has_content)
+		buffer_addf(&x->fields, "Content-Length:%zu\n", body.n);
+	atomic_fetch_add(&h->service->responses, 1);
+	log_event(LOG_DEBUG, "http.request.answered", LOG_U64("conn", conn_id(h->conn)),
+	          LOG_STR("version", h->version->name), LOG_BYTES("method", method), LOG_BYTES("path", x->request.path),
+	          LOG_U64("status", status), LOG_NS("dur", clock_mono_ns() - x->began_ns));
+	list_remove(&x->in_connection);
+	h->version->send(x, status, has_content && !bytes_equal_str(method, "HEAD") ? body : BYTES_NONE);
+	free_exchange(x);
+}
+
+void http_respond_problem(struct http_exchange *x, unsigned status, const char *format, ...)
+{
+	struct buffer detail = { 0 }, problem = { 0 };
+	va_list ap;
+
+	va_start(ap, format);
+	buffer_vaddf(&detail, format, ap);
+	va_end(ap);
+	buffer_add_u8(&problem, '{');
+	json_key_string(&problem, "type", BYTES_LIT("about:blank"));
+	json_key_string(&problem, "title", bytes_of(http_status_text(status)));
+	json_key_u64(&problem, "status", status);
+	json_key_string(&problem, "detail", buffer_bytes(&detail));
+	buffer_add_str(&problem, "}\n");
+	http_respond(x, status, "application/problem+json", buffer_bytes(&problem));
+	buffer_fini(&problem);
+	buffer_fini(&detail);
+}

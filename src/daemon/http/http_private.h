@@ -1,0 +1,98 @@
+/* http_private.h - between a connection, its version of HTTP, and its exchanges. */
+#ifndef ROOST_HTTP_PRIVATE_H
+#define ROOST_HTTP_PRIVATE_H
+
+#include "arena.h"
+#include "http_connection.h"
+#include "http_parser.h"
+#include "inflight.h"
+#include "list.h"
+
+/* What HTTP/1.1 and HTTP/2 do differently. */
+struct http_version {
+	const char *name;
+	/* Input has arrived, or the output has drained. */
+	void (*proceed)(struct http_connection *h);
+	/* Send the response to X, whose fields are complete. X is freed afterwards. */
+	void (*send)(struct http_exchange *x, unsigned status, struct bytes body);
+	/* The connection is to end after the requests that have begun. */
+	void (*retire)(struct http_connection *h);
+	/* Close it now. */
+	void (*close)(struct http_connection *h);
+	/* It is gone, and so are its exchanges. May be NULL. */
+	void (*fini)(struct http_connection *h);
+};
+
+extern const struct http_version http1_version, http2_version;
+
+/* An idle HTTP/1.1 connection has nothing but this, and the state of its logins if it had any. */
+struct http_connection {
+	struct http_service *service;
+	struct conn *conn;
+	void *arg;
+	const struct http_version *version; /* NULL until the first bytes have arrived */
+	struct list exchanges;              /* oldest first; at most one with HTTP/1.1 */
+	struct http_logins *logins;         /* NULL before the first login */
+	struct http2 *http2;
+	bool is_retiring, has_eof, is_closing;
+};
+
+enum http_stage {
+	HTTP_STAGE_HEAD,
+	HTTP_STAGE_BODY,
+	HTTP_STAGE_READY,   /* complete, and waiting for its turn */
+	HTTP_STAGE_HANDLED, /* the handler has it */
+};
+
+struct http_exchange {
+	struct list in_connection;
+	struct http_connection *connection;
+	enum http_stage stage;
+	struct http_message message;
+	struct http_parser parser;   /* HTTP/1.1 */
+	struct http2_stream *stream; /* HTTP/2 */
+	struct inflight_share share;
+	struct timer *deadline; /* while the request arrives */
+	uint64_t began_ns;
+	struct http_request request;
+	struct arena joined;  /* the values of repeated fields */
+	struct buffer fields; /* of the response, for http_fields_next() */
+	loop_fn *on_abort;
+	void *abort_arg;
+	struct http_attempt *attempt; /* of http_login(); NULL: none is under way */
+};
+
+/* http_connection.c */
+/* The value of a key that is in seconds. */
+uint64_t http_timeout_ms(const struct http_connection *h, const char *key);
+void http_connection_close(struct http_connection *h);
+/* Count and log bad input. STATUS is 0 if it ends the connection without a response. */
+void http_note_refusal(struct http_connection *h, unsigned status, const char *reason);
+
+/* http_exchange.c */
+/* A request begins, and the deadline for its head starts. */
+struct http_exchange *http_exchange_new(struct http_connection *h);
+/* The head is complete, and the deadline for the body starts. */
+void http_exchange_await_body(struct http_exchange *x);
+/* Count the request against the memory budget. Returns false, with the message's refusal set, if it does not fit. */
+bool http_exchange_charge(struct http_exchange *x);
+/* The request is complete. */
+void http_exchange_set_ready(struct http_exchange *x);
+/* Pass it to the handler, which may end X before this returns. */
+void http_exchange_handle(struct http_exchange *x);
+/* Respond with the message's refusal, and end X. */
+void http_exchange_refuse(struct http_exchange *x);
+/* Call the handler's abort function and respond with a problem in its place, which ends X. */
+void http_exchange_fail(struct http_exchange *x, unsigned status, const char *detail);
+/* Call the handler's abort function, and end X without a response. */
+void http_exchange_abort(struct http_exchange *x);
+
+/* http_login.c */
+void http_login_cancel(struct http_exchange *x);
+void http_logins_free(struct http_connection *h);
+
+/* http2.c */
+#define HTTP2_PREFACE_START "PRI * HTTP/2.0\r\n"
+void http2_begin(struct http_connection *h);
+
+#endif

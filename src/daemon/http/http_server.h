@@ -1,0 +1,53 @@
+/* http_server.h - serves HTTP/1.1 and HTTP/2 on a connection, and passes each complete request to a handler.
+ *
+ * All functions run on the connection's loop. An exchange is one request with its response. It is valid until
+ * http_respond() is called or its abort function runs. */
+#ifndef ROOST_HTTP_SERVER_H
+#define ROOST_HTTP_SERVER_H
+
+#include "login.h"
+
+struct http_exchange;
+
+/* All of it is borrowed from the exchange. */
+struct http_request {
+	struct bytes method; /* HEAD stays HEAD; the server drops the response's body */
+	struct bytes path;   /* begins with a slash, and is still percent-encoded */
+	struct bytes query;  /* without the question mark, and still percent-encoded */
+	struct bytes host;   /* Host or :authority, with its port if it has one */
+	struct bytes body;
+	const char *peer; /* conn_peer() */
+	bool is_tls;      /* conn_is_tls() */
+};
+
+const struct http_request *http_request_of(const struct http_exchange *x);
+/* The value of the field NAME, in any case; empty if there is none. Repeated fields are joined. */
+struct bytes http_field(struct http_exchange *x, const char *name);
+struct loop *http_loop(const struct http_exchange *x);
+const struct conn *http_conn(const struct http_exchange *x);
+
+/* Add a field to the response. VALUE is copied; control characters in it are replaced. The server adds
+ * Date, "Cache-Control: no-store" and nosniff, and Retry-After to 429 and 503, unless the handler has. */
+void http_add_field(struct http_exchange *x, const char *name, struct bytes value);
+/* Send the response and end X, from the handler or later. BODY is copied. TYPE is NULL if there is no body. */
+void http_respond(struct http_exchange *x, unsigned status, const char *type, struct bytes body);
+/* The same with an RFC 9457 problem: { "type": "about:blank", "title", "status", "detail" }. The server uses this form
+ * for its own errors too. */
+void http_respond_problem(struct http_exchange *x, unsigned status, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+/* FN(ARG) is called instead if the client leaves, or the daemon stops, before the response. X is gone afterwards. */
+void http_on_abort(struct http_exchange *x, loop_fn *fn, void *arg);
+
+/* Whether a password or token may be accepted on this connection: under TLS, from loopback, or with `allowplaintext`.
+ */
+bool http_accepts_secrets(const struct http_exchange *x);
+/* WHO is borrowed for the call. */
+typedef void http_login_fn(struct http_exchange *x, const struct identity *who, void *arg);
+/* Check a password as every other service does, with the throttle, the log and a short cache. After a success FN is
+ * called, perhaps from within this call. After a failure the server responds (401, 403 without TLS, 429 or 503), and
+ * calls the abort function. A 401 has a Basic challenge only if WANTS_CHALLENGE. NAME and PASSWORD are copied.
+ * Application passwords are not accepted. */
+void http_login(struct http_exchange *x, struct bytes name, struct bytes password, bool wants_challenge,
+                http_login_fn *fn, void *arg);
+
+#endif

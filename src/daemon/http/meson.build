@@ -1,0 +1,8 @@
+layer_sources += files(
+  'http1.c',
+  'http2.c',
+  'http_connection.c',
+  'http_exchange.c',
+  'http_login.c',
+)
+layer_deps = [dep_nghttp2]

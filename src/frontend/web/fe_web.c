@@ -1,0 +1,119 @@
+/* fe_web.c - accepts HTTP connections, and passes each request to the handler that is mounted at its path. */
+#include "fe_web.h"
+
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "role.h"
+
+enum web_ports { WEB_USERS = 1, WEB_ADMINS = 2, WEB_BOTH = WEB_USERS | WEB_ADMINS };
+
+/* The first row that matches wins. A path that ends with an asterisk is a prefix. */
+static const struct web_mount {
+	enum web_ports ports;
+	const char *path;
+	void (*handler)(struct frontend *fe, struct http_exchange *x);
+} mounts[] = {
+	{ WEB_ADMINS, "/", fe_web_serve_console },         { WEB_ADMINS, "/console/*", fe_web_serve_console },
+	{ WEB_ADMINS, "/shared/*", fe_web_serve_console }, { WEB_USERS, "/", fe_web_serve_account },
+	{ WEB_USERS, "/account", fe_web_serve_account },   { WEB_USERS, "/account/*", fe_web_serve_account },
+	{ WEB_USERS, "/shared/*", fe_web_serve_account },
+};
+
+struct fe_web {
+	struct fe_session base;
+	struct http_connection *http;
+	enum web_ports port;
+};
+
+static bool is_mounted_at(const struct web_mount *mount, struct bytes path)
+{
+	const struct bytes pattern = bytes_of(mount->path);
+
+	return bytes_ends(pattern, BYTES_LIT("*")) ? bytes_starts(path, bytes_sub(pattern, 0, pattern.n - 1))
+	                                           : bytes_equal(path, pattern);
+}
+
+static void route_web_request(void *arg, struct http_exchange *x)
+{
+	const struct fe_web *s = arg;
+	struct frontend *fe = s->base.shard->fe;
+
+	if (role_is_draining(fe->role))
+		http_connection_retire(s->http);
+	for (size_t i = 0; i < sizeof(mounts) / sizeof(mounts[0]); i++) {
+		if ((mounts[i].ports & s->port) != 0 && is_mounted_at(&mounts[i], http_request_of(x)->path)) {
+			mounts[i].handler(fe, x);
+			return;
+		}
+	}
+	http_respond_problem(x, 404, "There is nothing at this path.");
+}
+
+static void dismiss_web_session(struct fe_session *base, enum fe_notice why)
+{
+	struct fe_web *s = LIST_OBJECT(base, struct fe_web, base);
+
+	if (base->shard->is_ending) {
+		http_connection_stop(s->http);
+	} else {
+		http_connection_retire(s->http);
+		base->has_notice = false; /* it needs another one if it is still there when the frontend stops */
+	}
+}
+
+static void free_web_session(void *arg)
+{
+	struct fe_web *s = arg;
+
+	list_remove(&s->base.in_shard);
+	free(s);
+}
+
+static void accept_web_session(struct frontend *fe, struct conn *c, enum web_ports port)
+{
+	static const struct fe_session_class web_class = { .notice = dismiss_web_session };
+	struct fe_web *s = must_calloc(1, sizeof(*s));
+
+	s->port = port;
+	fe_session_begin(&s->base, &web_class, fe, c);
+	s->http = http_connection_new(&fe->http, c, s);
+	if (s->base.shard->is_ending)
+		http_connection_stop(s->http);
+}
+
+void fe_web_accept_user(struct conn *c, void *frontend)
+{
+	accept_web_session(frontend, c, WEB_USERS);
+}
+
+void fe_web_accept_admin(struct conn *c, void *frontend)
+{
+	accept_web_session(frontend, c, WEB_ADMINS);
+}
+
+uint64_t fe_web_connections(struct frontend *fe)
+{
+	return role_connections(fe->role, "http_listen") + role_connections(fe->role, "https_listen") +
+	       role_connections(fe->role, "api_listen");
+}
+
+/* Returns 0 if the frontend does not listen there. */
+static unsigned listening_port(const struct frontend *fe, const char *key)
+{
+	const struct bytes address = bytes_of(role_address(fe->role, key));
+	uint64_t port;
+
+	return bytes_to_u64(bytes_from(address, bytes_rfind(address, ':') + 1), UINT16_MAX, &port) ? (unsigned)port : 0;
+}
+
+void fe_web_begin(struct frontend *fe)
+{
+	fe->http.config = fe->config;
+	fe->http.login_service = fe->login_service;
+	fe->http.inflight = &fe->inflight;
+	fe->http.handle = route_web_request;
+	fe->http.closed = free_web_session;
+	fe->http_port = listening_port(fe, "http_listen");
+	fe->https_port = listening_port(fe, "https_listen");
+}

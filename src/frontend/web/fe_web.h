@@ -1,0 +1,19 @@
+/* fe_web.h - a frontend's HTTP ports: http_listen and https_listen for users, and api_listen for administrators. */
+#ifndef ROOST_FRONTEND_WEB_FE_WEB_H
+#define ROOST_FRONTEND_WEB_FE_WEB_H
+
+#include "frontend_private.h"
+#include "http_server.h"
+
+/* Before the first connection, on the main thread. */
+void fe_web_begin(struct frontend *fe);
+void fe_web_accept_user(struct conn *c, void *frontend);
+void fe_web_accept_admin(struct conn *c, void *frontend);
+/* Any thread. */
+uint64_t fe_web_connections(struct frontend *fe);
+
+/* fe_web_pages.c: the handlers for the files of src/web/. */
+void fe_web_serve_console(struct frontend *fe, struct http_exchange *x);
+void fe_web_serve_account(struct frontend *fe, struct http_exchange *x);
+
+#endif

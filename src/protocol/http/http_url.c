@@ -1,0 +1,48 @@
+/* http_url.c - see http_url.h. */
+#include "http_url.h"
+
+#include "base64.h"
+
+void http_percent_encode(struct buffer *to, struct bytes text)
+{
+	const struct bytes unreserved = BYTES_LIT("-._~");
+
+	for (size_t i = 0; i < text.n; i++) {
+		if (ascii_is_alnum(text.p[i]) || bytes_find(unreserved, text.p[i]) < unreserved.n)
+			buffer_add_u8(to, text.p[i]);
+		else
+			buffer_addf(to, "%%%02X", text.p[i]);
+	}
+}
+
+bool http_percent_decode(struct bytes text, bool plus_is_space, struct buffer *to)
+{
+	for (size_t i = 0; i < text.n; i++) {
+		uint8_t c = text.p[i];
+
+		if (c == '%') {
+			if (!bytes_read_hex(bytes_sub(text, i + 1, 2), &c, 1))
+				return false;
+			i += 2;
+		} else if (c == '+' && plus_is_space) {
+			c = ' ';
+		}
+		buffer_add_u8(to, c);
+	}
+	return true;
+}
+
+bool http_basic_credentials(struct bytes authorization_value, struct buffer *secret, struct bytes *user_r,
+                            struct bytes *password_r)
+{
+	const struct bytes scheme = BYTES_LIT("Basic ");
+	struct bytes both;
+
+	if (!bytes_starts_nocase(authorization_value, scheme) ||
+	    !base64_decode(secret, bytes_trim(bytes_from(authorization_value, scheme.n))))
+		return false;
+	both = buffer_bytes(secret);
+	*user_r = bytes_sub(both, 0, bytes_find(both, ':'));
+	*password_r = bytes_from(both, user_r->n + 1);
+	return user_r->n < both.n;
+}

@@ -88,6 +88,7 @@ struct fe_session_facts {
 	const struct conn *conn;
 	const char *server;   /* where its mailbox is; NULL: none is selected */
 	struct bytes mailbox; /* internal name */
+	const char *client;   /* the name that the client has reported; may be NULL */
 };
 
 /* What IMAP, LMTP and POP3 sessions have in common. */

@@ -2,6 +2,7 @@ layer_sources += files(
   'account.c',
   'account_history.c',
   'account_login.c',
+  'account_rules.c',
   'address.c',
   'alias_edit.c',
   'change.c',

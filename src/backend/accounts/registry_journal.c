@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account_rules.h"
 #include "account_stamp.h"
 #include "alloc.h"
 #include "arena_grow.h"
@@ -75,7 +76,7 @@ static bool is_wanted(struct journal_round *r, struct bytes key)
 	if (bytes_starts(key, BYTES_LIT(NAME_RECORDS)))
 		id = bytes_of(registry_text(registry_peek(r->t, NAME_RECORDS, id), "account"));
 	else if (!bytes_starts(key, BYTES_LIT(ACCOUNT_RECORDS)) && !bytes_starts(key, BYTES_LIT(LOGIN_RECORDS)) &&
-	         !bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS)))
+	         !bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS)) && !bytes_starts(key, BYTES_LIT(RULES_RECORDS)))
 		return !is_volatile(key);
 	return id.n == 0 || !account_by_id(r->t, id, &account) || is_ours(r->journal->backend, &account);
 }
@@ -151,6 +152,7 @@ static void compare_account(struct journal_round *r, struct bytes id)
 	if (r->keys.n > 0) {
 		compare_record(r, LOGIN_RECORDS, a.id);
 		compare_record(r, PRIVATE_RECORDS, a.id);
+		compare_record(r, RULES_RECORDS, a.id);
 		compare_record(r, NAME_RECORDS, a.name);
 	}
 }
@@ -369,6 +371,7 @@ void registry_journal_status_json(struct registry_journal *j, struct buffer *to)
 
 	(void)pthread_mutex_lock(&j->lock);
 	json_key_bool(to, "registry_journaled", j->serves && !j->has_round && !j->wants_scan && j->changed.n == 0);
+	json_key_bool(to, "user_rules", true); /* earlier releases ignore account_rules.h */
 	json_key_u64(to, "held_accounts", j->held.n);
 	if (map_next(&j->held, &it, &key, &name))
 		json_key_string(to, "held_account", bytes_of(name));

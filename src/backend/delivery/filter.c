@@ -11,6 +11,7 @@
 #include "scripts.h"
 #include "server_entries.h"
 #include "sieve_records.h"
+#include "user_rules.h"
 #include "version.h"
 
 #define STEPS_ON_A_LOOP 50000 /* half a millisecond */
@@ -167,6 +168,7 @@ static const struct sieve_host backend_host = {
 	.list = host_list,
 	.environment = host_environment,
 	.forbids_sender = filter_forbids_sender,
+	.wants_closing = filter_wants_rules,
 };
 
 /* A user without a domain has that of the envelope, else the default one, else the server's name. A folder's address is
@@ -281,12 +283,28 @@ static bool find_filter_scripts(struct filter *f, const struct sieve_script *scr
 	return false;
 }
 
+/* After a failure the user's INBOX gets the message with the keyword, even if forwarding keeps no copies. */
+static bool find_rules(struct filter *f)
+{
+	const bool must_keep = f->failures[SCRIPT_OWN] != NULL || f->failures[SCRIPT_AFTER] != NULL;
+
+	if (f->event != NULL || folder_of_user(f->user).n > 0 || f->failures[SCRIPT_RULES] != NULL)
+		return true;
+	if (!user_rules_script(f->backend, f->user, (uint64_t)f->input.now, must_keep, &f->scratch, &f->input.closing,
+	                       &f->why)) {
+		f->failed_script = SCRIPT_RULES;
+		return false;
+	}
+	f->has_run[SCRIPT_RULES] = f->input.closing != NULL;
+	return true;
+}
+
 static bool run_scripts(struct filter *f)
 {
 	const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY];
 	enum sieve_outcome outcome;
 
-	if (!find_own_mailboxes(f) ||
+	if (!find_own_mailboxes(f) || !find_rules(f) ||
 	    !(f->event != NULL ? filter_event_scripts(f, scripts) : find_filter_scripts(f, scripts)))
 		return false;
 	complete_input(f);
@@ -307,11 +325,13 @@ bool filter_leave_out(struct filter *f, size_t script)
 		script = f->has_run[SCRIPT_OWN]      ? SCRIPT_OWN
 		         : f->has_run[SCRIPT_AFTER]  ? SCRIPT_AFTER
 		         : f->has_run[SCRIPT_BEFORE] ? SCRIPT_BEFORE
+		         : f->has_run[SCRIPT_RULES]  ? SCRIPT_RULES
 		                                     : SCRIPT_OWN;
 	f->failures[script] = arena_str(f->kept, bytes_of(f->why.what));
 	f->has_run[script] = false;
 	return script != SCRIPT_BEFORE &&
-	       (f->has_run[SCRIPT_BEFORE] || f->has_run[SCRIPT_OWN] || f->has_run[SCRIPT_AFTER]);
+	       (f->has_run[SCRIPT_BEFORE] || f->has_run[SCRIPT_OWN] || f->has_run[SCRIPT_AFTER] ||
+	        f->has_run[SCRIPT_RULES] || script == SCRIPT_RULES);
 }
 
 enum filter_outcome filter_run(struct filter *f, bool may_block)
@@ -321,6 +341,7 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	arena_fini(&f->arena);
 	f->decision = (struct append_decision){ .is_rejected = false };
 	f->marked = f->keeps_in;
+	f->input.closing = NULL;
 	f->header = f->rejection = f->refused_sender = BYTES_NONE;
 	memset(f->sent_counts, 0, sizeof(f->sent_counts));
 	f->failed_script = SCRIPT_UNKNOWN;

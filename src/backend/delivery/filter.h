@@ -12,7 +12,10 @@
 struct mailbox_op;
 
 #define FILTER_FAILED_KEYWORD "$SieveFailed"
-#define SCRIPT_UNKNOWN SCRIPTS_AT_DELIVERY
+/* These continue enum delivery_script. */
+#define SCRIPT_RULES SCRIPTS_AT_DELIVERY /* the one of user_rules.h */
+#define FILTER_SCRIPTS (SCRIPT_RULES + 1)
+#define SCRIPT_UNKNOWN FILTER_SCRIPTS
 
 /* A mailbox that is not on this server. */
 struct absent_mailbox {
@@ -51,7 +54,7 @@ struct filter {
 
 	struct absent_mailbox *absent;
 	size_t absent_count;
-	const char *failures[SCRIPTS_AT_DELIVERY]; /* why a script is left out; NULL: it is not */
+	const char *failures[FILTER_SCRIPTS]; /* why a script is left out; NULL: it is not */
 
 	/* Of the last run, in ARENA, which the owner frees in the end. */
 	struct arena arena;
@@ -60,14 +63,14 @@ struct filter {
 	struct bytes *suppressed; /* addresses that have had this message already */
 	size_t suppressed_count;
 	struct append_decision decision;
-	struct bytes marked;                       /* the mailbox of the decision's target */
-	struct bytes header;                       /* with which the message is journaled; empty: its own */
-	struct bytes rejection;                    /* the reason */
-	bool has_notice;                           /* a mail carries that reason, so the MTA is not refused */
-	struct bytes refused_sender;               /* an address that the scripts were not allowed to send from */
-	uint32_t sent_counts[SCRIPTS_AT_DELIVERY]; /* recipients of the mail that each script sends */
-	size_t *filed_by; /* the script behind each filing of the decision, or SCRIPT_UNKNOWN */
-	bool has_run[SCRIPTS_AT_DELIVERY];
+	struct bytes marked;                  /* the mailbox of the decision's target */
+	struct bytes header;                  /* with which the message is journaled; empty: its own */
+	struct bytes rejection;               /* the reason */
+	bool has_notice;                      /* a mail carries that reason, so the MTA is not refused */
+	struct bytes refused_sender;          /* an address that the scripts were not allowed to send from */
+	uint32_t sent_counts[FILTER_SCRIPTS]; /* recipients of the mail that each script sends */
+	size_t *filed_by;                     /* the script behind each filing of the decision, or SCRIPT_UNKNOWN */
+	bool has_run[FILTER_SCRIPTS];
 	size_t failed_script; /* of FILTER_FAILED; may be SCRIPT_UNKNOWN */
 	bool lacks_groups;    /* the outcome does not count: the user's groups are still being looked up */
 	struct fault why;

@@ -222,12 +222,17 @@ static bool find_by_use(struct filter *f, const struct sieve_mailbox *m, struct 
 	                                filter_find(f, &(struct sieve_mailbox){ .special_use = m->special_use }, m_r));
 }
 
+bool filter_find_existing(struct filter *f, const struct sieve_mailbox *wanted, struct filter_mailbox *m_r)
+{
+	return filter_find(f, &(struct sieve_mailbox){ .id = wanted->id }, m_r) || find_by_use(f, wanted, m_r) ||
+	       filter_find(f, &(struct sieve_mailbox){ .name = wanted->name }, m_r);
+}
+
 bool filter_find_target(struct filter *f, const struct sieve_action *action, struct filter_mailbox *m_r)
 {
 	const struct sieve_mailbox *m = &action->mailbox;
 
-	if (filter_find(f, &(struct sieve_mailbox){ .id = m->id }, m_r) || find_by_use(f, m, m_r) ||
-	    filter_find(f, &(struct sieve_mailbox){ .name = m->name }, m_r))
+	if (filter_find_existing(f, m, m_r))
 		return true;
 	if (m_r->name.n == 0 && filter_may_search(f) && folder_of_user(f->user).n == 0 &&
 	    (action->creates || config_switch(f->backend->cfg, "anysievefolder")))

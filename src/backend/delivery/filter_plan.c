@@ -162,7 +162,8 @@ static void plan_rejection(struct planning *p, const struct sieve_action *action
 static struct bytes flags_after_failure(struct filter *f, const struct sieve_action *action)
 {
 	const bool is_in_place = action->kind == SIEVE_KEEP
-	                                 ? f->failures[SCRIPT_OWN] != NULL || f->failures[SCRIPT_AFTER] != NULL
+	                                 ? f->failures[SCRIPT_OWN] != NULL || f->failures[SCRIPT_AFTER] != NULL ||
+	                                           f->failures[SCRIPT_RULES] != NULL
 	                                 : action->kind == SIEVE_FILE && action->text.n == 0 &&
 	                                           action->script == SCRIPT_AFTER && f->failures[SCRIPT_OWN] != NULL;
 

@@ -14,6 +14,8 @@ struct filter_mailbox {
 bool filter_find_internal(struct filter *f, struct bytes internal, struct filter_mailbox *m_r);
 /* One that has all that is given of WANTED, and into which the user may file. */
 bool filter_find(struct filter *f, const struct sieve_mailbox *wanted, struct filter_mailbox *m_r);
+/* The one that a fileinto means by WANTED. */
+bool filter_find_existing(struct filter *f, const struct sieve_mailbox *wanted, struct filter_mailbox *m_r);
 /* Where ACTION files to; with :create one that is missing is wanted. */
 bool filter_find_target(struct filter *f, const struct sieve_action *action, struct filter_mailbox *m_r);
 /* NAME, as the script has it, whatever the user's rights. */
@@ -22,6 +24,7 @@ bool filter_find_named(struct filter *f, struct bytes name, struct filter_mailbo
 bool filter_may_exist(struct filter *f, struct bytes internal);
 /* For struct sieve_host. */
 bool filter_forbids_sender(void *filter, struct bytes address);
+bool filter_wants_rules(void *filter, const struct sieve_action *actions, size_t count);
 /* False: searches by id or special use were cut short, so the run does not count. */
 bool filter_may_search(const struct filter *f);
 

@@ -30,7 +30,7 @@ struct delivered_to {
 		TO_DONE,
 	} state;
 	unsigned runs;
-	uint32_t counted[SCRIPTS_AT_DELIVERY]; /* recipients that count against sieve_max_sent_per_hour for the
+	uint32_t counted[FILTER_SCRIPTS]; /* recipients that count against sieve_max_sent_per_hour for the
 	                                          decision, since */
 	uint64_t counted_ms;
 	struct filter *filter;      /* NULL: no script runs */
@@ -227,13 +227,14 @@ static bool decide_for_all(struct filtering *x)
 /* The operator's scripts have counts of their own, which a user's script cannot use up. No user's name has a tab. */
 static struct bytes sender_account(struct filtering *x, const struct filter *f, size_t script)
 {
-	return script == SCRIPT_OWN ? f->user
-	                            : bytes_of(arena_printf(&x->sub->arena, "%.*s\t%zu", BYTES_FMT(f->user), script));
+	return script == SCRIPT_OWN || script == SCRIPT_RULES
+	               ? f->user
+	               : bytes_of(arena_printf(&x->sub->arena, "%.*s\t%zu", BYTES_FMT(f->user), script));
 }
 
 static void refund_sent_mail(struct filtering *x, struct delivered_to *t)
 {
-	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++) {
+	for (size_t i = 0; i < FILTER_SCRIPTS; i++) {
 		if (t->counted[i] > 0)
 			send_limit_refund(outbox_send_limit(x->backend->outbox), sender_account(x, t->filter, i),
 			                  t->counted[i], t->counted_ms);
@@ -270,7 +271,7 @@ static bool count_sent_mail(struct filtering *x)
 	bool are_decided = true;
 
 	for (struct delivered_to *t = x->to; t < x->to + x->count; t++) {
-		for (size_t script = 0; script < SCRIPTS_AT_DELIVERY; script++)
+		for (size_t script = 0; script < FILTER_SCRIPTS; script++)
 			count_mail_of_script(x, t, script);
 		are_decided = are_decided && t->state != TO_RUN;
 	}
@@ -341,12 +342,12 @@ static const struct append_target *last_stored(const struct delivered_to *t)
 /* False: no script has failed. */
 static bool log_failures(const struct delivered_to *t)
 {
-	static const char *const names[SCRIPTS_AT_DELIVERY] = { "sieve_before", "own", "sieve_after" };
+	static const char *const names[FILTER_SCRIPTS] = { "sieve_before", "own", "sieve_after", "rules" };
 	const struct append_target *stored = last_stored(t);
 	const struct filter *f = t->filter;
 	bool has_failed = false;
 
-	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++) {
+	for (size_t i = 0; i < FILTER_SCRIPTS; i++) {
 		if (f->failures[i] == NULL)
 			continue;
 		has_failed = true;

@@ -7,6 +7,7 @@ layer_sources += files(
   'filter_mailbox.c',
   'filter_plan.c',
   'filter_redirect.c',
+  'filter_rules.c',
   'filter_sender.c',
   'filtered_delivery.c',
   'learner.c',
@@ -15,4 +16,5 @@ layer_sources += files(
   'script_watch.c',
   'scripts.c',
   'send_limit.c',
+  'user_rules.c',
 )

@@ -10,6 +10,8 @@
 #include "outbox_job.h"
 #include "scripts.h"
 #include "store_view.h"
+#include "user_rules.h"
+#include "clock.h"
 
 /* Scripts are those of the mailbox's owner, if the INBOX is here. A shared folder may name one of its own. */
 static void find_scripts(struct backend *b, struct store_view *v, struct bytes address, struct arena *a,
@@ -31,11 +33,12 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 	}
 	if (root.n < r->mailbox.n)
 		inbox = store_view_mailbox(v, root, &m, &why) == STORE_OK ? m.id : 0;
-	if (inbox == 0 || store_set_level(b->stores) < STORE_LEVEL_SIEVE || !scripts_apply(b, v, inbox))
+	if (inbox == 0 || store_set_level(b->stores) < STORE_LEVEL_SIEVE)
 		return;
 	names = mail_names(&b->mail, BYTES_NONE, false);
 	(void)names_owner(&names, root, &user);
-	r->filtering_user = arena_copy(a, buffer_bytes(&user));
+	if (scripts_apply(b, v, inbox) || user_rules_apply(b, buffer_bytes(&user), (uint64_t)clock_wall_s()))
+		r->filtering_user = arena_copy(a, buffer_bytes(&user));
 	buffer_fini(&user);
 }
 

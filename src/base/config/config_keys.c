@@ -592,6 +592,8 @@ const struct config_key config_keys[] = {
 	{ "sieve_max_actions", "BT", CONFIG_NUMBER, "32", 1, 1000, NULL,
 	  "Most actions of the scripts for one recipient" },
 	{ "sieve_max_redirects", "BFT", CONFIG_NUMBER, "10", 0, 1000, NULL, "Most redirects among them" },
+	{ "user_forwarding", "B", CONFIG_SWITCH, "yes", 0, 0, NULL,
+	  "Apply the forwarding of the account page and `roost user forward`; `redirect` in scripts is not affected" },
 	{ "sieve_max_notifications", "BT", CONFIG_NUMBER, "4", 0, 1000, NULL, "Most notifications among them" },
 	{ "sieve_max_sent_per_hour", "B", CONFIG_NUMBER, "2000", 0, UINT32_MAX, NULL,
 	  "Most recipients of one user's redirects, notifications and vacation replies in an hour; 0: no limit" },

@@ -1,8 +1,10 @@
 /* restore_entries.c - a backup has a user's private metadata of the server in its copy of the registry, or, if it is
- * older than the accounts, as attributes of the server. */
+ * older than the accounts, as attributes of the server. That copy also has the user's rules. */
 #include "account_records.h"
+#include "account_rules.h"
 #include "private_entries.h"
 #include "registry_batch.h"
+#include "registry_remote.h"
 #include "restore_private.h"
 #include "view_others.h"
 
@@ -11,19 +13,25 @@ struct entry_search {
 	json_t *entries; /* as in private_entries.h */
 };
 
+/* The record KEY of the registry if the attribute OF has it, else NULL. The caller owns it. */
+static json_t *record_in_attribute(const struct attribute *of, struct bytes key)
+{
+	struct bytes lines = of->value;
+	struct registry_line line;
+
+	if (!bytes_starts(of->user, BYTES_LIT(REGISTRY_USER)) || !bytes_equal(of->name, key) ||
+	    !registry_batch_next(&lines, &line) || line.value.n == 0)
+		return NULL;
+	return json_loadb((const char *)line.value.p, line.value.n, 0, NULL);
+}
+
 static void collect_entries(void *arg, const struct attribute *of)
 {
 	struct entry_search *s = arg;
-	struct bytes lines = of->value;
-	struct registry_line line;
-	json_t *record;
+	json_t *record = record_in_attribute(of, s->key);
 
 	if (bytes_equal(of->user, s->user) && bytes_starts(of->name, BYTES_LIT("/private/")))
 		private_entries_set(s->entries, of->name, of->value);
-	if (!bytes_starts(of->user, BYTES_LIT(REGISTRY_USER)) || !bytes_equal(of->name, s->key) ||
-	    !registry_batch_next(&lines, &line) || line.value.n == 0)
-		return;
-	record = json_loadb((const char *)line.value.p, line.value.n, 0, NULL);
 	(void)json_object_update(s->entries, json_object_get(record, "entries"));
 	json_decref(record);
 }
@@ -91,4 +99,49 @@ bool restore_server_entries(struct restoring *r, struct fault *why)
 		printer_text(r->out, "%.*s: %zu private entries of the server restored\n", BYTES_FMT(r->id.to_owner),
 		             r->report.server_entries);
 	return ok || fault_context(why, "the mail is restored, but the private metadata of the server is not");
+}
+
+struct rules_search {
+	const struct restore_identity *id;
+	struct bytes key;
+	json_t *record; /* owned */
+	bool is_restored;
+};
+
+static void find_rules(void *arg, const struct attribute *of)
+{
+	struct rules_search *s = arg;
+
+	if (s->record == NULL)
+		s->record = record_in_attribute(of, s->key);
+}
+
+/* Rules that were turned off still have their record, so they stay off. A copy under another name forwards nothing. */
+static bool add_missing_rules(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct rules_search *s = arg;
+	struct account a;
+
+	(void)why;
+	s->is_restored = account_by_name(t, s->id->config, s->id->to_owner, &a) &&
+	                 bytes_equal_str(s->id->account, a.id) &&
+	                 registry_get(t, RULES_RECORDS, s->id->account) == NULL;
+	if (s->is_restored)
+		(void)json_object_update(registry_edit(t, RULES_RECORDS, s->id->account), s->record);
+	return true;
+}
+
+bool restore_rules(struct restoring *r, struct fault *why)
+{
+	struct rules_search s = { .id = &r->id,
+		                  .key = bytes_of(
+					  arena_printf(&r->id.arena, RULES_RECORDS "%.*s", BYTES_FMT(r->id.account))) };
+	bool ok;
+
+	store_view_each_attribute(r->v, 0, 0, find_rules, &s);
+	ok = s.record == NULL || !r->id.has_accounts || registry_remote_once(r->id.config, add_missing_rules, &s, why);
+	json_decref(s.record);
+	if (ok && s.is_restored)
+		printer_text(r->out, "%.*s: out-of-office reply and forwarding restored\n", BYTES_FMT(r->id.to_owner));
+	return ok || fault_context(why, "the mail is restored, but the out-of-office reply and the forwarding are not");
 }

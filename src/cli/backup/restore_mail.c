@@ -146,7 +146,7 @@ static bool restore_everything(struct restoring *r, struct fault *why)
 		             BYTES_FMT(r->id.to));
 	ok = restore_tree(r, why) && restore_scripts(r, why) && restore_quotas(r, why) &&
 	     (!names_is_user_root(r->id.from) || !names_is_user_root(r->id.to) ||
-	      (restore_subscriptions(r, why) && restore_server_entries(r, why)));
+	      (restore_subscriptions(r, why) && restore_server_entries(r, why) && restore_rules(r, why)));
 	if (!r->has_owner_seen && r->seen_added > 0)
 		restore_note(
 			r, r->id.to,

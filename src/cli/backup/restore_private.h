@@ -115,6 +115,8 @@ bool restore_rights_elsewhere(struct restoring *r, struct fault *why);
 
 /* Add the user's missing private metadata of the server. */
 bool restore_server_entries(struct restoring *r, struct fault *why);
+/* Add the out-of-office reply and the forwarding, if the backup's own account is restored and has lost them. */
+bool restore_rules(struct restoring *r, struct fault *why);
 
 /* ---- restore_settings.c: each prints what it restores ---- */
 

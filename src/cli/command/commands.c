@@ -33,11 +33,15 @@ extern const struct cli_command
 extern const struct cli_command roost_sieve_put, roost_sieve_activate, roost_sieve_deactivate, roost_sieve_delete;
 extern const struct cli_command roost_user_search;
 extern const struct cli_command roost_user_set;
+extern const struct cli_command roost_user_vacation;
+extern const struct cli_command roost_user_forward;
 static const struct cli_command *const user_commands[] = {
 	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list, &roost_user_search,
 	&roost_user_disable, &roost_user_enable, &roost_user_blocked, &roost_user_confirm,
 	&roost_user_app_password, &roost_user_import_logins,
 	&roost_user_set,
+	&roost_user_vacation,
+	&roost_user_forward,
 	&roost_user_show, &roost_user_rename, &roost_user_delete, &roost_user_move, &roost_user_jobs,
 	&roost_user_gather, &roost_user_missing, &roost_user_recreate,
 	&roost_user_lookup, &roost_user_rebind,

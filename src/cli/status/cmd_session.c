@@ -22,6 +22,7 @@ static const struct table_column session_columns[] = {
 	{ .key = "frontend", .heading = "FRONTEND", .width = -10 },
 	{ .key = "server", .heading = "SERVER", .width = -10 },
 	{ .key = "mailbox", .heading = "MAILBOX" },
+	{ .key = "client" },
 	{ 0 },
 };
 
@@ -30,11 +31,11 @@ struct session_list {
 	struct printer *out;
 };
 
-/* "* XSESSION protocol user address began server mailbox" */
+/* "* XSESSION protocol user address began server mailbox [client]" */
 static void print_session(void *arg, struct bytes line)
 {
 	struct session_list *l = arg;
-	struct bytes word[6];
+	struct bytes word[6], client;
 	struct cursor c = cursor_of(line);
 	struct arena a = { 0 };
 	struct fault why;
@@ -48,7 +49,9 @@ static void print_session(void *arg, struct bytes line)
 		utc_text((int64_t)began, UTC_READABLE, text);
 	if (ok)
 		PRINTER_ROW(l->out, cell_text(word[1]), cell_text(word[0]), cell_text(word[2]), cell_str(text),
-		            cell_str(l->frontend), cell_text(word[4]), cell_text(word[5]));
+		            cell_str(l->frontend), cell_text(word[4]), cell_text(word[5]),
+		            cursor_take(&c, ' ') && imap_take_astring(&c, &a, &client, &why) ? cell_text(client)
+		                                                                             : cell_str(NULL));
 	arena_fini(&a);
 }
 

@@ -11,6 +11,7 @@
 #include "missing.h"
 #include "names.h"
 #include "option_words.h"
+#include "account_rules.h"
 #include "private_entries.h"
 #include "words.h"
 
@@ -143,13 +144,15 @@ static struct account *account_of_job(struct registry_txn *t, const struct job *
 
 static void delete_account(struct registry_txn *t, struct account *a, bool purges)
 {
+	static const char *const purged_kinds[] = { LOGIN_RECORDS, PRIVATE_RECORDS, RULES_RECORDS };
+
 	if (a->state != ACCOUNT_DELETED)
 		account_set_state(t, a, ACCOUNT_DELETED);
 	account_unmark_missing(t, a);
-	if (purges && registry_get(t, LOGIN_RECORDS, bytes_of(a->id)) != NULL)
-		registry_remove(t, LOGIN_RECORDS, bytes_of(a->id));
-	if (purges && registry_get(t, PRIVATE_RECORDS, bytes_of(a->id)) != NULL)
-		registry_remove(t, PRIVATE_RECORDS, bytes_of(a->id));
+	for (size_t i = 0; purges && i < sizeof(purged_kinds) / sizeof(purged_kinds[0]); i++) {
+		if (registry_get(t, purged_kinds[i], bytes_of(a->id)) != NULL)
+			registry_remove(t, purged_kinds[i], bytes_of(a->id));
+	}
 }
 
 /* Adds the change's number to the options of *JOB. */

@@ -59,7 +59,8 @@ struct fe_imap {
 
 	/* Who it is. */
 	struct fe_auth auth;
-	char *user; /* authenticated; NULL: nobody is */
+	char *user;   /* authenticated; NULL: nobody is */
+	char *client; /* its name in the ID command; owned; may be NULL */
 	bool is_admin;
 	bool wants_inbox; /* logged in, and nothing done yet: fe_imap_autocreate.c */
 	struct names names;

@@ -1,8 +1,13 @@
 /* fe_imap_dispatch.c - the table that says which server a command goes to, and the commands that the frontend answers
  * in a line or two. Where a command is legal stands in the grammar's table (imap_command.c). */
+#include <stdlib.h>
+
 #include "fe_imap.h"
 #include "fe_imap_command.h"
+#include "utf8.h"
 #include "version.h"
+
+#define MAX_CLIENT_NAME 64 /* bytes */
 
 static enum fe_step cmd_starttls(struct fe_imap *s)
 {
@@ -37,6 +42,17 @@ static enum fe_step cmd_logout(struct fe_imap *s)
 
 static enum fe_step cmd_id(struct fe_imap *s)
 {
+	const struct bytes *words = s->cmd.c.words;
+
+	for (size_t i = 0; i + 1 < s->cmd.c.word_count; i += 2) {
+		const struct bytes name = bytes_sub(words[i + 1], 0, MAX_CLIENT_NAME);
+
+		if (bytes_equal_nocase_str(words[i], "name") && name.n > 0 && bytes_is_ascii(name) &&
+		    utf8_is_printable(name)) {
+			free(s->client);
+			s->client = bytes_to_str(name);
+		}
+	}
 	fe_imap_say(s, "* ID (\"name\" \"Roost\" \"version\" \"%s\")", roost_version);
 	return fe_imap_reply(s, "OK", "done");
 }

@@ -31,6 +31,7 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 		                          .user = s->user,
 		                          .authcid = s->auth.authcid,
 		                          .conn = s->conn,
+		                          .client = s->client,
 		                          .server = s->selected.server,
 		                          .mailbox = buffer_bytes(&s->selected.name) };
 }
@@ -219,6 +220,7 @@ void fe_imap_free(struct fe_imap *s)
 	buffer_fini(&s->output.held);
 	fe_selected_forget(s);
 	free(s->user);
+	free(s->client);
 	free(s);
 }
 

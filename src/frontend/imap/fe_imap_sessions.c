@@ -27,6 +27,10 @@ static void write_session(struct buffer *to, const struct fe_session *s, const s
 	imap_write_mailbox(to, f->server == NULL ? BYTES_NONE : bytes_of(f->server), true);
 	buffer_add_u8(to, ' ');
 	imap_write_mailbox(to, f->mailbox, true);
+	if (f->client != NULL) {
+		buffer_add_u8(to, ' ');
+		imap_write_string(to, bytes_of(f->client), false);
+	}
 	buffer_add_str(to, "\r\n");
 }
 

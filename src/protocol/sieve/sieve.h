@@ -32,6 +32,9 @@ void sieve_script_free(struct sieve_script **s);
 /* Bytes of memory that it takes, roughly. */
 size_t sieve_script_size(const struct sieve_script *s);
 
+/* "local@domain", fit for an envelope. */
+bool sieve_is_address(struct bytes text);
+
 /* ---- the host ---- */
 
 /* What `vacation` and `duplicate` remember stands under a hash. */
@@ -41,6 +44,8 @@ size_t sieve_script_size(const struct sieve_script *s);
 struct sieve_mailbox {
 	struct bytes name, special_use, id;
 };
+
+struct sieve_action;
 
 /* Each function may be NULL, which answers no. What they hand out lives until the run ends. */
 struct sieve_host {
@@ -58,6 +63,8 @@ struct sieve_host {
 	bool (*environment)(void *arg, struct bytes name, struct bytes *value_r);
 	/* Whether the user may not send mail from ADDRESS, which is valid. */
 	bool (*forbids_sender)(void *arg, struct bytes address);
+	/* Whether the closing script of struct sieve_input runs after these ACTIONS. */
+	bool (*wants_closing)(void *arg, const struct sieve_action *actions, size_t count);
 };
 
 struct sieve_options {
@@ -80,6 +87,9 @@ struct sieve_input {
 	bool is_imap_event;             /* RFC 6785: there is no envelope, and nobody to answer */
 	struct bytes flags;             /* of the message, at an IMAP event; separated by spaces */
 	bool last_may_not_discard;      /* discard has no effect in the last of sieve_run()'s scripts */
+	/* Optional. It runs after all other scripts, also if they have not kept the message, and has the next index. It
+	 * may only use redirect and vacation. Its vacation yields to that of an earlier script. */
+	const struct sieve_script *closing;
 	const struct sieve_options *options;
 	const struct sieve_host *host;
 	void *arg;

@@ -24,7 +24,8 @@ static const char *find_loop(struct sieve_state *r)
 /* Takes the place of a redirect. An earlier keep retains its flags. */
 static bool keep_instead(struct sieve_state *r)
 {
-	return r->count_of[SIEVE_KEEP] > 0 || sieve_keep(r, r->flags);
+	r->retains_keep = r->is_closing;
+	return r->is_closing || r->count_of[SIEVE_KEEP] > 0 || sieve_keep(r, r->flags);
 }
 
 static bool check_added_senders(struct sieve_state *r)

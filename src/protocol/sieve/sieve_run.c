@@ -79,6 +79,23 @@ static void begin_script(struct sieve_state *r, size_t index)
 	r->is_keep_cancelled = r->has_vacation = r->has_discard = false;
 }
 
+/* The other scripts' actions are complete. This one can add to them, and cancel their keep. */
+static void run_closing_script(struct sieve_state *r, size_t index)
+{
+	const struct sieve_host *host = r->in->host;
+
+	if (r->in->closing == NULL || !sieve_is_ok(r) || r->count_of[SIEVE_REJECT] > 0 || host->wants_closing == NULL ||
+	    !host->wants_closing(r->in->arg, r->actions, r->action_count))
+		return;
+	begin_script(r, index);
+	r->is_closing = true;
+	sieve_run_script(r, r->in->closing, BYTES_NONE);
+	if (r->is_keep_cancelled && !r->retains_keep)
+		(void)take_keep_back(r);
+	map_fini(&r->globals);
+	map_fini(&r->included);
+}
+
 enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t count, const struct sieve_input *in,
                              struct arena *a, struct sieve_result *result_r, struct fault *why)
 {
@@ -100,6 +117,7 @@ enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t c
 	}
 	if (!r.is_keep_cancelled)
 		sieve_keep(&r, r.flags);
+	run_closing_script(&r, count);
 	map_fini(&r.notified);
 	map_fini(&r.lists);
 	*result_r = (struct sieve_result){ .failed_script = r.script };

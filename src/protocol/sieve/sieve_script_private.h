@@ -256,8 +256,6 @@ bool sieve_is_identifier(struct bytes text);
 /* UTF-8 without control characters. */
 bool sieve_is_printable(struct bytes text);
 bool sieve_is_field_name(struct bytes text);
-/* "local@domain", fit for an envelope. */
-bool sieve_is_address(struct bytes text);
 /* One address as in a From field (RFC 5322 section 3.4). ADDRESS has no comments or optional spaces, and may be
  * invalid. NAME is the display name with its quotes, or else a comment. It is borrowed from TEXT; ADDRESS lives in A.
  */

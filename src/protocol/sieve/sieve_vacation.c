@@ -216,9 +216,11 @@ static bool run_vacation(struct sieve_state *r, const struct sieve_node *n)
 	struct sieve_memory m;
 	struct bytes own, *to;
 
+	if (r->is_closing && r->has_any_vacation)
+		return false;
 	if (r->has_vacation || r->count_of[SIEVE_REJECT] > 0)
 		return sieve_fail(r, FAULT_CLIENT, "vacation does not go with reject or another vacation");
-	r->has_vacation = true;
+	r->has_vacation = r->has_any_vacation = true;
 	if (r->count_of[SIEVE_REPLY] > 0 || (own = answering_address(r, n)).n == 0)
 		return false;
 	m = vacation_memory(r, n);

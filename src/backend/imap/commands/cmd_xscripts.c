@@ -7,6 +7,8 @@
 #include "dispatch.h"
 #include "imap_writer.h"
 #include "script_watch.h"
+#include "outbox.h"
+#include "user_rules.h"
 #include "view_scripts.h"
 
 #define FAILING_LISTED_MAX 10000
@@ -19,11 +21,20 @@ struct script_report {
 	enum store_result result;
 };
 
+static void report_rules_policy(struct script_report *r)
+{
+	const struct rules_policy policy = user_rules_policy(r->backend);
+
+	buffer_addf(&r->out, "* XRULES %zu%s%s\r\n", policy.max_addresses, policy.allows_vacation ? " VACATION" : "",
+	            outbox_has_mta(r->backend->cfg) ? " MTA" : "");
+}
+
 static enum store_result report_scripts(struct script_report *r, struct store_view *v)
 {
 	struct view_scripts it;
 	struct fault why;
 
+	report_rules_policy(r);
 	if (!script_watch_check(r->backend, v, r->inbox, &why)) {
 		buffer_add_str(&r->out, "* XCANNOTRUN ");
 		imap_write_string(&r->out, bytes_of(why.what), false);

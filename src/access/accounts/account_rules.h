@@ -1,0 +1,43 @@
+/* account_rules.h - an account's out-of-office reply and forwarding, which apply beside the user's Sieve script
+ * (docs/reference/sieve-delivery.md). Any thread. */
+#ifndef ROOST_ACCOUNTS_ACCOUNT_RULES_H
+#define ROOST_ACCOUNTS_ACCOUNT_RULES_H
+
+#include "account.h"
+
+/* By account id: { "vacation": true, "subject", "text", "start", "end", "forward": [address...], "no_copy": true }. */
+#define RULES_RECORDS "rules/"
+
+#define MAX_VACATION_SUBJECT 500 /* bytes */
+#define MAX_VACATION_TEXT 8192
+#define MAX_FORWARD_ADDRESSES 10
+
+struct vacation {
+	bool is_enabled;
+	const char *subject; /* empty: it is derived from the message */
+	const char *text;
+	uint64_t start, end; /* seconds since 1970, or 0. END is not included */
+};
+
+struct forwarding {
+	const char *addresses[MAX_FORWARD_ADDRESSES];
+	size_t count; /* 0: it is off */
+	bool keeps_copy;
+};
+
+/* The record of the user whose name is spelled as NAME, or NULL. An update does not depend on it. */
+const json_t *account_rules_of_name(struct registry_txn *t, struct bytes name);
+
+/* RECORD may be NULL. The strings are borrowed from it. */
+struct vacation vacation_from_record(const json_t *record);
+struct forwarding forwarding_from_record(const json_t *record);
+/* The strings may be those of RECORD. */
+void vacation_to_record(const struct vacation *v, json_t *record);
+void forwarding_to_record(const struct forwarding *f, json_t *record);
+
+/* Whether mail that arrives at NOW is answered. */
+bool vacation_is_active(const struct vacation *v, uint64_t now);
+/* False with WHY: V must not be stored at NOW. */
+bool vacation_check(const struct vacation *v, uint64_t now, struct fault *why);
+
+#endif

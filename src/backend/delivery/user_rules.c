@@ -1,0 +1,107 @@
+/* user_rules.c - generates the script for each delivery. It is small, so it is not cached. It requires neither
+ * "variables" nor "encoded-character", so the user's text has no special meaning in it. */
+#include "user_rules.h"
+
+#include "account_rules.h"
+#include "registry.h"
+#include "scripts.h"
+
+struct rules_policy user_rules_policy(const struct backend *b)
+{
+	const struct sieve_config *c = scripts_config(b);
+	size_t max = config_switch(b->cfg, "user_forwarding") ? MAX_FORWARD_ADDRESSES : 0;
+
+	if (max > c->options.max_redirects)
+		max = c->options.max_redirects;
+	/* One action is left for the reply. */
+	if (max >= c->options.max_actions)
+		max = c->options.max_actions - 1;
+	return (struct rules_policy){ sieve_extensions_have(c->extensions, "vacation"), max };
+}
+
+struct rules {
+	struct vacation vacation;
+	struct forwarding forwarding;
+};
+
+/* Whatever is not in force is turned off in *RULES_R. Returns whether anything is left. */
+static bool read_rules(const struct backend *b, struct registry_txn *t, struct bytes user, uint64_t now,
+                       struct rules *rules_r)
+{
+	const json_t *record = account_rules_of_name(t, user);
+	struct rules_policy policy;
+
+	if (record == NULL)
+		return false;
+	policy = user_rules_policy(b);
+	*rules_r = (struct rules){ vacation_from_record(record), forwarding_from_record(record) };
+	rules_r->vacation.is_enabled = policy.allows_vacation && vacation_is_active(&rules_r->vacation, now);
+	if (rules_r->forwarding.count > policy.max_addresses)
+		rules_r->forwarding.count = 0;
+	return rules_r->vacation.is_enabled || rules_r->forwarding.count > 0;
+}
+
+bool user_rules_apply(const struct backend *b, struct bytes user, uint64_t now)
+{
+	struct registry_txn *t = registry_read();
+	struct rules rules;
+	const bool has_rules = read_rules(b, t, user, now, &rules);
+
+	registry_end(&t);
+	return has_rules;
+}
+
+static void write_string(struct buffer *to, const char *text)
+{
+	buffer_add_str(to, " \"");
+	for (; *text != '\0'; text++) {
+		if (*text == '"' || *text == '\\')
+			buffer_add_u8(to, '\\');
+		buffer_add_u8(to, (uint8_t)*text);
+	}
+	buffer_add_u8(to, '"');
+}
+
+static void write_script(struct buffer *to, const struct rules *rules, bool must_keep)
+{
+	buffer_add_str(to, "require [\"copy\", \"vacation\"];\n");
+	for (size_t i = 0; i < rules->forwarding.count; i++) {
+		buffer_add_str(to, must_keep || rules->forwarding.keeps_copy ? "redirect :copy" : "redirect");
+		write_string(to, rules->forwarding.addresses[i]);
+		buffer_add_str(to, ";\n");
+	}
+	if (!rules->vacation.is_enabled)
+		return;
+	buffer_add_str(to, "vacation :subject");
+	write_string(to, rules->vacation.subject);
+	write_string(to, rules->vacation.text);
+	buffer_add_str(to, ";\n");
+}
+
+static void free_script(void *arg)
+{
+	struct sieve_script *script = arg;
+
+	sieve_script_free(&script);
+}
+
+bool user_rules_script(const struct backend *b, struct bytes user, uint64_t now, bool must_keep, struct arena *a,
+                       const struct sieve_script **script_r, struct fault *why)
+{
+	struct registry_txn *t = registry_read();
+	struct sieve_script *script = NULL;
+	struct buffer text = { 0 };
+	struct rules rules;
+	bool ok;
+
+	if (read_rules(b, t, user, now, &rules))
+		write_script(&text, &rules, must_keep);
+	ok = !registry_has_failed(t, why) &&
+	     (text.n == 0 || (script = sieve_compile(buffer_bytes(&text), SIEVE_ALL_EXTENSIONS, why)) != NULL);
+	registry_end(&t);
+	buffer_fini(&text);
+	if (script != NULL)
+		arena_on_free(a, free_script, script);
+	*script_r = script;
+	return ok;
+}

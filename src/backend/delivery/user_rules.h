@@ -1,0 +1,22 @@
+/* user_rules.h - turns a user's out-of-office reply and forwarding (account_rules.h) into a script. Any thread. */
+#ifndef ROOST_BACKEND_DELIVERY_USER_RULES_H
+#define ROOST_BACKEND_DELIVERY_USER_RULES_H
+
+#include "backend_private.h"
+#include "sieve.h"
+
+/* What the configuration allows. */
+struct rules_policy {
+	bool allows_vacation;
+	size_t max_addresses; /* 0: forwarding is forbidden */
+};
+struct rules_policy user_rules_policy(const struct backend *b);
+
+/* Whether USER has a rule that is in force at NOW. */
+bool user_rules_apply(const struct backend *b, struct bytes user, uint64_t now);
+/* Set *SCRIPT_R to the script for those rules, which lives as long as A, or to NULL. With MUST_KEEP, forwarding keeps a
+ * copy in any case. False with WHY: the rules cannot be read or compiled. */
+bool user_rules_script(const struct backend *b, struct bytes user, uint64_t now, bool must_keep, struct arena *a,
+                       const struct sieve_script **script_r, struct fault *why);
+
+#endif

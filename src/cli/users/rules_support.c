@@ -1,0 +1,154 @@
+/* rules_support.c - the master reports its policy in its response to XSCRIPTS. The other members serve no IMAP, so
+ * their status shows whether they could apply the rules after a failover. */
+#include "rules_support.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "http_get.h"
+#include "imap_lex.h"
+#include "masters.h"
+#include "names.h"
+#include "words.h"
+
+#define STATUS_TIMEOUT_MS 1000
+
+struct server_policy {
+	bool is_reported, allows_vacation, has_mta;
+	uint64_t max_addresses;
+};
+
+/* "* XRULES max-addresses [VACATION] [MTA]" */
+static void note_policy(void *arg, struct bytes line)
+{
+	struct server_policy *p = arg;
+	struct cursor c = cursor_of(line);
+	struct fault why;
+
+	if (!cursor_take_nocase(&c, BYTES_LIT("* XRULES ")) ||
+	    !imap_take_number(&c, UINT32_MAX, &p->max_addresses, &why))
+		return;
+	p->is_reported = true;
+	p->allows_vacation = words_have(cursor_rest(&c), BYTES_LIT("VACATION"));
+	p->has_mta = words_have(cursor_rest(&c), BYTES_LIT("MTA"));
+}
+
+static bool ask_master(struct masters *m, const char *user, const char *server, struct server_policy *p,
+                       struct fault *why)
+{
+	struct imap_client *client = masters_client(m, bytes_of(server), why);
+	struct buffer inbox = { 0 };
+	struct bytes name;
+	char separator;
+	bool ok;
+
+	if (client == NULL || !imap_client_separator(client, &separator, why))
+		return false;
+	buffer_addf(&inbox, "user%c", separator);
+	names_encode_user(bytes_of(user), &inbox);
+	name = buffer_bytes(&inbox);
+	ok = masters_run(m, bytes_of(server), "XSCRIPTS", &name, 1, note_policy, p, why) || masters_is_too_old(why);
+	buffer_fini(&inbox);
+	return ok;
+}
+
+/* False also if that is not known. */
+static bool is_old_member(const struct cluster_node *member)
+{
+	const char *address = member->at.at[SERVICE_ADMIN];
+	struct buffer text = { 0 };
+	json_t *status = NULL;
+	bool is_old;
+
+	if (member->is_up && address[0] != '\0' && http_get(address, "/status.json", STATUS_TIMEOUT_MS, &text) == 200)
+		status = json_loadb((const char *)text.p, text.n, 0, NULL);
+	is_old = status != NULL && json_object_get(status, "user_rules") == NULL;
+	json_decref(status);
+	buffer_fini(&text);
+	return is_old;
+}
+
+static bool has_old_replica(const struct masters *m, const char *server)
+{
+	const struct services *master = masters_address(m, bytes_of(server));
+
+	for (const struct cluster_node *n = m->cluster.members; n < m->cluster.members + m->cluster.member_count; n++) {
+		if (bytes_equal_nocase_str(bytes_of(n->server), server) && &n->at != master && is_old_member(n))
+			return true;
+	}
+	return false;
+}
+
+static bool is_roost_server(const struct cluster *c, const char *server)
+{
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (bytes_equal_nocase_str(bytes_of(c->servers[i].name), server))
+			return true;
+	}
+	return false;
+}
+
+/* Returns the code of the problem, which WHY describes, or NULL. */
+static const char *read_policy(const struct config *config, const char *user, const char *server,
+                               struct server_policy *p, struct fault *why)
+{
+	const char *code = NULL;
+	struct masters m;
+
+	if (server[0] == '\0') {
+		(void)fault_set(why, FAULT_LIMIT, "%s has no INBOX", user);
+		return "no_mailbox";
+	}
+	if (!masters_open(&m, config, why) ||
+	    (is_roost_server(&m.cluster, server) && !ask_master(&m, user, server, p, why))) {
+		why->kind = FAULT_TRANSIENT;
+		(void)fault_context(why, "the user's server cannot be asked");
+		code = "unreachable";
+	} else if (!p->is_reported || has_old_replica(&m, server)) {
+		(void)fault_set(
+			why, FAULT_LIMIT,
+			"%s runs Cyrus or an earlier version of Roost, which ignores this setting; upgrade all its members",
+			server);
+		code = "old_server";
+	} else if (!p->has_mta) {
+		(void)fault_set(why, FAULT_LIMIT, "%s cannot send mail: its `sendmail` program is missing", server);
+		code = "no_mta";
+	}
+	masters_close(&m);
+	return code;
+}
+
+struct rules_support rules_support_vacation(const struct config *config, const char *user, const char *server)
+{
+	struct server_policy p = { .is_reported = false };
+	struct rules_support s = { .problem_code = NULL };
+
+	s.problem_code = read_policy(config, user, server, &p, &s.problem);
+	if (p.is_reported && !p.allows_vacation) {
+		(void)fault_set(&s.problem, FAULT_LIMIT,
+		                "this site allows no automatic replies (see sieve_extensions)");
+		s.problem_code = "forbidden";
+	}
+	return s;
+}
+
+struct rules_support rules_support_forwarding(const struct config *config, const char *user, const char *server,
+                                              size_t count)
+{
+	struct server_policy p = { .is_reported = false };
+	struct rules_support s = { .problem_code = NULL };
+
+	s.problem_code = read_policy(config, user, server, &p, &s.problem);
+	s.max_addresses = (size_t)p.max_addresses;
+	if (!p.is_reported || (s.max_addresses > 0 && count <= s.max_addresses))
+		return s;
+	if (s.max_addresses == 0)
+		(void)fault_set(&s.problem, FAULT_LIMIT,
+		                "this site allows no forwarding (see user_forwarding and sieve_max_redirects)");
+	else
+		(void)fault_set(&s.problem, FAULT_LIMIT,
+		                "this site allows forwarding to at most %zu addresses (limit: sieve_max_redirects)",
+		                s.max_addresses);
+	s.problem_code = "forbidden";
+	return s;
+}

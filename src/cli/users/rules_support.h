@@ -1,0 +1,21 @@
+/* rules_support.h - asks a user's server whether it would apply an out-of-office reply or forwarding. Blocks. */
+#ifndef ROOST_CLI_RULES_SUPPORT_H
+#define ROOST_CLI_RULES_SUPPORT_H
+
+#include "config.h"
+#include "fault.h"
+
+struct rules_support {
+	/* NULL if the rule works. Otherwise "forbidden", "no_mta", "old_server", "no_mailbox" or "unreachable". */
+	const char *problem_code;
+	struct fault problem;
+	size_t max_addresses; /* for forwarding */
+};
+
+/* SERVER is the home of USER, and may be empty. */
+struct rules_support rules_support_vacation(const struct config *config, const char *user, const char *server);
+/* COUNT is the number of addresses. */
+struct rules_support rules_support_forwarding(const struct config *config, const char *user, const char *server,
+                                              size_t count);
+
+#endif

@@ -21,8 +21,9 @@ PYTEST = /usr/bin/python3 -m pytest
 
 .PHONY: all deps deps-build deps-test run install uninstall deb test check test-site threads simulate lint format torture unnoticed year bench clean
 
+# A newer compiler's warnings must not stop a user's build. In the builds of the tests they are errors.
 all: deps-build
-	@test -f build/build.ninja || meson setup build $(MESON_FLAGS) -Dtests=false >/dev/null
+	@test -f build/build.ninja || meson setup build -Dwerror=false $(MESON_FLAGS) -Dtests=false >/dev/null
 	@ninja -C build --quiet
 	@ln -sf src/roost build/roost
 

@@ -8,7 +8,7 @@ import re
 
 from roost import SEED
 
-SAMPLES = "/usr/lib/python3.11/test/test_email/data/msg_*.txt"
+SAMPLES = "/usr/lib/python3.*/test/test_email/data/msg_*.txt"
 
 
 def crlf(data):
@@ -21,7 +21,7 @@ def samples():
     for path in sorted(glob.glob(SAMPLES)):
         with open(path, "rb") as f:
             found.append(crlf(f.read()))
-    assert len(found) > 20, f"no {SAMPLES}: is libpython3.11-testsuite installed?"
+    assert len(found) > 20, f"no {SAMPLES}: is Python's test suite installed?"
     return found
 
 

@@ -9,6 +9,7 @@
 #include "dir_move.h"
 #include "directory.h"
 #include "frontend.h"
+#include "init.h"
 #include "terminal.h"
 
 static const struct cli_daemon daemons[] = {
@@ -37,6 +38,7 @@ static const struct cli_daemon daemons[] = {
 
 int main(int argc, char **argv)
 {
+	init_split(argc, argv);
 	terminal_protect();
 	/* A backend starts its witness process this way. It is not a command for operators. */
 	if (argc >= 2 && strcmp(argv[1], "witness") == 0)

@@ -132,7 +132,7 @@ endforeach
 
 role_dirs = []
 role_deps = []
-foreach name : ['base', 'net', 'peer', 'directory', 'backend', 'frontend', 'cli']
+foreach name : ['base', 'net', 'peer', 'role', 'directory', 'backend', 'frontend', 'cli']
   role_dirs += layer_dirs_of[name]
 endforeach
 foreach name : ['directory', 'backend', 'frontend', 'cli']

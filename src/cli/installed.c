@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "config.h"
 
 const char *installed_dir(void)
 {
@@ -56,6 +57,18 @@ bool installed_list(struct arena *a, const char *dir, struct installed_file **fi
 	return true;
 }
 
+bool installed_is_environment(void)
+{
+	struct arena a = { 0 };
+	struct installed_file *first;
+	struct fault why;
+	const bool is_environment = config_environment_has_keys() &&
+	                            installed_list(&a, installed_dir(), &first, &why) && first == NULL;
+
+	arena_fini(&a);
+	return is_environment;
+}
+
 /* CURE is told if there is none. */
 static char *find_installed(const char *role, bool takes_any, const char *cure, struct fault *why)
 {
@@ -81,7 +94,26 @@ static char *find_installed(const char *role, bool takes_any, const char *cure, 
 
 char *installed_of_role(const char *role, struct fault *why)
 {
+	if (installed_is_environment())
+		return must_strdup(CONFIG_ENVIRONMENT);
 	return find_installed(role, false, "run this on a host that has one", why);
+}
+
+static char *find_only_daemon(struct fault *why)
+{
+	struct arena a = { 0 };
+	struct installed_file *f;
+	const bool ok = installed_list(&a, installed_dir(), &f, why);
+	char *path = NULL;
+
+	/* admin.conf is the last in the list. */
+	if (f != NULL && strcmp(f->role, "admin") != 0 && (f->next == NULL || strcmp(f->next->role, "admin") == 0))
+		path = must_strdup(f->path);
+	else if (ok)
+		(void)fault_set(why, FAULT_CLIENT, "%s does not configure exactly one daemon; choose one with -C FILE",
+		                installed_dir());
+	arena_fini(&a);
+	return path;
 }
 
 static char *find_admin_or_member(struct fault *why)
@@ -105,6 +137,8 @@ static char *find_for_need(enum installed_need need, struct fault *why)
 
 	if (need == INSTALLED_MEMBER)
 		return installed_of_role("backend", why);
+	if (need == INSTALLED_DAEMON)
+		return find_only_daemon(why);
 	if (need == INSTALLED_ANY)
 		return (path = find_installed("admin", false, "", NULL)) != NULL ? path
 		                                                                 : installed_of_role("backend", why);
@@ -134,15 +168,16 @@ static char *path_if_there(char *path)
 char *installed_for_command(enum installed_need need, struct fault *why)
 {
 	const char *home = getenv("HOME");
-	char *installed = find_for_need(need, why), *other = NULL;
+	const bool is_environment = installed_is_environment();
+	char *installed = is_environment ? NULL : find_for_need(need, why), *other = NULL;
 
 	/* The murder of `make run` comes first, so that trying a failover there never hits a real one. */
-	if (home != NULL && need != INSTALLED_MEMBER)
+	if (home != NULL && need != INSTALLED_MEMBER && need != INSTALLED_DAEMON)
 		other = path_if_there(must_printf("%s/roost-murder/cli.conf", home));
 	if (other == NULL)
 		other = path_if_there(must_printf("%s.conf", installed_dir()));
 	if (other == NULL)
-		return installed;
+		return is_environment ? must_strdup(CONFIG_ENVIRONMENT) : installed;
 	if (installed != NULL)
 		(void)fprintf(stderr, "roost: using %s; remove it to use %s, or choose with -C FILE\n", other,
 		              installed);

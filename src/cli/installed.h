@@ -21,6 +21,10 @@ struct installed_file {
  * WHY: DIR is there and cannot be read. */
 bool installed_list(struct arena *a, const char *dir, struct installed_file **first_r, struct fault *why);
 
+/* Whether the environment is the configuration: a variable sets a key, and this host has no configuration file. The
+ * functions below then return CONFIG_ENVIRONMENT. */
+bool installed_is_environment(void);
+
 /* The path of this host's configuration for ROLE; the caller frees. NULL with WHY: there is none, or several. */
 char *installed_of_role(const char *role, struct fault *why);
 
@@ -31,6 +35,7 @@ enum installed_need {
 	INSTALLED_VIEW,     /* any account at the mupdate server */
 	INSTALLED_ACCOUNTS, /* the users_file that people log in with */
 	INSTALLED_MEMBER,   /* partitions */
+	INSTALLED_DAEMON,   /* that of the host's only daemon */
 	INSTALLED_ANY,      /* an administrator's, else a member's */
 	INSTALLED_EITHER,   /* an administrator's or a member's, which make the command do different things */
 };

@@ -22,7 +22,7 @@ struct setting {
 	const struct config_key *key;
 	const char *name; /* as written, lower-cased but for a family's own part */
 	const char *value;
-	const char *path;
+	const char *path; /* or the name of a variable, with the line 0 */
 	unsigned line;
 	bool is_inherited; /* config_inherit.h */
 };
@@ -111,15 +111,30 @@ static void add_writers(const struct config *c, struct settings *all)
 	}
 }
 
-static struct config *examine_text(struct bytes text, const char *path, bool is_file)
+static struct config *config_new(const char *path, struct settings *all)
 {
 	struct config *c = must_calloc(1, sizeof(*c));
-	struct settings *all = settings_new();
 
 	c->path = must_strdup(path);
 	c->current = must_calloc(1, sizeof(*c->current));
 	atomic_init(&c->current->settings, all);
-	config_lines_split(&c->lines, text, c->path, is_file);
+	return c;
+}
+
+static bool is_environment(const char *path)
+{
+	return strcmp(path, CONFIG_ENVIRONMENT) == 0;
+}
+
+static struct config *examine_text(struct bytes text, const char *path, bool is_file)
+{
+	struct settings *all = settings_new();
+	struct config *c = config_new(path, all);
+
+	if (is_environment(path))
+		config_lines_from_environment(&c->lines);
+	else
+		config_lines_split(&c->lines, text, c->path, is_file);
 	config_lines_judge(&c->lines);
 	for (const struct config_line *l = c->lines.first; l != NULL; l = l->next) {
 		if (config_line_is_setting(l))
@@ -161,7 +176,7 @@ struct config *config_examine(const char *path, struct fault *why)
 	struct buffer text = { 0 };
 	struct config *c = NULL;
 
-	if (file_read_all(path, CONFIG_MAX_SIZE, &text, NULL, why))
+	if (is_environment(path) || file_read_all(path, CONFIG_MAX_SIZE, &text, NULL, why))
 		c = examine_text(buffer_bytes(&text), path, true);
 	buffer_fini(&text);
 	return c;
@@ -276,17 +291,13 @@ struct config *config_merged(const struct config *running, const struct config *
 {
 	const struct settings *old = atomic_load(&running->current->settings),
 			      *new = atomic_load(&read->current->settings);
-	struct config *c = must_calloc(1, sizeof(*c));
 	struct settings *all = settings_new();
 
 	copy(all, old, new, true, also_fixed, left);
 	note_missing(new, old, true, also_fixed, left);
 	copy(all, new, old, false, also_fixed, taken);
 	note_missing(old, new, false, also_fixed, taken);
-	c->path = must_strdup(running->path);
-	c->current = must_calloc(1, sizeof(*c->current));
-	atomic_init(&c->current->settings, all);
-	return c;
+	return config_new(running->path, all);
 }
 
 void config_replace(const struct config *running, struct config **with)
@@ -327,7 +338,7 @@ const char *config_path_of(const struct config *c, const char *key)
 {
 	const struct setting *s = find(c, key);
 
-	return s != NULL ? s->path : NULL;
+	return s != NULL && s->line > 0 ? s->path : NULL;
 }
 
 bool config_is_set(const struct config *c, const char *key)
@@ -431,12 +442,17 @@ bool config_fault(const struct config *c, const char *key, struct fault *why, co
 {
 	const struct setting *s = find(c, key);
 	char text[FAULT_WHAT_MAX];
+	struct arena a = { 0 };
 	va_list ap;
 
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	if (s == NULL)
+	if (s != NULL && s->line > 0)
+		return fault_set(why, FAULT_OPERATOR, "%s: line %u: %s: %s", s->path, s->line, key, text);
+	if (s == NULL && !is_environment(c->path))
 		return fault_set(why, FAULT_OPERATOR, "%s: %s: %s", c->path, key, text);
-	return fault_set(why, FAULT_OPERATOR, "%s: line %u: %s: %s", s->path, s->line, key, text);
+	(void)fault_set(why, FAULT_OPERATOR, "%s: %s", s != NULL ? s->path : config_variable_of(&a, key), text);
+	arena_fini(&a);
+	return false;
 }

@@ -45,7 +45,12 @@ struct config;
 /* False with WHY: something cannot work with C. */
 typedef bool config_check_fn(const struct config *c, struct fault *why);
 
-/* Read PATH. Returns NULL with WHY set. The caller frees with config_free(). */
+/* The path that stands for the variables ROOST_<KEY> (docs/containers.md). They are never mixed into a file. */
+#define CONFIG_ENVIRONMENT "the environment"
+/* Whether a variable sets a key. */
+bool config_environment_has_keys(void);
+
+/* Read PATH, which may be CONFIG_ENVIRONMENT. Returns NULL with WHY set. The caller frees with config_free(). */
 struct config *config_read(const char *path, struct fault *why);
 /* The same from TEXT, without @include; PATH is for messages. */
 struct config *config_parse(struct bytes text, const char *path, struct fault *why);
@@ -67,7 +72,7 @@ void config_replace(const struct config *running, struct config **with);
 
 /* The file's path, lent for the life of C. */
 const char *config_path(const struct config *c);
-/* The path of the file, perhaps an included one, that sets KEY; NULL: none does. */
+/* The path of the file, perhaps an included one, that sets KEY; NULL: no file does. */
 const char *config_path_of(const struct config *c, const char *key);
 /* Whether the file itself sets KEY. */
 bool config_is_set(const struct config *c, const char *key);
@@ -85,7 +90,8 @@ bool config_word(const struct config *c, const char *key, size_t i, struct bytes
 /* Member I of a family such as "partition-": its NAME and value; false past the last. In the file's order;
  * the partitions that `writers` stands for come last (writers.h). */
 bool config_family(const struct config *c, const char *family, size_t i, const char **name_r, const char **value_r);
-/* A fault about KEY: "FILE: line N: KEY: ..." (or without a line where only the default stands). Returns false. */
+/* A fault about KEY: "FILE: line N: KEY: ..." (or without a line where only the default stands), or
+ * "VARIABLE: ...". Returns false. */
 bool config_fault(const struct config *c, const char *key, struct fault *why, const char *fmt, ...)
 	__attribute__((format(printf, 4, 5)));
 

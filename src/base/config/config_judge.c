@@ -74,8 +74,9 @@ static void enter_setting(struct judging *j, struct config_line *l, const char *
 		(void)map_put(&j->set, lower_name(j, l->name), l);
 		return;
 	}
-	where = other->path == l->path ? arena_printf(j->a, "line %u", other->number)
-	                               : arena_printf(j->a, "line %u of %s", other->number, other->path);
+	where = other->number == 0       ? other->path
+	        : other->path == l->path ? arena_printf(j->a, "line %u", other->number)
+	                                 : arena_printf(j->a, "line %u of %s", other->number, other->path);
 	if (bytes_equal_nocase_str(bytes_of(l->written_name), other->written_name))
 		config_line_judge(l, CONFIG_REFUSED, arena_printf(j->a, "already set in %s: keep one of them", where));
 	else if (changes_nothing(j, l))

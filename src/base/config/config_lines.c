@@ -34,7 +34,7 @@ bool config_line_is_setting(const struct config_line *l)
 	return l->verdict == CONFIG_TAKEN || l->verdict == CONFIG_TRANSLATED;
 }
 
-static struct config_line *append_line(struct config_lines *to, const char *path, unsigned number, struct bytes text)
+struct config_line *config_lines_append(struct config_lines *to, const char *path, unsigned number, struct bytes text)
 {
 	struct config_line *l = arena_alloc(&to->arena, sizeof(*l));
 
@@ -149,12 +149,12 @@ static void split_text(struct splitting *s, struct bytes content, const char *pa
 	struct fault why;
 
 	if (!typed_text_open(&text, content, path, &why)) {
-		config_line_judge(append_line(s->to, path, 1, BYTES_LIT("")), CONFIG_REFUSED,
+		config_line_judge(config_lines_append(s->to, path, 1, BYTES_LIT("")), CONFIG_REFUSED,
 		                  arena_str(&s->to->arena, bytes_of(why.what)));
 		return;
 	}
 	for (unsigned number = 1; join_line(&text, &line); number = text.line + 1, buffer_clear(&line)) {
-		struct config_line *l = append_line(s->to, path, number, buffer_bytes(&line));
+		struct config_line *l = config_lines_append(s->to, path, number, buffer_bytes(&line));
 
 		split_setting(&s->to->arena, l, buffer_bytes(&line));
 		if (bytes_equal_nocase_str(bytes_of(l->name), "@include"))
@@ -175,6 +175,10 @@ void config_lines_split(struct config_lines *to, struct bytes text, const char *
 void config_line_fault(const struct config_line *l, struct fault *why)
 {
 	(void)fault_set(why, FAULT_OPERATOR, "%s", l->reason);
+	if (l->number == 0) {
+		(void)fault_context(why, "%.80s", l->path);
+		return;
+	}
 	if (l->written_name != NULL)
 		(void)fault_context(why, "%.80s", l->written_name);
 	(void)fault_context(why, "%s: line %u", l->path, l->number);
@@ -185,7 +189,10 @@ void config_log_notices(const struct config *c)
 	struct buffer keys = { 0 };
 
 	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next) {
-		if (l->is_doubtful)
+		if (l->is_doubtful && l->number == 0)
+			log_event(LOG_WARNING, "config.variable.doubtful", LOG_STR("variable", l->path),
+			          LOG_STR("why", l->reason));
+		else if (l->is_doubtful)
 			log_event(LOG_WARNING, "config.key.differs", LOG_STR("path", l->path),
 			          LOG_U64("line", l->number), LOG_STR("key", l->written_name),
 			          LOG_STR("why", l->reason));

@@ -15,8 +15,8 @@ enum config_verdict {
 
 struct config_line {
 	struct config_line *next;
-	const char *path;
-	unsigned number;          /* of its first part, if it is continued */
+	const char *path;         /* or the name of a variable */
+	unsigned number;          /* of its first part, if it is continued; 0 for a variable */
 	const char *text;         /* all of it; may hold a secret */
 	const char *written_name; /* NULL: it is not "key: value" */
 	const char *name, *value; /* TAKEN and TRANSLATED: what Roost sets */
@@ -34,7 +34,7 @@ struct config_lines {
 struct config *config_examine(const char *path, struct fault *why);
 /* The first line that C was made from, lent; config_replace() does not change the lines. */
 const struct config_line *config_first_line(const struct config *c);
-/* Put "FILE: line N: KEY: reason" into WHY. */
+/* Put "FILE: line N: KEY: reason" or "VARIABLE: reason" into WHY. */
 void config_line_fault(const struct config_line *l, struct fault *why);
 /* Log one notice of all ignored keys of C, and a warning for each doubtful one. */
 void config_log_notices(const struct config *c);

@@ -8,14 +8,22 @@
 
 /* config_lines.c. Append the lines of TEXT; each "key: value" is TAKEN so far. Without IS_FILE nothing is included. */
 void config_lines_split(struct config_lines *to, struct bytes text, const char *path, bool is_file);
+/* Append one line, which is a comment so far. PATH lives as long as TO. */
+struct config_line *config_lines_append(struct config_lines *to, const char *path, unsigned number, struct bytes text);
 /* REASON lives as long as L. */
 void config_line_judge(struct config_line *l, enum config_verdict verdict, const char *reason);
 /* Add TEXT, which lives as long as L, to the warnings about L. */
 void config_line_warn(struct arena *a, struct config_line *l, const char *text);
 bool config_line_is_setting(const struct config_line *l);
 
+/* config_environment.c. Append the lines of the file ROOST_INCLUDE, and one for each other variable. */
+void config_lines_from_environment(struct config_lines *to);
+/* The name of the variable that sets KEY. */
+const char *config_variable_of(struct arena *a, const char *key);
+
 /* config_value.c. Roost's key NAME, or NULL. */
 const struct config_key *config_key_of(struct bytes name);
+bool config_key_is_family(const struct config_key *key);
 /* The key, Roost's or Cyrus's, that the fewest edits make of NAME, and how many they are. */
 struct bytes config_nearest_key(struct bytes name, size_t *edits_r);
 /* Whether TEXT fits one of PATTERNS, which have the wildcards * and ? and are separated by "|". */
@@ -29,6 +37,7 @@ void config_lines_judge(struct config_lines *all);
 
 /* config_typed.c. Remove the remark, quotes and commas that a value of KEY may have, or refuse L. */
 void config_line_clean(struct arena *a, struct config_line *l, const struct config_key *key);
+bool config_key_is_secret(const struct config_key *key);
 /* Replace a valid size or time with exact units by the number that KEY takes. Warn of a factor that looks like a unit.
  */
 void config_line_convert_unit(struct arena *a, struct config_line *l, const struct config_key *key);

@@ -25,6 +25,11 @@ static bool key_fits(const struct config_key *key, const char *patterns)
 	return config_name_fits(bytes_of(patterns), key->name);
 }
 
+bool config_key_is_secret(const struct config_key *key)
+{
+	return key_fits(key, SECRET_KEYS);
+}
+
 static void warn_about_secret(struct arena *a, struct config_line *l)
 {
 	struct bytes value = bytes_of(l->value), inner;
@@ -46,7 +51,7 @@ static bool has_joined_secret(struct bytes text)
 		const struct bytes name = bytes_sub(word, 0, bytes_find(word, ':'));
 		const struct config_key *key = config_key_of(bytes_sub(name, 0, bytes_find(name, '=')));
 
-		if (key != NULL && key_fits(key, SECRET_KEYS))
+		if (key != NULL && config_key_is_secret(key))
 			return true;
 	}
 	return false;
@@ -133,7 +138,7 @@ void config_line_clean(struct arena *a, struct config_line *l, const struct conf
 {
 	const struct bytes text = typed_before_remark(bytes_of(l->value));
 
-	if (key_fits(key, SECRET_KEYS))
+	if (config_key_is_secret(key))
 		warn_about_secret(a, l);
 	else if (has_joined_secret(text))
 		config_line_judge(l, CONFIG_REFUSED,

@@ -8,7 +8,7 @@
 #include "edit_distance.h"
 #include "words.h"
 
-static bool is_family(const struct config_key *key)
+bool config_key_is_family(const struct config_key *key)
 {
 	return key->name[strlen(key->name) - 1] == '-';
 }
@@ -33,7 +33,7 @@ static void fill_key_slots(void)
 {
 	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
 		assert(k - config_keys < KEY_SLOTS / 2);
-		if (!is_family(k))
+		if (!config_key_is_family(k))
 			*key_slot(bytes_of(k->name)) = k;
 	}
 }
@@ -47,7 +47,7 @@ const struct config_key *config_key_of(struct bytes name)
 	if ((k = *key_slot(name)) != NULL)
 		return k;
 	for (k = config_keys; k->name != NULL; k++) {
-		if (is_family(k) && name.n > strlen(k->name) && bytes_starts_nocase(name, bytes_of(k->name)))
+		if (config_key_is_family(k) && name.n > strlen(k->name) && bytes_starts_nocase(name, bytes_of(k->name)))
 			return k;
 	}
 	return NULL;

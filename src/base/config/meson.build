@@ -2,6 +2,7 @@ layer_sources += files(
   'config.c',
   'config_cyrus.c',
   'config_cyrus_keys.c',
+  'config_environment.c',
   'config_judge.c',
   'config_keys.c',
   'config_lines.c',

@@ -138,7 +138,8 @@ static bool load_config(struct args *a, struct fault *why)
 	                     : installed_for_command(need, why);
 	a->config = path != NULL ? config_read(path, why) : NULL;
 	free(path);
-	if (a->config != NULL && need != INSTALLED_DEFAULTS && need != INSTALLED_VIEW && need != INSTALLED_MEMBER)
+	if (a->config != NULL && need != INSTALLED_DEFAULTS && need != INSTALLED_VIEW && need != INSTALLED_MEMBER &&
+	    need != INSTALLED_DAEMON)
 		site_naming_load(a->config, c->name);
 	return a->config != NULL;
 }

@@ -92,11 +92,11 @@ static const struct cli_command *const migration_commands[] = {
 };
 
 extern const struct cli_command
-	roost_failover, roost_promote, roost_wait, roost_wait_spare, roost_wait_in_sync, roost_server,
+	roost_failover, roost_promote, roost_wait, roost_wait_spare, roost_wait_in_sync, roost_wait_ready, roost_server,
 	roost_server_drain, roost_server_undrain, roost_server_forget, roost_partition, roost_partition_list,
 	roost_partition_drain, roost_partition_remove, roost_rebalance;
 static const struct cli_command *const server_commands[] = {
-	&roost_failover, &roost_promote, &roost_wait, &roost_wait_spare, &roost_wait_in_sync, &roost_server,
+	&roost_failover, &roost_promote, &roost_wait, &roost_wait_spare, &roost_wait_in_sync, &roost_wait_ready, &roost_server,
 	&roost_server_drain, &roost_server_undrain, &roost_server_forget, &roost_partition, &roost_partition_list,
 	&roost_partition_drain, &roost_partition_remove, &roost_rebalance, NULL
 };

@@ -65,7 +65,9 @@ static void print_line_notice(const struct config_line *l)
 		(void)fault_set(&text, FAULT_NONE, "%s: taken as %s", l->written_name, l->name);
 	else
 		return;
-	(void)printf("%s: line %u: %s\n", l->path, l->number, text.what);
+	if (l->number > 0)
+		(void)printf("%s: line %u: ", l->path, l->number);
+	(void)printf("%s\n", text.what);
 }
 
 /* BEFORE: the text of the previous line, which may be this one's warning from an earlier conversion. */
@@ -191,6 +193,8 @@ static const struct cli_daemon *chosen_role(const struct args *a)
 static int run_config_check(const struct args *a)
 {
 	log_set_level(LOG_WARNING); /* the checks log warnings, such as for a certificate that expires soon */
+	if (a->count == 0 && installed_is_environment())
+		return show_config_file(CONFIG_ENVIRONMENT, a->daemons, chosen_role(a), false, false);
 	if (a->count == 0)
 		return check_installed(a->daemons, chosen_role(a));
 	return show_config_file(a->operands[0], a->daemons, chosen_role(a), false, false);
@@ -215,7 +219,8 @@ const struct cli_command roost_config_check = {
 	.name = "config check",
 	.summary = "Report all problems in a configuration file",
 	.operands = "[FILE]",
-	.description = "Checks FILE, or every configuration file in `/etc/roost`. For a daemon's configuration it "
+	.description = "Checks FILE, or every configuration file in `/etc/roost`, or, if there is none, the "
+	               "variables `ROOST_KEY`. For a daemon's configuration it "
 	               "also tests the files, directories and addresses that are named in it. Problems are printed "
 	               "on standard error, and the exit status is 1 if there are any.",
 	.example = "roost config check /etc/imapd.conf --role backend",

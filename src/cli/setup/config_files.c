@@ -4,6 +4,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "command.h"
@@ -19,7 +20,8 @@ bool config_files_are_elsewhere(const struct config *c)
 {
 	const char *accounts = config_string(c, "users_file");
 
-	return is_installed_path(accounts) && !is_installed_path(config_path(c)) && access(accounts, F_OK) != 0;
+	return is_installed_path(accounts) && !is_installed_path(config_path(c)) &&
+	       strcmp(config_path(c), CONFIG_ENVIRONMENT) != 0 && access(accounts, F_OK) != 0;
 }
 
 size_t config_files_tell_problems(const struct config *c, const struct cli_daemon *role, bool checks_dates)

@@ -1,12 +1,15 @@
-/* cmd_wait.c - `roost wait spare|in-sync`: what a script waits for before and after it restarts a member. */
+/* cmd_wait.c - `roost wait`: the conditions that a script or a health check waits for. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "alloc.h"
 #include "clock.h"
 #include "cluster.h"
 #include "command.h"
 #include "http_get.h"
+#include "net_address.h"
 #include "words.h"
 
 #define WAIT_DEFAULT_S 60
@@ -84,9 +87,54 @@ static bool awaited_holds(const struct awaited *w, struct fault *why)
 	return holds;
 }
 
+/* Pause before the next attempt. False: END_MS has passed. */
+static bool pause_until_next_try(uint64_t end_ms)
+{
+	if (clock_mono_ms() >= end_ms)
+		return false;
+	(void)nanosleep(&(struct timespec){ .tv_nsec = 250000000 }, NULL);
+	return true;
+}
+
+/* The first address of admin_listen, in a form to which this host can connect. The caller frees it. */
+static char *own_admin_address(const struct config *config, struct fault *why)
+{
+	struct bytes rest = bytes_of(config_string(config, "admin_listen")), word;
+	char *address, *local;
+
+	if (!words_next(&rest, &word)) {
+		(void)config_fault(config, "admin_listen", why,
+		                   "is missing; a daemon reports there whether it is ready");
+		return NULL;
+	}
+	address = bytes_to_str(word);
+	if (strchr(address, ':') == NULL || !net_address_is_any(address))
+		return address;
+	local = must_printf("%s%s", address[0] == '[' ? "[::1]" : "127.0.0.1", strrchr(address, ':'));
+	free(address);
+	return local;
+}
+
+static bool await_ready(const struct config *config, uint64_t seconds, struct fault *why)
+{
+	const uint64_t end = clock_mono_ms() + seconds * 1000;
+	char *address = own_admin_address(config, why);
+	long code;
+
+	if (address == NULL)
+		return false;
+	while ((code = http_get(address, "/readyz", WAIT_ASK_MS, NULL)) != 200 && pause_until_next_try(end))
+		continue;
+	if (code == 0)
+		(void)fault_set(why, FAULT_TRANSIENT, "no daemon answers at %s", address);
+	else if (code != 200)
+		(void)fault_set(why, FAULT_TRANSIENT, "the daemon is not ready: see http://%s/", address);
+	free(address);
+	return code == 200;
+}
+
 static bool await_member(const struct config *config, bool wants_spare, uint64_t seconds, struct fault *why)
 {
-	const struct timespec pause = { .tv_nsec = 250000000 };
 	const struct awaited w = { .server = config_string(config, "servername"),
 		                   .member = config_string(config, "member"),
 		                   .config = config,
@@ -96,9 +144,8 @@ static bool await_member(const struct config *config, bool wants_spare, uint64_t
 	if (w.server == NULL || w.member == NULL)
 		return fault_set(why, FAULT_CLIENT, "give a backend's configuration, with servername and member");
 	while (!awaited_holds(&w, why)) {
-		if (clock_mono_ms() >= end)
+		if (!pause_until_next_try(end))
 			return false;
-		(void)nanosleep(&pause, NULL);
 	}
 	return true;
 }
@@ -136,11 +183,19 @@ static int run_wait_in_sync(const struct args *a)
 	return run_wait(a, false);
 }
 
+static int run_wait_ready(const struct args *a)
+{
+	struct fault why;
+	uint64_t seconds;
+
+	return read_wait_seconds(a, &seconds, &why) && await_ready(a->config, seconds, &why) ? 0 : command_failed(&why);
+}
+
 /* clang-format off */
 const struct cli_command roost_wait = {
 	.name = "wait",
-	.summary = "Wait until a member is safe to stop, or is back in sync",
-	.description = "Use these subcommands in scripts, before and after restarting a member.",
+	.summary = "Wait until a daemon is ready, in sync or safe to stop",
+	.description = "Use these subcommands in scripts, before and after restarting a daemon.",
 	.example = "roost wait spare && systemctl restart roost-backend@backenda1\n"
 	           "roost wait in-sync 600",
 	.manual = "upgrade.md",
@@ -175,5 +230,19 @@ const struct cli_command roost_wait_in_sync = {
 	.config = INSTALLED_MEMBER,
 	.check = check_wait,
 	.run = run_wait_in_sync,
+};
+
+const struct cli_command roost_wait_ready = {
+	.name = "wait ready",
+	.summary = "Wait until this daemon is ready",
+	.operands = "[SECONDS]",
+	.description = "Waits until a mupdate server, backend or frontend reports at `/readyz` that it is ready. Run it "
+	               "with the daemon's configuration, which must have `admin_listen`. After SECONDS it exits with "
+	               "status 1. The default is 60, and 0 checks only once, which suits a container's health check.",
+	.example = "roost wait ready 0",
+	.options = OPTIONS(OPTION_CONFIG),
+	.config = INSTALLED_DAEMON,
+	.check = check_wait,
+	.run = run_wait_ready,
 };
 /* clang-format on */

@@ -117,7 +117,8 @@ static json_t *configured_sources(const struct config *config)
 
 	add_sources(sources, config_string(config, "status_from"));
 	add_sources(sources, config_string(config, "admin_listen"));
-	add_neighbours(sources, config);
+	if (strcmp(config_path(config), CONFIG_ENVIRONMENT) != 0)
+		add_neighbours(sources, config);
 	return sources;
 }
 

@@ -2,6 +2,7 @@ layer_sources += files(
   'await_network.c',
   'deferrals.c',
   'drain.c',
+  'init.c',
   'monitoring.c',
   'role.c',
   'role_config.c',

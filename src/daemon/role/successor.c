@@ -138,8 +138,6 @@ static bool start_again(pid_t *pid_r, struct fault *why)
 	char *args[ARGUMENTS_MAX + 1] = { NULL };
 	int rc;
 
-	if (getpid() == 1)
-		return fault_set(why, FAULT_OPERATOR, "this is process 1, whose end ends all others");
 	if (!file_read_all(ARGUMENTS, 64 << 10, &line, NULL, why))
 		return false;
 	buffer_add_u8(&line, '\0');

@@ -1,0 +1,20 @@
+# UNTRIED with a container engine. tests/site/test_debian13.py runs these steps in a Debian 13 folder instead.
+# docs/containers.md describes how to use the image.
+FROM docker.io/library/debian:13-slim AS build
+RUN apt-get update && apt-get install -y --no-install-recommends make
+COPY . /src
+RUN make -C /src deb
+
+FROM docker.io/library/debian:13-slim
+COPY --from=build /src/build/deb/roost_*.deb /tmp/
+# The ids are fixed, so that a later image can use the same volumes. The standalone tools keep systemd out of the image.
+RUN groupadd --system --gid 905 roost && useradd --system --uid 905 --gid roost --home-dir /var/lib/roost roost \
+    && apt-get update \
+    && apt-get install -y --no-install-recommends systemd-standalone-sysusers systemd-standalone-tmpfiles ca-certificates /tmp/roost_*.deb \
+    && install -d -o roost -g roost -m 750 /var/lib/roost /var/spool/roost \
+    && rm -rf /tmp/roost_*.deb /var/lib/apt/lists/*
+USER 905:905
+ENV HOME=/var/lib/roost
+VOLUME /var/lib/roost /var/spool/roost
+ENTRYPOINT ["roost"]
+CMD ["murder", "--dir", "/var/lib/roost/roost-murder"]

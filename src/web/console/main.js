@@ -16,7 +16,7 @@ import { tracePage } from "./trace.js";
 import { userPage } from "./user.js";
 import { userDeletedPage } from "./user-deleted.js";
 import { userLoginsPage } from "./user-logins.js";
-import { userScriptsPage } from "./user-scripts.js";
+import { userFiltersPage } from "./user-scripts.js";
 import { userStoragePage } from "./user-storage.js";
 import { usersPage } from "./users.js";
 
@@ -44,7 +44,7 @@ function pages(caller) {
 		{ path: "/users/*", show: userPage },
 		{ path: "/users/*/storage", show: userStoragePage },
 		{ path: "/users/*/logins", show: userLoginsPage },
-		{ path: "/users/*/scripts", show: userScriptsPage },
+		{ path: "/users/*/filters", show: userFiltersPage },
 		{ path: "/users/*/deleted", show: userDeletedPage },
 		{ path: "/domains/*", show: domainPage },
 		{ path: "/aliases/*", show: aliasPage },

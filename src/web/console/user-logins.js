@@ -1,6 +1,7 @@
 // A user's open sessions and application passwords.
 
 import { path, remove } from "../shared/api.js";
+import { h } from "../shared/dom.js";
 import { ago, count, day } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { button, card } from "../shared/widgets.js";
@@ -18,7 +19,7 @@ function sessionCard(user) {
 		none: "No client is connected.",
 		everyMs: 10000,
 		columns: [
-			{ title: "Client", cell: session => session.address },
+			{ title: "Client", cell: session => [session.address, session.client && h("p.hint", session.client)] },
 			{ title: "Protocol", cell: session => protocolName(session.protocol) },
 			{ title: "Folder", cell: session => session.folder },
 			{ title: "Frontend", cell: session => session.frontend },

@@ -1,12 +1,13 @@
-// A user's Sieve scripts.
+// A user's out-of-office reply, forwarding and Sieve scripts.
 
 import { get, getAll, patch, path, put, remove } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { field, textArea } from "../shared/form.js";
-import { size } from "../shared/format.js";
+import { checkbox, field, listOf, textArea } from "../shared/form.js";
+import { size, time } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
+import { loaded } from "../shared/load.js";
 import { notify } from "../shared/notice.js";
-import { badge, button, card, state } from "../shared/widgets.js";
+import { badge, button, card, facts, quiet, state } from "../shared/widgets.js";
 import { change, rowButton } from "./parts.js";
 import { userTabs } from "./user-tabs.js";
 
@@ -60,7 +61,50 @@ function deleteScript(user, { name }, after) {
 	});
 }
 
-export function userScriptsPage({ names: [user] }) {
+function editReply(user, { enabled, subject, text, start, end }, after) {
+	return change({
+		title: "Out-of-office reply",
+		fields: [checkbox("Send the reply", "enabled", { checked: enabled }), field("Subject", "subject", { value: subject }),
+			textArea("Message", "text", { value: text }),
+			(start || end) && checkbox("Keep the dates that the user has set", "keepsDates", { checked: !end || new Date(end) > new Date() })],
+		action: "Save",
+		submit: ({ keepsDates, ...values }) => put(path`/users/${user}/vacation`, { ...values, start: keepsDates ? start : null, end: keepsDates ? end : null }),
+		done: "The reply was saved.",
+		after,
+	});
+}
+
+function editForwarding(user, { addresses, keep_copy }, after) {
+	return change({
+		title: "Forwarding",
+		fields: [textArea("Forward to", "addresses", { value: addresses.join("\n"), rows: 3, hint: "One address in each line. Leave it empty to stop forwarding." }),
+			checkbox("Keep a copy", "keep_copy", { checked: keep_copy || !addresses.length })],
+		action: "Save",
+		submit: values => put(path`/users/${user}/forwarding`, { ...values, addresses: listOf(values.addresses) }),
+		done: "The forwarding was saved.",
+		after,
+	});
+}
+
+function describeReply({ enabled, active, start, end, problem }) {
+	return !enabled ? quiet("Off") : [active ? "On" : "Not being sent now", start && [", from ", time(start)], end && [", until ", time(end)],
+		problem && h("p", state("warning", problem))];
+}
+
+function describeForwarding({ addresses, keep_copy, problem }) {
+	return !addresses.length ? quiet("Off") : [addresses.join(", "), quiet(keep_copy ? ", and a copy is kept" : ", and no copy is kept"),
+		problem && h("p", state("warning", problem))];
+}
+
+function settingsCard(user) {
+	const fetch = () => Promise.all([get(path`/users/${user}/vacation`), get(path`/users/${user}/forwarding`)]);
+	return card("Reply and forwarding", {}, loaded(fetch, ([reply, forwarding], reload) => facts([
+		["Out of office", describeReply(reply), rowButton("Change", "the reply", () => editReply(user, reply, reload))],
+		["Forwarding", describeForwarding(forwarding), rowButton("Change", "the forwarding", () => editForwarding(user, forwarding, reload))],
+	])));
+}
+
+export function userFiltersPage({ names: [user] }) {
 	const actions = script => [
 		rowButton("Edit", script.name, () => edit(user, script, list.reload)),
 		rowButton(script.active ? "Deactivate" : "Activate", script.name, () => toggle(user, script, list.reload)),
@@ -75,7 +119,7 @@ export function userScriptsPage({ names: [user] }) {
 			{ kind: "actions", cell: actions },
 		],
 	});
-	return [userTabs(user, "/scripts"), card("Sieve scripts", {
+	return [userTabs(user, "/filters"), settingsCard(user), card("Sieve scripts", {
 		about: "The active script filters the user's new mail.",
 		actions: button("New script", () => create(user, list.reload), { kind: "small", symbol: "plus" }),
 	}, list)];

@@ -29,7 +29,7 @@ export function showDialog(title, content, options) {
 
 // A form in a dialog; without FIELDS it is a confirmation, and Cancel has the focus. It stays open until SUBMIT succeeds.
 // The promise gives the result of SUBMIT (true if it has none), or undefined if the user cancels.
-export function formDialog({ title, text, fields, action, submit, danger }) {
+export function formDialog({ title, text, fields, action, submit, danger, kind }) {
 	return openDialog(title, close => {
 		const element = form({
 			fields: [text && h("p", text), fields],
@@ -47,5 +47,5 @@ export function formDialog({ title, text, fields, action, submit, danger }) {
 			},
 		});
 		return element;
-	});
+	}, { kind });
 }

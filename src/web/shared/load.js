@@ -6,11 +6,12 @@ import { banner, button } from "./widgets.js";
 
 // Returns an element that shows RENDER(await FETCH(), reload). Its method reload() fetches the data again.
 // With EVERY_MS it also does so periodically while it is visible. RENDER must then follow the rules of update().
-export function loaded(fetch, render, { everyMs } = {}) {
+// It stops when IS_FINAL(data) is true.
+export function loaded(fetch, render, { everyMs, isFinal } = {}) {
 	const problem = h("div.problem", { role: "alert" });
 	const content = h("div.stack", h("p.empty.loading", "Loading…"));
 	const element = h("div.loaded", problem, content);
-	let newest = 0, loadedAt = null, timer;
+	let newest = 0, loadedAt = null, isDone = false, timer;
 
 	function markStale(reason) {
 		content.classList.add("stale");
@@ -43,6 +44,7 @@ export function loaded(fetch, render, { everyMs } = {}) {
 				content.classList.remove("stale");
 				replace(problem);
 				loadedAt = Date.now();
+				isDone = isFinal?.(data);
 			}
 		} catch (error) {
 			if (attempt === newest)
@@ -54,7 +56,7 @@ export function loaded(fetch, render, { everyMs } = {}) {
 		element.ariaBusy = null;
 		if (hadFocus)
 			recoverFocus();
-		if (everyMs)
+		if (everyMs && !isDone)
 			timer = setTimeout(poll, everyMs);
 	}
 

@@ -56,10 +56,10 @@ export function usage(used, limit) {
 		h("progress", { class: tone, max: limit || 1, value: limit ? used : 1, "aria-label": "Storage in use" }));
 }
 
-// Text to copy, such as a secret. The clipboard is available only over HTTPS and on localhost.
-export function copyable(text) {
+// Text to copy, such as a secret, which SUBJECT names for screen readers. The clipboard is available only over HTTPS and on localhost.
+export function copyable(text, subject) {
 	const copy = () => navigator.clipboard.writeText(text).then(() => notify("Copied."));
-	return h("div.copyable", h("code", text), navigator.clipboard && button("Copy", copy, { kind: "small" }));
+	return h("div.copyable", h("code", text), navigator.clipboard && button("Copy", copy, { kind: "small", label: subject && `Copy ${subject}` }));
 }
 
 // A column is {title, cell(item), kind}. KIND is "number", "actions" or "tight". On a phone, each row becomes a block.

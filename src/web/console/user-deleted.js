@@ -41,7 +41,7 @@ function messageCard(user) {
 			{ title: "Folder", cell: message => message.folder },
 			{ title: "Received", kind: "tight", cell: message => time(message.received) },
 			{ title: "Deleted", kind: "tight", cell: message => ago(message.deleted) },
-			{ title: "Size", kind: "number", cell: message => quiet(size(message.bytes)) },
+			{ title: "Size", kind: "number minor", cell: message => quiet(size(message.bytes)) },
 		],
 	});
 	return card("Deleted messages", { about: "A restored message returns to the folder from which it was deleted." }, list);

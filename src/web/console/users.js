@@ -57,8 +57,8 @@ export function usersPage({ caller, query }) {
 		columns: [
 			{ title: "Name", cell: user => [userLink(user.name), userBadges(user)] },
 			{ title: "Display name", cell: user => user.display_name && h("bdi", user.display_name) },
-			{ title: "Server", kind: "tight", cell: user => user.server },
-			{ title: "Created", kind: "number", cell: user => day(user.created) },
+			{ title: "Server", kind: "tight minor", cell: user => user.server },
+			{ title: "Created", kind: "number minor", cell: user => day(user.created) },
 		],
 	});
 	return [heading(query.domain ? `Users of ${query.domain}` : "Users", {

@@ -4,6 +4,8 @@ import { h, recoverFocus, replace, update } from "./dom.js";
 import { clock } from "./format.js";
 import { banner, button } from "./widgets.js";
 
+const nameOf = control => control.ariaLabel ?? control.textContent;
+
 // Returns an element that shows RENDER(await FETCH(), reload). Its method reload() fetches the data again.
 // With EVERY_MS it also does so periodically while it is visible. RENDER must then follow the rules of update().
 // It stops when IS_FINAL(data) is true.
@@ -21,6 +23,20 @@ export function loaded(fetch, render, { everyMs, isFinal } = {}) {
 			button("Try again", reload, { kind: "small" })));
 	}
 
+	// If the control with the focus is replaced, its successor gets the focus.
+	function show(data) {
+		const focused = element.contains(document.activeElement) && document.activeElement;
+
+		(everyMs ? update : replace)(content, render(data, reload));
+		content.classList.remove("stale");
+		replace(problem);
+		loadedAt = Date.now();
+		if (focused && !focused.isConnected) {
+			[...content.querySelectorAll("button, a")].find(control => nameOf(control) === nameOf(focused))?.focus();
+			recoverFocus();
+		}
+	}
+
 	function poll() {
 		if (!element.isConnected)
 			return;
@@ -33,17 +49,13 @@ export function loaded(fetch, render, { everyMs, isFinal } = {}) {
 	async function reload() {
 		const attempt = ++newest;
 		const overdue = everyMs && loadedAt && !problem.hasChildNodes() && setTimeout(markStale, everyMs + 5000, "The answer is overdue.");
-		const hadFocus = element.contains(document.activeElement);
 
 		clearTimeout(timer);
 		element.ariaBusy = loadedAt && everyMs ? null : "true";
 		try {
 			const data = await fetch();
 			if (attempt === newest) {
-				(everyMs ? update : replace)(content, render(data, reload));
-				content.classList.remove("stale");
-				replace(problem);
-				loadedAt = Date.now();
+				show(data);
 				isDone = isFinal?.(data);
 			}
 		} catch (error) {
@@ -54,8 +66,6 @@ export function loaded(fetch, render, { everyMs, isFinal } = {}) {
 		if (attempt !== newest)
 			return;
 		element.ariaBusy = null;
-		if (hadFocus)
-			recoverFocus();
 		if (everyMs && !isDone)
 			timer = setTimeout(poll, everyMs);
 	}

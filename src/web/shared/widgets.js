@@ -62,7 +62,8 @@ export function copyable(text, subject) {
 	return h("div.copyable", h("code", text), navigator.clipboard && button("Copy", copy, { kind: "small", label: subject && `Copy ${subject}` }));
 }
 
-// A column is {title, cell(item), kind}. KIND is "number", "actions" or "tight". On a phone, each row becomes a block.
+// A column is {title, cell(item), kind}. KIND is "number", "actions" or "tight", which does not wrap.
+// On a phone, each row becomes a block, without the columns whose KIND includes "minor".
 export function table(columns, items, keyOf) {
 	const shown = columns.filter(Boolean);
 	const header = ({ title, kind }) => h("th", { scope: "col", class: kind }, kind === "actions" ? h("span.unseen", "Actions") : title);

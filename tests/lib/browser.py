@@ -46,10 +46,10 @@ def emulate(driver, width, height, scheme):
 
 
 def wait_text(driver, selector, words):
-    """Wait until an element for SELECTOR shows WORDS, without loading the page again."""
+    """Wait until an element for SELECTOR shows WORDS, without loading the page again. All white space counts as one space."""
     def shows():
         text = driver.execute_script("return [...document.querySelectorAll(arguments[0])].map(e => e.innerText).join('\\n')", selector)
-        if words not in text.replace("\xa0", " "):
+        if " ".join(words.split()) not in " ".join(text.split()):
             raise KeyError(text)
         return True
     wait_for(shows, f"{selector} shows {words}")
@@ -84,6 +84,13 @@ class Page:
 
     def settle(self):
         wait_for(lambda: self.script("return document.querySelector('h1') && !document.querySelector('.loaded[aria-busy]')"), "the page has loaded")
+
+    def wait_closed(self):
+        def is_closed():
+            if texts := self.script("return [...document.querySelectorAll('dialog')].map(e => e.innerText)"):
+                raise KeyError(texts)
+            return True
+        wait_for(is_closed, "the dialog is closed")
 
     def control(self, name, selector=CONTROLS):
         def find():

@@ -40,6 +40,7 @@ dep_utf8proc = dependency('libutf8proc')
 dep_idn2 = dependency('libidn2')
 dep_microhttpd = dependency('libmicrohttpd')
 dep_nghttp2 = dependency('libnghttp2')
+dep_expat = dependency('expat')
 dep_jansson = dependency('jansson')
 dep_curl = dependency('libcurl', version: '>=7.85') # CURLOPT_PROTOCOLS_STR; and safe to begin on any thread
 dep_sqlite = dependency('sqlite3')

@@ -18,6 +18,7 @@ layer_uses = {
   'protocol/managesieve': ['base'],
   'protocol/mupdate': ['base'],
   'protocol/csync': ['base'],
+  'protocol/autoconfig': ['base'],
   'protocol/http': ['base'],
   'io/net': ['base'],
   'io/kv': ['base'],
@@ -62,9 +63,9 @@ layer_uses = {
   'engine/indexer': ['base', 'mime', 'fulltext', 'store', 'converter'],
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts'],
   'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sources'],
-  'frontend': ['base', 'trace', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources'],
+  'frontend': ['base', 'autoconfig', 'trace', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources'],
   'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts'],
-  'cli': ['base', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources'],
+  'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources'],
 }
 
 # The exceptions to the rule for names, where two paths have the same last part.

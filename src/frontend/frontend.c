@@ -26,6 +26,7 @@
 #include "names.h"
 #include "policy.h"
 #include "probe.h"
+#include "public_site.h"
 #include "reach.h"
 #include "registry_link.h"
 #include "role.h"
@@ -443,8 +444,9 @@ static const struct role_service services[] = {
 	{ .key = NULL },
 };
 
-static config_check_fn *const frontend_checks[] = { sieve_config_check, fe_mta_check_config, source_check_config,
-	                                            frontend_check_certificate_keys, NULL };
+static config_check_fn *const frontend_checks[] = { sieve_config_check,       fe_mta_check_config,
+	                                            source_check_config,      frontend_check_certificate_keys,
+	                                            public_site_check_config, NULL };
 
 static const struct role_class frontend_class = {
 	.kind = ROSTER_FRONTEND,

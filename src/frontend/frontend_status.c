@@ -5,6 +5,7 @@
 #include "json.h"
 #include "metric.h"
 #include "on_demand.h"
+#include "public_site.h"
 #include "reach.h"
 #include "role.h"
 #include "registry_link.h"
@@ -34,6 +35,7 @@ void frontend_probe(void *arg)
 void frontend_status_json(void *arg, struct buffer *to)
 {
 	struct frontend *fe = arg;
+	const struct public_site site = public_site_of(fe->config);
 
 	buffer_add_u8(to, '{');
 	json_key_string(to, "role", BYTES_LIT("frontend"));
@@ -51,6 +53,7 @@ void frontend_status_json(void *arg, struct buffer *to)
 	locations_status_json(fe->locations, to);
 	json_key_u64(to, "waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	reach_json(fe->reach, to);
+	public_site_json(&site, to);
 	role_facts_json(fe->role, to);
 	buffer_add_u8(to, '}');
 }

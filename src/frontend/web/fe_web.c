@@ -6,18 +6,27 @@
 #include "alloc.h"
 #include "role.h"
 
-enum web_ports { WEB_USERS = 1, WEB_ADMINS = 2, WEB_BOTH = WEB_USERS | WEB_ADMINS };
+enum web_ports { WEB_USERS = 1, WEB_ADMINS = 2, WEB_BOTH = WEB_USERS | WEB_ADMINS, WEB_ANY_CASE = 4 };
 
-/* The first row that matches wins. A path that ends with an asterisk is a prefix. */
+/* The first row that matches wins. A path that ends with an asterisk is a prefix. WEB_ANY_CASE is about the path. */
 static const struct web_mount {
 	enum web_ports ports;
 	const char *path;
 	void (*handler)(struct frontend *fe, struct http_exchange *x);
 } mounts[] = {
-	{ WEB_ADMINS, "/", fe_web_serve_console },         { WEB_ADMINS, "/console/*", fe_web_serve_console },
-	{ WEB_ADMINS, "/shared/*", fe_web_serve_console }, { WEB_USERS, "/", fe_web_serve_account },
-	{ WEB_USERS, "/account", fe_web_serve_account },   { WEB_USERS, "/account/*", fe_web_serve_account },
+	{ WEB_ADMINS, "/", fe_web_serve_console },
+	{ WEB_ADMINS, "/console/*", fe_web_serve_console },
+	{ WEB_ADMINS, "/shared/*", fe_web_serve_console },
+	{ WEB_USERS, "/", fe_web_serve_account },
+	{ WEB_USERS, "/account", fe_web_serve_account },
+	{ WEB_USERS, "/account/*", fe_web_serve_account },
 	{ WEB_USERS, "/shared/*", fe_web_serve_account },
+	{ WEB_USERS, "/.well-known/acme-challenge/*", fe_web_serve_acme_challenge },
+	{ WEB_USERS, "/.well-known/autoconfig/mail/config-v1.1.xml", fe_web_serve_autoconfig },
+	{ WEB_USERS, "/mail/config-v1.1.xml", fe_web_serve_autoconfig },
+	{ WEB_USERS, "/mail.mobileconfig", fe_web_serve_apple_profile },
+	{ WEB_USERS | WEB_ANY_CASE, "/autodiscover/autodiscover.xml", fe_web_serve_autodiscover },
+	{ WEB_USERS | WEB_ANY_CASE, "/autodiscover/autodiscover.json*", fe_web_serve_autodiscover_json },
 };
 
 struct fe_web {
@@ -28,10 +37,13 @@ struct fe_web {
 
 static bool is_mounted_at(const struct web_mount *mount, struct bytes path)
 {
-	const struct bytes pattern = bytes_of(mount->path);
+	struct bytes pattern = bytes_of(mount->path);
 
-	return bytes_ends(pattern, BYTES_LIT("*")) ? bytes_starts(path, bytes_sub(pattern, 0, pattern.n - 1))
-	                                           : bytes_equal(path, pattern);
+	if (bytes_ends(pattern, BYTES_LIT("*"))) {
+		pattern.n--;
+		path = bytes_sub(path, 0, pattern.n);
+	}
+	return (mount->ports & WEB_ANY_CASE) != 0 ? bytes_equal_nocase(path, pattern) : bytes_equal(path, pattern);
 }
 
 static void route_web_request(void *arg, struct http_exchange *x)

@@ -16,4 +16,13 @@ uint64_t fe_web_connections(struct frontend *fe);
 void fe_web_serve_console(struct frontend *fe, struct http_exchange *x);
 void fe_web_serve_account(struct frontend *fe, struct http_exchange *x);
 
+/* fe_acme.c */
+void fe_web_serve_acme_challenge(struct frontend *fe, struct http_exchange *x);
+
+/* fe_autoconfig.c: for Thunderbird, Apple's devices and Outlook. */
+void fe_web_serve_autoconfig(struct frontend *fe, struct http_exchange *x);
+void fe_web_serve_apple_profile(struct frontend *fe, struct http_exchange *x);
+void fe_web_serve_autodiscover(struct frontend *fe, struct http_exchange *x);
+void fe_web_serve_autodiscover_json(struct frontend *fe, struct http_exchange *x);
+
 #endif

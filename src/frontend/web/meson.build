@@ -1,4 +1,6 @@
 layer_sources += files(
+  'fe_acme.c',
+  'fe_autoconfig.c',
   'fe_web.c',
   'fe_web_pages.c',
 )

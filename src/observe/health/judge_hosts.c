@@ -9,6 +9,7 @@
 #define CLOCK_OFF_S 5 /* above what rounding and a slow answer can make */
 
 #define RENEW "Renew the file that tls_server_cert names, then reload the daemon (SIGHUP). No restart is needed."
+#define RENEW_PUBLIC "Renew it (certbot renew), or remove it from tls_public_dir and reload the frontend."
 
 /* Certificates are often made together, and end together: such daemons share one problem. */
 struct certificate_group {
@@ -56,18 +57,22 @@ static void judge_public_certificate(struct health *h, struct health_daemon *d, 
 {
 	const int64_t now = health_number(d->page, "time") - d->ahead_s, end = health_number(c, "not_after");
 	const bool is_valid = health_certificate_is_valid(health_number(c, "not_before"), end, now);
-	const bool locks_out = !is_valid && health_flag(c, "default");
+	struct health_problem p = { HEALTH_WARNING, "certificate_expiring", .advice = RENEW_PUBLIC };
 	const char *state = "is not valid yet";
 
 	if (is_valid && !health_flag(c, "expires_soon"))
 		return;
 	if (is_valid || end <= now)
 		state = health_say(h, is_valid ? "will expire in %s" : "expired %s ago", health_duration(h, end - now));
-	health_blame(h, d, locks_out ? HEALTH_CRITICAL : HEALTH_WARNING,
-	             locks_out ? "certificate_invalid" : "certificate_expiring",
-	             health_say(h, "%s public certificate %s of %s %s", locks_out ? "Users are locked out: the" : "The",
-	                        health_string(c, "name"), health_name(h, d), state),
-	             "Renew it (certbot renew) or remove it from tls_public_dir, then reload the frontend.");
+	p.subject = health_say(h, "%s of %s", health_string(c, "name"), health_name(h, d));
+	p.text = health_say(h, "The public certificate %s %s", p.subject, state);
+	if (!is_valid && health_flag(c, "default")) {
+		p.severity = HEALTH_CRITICAL;
+		p.kind = "certificate_invalid";
+		p.text = health_say(h, "Users are locked out: the public certificate %s %s", p.subject, state);
+	}
+	health_raise(&d->severity, p.severity);
+	health_add(h, p);
 }
 
 static void judge_public_certificates(struct health *h, struct health_daemon *d)

@@ -32,6 +32,19 @@ bool http_percent_decode(struct bytes text, bool plus_is_space, struct buffer *t
 	return true;
 }
 
+struct bytes http_query_value(struct bytes query, const char *name)
+{
+	while (query.n > 0) {
+		const struct bytes parameter = bytes_sub(query, 0, bytes_find(query, '&'));
+		const size_t sign = bytes_find(parameter, '=');
+
+		if (bytes_equal_nocase_str(bytes_sub(parameter, 0, sign), name))
+			return bytes_from(parameter, sign + 1);
+		query = bytes_from(query, parameter.n + 1);
+	}
+	return BYTES_NONE;
+}
+
 bool http_basic_credentials(struct bytes authorization_value, struct buffer *secret, struct bytes *user_r,
                             struct bytes *password_r)
 {

@@ -1,5 +1,6 @@
 """tls_public_dir: which certificate each kind of client gets, and what a reload does with good and bad files."""
 import hashlib
+import json
 import re
 import shutil
 import ssl
@@ -128,7 +129,8 @@ def test_a_bad_certificate_affects_no_other(site, how):
 
 def test_expiry_is_reported_for_each(site):
     def problems():
-        return {p["text"].split(" of ")[0] for p in status(site.front)["problems"] if p["code"].startswith("certificate") and "public" in p["text"]}
+        found = json.loads(roost("status", "--json", site.front, status=None))["health"]["problems"]
+        return {p["text"].split(" of ")[0] for p in found if "public certificate" in p["text"]}
     site.ca.issue(site.dir / "short-lived", "short.example.com", days=(-1, 5))
     site.ca.issue(site.dir / "late", "late.example.com", days=(-85, 5))
     site.ca.issue(site.dir / "over", "over.example.org", days=(-91, -1))

@@ -1,0 +1,49 @@
+/* public_site.h - the names and ports by which clients reach the site, according to a frontend's configuration. Pure.
+ */
+#ifndef ROOST_AUTOCONFIG_PUBLIC_SITE_H
+#define ROOST_AUTOCONFIG_PUBLIC_SITE_H
+
+#include "config.h"
+
+/* For each purpose, in the order in which clients should prefer them. */
+enum public_service {
+	PUBLIC_IMAPS,
+	PUBLIC_IMAP,
+	PUBLIC_POP3S,
+	PUBLIC_POP3,
+	PUBLIC_SUBMISSIONS,
+	PUBLIC_SUBMISSION,
+	PUBLIC_SIEVE,
+	PUBLIC_HTTPS,
+	PUBLIC_HTTP,
+	PUBLIC_SERVICE_COUNT,
+};
+
+enum public_security { PUBLIC_PLAIN, PUBLIC_STARTTLS, PUBLIC_TLS };
+
+/* The names are borrowed. */
+struct public_site {
+	struct bytes name;                    /* empty: not configured */
+	struct bytes submission_server;       /* empty: NAME */
+	unsigned ports[PUBLIC_SERVICE_COUNT]; /* 0: not offered */
+	bool has_certificate;
+	bool logins_have_domains;
+};
+
+/* As in `public_ports` and in SRV records, such as "imaps". */
+const char *public_service_name(enum public_service service);
+
+struct public_site public_site_of(const struct config *c);
+/* Checks the keys that public_site_of() reads. */
+bool public_site_check_config(const struct config *c, struct fault *why);
+/* Append "public" to a JSON object. */
+void public_site_json(const struct public_site *site, struct buffer *to);
+
+struct bytes public_site_host(const struct public_site *site, enum public_service service);
+enum public_security public_site_security(const struct public_site *site, enum public_service service);
+/* Whether HOST is an IPv4 or IPv6 address, and not a name. */
+bool public_host_is_address(struct bytes host);
+/* Whether HOST is an address, or a host name in ASCII without a final dot. */
+bool public_host_is_valid(struct bytes host);
+
+#endif

@@ -252,6 +252,7 @@ static void end_shard(void *arg)
 	sh->is_ending = true;
 	give_notice(sh, SIZE_MAX);
 	fe_lmtp_end_idle(sh);
+	fe_web_end_sessions(sh);
 }
 
 struct dismissal {

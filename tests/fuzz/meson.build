@@ -7,6 +7,7 @@ fuzz_targets = {
   'entry': ['base', 'mime', 'imap', 'kv', 'store'],
   'etcd_answer': ['base', 'mupdate', 'net', 'auth', 'kv', 'admin', 'etcd', 'peer', 'directory'],
   'http_head': ['base', 'http'],
+  'http_request': ['base', 'http'],
   'imap_acl': ['base', 'mime', 'imap'],
   'imap_command': ['base', 'imap'],
   'imap_names': ['base', 'imap'],

@@ -37,6 +37,8 @@ struct http2 {
 	struct timer *later;    /* calls http2_proceed() */
 	struct timer *progress; /* restarted by requests and responses, but not by other frames such as PING */
 	uint64_t resets, period_began_ms;
+	size_t late_streams; /* were opened after the connection was retired */
+	bool has_announced_end;
 	bool is_broken;        /* nghttp2 has reported a fatal error */
 	const char *violation; /* why the connection has to end; NULL: it does not */
 };
@@ -87,6 +89,7 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
 	s->exchange = http_exchange_new(h);
 	s->exchange->stream = s;
 	list_push(&h->http2->streams, &s->in_session);
+	h->http2->late_streams += h->is_retiring;
 	note_progress(h);
 	return nghttp2_session_set_stream_user_data(session, s->id, s);
 }
@@ -343,6 +346,20 @@ static struct http_exchange *next_exchange(struct http_connection *h)
 	return NULL;
 }
 
+/* Some clients cannot read responses after a GOAWAY, so it waits until no stream is open, unless the client keeps
+ * opening new ones. The client repeats the streams that it opens meanwhile on another connection. */
+static void announce_end(struct http_connection *h)
+{
+	struct http2 *t = h->http2;
+
+	if (!h->is_retiring || t->has_announced_end || (!list_is_empty(&t->streams) && t->late_streams < MAX_STREAMS))
+		return;
+	t->has_announced_end = true;
+	(void)nghttp2_submit_goaway(t->session, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(t->session),
+	                            NGHTTP2_NO_ERROR, NULL, 0);
+	write_frames(h);
+}
+
 static void http2_proceed(struct http_connection *h)
 {
 	const uint64_t until_ns = clock_mono_ns() + SLICE_NS;
@@ -352,6 +369,7 @@ static void http2_proceed(struct http_connection *h)
 		struct http_exchange *x;
 
 		write_frames(h);
+		announce_end(h);
 		if ((x = next_exchange(h)) != NULL)
 			http_exchange_handle(x);
 		else if (conn_input(h->conn).n > 0 && !conn_is_full(h->conn) && conn_has_time(h->conn, until_ns, NULL))
@@ -382,13 +400,8 @@ static void on_no_progress(void *arg)
 	http_connection_close(h);
 }
 
-/* The client repeats later streams on another connection. */
 static void http2_retire(struct http_connection *h)
 {
-	nghttp2_session *session = h->http2->session;
-
-	(void)nghttp2_submit_goaway(session, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session),
-	                            NGHTTP2_NO_ERROR, NULL, 0);
 	timer_start(h->http2->later, 0, 0);
 }
 
@@ -455,6 +468,4 @@ void http2_begin(struct http_connection *h)
 	t->progress = timer_new(conn_loop(h->conn), on_no_progress, h);
 	timer_start(t->progress, http_timeout_ms(h, "http_request_timeout_s"), 0);
 	(void)nghttp2_submit_settings(t->session, NGHTTP2_FLAG_NONE, settings, sizeof(settings) / sizeof(settings[0]));
-	if (h->is_retiring)
-		http2_retire(h);
 }

@@ -64,13 +64,19 @@ static void route_web_request(void *arg, struct http_exchange *x)
 
 static void dismiss_web_session(struct fe_session *base, enum fe_notice why)
 {
-	struct fe_web *s = LIST_OBJECT(base, struct fe_web, base);
+	http_connection_retire(LIST_OBJECT(base, struct fe_web, base)->http);
+}
 
-	if (base->shard->is_ending) {
-		http_connection_stop(s->http);
-	} else {
-		http_connection_retire(s->http);
-		base->has_notice = false; /* it needs another one if it is still there when the frontend stops */
+static const struct fe_session_class web_class = { .notice = dismiss_web_session };
+
+void fe_web_end_sessions(struct fe_shard *shard)
+{
+	LIST_EACH(m, &shard->sessions)
+	{
+		struct fe_session *s = LIST_OBJECT(m, struct fe_session, in_shard);
+
+		if (s->class == &web_class)
+			http_connection_stop(LIST_OBJECT(s, struct fe_web, base)->http);
 	}
 }
 
@@ -84,7 +90,6 @@ static void free_web_session(void *arg)
 
 static void accept_web_session(struct frontend *fe, struct conn *c, enum web_ports port)
 {
-	static const struct fe_session_class web_class = { .notice = dismiss_web_session };
 	struct fe_web *s = must_calloc(1, sizeof(*s));
 
 	s->port = port;

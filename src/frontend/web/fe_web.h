@@ -9,6 +9,8 @@
 void fe_web_begin(struct frontend *fe);
 void fe_web_accept_user(struct conn *c, void *frontend);
 void fe_web_accept_admin(struct conn *c, void *frontend);
+/* The frontend stops. On the shard's loop. */
+void fe_web_end_sessions(struct fe_shard *shard);
 /* Any thread. */
 uint64_t fe_web_connections(struct frontend *fe);
 

@@ -3,6 +3,7 @@ unit_tests = {
   'charset': ['mime'],
   'csync': ['csync'],
   'cyrus_files': ['csync'],
+  'http': ['http'],
   'imap_command': ['imap'],
   'imap_names': ['imap'],
   'imap_reader': ['imap'],

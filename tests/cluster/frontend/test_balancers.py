@@ -18,7 +18,8 @@ from roost import PASSWORD, ROOST, ROOT, Murder, Raw, free_port, http, reload, t
 from tools import write_admin_config
 
 BALANCER, CLIENT = "127.0.0.41", "127.0.0.77"
-PORTS = {"143": "imap", "993": "imaps", "110": "pop3", "995": "pop3s", "24": "lmtp", "4190": "sieve", "8080": "admin"}
+PORTS = {"143": "imap", "993": "imaps", "110": "pop3", "995": "pop3s", "24": "lmtp", "4190": "sieve", "8080": "admin",
+         "80": "http", "443": "https", "8443": "api"}
 GREETINGS = {"imap": "* OK", "imaps": "* OK", "pop3": "+OK", "pop3s": "+OK", "lmtp": "220 ", "sieve": '"IMPLEMENTATION"'}
 V2 = b"\r\n\r\n\0\r\nQUIT\n"
 LOCAL = V2 + b"\x20\0\0\0"
@@ -52,7 +53,7 @@ def m(tmp_path_factory):
     m.tls, m.limits = ssl.create_default_context(cafile=cert), limits
     pathlib.Path(m.dir, "mail.pem").write_text(cert.read_text() + key.read_text())
     for _ in range(2):
-        m.add_frontend({**limits(), "drain_timeout_s": 60})
+        m.add_frontend({**limits(), "drain_timeout_s": 60}, web=True)
     yield m
     for d in m.frontends:
         if d.process:
@@ -89,7 +90,7 @@ def haproxy(m, text):
         return f"127.0.0.1:{ports[service] if found[1] == '40' else port(m.frontends[int(found[1]) - 31], service)}"
     if not os.path.exists(HAPROXY):
         pytest.skip("HAProxy is not installed")
-    ports = {service: free_port() for service in GREETINGS}
+    ports = {service: free_port() for service in PORTS.values()}
     text = re.sub(r"192\.0\.2\.(\d+):(\d+)", place, text).replace("/etc/haproxy", m.dir)
     assert "192.0.2." not in text
     pathlib.Path(m.dir, "haproxy.cfg").write_text("global\n maxconn 200\n" + text)
@@ -114,6 +115,10 @@ def test_all_services_behind_haproxy(m, connect, option):
         for service, greeting in GREETINGS.items():
             c = connect(ports[service], source=CLIENT)
             assert (secure(m, c) if service.endswith("s") else c).line().startswith(greeting)
+        for service, is_tls, code in ("http", False, "307"), ("https", True, "200"), ("api", False, "307"), ("api", True, "200"):
+            c = connect(ports[service], source=CLIENT)
+            (secure(m, c) if is_tls else c).send("GET /shared/icon.svg HTTP/1.1\r\nHost: mail.test\r\n\r\n")
+            assert c.line().split()[1] == code
         c = connect(ports["imap"], source=CLIENT)
         assert "LOGINDISABLED" in c.line() and c.cmd("STARTTLS")[1].startswith("OK")
         assert secure(m, c).cmd(f"LOGIN fred {PASSWORD}")[1].startswith("OK")

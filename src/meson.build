@@ -38,7 +38,7 @@ layer_uses = {
   'observe/admin': ['base', 'health', 'net', 'client'],
   'daemon/peer': ['base', 'names', 'imap', 'mupdate', 'net', 'client', 'auth', 'registry', 'accounts'],
   'daemon/session': ['base', 'names', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login', 'registry', 'accounts', 'sources'],
-  'daemon/http': ['base', 'http', 'net', 'auth', 'registry', 'login'],
+  'daemon/http_server': ['base', 'http', 'net', 'auth', 'registry', 'login'],
   'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'http', 'events', 'auth', 'groups', 'login', 'session', 'peer', 'admin', 'registry', 'accounts', 'sources'],
   'engine/replica': ['base'],
   'engine/store/common': ['base', 'names'],
@@ -68,9 +68,6 @@ layer_uses = {
   'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources'],
 }
 
-# The exceptions to the rule for names, where two paths have the same last part.
-layer_names = { 'daemon/http': 'http_server' }
-
 if meson.get_compiler('c').sizeof('size_t') < 8
   error('roost maps its journal and index into memory, and needs a 64-bit system')
 endif
@@ -82,7 +79,7 @@ layer_dirs_of = {}
 layer_visible_dirs_of = {}
 layer_dep_of = {}
 foreach path, uses : layer_uses
-  name = layer_names.get(path, path.split('/')[-1])
+  name = path.split('/')[-1]
   layer_sources = []
   layer_deps = []
   layer_dirs = []

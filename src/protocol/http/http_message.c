@@ -1,4 +1,4 @@
-/* http_message.c - see http_message.h. */
+/* http_message.c - checks the parts of a request as they are added, and keeps lists of fields. */
 #include "http_message.h"
 
 #include <string.h>

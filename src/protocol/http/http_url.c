@@ -1,4 +1,4 @@
-/* http_url.c - see http_url.h. */
+/* http_url.c - encodes and decodes the parts of URLs, and decodes Basic credentials. */
 #include "http_url.h"
 
 #include "base64.h"

@@ -75,8 +75,10 @@ def test_made_up_users_and_status(tmp_path):
             assert t is tries[0] or t is tries[1] or "two machines had it on disk" in r.stdout, t
         with open(d + "/murder.json") as f:
             info = json.load(f)
-        assert set(info) == {"mupdate", "frontends", "servers"} and set(info["mupdate"]) == {"address", "admin", "pid", "config"}
-        assert set(info["frontends"][0]) == {"name", "imap", "lmtp", "pop3", "sieve", "admin", "pid", "config"}
+        assert set(info) == {"mupdate", "api", "frontends", "servers"} and set(info["mupdate"]) == {"address", "admin", "pid", "config"}
+        assert set(info["frontends"][0]) == {"name", "imap", "lmtp", "pop3", "sieve", "http", "api", "admin", "pid", "config"}
+        assert info["api"] == info["frontends"][0]["api"] and f"  Console:      http://{info['api']}/\n" in lines
+        assert f"  Account page: http://{info['frontends'][0]['http']}/account/\n" in lines
         assert set(info["servers"]["backenda"]["members"]["backenda1"]) == {"imap", "lmtp", "pop3", "sieve", "csync", "sync", "admin", "pid", "config"}
         with urllib.request.urlopen(f"http://{info['mupdate']['admin']}/") as r:
             assert b"<html" in r.read().lower()

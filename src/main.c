@@ -1,6 +1,8 @@
 /* main.c - connects the command line to the three daemons. The commands are listed in cli/command/commands.c. */
 #include <string.h>
 
+#include "api_message.h"
+#include "api_spawner.h"
 #include "backend.h"
 #include "cli_daemon.h"
 #include "command.h"
@@ -43,5 +45,8 @@ int main(int argc, char **argv)
 	/* A backend starts its witness process this way. It is not a command for operators. */
 	if (argc >= 2 && strcmp(argv[1], "witness") == 0)
 		return backend_witness(argc - 1, argv + 1);
+	/* Neither is this one, which a frontend starts. */
+	if (argc == 2 && strcmp(argv[1], API_SPAWNER_COMMAND) == 0)
+		return api_spawner_main();
 	return command_main(argc, argv, daemons);
 }

@@ -30,6 +30,7 @@ layer_uses = {
   'access/accounts': ['base', 'names', 'registry'],
   'access/groups': ['base', 'names', 'registry', 'accounts'],
   'access/grants': ['base', 'names', 'kv'],
+  'access/tokens': ['base', 'auth', 'registry', 'accounts'],
   'access/sources': ['base', 'names', 'net', 'auth', 'groups', 'registry', 'accounts'],
   'access/login': ['base', 'names', 'net', 'http', 'client', 'auth', 'groups', 'registry', 'accounts', 'sources'],
   'observe/health': ['base'],
@@ -63,9 +64,10 @@ layer_uses = {
   'engine/indexer': ['base', 'mime', 'fulltext', 'store', 'converter'],
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts'],
   'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sources'],
-  'frontend': ['base', 'autoconfig', 'trace', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources'],
+  'frontend': ['base', 'autoconfig', 'trace', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources', 'tokens'],
   'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts'],
-  'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources'],
+  'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources', 'tokens'],
+  'api': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources', 'tokens', 'cli'],
 }
 
 if meson.get_compiler('c').sizeof('size_t') < 8
@@ -111,7 +113,7 @@ foreach path, uses : layer_uses
   options = []
   if get_option('grouped')
     # A grouped build is for tests. Every byte passes through four small layers, so they are always optimized; the command line never is.
-    if name == 'cli'
+    if name in ['cli', 'api']
       options = ['optimization=0']
     elif get_option('optimization') == '0' and name in ['base', 'mime', 'mupdate', 'trace']
       options = ['optimization=1']
@@ -130,10 +132,10 @@ endforeach
 
 role_dirs = []
 role_deps = []
-foreach name : ['base', 'net', 'peer', 'role', 'directory', 'backend', 'frontend', 'cli']
+foreach name : ['base', 'http', 'net', 'peer', 'role', 'directory', 'backend', 'frontend', 'cli', 'api']
   role_dirs += layer_dirs_of[name]
 endforeach
-foreach name : ['directory', 'backend', 'frontend', 'cli']
+foreach name : ['directory', 'backend', 'frontend', 'cli', 'api']
   role_deps += layer_dep_of[name]
 endforeach
 executable('roost', 'main.c', include_directories: role_dirs, dependencies: role_deps, install: true)

@@ -1,5 +1,5 @@
-/* api.h - describes a route of the REST API. Routing, the checks of input and rights, the audit log and openapi.json all
- * use this description.
+/* api.h - describes a route of the REST API. Routing, the checks of input and rights, the audit log and openapi.json
+ * all use this description.
  *
  * Each request runs in a process of its own, so a handler may block. It does its work with the commands of `roost`.
  *
@@ -18,14 +18,17 @@
 
 #include <jansson.h>
 
+#include "api_token.h"
 #include "config.h"
 #include "registry_txn.h"
 
 /* The least that a caller must be. */
 enum api_role {
 	API_CLUSTER_ADMIN,
-	API_DOMAIN_ADMIN, /* or the cluster's administrator */
-	API_USER,         /* any user, for their own account. Only these routes are served at the users' ports */
+	API_DOMAIN_ADMIN,  /* or the cluster's administrator */
+	API_USER,          /* any user, for their own account. Only these routes are served at the users' ports */
+	API_AUTHENTICATED, /* at all ports */
+	API_ANYBODY,
 };
 
 struct api_caller {
@@ -45,7 +48,7 @@ struct api_call {
 	struct registry_txn *registry; /* reads the frontend's copy; api_run() renews it */
 	/* The inputs that were given in the path, the query and the body. They have their declared types. */
 	json_t *input;
-	bool is_retry; /* an earlier attempt with this Idempotency-Key may have done a part of the work */
+	bool is_retry;         /* an earlier attempt with this Idempotency-Key may have done a part of the work */
 	unsigned error_status; /* 0, or the status of api_fail() */
 	struct fault error;
 };
@@ -79,24 +82,27 @@ struct api_input {
 
 struct api_route {
 	const char *method;
-	const char *path;    /* below /api/v1, such as "/users/{user}". {NAME} is one percent-encoded segment */
-	const char *id;      /* the operationId, such as "createUser" */
-	const char *summary; /* one imperative phrase, without a period */
+	const char *path;        /* below /api/v1, such as "/users/{user}". {NAME} is one percent-encoded segment */
+	const char *id;          /* the operationId, such as "createUser" */
+	const char *summary;     /* one imperative phrase, without a period */
 	const char *description; /* optional */
-	/* One of API_SCOPES. A token needs "SCOPE:read" for GET, and "SCOPE:write" for any method. */
+	/* One of API_SCOPES. A token needs "SCOPE:read" for GET, and "SCOPE:write" for any method. "" admits
+	 * every token, and NULL none. */
 	const char *scope;
 	enum api_role role;
 	const struct api_input *inputs; /* API_INPUTS(...), or NULL */
 
 	/* The type of the response, an object. Members that it does not name are dropped. NULL: there is no body. */
 	const char *result;
-	/* If set, the response is a page, {items:[RESULT] next:string|null}, and the route also takes the inputs `limit`,
-	 * `after` and `q`. The handler returns an array of all items, which is then searched, sorted by this member and
-	 * cut. A handler that is faster by itself returns the page. Several members are separated by spaces. */
+	/* If set, the response is a page, {items:[RESULT] next:string|null}, and the route also takes the inputs
+	 * `limit`, `after` and `q`. The handler returns an array of all items, which is then searched, sorted by this
+	 * member and cut. A handler that is faster by itself returns the page. Several members are separated by spaces.
+	 */
 	const char *page_key;
-	unsigned status;    /* of a success; 0: 200, or 204 without RESULT */
-	bool is_job;        /* the response is 202 with a job, which gets the commands' output and later the result */
+	unsigned status;     /* of a success; 0: 200, or 204 without RESULT */
+	bool is_job;         /* the response is 202 with a job, which gets the commands' output and later the result */
 	bool needs_password; /* a session or token is not enough */
+	bool is_unaudited;   /* it changes nothing in the cluster, although its method is not GET */
 	bool has_secret_result; /* the result is not stored for a retry */
 
 	/* The command, with any fixed options, such as "user move --check". */
@@ -106,7 +112,6 @@ struct api_route {
 	json_t *(*handle)(struct api_call *call);
 };
 
-#define API_SCOPES "users domains aliases groups quotas rights scripts sessions mail trace cluster audit"
 /* clang-format off */
 #define API_INPUTS(...) (const struct api_input[]){ __VA_ARGS__, { 0 } }
 /* clang-format on */

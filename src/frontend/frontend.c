@@ -12,6 +12,7 @@
 #include "clock.h"
 #include "config_advice.h"
 #include "domain.h"
+#include "fe_api.h"
 #include "fe_imap.h"
 #include "fe_link.h"
 #include "fe_managesieve.h"
@@ -445,9 +446,13 @@ static const struct role_service services[] = {
 	{ .key = NULL },
 };
 
-static config_check_fn *const frontend_checks[] = { sieve_config_check,       fe_mta_check_config,
-	                                            source_check_config,      frontend_check_certificate_keys,
-	                                            public_site_check_config, NULL };
+static config_check_fn *const frontend_checks[] = { sieve_config_check,
+	                                            fe_mta_check_config,
+	                                            source_check_config,
+	                                            frontend_check_certificate_keys,
+	                                            public_site_check_config,
+	                                            fe_api_check_config,
+	                                            NULL };
 
 static const struct role_class frontend_class = {
 	.kind = ROSTER_FRONTEND,

@@ -76,6 +76,8 @@ const struct config_key config_keys[] = {
 	{ "mupdate_authname", "MBFT", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Account for logging in at the mupdate server and at other members" },
 	{ "mupdate_password", "MBFT", CONFIG_STRING, NULL, 0, 0, NULL, "Password of mupdate_authname" },
+	{ "http_session_timeout_s", "F", CONFIG_NUMBER, "28800", 1, 2592000, NULL,
+	  "Seconds after which a login to the console or the account page ends" },
 	{ "mupdate_authzid", "T", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "The administrator as whom commands act, if they log in as one of proxyservers" },
 

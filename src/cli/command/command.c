@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "audit_command.h"
 #include "commands.h"
 #include "help.h"
 #include "log.h"
@@ -16,6 +17,7 @@
 
 /* The first word of the running command, for error messages. */
 static const char *running_name = "";
+static struct fault last_error;
 static struct command_embedding *embedding; /* NULL if the command was run from a shell */
 
 void command_progress(uint64_t done, uint64_t total)
@@ -26,8 +28,7 @@ void command_progress(uint64_t done, uint64_t total)
 
 int command_failed(const struct fault *why)
 {
-	if (embedding != NULL)
-		embedding->why = *why;
+	last_error = *why;
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "%sroost %s: %s\n", log_error_prefix(), running_name, why->what);
 	return 1;
@@ -35,8 +36,7 @@ int command_failed(const struct fault *why)
 
 int command_usage_error(const struct cli_command *c, const struct fault *why)
 {
-	if (embedding != NULL)
-		(void)fault_set(&embedding->why, FAULT_CLIENT, "%s", why->what);
+	(void)fault_set(&last_error, FAULT_CLIENT, "%s", why->what);
 	(void)fprintf(stderr, "%sroost %s: %s\n", log_error_prefix(), c->name, why->what);
 	help_print_usage(c, stderr);
 	(void)fprintf(stderr, "Run `roost %s --help` for details.\n", c->name);
@@ -173,11 +173,14 @@ static int run_configured(struct args *a)
 static int run_parsed(struct args *a)
 {
 	struct fault why;
+	int status;
 
 	log_set_level(LOG_ERROR); /* commands print their own messages; a daemon sets its configured level */
 	if (!load_config(a, &why))
 		return start_error_status(a, command_failed(&why));
-	return run_configured(a);
+	status = run_configured(a);
+	audit_command(a, status, &last_error);
+	return status;
 }
 
 static bool has_json_option(const struct cli_command *c)
@@ -197,6 +200,7 @@ int command_run_embedded(struct command_embedding *e, int argc, char **argv)
 	int status;
 
 	embedding = e;
+	last_error = (struct fault){ .kind = FAULT_NONE };
 	running_name = argv[0];
 	status = command_parse(&a, argc, argv);
 	e->is_json = status == 0 && has_json_option(a.command);
@@ -215,6 +219,7 @@ int command_run_embedded(struct command_embedding *e, int argc, char **argv)
 	}
 	args_fini(&a);
 	free(with_json);
+	e->why = last_error;
 	running_name = "";
 	embedding = NULL;
 	return status;

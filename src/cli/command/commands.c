@@ -110,6 +110,11 @@ static const struct cli_command *const repair_commands[] = {
 	&roost_dump, &roost_compact, NULL
 };
 
+extern const struct cli_command roost_token, roost_token_create, roost_token_list, roost_token_revoke, roost_audit;
+static const struct cli_command *const api_commands[] = {
+	&roost_token, &roost_token_create, &roost_token_list, &roost_token_revoke, &roost_audit, NULL
+};
+
 extern const struct cli_command
 	roost_mupdate, roost_mupdate_export, roost_mupdate_import, roost_mupdate_convert, roost_mupdate_etcd,
 	roost_backend, roost_frontend,
@@ -129,7 +134,7 @@ static const struct {
 	{ "Share folders", sharing_commands },      { "Manage domains and quotas", domain_commands },
 	{ "Back up and restore", backup_commands }, { "Migrate from and to other mail servers", migration_commands },
 	{ "Manage servers", server_commands },      { "Check and repair a member", repair_commands },
-	{ "Run the daemons", daemon_commands },
+	{ "Control access to the API", api_commands }, { "Run the daemons", daemon_commands },
 };
 
 const struct cli_command roost_program = {

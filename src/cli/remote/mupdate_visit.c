@@ -1,9 +1,14 @@
 /* mupdate_visit.c - a loop of its own for the time of the visit. */
 #include "mupdate_visit.h"
 
+#include <stdlib.h>
+
+#include "client_stream.h"
+#include "net_address.h"
 #include "site_naming.h"
 #include "tls.h"
 
+#define PROBE_MS 1000
 #define CONNECT_MS 5000
 
 static void over_posted(void *arg)
@@ -31,6 +36,23 @@ static void on_deadline(void *arg)
 
 	if (!v->is_over)
 		v->late(v->arg);
+}
+
+bool mupdate_visit_probe(const struct config *config)
+{
+	struct bytes word;
+	bool accepts = false;
+
+	for (size_t i = 0; !accepts && config_word(config, "mupdate_server", i, &word); i++) {
+		char *address = net_address_with_port(word, config_number(config, "mupdate_port"));
+		struct client_stream *s = client_stream_new(&(struct client_stream_options){
+			.scheme = "http", .address = address, .is_plain = true, .open_timeout_ms = PROBE_MS });
+
+		accepts = client_stream_open(s, NULL);
+		client_stream_free(&s);
+		free(address);
+	}
+	return accepts;
 }
 
 struct tls_context *mupdate_visit_prepare(const struct config *config, struct fault *why)

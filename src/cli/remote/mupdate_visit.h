@@ -28,5 +28,8 @@ bool mupdate_visit_run(struct mupdate_visit *v, const struct config *config, str
                        loop_fn *late, struct fault *why);
 /* From a callback, the first call counts. */
 void mupdate_visit_end(struct mupdate_visit *v, bool ok);
+/* Whether a mupdate server accepts a connection. A visit retries for seconds, which a command that works offline must
+ * not wait for. */
+bool mupdate_visit_probe(const struct config *config);
 
 #endif

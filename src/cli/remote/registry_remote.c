@@ -387,6 +387,22 @@ bool registry_remote_try(const struct config *config, registry_update_fn *fn, vo
 	return true;
 }
 
+bool registry_remote_note(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why)
+{
+	struct registry_remote *r;
+	bool ok;
+
+	if (!mupdate_visit_probe(config))
+		return fault_set(why, FAULT_TRANSIENT, "the mupdate server accepts no connection");
+	r = connect_remote(config, why);
+	if (r == NULL)
+		return false;
+	ok = mupdate_client_level(r->client) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why);
+	r->has_written = false;
+	registry_remote_close(&r);
+	return ok;
+}
+
 /* Cache what the updates read if nothing exists yet, and then what they read after finding that. */
 static bool prefetch(struct registry_remote *r, registry_update_fn *fn, void *const *args, size_t count,
                      struct fault *why)

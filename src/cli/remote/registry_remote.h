@@ -30,6 +30,9 @@ bool registry_remote_has_inbox(struct registry_remote *r, const struct config *c
 /* As registry_remote_once(), for optional work. It does not wait until accounts are kept, and fails only if it cannot
  * connect. */
 bool registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
+/* As registry_remote_once(), for an update that nobody waits for. It fails quickly if the directory is down, and does
+ * nothing if the directory has no registry. */
+bool registry_remote_note(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
 /* Wait up to a second until every connected daemon has the updates so far. */
 void registry_remote_wait(struct registry_remote *r);
 

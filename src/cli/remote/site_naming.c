@@ -5,13 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client_stream.h"
+#include "mupdate_visit.h"
 #include "naming.h"
-#include "net_address.h"
 #include "registry_remote.h"
 #include "user_name.h"
-
-#define PROBE_MS 1000
 
 /* These must stay quick while the directory hangs, and need no rules. */
 #define COMMANDS_WITHOUT_NAMES "backup failover frontend promote"
@@ -24,24 +21,6 @@ static bool is_mail_daemon(const struct config *config)
 {
 	return config_is_set(config, "imap_listen") || config_is_set(config, "imaps_listen") ||
 	       config_is_set(config, "lmtp_listen");
-}
-
-/* A connection to the registry is retried for seconds, which a command that works offline must not wait for. */
-static bool directory_accepts(const struct config *config)
-{
-	struct bytes word;
-	bool accepts = false;
-
-	for (size_t i = 0; !accepts && config_word(config, "mupdate_server", i, &word); i++) {
-		char *address = net_address_with_port(word, config_number(config, "mupdate_port"));
-		struct client_stream *s = client_stream_new(&(struct client_stream_options){
-			.scheme = "http", .address = address, .is_plain = true, .open_timeout_ms = PROBE_MS });
-
-		accepts = client_stream_open(s, NULL);
-		client_stream_free(&s);
-		free(address);
-	}
-	return accepts;
 }
 
 struct inheritance {
@@ -78,7 +57,7 @@ void site_naming_load(const struct config *config, const char *name)
 
 	if (bytes_has_word(BYTES_LIT(COMMANDS_WITHOUT_NAMES), verb) || is_mail_daemon(config))
 		return;
-	if (!directory_accepts(config) || !registry_remote_try(config, inherit_site_rules, &i, &lacking_why))
+	if (!mupdate_visit_probe(config) || !registry_remote_try(config, inherit_site_rules, &i, &lacking_why))
 		lacking_rules = config;
 }
 

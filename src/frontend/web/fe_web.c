@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "fe_api.h"
 #include "role.h"
 
 enum web_ports { WEB_USERS = 1, WEB_ADMINS = 2, WEB_BOTH = WEB_USERS | WEB_ADMINS, WEB_ANY_CASE = 4 };
@@ -14,6 +15,8 @@ static const struct web_mount {
 	const char *path;
 	void (*handler)(struct frontend *fe, struct http_exchange *x);
 } mounts[] = {
+	{ WEB_ADMINS, API_PREFIX "/*", fe_api_serve_admin },
+	{ WEB_USERS, API_PREFIX "/*", fe_api_serve_user },
 	{ WEB_ADMINS, "/", fe_web_serve_console },
 	{ WEB_ADMINS, "/console/*", fe_web_serve_console },
 	{ WEB_ADMINS, "/shared/*", fe_web_serve_console },

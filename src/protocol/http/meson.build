@@ -1,4 +1,5 @@
 layer_sources += files(
+  'api_message.c',
   'http_head.c',
   'http_message.c',
   'http_parser.c',

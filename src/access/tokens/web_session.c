@@ -1,0 +1,126 @@
+/* web_session.c - a cookie is BEGAN.USER.SIGNATURE, the last two in base64. */
+#include "web_session.h"
+
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
+
+#include "account_login.h"
+#include "base64.h"
+#include "clock.h"
+
+#define MAX_STORED_LOGOUTS 20 /* of one user; an older one also ends the sessions that began before it */
+
+/* Append everything about USER whose change must end their sessions. */
+static void add_credentials(const struct web_session_context *c, struct bytes user, struct buffer *to)
+{
+	struct bytes hash = BYTES_NONE;
+	struct account account;
+	struct users_key key;
+
+	if (login_account_find(c->registry, c->config, user, &account)) {
+		hash = bytes_of(account_login_hash(c->registry, &account));
+		buffer_addf(to, "%s %d ", account.id, account_check_enabled(&account, NULL));
+	}
+	if (hash.n == 0 && users_lookup(c->users, user, &key))
+		hash = bytes_make(key.server, sizeof(key.server));
+	buffer_add(to, hash);
+}
+
+/* The key is the password that all frontends share. It can act as any user, so it is at least as valuable as a cookie.
+ */
+static void add_signature(const struct web_session_context *c, uint64_t began_us, struct bytes user, struct buffer *to)
+{
+	const struct bytes key = bytes_of(config_string(c->config, "proxy_password"));
+	const json_t *site = registry_peek(c->registry, SITE_RECORDS, BYTES_LIT("id"));
+	uint8_t mac[EVP_MAX_MD_SIZE];
+	struct buffer text = { 0 };
+	unsigned size = 0;
+
+	buffer_add_bytes32(&text, bytes_of(c->purpose));
+	buffer_add_bytes32(&text, bytes_of(registry_text(site, "id")));
+	buffer_add_u64le(&text, began_us);
+	buffer_add_bytes32(&text, user);
+	add_credentials(c, user, &text);
+	if (key.n == 0 || HMAC(EVP_sha256(), key.p, (int)key.n, text.p, text.n, mac, &size) == NULL)
+		size = 0;
+	base64_encode(to, bytes_make(mac, size));
+	buffer_fini(&text);
+}
+
+void web_session_begin(const struct web_session_context *c, const char *user, struct buffer *cookie)
+{
+	const uint64_t now_us = (uint64_t)clock_wall_us();
+	const uint64_t before_us = registry_number(registry_peek(c->registry, LOGOUT_RECORDS, bytes_of(user)),
+	                                           "before");
+	const uint64_t began_us = now_us > before_us ? now_us : before_us + 1; /* clocks differ between hosts */
+
+	buffer_add_u64(cookie, began_us);
+	buffer_add_u8(cookie, '.');
+	base64_encode(cookie, bytes_of(user));
+	buffer_add_u8(cookie, '.');
+	add_signature(c, began_us, bytes_of(user), cookie);
+}
+
+static bool has_logged_out(struct registry_txn *t, struct bytes user, uint64_t began_us)
+{
+	const json_t *record = registry_peek(t, LOGOUT_RECORDS, user), *ended = json_object_get(record, "ended");
+
+	for (size_t i = 0; i < json_array_size(ended); i++) {
+		if ((uint64_t)json_integer_value(json_array_get(ended, i)) == began_us)
+			return true;
+	}
+	return began_us <= registry_number(record, "before");
+}
+
+static bool has_valid_signature(const struct web_session_context *c, uint64_t began_us, struct bytes user,
+                                struct bytes signature)
+{
+	struct buffer expected = { 0 };
+	bool is_valid;
+
+	add_signature(c, began_us, user, &expected);
+	is_valid = expected.n > 0 && expected.n == signature.n &&
+	           CRYPTO_memcmp(expected.p, signature.p, expected.n) == 0;
+	buffer_fini(&expected);
+	return is_valid;
+}
+
+uint64_t web_session_verify(const struct web_session_context *c, struct bytes cookie, struct buffer *user_r)
+{
+	const struct bytes began = bytes_sub(cookie, 0, bytes_find(cookie, '.')),
+			   rest = bytes_from(cookie, began.n + 1);
+	const struct bytes user = bytes_sub(rest, 0, bytes_find(rest, '.'));
+	const uint64_t lifetime_us = config_number(c->config, "http_session_timeout_s") * 1000000;
+	uint64_t began_us;
+
+	if (!bytes_to_u64(began, INT64_MAX, &began_us) || began_us + lifetime_us <= (uint64_t)clock_wall_us() ||
+	    user.n > 2 * USERS_NAME_MAX || !base64_decode(user_r, user) ||
+	    !has_valid_signature(c, began_us, buffer_bytes(user_r), bytes_from(rest, user.n + 1)) ||
+	    has_logged_out(c->registry, buffer_bytes(user_r), began_us) || registry_has_failed(c->registry, NULL))
+		return 0;
+	return began_us;
+}
+
+static void end_sessions_until(json_t *record, uint64_t us)
+{
+	if (us > registry_number(record, "before"))
+		registry_set_number(record, "before", us);
+}
+
+void web_session_end(struct registry_txn *t, const char *user, uint64_t began_us)
+{
+	json_t *record = registry_edit(t, LOGOUT_RECORDS, bytes_of(user)), *ended = json_object_get(record, "ended");
+
+	if (ended == NULL)
+		(void)json_object_set_new(record, "ended", ended = json_array());
+	(void)json_array_append_new(ended, json_integer((json_int_t)began_us));
+	if (json_array_size(ended) > MAX_STORED_LOGOUTS) {
+		end_sessions_until(record, (uint64_t)json_integer_value(json_array_get(ended, 0)));
+		(void)json_array_remove(ended, 0);
+	}
+}
+
+void web_session_end_all(struct registry_txn *t, const char *user)
+{
+	end_sessions_until(registry_edit(t, LOGOUT_RECORDS, bytes_of(user)), (uint64_t)clock_wall_us());
+}

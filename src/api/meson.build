@@ -1,0 +1,15 @@
+layer_sources += files(
+  'api_change.c',
+  'api_command.c',
+  'api_input.c',
+  'api_names.c',
+  'api_openapi.c',
+  'api_page.c',
+  'api_request.c',
+  'api_routes.c',
+  'api_schema.c',
+  'api_spawner.c',
+  'api_worker.c',
+)
+layer_deps = [dep_jansson, dep_ssl, dep_utf8proc]
+layer_dirs = ['routes']

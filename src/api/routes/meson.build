@@ -1,0 +1,4 @@
+layer_sources += files(
+  'route_access.c',
+  'route_audit.c',
+)

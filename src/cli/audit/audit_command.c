@@ -1,0 +1,106 @@
+/* audit_command.c - the entry is written afterwards, so that the audit log never keeps an operator from a repair. */
+#include "audit_command.h"
+
+#include <limits.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "account.h"
+#include "alloc.h"
+#include "audit_log.h"
+#include "clock.h"
+#include "command.h"
+#include "registry_remote.h"
+
+/* The commands that change a running cluster. */
+static const char *const audited_commands[] = {
+	"acl remove",         "acl set",       "alias add",
+	"alias delete",       "alias remove",  "domain create",
+	"domain delete",      "domain set",    "failover",
+	"folder create",      "folder delete", "folder rename",
+	"frontend forget",    "group add",     "group create",
+	"group delete",       "group remove",  "mailbox give-up",
+	"partition drain",    "promote",       "quarantine delete",
+	"quarantine release", "quota remove",  "quota set",
+	"rebalance",          "server drain",  "server forget",
+	"server undrain",     "session end",   "standby adopt",
+	"standby drop",       "token create",  "token revoke",
+	"undelete",           "user adopt",    "user app-password",
+	"user confirm",       "user create",   "user delete",
+	"user disable",       "user enable",   "user gather",
+	"user import-logins", "user move",     "user passwd",
+	"user rebind",        "user recreate", "user rename",
+	"user set",
+};
+
+static bool is_audited(const struct args *a)
+{
+	if (args_find(a, "--list") != NULL || args_find(a, "--check") != NULL ||
+	    (strcmp(a->command->name, "user app-password") == 0 && strcmp(a->operands[0], "list") == 0))
+		return false;
+	for (size_t i = 0; i < sizeof(audited_commands) / sizeof(audited_commands[0]); i++) {
+		if (strcmp(audited_commands[i], a->command->name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* No command takes a password as an argument. */
+static json_t *describe_arguments(const struct args *a)
+{
+	json_t *words = json_array(), *input;
+
+	for (size_t i = 0; i < a->count; i++)
+		(void)json_array_append_new(words, json_string(a->operands[i]));
+	for (const struct given_option *o = a->given; o < a->given + a->given_count; o++) {
+		if (!bytes_has_word(BYTES_LIT("-C --murder --json"), bytes_of(o->option->name)))
+			(void)json_array_append_new(words, o->text == NULL
+			                                           ? json_string(o->option->name)
+			                                           : json_sprintf("%s=%s", o->option->name, o->text));
+	}
+	input = json_pack("{s:o}", "arguments", audit_shorten(words));
+	json_decref(words);
+	return input;
+}
+
+static json_t *describe_operator(void)
+{
+	const struct passwd *user = getpwuid(getuid());
+	const char *name = getenv("SUDO_USER");
+	char host[HOST_NAME_MAX + 1] = "";
+
+	(void)gethostname(host, sizeof(host) - 1);
+	return json_sprintf("%.64s@%s", name != NULL ? name : user != NULL ? user->pw_name : "unknown", host);
+}
+
+static bool append_command_entry(void *entry, struct registry_txn *t, struct fault *why)
+{
+	char id[AUDIT_ID_SIZE];
+
+	if (accounts_are_kept(t))
+		audit_append(t, AUDIT_OF_ADMINS, entry, id);
+	return true;
+}
+
+void audit_command(const struct args *a, int status, const struct fault *why)
+{
+	struct fault failure;
+	json_t *entry;
+
+	/* After such a fault the directory is probably out of reach, and another attempt would only delay the exit. */
+	if (!is_audited(a) || a->config == NULL || !config_is_set(a->config, "mupdate_server") ||
+	    (status != 0 && why->kind >= FAULT_TRANSIENT))
+		return;
+	entry = json_pack("{s:s* s:o* s:o s:s s:o s:s s:I}", "caller", config_string(a->config, "mupdate_authname"),
+	                  "address", describe_operator(), "operation", json_sprintf("roost %s", a->command->name),
+	                  "summary", a->command->summary, "input", describe_arguments(a), "state",
+	                  status == 0 ? "succeeded" : "failed", "finished", (json_int_t)clock_wall_s());
+	if (status != 0)
+		(void)json_object_set_new(entry, "error", json_string(why->what));
+	if (!registry_remote_note(a->config, append_command_entry, entry, &failure))
+		(void)fprintf(stderr, "warning: the command is not in the audit log: %s\n", failure.what);
+	json_decref(entry);
+}

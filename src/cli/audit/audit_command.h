@@ -1,0 +1,11 @@
+/* audit_command.h - records a command that was run from a shell in the audit log. */
+#ifndef ROOST_CLI_AUDIT_COMMAND_H
+#define ROOST_CLI_AUDIT_COMMAND_H
+
+#include "args.h"
+
+/* Call it after the command, with its exit status and its last error. Nothing is recorded for a command that changes
+ * nothing in the cluster. If the directory does not accept the entry, a warning is printed. */
+void audit_command(const struct args *a, int status, const struct fault *why);
+
+#endif

@@ -1,0 +1,319 @@
+/* audit_log.c - below "audit/" and a ring's letter are its counter, its slots, and the buckets of idempotency keys. */
+#include "audit_log.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "clock.h"
+#include "registry.h"
+#include "user_name.h"
+#include "utc.h"
+
+#define AUDIT_RECORDS "audit/"
+#define JOBS_RECORD BYTES_LIT("jobs") /* { "ids": [...] }, oldest first */
+#define AUDIT_NAME_SIZE 32
+
+#define MAX_LISTED_JOBS 200
+#define SILENT_S (6 * AUDIT_HEARTBEAT_S)
+#define KEY_LIFETIME_S 86400
+#define KEY_BUCKET_DIGITS 3
+#define MAX_KEYS_PER_BUCKET 64
+#define MAX_INPUT_TEXT 200 /* bytes */
+#define MAX_INPUT_ITEMS 20
+
+static const struct {
+	char letter;
+	const char *id_prefix;
+	uint64_t slots;
+} rings[] = { [AUDIT_OF_ADMINS] = { 'a', "", 50000 }, [AUDIT_OF_USERS] = { 'u', "u", 10000 } };
+
+struct audit_position {
+	enum audit_ring ring;
+	uint64_t number; /* from 1 */
+};
+
+static bool parse_audit_id(const char *id, struct audit_position *at_r)
+{
+	at_r->ring = id != NULL && id[0] == 'u' ? AUDIT_OF_USERS : AUDIT_OF_ADMINS;
+	return bytes_to_u64(bytes_from(bytes_of(id), strlen(rings[at_r->ring].id_prefix)), INT64_MAX, &at_r->number);
+}
+
+static struct bytes slot_name(struct audit_position at, char name[AUDIT_NAME_SIZE])
+{
+	(void)snprintf(name, AUDIT_NAME_SIZE, "%c/%05" PRIu64, rings[at.ring].letter, at.number % rings[at.ring].slots);
+	return bytes_of(name);
+}
+
+static struct bytes counter_name(enum audit_ring ring)
+{
+	return bytes_make(&rings[ring].letter, 1);
+}
+
+static void write_audit_id(struct audit_position at, char id_r[AUDIT_ID_SIZE])
+{
+	(void)snprintf(id_r, AUDIT_ID_SIZE, "%s%" PRIu64, rings[at.ring].id_prefix, at.number);
+}
+
+const json_t *audit_find(struct registry_txn *t, const char *id)
+{
+	char name[AUDIT_NAME_SIZE];
+	struct audit_position at;
+	const json_t *entry = parse_audit_id(id, &at) ? registry_peek(t, AUDIT_RECORDS, slot_name(at, name)) : NULL;
+
+	return entry != NULL && strcmp(registry_text(entry, "id"), id) == 0 ? entry : NULL;
+}
+
+const char *audit_state(const json_t *entry)
+{
+	const char *state = registry_text(entry, "state");
+
+	if (strcmp(state, "running") == 0 && registry_number(entry, "updated") + SILENT_S < (uint64_t)clock_wall_s())
+		return "interrupted";
+	return state;
+}
+
+static json_t *entry_time(const json_t *entry, const char *field)
+{
+	char text[UTC_TEXT];
+
+	if (registry_number(entry, field) == 0)
+		return json_null();
+	utc_text((int64_t)registry_number(entry, field), UTC_READABLE, text);
+	return json_string(text);
+}
+
+json_t *audit_describe(const json_t *entry)
+{
+	static const char *const copied[] = { "id",        "caller",  "address", "token",
+		                              "operation", "summary", "input",   "error" };
+	json_t *shown = json_pack("{s:o s:o s:s}", "time", entry_time(entry, "time"), "finished",
+	                          entry_time(entry, "finished"), "state", audit_state(entry));
+
+	for (size_t i = 0; i < sizeof(copied) / sizeof(copied[0]); i++) {
+		json_t *value = json_object_get(entry, copied[i]);
+
+		(void)json_object_set(shown, copied[i], value != NULL ? value : json_null());
+	}
+	if (registry_flag(entry, "job")) {
+		json_t *progress = json_pack("{s:O s:O}", "done", json_object_get(entry, "done"), "total",
+		                             json_object_get(entry, "total"));
+
+		(void)json_object_update_new(shown, json_pack("{s:o? s:O s:O?}", "progress", progress, "output",
+		                                              json_object_get(entry, "output"), "result",
+		                                              json_object_get(entry, "result")));
+	}
+	return shown;
+}
+
+static json_t *shorten_text(const char *text)
+{
+	size_t n = MAX_INPUT_TEXT;
+
+	if (strlen(text) <= n)
+		return json_string(text);
+	while ((text[n] & 0xc0) == 0x80)
+		n--;
+	return json_sprintf("%.*s...", (int)n, text);
+}
+
+json_t *audit_shorten(const json_t *input)
+{
+	json_t *copy, *member;
+	const char *name;
+
+	if (json_is_string(input))
+		return shorten_text(json_string_value(input));
+	if (json_is_array(input)) {
+		copy = json_array();
+		for (size_t i = 0; i < json_array_size(input) && i < MAX_INPUT_ITEMS; i++)
+			(void)json_array_append_new(copy, audit_shorten(json_array_get(input, i)));
+		if (json_array_size(input) > MAX_INPUT_ITEMS)
+			(void)json_array_append_new(copy, json_sprintf("and %zu more",
+			                                               json_array_size(input) - MAX_INPUT_ITEMS));
+		return copy;
+	}
+	copy = json_deep_copy(input);
+	json_object_foreach(copy, name, member)
+	{
+		(void)json_object_set_new(copy, name, audit_shorten(member));
+	}
+	return copy;
+}
+
+/* Listing. */
+
+/* This reads the stored text, because parsing every entry would take ten times as long. */
+static bool slot_has_text(struct registry_txn *t, struct audit_position at, const char *text)
+{
+	struct buffer key = { 0 }, line = { 0 }, needle = { 0 };
+	char name[AUDIT_NAME_SIZE];
+	bool has_text;
+
+	if (text == NULL)
+		return true;
+	buffer_add_str(&key, AUDIT_RECORDS);
+	buffer_add(&key, slot_name(at, name));
+	user_name_lower(bytes_of(text), &needle);
+	has_text = registry_export_record(t, buffer_bytes(&key), &line) &&
+	           bytes_search_lower(buffer_bytes(&line), buffer_bytes(&needle)) < line.n;
+	buffer_fini(&key);
+	buffer_fini(&line);
+	buffer_fini(&needle);
+	return has_text;
+}
+
+static bool has_field(const json_t *entry, const char *field, const char *value)
+{
+	return value == NULL || strcmp(registry_text(entry, field), value) == 0;
+}
+
+/* Returns false when PAGE is full. */
+static bool add_to_audit_page(struct registry_txn *t, const struct audit_query *q, struct audit_position at,
+                              json_t *page)
+{
+	json_t *items = json_object_get(page, "items");
+	char id[AUDIT_ID_SIZE];
+	const json_t *entry;
+
+	write_audit_id(at, id);
+	entry = slot_has_text(t, at, q->text) && slot_has_text(t, at, q->domain) ? audit_find(t, id) : NULL;
+	if (entry == NULL || !has_field(entry, "domain", q->domain) || !has_field(entry, "token", q->token))
+		return true;
+	if (json_array_size(items) == q->limit) {
+		(void)json_object_set(page, "next", json_object_get(json_array_get(items, q->limit - 1), "id"));
+		return false;
+	}
+	(void)json_array_append_new(items, audit_describe(entry));
+	return true;
+}
+
+static const json_t *job_ids(struct registry_txn *t)
+{
+	return json_object_get(registry_peek(t, AUDIT_RECORDS, JOBS_RECORD), "ids");
+}
+
+static void list_audited_jobs(struct registry_txn *t, const struct audit_query *q, uint64_t before, json_t *page)
+{
+	const json_t *ids = job_ids(t);
+	struct audit_position at;
+
+	for (size_t i = json_array_size(ids); i-- > 0;) {
+		if (parse_audit_id(json_string_value(json_array_get(ids, i)), &at) && at.ring == q->ring &&
+		    at.number < before && !add_to_audit_page(t, q, at, page))
+			return;
+	}
+}
+
+json_t *audit_list(struct registry_txn *t, const struct audit_query *q)
+{
+	const uint64_t last = registry_number(registry_peek(t, AUDIT_RECORDS, counter_name(q->ring)), "last");
+	const uint64_t oldest = last > rings[q->ring].slots ? last - rings[q->ring].slots + 1 : 1;
+	struct audit_position at = { q->ring, last + 1 };
+	json_t *page;
+
+	if (q->after != NULL && (!parse_audit_id(q->after, &at) || at.ring != q->ring || at.number > last + 1))
+		return NULL;
+	page = json_pack("{s:[] s:n}", "items", "next");
+	if (q->only_jobs)
+		list_audited_jobs(t, q, at.number, page);
+	while (!q->only_jobs && at.number-- > oldest && add_to_audit_page(t, q, at, page))
+		continue;
+	return page;
+}
+
+/* Updates. */
+
+static bool is_running_job(struct registry_txn *t, const json_t *id)
+{
+	return strcmp(audit_state(audit_find(t, json_string_value(id))), "running") == 0;
+}
+
+size_t audit_running_jobs(struct registry_txn *t)
+{
+	const json_t *ids = job_ids(t);
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(ids); i++)
+		count += is_running_job(t, json_array_get(ids, i));
+	return count;
+}
+
+/* The oldest job that has ended makes room. */
+static void add_job_id(struct registry_txn *t, const char *id)
+{
+	json_t *record = registry_edit(t, AUDIT_RECORDS, JOBS_RECORD), *ids = json_object_get(record, "ids");
+
+	if (ids == NULL)
+		(void)json_object_set_new(record, "ids", ids = json_array());
+	for (size_t i = 0; json_array_size(ids) >= MAX_LISTED_JOBS && i < json_array_size(ids); i++) {
+		if (!is_running_job(t, json_array_get(ids, i)))
+			(void)json_array_remove(ids, i);
+	}
+	(void)json_array_append_new(ids, json_string(id));
+}
+
+void audit_append(struct registry_txn *t, enum audit_ring ring, const json_t *entry, char id_r[AUDIT_ID_SIZE])
+{
+	json_t *counter = registry_edit(t, AUDIT_RECORDS, counter_name(ring)), *record;
+	const struct audit_position at = { ring, registry_number(counter, "last") + 1 };
+	char name[AUDIT_NAME_SIZE];
+
+	registry_set_number(counter, "last", at.number);
+	write_audit_id(at, id_r);
+	record = registry_edit(t, AUDIT_RECORDS, slot_name(at, name));
+	(void)json_object_clear(record);
+	registry_set_text(record, "id", bytes_of(id_r));
+	registry_set_number(record, "time", (uint64_t)clock_wall_s());
+	registry_set_number(record, "updated", (uint64_t)clock_wall_s());
+	(void)json_object_update_new(record, json_deep_copy(entry));
+	if (registry_flag(entry, "job"))
+		add_job_id(t, id_r);
+}
+
+json_t *audit_edit(struct registry_txn *t, const char *id)
+{
+	char name[AUDIT_NAME_SIZE];
+	struct audit_position at;
+
+	if (audit_find(t, id) == NULL || !parse_audit_id(id, &at))
+		return NULL;
+	return registry_edit(t, AUDIT_RECORDS, slot_name(at, name));
+}
+
+/* Idempotency keys. A bucket maps them to [id, time], oldest first. */
+
+static struct bytes key_bucket(enum audit_ring ring, const char *key, char name[AUDIT_NAME_SIZE])
+{
+	(void)snprintf(name, AUDIT_NAME_SIZE, "%c-keys/%.*s", rings[ring].letter, KEY_BUCKET_DIGITS, key);
+	return bytes_of(name);
+}
+
+static bool is_key_expired(const json_t *noted)
+{
+	return json_integer_value(json_array_get(noted, 1)) + KEY_LIFETIME_S < clock_wall_s();
+}
+
+const json_t *audit_find_by_key(struct registry_txn *t, enum audit_ring ring, const char *key)
+{
+	char name[AUDIT_NAME_SIZE];
+	const json_t *noted = json_object_get(registry_get(t, AUDIT_RECORDS, key_bucket(ring, key, name)), key);
+
+	return is_key_expired(noted) ? NULL : audit_find(t, json_string_value(json_array_get(noted, 0)));
+}
+
+void audit_note_key(struct registry_txn *t, enum audit_ring ring, const char *key, const char *id)
+{
+	char name[AUDIT_NAME_SIZE];
+	json_t *bucket = registry_edit(t, AUDIT_RECORDS, key_bucket(ring, key, name)), *noted;
+	const char *other;
+	void *next;
+
+	(void)json_object_del(bucket, key);
+	json_object_foreach_safe(bucket, next, other, noted)
+	{
+		if (is_key_expired(noted) || json_object_size(bucket) >= MAX_KEYS_PER_BUCKET)
+			(void)json_object_del(bucket, other);
+	}
+	(void)json_object_set_new(bucket, key, json_pack("[s I]", id, (json_int_t)clock_wall_s()));
+}

@@ -1,0 +1,54 @@
+/* audit_log.h - the log of changes, in the registry. An entry is also the job that makes the change, and the answer to
+ * a repeated request.
+ *
+ * The registry never forgets a key, so entries are stored in rings of fixed keys. Changes that users make to their own
+ * accounts have a separate ring, and cannot displace those of administrators.
+ *
+ * An entry has the texts `id`, `caller`, `address`, `token`, `domain` (to which the caller was limited), `operation`,
+ * `summary`, `state` and `error`; `input`; and the seconds `time`, `updated` and `finished`. A job also has `job`,
+ * `done`, `total`, `output`, `result` and `cancel`. */
+#ifndef ROOST_CLI_AUDIT_LOG_H
+#define ROOST_CLI_AUDIT_LOG_H
+
+#include "registry_txn.h"
+
+enum audit_ring { AUDIT_OF_ADMINS, AUDIT_OF_USERS };
+
+#define AUDIT_ID_SIZE 24
+#define AUDIT_HEARTBEAT_S 5 /* a running change sets `updated` this often */
+
+/* The entry, or NULL if it is unknown or has been overwritten. */
+const json_t *audit_find(struct registry_txn *t, const char *id);
+/* "running", "succeeded", "failed", or "interrupted" if a running change no longer reports. */
+const char *audit_state(const json_t *entry);
+/* ENTRY as commands and the API show it. The caller owns the result. */
+json_t *audit_describe(const json_t *entry);
+/* A copy of INPUT that is short enough for an entry. The caller owns it. */
+json_t *audit_shorten(const json_t *input);
+
+struct audit_query {
+	enum audit_ring ring;
+	bool only_jobs;
+	const char *after;  /* an id; NULL: begin with the newest entry */
+	const char *text;   /* NULL, or a part of the entry, in any ASCII case */
+	const char *domain; /* NULL, or the domain to which the caller was limited */
+	const char *token;  /* NULL, or the token that was used */
+	size_t limit;
+};
+
+/* { "items": [audit_describe()...], "next": id or null }, newest first. The caller owns it. NULL if AFTER is no id. */
+json_t *audit_list(struct registry_txn *t, const struct audit_query *q);
+
+/* The remaining functions are for updates. */
+
+/* Store a copy of ENTRY with the next id and the present time. */
+void audit_append(struct registry_txn *t, enum audit_ring ring, const json_t *entry, char id_r[AUDIT_ID_SIZE]);
+/* NULL as in audit_find(). */
+json_t *audit_edit(struct registry_txn *t, const char *id);
+size_t audit_running_jobs(struct registry_txn *t);
+
+/* KEY is the digest of a caller and their Idempotency-Key, in hexadecimal digits. It is remembered for a day. */
+const json_t *audit_find_by_key(struct registry_txn *t, enum audit_ring ring, const char *key);
+void audit_note_key(struct registry_txn *t, enum audit_ring ring, const char *key, const char *id);
+
+#endif

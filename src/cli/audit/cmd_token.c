@@ -1,0 +1,176 @@
+/* cmd_token.c - `roost token`: the tokens with which programs use the API. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "api_token.h"
+#include "clock.h"
+#include "command.h"
+#include "domain.h"
+#include "registry_remote.h"
+#include "utc.h"
+
+#define MAX_TOKEN_DAYS 3650
+
+struct token_command {
+	const struct args *args;
+	struct api_token token;
+	char *secret;
+};
+
+static bool store_token(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct token_command *c = arg;
+
+	return api_token_create(t, c->args->config, &c->token, c->secret, why);
+}
+
+static int run_token_create(const struct args *a)
+{
+	const uint64_t days = args_number(a, "--days", 0);
+	const char *given_domain = args_text(a, "--domain"), *owner = args_text(a, "--owner");
+	struct token_command c = { .args = a, .secret = api_token_new_secret() };
+	struct buffer scopes = { 0 }, domain = { 0 };
+	struct fault why;
+	bool ok = given_domain == NULL || domain_normalize(bytes_of(given_domain), &domain, &why);
+
+	for (size_t i = 1; i < a->count; i++)
+		buffer_addf(&scopes, "%s%s", i > 1 ? " " : "", a->operands[i]);
+	buffer_add_u8(&scopes, '\0');
+	buffer_add_u8(&domain, '\0');
+	c.token = (struct api_token){ .name = a->operands[0],
+		                      .owner = owner != NULL ? owner : config_string(a->config, "mupdate_authname"),
+		                      .scopes = (const char *)scopes.p,
+		                      .domain = given_domain != NULL ? (const char *)domain.p : NULL,
+		                      .expires = days > 0 ? clock_wall_s() + (int64_t)days * 86400 : 0 };
+	ok = ok && registry_remote_once(a->config, store_token, &c, &why);
+	if (ok) {
+		printer_field(a->out, "id", cell_text(api_token_id(bytes_of(c.secret))));
+		printer_field(a->out, "secret", cell_str(c.secret));
+		printer_text(a->out, "%s\n", c.secret);
+	}
+	free(c.secret);
+	buffer_fini(&scopes);
+	buffer_fini(&domain);
+	return ok ? 0 : command_failed(&why);
+}
+
+static struct cell token_time(const json_t *record, const char *field, char text[UTC_TEXT])
+{
+	utc_text((int64_t)registry_number(record, field), UTC_READABLE, text);
+	return cell_str(registry_number(record, field) != 0 ? text : NULL);
+}
+
+static bool print_token(void *out, struct bytes id, const json_t *record)
+{
+	char created[UTC_TEXT], expires[UTC_TEXT];
+
+	PRINTER_ROW(out, cell_text(id), cell_str(registry_text(record, "name")),
+	            cell_str(registry_text(record, "owner")),
+	            cell_str(json_string_value(json_object_get(record, "domain"))),
+	            token_time(record, "created", created), token_time(record, "expires", expires),
+	            cell_str(registry_text(record, "scopes")));
+	return true;
+}
+
+static bool print_tokens(void *out, struct registry_txn *t, struct fault *why)
+{
+	static const struct table_column columns[] = { { .key = "id", .heading = "ID", .width = -API_TOKEN_ID_LENGTH },
+		                                       { .key = "name", .heading = "NAME", .width = -16 },
+		                                       { .key = "owner", .heading = "OWNER", .width = -12 },
+		                                       { .key = "domain", .heading = "DOMAIN", .width = -16 },
+		                                       { .key = "created" },
+		                                       { .key = "expires", .heading = "EXPIRES", .width = -20 },
+		                                       { .key = "scopes", .heading = "SCOPES" },
+		                                       { 0 } };
+
+	printer_list(out, "tokens", columns);
+	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, print_token, out);
+	return true;
+}
+
+static int run_token_list(const struct args *a)
+{
+	struct fault why;
+
+	return registry_remote_once(a->config, print_tokens, a->out, &why) ? 0 : command_failed(&why);
+}
+
+static bool remove_token(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct token_command *c = arg;
+	const struct bytes id = bytes_of(c->args->operands[0]);
+
+	if (id.n != API_TOKEN_ID_LENGTH || registry_get(t, TOKEN_RECORDS, id) == NULL)
+		return fault_set(why, FAULT_CLIENT, "there is no token with that id; see `roost token list`");
+	registry_remove(t, TOKEN_RECORDS, id);
+	return true;
+}
+
+/* The audit log would store a secret that was given instead of the id. */
+static bool check_token_id(const struct args *a, struct fault *why)
+{
+	return strlen(a->operands[0]) == API_TOKEN_ID_LENGTH ||
+	       fault_set(why, FAULT_CLIENT, "ID has %d characters; see `roost token list`", API_TOKEN_ID_LENGTH);
+}
+
+static int run_token_revoke(const struct args *a)
+{
+	struct token_command c = { .args = a };
+	struct fault why;
+
+	if (!registry_remote_once(a->config, remove_token, &c, &why))
+		return command_failed(&why);
+	printer_field(a->out, "id", cell_str(a->operands[0]));
+	printer_text(a->out, "%s: revoked\n", a->operands[0]);
+	return 0;
+}
+
+/* clang-format off */
+const struct cli_command roost_token = {
+	.name = "token",
+	.summary = "Manage the tokens with which programs use the API",
+	.description = "A token acts for its owner, within its scopes. It stops working when its owner is no longer an "
+	               "administrator.",
+	.manual = "api.md",
+};
+
+const struct cli_command roost_token_create = {
+	.name = "token create",
+	.summary = "Create a token, and print its secret",
+	.operands = "NAME SCOPE...",
+	.description = "A SCOPE is `SUBJECT:read` or `SUBJECT:write`, which includes reading. SUBJECT is `all`, or one of: "
+	               API_SCOPES ". The secret is not stored, and cannot be shown again.",
+	.example = "roost token create billing users:write domains:read",
+	.options = OPTIONS(
+		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Give the token only the rights of this domain's administrator." },
+		{ .name = "--days", .value = "N", .min = 1, .max = MAX_TOKEN_DAYS, .help = "Let the token expire after N days." },
+		{ .name = "--owner", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "The administrator for whom the token acts. The default is the one who runs the command." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_token_create,
+};
+
+const struct cli_command roost_token_list = {
+	.name = "token list",
+	.summary = "List the tokens",
+	.description = "Expired tokens are listed until they are revoked.",
+	.example = "roost token list",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_token_list,
+};
+
+const struct cli_command roost_token_revoke = {
+	.name = "token revoke",
+	.summary = "Revoke a token",
+	.operands = "ID",
+	.description = "The token stops working at all frontends immediately.",
+	.example = "roost token revoke 3f9c1a7e5b2d4c68",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_token_id,
+	.run = run_token_revoke,
+};
+/* clang-format on */

@@ -1,0 +1,260 @@
+/* fe_api.c - refuses requests from other origins, and checks the password, token or cookie of all others. */
+#include "fe_api.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "api_token.h"
+#include "http_url.h"
+#include "log.h"
+#include "policy.h"
+#include "registry.h"
+#include "web_session.h"
+#include "words.h"
+
+#define MAX_LOGIN_BODY 8192
+
+struct api_port {
+	const char *letter;
+	const char *cookie; /* browsers send a host's cookies to all its ports */
+};
+
+static const struct api_port admin_port = { API_ADMIN_PORT, "roost_console" },
+			     user_port = { API_USER_PORT, "roost_account" };
+
+struct password_check {
+	struct frontend *fe;
+	const struct api_port *port;
+	bool begins_session;
+};
+
+static bool is_api_request(const struct http_request *r, const char *method, const char *path)
+{
+	return bytes_equal_str(r->method, method) && bytes_equal_str(bytes_from(r->path, strlen(API_PREFIX)), path);
+}
+
+/* The scheme is ignored, because a balancer may have ended TLS. */
+static bool is_from_other_origin(struct http_exchange *x)
+{
+	const struct bytes site = http_field(x, "Sec-Fetch-Site"), origin = http_field(x, "Origin");
+	const struct bytes host = bytes_from(origin, bytes_search(origin, BYTES_LIT("://")) + 3);
+
+	return (site.n > 0 && !bytes_has_word(BYTES_LIT("same-origin none"), site)) ||
+	       (origin.n > 0 && (host.n == 0 || !bytes_equal_nocase(host, http_request_of(x)->host)));
+}
+
+/* A browser would answer a challenge with a dialog of its own, in front of the page's form. */
+static bool wants_challenge(struct http_exchange *x)
+{
+	return http_field(x, "X-Requested-With").n == 0;
+}
+
+static void refuse_unauthenticated(struct http_exchange *x, const char *detail)
+{
+	http_add_field(x, "WWW-Authenticate",
+	               bytes_of(wants_challenge(x) ? "Basic realm=\"Roost\", charset=\"UTF-8\""
+	                                           : "Bearer realm=\"Roost\""));
+	http_respond_problem(x, 401, "%s", detail);
+}
+
+static void add_cookie_attributes(const struct http_exchange *x, struct buffer *cookie)
+{
+	buffer_addf(cookie, "; Path=" API_PREFIX "; HttpOnly; SameSite=Strict%s",
+	            http_request_of(x)->is_tls ? "; Secure" : "");
+}
+
+static struct web_session_context open_session_context(const struct frontend *fe, const struct api_port *port)
+{
+	return (struct web_session_context){ registry_read(), fe->config, fe->users, port->cookie };
+}
+
+static void continue_with_password(struct http_exchange *x, const struct identity *identity, void *arg)
+{
+	struct password_check *check = arg;
+	const struct api_message who = { .at = { [API_FIELD_PORT] = bytes_of(check->port->letter),
+		                                 [API_FIELD_CALLER] = bytes_of(identity->user) } };
+	struct buffer cookie = { 0 };
+
+	if (check->begins_session) {
+		struct web_session_context context = open_session_context(check->fe, check->port);
+
+		buffer_addf(&cookie, "%s=", check->port->cookie);
+		web_session_begin(&context, identity->user, &cookie);
+		add_cookie_attributes(x, &cookie);
+		registry_end(&context.registry);
+	}
+	http_on_abort(x, NULL, NULL);
+	fe_api_forward(check->fe, x, &who, buffer_bytes(&cookie));
+	buffer_fini(&cookie);
+	free(check);
+}
+
+static void check_api_password(struct password_check check, struct http_exchange *x, struct bytes name,
+                               struct bytes password)
+{
+	struct password_check *copy = must_alloc(sizeof(*copy));
+
+	*copy = check;
+	http_on_abort(x, free, copy);
+	http_login(x, name, password, !check.begins_session && wants_challenge(x), continue_with_password, copy);
+}
+
+static void forward_anonymously(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
+{
+	fe_api_forward(fe, x, &(struct api_message){ .at[API_FIELD_PORT] = bytes_of(port->letter) }, BYTES_NONE);
+}
+
+static void log_in_with_body(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
+{
+	const struct bytes body = http_request_of(x)->body;
+	json_t *given = body.n <= MAX_LOGIN_BODY
+	                        ? json_loadb((const char *)body.p, body.n, JSON_REJECT_DUPLICATES, NULL)
+	                        : NULL;
+	const char *name, *password;
+
+	if (json_unpack(given, "{s:s s:s}", "name", &name, "password", &password) == 0)
+		check_api_password((struct password_check){ fe, port, true }, x, bytes_of(name), bytes_of(password));
+	else
+		http_respond_problem(x, 400, "the body must be a JSON object with the strings name and password");
+	json_decref(given);
+}
+
+static void authenticate_by_password(struct frontend *fe, const struct api_port *port, struct http_exchange *x,
+                                     struct bytes authorization)
+{
+	struct buffer secret = { 0 };
+	struct bytes name, password;
+
+	if (http_basic_credentials(authorization, &secret, &name, &password))
+		check_api_password((struct password_check){ fe, port, false }, x, name, password);
+	else
+		refuse_unauthenticated(x, "the field Authorization must have a Basic password or a Bearer token");
+	if (secret.p != NULL)
+		explicit_bzero(secret.p, secret.cap);
+	buffer_fini(&secret);
+}
+
+static void authenticate_by_token(struct frontend *fe, const struct api_port *port, struct http_exchange *x,
+                                  struct bytes secret)
+{
+	struct registry_txn *t = registry_read();
+	struct fault why;
+	const struct api_message who = { .at = { [API_FIELD_PORT] = bytes_of(port->letter),
+		                                 [API_FIELD_CALLER] = bytes_of(api_token_verify(t, secret, &why)),
+		                                 [API_FIELD_TOKEN] = api_token_id(secret) } };
+
+	if (who.at[API_FIELD_CALLER].n > 0) {
+		fe_api_forward(fe, x, &who, BYTES_NONE);
+	} else if (!registry_is_complete() || registry_has_failed(t, NULL)) {
+		http_respond_problem(x, 503, "this frontend has not loaded the tokens yet");
+	} else {
+		log_event(LOG_INFO, "api.token.refused", LOG_STR("peer", http_request_of(x)->peer),
+		          LOG_BYTES("token", who.at[API_FIELD_TOKEN]), LOG_FAULT(&why));
+		http_add_field(x, "WWW-Authenticate", BYTES_LIT("Bearer realm=\"Roost\", error=\"invalid_token\""));
+		http_respond_problem(x, 401, "%s", why.what);
+	}
+	registry_end(&t);
+}
+
+static struct bytes find_cookie(struct bytes cookies, const char *name)
+{
+	while (cookies.n > 0) {
+		const struct bytes pair = bytes_sub(cookies, 0, bytes_find(cookies, ';'));
+		const size_t equals = bytes_find(pair, '=');
+
+		if (bytes_equal_str(bytes_trim(bytes_sub(pair, 0, equals)), name))
+			return bytes_trim(bytes_from(pair, equals + 1));
+		cookies = bytes_from(cookies, pair.n + 1);
+	}
+	return BYTES_NONE;
+}
+
+static void authenticate_by_cookie(struct frontend *fe, const struct api_port *port, struct http_exchange *x,
+                                   struct bytes cookie)
+{
+	struct web_session_context context = open_session_context(fe, port);
+	struct buffer user = { 0 }, began = { 0 }, removal = { 0 };
+	const uint64_t began_us = web_session_verify(&context, cookie, &user);
+
+	buffer_add_u64(&began, began_us);
+	if (is_api_request(http_request_of(x), "DELETE", "/login")) {
+		buffer_addf(&removal, "%s=; Max-Age=0", port->cookie);
+		add_cookie_attributes(x, &removal);
+		http_add_field(x, "Set-Cookie", buffer_bytes(&removal));
+	}
+	if (began_us == 0)
+		refuse_unauthenticated(x, "the session has ended; log in again");
+	else
+		fe_api_forward(fe, x,
+		               &(struct api_message){ .at = { [API_FIELD_PORT] = bytes_of(port->letter),
+		                                              [API_FIELD_CALLER] = buffer_bytes(&user),
+		                                              [API_FIELD_SESSION] = buffer_bytes(&began) } },
+		               BYTES_NONE);
+	registry_end(&context.registry);
+	buffer_fini(&user);
+	buffer_fini(&began);
+	buffer_fini(&removal);
+}
+
+static void serve_api(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
+{
+	const struct http_request *r = http_request_of(x);
+	const struct bytes authorization = http_field(x, "Authorization"), bearer = BYTES_LIT("Bearer ");
+	const struct bytes cookie = find_cookie(http_field(x, "Cookie"), port->cookie);
+
+	if (is_api_request(r, "GET", "/openapi.json") || is_api_request(r, "HEAD", "/openapi.json"))
+		forward_anonymously(fe, port, x);
+	else if (is_from_other_origin(x))
+		http_respond_problem(x, 403, "requests from pages of other origins are refused");
+	else if (!http_accepts_secrets(x))
+		http_respond_problem(x, 403, "the API needs HTTPS, except from this host or with allowplaintext");
+	else if (is_api_request(r, "POST", "/login"))
+		log_in_with_body(fe, port, x);
+	else if (bytes_starts_nocase(authorization, bearer))
+		authenticate_by_token(fe, port, x, bytes_trim(bytes_from(authorization, bearer.n)));
+	else if (authorization.n > 0)
+		authenticate_by_password(fe, port, x, authorization);
+	else if (cookie.n > 0)
+		authenticate_by_cookie(fe, port, x, cookie);
+	else
+		refuse_unauthenticated(x, "send a password or a token in the field Authorization, or log in");
+}
+
+void fe_api_serve_admin(struct frontend *fe, struct http_exchange *x)
+{
+	serve_api(fe, &admin_port, x);
+}
+
+void fe_api_serve_user(struct frontend *fe, struct http_exchange *x)
+{
+	serve_api(fe, &user_port, x);
+}
+
+static bool has_cluster_admin(const struct config *c)
+{
+	struct bytes admins = config_words(c, "admins"), name;
+
+	while (words_next(&admins, &name)) {
+		if (auth_is_admin(c, name))
+			return true;
+	}
+	return false;
+}
+
+bool fe_api_check_config(const struct config *c, struct fault *why)
+{
+	const char *key = config_is_set(c, "api_listen")     ? "api_listen"
+	                  : config_is_set(c, "https_listen") ? "https_listen"
+	                                                     : "http_listen";
+	const char *proxy = config_string(c, "proxy_authname");
+
+	if (!config_is_set(c, key) || proxy == NULL)
+		return true;
+	if (!config_is_set(c, "proxy_password") || !auth_is_proxy(c, bytes_of(proxy)))
+		return config_fault(c, key, why,
+		                    "needs proxy_password and `proxyservers: %s`, because the API logs in here as %s",
+		                    proxy, proxy);
+	return has_cluster_admin(c) ||
+	       config_fault(c, key, why, "needs `admins`, because the API acts as the first of them");
+}

@@ -1,0 +1,20 @@
+/* fe_api.h - the frontend's part of the API: it authenticates a request, and has a worker process answer it. */
+#ifndef ROOST_FRONTEND_WEB_FE_API_H
+#define ROOST_FRONTEND_WEB_FE_API_H
+
+#include "api_message.h"
+#include "frontend_private.h"
+#include "http_server.h"
+
+/* The handlers for API_PREFIX at api_listen, and at the users' ports. */
+void fe_api_serve_admin(struct frontend *fe, struct http_exchange *x);
+void fe_api_serve_user(struct frontend *fe, struct http_exchange *x);
+/* False with WHY: C has an HTTP port, and lacks what the workers need to run commands. */
+bool fe_api_check_config(const struct config *c, struct fault *why);
+
+/* fe_api_worker.c. Pass the request of X to a worker, and respond to X with its answer. WHO has the port and the
+ * caller. SET_COOKIE, which may be empty, is sent with a success. Both are copied. */
+void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
+                    struct bytes set_cookie);
+
+#endif

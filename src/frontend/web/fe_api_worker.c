@@ -1,0 +1,213 @@
+/* fe_api_worker.c - each request gets a pair of sockets. One end goes to the spawner process, which forks a worker for
+ * it. The spawner starts with the first request, and ends when this process does. */
+#include <errno.h>
+#include <pthread.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "alloc.h"
+#include "fe_api.h"
+#include "file.h"
+#include "local_socket.h"
+#include "log.h"
+
+static struct {
+	pthread_mutex_t lock;
+	int socket;
+	pid_t pid;
+} spawner = { .lock = PTHREAD_MUTEX_INITIALIZER, .socket = -1 };
+
+struct worker_link {
+	struct http_exchange *x; /* NULL once it has ended */
+	struct conn *conn;
+	struct buffer set_cookie;
+};
+
+/* The executable is this process's own, even if an upgrade has replaced the file. Returns 0 or an errno. */
+static int spawn_with_socket(int socket)
+{
+	static char name[] = "roost", command[] = API_SPAWNER_COMMAND;
+	char *const argv[] = { name, command, NULL };
+	posix_spawn_file_actions_t files;
+	posix_spawnattr_t how;
+	sigset_t signals;
+	int error;
+
+	(void)posix_spawnattr_init(&how);
+	(void)sigemptyset(&signals);
+	(void)posix_spawnattr_setsigmask(&how, &signals);
+	(void)posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK);
+	(void)posix_spawn_file_actions_init(&files);
+	(void)posix_spawn_file_actions_adddup2(&files, socket, STDIN_FILENO);
+	(void)posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+	error = posix_spawn(&spawner.pid, "/proc/self/exe", &files, &how, argv, environ);
+	(void)posix_spawn_file_actions_destroy(&files);
+	(void)posix_spawnattr_destroy(&how);
+	return error;
+}
+
+/* False with errno. */
+static bool restart_spawner(void)
+{
+	int pair[2], error;
+
+	if (spawner.socket >= 0)
+		(void)waitpid(spawner.pid, NULL, WNOHANG);
+	file_close(&spawner.socket);
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0)
+		return false;
+	error = spawn_with_socket(pair[1]);
+	(void)close(pair[1]);
+	spawner.socket = pair[0];
+	if (error != 0)
+		file_close(&spawner.socket);
+	errno = error;
+	return error == 0;
+}
+
+/* False with errno. */
+static bool pass_to_spawner(const struct api_message *m, int fd)
+{
+	char *caller = must_printf("%.*s%.*s", BYTES_FMT(m->at[API_FIELD_PORT]), BYTES_FMT(m->at[API_FIELD_CALLER]));
+	bool ok;
+
+	(void)pthread_mutex_lock(&spawner.lock);
+	errno = EPIPE;
+	ok = spawner.socket >= 0 && local_send(spawner.socket, caller, &fd, 1);
+	if (!ok && (errno == EPIPE || errno == ECONNRESET))
+		ok = restart_spawner() && local_send(spawner.socket, caller, &fd, 1);
+	(void)pthread_mutex_unlock(&spawner.lock);
+	free(caller);
+	return ok;
+}
+
+static void add_field_if_set(struct http_exchange *x, const char *name, struct bytes value)
+{
+	if (value.n > 0)
+		http_add_field(x, name, value);
+}
+
+static void relay_worker_response(const struct worker_link *l, const struct api_message *m)
+{
+	const struct bytes body = m->at[API_FIELD_BODY];
+	uint64_t status = 500;
+
+	(void)bytes_to_u64(m->at[API_FIELD_STATUS], 599, &status);
+	add_field_if_set(l->x, "Location", m->at[API_FIELD_LOCATION]);
+	add_field_if_set(l->x, "Allow", m->at[API_FIELD_ALLOW]);
+	add_field_if_set(l->x, "Idempotent-Replayed", m->at[API_FIELD_REPLAYED]);
+	if (status >= 400) {
+		http_respond_problem(l->x, (unsigned)status, "%.*s", BYTES_FMT(m->at[API_FIELD_PROBLEM]));
+		return;
+	}
+	add_field_if_set(l->x, "Set-Cookie", buffer_bytes(&l->set_cookie));
+	http_respond(l->x, (unsigned)status, body.n > 0 ? "application/json" : NULL, body);
+}
+
+/* A change that has begun continues without its client. */
+static void end_worker_link(void *arg)
+{
+	struct worker_link *l = arg;
+
+	l->x = NULL;
+	conn_abort(l->conn);
+}
+
+static void on_worker_input(struct conn *c, void *arg)
+{
+	struct worker_link *l = arg;
+	struct api_message m;
+
+	if (l->x == NULL)
+		return;
+	if (!api_message_read(conn_input(c), &m)) {
+		conn_want(c, api_message_size(conn_input(c)));
+		return;
+	}
+	relay_worker_response(l, &m);
+	end_worker_link(l);
+}
+
+static void on_worker_closed(struct conn *c, void *arg, const struct fault *why)
+{
+	struct worker_link *l = arg;
+
+	if (l->x != NULL) {
+		log_event(LOG_ERROR, "api.worker.lost", LOG_BYTES("method", http_request_of(l->x)->method),
+		          LOG_BYTES("path", http_request_of(l->x)->path));
+		http_respond_problem(l->x, 503, "the request was interrupted; a change may or may not have been made");
+	}
+	buffer_fini(&l->set_cookie);
+	free(l);
+}
+
+static void write_worker_request(const struct frontend *fe, struct http_exchange *x, struct api_message m,
+                                 struct buffer *to)
+{
+	const struct http_request *r = http_request_of(x);
+	struct buffer config = { 0 };
+
+	config_pack(fe->config, &config);
+	m.at[API_FIELD_CONFIG_PATH] = bytes_of(config_path(fe->config));
+	m.at[API_FIELD_CONFIG] = buffer_bytes(&config);
+	m.at[API_FIELD_ADDRESS] = bytes_of(r->peer);
+	m.at[API_FIELD_METHOD] = r->method;
+	m.at[API_FIELD_PATH] = bytes_from(r->path, strlen(API_PREFIX));
+	m.at[API_FIELD_QUERY] = r->query;
+	m.at[API_FIELD_IDEMPOTENCY_KEY] = http_field(x, "Idempotency-Key");
+	m.at[API_FIELD_CONTENT_TYPE] = http_field(x, "Content-Type");
+	m.at[API_FIELD_BODY] = r->body;
+	api_message_write(&m, to);
+	buffer_fini(&config);
+}
+
+/* NULL with errno. As much as possible is sent first, because a write would fail after a refusal, and hide it. */
+static struct conn *connect_to_worker(const struct api_message *who, struct bytes request)
+{
+	struct conn *c = NULL;
+	ssize_t sent;
+	int pair[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0)
+		return NULL;
+	sent = send(pair[0], request.p, request.n, MSG_NOSIGNAL);
+	if (sent >= 0 && pass_to_spawner(who, pair[1]))
+		c = conn_of_socket(pair[0]);
+	else
+		(void)close(pair[0]);
+	(void)close(pair[1]);
+	if (c != NULL)
+		conn_write(c, bytes_from(request, (size_t)sent));
+	return c;
+}
+
+void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
+                    struct bytes set_cookie)
+{
+	static const struct conn_events events = { .on_input = on_worker_input, .on_closed = on_worker_closed };
+	struct buffer request = { 0 };
+	struct worker_link *l;
+	struct conn *c;
+	struct fault why;
+
+	write_worker_request(fe, x, *who, &request);
+	c = connect_to_worker(who, buffer_bytes(&request));
+	if (c == NULL)
+		(void)fault_errno(&why, FAULT_TRANSIENT, errno, "the request cannot be passed to a worker");
+	buffer_fini(&request);
+	if (c == NULL) {
+		log_event(LOG_ERROR, "api.worker.unavailable", LOG_FAULT(&why));
+		http_respond_problem(x, 503, "%s", why.what);
+		return;
+	}
+	l = must_alloc(sizeof(*l));
+	*l = (struct worker_link){ .x = x, .conn = c };
+	buffer_add(&l->set_cookie, set_cookie);
+	conn_set_events(c, &events, l);
+	http_on_abort(x, end_worker_link, l);
+}

@@ -1,0 +1,50 @@
+/* api_message.h - the request that a frontend sends to a worker of the API, and the worker's response. Both run the
+ * same executable, so the format may change freely. Pure. */
+#ifndef ROOST_HTTP_API_MESSAGE_H
+#define ROOST_HTTP_API_MESSAGE_H
+
+#include "buffer.h"
+
+#define API_PREFIX "/api/v1"
+#define API_MAX_RESPONSE (64u << 20)
+
+/* The frontend starts `roost api-workers` with a datagram socket as its standard input. For each request it sends one
+ * socket, with a text that is one of these letters followed by the caller's name. */
+#define API_SPAWNER_COMMAND "api-workers"
+#define API_ADMIN_PORT "A"
+#define API_USER_PORT "U"
+
+enum api_field {
+	API_FIELD_CONFIG_PATH,
+	API_FIELD_CONFIG,  /* config_pack() */
+	API_FIELD_PORT,    /* API_ADMIN_PORT or API_USER_PORT */
+	API_FIELD_CALLER,  /* empty if nobody is authenticated */
+	API_FIELD_TOKEN,   /* its id, if the caller has sent a token */
+	API_FIELD_SESSION, /* the time of its login, if the caller has sent a cookie */
+	API_FIELD_ADDRESS,
+	API_FIELD_METHOD,
+	API_FIELD_PATH, /* after API_PREFIX, and still encoded */
+	API_FIELD_QUERY,
+	API_FIELD_IDEMPOTENCY_KEY,
+	API_FIELD_CONTENT_TYPE,
+	API_FIELD_STATUS,  /* from here on, of the response */
+	API_FIELD_PROBLEM, /* the detail of an error, which then has no body */
+	API_FIELD_LOCATION,
+	API_FIELD_ALLOW,
+	API_FIELD_REPLAYED,
+	API_FIELD_BODY, /* of both */
+	API_FIELD_COUNT
+};
+
+/* It borrows its fields. */
+struct api_message {
+	struct bytes at[API_FIELD_COUNT];
+};
+
+void api_message_write(const struct api_message *m, struct buffer *to);
+/* The number of bytes that IN must have before it can be read, as far as IN shows. */
+size_t api_message_size(struct bytes in);
+/* False if IN is incomplete or malformed. */
+bool api_message_read(struct bytes in, struct api_message *m_r);
+
+#endif

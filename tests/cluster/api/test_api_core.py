@@ -1,0 +1,116 @@
+"""What all routes of the API share: logins, tokens, input, retries and the audit log."""
+import concurrent.futures
+import json
+
+import pytest
+
+from api import PREFIX, Api, admin_api, basic, bearer, exchange, user_api
+from local import ADMIN, LocalMurder, password_of
+
+
+def start_cluster():
+    return LocalMurder(users=("fred", "mary"), pairs=1, frontends=2, restart=False).start()
+
+
+@pytest.fixture
+def api(m):
+    return admin_api(m)
+
+
+def test_each_kind_of_caller_gets_in_only_at_its_port(m, api):
+    assert api.get("/login") == {"name": "admin", "role": "admin", "domain": None}
+    assert user_api(m, "fred").get("/login") == {"name": "fred", "role": "user", "domain": None}
+    assert "not an administrator" in admin_api(m, "fred", password_of("fred")).refused(403, "GET", "/login")
+    user_api(m, "admin", ADMIN).refused(403, "GET", "/login")
+    user_api(m, "fred").refused(404, "GET", "/tokens")
+    Api(m.info["frontends"][0]["http"], api.with_token("all:write").headers).refused(403, "GET", "/login")
+    r = Api(api.address).request("GET", "/tokens")
+    assert r.status == 401 and r.headers["WWW-Authenticate"].startswith("Basic ")
+    r = Api(api.address, {"X-Requested-With": "fetch"}).request("GET", "/tokens")
+    assert r.status == 401 and not r.headers["WWW-Authenticate"].startswith("Basic ")
+
+
+def test_a_session_works_at_every_frontend_until_its_logout(m, api):
+    first, second = api.log_in("admin", ADMIN), api.log_in("admin", ADMIN)
+    elsewhere = Api(m.info["frontends"][1]["api"], first.headers)
+    assert elsewhere.get("/login")["name"] == "admin"
+    assert "Max-Age=0" in first.request("DELETE", "/login").headers["Set-Cookie"]
+    for ended in first, elsewhere:
+        ended.refused(401, "GET", "/login")
+    assert second.get("/login")
+
+
+def test_a_token_has_only_its_scopes(m, api):
+    reader = api.with_token("audit:read")
+    assert reader.get("/audit")["items"]
+    assert "audit:read" in api.with_token("users:write").refused(403, "GET", "/audit")
+    api.with_token("all:write").refused(403, "POST", "/tokens", {"name": "x", "scopes": ["all:write"]})
+    assert "not a scope" in api.refused(422, "POST", "/tokens", {"name": "x", "scopes": ["users"]})
+    secret = reader.headers["Authorization"].split()[1]
+    Api(api.address, bearer(secret[:-1] + "x")).refused(401, "GET", "/audit")
+    assert secret[-32:] not in json.dumps([api.items("/tokens"), api.items("/audit")])
+    api.delete("/tokens/" + reader.token)
+    assert "revoked" in Api(m.info["frontends"][1]["api"], reader.headers).refused(401, "GET", "/audit")
+    api.refused(404, "DELETE", "/tokens/" + reader.token)
+
+
+@pytest.mark.parametrize("status, text, method, path, body", [
+    (404, "no such path", "GET", "/nothing", None),
+    (405, "GET, POST", "PUT", "/tokens", None),
+    (400, "not a parameter", "GET", "/tokens?limt=1", None),
+    (400, "limit must be", "GET", "/tokens?limit=0", None),
+    (400, "limit must be an integer", "GET", "/tokens?limit=-1", None),
+    (400, "more than once", "GET", "/tokens?q=a&q=b", None),
+    (400, "UTF-8", "GET", "/tokens?q=%ff", None),
+    (400, "UTF-8", "GET", "/tokens?q=a%00", None),
+    (400, "not an id", "GET", "/audit?after=x", None),
+    (400, "not valid JSON", "POST", "/tokens", b'{"name": hunter}'),
+    (400, "duplicate", "POST", "/tokens", b'{"name": "a", "name": "b"}'),
+    (400, "JSON object", "POST", "/tokens", []),
+    (422, "scopes is missing", "POST", "/tokens", {"name": "a"}),
+    (422, "scopes[1] must be a string", "POST", "/tokens", {"name": "a", "scopes": ["all:read", 1]}),
+    (422, "an integer or null", "POST", "/tokens", {"name": "a", "scopes": ["all:read"], "expires_in_days": "1"}),
+    (422, "not a member", "POST", "/tokens", {"name": "a", "scopes": ["all:read"], "owner": "x"}),
+    (422, "control characters", "POST", "/tokens", {"name": "a\nb", "scopes": ["all:read"]}),
+    (422, "not a scope", "POST", "/tokens", {"name": "a", "scopes": ["--owner=fred"]}),
+])
+def test_bad_input_is_named(api, status, text, method, path, body):
+    detail = api.refused(status, method, path, body)
+    assert text in detail and "hunter" not in detail
+
+
+def test_other_origins_and_forms_are_refused(api):
+    session, body = api.log_in("admin", ADMIN), {"name": "forged", "scopes": ["all:write"]}
+    for headers in ({"Origin": "http://other.example"}, {"Origin": "null"}, {"Origin": "http://127.0.0.1:1"}, {"Sec-Fetch-Site": "same-site"}):
+        assert session.request("POST", "/tokens", body, headers).status == 403
+    assert session.request("POST", "/tokens", body, {"Content-Type": "text/plain"}).status == 415
+    assert api.items("/tokens", q="forged") == []
+    assert session.request("GET", "/tokens", headers={"Origin": "http://" + api.address}).status == 200
+    assert exchange(api.address, "HEAD", PREFIX + "/tokens", headers=basic("admin", ADMIN)).status == 200
+
+
+def test_a_repeated_request_takes_effect_once(m, api):
+    token = api.with_token("audit:read").token
+    key = {"Idempotency-Key": "revoke"}
+    assert api.request("DELETE", "/tokens/" + token, headers=key).status == 204
+    again = admin_api(m, frontend=1).request("DELETE", "/tokens/" + token, headers=key)
+    assert (again.status, again.headers["Idempotent-Replayed"]) == (204, "true")
+    assert "different request" in api.request("DELETE", "/tokens/" + "0" * 16, headers=key).json["detail"]
+
+    def create(frontend):
+        return admin_api(m, frontend=frontend).request("POST", "/tokens", {"name": "once", "scopes": ["all:read"]}, {"Idempotency-Key": "create"}).status
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        assert sorted(pool.map(create, [0, 1] * 3)) == [201] + [409] * 5
+    assert len(api.items("/tokens", q="once")) == 1
+
+
+def test_the_audit_log_has_requests_and_commands(m, api):
+    secret = m.roost("token", "create", "by hand", "audit:read", "--days", "1", "--murder", m.dir).stdout.strip()
+    api.refused(422, "POST", "/tokens", {"name": "<b>", "scopes": ["wrong"]})
+    failed, command = Api(api.address, bearer(secret)).get("/audit", limit=2)["items"]
+    assert (failed["operation"], failed["state"], failed["input"]["name"], failed["caller"]) == ("createToken", "failed", "<b>", "admin")
+    assert "not a scope" in failed["error"] and failed["address"].startswith("127.0.0.1:")
+    assert (command["operation"], command["input"]) == ("roost token create", {"arguments": ["by hand", "audit:read", "--days=1"]})
+    assert api.items("/audit", q="BY HAND") == [command]
+    assert [int(e["id"]) for e in api.items("/audit", limit=3)] == list(range(int(failed["id"]), 0, -1))
+    assert "by hand" in m.roost("audit", "hand", "--murder", m.dir).stdout

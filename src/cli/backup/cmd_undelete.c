@@ -4,10 +4,31 @@
 #include "undelete_mailboxes.h"
 #include "undelete_messages.h"
 #include "undelete_names.h"
+#include "undelete_overview.h"
 
 static bool wants_messages(const struct args *a)
 {
 	return args_has(a, "--messages") || args_has(a, "--uid");
+}
+
+static bool print_overview(const struct args *a, const struct intent_undelete *in, const char *name, struct fault *why)
+{
+	const struct overview_request r = { .config = a->config,
+		                            .out = a->out,
+		                            .root = bytes_of(name),
+		                            .since = in->since,
+		                            .uids = in->uids,
+		                            .uid_count = in->uid_count,
+		                            .search = args_text(a, "--search"),
+		                            .after = args_text(a, "--after"),
+		                            .limit = args_number(a, "--limit", SIZE_MAX) };
+
+	if (args_has(a, "--users"))
+		return overview_print_users(&r, why);
+	if (names_above(r.root).n > 0)
+		return fault_set(why, FAULT_CLIENT, "--all takes a user or a top-level shared folder");
+	return (wants_messages(a) || r.search != NULL || overview_print_folders(&r, why)) &&
+	       (args_has(a, "--folders") || overview_print_messages(&r, why));
 }
 
 /* A member's configuration means messages. With an administrator's, deleted mailboxes come first. */
@@ -19,7 +40,10 @@ static bool undelete(const struct args *a, const struct intent_undelete *in, str
 	const char *name, *dir;
 	size_t count;
 
-	undelete_resolve_names(a->config, &folders.name, &folders.as, arena);
+	if (a->count > 0 && !args_has(a, "--internal"))
+		undelete_resolve_names(a->config, &folders.name, &folders.as, arena);
+	if (args_has(a, "--all") || args_has(a, "--users"))
+		return print_overview(a, in, folders.name, why);
 	messages.intent.name = bytes_of(folders.name);
 	if (config_family(a->config, "partition-", 0, &name, &dir))
 		return wants_folders
@@ -40,7 +64,7 @@ static bool undelete(const struct args *a, const struct intent_undelete *in, str
 
 static enum installed_need config_for_undelete(const struct args *a)
 {
-	if (args_has(a, "--as") || args_has(a, "--folders"))
+	if (args_has(a, "--as") || args_has(a, "--folders") || args_has(a, "--all") || args_has(a, "--users"))
 		return INSTALLED_ADMIN;
 	return wants_messages(a) ? INSTALLED_ANY : INSTALLED_EITHER;
 }
@@ -63,6 +87,10 @@ static bool check_undelete(const struct args *a, struct fault *why)
 	const bool ok = read_undelete_intent(a, &arena, &in, why);
 
 	arena_fini(&arena);
+	if ((a->count == 1) == args_has(a, "--users"))
+		return fault_set(why, FAULT_CLIENT, a->count == 0 ? "MAILBOX is missing" : "--users takes no MAILBOX");
+	if (args_has(a, "--after") && !expunged_id_parse(bytes_of(args_text(a, "--after")), &(struct expunged_id){ 0 }))
+		return fault_set(why, FAULT_CLIENT, "--after takes the id of a listed message");
 	return ok && (!wants_messages(a) || !(args_has(a, "--as") || args_has(a, "--folders")) ||
 	              fault_set(why, FAULT_CLIENT, "--messages and --uid cannot be combined with --folders or --as"));
 }
@@ -82,20 +110,34 @@ static int run_undelete(const struct args *a)
 const struct cli_command roost_undelete = {
 	.name = "undelete",
 	.summary = "Restore expunged messages and deleted folders",
-	.operands = "MAILBOX",
-	.usage = "MAILBOX [--list] [--since TIME] [--folders] [--as NAME] [--json] [-C FILE | --murder DIR]\n"
-	         "MAILBOX [--list] [--since TIME] [--messages] [--uid SET] [--json] [-C FILE | --murder DIR]",
+	.operands = "[MAILBOX]",
+	.usage = "MAILBOX [--list] [--since TIME] [--folders] [--as NAME] [--internal] [--json] [-C FILE | --murder DIR]\n"
+	         "MAILBOX [--list] [--since TIME] [--messages] [--uid SET] [--internal] [--json] [-C FILE | --murder DIR]\n"
+	         "USER --list --all [--since TIME] [--folders | --messages] [--search TEXT] [--limit N] "
+	         "[--after ID] [--json] [-C FILE | --murder DIR]\n"
+	         "--list --users [--since TIME] [--json] [-C FILE | --murder DIR]",
 	.description = "Expunged messages and deleted folders are kept for `expunge_delay`. MAILBOX is an internal "
 	               "name such as `user.fred.Work`, a user such as `ann@example.com`, or an administrator's name such "
 	               "as `user/ann/Work@example.com`. If a word can be several of these, the first that exists is used.\n\n"
 	               "The command restores the deleted user or folder MAILBOX, and the deleted folders below it. If "
 	               "there are none, it restores the expunged messages of MAILBOX. With a master's configuration "
 	               "instead of an administrator's, it restores only messages.",
-	.example = "roost undelete user.fred.Work\n"
+	.example = "roost undelete fred --list --all --search invoice\n"
+	           "roost undelete user.fred.Work\n"
 	           "roost undelete user.fred --messages --since 2026-01-31",
 	.manual = "backup.md",
 	.options = OPTIONS(
 		{ .name = "--list", .help = "Only list what can be restored." },
+		{ .name = "--all", .needs = "--list",
+		  .help = "List the user's deleted folders, and the expunged messages of all their folders, newest first." },
+		{ .name = "--search", .value = "TEXT", .needs = "--all", .excludes = "--folders",
+		  .help = "List only the messages that have TEXT in their sender, subject or folder." },
+		{ .name = "--limit", .value = "N", .min = 1, .max = UINT32_MAX, .needs = "--all",
+		  .help = "List at most N messages." },
+		{ .name = "--after", .value = "ID", .needs = "--all",
+		  .help = "Continue the list after the message that has this `id` in the JSON output." },
+		{ .name = "--users", .needs = "--list", .excludes = "--all", .help = "List the deleted users." },
+		{ .name = "--internal", .help = "Read MAILBOX and NAME only as internal names." },
 		{ .name = "--since", .value = "TIME", .parse = time_option_parse, .expects = TIME_OPTION_EXPECTS,
 		  .help = "Skip what was removed before TIME, which is " TIME_OPTION_FORMS "." },
 		{ .name = "--folders", .help = "Restore only deleted folders and users." },

@@ -3,6 +3,7 @@ layer_sources += files(
   'cmd_backup.c',
   'cmd_undelete.c',
   'deleted_list.c',
+  'expunged_list.c',
   'restore_command.c',
   'restore_entries.c',
   'restore_folder.c',
@@ -19,5 +20,6 @@ layer_sources += files(
   'undelete_mailboxes.c',
   'undelete_messages.c',
   'undelete_names.c',
+  'undelete_overview.c',
   'undelete_owner.c',
 )

@@ -9,7 +9,7 @@
 #include "undelete_owner.h"
 #include "utc.h"
 
-static void print_deleted(const struct deleted_list *l, struct printer *out)
+void undelete_print_mailboxes(const struct deleted_list *l, struct printer *out)
 {
 	static const struct table_column columns[] = {
 		{ .key = "name" },
@@ -164,8 +164,7 @@ bool undelete_mailboxes(const struct config *config, const struct undelete_wish 
 	bool ok;
 
 	(void)names_is_deleted(wanted, &root, NULL);
-	while (names_above(root).n > 0)
-		root = names_above(root);
+	root = names_top(root);
 	ok = deleted_list_read(&l, config, root, why);
 	*count_r = 0;
 	for (struct deleted_mailbox *k = l.at; k != NULL && k < l.at + l.count; k++) {
@@ -174,7 +173,7 @@ bool undelete_mailboxes(const struct config *config, const struct undelete_wish 
 		*count_r += k->is_wanted;
 	}
 	if (*count_r > 0 && w->only_lists)
-		print_deleted(&l, out);
+		undelete_print_mailboxes(&l, out);
 	else if (*count_r > 0)
 		ok = undelete_wanted(&l, w, root, out, why);
 	masters_close(&l.masters);

@@ -3,6 +3,7 @@
 #define ROOST_VERBS_UNDELETE_MAILBOXES_H
 
 #include "config.h"
+#include "deleted_list.h"
 #include "printer.h"
 
 struct undelete_wish {
@@ -17,5 +18,7 @@ struct undelete_wish {
  * restored all the same. */
 bool undelete_mailboxes(const struct config *config, const struct undelete_wish *w, struct printer *out,
                         size_t *count_r, struct fault *why);
+/* Print the wanted mailboxes of L. */
+void undelete_print_mailboxes(const struct deleted_list *l, struct printer *out);
 
 #endif

@@ -6,28 +6,51 @@
 #include <string.h>
 #include <time.h>
 
+#include "alloc.h"
 #include "chosen_partitions.h"
 #include "clock.h"
 #include "imap_lex.h"
 #include "location.h"
 #include "masters.h"
+#include "names.h"
 #include "utc.h"
 
 #define WAIT_MS 30000
 
-static const struct table_column expunged_columns[] = {
-	{ .key = "uid" }, { .key = "bytes" }, { .key = "expunged" }, { .key = "received" }, { 0 },
-};
-
-static void print_expunged(void *arg, const struct message *m, int64_t expunged_s)
+void undelete_start_message_list(struct printer *out)
 {
-	struct printer *out = arg;
-	char expunged[UTC_TEXT], received[UTC_TEXT];
+	static const struct table_column columns[] = {
+		{ .key = "uid" },      { .key = "bytes" },
+		{ .key = "expunged" }, { .key = "received" },
+		{ .key = "date" },     { .key = "from" },
+		{ .key = "subject" },  { .key = "mailbox" },
+		{ .key = "id" },       { 0 },
+	};
 
-	utc_text(expunged_s, UTC_READABLE, expunged);
-	utc_text(m->internaldate, UTC_READABLE, received);
-	PRINTER_ROW(out, cell_number(m->uid), cell_number(m->size), cell_str(expunged), cell_str(received));
-	printer_text(out, "uid %u size %u expunged %s received %s\n", m->uid, m->size, expunged, received);
+	printer_list(out, "messages", columns);
+}
+
+void undelete_print_message(const struct expunged_message *m, struct printer *out)
+{
+	const struct mime_headline *h = &m->headline;
+	char *id = must_printf("%" PRId64 ":%" PRIu64 ":%.*s", m->expunged, m->uid,
+	                       BYTES_FMT(bytes_from(m->mailbox, names_top(m->mailbox).n)));
+	char expunged[UTC_TEXT], received[UTC_TEXT], sent[UTC_TEXT];
+
+	utc_text(m->expunged, UTC_READABLE, expunged);
+	utc_text(m->received, UTC_READABLE, received);
+	utc_text(h->sent, UTC_READABLE, sent);
+	PRINTER_ROW(out, cell_number(m->uid), cell_number(m->size), cell_str(expunged), cell_str(received),
+	            cell_str(h->sent != 0 ? sent : NULL), m->has_headline ? cell_text(h->from) : cell_str(NULL),
+	            m->has_headline ? cell_text(h->subject) : cell_str(NULL), cell_text(m->mailbox), cell_str(id));
+	printer_text(out, "uid %" PRIu64 " size %" PRIu64 " expunged %s received %s", m->uid, m->size, expunged,
+	             received);
+	if (h->sent != 0)
+		printer_text(out, " date %s", sent);
+	if (h->from.n > 0)
+		printer_text(out, " from %.*s", BYTES_FMT(h->from));
+	printer_text(out, "%s%.*s\n", h->subject.n > 0 ? " subject " : "", BYTES_FMT(h->subject));
+	free(id);
 }
 
 /* FIRST and LAST are the new UIDs; both are 0 if no message was restored. */
@@ -97,6 +120,54 @@ static bool request_by_file(const struct expunged_wish *w, const char *dir, stru
 	return ok;
 }
 
+struct local_listing {
+	const struct expunged_wish *wish;
+	struct store_view *view; /* of the mailbox's partition */
+};
+
+static void print_local_message(void *arg, const struct message *m, int64_t expunged_s)
+{
+	const struct local_listing *l = arg;
+	struct expunged_message row = { .mailbox = l->wish->intent.name,
+		                        .uid = m->uid,
+		                        .size = m->size,
+		                        .expunged = expunged_s,
+		                        .received = m->internaldate };
+	struct arena arena = { 0 };
+	struct bytes summary;
+	struct fault why;
+
+	row.has_headline = store_view_summary(l->view, m, &summary, &why) == STORE_OK &&
+	                   mime_headline_read(summary, &arena, &row.headline);
+	undelete_print_message(&row, l->wish->out);
+	arena_fini(&arena);
+}
+
+static bool list_locally(const struct expunged_wish *w, const struct partition_options *all, size_t partition,
+                         struct fault *why)
+{
+	enum store_result result;
+	struct local_listing l = { .wish = w };
+	struct store_set set;
+	bool ok;
+
+	if (!store_readers_open(&set, all, why))
+		return false;
+	ok = (l.view = store_view_open(set.stores[partition], why)) != NULL;
+	if (ok) {
+		undelete_start_message_list(w->out);
+		result = undelete_list_view(l.view, w->intent.name, 0, SIZE_MAX, print_local_message, &l);
+		if (result == STORE_NO_MAILBOX)
+			ok = fault_set(why, FAULT_OPERATOR, "there is no mailbox %.*s", BYTES_FMT(w->intent.name));
+		else if (result != STORE_OK)
+			ok = fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it",
+			               all->at[partition].dir);
+	}
+	store_view_close(&l.view);
+	store_readers_close(&set);
+	return ok;
+}
+
 bool undelete_messages_locally(const struct expunged_wish *w, struct fault *why)
 {
 	struct chosen_partitions p;
@@ -105,57 +176,30 @@ bool undelete_messages_locally(const struct expunged_wish *w, struct fault *why)
 	if (!chosen_partitions_read(w->config, NULL, &p, why) ||
 	    (p.all.count > 1 && !store_readers_find(&p.all, w->intent.name, &i, why)))
 		return false;
-	if (!w->only_lists)
-		return request_by_file(w, p.all.at[i].dir, why);
-	printer_list(w->out, "messages", expunged_columns);
-	return undelete_list(&p.all.at[i], w->intent.name, print_expunged, w->out, why);
+	return w->only_lists ? list_locally(w, &p.all, i, why) : request_by_file(w, p.all.at[i].dir, why);
 }
 
 struct remote_undelete {
 	const struct expunged_wish *wish;
 	struct masters masters;
 	struct bytes server;
-	uint64_t first, last; /* of the restored messages; in a list, LAST is the highest UID so far */
+	uint64_t first, last; /* of the restored messages */
 	size_t count;
 };
 
-/* "* XKEPT uid size expunged received" */
-static void read_expunged(void *arg, struct bytes line)
-{
-	struct remote_undelete *r = arg;
-	struct cursor c = cursor_of(line);
-	uint64_t size, expunged, received;
-	struct fault why;
-	bool is_negative;
-
-	if (!cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) || !imap_take_number(&c, UINT32_MAX, &r->last, &why) ||
-	    !cursor_take(&c, ' ') || !imap_take_number(&c, UINT32_MAX, &size, &why) || !cursor_take(&c, ' ') ||
-	    !imap_take_number(&c, INT64_MAX, &expunged, &why) || !cursor_take(&c, ' '))
-		return;
-	is_negative = cursor_take(&c, '-');
-	if (!imap_take_number(&c, INT64_MAX, &received, &why) || (int64_t)expunged < r->wish->intent.since)
-		return;
-	if (r->count++ == 0)
-		printer_list(r->wish->out, "messages", expunged_columns);
-	print_expunged(r->wish->out,
-	               &(struct message){ .uid = (uint32_t)r->last,
-	                                  .size = (uint32_t)size,
-	                                  .internaldate = is_negative ? -(int64_t)received : (int64_t)received },
-	               (int64_t)expunged);
-}
-
 static bool list_remotely(struct remote_undelete *r, struct fault *why)
 {
-	uint64_t before;
+	struct expunged_list l = { .masters = &r->masters, .since = r->wish->intent.since };
 
-	do {
-		const struct bytes words[] = { BYTES_LIT("EXPUNGED"), r->wish->intent.name,
-			                       bytes_of(arena_printf(&r->masters.arena, "%" PRIu64, r->last + 1)) };
-
-		before = r->last;
-		if (!masters_run(&r->masters, r->server, "XKEPT", words, 3, read_expunged, r, why))
+	if (!expunged_list_add(&l, r->wish->intent.name, r->server, why))
+		return false;
+	if ((r->count = l.count) > 0)
+		undelete_start_message_list(r->wish->out);
+	for (size_t i = 0; i < l.count; i++) {
+		if (!expunged_list_describe(&l, i, why))
 			return false;
-	} while (r->last > before);
+		undelete_print_message(&l.at[i], r->wish->out);
+	}
 	return true;
 }
 

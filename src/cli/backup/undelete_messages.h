@@ -3,6 +3,7 @@
 #define ROOST_CLI_UNDELETE_MESSAGES_H
 
 #include "config.h"
+#include "expunged_list.h"
 #include "printer.h"
 #include "undelete.h"
 
@@ -18,5 +19,9 @@ struct expunged_wish {
 bool undelete_messages_locally(const struct expunged_wish *w, struct fault *why);
 /* With an administrator's, through the master of the mailbox. It is an error if there are none. */
 bool undelete_messages_remotely(const struct expunged_wish *w, struct fault *why);
+
+/* Start the list of expunged messages, and print one of its rows. */
+void undelete_start_message_list(struct printer *out);
+void undelete_print_message(const struct expunged_message *m, struct printer *out);
 
 #endif

@@ -147,20 +147,37 @@ static bool prepare_account(struct owner_choice *c, const struct deleted_mailbox
 	return history_revive(c->t, config, &a, to, o->location, why);
 }
 
-static bool choose_owner(void *arg, struct registry_txn *t, struct fault *why)
+static void assign_owners(struct owner_choice *c, struct registry_txn *t)
 {
-	struct owner_choice *c = arg;
-	struct undelete_owner *o = c->o;
-	struct deleted_list *l = o->list;
-	const struct deleted_mailbox *latest;
-	const char *owner;
+	struct deleted_list *l = c->o->list;
 
 	c->t = t;
-	c->has_holder = history_holder(t, l->masters.config, o->inbox, &c->holder);
+	c->has_holder = history_holder(t, l->masters.config, c->o->inbox, &c->holder);
 	for (size_t i = 0; i < l->count; i++) {
 		l->at[i].is_wanted = c->evidence[i].was_wanted;
 		l->at[i].owner = c->evidence[i].owner != NULL ? c->evidence[i].owner : owner_of_unmarked(c, &l->at[i]);
 	}
+}
+
+static bool choose_current_owner(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct owner_choice *c = arg;
+
+	assign_owners(c, t);
+	if (!c->has_holder)
+		return fault_set(why, FAULT_CLIENT, "no user has the INBOX %.*s", BYTES_FMT(c->o->inbox));
+	keep_only_owner(c, c->holder.id);
+	return true;
+}
+
+static bool choose_owner(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct owner_choice *c = arg;
+	struct undelete_owner *o = c->o;
+	const struct deleted_mailbox *latest;
+	const char *owner;
+
+	assign_owners(c, t);
 	latest = latest_wanted(c);
 	owner = c->has_holder && o->as.n == 0 ? c->holder.id : last_owner(c, latest, why);
 	if (owner == NULL)
@@ -234,4 +251,11 @@ bool undelete_owner_choose(struct undelete_owner *o, struct fault *why)
 		(void)fprintf(stderr, "roost undelete: %zu mailboxes of another user with the same name are left out\n",
 		              c.skipped);
 	return ok || is_old;
+}
+
+bool undelete_owner_keep_current(struct undelete_owner *o, struct fault *why)
+{
+	struct owner_choice c = { .o = o };
+
+	return read_evidence(&c, why) && registry_remote_once(o->list->masters.config, choose_current_owner, &c, why);
 }

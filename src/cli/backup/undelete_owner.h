@@ -19,5 +19,8 @@ struct undelete_owner {
  * only the mailboxes of one owner wanted, and revive that owner's account if its INBOX is among them. False with WHY:
  * none may be restored. In a cluster that keeps no accounts this does nothing. */
 bool undelete_owner_choose(struct undelete_owner *o, struct fault *why);
+/* Leave only those mailboxes wanted that belong to the account that has the name now. It changes no account, and fails
+ * in a cluster that keeps none. */
+bool undelete_owner_keep_current(struct undelete_owner *o, struct fault *why);
 
 #endif

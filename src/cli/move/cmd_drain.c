@@ -136,30 +136,33 @@ static bool mark_drained(const struct config *config, const char *name, struct f
 	return ok || is_old;
 }
 
-static bool drain(const struct config *config, const char *name, size_t at_once, struct fault *why)
+static bool drain(const struct config *config, const char *name, size_t at_once, struct printer *out, struct fault *why)
 {
-	const struct gather_request spread = { .config = config, .server = name, .at_once = at_once };
+	const struct gather_request spread = { .config = config, .server = name, .at_once = at_once, .out = out };
 	bool ok = mark_drained(config, name, why);
-	size_t count = 1;
+	size_t count = 1, moved = 0;
 
 	/* A tree leaves its server from one partition. If this fails, the tree's own move reports it. */
 	if (ok)
 		(void)user_gather(&spread, &(size_t){ 0 }, why);
 	for (size_t round = 0; ok && count > 0; round++) {
-		struct move_wishes w = { 0 };
+		struct move_wishes w = { .out = out };
 		struct survey s;
 
 		ok = survey_make(&s, config, round == 0, why) && wish_all_away(&s, name, &w, why) &&
 		     move_jobs_drain(config, name, round, &w, at_once, why);
 		count = w.count;
+		moved += w.moved;
 		if (ok && count == 0) {
 			const struct survey_server *spare = survey_lightest(&s, survey_server(&s, name));
 
-			ok = kept_mail_evacuate(config, name, spare != NULL ? spare->name : NULL, why);
+			ok = kept_mail_evacuate(config, name, spare != NULL ? spare->name : NULL, out, why);
 		}
 		move_wishes_fini(&w);
 		survey_fini(&s);
 	}
+	if (ok)
+		printer_field(out, "moved", cell_number(moved));
 	return ok && check_nothing_waits(config, name, why);
 }
 
@@ -167,7 +170,7 @@ static int run_server_drain(const struct args *a)
 {
 	struct fault why;
 
-	return drain(a->config, a->operands[0], args_number(a, "--at-once", MOVES_AT_ONCE), &why)
+	return drain(a->config, a->operands[0], args_number(a, "--at-once", MOVES_AT_ONCE), a->out, &why)
 	               ? 0
 	               : command_failed(&why);
 }
@@ -207,7 +210,7 @@ const struct cli_command roost_server_drain = {
 	.description = "Marks SERVER as drained, so that it gets no new users or shared folders, and then moves its "
 	               "mailboxes and deleted folders away. If the command is interrupted, you can run it again.",
 	.example = "roost server drain backendb --at-once 5",
-	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_CLUSTER),
+	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_server_drain,
 };

@@ -43,7 +43,7 @@ static void add_server_name(void *arg, struct bytes name, struct bytes location,
 static bool move_user(const struct args *a, const char *root, struct fault *why)
 {
 	const struct bytes name = bytes_of(root);
-	struct move_wishes w = { 0 };
+	struct move_wishes w = { .out = a->out };
 	struct buffer target = { 0 };
 	bool ok = true;
 
@@ -58,8 +58,10 @@ static bool move_user(const struct args *a, const char *root, struct fault *why)
 	move_wishes_add(&w, root, NULL, (const char *)target.p);
 	if (a->count == 2)
 		ok = move_check(a->config, name, location_of(bytes_of(a->operands[1])).server, args_has(a, "--check"),
-		                why);
+		                a->out, why);
 	ok = ok && (args_has(a, "--check") || move_jobs_run(a->config, &w, 1, why));
+	if (ok)
+		printer_field(a->out, "target", cell_str((const char *)target.p));
 	move_wishes_fini(&w);
 	buffer_fini(&target);
 	return ok;
@@ -73,6 +75,8 @@ static int run_user_move(const struct args *a)
 	char *name = bytes_to_str(buffer_bytes(&root));
 
 	ok = ok && (args_has(a, "--cancel") ? move_job_cancel(a->config, name, &why) : move_user(a, name, &why));
+	if (ok)
+		printer_field(a->out, "mailbox", cell_str(name));
 	free(name);
 	buffer_fini(&root);
 	return ok ? 0 : command_failed(&why);
@@ -153,42 +157,44 @@ static void wish_even(const struct survey *s, struct move_wishes *w)
 	}
 }
 
-static void print_servers(const struct survey *s, const char *when)
+static void print_servers(const struct survey *s, const char *when, struct printer *out)
 {
 	for (size_t i = 0; i < s->server_count; i++) {
 		const struct survey_server *one = &s->servers[i];
 
 		if (one->is_drained)
-			(void)printf("%s is drained, and is skipped\n", one->name);
+			printer_text(out, "%s is drained, and is skipped\n", one->name);
 		else if (!one->is_up)
-			(void)printf("%s is down, and is skipped\n", one->name);
+			printer_text(out, "%s is down, and is skipped\n", one->name);
 		else if (s->has_bytes)
-			(void)printf("%s %s %.1f MB in %zu mailboxes\n", one->name, when, (double)one->bytes / 1048576,
-			             one->mailboxes);
+			printer_text(out, "%s %s %.1f MB in %zu mailboxes\n", one->name, when,
+			             (double)one->bytes / 1048576, one->mailboxes);
 		else
-			(void)printf("%s %s %zu mailboxes\n", one->name, when, one->mailboxes);
+			printer_text(out, "%s %s %zu mailboxes\n", one->name, when, one->mailboxes);
 	}
 	(void)fflush(stdout);
 }
 
 static int run_rebalance(const struct args *a)
 {
-	struct move_wishes w = { 0 };
+	struct move_wishes w = { .out = a->out };
 	struct survey s = { 0 };
 	struct fault why;
 	bool ok = survey_make(&s, a->config, true, &why);
 
 	if (ok) {
-		print_servers(&s, "has");
+		print_servers(&s, "has", a->out);
 		wish_even(&s, &w);
 		if (w.count == 0)
-			(void)printf("the servers are even\n");
+			printer_text(a->out, "the servers are even\n");
 		else
-			(void)printf("%zu users to move\n", w.count);
+			printer_text(a->out, "%zu users to move\n", w.count);
 		ok = move_jobs_run(a->config, &w, args_number(a, "--at-once", MOVES_AT_ONCE), &why);
 	}
 	if (ok && w.count > 0)
-		print_servers(&s, "now has");
+		print_servers(&s, "now has", a->out);
+	if (ok)
+		printer_field(a->out, "moved", cell_number(w.moved));
 	move_wishes_fini(&w);
 	survey_fini(&s);
 	return ok ? 0 : command_failed(&why);
@@ -199,9 +205,9 @@ const struct cli_command roost_user_move = {
 	.name = "user move",
 	.summary = "Move a user's mail to another server or partition",
 	.operands = "NAME [SERVER]",
-	.usage = "NAME SERVER[!PARTITION] [--shared] [--check] [-C FILE | --murder DIR]\n"
-	         "NAME [SERVER] --partition NAME [--shared] [--check] [-C FILE | --murder DIR]\n"
-	         "NAME --cancel [--shared] [-C FILE | --murder DIR]",
+	.usage = "NAME SERVER[!PARTITION] [--shared] [--check] [--json] [-C FILE | --murder DIR]\n"
+	         "NAME [SERVER] --partition NAME [--shared] [--check] [--json] [-C FILE | --murder DIR]\n"
+	         "NAME --cancel [--shared] [--json] [-C FILE | --murder DIR]",
 	.description = "The user can keep working during the move. If you interrupt the command, the move continues "
 	               "in the background.",
 	.example = "roost user move fred backendb",
@@ -213,6 +219,7 @@ const struct cli_command roost_user_move = {
 		  .help = "Do not move anything. Only report what a move to Cyrus would omit, or what would "
 		          "prevent it." },
 		{ .name = "--cancel", .excludes = "--partition", .help = "Cancel a move that is in progress." },
+		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_move_target,
@@ -226,7 +233,7 @@ const struct cli_command roost_rebalance = {
 	               "can keep working meanwhile. If the command is interrupted, you can run it again.",
 	.example = "roost rebalance --at-once 5",
 	.manual = "cluster.md",
-	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_CLUSTER),
+	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_rebalance,
 };

@@ -141,23 +141,27 @@ static bool drain_partition(const struct args *a, struct fault *why)
 {
 	const char *from = a->operands[0], *to = a->operands[1];
 	bool ok = true, is_empty = false;
+	size_t moved = 0;
 
 	if (location_of(bytes_of(from)).partition.n == 0)
 		return fault_set(why, FAULT_CLIENT, "%s names no partition: write 'SERVER!NAME'", from);
 	if (location_equal(bytes_of(from), bytes_of(to)))
 		return fault_set(why, FAULT_CLIENT, "the target %s must be another server or partition", to);
 	for (size_t round = 0; ok && !is_empty; round++) {
-		struct partition_drain d = { .from = from, .to = to };
+		struct partition_drain d = { .from = from, .to = to, .wishes.out = a->out };
 
 		ok = cluster_list_server(a->config, location_of(bytes_of(from)).server, LIST_MS, wish_off_partition, &d,
 		                         why) &&
 		     move_jobs_drain(a->config, from, round, &d.wishes, args_number(a, "--at-once", MOVES_AT_ONCE),
 		                     why);
 		is_empty = d.wishes.count == 0;
+		moved += d.wishes.moved;
 		move_wishes_fini(&d.wishes);
 		map_fini(&d.roots);
 	}
-	return ok && kept_mail_evacuate(a->config, from, to, why);
+	if (ok)
+		printer_field(a->out, "moved", cell_number(moved));
+	return ok && kept_mail_evacuate(a->config, from, to, a->out, why);
 }
 
 static int run_partition_drain(const struct args *a)
@@ -193,7 +197,7 @@ const struct cli_command roost_partition_drain = {
 	.operands = "SERVER!NAME SERVER[!NAME]",
 	.description = "Moves everything from the first partition to the second, or to another server.",
 	.example = "roost partition drain 'backenda!slow' 'backenda!fast'",
-	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_CLUSTER),
+	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_partition_drain,
 };

@@ -14,18 +14,6 @@
 #define FETCH_MS (3600 * 1000) /* for one mailbox */
 #define FETCH_ATTEMPTS 3       /* the cleanup after a move can drop a copy that is incomplete */
 
-struct kept_row {
-	struct bytes name, server, partition, account, owner;
-	uint64_t uidvalidity, messages;
-};
-
-struct kept_rows {
-	struct arena *arena;
-	struct bytes server;
-	struct kept_row *at;
-	size_t count, cap;
-};
-
 /* "* XKEPT name partition uidvalidity messages account owner" */
 static void read_kept_row(void *arg, struct bytes line)
 {
@@ -45,12 +33,13 @@ static void read_kept_row(void *arg, struct bytes line)
 	}
 }
 
-static bool list_kept_rows(struct masters *m, struct bytes server, struct bytes prefix, struct kept_rows *rows_r,
-                           struct fault *why)
+static bool append_kept_rows(struct masters *m, struct bytes server, struct bytes prefix, struct kept_rows *rows_r,
+                             struct fault *why)
 {
 	struct bytes words[] = { BYTES_LIT("LIST"), prefix, BYTES_NONE, BYTES_NONE };
 
-	*rows_r = (struct kept_rows){ .arena = &m->arena, .server = server };
+	rows_r->arena = &m->arena;
+	rows_r->server = server;
 	for (;;) {
 		const size_t before = rows_r->count;
 
@@ -61,6 +50,18 @@ static bool list_kept_rows(struct masters *m, struct bytes server, struct bytes 
 		words[2] = rows_r->at[rows_r->count - 1].partition;
 		words[3] = rows_r->at[rows_r->count - 1].name;
 	}
+}
+
+static bool list_kept_rows(struct masters *m, struct bytes server, struct bytes prefix, struct kept_rows *rows_r,
+                           struct fault *why)
+{
+	*rows_r = (struct kept_rows){ 0 };
+	return append_kept_rows(m, server, prefix, rows_r, why);
+}
+
+bool kept_mail_list(struct masters *m, struct bytes server, struct kept_rows *rows, struct fault *why)
+{
+	return append_kept_rows(m, server, BYTES_LIT("DELETED."), rows, why);
 }
 
 static bool is_at(const struct kept_row *row, struct location where)
@@ -225,7 +226,8 @@ static bool evacuate_row(struct masters *m, const struct kept_row *row, const ch
 	return move_kept_row(m, row, location_of(to), why);
 }
 
-bool kept_mail_evacuate(const struct config *config, const char *from, const char *spare, struct fault *why)
+bool kept_mail_evacuate(const struct config *config, const char *from, const char *spare, struct printer *out,
+                        struct fault *why)
 {
 	const struct location source = location_of(bytes_of(from));
 	struct kept_rows rows = { 0 };
@@ -241,7 +243,7 @@ bool kept_mail_evacuate(const struct config *config, const char *from, const cha
 			count++;
 	}
 	if (count > 0)
-		(void)printf("%s: %zu deleted folders were moved\n", from, count);
+		printer_text(out, "%s: %zu deleted folders were moved\n", from, count);
 	masters_close(&m);
 	if (ok || !masters_is_too_old(why))
 		return ok || fault_context(why, "%s still has deleted folders; run the command again", from);

@@ -6,6 +6,21 @@
 #include "masters.h"
 #include "move_jobs.h"
 
+struct kept_row {
+	struct bytes name, server, partition, account, owner;
+	uint64_t uidvalidity, messages;
+};
+
+struct kept_rows {
+	struct arena *arena;
+	struct bytes server;
+	struct kept_row *at;
+	size_t count, cap;
+};
+
+/* Append all deleted mailboxes of SERVER to ROWS, which begin as { 0 } and belong to M. */
+bool kept_mail_list(struct masters *m, struct bytes server, struct kept_rows *rows, struct fault *why);
+
 /* Move the deleted mailbox NAME from SERVER to the location TO, unless it is there. If one of the two servers is of an
  * earlier release, the mailbox stays and *HAS_MOVED_R is false. */
 bool kept_mail_move(struct masters *m, struct bytes name, struct bytes server, struct bytes to, bool *has_moved_r,
@@ -20,6 +35,7 @@ bool kept_mail_owners(struct masters *m, struct bytes server, struct bytes root,
 void kept_mail_follow(const struct config *config, const struct move_wishes *moved);
 /* Move all deleted mailboxes off the location FROM: to their parents, or to SPARE if they have none. SPARE may be NULL.
  * Prints their number, or a warning if FROM cannot be asked for them. */
-bool kept_mail_evacuate(const struct config *config, const char *from, const char *spare, struct fault *why);
+bool kept_mail_evacuate(const struct config *config, const char *from, const char *spare, struct printer *out,
+                        struct fault *why);
 
 #endif

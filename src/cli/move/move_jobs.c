@@ -9,14 +9,16 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "command.h"
 #include "kept_mail.h"
 #include "location.h"
 #include "mupdate_visit.h"
 #include "option_words.h"
 
-#define QUIET_MS 600000 /* without news of any: a source may have a very large mailbox to read */
-#define TELL_MS 2000    /* between two lines about one that is under way */
-#define ROUNDS_MOST 5   /* of a drain: meanwhile somebody may have got new mailboxes there */
+#define QUIET_MS 600000     /* without news of any: a source may have a very large mailbox to read */
+#define TELL_MS 2000        /* between two lines about one that is under way */
+#define STEPS_PER_MOVE 1000 /* in the progress of a command */
+#define ROUNDS_MOST 5       /* of a drain: meanwhile somebody may have got new mailboxes there */
 
 struct move_visit {
 	struct mupdate_visit visit;
@@ -63,14 +65,6 @@ char *move_job_progress(const struct user_job_line *job)
 	                   BYTES_FMT(job->note));
 }
 
-static void print_progress(const struct user_job_line *job)
-{
-	char *text = move_job_progress(job);
-
-	(void)fputs(text, stdout);
-	free(text);
-}
-
 char *move_job_target(const struct user_job_line *job)
 {
 	struct bytes partition = option_words_find(job->options, "partition");
@@ -106,6 +100,20 @@ static struct bytes text_of(struct bytes answer)
 
 static void begin_more(struct move_visit *v);
 
+/* The size of a move is unknown until it has begun, so all moves count the same. The last step is the commit. */
+static void report_progress(const struct move_visit *v)
+{
+	uint64_t done = 0;
+
+	for (const struct move_wish *w = v->wishes->at; w < v->wishes->at + v->next; w++) {
+		if (w->state == MOVE_OVER)
+			done += STEPS_PER_MOVE;
+		else if (w->total > 0)
+			done += (w->copied < w->total ? w->copied : w->total) * (STEPS_PER_MOVE - 1) / w->total;
+	}
+	command_progress(done, v->wishes->count * STEPS_PER_MOVE);
+}
+
 /* W's source has nothing of it any more: it was moved, or deleted, since somebody looked. */
 static void pass_over(struct move_visit *v, struct move_wish *w)
 {
@@ -123,10 +131,12 @@ static void end_wish(struct move_visit *v, struct move_wish *w, struct bytes tex
 		(void)fault_set(v->why, FAULT_CLIENT, "%.*s", BYTES_FMT(text));
 	if (text.n > 0)
 		w->failure = bytes_to_str(text);
+	else
+		v->wishes->moved++;
 	if (text.n > 0 && v->wishes->count > 1 && !v->wishes->is_quiet)
-		(void)printf("%s stays: %.*s\n", w->root, BYTES_FMT(text));
+		printer_text(v->wishes->out, "%s stays: %.*s\n", w->root, BYTES_FMT(text));
 	else if (text.n == 0 && !v->wishes->is_quiet)
-		(void)printf("%s is on %s\n", w->root, w->target);
+		printer_text(v->wishes->out, "%s is on %s\n", w->root, w->target);
 	(void)fflush(stdout);
 	begin_more(v);
 }
@@ -176,6 +186,7 @@ static void begin_more(struct move_visit *v)
 {
 	while (v->next < v->wishes->count && v->running < v->at_once)
 		ask(v, &v->wishes->at[v->next++]);
+	report_progress(v);
 	if (v->running > 0 || v->visit.is_over)
 		return;
 	if (v->failed > 0 && v->wishes->count > 1)
@@ -200,18 +211,19 @@ static bool is_about(const struct move_wish *w, const struct user_job_line *job)
 	       (to.partition.n == 0 || bytes_equal(to.partition, option_words_find(job->options, "partition")));
 }
 
-static void tell(struct move_wish *w, const struct user_job_line *job)
+static void tell(struct printer *out, struct move_wish *w, const struct user_job_line *job)
 {
 	uint64_t now = clock_mono_ms();
 	bool waits = job->down.n > 0 || job->note.n > 0;
+	char *progress;
 
 	if (now < w->told_ms + TELL_MS && (!waits || w->is_told))
 		return;
 	w->told_ms = now;
 	w->is_told = waits;
-	(void)printf("%s: ", w->root);
-	print_progress(job);
-	(void)printf("%s%.*s\n", job->down.n > 0 ? "; down: " : "", BYTES_FMT(job->down));
+	progress = move_job_progress(job);
+	printer_text(out, "%s: %s%s%.*s\n", w->root, progress, job->down.n > 0 ? "; down: " : "", BYTES_FMT(job->down));
+	free(progress);
 	(void)fflush(stdout);
 }
 
@@ -222,12 +234,16 @@ static void on_wish(struct move_visit *v, struct move_wish *w, const struct user
 	} else if (job->missing.n == 0) {
 		end_wish(v, w, BYTES_NONE);
 	} else if (job->is_moved && bytes_equal(job->missing, job->down)) {
-		(void)fprintf(v->wishes->is_quiet ? stderr : stdout,
+		(void)fprintf(v->wishes->is_quiet || v->wishes->out->is_json ? stderr : stdout,
 		              "%.*s is down, and will do its part automatically when it is back\n",
 		              BYTES_FMT(job->down));
 		end_wish(v, w, BYTES_NONE);
-	} else if (!job->is_moved && !v->wishes->is_quiet) {
-		tell(w, job);
+	} else if (!job->is_moved) {
+		w->copied = job->copied;
+		w->total = job->total;
+		report_progress(v);
+		if (!v->wishes->is_quiet)
+			tell(v->wishes->out, w, job);
 	}
 }
 
@@ -351,11 +367,11 @@ bool move_jobs_drain(const struct config *config, const char *name, size_t round
                      struct fault *why)
 {
 	if (w->count == 0)
-		(void)printf("%s has no mailboxes\n", name);
+		printer_text(w->out, "%s has no mailboxes\n", name);
 	else if (round == ROUNDS_MOST)
 		return fault_set(why, FAULT_TRANSIENT, "%s keeps getting new mailboxes: run it again", name);
 	else
-		(void)printf("%s: %zu users and shared names to move\n", name, w->count);
+		printer_text(w->out, "%s: %zu users and shared names to move\n", name, w->count);
 	return move_jobs_run(config, w, at_once, why);
 }
 

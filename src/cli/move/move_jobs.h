@@ -5,6 +5,7 @@
 #include "config.h"
 #include "fault.h"
 #include "mupdate_client.h"
+#include "printer.h"
 
 #define MOVES_AT_ONCE 2 /* the default of --at-once */
 /* clang-format off */
@@ -18,14 +19,17 @@
 struct move_wish {
 	char *root, *source, *target; /* owned; SOURCE is NULL: where ROOT is */
 	enum { MOVE_WAITS, MOVE_ASKED, MOVE_OPEN, MOVE_OVER } state;
-	uint64_t told_ms; /* when its progress was printed last */
-	char *failure;    /* owned; why it was not made, if it is over */
-	bool is_told;     /* what it waits for was printed */
+	uint64_t told_ms;       /* when its progress was printed last */
+	char *failure;          /* owned; why it was not made, if it is over */
+	uint64_t copied, total; /* bytes, as last reported */
+	bool is_told;           /* what it waits for was printed */
 };
 struct move_wishes {
 	struct move_wish *at;
 	size_t count, room;
-	bool is_quiet; /* nothing is printed */
+	struct printer *out; /* for the progress */
+	bool is_quiet;       /* nothing is printed */
+	size_t moved;        /* the number of moves that were made */
 };
 void move_wishes_add(struct move_wishes *w, const char *root, const char *source, const char *target);
 void move_wishes_fini(struct move_wishes *w);

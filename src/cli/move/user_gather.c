@@ -112,7 +112,7 @@ static void print_gathered(struct printer *out, const struct move_wish *w)
 static bool run_pass(struct gathering *g, size_t pass, size_t *count, struct fault *why)
 {
 	const struct gather_request *r = g->request;
-	struct move_wishes w = { .is_quiet = r->out != NULL };
+	struct move_wishes w = { .out = r->out, .is_quiet = r->server == NULL };
 	bool ok;
 
 	for (const struct placed *p = g->at; p != NULL && p < g->at + g->count; p++) {
@@ -121,7 +121,7 @@ static bool run_pass(struct gathering *g, size_t pass, size_t *count, struct fau
 			                p->home);
 	}
 	ok = move_jobs_run(r->config, &w, r->at_once, why);
-	for (size_t i = 0; r->out != NULL && i < w.count; i++) {
+	for (size_t i = 0; w.is_quiet && i < w.count; i++) {
 		if (w.at[i].state == MOVE_OVER)
 			print_gathered(r->out, &w.at[i]);
 	}

@@ -11,7 +11,7 @@ struct gather_request {
 	const char *inbox;  /* the internal name of one user's INBOX; NULL: all users */
 	const char *server; /* if set, only the mailboxes of this server, shared ones too, among its partitions */
 	size_t at_once;
-	struct printer *out; /* gets a row for each move; NULL: progress is printed as for other moves */
+	struct printer *out; /* gets a row for each move, or with SERVER the progress, as for other moves */
 };
 
 /* Sets *COUNT_R to the number of moves. False with WHY: some failed; the others were made. */

@@ -10,6 +10,7 @@ layer_sources += files(
   'mime_envelope.c',
   'mime_fuzzy.c',
   'mime_header.c',
+  'mime_headline.c',
   'mime_html.c',
   'mime_line_ends.c',
   'mime_params.c',

@@ -487,6 +487,13 @@ struct bytes names_above(struct bytes internal)
 	                                                      : bytes_sub(internal, 0, internal.n - local.n + end);
 }
 
+struct bytes names_top(struct bytes internal)
+{
+	while (names_above(internal).n > 0)
+		internal = names_above(internal);
+	return internal;
+}
+
 /* The INBOX above INTERNAL, or it itself; empty for a shared mailbox. */
 static struct bytes user_root(struct bytes internal)
 {

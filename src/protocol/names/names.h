@@ -100,6 +100,8 @@ enum mailbox_type names_type_at_cyrus(struct bytes internal);
 acl_rights_t names_rights(const struct names *n, struct bytes internal, struct bytes acl);
 /* The level above INTERNAL, part of it; empty above a user's INBOX and a shared root. */
 struct bytes names_above(struct bytes internal);
+/* The INBOX or shared root at or above INTERNAL, part of it. */
+struct bytes names_top(struct bytes internal);
 /* Whether A and B have the same owner, or are both shared. */
 bool names_same_owner(struct bytes a, struct bytes b);
 /* Append the owner of a personal mailbox as a user name; false and nothing for a shared or a deleted one. */

@@ -8,6 +8,7 @@
 #include "imap_writer.h"
 #include "kept_fetch.h"
 #include "log.h"
+#include "mime_headline.h"
 #include "parcel_stream.h"
 #include "placement.h"
 #include "server_addresses.h"
@@ -235,6 +236,76 @@ static enum cmd_step list_expunged_messages(struct session *s, struct command *c
 	return answer_store_result(s, cmd, result);
 }
 
+/* The messages that DESCRIBE has found. */
+struct described {
+	struct message at[UNDELETE_MAX_DESCRIBED];
+	size_t count;
+	uint32_t wanted; /* the UID that is being looked up */
+};
+
+static void note_described(void *arg, const struct message *m, int64_t expunged_s)
+{
+	struct described *d = arg;
+
+	(void)expunged_s;
+	if (m->uid == d->wanted)
+		d->at[d->count++] = *m;
+}
+
+/* A message whose summary is damaged gets no line. */
+static void write_headlines(struct session *s, struct store_view *v, const struct described *d)
+{
+	struct buffer out = { 0 };
+
+	for (const struct message *m = d->at; m < d->at + d->count; m++) {
+		struct arena arena = { 0 };
+		struct mime_headline h;
+		struct bytes summary;
+		struct fault why;
+
+		if (store_view_summary(v, m, &summary, &why) == STORE_OK && mime_headline_read(summary, &arena, &h)) {
+			buffer_addf(&out, "* XKEPT %u %" PRId64 " ", m->uid, h.sent);
+			imap_write_string(&out, h.from, false);
+			buffer_add_u8(&out, ' ');
+			imap_write_string(&out, h.subject, false);
+			buffer_add_str(&out, "\r\n");
+		}
+		arena_fini(&arena);
+	}
+	session_write(s, buffer_bytes(&out));
+	buffer_fini(&out);
+}
+
+/* DESCRIBE name uids: the date, sender and subject of expunged messages. Of a range, only the first UID counts. */
+static enum cmd_step describe_expunged(struct session *s, struct command *cmd)
+{
+	const struct bytes name = cmd->c.words[ARG_NAME];
+	enum store_result result = STORE_OK;
+	struct intent_undelete in = { 0 };
+	struct described d = { 0 };
+	struct prefetch p = { 0 };
+	struct store_view *v;
+	bool waits;
+
+	if (!undelete_parse_uids(cmd->c.words[ARG_SECOND], &cmd->arena, &in) || in.uid_count > UNDELETE_MAX_DESCRIBED)
+		return answer_bad(cmd, "DESCRIBE takes a mailbox and at most 100 UIDs");
+	if ((v = session_view(s, cmd)) == NULL)
+		return CMD_DONE;
+	p.view = view_numbered(v, store_view_partition(v, name));
+	for (size_t i = 0; i < in.uid_count && result == STORE_OK; i++) {
+		d.wanted = in.uids[i].first;
+		result = undelete_list_view(p.view, name, d.wanted, 1, note_described, &d);
+	}
+	for (size_t i = 0; i < d.count; i++)
+		prefetch_summary(&p, &d.at[i]);
+	waits = prefetcher_wait(&s->prefetcher, &p);
+	if (!waits)
+		write_headlines(s, p.view, &d);
+	store_view_close(&v);
+	cmd->resume = describe_expunged;
+	return waits ? CMD_WANT_BODY : answer_store_result(s, cmd, result);
+}
+
 static void messages_undeleted(struct client *c, struct submission *sub)
 {
 	struct session *s = (struct session *)c;
@@ -284,7 +355,7 @@ static const struct kept_subcommand {
 	{ "LIST", 3, list_kept_mailboxes },   { "READ", 2, read_kept_mailbox },
 	{ "READ", 3, read_kept_mailbox },     { "FETCH", 4, fetch_kept_mailbox },
 	{ "REMOVE", 2, remove_kept_mailbox }, { "EXPUNGED", 2, list_expunged_messages },
-	{ "UNDELETE", 3, undelete_expunged },
+	{ "UNDELETE", 3, undelete_expunged }, { "DESCRIBE", 2, describe_expunged },
 };
 
 enum cmd_step cmd_xkept(struct session *s, struct command *cmd)

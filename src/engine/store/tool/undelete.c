@@ -12,7 +12,6 @@
 #include "entry_event.h"
 #include "file.h"
 #include "index.h"
-#include "store_reader.h"
 #include "store_view.h"
 
 #define MAGIC "roost-undelete 1\n"
@@ -160,9 +159,10 @@ bool undelete_answer(const char *dir, const char *name, const char *text, struct
 	return ok;
 }
 
-static enum store_result list_kept(struct kv_txn *t, struct bytes name, uint32_t first, size_t max,
-                                   undelete_list_fn *fn, void *arg)
+enum store_result undelete_list_view(struct store_view *v, struct bytes name, uint32_t first, size_t max,
+                                     undelete_list_fn *fn, void *arg)
 {
+	struct kv_txn *t = store_view_txn(v);
 	struct index_scan scan;
 	struct message m;
 	mailbox_id_t id = 0;
@@ -173,33 +173,11 @@ static enum store_result list_kept(struct kv_txn *t, struct bytes name, uint32_t
 	index_scan_kept(t, id, first, &scan);
 	while (max > 0 && index_next_kept(&scan, &m, &time) && !scan.is_damaged) {
 		if (time != KEPT_FOR_EVENTS) {
+			m.mailbox = id;
 			fn(arg, &m, time);
 			max--;
 		}
 	}
 	index_scan_close(&scan);
 	return kv_has_failed(t) ? STORE_FAILED : STORE_OK;
-}
-
-enum store_result undelete_list_view(struct store_view *v, struct bytes name, uint32_t first, size_t max,
-                                     undelete_list_fn *fn, void *arg)
-{
-	return list_kept(store_view_txn(v), name, first, max, fn, arg);
-}
-
-bool undelete_list(const struct store_options *o, struct bytes name, undelete_list_fn *fn, void *arg, struct fault *why)
-{
-	struct kv_txn *t = NULL;
-	struct store *s = store_open_reader(o, &t, why);
-	enum store_result result;
-
-	if (s == NULL)
-		return false;
-	result = list_kept(t, name, 0, SIZE_MAX, fn, arg);
-	kv_end(&t);
-	store_close_reader(s);
-	if (result == STORE_NO_MAILBOX)
-		return fault_set(why, FAULT_OPERATOR, "there is no mailbox %.*s", BYTES_FMT(name));
-	return result == STORE_OK ||
-	       fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", o->dir);
 }

@@ -30,11 +30,11 @@ bool undelete_answer(const char *dir, const char *name, const char *text, struct
 #define UNDELETE_RANGES 1000
 bool undelete_parse_uids(struct bytes text, struct arena *a, struct intent_undelete *in);
 
-/* Call FN for each expunged message that mailbox NAME still keeps. A daemon may have the partition open. */
+#define UNDELETE_MAX_DESCRIBED 100 /* messages in one XKEPT DESCRIBE */
+
+/* Call FN for at most MAX expunged messages that the mailbox NAME still keeps, from the UID FIRST on. V is a view of
+ * one partition, and can return M's summary. OK, NO_MAILBOX or FAILED. */
 typedef void undelete_list_fn(void *arg, const struct message *m, int64_t expunged_s);
-bool undelete_list(const struct store_options *o, struct bytes name, undelete_list_fn *fn, void *arg,
-                   struct fault *why);
-/* The same in a view of one partition, for at most MAX messages from the UID FIRST on. OK, NO_MAILBOX or FAILED. */
 enum store_result undelete_list_view(struct store_view *v, struct bytes name, uint32_t first, size_t max,
                                      undelete_list_fn *fn, void *arg);
 

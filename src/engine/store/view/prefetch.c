@@ -179,6 +179,12 @@ static void probe_summary(struct prefetch *p, struct store_view *part, const str
 	}
 }
 
+void prefetch_summary(struct prefetch *p, const struct message *m)
+{
+	(void)prefetch_probe(p, p->view);
+	probe_summary(p, p->view, m);
+}
+
 /* What is found through the records of the messages, which are in memory. */
 static void probe_each_message(struct prefetch *p, struct store_view *part, mailbox_id_t mailbox, struct uid_range uids,
                                unsigned parts)

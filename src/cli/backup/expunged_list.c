@@ -1,0 +1,111 @@
+/* expunged_list.c - asks a master with XKEPT EXPUNGED and XKEPT DESCRIBE. */
+#include "expunged_list.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "arena_grow.h"
+#include "imap_lex.h"
+#include "undelete.h"
+
+struct expunged_query {
+	struct expunged_list *list;
+	struct expunged_message last;
+};
+
+/* "* XKEPT uid size expunged received" */
+static void read_expunged(void *arg, struct bytes line)
+{
+	struct expunged_query *q = arg;
+	struct expunged_list *l = q->list;
+	struct cursor c = cursor_of(line);
+	uint64_t expunged, received;
+	struct fault why;
+	bool is_negative;
+
+	if (!cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) || !imap_take_number(&c, UINT32_MAX, &q->last.uid, &why) ||
+	    !cursor_take(&c, ' ') || !imap_take_number(&c, UINT32_MAX, &q->last.size, &why) || !cursor_take(&c, ' ') ||
+	    !imap_take_number(&c, INT64_MAX, &expunged, &why) || !cursor_take(&c, ' '))
+		return;
+	is_negative = cursor_take(&c, '-');
+	if (!imap_take_number(&c, INT64_MAX, &received, &why) || (int64_t)expunged < l->since)
+		return;
+	q->last.expunged = (int64_t)expunged;
+	q->last.received = is_negative ? -(int64_t)received : (int64_t)received;
+	l->at = arena_grow(&l->masters->arena, l->at, l->count, &l->cap, sizeof(*l->at));
+	l->at[l->count++] = q->last;
+}
+
+bool expunged_list_add(struct expunged_list *l, struct bytes mailbox, struct bytes server, struct fault *why)
+{
+	struct expunged_query q = { l, { .mailbox = mailbox, .server = server } };
+	uint64_t before;
+
+	do {
+		const struct bytes words[] = { BYTES_LIT("EXPUNGED"), mailbox,
+			                       bytes_of(arena_printf(&l->masters->arena, "%" PRIu64, q.last.uid + 1)) };
+
+		before = q.last.uid;
+		if (!masters_run(l->masters, server, "XKEPT", words, 3, read_expunged, &q, why))
+			return strstr(why->what, "[NONEXISTENT]") != NULL;
+	} while (q.last.uid > before);
+	return true;
+}
+
+/* Messages of one mailbox. */
+struct headline_query {
+	struct arena *arena;
+	struct expunged_message *messages[UNDELETE_MAX_DESCRIBED];
+	size_t count;
+};
+
+/* "* XKEPT uid sent from subject" */
+static void read_headline(void *arg, struct bytes line)
+{
+	struct headline_query *q = arg;
+	struct cursor c = cursor_of(arena_copy(q->arena, line));
+	struct mime_headline h;
+	uint64_t uid, sent;
+	struct fault why;
+
+	if (!cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) || !imap_take_number(&c, UINT32_MAX, &uid, &why) ||
+	    !cursor_take(&c, ' ') || !imap_take_number(&c, INT64_MAX, &sent, &why) || !cursor_take(&c, ' ') ||
+	    !imap_take_string(&c, q->arena, &h.from, &why) || !cursor_take(&c, ' ') ||
+	    !imap_take_string(&c, q->arena, &h.subject, &why))
+		return;
+	h.sent = (int64_t)sent;
+	for (size_t i = 0; i < q->count; i++) {
+		if (q->messages[i]->uid == uid) {
+			q->messages[i]->headline = h;
+			q->messages[i]->has_headline = true;
+		}
+	}
+}
+
+bool expunged_list_describe(struct expunged_list *l, size_t position, struct fault *why)
+{
+	const struct expunged_message *first = &l->at[position];
+	struct headline_query q = { .arena = &l->masters->arena };
+	struct buffer uids = { 0 };
+	bool ok;
+
+	if (first->was_asked)
+		return true;
+	for (size_t i = position; i < l->count && i - position < UNDELETE_MAX_DESCRIBED; i++) {
+		if (l->at[i].was_asked || !bytes_equal(l->at[i].mailbox, first->mailbox))
+			continue;
+		l->at[i].was_asked = true;
+		q.messages[q.count++] = &l->at[i];
+		buffer_addf(&uids, "%s%" PRIu64, uids.n > 0 ? "," : "", l->at[i].uid);
+	}
+	ok = masters_run(l->masters, first->server, "XKEPT",
+	                 (const struct bytes[]){ BYTES_LIT("DESCRIBE"), first->mailbox, buffer_bytes(&uids) }, 3,
+	                 read_headline, &q, why);
+	if (!ok && masters_is_too_old(why)) {
+		/* A server closes the connection after several unknown commands in a row. */
+		for (size_t i = position; i < l->count; i++)
+			l->at[i].was_asked = l->at[i].was_asked || bytes_equal(l->at[i].server, first->server);
+	}
+	buffer_fini(&uids);
+	return ok || masters_is_too_old(why) || strstr(why->what, "[NONEXISTENT]") != NULL;
+}

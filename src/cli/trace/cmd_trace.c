@@ -23,6 +23,16 @@ static void begin_with_mailbox(struct story *s, struct bytes name)
 	buffer_fini(&internal);
 }
 
+static void begin_with_people(struct story *s, const char *user, const char *sender)
+{
+	struct buffer name = { 0 };
+
+	if (user != NULL)
+		cluster_spell_user(s->config, bytes_of(user), &name);
+	story_add_people(s, arena_copy(&s->arena, name.n > 0 ? buffer_bytes(&name) : bytes_of(user)), bytes_of(sender));
+	buffer_fini(&name);
+}
+
 static void begin_with_id(struct story *s, struct bytes id)
 {
 	story_add_name(s, trace_bare_msgid(id));
@@ -62,8 +72,8 @@ static int tell_story(struct story *s, bool is_json)
 
 static bool check_trace(const struct args *a, struct fault *why)
 {
-	return (a->count == 1) != args_has(a, "--mailbox") ||
-	       fault_set(why, FAULT_CLIENT, "give either ID or --mailbox");
+	return a->count + args_has(a, "--mailbox") + (args_has(a, "--user") || args_has(a, "--from")) == 1 ||
+	       fault_set(why, FAULT_CLIENT, "give either ID or --mailbox, or search with --user and --from");
 }
 
 static int run_trace(const struct args *a)
@@ -74,8 +84,10 @@ static int run_trace(const struct args *a)
 
 	if (a->count == 1)
 		begin_with_id(&s, bytes_of(a->operands[0]));
-	else
+	else if (args_has(a, "--mailbox"))
 		begin_with_mailbox(&s, bytes_of(args_text(a, "--mailbox")));
+	else
+		begin_with_people(&s, args_text(a, "--user"), args_text(a, "--from"));
 	if (s.term_count > 0) {
 		status = tell_story(&s, a->out->is_json);
 	} else {
@@ -95,7 +107,8 @@ const struct cli_command roost_trace = {
 	.summary = "Show what happened to a message or a mailbox",
 	.operands = "[ID]",
 	.usage = "ID [--json] [-C FILE | --murder DIR]\n"
-	         "--mailbox NAME [--json] [-C FILE | --murder DIR]",
+	         "--mailbox NAME [--json] [-C FILE | --murder DIR]\n"
+	         "[--user NAME] [--from ADDRESS] [--json] [-C FILE | --murder DIR]",
 	.description = "Collects the records of all frontends and members. ID is a Message-ID, the id in an LMTP "
 	               "reply, or the MTA's queue id.\n\n"
 	               "The exit status is 1 if nothing was found, and 3 if a host did not respond or runs a version "
@@ -105,6 +118,10 @@ const struct cli_command roost_trace = {
 	.options = OPTIONS(
 		{ .name = "--mailbox", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Show the history of this mailbox name instead of a message." },
+		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List the mail that this user has received, and the changes that they have made." },
+		{ .name = "--from", .value = "ADDRESS", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List the deliveries from this envelope sender." },
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

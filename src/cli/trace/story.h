@@ -51,11 +51,12 @@ struct story {
 	struct story_event *events; /* by time */
 	struct story_place *places;
 	size_t host_count, event_count, event_cap, place_count, place_cap;
-	struct map names, lines; /* sets: the message's ids, and the lines that are known */
-	struct buffer terms;     /* for the next round, one on each line */
-	size_t term_count;       /* of all rounds */
-	bool is_of_mailbox;
-	bool is_cut; /* not everything was followed */
+	struct map names, lines;   /* sets: the message's ids, and the lines that are known */
+	struct buffer terms;       /* for the next round, one on each line */
+	size_t term_count;         /* of all rounds */
+	bool is_of_mailbox;        /* or of a user or sender: the events are listed, and no message is followed */
+	struct bytes user, sender; /* if they are not empty, only events with these values are wanted */
+	bool is_cut;               /* not everything was followed */
 };
 
 /* story_hosts.c. Send the terms to all hosts at once, but for those that have failed, and add the events that are new.
@@ -72,6 +73,8 @@ bool story_search_legacy(struct story_host *h);
 /* story_follow.c. What to begin with: a Message-ID or another id, or the internal name of a mailbox. */
 void story_add_name(struct story *s, struct bytes name);
 void story_add_mailbox(struct story *s, struct bytes mailbox);
+/* The events of USER, or those of the envelope SENDER, or those of both. One may be empty. */
+void story_add_people(struct story *s, struct bytes user, struct bytes sender);
 /* Ask until nothing new turns up. */
 void story_follow(struct story *s);
 

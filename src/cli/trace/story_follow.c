@@ -42,6 +42,15 @@ void story_add_mailbox(struct story *s, struct bytes mailbox)
 	(void)add_story_term(s, "mailbox", mailbox, 0);
 }
 
+void story_add_people(struct story *s, struct bytes user, struct bytes sender)
+{
+	s->is_of_mailbox = true;
+	s->user = user;
+	s->sender = sender;
+	(void)add_story_term(s, user.n > 0 ? "user" : "from", bytes_sub(user.n > 0 ? user : sender, 0, TRACE_VALUE_MAX),
+	                     0);
+}
+
 /* The message is in L's mailbox, or with IS_OLD was in its source. */
 static void note_place(struct story *s, const struct trace_line *l, bool is_old, uint64_t uid)
 {

@@ -35,6 +35,8 @@ static void take_story_line(struct story *s, struct story_host *h, struct bytes 
 		h->gap_us = e.line.time_us;
 		return;
 	}
+	if (s->sender.n > 0 && !bytes_equal_nocase(e.line.text[TRACE_FROM], s->sender))
+		return;
 	e.uid = e.line.number[TRACE_UID];
 	e.old_uid = e.line.number[TRACE_OLD_UID];
 	e.is_told = s->is_of_mailbox;

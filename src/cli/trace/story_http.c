@@ -51,6 +51,8 @@ static bool explain_trace_failure(struct story_host *h, const struct http_respon
 		return fault_set(&h->why, FAULT_TRANSIENT, "%s did not answer in time", address);
 	if (r->result != HTTP_ANSWERED)
 		return fault_set(&h->why, FAULT_TRANSIENT, "%s: %s", address, r->detail);
+	if (r->status == 400 && h->story->user.n + h->story->sender.n > 0)
+		return fault_set(&h->why, FAULT_OPERATOR, "its version cannot search by user or sender");
 	if (body.n == 0 || r->status == 200)
 		return fault_set(&h->why, FAULT_TRANSIENT, "%s: unexpected response, HTTP %ld", address, r->status);
 	return fault_set(&h->why, FAULT_TRANSIENT, "%s says: %.*s", address, BYTES_FMT(bytes_trim(body)));

@@ -236,12 +236,16 @@ static void json_story_time(struct buffer *to, const char *key, uint64_t us)
 static void json_story_event(const struct story_event *e, struct buffer *to)
 {
 	const struct trace_line l = line_of_event(e);
+	struct buffer text = { 0 };
 
 	json_sep(to);
 	buffer_add_u8(to, '{');
 	json_story_time(to, "time", l.time_us);
 	json_key_string(to, "host", bytes_of(e->host->node->name));
 	json_key_string(to, "event", bytes_of(trace_events[l.kind]));
+	add_sentence(&text, &l, story_sentences[l.kind]);
+	json_key_string(to, "text", buffer_bytes(&text));
+	buffer_fini(&text);
 	for (size_t i = 0; i < TRACE_TEXTS; i++) {
 		if (l.text[i].n > 0)
 			json_key_string(to, trace_text_keys[i], l.text[i]);

@@ -7,7 +7,7 @@
 #define TRACE_FOUND_MAX (4u << 20)
 
 struct trace_term {
-	bool is_name;
+	enum term_kind { TERM_NAME, TERM_MAILBOX, TERM_USER, TERM_FROM } kind;
 	uint64_t uid;                  /* 0: all of the mailbox */
 	const struct trace_term *next; /* of the same value */
 };
@@ -15,10 +15,14 @@ struct trace_term {
 bool trace_search_add(struct trace_search *s, struct bytes term)
 {
 	const struct bytes kind = trace_take(&term, ' '), value = trace_take(&term, ' ');
-	struct trace_term read = { .is_name = bytes_equal_str(kind, "name") }, *t;
+	struct trace_term read = { .kind = bytes_equal_str(kind, "name")   ? TERM_NAME
+		                           : bytes_equal_str(kind, "user") ? TERM_USER
+		                           : bytes_equal_str(kind, "from") ? TERM_FROM
+		                                                           : TERM_MAILBOX },
+			  *t;
 	const bool ok = bytes_equal_str(kind, "message")
 	                        ? bytes_to_u64(term, UINT32_MAX, &read.uid)
-	                        : term.n == 0 && (read.is_name || bytes_equal_str(kind, "mailbox"));
+	                        : term.n == 0 && (read.kind != TERM_MAILBOX || bytes_equal_str(kind, "mailbox"));
 
 	if (!ok || value.n == 0 || s->count == TRACE_TERMS_MAX)
 		return false;
@@ -43,15 +47,14 @@ static bool may_match(const struct trace_search *s, struct bytes text)
 	return bytes_starts(text, bytes_of(trace_events[TRACE_GAP]));
 }
 
-static bool field_matches(const struct trace_search *s, const struct trace_line *l, enum trace_text field)
+static bool field_matches(const struct trace_search *s, const struct trace_line *l, enum trace_text field,
+                          enum term_kind kind)
 {
-	const bool is_name = field != TRACE_MBOX && field != TRACE_OLD_MBOX;
-
 	if (l->text[field].n == 0)
 		return false;
 	for (const struct trace_term *t = map_get(&s->terms, l->text[field]); t != NULL; t = t->next) {
-		if (t->is_name == is_name && (t->uid == 0 || trace_is_of_mailbox(l) ||
-		                              trace_uid_position(l, field == TRACE_OLD_MBOX, t->uid) != 0))
+		if (t->kind == kind && (t->uid == 0 || trace_is_of_mailbox(l) ||
+		                        trace_uid_position(l, field == TRACE_OLD_MBOX, t->uid) != 0))
 			return true;
 	}
 	return false;
@@ -59,11 +62,17 @@ static bool field_matches(const struct trace_search *s, const struct trace_line 
 
 static bool line_matches(const struct trace_search *s, const struct trace_line *l)
 {
-	static const enum trace_text fields[] = { TRACE_ID,  TRACE_MSGID, TRACE_QUEUE,
-		                                  TRACE_JOB, TRACE_MBOX,  TRACE_OLD_MBOX };
+	static const struct {
+		enum trace_text field;
+		enum term_kind kind;
+	} fields[] = {
+		{ TRACE_ID, TERM_NAME },   { TRACE_MSGID, TERM_NAME },   { TRACE_QUEUE, TERM_NAME },
+		{ TRACE_JOB, TERM_NAME },  { TRACE_MBOX, TERM_MAILBOX }, { TRACE_OLD_MBOX, TERM_MAILBOX },
+		{ TRACE_USER, TERM_USER }, { TRACE_FROM, TERM_FROM },
+	};
 
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
-		if (field_matches(s, l, fields[i]))
+		if (field_matches(s, l, fields[i].field, fields[i].kind))
 			return true;
 	}
 	return l->kind == TRACE_GAP;

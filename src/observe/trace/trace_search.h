@@ -22,7 +22,8 @@ struct trace_search {
 	uint64_t oldest_us;  /* of the record; 0: it is empty */
 };
 
-/* TERM is "name VALUE", "mailbox NAME" or "message NAME UID". False: it is not, or there are TRACE_TERMS_MAX. */
+/* TERM is "name VALUE", "user NAME", "from ADDRESS", "mailbox NAME" or "message NAME UID". False: it is not, or there
+ * are TRACE_TERMS_MAX. */
 bool trace_search_add(struct trace_search *s, struct bytes term);
 /* Read all of the record in DIR. Blocks. */
 bool trace_search_run(struct trace_search *s, const char *dir, struct fault *why);

@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "account.h"
+#include "arena.h"
 #include "clock.h"
+#include "event_history.h"
 
 #define NUMBER_DIGITS 20
 
@@ -23,6 +25,19 @@ static struct bytes name_of(uint64_t number, char name[NUMBER_DIGITS + 1])
 uint64_t change_last(struct registry_txn *t)
 {
 	return registry_number(registry_get(t, SITE_RECORDS, BYTES_LIT("changes")), "last");
+}
+
+static void add_move_to_history(struct registry_txn *t, const struct change *c)
+{
+	const bool has_partition = bytes_of(c->partition).n > 0;
+	struct arena a = { 0 };
+	const char *server = arena_str(&a, bytes_of(c->server));
+	const char *text = arena_printf(&a, "%s has moved from %.*s to %s%s%s", c->mailbox,
+	                                BYTES_FMT(bytes_of(c->source)), server, has_partition ? "!" : "",
+	                                has_partition ? c->partition : "");
+
+	event_history_add(t, "moves", &(struct cluster_event){ c->number, "moved", false, server, c->mailbox, text });
+	arena_fini(&a);
 }
 
 void change_add(struct registry_txn *t, struct change *c)
@@ -43,6 +58,8 @@ void change_add(struct registry_txn *t, struct change *c)
 	registry_set_text(record, "partition", bytes_of(c->partition));
 	registry_set_text(record, "job", bytes_of(c->job));
 	registry_set_text(record, "options", bytes_of(c->options));
+	if (c->kind == CHANGE_MOVE)
+		add_move_to_history(t, c);
 }
 
 struct search {

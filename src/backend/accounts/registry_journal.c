@@ -10,8 +10,10 @@
 #include "account_stamp.h"
 #include "alloc.h"
 #include "arena_grow.h"
+#include "backup_record.h"
 #include "catch_up.h"
 #include "change_survey.h"
+#include "event_history.h"
 #include "json.h"
 #include "log.h"
 #include "private_entries.h"
@@ -60,7 +62,8 @@ static void note_key(void *journal, struct bytes key);
 
 static bool is_volatile(struct bytes key)
 {
-	return bytes_starts(key, BYTES_LIT("usage/")) || bytes_starts(key, BYTES_LIT("daemon/"));
+	return bytes_starts(key, BYTES_LIT("usage/")) || bytes_starts(key, BYTES_LIT("daemon/")) ||
+	       bytes_starts(key, BYTES_LIT(HISTORY_RECORDS)) || bytes_starts(key, BYTES_LIT(BACKUP_RECORDS));
 }
 
 static bool is_ours(const struct backend *b, const struct account *a)

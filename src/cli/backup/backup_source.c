@@ -12,11 +12,13 @@
 #include <sys/socket.h>
 
 #include "alloc.h"
+#include "backup_record.h"
 #include "clock.h"
 #include "cluster.h"
 #include "file.h"
 #include "http_get.h"
 #include "net_address.h"
+#include "registry_remote.h"
 
 #define ASK_S 3
 
@@ -218,4 +220,43 @@ void backup_source_examine(const struct config *config, const char *dir, struct 
 	(void)snprintf(run_r->member, sizeof(run_r->member), "%s", member != NULL ? member : "");
 	run_r->time = (uint64_t)clock_wall_s();
 	run_r->state = find_state(&s);
+}
+
+/* This saves the wait for a connection when the complete cluster is stopped. */
+static bool check_directory_may_run(const struct config *config, struct fault *why)
+{
+	struct bytes word;
+	bool may_run = false;
+
+	for (size_t i = 0; !may_run && config_word(config, "mupdate_server", i, &word); i++) {
+		char *address = net_address_with_port(word, config_number(config, "mupdate_port"));
+
+		may_run = !is_known_stopped(bytes_of(address));
+		free(address);
+	}
+	return may_run || fault_set(why, FAULT_TRANSIENT, "no mupdate server is running");
+}
+
+static bool write_outcome(void *outcome, struct registry_txn *t, struct fault *why)
+{
+	(void)why;
+	backup_record_write(t, outcome);
+	return true;
+}
+
+void backup_source_record(const struct config *config, const char *dir, int64_t began, const char *error)
+{
+	const char *server = config_string(config, "servername"), *member = config_string(config, "member");
+	struct backup_outcome outcome = { server, member != NULL ? member : server, dir, began, error };
+	struct registry_remote *r = NULL;
+	bool is_old = false, ok;
+	struct fault why;
+
+	if (server == NULL || !config_is_set(config, "mupdate_server"))
+		return;
+	ok = check_directory_may_run(config, &why) && (r = registry_remote_open(config, &is_old, &why)) != NULL &&
+	     registry_remote_run(r, write_outcome, &outcome, &why);
+	registry_remote_close(&r);
+	if (!ok && !is_old)
+		(void)fprintf(stderr, "roost backup: `roost status` will not show this run: %s\n", why.what);
 }

@@ -7,6 +7,7 @@
 #include "backup_set.h"
 #include "backup_source.h"
 #include "chosen_partitions.h"
+#include "clock.h"
 #include "command.h"
 #include "restore_mail.h"
 #include "time_option.h"
@@ -70,9 +71,12 @@ static enum installed_need config_for_backup(const struct args *a)
 
 static int run_backup(const struct args *a)
 {
+	const int64_t began = clock_wall_s();
 	struct fault why;
 	const bool ok = args_has(a, "--verify") ? verify_backup(a->operands[0], &why) : make_backup(a, &why);
 
+	if (!args_has(a, "--verify"))
+		backup_source_record(a->config, a->operands[0], began, ok ? NULL : why.what);
 	return ok ? 0 : command_failed(&why);
 }
 

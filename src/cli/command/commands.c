@@ -14,9 +14,9 @@ static const struct cli_command *const start_commands[] = {
 
 extern const struct cli_command
 	roost_status, roost_top, roost_trace, roost_mailbox, roost_mailbox_list, roost_mailbox_find,
-	roost_mailbox_check, roost_mailbox_give_up;
+	roost_mailbox_check, roost_mailbox_give_up, roost_history;
 static const struct cli_command *const monitor_commands[] = {
-	&roost_status, &roost_top, &roost_trace, &roost_mailbox, &roost_mailbox_list, &roost_mailbox_find,
+	&roost_status, &roost_top, &roost_history, &roost_trace, &roost_mailbox, &roost_mailbox_list, &roost_mailbox_find,
 	&roost_mailbox_check, &roost_mailbox_give_up, NULL
 };
 

@@ -41,7 +41,7 @@ static void wait_serving(const struct cluster *c, const struct cluster_server *s
 	}
 }
 
-static int print_master(const struct args *a, const char *before, uint64_t began_ms)
+static int print_master(const struct args *a, const char *before, bool is_forced, uint64_t began_ms)
 {
 	struct cluster c;
 	struct fault why;
@@ -50,13 +50,18 @@ static int print_master(const struct args *a, const char *before, uint64_t began
 	if (!cluster_read(a->config, &c, &why))
 		return command_failed(&why);
 	s = find_server(&c, a->operands[0]);
-	if (s != NULL)
+	if (s != NULL) {
 		wait_serving(&c, s);
-	if (s != NULL && before != NULL && strcmp(before, s->master) == 0)
-		(void)printf("%s: %s is the master already (epoch %llu)\n", s->name, s->master,
+		printer_field(a->out, "server", cell_str(s->name));
+		printer_field(a->out, "master", cell_str(s->master));
+		printer_field(a->out, "previous_master", cell_str(before[0] != '\0' ? before : NULL));
+		printer_field(a->out, "epoch", cell_number(s->epoch));
+	}
+	if (s != NULL && !is_forced && strcmp(before, s->master) == 0)
+		printer_text(a->out, "%s: %s is the master already (epoch %llu)\n", s->name, s->master,
 		             (unsigned long long)s->epoch);
 	else if (s != NULL)
-		(void)printf("%s: %s is the master now (epoch %llu); it took %llu ms\n", s->name, s->master,
+		printer_text(a->out, "%s: %s is the master now (epoch %llu); it took %llu ms\n", s->name, s->master,
 		             (unsigned long long)s->epoch, (unsigned long long)(clock_mono_ms() - began_ms));
 	cluster_fini(&c);
 	return 0;
@@ -81,11 +86,11 @@ static int hand_over_to(const struct args *a, const char *member, bool is_forced
 		cluster_fini(&c);
 		return command_failed(&why);
 	}
-	before = is_forced ? NULL : bytes_to_str(bytes_of(s->master));
+	before = bytes_to_str(bytes_of(s->master));
 	cluster_fini(&c);
 	began = clock_mono_ms();
 	if (cluster_command(a->config, is_forced ? "XFORCE" : "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, &why))
-		status = print_master(a, before, began);
+		status = print_master(a, before, is_forced, began);
 	else
 		status = command_failed(&why);
 	free(before);
@@ -112,7 +117,7 @@ const struct cli_command roost_failover = {
 	               "master dies, because it is replaced automatically.",
 	.example = "roost failover backenda",
 	.manual = "cluster.md",
-	.options = OPTIONS(OPTION_CLUSTER),
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_failover,
 };
@@ -132,6 +137,7 @@ const struct cli_command roost_promote = {
 		          "are not serving. Mail that only a missing member has is unavailable until "
 		          "that member returns and salvages it. A member that is empty, or whose snapshot or "
 		          "restore is unfinished, is still rejected." },
+		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_promote,

@@ -67,6 +67,13 @@ static bool is_lost(const struct config *config, struct bytes server, struct fau
 	return ok;
 }
 
+static void print_forgotten(const struct args *a, const struct mailboxes *m)
+{
+	printer_field(a->out, "server", cell_text(m->server));
+	printer_field(a->out, "mailboxes", cell_number(m->count));
+	printer_field(a->out, "forgotten", cell_bool(args_has(a, "--yes")));
+}
+
 static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 {
 	size_t refused;
@@ -75,7 +82,9 @@ static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 	    !cluster_list_server(a->config, m->server, LIST_MS, keep_name, m, why))
 		return false;
 	if (!args_has(a, "--yes")) {
-		(void)printf("%zu mailboxes of %s would be forgotten; add --yes to do so\n", m->count, a->operands[0]);
+		print_forgotten(a, m);
+		printer_text(a->out, "%zu mailboxes of %s would be forgotten; add --yes to do so\n", m->count,
+		             a->operands[0]);
 		return true;
 	}
 	if (m->count > 0 && !cluster_commands(a->config, "DELETE", next_name, m, ASK_MS, &refused, why))
@@ -85,7 +94,8 @@ static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 	    !domains_forget_server(a->config, m->server, why))
 		return false;
 	site_naming_forget_server(a->config, m->server);
-	(void)printf("%zu mailboxes of %s are forgotten\n", m->count, a->operands[0]);
+	print_forgotten(a, m);
+	printer_text(a->out, "%zu mailboxes of %s are forgotten\n", m->count, a->operands[0]);
 	if (m->count > 0)
 		(void)fputs("Mail for their users is deferred; see `roost user missing`.\n", stderr);
 	return true;
@@ -121,6 +131,7 @@ const struct cli_command roost_server_forget = {
 	.example = "roost server forget backendb --yes",
 	.options = OPTIONS(
 		{ .name = "--yes", .help = "Remove the mailboxes. Without this option they are only counted." },
+		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_server_forget,

@@ -6,11 +6,13 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "backup_record.h"
 #include "command.h"
-#include "drained_servers.h"
+#include "drained.h"
 #include "health_report.h"
 #include "murder_health.h"
 #include "node_line.h"
+#include "registry_remote.h"
 
 /* Exit statuses of --check, as monitoring plugins have them. */
 enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL, CHECK_UNKNOWN };
@@ -74,40 +76,54 @@ static json_t *is_served(const json_t *members)
 	return is_known ? json_false() : json_null();
 }
 
-static json_t *server_json(const struct health *h, const struct health_server *s, struct bytes drained)
+static void add_lags_and_states(json_t *members);
+
+static json_t *server_json(const struct health *h, const struct health_server *s)
 {
 	json_t *members = members_json(h, s);
 
+	add_lags_and_states(members);
 	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:b, s:o}", "name", s->name, "epoch", (json_int_t)s->epoch,
 	                 "master", s->master, "in_sync", s->in_sync, "served", is_served(members), "awaited",
-	                 s->is_awaited, "drained", bytes_has_word(drained, bytes_of(s->name)), "members", members);
+	                 s->is_awaited, "drained", false, "members", members);
 }
 
-static json_t *collect_status(const struct config *config, const struct health *h)
+static bool add_server_records(void *servers, struct registry_txn *t, struct fault *why)
+{
+	(void)why;
+	for (size_t i = 0; i < json_array_size(servers); i++) {
+		json_t *s = json_array_get(servers, i);
+		const char *name = health_string(s, "name");
+
+		(void)json_object_set_new(s, "drained", json_boolean(server_is_drained(t, bytes_of(name))));
+		(void)json_object_set_new(s, "backup", backup_record_read(t, name));
+	}
+	return true;
+}
+
+static json_t *collect_status(const struct config *config, const struct health *h, bool has_directory)
 {
 	json_t *servers = json_array(), *fronts = json_array();
 	struct bytes host = bytes_of(health_string(h->facts, "mupdate_server"));
-	struct buffer drained = { 0 };
 	struct fault ignored;
 
-	if (h->mupdate->is_joined)
-		(void)drained_servers_read(config, &drained, &ignored);
 	if (!h->mupdate->is_joined || host.n == 0)
 		(void)config_word(config, "mupdate_server", 0, &host);
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		if (s->is_listed || s->epoch > 0)
-			(void)json_array_append_new(servers, server_json(h, s, buffer_bytes(&drained)));
+			(void)json_array_append_new(servers, server_json(h, s));
 	}
-	buffer_fini(&drained);
+	if (has_directory)
+		(void)registry_remote_once(config, add_server_records, servers, &ignored);
 	HEALTH_EACH (f, h->frontends, h->frontend_count) {
 		json_t *one = json_pack("{s:s, s:b}", "name", f->name, "up", is_shown_up(h, f));
 
 		(void)json_array_append_new(fronts, with_details(one, f));
 	}
-	return json_pack("{s:{s:s%, s:i}, s:o, s:o, s:o}", "directory", "server",
+	return json_pack("{s:{s:s%, s:i, s:b}, s:o, s:o, s:o}", "directory", "server",
 	                 host.n > 0 ? (const char *)host.p : "", host.n, "port",
-	                 (int)config_number(config, "mupdate_port"), "servers", servers, "frontends", fronts, "health",
-	                 health_report_json(h));
+	                 (int)config_number(config, "mupdate_port"), "up", has_directory, "servers", servers,
+	                 "frontends", fronts, "health", health_report_json(h));
 }
 
 static json_int_t json_number(const json_t *j, const char *key)
@@ -175,23 +191,20 @@ static json_int_t member_sum(const json_t *m, const char *peer, const char *key)
 	return all != NULL ? sum : page_number(partition_page(m, NULL), peer, key);
 }
 
-/* How far a member is behind the master, as the master sees it; "-" where nobody can tell. */
-static void lag_text(const json_t *members, const char *name, char *to, size_t size)
+/* How far a member is behind the master, as the master sees it; null if that is not known. */
+static json_t *member_lag(const json_t *members, const char *name)
 {
-	size_t i;
-	json_t *m;
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		const json_t *m = json_array_get(members, i);
 
-	(void)snprintf(to, size, "-");
-	json_array_foreach(members, i, m)
-	{
-		json_t *peer = json_object_get(json_object_get(json_object_get(m, "status"), "peers"), name);
-
-		if (strcmp(json_text(m, "role"), "master") == 0 && peer != NULL)
-			(void)snprintf(to, size, "%" JSON_INTEGER_FORMAT, member_sum(m, name, "lag"));
-		else if (is_set(m, "joins") && strcmp(json_text(m, "role"), "master") == 0 &&
-		         strcmp(json_text(m, "name"), name) == 0)
-			(void)snprintf(to, size, "0");
+		if (strcmp(json_text(m, "role"), "master") != 0)
+			continue;
+		if (json_object_get(json_object_get(json_object_get(m, "status"), "peers"), name) != NULL)
+			return json_integer(member_sum(m, name, "lag"));
+		if (is_set(m, "joins") && strcmp(json_text(m, "name"), name) == 0)
+			return json_integer(0);
 	}
+	return json_null();
 }
 
 /* Of one that does not join nobody knows. */
@@ -200,6 +213,17 @@ static const char *state_text(const json_t *m)
 	if (!is_set(m, "joins"))
 		return "-";
 	return !is_set(m, "up") ? "down" : is_set(m, "in_sync") ? "in-sync" : "behind";
+}
+
+static void add_lags_and_states(json_t *members)
+{
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		json_t *m = json_array_get(members, i);
+
+		(void)json_object_set_new(m, "lag", member_lag(members, json_text(m, "name")));
+		(void)json_object_set_new(m, "state", json_string(is_set(m, "joins") ? state_text(m) : "unknown"));
+		(void)json_object_set_new(m, "mailboxes", json_integer(member_sum(m, NULL, "mailboxes")));
+	}
 }
 
 /* NULL: nobody says that he is master. */
@@ -307,16 +331,27 @@ static void print_server(const json_t *s, struct printer *out)
 
 	json_array_foreach(members, i, m)
 	{
-		char lag[24];
-
-		lag_text(members, json_text(m, "name"), lag, sizeof(lag));
 		PRINTER_ROW(out, text_cell(s, "name"), number_cell(s, "epoch"), text_cell(m, "name"),
-		            text_cell(m, "role"), cell_str(state_text(m)), cell_str(lag),
-		            cell_number((uint64_t)member_sum(m, NULL, "applied")),
-		            cell_number((uint64_t)member_sum(m, NULL, "mailboxes")), text_cell(m, "imap"));
+		            text_cell(m, "role"), cell_str(state_text(m)),
+		            json_is_null(json_object_get(m, "lag")) ? cell_str(NULL) : number_cell(m, "lag"),
+		            cell_number((uint64_t)member_sum(m, NULL, "applied")), number_cell(m, "mailboxes"),
+		            text_cell(m, "imap"));
 		print_partitions(s, m, serving_master(members) != NULL ? serving_master(members) : m, print_progress);
 		print_partitions(s, m, m, print_conversion);
 	}
+}
+
+static void print_backup_note(const json_t *s)
+{
+	const json_t *backup = json_object_get(s, "backup"), *success = json_object_get(backup, "last_success"),
+		     *failure = json_object_get(backup, "last_failure");
+
+	if (json_is_object(success))
+		(void)printf("%s was last backed up at %s, on %s\n", json_text(s, "name"), json_text(success, "time"),
+		             json_text(success, "member"));
+	if (strcmp(json_text(backup, "state"), "failed") == 0)
+		(void)printf("the last backup of %s failed at %s, on %s: %s\n", json_text(s, "name"),
+		             json_text(failure, "time"), json_text(failure, "member"), json_text(failure, "error"));
 }
 
 /* What a reader of the table has to know. */
@@ -325,6 +360,7 @@ static void print_notes(const json_t *s)
 	json_t *members = json_object_get(s, "members"), *m;
 	size_t i;
 
+	print_backup_note(s);
 	if (is_set(s, "drained"))
 		(void)printf("%s is drained, and gets no new users\n", json_text(s, "name"));
 	if (is_set(s, "awaited"))
@@ -409,9 +445,9 @@ static void print_all(const json_t *all, struct printer *out)
 	print_frontend_table(json_object_get(all, "frontends"), out);
 }
 
-static void print_status(const struct args *a, const struct health *h)
+static void print_status(const struct args *a, const struct health *h, bool has_directory)
 {
-	json_t *all = collect_status(a->config, h);
+	json_t *all = collect_status(a->config, h, has_directory);
 	struct buffer problems = { 0 };
 
 	if (a->out->is_json) {
@@ -438,7 +474,7 @@ static int run_status(const struct args *a)
 	int status;
 
 	if (result != MURDER_UNSEEN) {
-		print_status(a, &h);
+		print_status(a, &h, result == MURDER_SEEN);
 		severity = h.severity;
 		health_fini(&h);
 	} else if (args_has(a, "--check") && !a->out->is_json) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "dir_accounts_private.h"
 #include "log.h"
 
@@ -233,6 +234,7 @@ static void work(void *arg)
 		(void)jobs_sync(a, false);
 		lost_moves_work(a);
 		inboxes_work(a);
+		events_work(a);
 	}
 	release_sessions(a);
 	a->is_working = false;
@@ -261,7 +263,7 @@ void dir_accounts_daemons_changed(struct directory *d)
 {
 	if (d->accounts == NULL)
 		return;
-	d->accounts->have_daemons_changed = true;
+	d->accounts->have_daemons_changed = d->accounts->events.is_due = true;
 	accounts_wake(d->accounts, 0);
 }
 
@@ -276,6 +278,7 @@ void dir_accounts_start(struct directory *d)
 	struct dir_accounts *a = must_calloc(1, sizeof(*a));
 
 	a->dir = d;
+	a->events.started_us = (uint64_t)clock_wall_us();
 	a->timer = timer_new(d->loop, work, a);
 	list_init(&a->queue);
 	list_init(&a->urgent);

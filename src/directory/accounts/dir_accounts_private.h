@@ -39,6 +39,12 @@ struct dir_accounts {
 	size_t site_updates; /* in progress */
 	uint64_t site_retry_ms;
 
+	struct {
+		uint64_t started_us; /* of this process, by the wall clock */
+		bool has_recorded_start, is_due, is_writing;
+		uint64_t retry_ms; /* 0: nothing is deferred */
+	} events;
+
 	struct map reports; /* by server: see dir_inbox_scan.c */
 	struct map checks;  /* struct inbox_check by user */
 	struct list queue;  /* those that are due */
@@ -75,6 +81,9 @@ void accounts_hold(struct dir_accounts *a, struct dir_session *s);
 
 /* dir_site.c */
 void site_work(struct dir_accounts *a);
+
+/* dir_events.c */
+void events_work(struct dir_accounts *a);
 
 /* dir_inboxes.c */
 /* Compare the account of USER with the record of the INBOX, after DELAY_MS. */

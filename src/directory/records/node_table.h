@@ -26,6 +26,10 @@ struct node {
 	uint64_t session; /* 0: down; DIR_ELSEWHERE: connected to another mupdate server */
 	char *options;    /* option_words.h: the process that claims, or claimed, to be this one; NULL: none ever did */
 	bool is_stale;    /* heard of before the shared store was read again, and not since */
+
+	/* For the cluster's history (dir_events.c). */
+	bool was_seen_up;       /* by this process */
+	uint64_t down_since_us; /* wall clock; 0 while it is up */
 };
 
 struct member {

@@ -1,0 +1,54 @@
+/* backup_record.c - stores the outcomes of backups, and describes them. */
+#include "backup_record.h"
+
+#include "buffer.h"
+#include "clock.h"
+#include "user_name.h"
+#include "utc.h"
+
+void backup_record_write(struct registry_txn *t, const struct backup_outcome *outcome)
+{
+	struct buffer server = { 0 };
+	json_t *record, *run = json_pack("{s:I}", "time", (json_int_t)outcome->time);
+
+	/* A text that is not valid UTF-8 is left out. */
+	(void)json_object_set_new(run, "member", json_string(outcome->member));
+	(void)json_object_set_new(run, "directory", json_string(outcome->directory));
+	(void)json_object_set_new(run, "error", json_string(outcome->error));
+	user_name_lower(bytes_of(outcome->server), &server);
+	record = registry_edit(t, BACKUP_RECORDS, buffer_bytes(&server));
+	(void)json_object_set_new(record, outcome->error != NULL ? "failure" : "success", run);
+	registry_set_flag(record, "has_failed", outcome->error != NULL);
+	buffer_fini(&server);
+}
+
+static json_t *describe_run(const json_t *run, bool is_failure)
+{
+	char time[UTC_TEXT];
+
+	if (run == NULL)
+		return json_null();
+	utc_text((int64_t)registry_number(run, "time"), UTC_READABLE, time);
+	return json_pack("{s:s, s:s, s:s, s:s*}", "time", time, "member", registry_text(run, "member"), "directory",
+	                 registry_text(run, "directory"), "error", is_failure ? registry_text(run, "error") : NULL);
+}
+
+json_t *backup_record_read(struct registry_txn *t, const char *server)
+{
+	struct buffer name = { 0 };
+	const json_t *record, *success;
+	int64_t age;
+
+	user_name_lower(bytes_of(server), &name);
+	record = registry_peek(t, BACKUP_RECORDS, buffer_bytes(&name));
+	buffer_fini(&name);
+	success = json_object_get(record, "success");
+	age = clock_wall_s() - (int64_t)registry_number(success, "time");
+	return json_pack("{s:s, s:o, s:o, s:o}", "state",
+	                 registry_flag(record, "has_failed") ? "failed"
+	                 : success != NULL                   ? "ok"
+	                                                     : "never",
+	                 "age_seconds", success != NULL ? json_integer(age > 0 ? age : 0) : json_null(), "last_success",
+	                 describe_run(success, false), "last_failure",
+	                 describe_run(json_object_get(record, "failure"), true));
+}

@@ -1,0 +1,97 @@
+/* event_history.c - stores the events of the cluster's history, and merges those of all subjects. */
+#include "event_history.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arena_grow.h"
+#include "utc.h"
+
+#define US_PER_S 1000000
+
+/* A mailbox's name need not be valid UTF-8, and an event must never make its update fail. */
+static json_t *storable_text(const char *text)
+{
+	json_t *value = json_string(text);
+
+	return value != NULL ? value : json_string("(a name that is not valid UTF-8)");
+}
+
+void event_history_add(struct registry_txn *t, const char *name, const struct cluster_event *e)
+{
+	json_t *record = registry_edit(t, HISTORY_RECORDS, bytes_of(name)), *events;
+	uint64_t next_us;
+
+	if (!json_is_array(json_object_get(record, "events")))
+		(void)json_object_set_new(record, "events", json_array());
+	events = json_object_get(record, "events");
+	/* The times of one record rise, so that they identify its events. */
+	next_us = registry_number(json_array_get(events, json_array_size(events) - 1), "time_us") + 1;
+	(void)json_array_append_new(events,
+	                            json_pack("{s:I, s:s, s:b, s:o, s:o, s:o}", "time_us",
+	                                      (json_int_t)(e->time_us > next_us ? e->time_us : next_us), "kind",
+	                                      e->kind, "warning", e->is_warning, "server", storable_text(e->server),
+	                                      "subject", storable_text(e->subject), "text", storable_text(e->text)));
+	while (json_array_size(events) > HISTORY_MAX_EVENTS)
+		(void)json_array_remove(events, 0);
+}
+
+size_t event_history_count(const json_t *record, uint64_t after_us)
+{
+	const json_t *events = json_object_get(record, "events");
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(events); i++)
+		count += registry_number(json_array_get(events, i), "time_us") > after_us;
+	return count;
+}
+
+struct merged_events {
+	struct arena arena;
+	json_t **at;
+	size_t count, cap;
+};
+
+static bool collect_events(void *arg, struct bytes name, const json_t *record)
+{
+	struct merged_events *m = arg;
+	const json_t *events = json_object_get(record, "events");
+
+	for (size_t i = 0; i < json_array_size(events); i++) {
+		const json_t *e = json_array_get(events, i);
+		const uint64_t time_us = registry_number(e, "time_us");
+		const char *server = registry_text(e, "server");
+		char time[UTC_TEXT];
+
+		utc_text((int64_t)(time_us / US_PER_S), UTC_READABLE, time);
+		m->at = arena_grow(&m->arena, m->at, m->count, &m->cap, sizeof(json_t *));
+		m->at[m->count++] = json_pack("{s:o, s:s, s:s, s:s, s:s?, s:s, s:s}", "id",
+		                              storable_text(arena_printf(&m->arena, "%020" PRIu64 "-%.*s", time_us,
+		                                                         BYTES_FMT(name))),
+		                              "time", time, "kind", registry_text(e, "kind"), "severity",
+		                              registry_flag(e, "warning") ? "warning" : "info", "server",
+		                              server[0] != '\0' ? server : NULL, "subject", registry_text(e, "subject"),
+		                              "text", registry_text(e, "text"));
+	}
+	return true;
+}
+
+static int compare_newest_event_first(const void *a, const void *b)
+{
+	return strcmp(registry_text(*(json_t *const *)b, "id"), registry_text(*(json_t *const *)a, "id"));
+}
+
+json_t *event_history_read(struct registry_txn *t)
+{
+	struct merged_events m = { 0 };
+	json_t *all = json_array();
+
+	registry_list(t, HISTORY_RECORDS, BYTES_NONE, BYTES_NONE, collect_events, &m);
+	if (m.count > 0)
+		qsort(m.at, m.count, sizeof(json_t *), compare_newest_event_first);
+	for (size_t i = 0; i < m.count; i++)
+		(void)json_array_append_new(all, m.at[i]);
+	arena_fini(&m.arena);
+	return all;
+}

@@ -1,0 +1,129 @@
+/* cluster_common.c - checks the names of servers, and reshapes and pages the results of commands. */
+#include "cluster_common.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "arena.h"
+#include "cluster.h"
+#include "location.h"
+#include "mime.h"
+
+const char *known_server(struct api_call *call, const char *text)
+{
+	const char *name = NULL;
+	struct cluster c;
+	struct fault why;
+
+	if (!cluster_read(call->config, &c, &why))
+		return api_fail_with(call, &why);
+	for (size_t i = 0; i < c.server_count; i++) {
+		if (strcasecmp(c.servers[i].name, text) == 0)
+			name = registry_copy(call->registry, bytes_of(c.servers[i].name));
+	}
+	/* After a restore, the directory may know no more of a server than that it awaits its mailboxes. */
+	if (name == NULL && bytes_has_word(bytes_of(c.awaited), bytes_of(text)))
+		name = text;
+	cluster_fini(&c);
+	return name != NULL ? name : api_fail(call, 404, "there is no server %s", text);
+}
+
+json_t *refusal_as(struct api_call *call, unsigned status, json_t *result)
+{
+	if (result == NULL && call->error_status == 422)
+		call->error_status = status;
+	return result;
+}
+
+json_t *run_or_conflict(struct api_call *call)
+{
+	const json_t *at_once = json_object_get(call->input, "at_once");
+
+	if (at_once != NULL && (json_integer_value(at_once) < 1 || json_integer_value(at_once) > 100))
+		return api_fail(call, 422, "at_once must be between 1 and 100");
+	return refusal_as(call, 409, api_run_route(call));
+}
+
+json_t *take_member(json_t *result, const char *key)
+{
+	json_t *member = json_incref(json_object_get(result, key));
+
+	json_decref(result);
+	return member;
+}
+
+void rename_member(json_t *object, const char *from, const char *to)
+{
+	if (json_object_set(object, to, json_object_get(object, from)) == 0)
+		(void)json_object_del(object, from);
+}
+
+json_t *split_locations(json_t *items)
+{
+	for (size_t i = 0; i < json_array_size(items); i++) {
+		json_t *item = json_array_get(items, i);
+		const struct location at = location_of(bytes_of(registry_text(item, "location")));
+
+		(void)json_object_set_new(item, "server", json_sprintf("%.*s", BYTES_FMT(at.server)));
+		(void)json_object_set_new(item, "partition", json_sprintf("%.*s", BYTES_FMT(at.partition)));
+	}
+	return items;
+}
+
+struct keyed_item {
+	const char *key;
+	json_t *item;
+};
+
+static int compare_descending(const void *a, const void *b)
+{
+	const struct keyed_item *x = a, *y = b;
+
+	return strcmp(y->key, x->key);
+}
+
+static bool contains_text(const char *text, const char *wanted)
+{
+	struct buffer folded = { 0 }, folded_wanted = { 0 };
+	bool contains;
+
+	mime_casemap(bytes_of(text), &folded);
+	mime_casemap(bytes_of(wanted), &folded_wanted);
+	contains = folded_wanted.n == 0 || bytes_search(buffer_bytes(&folded), buffer_bytes(&folded_wanted)) < folded.n;
+	buffer_fini(&folded);
+	buffer_fini(&folded_wanted);
+	return contains;
+}
+
+json_t *newest_first_page(struct api_call *call, json_t *items, const char *first_key, const char *second_key,
+                          const char *search_key)
+{
+	const char *after = api_text(call, "after");
+	const size_t limit = api_page_limit(call);
+	struct arena arena = { 0 };
+	struct keyed_item *wanted;
+	json_t *page, *shown;
+	size_t count = 0;
+
+	if (items == NULL)
+		return NULL;
+	wanted = arena_array(&arena, json_array_size(items) + 1, sizeof(*wanted));
+	for (size_t i = 0; i < json_array_size(items); i++) {
+		json_t *item = json_array_get(items, i);
+		const char *key = arena_printf(&arena, "%s_%s", registry_text(item, first_key),
+		                               registry_text(item, second_key));
+
+		if ((after == NULL || strcmp(key, after) < 0) &&
+		    contains_text(registry_text(item, search_key), api_text(call, "q")))
+			wanted[count++] = (struct keyed_item){ key, item };
+	}
+	qsort(wanted, count, sizeof(*wanted), compare_descending);
+	shown = json_array();
+	for (size_t i = 0; i < count && i < limit; i++)
+		(void)json_array_append(shown, wanted[i].item);
+	page = json_pack("{s:o, s:s?}", "items", shown, "next", count > limit ? wanted[limit - 1].key : NULL);
+	arena_fini(&arena);
+	json_decref(items);
+	return page;
+}

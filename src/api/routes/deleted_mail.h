@@ -1,0 +1,28 @@
+/* deleted_mail.h - lists and restores one user's expunged messages and deleted folders, for administrators and for the
+ * user. Mail of an earlier user of the same name is never included. */
+#ifndef ROOST_API_DELETED_MAIL_H
+#define ROOST_API_DELETED_MAIL_H
+
+#include "api.h"
+
+#define DELETED_MESSAGE_TYPE \
+	"{id:string folder:string from:string|null subject:string|null date:time|null received:time deleted:time " \
+	"bytes:integer}"
+#define DELETED_FOLDER_TYPE "{id:string folder:string deleted:time messages:integer bytes:integer}"
+#define RESTORED_MESSAGES_TYPE "{restored:integer}"
+#define RESTORED_FOLDERS_TYPE "{folders:[{folder:string restored_as:string messages:integer}]}"
+
+/* clang-format off */
+#define DELETED_IDS_INPUT \
+	{ .name = "ids", .type = "[string]", .flags = API_REQUIRED, \
+	  .help = "The ids from the list, of at most 1,000 messages or 100 folders." }
+/* clang-format on */
+
+/* Each returns the route's result, or NULL after api_fail(). The lists are pages, with the latest deletion first.
+ * A route of the role API_USER cannot restore more than the quota allows. */
+json_t *deleted_messages_list(struct api_call *call, const char *user);
+json_t *deleted_messages_restore(struct api_call *call, const char *user);
+json_t *deleted_folders_list(struct api_call *call, const char *user);
+json_t *deleted_folders_restore(struct api_call *call, const char *user);
+
+#endif

@@ -1,0 +1,187 @@
+/* route_deleted.c - the administrators' routes for expunged messages, deleted folders and deleted users. */
+#include <string.h>
+
+#include "api_names.h"
+#include "cluster_common.h"
+#include "deleted_mail.h"
+#include "domain.h"
+#include "names.h"
+#include "utc.h"
+
+static json_t *list_messages(struct api_call *call)
+{
+	return deleted_messages_list(call, api_text(call, "user"));
+}
+
+static json_t *restore_messages(struct api_call *call)
+{
+	return deleted_messages_restore(call, api_text(call, "user"));
+}
+
+static json_t *list_folders(struct api_call *call)
+{
+	return deleted_folders_list(call, api_text(call, "user"));
+}
+
+static json_t *restore_folders(struct api_call *call)
+{
+	return deleted_folders_restore(call, api_text(call, "user"));
+}
+
+static bool is_name_taken(struct api_call *call, const char *user)
+{
+	return !account_check_name_free(call->registry, call->config, bytes_of(user), &(struct fault){ 0 });
+}
+
+/* A domain that was deleted and created again may be another customer's. */
+static bool may_see_deleted_user(struct api_call *call, const json_t *user)
+{
+	const char *own = call->caller.domain;
+	struct buffer domain = { 0 };
+	char created[UTC_TEXT];
+	bool is_own;
+
+	if (own == NULL)
+		return true;
+	is_own = domain_normalize(domain_of_user(call->config, bytes_of(registry_text(user, "user"))), &domain, NULL) &&
+	         bytes_equal_str(buffer_bytes(&domain), own);
+	buffer_fini(&domain);
+	utc_text((int64_t)registry_number(domain_find(call->registry, bytes_of(own)), "created"), UTC_READABLE,
+	         created);
+	return is_own && strcmp(registry_text(user, "deleted"), created) >= 0;
+}
+
+static json_t *read_deleted_users(struct api_call *call)
+{
+	json_t *all = take_member(api_run(call, "undelete --list --users", NULL), "users");
+	json_t *visible = all != NULL ? json_array() : NULL;
+
+	for (size_t i = 0; i < json_array_size(all); i++) {
+		json_t *user = json_array_get(all, i);
+
+		(void)json_object_set_new(user, "name_taken",
+		                          json_boolean(is_name_taken(call, registry_text(user, "user"))));
+		if (may_see_deleted_user(call, user))
+			(void)json_array_append(visible, user);
+	}
+	json_decref(all);
+	return visible;
+}
+
+static json_t *list_deleted_users(struct api_call *call)
+{
+	return newest_first_page(call, read_deleted_users(call), "deleted", "user", "user");
+}
+
+/* The internal name of the deleted USER's INBOX; NULL after api_fail(). */
+static const char *find_deleted_inbox(struct api_call *call, const char *user)
+{
+	json_t *users = read_deleted_users(call);
+	const char *inbox = NULL;
+
+	for (size_t i = 0; i < json_array_size(users); i++) {
+		const json_t *one = json_array_get(users, i);
+
+		if (names_same_user(call->config, bytes_of(registry_text(one, "user")), bytes_of(user)))
+			inbox = registry_copy(call->registry, bytes_of(registry_text(one, "mailbox")));
+	}
+	json_decref(users);
+	return inbox != NULL || call->error_status != 0 ? inbox
+	                                                : api_fail(call, 404, "no deleted user %s is kept", user);
+}
+
+/* It refuses before the job starts. */
+static const char *restorable_user(struct api_call *call, const char *text)
+{
+	const char *user = api_any_user(call, text);
+
+	if (user == NULL || find_deleted_inbox(call, user) == NULL)
+		return NULL;
+	if (api_text(call, "as") == NULL && is_name_taken(call, user))
+		return api_fail(call, 409, "the name %s is in use again; send `as` with another name", user);
+	return user;
+}
+
+static const char *free_user_name(struct api_call *call, const char *text)
+{
+	const struct names names = names_of(call->config, bytes_of(text), false);
+	const char *user = api_any_user(call, text);
+	struct fault why;
+
+	if (user != NULL && !names_check_new_user(&names, bytes_of(user), &why))
+		return api_fail_with(call, &why);
+	return user == NULL || !is_name_taken(call, user) ? user : api_fail(call, 409, "the name %s is in use", user);
+}
+
+static json_t *option_for_new_name(struct api_call *call, const char *user)
+{
+	const struct names names = names_of(call->config, BYTES_NONE, true);
+	struct buffer name = { 0 }, inbox = { 0 };
+	json_t *options;
+
+	domain_spell_user(call->config, bytes_of(user), &name);
+	names_inbox(&names, buffer_bytes(&name), &inbox);
+	options = json_pack("[o]", json_sprintf("--as=%.*s", BYTES_FMT(buffer_bytes(&inbox))));
+	buffer_fini(&name);
+	buffer_fini(&inbox);
+	return options;
+}
+
+static json_t *restore_user(struct api_call *call)
+{
+	const char *user = api_text(call, "user"), *as = api_text(call, "as"), *inbox = find_deleted_inbox(call, user);
+	uint64_t messages = 0;
+	json_t *rows, *result;
+
+	if (inbox == NULL)
+		return NULL;
+	rows = take_member(api_run_with(call, "undelete --internal --folders",
+	                                as != NULL ? option_for_new_name(call, as) : NULL, json_pack("[s]", inbox),
+	                                NULL),
+	                   "mailboxes");
+	if (rows == NULL)
+		return refusal_as(call, 409, NULL);
+	for (size_t i = 0; i < json_array_size(rows); i++)
+		messages += registry_number(json_array_get(rows, i), "messages");
+	result = json_pack("{s:s, s:I, s:I}", "user", as != NULL ? as : user, "folders",
+	                   (json_int_t)json_array_size(rows), "messages", (json_int_t)messages);
+	json_decref(rows);
+	return result;
+}
+
+/* clang-format off */
+#define USER_INPUT { .name = "user", .help = "The name of the user.", .flags = API_REQUIRED, .resolve = api_user }
+
+const struct api_route deleted_routes[] = {
+	{ "GET", "/users/{user}/deleted-messages", "listDeletedMessages", "List a user's expunged messages",
+	  .description = "The latest deletion comes first, and `q` searches the sender, subject and folder. A server "
+	                 "of an earlier release reports no sender, subject or date.",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(USER_INPUT),
+	  .result = DELETED_MESSAGE_TYPE, .page_key = "id", .handle = list_messages },
+	{ "POST", "/users/{user}/deleted-messages/restore", "restoreDeletedMessages", "Restore expunged messages",
+	  .description = "The messages return to their folders with new UIDs. Those that are no longer kept are skipped.",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(USER_INPUT, DELETED_IDS_INPUT),
+	  .result = RESTORED_MESSAGES_TYPE, .handle = restore_messages },
+	{ "GET", "/users/{user}/deleted-folders", "listDeletedFolders", "List a user's deleted folders",
+	  .description = "The latest deletion comes first. Each subfolder is an item of its own.",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(USER_INPUT),
+	  .result = DELETED_FOLDER_TYPE, .page_key = "id", .handle = list_folders },
+	{ "POST", "/users/{user}/deleted-folders/restore", "restoreDeletedFolders", "Restore deleted folders",
+	  .description = "If a folder's name is in use again, it gets a suffix with the time of its deletion.",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(USER_INPUT, DELETED_IDS_INPUT),
+	  .result = RESTORED_FOLDERS_TYPE, .handle = restore_folders },
+	{ "GET", "/deleted-users", "listDeletedUsers", "List the deleted users who can be restored",
+	  .description = "The latest deletion comes first. Of several users with one name, only the last is listed.",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN,
+	  .result = "{user:string deleted:time server:string folders:integer messages:integer name_taken:boolean}",
+	  .page_key = "user", .handle = list_deleted_users },
+	{ "POST", "/deleted-users/{user}/restore", "restoreDeletedUser", "Restore a deleted user",
+	  .description = "The user gets their mail, password, aliases and groups back.",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(
+		{ .name = "user", .help = "The name that the user had.", .flags = API_REQUIRED, .resolve = restorable_user },
+		{ .name = "as", .help = "A new name for the user.", .resolve = free_user_name }),
+	  .result = "{user:string folders:integer messages:integer}", .is_job = true, .handle = restore_user },
+	{ 0 },
+};
+/* clang-format on */

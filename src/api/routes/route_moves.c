@@ -1,0 +1,145 @@
+/* route_moves.c - the routes that move users and shared folders, and that list the moves in progress. */
+#include "api_names.h"
+#include "cluster_common.h"
+#include "names.h"
+#include "tree_home.h"
+#include "words.h"
+
+static void split_words(json_t *object, const char *key)
+{
+	struct bytes rest = bytes_of(registry_text(object, key)), word;
+	json_t *words = json_array();
+
+	while (words_next(&rest, &word))
+		(void)json_array_append_new(words, json_sprintf("%.*s", BYTES_FMT(word)));
+	(void)json_object_set_new(object, key, words);
+}
+
+static json_t *owner_of(const struct api_call *call, const char *mailbox)
+{
+	const struct names names = names_of(call->config, BYTES_NONE, true);
+	struct buffer user = { 0 };
+	json_t *name = names_owner(&names, bytes_of(mailbox), &user)
+	                       ? json_sprintf("%.*s", BYTES_FMT(buffer_bytes(&user)))
+	                       : json_null();
+
+	buffer_fini(&user);
+	return name;
+}
+
+static json_t *list_moves(struct api_call *call)
+{
+	json_t *jobs = take_member(api_run(call, "user jobs", NULL), "jobs");
+
+	for (size_t i = 0; i < json_array_size(jobs); i++) {
+		json_t *job = json_array_get(jobs, i);
+
+		(void)json_object_set_new(job, "user", owner_of(call, registry_text(job, "mailbox")));
+		split_words(job, "waits_for");
+		split_words(job, "down");
+	}
+	return jobs != NULL ? json_pack("{s:o}", "items", jobs) : NULL;
+}
+
+static const char *known_shared_folder(struct api_call *call, const char *text)
+{
+	struct buffer root = { 0 }, location = { 0 };
+	struct fault why;
+
+	if (!tree_home_root(call->config, text, true, &root, &why) ||
+	    !cluster_locate(call->config, buffer_bytes(&root), &location, &why))
+		(void)api_fail_with(call, &why);
+	else if (location.n == 0)
+		(void)api_fail(call, 404, "there is no folder %s", text);
+	buffer_fini(&root);
+	buffer_fini(&location);
+	return call->error_status == 0 ? text : NULL;
+}
+
+static json_t *check_move(struct api_call *call)
+{
+	json_t *result = api_run_route(call);
+	const json_t *findings = json_object_get(result != NULL ? result : api_failed_output(call), "findings");
+	json_t *obstacles = json_array(), *omitted = json_array();
+	const bool is_possible = result != NULL;
+
+	for (size_t i = 0; i < json_array_size(findings); i++) {
+		const json_t *f = json_array_get(findings, i);
+
+		(void)json_array_append(registry_flag(f, "prevents_move") ? obstacles : omitted,
+		                        json_object_get(f, "text"));
+	}
+	json_decref(result);
+	if (is_possible || json_array_size(obstacles) > 0) {
+		call->error_status = 0;
+		return json_pack("{s:b, s:o, s:o}", "possible", is_possible, "obstacles", obstacles, "omitted",
+		                 omitted);
+	}
+	json_decref(obstacles);
+	json_decref(omitted);
+	return refusal_as(call, 409, NULL);
+}
+
+static json_t *gather(struct api_call *call)
+{
+	json_t *moves = take_member(run_or_conflict(call), "moves");
+	json_t *result = moves != NULL ? json_pack("{s:I}", "moved", (json_int_t)json_array_size(moves)) : NULL;
+
+	json_decref(moves);
+	return result;
+}
+
+#define MOVE_TYPE "{mailbox:string target:string}"
+#define CHECK_TYPE "{possible:boolean obstacles:[string] omitted:[string]}"
+#define MOVE_DESCRIPTION \
+	"Clients can keep working meanwhile. If the job is interrupted, the move continues, and `GET /moves` shows it."
+#define CHECK_DESCRIPTION "Only a move to Cyrus can omit anything, or be prevented by the mail itself."
+
+/* clang-format off */
+#define USER_INPUT \
+	{ .name = "user", .help = "The name of the user.", .flags = API_REQUIRED, .resolve = api_user, .as = API_OPERAND }
+#define FOLDER_INPUT \
+	{ .name = "folder", .help = "The name of a top-level shared folder.", .flags = API_REQUIRED, \
+	  .resolve = known_shared_folder, .as = API_OPERAND }
+#define PARTITION_INPUT \
+	{ .name = "partition", .help = "The partition on that server. By default the server chooses one.", .as = "--partition" }
+
+const struct api_route moves_routes[] = {
+	{ "GET", "/moves", "listMoves", "List the moves, renames and deletions in progress",
+	  .description = "This includes those that commands have started. `total_bytes` is 0 until it is known.",
+	  .scope = "cluster",
+	  .result = "{items:[{mailbox:string user:string|null action:'move'|'rename'|'delete' new_name:string|null "
+	            "source:string|null target:string|null copied_bytes:integer total_bytes:integer moved:boolean "
+	            "note:string|null waits_for:[string] down:[string]}]}",
+	  .handle = list_moves },
+	{ "POST", "/users/{user}/move", "moveUser", "Move a user's mail to another server or partition",
+	  .description = MOVE_DESCRIPTION,
+	  .scope = "cluster", .inputs = API_INPUTS(USER_INPUT, SERVER_INPUT(API_OPERAND), PARTITION_INPUT),
+	  .result = MOVE_TYPE, .is_job = true, .command = "user move", .handle = run_or_conflict },
+	{ "DELETE", "/users/{user}/move", "cancelUserMove", "Cancel a user's move",
+	  .scope = "cluster", .inputs = API_INPUTS(USER_INPUT),
+	  .command = "user move --cancel", .handle = run_or_conflict },
+	{ "GET", "/users/{user}/move-check", "checkUserMove", "Check whether a user can move to a server",
+	  .description = CHECK_DESCRIPTION,
+	  .scope = "cluster", .inputs = API_INPUTS(USER_INPUT, SERVER_INPUT(API_OPERAND)),
+	  .result = CHECK_TYPE, .command = "user move --check", .handle = check_move },
+	{ "POST", "/folders/{folder}/move", "moveFolder", "Move a shared folder to another server or partition",
+	  .description = MOVE_DESCRIPTION,
+	  .scope = "cluster", .inputs = API_INPUTS(FOLDER_INPUT, SERVER_INPUT(API_OPERAND), PARTITION_INPUT),
+	  .result = MOVE_TYPE, .is_job = true, .command = "user move --shared", .handle = run_or_conflict },
+	{ "DELETE", "/folders/{folder}/move", "cancelFolderMove", "Cancel a shared folder's move",
+	  .scope = "cluster", .inputs = API_INPUTS(FOLDER_INPUT),
+	  .command = "user move --shared --cancel", .handle = run_or_conflict },
+	{ "GET", "/folders/{folder}/move-check", "checkFolderMove", "Check whether a shared folder can move to a server",
+	  .description = CHECK_DESCRIPTION,
+	  .scope = "cluster", .inputs = API_INPUTS(FOLDER_INPUT, SERVER_INPUT(API_OPERAND)),
+	  .result = CHECK_TYPE, .command = "user move --shared --check", .handle = check_move },
+	{ "POST", "/users/{user}/gather", "gatherUser", "Bring a user's folders to the location of the INBOX",
+	  .scope = "cluster", .inputs = API_INPUTS(USER_INPUT),
+	  .result = "{moved:integer}", .is_job = true, .command = "user gather", .handle = gather },
+	{ "POST", "/gather", "gatherAllUsers", "Bring all users' folders to the locations of their INBOXes",
+	  .scope = "cluster", .inputs = API_INPUTS(AT_ONCE_INPUT),
+	  .result = "{moved:integer}", .is_job = true, .command = "user gather --all", .handle = gather },
+	{ 0 },
+};
+/* clang-format on */

@@ -1,0 +1,252 @@
+/* route_status.c - the routes for the cluster's state, its history and its backups. They also answer while the
+ * directory is down. */
+#include <string.h>
+#include <strings.h>
+
+#include "backup_record.h"
+#include "clock.h"
+#include "cluster.h"
+#include "cluster_common.h"
+#include "drained.h"
+#include "event_history.h"
+#include "utc.h"
+
+/* A new reference to the member KEY of OBJECT if it has the TYPE, and otherwise null. Another daemon may have sent it.
+ */
+static json_t *member_or_null(const json_t *object, const char *key, json_type type)
+{
+	json_t *value = json_object_get(object, key);
+
+	return value != NULL && json_typeof(value) == type ? json_incref(value) : json_null();
+}
+
+static json_t *text_or_null(const json_t *object, const char *key)
+{
+	return registry_text(object, key)[0] != '\0' ? json_incref(json_object_get(object, key)) : json_null();
+}
+
+static double free_share(const json_t *disk)
+{
+	return (double)registry_number(disk, "free") / (double)(registry_number(disk, "size") + 1);
+}
+
+static const json_t *fullest_disk(const json_t *page)
+{
+	const json_t *disks = json_object_get(page, "disks"), *fullest = json_array_get(disks, 0);
+
+	for (size_t i = 1; i < json_array_size(disks); i++) {
+		if (free_share(json_array_get(disks, i)) < free_share(fullest))
+			fullest = json_array_get(disks, i);
+	}
+	return fullest;
+}
+
+/* Adds to the command's object for a member or frontend. */
+static void describe_daemon(json_t *daemon)
+{
+	const json_t *page = json_object_get(daemon, "status"), *disk = fullest_disk(page);
+
+	(void)json_object_set_new(daemon, "version", text_or_null(page, "version"));
+	(void)json_object_set_new(daemon, "uptime_seconds", member_or_null(page, "uptime_s", JSON_INTEGER));
+	(void)json_object_set_new(daemon, "disk_free_bytes", member_or_null(disk, "free", JSON_INTEGER));
+	(void)json_object_set_new(daemon, "disk_bytes", member_or_null(disk, "size", JSON_INTEGER));
+	(void)json_object_set_new(daemon, "address", text_or_null(daemon, "imap"));
+}
+
+static void describe_server(struct api_call *call, json_t *server)
+{
+	json_t *members = json_object_get(server, "members");
+
+	rename_member(server, "served", "serving");
+	(void)json_object_set_new(server, "master", text_or_null(server, "master"));
+	(void)json_object_set_new(server, "mailboxes", json_null());
+	(void)json_object_set_new(server, "drained",
+	                          json_boolean(
+					  server_is_drained(call->registry, bytes_of(registry_text(server, "name")))));
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		json_t *m = json_array_get(members, i);
+		const char *role = registry_text(m, "role");
+
+		describe_daemon(m);
+		if (strcmp(role, "master") == 0 && registry_flag(m, "joins"))
+			(void)json_object_set(server, "mailboxes", json_object_get(m, "mailboxes"));
+		if (strcmp(role, "master") != 0 && strcmp(role, "replica") != 0)
+			(void)json_object_set_new(m, "role", json_string("unknown"));
+	}
+}
+
+static void describe_frontend(json_t *frontend)
+{
+	const json_t *page = json_object_get(frontend, "status");
+	const uint64_t sessions = registry_number(page, "imap_sessions") + registry_number(page, "pop3_sessions") +
+	                          registry_number(page, "managesieve_sessions");
+
+	describe_daemon(frontend);
+	(void)json_object_set_new(frontend, "deliveries", member_or_null(page, "accepted", JSON_INTEGER));
+	(void)json_object_set_new(frontend, "sessions",
+	                          json_object_size(page) > 0 ? json_integer((json_int_t)sessions) : json_null());
+}
+
+/* Like the result of `roost status`, for a frontend that reaches no other daemon. */
+static json_t *status_of_isolation(const char *reason)
+{
+	const char *headline = "This frontend reaches neither the directory nor a daemon's admin_listen";
+
+	return json_pack("{s:{s:s, s:b}, s:[], s:[], s:{s:s, s:s, s:[{s:s, s:s, s:s, s:o, s:s}]}}", "directory",
+	                 "server", "", "up", false, "servers", "frontends", "health", "severity", "critical",
+	                 "headline", headline, "problems", "kind", "cut_off", "severity", "critical", "subject", "",
+	                 "text", json_sprintf("%s: %s", headline, reason), "advice",
+	                 "Run `roost status` on another host");
+}
+
+/* The command fails while the directory is down, but still prints what the other daemons know. */
+static json_t *run_status(struct api_call *call)
+{
+	json_t *status = api_run(call, "status", NULL);
+
+	if (status != NULL)
+		return status;
+	call->error_status = 0;
+	return api_failed_output(call) != NULL ? json_deep_copy(api_failed_output(call))
+	                                       : status_of_isolation(call->error.what);
+}
+
+static json_t *read_status(struct api_call *call)
+{
+	json_t *status = run_status(call), *directory = json_object_get(status, "directory");
+	json_t *servers = json_object_get(status, "servers"), *frontends = json_object_get(status, "frontends");
+	char now[UTC_TEXT];
+
+	utc_text(clock_wall_s(), UTC_READABLE, now);
+	(void)json_object_set_new(status, "time", json_string(now));
+	(void)json_object_update(status, json_object_get(status, "health"));
+	rename_member(directory, "server", "address");
+	for (size_t i = 0; i < json_array_size(servers); i++)
+		describe_server(call, json_array_get(servers, i));
+	for (size_t i = 0; i < json_array_size(frontends); i++)
+		describe_frontend(json_array_get(frontends, i));
+	return status;
+}
+
+/* An empty list from an isolated frontend would look like the truth. */
+static json_t *read_daemons(struct api_call *call, const char *key)
+{
+	json_t *status = read_status(call);
+
+	if (registry_flag(json_object_get(status, "directory"), "up") ||
+	    json_array_size(json_object_get(status, key)) > 0)
+		return take_member(status, key);
+	json_decref(status);
+	return api_fail(call, 503, "the directory is down");
+}
+
+static json_t *as_items(json_t *items)
+{
+	return items != NULL ? json_pack("{s:o}", "items", items) : NULL;
+}
+
+static json_t *list_servers(struct api_call *call)
+{
+	return as_items(read_daemons(call, "servers"));
+}
+
+static json_t *list_frontends(struct api_call *call)
+{
+	return as_items(read_daemons(call, "frontends"));
+}
+
+static json_t *show_server(struct api_call *call)
+{
+	const char *name = api_text(call, "server");
+	json_t *servers = read_daemons(call, "servers"), *found = NULL;
+
+	for (size_t i = 0; found == NULL && i < json_array_size(servers); i++) {
+		if (strcasecmp(registry_text(json_array_get(servers, i), "name"), name) == 0)
+			found = json_incref(json_array_get(servers, i));
+	}
+	json_decref(servers);
+	return found != NULL || call->error_status != 0 ? found : api_fail(call, 404, "there is no server %s", name);
+}
+
+static const char *known_frontend(struct api_call *call, const char *text)
+{
+	bool is_known = false;
+	struct cluster c;
+	struct fault why;
+
+	if (!cluster_read(call->config, &c, &why))
+		return api_fail_with(call, &why);
+	for (size_t i = 0; i < c.front_count; i++)
+		is_known = is_known || strcmp(c.fronts[i].name, text) == 0;
+	cluster_fini(&c);
+	return is_known ? text : api_fail(call, 404, "there is no frontend %s", text);
+}
+
+static json_t *list_events(struct api_call *call)
+{
+	return newest_first_page(call, event_history_read(call->registry), "id", "kind", "text");
+}
+
+static json_t *list_backups(struct api_call *call)
+{
+	json_t *servers = read_daemons(call, "servers");
+
+	for (size_t i = 0; i < json_array_size(servers); i++) {
+		const char *name = registry_text(json_array_get(servers, i), "name");
+		json_t *backup = backup_record_read(call->registry, name);
+
+		(void)json_object_set_new(backup, "server", json_string(name));
+		(void)json_array_set_new(servers, i, backup);
+	}
+	return as_items(servers);
+}
+
+#define DAEMON_MEMBERS "name:string version:string|null uptime_seconds:integer|null address:string|null "
+#define MEMBER_TYPE \
+	"{" DAEMON_MEMBERS "role:'master'|'replica'|'unknown' state:'in-sync'|'behind'|'down'|'unknown' " \
+	"lag:integer|null disk_free_bytes:integer|null disk_bytes:integer|null}"
+#define SERVER_TYPE \
+	"{name:string epoch:integer master:string|null serving:boolean|null drained:boolean awaited:boolean " \
+	"mailboxes:integer|null members:[" MEMBER_TYPE "]}"
+#define FRONTEND_TYPE "{" DAEMON_MEMBERS "up:boolean sessions:integer|null deliveries:integer|null}"
+#define SEVERITY_TYPE "'ok'|'notice'|'warning'|'critical'"
+
+/* clang-format off */
+const struct api_route status_routes[] = {
+	{ "GET", "/status", "getStatus", "Show the cluster's problems, servers and frontends",
+	  .description = "It also answers while the directory is down, which can take 5 seconds.",
+	  .scope = "cluster",
+	  .result = "{severity:" SEVERITY_TYPE " headline:string time:time "
+	            "problems:[{kind:string severity:" SEVERITY_TYPE " subject:string text:string advice:string}] "
+	            "directory:{address:string up:boolean} servers:[" SERVER_TYPE "] frontends:[" FRONTEND_TYPE "]}",
+	  .handle = read_status },
+	{ "GET", "/servers", "listServers", "List the servers and their members",
+	  .scope = "cluster", .result = "{items:[" SERVER_TYPE "]}", .handle = list_servers },
+	{ "GET", "/servers/{server}", "getServer", "Show a server and its members",
+	  .scope = "cluster",
+	  .inputs = API_INPUTS({ .name = "server", .help = "The name of the server.", .flags = API_REQUIRED }),
+	  .result = SERVER_TYPE, .handle = show_server },
+	{ "GET", "/frontends", "listFrontends", "List the frontends",
+	  .scope = "cluster", .result = "{items:[" FRONTEND_TYPE "]}", .handle = list_frontends },
+	{ "DELETE", "/frontends/{frontend}", "forgetFrontend", "Remove a stopped frontend from the status",
+	  .scope = "cluster",
+	  .inputs = API_INPUTS({ .name = "frontend", .help = "The name of the frontend.", .flags = API_REQUIRED,
+	                         .resolve = known_frontend, .as = API_OPERAND }),
+	  .command = "frontend forget", .handle = run_or_conflict },
+	{ "GET", "/events", "listEvents", "List the cluster's failovers, outages and moves",
+	  .description = "The newest event comes first.",
+	  .scope = "cluster",
+	  .result = "{id:string time:time kind:string severity:'info'|'warning' server:string|null subject:string "
+	            "text:string}",
+	  .page_key = "id", .handle = list_events },
+	{ "GET", "/backups", "listBackups", "Show the last backup of each server",
+	  .description = "The state is `failed` if the last run of `roost backup` has failed. The age is that of the "
+	                 "last success.",
+	  .scope = "cluster",
+	  .result = "{items:[{server:string state:'never'|'ok'|'failed' age_seconds:integer|null "
+	            "last_success:{time:time member:string directory:string}|null "
+	            "last_failure:{time:time member:string directory:string error:string}|null}]}",
+	  .handle = list_backups },
+	{ 0 },
+};
+/* clang-format on */

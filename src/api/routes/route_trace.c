@@ -1,0 +1,90 @@
+/* route_trace.c - the route that finds out what has happened to a message. The record names users only by the names
+ * that they had, and a message can cross domains, so only the cluster's administrators may search it. */
+#include <string.h>
+
+#include "cluster_common.h"
+
+#define MAX_EVENTS 1000
+
+static void rename_trace_fields(json_t *object)
+{
+	static const char *const names[][2] = {
+		{ "msgid", "message_id" }, { "queue", "queue_id" }, { "id", "delivery_id" },
+		{ "mbox", "mailbox" },     { "size", "bytes" },     { "why", "reason" },
+	};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		rename_member(object, names[i][0], names[i][1]);
+}
+
+/* The newest items of the array KEY of STORY, under the API's names. */
+static json_t *newest_items(const json_t *story, const char *key)
+{
+	const json_t *all = json_object_get(story, key);
+	const size_t count = json_array_size(all);
+	json_t *items = json_array();
+
+	for (size_t i = count > MAX_EVENTS ? count - MAX_EVENTS : 0; i < count; i++) {
+		json_t *item = json_deep_copy(json_array_get(all, i));
+
+		rename_trace_fields(item);
+		(void)json_array_append_new(items, item);
+	}
+	return items;
+}
+
+static bool is_complete(const json_t *story)
+{
+	const json_t *hosts = json_object_get(story, "hosts");
+
+	for (size_t i = 0; i < json_array_size(hosts); i++) {
+		const json_t *host = json_array_get(hosts, i);
+
+		if (strcmp(registry_text(host, "state"), "answered") != 0 || registry_flag(host, "cut") ||
+		    registry_number(host, "lost") > 0)
+			return false;
+	}
+	return !registry_flag(story, "cut") && json_array_size(json_object_get(story, "events")) <= MAX_EVENTS;
+}
+
+static json_t *trace(struct api_call *call)
+{
+	const bool has_people = api_text(call, "user") != NULL || api_text(call, "from") != NULL;
+	const json_t *story;
+	json_t *printed, *result;
+
+	if ((api_text(call, "id") != NULL) + (api_text(call, "mailbox") != NULL) + has_people != 1)
+		return api_fail(call, 422, "send either id or mailbox, or search with user and from");
+	/* The command fails if it finds nothing, or if a host does not answer. */
+	printed = api_run_route(call);
+	story = printed != NULL ? printed : api_failed_output(call);
+	if (story == NULL)
+		return NULL;
+	call->error_status = 0;
+	result = json_pack("{s:o, s:o, s:o, s:b}", "events", newest_items(story, "events"), "last_seen",
+	                   newest_items(story, "last_seen"), "hosts", newest_items(story, "hosts"), "complete",
+	                   is_complete(story));
+	json_decref(printed);
+	return result;
+}
+
+/* clang-format off */
+const struct api_route trace_routes[] = {
+	{ "GET", "/trace", "traceMail", "Show what has happened to a message, a mailbox or a user's mail",
+	  .description = "The result has the newest 1,000 events, the oldest first. `complete` is false if a host did "
+	                 "not answer, or if events are missing.",
+	  .scope = "trace",
+	  .inputs = API_INPUTS(
+		{ .name = "id", .help = "A Message-ID, the MTA's queue id, or a delivery id.", .as = API_OPERAND },
+		{ .name = "mailbox", .help = "The name of a mailbox, such as `user/fred/Work`.", .as = "--mailbox" },
+		{ .name = "user", .help = "A user who has received mail or changed it.", .as = "--user" },
+		{ .name = "from", .help = "The envelope sender. It can be combined with `user`.", .as = "--from" }),
+	  .result = "{events:[{time:time host:string event:string text:string message_id?:string queue_id?:string "
+	            "delivery_id?:string from?:string to?:string user?:string mailbox?:string uid?:integer "
+	            "bytes?:integer reason?:string}] last_seen:[{mailbox:string uid:integer}] "
+	            "hosts:[{name:string state:'answered'|'failed'|'too_old' reason?:string since?:time}] "
+	            "complete:boolean}",
+	  .command = "trace", .handle = trace },
+	{ 0 },
+};
+/* clang-format on */

@@ -78,6 +78,7 @@ struct api_input {
 	/* How api_run_route() passes it to the command: an option such as "--quota", API_OPERAND or API_STDIN. True
 	 * becomes a flag, an array repeats the option, and false and null are left out. NULL: it is not passed. */
 	const char *as;
+	unsigned max; /* if not 0, the input is an integer from 1 to MAX */
 };
 
 struct api_route {

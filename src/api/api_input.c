@@ -213,7 +213,12 @@ static bool resolve_value(struct api_call *call, api_resolve_fn *resolve, json_t
 bool api_input_resolve(struct api_call *call)
 {
 	for (const struct api_input *in = call->route->inputs; in != NULL && in->name != NULL; in++) {
-		if (in->resolve != NULL && !resolve_value(call, in->resolve, json_object_get(call->input, in->name)))
+		json_t *value = json_object_get(call->input, in->name);
+
+		if (in->max != 0 && value != NULL &&
+		    (json_integer_value(value) < 1 || json_integer_value(value) > in->max))
+			return api_fail(call, 422, "%s must be from 1 to %u", in->name, in->max);
+		if (in->resolve != NULL && !resolve_value(call, in->resolve, value))
 			return false;
 	}
 	return true;

@@ -6,12 +6,20 @@
 /* clang-format off */
 extern const struct api_route access_routes[];
 extern const struct api_route audit_routes[];
+extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
+	trace_routes[];
 
 static const struct {
 	const char *tag; /* groups the routes in openapi.json */
 	const struct api_route *routes;
 } route_tables[] = {
 	{ "Logins and tokens", access_routes },
+	{ "Status", status_routes },
+	{ "Servers", servers_routes },
+	{ "Moves", moves_routes },
+	{ "Mailboxes and recovery", mailboxes_routes },
+	{ "Deleted mail", deleted_routes },
+	{ "Trace", trace_routes },
 	{ "Jobs and the audit log", audit_routes },
 };
 /* clang-format on */

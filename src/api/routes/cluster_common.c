@@ -38,10 +38,6 @@ json_t *refusal_as(struct api_call *call, unsigned status, json_t *result)
 
 json_t *run_or_conflict(struct api_call *call)
 {
-	const json_t *at_once = json_object_get(call->input, "at_once");
-
-	if (at_once != NULL && (json_integer_value(at_once) < 1 || json_integer_value(at_once) > 100))
-		return api_fail(call, 422, "at_once must be between 1 and 100");
 	return refusal_as(call, 409, api_run_route(call));
 }
 

@@ -13,7 +13,7 @@ const char *known_server(struct api_call *call, const char *text);
 	  .as = (passed_as) }
 #define AT_ONCE_INPUT \
 	{ .name = "at_once", .type = "integer", .help = "The number of concurrent moves, from 1 to 100. The default is 2.", \
-	  .as = "--at-once" }
+	  .as = "--at-once", .max = 100 }
 /* clang-format on */
 
 /* Return RESULT. If it is NULL because a command has refused, answer with STATUS instead of 422. This is for commands

@@ -69,7 +69,7 @@ const struct api_route mailboxes_routes[] = {
 	{ "GET", "/mailboxes", "listMailboxes", "List the directory's mailboxes by their internal names",
 	  .description = "Each page reads the complete list of the cluster, or of the server.",
 	  .scope = "cluster", .inputs = API_INPUTS(OPTIONAL_SERVER_INPUT("List only this server's mailboxes.", NULL)),
-	  .result = MAILBOX_TYPE, .page_key = "name", .handle = list_mailboxes },
+	  .result = MAILBOX_TYPE, .page_key = "name", .command = "mailbox list", .handle = list_mailboxes },
 	{ "GET", "/mailboxes/{mailbox}", "getMailbox", "Show where a mailbox is stored",
 	  .scope = "cluster",
 	  .inputs = API_INPUTS({ .name = "mailbox", .help = "The internal name, such as `user.fred.Sent`.",

@@ -111,7 +111,7 @@ const struct api_route moves_routes[] = {
 	  .result = "{items:[{mailbox:string user:string|null action:'move'|'rename'|'delete' new_name:string|null "
 	            "source:string|null target:string|null copied_bytes:integer total_bytes:integer moved:boolean "
 	            "note:string|null waits_for:[string] down:[string]}]}",
-	  .handle = list_moves },
+	  .command = "user jobs", .handle = list_moves },
 	{ "POST", "/users/{user}/move", "moveUser", "Move a user's mail to another server or partition",
 	  .description = MOVE_DESCRIPTION,
 	  .scope = "cluster", .inputs = API_INPUTS(USER_INPUT, SERVER_INPUT(API_OPERAND), PARTITION_INPUT),

@@ -116,7 +116,7 @@ const struct api_route servers_routes[] = {
 	  .result = MOVED_TYPE, .is_job = true, .command = "rebalance", .handle = run_or_conflict },
 	{ "GET", "/partitions", "listPartitions", "List the partitions of all servers",
 	  .scope = "cluster", .result = "{items:[{server:string partition:string users:integer mailboxes:integer}]}",
-	  .handle = list_partitions },
+	  .command = "partition list", .handle = list_partitions },
 	{ "POST", "/servers/{server}/partitions/{partition}/drain", "drainPartition", "Move all mailboxes off a partition",
 	  .scope = "cluster",
 	  .inputs = API_INPUTS(
@@ -127,7 +127,7 @@ const struct api_route servers_routes[] = {
 		  .flags = API_REQUIRED, .resolve = known_server },
 		{ .name = "target_partition", .help = "The partition that gets the mailboxes." },
 		AT_ONCE_INPUT),
-	  .result = MOVED_TYPE, .is_job = true, .handle = drain_partition },
+	  .result = MOVED_TYPE, .is_job = true, .command = "partition drain", .handle = drain_partition },
 	{ 0 },
 };
 /* clang-format on */

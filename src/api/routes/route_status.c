@@ -219,15 +219,15 @@ const struct api_route status_routes[] = {
 	  .result = "{severity:" SEVERITY_TYPE " headline:string time:time "
 	            "problems:[{kind:string severity:" SEVERITY_TYPE " subject:string text:string advice:string}] "
 	            "directory:{address:string up:boolean} servers:[" SERVER_TYPE "] frontends:[" FRONTEND_TYPE "]}",
-	  .handle = read_status },
+	  .command = "status", .handle = read_status },
 	{ "GET", "/servers", "listServers", "List the servers and their members",
-	  .scope = "cluster", .result = "{items:[" SERVER_TYPE "]}", .handle = list_servers },
+	  .scope = "cluster", .result = "{items:[" SERVER_TYPE "]}", .command = "status", .handle = list_servers },
 	{ "GET", "/servers/{server}", "getServer", "Show a server and its members",
 	  .scope = "cluster",
 	  .inputs = API_INPUTS({ .name = "server", .help = "The name of the server.", .flags = API_REQUIRED }),
-	  .result = SERVER_TYPE, .handle = show_server },
+	  .result = SERVER_TYPE, .command = "status", .handle = show_server },
 	{ "GET", "/frontends", "listFrontends", "List the frontends",
-	  .scope = "cluster", .result = "{items:[" FRONTEND_TYPE "]}", .handle = list_frontends },
+	  .scope = "cluster", .result = "{items:[" FRONTEND_TYPE "]}", .command = "status", .handle = list_frontends },
 	{ "DELETE", "/frontends/{frontend}", "forgetFrontend", "Remove a stopped frontend from the status",
 	  .scope = "cluster",
 	  .inputs = API_INPUTS({ .name = "frontend", .help = "The name of the frontend.", .flags = API_REQUIRED,
@@ -238,7 +238,7 @@ const struct api_route status_routes[] = {
 	  .scope = "cluster",
 	  .result = "{id:string time:time kind:string severity:'info'|'warning' server:string|null subject:string "
 	            "text:string}",
-	  .page_key = "id", .handle = list_events },
+	  .page_key = "id", .command = "history", .handle = list_events },
 	{ "GET", "/backups", "listBackups", "Show the last backup of each server",
 	  .description = "The state is `failed` if the last run of `roost backup` has failed. The age is that of the "
 	                 "last success.",
@@ -246,7 +246,7 @@ const struct api_route status_routes[] = {
 	  .result = "{items:[{server:string state:'never'|'ok'|'failed' age_seconds:integer|null "
 	            "last_success:{time:time member:string directory:string}|null "
 	            "last_failure:{time:time member:string directory:string error:string}|null}]}",
-	  .handle = list_backups },
+	  .command = "status", .handle = list_backups },
 	{ 0 },
 };
 /* clang-format on */

@@ -10,6 +10,7 @@
 #include "names.h"
 #include "registry_remote.h"
 #include "user_logins.h"
+#include "web_session.h"
 #include "utc.h"
 #include "words.h"
 
@@ -55,6 +56,8 @@ static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
 	if (!find_user(t, c, &a, why))
 		return false;
 	c->is_held = registry_flag(a.record, "held");
+	if (c->disables)
+		web_session_end_all(t, a.name); /* or they would continue when the user is enabled again */
 	account_set_disabled(t, &a, c->disables);
 	return true;
 }

@@ -1,11 +1,18 @@
 """What all routes of the API share: logins, tokens, input, retries and the audit log."""
+import base64
 import concurrent.futures
+import glob
 import json
+import os
+import pathlib
+import shutil
+import signal
 
 import pytest
 
 from api import PREFIX, Api, admin_api, basic, bearer, exchange, user_api
-from local import ADMIN, LocalMurder, password_of
+from local import ADMIN, LocalMurder, has_ended, password_of, take_over
+from roost import wait_for
 
 
 def start_cluster():
@@ -114,3 +121,70 @@ def test_the_audit_log_has_requests_and_commands(m, api):
     assert api.items("/audit", q="BY HAND") == [command]
     assert [int(e["id"]) for e in api.items("/audit", limit=3)] == list(range(int(failed["id"]), 0, -1))
     assert "by hand" in m.roost("audit", "hand", "--murder", m.dir).stdout
+
+
+def spawner_of(m):
+    children = (child for path in glob.glob(f"/proc/{m.daemon('frontend1')['pid']}/task/*/children") for child in pathlib.Path(path).read_text().split())
+    return next(int(child) for child in children if not has_ended(int(child)))
+
+
+def test_a_lost_spawner_is_replaced(m, api):
+    assert api.get("/login")
+    spawner = spawner_of(m)
+    os.kill(spawner, signal.SIGKILL)
+    wait_for(lambda: has_ended(spawner), "the spawner ends")
+    assert api.get("/login") and spawner_of(m) != spawner
+
+
+def test_a_user_cannot_crowd_out_others(m, api):
+    """Each logout waits for the mupdate server."""
+    fred, mary = (user_api(m, name).log_in(name, password_of(name)) for name in ("fred", "mary"))
+    m.kill("mupdate", signal.SIGSTOP)
+    with concurrent.futures.ThreadPoolExecutor(20) as pool:
+        try:
+            logouts = [pool.submit(fred.request, "DELETE", "/login") for _ in range(20)]
+            wait_for(lambda: any(r.done() and r.result().status == 429 for r in logouts), "a request is refused")
+            assert mary.get("/login") and api.get("/login")
+        finally:
+            m.kill("mupdate", signal.SIGCONT)
+    assert {r.result().status for r in logouts} <= {204, 401, 429, 503}
+
+
+def test_a_session_ends_with_its_password_or_account(m):
+    def session(password):
+        return user_api(m, "ann", password).log_in("ann", password)
+
+    def roost(*args, text=None):
+        m.roost("user", *args, "--murder", m.dir, text=text)
+    roost("create", "ann", text="first\n")
+    for password, end in ("first", lambda: roost("passwd", "ann", text="second\n")), ("second", lambda: roost("disable", "ann")):
+        api = session(password)
+        assert api.get("/login")["name"] == "ann"
+        end()
+        api.refused(401, "GET", "/login")
+    roost("enable", "ann")
+    api.refused(401, "GET", "/login")
+    api = session("second")
+    roost("delete", "ann")
+    roost("create", "ann", text="second\n")
+    api.refused(401, "GET", "/login")
+    name, value = session("second").headers["Cookie"].split("=", 1)
+    began, _, signature = value.split(".")
+    Api(api.address, {"Cookie": f"{name}={began}.{base64.b64encode(b'fred').decode()}.{signature}"}).refused(401, "GET", "/login")
+    Api(m.info["frontends"][0]["api"], {"Cookie": "roost_console=" + value}).refused(401, "GET", "/login")
+
+
+def test_the_audit_log_survives_a_failover_and_the_loss_of_the_directory(m, api):
+    """It leaves daemons down, so it is the last test."""
+    reader = api.with_token("audit:read")
+    entries = reader.items("/audit")
+    take_over(m)
+    m.kill("mupdate")
+    assert api.log_in("admin", ADMIN).items("/audit") == entries
+    assert "nothing was changed" in api.refused(503, "DELETE", "/tokens/" + reader.token)
+    m.kill("frontend1")
+    shutil.rmtree(m.dir + "/mupdate")
+    m.revive("mupdate")
+    other = admin_api(m, frontend=1)
+    wait_for(lambda: other.request("DELETE", "/tokens/" + reader.token).status == 204, "changes are possible again", 60)
+    assert other.items("/audit")[-len(entries):] == entries and other.items("/audit")[0]["operation"] == "revokeToken"

@@ -97,7 +97,7 @@ struct api_route {
 	const char *result;
 	/* If set, the response is a page, {items:[RESULT] next:string|null}, and the route also takes the inputs
 	 * `limit`, `after` and `q`. The handler returns an array of all items, which is then searched, sorted by this
-	 * member and cut. A handler that is faster by itself returns the page. Several members are separated by spaces.
+	 * member and cut. A handler may also return the page instead. Several members are separated by spaces.
 	 */
 	const char *page_key;
 	unsigned status;     /* of a success; 0: 200, or 204 without RESULT */

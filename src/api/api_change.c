@@ -383,6 +383,11 @@ static bool begin_change(struct api_change *c)
 
 	if (key.n > API_MAX_IDEMPOTENCY_KEY || bytes_find(key, '\0') < key.n)
 		return api_fail(call, 400, "Idempotency-Key is longer than %d bytes", API_MAX_IDEMPOTENCY_KEY);
+	/* The caller's rights were checked against that copy, and the response is read from it. */
+	if (c->request->in.at[API_FIELD_IS_CURRENT].n == 0)
+		return api_fail(
+			call, 503,
+			"nothing was changed, because this frontend's accounts are not current: the mupdate server is down or has just started");
 	if (key.n > 0) {
 		digest_request(c, key);
 		if (!run_at_directory(c, read_earlier_attempt, &why))

@@ -126,8 +126,8 @@ static json_t *describe_components(void)
 {
 	json_t *schemes = json_pack("{s:{s:s s:s} s:{s:s s:s} s:{s:s s:s s:s s:s}}", "password", "type", "http",
 	                            "scheme", "basic", "token", "type", "http", "scheme", "bearer", "session", "type",
-	                            "apiKey", "in", "cookie", "name", "roost_console", "description",
-	                            "Set by POST /login. At the users' ports it is called roost_account.");
+	                            "apiKey", "in", "cookie", "name", "roost-console", "description",
+	                            "Set by POST /login. At the users' ports it is called roost-account.");
 	json_t *key = json_pack("{s:s s:s s:s s:{s:s s:i}}", "name", "Idempotency-Key", "in", "header", "description",
 	                        "A request that is repeated with the same key within a day takes effect only once.",
 	                        "schema", "type", "string", "maxLength", API_MAX_IDEMPOTENCY_KEY);

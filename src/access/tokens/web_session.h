@@ -19,12 +19,12 @@ struct web_session_context {
 	const char *purpose; /* a cookie is valid only for the purpose that it was made for */
 };
 
-/* Append the cookie's value for a session of USER that begins now. */
+/* Append the cookie's value for USER, who has just logged in. */
 void web_session_begin(const struct web_session_context *c, const char *user, struct buffer *cookie);
 /* If COOKIE is valid, append its user to USER_R, and return the time of its login. Otherwise return 0. */
 uint64_t web_session_verify(const struct web_session_context *c, struct bytes cookie, struct buffer *user_r);
 
-/* In an update: end the session of USER that began at BEGAN_US, or all their sessions so far. */
+/* In an update: end USER's session that began at BEGAN_US, or all their sessions so far. */
 void web_session_end(struct registry_txn *t, const char *user, uint64_t began_us);
 void web_session_end_all(struct registry_txn *t, const char *user);
 

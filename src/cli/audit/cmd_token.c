@@ -131,6 +131,8 @@ const struct cli_command roost_token = {
 	.summary = "Manage the tokens with which programs use the API",
 	.description = "A token acts for its owner, within its scopes. It stops working when its owner is no longer an "
 	               "administrator.",
+	.example = "roost token create billing users:write\n"
+	           "roost token list",
 	.manual = "api.md",
 };
 

@@ -20,8 +20,8 @@ struct api_port {
 	const char *cookie; /* browsers send a host's cookies to all its ports */
 };
 
-static const struct api_port admin_port = { API_ADMIN_PORT, "roost_console" },
-			     user_port = { API_USER_PORT, "roost_account" };
+static const struct api_port admin_port = { API_ADMIN_PORT, "roost-console" },
+			     user_port = { API_USER_PORT, "roost-account" };
 
 struct password_check {
 	struct frontend *fe;

@@ -171,7 +171,7 @@ def test_a_session_ends_with_its_password_or_account(m):
     name, value = session("second").headers["Cookie"].split("=", 1)
     began, _, signature = value.split(".")
     Api(api.address, {"Cookie": f"{name}={began}.{base64.b64encode(b'fred').decode()}.{signature}"}).refused(401, "GET", "/login")
-    Api(m.info["frontends"][0]["api"], {"Cookie": "roost_console=" + value}).refused(401, "GET", "/login")
+    Api(m.info["frontends"][0]["api"], {"Cookie": "roost-console=" + value}).refused(401, "GET", "/login")
 
 
 def test_the_audit_log_survives_a_failover_and_the_loss_of_the_directory(m, api):

@@ -6,6 +6,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "password_hash.h"
 #include "typed_text.h"
 
 bool password_prompt(const char *prompt, char line[PASSWORD_LINE_MAX], struct fault *why)
@@ -51,5 +52,15 @@ bool password_prompt_new(char line[PASSWORD_LINE_MAX], struct fault *why)
 	     (strcmp(line, again) == 0 ||
 	      fault_set(why, FAULT_CLIENT, "the passwords do not match; nothing was changed"));
 	explicit_bzero(again, sizeof(again));
+	return ok;
+}
+
+bool password_prompt_hash(bool is_hash, struct buffer *to, struct fault *why)
+{
+	char line[PASSWORD_LINE_MAX];
+	const bool ok = is_hash ? password_prompt("Hash: ", line, why) && password_hash_import(bytes_of(line), to, why)
+	                        : password_prompt_new(line, why) && password_hash_make(bytes_of(line), to, why);
+
+	explicit_bzero(line, sizeof(line));
 	return ok;
 }

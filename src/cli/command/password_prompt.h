@@ -2,6 +2,7 @@
 #ifndef ROOST_CLI_PASSWORD_PROMPT_H
 #define ROOST_CLI_PASSWORD_PROMPT_H
 
+#include "buffer.h"
 #include "fault.h"
 
 #define PASSWORD_LINE_MAX 1024
@@ -10,5 +11,7 @@
 bool password_prompt(const char *prompt, char line[PASSWORD_LINE_MAX], struct fault *why);
 /* The same for a new password, which is typed twice on a terminal. */
 bool password_prompt_new(char line[PASSWORD_LINE_MAX], struct fault *why);
+/* Read a new password, or with IS_HASH a password hash, and append the hash to store. */
+bool password_prompt_hash(bool is_hash, struct buffer *to, struct fault *why);
 
 #endif

@@ -22,18 +22,9 @@ struct domain_command {
 
 /* ---- create and set ---- */
 
-static bool is_in_domain(struct bytes name, struct bytes domain)
-{
-	struct buffer own = { 0 };
-	const bool is_in = domain_normalize(name, &own, NULL) && bytes_equal(buffer_bytes(&own), domain);
-
-	buffer_fini(&own);
-	return is_in;
-}
-
 static bool is_default_domain(const struct domain_command *c)
 {
-	return is_in_domain(domain_of_user(c->config, BYTES_NONE), c->domain);
+	return domain_is_same(domain_of_user(c->config, BYTES_NONE), c->domain);
 }
 
 /* A NAME without a domain is a user of this one. */
@@ -47,7 +38,7 @@ static bool find_admin(struct domain_command *c, struct registry_txn *t, const c
 		return false;
 	if (is_default_domain(c))
 		return fault_set(why, FAULT_CLIENT, "the default domain is administered by the accounts in `admins`");
-	if (at != NULL && !is_in_domain(bytes_of(at + 1), c->domain))
+	if (at != NULL && !domain_is_same(bytes_of(at + 1), c->domain))
 		return fault_set(why, FAULT_CLIENT, "an administrator must be a user of %.*s", BYTES_FMT(c->domain));
 	name = arena_printf(&c->arena, "%.*s@%.*s", length, name, BYTES_FMT(c->domain));
 	return registry_remote_account(t, c->config, name, account_r, why);
@@ -65,26 +56,13 @@ static bool remove_id(json_t *admins, const char *id)
 	return false;
 }
 
-/* False: the account ID, which the domain's record lists, was deleted or has left the domain. */
-static bool find_listed_admin(const struct domain_command *c, struct registry_txn *t, const char *id,
-                              struct account *account_r)
-{
-	const json_t *record = id == NULL ? NULL : registry_peek(t, ACCOUNT_RECORDS, bytes_of(id));
-
-	if (record == NULL)
-		return false;
-	account_from_record(id, record, account_r);
-	return account_r->state != ACCOUNT_DELETED &&
-	       is_in_domain(domain_of_user(c->config, bytes_of(account_r->name)), c->domain);
-}
-
 /* These cannot be removed by name, but would count towards the limit. */
 static void drop_former_admins(const struct domain_command *c, struct registry_txn *t, json_t *admins)
 {
 	struct account account;
 
 	for (size_t i = json_array_size(admins); i-- > 0;) {
-		if (!find_listed_admin(c, t, json_string_value(json_array_get(admins, i)), &account))
+		if (!domain_listed_admin(t, c->config, c->domain, json_string_value(json_array_get(admins, i)), &account))
 			(void)json_array_remove(admins, i);
 	}
 }
@@ -180,7 +158,7 @@ static bool match_name(void *arg, struct bytes name, const json_t *record)
 	struct name_search *s = arg;
 	const size_t at = bytes_rfind(name, '@');
 
-	if (at < name.n && is_in_domain(bytes_from(name, at + 1), s->command->domain))
+	if (at < name.n && domain_is_same(bytes_from(name, at + 1), s->command->domain))
 		s->found = arena_printf(&s->command->arena, "%.*s", BYTES_FMT(name));
 	return s->found == NULL;
 }
@@ -274,7 +252,7 @@ static void print_admins(struct domain_command *c, struct registry_txn *t, const
 		const char *id = json_string_value(json_array_get(admins, i));
 		struct account account;
 
-		if (!find_listed_admin(c, t, id, &account))
+		if (!domain_listed_admin(t, c->config, c->domain, id, &account))
 			continue;
 		PRINTER_ROW(c->args->out, cell_str(account.name), cell_str(id));
 		printer_text(c->args->out, "administrator: %s\n", account.name);

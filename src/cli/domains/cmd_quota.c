@@ -196,7 +196,7 @@ static bool print_listed_domain(void *arg, struct bytes domain, const json_t *re
 {
 	struct quota_command *c = arg;
 
-	if (json_object_get(record, "quota_kb") != NULL) {
+	if (json_object_get(record, "quota_kb") != NULL && (c->domain.n == 0 || bytes_equal(domain, c->domain))) {
 		quota_figures_clear(&c->figures);
 		domain_quota_figures(c->txn, domain, &c->figures.used[QUOTA_STORAGE], &c->figures.limit[QUOTA_STORAGE]);
 		print_domain(c, domain);
@@ -223,12 +223,22 @@ static bool list_domain_quotas(struct quota_command *c, struct fault *why)
 	return ok;
 }
 
+static bool is_in_listed_domain(const struct quota_command *c, struct bytes mailbox)
+{
+	struct buffer domain = { 0 };
+	const bool is_in = c->domain.n == 0 || (domain_of_mailbox(c->args->config, mailbox, &domain) &&
+	                                        bytes_equal(buffer_bytes(&domain), c->domain));
+
+	buffer_fini(&domain);
+	return is_in;
+}
+
 static void note_candidate(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
 	struct quota_command *c = arg;
 	size_t offset;
 
-	if (is_active && mailbox_is_mail(acl) &&
+	if (is_active && mailbox_is_mail(acl) && is_in_listed_domain(c, name) &&
 	    (args_has(c->args, "--all") || names_is_user_root(name) || names_owner_level(name, &offset).n == 0))
 		keep_mailbox(c, name, location);
 }
@@ -246,9 +256,11 @@ static bool has_limit(const struct quota_figures *f)
 static bool list_quotas(struct quota_command *c, struct fault *why)
 {
 	const struct config *config = c->args->config;
+	const char *domain = args_text(c->args, "--domain");
 	bool ok = true;
 
-	if (!quota_remote_open(&c->remote, config, why) ||
+	if ((domain != NULL && !domain_operand(domain, &c->arena, &c->domain, why)) ||
+	    !quota_remote_open(&c->remote, config, why) ||
 	    !cluster_command(config, "LIST", NULL, 0, LIST_MS, note_candidate, c, why))
 		return false;
 	printer_list(c->args->out, "quotas", quota_columns);
@@ -383,6 +395,8 @@ const struct cli_command roost_quota_list = {
 	.description = "Lists the domains, users and shared folders that have limits, with their usage.",
 	.example = "roost quota list",
 	.options = OPTIONS(
+		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List only the quotas in this domain." },
 		{ .name = "--all", .help = "Also look for limits on users' single folders, which takes longer." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -15,6 +15,27 @@ bool domain_operand(const char *word, struct arena *a, struct bytes *domain_r, s
 	return ok;
 }
 
+bool domain_is_same(struct bytes name, struct bytes domain)
+{
+	struct buffer own = { 0 };
+	const bool is_same = domain_normalize(name, &own, NULL) && bytes_equal(buffer_bytes(&own), domain);
+
+	buffer_fini(&own);
+	return is_same;
+}
+
+bool domain_listed_admin(struct registry_txn *t, const struct config *config, struct bytes domain, const char *id,
+                         struct account *account_r)
+{
+	const json_t *record = id == NULL ? NULL : registry_peek(t, ACCOUNT_RECORDS, bytes_of(id));
+
+	if (record == NULL)
+		return false;
+	account_from_record(id, record, account_r);
+	return account_r->state != ACCOUNT_DELETED &&
+	       domain_is_same(domain_of_user(config, bytes_of(account_r->name)), domain);
+}
+
 bool domain_check_exists(struct registry_txn *t, struct bytes domain, struct fault *why)
 {
 	return registry_get(t, DOMAIN_RECORDS, domain) != NULL ||

@@ -7,6 +7,11 @@
 
 /* The normalized form of WORD, in A. WORD may begin with '@'. False with WHY. */
 bool domain_operand(const char *word, struct arena *a, struct bytes *domain_r, struct fault *why);
+/* Whether NAME is a spelling of the normalized DOMAIN. */
+bool domain_is_same(struct bytes name, struct bytes domain);
+/* False: the account ID, which DOMAIN's record lists, was deleted or has left the domain. ID may be NULL. */
+bool domain_listed_admin(struct registry_txn *t, const struct config *config, struct bytes domain, const char *id,
+                         struct account *account_r);
 /* False with WHY: there is no such domain. An update depends on the record. */
 bool domain_check_exists(struct registry_txn *t, struct bytes domain, struct fault *why);
 /* False with WHY: users do not belong to domains, so WHAT would have no effect. */

@@ -265,7 +265,7 @@ static bool create_group(struct group_command *c, struct fault *why)
 	    !find_all_named_members(c, why) || !folder_find(&c->f, names_group, c, &folders, why))
 		return false;
 	if (folders.count > 0 && !args_has(c->f.args, "--keep-rights"))
-		return fault_set(why, FAULT_CLIENT,
+		return fault_set(why, FAULT_LIMIT,
 		                 "group:%s is still in the rights of %s%s; remove it with `roost acl remove`, or add "
 		                 "--keep-rights to give those rights to the new group",
 		                 c->name, folder_display(&c->f, folders.at[0].name),

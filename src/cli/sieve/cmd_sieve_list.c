@@ -218,6 +218,7 @@ static int list_failing_users(const struct config *config, const struct cluster 
 	}
 	if (status == 0 && out->rows == 0)
 		printer_text(out, "All active scripts can run.\n");
+	printer_field(out, "complete", cell_bool(status == 0));
 	return out->rows > 0 ? 1 : status;
 }
 

@@ -1,7 +1,6 @@
 /* cmd_alias_list.c - `roost alias list` and `show`. */
-#include "address.h"
+#include "alias_target.h"
 #include "command.h"
-#include "names.h"
 #include "registry_remote.h"
 
 static const struct table_column alias_columns[] = {
@@ -24,28 +23,12 @@ struct alias_listing {
 
 static void print_alias_target(struct alias_listing *l, struct bytes alias, enum target_kind kind, struct bytes value)
 {
-	static const char *const kinds[TARGET_KINDS] = { "user", "folder", "alias", "forward" };
-	struct names names = names_of(l->args->config, BYTES_NONE, true);
-	struct account account = { .name = "", .state = ACCOUNT_DELETED };
 	struct buffer target = { 0 };
-	bool is_deleted = kind == TARGET_ALIAS && registry_peek(l->t, ALIAS_RECORDS, value) == NULL;
-	size_t length;
+	const bool is_deleted = !alias_target_name(l->t, l->args->config, kind, value, &target);
+	const size_t length = target.n;
 
-	names.is_utf8 = true;
-	if (kind == TARGET_ACCOUNT) {
-		const json_t *record = registry_peek(l->t, ACCOUNT_RECORDS, value);
-
-		if (record != NULL)
-			account_from_record("", record, &account);
-		is_deleted = account.state == ACCOUNT_DELETED;
-	}
-	if (kind == TARGET_FOLDER)
-		names_to_external(&names, value, &target);
-	else
-		buffer_add(&target, account.name[0] != '\0' ? bytes_of(account.name) : value);
-	length = target.n;
 	buffer_add_str(&target, is_deleted ? " (deleted)" : "");
-	PRINTER_ROW(l->args->out, cell_text(alias), cell_str(kinds[kind]), cell_text(bytes_make(target.p, length)),
+	PRINTER_ROW(l->args->out, cell_text(alias), cell_str(alias_target_kind(kind)), cell_text(bytes_make(target.p, length)),
 	            cell_bool(is_deleted), kind == TARGET_ACCOUNT ? cell_text(value) : cell_str(NULL),
 	            cell_text(buffer_bytes(&target)));
 	buffer_fini(&target);

@@ -103,9 +103,10 @@ static int run_user_rename(const struct args *a)
 	const char *from = a->operands[0], *to = a->operands[1];
 	struct fault why;
 	const bool is_in_cluster = login_overrides_file(a->config, from);
-	const bool ok = is_login_free(a->config, from, to, &why) &&
+	const bool keeps_file = args_has(a, "--keep-file");
+	const bool ok = (keeps_file || is_login_free(a->config, from, to, &why)) &&
 	                user_job_run(a->config, from, to, false, NULL, &why) &&
-	                change_login(a->config, from, to, is_in_cluster, &why);
+	                (keeps_file || change_login(a->config, from, to, is_in_cluster, &why));
 
 	return ok ? 0 : command_failed(&why);
 }
@@ -122,7 +123,7 @@ static int run_user_delete(const struct args *a)
 	if (waits)
 		purge_wait_prepare(a->config, a->operands[0], &start);
 	ok = user_job_run(a->config, a->operands[0], NULL, args_has(a, "--purge"), &postponed, &why) &&
-	     change_login(a->config, a->operands[0], NULL, is_in_cluster, &why) &&
+	     (args_has(a, "--keep-file") || change_login(a->config, a->operands[0], NULL, is_in_cluster, &why)) &&
 	     (!waits || purge_wait(a->config, &start, buffer_bytes(&postponed), &why));
 	purge_wait_fini(&start);
 	buffer_fini(&postponed);
@@ -137,6 +138,9 @@ static int run_user_jobs(const struct args *a)
 }
 
 /* clang-format off */
+#define OPTION_KEEP_FILE \
+	{ .name = "--keep-file", .help = "Do not change `users_file`. A line there stays valid unless it has been imported." }
+
 const struct cli_command roost_user_rename = {
 	.name = "user rename",
 	.summary = "Rename a user on all servers",
@@ -146,7 +150,7 @@ const struct cli_command roost_user_rename = {
 	               "If OLD was created before `virtdomains` was turned on, NEW may be the same name. The user then "
 	               "moves into the domain.",
 	.example = "roost user rename fred frederick",
-	.options = OPTIONS(OPTION_CLUSTER),
+	.options = OPTIONS(OPTION_KEEP_FILE, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_user_rename,
 };
@@ -164,7 +168,7 @@ const struct cli_command roost_user_delete = {
 		{ .name = "--wait", .needs = "--purge",
 		  .help = "Wait until all members have erased the mail. Fail if one of them is down, or if a copy "
 		          "is in quarantine." },
-		OPTION_CLUSTER),
+		OPTION_KEEP_FILE, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_user_delete,
 };

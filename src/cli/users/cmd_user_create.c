@@ -14,7 +14,6 @@
 #include "imap_writer.h"
 #include "names.h"
 #include "new_users.h"
-#include "password_hash.h"
 #include "password_prompt.h"
 #include "printer.h"
 #include "user_logins.h"
@@ -244,13 +243,11 @@ static bool search_login(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static bool read_hash(struct new_users *users, struct new_user *u, struct fault *why)
+static bool read_hash(struct new_users *users, struct new_user *u, bool is_hash, struct fault *why)
 {
-	char password[PASSWORD_LINE_MAX];
 	struct buffer hash = { 0 };
-	const bool ok = password_prompt_new(password, why) && password_hash_make(bytes_of(password), &hash, why);
+	const bool ok = password_prompt_hash(is_hash, &hash, why);
 
-	explicit_bzero(password, sizeof(password));
 	u->hash = arena_str(&users->arena, buffer_bytes(&hash));
 	u->adds_login = true;
 	buffer_fini(&hash);
@@ -280,7 +277,7 @@ static bool prepare_cluster_login(const struct args *a, struct new_users *users,
 		return false;
 	else if (args_has(a, "--password-stdin") || isatty(STDIN_FILENO) || config_is_set(a->config, "users_file") ||
 	         has_own_input())
-		return read_hash(users, users->at, why);
+		return read_hash(users, users->at, args_has(a, "--hash"), why);
 	else
 		printer_text(a->out, "login: none is created without --password-stdin; `roost user passwd` sets one\n");
 	return true;
@@ -368,7 +365,7 @@ static bool create_users(const struct args *a, struct new_users *users, struct f
 	    !has_frontend(users->cluster, why))
 		return false;
 	r = registry_remote_open(a->config, &is_old, why);
-	if (r == NULL && (!is_old || csv != NULL || args_has(a, "--quota") || args_has(a, "--display-name")))
+	if (r == NULL && (!is_old || csv != NULL || args_has(a, "--quota") || args_has(a, "--display-name") || args_has(a, "--hash")))
 		return false;
 	if (r == NULL)
 		users->at->outcome = NEW_USER_NEEDS_CREATE;
@@ -406,8 +403,8 @@ const struct cli_command roost_user_create = {
 	.name = "user create",
 	.summary = "Create a user with a login, an INBOX and the default folders",
 	.operands = "[NAME] [SERVER]",
-	.usage = "NAME [SERVER] [--display-name TEXT] [--quota SIZE] [--password-stdin | --no-password] [--json] "
-	         "[-C FILE | --murder DIR]\n"
+	.usage = "NAME [SERVER] [--display-name TEXT] [--quota SIZE] [--password-stdin [--hash] | --no-password] "
+	         "[--json] [-C FILE | --murder DIR]\n"
 	         "--csv FILE [--json] [-C FILE | --murder DIR]",
 	.description = "Reads the password from standard input, and creates the account and its mailboxes, on SERVER if "
 	               "you name one. An existing login or INBOX is kept, so you can repeat the command after a "
@@ -424,6 +421,7 @@ const struct cli_command roost_user_create = {
 		{ .name = "--password-stdin", .excludes = "--csv",
 		  .help = "Read the password even if the configuration has no `users_file` and the input is "
 		          "shared with the calling program, as with sudo." },
+		{ .name = "--hash", .needs = "--password-stdin", .help = "Read a password hash instead of a password." },
 		{ .name = "--no-password", .excludes = "--password-stdin",
 		  .help = "Create no login, as for a user whom LDAP or OAuth authenticates." },
 		OPTION_JSON, OPTION_CLUSTER),

@@ -42,6 +42,7 @@ struct file_login {
 
 struct login_import {
 	const struct config *config;
+	const char *only_user; /* NULL: all */
 	const char *path, *default_scheme;
 	struct cluster cluster;
 	struct arena arena;
@@ -115,6 +116,19 @@ static void check_unique(struct login_import *job, struct file_login *l)
 	buffer_fini(&key);
 }
 
+static bool is_same_login(const struct config *config, struct bytes a, struct bytes b)
+{
+	struct buffer spelled_a = { 0 }, spelled_b = { 0 };
+	bool is_same;
+
+	domain_spell_user(config, a, &spelled_a);
+	domain_spell_user(config, b, &spelled_b);
+	is_same = bytes_equal(buffer_bytes(&spelled_a), buffer_bytes(&spelled_b));
+	buffer_fini(&spelled_a);
+	buffer_fini(&spelled_b);
+	return is_same;
+}
+
 static void add_line(struct login_import *job, struct bytes line, unsigned number)
 {
 	struct file_login *l = arena_alloc(&job->arena, sizeof(*l));
@@ -123,6 +137,8 @@ static void add_line(struct login_import *job, struct bytes line, unsigned numbe
 	*l = (struct file_login){ .job = job,
 		                  .name = arena_copy(&job->arena, typed_trim(sasl_field(&line, ':'))),
 		                  .line = number };
+	if (job->only_user != NULL && !is_same_login(job->config, l->name, bytes_of(job->only_user)))
+		return;
 	l->is_of_users_file = bytes_starts(typed_trim(line), BYTES_LIT("SCRAM-SHA-256$"));
 	job->logins = arena_grow(&job->arena, job->logins, job->count, &job->capacity, sizeof(l));
 	job->logins[job->count++] = l;
@@ -240,6 +256,7 @@ static int report(const struct login_import *job, struct printer *out)
 static int run_user_import_logins(const struct args *a)
 {
 	struct login_import job = { .config = a->config,
+ .only_user = args_text(a, "--user"),
 		                    .path = a->count > 0 ? a->operands[0] : config_string(a->config, "users_file"),
 		                    .default_scheme = args_has(a, "--scheme") ? args_text(a, "--scheme") : "CRYPT" };
 	struct registry_remote *r = NULL;
@@ -277,6 +294,8 @@ const struct cli_command roost_user_import_logins = {
 	.options = OPTIONS(
 		{ .name = "--scheme", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Assume this scheme for passwords that name none. The default is `CRYPT`." },
+		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Import only the login of this user." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.choose_config = account_choose_config,
 	.run = run_user_import_logins,

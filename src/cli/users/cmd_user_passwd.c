@@ -6,7 +6,6 @@
 #include "account_login.h"
 #include "cmd_user.h"
 #include "command.h"
-#include "password_hash.h"
 #include "password_prompt.h"
 #include "registry_remote.h"
 #include "user_logins.h"
@@ -62,19 +61,6 @@ static bool choose_place(void *arg, struct registry_txn *t, struct fault *why)
 	       fault_set(why, FAULT_CLIENT, "the password of %s is kept in LDAP or SQL; change it there", c->name);
 }
 
-static bool read_hash(struct password_change *c, struct fault *why)
-{
-	char line[PASSWORD_LINE_MAX];
-	bool ok;
-
-	if (c->reads_hash)
-		ok = password_prompt("Hash: ", line, why) && password_hash_import(bytes_of(line), &c->hash, why);
-	else
-		ok = password_prompt_new(line, why) && password_hash_make(bytes_of(line), &c->hash, why);
-	explicit_bzero(line, sizeof(line));
-	return ok;
-}
-
 static bool store_hash(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct password_change *c = arg;
@@ -105,7 +91,7 @@ static bool release_hold(void *arg, struct registry_txn *t, struct fault *why)
 static bool change_with_cluster(struct password_change *c, struct fault *why)
 {
 	if (c->is_for_cluster) {
-		if (!read_hash(c, why) || !registry_remote_once(c->config, store_hash, c, why))
+		if (!password_prompt_hash(c->reads_hash, &c->hash, why) || !registry_remote_once(c->config, store_hash, c, why))
 			return false;
 		(void)fprintf(stderr, "The password of %s was changed in the cluster.\n", c->name);
 	} else {

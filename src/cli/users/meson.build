@@ -1,5 +1,6 @@
 layer_sources += files(
   'account_summary.c',
+  'alias_target.c',
   'cmd_alias.c',
   'cmd_alias_list.c',
   'cmd_quarantine.c',

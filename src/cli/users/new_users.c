@@ -36,7 +36,7 @@ static bool has_server(const struct cluster *c, struct bytes name)
 	return false;
 }
 
-static bool check_new_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why)
+bool new_user_check_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why)
 {
 	const struct names names = names_of(config, name, false);
 
@@ -69,8 +69,8 @@ struct new_user *new_users_add(struct new_users *users, struct bytes name, struc
 	if (!bytes_equal_str(buffer_bytes(&canonical), given))
 		spelled = arena_str(&users->arena, buffer_bytes(&canonical));
 	buffer_fini(&canonical);
-	if (!check_new_name(users->config, users->cluster, name, why) ||
-	    (spelled != given && !check_new_name(users->config, users->cluster, bytes_of(spelled), why)))
+	if (!new_user_check_name(users->config, users->cluster, name, why) ||
+	    (spelled != given && !new_user_check_name(users->config, users->cluster, bytes_of(spelled), why)))
 		return NULL;
 	if (users->count == NEW_USERS_MAX) {
 		(void)fault_set(why, FAULT_LIMIT, "one command can create at most %d users", NEW_USERS_MAX);

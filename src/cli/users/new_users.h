@@ -45,6 +45,8 @@ struct new_users {
 
 /* False with WHY: TEXT is too long or not printable. */
 bool display_name_check(struct bytes text, struct fault *why);
+/* False with WHY: no user may have NAME, or it is that of an administrator or a daemon. */
+bool new_user_check_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why);
 /* Append a user, whose other fields the caller sets. NULL with WHY: no user may have NAME, or it is reserved. */
 struct new_user *new_users_add(struct new_users *users, struct bytes name, struct fault *why);
 /* False with WHY: the value is not allowed. An empty one is. */

@@ -4,6 +4,8 @@
 #include "api_private.h"
 
 /* clang-format off */
+extern const struct api_route users_routes[], user_imports_routes[], logins_routes[], domains_routes[], aliases_routes[],
+	groups_routes[], quotas_routes[], folders_routes[], sessions_routes[], scripts_routes[];
 extern const struct api_route access_routes[];
 extern const struct api_route audit_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
@@ -13,6 +15,16 @@ static const struct {
 	const char *tag; /* groups the routes in openapi.json */
 	const struct api_route *routes;
 } route_tables[] = {
+	{ "Users", users_routes },
+	{ "Users", user_imports_routes },
+	{ "Users' logins", logins_routes },
+	{ "Domains", domains_routes },
+	{ "Aliases", aliases_routes },
+	{ "Groups", groups_routes },
+	{ "Quotas", quotas_routes },
+	{ "Folders and rights", folders_routes },
+	{ "Sessions", sessions_routes },
+	{ "Scripts", scripts_routes },
 	{ "Logins and tokens", access_routes },
 	{ "Status", status_routes },
 	{ "Servers", servers_routes },

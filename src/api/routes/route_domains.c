@@ -1,0 +1,195 @@
+/* route_domains.c - domains and their administrators. */
+#include <string.h>
+
+#include "address.h"
+#include "api_names.h"
+#include "domain_edit.h"
+#include "quota_size.h"
+#include "route_values.h"
+#include "user_checks.h"
+
+static json_t *bytes_or_null(uint64_t kb)
+{
+	return kb != QUOTA_NONE ? json_integer((json_int_t)kb * 1024) : json_null();
+}
+
+static json_t *admins_of_domain(struct api_call *call, const char *domain, const json_t *ids)
+{
+	json_t *names = json_array();
+	struct account a;
+
+	for (size_t i = 0; i < json_array_size(ids); i++) {
+		if (domain_listed_admin(call->registry, call->config, bytes_of(domain),
+		                        json_string_value(json_array_get(ids, i)), &a))
+			(void)json_array_append_new(names, json_string(a.name));
+	}
+	return names;
+}
+
+static json_t *describe_domain(struct api_call *call, const char *name)
+{
+	const json_t *record = domain_find(call->registry, bytes_of(name));
+	uint64_t used_kb, quota_kb;
+
+	domain_quota_figures(call->registry, bytes_of(name), &used_kb, &quota_kb);
+	/* clang-format off */
+	return json_pack("{s:s s:b s:o s:o s:o s:o s:o s:b}",
+		"name", name,
+		"default", domain_is_same(bytes_of(config_string(call->config, "defaultdomain")), bytes_of(name)),
+		"quota", bytes_or_null(quota_kb),
+		"used", bytes_or_null(used_kb),
+		"user_quota", route_bytes_of_kb(json_object_get(record, "user_quota_kb")),
+		"server", route_text_or_null(bytes_of(registry_text(record, "server"))),
+		"admins", admins_of_domain(call, name, json_object_get(record, "admins")),
+		"has_postmaster", address_has_postmaster(call->registry, call->config, bytes_of(name)));
+	/* clang-format on */
+}
+
+static json_t *get_domains(struct api_call *call)
+{
+	if (call->caller.domain != NULL)
+		return json_pack("[o]", describe_domain(call, call->caller.domain));
+	return route_page_of_records(call, DOMAIN_RECORDS, describe_domain);
+}
+
+static json_t *get_domain(struct api_call *call)
+{
+	return describe_domain(call, api_text(call, "domain"));
+}
+
+static const char *any_domain(struct api_call *call, const char *text)
+{
+	struct buffer name = { 0 };
+	struct fault why;
+	const char *domain = domain_normalize(bytes_of(text), &name, &why)
+	                             ? registry_copy(call->registry, buffer_bytes(&name))
+	                             : route_refuse(call, 422, &why);
+
+	buffer_fini(&name);
+	return domain;
+}
+
+/* The options for the settings that were given. NULL after api_fail(). */
+static json_t *domain_options(struct api_call *call)
+{
+	const bool removes_server = json_is_null(json_object_get(call->input, "server"));
+	const char *quota, *user_quota;
+	json_t *options;
+
+	if (!route_size(call, json_object_get(call->input, "quota"), &quota) ||
+	    !route_size(call, json_object_get(call->input, "user_quota"), &user_quota))
+		return NULL;
+	options = json_array();
+	route_add_option(options, "--quota", quota);
+	route_add_option(options, "--user-quota", user_quota);
+	route_add_option(options, "--server", removes_server ? "none" : api_text(call, "server"));
+	return options;
+}
+
+/* Releases OPTIONS. */
+static json_t *run_on_named_domain(struct api_call *call, const char *command, json_t *options, const char *name)
+{
+	if (options == NULL || !route_succeeded(api_run_with(call, command, options, json_pack("[s]", name), NULL)))
+		return NULL;
+	return domain_exists(call->registry, bytes_of(name)) ? describe_domain(call, name) : route_fail_stale(call);
+}
+
+static json_t *post_domain(struct api_call *call)
+{
+	const char *name = api_text(call, "name");
+	json_t *domain;
+
+	if (call->is_retry && domain_exists(call->registry, bytes_of(name)))
+		return describe_domain(call, name);
+	domain = run_on_named_domain(call, "domain create", domain_options(call), name);
+	return domain == NULL && domain_exists(call->registry, bytes_of(name)) ? route_refused_as(call, 409) : domain;
+}
+
+static json_t *patch_domain(struct api_call *call)
+{
+	if (json_object_size(call->input) == 1)
+		return get_domain(call);
+	return run_on_named_domain(call, "domain set", domain_options(call), api_text(call, "domain"));
+}
+
+static json_t *delete_unused_domain(struct api_call *call)
+{
+	json_t *result = api_run_route(call);
+
+	return result != NULL ? result : route_refused_as(call, 409);
+}
+
+/* The command would take a user of the default domain for the namesake in this one. */
+static json_t *change_domain_admin(struct api_call *call, const char *option)
+{
+	const char *domain = api_text(call, "domain"), *user = api_text(call, "user");
+
+	if (!route_is_in_domain(call, bytes_of(user), domain))
+		return api_fail(call, 422, "an administrator must be a user of %s", domain);
+	return run_on_named_domain(call, "domain set", json_pack("[o]", json_sprintf("%s=%s", option, user)), domain);
+}
+
+static json_t *put_domain_admin(struct api_call *call)
+{
+	return route_check_admin_scopes(call, "appointing an administrator") ? change_domain_admin(call, "--add-admin")
+	                                                                     : NULL;
+}
+
+static json_t *delete_domain_admin(struct api_call *call)
+{
+	json_t *result = change_domain_admin(call, "--remove-admin");
+
+	return result != NULL ? result : route_refused_as(call, 404);
+}
+
+/* clang-format off */
+#define DOMAIN_TYPE \
+	"{name:string default:boolean quota:integer|null used:integer|null user_quota:integer|null server:string|null " \
+	"admins:[string] has_postmaster:boolean}"
+#define INPUT_DOMAIN { "domain", .help = "The domain's name.", .resolve = api_domain, .as = API_OPERAND }
+#define INPUTS_OF_DOMAIN \
+	{ "quota", SIZE_TYPE, .help = "The limit for all mail of the domain. " SIZE_HELP ". Null removes it." }, \
+	{ "user_quota", SIZE_TYPE, .help = "The quota of the domain's new users. " SIZE_HELP ". Null removes it." }, \
+	{ "server", "string|null", .help = "The server of the domain's new users. Null stands for any." }
+
+const struct api_route domains_routes[] = {
+	{ "GET", "/domains", "listDomains", "List the domains",
+	  .scope = "domains", .role = API_DOMAIN_ADMIN,
+	  .result = DOMAIN_TYPE, .page_key = "name",
+	  .command = "domain list", .handle = get_domains },
+	{ "POST", "/domains", "createDomain", "Add a domain",
+	  .scope = "domains",
+	  .inputs = API_INPUTS(
+		{ "name", .help = "The domain's name. It is stored in its ASCII form.", .flags = API_REQUIRED,
+		  .resolve = any_domain },
+		INPUTS_OF_DOMAIN),
+	  .result = DOMAIN_TYPE, .status = 201,
+	  .command = "domain create", .handle = post_domain },
+	{ "GET", "/domains/{domain}", "getDomain", "Show a domain",
+	  .description = "Sizes are in bytes. `used` is known only for a domain that has a quota.",
+	  .scope = "domains", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_DOMAIN),
+	  .result = DOMAIN_TYPE,
+	  .command = "domain show", .handle = get_domain },
+	{ "PATCH", "/domains/{domain}", "updateDomain", "Change a domain's quota or defaults",
+	  .scope = "domains",
+	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUTS_OF_DOMAIN),
+	  .result = DOMAIN_TYPE,
+	  .command = "domain set", .handle = patch_domain },
+	{ "DELETE", "/domains/{domain}", "deleteDomain", "Remove a domain that has no users or aliases",
+	  .scope = "domains",
+	  .inputs = API_INPUTS(INPUT_DOMAIN),
+	  .command = "domain delete", .handle = delete_unused_domain },
+	{ "PUT", "/domains/{domain}/admins/{user}", "addDomainAdmin", "Appoint an administrator of a domain",
+	  .description = "A token needs write access in every scope that the administrator gets.",
+	  .scope = "domains",
+	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUT_USER(api_user)),
+	  .result = DOMAIN_TYPE,
+	  .command = "domain set", .handle = put_domain_admin },
+	{ "DELETE", "/domains/{domain}/admins/{user}", "removeDomainAdmin", "Make an administrator an ordinary user again",
+	  .scope = "domains",
+	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUT_USER(api_user)),
+	  .command = "domain set", .handle = delete_domain_admin },
+	{ 0 },
+};
+/* clang-format on */

@@ -1,0 +1,152 @@
+/* route_folders.c - folders, and the rights in them. */
+#include <string.h>
+
+#include "api_names.h"
+#include "folder_names.h"
+#include "route_values.h"
+#include "user_checks.h"
+
+static json_t *get_folders(struct api_call *call)
+{
+	json_t *all = api_run_route(call), *listed = all != NULL ? json_array() : NULL;
+
+	for (size_t i = 0; i < json_array_size(all); i++) {
+		json_t *folder = json_array_get(all, i);
+
+		if (route_is_in_domain(call, bytes_of(registry_text(folder, "name")), route_listed_domain(call)))
+			(void)json_array_append(listed, folder);
+	}
+	json_decref(all);
+	return listed;
+}
+
+static json_t *describe_folder(struct api_call *call, const char *name)
+{
+	const char *server = folder_server(call, name);
+
+	if (server == NULL)
+		return NULL;
+	return server[0] != '\0' ? json_pack("{s:s s:s}", "name", name, "server", server) : route_fail_stale(call);
+}
+
+static json_t *get_folder(struct api_call *call)
+{
+	return describe_folder(call, api_text(call, "folder"));
+}
+
+/* Create the folder `name`, or rename another one to it. */
+static json_t *make_named_folder(struct api_call *call)
+{
+	const char *name = api_text(call, "name"), *server = folder_server(call, name);
+
+	if (server == NULL)
+		return NULL;
+	if (server[0] == '\0')
+		return route_succeeded(api_run_route(call)) ? describe_folder(call, name) : NULL;
+	if (call->is_retry && !route_has(call, "folder"))
+		return describe_folder(call, name);
+	return api_fail(call, 409, "the folder %s exists already", name);
+}
+
+static json_t *delete_folder(struct api_call *call)
+{
+	json_t *result = api_run_route(call);
+
+	return result != NULL ? result : route_refused_as(call, 409);
+}
+
+static json_t *get_rights(struct api_call *call)
+{
+	json_t *entries = api_run_route(call);
+
+	for (size_t i = 0; i < json_array_size(entries); i++) {
+		json_t *entry = json_array_get(entries, i);
+
+		(void)json_object_set(entry, "preset", json_object_get(entry, "name"));
+	}
+	return entries;
+}
+
+static const char *grantee(struct api_call *call, const char *text)
+{
+	const char *who = text + (text[0] == '-');
+
+	if (strcmp(who, "anyone") == 0)
+		return route_format(call, "%s", text);
+	if (!bytes_starts(bytes_of(who), BYTES_LIT("group:")))
+		who = api_any_user(call, who);
+	else if (!route_check_domain(call, who))
+		return NULL;
+	return who != NULL ? route_format(call, "%s%s", text[0] == '-' ? "-" : "", who) : NULL;
+}
+
+static json_t *delete_rights(struct api_call *call)
+{
+	json_t *result = api_run_route(call);
+
+	return result != NULL ? result : route_refused_as(call, 404);
+}
+
+/* clang-format off */
+#define FOLDER_TYPE "{name:string server:string}"
+#define INPUT_RECURSIVE { "recursive", "boolean", .help = "Include the folders below it.", .as = "--recursive" }
+#define IDENTIFIER_HELP "A user, `group:NAME` or `anyone`. A leading minus sign denies the rights."
+
+const struct api_route folders_routes[] = {
+	{ "GET", "/folders", "listFolders", "List the shared folders, or those of a user",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_DOMAIN_FILTER,
+		{ "user", .help = "List the folders of this user.", .resolve = user_with_inbox, .as = "--user" }),
+	  .result = FOLDER_TYPE, .page_key = "name",
+	  .command = "folder list", .list = "folders", .handle = get_folders },
+	{ "POST", "/folders", "createFolder", "Create a shared folder, or one of a user",
+	  .description = "Nobody has rights in a new shared folder, unless it inherits them.",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(
+		{ "name", .help = "The folder's complete name.", .flags = API_REQUIRED, .resolve = folder_any,
+		  .as = API_OPERAND },
+		{ "server", .help = "The folder's server.", .flags = API_CLUSTER_ONLY, .as = API_OPERAND },
+		{ "inherit", "boolean", .help = "Give a shared folder the rights of the folder above it.",
+		  .as = "--inherit" }),
+	  .result = FOLDER_TYPE, .status = 201,
+	  .command = "folder create", .handle = make_named_folder },
+	{ "GET", "/folders/{folder}", "getFolder", "Show a folder",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_FOLDER),
+	  .result = FOLDER_TYPE, .handle = get_folder },
+	{ "PATCH", "/folders/{folder}", "renameFolder", "Rename a folder and those below it",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_FOLDER,
+		{ "name", .help = "The new complete name.", .flags = API_REQUIRED, .resolve = folder_any,
+		  .as = API_OPERAND }),
+	  .result = FOLDER_TYPE,
+	  .command = "folder rename", .handle = make_named_folder },
+	{ "DELETE", "/folders/{folder}", "deleteFolder", "Delete a folder with its messages",
+	  .scope = "mail", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_FOLDER, INPUT_RECURSIVE),
+	  .command = "folder delete", .handle = delete_folder },
+	{ "GET", "/folders/{folder}/rights", "listRights", "List who has which rights in a folder",
+	  .description = "`rights` has the letters of RFC 4314, and `preset` is their name if they have one.",
+	  .scope = "rights", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_FOLDER),
+	  .result = "{identifier:string rights:string preset:string|null}", .page_key = "identifier",
+	  .command = "acl show", .list = "acl", .handle = get_rights },
+	{ "PUT", "/folders/{folder}/rights/{identifier}", "setRights", "Grant or deny rights in a folder",
+	  .scope = "rights", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_FOLDER,
+		{ "identifier", .help = IDENTIFIER_HELP, .resolve = grantee, .as = API_OPERAND },
+		{ "rights", .help = "One of read, post, append, write, delete and all, or letters of RFC 4314.",
+		  .flags = API_REQUIRED, .as = API_OPERAND },
+		INPUT_RECURSIVE,
+		{ "force", "boolean", .help = "Accept a user who does not exist, or is in another domain.",
+		  .flags = API_CLUSTER_ONLY, .as = "--force" }),
+	  .result = "{changed:[{folder:string identifier:string rights:string}]}",
+	  .command = "acl set" },
+	{ "DELETE", "/folders/{folder}/rights/{identifier}", "removeRights", "Remove an entry from a folder's rights",
+	  .scope = "rights", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_FOLDER, { "identifier", .help = IDENTIFIER_HELP, .as = API_OPERAND },
+		INPUT_RECURSIVE),
+	  .command = "acl remove", .handle = delete_rights },
+	{ 0 },
+};
+/* clang-format on */

@@ -1,0 +1,53 @@
+/* route_sessions.c - the sessions of mail clients at all frontends. */
+#include "api_names.h"
+#include "route_values.h"
+#include "user_checks.h"
+
+static void copy_session_text(json_t *session, const char *from, const char *to)
+{
+	(void)json_object_set_new(session, to, route_text_or_null(bytes_of(registry_text(session, from))));
+}
+
+static json_t *get_sessions(struct api_call *call)
+{
+	json_t *all = api_run_route(call), *visible = all != NULL ? json_array() : NULL, *session;
+
+	for (size_t i = 0; (session = json_array_get(all, i)) != NULL; i++) {
+		if (!route_is_in_domain(call, bytes_of(registry_text(session, "user")), call->caller.domain))
+			continue;
+		(void)json_object_set(session, "address", json_object_get(session, "from"));
+		copy_session_text(session, "server", "server");
+		copy_session_text(session, "mailbox", "folder");
+		(void)json_array_append(visible, session);
+	}
+	json_decref(all);
+	return visible;
+}
+
+static json_t *delete_sessions(struct api_call *call)
+{
+	json_t *ended = get_sessions(call);
+
+	return ended != NULL ? json_pack("{s:o}", "ended", ended) : NULL;
+}
+
+/* clang-format off */
+#define SESSION_TYPE \
+	"{user:string protocol:string address:string since:time frontend:string server:string|null folder:string|null " \
+	"client?:string|null}"
+
+const struct api_route sessions_routes[] = {
+	{ "GET", "/sessions", "listSessions", "List the connected mail clients",
+	  .scope = "sessions", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(
+		{ "user", .help = "List only the sessions of this user.", .resolve = api_any_user, .as = API_OPERAND }),
+	  .result = SESSION_TYPE, .page_key = "user since frontend address",
+	  .command = "session list", .list = "sessions", .handle = get_sessions },
+	{ "DELETE", "/users/{user}/sessions", "endSessions", "Disconnect a user's mail clients",
+	  .scope = "sessions", .role = API_DOMAIN_ADMIN,
+	  .inputs = API_INPUTS(INPUT_USER(api_user)),
+	  .result = "{ended:[" SESSION_TYPE "]}",
+	  .command = "session end", .list = "sessions", .handle = delete_sessions },
+	{ 0 },
+};
+/* clang-format on */

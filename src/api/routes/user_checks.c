@@ -1,0 +1,103 @@
+/* user_checks.c - nobody gains a role through another user's login. */
+#include "user_checks.h"
+
+#include <string.h>
+
+#include "api_names.h"
+#include "domain.h"
+#include "password_hash.h"
+#include "policy.h"
+#include "route_values.h"
+#include "user_logins.h"
+#include "user_name.h"
+
+bool user_is_domain_admin(struct api_call *call, const char *name)
+{
+	return auth_only_administers_domain(call->config, bytes_of(name)) ||
+	       domain_has_admin(call->registry, call->config, bytes_of(name));
+}
+
+const char *user_with_inbox(struct api_call *call, const char *text)
+{
+	const char *name = api_user(call, text);
+	struct account a;
+
+	if (name != NULL && account_by_name(call->registry, call->config, bytes_of(name), &a) &&
+	    a.state != ACCOUNT_ACTIVE)
+		return api_fail(call, a.state == ACCOUNT_NEW ? 503 : 409, "%s has no INBOX yet", name);
+	return name;
+}
+
+static bool check_ordinary_name(struct api_call *call, const char *name)
+{
+	struct fault why;
+
+	return login_name_check_ordinary(call->config, bytes_of(name), &why) || route_refuse(call, 403, &why);
+}
+
+bool user_check_manageable(struct api_call *call, const char *name)
+{
+	if (call->caller.domain != NULL && user_is_domain_admin(call, name))
+		return api_fail(call, 403, "%s administers the domain, so only the cluster's administrator can do that",
+		                name);
+	return check_ordinary_name(call, name);
+}
+
+bool user_check_login_change(struct api_call *call, const char *name)
+{
+	if (call->caller.domain != NULL && user_name_same(call->config, bytes_of(name), bytes_of(call->caller.name)))
+		return call->caller.has_password ||
+		       api_fail(call, 403, "to change your own login, send your password with the request");
+	return user_check_manageable(call, name) &&
+	       (!user_is_domain_admin(call, name) || route_check_admin_scopes(call, "an administrator's login"));
+}
+
+/* A line that the cluster has replaced does not count. */
+static bool find_file_login(struct api_call *call, const char *name, bool *exists_r)
+{
+	struct users_key key;
+	struct fault why;
+
+	if (!login_file_lookup(call->config, name, exists_r, &key, &why))
+		return api_fail_with(call, &why);
+	*exists_r = *exists_r && !account_is_imported(call->registry, call->config, bytes_of(name),
+	                                              bytes_make(key.stored, sizeof(key.stored)));
+	return true;
+}
+
+bool user_check_not_in_file(struct api_call *call, const char *name)
+{
+	bool exists;
+
+	return find_file_login(call, name, &exists) &&
+	       (!exists || api_fail(call, 409, "%s has a login in users_file already", name));
+}
+
+bool user_import_file_login(struct api_call *call, const char *name)
+{
+	bool exists;
+
+	if (!find_file_login(call, name, &exists))
+		return false;
+	return !exists || route_succeeded(api_run_with(call, "user import-logins",
+	                                               json_pack("[o]", json_sprintf("--user=%s", name)), NULL, NULL));
+}
+
+bool user_read_password(struct api_call *call, const json_t *input, const char **hash_r)
+{
+	const char *password = json_string_value(json_object_get(input, "password"));
+	const char *given = json_string_value(json_object_get(input, "password_hash"));
+	struct buffer hash = { 0 };
+	struct fault why;
+	bool ok = true;
+
+	if (password != NULL && given != NULL)
+		ok = fault_set(&why, FAULT_CLIENT, "give either password or password_hash");
+	else if (password != NULL)
+		ok = password_hash_make(bytes_of(password), &hash, &why);
+	else if (given != NULL)
+		ok = password_hash_import(bytes_of(given), &hash, &why);
+	*hash_r = hash.n > 0 ? registry_copy(call->registry, buffer_bytes(&hash)) : NULL;
+	buffer_fini(&hash);
+	return ok || route_refuse(call, 422, &why);
+}

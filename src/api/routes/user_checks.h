@@ -1,0 +1,27 @@
+/* user_checks.h - decides whether the caller may create a user or change a login. A function that returns false or NULL
+ * has called api_fail(). */
+#ifndef ROOST_API_USER_CHECKS_H
+#define ROOST_API_USER_CHECKS_H
+
+#include "api.h"
+
+/* clang-format off */
+#define INPUT_USER(resolver) { "user", .help = "The user's name.", .resolve = (resolver), .as = API_OPERAND }
+/* clang-format on */
+
+/* Whether NAME administers a domain. It does not fail. */
+bool user_is_domain_admin(struct api_call *call, const char *name);
+/* A resolver for a user who has an INBOX. */
+const char *user_with_inbox(struct api_call *call, const char *text);
+/* The caller may disable, rename or delete NAME, or revoke a password. */
+bool user_check_manageable(struct api_call *call, const char *name);
+/* The caller may give NAME a password, and so log in with that user's rights. */
+bool user_check_login_change(struct api_call *call, const char *name);
+/* No login in users_file has NAME, which a login in the cluster would replace. */
+bool user_check_not_in_file(struct api_call *call, const char *name);
+/* Copy a login that NAME has in users_file into the cluster. The line is then void at all frontends. */
+bool user_import_file_login(struct api_call *call, const char *name);
+/* Set *HASH_R to the hash for the member `password` or `password_hash` of INPUT, or to NULL if it has neither. */
+bool user_read_password(struct api_call *call, const json_t *input, const char **hash_r);
+
+#endif

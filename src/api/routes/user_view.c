@@ -1,0 +1,109 @@
+/* user_view.c - everything but the quota comes from the frontend's copy of the registry. */
+#include "user_view.h"
+
+#include "account_login.h"
+#include "address.h"
+#include "domain.h"
+#include "route_values.h"
+#include "user_checks.h"
+#include "user_search.h"
+#include "utc.h"
+
+static json_t *summarize_account(struct api_call *call, const struct account *a)
+{
+	char created[UTC_TEXT];
+
+	utc_text((int64_t)(a->created_us / 1000000), UTC_READABLE, created);
+	/* clang-format off */
+	return json_pack("{s:s s:s s:o s:o s:s s:o s:b s:b s:s?}",
+		"name", a->name,
+		"id", a->id,
+		"display_name", route_text_or_null(bytes_of(registry_text(a->record, "display_name"))),
+		"domain", route_text_or_null(domain_of_user(call->config, bytes_of(a->name))),
+		"state", account_state_name(a->state),
+		"server", route_text_or_null(bytes_of(a->server)),
+		"disabled", registry_flag(a->record, "disabled"),
+		"held", registry_flag(a->record, "held"),
+		"created", a->created_us > 0 ? created : NULL);
+	/* clang-format on */
+}
+
+json_t *user_view_page(struct api_call *call)
+{
+	const size_t limit = api_page_limit(call);
+	const struct user_query query = { .text = bytes_of(api_text(call, "q")),
+		                          .domain = bytes_of(route_listed_domain(call)),
+		                          .after = bytes_of(api_text(call, "after")),
+		                          .only_blocked = route_is_true(call, "blocked"),
+		                          .limit = limit + 1 };
+	struct arena arena = { 0 };
+	struct found_user *users;
+	const size_t count = user_search(call->registry, call->config, &query, &arena, &users);
+	json_t *page = json_pack("{s:[] s:s?}", "items", "next", count > limit ? users[limit - 1].name : NULL);
+	struct account a;
+	struct fault why;
+
+	for (size_t i = 0; i < count && i < limit; i++) {
+		if (account_by_id(call->registry, bytes_of(users[i].id), &a))
+			(void)json_array_append_new(json_object_get(page, "items"), summarize_account(call, &a));
+	}
+	arena_fini(&arena);
+	if (!registry_has_failed(call->registry, &why))
+		return page;
+	json_decref(page);
+	return api_fail_with(call, &why);
+}
+
+struct visible_aliases {
+	struct api_call *call;
+	json_t *list;
+};
+
+static bool add_visible_alias(void *arg, struct bytes alias)
+{
+	const struct visible_aliases *v = arg;
+
+	if (route_is_in_domain(v->call, alias, v->call->caller.domain))
+		(void)json_array_append_new(v->list, json_stringn((const char *)alias.p, alias.n));
+	return true;
+}
+
+/* The account can be shown and changed while its server is down. */
+static void add_user_quota(struct api_call *call, const char *name, json_t *user)
+{
+	json_t *result = api_run(call, "quota show", name, NULL);
+	const json_t *quota = json_array_get(json_object_get(result, "quotas"), 0);
+
+	if (result == NULL) {
+		(void)json_object_set_new(user, "problem", json_string(call->error.what));
+		call->error_status = 0;
+		return;
+	}
+	(void)json_object_set_new(user, "quota", route_bytes_of_kb(json_object_get(quota, "quota_kb")));
+	(void)json_object_set_new(user, "used", route_bytes_of_kb(json_object_get(quota, "used_kb")));
+	json_decref(result);
+}
+
+json_t *user_view_detail(struct api_call *call, const char *name)
+{
+	struct visible_aliases aliases = { .call = call };
+	const char *login;
+	struct account a;
+	json_t *user;
+
+	if (!account_by_name(call->registry, call->config, bytes_of(name), &a))
+		return route_fail_stale(call);
+	user = summarize_account(call, &a);
+	login = account_login_hash(call->registry, &a)[0] != '\0' ? "cluster" : registry_text(a.record, "source");
+	aliases.list = json_array();
+	aliases_of_account(call->registry, bytes_of(a.id), add_visible_alias, &aliases);
+	(void)json_object_set_new(user, "login", route_text_or_null(bytes_of(login)));
+	(void)json_object_set_new(user, "domain_admin", json_boolean(user_is_domain_admin(call, a.name)));
+	(void)json_object_set_new(user, "aliases", aliases.list);
+	if (a.state == ACCOUNT_NEW)
+		(void)json_object_set_new(user, "problem",
+		                          json_string("the user's server has yet to create the INBOX"));
+	else if (a.state == ACCOUNT_ACTIVE)
+		add_user_quota(call, name, user);
+	return user;
+}

@@ -1,0 +1,19 @@
+/* user_view.h - a user as the API shows them. */
+#ifndef ROOST_API_USER_VIEW_H
+#define ROOST_API_USER_VIEW_H
+
+#include "api.h"
+
+#define USER_MEMBERS \
+	"name:string id:string display_name:string|null domain:string|null state:'empty'|'new'|'active' " \
+	"server:string|null disabled:boolean held:boolean created:time|null"
+#define USER_DETAIL \
+	"{" USER_MEMBERS " login:string|null domain_admin:boolean aliases:[string] quota?:integer|null " \
+	"used?:integer|null problem?:string}"
+
+/* The requested page of users, with USER_MEMBERS. */
+json_t *user_view_page(struct api_call *call);
+/* USER_DETAIL for NAME, whom the caller has found or created. NULL after api_fail(). */
+json_t *user_view_detail(struct api_call *call, const char *name);
+
+#endif

@@ -52,9 +52,10 @@ static bool may_be(const struct login *l, struct bytes authcid, struct bytes aut
 	if (!login_may_act_as(cfg, authcid, authzid))
 		return fault_set(why, FAULT_CLIENT, "may not act as %.*s", BYTES_FMT(authzid));
 	/* A backend has to believe its frontends, which have looked at the administrator's own password. Who speaks for
-	 * users elsewhere, such as webmail, is no administrator. */
+	 * users elsewhere, such as webmail, is no administrator. The frontends' own account runs the API's commands. */
 	if (l->class->daemons == LOGIN_NO_DAEMONS && !user_name_same(cfg, authcid, authzid) &&
-	    !auth_is_admin(cfg, authcid) && login_is_any_admin(cfg, authzid))
+	    !auth_is_admin(cfg, authcid) && login_is_any_admin(cfg, authzid) &&
+	    !user_name_same(cfg, authcid, bytes_of(config_string(cfg, "proxy_authname"))))
 		return fault_set(why, FAULT_CLIENT, "may not act as the administrator %.*s", BYTES_FMT(authzid));
 	if (!l->class->has_mailboxes)
 		return true;

@@ -55,11 +55,13 @@ static bool check_update_name(struct user_update *u)
 		return false;
 	if (!account_check_name_free(call->registry, call->config, bytes_of(name), &why))
 		return route_refuse(call, 409, &why);
+	if (!user_check_not_in_file(call, name))
+		return false;
 	ok = cluster_read(call->config, &cluster, &why) && user_check_address(bytes_of(name), &why) &&
 	     new_user_check_name(call->config, &cluster, bytes_of(name), &why);
 	cluster_fini(&cluster);
 	u->new_name = name;
-	return ok ? user_check_not_in_file(call, name) : api_fail_with(call, &why) != NULL;
+	return ok || api_fail_with(call, &why);
 }
 
 static bool check_update(struct user_update *u, const struct account *a)

@@ -2,6 +2,7 @@
 
 import { showDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
+import { checkbox } from "../shared/form.js";
 import { time } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { rememberQuery } from "../shared/shell.js";
@@ -14,17 +15,17 @@ const OUTCOMES = {
 	failed: ["critical", "Failed"],
 	interrupted: ["warning", "Interrupted"],
 };
-// The inputs that name the subject of a change, the most specific first.
+// The inputs that name the subject of a change, the most specific first. A command that was run in a shell has only arguments.
 const SUBJECTS = ["user", "alias", "group", "folder", "mailbox", "domain", "name", "address", "server", "frontend", "id"];
 
 export const outcome = record => state(...OUTCOMES[record.state] ?? ["unknown", record.state]);
 
 export function subjectOf({ input }) {
-	return SUBJECTS.map(name => input[name]).find(value => typeof value === "string");
+	return [...SUBJECTS.map(name => input?.[name]), input?.arguments?.[0]].find(value => typeof value === "string");
 }
 
 export function recordFacts(record, moreRows = []) {
-	const inputs = Object.entries(record.input).map(([name, value]) => `${name}: ${typeof value === "string" ? value : JSON.stringify(value)}`);
+	const inputs = Object.entries(record.input ?? {}).map(([name, value]) => `${name}: ${typeof value === "string" ? value : JSON.stringify(value)}`);
 	return [record.error && banner("critical", record.error),
 		record.state === "interrupted" && banner("warning", "The work ended before it was complete. A part of it may have been done."),
 		facts([
@@ -39,9 +40,16 @@ function showRecord(record) {
 	return showDialog(record.summary, recordFacts(record, [["Outcome", outcome(record)], ["Operation", h("code", record.operation)]]), { kind: "wide" });
 }
 
-export function auditPage({ query }) {
-	return [heading("Audit log", { about: "The changes that were made, newest first." }), card(null, {}, pagedList({
+export function auditPage({ caller, query }) {
+	const filter = {};
+	function onchange({ target }) {
+		filter.users = target.checked || null;
+		list.restart();
+	}
+	const list = pagedList({
 		route: "/audit",
+		query: filter,
+		tools: caller.role === "admin" && checkbox("Show users' own changes instead", "users", { onchange }),
 		search: "Search the audit log",
 		q: query.q,
 		onSearch: q => rememberQuery({ q }),
@@ -54,5 +62,6 @@ export function auditPage({ query }) {
 			{ title: "Time", kind: "tight", cell: record => time(record.time) },
 			{ kind: "actions", cell: record => rowButton("Details", `of ${record.summary}`, () => showRecord(record)) },
 		],
-	}))];
+	});
+	return [heading("Audit log", { about: "The changes that administrators have made, newest first." }), card(null, {}, list)];
 }

@@ -84,11 +84,23 @@ export function jobsPage({ caller }) {
 		card("Moves in progress", {}, loaded(() => get("/moves"), moveTable, { everyMs: EVERY_MS })), card("Jobs", {}, jobs)];
 }
 
-function jobDetails(job) {
-	const user = job.state === "succeeded" && (job.result?.user ?? job.input.user);
-	return [card(job.summary, { actions: [user && link(path`/users/${user}`, "Open the user"), h("span", { role: "status" }, outcome(job))] },
-		jobProgress(job), recordFacts(job, [["Finished", time(job.finished)]])),
-	job.output?.length > 0 && card("Output", {}, h("pre", job.output.join("\n")))];
+function stopJob(job, after) {
+	return change({
+		title: "Stop this job?",
+		text: "What it has done stays done, and moves that have begun continue.",
+		action: "Stop the job",
+		submit: () => post(path`/jobs/${job.id}/cancel`),
+		after,
+	});
+}
+
+function jobDetails(job, reload) {
+	const user = job.state === "succeeded" && (job.result?.user ?? job.input?.user);
+	const actions = [job.state === "running" && rowButton("Stop", "this job", () => stopJob(job, reload)),
+		user && link(path`/users/${user}`, "Open the user")];
+
+	return [card(job.summary, { actions }, h("p", { role: "status" }, outcome(job)), jobProgress(job), recordFacts(job, [["Finished", time(job.finished)]])),
+		job.output?.length > 0 && card("Output", {}, h("pre", job.output.join("\n")))];
 }
 
 export function jobPage({ names: [id] }) {

@@ -39,10 +39,9 @@ function createToken(caller, reload) {
 			h("div.row", field("Name", "name", { required: true }), select("Expires", "days", LIFETIMES, { value: "90" }),
 				isAdmin && field("Domain", "domain", { placeholder: "All domains" })),
 			h("fieldset.scopes", h("legend.unseen", "Access"), h("div.row", scopes.map(([scope, label]) => select(label, scope, ACCESS)))),
-			field("Your password", "password", { type: "password", autocomplete: "current-password", required: true }),
 		],
 		action: "Create token",
-		submit: values => post("/tokens", requestOf(values), { credentials: { name: caller.name, password: values.password } }),
+		submit: values => post("/tokens", requestOf(values)),
 		after: token => Promise.all([showSecret(token), reload()]),
 	});
 }

@@ -54,6 +54,8 @@ const struct config_key config_keys[] = {
 	{ "sync_listen", "B", CONFIG_STRING, NULL, 0, 0, NULL, "Address for the other members of the server" },
 	{ "admin_listen", "MBF", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address for health, role, metrics and status over HTTP" },
+	{ "admin_networks", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Host names, addresses or networks that may use admin_listen, besides loopback; empty: all. List every host of the cluster" },
 	{ "proxy_protocol_networks", "BF", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Addresses or networks of balancers, whose connections must begin with a PROXY header" },
 	{ "proxy_protocol_services", "BF", CONFIG_WORDS, NULL, 0, 0, NULL,

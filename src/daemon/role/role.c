@@ -160,6 +160,7 @@ bool role_serve_admin(struct role *r, struct fault *why)
 {
 	r->source = r->class->admin;
 	r->source.arg = r->arg;
+	r->source.config = r->config;
 	role_facts_begin(r);
 	r->source.trace = trace_is_on() ? trace_port_accept : NULL;
 	r->source.trace_arg = r;

@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "admin_clients.h"
 #include "alloc.h"
 #include "file.h"
 #include "local_socket.h"
@@ -199,9 +200,12 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *conn, const 
                                   const char *version, const char *data, size_t *data_size, void **state)
 {
 	struct admin *a = arg;
+	const struct sockaddr *peer = MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
 	enum MHD_Result result;
 
 	(void)data;
+	if (a->source->config != NULL && !admin_client_is_admitted(a->source->config, peer))
+		return reply_text(a, conn, MHD_HTTP_FORBIDDEN, "your address is not in admin_networks");
 	if (a->source->trace != NULL && is_trace_request(conn, method, url))
 		return hand_over_trace(a, conn, method, url, version);
 	if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {

@@ -4,6 +4,7 @@
 #define ROOST_ADMIN_H
 
 #include "buffer.h"
+#include "config.h"
 #include "fault.h"
 #include "net_address.h"
 
@@ -40,6 +41,7 @@ struct admin_source {
 	void (*probe)(void *arg);
 	void *arg;
 	struct admin_daemon daemon;
+	const struct config *config; /* for admin_networks; NULL: everybody is admitted */
 	/* Take over the socket FD of a request for the trace record, and answer it. HEAD, the request's line and header
 	 * fields, is given. NULL: there is no record. */
 	void (*trace)(void *trace_arg, int fd, struct buffer head);

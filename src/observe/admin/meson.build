@@ -1,5 +1,6 @@
 layer_sources += files(
   'admin.c',
+  'admin_clients.c',
   'gather.c',
   'overview.c',
   'page_parts.c',

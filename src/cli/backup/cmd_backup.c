@@ -43,6 +43,8 @@ static bool make_backup(const struct args *a, struct fault *why)
 			why, FAULT_OPERATOR,
 			"the member is damaged, and the backup has everything except the damaged messages; keep the "
 			"earlier full backups, and run `roost verify`");
+	if (args_has(a, "--keep") && r.run.state != BACKUP_STALE)
+		return backup_set_prune(&p.all, a->operands[0], args_number(a, "--keep", 0), stdout, why);
 	return r.run.state != BACKUP_STALE || r.is_forced ||
 	       fault_set(why, FAULT_OPERATOR,
 	                 "the backup may be missing mail of %s: %s; back up a member that is in sync, or accept "
@@ -150,7 +152,7 @@ const struct cli_command roost_backup = {
 	.name = "backup",
 	.summary = "Back up a running member, or verify a backup",
 	.operands = "DIR",
-	.usage = "DIR [--force] [-C FILE]\n"
+	.usage = "DIR [--keep N] [--force] [-C FILE]\n"
 	         "--verify DIR",
 	.description = "The first run writes a full backup to DIR, which it creates if necessary. Later runs add only what is "
 	               "new. An interrupted run does no harm. The backup of one member can restore any member of the "
@@ -160,6 +162,9 @@ const struct cli_command roost_backup = {
 	.example = "roost backup /backup && roost backup --verify /backup",
 	.manual = "backup.md reference/backups.md",
 	.options = OPTIONS(
+		{ .name = "--keep", .value = "N", .min = 2, .max = 1000, .excludes = "--verify",
+		  .help = "After a successful backup of a member that is in sync, delete all but the newest N full "
+		          "backups." },
 		{ .name = "--force",
 		  .help = "Accept a member that is stopped or not in sync, or a backup without a manifest that "
 		          "appears to belong to another server." },

@@ -1,19 +1,49 @@
 /* backup_base.c - the bases of a backup: which there are, and what belongs to each. */
 #include "backup_base.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "alloc.h"
+#include "backup_damage.h"
 #include "backup_manifest.h"
 #include "backup_packs.h"
 #include "checkpoint_file.h"
 #include "entry.h"
+#include "file.h"
 #include "partition_files.h"
 
 bool backup_list_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct fault *why)
 {
 	return store_list_lsns(dir, "", lsns_r, count_r, why);
+}
+
+/* A base is renamed first, so that an interruption leaves no incomplete one. The next call deletes the rest. */
+bool backup_prune_bases(const char *dir, size_t keep, FILE *out, struct fault *why)
+{
+	char *doomed = must_printf("%s/deleted", dir);
+	lsn_t *bases = NULL;
+	size_t count = 0;
+	bool ok = store_remove_tree(doomed, JOURNAL_TREE_DEPTH, why) && backup_list_bases(dir, &bases, &count, why);
+
+	for (size_t i = 0; ok && i < count; i++) {
+		char *path = must_printf("%s/%016llx", dir, (unsigned long long)bases[i]);
+
+		if (keep > 0) {
+			keep -= backup_damage_exists(path) ? 0 : 1;
+		} else {
+			ok = (rename(path, doomed) == 0 ||
+			      fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be deleted", path)) &&
+			     file_sync_dir(dir, why) && store_remove_tree(doomed, JOURNAL_TREE_DEPTH, why);
+			if (ok)
+				(void)fprintf(out, "full backup %llu: deleted\n", (unsigned long long)bases[i]);
+		}
+		free(path);
+	}
+	free(bases);
+	free(doomed);
+	return ok;
 }
 
 bool backup_open_base(struct journal *j, const char *dir, lsn_t base, struct fault *why)

@@ -2,6 +2,8 @@
 #ifndef ROOST_STORE_TRANSFER_BACKUP_BASE_H
 #define ROOST_STORE_TRANSFER_BACKUP_BASE_H
 
+#include <stdio.h>
+
 #include "journal.h"
 
 /* LSNs of the bases in DIR, the newest first; the caller frees. */
@@ -14,5 +16,7 @@ bool backup_check_files(const struct journal *j, lsn_t base, lsn_t lsn, struct f
 /* Open the newest base that is not after *LSN (0: of all, and nothing that the manifest lists may be missing at its
  * end). *lsn is within it then. */
 bool backup_choose_base(const char *dir, lsn_t *lsn, lsn_t *base_r, struct journal *j, struct fault *why);
+/* Delete the bases of DIR that are older than the newest KEEP undamaged ones, and name each on OUT. */
+bool backup_prune_bases(const char *dir, size_t keep, FILE *out, struct fault *why);
 
 #endif

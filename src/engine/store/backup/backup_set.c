@@ -108,6 +108,19 @@ bool backup_set_make(const struct partition_options *all, const char *dir, const
 	return ok || fault_context(why, "the backup is not complete, repeat it");
 }
 
+bool backup_set_prune(const struct partition_options *all, const char *dir, size_t keep, FILE *out, struct fault *why)
+{
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < all->count; i++) {
+		char *path = backup_set_path(dir, i, all->names[i]);
+
+		ok = backup_prune_bases(path, keep, out, why);
+		free(path);
+	}
+	return ok;
+}
+
 bool backup_set_verify(const char *dir, FILE *out, uint64_t *problems_r, struct fault *why)
 {
 	struct backup_cut cut;

@@ -17,6 +17,8 @@ bool backup_set_read(const char *dir, lsn_t lsn, struct backup_cut *cut_r, struc
 /* As store_backup(), and record the run. False with WHY: the cut and the recorded run are those of before. */
 bool backup_set_make(const struct partition_options *all, const char *dir, const struct backup_request *r,
                      struct fault *why);
+/* Delete all but the newest KEEP full backups of each partition. Call it only after backup_set_make() has succeeded. */
+bool backup_set_prune(const struct partition_options *all, const char *dir, size_t keep, FILE *out, struct fault *why);
 /* As store_backup_verify(). A cut that cannot be restored is a problem, too. */
 bool backup_set_verify(const char *dir, FILE *out, uint64_t *problems_r, struct fault *why);
 

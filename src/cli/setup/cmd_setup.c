@@ -1,9 +1,6 @@
 /* cmd_setup.c - the options of `roost setup`, the order of its work, and what it tells the operator to do next. */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "command.h"
@@ -14,6 +11,7 @@
 
 #define SETUP_DAYS 730
 #define SETUP_DAYS_MAX 3650
+#define SETUP_WAIT_S 120
 #define SETUP_VALUE (OPTION_NOT_EMPTY | OPTION_NO_DASH)
 /* clang-format off */
 #define OPTION_CONFLICTS \
@@ -21,6 +19,13 @@
 	  .help = "Keep a file that you have edited, and write the new version to `NAME.new`." }, \
 	{ .name = "--replace", .excludes = "--keep", \
 	  .help = "Replace a file that you have edited, and save your version as `NAME.old`." }
+#define OPTION_SETUP_DIR \
+	{ .name = "--dir", .value = "DIR", .flags = SETUP_VALUE, \
+	  .help = "The directory of the plan, the secrets and the hosts' folders. The default is `/etc/roost/setup` " \
+	          "for a site that was started with `--domain`, and otherwise `roost-setup`." }
+#define OPTION_SETUP_WAIT \
+	{ .name = "--wait", .value = "SECONDS", .min = 1, .max = 7 * 86400, .flags = SETUP_VALUE, \
+	  .help = "Wait this long for each daemon to serve, and for a member to be in sync. The default is 120." }
 /* clang-format on */
 
 /* The kind of plan entry that an option adds, or NULL. */
@@ -50,8 +55,9 @@ static bool gather_plan(struct setup *s, const struct args *a, struct fault *why
 
 	for (size_t i = 0; i < a->given_count; i++)
 		asks = asks && plan_kind(&a->given[i]) == NULL;
-	if (!setup_plan_read(s, why) || !add_to_plan(s, a, false, why) || !add_to_plan(s, a, true, why) ||
-	    (asks && !setup_ask(s, why)))
+	if (!setup_plan_read(s, why) || !add_to_plan(s, a, false, why) ||
+	    !setup_site_complete(s, args_text(a, "--host"), !args_has(a, "--files-only"), why) ||
+	    !add_to_plan(s, a, true, why) || (asks && s->domain == NULL && !setup_ask(s, why)))
 		return false;
 	setup_mupdates_choose(s);
 	return setup_plan_check(s, why) && setup_mupdates_check(s, why) && setup_writers_choose(s, why);
@@ -94,6 +100,20 @@ static bool is_this_host(const char *host)
 	       (gethostname(own, sizeof(own) - 1) == 0 && bytes_equal_nocase_str(bytes_of(own), host));
 }
 
+static const char *site_dir(struct setup *s)
+{
+	return arena_printf(&s->arena, "%s/setup", installed_dir());
+}
+
+static void print_invitation(struct setup *s, const char *host)
+{
+	const char *dir = strcmp(s->dir, site_dir(s)) == 0
+	                          ? ""
+	                          : arena_printf(&s->arena, " --dir %s", shell_path(s, s->dir));
+
+	(void)printf("    roost setup invite %s%s | ssh root@%s roost setup join\n", host, dir, host);
+}
+
 static void print_install_steps(struct setup *s, const struct setup_folder *folders)
 {
 	size_t told = 0;
@@ -104,9 +124,13 @@ static void print_install_steps(struct setup *s, const struct setup_folder *fold
 		if (!folder_has_news(&folders[i]))
 			continue;
 		if (told++ == 0)
-			(void)printf(
-				"\nNext, install each folder on its host. That prints the commands for its daemons:\n");
-		if (is_this_host(host))
+			(void)puts(
+				s->domain != NULL
+					? "\nNothing was installed or started. To do that on each host:"
+					: "\nNext, install each folder on its host. That prints the commands for its daemons:");
+		if (s->domain != NULL)
+			print_invitation(s, host);
+		else if (is_this_host(host))
 			(void)printf("    roost setup install %s\n", shell_path(s, folders[i].path));
 		else
 			(void)printf("    scp -rp %s %s:\n    ssh root@%s roost setup install %s\n",
@@ -118,6 +142,11 @@ static void print_install_steps(struct setup *s, const struct setup_folder *fold
 
 static void print_later_steps(struct setup *s)
 {
+	if (s->domain != NULL) {
+		if (!setup_is_finished(s))
+			setup_print_first_user_steps(s);
+		return;
+	}
 	if (s->old_hosts == 0) {
 		(void)printf("\nThen, on %s:\n    roost status\n    roost user create NAME\n\n", s->frontends.at[0]);
 		(void)printf(
@@ -134,9 +163,8 @@ static void print_later_steps(struct setup *s)
 }
 
 /* Neither the plan nor a host's folder changes before all folders are known to be free of conflicts. */
-static bool write_setup(struct setup *s, struct fault *why)
+static bool write_folders(struct setup *s, struct setup_folder *folders, struct fault *why)
 {
-	struct setup_folder *folders = arena_array(&s->arena, s->hosts.count, sizeof(*folders));
 	bool ok = file_make_dirs(arena_printf(&s->arena, "%s/private", s->dir), 0700, why) &&
 	          file_make_dirs(arena_printf(&s->arena, "%s/passwords", s->dir), 0700, why) &&
 	          setup_make_accounts(s, why) && setup_make_certificates(s, why);
@@ -147,21 +175,74 @@ static bool write_setup(struct setup *s, struct fault *why)
 	ok = ok && setup_mupdates_write(s, why) && setup_plan_write(s, why);
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = setup_folder_write(s, &folders[i], why);
-	if (ok) {
-		setup_writers_print(s);
-		setup_mupdates_print(s);
-		print_install_steps(s, folders);
-		print_later_steps(s);
-	}
 	return ok;
 }
 
-static bool lock_setup_dir(const char *dir, int *fd_r, struct fault *why)
+/* The place of this machine among the hosts, or their number if it has no role. */
+static size_t find_own_host(struct setup *s)
 {
-	if (!file_make_dirs(dir, 0700, why) || (*fd_r = file_open(dir, O_RDONLY | O_DIRECTORY, 0, why)) < 0)
+	size_t i = 0;
+
+	while (i < s->hosts.count && !setup_is_this_machine(s, s->hosts.at[i]))
+		i++;
+	return i;
+}
+
+/* Print the command for each other host that has new files or does not run, and return their number. */
+static size_t print_invitations(struct setup *s, const struct setup_folder *folders, size_t own)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < s->hosts.count; i++) {
+		const char *host = s->hosts.at[i];
+
+		if (i == own ||
+		    (!folder_has_news(&folders[i]) &&
+		     setup_answers(arena_printf(&s->arena, "%s:%d", setup_bracketed(s, host), SETUP_STATUS_PORT),
+		                   NULL)))
+			continue;
+		if (count++ == 0)
+			(void)printf(
+				"\nThese hosts have new files, or do not run yet. Install the package on each, and run here:\n");
+		print_invitation(s, host);
+	}
+	return count;
+}
+
+static bool start_site(struct setup *s, struct setup_folder *folders, struct fault *why)
+{
+	const size_t own = find_own_host(s);
+	const bool has_role = own < s->hosts.count;
+	bool ok;
+
+	if ((has_role && setup_list_has(&s->frontends, s->hosts.at[own]) && !setup_has_postfix(s, why)) ||
+	    !write_folders(s, folders, why))
 		return false;
-	return flock(*fd_r, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK ||
-	       fault_set(why, FAULT_TRANSIENT, "another `roost setup` is running in %s; wait for it", dir);
+	ok = !has_role || setup_start(s, folders[own].path, why);
+	if (s->hosts.count > 1) {
+		setup_writers_print(s);
+		setup_mupdates_print(s);
+	}
+	if (print_invitations(s, folders, own) == 0)
+		return ok && setup_finish(s, why);
+	if (ok && !setup_is_finished(s))
+		(void)printf("\nThen run `roost setup` here again, to create the domain and the first user.\n");
+	return ok;
+}
+
+static bool write_setup(struct setup *s, bool is_files_only, struct fault *why)
+{
+	struct setup_folder *folders = arena_array(&s->arena, s->hosts.count, sizeof(*folders));
+
+	if (s->domain != NULL && !is_files_only)
+		return start_site(s, folders, why);
+	if (!write_folders(s, folders, why))
+		return false;
+	setup_writers_print(s);
+	setup_mupdates_print(s);
+	print_install_steps(s, folders);
+	print_later_steps(s);
+	return true;
 }
 
 static enum setup_conflict chosen_conflict(const struct args *a)
@@ -169,18 +250,46 @@ static enum setup_conflict chosen_conflict(const struct args *a)
 	return args_has(a, "--keep") ? SETUP_KEEP : args_has(a, "--replace") ? SETUP_REPLACE : SETUP_REFUSE;
 }
 
+/* A site that runs on this host is found from any working directory. */
+static const char *choose_setup_dir(struct setup *s, const struct args *a, bool starts_site)
+{
+	if (args_has(a, "--dir"))
+		return args_text(a, "--dir");
+	if (!setup_exists("roost-setup/plan") && (starts_site || access(site_dir(s), F_OK) == 0))
+		return site_dir(s);
+	return "roost-setup";
+}
+
+static bool check_can_start(struct setup *s, struct fault *why)
+{
+	struct fault reason;
+
+	return setup_can_start(s, &reason) ||
+	       fault_set(why, reason.kind, "%s, or add --files-only to write the files without starting anything",
+	                 reason.what);
+}
+
 static int run_setup(const struct args *a)
 {
 	struct setup s = { .arena.is_secret = true,
-		           .dir = args_has(a, "--dir") ? args_text(a, "--dir") : "roost-setup",
+		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
 		           .conflict = chosen_conflict(a),
 		           .days = args_number(a, "--days", SETUP_DAYS),
 		           .renews = args_has(a, "--renew") };
-	const bool is_new = !setup_exists(s.dir);
+	const bool is_files_only = args_has(a, "--files-only"), starts_site = args_has(a, "--domain") && !is_files_only;
 	struct fault why;
 	int lock = -1;
-	const bool ok = lock_setup_dir(s.dir, &lock, &why) && gather_plan(&s, a, &why) && write_setup(&s, &why);
+	bool is_new, ok;
 
+	s.dir = choose_setup_dir(&s, a, starts_site);
+	is_new = !setup_exists(s.dir);
+	ok = (!args_has(a, "--domain") || setup_site_set_domain(&s, args_text(a, "--domain"), &why) ||
+	      fault_context(&why, "--domain")) &&
+	     (!starts_site || check_can_start(&s, &why));
+	s.domain = NULL; /* it was only checked: the plan comes first */
+	ok = ok && setup_lock_dir(s.dir, &lock, &why) && gather_plan(&s, a, &why) &&
+	     (s.domain == NULL || is_files_only || check_can_start(&s, &why)) && write_setup(&s, is_files_only, &why);
+	(void)fflush(stdout);
 	if (!ok && is_new)
 		(void)rmdir(s.dir); /* if it is still empty */
 	file_close(&lock);
@@ -198,19 +307,54 @@ static int run_setup_install(const struct args *a)
 	return ok ? 0 : command_failed(&why);
 }
 
+static int run_setup_invite(const struct args *a)
+{
+	struct setup s = { .arena.is_secret = true };
+	struct fault why;
+	bool ok;
+
+	s.dir = choose_setup_dir(&s, a, false);
+	ok = setup_plan_read(&s, &why) && setup_invite(&s, a->operands[0], &why);
+	arena_fini(&s.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
+static int run_setup_join(const struct args *a)
+{
+	struct setup s = { .arena.is_secret = true,
+		           .conflict = chosen_conflict(a),
+		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S) };
+	struct fault why;
+	const bool ok = setup_can_start(&s, &why) && setup_join(&s, &why);
+
+	(void)fflush(stdout);
+	arena_fini(&s.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
 /* clang-format off */
 const struct cli_command roost_setup = {
 	.name = "setup",
-	.summary = "Create configuration files, accounts and certificates",
-	.description = "Writes a folder for each host of the cluster, and prints the commands to run next. If you "
-	               "name no hosts, it asks for them. To add hosts later, run it again with only the new ones.",
-	.example = "roost setup --mupdate localhost --server backenda=localhost \\\n"
-	           "    --frontend localhost\n"
-	           "roost setup install roost-setup/hosts/localhost",
+	.summary = "Set up a mail site, or write the files of a cluster",
+	.description = "With `--domain`, sets up a complete site: it installs and starts the daemons of this host, "
+	               "configures Postfix, creates the first user and schedules backups. Roles for which you name no "
+	               "host run on this one. It prints a command for each further host, and is safe to repeat.\n\n"
+	               "Without `--domain`, it only writes a folder for each host of a cluster, and prints the "
+	               "commands to run next. If you name no hosts, it asks for them.\n\n"
+	               "To add hosts later, run it again with only the new ones.",
+	.example = "roost setup --domain example.org --user fred\n"
+	           "roost setup --server backenda=second.example.org",
 	.manual = "quickstart.md install.md reference/setup.md",
 	.options = OPTIONS(
-		{ .name = "--dir", .value = "DIR", .flags = SETUP_VALUE,
-		  .help = "Keep the plan, the secrets and the hosts' folders in DIR. The default is `roost-setup`." },
+		{ .name = "--domain", .value = "DOMAIN", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "Set up a site that receives and sends the mail of DOMAIN. It needs root, systemd and Postfix." },
+		{ .name = "--user", .value = "NAME", .flags = SETUP_VALUE | OPTION_ONCE, .needs = "--domain",
+		  .help = "The first user, who also receives the postmaster's mail. The default is `postmaster`." },
+		{ .name = "--host", .value = "HOST", .flags = SETUP_VALUE | OPTION_ONCE, .needs = "--domain",
+		  .help = "The name by which other hosts reach this one. The default is its fully qualified name." },
+		{ .name = "--files-only",
+		  .help = "Only write the folders of a site with a domain. This needs neither root nor systemd." },
+		OPTION_SETUP_DIR,
 		{ .name = "--mupdate", .value = "HOST,HOST,HOST", .flags = SETUP_VALUE | OPTION_REPEATS,
 		  .help = "Run a mupdate server and etcd on each of three hosts, or a single mupdate server on one. "
 		          "By default, three hosts of a new cluster are chosen." },
@@ -219,13 +363,15 @@ const struct cli_command roost_setup = {
 		{ .name = "--frontend", .value = "HOST", .flags = SETUP_VALUE | OPTION_REPEATS,
 		  .help = "Add a frontend on this host." },
 		{ .name = "--public-name", .value = "NAME", .flags = SETUP_VALUE | OPTION_REPEATS,
-		  .help = "Add this name to the frontends' certificates." },
+		  .help = "Add this name to the frontends' certificates. With `--domain`, clients use the first one, "
+		          "and the default is `mail.DOMAIN`." },
 		{ .name = "--writers", .value = "[SERVER=]N", .flags = SETUP_VALUE | OPTION_REPEATS,
 		  .help = "The number of partitions on the disk of new servers, or of SERVER. The default is one "
 		          "for every 4 cores of this machine, at most 16." },
 		{ .name = "--renew", .help = "Issue all certificates again, with the same keys." },
 		{ .name = "--days", .value = "N", .min = 1, .max = SETUP_DAYS_MAX, .flags = SETUP_VALUE,
 		  .help = "The lifetime of new certificates. The default is 730 days." },
+		OPTION_SETUP_WAIT,
 		OPTION_CONFLICTS),
 	.run = run_setup,
 };
@@ -239,5 +385,27 @@ const struct cli_command roost_setup_install = {
 	.example = "roost setup install roost-setup/hosts/localhost",
 	.options = OPTIONS(OPTION_CONFLICTS),
 	.run = run_setup_install,
+};
+
+const struct cli_command roost_setup_invite = {
+	.name = "setup invite",
+	.summary = "Send a host its files",
+	.operands = "HOST",
+	.description = "Writes the folder of HOST to standard output, for `roost setup join`. It contains passwords "
+	               "and keys, so send it only through a protected channel, such as ssh.",
+	.example = "roost setup invite b.example.org | ssh root@b.example.org roost setup join",
+	.options = OPTIONS(OPTION_SETUP_DIR),
+	.run = run_setup_invite,
+};
+
+const struct cli_command roost_setup_join = {
+	.name = "setup join",
+	.summary = "Install this host's files, and start its daemons",
+	.description = "Reads the output of `roost setup invite` from standard input. It installs the files, starts, "
+	               "restarts or reloads the daemons, and waits until they serve. If they need a host that does not "
+	               "run yet, it names that host instead. Repeat it whenever `roost setup` lists this host.",
+	.example = "roost setup invite b.example.org | ssh root@b.example.org roost setup join",
+	.options = OPTIONS(OPTION_SETUP_WAIT, OPTION_CONFLICTS),
+	.run = run_setup_join,
 };
 /* clang-format on */

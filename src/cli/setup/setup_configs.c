@@ -7,7 +7,6 @@
 #include "installed.h"
 #include "setup_private.h"
 
-#define SETUP_STATUS_PORT 8080
 #define SETUP_SYNC_PORT 2005
 /* Not etcd's usual port, at which Debian's package starts an etcd of its own. */
 #define SETUP_ETCD_PORT 3906
@@ -21,11 +20,6 @@ struct host_files {
 	unsigned slot;
 	struct buffer text; /* of the configuration being written */
 };
-
-static const char *bracketed_host(struct setup *s, const char *host)
-{
-	return strchr(host, ':') != NULL ? arena_printf(&s->arena, "[%s]", host) : host;
-}
 
 static void begin_conf(struct host_files *h, const char *what)
 {
@@ -53,14 +47,26 @@ static bool add_client_keys(struct host_files *h, const char *account, struct fa
 {
 	buffer_add_str(&h->text, "mupdate_server:");
 	for (size_t i = 0; i < h->s->mupdates.count; i++)
-		buffer_addf(&h->text, " %s", bracketed_host(h->s, setup_mupdate_for(h->s, h->host, i)));
+		buffer_addf(&h->text, " %s", setup_bracketed(h->s, setup_mupdate_for(h->s, h->host, i)));
 	buffer_add_str(&h->text, "\ntls_client_ca_file: " INSTALLED_DIR "/ca.pem\n");
 	return add_login_keys(h, "mupdate", account, why);
 }
 
+/* The status pages have no login. */
+static void add_admin_networks(struct host_files *h)
+{
+	buffer_add_str(&h->text, "admin_networks:");
+	for (size_t i = 0; i < h->s->hosts.count; i++)
+		buffer_addf(&h->text, " %s", h->s->hosts.at[i]);
+	buffer_add_u8(&h->text, '\n');
+}
+
 static void add_daemon_keys(struct host_files *h, const char *accounts)
 {
-	buffer_addf(&h->text, "admin_listen: %s:%u\nmetrics_labels: yes\n\n", h->inner, SETUP_STATUS_PORT + h->slot++);
+	buffer_addf(&h->text, "admin_listen: %s:%u\n", h->inner, SETUP_STATUS_PORT + h->slot++);
+	if (h->s->domain != NULL)
+		add_admin_networks(h);
+	buffer_add_str(&h->text, "metrics_labels: yes\n\n");
 	buffer_add_str(&h->text, "tls_server_cert: " INSTALLED_DIR "/cert.pem\n");
 	buffer_add_str(&h->text, "tls_server_key: " INSTALLED_DIR "/key.pem\n\n");
 	buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\nadmins: admin\n", accounts);
@@ -69,8 +75,21 @@ static void add_daemon_keys(struct host_files *h, const char *accounts)
 /* Without metadata_server a later server with an earlier name would take that task. */
 static void add_node_keys(struct host_files *h)
 {
+	if (h->s->domain != NULL)
+		buffer_addf(&h->text, "virtdomains: userid\ndefaultdomain: %s\npublic_name: %s\n", h->s->domain,
+		            h->s->public_names.at[0]);
 	buffer_addf(&h->text, "metadata_server: %s\n\nadvertised_host: %s\n", h->s->servers.at[0],
-	            bracketed_host(h->s, h->host));
+	            setup_bracketed(h->s, h->host));
+}
+
+static void add_site_services(struct host_files *h)
+{
+	buffer_add_str(&h->text,
+	               "\n# The users' pages, and the administrators' console and API.\n"
+	               "http_listen: *:80\nhttps_listen: *:443\napi_listen: *:" SETUP_CONSOLE_PORT "\n"
+	               "tls_public_dir: " SETUP_PUBLIC_DIR "\nacme_challenge_dir: " SETUP_ACME_DIR "\n"
+	               "\n# Postfix looks up addresses and checks logins here.\n"
+	               "socketmap_listen: " SETUP_SOCKETMAP "\ndovecot_auth_listen: " SETUP_MTA_LOGINS "\n\n");
 }
 
 static bool add_frontend_conf(struct host_files *h, size_t number, struct fault *why)
@@ -80,7 +99,11 @@ static bool add_frontend_conf(struct host_files *h, size_t number, struct fault 
 	add_node_keys(h);
 	buffer_add_str(&h->text, "imap_listen: *:143\nimaps_listen: *:993\npop3_listen: *:110\npop3s_listen: *:995\n"
 	                         "sieve_listen: *:4190\nlmtp_listen: *:24\n");
+	if (h->s->domain != NULL)
+		add_site_services(h);
 	add_daemon_keys(h, "users");
+	if (h->s->domain != NULL)
+		buffer_add_str(&h->text, "proxyservers: proxy\n"); /* for the API's workers */
 	buffer_add_str(&h->text, "lmtp_admins: mta\n\n");
 	if (!add_client_keys(h, "proxy", why) || !add_login_keys(h, "proxy", "proxy", why))
 		return false;
@@ -98,6 +121,21 @@ static unsigned planned_sync_port(const struct setup *s, const struct setup_memb
 	return port;
 }
 
+/* In a site with a domain, Postfix runs beside each frontend. */
+static bool add_smtp_keys(struct host_files *h, struct fault *why)
+{
+	struct setup *s = h->s;
+
+	buffer_add_str(&h->text, "\n# The MTA that sends Sieve's redirects and replies.\nsmtp_backend: host\n");
+	if (s->domain == NULL || setup_list_has(&s->frontends, h->host)) {
+		buffer_addf(&h->text, "smtp_host: %s\n", s->domain == NULL ? "localhost:25" : SETUP_SIEVE_SMTP);
+		return true;
+	}
+	buffer_addf(&h->text, "smtp_host: %s:" SETUP_RELAY_PORT "/tls\nsmtp_ca_file: " INSTALLED_DIR "/ca.pem\n",
+	            setup_bracketed(s, s->frontends.at[0]));
+	return add_login_keys(h, "smtp_auth", SETUP_RELAY_ACCOUNT, why);
+}
+
 static bool add_backend_conf(struct host_files *h, const struct setup_member *m, struct fault *why)
 {
 	struct setup *s = h->s;
@@ -107,7 +145,7 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	buffer_addf(&h->text, "servername: %s\nmember: %s\nsync_peers:", m->server, m->name);
 	for (const struct setup_member *o = s->members; o < s->members + s->member_count; o++) {
 		if (strcmp(o->server, m->server) == 0)
-			buffer_addf(&h->text, " %s=%s:%u", o->name, bracketed_host(s, o->host),
+			buffer_addf(&h->text, " %s=%s:%u", o->name, setup_bracketed(s, o->host),
 			            planned_sync_port(s, o));
 	}
 	buffer_addf(&h->text, "\npartition-default: /var/spool/roost/%s\n", m->name);
@@ -121,11 +159,8 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	buffer_addf(&h->text, "sync_listen: %s:%u\n", h->inner, planned_sync_port(s, m));
 	add_daemon_keys(h, "daemons");
 	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
-	if (!add_client_keys(h, m->server, why))
+	if (!add_client_keys(h, m->server, why) || !add_smtp_keys(h, why))
 		return false;
-	buffer_add_str(
-		&h->text,
-		"\n# The MTA that sends Sieve's redirects and replies.\nsmtp_backend: host\nsmtp_host: localhost:25\n");
 	end_conf(h, arena_printf(&s->arena, "backend-%s.conf", m->name));
 	return true;
 }
@@ -136,9 +171,9 @@ static void add_etcd_keys(struct host_files *h)
 
 	buffer_add_str(&h->text, "\ndirectory_store: etcd\netcd_endpoints:");
 	for (size_t i = 0; i < s->mupdates.count; i++)
-		buffer_addf(&h->text, " https://%s:%u", bracketed_host(s, setup_mupdate_for(s, h->host, i)),
+		buffer_addf(&h->text, " https://%s:%u", setup_bracketed(s, setup_mupdate_for(s, h->host, i)),
 		            SETUP_ETCD_PORT);
-	buffer_addf(&h->text, "\netcd_member: https://%s:%u\n", bracketed_host(s, h->host), SETUP_ETCD_PORT);
+	buffer_addf(&h->text, "\netcd_member: https://%s:%u\n", setup_bracketed(s, h->host), SETUP_ETCD_PORT);
 	buffer_add_str(&h->text, "etcd_ca_file: " INSTALLED_DIR "/ca.pem\n");
 	buffer_add_str(&h->text, "etcd_cert_file: " INSTALLED_DIR "/cert.pem\n");
 	buffer_add_str(&h->text, "etcd_key_file: " INSTALLED_DIR "/key.pem\n");
@@ -166,8 +201,8 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 	begin_conf(h, "For administrators' commands");
 	if (!add_client_keys(h, "admin", why))
 		return false;
-	buffer_addf(&h->text, "status_from: %s:%u %s:%u\n", bracketed_host(h->s, h->s->frontends.at[0]),
-	            SETUP_STATUS_PORT, bracketed_host(h->s, h->s->members[0].host), SETUP_STATUS_PORT);
+	buffer_addf(&h->text, "status_from: %s:%u %s:%u\n", setup_bracketed(h->s, h->s->frontends.at[0]),
+	            SETUP_STATUS_PORT, setup_bracketed(h->s, h->s->members[0].host), SETUP_STATUS_PORT);
 	if (strcmp(h->host, h->s->frontends.at[0]) == 0)
 		buffer_add_str(&h->text, "users_file: " INSTALLED_DIR "/users\n");
 	end_conf(h, "admin.conf");
@@ -206,13 +241,14 @@ bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f
 	bool ok;
 
 	if (setup_is_address(host) || strcmp(host, "localhost") == 0)
-		h.inner = bracketed_host(s, host);
+		h.inner = setup_bracketed(s, host);
 	f->path = arena_printf(&s->arena, "%s/hosts/%s", s->dir, host);
 	ok = add_all_confs(&h, why) && (frontends == 0 || add_private_file(&h, "users", "users", "", why)) &&
 	     (h.slot == frontends || add_private_file(&h, "daemons", "daemons", "", why)) &&
 	     add_private_file(&h, "key.pem", host, ".key", why) &&
 	     add_private_file(&h, "cert.pem", host, ".pem", why) &&
-	     setup_folder_copy(s, f, "ca.pem", arena_printf(&s->arena, "%s/ca.pem", s->dir), why);
+	     setup_folder_copy(s, f, "ca.pem", arena_printf(&s->arena, "%s/ca.pem", s->dir), why) &&
+	     (frontends == 0 || s->domain == NULL || setup_add_mail_files(s, f, why));
 	buffer_fini(&h.text);
 	return ok;
 }

@@ -2,9 +2,11 @@
  * offered as NAME last time, which tells who has changed the file since. It is written after the file, so a run that
  * was interrupted is completed by the next. */
 #include <errno.h>
+#include <fcntl.h>
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -26,6 +28,14 @@ bool setup_read(struct setup *s, const char *path, struct bytes *content_r, stru
 bool setup_exists(const char *path)
 {
 	return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+bool setup_lock_dir(const char *dir, int *fd_r, struct fault *why)
+{
+	if (!file_make_dirs(dir, 0700, why) || (*fd_r = file_open(dir, O_RDONLY | O_DIRECTORY, 0, why)) < 0)
+		return false;
+	return flock(*fd_r, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK ||
+	       fault_set(why, FAULT_TRANSIENT, "another `roost setup` is running in %s; wait for it", dir);
 }
 
 bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name, const char *from, struct fault *why)
@@ -93,10 +103,27 @@ bool setup_file_changes(const struct setup *s, const struct setup_file *file)
 	       (file->action == SETUP_BOTH_CHANGED && s->conflict == SETUP_REPLACE);
 }
 
+const struct setup_file *setup_folder_find(const struct setup_folder *f, const char *name)
+{
+	for (const struct setup_file *file = f->files; file < f->files + f->count; file++) {
+		if (strcmp(file->name, name) == 0)
+			return file;
+	}
+	return NULL;
+}
+
+bool setup_file_outcome(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
+                        struct bytes *content_r, struct fault *why)
+{
+	*content_r = file->content;
+	return setup_file_changes(s, file) ||
+	       setup_read(s, arena_printf(&s->arena, "%s/%s", f->path, file->name), content_r, why);
+}
+
 /* No daemon needs the administrator's password. */
 static bool give_setup_rights(const struct setup_folder *f, const char *name, const char *path, struct fault *why)
 {
-	bool is_public = strcmp(name, "ca.pem") == 0 || strcmp(name, "cert.pem") == 0;
+	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem dkim.txt"), bytes_of(name));
 	bool is_shared = f->has_group && strcmp(name, "admin.conf") != 0;
 
 	if ((is_shared && chown(path, (uid_t)-1, f->group) != 0) || chmod(path, is_public   ? 0644

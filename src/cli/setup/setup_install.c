@@ -48,17 +48,26 @@ static bool take_host_file(struct setup *s, struct setup_folder *f, const char *
 	return setup_folder_copy(s, f, name, arena_printf(&s->arena, "%s/%s", from, name), why);
 }
 
-/* The first files of F are CONFS, in their order. */
-static bool take_host_folder(struct setup *s, struct setup_folder *f, const char *from,
-                             const struct installed_file *confs, struct fault *why)
+static bool take_mail_files(struct setup *s, struct setup_folder *f, const char *from, struct fault *why)
+{
+	return !setup_exists(arena_printf(&s->arena, "%s/" SETUP_POSTFIX_FILE, from)) ||
+	       (take_host_file(s, f, from, SETUP_POSTFIX_FILE, why) &&
+	        take_host_file(s, f, from, "opendkim.conf", why) && take_host_file(s, f, from, "dkim.key", why) &&
+	        take_host_file(s, f, from, "dkim.txt", why));
+}
+
+bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,
+                       struct fault *why)
 {
 	bool has_users = false, has_daemons = false;
 
-	if (confs == NULL)
+	if (!installed_list(&s->arena, from, confs_r, why))
+		return false;
+	if (*confs_r == NULL)
 		return fault_set(why, FAULT_CLIENT,
 		                 "%s holds no configuration; name this host's folder, such as roost-setup/hosts/HOST",
 		                 from);
-	for (const struct installed_file *c = confs; c != NULL; c = c->next) {
+	for (const struct installed_file *c = *confs_r; c != NULL; c = c->next) {
 		if (!take_host_file(s, f, from, arena_printf(&s->arena, "%s.conf", c->name), why))
 			return false;
 		f->files[f->count - 1].content = with_paths_in(s, f->files[f->count - 1].content, f->path);
@@ -68,7 +77,7 @@ static bool take_host_folder(struct setup *s, struct setup_folder *f, const char
 	return (!has_users || take_host_file(s, f, from, "users", why)) &&
 	       (!has_daemons || take_host_file(s, f, from, "daemons", why)) &&
 	       take_host_file(s, f, from, "key.pem", why) && take_host_file(s, f, from, "cert.pem", why) &&
-	       take_host_file(s, f, from, "ca.pem", why);
+	       take_host_file(s, f, from, "ca.pem", why) && take_mail_files(s, f, from, why);
 }
 
 /* A host keeps its key, so another key is the sign of a mix-up. All that is replaced then is saved. */
@@ -109,6 +118,12 @@ static bool takes_restart(const char *path, const struct setup_file *file)
 	return is_needed;
 }
 
+bool setup_needs_restart(struct setup *s, const struct setup_folder *f, const struct setup_file *file)
+{
+	return file->action != SETUP_EDITED &&
+	       takes_restart(arena_printf(&s->arena, "%s/%s", f->path, file->name), file);
+}
+
 static bool has_etcd_member(struct bytes text)
 {
 	struct fault why;
@@ -119,13 +134,20 @@ static bool has_etcd_member(struct bytes text)
 	return has;
 }
 
-static bool is_updated(const struct setup *s, const struct setup_folder *f, const char *name)
+bool setup_is_updated(const struct setup *s, const struct setup_folder *f, const char *name)
 {
-	for (const struct setup_file *file = f->files; file < f->files + f->count; file++) {
-		if (strcmp(file->name, name) == 0)
-			return file->action != SETUP_NEW && setup_file_changes(s, file);
-	}
-	return false;
+	const struct setup_file *file = setup_folder_find(f, name);
+
+	return file != NULL && file->action != SETUP_NEW && setup_file_changes(s, file);
+}
+
+const char *setup_unit_of(struct setup *s, const struct installed_file *c)
+{
+	char *name = arena_str(&s->arena, bytes_of(c->name)), *hyphen = strchr(name, '-');
+
+	if (hyphen != NULL)
+		*hyphen = '@';
+	return arena_printf(&s->arena, "roost-%s", name);
 }
 
 /* The command for roost-etcd, or "". FILE is mupdate.conf. etcd reads its certificate for each connection, but its CA
@@ -139,7 +161,7 @@ static const char *etcd_command(struct setup *s, const struct setup_folder *f, c
 	(void)setup_read(s, arena_printf(&s->arena, "%s/%s", f->path, file->name), &present, NULL);
 	if (!has_etcd_member(present))
 		return "    systemctl enable --now roost-etcd\n";
-	return is_updated(s, f, "ca.pem") ? "    systemctl restart roost-etcd\n" : "";
+	return setup_is_updated(s, f, "ca.pem") ? "    systemctl restart roost-etcd\n" : "";
 }
 
 /* Before F is written. */
@@ -148,39 +170,48 @@ static const char *unit_commands(struct setup *s, const struct setup_folder *f, 
 	const char *lines = "";
 
 	for (const struct setup_file *file = f->files; c != NULL; c = c->next, file++) {
-		char *unit = arena_str(&s->arena, bytes_of(c->name)), *hyphen = strchr(unit, '-');
 		const char *action = "reload-or-restart";
 
 		if (strcmp(c->role, "admin") == 0)
 			continue;
 		if (strcmp(c->role, "mupdate") == 0)
 			lines = arena_printf(&s->arena, "%s%s", lines, etcd_command(s, f, file));
-		if (hyphen != NULL)
-			*hyphen = '@';
 		if (file->action == SETUP_NEW)
 			action = "enable --now";
-		else if (file->action != SETUP_EDITED &&
-		         takes_restart(arena_printf(&s->arena, "%s/%s", f->path, file->name), file))
+		else if (setup_needs_restart(s, f, file))
 			action = "restart";
-		lines = arena_printf(&s->arena, "%s    systemctl %s roost-%s\n", lines, action, unit);
+		lines = arena_printf(&s->arena, "%s    systemctl %s %s\n", lines, action, setup_unit_of(s, c));
 	}
 	return lines;
 }
 
+bool setup_install_prepare(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,
+                           struct fault *why)
+{
+	f->path = installed_dir();
+	return find_daemon_group(f, why) && setup_folder_load(s, from, f, confs_r, why) &&
+	       setup_folder_compare(s, f, why) && check_same_host(s, f, from, why);
+}
+
+bool setup_install_write(struct setup *s, const struct setup_folder *f, struct fault *why)
+{
+	(void)umask(022); /* a stricter one would keep the daemons out of a new folder */
+	return file_make_dirs(f->path, 0755, why) && setup_folder_write(s, f, why);
+}
+
 bool setup_install(struct setup *s, const char *from, struct fault *why)
 {
-	struct setup_folder f = { .path = installed_dir() };
+	struct setup_folder f = { 0 };
 	struct installed_file *confs;
 	const char *commands;
 
-	if (!find_daemon_group(&f, why) || !installed_list(&s->arena, from, &confs, why) ||
-	    !take_host_folder(s, &f, from, confs, why) || !setup_folder_compare(s, &f, why) ||
-	    !check_same_host(s, &f, from, why))
+	if (!setup_install_prepare(s, from, &f, &confs, why))
 		return false;
 	commands = unit_commands(s, &f, confs);
-	(void)umask(022); /* a stricter one would keep the daemons out of a new folder */
-	if (!file_make_dirs(f.path, 0755, why) || !setup_folder_write(s, &f, why))
+	if (!setup_install_write(s, &f, why))
 		return false;
 	(void)printf("\nNext, on this host:\n    roost config check\n%s", commands);
+	if (setup_folder_find(&f, SETUP_POSTFIX_FILE) != NULL)
+		(void)printf("Postfix was not changed. Its settings are in %s/" SETUP_POSTFIX_FILE ".\n", f.path);
 	return true;
 }

@@ -60,6 +60,16 @@ static bool is_dns_name(struct bytes name)
 	return is_dns_label(name) && !bytes_to_u64(name, UINT64_MAX, &number);
 }
 
+bool setup_is_name(const char *name)
+{
+	return strlen(name) <= PLAN_HOST_MAX && is_dns_name(bytes_of(name));
+}
+
+const char *setup_bracketed(struct setup *s, const char *host)
+{
+	return strchr(host, ':') != NULL ? arena_printf(&s->arena, "[%s]", host) : host;
+}
+
 static char *plan_lower(struct setup *s, struct bytes text)
 {
 	char *copy = arena_str(&s->arena, text);
@@ -138,8 +148,7 @@ static bool plan_one(struct setup *s, const char *kind, const char *server, cons
 
 bool setup_plan_takes(const char *kind)
 {
-	return strcmp(kind, "mupdate") == 0 || strcmp(kind, "server") == 0 || strcmp(kind, "frontend") == 0 ||
-	       strcmp(kind, "public-name") == 0 || strcmp(kind, "writers") == 0;
+	return bytes_has_word(BYTES_LIT("mupdate server frontend public-name writers domain user"), bytes_of(kind));
 }
 
 bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct fault *why)
@@ -151,6 +160,10 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 
 	if (strcmp(kind, "writers") == 0)
 		return setup_writers_add(s, value, why);
+	if (strcmp(kind, "domain") == 0)
+		return setup_site_set_domain(s, value, why);
+	if (strcmp(kind, "user") == 0)
+		return setup_site_set_user(s, value, why);
 	for (char *comma = text; (comma = strchr(comma, ',')) != NULL;)
 		*comma = ' ';
 	if (strcmp(kind, "server") == 0) {
@@ -202,7 +215,7 @@ static bool plan_line(struct setup *s, struct bytes line, struct fault *why)
 	kind = arena_str(&s->arena, word);
 	if (!setup_plan_takes(kind))
 		return fault_set(why, FAULT_CLIENT,
-		                 "does not begin with mupdate, server, frontend, public-name or writers");
+		                 "does not begin with mupdate, server, frontend, public-name, writers, domain or user");
 	return setup_plan_add(s, kind, arena_str(&s->arena, typed_trim(line)), why);
 }
 
@@ -233,6 +246,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 
 	buffer_add_str(&text,
 	               "# Read and written by `roost setup`. Members and frontends are numbered in this order.\n");
+	if (s->domain != NULL)
+		buffer_addf(&text, "domain %s\nuser %s\n", s->domain, s->first_user);
 	for (size_t i = 0; i < s->mupdates.count; i++)
 		buffer_addf(&text, "mupdate %s\n", s->mupdates.at[i]);
 	for (size_t i = 0; i < s->member_count; i++)

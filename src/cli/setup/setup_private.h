@@ -8,11 +8,27 @@
 
 #include "arena.h"
 #include "buffer.h"
+#include "config.h"
 #include "fault.h"
+#include "installed.h"
 
 #define SETUP_LIST_MAX 256
 #define SETUP_HOST_MEMBERS_MAX 8
 #define SETUP_ETCD_MEMBERS 3
+#define SETUP_STATUS_PORT 8080
+
+/* These exist only in a site with a domain. */
+#define SETUP_CONSOLE_PORT "8443"
+#define SETUP_SOCKETMAP "127.0.0.1:2526"
+#define SETUP_MTA_LOGINS "127.0.0.1:2527"
+#define SETUP_DKIM_PORT "2528"
+#define SETUP_SIEVE_SMTP "127.0.0.1:2525" /* Postfix accepts the mail of this host's members */
+#define SETUP_RELAY_PORT "2587"           /* and that of members on other hosts, */
+#define SETUP_RELAY_ACCOUNT "sieve_relay" /* which log in with this account */
+#define SETUP_POSTFIX_FILE "postfix.settings"
+#define SETUP_PUBLIC_DIR INSTALLED_DIR "/public"
+#define SETUP_ACME_DIR "/var/lib/roost-acme"
+#define SETUP_BACKUP_DIR "/var/backups/roost"
 
 /* Without duplicates, in the order of their first mention. */
 struct setup_list {
@@ -33,11 +49,14 @@ struct setup {
 	enum setup_conflict conflict;
 	uint64_t days;
 	bool renews;
+	uint64_t wait_s; /* for daemons to become ready */
 
 	/* The plan. Hosts are names in lower case, or addresses in their shortest form without brackets. */
 	struct setup_list hosts, mupdates, frontends, servers, public_names;
 	struct setup_member members[SETUP_LIST_MAX];
 	size_t member_count;
+	const char *domain; /* NULL: a bare cluster, without Postfix, HTTP and virtual domains */
+	const char *first_user;
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
 
 	/* setup_mupdates.c's. */
@@ -54,6 +73,10 @@ struct setup {
 
 bool setup_list_has(const struct setup_list *l, const char *word);
 bool setup_is_address(const char *host);
+/* Whether NAME is a DNS name that is not too long for a plan. */
+bool setup_is_name(const char *name);
+/* HOST, in brackets if it is an IPv6 address. */
+const char *setup_bracketed(struct setup *s, const char *host);
 /* Whether --KIND is an option that adds to the plan. */
 bool setup_plan_takes(const char *kind);
 /* Add what --KIND VALUE says. What the plan has already is no fault. */
@@ -97,10 +120,16 @@ bool setup_ask(struct setup *s, struct fault *why);
 
 /* Make the passwords and accounts that are missing. */
 bool setup_make_accounts(struct setup *s, struct fault *why);
+/* Make the password of ACCOUNT if it is missing, unless IS_IN_USE. */
+bool setup_provide_password(struct setup *s, const char *account, bool is_in_use, struct fault *why);
 const char *setup_password(struct setup *s, const char *account, struct fault *why);
 
-/* setup_certificates.c: make the authority, and the certificates that are missing, do not fit or are to be renewed. */
+/* setup_certificates.c */
+
+/* Make the CA, and the certificates that are missing, do not fit or are to be renewed. */
 bool setup_make_certificates(struct setup *s, struct fault *why);
+/* Make private/dkim.key if it is missing, and return the text of its DNS record. */
+const char *setup_provide_dkim_key(struct setup *s, struct fault *why);
 
 /* setup_folder.c */
 
@@ -117,13 +146,15 @@ struct setup_folder {
 	const char *path;
 	bool has_group; /* the daemons read by GROUP; otherwise secrets are for the owner alone */
 	gid_t group;
-	struct setup_file files[SETUP_HOST_MEMBERS_MAX + 8];
+	struct setup_file files[SETUP_HOST_MEMBERS_MAX + 12];
 	size_t count;
 };
 
 bool setup_read(struct setup *s, const char *path, struct bytes *content_r, struct fault *why);
 /* False only if PATH is known not to be there. */
 bool setup_exists(const char *path);
+/* Create DIR if necessary, and keep other runs of setup out of it until *FD_R is closed. */
+bool setup_lock_dir(const char *dir, int *fd_r, struct fault *why);
 /* Add a file NAME with the content of the file FROM. */
 bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name, const char *from, struct fault *why);
 /* Decide about each file, and write nothing. False also for a conflict that S refuses. */
@@ -133,10 +164,119 @@ bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fa
 /* Whether setup_folder_write() gives FILE new content. */
 bool setup_file_changes(const struct setup *s, const struct setup_file *file);
 
+/* The file NAME of F, or NULL. */
+const struct setup_file *setup_folder_find(const struct setup_folder *f, const char *name);
+/* The content that FILE has after setup_folder_write(), which may be the operator's version. */
+bool setup_file_outcome(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
+                        struct bytes *content_r, struct fault *why);
+
 /* setup_configs.c: fill F with all that HOST needs. */
 bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f, struct fault *why);
 
-/* setup_install.c: put the host's folder FROM in place on this host, and print the next commands. */
+/* setup_mail_files.c: add the files for Postfix and OpenDKIM to the folder of a frontend's host. */
+bool setup_add_mail_files(struct setup *s, struct setup_folder *f, struct fault *why);
+
+/* setup_install.c */
+
+/* Read the host's folder FROM into F, whose path is set. The first files of F are *CONFS_R, in their order. */
+bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,
+                       struct fault *why);
+/* The same, and decide how each file is installed on this host. Nothing is written. */
+bool setup_install_prepare(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,
+                           struct fault *why);
+bool setup_install_write(struct setup *s, const struct setup_folder *f, struct fault *why);
+/* The systemd unit that runs with the configuration C. */
+const char *setup_unit_of(struct setup *s, const struct installed_file *c);
+/* Whether a daemon that runs with the installed version of FILE cannot take the new one by a reload. */
+bool setup_needs_restart(struct setup *s, const struct setup_folder *f, const struct setup_file *file);
+/* Whether F replaces the content of an existing file NAME. */
+bool setup_is_updated(const struct setup *s, const struct setup_folder *f, const char *name);
+/* Put the host's folder FROM in place on this host, and print the next commands. */
 bool setup_install(struct setup *s, const char *from, struct fault *why);
+
+/* setup_site.c */
+
+/* Take the value of --domain or --user. */
+bool setup_site_set_domain(struct setup *s, const char *value, struct fault *why);
+bool setup_site_set_user(struct setup *s, const char *value, struct fault *why);
+/* Give this host the roles that a new site lacks. HOST is its name, or NULL for the machine's. */
+bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, struct fault *why);
+
+/* setup_network.c */
+
+/* The fully qualified name of this machine if it has one, and otherwise its short name. */
+const char *setup_machine_name(struct setup *s);
+/* Whether HOST is this machine's name, or resolves to one of its addresses. */
+bool setup_is_this_machine(struct setup *s, const char *host);
+/* Whether a TCP connection to HOST:PORT succeeds. Unless GREETING is NULL, the server must send that text first. */
+bool setup_answers(const char *address, const char *greeting);
+/* Whether one could listen at ADDRESSES now. */
+bool setup_port_is_free(const char *addresses, struct fault *why);
+
+/* setup_programs.c */
+
+#define SETUP_ARGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+/* The path of the program NAME, also in the sbin directories, or NULL. */
+const char *setup_find_program(struct setup *s, const char *name);
+/* Run ARGV with INPUT, which may be NULL, and return its trimmed output. NULL: it has failed, and WHY has its message.
+ * The program "roost" is this executable. */
+const char *setup_run(struct setup *s, const char *const *argv, const char *input, struct fault *why);
+/* Pause briefly between two attempts. False, without WHY: the monotonic time END_MS has passed. */
+bool setup_pause_until(uint64_t end_ms);
+
+/* setup_postfix.c */
+
+struct postfix_plan;
+/* Compare Postfix's configuration with SETTINGS, and check the ports. Nothing is changed. */
+struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, const char *domain,
+                                        const char *public_name, struct fault *why);
+/* Make and print the changes, and start or reload Postfix. */
+bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct fault *why);
+
+/* setup_units.c */
+
+/* A daemon of this host. */
+struct setup_daemon {
+	const char *unit, *role, *path;
+	const struct config *config; /* as it is after the installation */
+	bool was_active, was_ready, needs_restart;
+};
+
+bool setup_unit_is(struct setup *s, const char *state_command, const char *unit);
+/* Enable UNIT, and run `systemctl ACTION` for it. */
+bool setup_unit_start(struct setup *s, const char *action, const char *unit, struct fault *why);
+/* Find the state of D, and check that it can be started or restarted. Nothing is changed. */
+bool setup_daemon_examine(struct setup *s, struct setup_daemon *d, struct fault *why);
+/* Before its configuration is replaced: record that D needs a restart, in case this run is interrupted. */
+bool setup_daemon_mark(struct setup *s, const struct setup_daemon *d, struct fault *why);
+/* Start, restart or reload D. */
+bool setup_daemon_start(struct setup *s, const struct setup_daemon *d, struct fault *why);
+/* Wait until D serves, and a member is in sync. */
+bool setup_daemon_await(struct setup *s, const struct setup_daemon *d, struct fault *why);
+
+/* setup_start.c */
+
+/* Whether this process can install and start daemons. */
+bool setup_can_start(struct setup *s, struct fault *why);
+/* Whether Postfix is installed. */
+bool setup_has_postfix(struct setup *s, struct fault *why);
+/* Install the host's folder FROM, start everything in it, and wait until it serves or needs other hosts. */
+bool setup_start(struct setup *s, const char *from, struct fault *why);
+
+/* setup_invitation.c */
+
+/* Write the folder of HOST to standard output. */
+bool setup_invite(struct setup *s, const char *host, struct fault *why);
+/* Read that from standard input, and do setup_start() with it. */
+bool setup_join(struct setup *s, struct fault *why);
+
+/* setup_finish.c */
+
+/* Whether the domain and the first user have been created. */
+bool setup_is_finished(struct setup *s);
+/* When all hosts run: create them if necessary, and print how to use the site. */
+bool setup_finish(struct setup *s, struct fault *why);
+/* Print the commands for an operator who must create them on another host. */
+void setup_print_first_user_steps(const struct setup *s);
 
 #endif

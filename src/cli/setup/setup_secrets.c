@@ -27,7 +27,7 @@ const char *setup_password(struct setup *s, const char *account, struct fault *w
 	return NULL;
 }
 
-static bool provide_password(struct setup *s, const char *account, bool is_in_use, struct fault *why)
+bool setup_provide_password(struct setup *s, const char *account, bool is_in_use, struct fault *why)
 {
 	const char *path = password_path(s, account);
 	char *password = arena_alloc(&s->arena, PASSWORD_SIZE + 1);
@@ -47,7 +47,7 @@ static bool provide_account(struct setup *s, const char *file, const char *accou
 	struct users *known;
 	bool is_right;
 
-	if (!provide_password(s, account, is_in_use, why) || (password = setup_password(s, account, why)) == NULL)
+	if (!setup_provide_password(s, account, is_in_use, why) || (password = setup_password(s, account, why)) == NULL)
 		return false;
 	known = users_open(path, why);
 	is_right = known != NULL && users_verify(known, bytes_of(account), bytes_of(password));
@@ -65,6 +65,8 @@ bool setup_make_accounts(struct setup *s, struct fault *why)
 	          provide_account(s, "daemons", "admin", is_old, why) &&
 	          provide_account(s, "daemons", "proxy", is_old, why);
 
+	if (ok && s->domain != NULL)
+		ok = provide_account(s, "users", SETUP_RELAY_ACCOUNT, is_old, why);
 	for (size_t i = 0; ok && i < s->servers.count; i++)
 		ok = provide_account(s, "daemons", s->servers.at[i], i < s->old_servers, why);
 	return ok;

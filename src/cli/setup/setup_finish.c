@@ -1,0 +1,120 @@
+/* setup_finish.c - the last step of a new site: its domain, its first user and its first backup. The file
+ * private/finished records that it is done, so that a later run does not bring back a user who has been deleted. */
+#include <stdio.h>
+#include <string.h>
+
+#include "clock.h"
+#include "file.h"
+#include "setup_private.h"
+
+#define SETUP_ADMIN_CONF INSTALLED_DIR "/admin.conf"
+#define ADMIN_COMMAND(...) SETUP_ARGS("roost", __VA_ARGS__, "-C", SETUP_ADMIN_CONF)
+
+static const char *finished_path(struct setup *s)
+{
+	return arena_printf(&s->arena, "%s/private/finished", s->dir);
+}
+
+bool setup_is_finished(struct setup *s)
+{
+	return setup_exists(finished_path(s));
+}
+
+static const char *first_address(struct setup *s)
+{
+	return arena_printf(&s->arena, "%s@%s", s->first_user, s->domain);
+}
+
+/* Run CREATE until it or SHOW succeeds. A new cluster needs a moment before it keeps accounts. */
+static bool provide_in_cluster(struct setup *s, const char *const *create, const char *input, const char *const *show,
+                               struct fault *why)
+{
+	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
+
+	while (setup_run(s, create, input, why) == NULL && setup_run(s, show, NULL, NULL) == NULL) {
+		if (!setup_pause_until(end))
+			return false;
+	}
+	return true;
+}
+
+static bool create_domain_and_user(struct setup *s, struct fault *why)
+{
+	const char *user = s->first_user, *password;
+
+	if (!setup_provide_password(s, first_address(s), false, why) ||
+	    (password = setup_password(s, first_address(s), why)) == NULL)
+		return false;
+	return provide_in_cluster(s, ADMIN_COMMAND("domain", "create", s->domain), NULL,
+	                          ADMIN_COMMAND("domain", "show", s->domain), why) &&
+	       provide_in_cluster(s, ADMIN_COMMAND("user", "create", user, "--password-stdin"),
+	                          arena_printf(&s->arena, "%s\n", password), ADMIN_COMMAND("user", "show", user),
+	                          why) &&
+	       (strcmp(user, "postmaster") == 0 ||
+	        setup_run(s, ADMIN_COMMAND("alias", "add", "postmaster", user), NULL, why) != NULL);
+}
+
+/* This proves that the timer's service works. */
+static bool make_first_backups(struct setup *s, struct fault *why)
+{
+	for (const struct setup_member *m = s->members; m < s->members + s->member_count; m++) {
+		const char *unit = arena_printf(&s->arena, "roost-backup@%s", m->name);
+
+		if (!setup_exists(arena_printf(&s->arena, INSTALLED_DIR "/backend-%s.conf", m->name)))
+			continue;
+		if (setup_run(s, SETUP_ARGS("systemctl", "start", unit), NULL, NULL) == NULL)
+			return fault_set(why, FAULT_OPERATOR, "the first backup has failed; see `journalctl -u %s`",
+			                 unit);
+		(void)printf("%s: made the first backup\n", unit);
+	}
+	return true;
+}
+
+static void print_site_summary(struct setup *s, bool is_new)
+{
+	const char *name = s->public_names.at[0], *host = setup_bracketed(s, name);
+
+	(void)printf("\nThe site for %s is running.\n\n", s->domain);
+	if (is_new)
+		(void)printf("    First user    %s, who receives the postmaster's mail\n"
+		             "                  The password is in %s/passwords/%s\n",
+		             first_address(s), s->dir, first_address(s));
+	(void)printf("    Mail clients  %s with TLS: IMAP at port 993, SMTP at port 465\n"
+	             "    Users' page   https://%s/account/\n"
+	             "    Console       https://%s:" SETUP_CONSOLE_PORT "/\n"
+	             "                  Log in as admin. The password is in %s/passwords/admin\n",
+	             name, host, host, s->dir);
+	(void)printf("\nSetup cannot do the following for you:\n"
+	             "  - Publish the DNS records that `roost dns %s` prints. Mail from other sites needs them.\n",
+	             s->domain);
+	if (!setup_exists(arena_printf(&s->arena, SETUP_PUBLIC_DIR "/%s/fullchain.pem", name)))
+		(void)printf(
+			"  - Get a public certificate for %s (see certificates.md). Until then, clients warn about it.\n",
+			name);
+	(void)printf("  - Copy " INSTALLED_DIR " and " SETUP_BACKUP_DIR
+	             " to another machine regularly (see backup.md).\n");
+}
+
+bool setup_finish(struct setup *s, struct fault *why)
+{
+	const bool is_new = !setup_is_finished(s);
+
+	if (is_new && !setup_exists(SETUP_ADMIN_CONF)) {
+		setup_print_first_user_steps(s);
+		return true;
+	}
+	if (is_new && !(create_domain_and_user(s, why) && make_first_backups(s, why) &&
+	                file_replace(finished_path(s), BYTES_NONE, 0600, why)))
+		return false;
+	print_site_summary(s, is_new);
+	return true;
+}
+
+void setup_print_first_user_steps(const struct setup *s)
+{
+	(void)printf("\nWhen all hosts run, create the domain and its postmaster on %s:\n"
+	             "    roost domain create %s\n    roost user create %s\n",
+	             s->frontends.at[0], s->domain, s->first_user);
+	if (strcmp(s->first_user, "postmaster") != 0)
+		(void)printf("    roost alias add postmaster %s\n", s->first_user);
+}

@@ -1,0 +1,295 @@
+/* setup_postfix.c - applies the file postfix.settings with postconf, without losing the operator's own settings.
+ *
+ * A value may be replaced if it is Postfix's or Debian's default, or if setup has written it. The file .setup/postfix
+ * records what setup offered last time, so a value that the operator has changed since then is kept. */
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "clock.h"
+#include "file.h"
+#include "setup_private.h"
+#include "words.h"
+
+#define POSTFIX_SETTINGS_MAX 100
+#define POSTFIX_RECORD INSTALLED_DIR "/.setup/postfix"
+#define DEBIAN_RELAY_RESTRICTIONS "permit_mynetworks permit_sasl_authenticated defer_unauth_destination"
+
+struct postfix_setting {
+	const char *name, *wanted, *present;
+	bool is_optional;
+	enum setup_action action;
+};
+
+struct postfix_plan {
+	struct postfix_setting at[POSTFIX_SETTINGS_MAX];
+	size_t count;
+	const char *dir; /* of main.cf */
+	bool is_running;
+};
+
+static bool is_postfix_service(const struct postfix_setting *x)
+{
+	return strchr(x->name, '/') != NULL;
+}
+
+/* Postfix separates the words of a list by commas and white space alike. */
+static const char *postfix_words(struct setup *s, const char *value, const char *without)
+{
+	char *rest = arena_str(&s->arena, bytes_of(value));
+	const char *words = "";
+
+	for (const char *word; (word = strsep(&rest, ", \t\n")) != NULL;) {
+		if (word[0] != '\0' && strcasecmp(word, without) != 0)
+			words = arena_printf(&s->arena, "%s%s%s", words, words[0] != '\0' ? " " : "", word);
+	}
+	return words;
+}
+
+static bool is_same_value(struct setup *s, const char *a, const char *b)
+{
+	return a != NULL && b != NULL && strcmp(postfix_words(s, a, ""), postfix_words(s, b, "")) == 0;
+}
+
+/* The value of NAME in the lines "NAME = VALUE" of LIST, or NULL. */
+static const char *listed_value(struct setup *s, const char *list, const char *name)
+{
+	const char *key = arena_printf(&s->arena, "\n%s =", name);
+	const char *at = strstr(arena_printf(&s->arena, "\n%s", list), key);
+
+	if (at == NULL)
+		return NULL;
+	at += strlen(key);
+	return arena_str(&s->arena, bytes_trim(bytes_make(at, strcspn(at, "\n"))));
+}
+
+static bool add_postfix_setting(struct postfix_plan *p, struct postfix_setting x, struct fault *why)
+{
+	if (p->count == POSTFIX_SETTINGS_MAX)
+		return fault_set(why, FAULT_LIMIT, SETUP_POSTFIX_FILE " has more than %d settings",
+		                 POSTFIX_SETTINGS_MAX);
+	p->at[p->count++] = x;
+	return true;
+}
+
+static bool read_postfix_settings(struct setup *s, struct postfix_plan *p, struct bytes settings, struct fault *why)
+{
+	char *rest = arena_str(&s->arena, settings);
+
+	for (const char *text; (text = strsep(&rest, "\n")) != NULL;) {
+		const struct bytes line = bytes_trim(bytes_of(text));
+		const size_t equals = bytes_find(line, '=');
+		struct postfix_setting x = { 0 };
+
+		if (line.n == 0 || line.p[0] == '#')
+			continue;
+		if (equals == line.n || !ascii_is_alnum(line.p[0]))
+			return fault_set(why, FAULT_CLIENT, SETUP_POSTFIX_FILE ": \"%.60s\" is not NAME = VALUE", text);
+		x.is_optional = line.p[equals - 1] == '?';
+		x.name = arena_str(&s->arena, bytes_trim(bytes_sub(line, 0, equals - x.is_optional)));
+		x.wanted = arena_str(&s->arena, bytes_trim(bytes_from(line, equals + 1)));
+		if (strcmp(x.name, "roost_milters") == 0 && setup_find_program(s, "opendkim") == NULL)
+			x.wanted = postfix_words(s, x.wanted, "inet:127.0.0.1:" SETUP_DKIM_PORT);
+		if (!add_postfix_setting(p, x, why))
+			return false;
+	}
+	return true;
+}
+
+static enum setup_action choose_postfix_action(struct setup *s, const struct postfix_setting *x, const char *preset,
+                                               const char *offered)
+{
+	if (is_same_value(s, x->present, x->wanted))
+		return SETUP_SAME;
+	if (x->present == NULL || is_same_value(s, x->present, preset) || is_same_value(s, x->present, offered) ||
+	    is_same_value(s, x->present, DEBIAN_RELAY_RESTRICTIONS) || strstr(x->present, "snakeoil") != NULL)
+		return x->present == NULL ? SETUP_NEW : SETUP_UPDATE;
+	return x->is_optional || is_same_value(s, offered, x->wanted) ? SETUP_EDITED : SETUP_BOTH_CHANGED;
+}
+
+static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct fault *why)
+{
+	const char *own = setup_run(s, SETUP_ARGS("postconf", "-n"), NULL, why), *presets;
+	struct bytes record;
+
+	if (own == NULL || (presets = setup_run(s, SETUP_ARGS("postconf", "-d"), NULL, why)) == NULL)
+		return false;
+	(void)setup_read(s, POSTFIX_RECORD, &record, NULL);
+	for (struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
+		const char *preset = listed_value(s, presets, x->name);
+
+		if (!is_postfix_service(x))
+			x->present = listed_value(s, own, x->name) != NULL ? listed_value(s, own, x->name) : preset;
+		else if ((x->present = setup_run(s, SETUP_ARGS("postconf", "-M", x->name), NULL, why)) == NULL)
+			return false;
+		else if (x->present[0] == '\0')
+			x->present = NULL;
+		x->action = choose_postfix_action(s, x, preset, listed_value(s, arena_str(&s->arena, record), x->name));
+	}
+	return true;
+}
+
+/* Other servers refuse mail from a host without a public name. Postfix itself must not deliver the mail of DOMAIN. */
+static bool add_postfix_names(struct setup *s, struct postfix_plan *p, const char *domain, const char *public_name,
+                              struct fault *why)
+{
+	const char *name = setup_run(s, SETUP_ARGS("postconf", "-xh", "myhostname"), NULL, why), *local, *others;
+	bool renames;
+
+	if (name == NULL || (local = setup_run(s, SETUP_ARGS("postconf", "-xh", "mydestination"), NULL, why)) == NULL)
+		return false;
+	renames = !setup_is_address(public_name) &&
+	          (strchr(name, '.') == NULL ||
+	           words_have(BYTES_LIT(".localdomain .local .lan .internal .home"), bytes_of(strrchr(name, '.'))));
+	others = postfix_words(s, local, domain);
+	if (renames &&
+	    !add_postfix_setting(p, (struct postfix_setting){ "myhostname", public_name, name, false, SETUP_UPDATE },
+	                         why))
+		return false;
+	return (is_same_value(s, local, others) && !(renames && strcmp(public_name, domain) == 0)) ||
+	       add_postfix_setting(p, (struct postfix_setting){ "mydestination", others, local, false, SETUP_UPDATE },
+	                           why);
+}
+
+static bool check_postfix_conflicts(const struct setup *s, const struct postfix_plan *p, struct fault *why)
+{
+	size_t count = 0;
+
+	for (const struct postfix_setting *x = p->at; s->conflict == SETUP_REFUSE && x < p->at + p->count; x++) {
+		if (x->action != SETUP_BOTH_CHANGED)
+			continue;
+		(void)printf("Postfix has  %s = %s\nRoost needs  %s = %s\n", x->name, x->present, x->name, x->wanted);
+		count++;
+	}
+	return count == 0 || fault_set(why, FAULT_CLIENT,
+	                               "Postfix has %zu setting%s of your own that would be lost, so nothing was "
+	                               "installed; add --replace to change them, or --keep to merge them yourself",
+	                               count, count == 1 ? "" : "s");
+}
+
+/* The address of a service of master.cf, or NULL if it does not listen at a known TCP port. */
+static const char *postfix_service_address(struct setup *s, const struct postfix_setting *x)
+{
+	const char *name = arena_str(&s->arena, bytes_make(x->name, strcspn(x->name, "/")));
+	const struct servent *known = getservbyname(name, "tcp");
+
+	if (!bytes_ends(bytes_of(x->name), BYTES_LIT("/inet")))
+		return NULL;
+	if (known != NULL)
+		return arena_printf(&s->arena, "*:%u", ntohs((uint16_t)known->s_port));
+	if (strchr(name, ':') != NULL)
+		return name;
+	return ascii_is_digit((uint8_t)name[0]) ? arena_printf(&s->arena, "*:%s", name) : NULL;
+}
+
+static bool check_postfix_ports(struct setup *s, const struct postfix_plan *p, struct fault *why)
+{
+	bool ok = p->is_running || setup_port_is_free("*:25", why);
+
+	for (const struct postfix_setting *x = p->at; ok && x < p->at + p->count; x++) {
+		const char *address = postfix_service_address(s, x);
+
+		ok = address == NULL || (p->is_running && x->present != NULL) || setup_port_is_free(address, why);
+	}
+	return ok || fault_context(why, "a port for Postfix");
+}
+
+struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, const char *domain,
+                                        const char *public_name, struct fault *why)
+{
+	struct postfix_plan *p = arena_zalloc(&s->arena, sizeof(*p));
+
+	if (!read_postfix_settings(s, p, settings, why) ||
+	    (p->dir = setup_run(s, SETUP_ARGS("postconf", "-h", "config_directory"), NULL, why)) == NULL)
+		return NULL;
+	p->is_running = setup_run(s, SETUP_ARGS("postfix", "status"), NULL, NULL) != NULL;
+	if (!compare_with_postfix(s, p, why) || !add_postfix_names(s, p, domain, public_name, why) ||
+	    !check_postfix_conflicts(s, p, why) || !check_postfix_ports(s, p, why))
+		return NULL;
+	return p;
+}
+
+static bool postfix_setting_changes(const struct setup *s, const struct postfix_setting *x)
+{
+	return setup_file_changes(s, &(struct setup_file){ .action = x->action });
+}
+
+static bool save_postfix_file(struct setup *s, const struct postfix_plan *p, const char *name, struct fault *why)
+{
+	const char *path = arena_printf(&s->arena, "%s/%s", p->dir, name);
+	const char *first = arena_printf(&s->arena, "%s.before-roost", path), *copy = first;
+	struct bytes content;
+
+	for (unsigned i = 2; setup_exists(copy); i++)
+		copy = arena_printf(&s->arena, "%s%u", first, i);
+	if (!setup_read(s, path, &content, why) || !file_replace(copy, content, 0600, why))
+		return false;
+	(void)printf("%s: saved as %s, and changed:\n", path, copy);
+	return true;
+}
+
+/* Change master.cf or main.cf with one call of postconf. */
+static bool edit_postfix_file(struct setup *s, const struct postfix_plan *p, bool is_master, struct fault *why)
+{
+	const char *argv[POSTFIX_SETTINGS_MAX + 3] = { "postconf", is_master ? "-Me" : "-e" }, *report = "";
+	size_t count = 2;
+
+	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
+		if (is_postfix_service(x) != is_master || !postfix_setting_changes(s, x))
+			continue;
+		argv[count++] = arena_printf(&s->arena, "%s=%s", x->name, x->wanted);
+		report = is_master ? arena_printf(&s->arena, "%s    %s the service %s\n", report,
+		                                  x->present == NULL ? "added" : "replaced", x->name)
+		                   : arena_printf(&s->arena, "%s    %s = %s\n", report, x->name, x->wanted);
+	}
+	if (count == 2)
+		return true;
+	if (!save_postfix_file(s, p, is_master ? "master.cf" : "main.cf", why) || setup_run(s, argv, NULL, why) == NULL)
+		return false;
+	(void)fputs(report, stdout);
+	return true;
+}
+
+static bool record_postfix_settings(struct setup *s, const struct postfix_plan *p, struct fault *why)
+{
+	const char *record = "";
+
+	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
+		record = arena_printf(&s->arena, "%s%s = %s\n", record, x->name, x->wanted);
+		if (x->action != SETUP_SAME && !postfix_setting_changes(s, x))
+			(void)printf("Postfix: kept your %s, instead of %s\n", x->name, x->wanted);
+	}
+	return file_replace(POSTFIX_RECORD, bytes_of(record), 0600, why);
+}
+
+/* A reload keeps the present connections, but cannot change the interfaces. */
+static const char *postfix_unit_action(const struct setup *s, const struct postfix_plan *p)
+{
+	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
+		if (bytes_starts(bytes_of(x->name), BYTES_LIT("inet_")) && postfix_setting_changes(s, x))
+			return "restart";
+	}
+	return p->is_running ? "reload-or-restart" : "restart";
+}
+
+/* On Debian 12, systemctl succeeds even if Postfix fails. */
+static bool await_postfix(struct setup *s, struct fault *why)
+{
+	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
+
+	while (!setup_answers(SETUP_SIEVE_SMTP, "220")) {
+		if (!setup_pause_until(end))
+			return fault_set(why, FAULT_OPERATOR,
+			                 "Postfix does not answer at " SETUP_SIEVE_SMTP
+			                 "; see `postfix check` and `journalctl -u 'postfix*'`");
+	}
+	(void)printf("postfix: running\n");
+	return true;
+}
+
+bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct fault *why)
+{
+	return edit_postfix_file(s, p, false, why) && edit_postfix_file(s, p, true, why) &&
+	       record_postfix_settings(s, p, why) && setup_unit_start(s, postfix_unit_action(s, p), "postfix", why) &&
+	       await_postfix(s, why);
+}

@@ -1,0 +1,211 @@
+/* setup_start.c - installs a host's folder and starts everything in it. All checks that are possible beforehand come
+ * before the first change, and a run that has failed is completed by the next. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "setup_private.h"
+#include "words.h"
+
+struct host_start {
+	struct setup_folder folder;
+	struct setup_daemon daemons[SETUP_HOST_MEMBERS_MAX + 2]; /* in the order in which they start */
+	size_t count;
+	bool has_etcd, has_dkim;
+	struct postfix_plan *postfix; /* NULL: the folder has no settings for it */
+};
+
+bool setup_can_start(struct setup *s, struct fault *why)
+{
+	if (geteuid() != 0)
+		return fault_set(why, FAULT_CLIENT, "only root can install and start the daemons; run this with sudo");
+	if (access("/run/systemd/system", F_OK) != 0)
+		return fault_set(why, FAULT_OPERATOR, "systemd is not running; use a host that has it");
+	if (strcmp(installed_dir(), INSTALLED_DIR) != 0)
+		return fault_set(why, FAULT_CLIENT, "the units read " INSTALLED_DIR "; unset ROOST_CONFIG_DIR");
+	return setup_run(s, SETUP_ARGS("systemctl", "cat", "roost-backup@.timer"), NULL, NULL) != NULL ||
+	       fault_set(why, FAULT_OPERATOR, "Roost's systemd units are missing; install the package");
+}
+
+bool setup_has_postfix(struct setup *s, struct fault *why)
+{
+	return setup_find_program(s, "postconf") != NULL ||
+	       fault_set(why, FAULT_OPERATOR,
+	                 "Postfix is not installed; run `apt-get install postfix`, and choose \"Internet Site\"");
+}
+
+static void release_setup_config(void *config)
+{
+	struct config *c = config;
+
+	config_free(&c);
+}
+
+static bool add_host_daemon(struct setup *s, struct host_start *h, const struct installed_file *c,
+                            const struct setup_file *file, struct fault *why)
+{
+	struct setup_daemon *d = &h->daemons[h->count];
+	struct config *config;
+	struct bytes content;
+
+	if (h->count == sizeof(h->daemons) / sizeof(*d))
+		return fault_set(why, FAULT_LIMIT, "a host has at most %d members", SETUP_HOST_MEMBERS_MAX);
+	d->unit = setup_unit_of(s, c);
+	d->role = c->role;
+	d->path = arena_printf(&s->arena, "%s/%s", h->folder.path, file->name);
+	if (!setup_file_outcome(s, &h->folder, file, &content, why) ||
+	    (config = config_parse(content, d->path, why)) == NULL)
+		return false;
+	arena_on_free(&s->arena, release_setup_config, config);
+	d->config = config;
+	d->needs_restart = setup_file_changes(s, file) && setup_needs_restart(s, &h->folder, file);
+	h->has_etcd |= config_is_set(config, "etcd_member");
+	h->count++;
+	return setup_daemon_examine(s, d, why);
+}
+
+static bool examine_mail_programs(struct setup *s, struct host_start *h, struct fault *why)
+{
+	const struct setup_file *file = setup_folder_find(&h->folder, SETUP_POSTFIX_FILE);
+	const char *domain, *public_name;
+	struct bytes settings;
+
+	if (file == NULL || h->count == 0)
+		return true;
+	domain = config_string(h->daemons[h->count - 1].config, "defaultdomain");
+	public_name = config_string(h->daemons[h->count - 1].config, "public_name");
+	if (domain == NULL || public_name == NULL)
+		return fault_set(why, FAULT_CLIENT, "frontend.conf needs defaultdomain and public_name for Postfix");
+	h->has_dkim = setup_find_program(s, "opendkim") != NULL;
+	if (h->has_dkim && !setup_unit_is(s, "is-active", "roost-dkim") &&
+	    !setup_port_is_free("127.0.0.1:" SETUP_DKIM_PORT, why))
+		return fault_context(why, "the port for OpenDKIM");
+	return setup_has_postfix(s, why) && setup_file_outcome(s, &h->folder, file, &settings, why) &&
+	       (h->postfix = setup_postfix_plan(s, settings, domain, public_name, why)) != NULL;
+}
+
+static bool examine_host(struct setup *s, struct host_start *h, const char *from, struct fault *why)
+{
+	const struct setup_file *file = h->folder.files;
+	struct installed_file *c;
+
+	if (!setup_install_prepare(s, from, &h->folder, &c, why))
+		return false;
+	for (; c != NULL; c = c->next, file++) {
+		if (strcmp(c->role, "admin") != 0 && !add_host_daemon(s, h, c, file, why))
+			return false;
+	}
+	if (h->has_etcd && setup_find_program(s, "etcd") == NULL)
+		return fault_set(why, FAULT_OPERATOR,
+		                 "etcd is not installed; run `systemctl mask etcd` and `apt-get install etcd-server`");
+	return examine_mail_programs(s, h, why);
+}
+
+static bool install_host_files(struct setup *s, const struct host_start *h, struct fault *why)
+{
+	for (size_t i = 0; i < h->count; i++) {
+		if (!setup_daemon_mark(s, &h->daemons[i], why))
+			return false;
+	}
+	return setup_install_write(s, &h->folder, why) &&
+	       setup_run(s, SETUP_ARGS("roost", "config", "check"), NULL, why) != NULL;
+}
+
+static bool start_dkim(struct setup *s, const struct host_start *h, struct fault *why)
+{
+	const bool is_changed = setup_is_updated(s, &h->folder, "opendkim.conf") ||
+	                        setup_is_updated(s, &h->folder, "dkim.key");
+
+	if (!h->has_dkim) {
+		(void)printf("warning: outgoing mail is not signed, and large providers may refuse it. Run "
+		             "`apt-get install opendkim`, and repeat this command.\n");
+		return true;
+	}
+	if (!setup_unit_start(s, is_changed ? "restart" : "start", "roost-dkim", why))
+		return false;
+	(void)printf("roost-dkim: running\n");
+	return true;
+}
+
+/* etcd reads its CA only when it starts. */
+static bool start_host_units(struct setup *s, const struct host_start *h, struct fault *why)
+{
+	if (h->has_etcd &&
+	    !setup_unit_start(s, setup_is_updated(s, &h->folder, "ca.pem") ? "restart" : "start", "roost-etcd", why))
+		return false;
+	for (size_t i = 0; i < h->count; i++) {
+		if (!setup_daemon_start(s, &h->daemons[i], why))
+			return false;
+	}
+	return h->postfix == NULL || (start_dkim(s, h, why) && setup_postfix_apply(s, h->postfix, why));
+}
+
+/* Add those of LIST that do not answer. Its words are HOST, HOST:PORT or NAME=HOST:PORT. */
+static void find_silent_peers(struct setup *s, const char *list, struct setup_list *asked, const char **silent)
+{
+	struct bytes rest = bytes_of(list), word;
+
+	while (words_next(&rest, &word) && asked->count < SETUP_LIST_MAX) {
+		const char *address;
+
+		if (bytes_find(word, '=') < word.n)
+			word = bytes_from(word, bytes_find(word, '=') + 1);
+		address = arena_str(&s->arena, word);
+		if (bytes_find(word, ':') == word.n || bytes_ends(word, BYTES_LIT("]")))
+			address = arena_printf(&s->arena, "%s:3905", address);
+		if (setup_list_has(asked, address))
+			continue;
+		asked->at[asked->count++] = address;
+		if (!setup_answers(address, NULL))
+			*silent = arena_printf(&s->arena, "%s %s", *silent, address);
+	}
+}
+
+/* The addresses of other daemons that this host needs, and that do not answer. */
+static const char *silent_peers(struct setup *s, const struct host_start *h)
+{
+	struct setup_list asked = { 0 };
+	const char *silent = "";
+
+	for (const struct setup_daemon *d = h->daemons; d < h->daemons + h->count; d++) {
+		find_silent_peers(s, config_string(d->config, "mupdate_server"), &asked, &silent);
+		find_silent_peers(s, arena_str(&s->arena, config_words(d->config, "sync_peers")), &asked, &silent);
+	}
+	if (h->has_etcd) {
+		struct config *admin = config_read(INSTALLED_DIR "/admin.conf", NULL);
+
+		if (admin != NULL)
+			find_silent_peers(s, config_string(admin, "mupdate_server"), &asked, &silent);
+		config_free(&admin);
+	}
+	return silent;
+}
+
+/* A daemon that served before must serve again. A new one cannot do so before the hosts that it needs have joined. */
+static bool await_host(struct setup *s, const struct host_start *h, struct fault *why)
+{
+	const char *silent = silent_peers(s, h);
+
+	for (const struct setup_daemon *d = h->daemons; d < h->daemons + h->count; d++) {
+		if (!d->was_ready &&
+		    bytes_equal_str(bytes_of(config_string(d->config, "directory_conversion")), "target"))
+			(void)printf("%s: waits for `roost mupdate convert`\n", d->unit);
+		else if (!d->was_ready && silent[0] != '\0')
+			(void)printf("%s: waits for other hosts\n", d->unit);
+		else if (setup_daemon_await(s, d, why))
+			(void)printf("%s: ready\n", d->unit);
+		else
+			return false;
+	}
+	if (silent[0] != '\0')
+		(void)printf("No answer yet from%s. If these hosts have joined, check the firewall.\n", silent);
+	return true;
+}
+
+bool setup_start(struct setup *s, const char *from, struct fault *why)
+{
+	struct host_start h = { 0 };
+
+	return examine_host(s, &h, from, why) && install_host_files(s, &h, why) && start_host_units(s, &h, why) &&
+	       await_host(s, &h, why);
+}

@@ -1,0 +1,155 @@
+/* setup_units.c - starts, restarts or reloads one daemon under systemd, in the way that keeps its clients. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "file.h"
+#include "http_get.h"
+#include "net_address.h"
+#include "setup_private.h"
+
+#define SETUP_ASK_MS 3000
+
+bool setup_unit_is(struct setup *s, const char *state_command, const char *unit)
+{
+	return setup_run(s, SETUP_ARGS("systemctl", state_command, unit), NULL, NULL) != NULL;
+}
+
+bool setup_unit_start(struct setup *s, const char *action, const char *unit, struct fault *why)
+{
+	if (!setup_unit_is(s, "is-enabled", unit) &&
+	    setup_run(s, SETUP_ARGS("systemctl", "enable", unit), NULL, why) == NULL)
+		return false;
+	return setup_run(s, SETUP_ARGS("systemctl", action, unit), NULL, NULL) != NULL ||
+	       fault_set(why, FAULT_OPERATOR, "`systemctl %s %s` failed; see `journalctl -u %s`", action, unit, unit);
+}
+
+static bool has_role(const struct setup_daemon *d, const char *role)
+{
+	return strcmp(d->role, role) == 0;
+}
+
+static const char *restart_marker(struct setup *s, const struct setup_daemon *d)
+{
+	return arena_printf(&s->arena, INSTALLED_DIR "/.setup/restart-%s", d->unit);
+}
+
+/* Where the daemon's status can be read, or NULL. */
+static const char *own_status_address(struct setup *s, const struct setup_daemon *d)
+{
+	const char *all = config_string(d->config, "admin_listen"), *first;
+
+	if (all == NULL)
+		return NULL;
+	first = arena_str(&s->arena, bytes_make(all, strcspn(all, " \t")));
+	return net_address_is_any(first) ? arena_printf(&s->arena, "localhost%s", strrchr(first, ':')) : first;
+}
+
+static bool daemon_is_ready(struct setup *s, const struct setup_daemon *d)
+{
+	const char *address = own_status_address(s, d);
+
+	return address != NULL ? http_get(address, "/readyz", SETUP_ASK_MS, NULL) == 200
+	                       : setup_unit_is(s, "is-active", d->unit);
+}
+
+static bool check_daemon_ports(const struct setup_daemon *d, struct fault *why)
+{
+	for (const struct config_key *key = config_keys; key->name != NULL; key++) {
+		if (bytes_ends(bytes_of(key->name), BYTES_LIT("_listen")) && config_is_set(d->config, key->name) &&
+		    !setup_port_is_free(config_string(d->config, key->name), why))
+			return fault_context(why, "%s of %s", key->name, d->unit);
+	}
+	return true;
+}
+
+static const char *wait_text(struct setup *s)
+{
+	return arena_printf(&s->arena, "%llu", (unsigned long long)s->wait_s);
+}
+
+bool setup_daemon_examine(struct setup *s, struct setup_daemon *d, struct fault *why)
+{
+	const bool is_marked = setup_exists(restart_marker(s, d));
+
+	d->was_active = setup_unit_is(s, "is-active", d->unit);
+	d->was_ready = d->was_active && daemon_is_ready(s, d);
+	d->needs_restart = d->was_active && (d->needs_restart || is_marked);
+	if (!d->was_active)
+		return (has_role(d, "frontend") && setup_unit_is(s, "is-active", "roost-frontend.socket")) ||
+		       check_daemon_ports(d, why);
+	/* By the old configuration, a member that gets its first partner has nobody to wait for. */
+	return !d->needs_restart || is_marked || !d->was_ready || !has_role(d, "backend") ||
+	       setup_run(s, SETUP_ARGS("roost", "wait", "spare", wait_text(s), "-C", d->path), NULL, why) != NULL ||
+	       fault_context(why, "%s needs a restart", d->unit);
+}
+
+bool setup_daemon_mark(struct setup *s, const struct setup_daemon *d, struct fault *why)
+{
+	return !d->needs_restart || (file_make_dirs(INSTALLED_DIR "/.setup", 0700, why) &&
+	                             file_replace(restart_marker(s, d), BYTES_NONE, 0600, why));
+}
+
+/* A new process takes over the ports, and the old one finishes its sessions. */
+static bool replace_frontend(struct setup *s, const char *unit, struct fault *why)
+{
+	const char *const *show = SETUP_ARGS("systemctl", "show", "--property=MainPID", "--value", unit);
+	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
+	const char *old = setup_run(s, show, NULL, why), *now;
+
+	if (old == NULL || setup_run(s, SETUP_ARGS("systemctl", "kill", "--kill-whom=main", "--signal=SIGUSR2", unit),
+	                             NULL, why) == NULL)
+		return false;
+	while ((now = setup_run(s, show, NULL, why)) != NULL && strcmp(now, old) == 0) {
+		if (!setup_pause_until(end))
+			return fault_set(why, FAULT_OPERATOR, "%s keeps its old configuration; see `journalctl -u %s`",
+			                 unit, unit);
+	}
+	return now != NULL;
+}
+
+/* The timer comes first, so that a run that is interrupted in between is completed by the next. */
+static bool schedule_backups(struct setup *s, const struct setup_daemon *d, struct fault *why)
+{
+	const char *member = strchr(d->unit, '@');
+
+	if (member == NULL || setup_unit_is(s, "is-enabled", d->unit))
+		return true;
+	if (!setup_unit_start(s, "start", arena_printf(&s->arena, "roost-backup%s.timer", member), why))
+		return false;
+	(void)printf("roost-backup%s.timer: makes a backup every hour, in " SETUP_BACKUP_DIR "/%s\n", member,
+	             member + 1);
+	return true;
+}
+
+bool setup_daemon_start(struct setup *s, const struct setup_daemon *d, struct fault *why)
+{
+	const char *action = d->needs_restart ? "restart" : d->was_active ? "reload" : "start";
+
+	if (!schedule_backups(s, d, why))
+		return false;
+	if (d->needs_restart && has_role(d, "frontend") ? !replace_frontend(s, d->unit, why)
+	                                                : !setup_unit_start(s, action, d->unit, why))
+		return false;
+	(void)printf("%s: %sed\n", d->unit, action);
+	return unlink(restart_marker(s, d)) == 0 || errno == ENOENT ||
+	       fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot remove", restart_marker(s, d));
+}
+
+bool setup_daemon_await(struct setup *s, const struct setup_daemon *d, struct fault *why)
+{
+	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
+
+	while (!daemon_is_ready(s, d)) {
+		if (!setup_pause_until(end))
+			return fault_set(
+				why, FAULT_TRANSIENT,
+				"%s does not serve after %s seconds; see `roost status` and `journalctl -u %s`",
+				d->unit, wait_text(s), d->unit);
+	}
+	return !has_role(d, "backend") ||
+	       setup_run(s, SETUP_ARGS("roost", "wait", "in-sync", wait_text(s), "-C", d->path), NULL, why) != NULL ||
+	       fault_context(why, "%s runs and continues to catch up, as `roost status` shows", d->unit);
+}

@@ -103,8 +103,8 @@ class SmtpSession(socketserver.StreamRequestHandler):
 class Smtp(socketserver.ThreadingTCPServer):
     daemon_threads = allow_reuse_address = True
 
-    def __init__(self, port=0, session=SmtpSession):
-        super().__init__(("127.0.0.1", port), session)
+    def __init__(self, port=0, session=SmtpSession, host="127.0.0.1"):
+        super().__init__((host, port), session)
         self.address = "%s:%d" % self.server_address
         self.is_down, self.tried, self.accepted, self.logins = False, [], [], set()
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()

@@ -19,6 +19,7 @@ from roost import ROOT, wait_for
 
 PASSWORD = "choose a password"
 UNITS = {"dir": "roost-mupdate", "backenda1": "roost-backend@backenda1", "backenda2": "roost-backend@backenda2", "front1": "roost-frontend"}
+WITHOUT_DOMAIN = "reference/setup.md"
 MUPDATE_HOSTS = ["dir", "backenda1", "backenda2"]
 
 
@@ -62,10 +63,10 @@ def steps(page):
 
 
 def steps_with_one_mupdate_server():
-    """Those of install.md, without etcd."""
+    """Those for a cluster without a domain, without etcd."""
     def without_etcd(commands):
         return re.sub(r"(--mupdate [^,]+)\S+", r"\1", commands).replace("roost-etcd roost-mupdate roost-", "roost-").replace("roost-etcd ", "")
-    return [(where, without_etcd(commands)) for where, commands in steps("install.md") if "etcd-server" not in commands]
+    return [(where, without_etcd(commands)) for where, commands in steps(WITHOUT_DOMAIN) if "etcd-server" not in commands]
 
 
 def follow(site, some_steps):

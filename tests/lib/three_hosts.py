@@ -57,7 +57,7 @@ class ThreeHosts:
 
     def options_of_the_manual(self):
         section = pathlib.Path(ROOT, "docs/install.md").read_text().split("## Two hosts and a small third one")[1]
-        command = re.search(r"roost setup ((?:.*\\\n)*.*)", section)[1].replace("\\\n", "")
+        command = re.search(r"roost setup --domain \S+ ((?:.*\\\n)*.*)", section)[1].replace("\\\n", "")
         return shlex.split(re.sub(r"(\w)\.example\.org", lambda m: self.net.address(m[1]), command))
 
     def start_etcd(self, host):

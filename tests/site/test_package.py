@@ -1,4 +1,4 @@
-"""The package on four fresh hosts with systemd, by docs/install.md word for word. The tests share them, in this order."""
+"""The package on four fresh hosts with systemd, by docs/reference/setup.md word for word. The tests share them, in this order."""
 import os
 import re
 
@@ -6,8 +6,8 @@ import pytest
 
 import threads
 from debian_hosts import run
-from packaged import (MUPDATE_HOSTS, PASSWORD, UNITS, assert_has_once, deliver, follow, fresh_site, imap, load, main_pid, manual, master_and_replica,
-                      package, steps)
+from packaged import (MUPDATE_HOSTS, PASSWORD, UNITS, WITHOUT_DOMAIN, assert_has_once, deliver, follow, fresh_site, imap, load, main_pid, manual,
+                      master_and_replica, package, steps)
 from roost import ROOT, wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make hosts")
@@ -17,7 +17,7 @@ RESTART = "/usr/share/roost/restart"
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     with fresh_site(tmp_path_factory.mktemp("site")) as site:
-        site.last_output = follow(site, steps("install.md"))
+        site.last_output = follow(site, steps(WITHOUT_DOMAIN))
         for host in site:
             host.sh("sync -f /")  # dpkg's scripts and systemctl do not
         yield site

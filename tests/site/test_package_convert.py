@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from packaged import MUPDATE_HOSTS, follow, fresh_site, load, manual, master_and_replica, steps, steps_with_one_mupdate_server
+from packaged import MUPDATE_HOSTS, WITHOUT_DOMAIN, follow, fresh_site, load, manual, master_and_replica, steps, steps_with_one_mupdate_server
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make hosts")
 ALL_IS_WELL = "roost status | grep 'All is well'"
@@ -19,7 +19,7 @@ def site(tmp_path_factory):
 
 def test_the_conversion_refuses_no_mail(site):
     first = site["dir"]
-    follow(site, [step for step in steps("install.md") if "etcd-server" in step[1]])
+    follow(site, [step for step in steps(WITHOUT_DOMAIN) if "etcd-server" in step[1]])
     with load(site):
         first.sh(re.search(r"roost setup --mupdate .*", manual("cluster.md"))[0])
         for host in site:

@@ -140,10 +140,10 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 	return h->postfix == NULL || (start_dkim(s, h, why) && setup_postfix_apply(s, h->postfix, why));
 }
 
-/* Add those of LIST that do not answer. Its words are HOST, HOST:PORT or NAME=HOST:PORT. */
-static void find_silent_peers(struct setup *s, const char *list, struct setup_list *asked, const char **silent)
+/* Add those of REST that do not answer. Its words are HOST, HOST:PORT or NAME=HOST:PORT. */
+static void find_silent_peers(struct setup *s, struct bytes rest, struct setup_list *asked, const char **silent)
 {
-	struct bytes rest = bytes_of(list), word;
+	struct bytes word;
 
 	while (words_next(&rest, &word) && asked->count < SETUP_LIST_MAX) {
 		const char *address;
@@ -168,14 +168,14 @@ static const char *silent_peers(struct setup *s, const struct host_start *h)
 	const char *silent = "";
 
 	for (const struct setup_daemon *d = h->daemons; d < h->daemons + h->count; d++) {
-		find_silent_peers(s, config_string(d->config, "mupdate_server"), &asked, &silent);
-		find_silent_peers(s, arena_str(&s->arena, config_words(d->config, "sync_peers")), &asked, &silent);
+		find_silent_peers(s, config_words(d->config, "mupdate_server"), &asked, &silent);
+		find_silent_peers(s, config_words(d->config, "sync_peers"), &asked, &silent);
 	}
-	if (h->has_etcd) {
+	if (h->has_etcd) { /* mupdate.conf does not name the other mupdate servers */
 		struct config *admin = config_read(INSTALLED_DIR "/admin.conf", NULL);
 
 		if (admin != NULL)
-			find_silent_peers(s, config_string(admin, "mupdate_server"), &asked, &silent);
+			find_silent_peers(s, config_words(admin, "mupdate_server"), &asked, &silent);
 		config_free(&admin);
 	}
 	return silent;

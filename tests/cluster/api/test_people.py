@@ -246,8 +246,9 @@ def test_a_session_or_token_cannot_become_a_password_of_an_administrator(site, a
     site.one.patch("/users/boss@one.example", {"password": PASSWORD})
     token = admin.with_token("users:write", "domains:write")
     for method, path, body in [("PATCH", "/users/boss@one.example", {"password": "mine"}), ("PUT", "/domains/one.example/admins/ann@one.example", None),
-                               ("PATCH", "/users/fred", {"quota": None}), ("PATCH", "/domains/one.example", {"quota": None}), ("POST", "/login-imports", {})]:
+                               ("PATCH", "/users/fred", {"quota": None}), ("PATCH", "/domains/one.example", {"quota": None})]:
         assert "scope" in token.refused(403, method, path, body)
+    assert "scope" in json.dumps(token.wait(token.request("POST", "/login-imports").json)["error"])
     token.patch("/users/fred", {"password": PASSWORD})
     admin.with_token("all:write").patch("/users/boss@one.example", {"password": PASSWORD})
 

@@ -147,7 +147,7 @@ static json_t *add_targets_to(struct api_call *call, const char *key)
 		return NULL;
 	}
 	if (!route_succeeded(api_run_with(call, "alias add", options, operands, NULL)))
-		return NULL;
+		return route_hide_other_domains(call);
 	return alias_exists(call, key) ? describe_alias(call, key) : route_fail_stale(call);
 }
 

@@ -42,7 +42,7 @@ static json_t *make_named_folder(struct api_call *call)
 	if (server == NULL)
 		return NULL;
 	if (server[0] == '\0')
-		return route_succeeded(api_run_route(call)) ? describe_folder(call, name) : NULL;
+		return route_succeeded(api_run_route(call)) ? describe_folder(call, name) : route_hide_other_domains(call);
 	if (call->is_retry && !route_has(call, "folder"))
 		return describe_folder(call, name);
 	return api_fail(call, 409, "the folder %s exists already", name);
@@ -52,7 +52,10 @@ static json_t *delete_folder(struct api_call *call)
 {
 	json_t *result = api_run_route(call);
 
-	return result != NULL ? result : route_refused_as(call, 409);
+	if (result != NULL)
+		return result;
+	(void)route_hide_other_domains(call);
+	return route_refused_as(call, 409);
 }
 
 static json_t *get_rights(struct api_call *call)

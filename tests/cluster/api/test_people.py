@@ -236,6 +236,9 @@ def test_a_domains_administrator_learns_nothing_about_other_domains(site):
     alias = site.one.post("/aliases", {"address": "@one.example", "targets": ["tom@two.example", "missing@two.example"]})
     assert [(t["kind"], t["target"]) for t in alias["targets"]] == [("forward", "tom@two.example"), ("forward", "missing@two.example")]
     site.one.delete("/aliases/@one.example")
+    site.admin.post("/aliases", {"address": "secret@two.example", "folders": ["Sales@one.example"]})
+    assert "secret" in site.admin.refused(409, "DELETE", "/folders/Sales@one.example")
+    assert "secret" not in site.one.refused(409, "DELETE", "/folders/Sales@one.example")
     assert site.one.items("/users", q="tom") == [] and names(site.one.items("/domains")) == ["one.example"]
     site.one.refused(409, "POST", "/users", {"name": "filed@one.example", "password": "mine"})
 

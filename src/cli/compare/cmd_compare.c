@@ -122,7 +122,11 @@ static bool read_source_scripts(struct compare_run *c)
 	char *address = net_address_with_port(c->sieve != NULL ? bytes_of(c->sieve)
 	                                                       : bytes_sub(imap, 0, bytes_rfind(imap, ':')),
 	                                      4190);
-	const struct sieve_server server = { address, c->dial.ca_file, c->dial.is_plain, c->master, c->password };
+	const struct sieve_server server = { .address = address,
+		                             .ca_file = c->dial.ca_file,
+		                             .is_plain = c->dial.is_plain,
+		                             .master = c->master,
+		                             .password = c->password };
 	struct arena a = { 0 };
 	struct sieve_remote *remote = sieve_remote_open(&server, bytes_of(c->reader), &a, &c->why);
 	struct bytes active, name, text;

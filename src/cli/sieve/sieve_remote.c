@@ -13,6 +13,7 @@
 #include "managesieve_wire.h"
 #include "map.h"
 #include "net_address.h"
+#include "tls.h"
 
 #define REMOTE_TIMEOUT_S 30
 #define REMOTE_LINES_MAX 10000 /* of one response */
@@ -121,6 +122,7 @@ static bool ask_remote(struct sieve_remote *r, struct bytes command, remote_line
 
 static bool shake_hands_with_remote(struct sieve_remote *r, SSL_CTX *context, struct fault *why)
 {
+	static const uint8_t protocols[] = "\5" TLS_CLUSTER_PROTOCOL "\13managesieve";
 	const char *ca_file = r->server->ca_file;
 	SSL *ssl = NULL;
 	BIO *tls;
@@ -129,6 +131,8 @@ static bool shake_hands_with_remote(struct sieve_remote *r, SSL_CTX *context, st
 		return fault_set(why, FAULT_OPERATOR, "cannot read the CAs of %s",
 		                 ca_file != NULL ? ca_file : "the system");
 	SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+	if (r->server->is_in_cluster)
+		(void)SSL_CTX_set_alpn_protos(context, protocols, sizeof(protocols) - 1);
 	if ((tls = BIO_new_ssl(context, 1)) == NULL)
 		return fault_set(why, FAULT_OPERATOR, "OpenSSL cannot be used");
 	r->bio = BIO_push(tls, r->bio);

@@ -12,6 +12,7 @@ struct sieve_server {
 	const char *ca_file; /* NULL: the system's CAs */
 	bool is_plain;       /* no STARTTLS */
 	const char *master, *password;
+	bool is_in_cluster; /* ask a frontend for the cluster's certificate, not for a public one */
 };
 
 /* Connect, and log in as the master for USER; empty: for the master itself. The connection ends with A. NULL with WHY,

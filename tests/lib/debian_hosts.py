@@ -23,13 +23,24 @@ def run(*args, timeout=600, **more):
     return done.stdout
 
 
-def image(wanted):
+def minimal_system(release):
+    """The folder of an unchanged debootstrap. Copy it before use."""
+    root, unfinished = CACHE / f"{release}-minimal", CACHE / f"{release}-minimal.new"
+    if not root.exists():
+        shutil.rmtree(unfinished, ignore_errors=True)
+        unfinished.mkdir(parents=True)
+        run("unshare", "--mount", "debootstrap", "--variant=minbase", release, unfinished, timeout=1800)
+        unfinished.rename(root)
+    return root
+
+
+def image(wanted, release="bookworm"):
     """A system with ssh between its copies. WANTED, a Depends line, is only downloaded, so that hosts can install it without a mirror."""
-    root = CACHE / "debian"
+    root = CACHE / ("debian" if release == "bookworm" else f"{release}-hosts")
     if not (root / "root/.ssh/config").exists():
         shutil.rmtree(root, ignore_errors=True)
         root.mkdir(parents=True)
-        run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,openssh-server", "bookworm", root, timeout=1800)
+        run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,openssh-server", release, root, timeout=1800)
         run("chroot", root, "sh", "-ec", """mkdir -p /root/.ssh; cd /root/.ssh; : >/etc/machine-id; : >/etc/hostname
             ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; echo 'StrictHostKeyChecking accept-new' >config""")
     run("chroot", root, "sh", "-ec", 'apt-get update; apt-get satisfy -y --download-only "$0"', wanted, env=ENVIRONMENT)

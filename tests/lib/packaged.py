@@ -86,13 +86,14 @@ def copy_package(host, deb):
 
 
 @contextlib.contextmanager
-def fresh_site(folder):
+def fresh_site(folder, release="bookworm", deb=None):
     """The manual's hosts, each with the package's file and nothing installed."""
-    wanted = run("dpkg-deb", "--show", "--showformat=${Depends}, ${Recommends}, curl, etcd-server, sasl2-bin, exim4-daemon-light", package())
+    deb = deb or package()
+    wanted = run("dpkg-deb", "--show", "--showformat=${Depends}, ${Recommends}, curl, etcd-server, sasl2-bin, exim4-daemon-light", deb)
     addresses = dict(re.findall(r"^\| `(\w+)\.example\.org` \| ([\d.]+) \|", manual("install.md"), re.M))
-    with contextlib.closing(debian_hosts.Site(folder, debian_hosts.image(wanted), addresses)) as site:
+    with contextlib.closing(debian_hosts.Site(folder, debian_hosts.image(wanted, release), addresses)) as site:
         for host in site:
-            copy_package(host, package())
+            copy_package(host, deb)
         yield site
 
 

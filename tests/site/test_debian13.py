@@ -1,0 +1,89 @@
+"""Debian 13, in folders from debootstrap: the Containerfile's steps, the package that they build, and some of the other tests."""
+import os
+import re
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+import pytest
+
+import containerfile
+import debian_hosts
+import scratch
+from container import children
+from debian_hosts import CACHE, run
+from packaged import UNITS, assert_has_once, deliver, follow, fresh_site, load, main_pid, master_and_replica, steps
+from roost import ROOT, wait_for
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can run debootstrap")
+RELEASE = "trixie"
+# Between them, they use each library.
+SELECTION = """test_config_advice test_container test_environment test_events test_imap_append test_imap_search test_imap_session test_lmtp
+    test_login_tls test_login_tokens test_managesieve test_mupdate test_mupdate_compress test_operator test_pop3_resume test_search_index
+    test_sieve_delivery test_tls test_user_names""".split()
+
+
+@pytest.fixture(scope="module")
+def builder():
+    """The first stage. Its folder is kept, so that the compiler is downloaded only once."""
+    image = containerfile.Image(CACHE / RELEASE)
+    if not image.root.exists():
+        run("cp", "-a", debian_hosts.minimal_system(RELEASE), image.root)
+    image.output = image.build(containerfile.stages()[0])
+    [image.package] = image.root.glob("src/build/deb/roost_*.deb")
+    return image
+
+
+def test_the_compiler_has_no_warning(builder):
+    assert "gcc (Debian 14." in builder.sh("gcc --version")
+    assert "-Wconversion" in builder.output
+    assert re.findall(r"^.*\.[ch]:\d+:\d+: warning: .*|^.*(?:WARNING|DEPRECATION): .*", builder.output, re.M) == []
+
+
+def test_all_packages_of_the_list_exist(builder):
+    lines = [line for line in Path(ROOT, "packaging/debian-packages.txt").read_text().splitlines() if line[:1].isalnum()]
+    builder.sh(f"apt-get update; apt-get satisfy --simulate --no-install-recommends '{', '.join(lines)}'")
+
+
+def test_lintian_has_no_warning(builder):
+    builder.sh("apt-get install -y --no-install-recommends lintian; lintian --fail-on error,warning /src/build/deb/roost_*.deb")
+
+
+def test_a_selection_of_the_tests_passes(builder):
+    files = [str(next(Path(ROOT).glob(f"tests/*/**/{name}.py")).relative_to(ROOT)) for name in SELECTION]
+    print(builder.sh(f"""apt-get install -y --no-install-recommends python3-pytest python3-cryptography python3-openssl curl openssl procps
+        dpkg-deb --extract /src/build/deb/roost_*.deb /src/build/package; cd /src
+        ROOST=/src/build/package/usr/bin/roost python3 -m pytest -q -rs --tb=short {' '.join(files)}""").splitlines()[-1])
+
+
+def test_the_image_runs_a_demo_as_its_own_user(builder):
+    image = containerfile.Image(Path(scratch.directory("roost-image."), "root"))
+    run("cp", "-a", debian_hosts.minimal_system(RELEASE), image.root)
+    image.build(containerfile.stages()[1], builder)
+    assert image.sh("test ! -e /usr/lib/systemd/systemd; id -u roost").strip() == image.user.split(":")[0]
+    command = image.within(*image.commands["ENTRYPOINT"], *image.commands["CMD"])
+    with open(image.root.parent / "output", "w") as output:
+        demo = scratch.popen(["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh", *command], env=image.variables,
+                             stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+    wait_for(lambda: "Ctrl-C" in Path(output.name).read_text() or demo.poll() is not None, "the cluster", 90)
+    assert demo.poll() is None, Path(output.name).read_text()
+    [init] = children(demo.pid)
+    enter = ["nsenter", f"--target={init}", "--net", "--pid", "--mount", "--root", "--wd", "--setuid=905", "--setgid=905"]
+    wait_for(lambda: subprocess.run([*enter, "roost", "status", "--check"], env=image.variables).returncode == 0, "a healthy cluster", 90)
+    os.kill(init, signal.SIGTERM)
+    assert demo.wait(90) == 0
+    shutil.rmtree(image.root)
+
+
+def test_the_manual_works_on_hosts_with_systemd(builder, tmp_path):
+    with fresh_site(tmp_path, RELEASE, builder.package) as site:
+        assert "It works." in follow(site, steps("install.md"))
+        for host in site:
+            assert host.sh(f"systemd-analyze verify --man=no {UNITS[host.name]}.service") == ""
+            assert host.sh(f"systemctl show --value -p NRestarts {UNITS[host.name]}") == "0"
+        master, _ = master_and_replica(site)
+        with load(site):
+            site["front1"].sh("/usr/share/roost/restart")
+            master.sh(f"kill -KILL {main_pid(master)}")
+        assert_has_once(site, [deliver(site)])

@@ -13,6 +13,7 @@ from managesieve import install
 from mupdate import Mupdate
 from receiving import Receiving, Sender, mail
 from registry import connect
+from restoring import World, master
 from roost import PASSWORD, ROOST, ROOT, wait_for
 from slapd import Slapd, person
 
@@ -205,6 +206,25 @@ def test_placement(site):
     assert result(site, "user", "gather", "--all") == {"moves": []}
     server = site.first.values["servername"]
     assert result(site, "server", "undrain", server) == {"server": server, "drained": False}
+
+
+def test_failovers_and_moves():
+    site = World(partitions=("fast",))
+    site.admin_conf = site.config
+    try:
+        master(site)
+        assert pick([result(site, "failover", "backenda")], "server", "master", "previous_master") == [("backenda", "backenda2", "backenda1")]
+        master(site)
+        assert result(site, "promote", "backenda", "backenda1")["master"] == "backenda1"
+        assert result(site, "user", "move", "bob", "backendb!fast") == {"findings": [], "mailbox": "user.bob", "target": "backendb!fast"}
+        assert result(site, "partition", "drain", "backendb!fast", "backendb!default") == {"moved": 1}
+        assert result(site, "rebalance") == {"moved": 0}
+        assert result(site, "server", "drain", "backendb") == {"moved": 1}
+        site.m.members["backendb1"].kill()
+        wait_for(lambda: result(site, "history", "--limit", "1")["events"][0]["kind"] == "member_down", "the directory misses the member")
+        assert result(site, "server", "forget", "backendb") == {"server": "backendb", "mailboxes": 0, "forgotten": False}
+    finally:
+        site.m.stop()
 
 
 def test_missing_users(site):

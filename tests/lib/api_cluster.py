@@ -1,0 +1,45 @@
+"""A cluster with a pair, a single server, two partitions, domains and two frontends, for tests of the API's cluster routes."""
+import os
+
+from api import Api, basic
+from imap_commands import must
+from roost import FORMAT_LEVEL, PASSWORD, Murder, status, wait_for
+from tools import roost, write_admin_config
+
+DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
+
+
+class ApiCluster(Murder):
+    def __init__(self):
+        super().__init__(users=(), backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=DOMAINS, partitions=("fast",))
+        self.config = os.path.join(self.dir, "admin.conf")
+        write_admin_config(self.config, self.mupdate_port)
+        self.start()
+        wait_for(lambda: all(status(d).get("format_level") == FORMAT_LEVEL for d in self.members.values()), "the servers keep deleted mail")
+        for _ in range(2):
+            self.add_frontend(DOMAINS, web=True)
+        self.api, self.other_api = (self.api_of("admin", front) for front in self.frontends)
+        wait_for(lambda: self.api.get("/events")["items"], "the cluster keeps accounts")
+
+    def api_of(self, user, front=None):
+        return Api(f"127.0.0.1:{(front or self.frontends[0]).api}", basic(user, PASSWORD))
+
+    def tool(self, *words, status=0):
+        return roost(*words, "-C", self.config, status=status)
+
+    def add_user(self, name, server="backenda"):
+        """Returns the user's IMAP connection."""
+        self.api.post("/users", {"name": name, "password": PASSWORD, "server": server})
+        return self.at(name)
+
+    def at(self, user):
+        return self.raw(self.frontends[0].imap).login(user)
+
+
+def expunge(c, folder, *headers):
+    """Append a message for each header, and expunge them."""
+    for header in headers:
+        text = header.encode() + b"\r\n\r\ntext\r\n"
+        must(c, b'APPEND "%s" (\\Deleted) {%d+}\r\n%s' % (folder.encode(), len(text), text))
+    must(c, f'SELECT "{folder}"')
+    must(c, "CLOSE")

@@ -9,6 +9,7 @@
 #include "cluster.h"
 #include "location.h"
 #include "mime.h"
+#include "route_values.h"
 
 const char *known_server(struct api_call *call, const char *text)
 {
@@ -31,9 +32,7 @@ const char *known_server(struct api_call *call, const char *text)
 
 json_t *refusal_as(struct api_call *call, unsigned status, json_t *result)
 {
-	if (result == NULL && call->error_status == 422)
-		call->error_status = status;
-	return result;
+	return result != NULL ? result : route_refused_as(call, status);
 }
 
 json_t *run_or_conflict(struct api_call *call)

@@ -11,6 +11,7 @@
 #include "cluster_common.h"
 #include "map.h"
 #include "names.h"
+#include "route_values.h"
 #include "undelete_overview.h"
 
 #define MAX_RESTORED_MESSAGES 1000
@@ -39,12 +40,6 @@ static json_t *folder_name(const char *inbox, const char *internal)
 
 	arena_fini(&arena);
 	return name != NULL ? name : json_string(internal);
-}
-
-static void add_option(json_t *options, const char *name, const char *value)
-{
-	if (value != NULL && value[0] != '\0')
-		(void)json_array_append_new(options, json_sprintf("%s=%s", name, value));
 }
 
 /* Releases OPTIONS. */
@@ -135,8 +130,8 @@ json_t *deleted_messages_list(struct api_call *call, const char *user)
 	if (after != NULL && !expunged_id_parse(bytes_of(after), &(struct expunged_id){ 0 }))
 		return api_fail(call, 422, "after must be the value of next in the previous page");
 	options = json_pack("[o]", json_sprintf("--limit=%zu", limit + 1));
-	add_option(options, "--after", after);
-	add_option(options, "--search", api_text(call, "q"));
+	route_add_option(options, "--after", after);
+	route_add_option(options, "--search", api_text(call, "q"));
 	if ((items = read_messages(call, inbox, options)) == NULL)
 		return NULL;
 	if (json_array_remove(items, limit) == 0)

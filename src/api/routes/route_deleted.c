@@ -6,6 +6,7 @@
 #include "deleted_mail.h"
 #include "domain.h"
 #include "names.h"
+#include "route_values.h"
 #include "utc.h"
 
 static json_t *list_messages(struct api_call *call)
@@ -37,18 +38,14 @@ static bool is_name_taken(struct api_call *call, const char *user)
 static bool may_see_deleted_user(struct api_call *call, const json_t *user)
 {
 	const char *own = call->caller.domain;
-	struct buffer domain = { 0 };
 	char created[UTC_TEXT];
-	bool is_own;
 
 	if (own == NULL)
 		return true;
-	is_own = domain_normalize(domain_of_user(call->config, bytes_of(registry_text(user, "user"))), &domain, NULL) &&
-	         bytes_equal_str(buffer_bytes(&domain), own);
-	buffer_fini(&domain);
 	utc_text((int64_t)registry_number(domain_find(call->registry, bytes_of(own)), "created"), UTC_READABLE,
 	         created);
-	return is_own && strcmp(registry_text(user, "deleted"), created) >= 0;
+	return route_is_in_domain(call, bytes_of(registry_text(user, "user")), own) &&
+	       strcmp(registry_text(user, "deleted"), created) >= 0;
 }
 
 static json_t *read_deleted_users(struct api_call *call)

@@ -107,8 +107,8 @@ static json_t *run_status(struct api_call *call)
 	if (status != NULL)
 		return status;
 	call->error_status = 0;
-	return api_failed_output(call) != NULL ? json_deep_copy(api_failed_output(call))
-	                                       : status_of_isolation(call->error.what);
+	return json_object_get(api_failed_output(call), "health") != NULL ? json_deep_copy(api_failed_output(call))
+	                                                                  : status_of_isolation(call->error.what);
 }
 
 static json_t *read_status(struct api_call *call)

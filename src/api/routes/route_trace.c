@@ -58,7 +58,7 @@ static json_t *trace(struct api_call *call)
 	/* The command fails if it finds nothing, or if a host does not answer. */
 	printed = api_run_route(call);
 	story = printed != NULL ? printed : api_failed_output(call);
-	if (story == NULL)
+	if (json_object_get(story, "hosts") == NULL)
 		return NULL;
 	call->error_status = 0;
 	result = json_pack("{s:o, s:o, s:o, s:b}", "events", newest_items(story, "events"), "last_seen",

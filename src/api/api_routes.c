@@ -8,6 +8,7 @@ extern const struct api_route users_routes[], user_imports_routes[], logins_rout
 	groups_routes[], quotas_routes[], folders_routes[], sessions_routes[], scripts_routes[];
 extern const struct api_route access_routes[];
 extern const struct api_route audit_routes[];
+extern const struct api_route dns_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
 	trace_routes[];
 
@@ -19,6 +20,7 @@ static const struct {
 	{ "Users", user_imports_routes },
 	{ "Users' logins", logins_routes },
 	{ "Domains", domains_routes },
+	{ "Domains", dns_routes },
 	{ "Aliases", aliases_routes },
 	{ "Groups", groups_routes },
 	{ "Quotas", quotas_routes },

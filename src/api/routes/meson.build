@@ -6,6 +6,7 @@ layer_sources += files(
   'route_aliases.c',
   'route_audit.c',
   'route_deleted.c',
+  'route_dns.c',
   'route_domains.c',
   'route_folders.c',
   'route_groups.c',

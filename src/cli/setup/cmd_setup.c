@@ -218,7 +218,8 @@ static bool start_site(struct setup *s, struct setup_folder *folders, struct fau
 	if ((has_role && setup_list_has(&s->frontends, s->hosts.at[own]) && !setup_has_postfix(s, why)) ||
 	    !write_folders(s, folders, why))
 		return false;
-	ok = !has_role || setup_start(s, folders[own].path, why);
+	ok = (!has_role || setup_start(s, folders[own].path, why)) &&
+	     (strcmp(s->dir, site_dir(s)) != 0 || setup_schedule_renewal(s, why));
 	if (s->hosts.count > 1) {
 		setup_writers_print(s);
 		setup_mupdates_print(s);
@@ -332,6 +333,21 @@ static int run_setup_join(const struct args *a)
 	return ok ? 0 : command_failed(&why);
 }
 
+static int run_setup_renew_due(const struct args *a)
+{
+	struct setup s = { .arena.is_secret = true, .conflict = SETUP_KEEP, .days = SETUP_DAYS };
+	struct fault why;
+	int lock = -1;
+	bool ok;
+
+	s.dir = choose_setup_dir(&s, a, false);
+	ok = (!setup_exists(s.dir) || setup_lock_dir(s.dir, &lock, &why)) && setup_plan_read(&s, &why) &&
+	     setup_renew_due(&s, &why);
+	file_close(&lock);
+	arena_fini(&s.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
 /* clang-format off */
 const struct cli_command roost_setup = {
 	.name = "setup",
@@ -407,5 +423,16 @@ const struct cli_command roost_setup_join = {
 	.example = "roost setup invite b.example.org | ssh root@b.example.org roost setup join",
 	.options = OPTIONS(OPTION_SETUP_WAIT, OPTION_CONFLICTS),
 	.run = run_setup_join,
+};
+
+const struct cli_command roost_setup_renew_due = {
+	.name = "setup renew-due",
+	.summary = "Renew the certificates that expire within 30 days",
+	.description = "Renews these certificates in the hosts' folders, and installs that of this host. It changes no "
+	               "other file, and does not reload the daemons. The unit `roost-renew` runs it daily, and then "
+	               "reloads them.",
+	.example = "roost setup renew-due",
+	.options = OPTIONS(OPTION_SETUP_DIR),
+	.run = run_setup_renew_due,
 };
 /* clang-format on */

@@ -15,6 +15,7 @@ layer_sources += files(
   'setup_plan.c',
   'setup_postfix.c',
   'setup_programs.c',
+  'setup_renew.c',
   'setup_secrets.c',
   'setup_site.c',
   'setup_start.c',

@@ -131,6 +131,13 @@ bool setup_make_certificates(struct setup *s, struct fault *why);
 /* Make private/dkim.key if it is missing, and return the text of its DNS record. */
 const char *setup_provide_dkim_key(struct setup *s, struct fault *why);
 
+/* setup_renew.c */
+
+/* Renew the certificates that are due, in the hosts' folders and on this host. The plan has been read. */
+bool setup_renew_due(struct setup *s, struct fault *why);
+/* Start the timer that does so daily. */
+bool setup_schedule_renewal(struct setup *s, struct fault *why);
+
 /* setup_folder.c */
 
 enum setup_action { SETUP_SAME, SETUP_EDITED, SETUP_NEW, SETUP_UPDATE, SETUP_BOTH_CHANGED };

@@ -11,8 +11,9 @@ from xml.etree import ElementTree
 
 import pytest
 
+from api import Api, basic
 from certificates import certificate, unverified
-from roost import Murder, free_port, reload
+from roost import PASSWORD, Murder, free_port, reload
 from tools import roost, write_admin_config
 
 AUTOCONFIG = "/mail/config-v1.1.xml"
@@ -191,4 +192,6 @@ def test_dns_records(m, tmp_path):
     for domain in "example.com", "bücher.example":
         roost("domain", "create", domain, "-C", m.admin_config)
     assert {r["domain"] for r in json.loads(dns("--json"))["records"]} == {"example.com", "xn--bcher-kva.example"}
+    served = Api(f"127.0.0.1:{m.bare.api}", basic("admin", PASSWORD)).get("/domains/example.com/dns")
+    assert served["items"][0]["value"] == "10 mail.example.com." and "assume mail.DOMAIN" in served["notes"][0]
     assert "10 mail.example.net." in roost("dns", "example.net", m.bare)

@@ -114,12 +114,12 @@ function adminCard(domain, isAdmin, reload) {
 		domain.admins.length ? h("ul.lines", domain.admins.map(line)) : empty("Only the cluster's administrators manage this domain."));
 }
 
-function dnsTable({ items }) {
-	return table([
+function dnsTable({ items, notes }) {
+	return [...notes.map(note => h("p.hint", note)), table([
 		{ title: "Name", cell: record => [h("code", record.name), h("p.hint", record.purpose)] },
 		{ title: "Type", kind: "tight", cell: record => h("code", record.type) },
 		{ title: "Value", cell: record => copyable(record.value, `the ${record.type} record of ${record.name}`) },
-	], items);
+	], items)];
 }
 
 export function domainPage({ caller, names: [name] }) {

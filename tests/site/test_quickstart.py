@@ -63,7 +63,7 @@ def test_the_page_ends_with_a_message_and_a_vacation_reply(site, host):
     # Variables and the function stay defined, as in the reader's shell. The reader also waits "a moment".
     output = host.sh(sending + f"until {' && '.join(reading.splitlines())}; do [ $SECONDS -lt 90 ]; sleep 0.3; done")
     assert "It works." in output and "I am back in May." in output
-    assert host.sh("systemctl --failed --no-legend 'roost*' 'postfix*'; roost status --check") == "OK: All is well"
+    assert host.sh("systemctl list-units --failed --no-legend 'roost*' 'postfix*'; roost status --check") == "OK: All is well"
 
 
 def test_port_25_accepts_only_the_users_mail(internet):

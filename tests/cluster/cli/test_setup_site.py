@@ -1,0 +1,91 @@
+"""`roost setup --domain`, as far as it needs neither systemd nor Postfix. tests/site/test_quickstart.py has the rest."""
+import base64
+import http.client
+import os
+import pty
+import signal
+import subprocess
+
+import pytest
+
+from hosts import Host, add_address, edit, own_network, roost
+from roost import ROOST, wait_for
+
+SITE = "--domain Example.ORG --host a.test --files-only".split()
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("site")
+    roost("setup", "--dir", folder, *SITE, "--server", "backenda=a.test,b.test")
+    return folder
+
+
+@pytest.mark.parametrize("options, message", [
+    *((f"--domain {domain}", "not a mail domain") for domain in ("org", "a@example.org", "192.0.2.1", "a..org", "a.org/b", "a" * 64 + ".org")),
+    ("--domain a.test --user admin", "is reserved"), ("--domain a.test --user a@a.test", "before the @"),
+    ("--domain a.test --host a.test --user backenda", "of a user and of a server"), ("--domain a.test --host a,b", "only one name")])
+def test_bad_input_writes_nothing(tmp_path, options, message):
+    assert message in roost("setup", "--files-only", *options.split(), cwd=tmp_path, etc=tmp_path / "etc", status=1)
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_a_site_that_cannot_be_started_is_refused(site, tmp_path):
+    """The units would not read this folder, if there are any."""
+    for options in ["--domain", "example.org"], ["--dir", site]:
+        assert "--files-only" in roost("setup", *options, cwd=tmp_path, etc=tmp_path / "etc", status=1)
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_only_the_frontends_host_gets_postfix_and_the_dkim_key(site):
+    assert {f.name for f in site.glob("hosts/b.test/[a-z]*")} == {"backend-backenda2.conf", "daemons", "key.pem", "cert.pem", "ca.pem"}
+    assert "smtp_host: a.test:2587/tls" in (site / "hosts/b.test/backend-backenda2.conf").read_text()
+    assert "\n2587/inet" in (site / "hosts/a.test/postfix.settings").read_text()
+    assert (site / "hosts/a.test/dkim.key").stat().st_mode & 0o77 == 0
+    assert "nothing has changed" in roost("setup", "--dir", site, *SITE)
+
+
+def test_a_cluster_without_a_domain_gets_no_new_port(tmp_path):
+    roost("setup", "--dir", tmp_path, "--mupdate", "a.test", "--server", "a=a.test", "--frontend", "a.test")
+    roost("setup", "--dir", tmp_path, "--renew")
+    assert "without a domain" in roost("setup", "--dir", tmp_path, *SITE, status=1)
+    keys = {line.split("_listen")[0] for line in (tmp_path / "hosts/a.test/frontend.conf").read_text().splitlines() if "_listen" in line}
+    assert keys == {"imap", "imaps", "pop3", "pop3s", "sieve", "lmtp", "admin"}
+
+
+def test_an_invitation_has_one_hosts_files_and_is_never_shown(site):
+    first, *files, last = roost("setup", "invite", "b.test", "--dir", site).splitlines()
+    assert (first, last) == ("roost-invitation 1 b.test", "end")
+    assert {name: base64.b64decode(text) for name, text in map(str.split, files)} == {f.name: f.read_bytes() for f in site.glob("hosts/b.test/[a-z]*")}
+    assert "is not in" in roost("setup", "invite", "../private", "--dir", site, status=1)
+    ends = pty.openpty()
+    done = subprocess.run([ROOST, "setup", "invite", "b.test", "--dir", site], stdout=ends[1], stderr=subprocess.PIPE)
+    for end in ends:
+        os.close(end)
+    assert done.returncode == 1 and b"contains secrets" in done.stderr
+
+
+def test_status_pages_admit_only_admin_networks(tmp_path):
+    def status_from(source):
+        client = http.client.HTTPConnection("192.0.2.1", 8082, source_address=(source, 0))
+        client.request("GET", "/status.json")
+        with client.getresponse() as response:
+            return response.status
+
+    roost("setup", "--dir", tmp_path, "--domain", "bücher.example", "--host", "192.0.2.1", "--files-only")
+    host = Host(tmp_path, "192.0.2.1")
+    with own_network():
+        add_address("192.0.2.1")
+        host.install()
+        assert "defaultdomain: xn--bcher-kva.example\n" in (host.etc / "frontend.conf").read_text()
+        host.roost("config", "check")
+        daemon = host.start("mupdate")
+        host.wait_for_line("mupdate", ".role.started")
+        assert status_from("192.0.2.1") == 200
+        edit(host.etc / "mupdate.conf", "admin_networks: 192.0.2.1", "admin_networks: 198.51.100.0/24 localhost")
+        daemon.send_signal(signal.SIGHUP)
+        wait_for(lambda: status_from("192.0.2.1") == 403, "the reload")
+        assert status_from("127.0.0.1") == 200
+        edit(host.etc / "mupdate.conf", "/24", "/33")
+        assert "198.51.100.0/33 is not" in host.roost("config", "check", status=1)
+        daemon.terminate()

@@ -69,8 +69,11 @@ class Page:
         self.driver.get("about:blank")
         self.driver.get(f"{self.url}#{route}")
 
-    def log_in(self, name, password, label="Name"):
+    def forget_cookies(self):
         self.driver.execute_cdp_cmd("Network.clearBrowserCookies", {})
+
+    def log_in(self, name, password, label="Name"):
+        self.forget_cookies()
         self.open()
         self.fill({label: name, "Password": password})
         self.click("Log in")

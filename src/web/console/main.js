@@ -54,8 +54,4 @@ function pages(caller) {
 	];
 }
 
-start({
-	title: "Roost",
-	refusal: caller => caller.role === "user" && "The console is only for administrators.",
-	pages,
-});
+start({ title: "Roost", pages });

@@ -102,8 +102,8 @@ export function userField(label, name, query) {
 
 // A choice of the servers that accept users, other than EXCEPT. ANY is the text of the empty choice.
 // The servers are added when they are known, so that a dialog opens immediately.
-export function serverField({ any, value, except }) {
-	const element = select("Server", "server", [["", any], ...value ? [[value, value]] : []], { value });
+export function serverField({ any, value, except, required }) {
+	const element = select("Server", "server", [["", any], ...value ? [[value, value]] : []], { value, required });
 	const isOffered = server => !server.drained && server.name !== except && server.name !== value;
 
 	get("/servers").then(

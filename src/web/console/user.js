@@ -64,7 +64,7 @@ function setDisabled(user, reload) {
 function release(user, reload) {
 	return change({
 		title: `Release ${user.name}?`,
-		text: "Check first that the password is current and that the user should still have access.",
+		text: "The login was restored from a backup. Its password and application passwords work again, although they may be outdated.",
 		action: "Release",
 		submit: () => save(user, { held: false }),
 		done: `${user.name} is released.`,
@@ -88,9 +88,9 @@ function move(user) {
 	return change({
 		title: `Move ${user.name}`,
 		text: `The mail is on ${user.server}. The user can keep working during the move.`,
-		fields: serverField({ any: "Choose automatically", except: user.server }),
+		fields: serverField({ any: "Choose a server", except: user.server, required: true }),
 		action: "Move",
-		submit: ({ server }) => post(path`/users/${user.name}/move`, { server: server || undefined }),
+		submit: values => post(path`/users/${user.name}/move`, values),
 		after: showJob,
 	});
 }

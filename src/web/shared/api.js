@@ -44,8 +44,10 @@ function idempotencyKey(change) {
 	return unsettled.key;
 }
 
+// The API's messages are in lower case. Many begin with a name, which must keep its spelling.
 function sentence(text) {
-	return text[0].toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? "" : ".");
+	const ordinaryWord = /^(an?|cannot|line|no|only|requests|send|that|the|there|this|too|unknown|you|your) /;
+	return text.replace(ordinaryWord, word => word[0].toUpperCase() + word.slice(1)) + (/[.?!]$/.test(text) ? "" : ".");
 }
 
 async function exchange(url, init, timeoutMs) {

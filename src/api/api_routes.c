@@ -7,10 +7,12 @@
 extern const struct api_route users_routes[], user_imports_routes[], logins_routes[], domains_routes[], aliases_routes[],
 	groups_routes[], quotas_routes[], folders_routes[], sessions_routes[], scripts_routes[];
 extern const struct api_route access_routes[];
+extern const struct api_route account_routes[];
 extern const struct api_route audit_routes[];
 extern const struct api_route dns_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
 	trace_routes[];
+extern const struct api_route rules_routes[];
 
 static const struct {
 	const char *tag; /* groups the routes in openapi.json */
@@ -35,6 +37,8 @@ static const struct {
 	{ "Deleted mail", deleted_routes },
 	{ "Trace", trace_routes },
 	{ "Jobs and the audit log", audit_routes },
+	{ "Replies and forwarding", rules_routes },
+	{ "Your own account", account_routes },
 };
 /* clang-format on */
 

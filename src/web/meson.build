@@ -1,5 +1,14 @@
 # The pages, which frontends serve from the executable (frontend/web/fe_web_pages.c).
 web_files = files(
+  'account/account.css',
+  'account/deleted.js',
+  'account/devices.js',
+  'account/index.html',
+  'account/main.js',
+  'account/overview.js',
+  'account/passwords.js',
+  'account/rules.js',
+  'account/setup.js',
   'console/aliases.js',
   'console/audit.js',
   'console/backups.js',

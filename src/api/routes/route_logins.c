@@ -9,7 +9,8 @@
 
 static json_t *list_app_passwords(struct api_call *call)
 {
-	json_t *list = api_run_route(call);
+	json_t *result = api_run(call, "user app-password", "list", route_user(call), NULL);
+	json_t *list = json_incref(json_object_get(result, "app_passwords"));
 
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		json_t *item = json_array_get(list, i), *protocols = json_array();
@@ -19,6 +20,7 @@ static json_t *list_app_passwords(struct api_call *call)
 			(void)json_array_append_new(protocols, route_text_or_null(word));
 		(void)json_object_set_new(item, "protocols", protocols);
 	}
+	json_decref(result);
 	return list;
 }
 
@@ -27,7 +29,7 @@ static bool has_app_password(struct api_call *call)
 	struct app_password p;
 	struct account a;
 
-	if (!account_by_name(call->registry, call->config, bytes_of(api_text(call, "user")), &a))
+	if (!login_account_find(call->registry, call->config, bytes_of(route_user(call)), &a))
 		return false;
 	for (size_t i = 0; account_app_password(call->registry, &a, i, &p); i++) {
 		if (strcmp(p.name, api_text(call, "name")) == 0)
@@ -39,11 +41,11 @@ static bool has_app_password(struct api_call *call)
 static json_t *post_app_password(struct api_call *call)
 {
 	const json_t *given = json_object_get(call->input, "protocols");
-	const char *user = api_text(call, "user"), *name = api_text(call, "name");
+	const char *user = route_user(call), *name = api_text(call, "name");
 	const char *protocols = given != NULL ? "" : NULL;
 	json_t *options;
 
-	if (!user_check_login_change(call, user))
+	if (call->route->role != API_USER && !user_check_login_change(call, user))
 		return NULL;
 	if (has_app_password(call))
 		return api_fail(call, 409, "%s has an application password %s already", user, name);
@@ -56,13 +58,13 @@ static json_t *post_app_password(struct api_call *call)
 
 static json_t *delete_app_password(struct api_call *call)
 {
-	const char *user = api_text(call, "user");
+	const char *user = route_user(call);
 
 	if (strcmp(user, call->caller.name) != 0 && !user_check_manageable(call, user))
 		return NULL;
 	if (!has_app_password(call))
 		return api_fail(call, 404, "%s has no application password %s", user, api_text(call, "name"));
-	return api_run_route(call);
+	return api_run(call, "user app-password", "revoke", user, api_text(call, "name"), NULL);
 }
 
 static json_t *import_logins(struct api_call *call)
@@ -98,7 +100,7 @@ const struct api_route logins_routes[] = {
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_USER(api_user)),
 	  .result = "{name:string protocols:[string] created:time}", .page_key = "name",
-	  .command = "user app-password list", .list = "app_passwords", .handle = list_app_passwords },
+	  .command = "user app-password list", .handle = list_app_passwords },
 	{ "POST", "/users/{user}/app-passwords", "createAppPassword", "Generate an application password",
 	  .description = "Only this response has the password.",
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
@@ -110,7 +112,23 @@ const struct api_route logins_routes[] = {
 	{ "DELETE", "/users/{user}/app-passwords/{name}", "deleteAppPassword", "Revoke an application password",
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_USER(api_user),
-		{ "name", .help = "The name of the device or program.", .as = API_OPERAND }),
+		{ "name", .help = "The name of the device or program." }),
+	  .command = "user app-password revoke", .handle = delete_app_password },
+	{ "GET", "/account/app-passwords", "listOwnAppPasswords", "List your application passwords",
+	  .scope = "users", .role = API_USER,
+	  .result = "{name:string protocols:[string] created:time}", .page_key = "name",
+	  .command = "user app-password list", .handle = list_app_passwords },
+	{ "POST", "/account/app-passwords", "createOwnAppPassword", "Generate an application password for yourself",
+	  .description = "Only this response has the password.",
+	  .scope = "users", .role = API_USER, .needs_password = true,
+	  .inputs = API_INPUTS(
+		{ "name", .help = "The name of the device or program.", .flags = API_REQUIRED },
+		{ "protocols", PROTOCOL_LIST, .help = "The password works only for these. The default is all." }),
+	  .result = "{name:string password:string}", .status = 201, .has_secret_result = true,
+	  .command = "user app-password add", .handle = post_app_password },
+	{ "DELETE", "/account/app-passwords/{name}", "deleteOwnAppPassword", "Revoke one of your application passwords",
+	  .scope = "users", .role = API_USER,
+	  .inputs = API_INPUTS({ "name", .help = "The name of the device or program." }),
 	  .command = "user app-password revoke", .handle = delete_app_password },
 	{ "POST", "/login-imports", "importLogins", "Copy logins into the cluster, without creating mailboxes",
 	  .scope = "users",

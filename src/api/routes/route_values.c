@@ -11,6 +11,11 @@
 
 #define DOMAIN_ADMIN_SCOPES "users domains aliases groups quotas rights scripts sessions mail audit"
 
+const char *route_user(const struct api_call *call)
+{
+	return call->route->role == API_USER ? call->caller.name : api_text(call, "user");
+}
+
 bool route_has(const struct api_call *call, const char *input)
 {
 	return json_object_get(call->input, input) != NULL;

@@ -14,6 +14,8 @@
 
 /* These cannot fail. */
 
+/* The caller on a route of API_USER, and otherwise the input `user`. */
+const char *route_user(const struct api_call *call);
 bool route_has(const struct api_call *call, const char *input);
 bool route_is_true(const struct api_call *call, const char *input);
 /* A formatted text that lives as long as CALL. */

@@ -35,11 +35,24 @@ static const char *const audited_commands[] = {
 	"user rebind",        "user recreate",  "user rename",
 	"user set",           "sieve activate", "sieve deactivate",
 	"sieve delete",       "sieve put",
+	"user forward", "user vacation",
 };
+
+/* These commands show a setting unless they are given a change. */
+static bool only_shows(const struct args *a)
+{
+	static const char *const changes[] = { "--on", "--off", "--subject", "--text", "--start", "--end" };
+
+	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
+		if (args_find(a, changes[i]) != NULL)
+			return false;
+	}
+	return a->count == 1 && (strcmp(a->command->name, "user vacation") == 0 || strcmp(a->command->name, "user forward") == 0);
+}
 
 static bool is_audited(const struct args *a)
 {
-	if (args_find(a, "--list") != NULL || args_find(a, "--check") != NULL ||
+	if (only_shows(a) || args_find(a, "--list") != NULL || args_find(a, "--check") != NULL ||
 	    (strcmp(a->command->name, "user app-password") == 0 && strcmp(a->operands[0], "list") == 0))
 		return false;
 	for (size_t i = 0; i < sizeof(audited_commands) / sizeof(audited_commands[0]); i++) {

@@ -10,7 +10,10 @@
 #include "imap_admin.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
+#include "registry_remote.h"
+#include "user_name.h"
 #include "utc.h"
+#include "web_session.h"
 
 #define ASK_MS 30000L
 
@@ -104,14 +107,37 @@ int session_end_all(const struct args *a, const char *user)
 	return request_sessions(a, user, true);
 }
 
+static bool store_logout(void *user, struct registry_txn *t, struct fault *why)
+{
+	(void)why;
+	web_session_end_all(t, user);
+	return true;
+}
+
+/* A cluster without accounts serves no pages. */
+static bool end_browser_sessions(const struct config *config, const char *user, struct fault *why)
+{
+	bool is_old, ok;
+	struct registry_remote *r = registry_remote_open(config, &is_old, why);
+	struct buffer name = { 0 };
+
+	user_name_canonical(config, user_name_short(config, bytes_of(user)), &name);
+	buffer_add_u8(&name, '\0');
+	ok = r != NULL ? registry_remote_run(r, store_logout, name.p, why) : is_old;
+	registry_remote_close(&r);
+	buffer_fini(&name);
+	return ok || fault_context(why, "the user's browsers are still logged in");
+}
+
 static int run_session_end(const struct args *a)
 {
 	const int status = session_end_all(a, a->operands[0]);
+	struct fault why;
 
 	if (status == 0 && a->out->rows == 0)
 		(void)fprintf(stderr,
 		              "roost session: found no session to end; `roost session list` shows the users' names\n");
-	return status;
+	return end_browser_sessions(a->config, a->operands[0], &why) ? status : command_failed(&why);
 }
 
 /* clang-format off */
@@ -140,7 +166,8 @@ const struct cli_command roost_session_end = {
 	.summary = "Disconnect a user's mail clients",
 	.operands = "USER",
 	.description = "Ends and lists all sessions of USER, for example after a password change. USER must be the "
-	               "name that `roost session list` shows, not an alias.",
+	               "name that `roost session list` shows, not an alias. The user's browsers are "
+"logged out too.",
 	.example = "roost session end fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

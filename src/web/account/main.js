@@ -1,0 +1,24 @@
+// The views of the users' page, and their order in the navigation.
+
+import { start } from "../shared/shell.js";
+import { showDeleted } from "./deleted.js";
+import { showDevices } from "./devices.js";
+import { showOverview } from "./overview.js";
+import { showAppPasswords, showPassword } from "./passwords.js";
+import { showForwarding, showVacation } from "./rules.js";
+import { showSetup } from "./setup.js";
+
+start({
+	title: "Mail account",
+	nameLabel: "Address or user name",
+	pages: () => [
+		{ path: "/overview", title: "Overview", symbol: "user", show: showOverview },
+		{ path: "/out-of-office", title: "Out of office", symbol: "clock", group: "Mail", show: showVacation },
+		{ path: "/forwarding", title: "Forwarding", symbol: "forward", group: "Mail", show: showForwarding },
+		{ path: "/deleted", title: "Deleted mail", symbol: "restore", group: "Mail", show: showDeleted },
+		{ path: "/setup", title: "Set up a mail app", symbol: "mail", group: "Mail", show: showSetup },
+		{ path: "/password", title: "Password", symbol: "key", group: "Security", show: showPassword },
+		{ path: "/app-passwords", title: "App passwords", symbol: "list", group: "Security", show: showAppPasswords },
+		{ path: "/devices", title: "Devices", symbol: "device", group: "Security", show: showDevices },
+	],
+});

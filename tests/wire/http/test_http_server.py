@@ -27,9 +27,10 @@ def start_cluster():
 
 @contextlib.contextmanager
 def configured(m, **values):
+    before = {key: m.front.values.get(key) for key in values}
     reload(m.front, **values)
     yield
-    reload(m.front, **dict.fromkeys(values))
+    reload(m.front, **before)
 
 
 def from_another_host(port, client="192.0.2.7"):
@@ -206,6 +207,11 @@ def test_bodies_count_against_the_memory_budget(m):
         c2.s.sendall(c2.h2.data_to_send())
         wait_for(lambda: metric(m.front, "roost_frontend_inflight_octets") >= 60000, "both bodies are counted")
     wait_for(lambda: metric(m.front, "roost_frontend_inflight_octets") == 0, "they are released")
+    with configured(m, max_inflight="1M", maxmessagesize="64K", http_max_body="2M"), Http1(m.front.http) as c:
+        with contextlib.suppress(ConnectionError):
+            c.send(head(FILE, "Content-Length: 2000000") + "x" * 2000000)
+        r = c.response()
+        assert r.status == 503 and "max_inflight" in json.loads(r.body)["detail"]
 
 
 def test_http2_holds_requests_back_while_windows_are_closed(m):

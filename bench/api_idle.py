@@ -35,8 +35,8 @@ def get_page(c: Http1) -> None:
     assert c.get().status == 200
 
 
-def get_account(c: Http1) -> None:
-    assert c.get("/api/v1/account", BASIC).status == 200
+def log_in(c: Http1) -> None:
+    assert c.get("/api/v1/login", BASIC).status == 200
 
 
 # The key of the port, and what a client does there before it falls silent. No IMAP client selects a mailbox, which would cost more.
@@ -44,7 +44,7 @@ CLIENTS: dict[str, tuple[str, Callable[[Http1], object]]] = {
     "imap": ("imap_listen", greet),
     "http": ("http_listen", get_page),
     "imap_logged_in": ("imap_listen", lambda c: c.login("fred")),
-    "http_logged_in": ("http_listen", get_account),
+    "http_logged_in": ("http_listen", log_in),
     "imaps": ("imaps_listen", greet),
     "https": ("https_listen", get_page),
 }

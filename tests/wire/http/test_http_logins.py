@@ -9,7 +9,7 @@ from http_wire import Http1, Http2, start_web_cluster
 from roost import PASSWORD, ROOST, reload, wait_for
 from tools import write_admin_config
 
-PATH = "/api/v1/account"
+PATH = "/api/v1/login"
 BALANCER = "127.0.0.41"
 
 

@@ -13,7 +13,7 @@ import debian_hosts
 import scratch
 from container import children
 from debian_hosts import CACHE, run
-from packaged import UNITS, assert_has_once, deliver, follow, fresh_site, load, main_pid, master_and_replica, steps
+from packaged import UNITS, WITHOUT_DOMAIN, assert_has_once, deliver, follow, fresh_site, load, main_pid, master_and_replica, steps
 from roost import ROOT, wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can run debootstrap")
@@ -78,7 +78,7 @@ def test_the_image_runs_a_demo_as_its_own_user(builder):
 
 def test_the_manual_works_on_hosts_with_systemd(builder, tmp_path):
     with fresh_site(tmp_path, RELEASE, builder.package) as site:
-        assert "It works." in follow(site, steps("install.md"))
+        assert "It works." in follow(site, steps(WITHOUT_DOMAIN))
         for host in site:
             assert host.sh(f"systemd-analyze verify --man=no {UNITS[host.name]}.service") == ""
             assert host.sh(f"systemctl show --value -p NRestarts {UNITS[host.name]}") == "0"

@@ -56,13 +56,23 @@ def test_deleting_packed_mail_brings_room_back_on_a_full_disk(small_disk):
         c.logout()
 
 
+def append_in_batches(s, limit, size=50):
+    """Returns how many messages were accepted. Single deliveries would each wait for the disk."""
+    c, count = s.m.raw().login("fred"), 0
+    while count < limit and c.cmd(b"APPEND INBOX" + b" {%d+}\r\n%s" % (len(SMALL), SMALL) * size)[1].startswith("OK"):
+        count += size
+    c.close()
+    return count
+
+
 def test_index_map_that_is_used_up_is_a_full_disk():
     with Server(1, index_map_size="1M", expunge_delay=0) as s:
-        count = use_up(s, SMALL, 30000)
+        count = append_in_batches(s, 30000)
+        assert count > 1000 and s.deliver(SMALL, 1000)[1] == 452
         c = s.m.imap("fred", mailbox="INBOX")
         ok(c.fetch("1:*", "(FLAGS)"))
         ok(c.store("1:*", "+FLAGS.SILENT", r"(\Deleted)"))
         ok(c.expunge())
         wait_for(lambda: s.takes(SMALL), "there is room again", 20)
-        assert s.deliver(SMALL, count // 4)[1] == 250
+        assert append_in_batches(s, count // 4) >= count // 4 and s.takes(SMALL)
         c.logout()

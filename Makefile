@@ -2,7 +2,7 @@
 # make run      install what is missing, build, start a whole murder on this machine
 # make install  install below PREFIX (/usr/local) in DESTDIR; make uninstall removes that
 # make deb      build the Debian package in build/deb
-# make test     install what is missing, build, run every test
+# make test     install what is missing, build, run the tests
 # make check    the quick tests only
 # make test-site: as root, tests with real hosts and large programs (tests/site)
 # make lint     install what is missing, run the linters

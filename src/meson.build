@@ -117,6 +117,9 @@ foreach path, uses : layer_uses
       options = ['optimization=0']
     elif get_option('optimization') == '0' and name in ['base', 'mime', 'mupdate', 'trace']
       options = ['optimization=1']
+    elif get_option('optimization') == '0' and get_option('b_sanitize').contains('address') and name in ['kv', 'fulltext', 'common', 'index']
+      # With ASan, the tests of large mailboxes would spend most of their time in these.
+      options = ['optimization=1']
     endif
     layer_sources = run_command(find_program('group-sources'), meson.current_build_dir() / 'grouped' / name, layer_sources, check: true).stdout().strip().split('\n')
   endif

@@ -365,7 +365,7 @@ const struct cli_command roost_setup = {
 		{ .name = "--domain", .value = "DOMAIN", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Set up a site that receives and sends the mail of DOMAIN. It needs root, systemd and Postfix." },
 		{ .name = "--user", .value = "NAME", .flags = SETUP_VALUE | OPTION_ONCE, .needs = "--domain",
-		  .help = "The first user, who also receives the postmaster's mail. The default is `postmaster`." },
+		  .help = "The first user, who also receives the postmaster's mail. The default is `owner`." },
 		{ .name = "--host", .value = "HOST", .flags = SETUP_VALUE | OPTION_ONCE, .needs = "--domain",
 		  .help = "The name by which other hosts reach this one. The default is its fully qualified name." },
 		{ .name = "--files-only",

@@ -70,9 +70,25 @@ static bool make_first_backups(struct setup *s, struct fault *why)
 	return true;
 }
 
+/* The URL of PATH at the port that KEY has in the frontend's file, which the operator may have edited. */
+static const char *frontend_url(struct setup *s, const char *key, const char *path)
+{
+	const char *installed = INSTALLED_DIR "/frontend.conf", *port = NULL, *url = "turned off";
+	const char *planned = arena_printf(&s->arena, "%s/hosts/%s/frontend.conf", s->dir, s->frontends.at[0]);
+	struct config *c = config_read(setup_exists(installed) ? installed : planned, &(struct fault){ 0 });
+
+	if (c != NULL && config_is_set(c, key))
+		port = strrchr(config_string(c, key), ':');
+	if (port != NULL)
+		url = arena_printf(&s->arena, "https://%s%s%s", setup_bracketed(s, s->public_names.at[0]),
+		                   strcmp(port, ":443") == 0 ? "" : port, path);
+	config_free(&c);
+	return url;
+}
+
 static void print_site_summary(struct setup *s, bool is_new)
 {
-	const char *name = s->public_names.at[0], *host = setup_bracketed(s, name);
+	const char *name = s->public_names.at[0];
 
 	(void)printf("\nThe site for %s is running.\n\n", s->domain);
 	if (is_new)
@@ -80,10 +96,10 @@ static void print_site_summary(struct setup *s, bool is_new)
 		             "                  The password is in %s/passwords/%s\n",
 		             first_address(s), s->dir, first_address(s));
 	(void)printf("    Mail clients  %s with TLS: IMAP at port 993, SMTP at port 465\n"
-	             "    Users' page   https://%s/account/\n"
-	             "    Console       https://%s:" SETUP_CONSOLE_PORT "/\n"
+	             "    Users' page   %s\n"
+	             "    Console       %s\n"
 	             "                  Log in as admin. The password is in %s/passwords/admin\n",
-	             name, host, host, s->dir);
+	             name, frontend_url(s, "https_listen", "/account/"), frontend_url(s, "api_listen", "/"), s->dir);
 	(void)printf("\nSetup cannot do the following for you:\n"
 	             "  - Publish the DNS records that `roost dns %s` prints. Mail from other sites needs them.\n",
 	             s->domain);

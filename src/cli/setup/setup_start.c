@@ -172,7 +172,7 @@ static const char *silent_peers(struct setup *s, const struct host_start *h)
 		find_silent_peers(s, config_words(d->config, "sync_peers"), &asked, &silent);
 	}
 	if (h->has_etcd) { /* mupdate.conf does not name the other mupdate servers */
-		struct config *admin = config_read(INSTALLED_DIR "/admin.conf", NULL);
+		struct config *admin = config_read(INSTALLED_DIR "/admin.conf", &(struct fault){ 0 });
 
 		if (admin != NULL)
 			find_silent_peers(s, config_words(admin, "mupdate_server"), &asked, &silent);

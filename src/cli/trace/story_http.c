@@ -51,6 +51,11 @@ static bool explain_trace_failure(struct story_host *h, const struct http_respon
 		return fault_set(&h->why, FAULT_TRANSIENT, "%s did not answer in time", address);
 	if (r->result != HTTP_ANSWERED)
 		return fault_set(&h->why, FAULT_TRANSIENT, "%s: %s", address, r->detail);
+	if (r->status == 401 && config_is_set(h->story->config, "mupdate_authzid"))
+		return fault_set(&h->why, FAULT_OPERATOR,
+		                 "%s does not let this frontend act as an administrator, as earlier "
+		                 "releases never do; run `roost trace` with an administrator's configuration",
+		                 address);
 	if (r->status == 400 && h->story->user.n + h->story->sender.n > 0)
 		return fault_set(&h->why, FAULT_OPERATOR, "its version cannot search by user or sender");
 	if (body.n == 0 || r->status == 200)

@@ -5,12 +5,14 @@ import signal
 
 import pytest
 
+import recovering
 import registry
+from api import Api, basic
 from api_cluster import ApiCluster
 from imap_commands import must
 from mupdate import Mupdate
 from restoring import count_of, fill
-from roost import wait_for
+from roost import PASSWORD, wait_for
 from tools import roost
 
 
@@ -173,3 +175,25 @@ def test_a_flapping_frontend_does_not_flood_the_history(m):
     kinds = [e["kind"] for e in json.loads(m.tool("history", "--json"))["events"] if e["subject"] == "unstable"]
     assert kinds == ["flapping"] + ["frontend_down", "frontend_up"] * 10
     m.api.delete("/frontends/unstable")
+
+
+def test_decisions_after_a_restore():
+    site = recovering.Site(["cleo", "finn"])
+    try:
+        site.start()
+        api = Api(f"127.0.0.1:{site.m.add_frontend(web=True).api}", basic("admin", PASSWORD))
+        backup = site.back_up(site.a, *(site.create(user) + " 1" for user in ("cleo", "finn")))
+        for user in "cleo", "finn":
+            site.roost("user", "delete", user)
+        site.create("nina")
+        site.restore(site.a, backup)
+        site.a.start()
+        site.wait_until_caught_up(site.a)
+        cleo, finn = api.items("/quarantine")
+        api.delete("/quarantine/" + cleo["id"])
+        assert api.post(f"/quarantine/{finn['id']}/release", {})["user"] == "finn" and api.items("/quarantine") == []
+        assert [u["user"] for u in wait_for(lambda: api.items("/missing-users"), "the directory notices")] == ["nina"]
+        assert api.post("/missing-users/nina/recreate", {}) == {"user": "nina", "server": "backenda"}
+        api.refused(409, "POST", "/missing-users/nina/recreate", {})
+    finally:
+        site.m.stop()

@@ -86,7 +86,7 @@ def test_a_renewal_under_load_fails_nothing(host, tmp_path):
 
 
 def test_the_tools_work_beside_public_certificates(host, tmp_path):
-    """curl connects as the tools of earlier releases do. It resolves names below localhost by itself. A mount replaces the system's CAs."""
+    """curl connects as the tools of earlier releases do. It needs no DNS for names below localhost. A mount replaces the system's CAs."""
     ca, trusted = PublicCa(tmp_path), tmp_path / "trusted"
     public = ca.issue(tmp_path / "public/mail", "mail.localhost")
     trusted.mkdir()

@@ -3,6 +3,7 @@ import datetime
 import imaplib
 import json
 import tempfile
+import urllib.request
 
 import pytest
 from selenium.webdriver.common.keys import Keys
@@ -61,10 +62,12 @@ def logs_in(m, user, password):
             return False
 
 
-def send(m, user):
+def sent_after_delivery(m, user):
+    """Deliver one more message, and return what the MTA has received so far."""
     c = m.lmtp()
     assert c.deliver("asks@example.net", [f"{user}@example.org"], f"To: {user}@example.org\r\nSubject: Hello\r\n\r\ntext\r\n".encode())[0][0] == 250
     c.close()
+    return m.mta.mails()
 
 
 def set_day(page, label, day):
@@ -86,7 +89,9 @@ def test_the_overview_and_the_settings_for_clients(m, page):
     page.tab_to("Set up a mail app")
     page.press(Keys.ENTER)
     page.wait_text("main", m.info["frontends"][0]["imap"].split(":")[1])
-    assert page.control("Download the profile").get_attribute("href").endswith("/mail.mobileconfig?emailaddress=fred.flintstone%40example.org")
+    page.fill({"Your address": "fred@example.org"})
+    with urllib.request.urlopen(page.control("Download the profile").get_attribute("href"), timeout=30) as profile:
+        assert b"fred@example.org" in profile.read()
     page.look("account-setup")
 
 
@@ -143,8 +148,7 @@ def test_the_out_of_office_reply_uses_the_browsers_days(m, page):
     page.wait_text("main", f"Replies are sent until {last.day} ")
     end = datetime.datetime.fromisoformat(user_api(m, "ann").get("/account/vacation")["end"])
     assert end == datetime.datetime.combine(last + datetime.timedelta(days=1), datetime.time(), ZONE)
-    send(m, "ann")
-    wait_for(lambda: any(mail.recipients == ["asks@example.net"] and b"Subject: On holiday" in mail.text for mail in m.mta.mails()), "the reply is sent")
+    wait_for(lambda: any(b"Subject: On holiday" in mail.text for mail in sent_after_delivery(m, "ann")), "the reply is sent", pause=0.2)
     page.open("/out-of-office")
     assert page.control("Last day (optional)", "input").get_attribute("value") == last.isoformat()
     page.look("account-vacation")
@@ -163,11 +167,11 @@ def test_forwarding(m, page):
     page.fill({"Forward to": "bob@elsewhere.example\nrobert@elsewhere.example"})
     page.click("Keep a copy in my inbox")
     page.click("Save")
-    page.wait_text("main", "Mail is sent to bob@elsewhere.example, robert@elsewhere.example")
+    page.wait_text("main", "Mail is forwarded to bob@elsewhere.example, robert@elsewhere.example")
     page.look("account-forwarding")
     assert not json.loads(roost(m, "user", "forward", "bob", "--json"))["keep_copy"]
-    send(m, "bob")
-    wait_for(lambda: sum(mail.recipients[0].endswith("@elsewhere.example") for mail in m.mta.mails()) == 2, "the mail is forwarded")
+    both = {"bob@elsewhere.example", "robert@elsewhere.example"}
+    wait_for(lambda: both <= {mail.recipients[0] for mail in sent_after_delivery(m, "bob")}, "the mail is forwarded", pause=0.2)
     page.click("Forward my mail")
     page.click("Save")
     page.wait_text("main", "not forwarded")

@@ -71,9 +71,9 @@ function vacationFields({ subject, text, start, end }) {
 	return [
 		h("div.row", field("First day (optional)", "first", { type: "date", max: "9998-12-31", value: start && dateOf(start) }),
 			field("Last day (optional)", "last", { type: "date", max: "9998-12-31", value: end && dateOf(lastMoment(end)) })),
-		field("Subject (optional)", "subject", { value: subject, placeholder: "Out of office", autocapitalize: "sentences", spellcheck: "true" }),
+		field("Subject (optional)", "subject", { value: subject, autocapitalize: "sentences", spellcheck: "true" }),
 		textArea("Message", "text", { value: text, rows: 7, required: true,
-			hint: "Each person gets it at most once in several days. Mailing lists and spam get no reply." }),
+			hint: "Each person gets it at most once in several days. Mailing lists get no reply." }),
 	];
 }
 
@@ -98,7 +98,7 @@ export function showVacation() {
 export function forwardingSummary({ addresses, problem }) {
 	if (addresses.length === 0)
 		return "Your mail is not forwarded";
-	return [badge(problem ? "warning" : "ok", "On"), problem ? " Mail may not reach " : " Mail is sent to ", addresses.join(", ")];
+	return [badge(problem ? "warning" : "ok", "On"), problem ? " Mail may not reach " : " Mail is forwarded to ", addresses.join(", ")];
 }
 
 function forwardingFields({ addresses, keep_copy, max_addresses }) {
@@ -116,7 +116,7 @@ function forwardingBody({ enabled, addresses, keep_copy }) {
 }
 
 export function showForwarding() {
-	return [heading("Forwarding", { about: "Send new mail on to another address. Spam is not forwarded." }), settingView({
+	return [heading("Forwarding", { about: "Send new mail on to another address. Mail in your spam folder is not forwarded." }), settingView({
 		route: "/account/forwarding", isOn: setting => setting.addresses.length > 0, summarize: forwardingSummary,
 		switchLabel: "Forward my mail", fields: forwardingFields, bodyOf: forwardingBody,
 	})];

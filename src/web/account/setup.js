@@ -2,6 +2,7 @@
 
 import { get, path } from "../shared/api.js";
 import { h } from "../shared/dom.js";
+import { field } from "../shared/form.js";
 import { loaded } from "../shared/load.js";
 import { card, facts, heading } from "../shared/widgets.js";
 
@@ -16,11 +17,22 @@ function serverCard(title, server, login) {
 	]));
 }
 
-function instructions({ name, addresses: [address], imap, smtp }) {
+// ADDRESS is missing if the site has no domain of its own.
+function appleCard(name, address) {
+	const urlOf = text => path`/mail.mobileconfig?emailaddress=${text}`;
+	const link = h("a.button", { href: urlOf(address ?? name) }, "Download the profile");
+
+	return card("iPhone, iPad and Mac", {},
+		h("p", "Open this page in Safari and download the profile. Then open Settings, install the profile and enter your password."),
+		!address && field("Your address", "address", { type: "email", placeholder: name + "@example.org", oninput: ({ target }) => link.href = urlOf(target.value) }),
+		h("div.actions", link));
+}
+
+function instructions({ name, addresses, imap, smtp }) {
+	// Clients derive the login from the address, so an alias would not work.
+	const address = addresses.find(own => own === name || own.startsWith(name + "@"));
 	return [
-		address && imap && card("iPhone, iPad and Mac", {},
-			h("p", "Open this page in Safari and download the profile. Then open Settings, install the profile and enter your password."),
-			h("div.actions", h("a.button", { href: path`/mail.mobileconfig?emailaddress=${address}` }, "Download the profile"))),
+		imap && smtp && appleCard(name, address),
 		card("Thunderbird, Outlook and other apps", {},
 			h("p", "Add an account with ", address ? h("strong", address) : "your address", " and your password or an ",
 				h("a", { href: "#/app-passwords" }, "app password"), ". If the app does not find the settings, enter these.")),

@@ -12,10 +12,10 @@ const KINDS = { imap: "Mail app", pop3: "Mail app", sieve: "Filter editor" };
 // A mail app opens several connections. They are shown as one row, with the time of the oldest.
 function devicesOf(sessions) {
 	const devices = new Map();
-	for (const session of sessions) {
-		const key = JSON.stringify([session.protocol, session.address, session.client]);
-		const known = devices.get(key) ?? { ...session, connections: 0 };
-		devices.set(key, { ...known, since: session.since < known.since ? session.since : known.since, connections: known.connections + 1 });
+	for (const { protocol, address, client, since } of sessions) {
+		const key = JSON.stringify([protocol, address, client]);
+		const known = devices.get(key) ?? { protocol, address, client, since, connections: 0 };
+		devices.set(key, { ...known, since: since < known.since ? since : known.since, connections: known.connections + 1 });
 	}
 	return [...devices.values()];
 }

@@ -80,6 +80,11 @@ def test_users(site):
     assert result(site, "user", "jobs") == {"jobs": []}
 
 
+def test_rules(site):
+    assert pick([result(site, "user", "vacation", "ann", "--text", "Away")], "enabled", "text", "end") == [(False, "Away", None)]
+    assert pick([result(site, "user", "forward", "ann")], "addresses", "keep_copy") == [([], True)]
+
+
 def test_sources(site, tmp_path):
     assert result(site, "user", "rebind", "--all") == {"accounts": 0}
     if not shutil.which("slapd", path="/usr/sbin"):

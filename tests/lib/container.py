@@ -32,11 +32,12 @@ def children(pid):
 class Container:
     """Process ids are those outside the namespace."""
 
-    def __init__(self, directory, name, settings, *words):
+    def __init__(self, directory, name, settings, *words, terminal=None):
         self.settings, self.log = settings, Path(directory, f"{name}.log")
+        session = [] if terminal is None else ["setsid", "--ctty"]
         with open(self.log, "wb") as log:
-            self.process = scratch.popen([*NAMESPACE, ROOST, *words], env=environment(settings), cwd=directory,
-                                         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=log)
+            self.process = scratch.popen([*NAMESPACE, *session, ROOST, *words], env=environment(settings), cwd=directory,
+                                         stdin=terminal or subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=log)
         [self.init] = wait_for(lambda: children(self.process.pid), "process 1")
 
     def wait_for_event(self, event, count=1):

@@ -19,9 +19,9 @@ from roost import ROOT, wait_for
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can run debootstrap")
 RELEASE = "trixie"
 # Between them, they use each library.
-SELECTION = """test_config_advice test_container test_environment test_events test_imap_append test_imap_search test_imap_session test_lmtp
-    test_login_tls test_login_tokens test_managesieve test_mupdate test_mupdate_compress test_operator test_pop3_resume test_search_index
-    test_sieve_delivery test_tls test_user_names""".split()
+SELECTION = """test_api_core test_autoconfig test_config_advice test_container test_environment test_events test_http_server test_imap_append
+    test_imap_search test_imap_session test_lmtp test_login_tls test_login_tokens test_managesieve test_mupdate test_operator test_pop3_resume
+    test_public_certificates test_sieve_delivery test_tls test_user_names""".split()
 
 
 @pytest.fixture(scope="module")
@@ -52,7 +52,8 @@ def test_lintian_has_no_warning(builder):
 
 def test_a_selection_of_the_tests_passes(builder):
     files = [str(next(Path(ROOT).glob(f"tests/*/**/{name}.py")).relative_to(ROOT)) for name in SELECTION]
-    print(builder.sh(f"""apt-get install -y --no-install-recommends python3-pytest python3-cryptography python3-openssl curl openssl procps
+    print(builder.sh(f"""apt-get install -y --no-install-recommends python3-pytest python3-cryptography python3-openssl python3-jsonschema python3-h2 \\
+            curl openssl procps libpython3.13-testsuite
         dpkg-deb --extract /src/build/deb/roost_*.deb /src/build/package; cd /src
         ROOST=/src/build/package/usr/bin/roost python3 -m pytest -q -rs --tb=short {' '.join(files)}""").splitlines()[-1])
 

@@ -201,7 +201,7 @@ void config_pack(const struct config *c, struct buffer *to)
 
 struct config *config_unpack(struct bytes packed, const char *path)
 {
-	struct config *c = examine_text(BYTES_NONE, path, false);
+	struct config *c = config_new(path, settings_new());
 
 	while (packed.n > 0) {
 		struct setting s = { .name = (const char *)packed.p, .path = path };
@@ -450,9 +450,10 @@ bool config_fault(const struct config *c, const char *key, struct fault *why, co
 	va_end(ap);
 	if (s != NULL && s->line > 0)
 		return fault_set(why, FAULT_OPERATOR, "%s: line %u: %s: %s", s->path, s->line, key, text);
-	if (s == NULL && !is_environment(c->path))
+	if (!is_environment(c->path))
 		return fault_set(why, FAULT_OPERATOR, "%s: %s: %s", c->path, key, text);
-	(void)fault_set(why, FAULT_OPERATOR, "%s: %s", s != NULL ? s->path : config_variable_of(&a, key), text);
+	(void)fault_set(why, FAULT_OPERATOR, "%s: %s",
+	                s != NULL && !is_environment(s->path) ? s->path : config_variable_of(&a, key), text);
 	arena_fini(&a);
 	return false;
 }

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 import scratch
+from api import Api, basic
 from container import NAMESPACE, Container, children, roost, variables
 from roost import PASSWORD, Murder, Raw, free_port, is_running, ports, wait_for
 
@@ -17,11 +18,12 @@ class Containers:
 
     def __init__(self):
         self.plan = plan = Murder(backends={"backenda": ["a1", "a2"]}, limits={"lease_ms": 60000})
-        self.secret, self.imap = Path(plan.dir, "password"), free_port()
+        self.secret, self.imap, self.api = Path(plan.dir, "password"), free_port(), f"127.0.0.1:{free_port()}"
         self.secret.write_text(PASSWORD + "\n")
-        front = {key: plan.first.values[key] for key in ("users_file", "admins", "mupdate_server", "mupdate_port", "mupdate_password")}
+        front = {key: plan.first.values[key] for key in ("users_file", "admins", "proxyservers", "mupdate_server", "mupdate_port", "mupdate_password")}
         front |= {"member": "front", "configdirectory": f"{plan.dir}/front", "mupdate_authname": "frontend", "proxy_authname": "frontend",
-                  "proxy_password_file": self.secret, "imap_listen": f"127.0.0.1:{self.imap}", "admin_listen": f"127.0.0.1:{free_port()}"}
+                  "proxy_password_file": self.secret, "imap_listen": f"127.0.0.1:{self.imap}", "admin_listen": f"127.0.0.1:{free_port()}",
+                  "api_listen": self.api}
         self.daemons = {"mupdate": ("mupdate", {**plan.mupdate.values, "admin_listen": f"127.0.0.1:{free_port()}"}),
                         **{name: ("backend", member.values) for name, member in plan.members.items()}, "front": ("frontend", front)}
         self.running = {}
@@ -68,6 +70,12 @@ def test_commands_use_the_variables_of_the_container(m):
     assert list(Path(m.plan.dir).glob("*.conf")) == []
 
 
+def test_the_api_uses_the_variables_of_the_container(m):
+    api = Api(m.api, basic("admin", PASSWORD))
+    api.post("/users", {"name": "mary", "password": "a long password"})
+    Raw(m.imap).login("mary", '"a long password"').close()
+
+
 def test_sighup_reads_a_secret_file_again(m):
     front = m["front"]
     for count, secret in enumerate(["another", PASSWORD], 1):
@@ -112,6 +120,23 @@ def test_the_witness_outlives_a_killed_backend(m):
     m[replica].wait_for_event("driver.witness.told")
     assert m.login().cmd("SELECT INBOX")[1].startswith("OK")
     m.start(master)
+
+
+def test_ctrl_c_reaches_the_daemon_once(m):
+    """A second signal would end the session that the frontend waits for."""
+    assert m["front"].stop() == 0
+    keyboard, terminal = os.openpty()
+    settings = {**m["front"].settings, "ROOST_DRAIN_AT_STOP": "yes", "ROOST_DRAIN_DELAY_MS": "0"}
+    front = Container(m.plan.dir, "terminal", settings, "frontend", terminal=terminal)
+    assert front.run("wait", "ready").returncode == 0
+    session = m.login()
+    os.write(keyboard, b"\x03")
+    front.wait_for_event("role.stop.begun")
+    assert session.cmd("NOOP")[1].startswith("OK") and session.cmd("LOGOUT")[1].startswith("OK")
+    assert front.process.wait(60) == 0
+    os.close(keyboard)
+    os.close(terminal)
+    m.start("front")
 
 
 def test_the_engine_receives_the_notice_of_readiness(m):

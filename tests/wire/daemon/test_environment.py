@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from container import roost, variables
-from roost import ROOT
+from roost import ROOT, free_port
 
 
 def check(**settings):
@@ -40,6 +40,15 @@ def test_an_error_names_the_variable(name, value, message):
 def test_a_daemon_names_the_variables_that_are_missing_or_wrong():
     done = roost({"ROOST_IMAP_LISTEN": "nowhere"}, "frontend")
     assert done.returncode == 1 and "ROOST_USERS_FILE: is missing" in done.stderr and "roost frontend: ROOST_IMAP_LISTEN: " in done.stderr
+
+
+def test_the_example_in_the_manual_lacks_only_its_files(tmp_path):
+    (tmp_path / "proxy").write_text("secret")
+    text = Path(ROOT, "docs/containers.md").read_text().replace("/run/secrets", str(tmp_path))
+    own = {"ROOST_CONFIGDIRECTORY": str(tmp_path), "ROOST_IMAPS_LISTEN": f"127.0.0.1:{free_port()}", "ROOST_ADMIN_LISTEN": f"127.0.0.1:{free_port()}"}
+    output = check(**dict(re.findall(r"^    (ROOST_\w+)=(.*)", text, re.M)) | own)[1]
+    assert "checked with --role frontend" in output and "warning" not in output
+    assert all(str(tmp_path) in line for line in output.splitlines() if line.startswith("roost config: ")), output
 
 
 def test_a_key_cannot_have_two_values(tmp_path):

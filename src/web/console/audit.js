@@ -55,7 +55,7 @@ export function auditPage({ caller, query }) {
 		onSearch: q => rememberQuery({ q }),
 		none: "Nothing has been changed yet.",
 		columns: [
-			{ title: "Change", cell: record => h("strong", record.summary) },
+			{ title: "Change", cell: record => record.operation.startsWith("roost ") ? h("code", record.operation) : record.summary },
 			{ title: "Subject", cell: subjectOf },
 			{ title: "By", cell: record => record.caller },
 			{ title: "Outcome", kind: "tight", cell: outcome },

@@ -29,23 +29,17 @@ export function showDialog(title, content, options) {
 
 // A form in a dialog; without FIELDS it is a confirmation, and Cancel has the focus. It stays open until SUBMIT succeeds.
 // The promise gives the result of SUBMIT (true if it has none), or undefined if the user cancels.
-export function formDialog({ title, text, fields, action, submit, danger, kind }) {
-	return openDialog(title, close => {
-		const element = form({
-			fields: [text && h("p", text), fields],
-			action,
-			kind: danger ? "primary danger" : "primary",
-			buttons: h("button", { type: "button", onclick: () => close() }, "Cancel"),
-			async submit(values) {
-				try {
-					close(await submit(values) ?? true);
-				} catch (error) {
-					if (element.isConnected)
-						throw error;
-					notifyError(error);
-				}
-			},
-		});
-		return element;
-	}, { kind });
+// A request that was sent cannot be cancelled, so its outcome is reported even if the dialog was closed before.
+export async function formDialog({ title, text, fields, action, submit, danger, kind }) {
+	const attempt = async values => await submit(values) ?? true;
+	let pending = null;
+
+	const result = await openDialog(title, close => form({
+		fields: [text && h("p", text), fields],
+		action,
+		kind: danger ? "primary danger" : "primary",
+		buttons: h("button", { type: "button", onclick: () => close() }, "Cancel"),
+		submit: values => (pending = attempt(values)).then(close).finally(() => pending = null),
+	}), { kind });
+	return result ?? pending?.catch(notifyError);
 }

@@ -67,5 +67,7 @@ export async function start(options) {
 	replace(root, h("div.shell", h("button.skip", { type: "button", onclick: focusHeading }, "Skip to the content"),
 		sidebar(options.title, caller, pages), main));
 	addEventListener("hashchange", showPage);
+	// A link to the current page causes no hashchange.
+	root.querySelector("nav").addEventListener("click", ({ target }) => target.closest("a")?.hash === location.hash && showPage());
 	showPage();
 }

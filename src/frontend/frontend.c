@@ -381,9 +381,8 @@ static void reloaded(void *arg, const struct fault *tls_why)
 
 	if (tls_why != NULL)
 		log_event(LOG_ERROR, "frontend.tls.unreadable", LOG_FAULT(tls_why));
-	frontend_load_certificates(fe);
 	take_limits(fe);
-	log_event(LOG_INFO, "frontend.role.reloaded");
+	frontend_reload_certificates(fe);
 }
 
 static enum role_wind wind_down(void *arg)

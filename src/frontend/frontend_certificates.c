@@ -23,6 +23,32 @@ void frontend_load_certificates(struct frontend *fe)
 	fault_list_fini(&problems);
 }
 
+static void load_in_background(void *fe)
+{
+	frontend_load_certificates(fe);
+}
+
+static void finish_reload(void *arg)
+{
+	struct frontend *fe = arg;
+	const bool is_outdated = fe->certificate_reloads > 1;
+
+	fe->certificate_reloads = 0;
+	if (is_outdated && !fe->is_stopping)
+		frontend_reload_certificates(fe);
+	else
+		log_event(LOG_INFO, "frontend.role.reloaded");
+}
+
+/* A thousand new certificates take more than a second, for which the directory would not wait. */
+void frontend_reload_certificates(struct frontend *fe)
+{
+	if (fe->tls == NULL)
+		finish_reload(fe);
+	else if (fe->certificate_reloads++ == 0)
+		loop_work(fe->home, load_in_background, finish_reload, fe);
+}
+
 void frontend_examine_certificates(const struct config *c, struct fault_list *to)
 {
 	if (config_is_set(c, "tls_public_dir"))

@@ -62,6 +62,7 @@ struct frontend {
 	struct domain_watch *domain_watch;
 	struct list probes; /* probe.c */
 	bool is_stopping;
+	unsigned certificate_reloads; /* requested since the running one began, including it */
 	_Atomic uint64_t max_message; /* of the configuration; SIGHUP sets them */
 	_Atomic uint64_t progress_ms;
 	struct inflight inflight;
@@ -119,8 +120,10 @@ void frontend_probe(void *arg);
 void frontend_status_json(void *arg, struct buffer *to);
 void frontend_metrics(void *arg, struct buffer *to);
 
-/* frontend_certificates.c: read tls_public_dir at the start and on SIGHUP; check its files; check the keys. */
+/* frontend_certificates.c: read tls_public_dir. This blocks. */
 void frontend_load_certificates(struct frontend *fe);
+/* The same in the background, as the last step of a reload. It logs that the reload is complete. On the home loop. */
+void frontend_reload_certificates(struct frontend *fe);
 void frontend_examine_certificates(const struct config *c, struct fault_list *to);
 bool frontend_check_certificate_keys(const struct config *c, struct fault *why);
 

@@ -232,4 +232,4 @@ def test_a_host_that_is_in_use_is_changed_only_with_consent(site):
     assert "outgoing mail is not signed" in host.sh(SETUP + " --replace")
     assert host.sh("postconf -h message_size_limit mydestination").split() == ["1234567", "localhost"]
     assert "hash:/etc/postfix/own" in host.sh("cat /etc/postfix/main.cf.before-roost")
-    host.sh("roost user show owner; apt-get install -y opendkim; roost setup; systemctl is-active roost-dkim; postconf -h roost_milters | grep 2528")
+    host.sh("roost user show owner; apt-get install -y opendkim; roost setup; systemctl is-active roost-dkim; postconf -h outgoing_milters | grep 2528")

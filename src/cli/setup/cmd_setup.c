@@ -420,7 +420,8 @@ const struct cli_command roost_setup_join = {
 	.description = "Reads the output of `roost setup invite` from standard input. It installs the files, starts, "
 	               "restarts or reloads the daemons, and waits until they serve. If they need a host that does not "
 	               "run yet, it names that host instead. Repeat it whenever `roost setup` lists this host.",
-	.example = "roost setup invite b.example.org | ssh root@b.example.org roost setup join",
+	.example = "roost setup invite b.example.org | ssh root@b.example.org roost setup join\n"
+	           "roost setup join --wait 3600 < invitation",
 	.options = OPTIONS(OPTION_SETUP_WAIT, OPTION_CONFLICTS),
 	.run = run_setup_join,
 };

@@ -7,7 +7,7 @@
 #define POSTFIX_MAP "socketmap:inet:" SETUP_SOCKETMAP
 #define POSTFIX_SENDING \
 	" -o smtpd_client_restrictions= -o smtpd_helo_restrictions= -o smtpd_recipient_restrictions=" \
-	" -o smtpd_milters=$roost_milters"
+	" -o smtpd_milters=$outgoing_milters"
 #define POSTFIX_LOGINS \
 	" -o smtpd_tls_security_level=encrypt -o smtpd_sasl_auth_enable=yes -o smtpd_sasl_type=dovecot" \
 	" -o smtpd_sasl_path=inet:" SETUP_MTA_LOGINS
@@ -38,8 +38,8 @@ static const char postfix_settings[] =
 	"smtpd_tls_key_file ?= " INSTALLED_DIR "/key.pem\n"
 	"\n"
 	"# This stays empty while OpenDKIM is not installed.\n"
-	"roost_milters = inet:127.0.0.1:" SETUP_DKIM_PORT "\n"
-	"non_smtpd_milters ?= $roost_milters\n"
+	"outgoing_milters = inet:127.0.0.1:" SETUP_DKIM_PORT "\n"
+	"non_smtpd_milters ?= $outgoing_milters\n"
 	"\n"
 	"# The users' mail.\n"
 	"submission/inet = submission inet n - n - - smtpd -o syslog_name=postfix/submission" POSTFIX_USERS "\n"
@@ -51,10 +51,10 @@ static const char postfix_settings[] =
 	" -o mynetworks=127.0.0.0/8 -o smtpd_relay_restrictions=permit_mynetworks,reject\n";
 
 static const char postfix_relay_settings[] =
-	"roost_relay_check = check_sasl_access inline:{" SETUP_RELAY_ACCOUNT "=OK}\n" SETUP_RELAY_PORT
+	"member_relay_check = check_sasl_access inline:{" SETUP_RELAY_ACCOUNT "=OK}\n" SETUP_RELAY_PORT
 	"/inet = " SETUP_RELAY_PORT " inet n - n - - smtpd -o syslog_name=postfix/sieve" POSTFIX_SIEVE POSTFIX_LOGINS
 	" -o smtpd_tls_chain_files=" INSTALLED_DIR "/key.pem," INSTALLED_DIR "/cert.pem -o tls_server_sni_maps="
-	" -o smtpd_relay_restrictions=$roost_relay_check,reject\n";
+	" -o smtpd_relay_restrictions=$member_relay_check,reject\n";
 
 static const char opendkim_settings[] =
 	"# OpenDKIM in the unit roost-dkim, from `roost setup`. You may change it: see opendkim.conf(5).\n"

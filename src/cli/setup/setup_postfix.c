@@ -88,7 +88,7 @@ static bool read_postfix_settings(struct setup *s, struct postfix_plan *p, struc
 		x.is_optional = line.p[equals - 1] == '?';
 		x.name = arena_str(&s->arena, bytes_trim(bytes_sub(line, 0, equals - x.is_optional)));
 		x.wanted = arena_str(&s->arena, bytes_trim(bytes_from(line, equals + 1)));
-		if (strcmp(x.name, "roost_milters") == 0 && setup_find_program(s, "opendkim") == NULL)
+		if (strcmp(x.name, "outgoing_milters") == 0 && setup_find_program(s, "opendkim") == NULL)
 			x.wanted = postfix_words(s, x.wanted, "inet:127.0.0.1:" SETUP_DKIM_PORT);
 		if (!add_postfix_setting(p, x, why))
 			return false;

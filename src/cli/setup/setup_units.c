@@ -95,7 +95,7 @@ bool setup_daemon_mark(struct setup *s, const struct setup_daemon *d, struct fau
 /* A new process takes over the ports, and the old one finishes its sessions. */
 static bool replace_frontend(struct setup *s, const char *unit, struct fault *why)
 {
-	const char *const *show = SETUP_ARGS("systemctl", "show", "--property=MainPID", "--value", unit);
+	const char *const *show = SETUP_ARGS("systemctl", "show", "-P", "MainPID", unit);
 	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
 	const char *old = setup_run(s, show, NULL, why), *now;
 

@@ -16,7 +16,7 @@ static json_t *get_scripts(struct api_call *call)
 		                      registry_flag(script, "active") ? json_object_get(result, "failure")
 		                                                      : json_null());
 	json_decref(result);
-	return scripts;
+	return scripts != NULL ? scripts : route_refused_as(call, 503);
 }
 
 static json_t *describe_script(struct api_call *call)

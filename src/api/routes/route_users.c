@@ -89,8 +89,11 @@ static json_t *get_user_usage(struct api_call *call)
 {
 	json_t *usage = api_run_route(call);
 
-	if (usage != NULL)
-		(void)json_object_set(usage, "folders", json_object_get(usage, "mailboxes"));
+	/* The account has an INBOX, so the command finds none only while the server is down. */
+	if (usage == NULL)
+		return call->error_status == 422 ? api_fail(call, 503, "the user's server did not report any folder")
+		                                 : NULL;
+	(void)json_object_set(usage, "folders", json_object_get(usage, "mailboxes"));
 	return usage;
 }
 

@@ -80,7 +80,12 @@ static bool check_update(struct user_update *u, const struct account *a)
 
 static json_t *update_disabled(const struct user_update *u)
 {
-	return api_run(u->call, route_is_true(u->call, "disabled") ? "user disable" : "user enable", u->user, NULL);
+	json_t *result = api_run(u->call, route_is_true(u->call, "disabled") ? "user disable" : "user enable", u->user,
+	                         NULL);
+
+	if (result == NULL && registry_flag(api_failed_output(u->call), "disabled"))
+		(void)fault_context(&u->call->error, "new logins are refused, but sessions may continue");
+	return result;
 }
 
 static json_t *update_quota(const struct user_update *u)

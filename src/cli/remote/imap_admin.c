@@ -51,6 +51,20 @@ struct imap_client *imap_admin_new(const struct config *config, const struct ser
 	return new_admin_client(config, at, ADMIN_IDLE_MS, why);
 }
 
+struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator_r,
+                                           struct fault *why)
+{
+	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
+	for (size_t i = 0; i < c->front_count; i++) {
+		struct imap_client *to = c->fronts[i].is_up ? imap_admin_new(config, &c->fronts[i].at, why) : NULL;
+
+		if (to != NULL && imap_client_separator(to, separator_r, why))
+			return to;
+		imap_client_free(&to);
+	}
+	return NULL;
+}
+
 bool imap_admin_run(const struct config *config, const struct services *at, const char *command, long timeout_ms,
                     imap_untagged_fn *untagged, void *arg, struct fault *why)
 {

@@ -2,6 +2,7 @@
 #ifndef ROOST_CLI_IMAP_ADMIN_H
 #define ROOST_CLI_IMAP_ADMIN_H
 
+#include "cluster.h"
 #include "config.h"
 #include "imap_client.h"
 #include "services.h"
@@ -14,6 +15,9 @@ struct client_stream_options imap_admin_options(const struct config *config, con
 /* A client for the IMAP or IMAPS service of AT. It connects and logs in with its first command. Returns NULL with WHY
  * if there is no such service or no password. */
 struct imap_client *imap_admin_new(const struct config *config, const struct services *at, struct fault *why);
+/* A client that is logged in at the first frontend of C that accepts it. It borrows from C. NULL with WHY. */
+struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator_r,
+                                           struct fault *why);
 /* Run one COMMAND on a connection of its own, and wait at most TIMEOUT_MS at a time. */
 bool imap_admin_run(const struct config *config, const struct services *at, const char *command, long timeout_ms,
                     imap_untagged_fn *untagged, void *arg, struct fault *why);

@@ -186,6 +186,13 @@ static void read_acl_response(void *arg, struct bytes response)
 		buffer_addf(&f->acl, "%.*s\t%.*s\t", BYTES_FMT(v->text), BYTES_FMT(v->next->text));
 }
 
+static enum fault_kind kind_of_refusal(struct bytes code)
+{
+	if (bytes_has_word(BYTES_LIT("UNAVAILABLE INUSE"), code))
+		return FAULT_TRANSIENT;
+	return bytes_has_word(BYTES_LIT("ALREADYEXISTS OVERQUOTA LIMIT"), code) ? FAULT_LIMIT : FAULT_CLIENT;
+}
+
 bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, struct fault *why)
 {
 	const char *command = arena_printf(&f->arena, "%s %s%s%s", verb, folder_argument(f, name),
@@ -196,7 +203,8 @@ bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, con
 	if (imap_client_run(f->imap, bytes_of(command), read_acl_response, f, why))
 		return true;
 	if (imap_client_is_done(f->imap))
-		(void)fault_set(why, FAULT_CLIENT, "%.*s", BYTES_FMT(f->imap->response.text));
+		(void)fault_set(why, kind_of_refusal(f->imap->response.code), "%.*s",
+		                BYTES_FMT(f->imap->response.text));
 	return fault_context(why, "%s", folder_display(f, name));
 }
 

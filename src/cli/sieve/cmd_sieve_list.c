@@ -105,20 +105,17 @@ static bool list_scripts(const struct config *config, const char *user, const ch
                          struct fault *why)
 {
 	struct script_listing l = { .out = out, .only = only };
-	struct imap_client *asker = NULL;
+	struct imap_client *asker;
 	struct cluster c;
-	size_t i = 0;
+	char separator;
 	bool ok;
 
 	if (!cluster_read(config, &c, why))
 		return false;
 	if (only == NULL)
 		printer_list(out, "scripts", script_columns);
-	while (i < c.front_count && !c.fronts[i].is_up)
-		i++;
-	ok = i < c.front_count ? (asker = imap_admin_new(config, &c.fronts[i].at, why)) != NULL &&
-	                                 ask_for_scripts(asker, bytes_of(user), print_script, &l, why)
-	                       : fault_set(why, FAULT_TRANSIENT, "no frontend is up");
+	asker = imap_admin_at_frontend(config, &c, &separator, why);
+	ok = asker != NULL && ask_for_scripts(asker, bytes_of(user), print_script, &l, why);
 	imap_client_free(&asker);
 	cluster_fini(&c);
 	if (ok && l.count == 0 && only != NULL)

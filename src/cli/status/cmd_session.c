@@ -74,8 +74,11 @@ static int ask_frontends(const struct args *a, const char *command)
 		const struct cluster_node *f = &c.fronts[i];
 
 		l.frontend = f->name;
-		if (f->is_up && !imap_admin_run(config, &f->at, command, ASK_MS, print_session, &l, &why))
-			status = command_failed(&why);
+		if (!f->is_up || imap_admin_run(config, &f->at, command, ASK_MS, print_session, &l, &why))
+			continue;
+		why.kind = FAULT_TRANSIENT; /* a frontend of an earlier release refuses the API's account */
+		(void)fault_context(&why, "the sessions at %s cannot be reached", f->name);
+		status = command_failed(&why);
 	}
 	cluster_fini(&c);
 	return status;

@@ -29,21 +29,6 @@ const char *account_name_warning(const struct config *config, const char *name)
 	return "a name with a domain gets mail only if backends and frontends have `virtdomains: userid`";
 }
 
-/* Logged in at the first frontend that answers. NULL with WHY. */
-static struct imap_client *reach_a_frontend(const struct config *config, const struct cluster *c, char *separator_r,
-                                            struct fault *why)
-{
-	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
-	for (size_t i = 0; i < c->front_count; i++) {
-		struct imap_client *to = c->fronts[i].is_up ? imap_admin_new(config, &c->fronts[i].at, why) : NULL;
-
-		if (to != NULL && imap_client_separator(to, separator_r, why))
-			return to;
-		imap_client_free(&to);
-	}
-	return NULL;
-}
-
 /* The INBOX alone, through a frontend. */
 
 static void write_create_inbox(const struct config *config, const struct new_user *u, char separator,
@@ -94,7 +79,7 @@ static bool create_remaining_inboxes(struct new_users *users, struct fault *why)
 		if (users->at[i].outcome != NEW_USER_NEEDS_CREATE)
 			continue;
 		if (frontend == NULL &&
-		    (frontend = reach_a_frontend(users->config, users->cluster, &separator, why)) == NULL)
+		    (frontend = imap_admin_at_frontend(users->config, users->cluster, &separator, why)) == NULL)
 			return false;
 		create_inbox(users, &users->at[i], frontend, separator);
 	}
@@ -365,7 +350,8 @@ static bool create_users(const struct args *a, struct new_users *users, struct f
 	    !has_frontend(users->cluster, why))
 		return false;
 	r = registry_remote_open(a->config, &is_old, why);
-	if (r == NULL && (!is_old || csv != NULL || args_has(a, "--quota") || args_has(a, "--display-name") || args_has(a, "--hash")))
+	if (r == NULL && (!is_old || csv != NULL || args_has(a, "--quota") || args_has(a, "--display-name") ||
+	                  args_has(a, "--hash")))
 		return false;
 	if (r == NULL)
 		users->at->outcome = NEW_USER_NEEDS_CREATE;

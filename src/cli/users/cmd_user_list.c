@@ -281,8 +281,7 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 	struct buffer command = { 0 }, below = { 0 };
 	bool ok;
 
-	if (!imap_client_separator(s->frontend, &s->separator, why) ||
-	    !imap_admin_use_owner_seen(s->frontend, &s->has_owner_seen, why))
+	if (!imap_admin_use_owner_seen(s->frontend, &s->has_owner_seen, why))
 		return false;
 	buffer_addf(&s->root, "user%c", s->separator);
 	names_encode_user(s->user, &s->root);
@@ -413,7 +412,6 @@ static int show_user(const struct args *a)
 	const struct config *config = a->config;
 	struct buffer spelled = { 0 };
 	struct shown s = { .out = a->out, .config = config };
-	const struct services *at = NULL;
 	struct cluster c;
 	struct fault why;
 	bool ok = cluster_read(config, &c, &why) && user_check_reachable(config, bytes_of(a->operands[0]), &why);
@@ -421,12 +419,8 @@ static int show_user(const struct args *a)
 	if (ok)
 		cluster_spell_user(config, bytes_of(a->operands[0]), &spelled);
 	s.user = buffer_bytes(&spelled);
-	if (ok)
-		at = find_frontend(&c);
-	if (ok && at == NULL)
-		ok = fault_set(&why, FAULT_TRANSIENT, "no frontend is up");
-	ok = ok && (s.frontend = imap_admin_new(config, at, &why)) != NULL && show_mailboxes(&s, &why) &&
-	     show_rest(&s, &c, &why);
+	ok = ok && (s.frontend = imap_admin_at_frontend(config, &c, &s.separator, &why)) != NULL &&
+	     show_mailboxes(&s, &why) && show_rest(&s, &c, &why);
 	imap_client_free(&s.frontend);
 	cluster_fini(&c);
 	buffer_fini(&s.root);

@@ -46,7 +46,7 @@ class Container:
     def enter(self, *command):
         """The command line that runs COMMAND in the container."""
         user = [] if os.geteuid() == 0 else ["--user", "--preserve-credentials"]
-        return ["nsenter", f"--target={self.init}", *user, "--pid", "--mount", *command]
+        return ["nsenter", f"--target={self.init}", *user, "--pid", "--mount", "--root", "--wd", *command]
 
     def run(self, *words, stdin="", **settings):
         return roost({**self.settings, **settings}, *words, prefix=self.enter(), stdin=stdin)

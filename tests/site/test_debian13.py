@@ -53,7 +53,7 @@ def test_lintian_has_no_warning(builder):
 def test_a_selection_of_the_tests_passes(builder):
     files = [str(next(Path(ROOT).glob(f"tests/*/**/{name}.py")).relative_to(ROOT)) for name in SELECTION]
     print(builder.sh(f"""apt-get install -y --no-install-recommends python3-pytest python3-cryptography python3-openssl python3-jsonschema python3-h2 \\
-            curl openssl procps libpython3.13-testsuite
+            git curl openssl procps libpython3.13-testsuite
         dpkg-deb --extract /src/build/deb/roost_*.deb /src/build/package; cd /src
         ROOST=/src/build/package/usr/bin/roost python3 -m pytest -q -rs --tb=short {' '.join(files)}""").splitlines()[-1])
 

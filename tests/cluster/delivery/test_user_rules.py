@@ -18,7 +18,7 @@ from tools import roost
 REQUIRE = 'require ["fileinto", "copy", "mailbox", "imap4flags", "reject", "vacation", "special-use"];'
 BEFORE = 'if exists "X-Quarantine" { fileinto :create "Quarantine"; }'
 AFTER = 'if exists "X-Late-Spam" { fileinto :create "Spam"; } elsif exists "X-Late-Discard" { discard; }'
-USERS = ["ann", "bob", "cy", "dan", "eve", "fay", "gus", "hal", "ida"]
+USERS = ["ann", "bob", "cy", "dan", "eve", "fay", "gus", "hal", "ida", "jo"]
 ELSEWHERE = "me@elsewhere.example"
 
 
@@ -194,6 +194,16 @@ def test_the_hourly_limit_is_shared_with_the_users_script(m):
     reload(m.first, sieve_max_sent_per_hour=None)
     assert_sent(m, [], ["script", "within"])
     assert stored(m, "hal", criteria="KEYWORD $SieveFailed") == ["beyond"]
+
+
+def test_deferred_mail_is_neither_answered_nor_forwarded(m):
+    send(m, "jo", "fills", "X-Padding: x\r\n" * 100)
+    turn_on(m, "jo")
+    m.roost("quota", "set", "jo", "1K")
+    send(m, "jo", "deferred", code=452)
+    m.roost("quota", "remove", "jo")
+    send(m, "jo", "fits")
+    assert_sent(m, ["fits"], ["fits"])
 
 
 def test_the_settings_follow_the_account(m):

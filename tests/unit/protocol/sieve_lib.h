@@ -106,7 +106,7 @@ static inline bool world_environment(void *arg, struct bytes name, struct bytes 
 static inline void world_init(struct world *w)
 {
 	static const struct sieve_host host = { world_has_mailbox, world_metadata,    world_script, world_remembers,
-		                                world_list,        world_environment, NULL };
+		                                world_list,        world_environment, NULL,         NULL };
 
 	*w = (struct world){ 0 };
 	w->options = (struct sieve_options){

@@ -143,6 +143,16 @@ def test_a_shared_folder_is_restored_without_the_default_rights(w, tmp_path):
     assert rights(w.admin, "board") == {"bob": "lrs"}
 
 
+def test_keep_deletes_only_old_full_backups_and_only_after_success(w, backup, tmp_path):
+    copy = shutil.copytree(backup, tmp_path / "copy")
+    [newest] = copy.glob("0*")
+    older = [shutil.copytree(newest, copy / f"{int(newest.name, 16) - n:016x}") for n in (1, 2)]
+    roost("backup", copy, "--keep", "2", master(w), status=1)
+    assert len(list(copy.glob("0*"))) == 3
+    assert "deleted" in roost("backup", copy, "--keep", "2", w.b)
+    assert sorted(copy.glob("[0d]*")) == [older[0], newest]
+
+
 def test_only_a_member_with_all_mail_makes_a_good_backup(w, tmp_path):
     """The last test: it stops the servers."""
     good, stale = tmp_path / "good", tmp_path / "stale"
@@ -162,13 +172,3 @@ def test_only_a_member_with_all_mail_makes_a_good_backup(w, tmp_path):
     wait_for(lambda: "backenda has no master" in roost("status", "-C", w.config), "the directory has noticed")
     assert "when the server stopped" in roost("backup", good, w.a1)
     assert "not in sync (in sync: backenda1)" in roost("backup", stale, w.a2, status=1)
-
-
-def test_keep_deletes_only_old_full_backups_and_only_after_success(w, backup, tmp_path):
-    copy = shutil.copytree(backup, tmp_path / "copy")
-    [newest] = copy.glob("0*")
-    older = [shutil.copytree(newest, copy / f"{int(newest.name, 16) - n:016x}") for n in (1, 2)]
-    roost("backup", copy, "--keep", "2", master(w), status=1)
-    assert len(list(copy.glob("0*"))) == 3
-    assert "deleted" in roost("backup", copy, "--keep", "2", w.b)
-    assert sorted(copy.glob("[0d]*")) == [older[0], newest]

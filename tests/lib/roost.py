@@ -256,7 +256,8 @@ def account_written(page):
     yield
     if before.get("keeps_accounts") and before.get("role") == "master":
         with contextlib.suppress(AssertionError):  # a test may have filled the disk, or cut off the directory
-            wait_for(lambda: (now := page())["registry"]["records"] > before["registry"]["records"] and now["registry_journaled"], "the account", 10)
+            # An account has two records, and the history may add one meanwhile.
+            wait_for(lambda: (now := page())["registry"]["records"] >= before["registry"]["records"] + 2 and now["registry_journaled"], "the account", 10)
 
 
 class Murder:

@@ -218,8 +218,10 @@ void site_work(struct dir_accounts *a)
 		return;
 	}
 	survey_begin(a->dir, &v);
-	if (!a->are_kept && v.awaited.n == 0 && v.following > 0 && !registry_has_failed(v.t, NULL))
+	if (!a->are_kept && v.awaited.n == 0 && v.following > 0 && !registry_has_failed(v.t, NULL)) {
+		events_work(a); /* so that a new site has its first events from the beginning */
 		submit_note(a, NULL, false);
+	}
 	node_table_each(&a->dir->nodes, remember_daemon, &v);
 	a->have_daemons_changed = a->site_updates > 0;
 	survey_end(&v);

@@ -90,13 +90,17 @@ class Authority:
     def __init__(self, name="Roost test CA"):
         self.key = ec.generate_private_key(ec.SECP256R1())
         self.name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
-        self.certificate = self._sign(self.name, self.key.public_key(), [(x509.BasicConstraints(True, None), True)])
+        signs_certificates_and_lists = x509.KeyUsage(False, False, False, False, False, True, True, False, False)
+        self.certificate = self._sign(self.name, self.key.public_key(), [(x509.BasicConstraints(True, None), True), (signs_certificates_and_lists, True)])
 
     def _sign(self, subject, public, extensions, days=2, before=1):
-        now = datetime.datetime.utcnow()
+        now = datetime.datetime.now(datetime.timezone.utc)
         b = (x509.CertificateBuilder().subject_name(subject).issuer_name(self.name).public_key(public)
              .serial_number(x509.random_serial_number()).not_valid_before(now - datetime.timedelta(days=before))
              .not_valid_after(now + datetime.timedelta(days=days)))
+        # Python 3.13 refuses certificates without these.
+        b = b.add_extension(x509.SubjectKeyIdentifier.from_public_key(public), False)
+        b = b.add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(self.key.public_key()), False)
         for e, critical in extensions:
             b = b.add_extension(e, critical)
         return b.sign(self.key, hashes.SHA256())
@@ -119,7 +123,7 @@ class Authority:
 
     def revoke(self, *certificates):
         """A list of those, PEM."""
-        now = datetime.datetime.utcnow()
+        now = datetime.datetime.now(datetime.timezone.utc)
         b = x509.CertificateRevocationListBuilder().issuer_name(self.name).last_update(now - datetime.timedelta(hours=1)).next_update(
             now + datetime.timedelta(days=1))
         for c in certificates:

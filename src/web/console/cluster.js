@@ -15,17 +15,23 @@ const MEMBER_STATES = { "in-sync": ["ok", "In sync"], behind: ["warning", "Behin
 
 const optional = (value, format) => value === null ? quiet("–") : format(value);
 
-function verdict({ severity, headline, time, servers, frontends, directory }) {
+const advice = problem => problem.advice && h("p", quiet("Next: "), problem.advice);
+
+// A single problem that is also the headline is not listed again.
+const isOnlyProblem = ({ problems, headline }) => problems.length === 1 && problems[0].text === headline;
+
+function verdict(status) {
+	const { severity, headline, time, servers, frontends, directory } = status;
 	return h("section.verdict", { class: severity }, icon(severity),
 		h("div", h("span.unseen", { role: "status" }, `State of the cluster: ${severity}`), h("h2", headline),
+			isOnlyProblem(status) && advice(status.problems[0]),
 			h("p", `${count(servers.length, "server")} and ${count(frontends.length, "frontend")}, checked at ${clock(time)}`)),
-		state(directory.up ? "ok" : "critical", directory.up ? "Directory is up" : `Directory at ${directory.address} is down`));
+		state(directory.up ? "ok" : "critical", directory.up ? "Directory is up" : "Directory is down"));
 }
 
 function problemList(problems) {
 	return h("section.card.problems", { "aria-label": "Problems", hidden: !problems.length }, problems.map(problem =>
-		h("div", state(problem.severity, [h("span.unseen", `${problem.severity}: `), h("strong", problem.text)]),
-			problem.advice && h("p", quiet("Next: "), problem.advice))));
+		h("div", state(problem.severity, [h("span.unseen", `${problem.severity}: `), h("strong", problem.text)]), advice(problem))));
 }
 
 function failOver(server, reload) {
@@ -118,7 +124,7 @@ function frontendCard({ frontends, directory }, reload) {
 }
 
 function render(status, reload) {
-	return [verdict(status), problemList(status.problems),
+	return [verdict(status), problemList(isOnlyProblem(status) ? [] : status.problems),
 		h("div.columns.servers", status.servers.map(server => serverCard(server, status, reload))),
 		status.frontends.length > 0 && frontendCard(status, reload)];
 }

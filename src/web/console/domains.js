@@ -118,7 +118,7 @@ function dnsTable({ items, notes }) {
 	return [...notes.map(note => h("p.hint", note)), table([
 		{ title: "Name", cell: record => [h("code", record.name), h("p.hint", record.purpose)] },
 		{ title: "Type", kind: "tight", cell: record => h("code", record.type) },
-		{ title: "Value", cell: record => copyable(record.value, `the ${record.type} record of ${record.name}`) },
+		{ title: "Value", kind: "long", cell: record => copyable(record.value, `the ${record.type} record of ${record.name}`) },
 	], items)];
 }
 

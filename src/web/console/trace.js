@@ -9,7 +9,7 @@ import { rememberQuery } from "../shared/shell.js";
 import { banner, card, empty, heading, table } from "../shared/widgets.js";
 import { commas, link } from "./parts.js";
 
-const SEARCHES = [["user", "Recipient"], ["from", "Sender"], ["id", "Message-ID or queue id"], ["mailbox", "Folder"]];
+const SEARCHES = [["user", "User"], ["from", "Sender"], ["id", "Message-ID or queue id"], ["mailbox", "Folder"]];
 
 function gaps({ complete, hosts }) {
 	const missing = hosts.filter(host => host.state !== "answered");
@@ -40,7 +40,7 @@ function render(by, trace) {
 		!events.length ? empty("Nothing was found. If the message never reached Roost, look in the MTA's log.") : table([
 			{ title: "Time", kind: "tight", cell: event => time(event.time) },
 			{ title: "Host", kind: "tight", cell: event => event.host },
-			{ title: "Event", cell: event => event.text },
+			{ title: "Event", kind: "long", cell: event => event.text },
 			by !== "id" && { kind: "actions", cell: followLink },
 		], events))];
 }

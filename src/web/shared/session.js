@@ -17,17 +17,9 @@ async function sendLogin(credentials) {
 	}
 }
 
-function askForLogin(root, { title, nameLabel = "Name", refusal }, problem) {
+function askForLogin(root, { title, nameLabel = "Name" }, problem) {
 	return new Promise(resolve => {
-		async function submit(credentials) {
-			const caller = await sendLogin(credentials);
-			const reason = refusal?.(caller);
-			if (reason) {
-				await remove("/login");
-				throw new Error(reason);
-			}
-			resolve(caller);
-		}
+		const submit = credentials => sendLogin(credentials).then(resolve);
 		const fields = [field(nameLabel, "name", { autocomplete: "username", required: true }), passwordField(false)];
 
 		document.title = `Log in · ${title}`;
@@ -50,7 +42,7 @@ async function renew(name) {
 }
 
 // Shows the login form in ROOT unless there is a session. The promise gives the caller, {name, role, domain}.
-// OPTIONS are title, nameLabel, and refusal(caller), which returns the reason if the caller may not use these pages.
+// OPTIONS are title and nameLabel.
 export async function logIn(root, options) {
 	let caller, problem, renewal;
 	try {
@@ -58,8 +50,7 @@ export async function logIn(root, options) {
 	} catch (error) {
 		problem = error.status !== 401 && error.message;
 	}
-	if (!caller || options.refusal?.(caller))
-		caller = await askForLogin(root, options, problem);
+	caller ??= await askForLogin(root, options, problem);
 	onSessionExpired(() => renewal ??= renew(caller.name).finally(() => renewal = null));
 	return caller;
 }

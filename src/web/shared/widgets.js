@@ -63,7 +63,7 @@ export function copyable(text, subject) {
 }
 
 // A column is {title, cell(item), kind}. KIND is "number", "actions" or "tight", which does not wrap.
-// On a phone, each row becomes a block, without the columns whose KIND includes "minor".
+// On a phone, each row becomes a block, without the columns whose KIND includes "minor". A "long" cell has no label there.
 export function table(columns, items, keyOf) {
 	const shown = columns.filter(Boolean);
 	const header = ({ title, kind }) => h("th", { scope: "col", class: kind }, kind === "actions" ? h("span.unseen", "Actions") : title);

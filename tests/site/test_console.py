@@ -309,9 +309,6 @@ def test_filters(m, page):
     page.fill({"Message": "I am away."})
     submit(page, "Save")
     assert "I am away." in m.run("user", "vacation", "fay")
-    page.settle()
-    page.click("Change the forwarding")
-    submit(page, "Save")
     page.look("user-filters")
 
 

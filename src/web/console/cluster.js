@@ -25,7 +25,7 @@ function verdict(status) {
 	return h("section.verdict", { class: severity }, icon(severity),
 		h("div", h("span.unseen", { role: "status" }, `State of the cluster: ${severity}`), h("h2", headline),
 			isOnlyProblem(status) && advice(status.problems[0]),
-			h("p", `${count(servers.length, "server")} and ${count(frontends.length, "frontend")}, checked at ${clock(time)}`)),
+			h("p.quiet", `${count(servers.length, "server")} and ${count(frontends.length, "frontend")}, checked at ${clock(time)}`)),
 		state(directory.up ? "ok" : "critical", directory.up ? "Directory is up" : "Directory is down"));
 }
 

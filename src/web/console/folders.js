@@ -83,5 +83,5 @@ function rightsCard(folder, caller) {
 
 export function folderPage({ caller, names: [name] }) {
 	return [heading(name, { parent: link("/folders", "All shared folders") }), loaded(() => get(path`/folders/${name}`), folder =>
-		[rightsCard(folder, caller), h("div.actions", button("Delete folder", () => deleteFolder(folder), { kind: "danger" }))])];
+		[rightsCard(folder, caller), !folder.name.startsWith("user/") && h("div.actions", button("Delete folder", () => deleteFolder(folder), { kind: "danger" }))])];
 }

@@ -79,6 +79,11 @@ static bool needs_certificate(const struct role *r)
 	       (peer_link_uses_tls(r->config) && !net_address_is_loopback(bytes_of(at)));
 }
 
+static bool depends_on_own_certificate(const struct role *r)
+{
+	return r->needs_certificate && !tls_public_is_default(r->tls_server);
+}
+
 static void certificate_json(const struct role *r, struct buffer *to)
 {
 	int64_t from_s, to_s;
@@ -87,7 +92,7 @@ static void certificate_json(const struct role *r, struct buffer *to)
 		return;
 	json_key(to, "certificate");
 	buffer_addf(to, "{\"not_before\":%lld,\"not_after\":%lld", (long long)from_s, (long long)to_s);
-	json_key_bool(to, "needed", r->needs_certificate);
+	json_key_bool(to, "needed", depends_on_own_certificate(r));
 	buffer_add_u8(to, '}');
 }
 
@@ -190,8 +195,8 @@ static bool locks_out(void *arg)
 	const struct role *r = arg;
 	int64_t from_s, to_s;
 
-	return r->needs_certificate && tls_validity(r->tls_server, &from_s, &to_s) &&
-	       !health_certificate_is_valid(from_s, to_s, clock_wall_s());
+	return tls_validity(r->tls_server, &from_s, &to_s) &&
+	       !health_certificate_is_valid(from_s, to_s, clock_wall_s()) && depends_on_own_certificate(r);
 }
 
 void role_facts_begin(struct role *r)

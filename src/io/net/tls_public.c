@@ -235,6 +235,21 @@ void tls_public_prepare(struct tls_public *p, SSL *ssl, enum tls_audience audien
 
 /* Monitoring. */
 
+bool tls_public_is_default(const struct tls_context *t)
+{
+	struct tls_public *p = tls_public_of(t);
+	const struct tls_certificate *c;
+	bool is_valid;
+
+	(void)pthread_mutex_lock(&p->lock);
+	c = tls_certificates_find(&p->set, p->default_name, true);
+	if (p->default_name.n == 0 && p->set.count > 0)
+		c = &p->set.at[0];
+	is_valid = c != NULL && tls_certificate_is_valid(c);
+	(void)pthread_mutex_unlock(&p->lock);
+	return is_valid;
+}
+
 void tls_public_metrics(struct tls_public *p, struct buffer *to)
 {
 	(void)pthread_mutex_lock(&p->lock);

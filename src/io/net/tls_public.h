@@ -21,6 +21,8 @@ struct tls_public_options {
 void tls_public_load(struct tls_context *t, const struct tls_public_options *o, struct fault_list *problems);
 /* Only find the problems of the certificates in DIR. */
 void tls_public_check(const char *dir, struct fault_list *problems);
+/* Whether the clients of T get a valid public certificate by default, and so do not depend on the server's own. */
+bool tls_public_is_default(const struct tls_context *t);
 /* Append "public_certificates" to a JSON object: of many, only the default one and those that are invalid or expire
  * soon. T may be NULL. */
 void tls_public_json(const struct tls_context *t, struct buffer *to);

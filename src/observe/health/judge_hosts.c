@@ -85,19 +85,23 @@ static void judge_public_certificates(struct health *h, struct health_daemon *d)
 
 void judge_certificates(struct health *h)
 {
-	struct certificate_group for_users = { 0 }, for_daemons = { 0 }, unused = { 0 }, soon = { 0 };
+	struct certificate_group for_users = { 0 }, for_daemons = { 0 }, for_tools = { 0 }, unused = { 0 },
+				 soon = { 0 };
 
 	HEALTH_EACH (d, h->daemons, h->daemon_count) {
 		struct health_certificate c = health_certificate(d);
 
 		if (c.locks_out)
 			add_to_group(h, d->role == HEALTH_FRONTEND ? &for_users : &for_daemons, d, HEALTH_CRITICAL);
+		else if (c.is_invalid && d->role == HEALTH_FRONTEND) /* users get a public certificate */
+			add_to_group(h, &for_tools, d, HEALTH_CRITICAL);
 		else if (c.is_invalid || c.ends_soon)
 			add_to_group(h, c.is_invalid ? &unused : &soon, d, HEALTH_WARNING);
 		judge_public_certificates(h, d);
 	}
 	report_group(h, &for_users, "Users are locked out");
 	report_group(h, &for_daemons, "Other daemons are locked out");
+	report_group(h, &for_tools, "Commands and MTAs are locked out");
 	report_group(h, &unused, NULL);
 	report_group(h, &soon, NULL);
 }

@@ -3,6 +3,7 @@ import hashlib
 import json
 import re
 import shutil
+import socket
 import ssl
 import types
 
@@ -127,19 +128,43 @@ def test_a_bad_certificate_affects_no_other(site, how):
     assert presented(site.imaps, "mail.example.net") == renewed and not status(site.front)["refused_reloads"]
 
 
+def problems(front, about):
+    found = json.loads(roost("status", "--json", front, status=None))["health"]["problems"]
+    return {p["text"].split(" of ")[0] for p in found if about in p["text"] and front.name in p["text"]}
+
+
 def test_expiry_is_reported_for_each(site):
-    def problems():
-        found = json.loads(roost("status", "--json", site.front, status=None))["health"]["problems"]
-        return {p["text"].split(" of ")[0] for p in found if "public certificate" in p["text"]}
     site.ca.issue(site.dir / "short-lived", "short.example.com", days=(-1, 5))
     site.ca.issue(site.dir / "late", "late.example.com", days=(-85, 5))
     site.ca.issue(site.dir / "over", "over.example.org", days=(-91, -1))
     reload(site.front)
     assert presented(site.imaps, "over.example.org") == site.wildcard
     assert re.findall(r"expires_soon .*certificate=(\S+)", site.front.text()) == ["late"]
-    assert problems() == {"The public certificate late", "The public certificate over"}
+    assert problems(site.front, "public certificate") == {"The public certificate late", "The public certificate over"}
     assert http(f"127.0.0.1:{site.front.admin}", "/metrics")[1].count('\nroost_tls_public_certificate_expires_seconds{name="') == 6
     shutil.rmtree(site.dir)
     site.ca.issue(site.dir / "only", "mail.example.org", days=(-91, -1))
     reload(site.front)
-    assert problems() == {"Users are locked out: the public certificate only"}
+    assert problems(site.front, "public certificate") == {"Users are locked out: the public certificate only"}
+
+
+def test_users_do_not_depend_on_the_clusters_certificate(site, tmp_path):
+    site.ca.issue(tmp_path, "front2.example.org", days=(-91, -1))
+    site.m.expect_event("tls.certificate.invalid")
+    site.m.expect_event("frontend.tls.unreadable")
+    front = site.m.add_frontend({"tls_server_cert": tmp_path / "fullchain.pem", "tls_server_key": tmp_path / "privkey.pem", "tls_public_dir": site.dir})
+    for name, code, who in (None, 200, "Commands and MTAs"), ("mail.example.org", 200, "Commands and MTAs"), ("front2.example.com", 503, "Users"):
+        reload(front, public_name=name)
+        assert http(f"127.0.0.1:{front.admin}", "/readyz")[0] == code
+        assert problems(front, "locked out") == {f"{who} are locked out: the certificate"}
+
+
+def test_a_public_certificate_in_tls_server_cert_is_presented_to_everyone(site, tmp_path):
+    cert, port = site.ca.issue(tmp_path, "mail.example.org"), free_port()
+    site.m.add_frontend({"tls_server_cert": tmp_path / "fullchain.pem", "tls_server_key": tmp_path / "privkey.pem", "imaps_listen": f"127.0.0.1:{port}"})
+    assert presented(port, None) == presented(port, "other.example.com") == cert
+    for protocols in [], ["imap"], ["roost", "imap"], ["h2"]:
+        trusting = ssl.create_default_context(cafile=site.ca.file)
+        trusting.set_alpn_protocols(protocols)
+        with trusting.wrap_socket(socket.create_connection(("127.0.0.1", port), 20), server_hostname="mail.example.org") as s:
+            assert (s.getpeercert(True), s.selected_alpn_protocol(), s.recv(4)) == (cert, None, b"* OK")

@@ -4,13 +4,12 @@
 static json_t *list_dns_records(struct api_call *call)
 {
 	json_t *printed = api_run_route(call), *notes, *note, *result;
-	size_t i;
 
 	if (printed == NULL)
 		return NULL;
 	notes = json_array();
-	json_array_foreach(json_object_get(printed, "notes"), i, note)(void)
-		json_array_append(notes, json_object_get(note, "text"));
+	for (size_t i = 0; (note = json_array_get(json_object_get(printed, "notes"), i)) != NULL; i++)
+		(void)json_array_append(notes, json_object_get(note, "text"));
 	result = json_pack("{sOso}", "items", json_object_get(printed, "records"), "notes", notes);
 	json_decref(printed);
 	return result;

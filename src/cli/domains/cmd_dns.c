@@ -53,7 +53,8 @@ static bool find_public_site(struct dns_command *c, struct fault *why)
 	struct cluster cluster;
 	bool found = false;
 
-	if (config_is_set(c->config, "proxy_authname")) {
+	/* Only a frontend's configuration has the public ports. A backend may have the proxy's account, too. */
+	if (config_is_set(c->config, "proxy_authname") && !config_is_set(c->config, "servername")) {
 		c->site = public_site_of(c->config);
 		return public_site_check_config(c->config, why);
 	}

@@ -195,3 +195,6 @@ def test_dns_records(m, tmp_path):
     served = Api(f"127.0.0.1:{m.bare.api}", basic("admin", PASSWORD)).get("/domains/example.com/dns")
     assert served["items"][0]["value"] == "10 mail.example.com." and "assume mail.DOMAIN" in served["notes"][0]
     assert "10 mail.example.net." in roost("dns", "example.net", m.bare)
+    with open(m.first.config) as backend:
+        (tmp_path / "backend.conf").write_text(backend.read() + "proxy_authname: frontend\n")
+    assert f"0 1 {m.imaps} mail.example.org." in roost("dns", "example.net", "-C", tmp_path / "backend.conf")

@@ -12,6 +12,7 @@
 #include "login.h"
 #include "policy.h"
 #include "trace_private.h"
+#include "user_name.h"
 
 #define MAX_TRACE_HEAD 16384
 
@@ -20,7 +21,7 @@ struct trace_request {
 	enum { TRACE_READS_HEAD, TRACE_LOGS_IN, TRACE_READS_TERMS, TRACE_HAS_ALL } state;
 	const struct config *config;
 	struct identity identity;
-	bool acts_as_admin;
+	bool is_at_frontend, acts_as_admin;
 	struct login login;
 	uint64_t body_left;
 };
@@ -187,11 +188,20 @@ static void on_trace_login_timeout(void *arg)
 		reject_trace_request(q, "408 Request Timeout", "it took too long to log in (trace_login_timeout_s)");
 }
 
+/* A frontend's other `proxyservers`, such as webmail, may not act as an administrator. */
+static bool may_act_as_admin(const struct trace_request *q)
+{
+	const struct bytes own = bytes_of(config_string(q->config, "proxy_authname"));
+
+	return q->identity.is_proxy &&
+	       (!q->is_at_frontend || user_name_same(q->config, bytes_of(q->identity.authcid), own));
+}
+
 static bool is_trace_admin(void *arg, struct fault *why)
 {
 	const struct trace_request *q = arg;
 
-	return q->identity.is_admin || (q->identity.is_proxy && q->acts_as_admin) ||
+	return q->identity.is_admin || (q->acts_as_admin && may_act_as_admin(q)) ||
 	       fault_set(why, FAULT_CLIENT, "not one of admins");
 }
 
@@ -218,6 +228,7 @@ void trace_http_serve(struct role *r, struct conn *c, struct bytes head)
 	struct trace_request *q = must_calloc(1, sizeof(*q));
 
 	q->config = r->config;
+	q->is_at_frontend = r->class->kind == ROSTER_FRONTEND;
 	conn_serve_client(c, NULL);
 	login_init(&q->login, &logins, r->login_service, c, &q->identity, q);
 	conn_set_events(c, &events, q);

@@ -227,6 +227,16 @@ def test_only_administrators_read_the_record(m):
             assert [c.line()[:1] for _ in range(3)] == [want, want, "-"]
 
 
+def test_webmail_cannot_read_the_record_as_an_administrator(m):
+    with configured(m.front, proxyservers="frontend bob"):
+        for user, want in ("frontend", "100"), ("bob", "401"):
+            with contextlib.closing(Raw(m.front.admin)) as c:
+                credentials = base64.b64encode(f"{user}:{PASSWORD}".encode()).decode()
+                c.send(f"POST /trace HTTP/1.1\r\nAuthorization: Basic {credentials}\r\nRoost-Act-As: admin\r\n"
+                       "Content-Length: 1\r\nExpect: 100-continue\r\n\r\n")
+                assert c.line().split()[1] == want
+
+
 def test_the_record_is_bounded_and_mail_does_not_need_it(m):
     record = pathlib.Path(m.dir, "b1/mail/trace-b1")
     with configured(m.b, trace_size="16K"), session(m.b, "bob") as c:

@@ -155,7 +155,7 @@ struct loop *http_loop(const struct http_exchange *x)
 	return conn_loop(x->connection->conn);
 }
 
-const struct conn *http_conn(const struct http_exchange *x)
+struct conn *http_conn(const struct http_exchange *x)
 {
 	return x->connection->conn;
 }

@@ -72,12 +72,10 @@ static void finish_attempt(struct http_logins *l, enum login_result result)
 		http_connection_retire(l->connection);
 	if (a->exchange != NULL) {
 		a->exchange->attempt = NULL;
-		if (result == LOGIN_OK) {
-			conn_set_user(l->connection->conn, l->identity.user);
+		if (result == LOGIN_OK)
 			a->fn(a->exchange, &l->identity, a->arg);
-		} else {
+		else
 			refuse_login(l, a, result);
-		}
 	}
 	identity_fini(&l->identity);
 	free_attempt(a);

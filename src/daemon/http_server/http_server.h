@@ -24,7 +24,7 @@ const struct http_request *http_request_of(const struct http_exchange *x);
 /* The value of the field NAME, in any case; empty if there is none. Repeated fields are joined. */
 struct bytes http_field(struct http_exchange *x, const char *name);
 struct loop *http_loop(const struct http_exchange *x);
-const struct conn *http_conn(const struct http_exchange *x);
+struct conn *http_conn(const struct http_exchange *x);
 
 /* Add a field to the response. VALUE is copied; control characters in it are replaced. The server adds
  * Date, "Cache-Control: no-store" and nosniff, and Retry-After to 429 and 503, unless the handler has. */

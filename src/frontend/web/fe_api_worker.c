@@ -188,6 +188,17 @@ static struct conn *connect_to_worker(const struct api_message *who, struct byte
 	return c;
 }
 
+/* Otherwise a caller's requests and responses would use up the share of all clients that have not logged in. */
+static void charge_caller(struct frontend *fe, struct http_exchange *x, struct conn *worker, struct bytes caller)
+{
+	char *user = bytes_to_str(caller);
+
+	if (caller.n > 0)
+		conn_set_user(http_conn(x), user);
+	conn_join_budget(worker, &fe->inflight, user);
+	free(user);
+}
+
 void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
                     struct bytes set_cookie)
 {
@@ -210,6 +221,7 @@ void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct a
 	l = must_alloc(sizeof(*l));
 	*l = (struct worker_link){ .x = x, .conn = c };
 	buffer_add(&l->set_cookie, set_cookie);
+	charge_caller(fe, x, c, who->at[API_FIELD_CALLER]);
 	conn_set_events(c, &events, l);
 	http_on_abort(x, end_worker_link, l);
 }

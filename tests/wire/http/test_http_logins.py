@@ -4,9 +4,9 @@ import subprocess
 
 import pytest
 
-from api import basic
-from http_wire import Http1, Http2, start_web_cluster
-from roost import PASSWORD, ROOST, reload, wait_for
+from api import Api, basic
+from http_wire import FILE, Http1, Http2, head, start_web_cluster
+from roost import PASSWORD, ROOST, metric, reload, wait_for
 from tools import write_admin_config
 
 PATH = "/api/v1/login"
@@ -53,6 +53,27 @@ def test_changes_apply_to_an_open_connection(m, ann):
         imap.state = "LOGOUT"
         imap.shutdown()
     assert ask(ann, "ann", "second").status == 401
+
+
+def test_a_session_expires(m):
+    session = Api(f"127.0.0.1:{m.front.http}").log_in("fred", PASSWORD)
+    assert session.get("/login")["name"] == "fred"
+    reload(m.front, http_session_timeout_s=1)
+    wait_for(lambda: session.request("GET", "/login").status == 401, "the session ends", pause=0.2)
+    reload(m.front, http_session_timeout_s=None)
+
+
+def test_a_session_uses_its_users_share_of_the_memory(m):
+    cookie = Api(f"127.0.0.1:{m.front.http}").log_in("fred", PASSWORD).headers["Cookie"]
+    unfinished = head(FILE, "Content-Length: 700001") + "x" * 700000
+    reload(m.front, max_inflight="4M", maxmessagesize="64K")
+    with Http1(m.front.http) as fred, Http1(m.front.http) as anonymous:
+        assert fred.get(PATH, "Cookie: " + cookie).status == 200
+        fred.send(unfinished)
+        wait_for(lambda: metric(m.front, "roost_frontend_inflight_octets") >= 700000, "his body is counted")
+        anonymous.send(unfinished + "x")
+        assert anonymous.response().status == 200
+    reload(m.front, max_inflight=None, maxmessagesize=None)
 
 
 def test_application_passwords_are_refused(m):

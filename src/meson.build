@@ -63,7 +63,7 @@ layer_uses = {
   'engine/converter': ['base', 'mime', 'store'],
   'engine/indexer': ['base', 'mime', 'fulltext', 'store', 'converter'],
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts'],
-  'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sources'],
+  'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sources', 'tokens'],
   'frontend': ['base', 'autoconfig', 'trace', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources', 'tokens'],
   'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts'],
   'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources', 'tokens'],

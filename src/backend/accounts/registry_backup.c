@@ -9,6 +9,7 @@
 #include "account.h"
 #include "account_records.h"
 #include "alloc.h"
+#include "api_token.h"
 #include "log.h"
 #include "registry.h"
 #include "view_others.h"
@@ -125,6 +126,21 @@ static void add_held_account(struct offering *o, struct registry_txn *t, const s
 	json_decref(record);
 }
 
+/* The token may have been revoked after the backup. Its version rises as a held account's does. */
+static void add_expired_token(struct offering *o, struct registry_line line)
+{
+	json_t *record = json_loadb((const char *)line.value.p, line.value.n, 0, NULL);
+	char *text;
+
+	registry_set_number(record, "expires", registry_number(record, "created"));
+	text = json_dumps(record, JSON_COMPACT);
+	line.version++;
+	line.value = bytes_of(text);
+	registry_batch_add(&o->lines, &line);
+	free(text);
+	json_decref(record);
+}
+
 /* Whether LINE is an account whose login only the backup has. */
 static bool has_restored_login(struct store_view *v, struct registry_txn *t, const struct registry_line *line)
 {
@@ -156,6 +172,9 @@ static size_t read_bucket(struct offering *o, struct store_view *v, struct regis
 		o->records += is_new;
 		if (o->is_restored && has_restored_login(v, t, &line))
 			add_held_account(o, t, &line);
+		else if (is_new && o->is_restored && bytes_starts(line.key, BYTES_LIT(TOKEN_RECORDS)) &&
+		         line.value.n > 0)
+			add_expired_token(o, line);
 		else if (is_new)
 			registry_batch_add(&o->lines, &line);
 	}

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "address.h"
+#include "api_token.h"
 #include "cluster.h"
 #include "command.h"
 #include "domain_edit.h"
@@ -62,7 +63,8 @@ static void drop_former_admins(const struct domain_command *c, struct registry_t
 	struct account account;
 
 	for (size_t i = json_array_size(admins); i-- > 0;) {
-		if (!domain_listed_admin(t, c->config, c->domain, json_string_value(json_array_get(admins, i)), &account))
+		if (!domain_listed_admin(t, c->config, c->domain, json_string_value(json_array_get(admins, i)),
+		                         &account))
 			(void)json_array_remove(admins, i);
 	}
 }
@@ -173,6 +175,16 @@ static bool check_unused(struct domain_command *c, struct registry_txn *t, const
 	       fault_set(why, FAULT_CLIENT, "%.*s still has %s, such as %s", BYTES_FMT(c->domain), what, s.found);
 }
 
+/* Such a token could create the domain again, or manage it for its next owner. One that has an account ends with it. */
+static bool revoke_token_of_domain(void *arg, struct bytes id, const json_t *record)
+{
+	const struct domain_command *c = arg;
+
+	if (bytes_equal_str(c->domain, registry_text(record, "domain")) && json_object_get(record, "account") == NULL)
+		registry_remove(c->txn, TOKEN_RECORDS, id);
+	return true;
+}
+
 static bool delete_domain(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct domain_command *c = arg;
@@ -182,6 +194,8 @@ static bool delete_domain(void *arg, struct registry_txn *t, struct fault *why)
 	if (!domain_check_exists(t, c->domain, why) || !check_unused(c, t, NAME_RECORDS, "users", why) ||
 	    !check_unused(c, t, ALIAS_RECORDS, "aliases", why))
 		return false;
+	c->txn = t;
+	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, revoke_token_of_domain, c);
 	registry_remove(t, DOMAIN_RECORDS, c->domain);
 	return true;
 }

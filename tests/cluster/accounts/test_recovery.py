@@ -432,9 +432,11 @@ def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
         s.roost("user", "disable", "lea")
         r.put("domain/example.org", {"quota_kb": 5})
         r.put("alias/info@example.org", {"accounts": [ids[1]]})
-        before = {kind: r.all(kind) for kind in ("site/id", "name/", "login/", "domain/", "alias/")}
+        s.roost("token", "create", "billing", "all:write")
+        audit = s.roost("audit")
+        before = {kind: r.all(kind) for kind in ("site/id", "name/", "login/", "domain/", "alias/", "audit/")}
         secret = before["login/"][f"login/{ids[0]}"]["hash"]
-        backups = s.back_up(s.a, secret, "info@example.org", '"disabled":true'), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@example.org")
+        backups = s.back_up(s.a, secret, "roost token create", '"name":"billing"', "info@example.org", '"disabled":true'), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@example.org")
         assert secret not in dump(s.a)
         assert secret not in "".join(must(s.at("admin", s.a), 'GETMETADATA (DEPTH infinity) "" (/shared /private)'))
         for d in s.front, s.m.mupdate:
@@ -457,6 +459,9 @@ def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
         s.b.start()
         s.wait_for_subjects("max", "max")
         wait_for(lambda: {kind: s.registry().all(kind) for kind in before} == before, "the records are back")
+        assert s.roost("audit") == audit
+        token, = wait_for(lambda: s.registry().all("token/"), "the token is back").values()
+        assert token["expires"] == token["created"], "it may have been revoked since the backup"
         assert s.account("lea")["held"] and "held" not in s.account("max")
         assert not s.may_log_in("lea", "in-the-cluster")
         wait_for(lambda: status(s.a)["held_accounts"] == 1, "the master counts it")

@@ -136,7 +136,9 @@ def test_domains(admin):
     assert changed == {**domain, "quota": 4096, "used": 0, "user_quota": None, "server": None} == admin.items("/domains", q="DREI")[0]
     admin.refused(409, "DELETE", "/domains/drei.example")
     admin.delete("/users/fred@drei.example", purge=True)
+    customer = admin.with_token("all:write", domain="drei.example")
     admin.delete("/domains/drei.example")
+    customer.refused(401, "POST", "/users", {"name": "back@drei.example"})
     assert "drei.example" not in names(admin.items("/domains", limit=1))
 
 

@@ -172,7 +172,11 @@ struct kv_txn *kv_read(struct kv *kv, struct fault *why)
 struct kv_txn *kv_write(struct kv *kv, struct fault *why)
 {
 	struct kv_txn *t;
+	int dead;
 
+	/* A process that has ended while it read a shared copy would keep all replaced pages from being reused. */
+	if (kv->is_copy && kv->is_durable)
+		(void)mdb_reader_check(kv->env, &dead);
 	(void)pthread_mutex_lock(&kv->turnstile);
 	(void)pthread_mutex_lock(&kv->write_lock);
 	(void)pthread_mutex_unlock(&kv->turnstile);

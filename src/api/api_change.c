@@ -33,6 +33,7 @@ struct api_change {
 	json_t *earlier; /* the entry of an attempt with the same key */
 	char id[AUDIT_ID_SIZE];
 	pthread_t reporter;
+	bool is_cancelled;
 };
 
 /* What the commands report. The process has one change. */
@@ -271,13 +272,13 @@ static void log_change(const struct api_change *c, bool is_recorded)
 
 /* Running. */
 
-static bool is_cancelled(const struct api_change *c)
+/* The directory is asked, because the frontend's copy is no longer updated once the frontend has stopped. */
+static bool read_cancellation(void *arg, struct registry_txn *t, struct fault *why)
 {
-	struct registry_txn *t = registry_read();
-	const bool has_request = registry_flag(audit_find(t, c->id), "cancel");
+	struct api_change *c = arg;
 
-	registry_end(&t);
-	return has_request;
+	c->is_cancelled = registry_flag(audit_find(t, c->id), "cancel");
+	return true;
 }
 
 /* Returns false when the handler has returned. */
@@ -302,7 +303,7 @@ static void *report_progress(void *arg)
 	struct fault why;
 
 	while (await_next_report()) {
-		if (is_cancelled(c)) {
+		if (c->request->call.route->is_job && run_at_directory(c, read_cancellation, &why) && c->is_cancelled) {
 			/* Every command can be interrupted, as by Ctrl-C. */
 			set_outcome(c, "interrupted", "the job was cancelled");
 			log_change(c, run_at_directory(c, update_entry, &why));
@@ -395,10 +396,10 @@ static bool begin_change(struct api_change *c)
 	}
 	if (is_settled(c))
 		return true;
-	if (!api_input_resolve(call))
-		return false;
 	call->is_retry = c->earlier != NULL &&
 	                 (has_state(c->earlier, "interrupted") || registry_number(c->earlier, "status") >= 500);
+	if (!api_input_resolve(call))
+		return false;
 	c->entry = new_entry(c);
 	registry_release(call->registry);
 	return run_at_directory(c, append_entry, &why) || fail_unrecorded(c, &why);

@@ -5,14 +5,15 @@ import ctypes.util
 import json
 
 from mupdate import Mupdate
-from roost import wait_for
+from roost import PASSWORD, wait_for
 
 
 class Registry(Mupdate):
     """M has a `mupdate_port`."""
 
-    def __init__(self, m):
-        super().__init__(m, "admin")
+    def __init__(self, m, password=PASSWORD):
+        super().__init__(m)
+        assert self.auth("admin", password=password)[1].startswith("OK")
         self.ask("XREGOPEN")
 
     def ask(self, verb, *args):

@@ -34,8 +34,8 @@ static const char *const audited_commands[] = {
 	"user import-logins", "user move",      "user passwd",
 	"user rebind",        "user recreate",  "user rename",
 	"user set",           "sieve activate", "sieve deactivate",
-	"sieve delete",       "sieve put",
-	"user forward", "user vacation",
+	"sieve delete",       "sieve put",      "user forward",
+	"user vacation",
 };
 
 /* These commands show a setting unless they are given a change. */
@@ -47,7 +47,8 @@ static bool only_shows(const struct args *a)
 		if (args_find(a, changes[i]) != NULL)
 			return false;
 	}
-	return a->count == 1 && (strcmp(a->command->name, "user vacation") == 0 || strcmp(a->command->name, "user forward") == 0);
+	return a->count == 1 &&
+	       (strcmp(a->command->name, "user vacation") == 0 || strcmp(a->command->name, "user forward") == 0);
 }
 
 static bool is_audited(const struct args *a)
@@ -104,9 +105,7 @@ void audit_command(const struct args *a, int status, const struct fault *why)
 	struct fault failure;
 	json_t *entry;
 
-	/* After such a fault the directory is probably out of reach, and another attempt would only delay the exit. */
-	if (!is_audited(a) || a->config == NULL || !config_is_set(a->config, "mupdate_server") ||
-	    (status != 0 && why->kind >= FAULT_TRANSIENT))
+	if (!is_audited(a) || a->config == NULL || !config_is_set(a->config, "mupdate_server"))
 		return;
 	entry = json_pack("{s:s* s:o* s:o s:s s:o s:s s:I}", "caller", config_string(a->config, "mupdate_authname"),
 	                  "address", describe_operator(), "operation", json_sprintf("roost %s", a->command->name),
@@ -114,7 +113,8 @@ void audit_command(const struct args *a, int status, const struct fault *why)
 	                  status == 0 ? "succeeded" : "failed", "finished", (json_int_t)clock_wall_s());
 	if (status != 0)
 		(void)json_object_set_new(entry, "error", json_string(why->what));
-	if (!registry_remote_note(a->config, append_command_entry, entry, &failure))
+	/* A command that has failed has probably reported the same problem. */
+	if (!registry_remote_note(a->config, append_command_entry, entry, &failure) && status == 0)
 		(void)fprintf(stderr, "warning: the command is not in the audit log: %s\n", failure.what);
 	json_decref(entry);
 }

@@ -5,7 +5,7 @@
 #include "args.h"
 
 /* Call it after the command, with its exit status and its last error. Nothing is recorded for a command that changes
- * nothing in the cluster. If the directory does not accept the entry, a warning is printed. */
+ * nothing in the cluster. If a success cannot be recorded, a warning is printed. */
 void audit_command(const struct args *a, int status, const struct fault *why);
 
 #endif

@@ -143,10 +143,38 @@ json_t *audit_shorten(const json_t *input)
 
 /* Listing. */
 
-/* This reads the stored text, because parsing every entry would take ten times as long. */
+static bool contains_in_any_case(struct bytes whole, const char *text)
+{
+	struct buffer lower = { 0 };
+	bool contains;
+
+	user_name_lower(bytes_of(text), &lower);
+	contains = bytes_search_lower(whole, buffer_bytes(&lower)) < whole.n;
+	buffer_fini(&lower);
+	return contains;
+}
+
+static bool value_has_text(json_t *value, const char *text)
+{
+	const char *name;
+	json_t *member;
+
+	for (size_t i = 0; i < json_array_size(value); i++) {
+		if (value_has_text(json_array_get(value, i), text))
+			return true;
+	}
+	json_object_foreach(value, name, member)
+	{
+		if (value_has_text(member, text))
+			return true;
+	}
+	return contains_in_any_case(bytes_of(json_string_value(value)), text);
+}
+
+/* A quick test of the stored text, which also has the names of the fields. Parsing takes ten times as long. */
 static bool slot_has_text(struct registry_txn *t, struct audit_position at, const char *text)
 {
-	struct buffer key = { 0 }, line = { 0 }, needle = { 0 };
+	struct buffer key = { 0 }, line = { 0 };
 	char name[AUDIT_NAME_SIZE];
 	bool has_text;
 
@@ -154,12 +182,10 @@ static bool slot_has_text(struct registry_txn *t, struct audit_position at, cons
 		return true;
 	buffer_add_str(&key, AUDIT_RECORDS);
 	buffer_add(&key, slot_name(at, name));
-	user_name_lower(bytes_of(text), &needle);
 	has_text = registry_export_record(t, buffer_bytes(&key), &line) &&
-	           bytes_search_lower(buffer_bytes(&line), buffer_bytes(&needle)) < line.n;
+	           contains_in_any_case(buffer_bytes(&line), text);
 	buffer_fini(&key);
 	buffer_fini(&line);
-	buffer_fini(&needle);
 	return has_text;
 }
 
@@ -175,17 +201,21 @@ static bool add_to_audit_page(struct registry_txn *t, const struct audit_query *
 	json_t *items = json_object_get(page, "items");
 	char id[AUDIT_ID_SIZE];
 	const json_t *entry;
+	json_t *shown;
 
 	write_audit_id(at, id);
 	entry = slot_has_text(t, at, q->text) && slot_has_text(t, at, q->domain) ? audit_find(t, id) : NULL;
 	if (entry == NULL || !has_field(entry, "domain", q->domain) || !has_field(entry, "token", q->token))
 		return true;
-	if (json_array_size(items) == q->limit) {
-		(void)json_object_set(page, "next", json_object_get(json_array_get(items, q->limit - 1), "id"));
-		return false;
-	}
-	(void)json_array_append_new(items, audit_describe(entry));
-	return true;
+	shown = audit_describe(entry);
+	if (q->text == NULL || value_has_text(shown, q->text))
+		(void)json_array_append(items, shown);
+	json_decref(shown);
+	if (json_array_size(items) <= q->limit)
+		return true;
+	(void)json_array_remove(items, q->limit);
+	(void)json_object_set(page, "next", json_object_get(json_array_get(items, q->limit - 1), "id"));
+	return false;
 }
 
 static const json_t *job_ids(struct registry_txn *t)
@@ -256,9 +286,12 @@ static void add_job_id(struct registry_txn *t, const char *id)
 void audit_append(struct registry_txn *t, enum audit_ring ring, const json_t *entry, char id_r[AUDIT_ID_SIZE])
 {
 	json_t *counter = registry_edit(t, AUDIT_RECORDS, counter_name(ring)), *record;
-	const struct audit_position at = { ring, registry_number(counter, "last") + 1 };
+	struct audit_position at = { ring, registry_number(counter, "last") + 1 };
 	char name[AUDIT_NAME_SIZE];
 
+	/* A long job keeps its slot, or nobody could follow or cancel it. */
+	while (strcmp(audit_state(registry_peek(t, AUDIT_RECORDS, slot_name(at, name))), "running") == 0)
+		at.number++;
 	registry_set_number(counter, "last", at.number);
 	write_audit_id(at, id_r);
 	record = registry_edit(t, AUDIT_RECORDS, slot_name(at, name));

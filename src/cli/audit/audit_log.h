@@ -30,7 +30,7 @@ struct audit_query {
 	enum audit_ring ring;
 	bool only_jobs;
 	const char *after;  /* an id; NULL: begin with the newest entry */
-	const char *text;   /* NULL, or a part of the entry, in any ASCII case */
+	const char *text;   /* NULL, or a part of one of its strings, in any ASCII case */
 	const char *domain; /* NULL, or the domain to which the caller was limited */
 	const char *token;  /* NULL, or the token that was used */
 	size_t limit;

@@ -132,6 +132,17 @@ def test_a_move_survives_the_frontend_of_its_job(m):
     wait_for(lambda: history(m.other_api, "frontend1")[-2:] == ["frontend_down", "frontend_up"], "the outage is in the history")
 
 
+def test_a_job_is_cancelled_after_its_frontend_and_its_place_in_the_log_are_gone(m):
+    with stalled_move(m, "gus") as job:
+        m.frontends[0].kill()
+        registry.connect(m).put("audit/a", {"last": int(job["id"]) + 50000 - 1})
+        m.other_api.post(f"/jobs/{job['id']}/cancel")
+        assert m.other_api.wait(job)["error"] == "the job was cancelled"
+    assert [int(e["id"]) for e in m.other_api.items("/audit", q="cancelJob")] == [int(job["id"]) + 50001]
+    m.frontends[0].start()
+    wait_for(lambda: not m.other_api.get("/moves")["items"] and m.frontends[0].has_started(), "the move ends, and the frontend serves")
+
+
 def test_without_the_directory(m):
     with stalled_move(m, "dora") as job:
         events = m.api.items("/events")

@@ -7,9 +7,11 @@ import os
 import pathlib
 import shutil
 import signal
+import types
 
 import pytest
 
+import registry
 from api import PREFIX, Api, admin_api, basic, bearer, exchange, user_api
 from local import ADMIN, LocalMurder, has_ended, password_of, take_over
 from roost import wait_for
@@ -22,6 +24,13 @@ def start_cluster():
 @pytest.fixture
 def api(m):
     return admin_api(m)
+
+
+@pytest.fixture
+def records(m):
+    c = registry.Registry(types.SimpleNamespace(mupdate_port=int(m.daemon("mupdate")["address"].split(":")[1])), ADMIN)
+    yield c
+    c.close()
 
 
 def test_each_kind_of_caller_gets_in_only_at_its_port(m, api):
@@ -59,6 +68,14 @@ def test_a_token_has_only_its_scopes(m, api):
     api.delete("/tokens/" + reader.token)
     assert "revoked" in Api(m.info["frontends"][1]["api"], reader.headers).refused(401, "GET", "/audit")
     api.refused(404, "DELETE", "/tokens/" + reader.token)
+
+
+def test_a_token_expires(api, records):
+    client = api.with_token("audit:read", expires_in_days=2)
+    token = records.get("token/" + client.token)
+    assert client.get("/login") and token["expires"] - token["created"] in range(2 * 86400 - 60, 2 * 86400 + 1)
+    records.put("token/" + client.token, {**token, "expires": token["created"]})
+    wait_for(lambda: "expired" in client.request("GET", "/login").json.get("detail", ""), "it is refused")
 
 
 @pytest.mark.parametrize("status, text, method, path, body", [
@@ -111,6 +128,21 @@ def test_a_repeated_request_takes_effect_once(m, api):
     assert len(api.items("/tokens", q="once")) == 1
 
 
+def test_a_change_is_repeated_after_the_loss_of_its_worker(api, records):
+    """Its entry is put back to what a worker leaves that is killed just before its response."""
+    def delete():
+        return api.request("DELETE", "/users/gone", headers={"Idempotency-Key": "lost"}).status
+    api.post("/users", {"name": "gone"})
+    assert delete() == 204
+    key = f"audit/a/{records.get('audit/a')['last']:05}"
+    entry = {**records.get(key), "state": "running"}
+    records.put(key, {**entry, "updated": entry["updated"] + 3600})
+    assert delete() == 409
+    records.put(key, {**entry, "updated": entry["updated"] - 3600})
+    assert delete() == 204
+    assert [e["state"] for e in api.get("/audit", limit=2)["items"]] == ["succeeded", "interrupted"]
+
+
 def test_the_audit_log_has_requests_and_commands(m, api):
     secret = m.roost("token", "create", "by hand", "audit:read", "--days", "1", "--murder", m.dir).stdout.strip()
     api.refused(422, "POST", "/tokens", {"name": "<b>", "scopes": ["wrong"]})
@@ -119,13 +151,28 @@ def test_the_audit_log_has_requests_and_commands(m, api):
     assert "not a scope" in failed["error"] and failed["address"].startswith("127.0.0.1:")
     assert (command["operation"], command["input"]) == ("roost token create", {"arguments": ["by hand", "audit:read", "--days=1"]})
     assert api.items("/audit", q="BY HAND") == [command]
+    assert api.items("/audit", q="summary") == [], "the names of fields are not searched"
     assert [int(e["id"]) for e in api.items("/audit", limit=3)] == list(range(int(failed["id"]), 0, -1))
     assert "by hand" in m.roost("audit", "hand", "--murder", m.dir).stdout
 
 
+def test_a_worker_does_not_keep_old_pages_of_the_registry(m, api, records):
+    data = pathlib.Path(m.dir, "frontend1/registry-frontend/data.mdb")
+    assert api.get("/audit") == api.get("/audit")
+    wait_for(lambda: not children_of(spawner_of(m)), "the workers have ended")
+    size = data.stat().st_size
+    for i in range(50):
+        records.put("test/filler", {"text": str(i) * 10000})
+        records.ask("XREGWAIT")
+    assert data.stat().st_size < size + 500_000
+
+
+def children_of(pid):
+    return [int(child) for path in glob.glob(f"/proc/{pid}/task/*/children") for child in pathlib.Path(path).read_text().split()]
+
+
 def spawner_of(m):
-    children = (child for path in glob.glob(f"/proc/{m.daemon('frontend1')['pid']}/task/*/children") for child in pathlib.Path(path).read_text().split())
-    return next(int(child) for child in children if not has_ended(int(child)))
+    return next(child for child in children_of(m.daemon("frontend1")["pid"]) if not has_ended(child))
 
 
 def test_a_lost_spawner_is_replaced(m, api):

@@ -96,6 +96,12 @@ def test_the_hook_refuses_a_wrong_key(host):
     assert "is not the certificate's key" in said and "bad" not in host.sh("ls /etc/roost/public").split()
 
 
+def test_the_hook_refuses_a_directory_of_the_daemons_account(host):
+    said = host.sh("""mkdir other; echo 'tls_public_dir: /var/lib/roost/public' >other/frontend.conf
+        ROOST_CONFIG_DIR=other /usr/share/roost/deploy-certificate other 2>&1 || true""")
+    assert "/var/lib/roost is writable by others than root" in said
+
+
 def test_the_timer_renews_the_clusters_certificate(host):
     def expiry():
         return [json.loads(host.sh(f"curl -fsS http://127.0.0.1:{port}/status.json"))["certificate"]["not_after"] for port in (8080, 8081, 8082)]

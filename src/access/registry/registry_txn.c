@@ -1,5 +1,6 @@
 /* registry_txn.c - a transaction remembers each record that it has read, with its version and its changes. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "arena.h"
@@ -9,6 +10,8 @@
 /* Reading very many records must not take quadratic time. An update with more than these cannot commit anyway. */
 #define MAX_GUARDED_SEARCHED (2 * REGISTRY_MAX_KEYS)
 #define MAX_PEEKED_SEARCHED 16
+#define STORE_PAGE 4096
+#define CACHE_LINE 64
 
 struct record {
 	struct record *next;
@@ -217,12 +220,24 @@ struct raw_listing {
 	size_t kind_length;
 	registry_raw_fn *fn;
 	void *arg;
+	uintptr_t page; /* of the last record */
 };
+
+/* The records of a page lie in random order, so a long scan would wait for each of them to come from memory. */
+static void prefetch_page_of(struct raw_listing *l, const uint8_t *p)
+{
+	const uintptr_t page = (uintptr_t)p & ~(uintptr_t)(STORE_PAGE - 1);
+
+	for (size_t at = 0; page != l->page && at < STORE_PAGE; at += CACHE_LINE)
+		__builtin_prefetch((const void *)(page + at));
+	l->page = page;
+}
 
 static bool list_raw_line(void *arg, const struct registry_line *line)
 {
-	const struct raw_listing *l = arg;
+	struct raw_listing *l = arg;
 
+	prefetch_page_of(l, line->key.p);
 	return line->value.n == 0 || l->fn(l->arg, bytes_from(line->key, l->kind_length), line->value);
 }
 
@@ -234,10 +249,25 @@ void registry_list_raw(struct registry_txn *t, const char *kind, struct bytes pr
 	scan(t, key_of(t, kind, prefix), after.n > 0 ? key_of(t, kind, after) : BYTES_NONE, list_raw_line, &l);
 }
 
-/* OPENING cannot occur inside a string, where its quotes would be escaped. */
+/* OPENING cannot occur inside a string, where its quotes would be escaped. For so short a text, a search for the
+ * member's first letter is faster than memmem(). */
+size_t registry_raw_find(struct bytes record, struct bytes opening)
+{
+	for (size_t at = 0; record.n - at >= opening.n; at++) {
+		const uint8_t *letter = memchr(record.p + at + 1, opening.p[1], record.n - at - opening.n + 1);
+
+		if (letter == NULL)
+			break;
+		at = (size_t)(letter - record.p) - 1;
+		if (record.p[at] == '"' && memcmp(record.p + at, opening.p, opening.n) == 0)
+			return at;
+	}
+	return record.n;
+}
+
 struct bytes registry_raw_text(struct bytes record, struct bytes opening, struct buffer *scratch)
 {
-	const struct bytes quoted = bytes_from(record, bytes_search(record, opening) + opening.n - 1);
+	const struct bytes quoted = bytes_from(record, registry_raw_find(record, opening) + opening.n - 1);
 	const struct bytes rest = bytes_from(quoted, 1), text = bytes_sub(rest, 0, bytes_find(rest, '"'));
 	json_t *value;
 

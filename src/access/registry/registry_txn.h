@@ -45,8 +45,10 @@ void registry_list_raw(struct registry_txn *t, const char *kind, struct bytes pr
                        registry_raw_fn *fn, void *arg);
 /* These read such a RECORD, in which no nested object may have the member FIELD. FIELD and VALUE, which is JSON, are
  * literals. The text is empty if it is missing, and is lent by RECORD or by the buffer SCRATCH. */
-#define REGISTRY_RAW_HAS(record, field, value) (bytes_search(record, BYTES_LIT("\"" field "\":" value)) < (record).n)
+#define REGISTRY_RAW_HAS(record, field, value) \
+	(registry_raw_find(record, BYTES_LIT("\"" field "\":" value)) < (record).n)
 #define REGISTRY_RAW_TEXT(record, field, scratch) registry_raw_text(record, BYTES_LIT("\"" field "\":\""), scratch)
+size_t registry_raw_find(struct bytes record, struct bytes opening);
 struct bytes registry_raw_text(struct bytes record, struct bytes opening, struct buffer *scratch);
 
 /* A copy of TEXT with a NUL, which belongs to T. */

@@ -6,6 +6,7 @@
 #include "utf8.h"
 
 #define LETTER_FORMS 3
+#define CASE_BIT 0x20 /* of an ASCII letter */
 
 struct letter_cases {
 	struct {
@@ -38,6 +39,8 @@ struct text_pattern text_pattern_make(struct bytes substring, struct arena *a)
 	p.cases = arena_array(a, substring.n, sizeof(*p.cases));
 	for (; substring.n > 0; substring = bytes_from(substring, utf8_length(substring)))
 		p.cases[p.count++] = cases_of((int32_t)utf8_value(substring, utf8_length(substring)));
+	for (size_t i = 0; i < LETTER_FORMS; i++)
+		p.may_begin[p.cases[0].forms[i].bytes[0]] = true;
 	return p;
 }
 
@@ -65,16 +68,26 @@ static bool matches_at(const struct text_pattern *p, struct bytes text, size_t a
 	return true;
 }
 
+/* The texts are short, so this is faster than bytes_search_lower(). */
+static bool has_ascii_pattern(struct bytes lower, struct bytes text)
+{
+	const uint8_t first = lower.p[0] | CASE_BIT;
+
+	for (size_t at = 0; at + lower.n <= text.n; at++) {
+		if ((text.p[at] | CASE_BIT) == first && bytes_starts_nocase(bytes_from(text, at), lower))
+			return true;
+	}
+	return false;
+}
+
 bool text_pattern_is_in(const struct text_pattern *p, struct bytes text)
 {
 	if (p->count == 0)
-		return p->lower.n == 0 || bytes_search_lower(text, p->lower) < text.n;
+		return p->lower.n == 0 || has_ascii_pattern(p->lower, text);
 	if (bytes_is_ascii(text))
 		return false;
 	for (size_t at = 0; at < text.n; at++) {
-		const bool is_continuation = (text.p[at] & 0xc0) == 0x80;
-
-		if (!is_continuation && matches_at(p, text, at))
+		if (p->may_begin[text.p[at]] && matches_at(p, text, at))
 			return true;
 	}
 	return false;

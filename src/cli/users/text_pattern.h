@@ -8,6 +8,7 @@ struct text_pattern {
 	struct bytes lower;         /* if it is ASCII */
 	struct letter_cases *cases; /* otherwise, for each of COUNT characters */
 	size_t count;
+	bool may_begin[256]; /* by the first byte of a match of CASES */
 };
 
 /* The result belongs to A. An empty SUBSTRING is in every text. */

@@ -1,4 +1,5 @@
-/* user_search.c - accounts are stored by id, so one pass collects the smallest names that match. */
+/* user_search.c - a plain list follows the claims of names, which are in order. A search reads the accounts, which are
+ * stored by id, and collects the smallest names that match. */
 #include "user_search.h"
 
 #include <stdlib.h>
@@ -9,6 +10,7 @@
 #include "text_pattern.h"
 
 struct user_scan {
+	struct registry_txn *t;
 	const struct user_query *query;
 	struct arena *arena;
 	struct text_pattern pattern;
@@ -57,6 +59,22 @@ static bool is_wanted_account(struct user_scan *s, struct bytes name, struct byt
 	       !REGISTRY_RAW_HAS(record, "state", "\"deleted\"");
 }
 
+static void add_found_user(struct user_scan *s, struct bytes name, struct bytes id)
+{
+	s->users = arena_grow(s->arena, s->users, s->count, &s->capacity, sizeof(*s->users));
+	s->users[s->count++] = (struct found_user){ arena_str(s->arena, name), arena_str(s->arena, id) };
+}
+
+static bool consider_claim(void *arg, struct bytes name, struct bytes record)
+{
+	struct user_scan *s = arg;
+	struct account a;
+
+	if (is_wanted_name(s, name) && account_by_exact_name(s->t, name, &a))
+		add_found_user(s, name, bytes_of(a.id));
+	return s->count < s->query->limit;
+}
+
 static bool consider_account(void *arg, struct bytes id, struct bytes record)
 {
 	struct user_scan *s = arg;
@@ -64,8 +82,7 @@ static bool consider_account(void *arg, struct bytes id, struct bytes record)
 
 	if (!is_wanted_name(s, name) || !is_wanted_account(s, name, record))
 		return true;
-	s->users = arena_grow(s->arena, s->users, s->count, &s->capacity, sizeof(*s->users));
-	s->users[s->count++] = (struct found_user){ arena_str(s->arena, name), arena_str(s->arena, id) };
+	add_found_user(s, name, id);
 	if (s->count == 2 * s->query->limit)
 		keep_first_users(s);
 	return true;
@@ -74,12 +91,15 @@ static bool consider_account(void *arg, struct bytes id, struct bytes record)
 size_t user_search(struct registry_txn *t, const struct config *config, const struct user_query *query, struct arena *a,
                    struct found_user **users_r)
 {
-	struct user_scan s = { .query = query, .arena = a, .pattern = text_pattern_make(query->text, a) };
+	struct user_scan s = { .t = t, .query = query, .arena = a, .pattern = text_pattern_make(query->text, a) };
 	struct buffer domain = { 0 };
 
 	s.wants_short_names = domain_normalize(bytes_of(config_string(config, "defaultdomain")), &domain, NULL) &&
 	                      bytes_equal(buffer_bytes(&domain), query->domain);
-	registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, consider_account, &s);
+	if (query->limit > 0 && query->text.n == 0 && !query->only_blocked)
+		registry_list_raw(t, NAME_RECORDS, BYTES_NONE, query->after, consider_claim, &s);
+	else
+		registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, consider_account, &s);
 	keep_first_users(&s);
 	buffer_fini(&domain);
 	buffer_fini(&s.name);

@@ -1,4 +1,4 @@
-/* user_search.h - finds users in the registry by a part of their names. It reads every account, but parses none. */
+/* user_search.h - finds users in the registry by a part of their names. It parses only the records that it returns. */
 #ifndef ROOST_CLI_USER_SEARCH_H
 #define ROOST_CLI_USER_SEARCH_H
 

@@ -8,7 +8,7 @@ DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay
 
 
 def start(users=()):
-    """`admin` is the cluster's administrator, `one` and `two` are those of the domains, and `m` is the Murder. USERS are only in users_file."""
+    """`admin` is the cluster's administrator, `one` and `two` are those of the domains, and `m` has the daemons. USERS are only in users_file."""
     m = Murder(users=users, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits=DOMAINS, sieve=True).start()
     front = m.add_frontend(DOMAINS, web=True)
     site = types.SimpleNamespace(m=m, front=front, address=f"127.0.0.1:{front.api}", user_address=f"127.0.0.1:{front.http}")

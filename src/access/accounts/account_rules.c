@@ -5,13 +5,6 @@
 
 #include "utf8.h"
 
-const json_t *account_rules_of_name(struct registry_txn *t, struct bytes name)
-{
-	const char *id = registry_text(registry_peek(t, NAME_RECORDS, name), "account");
-
-	return id[0] != '\0' ? registry_peek(t, RULES_RECORDS, bytes_of(id)) : NULL;
-}
-
 struct vacation vacation_from_record(const json_t *record)
 {
 	return (struct vacation){ .is_enabled = registry_flag(record, "vacation"),

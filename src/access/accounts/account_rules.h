@@ -25,9 +25,6 @@ struct forwarding {
 	bool keeps_copy;
 };
 
-/* The record of the user whose name is spelled as NAME, or NULL. An update does not depend on it. */
-const json_t *account_rules_of_name(struct registry_txn *t, struct bytes name);
-
 /* RECORD may be NULL. The strings are borrowed from it. */
 struct vacation vacation_from_record(const json_t *record);
 struct forwarding forwarding_from_record(const json_t *record);

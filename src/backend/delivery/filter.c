@@ -286,11 +286,12 @@ static bool find_filter_scripts(struct filter *f, const struct sieve_script *scr
 /* After a failure the user's INBOX gets the message with the keyword, even if forwarding keeps no copies. */
 static bool find_rules(struct filter *f)
 {
+	const struct rules_owner owner = { f->user, f->view, f->inbox };
 	const bool must_keep = f->failures[SCRIPT_OWN] != NULL || f->failures[SCRIPT_AFTER] != NULL;
 
 	if (f->event != NULL || folder_of_user(f->user).n > 0 || f->failures[SCRIPT_RULES] != NULL)
 		return true;
-	if (!user_rules_script(f->backend, f->user, (uint64_t)f->input.now, must_keep, &f->scratch, &f->input.closing,
+	if (!user_rules_script(f->backend, &owner, (uint64_t)f->input.now, must_keep, &f->scratch, &f->input.closing,
 	                       &f->why)) {
 		f->failed_script = SCRIPT_RULES;
 		return false;

@@ -289,6 +289,14 @@ static void plan_memories(struct filter *f, struct append_memory *at)
 	}
 }
 
+/* With duplicatesuppression, a message that returns from a forwarding loop has a Message-ID that counts as delivered,
+ * although nobody may have stored it. */
+static bool may_be_mistaken_for_duplicate(const struct filter *f)
+{
+	return f->delivery != NULL && config_switch(f->backend->cfg, "duplicatesuppression") &&
+	       mime_field(mime_header_of(f->input.message), SIEVE_LOOP_FIELD).p != NULL;
+}
+
 bool filter_plan(struct filter *f)
 {
 	const size_t count = f->result.action_count;
@@ -301,6 +309,7 @@ bool filter_plan(struct filter *f)
 	f->suppressed = arena_array(&f->arena, count, sizeof(*f->suppressed));
 	f->filed_by = arena_array(&f->arena, count, sizeof(*f->filed_by));
 	f->logged = arena_array(&f->arena, count, sizeof(*f->logged));
+	f->decision.is_redirected = may_be_mistaken_for_duplicate(f);
 	/* Also behind one that fails, so that all mailboxes are asked for at once. */
 	for (size_t i = 0; i < count; i++) {
 		struct sieve_action action = f->result.actions[i];

@@ -2,7 +2,10 @@
  * "variables" nor "encoded-character", so the user's text has no special meaning in it. */
 #include "user_rules.h"
 
+#include <string.h>
+
 #include "account_rules.h"
+#include "account_stamp.h"
 #include "registry.h"
 #include "scripts.h"
 
@@ -24,11 +27,25 @@ struct rules {
 	struct forwarding forwarding;
 };
 
+/* In a registry that is behind the store, the name may still belong to an earlier user. An INBOX has no stamp until
+ * its account has been made. */
+static const json_t *find_record(struct registry_txn *t, const struct rules_owner *owner)
+{
+	const char *id = registry_text(registry_peek(t, NAME_RECORDS, owner->name), "account");
+	const json_t *record = id[0] != '\0' ? registry_peek(t, RULES_RECORDS, bytes_of(id)) : NULL;
+	struct account_stamp stamp;
+	struct account account;
+
+	if (record == NULL || !account_by_exact_name(t, owner->name, &account))
+		return NULL;
+	return !account_stamp_read(owner->view, owner->inbox, &stamp) || strcmp(stamp.id, id) == 0 ? record : NULL;
+}
+
 /* Whatever is not in force is turned off in *RULES_R. Returns whether anything is left. */
-static bool read_rules(const struct backend *b, struct registry_txn *t, struct bytes user, uint64_t now,
+static bool read_rules(const struct backend *b, struct registry_txn *t, const struct rules_owner *owner, uint64_t now,
                        struct rules *rules_r)
 {
-	const json_t *record = account_rules_of_name(t, user);
+	const json_t *record = find_record(t, owner);
 	struct rules_policy policy;
 
 	if (record == NULL)
@@ -41,11 +58,11 @@ static bool read_rules(const struct backend *b, struct registry_txn *t, struct b
 	return rules_r->vacation.is_enabled || rules_r->forwarding.count > 0;
 }
 
-bool user_rules_apply(const struct backend *b, struct bytes user, uint64_t now)
+bool user_rules_apply(const struct backend *b, const struct rules_owner *owner, uint64_t now)
 {
 	struct registry_txn *t = registry_read();
 	struct rules rules;
-	const bool has_rules = read_rules(b, t, user, now, &rules);
+	const bool has_rules = read_rules(b, t, owner, now, &rules);
 
 	registry_end(&t);
 	return has_rules;
@@ -85,8 +102,8 @@ static void free_script(void *arg)
 	sieve_script_free(&script);
 }
 
-bool user_rules_script(const struct backend *b, struct bytes user, uint64_t now, bool must_keep, struct arena *a,
-                       const struct sieve_script **script_r, struct fault *why)
+bool user_rules_script(const struct backend *b, const struct rules_owner *owner, uint64_t now, bool must_keep,
+                       struct arena *a, const struct sieve_script **script_r, struct fault *why)
 {
 	struct registry_txn *t = registry_read();
 	struct sieve_script *script = NULL;
@@ -94,7 +111,7 @@ bool user_rules_script(const struct backend *b, struct bytes user, uint64_t now,
 	struct rules rules;
 	bool ok;
 
-	if (read_rules(b, t, user, now, &rules))
+	if (read_rules(b, t, owner, now, &rules))
 		write_script(&text, &rules, must_keep);
 	ok = !registry_has_failed(t, why) &&
 	     (text.n == 0 || (script = sieve_compile(buffer_bytes(&text), SIEVE_ALL_EXTENSIONS, why)) != NULL);

@@ -4,6 +4,7 @@
 
 #include "backend_private.h"
 #include "sieve.h"
+#include "store_view.h"
 
 /* What the configuration allows. */
 struct rules_policy {
@@ -12,11 +13,17 @@ struct rules_policy {
 };
 struct rules_policy user_rules_policy(const struct backend *b);
 
-/* Whether USER has a rule that is in force at NOW. */
-bool user_rules_apply(const struct backend *b, struct bytes user, uint64_t now);
+struct rules_owner {
+	struct bytes name;
+	struct store_view *view;
+	mailbox_id_t inbox;
+};
+
+/* Whether OWNER has a rule that is in force at NOW. */
+bool user_rules_apply(const struct backend *b, const struct rules_owner *owner, uint64_t now);
 /* Set *SCRIPT_R to the script for those rules, which lives as long as A, or to NULL. With MUST_KEEP, forwarding keeps a
  * copy in any case. False with WHY: the rules cannot be read or compiled. */
-bool user_rules_script(const struct backend *b, struct bytes user, uint64_t now, bool must_keep, struct arena *a,
-                       const struct sieve_script **script_r, struct fault *why);
+bool user_rules_script(const struct backend *b, const struct rules_owner *owner, uint64_t now, bool must_keep,
+                       struct arena *a, const struct sieve_script **script_r, struct fault *why);
 
 #endif

@@ -1,6 +1,7 @@
 /* lmtp_recipient.c - one recipient: routed, looked at for quota, and given an INBOX where one is to be made. */
 #include "lmtp_recipient.h"
 
+#include "clock.h"
 #include "filter.h"
 #include "holds.h"
 #include "lmtp_quota.h"
@@ -11,7 +12,6 @@
 #include "scripts.h"
 #include "store_view.h"
 #include "user_rules.h"
-#include "clock.h"
 
 /* Scripts are those of the mailbox's owner, if the INBOX is here. A shared folder may name one of its own. */
 static void find_scripts(struct backend *b, struct store_view *v, struct bytes address, struct arena *a,
@@ -37,7 +37,8 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 		return;
 	names = mail_names(&b->mail, BYTES_NONE, false);
 	(void)names_owner(&names, root, &user);
-	if (scripts_apply(b, v, inbox) || user_rules_apply(b, buffer_bytes(&user), (uint64_t)clock_wall_s()))
+	if (scripts_apply(b, v, inbox) ||
+	    user_rules_apply(b, &(struct rules_owner){ buffer_bytes(&user), v, inbox }, (uint64_t)clock_wall_s()))
 		r->filtering_user = arena_copy(a, buffer_bytes(&user));
 	buffer_fini(&user);
 }

@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "account_history.h"
+#include "account_rules.h"
 #include "change.h"
 #include "inbox_plan.h"
 #include "location.h"
 #include "missing.h"
 #include "names.h"
 #include "option_words.h"
-#include "account_rules.h"
 #include "private_entries.h"
 #include "words.h"
 

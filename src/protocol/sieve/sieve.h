@@ -32,6 +32,9 @@ void sieve_script_free(struct sieve_script **s);
 /* Bytes of memory that it takes, roughly. */
 size_t sieve_script_size(const struct sieve_script *s);
 
+/* A redirect adds this field, with the user's address. */
+#define SIEVE_LOOP_FIELD "X-Roost-Redirected-By"
+
 /* "local@domain", fit for an envelope. */
 bool sieve_is_address(struct bytes text);
 

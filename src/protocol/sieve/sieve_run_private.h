@@ -12,7 +12,6 @@
 #define SIEVE_CAPTURES 10
 #define SIEVE_VALUE_MAX 65536 /* bytes of a variable, unless a constant is longer */
 #define SIEVE_HOST_STEPS 200  /* of a question to the host */
-#define SIEVE_LOOP_FIELD "X-Roost-Redirected-By"
 
 struct sieve_field {
 	struct bytes name, body;     /* as they stand, in one piece of memory */

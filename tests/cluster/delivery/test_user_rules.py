@@ -18,7 +18,7 @@ from tools import roost
 REQUIRE = 'require ["fileinto", "copy", "mailbox", "imap4flags", "reject", "vacation", "special-use"];'
 BEFORE = 'if exists "X-Quarantine" { fileinto :create "Quarantine"; }'
 AFTER = 'if exists "X-Late-Spam" { fileinto :create "Spam"; } elsif exists "X-Late-Discard" { discard; }'
-USERS = ["ann", "bob", "cy", "dan", "eve", "fay", "gus", "hal", "ida", "jo"]
+USERS = ["ann", "bob", "cy", "dan", "eve", "fay", "gus", "hal", "ida", "jo", "kim", "lee", "max", "ned", "oz"]
 ELSEWHERE = "me@elsewhere.example"
 
 
@@ -158,6 +158,47 @@ def test_a_loop_or_a_failing_script_loses_no_mail(m):
     send(m, "eve", "self")
     assert_sent(m, [], ["fails", "self"])
     assert (stored(m, "eve"), stored(m, "eve", criteria="KEYWORD $SieveFailed")) == (["loop", "fails", "self"], ["fails"])
+
+
+@pytest.mark.parametrize("suppression", ["no", "yes"])
+@pytest.mark.parametrize("users", [["kim"], ["kim", "lee"]], ids="+".join)
+def test_mail_that_two_users_forward_to_each_other_is_kept(m, suppression, users):
+    change(m, "forward", "kim", "lee@example.org", "--no-copy")
+    change(m, "forward", "lee", "kim@example.org", "--no-copy")
+    reload(m.first, duplicatesuppression=suppression)
+    subject = uuid.uuid4().hex
+    text = f"Message-ID: <{subject}@test>\r\nSubject: {subject}\r\n\r\ntext\r\n".encode()
+    m.send(*(f"{user}@example.org" for user in users), message=text)
+    for _ in range(2):
+        for mail, _ in take_mail(m, len(users)):
+            m.send(*mail.recipients, message=mail.text)
+    reload(m.first, duplicatesuppression=None)
+    assert [user for user in ("kim", "lee") for found in stored(m, user) if found == subject] == users
+    assert_sent(m, [], [])
+
+
+def test_mail_that_the_mta_defers_or_refuses_is_not_lost(m):
+    change(m, "forward", "max", ELSEWHERE, "--no-copy")
+    m.mta.set_down(True)
+    attempts = len(m.mta.attempts())
+    send(m, "max", "deferred")
+    wait_for(lambda: len(m.mta.attempts()) > attempts, "the MTA has deferred the message")
+    m.mta.set_down(False)
+    assert_sent(m, [], ["deferred"])
+    change(m, "forward", "max", "never@elsewhere.example", "--no-copy")
+    send(m, "max", "refused")
+    wait_for(lambda: stored(m, "max", criteria="KEYWORD $SieveFailed") == stored(m, "max") == ["refused"], "the INBOX has the message")
+
+
+def test_a_stale_claim_of_the_name_forwards_nothing(m):
+    change(m, "forward", "ned", ELSEWHERE, "--no-copy")
+    claim = m.registry.get("name/oz")
+    m.registry.put("name/oz", m.registry.get("name/ned"))
+    change(m, "forward", "ned")
+    send(m, "oz", "private")
+    m.registry.put("name/oz", claim)
+    assert stored(m, "oz") == ["private"]
+    assert_sent(m, [], [])
 
 
 def test_the_site_can_forbid_forwarding(m):

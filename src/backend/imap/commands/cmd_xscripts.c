@@ -6,8 +6,8 @@
 #include "answer.h"
 #include "dispatch.h"
 #include "imap_writer.h"
-#include "script_watch.h"
 #include "outbox.h"
+#include "script_watch.h"
 #include "user_rules.h"
 #include "view_scripts.h"
 

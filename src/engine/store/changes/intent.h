@@ -162,8 +162,10 @@ struct intent_set_acl {
  * STORE_LEVEL_SIEVE on. */
 struct append_decision {
 	struct bytes inbox;
-	bool is_rejected; /* the message is taken after all if it comes again and is not */
-	bool may_return;  /* the outbox may bring mail to INBOX: OVER_QUOTA if that is over its quota already */
+	bool is_rejected;   /* the message is taken after all if it comes again and is not */
+	bool may_return;    /* the outbox may bring mail to INBOX: OVER_QUOTA if that is over its quota already */
+	bool is_redirected; /* the message may be a copy that comes back, which is no duplicate of one that was sent
+	                       away */
 	struct append_target *filings; /* on this partition; OUTBOX_NAME may be one */
 	size_t filing_count;
 	const struct append_memory {

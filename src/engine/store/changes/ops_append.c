@@ -225,7 +225,8 @@ static enum store_result prepare_decision(struct store_turn *turn, const struct 
 	if (result != STORE_OK)
 		return result;
 	t->mailbox_id = d->mailbox;
-	t->was_done = was_accepted(turn, in, d->mailbox, &t->uid);
+	t->was_done = was_accepted(turn, in, d->mailbox, &t->uid) &&
+	              !(wanted->is_redirected && t->uid == UID_OF_FILTERED);
 	if (t->was_done || (wanted->is_rejected && (t->uid == UID_OF_REJECTED || wanted->filing_count == 0)))
 		return STORE_OK;
 	if (wanted->may_return && t->quota != QUOTA_CHECK_NONE)

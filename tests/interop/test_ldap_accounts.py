@@ -12,6 +12,7 @@ import subprocess
 import pytest
 
 from account_sources import SourceSite, manual_keys, ssha
+from api import Api, basic
 from imap_commands import ok
 from managesieve import ManageSieve
 from pop3 import Pop3
@@ -332,6 +333,15 @@ def test_a_stop_does_not_wait_for_a_server_that_hangs(site):
 
         with wait_for(ask, "the frontend asks the server"):
             assert front.stop() == 0
+
+
+def test_the_users_page_leaves_the_password_to_ldap(site):
+    site.add("pat")
+    front = site.m.add_frontend(site.keys, web=True)
+    api = Api(f"127.0.0.1:{front.http}", basic("pat", PASSWORD))
+    assert not api.get("/account")["password"]["can_change"]
+    assert "LDAP" in api.refused(409, "PUT", "/account/password", {"password": "a long password"})
+    assert site.login("pat") == "OK" and front.stop() == 0
 
 
 def test_rebind_all(site):

@@ -75,6 +75,16 @@ def test_a_password_in_pam_cannot_be_changed(site):
     assert api.post("/account/app-passwords", {"name": "phone"})["password"]
 
 
+def test_the_account_is_shown_while_the_server_hangs(site):
+    backend = site.host.processes["backend-backenda1"]
+    backend.send_signal(signal.SIGSTOP)
+    try:
+        account = api_of("fred").get("/account")
+    finally:
+        backend.send_signal(signal.SIGCONT)
+    assert account["used"] is None and account["password"]["can_change"]
+
+
 def test_the_password_can_be_changed_while_the_server_is_down(site):
     api, backend = api_of("fred"), site.host.processes["backend-backenda1"]
     backend.send_signal(signal.SIGKILL)

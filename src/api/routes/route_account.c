@@ -5,12 +5,14 @@
 #include "address.h"
 #include "api.h"
 #include "deleted_mail.h"
+#include "imap_admin.h"
 #include "public_site.h"
 #include "user_checks.h"
 #include "user_logins.h"
 #include "utf8.h"
 
 #define MIN_PASSWORD_LENGTH 10 /* characters */
+#define STORAGE_PATIENCE_MS 10000
 
 /* ---- the password ---- */
 
@@ -113,9 +115,11 @@ static json_t *describe_service(const struct public_site *site, enum public_serv
 /* The members stay null while the user's server cannot be asked, so that the password can still be changed. */
 static void add_storage(struct api_call *call, json_t *account)
 {
-	json_t *shown = api_run(call, "user show", call->caller.name, NULL), *quota;
+	json_t *shown, *quota;
 	size_t i;
 
+	imap_admin_set_patience(STORAGE_PATIENCE_MS);
+	shown = api_run(call, "user show", call->caller.name, NULL);
 	call->error_status = 0;
 	if (shown == NULL)
 		return;

@@ -47,6 +47,9 @@ static json_t *post_app_password(struct api_call *call)
 
 	if (call->route->role != API_USER && !user_check_login_change(call, user))
 		return NULL;
+	/* Browsers cannot put these names into a path, so no page could revoke the password. */
+	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+		return api_fail(call, 422, "the name must not be \".\" or \"..\"");
 	if (has_app_password(call))
 		return api_fail(call, 409, "%s has an application password %s already", user, name);
 	for (size_t i = 0; i < json_array_size(given); i++)

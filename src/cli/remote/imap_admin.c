@@ -6,6 +6,13 @@
 #define ADMIN_CONNECT_MS 5000
 #define ADMIN_IDLE_MS 60000
 
+static uint64_t patience_ms = ADMIN_IDLE_MS;
+
+void imap_admin_set_patience(uint64_t ms)
+{
+	patience_ms = ms;
+}
+
 struct client_stream_options imap_admin_options(const struct config *config, const char *address)
 {
 	const bool is_local = net_address_is_loopback(bytes_of(address));
@@ -48,7 +55,7 @@ static struct imap_client *new_admin_client(const struct config *config, const s
 
 struct imap_client *imap_admin_new(const struct config *config, const struct services *at, struct fault *why)
 {
-	return new_admin_client(config, at, ADMIN_IDLE_MS, why);
+	return new_admin_client(config, at, patience_ms, why);
 }
 
 struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator_r,

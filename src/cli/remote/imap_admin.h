@@ -15,6 +15,8 @@ struct client_stream_options imap_admin_options(const struct config *config, con
 /* A client for the IMAP or IMAPS service of AT. It connects and logs in with its first command. Returns NULL with WHY
  * if there is no such service or no password. */
 struct imap_client *imap_admin_new(const struct config *config, const struct services *at, struct fault *why);
+/* The clients that imap_admin_new() makes in this process from now on wait at most MS at a time. */
+void imap_admin_set_patience(uint64_t ms);
 /* A client that is logged in at the first frontend of C that accepts it. It borrows from C. NULL with WHY. */
 struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator_r,
                                            struct fault *why);

@@ -169,8 +169,7 @@ const struct cli_command roost_session_end = {
 	.summary = "Disconnect a user's mail clients",
 	.operands = "USER",
 	.description = "Ends and lists all sessions of USER, for example after a password change. USER must be the "
-	               "name that `roost session list` shows, not an alias. The user's browsers are "
-"logged out too.",
+	               "name that `roost session list` shows, not an alias. The user's browsers are logged out too.",
 	.example = "roost session end fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

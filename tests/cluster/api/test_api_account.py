@@ -68,6 +68,7 @@ def test_application_passwords(m):
     wait_for(lambda: logs_in(m, "ann", password), "the application password works")
     user_api(m, "ann", password).refused(401, "GET", "/account")
     api.refused(409, "POST", "/account/app-passwords", {"name": name})
+    api.refused(422, "POST", "/account/app-passwords", {"name": ".."})
     assert [item["name"] for item in session.items("/account/app-passwords")] == [name]
     user_api(m, "fred").refused(404, "DELETE", "/account/app-passwords/" + segment(name))
     session.delete("/account/app-passwords/" + segment(name))

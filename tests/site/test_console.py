@@ -410,8 +410,25 @@ def test_a_change_whose_answer_was_lost_can_be_repeated(page):
     page.fill({"Name": "once"})
     page.click("Create group")
     page.wait_text("dialog [role=alert]", "The change may have been made.")
+    page.script("const real = fetch; window.fetch = async () => (window.fetch = real, Response.json({detail: 'still running'}, {status: 409}))")
+    page.click("Create group")
+    page.wait_text("dialog [role=alert]", "still running")
     submit(page, "Create group")
     page.wait_text("h1", "once")
+
+
+def test_a_change_in_a_new_dialog_is_not_a_repetition(m, page):
+    page.click("Groups")
+    page.click("New group")
+    page.script("const real = fetch; window.fetch = (...args) => { window.fetch = real; return real(...args).then(() => Promise.reject()); }")
+    page.fill({"Name": "twice"})
+    page.click("Create group")
+    page.wait_text("dialog [role=alert]", "The change may have been made.")
+    submit(page, "Cancel")
+    m.run("group", "delete", "twice")
+    page.click("New group")
+    submit(page, "Create group", {"Name": "twice"})
+    assert "twice" in m.run("group", "list")
 
 
 def test_a_change_is_reported_after_its_dialog_was_closed(page):
@@ -421,8 +438,11 @@ def test_a_change_is_reported_after_its_dialog_was_closed(page):
     page.fill({"Name": "slow"})
     page.click("Create group")
     submit(page, "Cancel")
+    page.click("Aliases")
+    page.wait_text("h1", "Aliases")
     page.script("send()")
     page.wait_text(".toast", "slow was created.")
+    assert page.script("return location.hash") == "#/aliases"
 
 
 def test_who_may_use_the_console(m, page):

@@ -5,7 +5,7 @@ import { h } from "../shared/dom.js";
 import { ago, count } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
-import { notify } from "../shared/notice.js";
+import { notify, notifyError } from "../shared/notice.js";
 import { button, card, heading, quiet, table } from "../shared/widgets.js";
 
 const MESSAGES = "/account/deleted-messages", FOLDERS = "/account/deleted-folders";
@@ -17,7 +17,10 @@ const subjectOf = ({ subject }) => subject || "(no subject)";
 function messageCard() {
 	async function restore(ids, describe) {
 		const { restored } = await post(MESSAGES + "/restore", { ids });
-		notify(describe(restored));
+		if (restored < ids.length)
+			notifyError(new Error(`Only ${restored} of ${count(ids.length, "message")} could be restored.`));
+		else
+			notify(describe(restored));
 		await list.reload();
 	}
 	const restoreOne = ({ id, folder }) => restore([id], () => `The message is back in ${folderName(folder)}.`);

@@ -20,14 +20,23 @@ export function go(route) {
 	location.hash = route;
 }
 
+// Returns a function that tells whether the user is still on the current page.
+export function watchPage() {
+	const title = document.querySelector("h1");
+	return () => title.isConnected;
+}
+
 // A formDialog() for a change. After a success it shows the notice DONE, and calls AFTER with the response.
+// If the user has left the page meanwhile, the notice is enough, and AFTER does not take them elsewhere.
 export async function change({ done, after, ...dialog }) {
+	const isOnPage = watchPage();
 	const result = await formDialog(dialog);
 	if (!result)
 		return;
 	if (done)
 		notify(typeof done === "function" ? done(result) : done);
-	await after?.(result);
+	if (!done || isOnPage())
+		await after?.(result);
 }
 
 // For a dialog that starts a job.

@@ -6,7 +6,7 @@ import { field, form } from "../shared/form.js";
 import { ago, number } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { card, heading } from "../shared/widgets.js";
-import { change, go, qualified, rowButton, showJob, userField } from "./parts.js";
+import { change, go, qualified, rowButton, showJob, userField, watchPage } from "./parts.js";
 
 function restoreUser({ user, name_taken: isTaken }, caller) {
 	return change({
@@ -22,8 +22,10 @@ function restoreUser({ user, name_taken: isTaken }, caller) {
 
 export function restorePage({ caller }) {
 	async function submit({ name }) {
+		const isOnPage = watchPage();
 		const user = await get(path`/users/${qualified(name, caller)}`);
-		go(path`/users/${user.name}/deleted`);
+		if (isOnPage())
+			go(path`/users/${user.name}/deleted`);
 	}
 	return [heading("Restore", { about: "Deleted mail and users are kept for a limited time, normally a week." }),
 		card("Deleted messages and folders", {}, h("div.inline", form({ fields: userField("User", "name"), action: "Show deleted mail", submit }))),

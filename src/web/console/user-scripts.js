@@ -8,7 +8,7 @@ import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
 import { notify } from "../shared/notice.js";
 import { badge, button, card, facts, quiet, state } from "../shared/widgets.js";
-import { change, rowButton } from "./parts.js";
+import { change, rowButton, watchPage } from "./parts.js";
 import { userTabs } from "./user-tabs.js";
 
 const routeOf = (user, script) => path`/users/${user}/scripts/${script}`;
@@ -31,8 +31,9 @@ function create(user, after) {
 }
 
 async function edit(user, { name }, after) {
+	const isOnPage = watchPage();
 	const script = await get(routeOf(user, name));
-	return change({
+	return isOnPage() && change({
 		title: `Edit ${name}`,
 		kind: "wide",
 		fields: editor(script.text),

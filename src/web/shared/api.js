@@ -11,8 +11,14 @@ export class ApiError extends Error {
 }
 
 let renewSession = null;
-// The last change whose outcome is unknown. If the user repeats it, it is sent with the same Idempotency-Key.
+// The last change, unless it is known to have succeeded. If the user repeats it, it is sent with the same Idempotency-Key.
+// An error settles nothing, because it may only say that the first attempt is still running.
 let unsettled = null;
+
+// The next change is a new decision of the user, even if it equals the last one.
+export function beginNewChange() {
+	unsettled = null;
+}
 
 // RENEW is called after a 401. When its promise is fulfilled, the request is sent again.
 export function onSessionExpired(renew) {
@@ -70,23 +76,20 @@ export async function request(method, route, { query, body, credentials, timeout
 	const url = urlOf(route, query);
 	const init = { method, headers: { "X-Requested-With": "fetch" }, body: JSON.stringify(body) };
 	const isLogin = route === "/login";
-	const isChange = method !== "GET" && !isLogin;
 
 	if (body !== undefined)
 		init.headers["Content-Type"] = "application/json";
 	if (credentials)
 		init.headers.Authorization = basic(credentials);
-	if (isChange)
+	if (method !== "GET" && !isLogin)
 		init.headers["Idempotency-Key"] = idempotencyKey(`${method} ${url} ${init.body}`);
 	for (;;) {
 		try {
 			const answer = await exchange(url, init, timeoutMs);
-			if (isChange)
+			if (unsettled?.key === init.headers["Idempotency-Key"])
 				unsettled = null;
 			return answer;
 		} catch (error) {
-			if (isChange && error.status >= 400 && error.status < 500 && error.status !== 401)
-				unsettled = null;
 			if (error.status !== 401 || isLogin || credentials || !renewSession)
 				throw error;
 			await renewSession();

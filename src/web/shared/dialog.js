@@ -1,5 +1,6 @@
 // Modal dialogs. The browser keeps the focus inside, closes them with Escape, and then returns the focus.
 
+import { beginNewChange } from "./api.js";
 import { h, newId, recoverFocus } from "./dom.js";
 import { form } from "./form.js";
 import { notifyError } from "./notice.js";
@@ -34,6 +35,7 @@ export async function formDialog({ title, text, fields, action, submit, danger, 
 	const attempt = async values => await submit(values) ?? true;
 	let pending = null;
 
+	beginNewChange();
 	const result = await openDialog(title, close => form({
 		fields: [text && h("p", text), fields],
 		action,

@@ -39,7 +39,7 @@ function updateNode(shown, fresh) {
 		for (const name of new Set([...shown.getAttributeNames(), ...fresh.getAttributeNames()])) {
 			if (fresh.hasAttribute(name))
 				shown.setAttribute(name, fresh.getAttribute(name));
-			else if (name !== "open")
+			else if (name !== "aria-busy")
 				shown.removeAttribute(name);
 		}
 		for (const handler of HANDLERS)
@@ -48,7 +48,7 @@ function updateNode(shown, fresh) {
 	}
 }
 
-// Like replace(), but it keeps the nodes that are shown, and with them the focus and the selection.
+// Like replace(), but it keeps the nodes that are shown, and with them the focus, the selection and a button's busy state.
 // The new nodes may be discarded, so no code may refer to them. An element is never reused for another data-key.
 export function update(parent, ...children) {
 	const shown = [...parent.childNodes];

@@ -36,8 +36,7 @@ export function listOf(text) {
 
 function valuesOf(element) {
 	const valueOf = ({ type, checked, value }) => type === "checkbox" ? checked : type === "text" ? value.trim() : value;
-	const controls = [...element.querySelectorAll("[name]")].filter(control => control.type !== "radio" || control.checked);
-	return Object.fromEntries(controls.map(control => [control.name, valueOf(control)]));
+	return Object.fromEntries([...element.querySelectorAll("[name]")].map(control => [control.name, valueOf(control)]));
 }
 
 // SUBMIT receives {name: value} and may throw. ACTION is the text of the button, and BUTTONS come before it.

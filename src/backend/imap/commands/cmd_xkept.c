@@ -216,6 +216,20 @@ static void write_expunged(void *arg, const struct message *m, int64_t expunged_
 	buffer_addf(arg, "* XKEPT %u %u %" PRId64 " %" PRId64 "\r\n", m->uid, m->size, expunged_s, m->internaldate);
 }
 
+/* True: the command must wait until the expunged messages of its mailbox with these UIDs are in memory. */
+static bool wait_for_expunged(struct session *s, struct command *cmd, struct store_view *v,
+                              const struct uid_range *uids, size_t count, unsigned parts)
+{
+	struct prefetch p = { .view = v };
+	struct mailbox m;
+	const mailbox_id_t id = prefetch_name(&p, cmd->c.words[ARG_NAME], &m);
+
+	for (size_t i = 0; i < count; i++)
+		prefetch_expunged(&p, id, uids[i], parts);
+	cmd->resume = cmd_xkept;
+	return prefetcher_wait(&s->prefetcher, &p);
+}
+
 /* EXPUNGED name uid: the next page, from that UID on. */
 static enum cmd_step list_expunged_messages(struct session *s, struct command *cmd)
 {
@@ -228,6 +242,10 @@ static enum cmd_step list_expunged_messages(struct session *s, struct command *c
 		return answer_bad(cmd, "EXPUNGED takes a mailbox and a UID");
 	if ((v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
+	if (wait_for_expunged(s, cmd, v, &(struct uid_range){ (uint32_t)uid, UINT32_MAX }, 1, 0)) {
+		store_view_close(&v);
+		return CMD_WANT_BODY;
+	}
 	result = undelete_list_view(view_numbered(v, store_view_partition(v, cmd->c.words[ARG_NAME])),
 	                            cmd->c.words[ARG_NAME], (uint32_t)uid, KEPT_PAGE, write_expunged, &out);
 	store_view_close(&v);
@@ -236,74 +254,67 @@ static enum cmd_step list_expunged_messages(struct session *s, struct command *c
 	return answer_store_result(s, cmd, result);
 }
 
-/* The messages that DESCRIBE has found. */
-struct described {
-	struct message at[UNDELETE_MAX_DESCRIBED];
-	size_t count;
-	uint32_t wanted; /* the UID that is being looked up */
+struct description {
+	struct store_view *view; /* of the mailbox's partition */
+	uint32_t uid;            /* that is being looked up */
+	struct buffer out;
 };
 
-static void note_described(void *arg, const struct message *m, int64_t expunged_s)
-{
-	struct described *d = arg;
-
-	(void)expunged_s;
-	if (m->uid == d->wanted)
-		d->at[d->count++] = *m;
-}
-
 /* A message whose summary is damaged gets no line. */
-static void write_headlines(struct session *s, struct store_view *v, const struct described *d)
+static void write_headline(void *arg, const struct message *m, int64_t expunged_s)
 {
-	struct buffer out = { 0 };
+	struct description *d = arg;
+	struct arena arena = { 0 };
+	struct mime_headline h;
+	struct bytes summary;
+	struct fault why;
 
-	for (const struct message *m = d->at; m < d->at + d->count; m++) {
-		struct arena arena = { 0 };
-		struct mime_headline h;
-		struct bytes summary;
-		struct fault why;
-
-		if (store_view_summary(v, m, &summary, &why) == STORE_OK && mime_headline_read(summary, &arena, &h)) {
-			buffer_addf(&out, "* XKEPT %u %" PRId64 " ", m->uid, h.sent);
-			imap_write_string(&out, h.from, false);
-			buffer_add_u8(&out, ' ');
-			imap_write_string(&out, h.subject, false);
-			buffer_add_str(&out, "\r\n");
-		}
-		arena_fini(&arena);
+	if (m->uid == d->uid && store_view_summary(d->view, m, &summary, &why) == STORE_OK &&
+	    mime_headline_read(summary, &arena, &h)) {
+		buffer_addf(&d->out, "* XKEPT %u %" PRId64 " ", m->uid, h.sent);
+		imap_write_string(&d->out, h.from, false);
+		buffer_add_u8(&d->out, ' ');
+		imap_write_string(&d->out, h.subject, false);
+		buffer_add_str(&d->out, "\r\n");
 	}
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	arena_fini(&arena);
 }
 
-/* DESCRIBE name uids: the date, sender and subject of expunged messages. Of a range, only the first UID counts. */
+static bool has_few_single_uids(const struct intent_undelete *in)
+{
+	for (size_t i = 0; i < in->uid_count; i++) {
+		if (in->uids[i].first != in->uids[i].last)
+			return false;
+	}
+	return in->uid_count <= UNDELETE_MAX_DESCRIBED;
+}
+
+/* DESCRIBE name uids: the date, sender and subject of expunged messages. */
 static enum cmd_step describe_expunged(struct session *s, struct command *cmd)
 {
 	const struct bytes name = cmd->c.words[ARG_NAME];
 	enum store_result result = STORE_OK;
 	struct intent_undelete in = { 0 };
-	struct described d = { 0 };
-	struct prefetch p = { 0 };
+	struct description d = { 0 };
 	struct store_view *v;
-	bool waits;
 
-	if (!undelete_parse_uids(cmd->c.words[ARG_SECOND], &cmd->arena, &in) || in.uid_count > UNDELETE_MAX_DESCRIBED)
-		return answer_bad(cmd, "DESCRIBE takes a mailbox and at most 100 UIDs");
+	if (!undelete_parse_uids(cmd->c.words[ARG_SECOND], &cmd->arena, &in) || !has_few_single_uids(&in))
+		return answer_bad(cmd, "DESCRIBE takes a mailbox and at most 100 UIDs, without ranges");
 	if ((v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
-	p.view = view_numbered(v, store_view_partition(v, name));
-	for (size_t i = 0; i < in.uid_count && result == STORE_OK; i++) {
-		d.wanted = in.uids[i].first;
-		result = undelete_list_view(p.view, name, d.wanted, 1, note_described, &d);
+	if (wait_for_expunged(s, cmd, v, in.uids, in.uid_count, PREFETCH_SUMMARIES)) {
+		store_view_close(&v);
+		return CMD_WANT_BODY;
 	}
-	for (size_t i = 0; i < d.count; i++)
-		prefetch_summary(&p, &d.at[i]);
-	waits = prefetcher_wait(&s->prefetcher, &p);
-	if (!waits)
-		write_headlines(s, p.view, &d);
+	d.view = view_numbered(v, store_view_partition(v, name));
+	for (size_t i = 0; i < in.uid_count && result == STORE_OK; i++) {
+		d.uid = in.uids[i].first;
+		result = undelete_list_view(d.view, name, d.uid, 1, write_headline, &d);
+	}
 	store_view_close(&v);
-	cmd->resume = describe_expunged;
-	return waits ? CMD_WANT_BODY : answer_store_result(s, cmd, result);
+	session_write(s, buffer_bytes(&d.out));
+	buffer_fini(&d.out);
+	return answer_store_result(s, cmd, result);
 }
 
 static void messages_undeleted(struct client *c, struct submission *sub)

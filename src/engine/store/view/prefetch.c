@@ -179,10 +179,22 @@ static void probe_summary(struct prefetch *p, struct store_view *part, const str
 	}
 }
 
-void prefetch_summary(struct prefetch *p, const struct message *m)
+void prefetch_expunged(struct prefetch *p, mailbox_id_t mailbox, struct uid_range uids, unsigned parts)
 {
-	(void)prefetch_probe(p, p->view);
-	probe_summary(p, p->view, m);
+	struct store_view *part = view_part(p->view, &mailbox);
+	const struct index_probe probe = prefetch_probe(p, part);
+	struct index_scan scan;
+	struct message m;
+	int64_t time;
+
+	if (mailbox == 0 || !index_probe_kept(&probe, mailbox, uids) || (parts & PREFETCH_SUMMARIES) == 0)
+		return;
+	index_scan_kept(part->txn, mailbox, uids.first, &scan);
+	for (; p->lookups < MAX_LOOKUPS && index_next_kept(&scan, &m, &time) && m.uid <= uids.last; p->lookups++) {
+		m.mailbox = mailbox;
+		probe_summary(p, part, &m);
+	}
+	index_scan_close(&scan);
 }
 
 /* What is found through the records of the messages, which are in memory. */

@@ -75,8 +75,8 @@ enum prefetch_part {
 };
 /* The messages with these UIDs. PARTS are bits of enum prefetch_part. Returns whether their records are in memory. */
 bool prefetch_messages(struct prefetch *p, mailbox_id_t mailbox, struct uid_range uids, unsigned parts);
-/* The summary of M, which may be expunged. The view is of M's store, and M has no tags. */
-void prefetch_summary(struct prefetch *p, const struct message *m);
+/* The expunged messages with these UIDs. PARTS is 0 or PREFETCH_SUMMARIES. */
+void prefetch_expunged(struct prefetch *p, mailbox_id_t mailbox, struct uid_range uids, unsigned parts);
 /* The changes of M above the modseq SINCE, with the records and PARTS of the changed messages. Returns their number, as
  * far as they were counted. */
 size_t prefetch_changes(struct prefetch *p, const struct mailbox *m, modseq_t since, unsigned parts);

@@ -43,11 +43,6 @@ static const char *order_field(struct event_round *r, const struct finding *f)
 	return arena_printf(&r->arena, "%s_order", f->field);
 }
 
-static bool is_recorded(const json_t *record, const struct finding *f)
-{
-	return strcmp(registry_text(record, f->field), f->value) == 0;
-}
-
 static bool must_wait(struct event_round *r, const json_t *record, const struct finding *f)
 {
 	return registry_number(record, "quiet_until_us") > r->now_us ||
@@ -63,7 +58,7 @@ static void write_finding(struct event_round *r, struct registry_txn *t, const s
 	struct cluster_event event = f->event;
 	const char *value = f->value;
 
-	if (is_recorded(record, f) || must_wait(r, record, f))
+	if (strcmp(registry_text(record, f->field), f->value) == 0 || must_wait(r, record, f))
 		return;
 	if (event_history_count(record, r->now_us - FLAPPING_US) >= FLAPPING_EVENTS) {
 		event.kind = "flapping";
@@ -93,14 +88,39 @@ static bool write_round(void *arg, struct registry_txn *t, struct fault *why)
 
 /* ---- on the loop ---- */
 
+struct field_query {
+	struct arena *arena;
+	const char *record, *field, *value;
+};
+
+static bool read_raw_field(void *arg, struct bytes name, struct bytes record)
+{
+	struct field_query *q = arg;
+	const struct bytes opening = bytes_of(arena_printf(q->arena, "\"%s\":\"", q->field));
+	struct buffer scratch = { 0 };
+
+	if (bytes_equal_str(name, q->record))
+		q->value = arena_str(q->arena, registry_raw_text(record, opening, &scratch));
+	buffer_fini(&scratch);
+	return false;
+}
+
+/* Every round reads all records. Parsing their events would keep the loop from granting terms during a failover. */
+static const char *recorded_value(struct event_round *r, const char *record, const char *field)
+{
+	struct field_query q = { &r->arena, record, field, "" };
+
+	registry_list_raw(r->t, HISTORY_RECORDS, bytes_of(record), BYTES_NONE, read_raw_field, &q);
+	return q.value;
+}
+
 static void add_finding(struct event_round *r, struct finding f)
 {
-	const json_t *record = registry_peek(r->t, HISTORY_RECORDS, bytes_of(f.record));
 	struct arena *a = &r->arena;
 
-	if (is_recorded(record, &f) || r->count == MAX_FINDINGS)
+	if (r->count == MAX_FINDINGS || strcmp(recorded_value(r, f.record, f.field), f.value) == 0)
 		return;
-	if (must_wait(r, record, &f)) {
+	if (must_wait(r, registry_peek(r->t, HISTORY_RECORDS, bytes_of(f.record)), &f)) {
 		r->has_deferred = true;
 		return;
 	}
@@ -148,7 +168,7 @@ static void examine_sync(struct event_round *r, const struct server *s, const st
 	const char *record = record_of_node(r, n);
 
 	/* A new member begins out of sync, and a remote one stays so. */
-	if (!is_in_sync && registry_text(registry_peek(r->t, HISTORY_RECORDS, bytes_of(record)), "sync")[0] == '\0')
+	if (!is_in_sync && recorded_value(r, record, "sync")[0] == '\0')
 		return;
 	add_finding(r, (struct finding){ record,
 	                                 "sync",
@@ -163,7 +183,7 @@ static void examine_sync(struct event_round *r, const struct server *s, const st
 static void examine_server(struct event_round *r, const struct server *s)
 {
 	const char *record = arena_printf(&r->arena, "server/%s", s->name);
-	const char *before = registry_text(registry_peek(r->t, HISTORY_RECORDS, bytes_of(record)), "master");
+	const char *before = recorded_value(r, record, "master");
 	const char *text = before[0] == '\0' || strcmp(before, UNKNOWN_STATE) == 0
 	                           ? arena_printf(&r->arena, "%s is the master of %s", s->master, s->name)
 	                           : arena_printf(&r->arena, "%s has replaced %s as the master of %s", s->master,
@@ -196,12 +216,12 @@ static void examine_start(struct event_round *r)
 		                                   "A mupdate server has started" } });
 }
 
-static bool find_obsolete_frontend(void *arg, struct bytes name, const json_t *record)
+static bool find_obsolete_frontend(void *arg, struct bytes name, struct bytes record)
 {
 	struct event_round *r = arg;
 
 	if (node_table_front(&r->accounts->dir->nodes, bytes_from(name, bytes_find(name, '/') + 1), false) == NULL &&
-	    event_history_count(record, r->now_us - FORGOTTEN_US) == 0)
+	    event_history_count(registry_peek(r->t, HISTORY_RECORDS, name), r->now_us - FORGOTTEN_US) == 0)
 		r->obsolete = arena_str(&r->arena, name);
 	return r->obsolete == NULL;
 }
@@ -238,7 +258,7 @@ static struct event_round *collect_findings(struct dir_accounts *a)
 	for (struct map_iter it = { 0 }; map_next(&a->dir->nodes.servers, &it, &name, &server);)
 		examine_server(r, server);
 	if (r->count > 0)
-		registry_list(r->t, HISTORY_RECORDS, BYTES_LIT("frontend/"), BYTES_NONE, find_obsolete_frontend, r);
+		registry_list_raw(r->t, HISTORY_RECORDS, BYTES_LIT("frontend/"), BYTES_NONE, find_obsolete_frontend, r);
 	registry_end(&r->t);
 	return r;
 }

@@ -222,21 +222,6 @@ void backup_source_examine(const struct config *config, const char *dir, struct 
 	run_r->state = find_state(&s);
 }
 
-/* This saves the wait for a connection when the complete cluster is stopped. */
-static bool check_directory_may_run(const struct config *config, struct fault *why)
-{
-	struct bytes word;
-	bool may_run = false;
-
-	for (size_t i = 0; !may_run && config_word(config, "mupdate_server", i, &word); i++) {
-		char *address = net_address_with_port(word, config_number(config, "mupdate_port"));
-
-		may_run = !is_known_stopped(bytes_of(address));
-		free(address);
-	}
-	return may_run || fault_set(why, FAULT_TRANSIENT, "no mupdate server is running");
-}
-
 static bool write_outcome(void *outcome, struct registry_txn *t, struct fault *why)
 {
 	(void)why;
@@ -248,15 +233,9 @@ void backup_source_record(const struct config *config, const char *dir, int64_t 
 {
 	const char *server = config_string(config, "servername"), *member = config_string(config, "member");
 	struct backup_outcome outcome = { server, member != NULL ? member : server, dir, began, error };
-	struct registry_remote *r = NULL;
-	bool is_old = false, ok;
 	struct fault why;
 
-	if (server == NULL || !config_is_set(config, "mupdate_server"))
-		return;
-	ok = check_directory_may_run(config, &why) && (r = registry_remote_open(config, &is_old, &why)) != NULL &&
-	     registry_remote_run(r, write_outcome, &outcome, &why);
-	registry_remote_close(&r);
-	if (!ok && !is_old)
+	if (server != NULL && config_is_set(config, "mupdate_server") &&
+	    !registry_remote_note(config, write_outcome, &outcome, &why))
 		(void)fprintf(stderr, "roost backup: `roost status` will not show this run: %s\n", why.what);
 }

@@ -137,7 +137,7 @@ static void print_local_message(void *arg, const struct message *m, int64_t expu
 	struct bytes summary;
 	struct fault why;
 
-	row.has_headline = store_view_summary(l->view, m, &summary, &why) == STORE_OK &&
+	row.has_headline = l->wish->out->is_json && store_view_summary(l->view, m, &summary, &why) == STORE_OK &&
 	                   mime_headline_read(summary, &arena, &row.headline);
 	undelete_print_message(&row, l->wish->out);
 	arena_fini(&arena);
@@ -196,7 +196,7 @@ static bool list_remotely(struct remote_undelete *r, struct fault *why)
 	if ((r->count = l.count) > 0)
 		undelete_start_message_list(r->wish->out);
 	for (size_t i = 0; i < l.count; i++) {
-		if (!expunged_list_describe(&l, i, why))
+		if (r->wish->out->is_json && !expunged_list_describe(&l, i, why))
 			return false;
 		undelete_print_message(&l.at[i], r->wish->out);
 	}

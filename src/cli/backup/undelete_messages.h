@@ -20,7 +20,8 @@ bool undelete_messages_locally(const struct expunged_wish *w, struct fault *why)
 /* With an administrator's, through the master of the mailbox. It is an error if there are none. */
 bool undelete_messages_remotely(const struct expunged_wish *w, struct fault *why);
 
-/* Start the list of expunged messages, and print one of its rows. */
+/* Start the list of expunged messages, and print one of its rows. Scripts read the lines of a single mailbox's list, so
+ * that list has headlines only in JSON. */
 void undelete_start_message_list(struct printer *out);
 void undelete_print_message(const struct expunged_message *m, struct printer *out);
 

@@ -81,7 +81,6 @@ struct message_overview {
 		struct bytes name, server;
 	} * folders;
 	size_t folder_count, folder_cap;
-	struct buffer search; /* in the form of mime_casemap() */
 };
 
 bool expunged_id_parse(struct bytes text, struct expunged_id *id_r)
@@ -167,21 +166,13 @@ static size_t start_of_page(struct message_overview *o)
 	return position;
 }
 
-static bool has_search_text(const struct message_overview *o, struct bytes text)
-{
-	struct buffer folded = { 0 };
-	bool has;
-
-	mime_casemap(text, &folded);
-	has = bytes_search(buffer_bytes(&folded), buffer_bytes(&o->search)) < folded.n;
-	buffer_fini(&folded);
-	return has;
-}
-
 static bool matches_search(struct message_overview *o, const struct expunged_message *m)
 {
-	return o->search.n == 0 || has_search_text(o, m->headline.from) || has_search_text(o, m->headline.subject) ||
-	       has_search_text(o, bytes_of(overview_folder_name(o->request->root, m->mailbox, &o->masters.arena)));
+	const struct bytes search = bytes_of(o->request->search);
+
+	return mime_casemap_contains(m->headline.from, search) || mime_casemap_contains(m->headline.subject, search) ||
+	       mime_casemap_contains(bytes_of(overview_folder_name(o->request->root, m->mailbox, &o->masters.arena)),
+	                             search);
 }
 
 static bool print_message_page(struct message_overview *o, struct fault *why)
@@ -205,11 +196,8 @@ static bool print_message_page(struct message_overview *o, struct fault *why)
 bool overview_print_messages(const struct overview_request *r, struct fault *why)
 {
 	struct message_overview o = { .request = r, .list = { .masters = &o.masters, .since = r->since } };
-	bool ok;
+	const bool ok = read_tree_messages(&o, why) && print_message_page(&o, why);
 
-	mime_casemap(bytes_of(r->search), &o.search);
-	ok = read_tree_messages(&o, why) && print_message_page(&o, why);
-	buffer_fini(&o.search);
 	masters_close(&o.masters);
 	return ok;
 }

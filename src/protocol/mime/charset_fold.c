@@ -81,6 +81,21 @@ void mime_casemap(struct bytes utf8, struct buffer *to)
 	}
 }
 
+bool mime_casemap_contains(struct bytes text, struct bytes part)
+{
+	struct buffer mapped = { 0 }, mapped_part = { 0 };
+	bool contains;
+
+	if (part.n == 0)
+		return true;
+	mime_casemap(text, &mapped);
+	mime_casemap(part, &mapped_part);
+	contains = bytes_search(buffer_bytes(&mapped), buffer_bytes(&mapped_part)) < mapped.n;
+	buffer_fini(&mapped);
+	buffer_fini(&mapped_part);
+	return contains;
+}
+
 /* Whether the eight bytes at P stay as they are: no control character, and no blank behind another. Sums set the high
  * bit of each byte that reaches a bound. */
 static bool is_squeezed(const uint8_t *p, bool was_space)

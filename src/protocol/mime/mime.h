@@ -109,6 +109,8 @@ bool mime_date(struct bytes body, int64_t *seconds_r, int64_t *local_days_r);
 bool mime_base_subject(struct bytes body, struct buffer *to);
 /* Append UTF8 in the form in which i;unicode-casemap compares it (RFC 5051). */
 void mime_casemap(struct bytes utf8, struct buffer *to);
+/* Whether TEXT contains PART by that comparison. Every text contains the empty one. */
+bool mime_casemap_contains(struct bytes text, struct bytes part);
 /* Append the words of BODY, decoded and in that form. */
 void mime_fold_words(struct bytes body, struct buffer *to);
 

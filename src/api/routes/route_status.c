@@ -102,7 +102,7 @@ static json_t *status_of_isolation(const char *reason)
 /* The command fails while the directory is down, but still prints what the other daemons know. */
 static json_t *run_status(struct api_call *call)
 {
-	json_t *status = api_run(call, "status", NULL);
+	json_t *status = api_run(call, "status --no-retry", NULL);
 
 	if (status != NULL)
 		return status;
@@ -214,7 +214,7 @@ static json_t *list_backups(struct api_call *call)
 /* clang-format off */
 const struct api_route status_routes[] = {
 	{ "GET", "/status", "getStatus", "Show the cluster's problems, servers and frontends",
-	  .description = "It also answers while the directory is down, which can take 5 seconds.",
+	  .description = "It also answers while the directory is down.",
 	  .scope = "cluster",
 	  .result = "{severity:" SEVERITY_TYPE " headline:string time:time "
 	            "problems:[{kind:string severity:" SEVERITY_TYPE " subject:string text:string advice:string}] "

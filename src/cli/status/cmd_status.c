@@ -469,7 +469,8 @@ static int run_status(const struct args *a)
 {
 	struct health h;
 	struct fault why;
-	enum murder_health_result result = murder_health(a->config, NULL, &h, &why);
+	enum murder_health_result result = args_has(a, "--no-retry") ? murder_health_without_retry(a->config, &h, &why)
+	                                                             : murder_health(a->config, NULL, &h, &why);
 	enum health_severity severity = HEALTH_OK;
 	int status;
 
@@ -504,6 +505,8 @@ const struct cli_command roost_status = {
 		{ .name = "--check", .error_status = CHECK_UNKNOWN,
 		  .help = "Exit like a monitoring plugin: with 0 if all is well, 1 for a warning, 2 for a critical "
 		          "problem, and 3 if the state is unknown." },
+		{ .name = "--no-retry",
+		  .help = "If the mupdate server accepts no connection, do not keep trying for 5 seconds." },
 		OPTION_CLUSTER),
 	.config = INSTALLED_VIEW,
 	.run = run_status,

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "cluster.h"
 #include "gather.h"
+#include "mupdate_visit.h"
 #include "net_address.h"
 #include "words.h"
 
@@ -151,14 +152,14 @@ static void await_probes(struct gather *g, const json_t *daemons)
 	json_decref(probing);
 }
 
-enum murder_health_result murder_health(const struct config *config, const struct health *before, struct health *h_r,
-                                        struct fault *why)
+static enum murder_health_result gather_health(const struct config *config, const struct health *before,
+                                               bool asks_mupdate, struct health *h_r, struct fault *why)
 {
 	struct gather *g = gather_new();
 	json_t *facts = before != NULL ? roster_of_daemons(g, sources_of(before)) : NULL;
 	enum murder_health_result result = MURDER_SEEN;
 
-	if (facts == NULL)
+	if (facts == NULL && asks_mupdate)
 		facts = roster_of_mupdate(config, why);
 	if (facts == NULL) {
 		facts = roster_of_daemons(g, configured_sources(config));
@@ -173,4 +174,19 @@ enum murder_health_result murder_health(const struct config *config, const struc
 	}
 	gather_free(&g);
 	return result;
+}
+
+enum murder_health_result murder_health(const struct config *config, const struct health *before, struct health *h_r,
+                                        struct fault *why)
+{
+	return gather_health(config, before, true, h_r, why);
+}
+
+enum murder_health_result murder_health_without_retry(const struct config *config, struct health *h_r,
+                                                      struct fault *why)
+{
+	const bool accepts = mupdate_visit_probe(config) ||
+	                     fault_set(why, FAULT_TRANSIENT, "the mupdate server accepts no connection");
+
+	return gather_health(config, NULL, accepts, h_r, why);
 }

@@ -15,5 +15,8 @@ enum murder_health_result {
  * health_fini(). */
 enum murder_health_result murder_health(const struct config *config, const struct health *before, struct health *h_r,
                                         struct fault *why);
+/* The same, but it does not wait for a mupdate server that accepts no connection. */
+enum murder_health_result murder_health_without_retry(const struct config *config, struct health *h_r,
+                                                      struct fault *why);
 
 #endif

@@ -11,7 +11,7 @@ DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
 class ApiCluster(Murder):
     def __init__(self):
-        super().__init__(users=(), backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=DOMAINS, partitions=("fast",))
+        super().__init__(users=("newcomer",), backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=DOMAINS, partitions=("fast",))
         self.config = os.path.join(self.dir, "admin.conf")
         write_admin_config(self.config, self.mupdate_port)
         self.start()

@@ -2,11 +2,14 @@
 #include <string.h>
 
 #include "api_names.h"
+#include "cluster.h"
 #include "cluster_common.h"
 #include "deleted_mail.h"
 #include "domain.h"
 #include "names.h"
+#include "new_users.h"
 #include "route_values.h"
+#include "user_checks.h"
 #include "utc.h"
 
 static json_t *list_messages(struct api_call *call)
@@ -87,27 +90,65 @@ static const char *find_deleted_inbox(struct api_call *call, const char *user)
 	                                                : api_fail(call, 404, "no deleted user %s is kept", user);
 }
 
+/* A domain keeps its deleted administrators, so that they have the role again after a restore. */
+static bool was_domain_admin(struct api_call *call, const char *user)
+{
+	const json_t *domain = domain_find(call->registry, domain_of_user(call->config, bytes_of(user)));
+	const json_t *admins = json_object_get(domain, "admins");
+	struct account a;
+
+	for (size_t i = 0; i < json_array_size(admins); i++) {
+		if (account_by_id(call->registry, bytes_of(json_string_value(json_array_get(admins, i))), &a) &&
+		    a.state == ACCOUNT_DELETED && names_same_user(call->config, bytes_of(a.name), bytes_of(user)))
+			return true;
+	}
+	return false;
+}
+
+/* The user's password works again, so the caller needs the rights to create such a user. */
+static bool check_may_revive(struct api_call *call, const char *user)
+{
+	if (!route_check_scopes(call, "users", "restoring a user"))
+		return false;
+	if (!was_domain_admin(call, user))
+		return !user_is_domain_admin(call, user) ||
+		       (user_check_manageable(call, user) && user_check_login_change(call, user));
+	if (call->caller.domain != NULL)
+		return api_fail(call, 403,
+		                "%s administered the domain, so only the cluster's administrator can do that", user);
+	return route_check_admin_scopes(call, "restoring an administrator");
+}
+
 /* It refuses before the job starts. */
 static const char *restorable_user(struct api_call *call, const char *text)
 {
 	const char *user = api_any_user(call, text);
 
-	if (user == NULL || find_deleted_inbox(call, user) == NULL)
+	if (user == NULL || find_deleted_inbox(call, user) == NULL || !check_may_revive(call, user))
 		return NULL;
 	if (api_text(call, "as") == NULL && is_name_taken(call, user))
 		return api_fail(call, 409, "the name %s is in use again; send `as` with another name", user);
 	return user;
 }
 
+/* The rules are those for renaming a user. */
 static const char *free_user_name(struct api_call *call, const char *text)
 {
-	const struct names names = names_of(call->config, bytes_of(text), false);
 	const char *user = api_any_user(call, text);
+	struct cluster cluster;
 	struct fault why;
+	bool ok;
 
-	if (user != NULL && !names_check_new_user(&names, bytes_of(user), &why))
+	if (user == NULL || !user_check_manageable(call, user) || !user_check_login_change(call, user))
+		return NULL;
+	if (is_name_taken(call, user))
+		return api_fail(call, 409, "the name %s is in use", user);
+	ok = cluster_read(call->config, &cluster, &why) &&
+	     new_user_check_name(call->config, &cluster, bytes_of(user), &why);
+	cluster_fini(&cluster);
+	if (!ok)
 		return api_fail_with(call, &why);
-	return user == NULL || !is_name_taken(call, user) ? user : api_fail(call, 409, "the name %s is in use", user);
+	return user_check_not_in_file(call, user) ? user : NULL;
 }
 
 static json_t *option_for_new_name(struct api_call *call, const char *user)
@@ -173,7 +214,8 @@ const struct api_route deleted_routes[] = {
 	  .result = "{user:string deleted:time server:string folders:integer messages:integer name_taken:boolean}",
 	  .page_key = "user", .command = "undelete", .handle = list_deleted_users },
 	{ "POST", "/deleted-users/{user}/restore", "restoreDeletedUser", "Restore a deleted user",
-	  .description = "The user gets their mail, password, aliases and groups back.",
+	  .description = "The user gets their mail, password, aliases and groups back. A token also needs the scope "
+	                 "`users:write`. Only the cluster's administrator can restore a domain's administrator.",
 	  .scope = "mail", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(
 		{ .name = "user", .help = "The name that the user had.", .flags = API_REQUIRED, .resolve = restorable_user },

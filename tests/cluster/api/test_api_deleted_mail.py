@@ -1,5 +1,6 @@
 """Finding and restoring deleted mail and users through the API, and tracing a message."""
 import json
+import re
 
 from api import Api, basic
 from api_cluster import ApiCluster, expunge
@@ -42,6 +43,8 @@ def test_messages_are_recognized_searched_and_restored(m):
     assert pick(m.api.items(path, q="note 11", limit=3), "subject") == [(f"note {i}",) for i in (*range(119, 109, -1), 11)]
     local = json.loads(roost("undelete", "user.fred", "--list", "--json", "-C", wait_for(m.in_sync_master, "the pair is in sync").config))
     assert local["messages"][0]["subject"] == "note 0"
+    assert re.fullmatch(r"(uid \d+ size \d+ expunged \S+ received \S+\n){120}", m.tool("undelete", "user.fred", "--messages", "--list"))
+    assert m.tool("undelete", "fred", "--list", "--all", "--search", "note 119").endswith(" subject note 119\n")
 
     m.api.post("/users/fred/move", {"server": "backendb", "partition": "fast"})
     assert m.api.items(path) == items
@@ -53,6 +56,10 @@ def test_messages_are_recognized_searched_and_restored(m):
         m.api.refused(422, "POST", path + "/restore", {"ids": bad})
     m.api.refused(422, "GET", path, after="x")
     m.api.refused(404, "GET", "/users/nobody/deleted-messages")
+    expunge(m.add_user("fredy"), "INBOX", "Subject: private")
+    other, = m.api.items("/users/fredy/deleted-messages")
+    for status, suffix in (422, "y"), (404, "./../fredy"):
+        m.api.refused(status, "POST", path + "/restore", {"ids": [other["id"] + suffix]})
 
 
 def test_moved_messages_are_not_listed(m):
@@ -98,6 +105,9 @@ def test_a_reused_name_has_none_of_the_earlier_mail(m):
     m.api.refused(409, "POST", "/deleted-users/eve/restore", {})
     m.api.refused(409, "POST", "/deleted-users/eve/restore", {"as": "eve"})
     m.api.refused(422, "POST", "/deleted-users/eve/restore", {"as": "a/b"})
+    m.api.refused(403, "POST", "/deleted-users/eve/restore", {"as": "admin"})
+    assert "users_file" in m.api.refused(409, "POST", "/deleted-users/eve/restore", {"as": "newcomer"})
+    assert "users:write" in m.api.with_token("mail:write").refused(403, "POST", "/deleted-users/eve/restore", {"as": "eve-old"})
     assert m.api.post("/deleted-users/eve/restore", {"as": "eve-old"}) == {"user": "eve-old", "folders": listed["folders"], "messages": 1}
     assert count_of(m.at("eve-old"), "Diary") == "1"
     assert pick(m.api.items("/users/eve-old/deleted-messages"), "subject") == [("secret",)]
@@ -119,6 +129,18 @@ def test_a_domains_administrator_restores_only_in_that_domain(m):
     assert boss.post("/deleted-users/ann@one.example/restore", {})["user"] == "ann@one.example"
     assert count_of(m.at("ann@one.example"), "INBOX") == "0"
     boss.refused(403, "GET", "/trace", user="ann@one.example")
+
+
+def test_only_the_clusters_administrator_restores_a_domains(m):
+    for name in "kept", "fired":
+        m.add_user(name + "@three.example")
+        m.tool("domain", "set", "three.example", "--add-admin", name)
+    delete_user(m, "fired@three.example")
+    path = "/deleted-users/fired@three.example/restore"
+    for caller in m.api_of("kept@three.example"), m.api.with_token("mail:write", "users:write"):
+        for body in {}, {"as": "hired@three.example"}:
+            caller.refused(403, "POST", path, body)
+    assert m.api.post(path, {})["user"] == "fired@three.example"
 
 
 def test_users_cannot_restore_beyond_their_quota(m):

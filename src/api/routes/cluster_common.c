@@ -7,6 +7,7 @@
 
 #include "arena.h"
 #include "cluster.h"
+#include "drained.h"
 #include "location.h"
 #include "mime.h"
 #include "route_values.h"
@@ -28,6 +29,41 @@ const char *known_server(struct api_call *call, const char *text)
 		name = text;
 	cluster_fini(&c);
 	return name != NULL ? name : api_fail(call, 404, "there is no server %s", text);
+}
+
+static bool lacks_partition(const json_t *server, const char *name)
+{
+	const json_t *members = json_object_get(server, "members");
+
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		const json_t *all = json_object_get(json_object_get(json_array_get(members, i), "status"),
+		                                    "partitions");
+
+		if (all != NULL && json_object_get(all, name) == NULL)
+			return true;
+	}
+	return false;
+}
+
+bool check_target_partition(struct api_call *call, const char *server, const char *partition)
+{
+	json_t *servers = partition != NULL ? take_member(api_run(call, "status", NULL), "servers") : NULL;
+
+	for (size_t i = 0; i < json_array_size(servers); i++) {
+		const json_t *s = json_array_get(servers, i);
+
+		if (strcasecmp(registry_text(s, "name"), server) == 0 && lacks_partition(s, partition))
+			(void)api_fail(call, 422, "not all members of %s have a partition %s", server, partition);
+	}
+	json_decref(servers);
+	return call->error_status == 0;
+}
+
+bool check_target_not_drained(struct api_call *call, const char *server)
+{
+	struct fault why;
+
+	return server_check_not_drained(call->registry, bytes_of(server), &why) || route_refuse(call, 409, &why);
 }
 
 json_t *refusal_as(struct api_call *call, unsigned status, json_t *result)
@@ -78,19 +114,6 @@ static int compare_descending(const void *a, const void *b)
 	return strcmp(y->key, x->key);
 }
 
-static bool contains_text(const char *text, const char *wanted)
-{
-	struct buffer folded = { 0 }, folded_wanted = { 0 };
-	bool contains;
-
-	mime_casemap(bytes_of(text), &folded);
-	mime_casemap(bytes_of(wanted), &folded_wanted);
-	contains = folded_wanted.n == 0 || bytes_search(buffer_bytes(&folded), buffer_bytes(&folded_wanted)) < folded.n;
-	buffer_fini(&folded);
-	buffer_fini(&folded_wanted);
-	return contains;
-}
-
 json_t *newest_first_page(struct api_call *call, json_t *items, const char *first_key, const char *second_key,
                           const char *search_key)
 {
@@ -110,7 +133,7 @@ json_t *newest_first_page(struct api_call *call, json_t *items, const char *firs
 		                               registry_text(item, second_key));
 
 		if ((after == NULL || strcmp(key, after) < 0) &&
-		    contains_text(registry_text(item, search_key), api_text(call, "q")))
+		    mime_casemap_contains(bytes_of(registry_text(item, search_key)), bytes_of(api_text(call, "q"))))
 			wanted[count++] = (struct keyed_item){ key, item };
 	}
 	qsort(wanted, count, sizeof(*wanted), compare_descending);

@@ -6,6 +6,10 @@
 
 /* An api_resolve_fn for a server that the directory knows; otherwise 404. */
 const char *known_server(struct api_call *call, const char *text);
+/* These refuse a move before its job starts. PARTITION may be NULL. Only the job can judge the partition of a Cyrus
+ * server, or of one that has a single partition. */
+bool check_target_partition(struct api_call *call, const char *server, const char *partition);
+bool check_target_not_drained(struct api_call *call, const char *server);
 
 /* clang-format off */
 #define SERVER_INPUT(passed_as) \

@@ -1,16 +1,64 @@
 /* route_mailboxes.c - the routes for the directory's mailboxes, and for users and copies that need a decision after a
  * restore or a migration. */
 #include "api_names.h"
+#include "cluster.h"
 #include "cluster_common.h"
+#include "json.h"
+#include "mime.h"
 #include "names.h"
+
+#define LIST_MS 600000
+
+/* The first mailboxes after the cursor, in order. The directory may have millions, so no others are kept. */
+struct mailbox_page {
+	struct bytes after, search;
+	size_t max;
+	json_t *items;
+};
+
+static json_t *mailbox_item(struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct buffer text = { 0 };
+	json_t *item;
+
+	buffer_add_u8(&text, '{');
+	json_key_string(&text, "name", name);
+	json_key_string(&text, "location", location);
+	json_key_string(&text, "state", bytes_of(is_active ? "active" : "reserved"));
+	json_key_string(&text, "acl", acl);
+	buffer_add_u8(&text, '}');
+	item = json_loadb((const char *)text.p, text.n, 0, NULL);
+	buffer_fini(&text);
+	return item;
+}
+
+static void add_to_mailbox_page(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct mailbox_page *p = arg;
+	size_t at = json_array_size(p->items);
+
+	if (bytes_compare(name, p->after) <= 0)
+		return;
+	while (at > 0 && bytes_compare(name, bytes_of(registry_text(json_array_get(p->items, at - 1), "name"))) < 0)
+		at--;
+	if (at == p->max || !mime_casemap_contains(name, p->search))
+		return;
+	(void)json_array_insert_new(p->items, at, mailbox_item(name, location, is_active, acl));
+	(void)json_array_remove(p->items, p->max);
+}
 
 static json_t *list_mailboxes(struct api_call *call)
 {
 	const char *server = api_text(call, "server");
-	/* The command takes the beginning of a location. */
-	json_t *operands = server != NULL ? json_pack("[s+]", server, "!") : NULL;
+	struct mailbox_page p = { bytes_of(api_text(call, "after")), bytes_of(api_text(call, "q")),
+		                  api_page_limit(call) + 1, json_array() };
+	struct fault why;
 
-	return split_locations(take_member(api_run_with(call, "mailbox list", NULL, operands, NULL), "mailboxes"));
+	if (server != NULL ? cluster_list_server(call->config, bytes_of(server), LIST_MS, add_to_mailbox_page, &p, &why)
+	                   : cluster_command(call->config, "LIST", NULL, 0, LIST_MS, add_to_mailbox_page, &p, &why))
+		return split_locations(p.items);
+	json_decref(p.items);
+	return api_fail_with(call, &why);
 }
 
 static json_t *show_mailbox(struct api_call *call)
@@ -67,7 +115,8 @@ static const char *standby_copy(struct api_call *call, const char *text)
 
 const struct api_route mailboxes_routes[] = {
 	{ "GET", "/mailboxes", "listMailboxes", "List the directory's mailboxes by their internal names",
-	  .description = "Each page reads the complete list of the cluster, or of the server.",
+	  .description = "`q` searches the names. For each page, the directory sends the complete list of the cluster, or of "
+	                 "the server.",
 	  .scope = "cluster", .inputs = API_INPUTS(OPTIONAL_SERVER_INPUT("List only this server's mailboxes.", NULL)),
 	  .result = MAILBOX_TYPE, .page_key = "name", .command = "mailbox list", .handle = list_mailboxes },
 	{ "GET", "/mailboxes/{mailbox}", "getMailbox", "Show where a mailbox is stored",

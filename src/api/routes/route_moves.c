@@ -1,9 +1,13 @@
 /* route_moves.c - the routes that move users and shared folders, and that list the moves in progress. */
 #include "api_names.h"
 #include "cluster_common.h"
+#include "location.h"
 #include "names.h"
+#include "route_values.h"
 #include "tree_home.h"
 #include "words.h"
+
+#define LIST_MS 60000
 
 static void split_words(json_t *object, const char *key)
 {
@@ -56,6 +60,53 @@ static const char *known_shared_folder(struct api_call *call, const char *text)
 	return call->error_status == 0 ? text : NULL;
 }
 
+/* Where the mailboxes of a user or shared folder are, compared with the target of a move. */
+struct move_origin {
+	struct bytes root, target;
+	bool is_on_server, has_other_partition;
+};
+
+static void note_origin(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct move_origin *o = arg;
+
+	if (!names_is_in_tree(name, o->root) ||
+	    !location_same_server(location_of(location).server, location_of(o->target).server))
+		return;
+	o->is_on_server = o->is_on_server || bytes_equal(name, o->root);
+	o->has_other_partition = o->has_other_partition || !location_equal(location, o->target);
+}
+
+static bool check_origin(struct api_call *call, const char *server, const char *partition)
+{
+	const bool is_shared = route_has(call, "folder");
+	const char *name = api_text(call, is_shared ? "folder" : "user");
+	const char *target = partition != NULL ? route_format(call, "%s!%s", server, partition) : server;
+	struct move_origin o = { .target = bytes_of(target) };
+	struct buffer root = { 0 };
+	struct fault why;
+	bool ok = tree_home_root(call->config, name, is_shared, &root, &why);
+
+	o.root = buffer_bytes(&root);
+	ok = ok && cluster_list_tree(call->config, o.root, LIST_MS, note_origin, &o, &why);
+	buffer_fini(&root);
+	if (!ok)
+		return api_fail_with(call, &why);
+	if (!o.is_on_server)
+		return check_target_not_drained(call, server);
+	return o.has_other_partition || api_fail(call, 409, "%s is on %s already", name, target);
+}
+
+static const char *move_target(struct api_call *call, const char *text)
+{
+	const char *server = known_server(call, text), *partition = api_text(call, "partition");
+
+	return server != NULL && check_target_partition(call, server, partition) &&
+	                       check_origin(call, server, partition)
+	               ? server
+	               : NULL;
+}
+
 static json_t *check_move(struct api_call *call)
 {
 	json_t *result = api_run_route(call);
@@ -101,7 +152,8 @@ static json_t *gather(struct api_call *call)
 #define FOLDER_INPUT \
 	{ .name = "folder", .help = "The name of a top-level shared folder.", .flags = API_REQUIRED, \
 	  .resolve = known_shared_folder, .as = API_OPERAND }
-#define PARTITION_INPUT \
+#define TARGET_INPUTS \
+	{ .name = "server", .help = "The target server.", .flags = API_REQUIRED, .resolve = move_target, .as = API_OPERAND }, \
 	{ .name = "partition", .help = "The partition on that server. By default the server chooses one.", .as = "--partition" }
 
 const struct api_route moves_routes[] = {
@@ -114,7 +166,7 @@ const struct api_route moves_routes[] = {
 	  .command = "user jobs", .handle = list_moves },
 	{ "POST", "/users/{user}/move", "moveUser", "Move a user's mail to another server or partition",
 	  .description = MOVE_DESCRIPTION,
-	  .scope = "cluster", .inputs = API_INPUTS(USER_INPUT, SERVER_INPUT(API_OPERAND), PARTITION_INPUT),
+	  .scope = "cluster", .inputs = API_INPUTS(USER_INPUT, TARGET_INPUTS),
 	  .result = MOVE_TYPE, .is_job = true, .command = "user move", .handle = run_or_conflict },
 	{ "DELETE", "/users/{user}/move", "cancelUserMove", "Cancel a user's move",
 	  .scope = "cluster", .inputs = API_INPUTS(USER_INPUT),
@@ -125,7 +177,7 @@ const struct api_route moves_routes[] = {
 	  .result = CHECK_TYPE, .command = "user move --check", .handle = check_move },
 	{ "POST", "/folders/{folder}/move", "moveFolder", "Move a shared folder to another server or partition",
 	  .description = MOVE_DESCRIPTION,
-	  .scope = "cluster", .inputs = API_INPUTS(FOLDER_INPUT, SERVER_INPUT(API_OPERAND), PARTITION_INPUT),
+	  .scope = "cluster", .inputs = API_INPUTS(FOLDER_INPUT, TARGET_INPUTS),
 	  .result = MOVE_TYPE, .is_job = true, .command = "user move --shared", .handle = run_or_conflict },
 	{ "DELETE", "/folders/{folder}/move", "cancelFolderMove", "Cancel a shared folder's move",
 	  .scope = "cluster", .inputs = API_INPUTS(FOLDER_INPUT),

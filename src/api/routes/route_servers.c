@@ -60,6 +60,19 @@ static const char *known_partition(struct api_call *call, const char *text)
 	return is_known ? text : api_fail(call, 404, "%s has no partition %s", server, text);
 }
 
+static const char *drain_target(struct api_call *call, const char *text)
+{
+	const char *server = known_server(call, text), *partition = api_text(call, "target_partition");
+
+	if (server == NULL || !check_target_partition(call, server, partition))
+		return NULL;
+	if (strcmp(server, api_text(call, "server")) != 0)
+		return check_target_not_drained(call, server) ? server : NULL;
+	if (partition == NULL || strcmp(partition, api_text(call, "partition")) == 0)
+		return api_fail(call, 422, "the target must be another server or partition");
+	return server;
+}
+
 static json_t *drain_partition(struct api_call *call)
 {
 	const char *partition = api_text(call, "target_partition");
@@ -71,7 +84,8 @@ static json_t *drain_partition(struct api_call *call)
 	                                                                  json_integer_value(at_once)))
 	                                  : NULL;
 
-	return api_run_with(call, "partition drain", options, json_pack("[o, o]", from, to), NULL);
+	return refusal_as(call, 409,
+	                  api_run_with(call, "partition drain", options, json_pack("[o, o]", from, to), NULL));
 }
 
 #define MASTER_TYPE "{server:string master:string previous_master:string|null epoch:integer}"
@@ -124,7 +138,7 @@ const struct api_route servers_routes[] = {
 		{ .name = "partition", .help = "The partition to empty.", .flags = API_REQUIRED,
 		  .resolve = known_partition },
 		{ .name = "target_server", .help = "The server that gets the mailboxes. It may be the same one.",
-		  .flags = API_REQUIRED, .resolve = known_server },
+		  .flags = API_REQUIRED, .resolve = drain_target },
 		{ .name = "target_partition", .help = "The partition that gets the mailboxes." },
 		AT_ONCE_INPUT),
 	  .result = MOVED_TYPE, .is_job = true, .command = "partition drain", .handle = drain_partition },

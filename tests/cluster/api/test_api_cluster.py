@@ -1,6 +1,7 @@
 """The state of the cluster, its history and backups, failovers and moves, through the API."""
 import contextlib
 import json
+import re
 import signal
 
 import pytest
@@ -63,6 +64,8 @@ def test_status(m):
     (422, "POST", "/rebalance", {"at_once": 0}), (404, "POST", "/users/nobody/move", {"server": "backendb"}),
     (404, "POST", "/folders/none/move", {"server": "backendb"}), (404, "DELETE", "/frontends/none", None), (409, "DELETE", "/frontends/frontend2", None),
     (404, "POST", "/servers/backenda/partitions/none/drain", {"target_server": "backendb"}), (404, "GET", "/mailboxes/user.nobody", None),
+    (422, "POST", "/servers/backenda/partitions/fast/drain", {"target_server": "backendb", "target_partition": "none"}),
+    (422, "POST", "/servers/backenda/partitions/fast/drain", {"target_server": "backenda"}),
     (404, "DELETE", "/quarantine/5c1e07a9b3d2", None), (404, "DELETE", "/standby/user.bob", None), (404, "POST", "/standby/user.bob/adopt", {})])
 def test_mistakes(m, status, method, path, body):
     m.api.refused(status, method, path, body)
@@ -83,14 +86,17 @@ def test_failover(m):
 def test_backups(m, tmp_path):
     def backups():
         return {b["server"]: b for b in m.api.get("/backups")["items"]}
+
+    def wait_for_state(state):
+        return wait_for(lambda: (b := backups()["backendb"])["state"] == state and b, "the frontend has the outcome")
     assert backups()["backendb"] == {"server": "backendb", "state": "never", "age_seconds": None, "last_success": None, "last_failure": None}
     member = m.members["backendb1"].config
     roost("backup", str(tmp_path / "good"), "-C", member)
-    good = backups()["backendb"]
+    good = wait_for_state("ok")
     assert (good["state"], good["last_success"]["member"], good["last_success"]["directory"]) == ("ok", "backendb1", str(tmp_path / "good"))
     (tmp_path / "file").touch()
     roost("backup", str(tmp_path / "file" / "bad"), "-C", member, status=1)
-    failed = backups()["backendb"]
+    failed = wait_for_state("failed")
     assert (failed["state"], failed["last_success"]) == ("failed", good["last_success"]) and "file" in failed["last_failure"]["error"]
     assert backups()["backenda"]["state"] == "never" and "the last backup of backendb failed" in m.tool("status")
 
@@ -99,13 +105,17 @@ def test_moves_and_drains(m):
     c = m.add_user("mary")
     fill(c, "Work", 3)
     assert m.api.get("/users/mary/move-check", server="backendb") == {"possible": True, "obstacles": [], "omitted": []}
+    for status, target in (409, {"server": "backenda"}), (409, dict(zip(("server", "partition"), home(m, "mary")))), (422, {"server": "backendb", "partition": "none"}):
+        m.api.refused(status, "POST", "/users/mary/move", target)
     job = m.api.wait(m.api.request("POST", "/users/mary/move", {"server": "backendb", "partition": "fast"}).json)
     assert job["result"] == {"mailbox": "user.mary", "target": "backendb!fast"} and job["progress"]["done"] == job["progress"]["total"]
     assert job["output"][-1] == "user.mary is on backendb!fast" and history(m.api, "user.mary") == ["moved"]
     assert {"server": "backendb", "partition": "fast", "users": 1} in [{k: p[k] for k in ("server", "partition", "users")} for p in m.api.get("/partitions")["items"]]
     assert m.api.post("/servers/backendb/partitions/fast/drain", {"target_server": "backendb", "target_partition": "default"}) == {"moved": 1}
-    assert "user.mary.Work" in [x["name"] for x in m.api.items("/mailboxes", server="backendb", limit=2)]
+    for query in {"server": "backendb"}, {"q": "MARY"}:
+        assert [x["name"] for x in m.api.items("/mailboxes", limit=1, **query)] == sorted(re.findall(r"(?m)^user\.mary\S*", m.tool("mailbox", "list")))
     assert m.api.post("/servers/backendb/drain", {"at_once": 1}) == {"moved": 1} and m.api.get("/servers/backendb")["drained"]
+    assert "drained" in m.api.refused(409, "POST", "/users/mary/move", {"server": "backendb"})
     assert m.api.post("/servers/backendb/undrain", {}) == {"server": "backendb", "drained": False}
     assert home(m, "mary")[0] == "backenda" and count_of(c, "Work") == "3"
     must(m.at("admin"), "CREATE user/mary/Far backenda!fast")
@@ -147,8 +157,8 @@ def test_without_the_directory(m):
     with stalled_move(m, "dora") as job:
         events = m.api.items("/events")
         m.mupdate.kill()
-    status = m.api.get("/status")
-    assert not status["directory"]["up"] and "mupdate_down" in [p["kind"] for p in status["problems"]] and len(status["servers"]) == 2
+    status = wait_for(lambda: (s := m.api.get("/status")) and "mupdate_down" in [p["kind"] for p in s["problems"]] and s, "the daemons miss the directory")
+    assert not status["directory"]["up"] and len(status["servers"]) == 2
     assert m.api.items("/events")[-len(events):] == events
     m.mupdate.start()
     ended = m.api.wait(job)

@@ -39,6 +39,11 @@ class PublicCa:
         begin, end = (datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=n) for n in days)
         issuer, issuer_key = (self.signer[0].subject, self.signer[1]) if self.signer else (subject, key)
         draft = x509.CertificateBuilder(issuer, subject, key.public_key(), x509.random_serial_number(), begin, end)
+        # Python 3.13 refuses certificates without these extensions.
+        draft = draft.add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
+        draft = draft.add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key()), False)
+        if isinstance(extension, x509.BasicConstraints):
+            draft = draft.add_extension(x509.KeyUsage(False, False, False, False, False, True, True, False, False), True)
         return draft.add_extension(extension, True).sign(issuer_key, hashes.SHA256()), key
 
     def issue(self, directory, *names, **more):

@@ -100,6 +100,7 @@ bench: deps-test all
 	@bench/instructions
 	@bench/cold
 	@bench/accounts
+	@bench/api
 
 clean:
 	rm -rf build build-*

@@ -63,7 +63,8 @@ def kb_per_connection(front: Daemon, client: str, tls: ssl.SSLContext, count: in
                 before = private_kb(front)
             c = stack.enter_context(Http1(int(front.values[key].rpartition(":")[2])))
             talk(c.secure(tls) if key in ("imaps_listen", "https_listen") else c)
-        return round((private_kb(front) - before) / count, 2)
+        after = private_kb(front)
+    return round((after - before) / count, 2)
 
 
 def measure(count: int = CONNECTIONS) -> dict[str, float]:

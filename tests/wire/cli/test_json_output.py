@@ -78,6 +78,7 @@ def test_users(site):
     assert ann["mailboxes"] == [{"messages": 1, "unseen": 1, "bytes": len(mail("x")), "name": "user/ann"}]
     assert (ann["server"], ann["sessions"], pick(ann["quotas"], "resource", "limit")) == ("roost", 1, [("STORAGE", 5000)])
     assert result(site, "user", "jobs") == {"jobs": []}
+    assert pick(result(site, "user", "search", "ann")["users"], "name", "server") == [("ann", "roost")]
 
 
 def test_rules(site):
@@ -155,6 +156,7 @@ def test_domains_and_quotas(site):
     assert result(site, "domain", "set", "new.example", "--server", "none") == {"domain": "new.example", "result": "changed"}
     row = {"domain": "new.example", "quota_kb": None, "used_kb": None, "user_quota_kb": None, "server": None}
     assert result(site, "domain", "show", "new.example") == {**row, "admins": []}
+    assert ("MX", "10 mail.new.example.") in pick(result(site, "dns", "new.example")["records"], "type", "value")
     assert result(site, "domain", "list") == {"domains": [row]}
     assert result(site, "domain", "delete", "new.example") == {"domain": "new.example", "result": "deleted"}
     assert pick(result(site, "quota", "remove", "ann")["quotas"], "name", "quota_kb") == [("ann", None)]
@@ -186,13 +188,31 @@ def test_scripts(site):
     assert result(site, "sieve", "list", "ann") == {"scripts": [{"active": True, "bytes": 5, "name": "rules"}], "failure": None}
     assert result(site, "sieve", "list", "ann", "rules") == {"text": "keep;"}
     wait_for(lambda: run(site, "sieve", "failing").returncode == 0, "all scripts have been checked")
-    assert result(site, "sieve", "failing") == {"failures": []}
+    assert result(site, "sieve", "failing") == {"failures": [], "complete": True}
     strict = pathlib.Path(site.dir, "strict.conf")
     strict.write_text("sieve_maxscriptsize: 1K\n")
     install(site.first.sieve, "admin", "keep;\n" * 200)
     audit = result(site, "sieve", "audit", f"127.0.0.1:{site.first.sieve}", "ann", "admin", "--master", "admin", "--password-file", site.secret,
                    "--no-tls", config=strict, status=1)
     assert (pick(audit["problems"], "user", "checked"), audit["will_run"], audit["will_not_run"]) == ([("admin", True)], 1, 1)
+
+
+def test_changes_to_scripts(site, tmp_path):
+    script = tmp_path / "script"
+    script.write_text("keep;")
+    assert result(site, "sieve", "check", script) == {"scripts": [{"file": str(script), "problem": None}]}
+    assert result(site, "sieve", "put", "ann", "other", script) == {"user": "ann", "script": "other", "result": "stored"}
+    assert result(site, "sieve", "deactivate", "ann") == {"user": "ann", "script": None, "result": "deactivated"}
+    assert result(site, "sieve", "activate", "ann", "rules") == {"user": "ann", "script": "rules", "result": "activated"}
+    assert result(site, "sieve", "delete", "ann", "other") == {"user": "ann", "script": "other", "result": "deleted"}
+
+
+def test_tokens_and_the_audit_log(site):
+    token = result(site, "token", "create", "billing", "users:read")
+    assert token["secret"].startswith("roost_" + token["id"])
+    assert pick(result(site, "token", "list")["tokens"], "id", "owner", "scopes", "expires") == [(token["id"], "admin", "users:read", None)]
+    assert result(site, "token", "revoke", token["id"]) == {"id": token["id"]}
+    assert pick(result(site, "audit", token["id"])["entries"], "operation", "state") == [("roost token revoke", "succeeded")]
 
 
 def test_what_can_be_undeleted(site):

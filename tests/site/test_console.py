@@ -434,7 +434,7 @@ def test_a_change_in_a_new_dialog_is_not_a_repetition(m, page):
 def test_a_change_is_reported_after_its_dialog_was_closed(page):
     page.click("Groups")
     page.click("New group")
-    page.script("const real = fetch; window.fetch = (...args) => new Promise(r => window.send = () => r((window.fetch = real)(...args)))")
+    page.script("const real = fetch; window.fetch = (...args) => new Promise(r => { window.fetch = real; window.send = () => r(real(...args)); })")
     page.fill({"Name": "slow"})
     page.click("Create group")
     submit(page, "Cancel")

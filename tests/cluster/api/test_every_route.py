@@ -83,7 +83,9 @@ def protected(site):
 
 def state(site):
     """The registry has the accounts, logins, domains, aliases, groups, tokens and drained servers."""
-    records = {key: value for key, value in site.registry.all("").items() if not key.startswith(("audit", "usage/", "daemon/", "naming/", "event"))}
+    records = {key: value for key, value in site.registry.all("").items() if not key.startswith(("audit", "usage/", "daemon/", "naming/", "history/"))}
+    for record in records.values():
+        record.pop("partition", None)  # the directory adds it to a new account in the background
     return {**records, "mailboxes": [line.partition(" ")[2] for line in site.registry.ok("LIST")], "quotas": site.admin.items("/quotas"),
             "scripts": site.admin.items("/users/ann@one.example/scripts"), "script": site.admin.get("/users/ann@one.example/scripts/work"),
             "terms": site.m.mupdate.text().count("directory.reign.granted"), "session": site.session.cmd("NOOP")[1][:2]}

@@ -150,7 +150,15 @@ def test_keep_deletes_only_old_full_backups_and_only_after_success(w, backup, tm
     roost("backup", copy, "--keep", "2", master(w), status=1)
     assert len(list(copy.glob("0*"))) == 3
     assert "deleted" in roost("backup", copy, "--keep", "2", w.b)
-    assert sorted(copy.glob("[0d]*")) == [older[0], newest]
+    assert sorted(copy.glob("0*")) == [older[0], newest] and not (copy / "base.deleting").exists()
+
+    moved = shutil.copytree(newest, tmp_path / "moved")
+    files = sorted(moved.rglob("*"))
+    older[1].symlink_to(moved)
+    assert "deleted" not in roost("backup", copy, "--keep", "2", w.b)
+    (copy / "base.deleting").symlink_to(moved)
+    assert "base.deleting: cannot list" in roost("backup", copy, "--keep", "2", w.b, status=1)
+    assert sorted(moved.rglob("*")) == files
 
 
 def test_only_a_member_with_all_mail_makes_a_good_backup(w, tmp_path):

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -19,20 +20,23 @@ bool backup_list_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct 
 	return store_list_lsns(dir, "", lsns_r, count_r, why);
 }
 
-/* A base is renamed first, so that an interruption leaves no incomplete one. The next call deletes the rest. */
+/* A base is renamed first, so that an interruption leaves no incomplete one. The next call deletes the rest. A
+ * link to a base that the operator has moved elsewhere is neither counted nor deleted. */
 bool backup_prune_bases(const char *dir, size_t keep, FILE *out, struct fault *why)
 {
-	char *doomed = must_printf("%s/deleted", dir);
+	char *doomed = must_printf("%s/base.deleting", dir);
 	lsn_t *bases = NULL;
 	size_t count = 0;
 	bool ok = store_remove_tree(doomed, JOURNAL_TREE_DEPTH, why) && backup_list_bases(dir, &bases, &count, why);
 
 	for (size_t i = 0; ok && i < count; i++) {
 		char *path = must_printf("%s/%016llx", dir, (unsigned long long)bases[i]);
+		struct stat st;
+		const bool is_own = lstat(path, &st) == 0 && S_ISDIR(st.st_mode);
 
-		if (keep > 0) {
+		if (is_own && keep > 0) {
 			keep -= backup_damage_exists(path) ? 0 : 1;
-		} else {
+		} else if (is_own) {
 			ok = (rename(path, doomed) == 0 ||
 			      fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be deleted", path)) &&
 			     file_sync_dir(dir, why) && store_remove_tree(doomed, JOURNAL_TREE_DEPTH, why);

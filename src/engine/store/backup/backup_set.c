@@ -115,7 +115,7 @@ bool backup_set_prune(const struct partition_options *all, const char *dir, size
 	for (size_t i = 0; ok && i < all->count; i++) {
 		char *path = backup_set_path(dir, i, all->names[i]);
 
-		ok = backup_prune_bases(path, keep, out, why);
+		ok = store_backup_prune(path, keep, out, why);
 		free(path);
 	}
 	return ok;

@@ -583,3 +583,12 @@ bool store_backup_record(const char *dir, const struct backup_run *run, size_t p
 	file_close(&lock);
 	return ok;
 }
+
+bool store_backup_prune(const char *dir, size_t keep, FILE *out, struct fault *why)
+{
+	int lock = lock_backup(dir, why);
+	const bool ok = lock >= 0 && backup_prune_bases(dir, keep, out, why);
+
+	file_close(&lock);
+	return ok;
+}

@@ -28,6 +28,8 @@ struct backup_request {
 bool store_backup(const struct store_options *o, const char *dir, const struct backup_request *r, struct fault *why);
 /* Record in DIR that RUN has copied all of the member's PARTITIONS. */
 bool store_backup_record(const char *dir, const struct backup_run *run, size_t partitions, struct fault *why);
+/* As backup_prune_bases(), while no other run uses DIR. */
+bool store_backup_prune(const char *dir, size_t keep, FILE *out, struct fault *why);
 /* Check every checksum in DIR; each finding is a line on OUT, and each base that is whole. *problems_r counts them.
  * false with WHY: it cannot be checked at all. */
 bool store_backup_verify(const char *dir, FILE *out, uint64_t *problems_r, struct fault *why);

@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -40,28 +41,39 @@ bool store_write_lsn(const char *path, lsn_t lsn, struct fault *why)
 	return ok;
 }
 
-bool store_remove_tree(const char *dir, int depth, struct fault *why)
+/* NAME is relative to the directory PARENT, and DIR is its path for messages. */
+static bool remove_tree_at(int parent, const char *name, const char *dir, int depth, struct fault *why)
 {
-	DIR *d = opendir(dir);
+	int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	DIR *d = fd < 0 ? NULL : fdopendir(fd);
 	struct dirent *e;
 	bool ok = true;
 
-	if (d == NULL)
-		return errno == ENOENT || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot list", dir);
+	if (d == NULL) {
+		ok = errno == ENOENT || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot list", dir);
+		file_close(&fd);
+		return ok;
+	}
 	while (ok && (e = readdir(d)) != NULL) {
 		char *path;
 
 		if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0)
 			continue;
 		path = must_printf("%s/%s", dir, e->d_name);
-		if (unlink(path) != 0 && errno != ENOENT)
+		if (unlinkat(fd, e->d_name, 0) != 0 && errno != ENOENT)
 			ok = (errno == EISDIR || errno == EPERM) && depth > 0
-			             ? store_remove_tree(path, depth - 1, why)
+			             ? remove_tree_at(fd, e->d_name, path, depth - 1, why)
 			             : fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", path);
 		free(path);
 	}
 	(void)closedir(d);
-	return ok && (rmdir(dir) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", dir));
+	return ok && (unlinkat(parent, name, AT_REMOVEDIR) == 0 ||
+	              fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", dir));
+}
+
+bool store_remove_tree(const char *dir, int depth, struct fault *why)
+{
+	return remove_tree_at(AT_FDCWD, dir, dir, depth, why);
 }
 
 static int newest_first(const void *a, const void *b)

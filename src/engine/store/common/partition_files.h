@@ -12,7 +12,8 @@ bool store_write_lsn(const char *path, lsn_t lsn, struct fault *why);
 bool store_list_lsns(const char *dir, const char *suffix, lsn_t **lsns_r, size_t *count_r, struct fault *why);
 /* Of the directories below a journal: the packs, and their catalog, which may have been set aside. */
 #define JOURNAL_TREE_DEPTH 3
-/* Remove DIR with what is in it, to DEPTH below. True where it does not exist. */
+/* Remove DIR with what is in it, to DEPTH below. True where it does not exist. It fails if DIR is a symbolic link, and
+ * follows none below it, because root may run it in a directory of the daemons. */
 bool store_remove_tree(const char *dir, int depth, struct fault *why);
 
 #endif

@@ -42,6 +42,39 @@ static void close_remote(void *arg)
 	map_fini(&r->scripts);
 }
 
+/* A call on a socket with a timeout is never restarted. It is interrupted even without a signal, shortly after an event
+ * loop that used io_uring has been closed. */
+static bool was_interrupted(int result)
+{
+	const bool was = result <= 0 && errno == EINTR;
+
+	if (was)
+		errno = 0;
+	return was;
+}
+
+static bool connect_patiently(int fd, const struct addrinfo *at)
+{
+	while (connect(fd, at->ai_addr, at->ai_addrlen) != 0) {
+		if (errno != EINTR)
+			return false;
+	}
+	return true;
+}
+
+static bool write_remote(struct sieve_remote *r, struct bytes rest)
+{
+	while (rest.n > 0) {
+		const int n = BIO_write(r->bio, rest.p, (int)rest.n);
+
+		if (n > 0)
+			rest = bytes_from(rest, (size_t)n);
+		else if (!was_interrupted(n))
+			return false;
+	}
+	return true;
+}
+
 static bool connect_remote(struct sieve_remote *r, struct fault *why)
 {
 	const struct timeval timeout = { .tv_sec = REMOTE_TIMEOUT_S };
@@ -60,9 +93,9 @@ static bool connect_remote(struct sieve_remote *r, struct fault *why)
 
 		if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) == 0 &&
 		    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
-		    connect(fd, at->ai_addr, at->ai_addrlen) == 0)
+		    connect_patiently(fd, at))
 			r->bio = BIO_new_socket(fd, BIO_CLOSE);
-		error = errno == EINPROGRESS ? ETIMEDOUT : errno;
+		error = errno == EINPROGRESS || errno == EALREADY ? ETIMEDOUT : errno;
 		if (fd >= 0 && r->bio == NULL)
 			(void)close(fd);
 	}
@@ -88,6 +121,8 @@ static bool read_remote_line(struct sieve_remote *r, struct bytes *line_r, struc
 			return fault_set(why, FAULT_LIMIT,
 			                 "the server sent more than 1 MiB, which is too large for a script");
 		n = BIO_read(r->bio, piece, sizeof(piece));
+		if (was_interrupted(n))
+			continue;
 		if (n <= 0)
 			return fault_set(why, FAULT_TRANSIENT, "%s %s", r->server->address,
 			                 BIO_should_retry(r->bio) ? "did not answer in time"
@@ -104,7 +139,7 @@ static bool ask_remote(struct sieve_remote *r, struct bytes command, remote_line
 {
 	struct bytes line = BYTES_NONE;
 
-	if (command.n > 0 && BIO_write(r->bio, command.p, (int)command.n) != (int)command.n)
+	if (!write_remote(r, command))
 		return fault_set(why, FAULT_TRANSIENT, "%s has closed the connection", r->server->address);
 	for (unsigned lines = 0; lines < REMOTE_LINES_MAX; lines++) {
 		if (!read_remote_line(r, &line, why))
@@ -126,6 +161,7 @@ static bool shake_hands_with_remote(struct sieve_remote *r, SSL_CTX *context, st
 	const char *ca_file = r->server->ca_file;
 	SSL *ssl = NULL;
 	BIO *tls;
+	int result = 0;
 
 	if (ca_file != NULL ? !SSL_CTX_load_verify_file(context, ca_file) : !SSL_CTX_set_default_verify_paths(context))
 		return fault_set(why, FAULT_OPERATOR, "cannot read the CAs of %s",
@@ -137,7 +173,12 @@ static bool shake_hands_with_remote(struct sieve_remote *r, SSL_CTX *context, st
 		return fault_set(why, FAULT_OPERATOR, "OpenSSL cannot be used");
 	r->bio = BIO_push(tls, r->bio);
 	(void)BIO_get_ssl(tls, &ssl);
-	if (SSL_set1_host(ssl, r->host) && SSL_set_tlsext_host_name(ssl, r->host) && BIO_do_handshake(tls) > 0)
+	if (SSL_set1_host(ssl, r->host) && SSL_set_tlsext_host_name(ssl, r->host)) {
+		do {
+			result = (int)BIO_do_handshake(tls);
+		} while (was_interrupted(result));
+	}
+	if (result > 0)
 		return true;
 	return fault_set(why, FAULT_OPERATOR, "TLS with %s has failed: %s", r->server->address,
 	                 SSL_get_verify_result(ssl) != X509_V_OK

@@ -55,7 +55,7 @@ class Host:
         self.container = self.init = None
         self.mounts = contextlib.ExitStack()
         site.add_netns(self.netns)
-        run("ip", "-n", site.netns, "link", "add", name, "master", "switch", "type", "veth", "peer", "eth0", "netns", self.netns)
+        run("ip", "-n", site.netns, "link", "add", "name", name, "master", "switch", "type", "veth", "peer", "eth0", "netns", self.netns)
         run("ip", "-n", self.netns, "address", "add", f"{address}/24", "dev", "eth0")
         run("ip", "-n", self.netns, "link", "set", "eth0", "up")
         run("mkfs.ext4", "-q", f"{self.disk}.img", "8G")
@@ -87,7 +87,7 @@ class Host:
         names = [f"{'127.0.1.1' if h is self else h.address} {h.name}.example.org {h.name}\n" for h in self.site]
         (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(names))
         (self.root / "etc/resolv.conf").write_text("")
-        run("ip", "-n", self.site.netns, "link", "set", self.name, "up")
+        run("ip", "-n", self.site.netns, "link", "set", "dev", self.name, "up")
         enter = "".join(f"echo $$ >{group}/cgroup.procs; " for group in self.control_groups())
         with open(f"{self.root}.console", "ab") as log:
             self.container = subprocess.Popen(
@@ -99,7 +99,7 @@ class Host:
 
     def cut_power(self):
         """It sends nothing any more, and its disk loses what was not synced."""
-        run("ip", "-n", self.site.netns, "link", "set", self.name, "down")
+        run("ip", "-n", self.site.netns, "link", "set", "dev", self.name, "down")
         if self.init and self.disk.is_mount():
             fd = os.open(self.disk, os.O_RDONLY)
             fcntl.ioctl(fd, EXT4_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))

@@ -38,10 +38,11 @@ def blocks(page, heading):
 
 
 def signing_domain(text, record):
-    """Verifies the DKIM signature of a message, with relaxed canonicalization, by the text of a DNS record."""
+    """Verifies the DKIM signature of a message, with relaxed canonicalization, by the text of a DNS record. None: it has none."""
     head, body = text.split(b"\r\n\r\n", 1)
     fields = [(name.lower().strip(), b" ".join(value.split())) for name, value in (f.split(b":", 1) for f in re.split(rb"\r\n(?![ \t])", head))]
-    signature = next(value for name, value in fields if name == b"dkim-signature")
+    if not (signature := dict(fields).get(b"dkim-signature")):
+        return None
     tags = dict(tag.split(b"=", 1) for tag in signature.replace(b" ", b"").split(b";"))
     body = re.sub(rb"[ \t]+", b" ", body).replace(b" \r\n", b"\r\n").rstrip(b"\r\n") + b"\r\n"
     assert tags[b"s"] == b"roost" and hashlib.sha256(body).digest() == base64.b64decode(tags[b"bh"])

@@ -100,6 +100,16 @@ def test_a_further_domain_needs_no_change_to_postfix(host, internet):
     assert internet.received("a@elsewhere.test", subject) == ("bob@example.com", "example.com")
 
 
+def test_no_user_gets_the_signature_of_another_domain(host, internet):
+    for sender, signer in ("fred@example.org", "example.org"), ("", None):
+        with internet.submission("fred") as smtp:
+            smtp.sendmail(sender, "a@elsewhere.test", f"X-Roost-Redirected-By: bob@example.com\nFrom: bob@example.com\nSubject: by <{sender}>\n\nHello.\n")
+        assert internet.received("a@elsewhere.test", f"by <{sender}>")[1] == signer
+    create_user(host, "dora")
+    host.sh("""echo 'require "vacation"; vacation :from "billing@example.com" "Away.";' | roost sieve put dora all - --activate""")
+    assert internet.received("d@elsewhere.test", internet.send("d@elsewhere.test", "dora@example.org"))[1] == "example.org"
+
+
 def assert_scripts_send(internet, sender):
     subject = internet.send(sender, "carl@example.org")
     assert internet.received(sender, subject)[1] == "example.org"
@@ -228,7 +238,8 @@ def test_a_host_that_is_in_use_is_changed_only_with_consent(site):
     assert "https_listen of roost-frontend" in fails(host, SETUP + " --replace")
     assert host.sh(POSTFIX_FILES) == before and host.sh("ls -A /etc/roost").split() == ["samples", "setup"]
 
-    host.sh("systemctl stop web.socket")
+    host.sh("systemctl stop web.socket; cp -a /etc/roost/setup /tmp/planted; chown nobody /tmp/planted")
+    assert "others than root can change it" in fails(host, "roost setup --dir /tmp/planted --replace")
     assert "outgoing mail is not signed" in host.sh(SETUP + " --replace")
     assert host.sh("postconf -h message_size_limit mydestination").split() == ["1234567", "localhost"]
     assert "hash:/etc/postfix/own" in host.sh("cat /etc/postfix/main.cf.before-roost")

@@ -1,6 +1,7 @@
 /* cmd_setup.c - the options of `roost setup`, the order of its work, and what it tells the operator to do next. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "command.h"
@@ -209,12 +210,26 @@ static size_t print_invitations(struct setup *s, const struct setup_folder *fold
 	return count;
 }
 
+/* Whether DIR is a directory, and no link, that only the caller can change. */
+static bool is_private_dir(const char *dir)
+{
+	struct stat st;
+
+	return lstat(dir, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
+	       (st.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
 static bool start_site(struct setup *s, struct setup_folder *folders, struct fault *why)
 {
 	const size_t own = find_own_host(s);
 	const bool has_role = own < s->hosts.count;
 	bool ok;
 
+	/* Its files decide what Postfix runs as root. */
+	if (strcmp(s->dir, site_dir(s)) != 0 && !is_private_dir(s->dir))
+		return fault_set(why, FAULT_CLIENT,
+		                 "%s is a link, or others than root can change it, so nothing was installed from it",
+		                 s->dir);
 	if ((has_role && setup_list_has(&s->frontends, s->hosts.at[own]) && !setup_has_postfix(s, why)) ||
 	    !write_folders(s, folders, why))
 		return false;
@@ -251,14 +266,14 @@ static enum setup_conflict chosen_conflict(const struct args *a)
 	return args_has(a, "--keep") ? SETUP_KEEP : args_has(a, "--replace") ? SETUP_REPLACE : SETUP_REFUSE;
 }
 
-/* A site that runs on this host is found from any working directory. */
+/* A site that runs on this host is found from any working directory, even if another user has left a plan there. */
 static const char *choose_setup_dir(struct setup *s, const struct args *a, bool starts_site)
 {
 	if (args_has(a, "--dir"))
 		return args_text(a, "--dir");
-	if (!setup_exists("roost-setup/plan") && (starts_site || access(site_dir(s), F_OK) == 0))
-		return site_dir(s);
-	return "roost-setup";
+	if (setup_exists("roost-setup/plan") && is_private_dir("roost-setup"))
+		return "roost-setup";
+	return starts_site || access(site_dir(s), F_OK) == 0 ? site_dir(s) : "roost-setup";
 }
 
 static bool check_can_start(struct setup *s, struct fault *why)

@@ -126,6 +126,10 @@ static bool add_smtp_keys(struct host_files *h, struct fault *why)
 {
 	struct setup *s = h->s;
 
+	if (s->domain != NULL)
+		buffer_add_str(
+			&h->text,
+			"\n# The mail of scripts is signed, so it needs one of the user's addresses.\nsieve_senders: own\n");
 	buffer_add_str(&h->text, "\n# The MTA that sends Sieve's redirects and replies.\nsmtp_backend: host\n");
 	if (s->domain == NULL || setup_list_has(&s->frontends, h->host)) {
 		buffer_addf(&h->text, "smtp_host: %s\n", s->domain == NULL ? "localhost:25" : SETUP_SIEVE_SMTP);

@@ -12,7 +12,7 @@
 	" -o smtpd_tls_security_level=encrypt -o smtpd_sasl_auth_enable=yes -o smtpd_sasl_type=dovecot" \
 	" -o smtpd_sasl_path=inet:" SETUP_MTA_LOGINS
 #define POSTFIX_USERS \
-	POSTFIX_SENDING POSTFIX_LOGINS " -o smtpd_sender_restrictions=reject_sender_login_mismatch" \
+	POSTFIX_SENDING POSTFIX_LOGINS " -o smtpd_sender_restrictions=reject_sender_login_mismatch,$null_sender_check" \
 				       " -o smtpd_relay_restrictions=permit_sasl_authenticated,reject"
 /* A redirect keeps its envelope sender. Without the macro {mail_addr}, OpenDKIM takes the domain from the header. */
 #define POSTFIX_SIEVE POSTFIX_SENDING " -o smtpd_sender_restrictions= -o milter_mail_macros=i,{auth_type}"
@@ -23,6 +23,7 @@ static const char postfix_settings[] =
 	"\n"
 	"inet_interfaces = all\n"
 	"default_transport = smtp\n"
+	"mynetworks_style ?= host\n"
 	"smtpd_relay_restrictions = permit_mynetworks permit_sasl_authenticated reject_unauth_destination\n"
 	"virtual_transport = lmtp:inet:[127.0.0.1]:24\n"
 	"virtual_mailbox_domains = " POSTFIX_MAP ":domains\n"
@@ -41,7 +42,9 @@ static const char postfix_settings[] =
 	"outgoing_milters = inet:127.0.0.1:" SETUP_DKIM_PORT "\n"
 	"non_smtpd_milters ?= $outgoing_milters\n"
 	"\n"
-	"# The users' mail.\n"
+	"# The users' mail. Without an envelope sender, OpenDKIM would sign for any domain that the header names.\n"
+	"# This field has precedence, and keeps it from signing.\n"
+	"null_sender_check = check_sender_access inline:{{<> = PREPEND X-Roost-Redirected-By: <>}}\n"
 	"submission/inet = submission inet n - n - - smtpd -o syslog_name=postfix/submission" POSTFIX_USERS "\n"
 	"submissions/inet = submissions inet n - n - - smtpd -o syslog_name=postfix/submissions"
 	" -o smtpd_tls_wrappermode=yes" POSTFIX_USERS "\n"

@@ -65,6 +65,15 @@ def test_an_invitation_has_one_hosts_files_and_is_never_shown(site):
     assert done.returncode == 1 and b"contains secrets" in done.stderr
 
 
+def test_a_plan_that_others_can_change_does_not_hide_the_site(tmp_path):
+    etc = tmp_path / "etc"
+    roost("setup", "--dir", etc / "setup", *SITE)
+    roost("setup", "--dir", tmp_path / "roost-setup", "--mupdate", "b.test", "--server", "a=b.test", "--frontend", "b.test")
+    roost("setup", "invite", "b.test", cwd=tmp_path, etc=etc)
+    (tmp_path / "roost-setup").chmod(0o777)
+    assert f"is not in {etc}/setup/plan" in roost("setup", "invite", "b.test", cwd=tmp_path, etc=etc, status=1)
+
+
 def test_status_pages_admit_only_admin_networks(tmp_path):
     def status_from(source):
         client = http.client.HTTPConnection("192.0.2.1", 8082, source_address=(source, 0))

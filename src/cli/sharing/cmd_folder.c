@@ -6,10 +6,14 @@
 
 static bool parse_folder(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why)
 {
-	return folder_parse(f, typed, name_r, why) &&
-	       (!names_is_user_root(*name_r) ||
-	        fault_set(why, FAULT_CLIENT, "%s is an INBOX; use `roost user` to create, rename or delete users",
-	                  folder_display(f, *name_r)));
+	if (!folder_parse(f, typed, name_r, why))
+		return false;
+	/* All of the domain's users would be below it, and would be deleted or renamed with it. */
+	if (bytes_equal_str(bytes_from(*name_r, bytes_find(*name_r, '!')), "!user"))
+		return fault_set(why, FAULT_CLIENT, "%s is not a folder", folder_display(f, *name_r));
+	return !names_is_user_root(*name_r) ||
+	       fault_set(why, FAULT_CLIENT, "%s is an INBOX; use `roost user` to create, rename or delete users",
+	                 folder_display(f, *name_r));
 }
 
 static struct bytes inbox_above(struct bytes name)

@@ -59,7 +59,7 @@ typedef const char *api_resolve_fn(struct api_call *call, const char *text);
 
 enum api_input_flag {
 	API_REQUIRED = 1 << 0,
-	API_SECRET = 1 << 1,       /* it is left out of the audit log */
+	API_SECRET = 1 << 1,       /* it is left out of the audit log, except for the names in a list of objects */
 	API_CLUSTER_ONLY = 1 << 2, /* a domain's administrator may not send it */
 	API_LONG_TEXT = 1 << 3,    /* it may have line breaks, and be longer than 1024 bytes */
 };

@@ -164,14 +164,30 @@ static void replay_response(const struct api_change *c)
 
 /* The entry. */
 
+/* Of a list of objects, the names are kept. */
+static json_t *without_secrets(json_t *value)
+{
+	json_t *names;
+
+	if (!json_is_object(json_array_get(value, 0)))
+		return json_string("(not recorded)");
+	names = json_array();
+	for (size_t i = 0; i < json_array_size(value); i++) {
+		json_t *item = json_array_get(value, i);
+
+		(void)json_array_append(names, json_is_object(item) ? json_object_get(item, "name") : item);
+	}
+	return names;
+}
+
 static json_t *audited_input(const struct api_call *call)
 {
 	json_t *input = audit_shorten(call->input), *value;
 	const char *name;
 
 	for (const struct api_input *in = call->route->inputs; in != NULL && in->name != NULL; in++) {
-		if ((in->flags & API_SECRET) != 0 && json_object_get(input, in->name) != NULL)
-			(void)json_object_set_new(input, in->name, json_string("(not recorded)"));
+		if ((in->flags & API_SECRET) != 0 && (value = json_object_get(input, in->name)) != NULL)
+			(void)json_object_set_new(input, in->name, without_secrets(value));
 	}
 	json_object_foreach(input, name, value)
 	{

@@ -90,6 +90,10 @@ void api_change_output(struct bytes text);
 /* api_command.c. The lines of TEXT as an array of strings. */
 json_t *api_lines(struct bytes text);
 
+/* api_error.c. Remove command-line options from the call's error, and for a domain's administrator the addresses of
+ * other domains. */
+void api_error_adapt(struct api_call *call);
+
 /* api_openapi.c */
 json_t *api_openapi(void);
 

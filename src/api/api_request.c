@@ -64,10 +64,13 @@ static bool limit_to_token(struct api_call *call)
 	struct api_caller *caller = &call->caller;
 	const json_t *token = registry_peek(call->registry, TOKEN_RECORDS, bytes_of(caller->token));
 	const char *domain = json_string_value(json_object_get(token, "domain"));
+	struct fault why;
 
 	caller->scopes = registry_text(token, "scopes");
 	if (domain == NULL)
 		return true;
+	if (!api_token_check_domain(call->config, domain, &why))
+		return api_fail(call, 403, "%s", why.what);
 	if (caller->domain != NULL && strcmp(caller->domain, domain) != 0)
 		return api_fail(call, 403, "the token's owner does not administer its domain");
 	caller->role = API_DOMAIN_ADMIN;
@@ -130,8 +133,12 @@ json_t *api_request_handle(struct api_request *r)
 
 	if (result != NULL && call->route->page_key != NULL && json_is_array(result))
 		result = api_page_of(call, result);
-	if (result == NULL)
-		return call->error_status != 0 ? NULL : api_fail(call, 500, "the result could not be built");
+	if (result == NULL && call->error_status == 0)
+		return api_fail(call, 500, "the result could not be built");
+	if (result == NULL) {
+		api_error_adapt(call);
+		return NULL;
+	}
 	if (registry_has_failed(call->registry, &why) && !api_route_is_change(call->route)) {
 		json_decref(result);
 		return api_fail_with(call, &why);

@@ -1,6 +1,7 @@
 layer_sources += files(
   'api_change.c',
   'api_command.c',
+  'api_error.c',
   'api_input.c',
   'api_names.c',
   'api_openapi.c',

@@ -4,6 +4,7 @@
 
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "account_login.h"
@@ -93,7 +94,18 @@ static bool count_owned_token(void *arg, struct bytes id, const json_t *record)
 	return true;
 }
 
-static bool check_new_token(struct registry_txn *t, const struct api_token *token, struct fault *why)
+bool api_token_check_domain(const struct config *config, const char *domain, struct fault *why)
+{
+	char *user = must_printf("user@%s", domain);
+	const bool is_separate = user_name_domain(config, bytes_of(user)).n > 0;
+
+	free(user);
+	return is_separate || fault_set(why, FAULT_CLIENT,
+	                                "a token can be limited only to a virtual domain other than the default one");
+}
+
+static bool check_new_token(struct registry_txn *t, const struct config *config, const struct api_token *token,
+                            struct fault *why)
 {
 	struct owned_tokens owned = { .owner = token->owner };
 	const struct bytes name = bytes_of(token->name);
@@ -106,7 +118,8 @@ static bool check_new_token(struct registry_txn *t, const struct api_token *toke
 	if (owned.count >= API_MAX_TOKENS_PER_OWNER)
 		return fault_set(why, FAULT_LIMIT, "%s already has %d tokens; revoke one first", token->owner,
 		                 API_MAX_TOKENS_PER_OWNER);
-	return api_scopes_check(token->scopes, why);
+	return (token->domain == NULL || api_token_check_domain(config, token->domain, why)) &&
+	       api_scopes_check(token->scopes, why);
 }
 
 bool api_token_create(struct registry_txn *t, const struct config *config, const struct api_token *token,
@@ -116,7 +129,7 @@ bool api_token_create(struct registry_txn *t, const struct config *config, const
 	struct account account;
 	json_t *record;
 
-	if (!check_new_token(t, token, why))
+	if (!check_new_token(t, config, token, why))
 		return false;
 	record = registry_create(t, TOKEN_RECORDS, api_token_id(bytes_of(secret)));
 	registry_set_text(record, "name", bytes_of(token->name));

@@ -29,6 +29,8 @@ bool api_scopes_allow(const char *scopes, const char *subject, bool is_change);
 char *api_token_new_secret(void);
 /* The id in SECRET, which is part of it; empty if SECRET does not have the form of a token. */
 struct bytes api_token_id(struct bytes secret);
+/* False with WHY: DOMAIN can have no administrator, because its names are those of the whole site. */
+bool api_token_check_domain(const struct config *config, const char *domain, struct fault *why);
 /* In an update. False with WHY. */
 bool api_token_create(struct registry_txn *t, const struct config *config, const struct api_token *token,
                       const char *secret, struct fault *why);

@@ -4,6 +4,7 @@
 #include "alias_edit.h"
 #include "alias_target.h"
 #include "api_names.h"
+#include "cluster_common.h"
 #include "folder_names.h"
 #include "route_values.h"
 
@@ -147,7 +148,7 @@ static json_t *add_targets_to(struct api_call *call, const char *key)
 		return NULL;
 	}
 	if (!route_succeeded(api_run_with(call, "alias add", options, operands, NULL)))
-		return route_hide_other_domains(call);
+		return NULL;
 	return alias_exists(call, key) ? describe_alias(call, key) : route_fail_stale(call);
 }
 
@@ -178,7 +179,7 @@ static json_t *delete_target(struct api_call *call)
 		                      json_pack("[s]", key), NULL);
 	else
 		result = api_run(call, "alias remove", key, target, NULL);
-	return result != NULL ? result : route_refused_as(call, 404);
+	return refusal_as(call, 404, result);
 }
 
 /* clang-format off */

@@ -111,8 +111,7 @@ static bool check_may_revive(struct api_call *call, const char *user)
 	if (!route_check_scopes(call, "users", "restoring a user"))
 		return false;
 	if (!was_domain_admin(call, user))
-		return !user_is_domain_admin(call, user) ||
-		       (user_check_manageable(call, user) && user_check_login_change(call, user));
+		return !user_is_domain_admin(call, user) || user_check_name(call, user);
 	if (call->caller.domain != NULL)
 		return api_fail(call, 403,
 		                "%s administered the domain, so only the cluster's administrator can do that", user);
@@ -139,7 +138,7 @@ static const char *free_user_name(struct api_call *call, const char *text)
 	struct fault why;
 	bool ok;
 
-	if (user == NULL || !user_check_manageable(call, user) || !user_check_login_change(call, user))
+	if (user == NULL || !user_check_name(call, user))
 		return NULL;
 	if (is_name_taken(call, user))
 		return api_fail(call, 409, "the name %s is in use", user);

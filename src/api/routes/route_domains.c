@@ -3,6 +3,7 @@
 
 #include "address.h"
 #include "api_names.h"
+#include "cluster_common.h"
 #include "domain_edit.h"
 #include "quota_size.h"
 #include "route_values.h"
@@ -112,13 +113,6 @@ static json_t *patch_domain(struct api_call *call)
 	return run_on_named_domain(call, "domain set", domain_options(call), api_text(call, "domain"));
 }
 
-static json_t *delete_unused_domain(struct api_call *call)
-{
-	json_t *result = api_run_route(call);
-
-	return result != NULL ? result : route_refused_as(call, 409);
-}
-
 /* The command would take a user of the default domain for the namesake in this one. */
 static json_t *change_domain_admin(struct api_call *call, const char *option)
 {
@@ -137,9 +131,7 @@ static json_t *put_domain_admin(struct api_call *call)
 
 static json_t *delete_domain_admin(struct api_call *call)
 {
-	json_t *result = change_domain_admin(call, "--remove-admin");
-
-	return result != NULL ? result : route_refused_as(call, 404);
+	return refusal_as(call, 404, change_domain_admin(call, "--remove-admin"));
 }
 
 /* clang-format off */
@@ -179,7 +171,7 @@ const struct api_route domains_routes[] = {
 	{ "DELETE", "/domains/{domain}", "deleteDomain", "Remove a domain that has no users or aliases",
 	  .scope = "domains",
 	  .inputs = API_INPUTS(INPUT_DOMAIN),
-	  .command = "domain delete", .handle = delete_unused_domain },
+	  .command = "domain delete", .handle = run_or_conflict },
 	{ "PUT", "/domains/{domain}/admins/{user}", "addDomainAdmin", "Appoint an administrator of a domain",
 	  .description = "A token needs write access in every scope that the administrator gets.",
 	  .scope = "domains",

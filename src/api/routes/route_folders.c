@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "api_names.h"
+#include "cluster_common.h"
 #include "folder_names.h"
 #include "route_values.h"
 #include "user_checks.h"
@@ -42,20 +43,10 @@ static json_t *make_named_folder(struct api_call *call)
 	if (server == NULL)
 		return NULL;
 	if (server[0] == '\0')
-		return route_succeeded(api_run_route(call)) ? describe_folder(call, name) : route_hide_other_domains(call);
+		return route_succeeded(api_run_route(call)) ? describe_folder(call, name) : NULL;
 	if (call->is_retry && !route_has(call, "folder"))
 		return describe_folder(call, name);
 	return api_fail(call, 409, "the folder %s exists already", name);
-}
-
-static json_t *delete_folder(struct api_call *call)
-{
-	json_t *result = api_run_route(call);
-
-	if (result != NULL)
-		return result;
-	(void)route_hide_other_domains(call);
-	return route_refused_as(call, 409);
 }
 
 static json_t *get_rights(struct api_call *call)
@@ -85,9 +76,7 @@ static const char *grantee(struct api_call *call, const char *text)
 
 static json_t *delete_rights(struct api_call *call)
 {
-	json_t *result = api_run_route(call);
-
-	return result != NULL ? result : route_refused_as(call, 404);
+	return refusal_as(call, 404, api_run_route(call));
 }
 
 /* clang-format off */
@@ -127,7 +116,7 @@ const struct api_route folders_routes[] = {
 	{ "DELETE", "/folders/{folder}", "deleteFolder", "Delete a folder with its messages",
 	  .scope = "mail", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_FOLDER, INPUT_RECURSIVE),
-	  .command = "folder delete", .handle = delete_folder },
+	  .command = "folder delete", .handle = run_or_conflict },
 	{ "GET", "/folders/{folder}/rights", "listRights", "List who has which rights in a folder",
 	  .description = "`rights` has the letters of RFC 4314, and `preset` is their name if they have one.",
 	  .scope = "rights", .role = API_DOMAIN_ADMIN,

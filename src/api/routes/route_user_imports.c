@@ -1,13 +1,15 @@
 /* route_user_imports.c - creates many users in one job, from a table for `roost user create --csv`. */
+#include <stdio.h>
 #include <string.h>
 
 #include "api_names.h"
 #include "new_users.h"
 #include "route_values.h"
+#include "typed_text.h"
 #include "user_checks.h"
-#include "utf8.h"
 
 #define MAX_IMPORTED_USERS 10000
+#define TABLE_FILE "/dev/stdin"
 
 static void add_csv_cell(struct buffer *table, const char *text, char end)
 {
@@ -27,15 +29,16 @@ static bool add_imported_user(struct api_call *call, const json_t *user, struct 
 	struct account a;
 	struct fault why;
 
-	if (name == NULL || !user_check_manageable(call, name) || !user_check_login_change(call, name) ||
-	    !route_size(call, json_object_get(user, "quota"), &quota) || !user_read_password(call, user, &hash))
+	if (name == NULL || !user_check_name(call, name) || !route_size(call, json_object_get(user, "quota"), &quota) ||
+	    !user_read_password(call, user, &hash))
 		return false;
 	if (server[0] != '\0' && call->caller.domain != NULL)
 		return api_fail(call, 403, "only the cluster's administrator can choose a server");
 	if (!display_name_check(bytes_of(display_name), &why))
 		return route_refuse(call, 422, &why);
-	if (!utf8_is_printable(bytes_of(route_format(call, "%s%s%s", name, server, hash != NULL ? hash : ""))))
-		return api_fail(call, 422, "a value has control characters");
+	/* The command trims names, and would create a user whose name was not checked. */
+	if (name[0] == '\0' || typed_trim(bytes_of(name)).n < strlen(name))
+		return api_fail(call, 422, "a name must not be empty, or begin or end with a space");
 	if (hash != NULL &&
 	    (!account_by_name(call->registry, call->config, bytes_of(name), &a) || a.state != ACCOUNT_ACTIVE) &&
 	    !user_check_not_in_file(call, name))
@@ -72,6 +75,17 @@ static size_t count_outcome(const json_t *users, const char *outcome)
 	return count;
 }
 
+/* The command names a line of the table, in which the first user is in line 2. */
+static void name_refused_item(struct fault *error)
+{
+	const struct fault old = *error;
+	unsigned line;
+	int length = 0;
+
+	if (sscanf(old.what, TABLE_FILE ": line %u: %n", &line, &length) == 1 && length > 0 && line >= 2)
+		(void)fault_set(error, old.kind, "users[%u]: %s", line - 2, old.what + length);
+}
+
 /* The job's output names the users who were not created. */
 static json_t *report_import(struct api_call *call, const json_t *users, bool has_failed)
 {
@@ -79,7 +93,9 @@ static json_t *report_import(struct api_call *call, const json_t *users, bool ha
 
 	if (!has_failed)
 		return json_pack("{s:I s:I}", "created", (json_int_t)created, "existed", (json_int_t)existed);
-	if (users != NULL)
+	if (users == NULL)
+		name_refused_item(&call->error);
+	else
 		(void)fault_context(&call->error, "%zu created, %zu existed, %zu wait for their server, %zu failed",
 		                    created, existed, count_outcome(users, "pending"), count_outcome(users, "failed"));
 	return NULL;
@@ -91,7 +107,7 @@ static json_t *import_users(struct api_call *call)
 	json_t *result, *report = NULL;
 
 	if (write_user_table(call, &table)) {
-		result = api_run_with(call, "user create --csv=/dev/stdin", NULL, NULL, (const char *)table.p);
+		result = api_run_with(call, "user create --csv=" TABLE_FILE, NULL, NULL, (const char *)table.p);
 		report = report_import(call,
 		                       json_object_get(result != NULL ? result : api_failed_output(call), "users"),
 		                       result == NULL);

@@ -1,8 +1,10 @@
 /* route_users.c - lists, creates, shows, changes and deletes users. */
 #include <string.h>
 
-#include "account.h"
+#include "account_login.h"
 #include "api_names.h"
+#include "cluster_common.h"
+#include "password_hash.h"
 #include "route_values.h"
 #include "user_checks.h"
 #include "user_update.h"
@@ -14,6 +16,16 @@ static const char *user_unless_retried(struct api_call *call, const char *text)
 	return call->is_retry ? api_any_user(call, text) : api_user(call, text);
 }
 
+/* Somebody else may have taken the name since the earlier attempt failed. */
+static bool is_from_earlier_attempt(struct api_call *call, const struct account *a)
+{
+	const struct bytes hash = bytes_of(account_login_hash(call->registry, a));
+	const char *password = api_text(call, "password");
+
+	return call->is_retry &&
+	       (password == NULL || password_hash_verify(hash, bytes_of(password), NULL) == PASSWORD_RIGHT);
+}
+
 /* A login that has no INBOX yet may get one, but keeps its password. */
 static bool check_user_is_new(struct api_call *call, const char *name, bool has_password)
 {
@@ -21,7 +33,7 @@ static bool check_user_is_new(struct api_call *call, const char *name, bool has_
 	struct fault why;
 
 	if (account_by_name(call->registry, call->config, bytes_of(name), &a)) {
-		if (call->is_retry || (a.state == ACCOUNT_EMPTY && !has_password))
+		if (is_from_earlier_attempt(call, &a) || (a.state == ACCOUNT_EMPTY && !has_password))
 			return true;
 		return api_fail(call, 409, "the user %s exists already", name);
 	}
@@ -50,8 +62,7 @@ static json_t *post_user(struct api_call *call)
 	json_t *options, *result;
 	bool ok;
 
-	if (!user_check_manageable(call, name) || !user_check_login_change(call, name) ||
-	    !route_size(call, json_object_get(call->input, "quota"), &quota) ||
+	if (!user_check_name(call, name) || !route_size(call, json_object_get(call->input, "quota"), &quota) ||
 	    !user_read_password(call, call->input, &hash) || !check_user_is_new(call, name, hash != NULL))
 		return NULL;
 	options = json_array();
@@ -73,7 +84,7 @@ static json_t *remove_user(struct api_call *call)
 {
 	const char *name = api_text(call, "user");
 
-	return user_check_manageable(call, name) && user_import_file_login(call, name) ? api_run_route(call) : NULL;
+	return user_check_manageable(call, name) && user_import_file_login(call, name) ? run_or_conflict(call) : NULL;
 }
 
 static json_t *delete_user(struct api_call *call)

@@ -2,8 +2,6 @@
 #include "route_values.h"
 
 #include <stdarg.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "quota_size.h"
 #include "text_pattern.h"
@@ -96,30 +94,6 @@ void *route_refused_as(struct api_call *call, unsigned status)
 {
 	if (call->error_status == 422)
 		call->error_status = status;
-	return NULL;
-}
-
-/* An address that the caller has sent is no secret. */
-static bool is_foreign_address(const struct api_call *call, struct bytes word, const char *input)
-{
-	if (bytes_find(BYTES_LIT(",;:"), word.p[word.n - 1]) < 3)
-		word.n--;
-	return bytes_find(word, '@') < word.n && !route_is_in_domain(call, word, call->caller.domain) &&
-	       bytes_search(bytes_of(input), word) == strlen(input);
-}
-
-void *route_hide_other_domains(struct api_call *call)
-{
-	char *input = json_dumps(call->input, JSON_COMPACT);
-	struct bytes rest = bytes_of(call->error.what), word;
-	struct buffer text = { 0 };
-
-	while (input != NULL && words_next(&rest, &word))
-		buffer_addf(&text, "%s%.*s", text.n > 0 ? " " : "",
-		            BYTES_FMT(is_foreign_address(call, word, input) ? BYTES_LIT("(in another domain)") : word));
-	(void)fault_set(&call->error, call->error.kind, "%.*s", BYTES_FMT(buffer_bytes(&text)));
-	buffer_fini(&text);
-	free(input);
 	return NULL;
 }
 

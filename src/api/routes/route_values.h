@@ -37,8 +37,6 @@ const char *route_listed_domain(const struct api_call *call);
 void *route_refuse(struct api_call *call, unsigned status, const struct fault *why);
 /* If the last command refused its input, answer with STATUS instead of 422. Returns NULL. */
 void *route_refused_as(struct api_call *call, unsigned status);
-/* For a domain's administrator, remove other domains' addresses from the last command's error. Returns NULL. */
-void *route_hide_other_domains(struct api_call *call);
 /* Answer 503 for something that was changed, but cannot be read back. */
 void *route_fail_stale(struct api_call *call);
 /* Refuse NAME if it is outside the domain of a domain's administrator. */

@@ -52,6 +52,11 @@ bool user_check_login_change(struct api_call *call, const char *name)
 	       (!user_is_domain_admin(call, name) || route_check_admin_scopes(call, "an administrator's login"));
 }
 
+bool user_check_name(struct api_call *call, const char *name)
+{
+	return user_check_manageable(call, name) && user_check_login_change(call, name);
+}
+
 /* A line that the cluster has replaced does not count. */
 static bool find_file_login(struct api_call *call, const char *name, bool *exists_r)
 {

@@ -17,6 +17,8 @@ const char *user_with_inbox(struct api_call *call, const char *text);
 bool user_check_manageable(struct api_call *call, const char *name);
 /* The caller may give NAME a password, and so log in with that user's rights. */
 bool user_check_login_change(struct api_call *call, const char *name);
+/* Both: the caller may give NAME to a user, or take it away. */
+bool user_check_name(struct api_call *call, const char *name);
 /* No login in users_file has NAME, which a login in the cluster would replace. */
 bool user_check_not_in_file(struct api_call *call, const char *name);
 /* Copy a login that NAME has in users_file into the cluster. The line is then void at all frontends. */

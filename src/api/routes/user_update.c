@@ -6,6 +6,7 @@
 
 #include "account_login.h"
 #include "api_names.h"
+#include "cluster_common.h"
 #include "new_users.h"
 #include "route_values.h"
 #include "source_account.h"
@@ -50,8 +51,8 @@ static bool check_update_name(struct user_update *u)
 
 	if (name == NULL || strcmp(name, u->user) == 0)
 		return true;
-	if (!user_check_manageable(call, u->user) || !user_check_manageable(call, name) ||
-	    !user_check_login_change(call, name))
+	/* In another domain an administrator is an ordinary user, who could get a password and be renamed back. */
+	if (!user_check_name(call, u->user) || !user_check_name(call, name))
 		return false;
 	if (!account_check_name_free(call->registry, call->config, bytes_of(name), &why))
 		return route_refuse(call, 409, &why);
@@ -116,7 +117,7 @@ static json_t *update_name(const struct user_update *u)
 {
 	if (!user_import_file_login(u->call, u->user))
 		return NULL;
-	return api_run(u->call, "user rename --keep-file", u->user, u->new_name, NULL);
+	return refusal_as(u->call, 409, api_run(u->call, "user rename --keep-file", u->user, u->new_name, NULL));
 }
 
 /* A login is disabled before its password changes, and enabled afterwards. */

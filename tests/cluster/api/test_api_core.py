@@ -1,6 +1,7 @@
 """What all routes of the API share: logins, tokens, input, retries and the audit log."""
 import base64
 import concurrent.futures
+import contextlib
 import glob
 import json
 import os
@@ -14,11 +15,11 @@ import pytest
 import registry
 from api import PREFIX, Api, admin_api, basic, bearer, exchange, user_api
 from local import ADMIN, LocalMurder, has_ended, password_of, take_over
-from roost import wait_for
+from roost import Raw, wait_for
 
 
 def start_cluster():
-    return LocalMurder(users=("fred", "mary"), pairs=1, frontends=2, restart=False).start()
+    return LocalMurder(users=("fred", "mary", "initial"), pairs=1, frontends=2, restart=False).start()
 
 
 @pytest.fixture
@@ -195,6 +196,25 @@ def test_a_user_cannot_crowd_out_others(m, api):
         finally:
             m.kill("mupdate", signal.SIGCONT)
     assert {r.result().status for r in logouts} <= {204, 401, 429, 503}
+
+
+@pytest.mark.parametrize("name", ["created", "initial"])
+def test_each_change_of_a_user_holds_immediately_at_the_other_frontend(m, api, name):
+    def log_in(password):
+        with contextlib.closing(Raw(int(m.info["frontends"][1]["imap"].split(":")[1]))) as c:
+            c.line()
+            return c.cmd(f"LOGIN {name} {password}")[1][:2]
+
+    def deliver():
+        with contextlib.closing(m.lmtp(1)) as lmtp:
+            return lmtp.deliver("a@far.example", [name], b"Subject: test\r\n\r\n")[0][0]
+    if name == "created":
+        api.post("/users", {"name": name, "password": password_of(name)})
+    assert (log_in(password_of(name)), deliver()) == ("OK", 250)
+    api.patch("/users/" + name, {"password": "second"})
+    assert (log_in("second"), log_in(password_of(name))) == ("OK", "NO")
+    api.delete("/users/" + name)
+    assert (log_in("second"), log_in(password_of(name)), deliver()) == ("NO", "NO", 550)
 
 
 def test_a_session_ends_with_its_password_or_account(m):

@@ -8,6 +8,8 @@ import pytest
 import api_site
 from api import Api, basic, segment
 from api_site import can_log_in
+from local import Lmtp
+from registry import Registry
 from roost import PASSWORD, ROOST, Raw, scram_line, wait_for
 
 
@@ -32,13 +34,14 @@ def test_a_users_life(site, admin):
     assert user == admin.get("/users/uma")
     assert {key: user[key] for key in ("name", "domain", "display_name", "state", "login", "quota", "used")} == {
         "name": "uma", "domain": "example.org", "display_name": "<b>Uma</b>", "state": "active", "login": "cluster", "quota": 2048, "used": 0}
+    assert Lmtp(f"127.0.0.1:{site.front.lmtp}").deliver("a@far.example", ["uma@example.org"], b"Subject: first\r\n\r\n")[0][0] == 250
     assert Api(site.user_address, basic("uma", " pass wörd ")).get("/login")["name"] == "uma"
     admin.refused(409, "POST", "/users", {"name": "UMA", "password": "other"})
     changed = admin.patch("/users/uma", {"password": "second", "display_name": None, "quota": "2G", "name": "una"})
-    assert changed == {**user, "name": "una", "display_name": None, "quota": 2 << 30}
+    assert changed == {**user, "name": "una", "display_name": None, "quota": 2 << 30, "used": changed["used"]}
     assert can_log_in(site, "una", "second") and not can_log_in(site, "uma", "second")
     session = Raw(site.front.imap).login("una", "second")
-    assert admin.get("/users/una/usage")["sessions"] == 1
+    assert [admin.get("/users/una/usage")[key] for key in ("sessions", "messages")] == [1, 1]
     assert admin.patch("/users/una", {"disabled": True})["disabled"] and not can_log_in(site, "una", "second")
     assert session.line().startswith("* BYE") and names(admin.items("/users", blocked=True)) == ["una"]
     admin.patch("/users/una", {"disabled": False, "password_hash": scram_line("", "third").strip()[1:]})
@@ -53,17 +56,21 @@ def test_a_users_life(site, admin):
     admin.refused(404, "GET", "/users/una")
 
 
-@pytest.mark.parametrize("status, body", [
+BAD_VALUES = [
     (422, {"name": ""}), (422, {"name": "a^b"}), (422, {"name": "a@b@one.example"}), (422, {"name": "anyone"}), (422, {"name": "-x"}),
     (422, {"name": "x" * 1000}), (422, {"name": "a+b"}), (409, {"name": "BackendA"}), (422, {"password": ""}), (422, {"password_hash": "nonsense"}),
+    (422, {"password_hash": "$2y$20$" + "a" * 53}),
     (422, {"quota": 0}), (422, {"quota": -5}), (422, {"quota": 2**63 - 1}), (422, {"quota": "5"}), (422, {"display_name": "x" * 300}),
     (403, {"name": "Admin@example.org"}), (403, {"name": "frontend"}), (409, {"name": "info@one.example"}), (409, {"name": "oldest"}),
-    (409, {"name": "ann@ONE.example"})])
-def test_bad_values_change_nothing(site, admin, status, body):
+    (409, {"name": "ann@ONE.example"})]
+
+
+def test_bad_values_change_nothing(site, admin):
     before = admin.items("/users")
-    rest = {"display_name": "Changed", **({} if "password_hash" in body else {"password": "changed"})}
-    admin.refused(status, "POST", "/users", {"name": "fresh", **rest, **body})
-    assert "changed:" not in admin.refused(status, "PATCH", "/users/fred", {**rest, **body})
+    for status, body in BAD_VALUES:
+        rest = {"display_name": "Changed", **({} if "password_hash" in body else {"password": "changed"})}
+        admin.refused(status, "POST", "/users", {"name": "fresh", **rest, **body})
+        assert "changed:" not in admin.refused(status, "PATCH", "/users/fred", {**rest, **body})
     assert admin.items("/users") == before and can_log_in(site, "fred", PASSWORD)
 
 
@@ -86,7 +93,8 @@ def test_many_users_are_created_listed_and_searched(site, admin):
     assert job["state"] == "failed" and "users[12]" in json.dumps(job) and admin.items("/users", q="u00") == []
     assert admin.post("/user-imports", {"users": [*users, {"name": "fred", "password": "other"}]}) == {"created": 12, "existed": 1}
     assert can_log_in(site, "u03@xn--bcher-kva.example", "pw, 3") and can_log_in(site, "fred", PASSWORD)
-    assert "pw, 3" not in json.dumps(admin.items("/audit"))
+    entries = admin.items("/audit", q="importUsers")
+    assert "pw, 3" not in json.dumps(entries) and entries[0]["input"] == {"users": [*names(users), "fred"]}
     spelled = [f"u{n:02}@xn--bcher-kva.example" for n in range(12)]
     for query in {"domain": "BÜCHER.example"}, {"q": "çELIK"}, {"q": "JÖRG\\"}, {"q": "@XN--"}:
         assert names(admin.items("/users", limit=2 if "domain" in query else 100, **query)) == spelled
@@ -96,6 +104,48 @@ def test_many_users_are_created_listed_and_searched(site, admin):
     config.write_text(f"mupdate_server: 127.0.0.1:{site.m.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
     done = subprocess.run([ROOST, "user", "search", "jörg", "--json", "-C", config], capture_output=True, check=True)
     assert names(json.loads(done.stdout)["users"]) == spelled
+
+
+@pytest.mark.parametrize("name", [" filed@one.example", "\u00a0deputy@one.example", "New@one.example", "info@one.example"])
+def test_an_import_names_the_user_whom_it_refuses(site, name):
+    job = site.one.wait(site.one.request("POST", "/user-imports", {"users": [{"name": "new@one.example"}, {"name": name, "password": "mine"}]}).json)
+    assert job["error"].startswith("users[1]: ") and site.one.items("/users", q="new@") == []
+
+
+def test_a_retry_accepts_the_work_of_an_attempt_that_has_failed(site, admin):
+    registry = Registry(site.m)
+
+    def attempt(method, path, body=None):
+        """The audit log then says that it has failed."""
+        r = admin.request(method, path, body, {"Idempotency-Key": f"{method} {path}"})
+        key = f"audit/a/{registry.get('audit/a')['last']:05}"
+        registry.put(key, {**registry.get(key), "state": "failed", "status": 503})
+        assert "Idempotent-Replayed" not in r.headers
+        return r.status, r.json
+
+    user = {"name": "twice@again.example", "password": "first"}
+    for request in [("POST", "/domains", {"name": "again.example"}), ("POST", "/users", user), ("POST", "/folders", {"name": "Again@again.example"}),
+                    ("POST", "/aliases", {"address": "a@again.example", "targets": [user["name"]]}),
+                    ("POST", "/groups", {"name": "g@again.example", "members": [user["name"]]}),
+                    ("PATCH", "/users/twice@again.example", {"name": "renamed@again.example"}), ("DELETE", "/users/renamed@again.example")]:
+        first = attempt(*request)
+        assert first[0] < 300 and attempt(*request) == first, request
+    admin.post("/users", {**user, "password": "somebody else's"})
+    assert attempt("POST", "/users", user)[0] == 409
+    registry.close()
+
+
+def test_errors_name_inputs_instead_of_options(site, admin):
+    path = "/folders/Sales@one.example/rights/nobody@one.example"
+    assert admin.refused(422, "PUT", path, {"rights": "read"}).endswith("and `force` accepts any name")
+    assert site.one.refused(422, "PUT", path, {"rights": "read"}) == "there is no user nobody@one.example"
+    assert site.one.refused(409, "POST", "/users", {"name": "info@one.example"}) == "info@one.example is an alias"
+    assert "local@domain" in site.one.refused(422, "POST", "/aliases/info@one.example/targets", {"forwards": ["x"]})
+
+
+def test_no_folder_can_be_above_the_users_of_a_domain(site):
+    site.one.refused(422, "POST", "/folders", {"name": "user@one.example"})
+    site.one.refused(422, "PATCH", "/folders/Sales@one.example", {"name": "user@one.example"})
 
 
 def test_logins_are_imported(site, admin):
@@ -136,6 +186,7 @@ def test_domains(admin):
     assert changed == {**domain, "quota": 4096, "used": 0, "user_quota": None, "server": None} == admin.items("/domains", q="DREI")[0]
     admin.refused(409, "DELETE", "/domains/drei.example")
     admin.delete("/users/fred@drei.example", purge=True)
+    assert "default" in admin.refused(422, "POST", "/tokens", {"name": "x", "scopes": ["all:write"], "domain": "example.org"})
     customer = admin.with_token("all:write", domain="drei.example")
     admin.delete("/domains/drei.example")
     customer.refused(401, "POST", "/users", {"name": "back@drei.example"})
@@ -251,6 +302,7 @@ def test_a_session_or_token_cannot_become_a_password_of_an_administrator(site, a
     site.one.patch("/users/boss@one.example", {"password": PASSWORD})
     token = admin.with_token("users:write", "domains:write")
     for method, path, body in [("PATCH", "/users/boss@one.example", {"password": "mine"}), ("PUT", "/domains/one.example/admins/ann@one.example", None),
+                               ("PATCH", "/users/boss@one.example", {"name": "boss"}),
                                ("PATCH", "/users/fred", {"quota": None}), ("PATCH", "/domains/one.example", {"quota": None})]:
         assert "scope" in token.refused(403, method, path, body)
     assert "scope" in json.dumps(token.wait(token.request("POST", "/login-imports").json)["error"])

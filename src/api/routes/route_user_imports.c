@@ -1,5 +1,4 @@
 /* route_user_imports.c - creates many users in one job, from a table for `roost user create --csv`. */
-#include <stdio.h>
 #include <string.h>
 
 #include "api_names.h"
@@ -79,11 +78,14 @@ static size_t count_outcome(const json_t *users, const char *outcome)
 static void name_refused_item(struct fault *error)
 {
 	const struct fault old = *error;
-	unsigned line;
-	int length = 0;
+	const struct bytes prefix = BYTES_LIT(TABLE_FILE ": line "), rest = bytes_from(bytes_of(old.what), prefix.n);
+	const size_t colon = bytes_find(rest, ':');
+	uint64_t line;
 
-	if (sscanf(old.what, TABLE_FILE ": line %u: %n", &line, &length) == 1 && length > 0 && line >= 2)
-		(void)fault_set(error, old.kind, "users[%u]: %s", line - 2, old.what + length);
+	if (bytes_starts(bytes_of(old.what), prefix) && bytes_to_u64(bytes_sub(rest, 0, colon), UINT32_MAX, &line) &&
+	    line >= 2)
+		(void)fault_set(error, old.kind, "users[%u]%.*s", (unsigned)line - 2,
+		                BYTES_FMT(bytes_from(rest, colon)));
 }
 
 /* The job's output names the users who were not created. */

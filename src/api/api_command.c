@@ -1,5 +1,6 @@
 /* api_command.c - runs a command of `roost` in this process, with its standard streams in memory. */
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -43,11 +44,12 @@ static bool replace_stdin(const char *text)
 {
 	const size_t size = bytes_of(text).n;
 	const int fd = memfd_create("stdin", MFD_CLOEXEC);
-	const bool ok = fd >= 0 && (size == 0 || pwrite(fd, text, size, 0) == (ssize_t)size) && fflush(stdin) == 0 &&
+	const bool ok = fd >= 0 && (size == 0 || pwrite(fd, text, size, 0) == (ssize_t)size) &&
 	                dup2(fd, STDIN_FILENO) == STDIN_FILENO;
 
 	if (fd >= 0)
 		(void)close(fd);
+	__fpurge(stdin); /* what the previous command left unread */
 	rewind(stdin);
 	return ok;
 }

@@ -70,7 +70,9 @@ static json_t *describe_arguments(const struct args *a)
 
 	for (size_t i = 0; i < a->count; i++)
 		(void)json_array_append_new(words, json_string(a->operands[i]));
-	for (const struct given_option *o = a->given; o < a->given + a->given_count; o++) {
+	for (size_t i = 0; i < a->given_count; i++) {
+		const struct given_option *o = &a->given[i];
+
 		if (!bytes_has_word(BYTES_LIT("-C --murder --json"), bytes_of(o->option->name)))
 			(void)json_array_append_new(words, o->text == NULL
 			                                           ? json_string(o->option->name)

@@ -28,9 +28,9 @@ static void print_alias_target(struct alias_listing *l, struct bytes alias, enum
 	const size_t length = target.n;
 
 	buffer_add_str(&target, is_deleted ? " (deleted)" : "");
-	PRINTER_ROW(l->args->out, cell_text(alias), cell_str(alias_target_kind(kind)), cell_text(bytes_make(target.p, length)),
-	            cell_bool(is_deleted), kind == TARGET_ACCOUNT ? cell_text(value) : cell_str(NULL),
-	            cell_text(buffer_bytes(&target)));
+	PRINTER_ROW(l->args->out, cell_text(alias), cell_str(alias_target_kind(kind)),
+	            cell_text(bytes_make(target.p, length)), cell_bool(is_deleted),
+	            kind == TARGET_ACCOUNT ? cell_text(value) : cell_str(NULL), cell_text(buffer_bytes(&target)));
 	buffer_fini(&target);
 }
 

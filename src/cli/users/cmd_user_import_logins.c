@@ -256,7 +256,7 @@ static int report(const struct login_import *job, struct printer *out)
 static int run_user_import_logins(const struct args *a)
 {
 	struct login_import job = { .config = a->config,
- .only_user = args_text(a, "--user"),
+		                    .only_user = args_text(a, "--user"),
 		                    .path = a->count > 0 ? a->operands[0] : config_string(a->config, "users_file"),
 		                    .default_scheme = args_has(a, "--scheme") ? args_text(a, "--scheme") : "CRYPT" };
 	struct registry_remote *r = NULL;

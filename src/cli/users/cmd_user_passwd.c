@@ -91,7 +91,8 @@ static bool release_hold(void *arg, struct registry_txn *t, struct fault *why)
 static bool change_with_cluster(struct password_change *c, struct fault *why)
 {
 	if (c->is_for_cluster) {
-		if (!password_prompt_hash(c->reads_hash, &c->hash, why) || !registry_remote_once(c->config, store_hash, c, why))
+		if (!password_prompt_hash(c->reads_hash, &c->hash, why) ||
+		    !registry_remote_once(c->config, store_hash, c, why))
 			return false;
 		(void)fprintf(stderr, "The password of %s was changed in the cluster.\n", c->name);
 	} else {

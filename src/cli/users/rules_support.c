@@ -72,7 +72,9 @@ static bool has_old_replica(const struct masters *m, const char *server)
 {
 	const struct services *master = masters_address(m, bytes_of(server));
 
-	for (const struct cluster_node *n = m->cluster.members; n < m->cluster.members + m->cluster.member_count; n++) {
+	for (size_t i = 0; i < m->cluster.member_count; i++) {
+		const struct cluster_node *n = &m->cluster.members[i];
+
 		if (bytes_equal_nocase_str(bytes_of(n->server), server) && &n->at != master && is_old_member(n))
 			return true;
 	}

@@ -81,7 +81,9 @@ static void log_expiring_daily(struct tls_public *p)
 	if (now_s - p->warned_s < TLS_DAY_S)
 		return;
 	p->warned_s = now_s;
-	for (const struct tls_certificate *c = p->set.at; c < p->set.at + p->set.count; c++) {
+	for (size_t i = 0; i < p->set.count; i++) {
+		const struct tls_certificate *c = &p->set.at[i];
+
 		if (c->expires_s <= now_s)
 			log_event(LOG_ERROR, "tls.certificate.expired", LOG_STR("certificate", c->name),
 			          LOG_I64("days_ago", (now_s - c->expires_s) / TLS_DAY_S));
@@ -279,7 +281,9 @@ static void add_certificates_json(const struct tls_public *p, struct buffer *to)
 
 	json_key(to, "public_certificates");
 	buffer_add_u8(to, '[');
-	for (const struct tls_certificate *c = p->set.at; c < p->set.at + p->set.count; c++) {
+	for (size_t i = 0; i < p->set.count; i++) {
+		const struct tls_certificate *c = &p->set.at[i];
+
 		const bool needs_attention = !tls_certificate_is_valid(c) || expires_soon(c, clock_wall_s());
 
 		if (c == main || ((needs_attention || p->set.count <= MAX_REPORTED) && count++ < MAX_REPORTED))

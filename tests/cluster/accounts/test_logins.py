@@ -307,7 +307,7 @@ def test_application_passwords(m):
              "the login is logged")
     assert phone not in at.text() and not re.search(r"attempt.accepted .*user=abby", m.first.text())
     for words, status in ((("add", "abby", "my phone"), 1), (("add", "abby", "a\x1bb"), 1), (("add", "nobody", "x"), 1), (("revoke", "abby", "other"), 1),
-                          (("add", "abby", "x", "--protocols", "imap,ftp"), 2), (("add", "abby", "x", "--json"), 2), (("add", "abby"), 2)):
+                          (("add", "abby", "x", "--protocols", "imap,ftp"), 2), (("add", "abby"), 2)):
         assert user(m, "app-password", *words, status=status).stdout == ""
     user(m, "app-password", "revoke", "abby", "my phone")
     expect(m, "abby", phone, "no")

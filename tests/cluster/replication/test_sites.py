@@ -168,7 +168,7 @@ def test_planned_switch_and_back():
         load.slow_down()
         assert s.master() is s.far and accepted(load) <= stored(s)
         s.switch_back(load)
-        assert {code for _, _, code in answers(load)} <= {250, None}  # None: the sender's frontend was stopped
+        assert {code for _, _, code in answers(load)} <= {250, 421, None}  # 421 and None: the sender's frontend was stopped
         check(s, [load], SEED)
 
 

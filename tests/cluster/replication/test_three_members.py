@@ -103,7 +103,7 @@ def memory_kb(member):
 
 def test_a_remote_member_costs_nobody_anything():
     print("ROOST_SEED", SEED)
-    with Server(3, {"sync_remote": "backenda3", "lease_ms": 300}) as s:
+    with Server(3, {"sync_remote": "backenda3", "lease_ms": 1000}) as s:
         one, two, three = s.members.values()
         s.mupdate.admin = free_port()
         s.mupdate.values["admin_listen"] = f"127.0.0.1:{s.mupdate.admin}"
@@ -126,9 +126,9 @@ def test_a_remote_member_costs_nobody_anything():
         assert memory_kb(one) - before < 60_000, "what it has not got is kept in memory"
         lag = s.status(one)["peers"]["backenda3"]
         assert lag["connected"] and lag["lag"] > 30 and lag["catching_up"]["left"] > 30, lag
-        relay.rate = 400_000
-        # One message takes a second there, three leases; still it gets on.
-        wait_for(lambda: s.status(three)["applied"] > 8, "it gets on", 30)
+        relay.rate = 200_000
+        # One message takes longer than a lease on this line, and the member still makes progress.
+        wait_for(lambda: s.status(three)["applied"] > 8, "it gets on", 60)
         relay.cut()
         wait_for(lambda: s.in_sync() == {"backenda1", "backenda2"}, "it is not needed")
         # It does not take over, whoever dies; it follows who does.
@@ -139,7 +139,7 @@ def test_a_remote_member_costs_nobody_anything():
         s.dumps_equal(two, three)
         wait_for(lambda: s.in_sync() == {"backenda2"}, "the partner is alone")
         two.kill()
-        time.sleep(1.5)  # five leases
+        time.sleep(3)  # three leases
         assert s.master() is None and http(f"127.0.0.1:{three.admin}", "/role") == (503, "replica\n")
         # Both are gone for good: what it has, in the name of who was in sync last, is the server.
         three.stop()

@@ -1,4 +1,5 @@
 """Files of a member's journal are gone, empty or unreadable when it starts: they are named, and made again from the other member's."""
+import contextlib
 import os
 import re
 import socket
@@ -105,7 +106,8 @@ class Busy:
             with lock:
                 replica.say(sync.NONE, lsn=lsn)
         for end in (replica, master):
-            end.s.shutdown(socket.SHUT_RDWR)
+            with contextlib.suppress(OSError):
+                end.s.shutdown(socket.SHUT_RDWR)
 
     @staticmethod
     def back(master, replica, lock):

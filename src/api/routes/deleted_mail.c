@@ -269,7 +269,7 @@ static bool restore_folder(struct api_call *call, const char *inbox, const json_
 
 static json_t *restore_folders(struct api_call *call, const char *inbox, const json_t *folders)
 {
-	const json_t *sorted[MAX_RESTORED_FOLDERS];
+	const json_t *sorted[MAX_RESTORED_FOLDERS] = { 0 };
 	json_t *restored = json_array();
 	size_t count = 0;
 

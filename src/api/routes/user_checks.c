@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api_names.h"
+#include "cmd_user.h"
 #include "domain.h"
 #include "password_hash.h"
 #include "policy.h"
@@ -55,6 +56,13 @@ bool user_check_login_change(struct api_call *call, const char *name)
 bool user_check_name(struct api_call *call, const char *name)
 {
 	return user_check_manageable(call, name) && user_check_login_change(call, name);
+}
+
+bool user_check_new_name(struct api_call *call, const char *name)
+{
+	const char *problem = account_name_warning(call->config, name);
+
+	return user_check_name(call, name) && (problem == NULL || api_fail(call, 400, "%s", problem));
 }
 
 /* A line that the cluster has replaced does not count. */

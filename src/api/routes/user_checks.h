@@ -19,6 +19,8 @@ bool user_check_manageable(struct api_call *call, const char *name);
 bool user_check_login_change(struct api_call *call, const char *name);
 /* Both: the caller may give NAME to a user, or take it away. */
 bool user_check_name(struct api_call *call, const char *name);
+/* The same, and a user of that name could receive mail. */
+bool user_check_new_name(struct api_call *call, const char *name);
 /* No login in users_file has NAME, which a login in the cluster would replace. */
 bool user_check_not_in_file(struct api_call *call, const char *name);
 /* Copy a login that NAME has in users_file into the cluster. The line is then void at all frontends. */

@@ -52,7 +52,7 @@ static bool check_update_name(struct user_update *u)
 	if (name == NULL || strcmp(name, u->user) == 0)
 		return true;
 	/* In another domain an administrator is an ordinary user, who could get a password and be renamed back. */
-	if (!user_check_name(call, u->user) || !user_check_name(call, name))
+	if (!user_check_name(call, u->user) || !user_check_new_name(call, name))
 		return false;
 	if (!account_check_name_free(call->registry, call->config, bytes_of(name), &why))
 		return route_refuse(call, 409, &why);

@@ -6,6 +6,7 @@
 #include "clock.h"
 #include "command.h"
 #include "domain.h"
+#include "policy.h"
 #include "registry_remote.h"
 #include "utc.h"
 
@@ -22,6 +23,13 @@ static bool store_token(void *arg, struct registry_txn *t, struct fault *why)
 	const struct token_command *c = arg;
 
 	return api_token_create(t, c->args->config, &c->token, c->secret, why);
+}
+
+/* A daemon's configuration names its own account, and a token of that account would open nothing. */
+static bool check_token_owner(const struct config *config, const char *owner, struct fault *why)
+{
+	return !auth_is_daemon(config, bytes_of(owner)) || auth_is_admin(config, bytes_of(owner)) ||
+	       fault_set(why, FAULT_CLIENT, "%s is not an administrator; name the token's owner with --owner", owner);
 }
 
 static int run_token_create(const struct args *a)
@@ -42,7 +50,8 @@ static int run_token_create(const struct args *a)
 		                      .scopes = (const char *)scopes.p,
 		                      .domain = given_domain != NULL ? (const char *)domain.p : NULL,
 		                      .expires = days > 0 ? clock_wall_s() + (int64_t)days * 86400 : 0 };
-	ok = ok && registry_remote_once(a->config, store_token, &c, &why);
+	ok = ok && check_token_owner(a->config, c.token.owner, &why) &&
+	     registry_remote_once(a->config, store_token, &c, &why);
 	if (ok) {
 		printer_field(a->out, "id", cell_text(api_token_id(bytes_of(c.secret))));
 		printer_field(a->out, "secret", cell_str(c.secret));

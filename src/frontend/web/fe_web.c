@@ -53,16 +53,22 @@ static void route_web_request(void *arg, struct http_exchange *x)
 {
 	const struct fe_web *s = arg;
 	struct frontend *fe = s->base.shard->fe;
+	const char *problem = "There is nothing at this path.";
 
 	if (role_is_draining(fe->role))
 		http_connection_retire(s->http);
 	for (size_t i = 0; i < sizeof(mounts) / sizeof(mounts[0]); i++) {
-		if ((mounts[i].ports & s->port) != 0 && is_mounted_at(&mounts[i], http_request_of(x)->path)) {
+		if (!is_mounted_at(&mounts[i], http_request_of(x)->path))
+			continue;
+		if ((mounts[i].ports & s->port) != 0) {
 			mounts[i].handler(fe, x);
 			return;
 		}
+		if (s->port == WEB_ADMINS)
+			problem =
+				"This is the administrators' port. That page is at the port for users (https_listen).";
 	}
-	http_respond_problem(x, 404, "There is nothing at this path.");
+	http_respond_problem(x, 404, "%s", problem);
 }
 
 static void dismiss_web_session(struct fe_session *base, enum fe_notice why)

@@ -47,6 +47,16 @@ def test_each_kind_of_caller_gets_in_only_at_its_port(m, api):
     assert r.status == 401 and not r.headers["WWW-Authenticate"].startswith("Basic ")
 
 
+def test_a_name_that_could_get_no_mail_is_refused(api):
+    assert "virtdomains" in api.refused(400, "POST", "/users", {"name": "ann@example.com", "password": "a long password"})
+    api.refused(404, "GET", "/users/ann@example.com")
+
+
+def test_a_token_needs_an_administrator_as_its_owner(m):
+    done = m.roost("token", "create", "useless", "users:read", "-C", m.daemon("frontend1")["config"], check=False)
+    assert done.returncode == 1 and "not an administrator" in done.stderr
+
+
 def test_a_session_works_at_every_frontend_until_its_logout(m, api):
     first, second = api.log_in("admin", ADMIN), api.log_in("admin", ADMIN)
     elsewhere = Api(m.info["frontends"][1]["api"], first.headers)

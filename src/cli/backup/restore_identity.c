@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "account_history.h"
+#include "account_login.h"
 #include "account_records.h"
 #include "change.h"
 #include "drained.h"
@@ -207,6 +208,7 @@ static bool choose_destination(struct identity_search *s, struct fault *why)
 	id->was_deleted = is_known;
 	if (!is_known)
 		import_account(s, &a);
+	id->lacks_password = account_login_hash(s->t, &a)[0] == '\0';
 	return history_revive(s->t, id->config, &a, inbox, BYTES_NONE, why);
 }
 
@@ -220,7 +222,7 @@ static bool decide_identity(void *arg, struct registry_txn *t, struct fault *why
 	if (s->account == NULL || store_view_partitions_below(s->view, s->id->from) == 0)
 		return fault_set(why, FAULT_CLIENT, "the backup has no mailbox %.*s", BYTES_FMT(s->asked));
 	s->id->account = arena_copy(&s->id->arena, bytes_of(s->account));
-	s->id->was_deleted = false;
+	s->id->was_deleted = s->id->lacks_password = false;
 	return choose_destination(s, why);
 }
 

@@ -14,6 +14,7 @@ struct restore_identity {
 	struct bytes home;                 /* the server on which the account expects its INBOX; may be empty */
 	struct bytes account;              /* the id of the backup's account; may be empty */
 	bool was_deleted;                  /* the destination is that account, and it has no INBOX since its deletion */
+	bool lacks_password;               /* this run revived the account, and the cluster has no password for it */
 
 	const struct config *config;
 	uint64_t time;  /* of the backup's state */

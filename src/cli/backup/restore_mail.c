@@ -154,6 +154,9 @@ static bool restore_everything(struct restoring *r, struct fault *why)
 				&r->id.arena,
 				"%llu messages that had been read may now be unread, because a daemon is Cyrus or an earlier version of Roost",
 				(unsigned long long)r->seen_added));
+	if (ok && r->id.lacks_password)
+		printer_text(r->out, "%.*s has no password in the cluster; `roost user passwd` sets one\n",
+		             BYTES_FMT(r->id.to_owner));
 	restore_report_end(r);
 	return ok &&
 	       (r->unreadable == 0 ||

@@ -205,6 +205,15 @@ def test_restore_follows_renames_and_refuses_another_person(w):
     assert folders(w, "ann") == ["user/ann/Work"]
 
 
+def test_restore_explains_a_wrong_directory_and_a_missing_password(w):
+    create(w, "pat")
+    backup = back_up(w, "purged")
+    tool(w, "user", "delete", "pat", "--purge")
+    for more in (), ("--until", "2001-01-01"):
+        assert "contains no full backup" in tool(w, "restore", "--from", str(pathlib.Path(backup).parent), "--user", "pat", *more, status=1)
+    assert "pat has no password in the cluster" in tool(w, "restore", "--from", backup, "--user", "pat")
+
+
 def test_restore_until(w):
     create(w, "late")
     backup = back_up(w, "until")

@@ -20,6 +20,18 @@ bool backup_list_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct 
 	return store_list_lsns(dir, "", lsns_r, count_r, why);
 }
 
+bool backup_require_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct fault *why)
+{
+	if (!backup_list_bases(dir, lsns_r, count_r, why))
+		return false;
+	if (*count_r > 0)
+		return true;
+	free(*lsns_r);
+	return fault_set(
+		why, FAULT_OPERATOR,
+		"%s: contains no full backup; name the directory of one member's backup, which may be below it", dir);
+}
+
 /* A base is renamed first, so that an interruption leaves no incomplete one. The next call deletes the rest. A
  * link to a base that the operator has moved elsewhere is neither counted nor deleted. */
 bool backup_prune_bases(const char *dir, size_t keep, FILE *out, struct fault *why)
@@ -103,7 +115,7 @@ bool backup_choose_base(const char *dir, lsn_t *lsn, lsn_t *base_r, struct journ
 	lsn_t *bases, base = 0;
 	size_t count;
 
-	if (!backup_list_bases(dir, &bases, &count, why))
+	if (!backup_require_bases(dir, &bases, &count, why))
 		return false;
 	for (size_t i = 0; i < count && base == 0; i++) {
 		if (*lsn == 0 || bases[i] <= *lsn)

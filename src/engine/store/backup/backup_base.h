@@ -8,6 +8,8 @@
 
 /* LSNs of the bases in DIR, the newest first; the caller frees. */
 bool backup_list_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct fault *why);
+/* The same, but false with WHY if there is none. */
+bool backup_require_bases(const char *dir, lsn_t **lsns_r, size_t *count_r, struct fault *why);
 /* Open BASE for reading. False with WHY, which names it; then there is nothing to close. */
 bool backup_open_base(struct journal *j, const char *dir, lsn_t base, struct fault *why);
 /* Whether BASE, which is open as J, has its checkpoint, its packs and every segment up to entry LSN. Their content is

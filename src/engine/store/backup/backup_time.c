@@ -69,7 +69,7 @@ bool backup_reader_entry_at(const char *dir, uint64_t time, lsn_t *lsn_r, struct
 	size_t count;
 	bool ok = true;
 
-	if (!backup_list_bases(dir, &bases, &count, why))
+	if (!backup_require_bases(dir, &bases, &count, why))
 		return false;
 	*lsn_r = 0;
 	for (size_t i = 0; ok && *lsn_r == 0 && i < count; i++)

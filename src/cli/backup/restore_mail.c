@@ -1,6 +1,7 @@
 /* restore_mail.c - the backup is read where it is, and what is missing is sent to the cluster by IMAP. */
 #include "restore_mail.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -154,9 +155,11 @@ static bool restore_everything(struct restoring *r, struct fault *why)
 				&r->id.arena,
 				"%llu messages that had been read may now be unread, because a daemon is Cyrus or an earlier version of Roost",
 				(unsigned long long)r->seen_added));
-	if (ok && r->id.lacks_password)
-		printer_text(r->out, "%.*s has no password in the cluster; `roost user passwd` sets one\n",
-		             BYTES_FMT(r->id.to_owner));
+	if (ok && r->id.lacks_password && !r->out->is_json)
+		(void)fprintf(
+			stderr,
+			"%.*s has no password in the cluster. Unless the login is kept elsewhere, set one with `roost user passwd`.\n",
+			BYTES_FMT(r->id.to_owner));
 	restore_report_end(r);
 	return ok &&
 	       (r->unreadable == 0 ||

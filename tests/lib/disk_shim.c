@@ -754,6 +754,22 @@ int rmdir(const char *path)
 	return rc;
 }
 
+int unlinkat(int dir, const char *name, int flags)
+{
+	char link[64], parent[PATH_MAX], path[2 * PATH_MAX];
+
+	if (dir != AT_FDCWD && name[0] != '/') {
+		ssize_t n;
+
+		(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", dir);
+		n = readlink(link, parent, sizeof(parent));
+		must(n > 0, link);
+		(void)snprintf(path, sizeof(path), "%.*s/%s", (int)n, parent, name);
+		name = path;
+	}
+	return (flags & AT_REMOVEDIR) != 0 ? rmdir(name) : unlink(name);
+}
+
 int mkdir(const char *path, mode_t mode)
 {
 	int rc;

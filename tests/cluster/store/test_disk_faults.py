@@ -213,5 +213,7 @@ def test_the_shim_knows_every_call_that_changes_files():
     # The only links are in the cache of attachments' texts, and in the scratch directory from which a backup is read.
     sources = {os.path.basename(path): pathlib.Path(path).read_text() for path in glob.glob(ROOT + "/src/**/*.c", recursive=True) if "/cli/" not in path}
     assert {name for name, text in sources.items() if re.search(r"\b(sym)?link\(", text)} == {"text_cache.c", "backup_packs.c"}
-    known |= {"link", "symlink"}
+    # The only openat() lists a directory.
+    assert [("O_RDONLY | O_DIRECTORY" in line) for text in sources.values() for line in re.findall(r"\bopenat\(.*", text)] == [True]
+    known |= {"link", "symlink", "openat"}
     assert not (names & dangerous) - known, (names & dangerous) - known

@@ -103,6 +103,8 @@ def test_journal_does_not_grow_for_ever_and_members_stay_the_same():
         for member in (one, two):
             wait_for(lambda: status(member)["journal_first"] > 1, "old segments were compacted")
         two.kill()
+        # On a busy machine the master's lease can lapse before this, which ends direct sessions.
+        wait_for(lambda: status(one)["in_sync"] == "backenda1" and m.is_master("backenda1"), "the master serves alone")
         churn(m, one, 1)
         m.expect_event("driver.stream.unreadable")  # A compaction may overtake the returning member, which then takes a copy.
         two.start()

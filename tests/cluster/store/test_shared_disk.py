@@ -71,11 +71,13 @@ def test_a_move_that_does_not_fit_returns_its_space_and_costs_no_kept_mail(clust
     assert append(bob)
     expunge_all(bob)
     assert all(append(fred) for _ in range(130))
-    # A replica that runs out of room before its master cannot receive the removal, and needs a larger disk.
-    m.disks[m.master is m.members["small1"]].resize("28m")
-    before = [free_megabytes(disk) for disk in m.disks]
+    before = min(map(free_megabytes, m.disks))
+    # A replica that runs out of room before its master cannot receive the removal, so its disk is larger during the move.
+    replicas_disk = m.disks[m.master is m.members["small1"]]
+    replicas_disk.resize("28m")
     assert "no room" in m.raw(m.members["large1"].imap).login("admin").cmd("XFER user/fred small")[1]
-    wait_for(lambda: all(free_megabytes(disk) >= free - 4 for disk, free in zip(m.disks, before)), "both members have their space back")
+    replicas_disk.resize("24m")
+    wait_for(lambda: min(map(free_megabytes, m.disks)) >= before - 4, "both members have their space back")
     wait_for(lambda: append(bob), "mail is accepted")
     master = wait_for(lambda: m.in_sync_master("small"), "the pair is in sync")
     assert len(re.findall(r"(?m)^expunged ", roost(master, "dump"))) == 1

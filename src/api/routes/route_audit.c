@@ -46,7 +46,7 @@ static const char *resolve_job(struct api_call *call, const char *id)
 	const char *token = token_filter(call, api_route_is_change(call->route));
 
 	if (!registry_flag(entry, "job") || (token != NULL && strcmp(registry_text(entry, "token"), token) != 0) ||
-	    (call->caller.domain != NULL && strcmp(registry_text(entry, "domain"), call->caller.domain) != 0))
+	    !audit_is_of_domain(call->registry, entry, call->caller.domain))
 		return api_fail(call, 404, "there is no such job");
 	return id;
 }

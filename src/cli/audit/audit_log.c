@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "clock.h"
+#include "domain.h"
 #include "registry.h"
 #include "user_name.h"
 #include "utc.h"
@@ -194,6 +195,14 @@ static bool has_field(const json_t *entry, const char *field, const char *value)
 	return value == NULL || strcmp(registry_text(entry, field), value) == 0;
 }
 
+/* A domain that was deleted and created again may be another customer's. */
+bool audit_is_of_domain(struct registry_txn *t, const json_t *entry, const char *domain)
+{
+	return domain == NULL ||
+	       (has_field(entry, "domain", domain) &&
+	        registry_number(entry, "time") >= registry_number(domain_find(t, bytes_of(domain)), "created"));
+}
+
 /* Returns false when PAGE is full. */
 static bool add_to_audit_page(struct registry_txn *t, const struct audit_query *q, struct audit_position at,
                               json_t *page)
@@ -205,7 +214,7 @@ static bool add_to_audit_page(struct registry_txn *t, const struct audit_query *
 
 	write_audit_id(at, id);
 	entry = slot_has_text(t, at, q->text) && slot_has_text(t, at, q->domain) ? audit_find(t, id) : NULL;
-	if (entry == NULL || !has_field(entry, "domain", q->domain) || !has_field(entry, "token", q->token))
+	if (entry == NULL || !audit_is_of_domain(t, entry, q->domain) || !has_field(entry, "token", q->token))
 		return true;
 	shown = audit_describe(entry);
 	if (q->text == NULL || value_has_text(shown, q->text))

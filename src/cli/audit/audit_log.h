@@ -21,6 +21,8 @@ enum audit_ring { AUDIT_OF_ADMINS, AUDIT_OF_USERS };
 const json_t *audit_find(struct registry_txn *t, const char *id);
 /* "running", "succeeded", "failed", or "interrupted" if a running change no longer reports. */
 const char *audit_state(const json_t *entry);
+/* Whether the caller of ENTRY was limited to DOMAIN, since that was last created. True if DOMAIN is NULL. */
+bool audit_is_of_domain(struct registry_txn *t, const json_t *entry, const char *domain);
 /* ENTRY as commands and the API show it. The caller owns the result. */
 json_t *audit_describe(const json_t *entry);
 /* A copy of INPUT that is short enough for an entry. The caller owns it. */

@@ -2,6 +2,7 @@
 import json
 import pathlib
 import subprocess
+import time
 
 import pytest
 
@@ -110,6 +111,26 @@ def test_many_users_are_created_listed_and_searched(site, admin):
 def test_an_import_names_the_user_whom_it_refuses(site, name):
     job = site.one.wait(site.one.request("POST", "/user-imports", {"users": [{"name": "new@one.example"}, {"name": name, "password": "mine"}]}).json)
     assert job["error"].startswith("users[1]: ") and site.one.items("/users", q="new@") == []
+
+
+def test_a_domain_that_is_created_again_has_no_earlier_changes(site, admin):
+    def appoint():
+        admin.post("/users", {"name": "boss@reused.example", "password": PASSWORD})
+        admin.put("/domains/reused.example/admins/boss@reused.example")
+        return Api(admin.address, basic("boss@reused.example", PASSWORD))
+
+    boss = appoint()
+    job = boss.wait(boss.request("POST", "/user-imports", {"users": [{"name": "client@reused.example"}]}).json)
+    assert names(boss.items("/audit"), "id") == names(boss.items("/jobs"), "id") == [job["id"]]
+    for name in "client", "boss":
+        admin.delete(f"/users/{name}@reused.example")
+    admin.delete("/domains/reused.example")
+    deleted = int(time.time())
+    wait_for(lambda: time.time() >= deleted + 1, "the clock advances")
+    boss = appoint()
+    assert boss.items("/audit") == boss.items("/jobs") == []
+    boss.refused(404, "GET", "/jobs/" + job["id"])
+    assert admin.get("/jobs/" + job["id"])["state"] == "succeeded"
 
 
 def test_a_retry_accepts_the_work_of_an_attempt_that_has_failed(site, admin):

@@ -270,12 +270,12 @@ static bool open_all(struct role *r, struct fault *why)
 	users_use_default_domain(r->users, c);
 	if (config_switch(c, "username_tolower"))
 		users_ignore_case(r->users);
-	if (!open_registry(r, why))
+	/* Ask the old process first: one that hangs can hold the lock of the registry, which both share. */
+	if ((r->class->has_successors && !takeover_begin(r, why)) || !open_registry(r, why))
 		return false;
 	r->login_service = login_service_open(c, r->users, r->class->serves_people, why);
-	return r->login_service != NULL && (!r->class->has_successors || takeover_begin(r, why)) &&
-	       r->class->open(r->arg, r, why) && start_loops(r, why) && open_listeners(r, why) && bind_admin(r, why) &&
-	       take_signals(r, why) && r->class->begin(r->arg, why) &&
+	return r->login_service != NULL && r->class->open(r->arg, r, why) && start_loops(r, why) &&
+	       open_listeners(r, why) && bind_admin(r, why) && take_signals(r, why) && r->class->begin(r->arg, why) &&
 	       (r->takeover != NULL || role_serve_admin(r, why));
 }
 

@@ -16,6 +16,7 @@ import pytest
 
 import released
 from certificates import certificate
+from registry import writes_blocked
 from roost import PASSWORD, Daemon, Murder, Raw, free_port, http as get, send_signal, wait_for
 
 # What a client sends at each port, one line after the other, and how each answer begins.
@@ -300,10 +301,12 @@ def test_sigterm_while_sessions_go_on(murder, has_successor):
 
 
 def test_a_process_that_hangs_keeps_its_place(murder):
+    """A process can hang while it writes the registry, so the new one must not wait for that lock."""
     old = murder.add_frontend()
-    send_signal(old.process.pid, signal.SIGSTOP)
-    new = successor(murder, old)
-    assert ended(new) == 1 and f"process {old.process.pid} serves with this configuration, and does not answer" in new.tail()
+    with writes_blocked(f"{murder.dir}/{old.name}/registry-frontend"):
+        send_signal(old.process.pid, signal.SIGSTOP)
+        new = successor(murder, old)
+        assert ended(new) == 1 and f"process {old.process.pid} serves with this configuration, and does not answer" in new.tail()
     old.process.send_signal(signal.SIGCONT)
     murder.frontends[-1] = old
     with contextlib.closing(Raw(old.imap)) as c:

@@ -41,7 +41,7 @@ def image(wanted, release="bookworm"):
         shutil.rmtree(root, ignore_errors=True)
         root.mkdir(parents=True)
         run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,openssh-server", release, root, timeout=1800)
-        run("chroot", root, "sh", "-ec", """mkdir -p /root/.ssh; cd /root/.ssh; : >/etc/machine-id; : >/etc/hostname
+        run("chroot", root, "sh", "-ec", """mkdir -p ~root/.ssh; cd ~root/.ssh; : >/etc/machine-id; : >/etc/hostname
             ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; echo 'StrictHostKeyChecking accept-new' >config""")
     run("chroot", root, "sh", "-ec", 'apt-get update; apt-get satisfy -y --download-only "$0"', wanted, env=ENVIRONMENT)
     return root

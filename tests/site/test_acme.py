@@ -17,13 +17,13 @@ from roost import wait_for
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make hosts")
 ADDRESS = "192.0.2.1"
 EXTRAS = "postfix, certbot, pebble, curl"
-PEBBLE = {"pebble": {"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "certificate": "/root/pebble.pem",
-                     "privateKey": "/root/pebble.key", "httpPort": 80, "tlsPort": 443}}
+PEBBLE = {"pebble": {"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "certificate": "/etc/pebble.pem",
+                     "privateKey": "/etc/pebble.key", "httpPort": 80, "tlsPort": 443}}
 START_CA = f"""
-openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=pebble -addext subjectAltName=IP:127.0.0.1 -keyout pebble.key -out pebble.pem
-echo '{json.dumps(PEBBLE)}' >pebble.json
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=pebble -addext subjectAltName=IP:127.0.0.1 -keyout /etc/pebble.key -out /etc/pebble.pem
+echo '{json.dumps(PEBBLE)}' >/etc/pebble.json
 systemd-run pebble-challtestsrv -dns01 127.0.0.1:8053 -management 127.0.0.1:8055 -http01 '' -https01 '' -tlsalpn01 '' -defaultIPv6 ''
-systemd-run -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_WFE_NONCEREJECT=0 -E PEBBLE_AUTHZREUSE=0 pebble -config /root/pebble.json -dnsserver 127.0.0.1:8053
+systemd-run -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_WFE_NONCEREJECT=0 -E PEBBLE_AUTHZREUSE=0 pebble -config /etc/pebble.json -dnsserver 127.0.0.1:8053
 printf '%s\\n' 'server = https://127.0.0.1:14000/dir' 'non-interactive = True' >>/etc/letsencrypt/cli.ini
 """
 
@@ -31,7 +31,7 @@ printf '%s\\n' 'server = https://127.0.0.1:14000/dir' 'non-interactive = True' >
 def command(start):
     """The block of the manual that begins with START."""
     block, = re.findall(rf"^    {start}.*\n(?:    .*\n)*", manual("certificates.md"), re.M)
-    return "export REQUESTS_CA_BUNDLE=/root/pebble.pem\n" + textwrap.dedent(block)
+    return "export REQUESTS_CA_BUNDLE=/etc/pebble.pem\n" + textwrap.dedent(block)
 
 
 @pytest.fixture(scope="module")
@@ -44,7 +44,7 @@ def host(tmp_path_factory):
         copy_package(host, package())
         host.sh(f"apt-get install -y --no-install-recommends {EXTRAS.replace(',', '')} ./roost_*.deb")
         host.sh("roost setup --domain example.org --user fred --days 20\necho secret | roost user create ann\n" + START_CA)
-        host.trusting = ssl.create_default_context(cadata=host.until("curl -fsS --cacert pebble.pem https://127.0.0.1:15000/roots/0 -o root.pem") + host.sh("cat root.pem"))
+        host.trusting = ssl.create_default_context(cadata=host.until("curl -fsS --cacert /etc/pebble.pem https://127.0.0.1:15000/roots/0 -o root.pem") + host.sh("cat root.pem"))
         with site.network():
             yield host
     finally:
@@ -92,7 +92,7 @@ def test_certbot_obtains_and_renews(host):
 
 
 def test_the_hook_refuses_a_wrong_key(host):
-    said = host.sh("mkdir bad; cp pebble.pem bad/fullchain.pem; cp /etc/roost/key.pem bad/privkey.pem; /usr/share/roost/deploy-certificate bad 2>&1 || true")
+    said = host.sh("mkdir bad; cp /etc/pebble.pem bad/fullchain.pem; cp /etc/roost/key.pem bad/privkey.pem; /usr/share/roost/deploy-certificate bad 2>&1 || true")
     assert "is not the certificate's key" in said and "bad" not in host.sh("ls /etc/roost/public").split()
 
 

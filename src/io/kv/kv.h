@@ -87,6 +87,8 @@ bool kv_give_up_reserve(struct kv *kv);
 /* Bytes of pages that are in use; and how many more there is room for: on the disk, in the map, and in the free pages
  * that no reader needs. Any thread. */
 void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r);
+/* The same as if no page were free, so never less in use or more room. It does not read the list of free pages. */
+void kv_estimate(struct kv *kv, uint64_t *used_r, uint64_t *room_r);
 
 /* Of a store that is not durable, on the writer's thread. Have OCTETS of the disk for what the file will grow by,
  * before anybody else takes them: what a commit cannot write is lost. False with WHY: there is no room. Where the file

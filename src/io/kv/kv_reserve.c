@@ -115,16 +115,14 @@ bool kv_may_grow(struct kv_txn *t, size_t bytes, struct fault *why)
 	                      : "index_map_size is used up");
 }
 
-void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r)
+/* IS_FREE bytes of the file are in free pages, and no reader needs REUSABLE of them. */
+static void measure_with(struct kv *kv, uint64_t is_free, uint64_t reusable, uint64_t *used_r, uint64_t *room_r)
 {
-	const size_t reader = kv_lagging_reader(kv);
-	uint64_t size, room, is_free, reusable;
+	uint64_t size, room;
 	MDB_envinfo info;
 	struct statvfs v;
 	uint64_t held_to = atomic_load(&kv->held_to), held;
 
-	KV_CALL(kv, is_free, free_bytes(kv, SIZE_MAX, SIZE_MAX));
-	KV_CALL(kv, reusable, reader == SIZE_MAX ? is_free : free_bytes(kv, reader, SIZE_MAX));
 	size = mdb_env_info(kv->env, &info) == 0 ? (info.me_last_pgno + 1) * kv->page_size : 0;
 	room = size < kv->map_size ? kv->map_size - size : 0;
 	held = held_to > size ? held_to - size : 0;
@@ -137,6 +135,21 @@ void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r)
 		room = (uint64_t)v.f_bavail * v.f_frsize + held;
 	*used_r = is_free < size ? size - is_free : 0;
 	*room_r = room + reusable;
+}
+
+void kv_measure(struct kv *kv, uint64_t *used_r, uint64_t *room_r)
+{
+	const size_t reader = kv_lagging_reader(kv);
+	uint64_t is_free, reusable;
+
+	KV_CALL(kv, is_free, free_bytes(kv, SIZE_MAX, SIZE_MAX));
+	KV_CALL(kv, reusable, reader == SIZE_MAX ? is_free : free_bytes(kv, reader, SIZE_MAX));
+	measure_with(kv, is_free, reusable, used_r, room_r);
+}
+
+void kv_estimate(struct kv *kv, uint64_t *used_r, uint64_t *room_r)
+{
+	measure_with(kv, 0, 0, used_r, room_r);
 }
 
 bool kv_hold_room(struct kv *kv, size_t bytes, struct fault *why)

@@ -3,6 +3,7 @@ import contextlib
 import os
 import pathlib
 import re
+import subprocess
 import time
 
 import pytest
@@ -12,7 +13,7 @@ from imap_commands import literal, must
 from local import Lmtp
 from managesieve import ManageSieve, install
 from pop3 import Pop3
-from roost import Murder, metric, status, wait_for
+from roost import ROOST, Murder, metric, status, wait_for
 
 USERS = [f"user{i:02}" for i in range(12)]
 ROUNDS, BATCH = 4, 100
@@ -201,3 +202,16 @@ def test_pop3(site):
 def test_managesieve(site):
     c = site.cold(lambda: ManageSieve(site.front.sieve, USERS[1]))
     assert "Folder07" in str(site.cold(lambda: c.get("main")))
+
+
+def test_large_change_with_many_free_pages(site):
+    """A dump that nobody reads keeps the replica from reusing pages, so its list of free pages outgrows the locked root."""
+    c = site.login(USERS[3])
+    site.select(c)
+    with subprocess.Popen([ROOST, "dump", "-C", site.members[1].config], stdout=subprocess.PIPE) as dump:
+        assert dump.stdout.read(1)
+        for uid in range(1, 51):
+            must(c, f"STORE {uid} +FLAGS.SILENT (\\Flagged)")
+            site.wait_for_replica()
+        dump.stdout.read()
+    assert len(site.cold(lambda: must(c, "STORE 1:* +FLAGS (\\Draft)"))) == MESSAGES

@@ -25,17 +25,22 @@
 /* A page is copied once in a turn, however often it is changed. LEAVES_COPY: leave room for a checkpoint. */
 static bool has_room(struct store *s, uint64_t count, uint64_t bytes, bool leaves_copy, struct fault *why)
 {
+	/* Counting the free pages may wait for the disk, so it is done only if the estimate is not enough. */
+	static void (*const measures[])(struct kv *, uint64_t *, uint64_t *) = { kv_estimate, kv_measure };
 	uint64_t used, room, pages = (s->room.changed + count) * PAGES_BYTES, need;
 
-	kv_measure(s->kv, &used, &room);
-	if (leaves_copy)
-		room -= room < used ? room : used;
-	need = s->room.records + count * bytes + (pages < used ? pages : used);
-	return need <= room ||
-	       fault_set(
-		       why, FAULT_OPERATOR,
-		       "%s: changing %llu messages in one command may need %llu bytes for the index, but only %llu are available: make room, or change fewer",
-		       s->dir, (unsigned long long)count, (unsigned long long)need, (unsigned long long)room);
+	for (size_t i = 0; i < sizeof(measures) / sizeof(measures[0]); i++) {
+		measures[i](s->kv, &used, &room);
+		if (leaves_copy)
+			room -= room < used ? room : used;
+		need = s->room.records + count * bytes + (pages < used ? pages : used);
+		if (need <= room)
+			return true;
+	}
+	return fault_set(
+		why, FAULT_OPERATOR,
+		"%s: changing %llu messages in one command may need %llu bytes for the index, but only %llu are available: make room, or change fewer",
+		s->dir, (unsigned long long)count, (unsigned long long)need, (unsigned long long)room);
 }
 
 uint64_t store_map_of(uint64_t limit)

@@ -29,7 +29,9 @@ class PackedWorld(World):
     """Fred's folders are on the pair. `mail` has their messages, and each folder has one with the same attachment."""
 
     def __init__(self, **limits):
-        super().__init__(**{"journal_segment_size": "128K", "journal_keep": "128K", "verify_rate": 0, "search_index": "no", **limits})
+        # A periodic digest would change the LSN between a backup and the dump that it is compared with.
+        super().__init__(**{"journal_segment_size": "128K", "journal_keep": "128K", "verify_rate": 0, "search_index": "no", "digest_interval_s": 0,
+                            **limits})
         self.mail, self.count = {name: [] for name in FOLDERS}, 0
         self.pair = [self.m.members[name] for name in ("backenda1", "backenda2")]
         master(self)

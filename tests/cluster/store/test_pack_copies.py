@@ -78,7 +78,7 @@ def test_a_snapshot_sends_packs_resumes_and_keeps_damage_as_damage(world):
     replica.values["verify_rate"] = 0
     replica.start()
     world.roles()
-    assert dump(master) == dump(replica)
+    wait_for(lambda: dump(master) == dump(replica), "the replica has applied everything")
     roost("verify", replica)
     assert world.read_from(replica) == world.mail
 

@@ -454,6 +454,21 @@ const struct config_key config_keys[] = {
 	  "The zstd level of new [packs](../internals/storage.md#packs); 0: they are not compressed" },
 	{ "pack_cache", "B", CONFIG_NUMBER, "128M", 1u << 20, 1ull << 40, "B",
 	  "Memory for decompressed summaries and messages from the packs of all partitions" },
+	{ "archive_url", "BT", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "The [archive](../archive.md) for old mail: `s3://BUCKET/PREFIX`, or the absolute path of a directory" },
+	{ "archive_after_s", "B", CONFIG_NUMBER, "7776000", 0, 1ull << 32, NULL,
+	  "Seconds after its arrival at which a message moves to the archive" },
+	{ "archive_grace_s", "B", CONFIG_NUMBER, "604800", 0, 1ull << 32, NULL,
+	  "Seconds for which an unused object stays in the archive; it stays longer while a backup needs it" },
+	{ "archive_cache_size", "BT", CONFIG_NUMBER, "256M", 0, 1ull << 40, "B",
+	  "Memory for mail that was read from the archive" },
+	{ "archive_key_file", "BT", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "The keys that encrypt the archive and backups: 64 hexadecimal digits on each line, the newest first" },
+	{ "s3_endpoint", "BT", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "The URL of the S3 server; without it, Amazon's for `s3_region`" },
+	{ "s3_region", "BT", CONFIG_STRING, "us-east-1", 0, 0, NULL, "The region for which S3 requests are signed" },
+	{ "s3_access_key", "BT", CONFIG_STRING, NULL, 0, 0, NULL, "The access key id for S3" },
+	{ "s3_secret_key", "BT", CONFIG_STRING, NULL, 0, 0, NULL, "The secret access key for S3" },
 	{ "search_index", "B", CONFIG_SWITCH, "yes", 0, 0, NULL, "Keep an index of the messages' texts for SEARCH" },
 	{ "search_converter", "B", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Program and arguments that extract the [text of an attachment](../search.md) for SEARCH. Without it, attachments are not searched" },
@@ -653,7 +668,7 @@ const char config_keys_of_start[] =
 	"mime_max_header sasl_pwcheck_method sieve_cache sasl_saslauthd_path login_max_addresses login_check_threads oauth_issuer oauth_audience oauth_scope "
 	"oauth_username_claim oauth_username_domain oauth_leeway_s oauth_jwks_file oauth_jwks_url oauth_jwks_refresh_s oauth_introspection_url "
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url "
-	"http_listen https_listen api_listen "
+	"http_listen https_listen api_listen archive_url archive_key_file "
 	"lmtpsocket socketmap_listen socketmap_socket dovecot_auth_listen dovecot_auth_socket expunge_mode "
 	"log_target log_facility log_socket "
 	"account_source account_source_threads account_sql_host account_sql_port account_sql_database account_sql_user "

@@ -1,0 +1,26 @@
+/* archive_read.h - reading archived messages by range, through a cache in memory that also reads ahead. Any thread. */
+#ifndef ROOST_STORE_ARCHIVE_ARCHIVE_READ_H
+#define ROOST_STORE_ARCHIVE_ARCHIVE_READ_H
+
+#include "archive.h"
+
+/* SIZE bytes from OFFSET of a message. The range is within the message, and not empty. */
+struct archive_read {
+	struct archive_object object;
+	struct archived_body body;
+	uint64_t offset;
+	size_t size;
+};
+
+/* Append the range to TO. Every block is authenticated, and a complete message is compared with its hash. False with
+ * WHY, and TO is unchanged. Without MAY_WAIT, that only means that the bytes are not in memory. */
+bool archive_read(struct archive *a, const struct archive_read *r, bool may_wait, struct buffer *to, struct fault *why);
+/* Take the id of an object that a read has found missing, changed or without a key. False: there is none. */
+bool archive_take_suspect(struct archive *a, uint8_t id_r[ARCHIVE_ID_SIZE]);
+
+/* For archive.c. The cache starts its threads when it first reads ahead. */
+struct archive_cache *archive_cache_new(struct archive *a);
+void archive_cache_free(struct archive_cache **c);
+void archive_cache_metrics(struct archive_cache *c, struct buffer *to);
+
+#endif

@@ -1,4 +1,4 @@
-/* pool.c - one fair queue for computing, and one for reads. Threads are started as they are needed, and stay. */
+/* pool.c - fair queues for computing, disks and the archive. Threads are started as they are needed, and stay. */
 #include "pool.h"
 
 #include <stdlib.h>
@@ -12,10 +12,13 @@
 #define MIN_THREADS_PER_USER 2
 #define USERS_TO_FILL 4  /* how many users it takes to occupy every thread */
 #define READS_PER_USER 8 /* these threads mostly sleep, and disks are faster with many requests */
+#define ARCHIVER_JOBS_PER_NAME 8
 
 /* LOCK guards the rest, and each job's ITEM and IS_QUEUED. */
 struct pool {
 	const char *thread_name;
+	size_t threads_per_user; /* 0: it depends on the number of cores */
+	bool is_bulk;
 	pthread_mutex_t lock;
 	pthread_cond_t job_ready;
 	struct fair_queue jobs;
@@ -31,12 +34,18 @@ struct pool_job {
 	bool is_queued;
 };
 
-static struct pool work_pool = { .thread_name = "user-pool",
-	                         .lock = PTHREAD_MUTEX_INITIALIZER,
-	                         .job_ready = PTHREAD_COND_INITIALIZER };
-static struct pool read_pool = { .thread_name = "read-pool",
-	                         .lock = PTHREAD_MUTEX_INITIALIZER,
-	                         .job_ready = PTHREAD_COND_INITIALIZER };
+#define POOL_INIT(name) .thread_name = (name), .lock = PTHREAD_MUTEX_INITIALIZER, .job_ready = PTHREAD_COND_INITIALIZER
+
+static struct pool work_pool = { POOL_INIT("user-pool"), .is_bulk = true };
+static struct pool read_pool = { POOL_INIT("read-pool"), .threads_per_user = READS_PER_USER };
+static struct pool archive_pool = { POOL_INIT("archive-pool"), .threads_per_user = READS_PER_USER };
+static struct pool archiver_pool = { POOL_INIT("archiver"), .threads_per_user = ARCHIVER_JOBS_PER_NAME,
+	                             .is_bulk = true };
+
+static struct pool *const pool_of_class[] = {
+	[POOL_COMMAND] = &work_pool,    [POOL_DELIVERY] = &work_pool,     [POOL_READ] = &read_pool,
+	[POOL_ARCHIVE] = &archive_pool, [POOL_ARCHIVER] = &archiver_pool,
+};
 
 static void finish_job(void *arg)
 {
@@ -69,7 +78,7 @@ static void *pool_main(void *arg)
 {
 	struct pool *p = arg;
 
-	if (p == &work_pool)
+	if (p->is_bulk)
 		thread_set_priority(THREAD_BULK);
 	(void)pthread_mutex_lock(&p->lock);
 	for (;;) {
@@ -110,14 +119,14 @@ static size_t workers_per_user(void)
 struct pool_job *pool_run(struct loop *l, enum pool_class class, struct bytes user, loop_fn *fn, loop_fn *done,
                           void *arg)
 {
-	struct pool *p = class == POOL_READ ? &read_pool : &work_pool;
+	struct pool *p = pool_of_class[class];
 	struct pool_job *job = must_alloc(sizeof(*job));
 	bool has_threads;
 
 	*job = (struct pool_job){ .pool = p, .loop = l, .fn = fn, .done = done, .arg = arg };
 	(void)pthread_mutex_lock(&p->lock);
 	if (p->jobs.max_active == 0)
-		fair_queue_init(&p->jobs, p == &read_pool ? READS_PER_USER : workers_per_user());
+		fair_queue_init(&p->jobs, p->threads_per_user != 0 ? p->threads_per_user : workers_per_user());
 	p->queued_count++;
 	add_thread_if_needed(p);
 	has_threads = job->is_queued = p->thread_count > 0;

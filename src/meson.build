@@ -25,6 +25,7 @@ layer_uses = {
   'io/fulltext': ['base'],
   'io/client': ['base', 'imap', 'http', 'net'],
   'io/etcd': ['base', 'client'],
+  'io/objects': ['base', 'http', 'client'],
   'access/auth': ['base'],
   'access/registry': ['base', 'kv'],
   'access/accounts': ['base', 'names', 'registry'],

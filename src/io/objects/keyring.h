@@ -21,6 +21,8 @@ struct keyring *keyring_open(const char *path, bool allows_no_key, struct fault 
 void keyring_close(struct keyring **k);
 /* The id of the newest key. An id is never 0, and reveals nothing about its key. */
 uint64_t keyring_newest(struct keyring *k);
+/* False with WHY: the file has become unusable, so the earlier keys are still in use. */
+bool keyring_is_current(struct keyring *k, struct fault *why);
 
 /* The key of one object. */
 struct seal_key {

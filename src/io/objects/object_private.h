@@ -1,0 +1,26 @@
+/* object_private.h - what object_store.c shares with the two kinds of stores. */
+#ifndef ROOST_OBJECTS_OBJECT_PRIVATE_H
+#define ROOST_OBJECTS_OBJECT_PRIVATE_H
+
+#include <stdatomic.h>
+
+#include "object_store.h"
+
+#define OBJECT_NAME_LENGTH_MAX 512
+
+/* Whether NAME follows the rule in object_store.h, or with IS_PREFIX, could begin such a name. */
+bool object_name_is_valid(struct bytes name, bool is_prefix);
+/* Whether an object of R's size contains R's range. False with R's fault. */
+bool object_has_range(struct object_request *r);
+
+/* Zero-initialise, and set ROOT. */
+struct object_directory {
+	const char *root;
+	atomic_bool has_existed;
+	_Atomic int64_t next_sweep_s;
+};
+
+/* R is valid. The caller adds the store's name to a fault. */
+enum object_result object_directory_send(struct object_directory *d, struct object_request *r);
+
+#endif

@@ -10,15 +10,20 @@ struct archive_read {
 	struct archived_body body;
 	uint64_t offset;
 	size_t size;
+	/* Optional hints, which save requests. */
+	uint64_t until;   /* the caller will continue up to this offset */
+	bool is_download; /* it will read the neighbouring messages too */
 };
 
 /* Append the range to TO. Every block is authenticated, and a complete message is compared with its hash. False with
  * WHY, and TO is unchanged. Without MAY_WAIT, that only means that the bytes are not in memory. */
 bool archive_read(struct archive *a, const struct archive_read *r, bool may_wait, struct buffer *to, struct fault *why);
+/* Request the beginning of the range if there is room, without waiting for it. It may read the key file. */
+void archive_read_ahead(struct archive *a, const struct archive_read *r);
 /* Take the id of an object that a read has found missing, changed or without a key. False: there is none. */
 bool archive_take_suspect(struct archive *a, uint8_t id_r[ARCHIVE_ID_SIZE]);
 
-/* For archive.c. The cache starts its threads when it first reads ahead. */
+/* For archive.c. Freeing the cache cancels the archive's requests, and must precede closing its object store. */
 struct archive_cache *archive_cache_new(struct archive *a);
 void archive_cache_free(struct archive_cache **c);
 void archive_cache_metrics(struct archive_cache *c, struct buffer *to);

@@ -98,15 +98,21 @@ const struct cyrus_group cyrus_groups[] = {
 	  "ldap_domain_base_dn" },
 	{ CYRUS_REFUSED, "backups are made by roost backup: run it from a timer, and remove this line",
 	  "backuppartition-* xbackup_enabled" },
-	{ CYRUS_REFUSED, "mail is stored in local directories: give partition-NAME room for it, and remove this line",
+	{ CYRUS_REFUSED,
+	  "new mail is stored in partition-NAME: set archive_url to move old mail to a bucket, and remove this line",
 	  "object_storage_enabled" },
 	{ CYRUS_REFUSED, "Roost has no such switch: remove this line if your clients can do without",
 	  "autoexpunge suppress_capabilities specialuse_extra specialuse_nochildren mailbox_default_options "
 	  "popuseimapflags plaintextloginalert quota_use_conversations annotation_enable_legacy_commands "
 	  "auth_userexists" },
 	{ CYRUS_DOUBTFUL,
-	  "this directory is not used: archived mail and metadata go with their mailbox to its partition-NAME, which needs room for them",
-	  "archivepartition-* metapartition-*" },
+	  "this directory is not used: set archive_url to move old mail to a slow disk or a bucket; otherwise partition-NAME needs room for it",
+	  "archivepartition-*" },
+	{ CYRUS_IGNORED, "set archive_url for an archive, and archive_after_s for the age at which mail moves there",
+	  "archive_enabled archive_days archive_after" },
+	{ CYRUS_DOUBTFUL,
+	  "this directory is not used: metadata goes with its mailbox to partition-NAME, which needs room for it",
+	  "metapartition-*" },
 	{ CYRUS_DOUBTFUL, "Roost writes no log for sync_client or squatter: members replicate by sync_peers",
 	  "sync_log sync_log_chain" },
 	{ CYRUS_DOUBTFUL, "Roost does not read sasldb: add the users with roost user add, or use saslauthd -a sasldb",
@@ -147,7 +153,7 @@ const struct cyrus_group cyrus_groups[] = {
 	  "jmap_emailsearch_db_path mboxlist_db_path newsrc_db_path ptscache_db_path quota_db_path "
 	  "statuscache_db_path sync_cache_db_path tlscache_db_path tls_sessions_db_path userdeny_db_path "
 	  "zoneinfo_db_path berkeley_* skiplist_always_checkpoint skiplist_unsafe sql_database sql_engine "
-	  "sql_hostnames sql_passwd sql_user sql_usessl archive_enabled archive_days archive_after archive_maxsize "
+	  "sql_hostnames sql_passwd sql_user sql_usessl archive_maxsize "
 	  "archive_keepflagged metapartition_files hashimapspool fulldirhash mailbox_legacy_dirs mboxname_lockpath "
 	  "proc_path temp_path umask guid_mode singleinstancestore statuscache reverseacls reverseuniqueids "
 	  "improved_mboxlist_sort flushseenstate global_lock maxheaderlines savedate md5_dir md5_user_map sha1_dir" },

@@ -9,7 +9,7 @@
 #include "words.h"
 
 /* Patterns of keys, as config_name_fits() takes them. */
-#define SECRET_KEYS "*_password|*_secret|*_authorization"
+#define SECRET_KEYS "*_password|*_secret|*_authorization|*s3_access_key|*_secret_key|*_session_token"
 #define PROSE_KEYS "metadata_server|metadata_admin"
 #define KEYS_WITH_HASHES \
 	"autocreate_*_folders|specialuse_*|xlist-|placement-|sieve_list-|ldap_*base|ldap_*filter|ldap_bind_dn|" \

@@ -144,11 +144,15 @@ static void set_request_options(struct http_transfer *t)
 	}
 	if (r->is_post)
 		set_post_options(t);
+	if (r->method != NULL && strcmp(r->method, "HEAD") == 0)
+		(void)curl_easy_setopt(t->curl, CURLOPT_NOBODY, 1L);
+	else if (r->method != NULL)
+		(void)curl_easy_setopt(t->curl, CURLOPT_CUSTOMREQUEST, r->method);
 	if (r->avoids_http2)
 		(void)curl_easy_setopt(t->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	if (r->tunnel != NULL)
 		set_tunnel_options(t);
-	if (r->on_body != NULL)
+	if (r->on_body != NULL || r->is_overdue != NULL)
 		(void)curl_easy_setopt(t->curl, CURLOPT_TIMEOUT_MS, 0L);
 	(void)curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
 	(void)curl_easy_setopt(t->curl, CURLOPT_FORBID_REUSE, r->closes_connection ? 1L : 0L);
@@ -234,6 +238,15 @@ static bool begin_http_transfer(struct http_client *c, struct http_transfer *t)
 	return false;
 }
 
+static uint64_t transferred_http_bytes(const struct http_transfer *t)
+{
+	curl_off_t sent = 0, received = 0;
+
+	(void)curl_easy_getinfo(t->curl, CURLINFO_SIZE_UPLOAD_T, &sent);
+	(void)curl_easy_getinfo(t->curl, CURLINFO_SIZE_DOWNLOAD_T, &received);
+	return (uint64_t)(sent + received);
+}
+
 /* Make progress without blocking, and end the transfers that are complete or cancelled. Returns how many still run;
  * *WAIT_MS_R is the longest time until the next call. */
 static size_t advance_http_transfers(struct http_client *c, struct http_transfer *all, size_t count, int *wait_ms_r)
@@ -256,6 +269,10 @@ static size_t advance_http_transfers(struct http_client *c, struct http_transfer
 			continue;
 		if (is_broken || c->is_cancelled || (r->is_cancelled != NULL && r->is_cancelled(r->arg))) {
 			end_http_transfer(c, t, is_broken ? CURLE_RECV_ERROR : CURLE_ABORTED_BY_CALLBACK);
+			continue;
+		}
+		if (r->is_overdue != NULL && r->is_overdue(r->arg, transferred_http_bytes(t))) {
+			end_http_transfer(c, t, CURLE_OPERATION_TIMEDOUT);
 			continue;
 		}
 		running++;

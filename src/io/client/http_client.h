@@ -9,7 +9,7 @@
 #include "buffer.h"
 #include "client_tls.h"
 
-#define HTTP_MAX_HEADERS 4
+#define HTTP_MAX_HEADERS 8
 #define HTTP_DETAIL_SIZE 256
 
 /* All pointers are borrowed until the call returns. */
@@ -22,7 +22,8 @@ struct http_request {
 	 * text. This starts TLS on a port that otherwise serves plain HTTP. */
 	const char *tunnel;
 
-	bool is_post;
+	const char *method; /* NULL: GET, or POST with IS_POST */
+	bool is_post;       /* BODY is sent */
 	struct bytes body;
 	bool is_never_repeated;  /* do not send the body again if a reused connection closes without a response */
 	bool waits_for_continue; /* send the body only after "100 Continue" */
@@ -37,6 +38,9 @@ struct http_request {
 	bool (*on_body)(void *arg, struct bytes data);
 	/* If set, is called after all activity and at least every CHECK_MS (0: 1,000). True cancels the request. */
 	bool (*is_cancelled)(void *arg);
+	/* If set, replaces TIMEOUT_MS after connecting. It is called like IS_CANCELLED, with the number of bytes of
+	 * both bodies that were transferred so far. */
+	bool (*is_overdue)(void *arg, uint64_t transferred);
 	unsigned check_ms;
 	void *arg;
 };

@@ -23,4 +23,16 @@ struct object_directory {
 /* R is valid. The caller adds the store's name to a fault. */
 enum object_result object_directory_send(struct object_directory *d, struct object_request *r);
 
+struct s3_bucket;
+
+/* LOCATION is BUCKET or BUCKET/PREFIX. C and IS_CANCELLED outlive the bucket. NULL with WHY. */
+struct s3_bucket *s3_bucket_open(struct bytes location, const struct config *c, const char *key_prefix,
+                                 const atomic_bool *is_cancelled, struct fault *why);
+void s3_bucket_close(struct s3_bucket **b);
+/* Like object_directory_send(). */
+enum object_result s3_bucket_send(struct s3_bucket *b, struct object_request *r);
+uint64_t s3_bucket_retries(const struct s3_bucket *b);
+/* False with R's fault. */
+bool s3_multipart_put(struct s3_bucket *b, struct object_request *r);
+
 #endif

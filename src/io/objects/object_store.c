@@ -2,6 +2,7 @@
 #include "object_private.h"
 
 #include <inttypes.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,7 +10,8 @@
 #include "clock.h"
 #include "histogram.h"
 #include "metric.h"
-#include "thread.h"
+
+#define S3_SCHEME BYTES_LIT("s3://")
 
 struct object_store {
 	char *url;
@@ -57,8 +59,11 @@ struct object_store *object_store_open(const char *url, const struct config *c, 
 	(void)pthread_mutex_init(&s->lock, NULL);
 	if (url[0] == '/')
 		return s;
-	(void)c, (void)key_prefix;
-	(void)fault_set(why, FAULT_OPERATOR, "the location must be an absolute path");
+	if (bytes_starts_nocase(bytes_of(url), S3_SCHEME))
+		s->bucket = s3_bucket_open(bytes_from(bytes_of(s->url), S3_SCHEME.n), c, key_prefix, &s->is_cancelled,
+		                           why);
+	else
+		(void)fault_set(why, FAULT_OPERATOR, "the location must be s3://BUCKET/PREFIX or an absolute path");
 	if (s->bucket == NULL)
 		object_store_close(&s);
 	return s;
@@ -69,6 +74,7 @@ void object_store_close(struct object_store **s)
 	if (*s == NULL)
 		return;
 	(void)pthread_mutex_destroy(&(*s)->lock);
+	s3_bucket_close(&(*s)->bucket);
 	free((*s)->url);
 	free(*s);
 	*s = NULL;
@@ -126,23 +132,16 @@ enum object_result object_store_send(struct object_store *s, struct object_reque
 		(void)fault_context(&r->why, "%s", s->url);
 		return r->result = OBJECT_FAILED;
 	}
-	r->result = object_directory_send(&s->directory, r);
+	r->result = s->bucket != NULL ? s3_bucket_send(s->bucket, r) : object_directory_send(&s->directory, r);
 	if (r->result == OBJECT_MISSING && r->why.kind == FAULT_NONE)
 		(void)fault_set(&r->why, FAULT_OPERATOR, "the object %s is missing", r->name);
 	if (r->result != OBJECT_OK)
 		(void)fault_context(&r->why, "%s", s->url);
+	else
+		r->why = (struct fault){ 0 };
 	histogram_add(&s->latency, (clock_mono_ns() - start_ns) / 1000);
 	record_object_outcome(s, r);
 	return r->result;
-}
-
-bool object_store_send_all(struct object_store *s, struct object_request *requests, size_t count)
-{
-	bool ok = true;
-
-	for (size_t i = 0; i < count; i++)
-		ok = object_store_send(s, &requests[i]) == OBJECT_OK && ok;
-	return ok;
 }
 
 bool object_store_is_failing(struct object_store *s, struct fault *why)
@@ -164,6 +163,7 @@ void object_store_metrics(struct object_store *s, struct buffer *to)
 	for (size_t i = 0; i < OBJECT_METHODS; i++)
 		buffer_addf(to, "roost_archive_requests_total{method=\"%s\"} %" PRIu64 "\n", object_method_names[i],
 		            atomic_load(&s->requests[i]));
+	metric_add(to, "roost_archive_retries_total", s->bucket != NULL ? s3_bucket_retries(s->bucket) : 0);
 	metric_add(to, "roost_archive_errors_total", s->errors);
 	metric_add(to, "roost_archive_read_bytes_total", s->bytes_read);
 	metric_add(to, "roost_archive_written_bytes_total", s->bytes_written);

@@ -67,10 +67,12 @@ bool object_store_is_bucket(const struct object_store *s);
 
 /* Returns R's result. */
 enum object_result object_store_send(struct object_store *s, struct object_request *r);
-/* The same for COUNT requests, several of them concurrently and in any order. Returns whether all are OK. */
+/* The same for COUNT requests, several of them concurrently and in any order. Each GET needs its own buffer; callbacks
+ * run on the calling thread. Once the server is unavailable, the rest fail without being sent. Returns whether all are
+ * OK. */
 bool object_store_send_all(struct object_store *s, struct object_request *requests, size_t count);
 
-/* True with WHY: the latest read, or the latest write, has FAILED. */
+/* True with WHY: the latest read, the latest PUT or the latest DELETE has FAILED. */
 bool object_store_is_failing(struct object_store *s, struct fault *why);
 /* Append the metrics roost_archive_* of requests, errors, bytes and latency. */
 void object_store_metrics(struct object_store *s, struct buffer *to);

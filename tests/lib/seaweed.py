@@ -64,7 +64,8 @@ class Seaweed:
 
     def create_bucket(self, name):
         wait_for(lambda: self.request("PUT", f"/{name}")[0] in (200, 409), f"SeaweedFS in {self.dir} creates a bucket", 120)
-        wait_for(lambda: self.request("PUT", f"/{name}/probe", bytes(4096))[0] == 200, "SeaweedFS stores an object", 120)
+        for _ in range(5):  # a new server may accept the first write, and then stall for 15 seconds while it creates volumes
+            wait_for(lambda: self.request("PUT", f"/{name}/probe", bytes(4096))[0] == 200, "SeaweedFS stores an object", 120)
         self.request("DELETE", f"/{name}/probe")
 
     def request(self, method, target, body=b""):

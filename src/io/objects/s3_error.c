@@ -133,7 +133,8 @@ bool s3_error_explain(struct s3_call *c, const struct s3_settings *s, struct fau
 	if (cause != NULL)
 		return fault_set(why, FAULT_OPERATOR, "%s (%s)", cause, details);
 	if (is_transient_s3_error(c))
-		return fault_set(why, FAULT_TRANSIENT, "the S3 server is failing or overloaded (%s)", details);
+		return fault_set(why, FAULT_TRANSIENT, "the S3 server is failing, overloaded or out of space (%s)",
+		                 details);
 	if (c->document.code.n == 0)
 		return fault_set(why, FAULT_OPERATOR,
 		                 "the server does not respond like an S3 server; check %ss3_endpoint (%s)",

@@ -10,5 +10,6 @@ unit_tests = {
   'listener': ['net'],
   'loop_watch': ['net'],
   'net': ['net'],
+  'objects': ['objects'],
   'proxy_header': ['net'],
 }

@@ -45,6 +45,12 @@ def test_converted(config, text, want):
     assert config(r.stdout).stdout == r.stdout
 
 
+def test_the_archive_is_suggested(config):
+    r = config("archivepartition-a: /a\narchive_after: 7d\narchive_days: 7\n", "config", "check", "--role", "backend")
+    for pattern in "archivepartition-a.*archive_url", r"archive_after\b.*archive_after_s", "archive_days.*archive_after_s":
+        assert re.search(pattern, r.stdout + r.stderr)
+
+
 @pytest.mark.parametrize("verb", [("config", "check", "--role", "backend"), ("backend", "-C")])
 def test_all_problems_at_once_and_no_secret(config, verb):
     lines = {"hashimapspol: 1": '"hashimapspool"', "mupdte_password: Secret": '"mupdate_password"', "sasl_mech_lst: x": '"sasl_mech_list"',

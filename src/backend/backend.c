@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "archive.h"
 #include "attachment_text.h"
 #include "converter.h"
 #include "backend_private.h"
@@ -276,6 +277,7 @@ static void partitions_metrics(struct backend *b, struct local_member *d, struct
 			attachment_texts_metrics(b->mail.attachment_texts[i], &texts[i]);
 	}
 	metric_merge(to, texts, b->stores->names, b->stores->count);
+	archive_metrics(b->own.archive, to);
 	for (size_t i = 0; i < b->stores->count; i++)
 		buffer_fini(&texts[i]);
 }

@@ -100,7 +100,7 @@ ports = Ports()
 free_port = ports.free
 
 SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a protocol, with the users on these partitions
-FORMAT_LEVEL = 7  # that the daemons read and write (STORE_FORMAT_LEVEL)
+FORMAT_LEVEL = 7  # that the daemons reach without an archive
 NO_WAIT_FOR_MASTER_S = 25  # a deadline that a command misses if the frontend waits its 30 seconds for a master
 # A login that is noted is a journal entry for which nobody waits. It would race with tests that count entries or make the next write fail.
 NO_LOGINS_NOTED = {"lastlogin_interval_s": 0}

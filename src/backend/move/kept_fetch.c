@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "imap_peer.h"
+#include "move_archive.h"
 #include "parcel.h"
 #include "role.h"
 
@@ -30,6 +31,7 @@ static void submit_step(struct kept_fetch *f, struct intent_arrive arrive, struc
 	arrive.root = f->name;
 	arrive.parcel = buffer_bytes(&parcel);
 	arrive.partition = bytes_of(f->backend->stores->names[f->partition]);
+	arrive.holder = move_archive_holder(f->backend, f->partition);
 	*s = (struct fetch_step){ .fetch = f, .parcel = parcel, .intent = { .op = INTENT_ARRIVE, .arrive = arrive } };
 	s->request = (struct member_request){ .intent = &s->intent, .arena = &s->arena, .done = step_done, .arg = s };
 	f->in_flight++;
@@ -49,6 +51,17 @@ static void fail_fetch(struct kept_fetch *f, struct bytes reason)
 	imap_peer_free(&f->peer);
 }
 
+/* move_archive_fn. */
+static void settle_if_claimed(void *arg, const char *failure)
+{
+	if (failure == NULL) {
+		submit_step(arg, (struct intent_arrive){ .how = ARRIVE_SETTLE }, (struct buffer){ 0 });
+		return;
+	}
+	fail_fetch(arg, bytes_of(failure));
+	drop_remains(arg);
+}
+
 static void settle_if_complete(struct kept_fetch *f)
 {
 	if (f->peer != NULL || f->in_flight > 0)
@@ -56,20 +69,24 @@ static void settle_if_complete(struct kept_fetch *f)
 	if (f->has_failed)
 		drop_remains(f);
 	else
-		submit_step(f, (struct intent_arrive){ .how = ARRIVE_SETTLE }, (struct buffer){ 0 });
+		move_archive_await(f->backend, f->partition, settle_if_claimed, f);
 }
 
 static void request_batches(void *arg)
 {
 	struct kept_fetch *f = arg;
-	struct buffer level = { 0 };
+	struct buffer level = { 0 }, archive = { 0 };
 
+	buffer_add_u64(&archive, f->archive);
 	buffer_add_u64(&level, store_set_level(f->backend->stores));
 	imap_peer_command(f->peer, "XKEPT",
-	                  (const struct bytes[]){ BYTES_LIT("READ"), f->name, f->source_partition,
-	                                          buffer_bytes(&level) },
-	                  f->names_level ? 4 : 3);
+	                  (const struct bytes[]){ BYTES_LIT("READ"), f->name, f->source_partition, buffer_bytes(&level),
+	                                          buffer_bytes(&archive) },
+	                  f->archive != 0  ? 5
+	                  : f->names_level ? 4
+	                                   : 3);
 	buffer_fini(&level);
+	buffer_fini(&archive);
 }
 
 static void receive_batch(void *arg, const struct imap_response *r)
@@ -86,6 +103,12 @@ static void source_answered(void *arg, bool is_ok, struct bytes code, struct byt
 {
 	struct kept_fetch *f = arg;
 
+	/* A source that knows no archive answers BAD, which has no code. */
+	if (!is_ok && code.n == 0 && f->archive != 0) {
+		f->archive = 0;
+		request_batches(f);
+		return;
+	}
 	/* The source cannot express the mailbox in the forms that all versions read. */
 	if (!is_ok && bytes_equal_str(code, "CANNOT") && !f->names_level) {
 		f->names_level = true;
@@ -144,5 +167,6 @@ static void step_done(void *arg)
 
 void kept_fetch_start(struct kept_fetch *f)
 {
+	f->archive = move_archive_identity(f->backend);
 	drop_remains(f);
 }

@@ -21,6 +21,7 @@ struct kept_fetch {
 	struct imap_peer *peer;
 	size_t in_flight;
 	bool names_level; /* in its request */
+	uint64_t archive; /* that it names there; 0: none */
 };
 
 /* F must stay until DONE. */

@@ -1,5 +1,6 @@
 layer_sources += files(
   'kept_fetch.c',
+  'move_archive.c',
   'move_gate.c',
   'move_leftovers.c',
   'move_partition.c',

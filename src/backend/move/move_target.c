@@ -21,6 +21,7 @@
 #include "catch_up.h"
 #include "clock.h"
 #include "imap_peer.h"
+#include "move_archive.h"
 #include "move_gate.h"
 #include "move_partition.h"
 #include "move_source.h"
@@ -75,6 +76,17 @@ static void freeze(struct arriving *a)
 	buffer_fini(&cursor);
 }
 
+static void ask_for_parcels(struct arriving *a)
+{
+	struct buffer level = { 0 }, archive = { 0 };
+
+	buffer_add_u64(&level, store_set_level(a->backend->stores));
+	buffer_add_u64(&archive, move_archive_identity(a->backend));
+	say(a, "READ", (const struct bytes[]){ buffer_bytes(&level), buffer_bytes(&archive) }, 2);
+	buffer_fini(&level);
+	buffer_fini(&archive);
+}
+
 /* The next piece of the position; behind the last the parcels are asked for. */
 static void tell_position(struct arriving *a)
 {
@@ -86,9 +98,7 @@ static void tell_position(struct arriving *a)
 		a->phase = ARRIVING_READS;
 		a->is_read = false;
 		a->round_bytes = 0;
-		buffer_add_u64(&text, store_set_level(a->backend->stores));
-		say(a, "READ", (const struct bytes[]){ buffer_bytes(&text) }, 1);
-		buffer_fini(&text);
+		ask_for_parcels(a);
 		return;
 	}
 	a->phase = ARRIVING_TELLS;
@@ -102,7 +112,7 @@ static void tell_position(struct arriving *a)
 
 static struct parcel_tree tree_of(const struct arriving *a)
 {
-	return (struct parcel_tree){ bytes_of(a->root), bytes_of(a->user), bytes_of(a->source), 0 };
+	return (struct parcel_tree){ bytes_of(a->root), bytes_of(a->user), bytes_of(a->source), 0, 0 };
 }
 
 /* loop_fn on a pool thread. */
@@ -189,6 +199,27 @@ static void drop_some(struct arriving *a)
 	backend_submit_to(a->backend, a->partition, &a->request);
 }
 
+/* move_archive_fn. */
+static void objects_claimed(void *arg, const char *failure)
+{
+	struct arriving *a = arg;
+
+	a->open--;
+	if (a->is_over) {
+		/* The connection was lost meanwhile. */
+	} else if (failure != NULL && backend_may_serve(a->backend)) {
+		arriving_give_up(a, failure);
+	} else if (failure != NULL) {
+		arriving_fail(a, failure);
+	} else if (a->is_frozen) {
+		arriving_prepare_commit(a);
+	} else {
+		a->open++;
+		loop_work(loop_current(), check_arrived, checked, a);
+	}
+	arriving_free_if_over(a);
+}
+
 static void round_over(struct arriving *a)
 {
 	a->rounds++;
@@ -197,11 +228,9 @@ static void round_over(struct arriving *a)
 		drop_some(a);
 	} else if (a->is_stale || (!a->is_frozen && a->round_bytes > LITTLE_BYTES && a->rounds < ROUNDS_MOST)) {
 		begin_round(a);
-	} else if (a->is_frozen) {
-		arriving_prepare_commit(a);
 	} else {
 		a->open++;
-		loop_work(loop_current(), check_arrived, checked, a);
+		move_archive_await(a->backend, a->partition, objects_claimed, a);
 	}
 }
 
@@ -248,7 +277,8 @@ static void parcel_came(struct arriving *a, struct buffer parcel)
 		                     .arrive = { .how = ARRIVE_PARCEL,
 		                                 .root = bytes_of(a->root),
 		                                 .parcel = buffer_bytes(&p->bytes),
-		                                 .partition = bytes_of(a->backend->stores->names[a->partition]) } };
+		                                 .partition = bytes_of(a->backend->stores->names[a->partition]),
+		                                 .holder = move_archive_holder(a->backend, a->partition) } };
 	p->request =
 		(struct member_request){ .intent = &p->intent, .arena = &p->arena, .done = parcel_journaled, .arg = p };
 	a->round_bytes += parcel.n;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "archiver.h"
 #include "clock.h"
 #include "conversion.h"
 #include "entry_repair.h"
@@ -223,6 +224,7 @@ static void write_status(struct writer *w, struct buffer *to)
 	snapshot_receive_status(p, to);
 	erasure_status(p, to);
 	conversion_status(p, to);
+	archiver_status(p, to);
 }
 
 static void write_metrics(struct writer *w, struct buffer *to)
@@ -256,6 +258,7 @@ static void write_metrics(struct writer *w, struct buffer *to)
 	metric_add(to, "roost_copy_left_octets", snapshot_receive_left(p));
 	erasure_metrics(p, to);
 	conversion_metrics(p, to);
+	archiver_metrics(p, to);
 	metrics_of_peers(w, st->last, to);
 }
 

@@ -20,4 +20,4 @@ layer_sources += files(
   'witness_process.c',
   'writer.c',
 )
-layer_dirs = ['partition', 'peers']
+layer_dirs = ['archive', 'partition', 'peers']

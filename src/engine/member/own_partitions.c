@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "archive.h"
 #include "file.h"
 #include "log.h"
 #include "partition_list.h"
@@ -197,12 +198,13 @@ bool own_partitions_check(const struct config *c, struct fault *why)
 	struct own_partitions *p = must_calloc(1, sizeof(*p));
 	struct partition_list list;
 	bool is_named[PARTITIONS_MAX];
-	bool ok = find_partitions(p, c, is_named, &list, why);
+	bool ok = find_partitions(p, c, is_named, &list, why) && archive_open(c, &p->archive, why);
 
 	for (size_t i = 0; ok && i < p->set.count; i++)
 		ok = can_write_partition(p->at[i].dir, why) &&
 		     store_identity_check(p->at[i].dir, config_string(c, "servername"), config_string(c, "member"),
 		                          why);
+	archive_close(&p->archive);
 	free(p);
 	return ok;
 }
@@ -215,8 +217,9 @@ bool own_partitions_open(struct own_partitions *p, const struct config *c, const
 	struct partition_list list;
 	bool is_named[PARTITIONS_MAX] = { false };
 
-	if (!find_partitions(p, c, is_named, &list, why))
+	if (!find_partitions(p, c, is_named, &list, why) || !archive_open(c, &p->archive, why))
 		return false;
+	of.archive = p->archive;
 	for (size_t i = 0; i < set->count; i++) {
 		of.dir = p->at[i].dir;
 		set->stores[i] = open_partition(c, &of, &p->at[i].identity, why);
@@ -232,6 +235,7 @@ void own_partitions_close(struct own_partitions *p)
 {
 	for (size_t i = 0; i < p->set.count; i++)
 		store_close(&p->set.stores[i]);
+	archive_close(&p->archive);
 }
 
 /* The list comes last: it never asks for more than the disks have. */

@@ -10,6 +10,7 @@
 /* In the order of the configuration. */
 struct own_partitions {
 	struct store_set set;
+	struct archive *archive; /* of all of them; NULL: none is configured */
 	struct own_partition {
 		const char *dir;
 		/* The first one's is the member's, for the mupdate server; without an id it could not be written. Where

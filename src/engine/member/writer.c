@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "archiver.h"
 #include "clock.h"
 #include "core_events.h"
 #include "entry_repair.h"
@@ -138,6 +139,7 @@ void writer_close(struct writer *w)
 	core_publish_role(w);
 	entry_repair_close(p);
 	journal_gap_close(p);
+	archiver_close(p);
 	links_close(w);
 	salvager_close(p);
 	timer_free(&w->ticker);

@@ -10,7 +10,7 @@ static bool is_of_copy(unsigned type)
 
 static bool is_type(unsigned type)
 {
-	return type >= MESSAGE_HELLO && type <= MESSAGE_IDENTITY;
+	return type >= MESSAGE_HELLO && type <= MESSAGE_OBJECT;
 }
 
 /* Older members send 0 there, and look at none. */
@@ -23,7 +23,7 @@ static bool has_raw(unsigned type)
 {
 	return type == MESSAGE_ENTRIES || type == MESSAGE_PIECE || type == MESSAGE_BODIES || type == MESSAGE_SALVAGE ||
 	       type == MESSAGE_SALVAGED || type == MESSAGE_ENTRY || type == MESSAGE_WITNESSED || type == MESSAGE_TAKE ||
-	       (type >= MESSAGE_PACK && type <= MESSAGE_BATCH) || type == MESSAGE_IDENTITY;
+	       (type >= MESSAGE_PACK && type <= MESSAGE_BATCH) || type >= MESSAGE_IDENTITY;
 }
 
 /* A HELLO without ids has the form that members below format level 6 read. */
@@ -51,8 +51,8 @@ static void write_history(struct buffer *to, const struct history *h)
 
 /* u8 type, u64 epoch, u64 lsn, u64 committed, u64 time, or u32 and u32 levels; then HELLO: u32 count, rows of u64
  * epoch, u64 first, optionally a u64 id for each row; OFFER to TAKEN, PACK: u64 lsn, u64 offset, u64 next, u64 left,
- * u64 total; ENTRIES, PIECE, BODIES, SALVAGE, SALVAGED, ENTRY, WITNESSED, TAKE, PACK, WANTED_BATCH, BATCH, IDENTITY:
- * raw */
+ * u64 total; ENTRIES, PIECE, BODIES, SALVAGE, SALVAGED, ENTRY, WITNESSED, TAKE, PACK, WANTED_BATCH, BATCH, IDENTITY and
+ * later: raw */
 void message_write(struct buffer *to, const struct peer_message *m)
 {
 	buffer_add_u8(to, (uint8_t)m->type);

@@ -37,8 +37,11 @@ enum message_type {
 	MESSAGE_WANTED_BATCH, /* either: RAW lists the LSNs of bodies that are damaged here; LSN numbers the request */
 	MESSAGE_BATCH, /* the answer: RAW has the intact entries among the first COMMITTED of them; 0: ask again later
 	                */
-	MESSAGE_CONVERSION, /* follower, then master: whose turn it is to convert (conversion.c), in COMMITTED */
-	MESSAGE_IDENTITY,   /* master, then follower: RAW names the sender's disk and process (partition_run.h) */
+	MESSAGE_CONVERSION,    /* follower, then master: whose turn it is to convert (conversion.c), in COMMITTED */
+	MESSAGE_IDENTITY,      /* master, then follower: RAW names the sender's disk and process (partition_run.h) */
+	MESSAGE_ARCHIVE,       /* either: RAW reports how far the sender has followed the archive (archive_peers.c) */
+	MESSAGE_WANTED_OBJECT, /* either: send the object RAW from the offset COMMITTED; LSN numbers the request */
+	MESSAGE_OBJECT,        /* the answer: RAW is a piece of it, or is empty */
 };
 
 /* Bits in COMMITTED of an ACK. Earlier releases send 0, and ignore the field. */

@@ -344,6 +344,9 @@ void replica_on_message(struct replica *r, const struct replica_event *ev)
 	case MESSAGE_CONVERSION:
 	case MESSAGE_WITNESSED:
 	case MESSAGE_IDENTITY:
+	case MESSAGE_ARCHIVE:
+	case MESSAGE_WANTED_OBJECT:
+	case MESSAGE_OBJECT:
 		break; /* the drivers' */
 	}
 }

@@ -1,7 +1,7 @@
 /* XCARRY, which the master of another server says for the job that gives it mailboxes of this one:
  *
  *  - XCARRY "HAVE" "id" "offset" "base64": a piece of what it has (parcel_position());
- *  - XCARRY "READ" "id" "level" is answered with "* XCARRY TOTAL bytes", then with parcels, "* XCARRY {n}";
+ *  - XCARRY "READ" "id" "level" "archive" is answered with "* XCARRY TOTAL bytes", then with parcels, "* XCARRY {n}";
  *  - XCARRY "FREEZE" "id" "cursor" with "OK [XFROZEN attempt epoch]": changes wait, if both servers have applied the
  *    same renames and deletions. It says so again while it is at work;
  *  - XCARRY "THAW" "id": it could not commit. */
@@ -115,10 +115,13 @@ static bool find_tree_to_read(struct session *s, struct command *cmd, const stru
 
 	if (is_one) {
 		mail_partition_origin(s->user.server, *partition_r, &origin);
-		*tree_r = (struct parcel_tree){ bytes_of(l->root),
-			                        bytes_of(store_view_home(v, bytes_of(l->user)) == *partition_r ? l->user
-			                                                                                       : ""),
-			                        arena_copy(&cmd->arena, buffer_bytes(&origin)), target_level_of(cmd) };
+		*tree_r = (struct parcel_tree){
+			bytes_of(l->root),
+			bytes_of(store_view_home(v, bytes_of(l->user)) == *partition_r ? l->user : ""),
+			arena_copy(&cmd->arena, buffer_bytes(&origin)), target_level_of(cmd), 0
+		};
+		if (cmd->c.word_count > 3)
+			(void)bytes_to_u64(cmd->c.words[3], UINT64_MAX, &tree_r->target_archive);
 	} else if (v != NULL) {
 		(void)answer_no(cmd, "CANNOT",
 		                "the mailboxes are on several partitions: move them to one of these first");

@@ -122,7 +122,8 @@ static bool is_still_kept(struct session *s, struct command *cmd)
 	return result == STORE_OK;
 }
 
-/* READ name partition [level]: the target names its format level only after CANNOT, since earlier sources refuse it. */
+/* READ name partition [level [archive]]: earlier sources refuse the last two, so the target sends them only if it needs
+ * to. */
 static enum cmd_step read_kept_mailbox(struct session *s, struct command *cmd)
 {
 	struct parcel_tree tree = { .root = cmd->c.words[ARG_NAME] };
@@ -133,6 +134,8 @@ static enum cmd_step read_kept_mailbox(struct session *s, struct command *cmd)
 
 	if (cmd->c.word_count > ARG_THIRD && !bytes_to_u64(cmd->c.words[ARG_THIRD], UINT32_MAX, &tree.target_level))
 		return answer_bad(cmd, "READ takes a mailbox, a partition and a format level");
+	if (cmd->c.word_count > ARG_THIRD + 1)
+		(void)bytes_to_u64(cmd->c.words[ARG_THIRD + 1], UINT64_MAX, &tree.target_archive);
 	if (!find_kept_partition(s, cmd, &partition) ||
 	    !parcel_stream_check_target(s, cmd, s->backend->stores->stores[partition], &tree))
 		return CMD_DONE;
@@ -363,10 +366,11 @@ static const struct kept_subcommand {
 	size_t arguments;
 	enum cmd_step (*run)(struct session *s, struct command *cmd);
 } kept_subcommands[] = {
-	{ "LIST", 3, list_kept_mailboxes },   { "READ", 2, read_kept_mailbox },
-	{ "READ", 3, read_kept_mailbox },     { "FETCH", 4, fetch_kept_mailbox },
-	{ "REMOVE", 2, remove_kept_mailbox }, { "EXPUNGED", 2, list_expunged_messages },
-	{ "UNDELETE", 3, undelete_expunged }, { "DESCRIBE", 2, describe_expunged },
+	{ "LIST", 3, list_kept_mailboxes },        { "READ", 2, read_kept_mailbox },
+	{ "READ", 3, read_kept_mailbox },          { "READ", 4, read_kept_mailbox },
+	{ "FETCH", 4, fetch_kept_mailbox },        { "REMOVE", 2, remove_kept_mailbox },
+	{ "EXPUNGED", 2, list_expunged_messages }, { "UNDELETE", 3, undelete_expunged },
+	{ "DESCRIBE", 2, describe_expunged },
 };
 
 enum cmd_step cmd_xkept(struct session *s, struct command *cmd)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "archiver.h"
 #include "cleanup_steps.h"
 #include "clock.h"
 #include "compact_request.h"
@@ -15,6 +16,7 @@
 #include "maintenance.h"
 #include "pack_repair.h"
 #include "snapshot_receive.h"
+#include "store_archived.h"
 #include "store_copy.h"
 #include "store_erase.h"
 #include "store_gap.h"
@@ -58,8 +60,11 @@ struct cleanup_pass *cleanup_pass_of(struct member_partition *p)
 
 static void begin_pass(struct member_partition *p, enum cleanup_purpose purpose)
 {
+	const bool archives = purpose == FOR_COMMAND && store_archive(p->store) != NULL;
+
+	archiver_cancel_catch_up(p);
 	p->cleanup->pass = (struct cleanup_pass){ .purpose = purpose,
-		                                  .step = CLEANUP_SEGMENT,
+		                                  .step = archives ? CLEANUP_ARCHIVE : CLEANUP_SEGMENT,
 		                                  .lsn = store_applied_lsn(p->store),
 		                                  .began_ns = clock_mono_ns() };
 	erasure_begin(p);
@@ -75,6 +80,7 @@ static void end_command(struct member_partition *p, const char *failure)
 	compact_request_report(c->request, failure == NULL ? COMPACT_DONE : COMPACT_FAILED,
 	                       failure == NULL ? "" : failure);
 	compact_request_end(p->dir, &c->request);
+	archiver_cancel_catch_up(p);
 	if (c->pass.purpose == FOR_COMMAND)
 		c->pass = (struct cleanup_pass){ 0 };
 }
@@ -89,6 +95,8 @@ static void finish_pass(struct member_partition *p)
 	c->lacks_reserves = c->lacks_reserves || c->pass.has_released_reserves;
 	if (c->pass.purpose == FOR_COMMAND && pack_repair_lacks_packs(p))
 		end_command(p, "packs are missing, so some messages cannot be read: roost verify");
+	else if (c->pass.archive_failure.kind != FAULT_NONE)
+		end_command(p, c->pass.archive_failure.what);
 	else if (c->pass.purpose == FOR_COMMAND)
 		end_command(p, conversion_obstacle(p)[0] != '\0' ? unpacked : NULL);
 	c->pass = (struct cleanup_pass){ 0 };

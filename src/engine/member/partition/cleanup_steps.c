@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "archiver.h"
 #include "clock.h"
 #include "conversion.h"
 #include "disk_space.h"
@@ -55,6 +56,16 @@ static bool run_once(struct member_partition *p, maintenance_run_fn *run, mainte
 		return true;
 	maintenance_run(p, run, done);
 	return false;
+}
+
+/* The following steps also cover what this one has journaled and released. */
+static bool step_archive(struct member_partition *p, struct cleanup_pass *pass)
+{
+	if (!archiver_catch_up(p, &pass->archive_failure, &pass->now.obstacle))
+		return false;
+	pass->lsn = store_applied_lsn(p->store);
+	erasure_begin(p);
+	return true;
 }
 
 /* See cleanup_step_between_turns(). The command also wants the next segment to be small. */
@@ -245,6 +256,7 @@ static const struct {
 	bool (*run)(struct member_partition *p, struct cleanup_pass *pass);
 } cleanup_steps[CLEANUP_END] = {
 	[CLEANUP_NONE] = { "", NULL },
+	[CLEANUP_ARCHIVE] = { "archiving", step_archive },
 	[CLEANUP_SEGMENT] = { "closing the segment", step_segment },
 	[CLEANUP_DELAY] = { "keeping the journal for backups and absent members", step_delay },
 	[CLEANUP_CHECKPOINT] = { "writing a checkpoint", step_checkpoint },

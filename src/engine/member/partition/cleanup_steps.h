@@ -12,6 +12,7 @@ enum cleanup_purpose { FOR_ERASURE, FOR_CONVERSION, FOR_COMMAND };
 
 enum cleanup_step {
 	CLEANUP_NONE,
+	CLEANUP_ARCHIVE,
 	CLEANUP_SEGMENT,
 	CLEANUP_DELAY,
 	CLEANUP_CHECKPOINT,
@@ -34,7 +35,8 @@ struct cleanup_pass {
 	lsn_t oldest_checkpoint; /* that may remain */
 	bool has_converted, has_skipped_damage;
 	bool has_released_reserves;
-	bool is_reopened; /* a truncation has reopened the segment, so the pass must begin again */
+	struct fault archive_failure; /* is reported at the end, because the other steps do not depend on the archive */
+	bool is_reopened;             /* a truncation has reopened the segment, so the pass must begin again */
 	uint64_t began_ns;
 	uint64_t repeat_ns; /* when it begins again because of damage; 0: not planned */
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "archiver.h"
 #include "cleanup.h"
 #include "core_events.h"
 #include "flusher.h"
@@ -143,6 +144,7 @@ void follower_apply(struct member_partition *p, lsn_t lsn)
 		return;
 	result = store_apply_committed(p->store, lsn, &changes, &why);
 	w->o->events->on_changes(w->o->arg, w->number, &changes);
+	archiver_note_commit(p);
 	store_changes_fini(&changes);
 	if (result != STORE_OK) {
 		log_event(LOG_ERROR, "driver.apply.failed", LOG_FAULT(&why));
@@ -196,6 +198,7 @@ void follower_quarantine(struct member_partition *p, lsn_t lsn)
 	f->apply_to = lsn; /* what was committed by the old journal's numbers */
 	result = store_save_after(p->store, lsn, &why);
 	cleanup_restart(p);
+	archiver_restart(p);
 	w->o->events->on_replaced(w->o->arg, w->number);
 	if (result == STORE_OK) {
 		salvage_want_no_more(store_salvage_dir(p->store));

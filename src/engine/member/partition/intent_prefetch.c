@@ -162,4 +162,6 @@ void intent_prefetch(struct prefetch *p, struct intent *in)
 		prefetch_oldest_kept(p, in->reclaim.most);
 	else if (in->op == INTENT_PURGE)
 		probe_purge(p, &in->purge);
+	for (size_t i = 0; in->op == INTENT_ARCHIVE && i < in->archive.count; i++)
+		prefetch_archived(p, &in->archive.records[i], in->archive.bodies, in->archive.body_count);
 }

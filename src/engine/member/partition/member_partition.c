@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "archiver.h"
 #include "cleanup.h"
 #include "conversion.h"
 #include "disk_space.h"
@@ -46,6 +47,7 @@ struct member_partition *partition_new(struct writer *w)
 	cleanup_open(p);
 	erasure_open(p);
 	conversion_open(p);
+	archiver_open(p);
 	disk_space_open(p);
 	expunged_mail_open(p);
 	keyword_sweep_open(p);
@@ -77,6 +79,7 @@ void partition_tick(struct member_partition *p)
 	cleanup_tick(p);
 	writer_loads_tick(p);
 	maintenance_tick(p);
+	archiver_tick(p);
 	expunged_mail_tick(p);
 	keyword_sweep_tick(p);
 	salvager_tick(p);
@@ -95,6 +98,7 @@ void partition_free(struct member_partition **pp)
 	cleanup_free(p);
 	erasure_free(p);
 	conversion_free(p);
+	archiver_free(p);
 	disk_space_free(p);
 	salvage_merges_free(p);
 	snapshot_receive_free(p);

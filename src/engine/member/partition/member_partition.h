@@ -26,6 +26,7 @@ struct member_partition {
 	struct cleanup *cleanup;
 	struct erasure *erasure;
 	struct conversion *conversion;
+	struct archiver *archiver;
 	struct disk_space *space;
 	struct expunged_mail *expunged;
 	struct keyword_sweep *keywords;

@@ -21,6 +21,7 @@
 #include <sys/statvfs.h>
 
 #include "alloc.h"
+#include "archiver.h"
 #include "cleanup.h"
 #include "clock.h"
 #include "core_events.h"
@@ -339,6 +340,7 @@ static void place_done(void *arg)
 	}
 	store_reopen_done(p->store);
 	cleanup_restart(p);
+	archiver_restart(p);
 	w->o->events->on_replaced(w->o->arg, w->number);
 	if (!r->is_ok) {
 		receiving_failed(r);

@@ -9,6 +9,7 @@
 
 #include "ahead.h"
 #include "alloc.h"
+#include "archiver.h"
 #include "clock.h"
 #include "core_events.h"
 #include "entry_stream.h"
@@ -622,6 +623,7 @@ void turn_commit(struct member_partition *p, lsn_t lsn)
 	}
 	/* Watchers hear before the answers leave: who was told OK finds others told, too. */
 	w->o->events->on_changes(w->o->arg, w->number, &changes);
+	archiver_note_commit(p);
 	store_changes_fini(&changes);
 	answer_requests(p);
 	close_turn(p);

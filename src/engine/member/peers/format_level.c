@@ -15,6 +15,7 @@
 #include "link.h"
 #include "links.h"
 #include "log.h"
+#include "store_archived.h"
 #include "writer.h"
 
 /* Between two lines about a member that comes again and again. */
@@ -120,11 +121,20 @@ bool format_level_is_too_low(const struct writer *w)
 	return w->number > 0 && store_format_level(w->partition->store) < STORE_LEVEL_PARTITIONS;
 }
 
+/* A server without an archive keeps the way back to the previous version. */
+static uint64_t wanted_level(const struct writer *w)
+{
+	const struct store *s = w->partition->store;
+
+	return store_archive(s) != NULL || store_format_level(s) >= STORE_LEVEL_ARCHIVE ? STORE_FORMAT_LEVEL
+	                                                                                : STORE_LEVEL_ARCHIVE - 1;
+}
+
 bool format_level_is_due(const struct writer *w)
 {
 	struct format_level *f = w->level;
 
-	if (!w->is_gate_open || store_format_level(w->partition->store) >= STORE_FORMAT_LEVEL ||
+	if (!w->is_gate_open || store_format_level(w->partition->store) >= wanted_level(w) ||
 	    clock_mono_ms() < f->not_before_ms)
 		return false;
 	for (size_t i = 0; i < w->count; i++) {
@@ -145,7 +155,7 @@ enum store_result format_level_add(struct writer *w, struct arena *a)
 {
 	struct format_level *f = w->level;
 	struct intent_answer answer;
-	uint64_t level = STORE_FORMAT_LEVEL;
+	uint64_t level = wanted_level(w);
 
 	for (size_t i = 0; i < w->count; i++) {
 		if (i != w->self && f->peers[i].reads < level)
@@ -171,13 +181,13 @@ void format_level_status(const struct writer *w, struct buffer *to)
 	char words[512];
 
 	for (size_t i = 0; is_master && i < w->count; i++) {
-		if (level < STORE_FORMAT_LEVEL && !is_ready(w, i))
+		if (level < wanted_level(w) && !is_ready(w, i))
 			holding |= (member_set_t)1 << i;
 		if (i != w->self && w->peers[i].link != NULL && f->peers[i].has_told && f->peers[i].reads < level)
 			unable |= (member_set_t)1 << i;
 	}
 	json_key_u64(to, "format_level", level);
-	json_key_u64(to, "format_level_max", STORE_FORMAT_LEVEL);
+	json_key_u64(to, "format_level_max", wanted_level(w));
 	member_names(w, holding, words, sizeof(words));
 	json_key_string(to, "format_level_held_by", bytes_of(words));
 	member_names(w, unable, words, sizeof(words));

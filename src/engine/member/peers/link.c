@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "archiver.h"
 #include "conversion.h"
 #include "core_events.h"
 #include "cursor.h"
@@ -145,7 +146,7 @@ static void take_message(struct link *l, struct bytes frame)
 		process_end_note(l, &msg);
 	} else if (msg.type == MESSAGE_IDENTITY) {
 		member_roll_call_identify(l, &msg);
-	} else if (!entry_repair_message(p, l->peer, &msg)) {
+	} else if (!entry_repair_message(p, l->peer, &msg) && !archiver_message(p, l->peer, &msg)) {
 		ev.message = &msg;
 		ev.history = history;
 		if (msg.type == MESSAGE_HELLO)

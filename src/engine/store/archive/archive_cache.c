@@ -117,12 +117,7 @@ void cached_object_keep_block(struct cached_object *o, uint64_t offset, struct b
 
 static void cache_add_suspect(struct archive_cache *c, const uint8_t id[ARCHIVE_ID_SIZE])
 {
-	for (size_t i = 0; i < c->suspect_count; i++) {
-		if (memcmp(c->suspects[i], id, ARCHIVE_ID_SIZE) == 0)
-			return;
-	}
-	if (c->suspect_count < ARCHIVE_MAX_SUSPECTS)
-		memcpy(c->suspects[c->suspect_count++], id, ARCHIVE_ID_SIZE);
+	memcpy(c->suspects[c->suspect_count++ % ARCHIVE_MAX_SUSPECTS], id, ARCHIVE_ID_SIZE);
 }
 
 void cached_object_reject(struct cached_object *o, struct archive_extent bad)
@@ -357,16 +352,18 @@ bool cached_object_load(struct cached_object *o, struct archive_extent *rest, st
 	return ok;
 }
 
-bool archive_take_suspect(struct archive *a, uint8_t id_r[ARCHIVE_ID_SIZE])
+bool archive_next_suspect(struct archive *a, uint64_t *position, uint8_t id_r[ARCHIVE_ID_SIZE])
 {
 	struct archive_cache *c = a->cache;
 	bool has_suspect;
 
 	(void)pthread_mutex_lock(&c->lock);
 	cache_evict(c); /* the regular calls let an idle cache shrink */
-	has_suspect = c->suspect_count > 0;
+	if (c->suspect_count - *position > ARCHIVE_MAX_SUSPECTS)
+		*position = c->suspect_count - ARCHIVE_MAX_SUSPECTS;
+	has_suspect = *position < c->suspect_count;
 	if (has_suspect)
-		memcpy(id_r, c->suspects[--c->suspect_count], ARCHIVE_ID_SIZE);
+		memcpy(id_r, c->suspects[(*position)++ % ARCHIVE_MAX_SUSPECTS], ARCHIVE_ID_SIZE);
 	(void)pthread_mutex_unlock(&c->lock);
 	return has_suspect;
 }

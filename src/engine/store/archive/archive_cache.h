@@ -62,7 +62,7 @@ struct archive_cache {
 	uint64_t answered_ms, probed_ms;
 
 	uint8_t suspects[ARCHIVE_MAX_SUSPECTS][ARCHIVE_ID_SIZE];
-	size_t suspect_count;
+	uint64_t suspect_count; /* since the start; the array is a ring */
 };
 
 struct cached_object *cached_object_get(struct archive_cache *c, const struct archive_object *object);

@@ -20,8 +20,9 @@ struct archive_read {
 bool archive_read(struct archive *a, const struct archive_read *r, bool may_wait, struct buffer *to, struct fault *why);
 /* Request the beginning of the range if there is room, without waiting for it. It may read the key file. */
 void archive_read_ahead(struct archive *a, const struct archive_read *r);
-/* Take the id of an object that a read has found missing, changed or without a key. False: there is none. */
-bool archive_take_suspect(struct archive *a, uint8_t id_r[ARCHIVE_ID_SIZE]);
+/* The next of the latest objects that reads have found missing, changed or without a key. Each partition has its own
+ * POSITION, which begins at 0. False: there is none. */
+bool archive_next_suspect(struct archive *a, uint64_t *position, uint8_t id_r[ARCHIVE_ID_SIZE]);
 
 /* For archive.c. Freeing the cache cancels the archive's requests, and must precede closing its object store. */
 struct archive_cache *archive_cache_new(struct archive *a);

@@ -23,7 +23,7 @@ static void check_body(void *arg, lsn_t lsn, const struct index_body *b)
 
 	if (b != NULL && number_set_has(&c->packed, lsn))
 		return;
-	if (b == NULL || !journal_find(c->j, lsn, &head, &body, &ignored) || (body.n != b->stored && body.n != b->size))
+	if (b == NULL || !journal_find(c->j, lsn, &head, &body, &ignored) || !index_body_fits(b, body.n))
 		c->missing++;
 }
 

@@ -1,7 +1,9 @@
 /* body.c - handles, and the part of a read that is the same for all back ends. */
 #include "body.h"
 
+#include "archive_read.h"
 #include "body_backend.h"
+#include "store_archived.h"
 #include "store_set.h"
 #include "view_bodies.h"
 
@@ -49,17 +51,6 @@ struct body_range body_clamp(const struct body_handle *h, struct body_range rang
 	return (struct body_range){ off, range.len < h->size - off ? range.len : h->size - off };
 }
 
-bool body_read_cached(const struct body_handle *h, struct body_range range, struct buffer *to)
-{
-	const size_t start = to->n;
-
-	range = body_clamp(h, range);
-	if (range.len == 0 || h->backend->read_cached(h, range, to))
-		return true;
-	to->n = start;
-	return false;
-}
-
 /* The bytes of H are wrong or missing. That is damage only if the index still has the same body. */
 static enum body_result diagnose(const struct body_handle *h, struct fault *why)
 {
@@ -73,15 +64,75 @@ static enum body_result diagnose(const struct body_handle *h, struct fault *why)
 	return now.hash == h->hash ? BODY_DAMAGED : report_gone(why);
 }
 
-enum body_result body_read_blocking(const struct body_handle *h, struct body_range range, struct buffer *to,
-                                    struct fault *why)
+/* What a read may wait for. */
+enum body_reach { REACH_MEMORY, REACH_DISK, REACH_ARCHIVE };
+
+static enum body_result read_own_copy(const struct body_handle *h, struct body_range range, enum body_reach reach,
+                                      struct buffer *to, struct fault *why)
 {
 	const size_t start = to->n;
 	enum body_result result;
 
-	range = body_clamp(h, range);
-	result = range.len == 0 ? BODY_OK : h->backend->read(h, range, to, why);
+	if (reach == REACH_MEMORY)
+		result = h->backend->read_cached(h, range, to) ? BODY_OK : BODY_DAMAGED;
+	else
+		result = h->backend->read(h, range, to, why);
 	if (result != BODY_OK)
 		to->n = start;
-	return result == BODY_DAMAGED ? diagnose(h, why) : result;
+	return result;
+}
+
+static enum body_result read_from_location(const struct body_handle *h, const struct body_location *l,
+                                           struct body_range range, enum body_reach reach, struct buffer *to,
+                                           struct fault *why)
+{
+	const struct archive_read request = { l->record.object, l->body, .offset = range.off,
+		                              .size = (size_t)range.len };
+	struct body_handle copy = *h;
+
+	copy.id = l->copy;
+	if (l->copy != 0)
+		return read_own_copy(&copy, range, reach, to, why);
+	if (store_read_archived(h->store, &request, reach == REACH_ARCHIVE, to, why))
+		return BODY_OK;
+	return reach == REACH_ARCHIVE ? BODY_UNAVAILABLE : BODY_ARCHIVED;
+}
+
+/* A message may move to another object or copy during the read, so after a failure it is located again. */
+static enum body_result read_within(const struct body_handle *h, struct body_range range, enum body_reach reach,
+                                    struct buffer *to, struct fault *why)
+{
+	struct body_location l, tried = { 0 };
+	struct arena a = { 0 };
+	enum body_result result;
+
+	range = body_clamp(h, range);
+	result = range.len == 0 ? BODY_OK : read_own_copy(h, range, reach, to, why);
+	while ((result == BODY_DAMAGED || result == BODY_UNAVAILABLE) &&
+	       store_locate_body(h->store, untagged(h->id), reach != REACH_MEMORY, &a, &l) && l.body.hash == h->hash &&
+	       (l.copy != tried.copy || l.record.number != tried.record.number)) {
+		result = read_from_location(h, &l, range, reach, to, why);
+		tried = l;
+	}
+	arena_fini(&a);
+	return result == BODY_DAMAGED && reach != REACH_MEMORY ? diagnose(h, why) : result;
+}
+
+bool body_read_cached(const struct body_handle *h, struct body_range range, struct buffer *to)
+{
+	struct fault ignored;
+
+	return read_within(h, range, REACH_MEMORY, to, &ignored) == BODY_OK;
+}
+
+enum body_result body_read_blocking(const struct body_handle *h, struct body_range range, struct buffer *to,
+                                    struct fault *why)
+{
+	return read_within(h, range, REACH_ARCHIVE, to, why);
+}
+
+enum body_result body_read_local(const struct body_handle *h, struct body_range range, struct buffer *to,
+                                 struct fault *why)
+{
+	return read_within(h, range, REACH_DISK, to, why);
 }

@@ -39,13 +39,15 @@ struct body_range {
 };
 #define BODY_ALL ((struct body_range){ 0, UINT64_MAX })
 
-/* With the last three, WHY is set. */
+/* From GONE on, WHY is set. */
 enum body_result {
 	BODY_OK,
-	BODY_PENDING, /* only from body_read() */
-	BODY_GONE,    /* no mailbox has the message any more */
-	BODY_DAMAGED, /* the disk cannot read it, or a hash is wrong; a repair from another member may help */
-	BODY_FAILED,  /* the partition is unavailable */
+	BODY_PENDING,     /* only from body_read() */
+	BODY_ARCHIVED,    /* only from body_read_local() */
+	BODY_GONE,        /* no mailbox has the message any more */
+	BODY_DAMAGED,     /* the disk cannot read it, or a hash is wrong; a repair from another member may help */
+	BODY_FAILED,      /* the partition is unavailable */
+	BODY_UNAVAILABLE, /* it is archived, and the archive cannot provide it now */
 };
 
 /* The handle of the body of M, a message that a view has returned. It does not read the body, but M's summary
@@ -65,5 +67,8 @@ bool body_read_cached(const struct body_handle *h, struct body_range range, stru
  * where possible, because an open view keeps the index from reusing pages. */
 enum body_result body_read_blocking(const struct body_handle *h, struct body_range range, struct buffer *to,
                                     struct fault *why);
+/* The same without waiting for the archive. ARCHIVED: that is necessary. */
+enum body_result body_read_local(const struct body_handle *h, struct body_range range, struct buffer *to,
+                                 struct fault *why);
 
 #endif

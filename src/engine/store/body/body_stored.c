@@ -22,6 +22,9 @@ static bool read_from_either(const struct body_handle *h, struct body_range rang
 	                                        ? read_from_pack(h, range, may_wait, to, why)
 	                                        : PACK_ABSENT;
 
+	if (packed == PACK_STUB)
+		return fault_set(why, FAULT_OPERATOR, "%s: entry %llu is a stub", h->store->dir,
+		                 (unsigned long long)untagged(h->id));
 	if (packed == PACK_OK || packed == PACK_WOULD_WAIT)
 		return packed == PACK_OK;
 	return body_read_journal(h, range, may_wait, to, packed == PACK_ABSENT ? why : NULL) ||

@@ -27,6 +27,8 @@ enum intent_need intent_need(const struct intent *in)
 	                     in->attribute.changes.count > 0 &&
 	                     bytes_equal_str(in->attribute.changes.at[0].user, ACCOUNT_USER);
 
+	if (in->op == INTENT_ARCHIVE && in->archive.action == ARCHIVE_RECALL)
+		return INTENT_GROWS;
 	return in->only_repeats || is_end || is_mark ? INTENT_FREES : rows[in->op]->need;
 }
 

@@ -12,6 +12,7 @@
 #ifndef ROOST_STORE_CHANGES_INTENT_H
 #define ROOST_STORE_CHANGES_INTENT_H
 
+#include "archive_types.h"
 #include "arena.h"
 #include "salvage_item.h"
 #include "sieve_records.h"
@@ -48,6 +49,7 @@
 	INTENT(INTENT_FREE_KEYWORDS, intent_free_keywords) \
 	INTENT(INTENT_SCRIPT, intent_script) \
 	INTENT(INTENT_IMPORT, intent_import) \
+	INTENT(INTENT_ARCHIVE, intent_archive) \
 	INTENT(INTENT_ARRIVE, intent_arrive)
 
 #define NAME_OF_INTENT(op, row) op,
@@ -394,6 +396,7 @@ struct intent_arrive {
 	struct bytes parcel;    /* PARCEL */
 	struct bytes partition; /* PARCEL: of the mailboxes here, as in intent_create */
 	size_t most;            /* DROP */
+	uint64_t holder;        /* PARCEL: archive_holder() of this partition */
 };
 
 /* Replace the structures of stored messages; those that are gone are left out. PROGRESS is kept for
@@ -402,6 +405,26 @@ struct intent_renew {
 	const struct renewed *at;
 	size_t count;
 	uint64_t progress;
+};
+
+/* A step in the life of objects in the archive (docs/internals/archive.md). The first three actions take one record.
+ * Bodies that are gone, and records that have changed since they were read, are skipped. OK; CONFLICT: the object was
+ * released; BAD: the format level is below STORE_LEVEL_ARCHIVE. */
+struct intent_archive {
+	enum archive_action {
+		ARCHIVE_PLAN,    /* add a record with this object and holder. It receives its number and its claim */
+		ARCHIVE_FILL,    /* the object is stored, and has BODIES from now on */
+		ARCHIVE_RECALL,  /* BODIES leave the object, and MESSAGES become their local copies */
+		ARCHIVE_CONFIRM, /* the claims are valid, so the lenders are no longer needed */
+		ARCHIVE_RETIRE,  /* unused objects advance to the next of RELEASED, EXPIRED and DELETED */
+	} action;
+	struct archive_record *records;
+	size_t count;
+	const struct archived_body *bodies;
+	const struct recalled_message {
+		struct bytes bytes, structure;
+	} * messages;
+	size_t body_count;
 };
 
 struct config;
@@ -502,6 +525,7 @@ struct intent {
 		struct intent_user user;
 		struct intent_arrive arrive;
 		struct intent_renew renew;
+		struct intent_archive archive;
 		struct intent_free_keywords free_keywords;
 		const struct intent_import *import; /* import.h */
 	};

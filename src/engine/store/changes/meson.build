@@ -2,6 +2,7 @@ layer_sources += files(
   'intent.c',
   'intent_answer.c',
   'ops_append.c',
+  'ops_archive.c',
   'ops_arrive.c',
   'ops_attribute.c',
   'ops_body.c',

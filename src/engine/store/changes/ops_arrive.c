@@ -6,6 +6,7 @@
 #include "intent_row.h"
 #include "log.h"
 #include "names.h"
+#include "ops_archive.h"
 #include "ops_body.h"
 #include "ops_mailbox.h"
 #include "parcel_form.h"
@@ -134,15 +135,33 @@ static enum store_result find_arriving(struct store_turn *turn, const struct par
 	return r == KV_OK ? check_messages(turn, h, row.mailbox) : result_of_kv(r);
 }
 
-static enum store_result add_bodies(struct store_turn *turn, const struct parcel_head *h)
+/* Before the bodies, because no other entry may come between these and the parcel. */
+static enum store_result add_objects(struct store_turn *turn, const struct parcel_head *h, uint64_t holder,
+                                     lsn_t *objects_r)
+{
+	enum store_result result = STORE_OK;
+
+	for (size_t i = 0; result == STORE_OK && i < h->body_count; i++) {
+		if (h->bodies[i].place.n > 0)
+			result = turn_borrow_object(turn, &h->bodies[i].object, h->bodies[i].claim, holder,
+			                            &objects_r[i]);
+	}
+	return result;
+}
+
+static enum store_result add_bodies(struct store_turn *turn, const struct parcel_head *h, const lsn_t *objects)
 {
 	enum store_result result = STORE_OK;
 
 	for (size_t i = 0; result == STORE_OK && i < h->body_count; i++) {
 		const struct parcel_body *b = &h->bodies[i];
-		const struct entry e = { .type = ENTRY_APPEND, .body = b->bytes, .append.structure = b->structure };
+		struct entry e = { .type = ENTRY_APPEND,
+			           .body = b->bytes,
+			           .append = { .body_hash = b->hash, .structure = b->structure } };
 
-		result = turn_message(turn, &e);
+		if (b->place.n > 0)
+			e.append.stub = (struct entry_stub){ b->size, objects[i], b->place };
+		result = b->place.n > 0 ? turn_entry(turn, &e) : turn_message(turn, &e);
 	}
 	return result;
 }
@@ -169,6 +188,7 @@ static enum store_result take_parcel(struct store_turn *turn, const struct inten
 	struct entry e = { .type = ENTRY_ARRIVE, .arrive.root = in->root, .arrive.partition = in->partition };
 	struct parcel_head h;
 	struct fault why;
+	lsn_t *objects;
 	bool is_new;
 	enum store_result result;
 
@@ -195,9 +215,12 @@ static enum store_result take_parcel(struct store_turn *turn, const struct inten
 		result = put_away(turn, e.mailbox, a);
 		return result == STORE_OK ? STORE_CONFLICT : result;
 	}
+	objects = arena_array(a, h.body_count, sizeof(*objects));
+	if (result == STORE_OK)
+		result = add_objects(turn, &h, in->holder, objects);
 	if (result != STORE_OK)
 		return result;
-	result = add_bodies(turn, &h);
+	result = add_bodies(turn, &h, objects);
 	if (result == STORE_OK)
 		result = turn_entry(turn, &e);
 	if (result == STORE_OK && h.is_complete)
@@ -339,14 +362,20 @@ static enum store_result run_arrive(struct store_turn *turn, struct intent *inte
 	return STORE_BAD;
 }
 
+/* An archived message takes at least this much of a parcel, and may need two entries of its own. */
+#define STUB_PARCEL_BYTES 128
+#define STUB_ENTRY_BYTES 320
+
 static uint64_t cost_of_arrive(const struct intent *in)
 {
 	const struct intent_arrive *arrive = &in->arrive;
+	const uint64_t records = parcel_records(arrive->parcel), most_stubs = arrive->parcel.n / STUB_PARCEL_BYTES;
 
 	if (arrive->how == ARRIVE_DROP)
 		return DROPPED_MOST * DROPPED_MAILBOX_BYTES + arrive->most * DROPPED_MESSAGE_BYTES;
 	/* A settling tree's names are not known yet. */
-	return arrive->parcel.n + arrive->parcel.n / 8 + (arrive->how == ARRIVE_PARCEL ? 4096 : 4u << 20);
+	return arrive->parcel.n + arrive->parcel.n / 8 + (arrive->how == ARRIVE_PARCEL ? 4096 : 4u << 20) +
+	       (records < most_stubs ? records : most_stubs) * STUB_ENTRY_BYTES;
 }
 
 const struct intent_row intent_arrive = { INTENT_GROWS, cost_of_arrive, run_arrive,         ROUTE_NAMED,

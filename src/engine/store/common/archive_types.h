@@ -30,6 +30,7 @@ enum archive_state {
 	ARCHIVE_STORED,      /* messages may refer to it */
 	ARCHIVE_RELEASED,    /* none does or ever will, and its grace period runs */
 	ARCHIVE_EXPIRED,     /* the members give up the claim */
+	ARCHIVE_DELETED,     /* only in entries: the record is removed */
 };
 
 /* An object as the index has it. */
@@ -40,15 +41,31 @@ struct archive_record {
 	struct archive_claim claim;
 	struct archive_claim lender; /* of a move's source, until CLAIM is known to be valid */
 	enum archive_state state;
-	int64_t since;       /* when it entered that state, in seconds since 1970 */
+	int64_t since;       /* when it was planned, stored or released, in seconds since 1970 */
 	uint64_t live_bytes; /* of the messages that are in use */
+};
+
+enum archive_order {
+	ARCHIVE_BY_NUMBER,
+	ARCHIVE_BY_CHANGE,
+	ARCHIVE_BORROWED, /* by number, and only the records that have a lender */
+};
+
+/* Sums over the records of a partition. */
+struct archive_totals {
+	uint64_t objects, bytes;
+	uint64_t unused_bytes; /* of the objects to which no message refers */
+	uint64_t mail_bytes;   /* of the archived messages */
+	uint64_t borrowed;     /* objects that are in use and have a lender */
+	lsn_t changed;         /* the newest ARCHIVE entry */
 };
 
 /* Where a message is in its object. */
 struct archive_place {
-	uint64_t offset;     /* of its first block */
-	uint32_t skip;       /* bytes of other messages in that block; 0 if it has several blocks */
-	struct bytes blocks; /* a varint with the stored size of each. All but the last have ARCHIVE_BLOCK bytes of mail */
+	uint64_t offset; /* of its first block */
+	uint32_t skip;   /* bytes of other messages in that block; 0 if it has several blocks */
+	struct bytes
+		blocks; /* a varint with the stored size of each. All but the last have ARCHIVE_BLOCK bytes of mail */
 };
 
 /* A body and its encoded place. */
@@ -63,7 +80,7 @@ void archive_object_write(struct buffer *to, const struct archive_object *o);
 bool archive_object_read(struct cursor *c, struct archive_object *o_r);
 void archive_claim_write(struct buffer *to, struct archive_claim claim);
 bool archive_claim_read(struct cursor *c, struct archive_claim *claim_r);
-/* Without the number, which is its key. */
+/* Without NUMBER, CHANGED and LIVE_BYTES. */
 void archive_record_write(struct buffer *to, const struct archive_record *r);
 bool archive_record_read(struct cursor *c, struct archive_record *r_r);
 /* *P_R borrows from ENCODED. False: it cannot be the place of a message with SIZE bytes. */

@@ -39,8 +39,10 @@
 #define STORE_LEVEL_ERASURE 7                /* a purge is journaled as a request to erase */
 #define STORE_LEVEL_COMPRESSED_CHECKPOINTS 7 /* the blocks of checkpoints are compressed */
 
+#define STORE_LEVEL_ARCHIVE 8 /* ARCHIVE entries and stubs. Only a master with archive_url raises the level to this */
+
 /* The highest level that this program reads and writes. */
-#define STORE_FORMAT_LEVEL 7
+#define STORE_FORMAT_LEVEL 8
 #define STORE_LEVEL_UNKNOWN \
 	"needs format level %llu, this program reads up to %d: run a newer one, as the other members do"
 

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'archive_types.c',
   'compressed_body.c',
   'dump_text.c',
   'keywords.c',

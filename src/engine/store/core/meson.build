@@ -1,5 +1,6 @@
 layer_sources += files(
   'keyword_census.c',
+  'store_archived.c',
   'store_digest.c',
   'store_entry.c',
   'store_follow.c',
@@ -14,6 +15,7 @@ layer_sources += files(
   'store_restored.c',
   'store_room.c',
   'store_state.c',
+  'store_stubs.c',
   'store_term.c',
   'store_tidy.c',
 )

@@ -65,6 +65,7 @@ struct store {
 
 	struct journal journal;
 	struct packs *packs;
+	struct archive *archive; /* NULL: none is configured */
 	struct kv *kv;
 	bool has_open_turn;
 	struct map changed; /* the set of mailboxes whose messages have changed since summaries were last made */

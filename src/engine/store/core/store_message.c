@@ -109,6 +109,8 @@ static enum pack_result read_from_owner(struct pack_reader *r, uint64_t owner, c
 		result = packed_message_read(r, q->offset, q->size, q->to, why);
 	if (result == PACK_OK && head_r != NULL)
 		result = packed_message_head(r, head_r, why);
+	if (result == PACK_STUB && head_r != NULL && packed_message_head(r, head_r, why) != PACK_OK)
+		result = PACK_DAMAGED;
 	if (result != PACK_OK && q->to != NULL)
 		q->to->n = start;
 	return result;
@@ -120,7 +122,7 @@ enum pack_result store_read_packed(struct pack_reader *r, const struct packed_re
 	enum pack_result result = q->hint != 0 ? read_from_owner(r, q->hint, q, head_r, why) : PACK_ABSENT, found;
 	uint64_t owner;
 
-	if (result == PACK_OK || result == PACK_WOULD_WAIT)
+	if (result == PACK_OK || result == PACK_STUB || result == PACK_WOULD_WAIT)
 		return result;
 	found = pack_find_home(r, q->body, &owner, why);
 	if (found != PACK_OK)

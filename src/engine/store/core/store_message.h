@@ -61,7 +61,7 @@ struct packed_request {
 	struct buffer *to;
 };
 /* Read a packed message. HEAD_R may be NULL; it is valid until the next call with R. TO is unchanged unless the result
- * is OK. */
+ * is OK. STUB, with the head, is returned only if there is a TO. */
 enum pack_result store_read_packed(struct pack_reader *r, const struct packed_request *request,
                                    struct packed_message *head_r, struct fault *why);
 

@@ -59,7 +59,9 @@ static bool pack_entry(struct packing_bodies *p, const struct entry *e, struct p
 {
 	struct packed_message head = { .hash = e->append.body_hash, .size = entry_message_size(e), .epoch = e->epoch };
 	struct bytes message = e->body;
+	struct catalog_home home;
 
+	head.is_stub = e->append.stub.size > 0 || (catalog_home(p->job->t, e->lsn, &home) && home.is_released);
 	if (!choose_structure(p, e, why))
 		return false;
 	if (e->append.compressed.size > 0) {

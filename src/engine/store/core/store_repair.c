@@ -20,7 +20,8 @@ static bool fits_index(struct store *s, const struct entry *e, struct fault *why
 	t = kv_read(s->kv, why);
 	if (t == NULL)
 		return false;
-	if (index_body(t, e->lsn, &b) == KV_OK && (b.hash != e->append.body_hash || b.size != entry_message_size(e)))
+	if (index_body(t, e->lsn, &b) == KV_OK && (b.hash != e->append.body_hash || b.size != entry_message_size(e) ||
+	                                           (e->append.stub.size > 0 && b.object == 0 && b.copy == 0)))
 		ok = fault_set(why, FAULT_OPERATOR, "%s: entry %llu has another message than the index says", s->dir,
 		               (unsigned long long)e->lsn);
 	kv_end(&t);
@@ -73,6 +74,7 @@ static void write_bare_entry(struct buffer *raw, lsn_t lsn, const struct packed_
 	entry_sums(message, &sums);
 	e.append = (struct entry_append){ .body_hash = head->hash,
 		                          .sums = buffer_bytes(&sums),
+		                          .stub.size = head->is_stub ? head->size : 0,
 		                          .structure = head->structure };
 	entry_write(raw, &e);
 	buffer_add(raw, message);
@@ -86,7 +88,7 @@ static bool find_body(struct store *s, lsn_t lsn, struct index_body *b_r)
 	const bool has = t != NULL && index_body(t, lsn, b_r) == KV_OK;
 
 	kv_end(&t);
-	b_r->structure = BYTES_NONE;
+	b_r->structure = b_r->place = BYTES_NONE;
 	return has;
 }
 
@@ -104,6 +106,7 @@ static enum store_result read_from_packs(struct store *s, lsn_t lsn, struct buff
 		                           &(struct packed_request){
 						   .body = lsn, .hash = b.hash, .size = b.size, .to = &message },
 		                           &head, why);
+	result = result == PACK_STUB ? PACK_OK : result;
 	if (result == PACK_OK)
 		write_bare_entry(raw, lsn, &head, buffer_bytes(&message));
 	pack_reader_fini(&r);

@@ -60,6 +60,11 @@ static void write_operation(struct buffer *b, const struct entry_operation *o)
 	buffer_add_bytes32(b, o->answer);
 }
 
+static bool is_stub_entry(const struct entry *e)
+{
+	return e->type == ENTRY_APPEND && e->append.stub.size > 0;
+}
+
 void entry_write(struct buffer *to, const struct entry *e)
 {
 	const struct entry_row *row = entry_row(e->type);
@@ -73,7 +78,7 @@ void entry_write(struct buffer *to, const struct entry *e)
 	buffer_add_u8(to, (uint8_t)((e->time != 0 ? ENTRY_PART_TIME : 0) | (e->given_count > 0 ? ENTRY_PART_GIVEN : 0) |
 	                            (e->operation.id.number != 0 ? ENTRY_PART_OPERATION : 0) |
 	                            (row != NULL && row->own_parts != NULL ? row->own_parts(e) : 0)));
-	buffer_add_u16le(to, e->event.n > 0 ? ENTRY_HAS_EVENT : 0);
+	buffer_add_u16le(to, is_stub_entry(e) ? ENTRY_IS_STUB : e->event.n > 0 ? ENTRY_HAS_EVENT : 0);
 	buffer_add_u64le(to, e->lsn);
 	buffer_add_u64le(to, e->epoch);
 	buffer_add_u64le(to, e->committed);
@@ -192,7 +197,7 @@ static bool read_data(struct cursor *c, struct arena *a, const struct entry_head
 
 static bool body_is_whole(const struct entry *e)
 {
-	if (e->type != ENTRY_APPEND)
+	if (e->type != ENTRY_APPEND || is_stub_entry(e))
 		return true;
 	if (e->append.compressed.size > 0)
 		return entry_hash(e->body) == e->append.compressed.hash;
@@ -202,6 +207,8 @@ static bool body_is_whole(const struct entry *e)
 
 uint32_t entry_message_size(const struct entry *e)
 {
+	if (is_stub_entry(e))
+		return e->append.stub.size;
 	return e->append.compressed.size > 0 ? e->append.compressed.size : (uint32_t)e->body.n;
 }
 

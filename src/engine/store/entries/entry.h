@@ -8,6 +8,7 @@
 
 #include <stddef.h>
 
+#include "archive_types.h"
 #include "arena.h"
 #include "buffer.h"
 #include "entry_header.h"
@@ -95,6 +96,13 @@ struct entry_compressed {
 	struct bytes ends; /* u32 each */
 };
 
+/* Of a message that is in the archive, and not in the entry. */
+struct entry_stub {
+	uint32_t size; /* of the message; 0: the entry is no stub */
+	lsn_t object;  /* these two as in struct index_body; a stub that was read from a pack has neither */
+	struct bytes place;
+};
+
 /* ---- the fields of each type. "COUNT" marks the arrays whose length is the entry's count. ---- */
 
 /* APPEND */
@@ -102,6 +110,7 @@ struct entry_append {
 	uint64_t body_hash; /* of the message, as the sums are */
 	struct bytes sums;  /* u64 hashes of the body's blocks; none if it is one block, or of an old version */
 	struct entry_compressed compressed;
+	struct entry_stub stub;
 	struct bytes op_id, structure;
 	struct entry_delivery *deliveries; /* COUNT */
 	struct entry_decision *decisions;
@@ -221,6 +230,12 @@ struct entry_keyword_row {
 	struct bytes value; /* its name or its set; empty: it is freed */
 };
 
+/* ARCHIVE */
+struct entry_archive {
+	const struct archive_record *record; /* with the number 0 if it is new */
+	const struct archived_body *bodies;  /* COUNT, without hashes and sizes */
+};
+
 struct entry {
 	enum entry_type type;
 	lsn_t lsn;
@@ -264,6 +279,7 @@ struct entry {
 		struct entry_arrive arrive;
 		struct entry_renew renew;
 		struct entry_import import;
+		struct entry_archive archive;
 	};
 };
 _Static_assert(sizeof(struct entry) == offsetof(struct entry, append) + sizeof(struct entry_append),

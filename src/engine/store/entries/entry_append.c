@@ -5,6 +5,7 @@
 #include "compressed_body.h"
 #include "entry_decisions.h"
 #include "entry_row.h"
+#include "index_archive.h"
 #include "index_delivery.h"
 #include "suffix.h"
 
@@ -25,6 +26,11 @@ static void write_append(struct buffer *to, const struct entry *e)
 	buffer_add_u64le(to, e->append.body_hash);
 	buffer_add_bytes32(to, e->append.op_id);
 	buffer_add_bytes32(to, e->append.structure);
+	if (e->append.stub.size > 0) {
+		buffer_add_u32le(to, e->append.stub.size);
+		buffer_add_u64le(to, e->append.stub.object);
+		buffer_add_bytes32(to, e->append.stub.place);
+	}
 	if (e->append.compressed.size > 0) {
 		buffer_add_u32le(to, e->append.compressed.size);
 		buffer_add_u64le(to, e->append.compressed.hash);
@@ -60,10 +66,16 @@ static bool read_compressed(struct cursor *c, const struct entry_header *h, stru
 	       cursor_bytes(c, 4 * blocks_of(z->size), &z->ends) && body_frames_fit(z->ends, h->body_size);
 }
 
+static bool read_stub(struct cursor *c, struct entry_stub *stub)
+{
+	return cursor_u32le(c, &stub->size) && stub->size > 0 && stub->size <= ENTRY_BODY_MAX &&
+	       cursor_u64le(c, &stub->object) && cursor_bytes32(c, ARCHIVE_PLACE_MAX, &stub->place);
+}
+
 static bool read_append(struct cursor *c, struct arena *a, const struct entry_header *h, struct entry *e)
 {
 	if (!cursor_u64le(c, &e->append.body_hash) || !cursor_bytes32(c, OP_ID_MAX, &e->append.op_id) ||
-	    !cursor_bytes32(c, STRUCTURE_MAX, &e->append.structure) ||
+	    !cursor_bytes32(c, STRUCTURE_MAX, &e->append.structure) || (h->is_stub && !read_stub(c, &e->append.stub)) ||
 	    (h->is_compressed && !read_compressed(c, h, &e->append.compressed)))
 		return false;
 	if ((h->has_sums && !cursor_bytes(c, 8 * blocks_of(h->is_compressed ? e->append.compressed.size : h->body_size),
@@ -113,14 +125,16 @@ static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, stru
 		                   .stored = (uint32_t)e->body.n,
 		                   .hash = e->append.body_hash,
 		                   .refs = (uint32_t)e->count,
-		                   .structure = e->append.structure };
+		                   .structure = e->append.structure,
+		                   .object = e->append.stub.object,
+		                   .place = e->append.stub.place };
 	uint64_t level;
 	enum kv_result r = index_meta(t, "level", &level);
 
 	if (level >= STORE_LEVEL_PACKS)
 		body.structure = BYTES_NONE;
 	if (r == KV_OK)
-		r = index_put_body(t, e->lsn, &body);
+		r = index_attach_body(t, e->lsn, &body);
 	if (r == KV_OK)
 		r = decisions_apply(t, e);
 	for (size_t i = 0; r == KV_OK && i < e->count; i++) {
@@ -149,7 +163,8 @@ static bool salvage_append(struct salvage *s, const struct entry *e, struct faul
 	struct body *body = arena_zalloc(&s->arena, sizeof(*body));
 
 	*body = (struct body){ e->body, e->append.structure, e->append.compressed.size };
-	(void)map_put_u64(&s->bodies, e->lsn, body);
+	if (e->append.stub.size == 0)
+		(void)map_put_u64(&s->bodies, e->lsn, body);
 	for (size_t i = 0; i < e->count; i++) {
 		const struct entry_delivery *d = &e->append.deliveries[i];
 		const struct mail m = { .uid = d->uid,

@@ -3,6 +3,7 @@ layer_sources += files(
   'entry.c',
   'entry_acl.c',
   'entry_append.c',
+  'entry_archive.c',
   'entry_arrive.c',
   'entry_attribute.c',
   'entry_copy.c',

@@ -12,6 +12,7 @@
 #define MAGIC 0x31435052u    /* "RPC1" */
 #define POSITION 0x31505052u /* "RPP1" */
 #define HASHED_FROM 16
+#define SIZE_OF_ARCHIVED (1u << 31) /* added to the size of a message */
 
 /* How many members a list has, each of at least LEAST bytes. */
 static bool read_count(struct cursor *c, size_t least, size_t *count_r)
@@ -221,6 +222,14 @@ static bool read_answers(struct cursor *c, struct arena *a, struct parcel_head *
 	return true;
 }
 
+static bool read_body_location(struct cursor *c, struct parcel_body *b)
+{
+	b->size &= ~SIZE_OF_ARCHIVED;
+	return archive_object_read(c, &b->object) && archive_claim_read(c, &b->claim) && b->claim.holder != 0 &&
+	       cursor_bytes32(c, ARCHIVE_PLACE_MAX, &b->place) &&
+	       archive_place_read(b->place, b->size, &(struct archive_place){ 0 });
+}
+
 static bool read_sizes(struct cursor *c, struct arena *a, struct parcel_head *h)
 {
 	if (!read_count(c, 4 + 8 + 8, &h->body_count))
@@ -228,8 +237,10 @@ static bool read_sizes(struct cursor *c, struct arena *a, struct parcel_head *h)
 	h->bodies = arena_array(a, h->body_count, sizeof(*h->bodies));
 	for (size_t i = 0; i < h->body_count; i++) {
 		h->bodies[i] = (struct parcel_body){ 0 };
-		if (!cursor_u32le(c, &h->bodies[i].size) || h->bodies[i].size > ENTRY_BODY_MAX ||
-		    !cursor_u64le(c, &h->bodies[i].hash) || !cursor_u64le(c, &h->bodies[i].structure_hash))
+		if (!cursor_u32le(c, &h->bodies[i].size) || !cursor_u64le(c, &h->bodies[i].hash) ||
+		    !cursor_u64le(c, &h->bodies[i].structure_hash) ||
+		    ((h->bodies[i].size & SIZE_OF_ARCHIVED) != 0 && !read_body_location(c, &h->bodies[i])) ||
+		    h->bodies[i].size > ENTRY_BODY_MAX)
 			return false;
 	}
 	return true;
@@ -308,9 +319,11 @@ bool parcel_read(struct bytes parcel, struct arena *a, struct bytes *head_r, str
 	for (size_t i = 0; i < h->body_count; i++) {
 		struct parcel_body *b = &h->bodies[i];
 
-		if (!cursor_bytes32(&c, STRUCTURE_MAX, &b->structure) || !cursor_bytes(&c, b->size, &b->bytes))
+		if (!cursor_bytes32(&c, STRUCTURE_MAX, &b->structure) ||
+		    !cursor_bytes(&c, b->place.n > 0 ? 0 : b->size, &b->bytes))
 			return fault_set(why, FAULT_CLIENT, "a parcel that ends in a message");
-		if (entry_hash(b->bytes) != b->hash || entry_hash(b->structure) != b->structure_hash)
+		if ((b->place.n == 0 && entry_hash(b->bytes) != b->hash) ||
+		    entry_hash(b->structure) != b->structure_hash)
 			return fault_set(why, FAULT_CLIENT, "a message was damaged on its way");
 	}
 	return cursor_at_end(&c) || fault_set(why, FAULT_CLIENT, "there is something behind a parcel");
@@ -339,9 +352,14 @@ uint64_t parcel_write_head(struct buffer *to, const struct parcel_head *h, struc
 	buffer_add_bytes32(to, h->root);
 	buffer_add_u32le(to, (uint32_t)h->body_count);
 	for (size_t i = 0; i < h->body_count; i++) {
-		buffer_add_u32le(to, h->bodies[i].size);
+		buffer_add_u32le(to, h->bodies[i].size | (h->bodies[i].place.n > 0 ? SIZE_OF_ARCHIVED : 0));
 		buffer_add_u64le(to, h->bodies[i].hash);
 		buffer_add_u64le(to, h->bodies[i].structure_hash);
+		if (h->bodies[i].place.n == 0)
+			continue;
+		archive_object_write(to, &h->bodies[i].object);
+		archive_claim_write(to, h->bodies[i].claim);
+		buffer_add_bytes32(to, h->bodies[i].place);
 	}
 	buffer_add(to, data);
 	own = entry_hash(bytes_from(buffer_bytes(to), start + HASHED_FROM));

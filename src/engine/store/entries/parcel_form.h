@@ -6,6 +6,7 @@
 #ifndef ROOST_STORE_TRANSFER_PARCEL_FORM_H
 #define ROOST_STORE_TRANSFER_PARCEL_FORM_H
 
+#include "archive_types.h"
 #include "arena.h"
 #include "buffer.h"
 #include "cursor.h"
@@ -59,6 +60,11 @@ struct parcel_body {
 	uint32_t size;
 	uint64_t hash, structure_hash;
 	struct bytes structure, bytes; /* only of a whole parcel */
+
+	/* With a place, the message stays in the archive, and BYTES is empty. */
+	struct bytes place;
+	struct archive_object object;
+	struct archive_claim claim; /* the source's */
 };
 
 struct parcel_head {

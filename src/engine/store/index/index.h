@@ -128,9 +128,16 @@ struct index_body {
 	uint64_t hash;
 	uint32_t refs;
 	struct bytes structure; /* from STORE_LEVEL_PACKS on mostly empty: see store_message.h */
+
+	/* If OBJECT or COPY is set, members may have only a stub (index_archive.h). */
+	lsn_t object;       /* the record of the archive's object that has the message */
+	struct bytes place; /* in that object */
+	lsn_t copy;         /* the body that has the message since it was recalled */
 };
 /* Whether STORED, an entry's body, holds the message that B speaks of. */
 bool index_body_is(const struct index_body *b, struct bytes stored);
+/* Whether an entry with SIZE bytes of body can be that of B. */
+bool index_body_fits(const struct index_body *b, size_t size);
 enum kv_result index_body(struct kv_txn *t, lsn_t body, struct index_body *b_r);
 enum kv_result index_put_body(struct kv_txn *t, lsn_t body, const struct index_body *b);
 /* One reference more or less; the last takes the record away and adds the body's stored size to *freed. */

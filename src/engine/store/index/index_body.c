@@ -1,13 +1,25 @@
 /* index_body.c - the records of bodies. */
-#include <stdlib.h>
-
-#include "alloc.h"
+#include "arena.h"
 #include "compressed_body.h"
 #include "cursor.h"
+#include "index_archive.h"
 #include "index_tables.h"
 
 /* In the size of a body's record: the stored size follows the count of references. */
 #define BODY_IS_COMPRESSED (1u << 31)
+/* In the stored size: the object and the place, or the copy, follow. */
+#define BODY_HAS_LOCATION (1u << 31)
+
+static bool decode_body_location(struct cursor *c, struct index_body *b)
+{
+	uint64_t length;
+
+	b->stored &= ~BODY_HAS_LOCATION;
+	if (!cursor_varint(c, &b->object))
+		return false;
+	return b->object == 0 ? cursor_varint(c, &b->copy)
+	                      : cursor_varint(c, &length) && cursor_bytes(c, length, &b->place);
+}
 
 bool index_decode_body(struct bytes value, struct index_body *b_r)
 {
@@ -17,6 +29,10 @@ bool index_decode_body(struct bytes value, struct index_body *b_r)
 		return false;
 	b_r->stored = b_r->size;
 	if ((b_r->size & BODY_IS_COMPRESSED) != 0 && !cursor_u32le(&c, &b_r->stored))
+		return false;
+	b_r->object = b_r->copy = 0;
+	b_r->place = BYTES_NONE;
+	if ((b_r->stored & BODY_HAS_LOCATION) != 0 && !decode_body_location(&c, b_r))
 		return false;
 	b_r->size &= ~BODY_IS_COMPRESSED;
 	b_r->structure = cursor_rest(&c);
@@ -35,6 +51,11 @@ bool index_body_is(const struct index_body *b, struct bytes stored)
 	return is;
 }
 
+bool index_body_fits(const struct index_body *b, size_t size)
+{
+	return size == b->stored || size == b->size || (size == 0 && (b->object != 0 || b->copy != 0));
+}
+
 enum kv_result index_body(struct kv_txn *t, lsn_t body, struct index_body *b_r)
 {
 	uint8_t key[KEY_MAX];
@@ -48,64 +69,73 @@ enum kv_result index_body(struct kv_txn *t, lsn_t body, struct index_body *b_r)
 
 enum kv_result index_put_body(struct kv_txn *t, lsn_t body, const struct index_body *b)
 {
+	const bool has_location = b->object != 0 || b->copy != 0, has_stored = has_location || b->stored != b->size;
 	uint8_t key[KEY_MAX];
 	struct buffer v = { 0 };
 	enum kv_result r;
 
-	buffer_add_u32le(&v, b->stored != b->size ? b->size | BODY_IS_COMPRESSED : b->size);
+	buffer_add_u32le(&v, has_stored ? b->size | BODY_IS_COMPRESSED : b->size);
 	buffer_add_u64le(&v, b->hash);
 	buffer_add_u32le(&v, b->refs);
-	if (b->stored != b->size)
-		buffer_add_u32le(&v, b->stored);
+	if (has_stored)
+		buffer_add_u32le(&v, has_location ? b->stored | BODY_HAS_LOCATION : b->stored);
+	if (has_location) {
+		buffer_add_varint(&v, b->object);
+		buffer_add_varint(&v, b->object != 0 ? b->place.n : b->copy);
+		buffer_add(&v, b->place);
+	}
 	buffer_add(&v, b->structure);
 	r = kv_put(t, T_BODY, bytes_make(key, key_u64(key, body)), buffer_bytes(&v));
 	buffer_fini(&v);
 	return r;
 }
 
-enum kv_result index_ref_body(struct kv_txn *t, lsn_t body, int by, uint64_t *freed)
+static enum kv_result remove_body(struct kv_txn *t, lsn_t body, const struct index_body *b, uint64_t *freed)
 {
 	uint8_t key[KEY_MAX];
+	const enum kv_result r = kv_del(t, T_BODY, bytes_make(key, key_u64(key, body)));
+
+	*freed += b->stored;
+	return r == KV_OK ? index_detach_body(t, b, freed) : r;
+}
+
+enum kv_result index_ref_body(struct kv_txn *t, lsn_t body, int by, uint64_t *freed)
+{
 	struct index_body b;
 	enum kv_result r = index_body(t, body, &b);
 
 	if (r != KV_OK)
 		return r == KV_NOT_FOUND ? KV_FAILED : r;
 	b.refs = (uint32_t)((int64_t)b.refs + by);
-	if (b.refs == 0)
-		*freed += b.stored;
-	if (b.refs == 0)
-		return kv_del(t, T_BODY, bytes_make(key, key_u64(key, body)));
-	return index_put_body(t, body, &b);
+	return b.refs == 0 ? remove_body(t, body, &b, freed) : index_put_body(t, body, &b);
 }
 
 enum kv_result index_drop_body(struct kv_txn *t, lsn_t body, uint64_t *freed)
 {
-	uint8_t key[KEY_MAX];
 	struct index_body b;
 	enum kv_result r = index_body(t, body, &b);
 
-	if (r != KV_OK)
-		return r;
-	*freed += b.stored;
-	return kv_del(t, T_BODY, bytes_make(key, key_u64(key, body)));
+	return r == KV_OK ? remove_body(t, body, &b, freed) : r;
 }
 
 /* LMDB merges pages when records are deleted, but not when they shrink. */
 enum kv_result index_strip_bodies(struct kv_txn *t, const lsn_t *bodies, size_t count)
 {
-	struct index_body *records = must_calloc(count + 1, sizeof(*records));
+	struct arena a = { 0 };
+	struct index_body *records = arena_array(&a, count + 1, sizeof(*records));
 	enum kv_result r = KV_OK;
 	uint8_t key[KEY_MAX];
 
 	for (size_t i = 0; r == KV_OK && i < count; i++) {
-		if ((r = index_body(t, bodies[i], &records[i])) == KV_OK)
-			r = kv_del(t, T_BODY, bytes_make(key, key_u64(key, bodies[i])));
+		if ((r = index_body(t, bodies[i], &records[i])) != KV_OK)
+			break;
 		records[i].structure = BYTES_NONE;
+		records[i].place = arena_copy(&a, records[i].place);
+		r = kv_del(t, T_BODY, bytes_make(key, key_u64(key, bodies[i])));
 	}
 	for (size_t i = 0; r == KV_OK && i < count; i++)
 		r = index_put_body(t, bodies[i], &records[i]);
-	free(records);
+	arena_fini(&a);
 	return r;
 }
 

@@ -3,6 +3,7 @@
 
 #include "account_records.h"
 #include "grants.h"
+#include "index_archive.h"
 #include "index_quota.h"
 #include "index_tables.h"
 #include "quota.h"
@@ -179,7 +180,14 @@ bool index_probe_changes(const struct index_probe *p, mailbox_id_t mailbox, mods
 /* A finder of bodies also reads the next record. */
 bool index_probe_body(const struct index_probe *p, lsn_t body)
 {
-	return probe_numbers(p, T_BODY, body, body, 0);
+	struct index_body b;
+
+	if (!probe_numbers(p, T_BODY, body, body, 0))
+		return false;
+	if (kv_count(p->txn, T_ARCHIVE) == 0 || index_body(p->txn, body, &b) != KV_OK)
+		return true;
+	return b.object != 0 ? index_probe_archived(p, b.object)
+	                     : b.copy == 0 || probe_numbers(p, T_BODY, b.copy, b.copy, 0);
 }
 
 bool index_probe_kept(const struct index_probe *p, mailbox_id_t mailbox, struct uid_range uids)

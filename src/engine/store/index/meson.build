@@ -2,6 +2,7 @@ layer_sources += files(
   'checkpoint.c',
   'checkpoint_file.c',
   'index.c',
+  'index_archive.c',
   'index_arriving.c',
   'index_attribute.c',
   'index_body.c',

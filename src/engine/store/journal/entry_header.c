@@ -38,9 +38,11 @@ bool entry_header_read(struct bytes raw, struct entry_header *h_r)
 	h_r->has_decisions = (flags & ENTRY_PART_DECISIONS) != 0;
 	h_r->is_compressed = (flags & ENTRY_PART_COMPRESSED) != 0;
 	h_r->has_event = more_flags == ENTRY_HAS_EVENT;
+	h_r->is_stub = more_flags == ENTRY_IS_STUB && type == ENTRY_APPEND && flags == 0 && h_r->body_size == 0;
 	/* What a later version may mean by other flags is not known here. */
 	if (type == 0 || type >= ENTRY_TYPES_END || (flags & ~(entry_parts(h_r->type) & ENTRY_PART_FLAGS)) != 0 ||
-	    more_flags > ENTRY_HAS_EVENT || (h_r->has_sums && !h_r->is_compressed && h_r->body_size <= ENTRY_BLOCK))
+	    (more_flags > ENTRY_HAS_EVENT && !h_r->is_stub) ||
+	    (h_r->has_sums && !h_r->is_compressed && h_r->body_size <= ENTRY_BLOCK))
 		return false;
 	return h_r->head_size >= ENTRY_HEADER && h_r->head_size <= ENTRY_HEAD_MAX && h_r->body_size <= ENTRY_BODY_MAX &&
 	       h_r->lsn > 0;

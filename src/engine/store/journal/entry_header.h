@@ -26,6 +26,7 @@ enum entry_part {
 #define ENTRY_PARTS_OF_APPEND \
 	(ENTRY_PARTS_OF_COPY | ENTRY_PART_BODY | ENTRY_PART_SUMS | ENTRY_PART_DECISIONS | ENTRY_PART_COMPRESSED)
 #define ENTRY_HAS_EVENT 1 /* in the u16 behind the flags */
+#define ENTRY_IS_STUB 2   /* there too: an APPEND without its message, which is in the archive */
 
 /* All types: the number in the journal, which stays, the row in the file of that name (entry_row.h), and the
  * optional parts that an entry of the type may have. */
@@ -54,7 +55,8 @@ enum entry_part {
 	TYPE(ENTRY_ARRIVE, 22, entry_arrive, 0) \
 	TYPE(ENTRY_RENEW, 23, entry_renew, 0) \
 	TYPE(ENTRY_IMPORT, 24, entry_import, 0) \
-	TYPE(ENTRY_KEYWORD_ROWS, 25, entry_keyword_rows, 0)
+	TYPE(ENTRY_KEYWORD_ROWS, 25, entry_keyword_rows, 0) \
+	TYPE(ENTRY_ARCHIVE, 26, entry_archive, 0)
 
 #define NUMBER_OF_TYPE(type, number, row, parts) type = number,
 enum entry_type {
@@ -70,7 +72,7 @@ unsigned entry_parts(enum entry_type type);
 struct entry_header {
 	uint32_t head_size, body_size;
 	enum entry_type type;
-	bool has_sums, has_time, has_given, has_skips, has_operation, has_decisions, is_compressed, has_event;
+	bool has_sums, has_time, has_given, has_skips, has_operation, has_decisions, is_compressed, has_event, is_stub;
 	lsn_t lsn;
 	epoch_t epoch;
 	lsn_t committed;

@@ -83,6 +83,7 @@ static struct store *open_store(const struct store_options *o, bool is_restoring
 	opened->segment_size = o->segment_size == 0 ? SEGMENT_DEFAULT : o->segment_size;
 	store_init(s, o->dir);
 	s->map_size = o->map_size;
+	s->archive = o->archive;
 	store_turns_init(s, o);
 	store_transfer_init(s);
 	if (!file_make_dirs(o->dir, 0700, why) ||

@@ -318,19 +318,23 @@ bool catalog_is_used_by(struct kv_txn *t, struct attachment_id id, struct pack_k
 
 /* ---- bodies ---- */
 
+#define HOME_IS_PACKED 1
+#define HOME_IS_RELEASED 2
+
 bool catalog_home(struct kv_txn *t, lsn_t body, struct catalog_home *h_r)
 {
 	struct bytes value;
 	struct cursor c;
-	uint8_t is_packed;
+	uint8_t flags;
 
 	*h_r = (struct catalog_home){ 0 };
 	if (kv_get(t, CATALOG_HOME, WORDS(body), &value) != KV_OK)
 		return false;
 	c = cursor_of(value);
-	if (!cursor_varint(&c, &h_r->owner) || !cursor_u8(&c, &is_packed))
+	if (!cursor_varint(&c, &h_r->owner) || !cursor_u8(&c, &flags))
 		return false;
-	h_r->is_packed = is_packed != 0;
+	h_r->is_packed = (flags & HOME_IS_PACKED) != 0;
+	h_r->is_released = (flags & HOME_IS_RELEASED) != 0;
 	return cursor_u32le(&c, &h_r->structure_hash);
 }
 
@@ -349,7 +353,8 @@ void catalog_put_home(struct kv_txn *t, lsn_t body, const struct catalog_home *h
 	if (h->is_packed)
 		catalog_forget_garbage(t, (struct pack_key){ PACK_MESSAGES, h->owner, body });
 	buffer_add_varint(&value, h->owner);
-	buffer_add_u8(&value, h->is_packed);
+	buffer_add_u8(&value, (uint8_t)((h->is_packed ? HOME_IS_PACKED : 0) |
+	                                (h->is_released || old.is_released ? HOME_IS_RELEASED : 0)));
 	buffer_add_u32le(&value, h->structure_hash);
 	(void)kv_put(t, CATALOG_HOME, WORDS(body), buffer_bytes(&value));
 	buffer_fini(&value);

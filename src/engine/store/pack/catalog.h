@@ -87,6 +87,7 @@ struct catalog_home {
 	uint64_t owner;
 	bool is_packed;
 	uint32_t structure_hash; /* of the packed structure; 0: it is not known */
+	bool is_released;        /* it is archived, and is packed as a stub. Once set, this stays */
 };
 bool catalog_home(struct kv_txn *t, lsn_t body, struct catalog_home *h_r);
 /* If the body is packed under another owner, that copy becomes garbage. */

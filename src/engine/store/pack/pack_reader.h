@@ -11,6 +11,7 @@ enum pack_result {
 	PACK_OK,
 	PACK_ABSENT,     /* the catalog has no such item */
 	PACK_WOULD_WAIT, /* it is not in memory, and the reader may not wait */
+	PACK_STUB,       /* only the head of the message is here */
 	PACK_DAMAGED,    /* with WHY, which names the file */
 };
 

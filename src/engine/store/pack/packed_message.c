@@ -7,6 +7,7 @@
 #include "cursor.h"
 
 #define HEAD_SIZE_BYTES sizeof(uint32_t)
+#define SIZE_OF_STUB (1u << 31) /* added to the size of the message */
 
 struct packed_run {
 	struct base64_run text;
@@ -65,7 +66,9 @@ bool packed_message_write(struct pack_job *j, const struct packed_message *head,
 	struct packed_run run = { 0 };
 	size_t copied = 0;
 
-	if (message.n != head->size || entry_hash(message) != head->hash)
+	if (head->is_stub)
+		message = BYTES_LIT("");
+	else if (message.n != head->size || entry_hash(message) != head->hash)
 		return false;
 	while (base64_run_find(message, (size_t)run.text.start + run.text.size, ATTACHMENT_MIN, &run.text)) {
 		if (!store_attachment(j, message, &run))
@@ -75,7 +78,7 @@ bool packed_message_write(struct pack_job *j, const struct packed_message *head,
 	}
 	buffer_add_u32le(to, 0);
 	buffer_add_u64le(to, head->hash);
-	buffer_add_u32le(to, head->size);
+	buffer_add_u32le(to, head->is_stub ? head->size | SIZE_OF_STUB : head->size);
 	buffer_add_varint(to, head->epoch);
 	buffer_add_bytes32(to, head->structure);
 	buffer_add(to, buffer_bytes(&runs));
@@ -97,8 +100,12 @@ bool packed_message_decode(struct bytes head, struct packed_message *m_r)
 	struct packed_run run;
 	uint64_t end = 0;
 
-	if (!cursor_u64le(&c, &m_r->hash) || !cursor_u32le(&c, &m_r->size) || m_r->size > ENTRY_BODY_MAX ||
-	    !cursor_varint(&c, &m_r->epoch) || !cursor_bytes32(&c, STRUCTURE_MAX, &m_r->structure))
+	if (!cursor_u64le(&c, &m_r->hash) || !cursor_u32le(&c, &m_r->size))
+		return false;
+	m_r->is_stub = (m_r->size & SIZE_OF_STUB) != 0;
+	m_r->size &= ~SIZE_OF_STUB;
+	if (m_r->size > ENTRY_BODY_MAX || !cursor_varint(&c, &m_r->epoch) ||
+	    !cursor_bytes32(&c, STRUCTURE_MAX, &m_r->structure))
 		return false;
 	m_r->runs = cursor_rest(&c);
 	for (; !cursor_at_end(&c); end = (uint64_t)run.text.start + run.text.size) {
@@ -190,6 +197,8 @@ enum pack_result packed_message_read(struct pack_reader *r, uint64_t offset, siz
 
 	if (result != PACK_OK)
 		return result;
+	if (m.is_stub)
+		return PACK_STUB;
 	if (offset > m.size || size > m.size - offset)
 		return pack_report_item(r, why);
 	buffer_add(&runs, m.runs);

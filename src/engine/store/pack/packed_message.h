@@ -15,10 +15,11 @@ struct packed_message {
 	epoch_t epoch; /* of its entry */
 	struct bytes structure;
 	struct bytes runs; /* where its attachments belong */
+	bool is_stub;      /* the item has only this head, because the message is in the archive */
 };
 
 /* Fill ITEM with MESSAGE, which HEAD describes except for its runs, and store the attachments. False: the message does
- * not have HEAD's hash. */
+ * not have HEAD's hash. For a stub, MESSAGE is ignored. */
 bool packed_message_write(struct pack_job *j, const struct packed_message *head, struct bytes message,
                           struct pack_item *item);
 /* Decode an item's head, without the size that precedes it. It is borrowed. False: it is damaged. */

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "archive_read.h"
 #include "file.h"
 #include "imap_flags.h"
 #include "index.h"
@@ -21,6 +22,7 @@
 #include "salvage.h"
 #include "salvage_accounts.h"
 #include "salvage_file.h"
+#include "store_archived.h"
 #include "store_core.h"
 #include "store_index.h"
 #include "store_message.h"
@@ -72,13 +74,33 @@ static bool find_entry(struct before *b, lsn_t lsn, struct entry *e_r)
 	return entry_read(head, body, false, &b->arena, e_r, NULL) && e_r->type == ENTRY_APPEND;
 }
 
+/* Give the stub E its message. */
+static bool complete_stub(struct before *b, struct entry *e)
+{
+	struct buffer message = { 0 };
+	struct body_location l;
+	struct fault ignored;
+	bool ok;
+
+	if (!store_locate_body(b->s, e->lsn, true, &b->arena, &l))
+		return false;
+	if (l.copy != 0)
+		return find_entry(b, l.copy, e);
+	ok = store_read_archived(b->s, &(struct archive_read){ l.record.object, l.body, .size = l.body.size }, true,
+	                         &message, &ignored);
+	arena_on_free(&b->arena, free, message.p);
+	e->body = buffer_bytes(&message);
+	return ok;
+}
+
 static bool before_body(void *arg, lsn_t body, struct salvage_item *item)
 {
 	struct before *b = arg;
 	struct index_body record;
 	struct entry e;
 
-	if (index_body(b->t, body, &record) != KV_OK || !find_entry(b, body, &e) || !index_body_is(&record, e.body))
+	if (index_body(b->t, body, &record) != KV_OK || !find_entry(b, body, &e) ||
+	    (e.append.stub.size > 0 && !complete_stub(b, &e)) || !index_body_is(&record, e.body))
 		return false;
 	item->body = e.body;
 	item->structure = record.structure.n > 0 ? record.structure : e.append.structure;

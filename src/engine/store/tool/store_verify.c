@@ -30,7 +30,7 @@ static bool is_body(struct verify *v, lsn_t lsn)
 	struct entry e;
 	struct fault why;
 	bool ok = index_body(v->t, lsn, &b) == KV_OK && journal_find(&v->s->journal, lsn, &head, &body, &why) &&
-	          (body.n == b.stored || body.n == b.size);
+	          index_body_fits(&b, body.n);
 
 	if (ok && entry_read(head, body, false, &a, &e, &why))
 		ok = e.type == ENTRY_APPEND && e.append.body_hash == b.hash;

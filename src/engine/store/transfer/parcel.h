@@ -32,10 +32,11 @@ struct store_view;
 
 /* What moves: the same on both sides. All are borrowed. */
 struct parcel_tree {
-	struct bytes root;     /* an internal name; it and all below it. It need not be a mailbox itself */
-	struct bytes user;     /* the owner, whose subscriptions move, too; empty for a shared tree */
-	struct bytes source;   /* the name of the source's server, as its MAILBOXIDs have it */
-	uint64_t target_level; /* for the source: the target's format level; 0 if it is not known */
+	struct bytes root;       /* an internal name; it and all below it. It need not be a mailbox itself */
+	struct bytes user;       /* the owner, whose subscriptions move, too; empty for a shared tree */
+	struct bytes source;     /* the name of the source's server, as its MAILBOXIDs have it */
+	uint64_t target_level;   /* for the source: the target's format level; 0 if it is not known */
+	uint64_t target_archive; /* likewise the identity of its archive. Messages in that archive are not copied */
 };
 
 /* ---- the source ---- */

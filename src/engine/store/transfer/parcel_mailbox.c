@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "archive.h"
 #include "body.h"
 #include "index.h"
 #include "index_attribute.h"
@@ -17,6 +18,7 @@
 #include "index_seen.h"
 #include "parcel_keywords.h"
 #include "map.h"
+#include "store_archived.h"
 #include "store_view.h"
 
 /* A parcel of one, while it is filled. */
@@ -24,6 +26,7 @@ struct filling {
 	struct store_view *view;
 	struct kv_txn *t;
 	struct mailbox m;
+	uint64_t target_archive;
 	struct old_keywords old_keywords;
 	struct parcel_place at; /* behind what is in it */
 	uint32_t first_uid;     /* messages from this one on are new in it */
@@ -64,8 +67,31 @@ static uint64_t hash_of_uid(uint32_t uid)
 	return entry_hash(bytes_make((const uint8_t *)&uid, sizeof(uid)));
 }
 
+/* An object can be lent only under a claim that is known to be valid. */
+static struct parcel_body describe_body(struct filling *f, const struct body_handle *body, struct bytes structure)
+{
+	struct parcel_body b = { body->size, body->hash, entry_hash(structure),
+		                 .structure = arena_copy(&f->arena, structure) };
+	struct archive *archive = store_archive(body->store);
+	struct body_location l;
+
+	if (f->target_archive != 0 && archive != NULL && f->target_archive == atomic_load(&archive->identity) &&
+	    store_locate_body(body->store, body->id, true, &f->arena, &l) && l.body.hash == body->hash &&
+	    l.record.lender.holder == 0) {
+		b.place = l.body.place;
+		b.object = l.record.object;
+		b.claim = l.record.claim;
+	}
+	return b;
+}
+
+static uint64_t bytes_in_parcel(const struct parcel_body *b)
+{
+	return b->structure.n + (b->place.n > 0 ? b->place.n + sizeof(b->object) + sizeof(b->claim) : b->size);
+}
+
 /* The parcel's number for BODY, from 1. Copies of one message that come together share it. */
-static uint32_t number_body(struct filling *f, const struct body_handle *body, struct bytes structure)
+static uint32_t number_body(struct filling *f, const struct body_handle *body, const struct parcel_body *sent)
 {
 	uint32_t *number = map_get_u64(&f->numbers, body->id);
 
@@ -77,9 +103,8 @@ static uint32_t number_body(struct filling *f, const struct body_handle *body, s
 		f->handles = must_realloc(f->handles, f->body_cap, sizeof(*f->handles));
 	}
 	f->handles[f->body_count] = *body;
-	f->bodies[f->body_count] = (struct parcel_body){ body->size, body->hash, entry_hash(structure),
-		                                         arena_copy(&f->arena, structure), BYTES_NONE };
-	f->body_bytes += body->size + structure.n;
+	f->bodies[f->body_count] = *sent;
+	f->body_bytes += bytes_in_parcel(sent);
 	number = arena_alloc(&f->arena, sizeof(*number));
 	*number = (uint32_t)++f->body_count;
 	(void)map_put_u64(&f->numbers, body->id, number);
@@ -142,17 +167,19 @@ static bool add_new_messages(struct filling *f, enum kv_result *r)
 		const bool is_kept = !has_live || (has_kept && kept.uid < live.uid);
 		const struct message *m = is_kept ? &kept : &live;
 		struct body_handle body;
+		struct parcel_body sent;
 		struct bytes structure;
 
 		if (!find_body_of(f, *m, &body, &structure)) {
 			*r = KV_FAILED;
 			break;
 		}
-		if (is_full(f, body.size + structure.n)) {
+		sent = describe_body(f, &body, structure);
+		if (is_full(f, bytes_in_parcel(&sent))) {
 			is_done = false;
 			break;
 		}
-		add_message(f, m, is_kept ? &expunged : NULL, number_body(f, &body, structure));
+		add_message(f, m, is_kept ? &expunged : NULL, number_body(f, &body, &sent));
 		f->at.next_uid = m->uid + 1;
 		if (is_kept)
 			has_kept = index_next_kept(&kept_scan, &kept, &expunged);
@@ -324,6 +351,8 @@ static bool add_bodies(struct filling *f, struct buffer *parcel, struct fault *w
 		const size_t start = parcel->n + 4 + b->structure.n;
 
 		buffer_add_bytes32(parcel, b->structure);
+		if (b->place.n > 0)
+			continue;
 		if (b->size > 0 && body_read_blocking(&f->handles[i], BODY_ALL, parcel, why) != BODY_OK)
 			return fault_context(why, "%.*s", BYTES_FMT(f->m.name));
 		if (parcel->n - start != b->size)
@@ -385,7 +414,9 @@ static void start_again(struct parcel_source *p, struct filling *f, struct buffe
 enum parcel_next parcel_read_mailbox(struct parcel_source *p, struct store_view *v, struct buffer *parcel,
                                      struct fault *why)
 {
-	struct filling f = { .view = v, .t = store_view_txn(v), .at = p->at.places[p->next] };
+	struct filling f = {
+		.view = v, .t = store_view_txn(v), .target_archive = p->tree.target_archive, .at = p->at.places[p->next]
+	};
 	enum kv_result r = index_mailbox(f.t, f.at.id, &f.m);
 	enum parcel_next next = PARCEL_FAILED;
 	uint64_t resync;

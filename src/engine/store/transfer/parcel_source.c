@@ -23,7 +23,7 @@ struct parcel_source *parcel_source_new(const struct parcel_tree *tree, struct b
 
 	p->is_frozen = is_frozen;
 	p->tree = (struct parcel_tree){ arena_copy(&p->arena, tree->root), arena_copy(&p->arena, tree->user),
-		                        arena_copy(&p->arena, tree->source), tree->target_level };
+		                        arena_copy(&p->arena, tree->source), tree->target_level, tree->target_archive };
 	if (parcel_read_position(position, &p->arena, &p->at))
 		return p;
 	parcel_source_free(&p);

@@ -14,6 +14,7 @@
 #ifndef ROOST_STORE_VIEW_PREFETCH_H
 #define ROOST_STORE_VIEW_PREFETCH_H
 
+#include "archive_types.h"
 #include "store_view.h"
 
 #define PREFETCH_ALL_UIDS ((struct uid_range){ 1, UINT32_MAX })
@@ -113,6 +114,9 @@ void prefetch_kept(struct prefetch *p, mailbox_id_t mailbox, struct uid_range ui
 void prefetch_oldest_kept(struct prefetch *p, size_t max);
 /* What the next digest of a master reads. Writer thread. */
 void prefetch_digest(struct prefetch *p);
+/* A change of the record R, and of the locations of COUNT BODIES. */
+void prefetch_archived(struct prefetch *p, const struct archive_record *r, const struct archived_body *bodies,
+                       size_t count);
 /* What every commit reads. */
 void prefetch_commit(struct prefetch *p);
 /* What one call of store_apply_committed() up to LSN reads. Writer thread. */

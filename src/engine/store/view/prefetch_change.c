@@ -1,6 +1,7 @@
 /* prefetch_change.c - what a writer reads when it changes the index, as a master or for the entries of one. */
 #include "prefetch_private.h"
 
+#include "index_archive.h"
 #include "index_usage.h"
 #include "names.h"
 #include "store_entry.h"
@@ -109,6 +110,16 @@ void prefetch_digest(struct prefetch *p)
 	index_probe_slice(&probe, d->next_mailbox, d->next_uid);
 }
 
+void prefetch_archived(struct prefetch *p, const struct archive_record *r, const struct archived_body *bodies,
+                       size_t count)
+{
+	const struct index_probe probe = own_probe(p);
+
+	index_probe_archive_change(&probe, r);
+	for (size_t i = 0; i < count; i++)
+		(void)index_probe_body(&probe, bodies[i].body);
+}
+
 void prefetch_commit(struct prefetch *p)
 {
 	const struct index_probe probe = own_probe(p);
@@ -208,6 +219,8 @@ static void probe_entry(struct prefetch *p, const struct entry *e)
 		probe_copies(p, e);
 	} else if (e->type == ENTRY_ATTRIBUTE) {
 		probe_attributes(p, e, m);
+	} else if (e->type == ENTRY_ARCHIVE) {
+		prefetch_archived(p, e->archive.record, e->archive.bodies, e->count);
 	} else if (e->type == ENTRY_SUBSCRIBE) {
 		prefetch_subscription(p, e->subscribe.user);
 	} else if (e->type == ENTRY_CREATE) {

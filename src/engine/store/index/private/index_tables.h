@@ -26,6 +26,7 @@ enum {
 	T_OPERATION,
 	T_SEEN,
 	T_ARRIVING,
+	T_ARCHIVE,
 	T_COUNT
 };
 extern const char *const store_tables[T_COUNT];

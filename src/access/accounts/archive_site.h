@@ -1,0 +1,24 @@
+/* archive_site.h - what the registry says about the archive. */
+#ifndef ROOST_ACCOUNTS_ARCHIVE_SITE_H
+#define ROOST_ACCOUNTS_ARCHIVE_SITE_H
+
+#include "account.h"
+
+/* The site's id, lent by T; empty until the cluster keeps accounts. */
+static inline const char *archive_site_id(struct registry_txn *t)
+{
+	return registry_text(registry_get(t, SITE_RECORDS, BYTES_LIT("id")), "id");
+}
+
+/* Whether the masters bring all mail back to their disks, and archive nothing. */
+static inline bool archive_site_is_recalling(struct registry_txn *t)
+{
+	return registry_flag(registry_get(t, SITE_RECORDS, BYTES_LIT("archive")), "recall");
+}
+
+static inline void archive_site_set_recalling(struct registry_txn *t, bool is_recalling)
+{
+	registry_set_flag(registry_edit(t, SITE_RECORDS, BYTES_LIT("archive")), "recall", is_recalling);
+}
+
+#endif

@@ -1,0 +1,168 @@
+/* archiver_private.h - the archiver's state and its three jobs, which run on pool threads and may block for long.
+ *
+ * A job reads the index in brief snapshots. For everything else that belongs to the writer, including struct archiver,
+ * it uses archiver_call(). So there are no locks, and the writer never waits for the archive. */
+#ifndef ROOST_MEMBER_ARCHIVER_PRIVATE_H
+#define ROOST_MEMBER_ARCHIVER_PRIVATE_H
+
+#include "archive.h"
+#include "archiver.h"
+#include "backoff.h"
+#include "number_set.h"
+#include "store_archived.h"
+#include "store_stubs.h"
+#include "writer.h"
+
+#define ARCHIVE_BATCH 64 /* records that are handled together */
+
+struct archiver;
+
+struct archive_job {
+	struct archiver *archiver;
+	const char *name;
+	bool (*run)(struct archiver *a, struct fault *why); /* on a pool thread */
+	void (*end)(struct archiver *a);                    /* on the loop; may be NULL */
+	bool is_running;
+	struct backoff backoff;
+	uint64_t not_before_ms;
+	struct fault failure; /* of the last run */
+	struct fault why;     /* the thread's */
+};
+
+/* What a member tells the others. */
+struct archive_report {
+	uint64_t identity;           /* of its archive */
+	lsn_t done;                  /* it has acted on all changes up to this entry, */
+	lsn_t first_open, last_open; /* except for some records with numbers in this range */
+	uint64_t asked;              /* identifies its request for a thorough round; 0: it has none */
+	uint64_t served;             /* the receiver's request that the sender has completed, */
+	lsn_t served_lsn;            /* with the changes up to this entry */
+};
+
+struct archive_peer {
+	struct archive_report heard, sent;
+	uint64_t heard_ms, sent_ms;
+	struct fault heard_failure; /* of the round in HEARD.served */
+	uint64_t serving, served;   /* its requests, of the running round and of the last */
+	size_t reads;               /* of objects that it has asked for */
+};
+
+/* archive_keeper.c. The job has it while it runs. */
+struct archive_keeper {
+	bool is_loaded;
+	struct archive_progress progress, saved;
+	struct number_set open;     /* records that have to be tried again */
+	struct number_set damaged;  /* those of them whose objects are missing or changed */
+	struct number_set verified; /* records whose objects were read completely, and have copies to release */
+	lsn_t retry_from;           /* the next of OPEN in the current pass; 0: there is no pass */
+	struct fault damage;        /* the latest */
+	uint64_t suspects;          /* the position for archive_next_suspect() */
+	bool is_held;               /* the packs were held in this pass */
+
+	/* Set by the loop for each run. */
+	uint64_t site, generation;
+	lsn_t safe; /* no entry up to here can be taken back */
+	bool checks_label;
+};
+
+/* What a round does. */
+struct archive_plan {
+	bool archives;    /* it looks for old mail */
+	bool erases;      /* it rewrites all objects that have dead mail */
+	bool is_thorough; /* it also rewrites those with older keys, leaves no mail for later, and has no rate */
+	bool recalls;
+	uint64_t site;
+	uint64_t purge; /* store_erasure_request() at its beginning */
+};
+
+struct archiver {
+	/* Constant. */
+	struct member_partition *partition;
+	struct writer *writer;
+	struct store *store;
+	struct archive *archive; /* NULL: none is configured */
+
+	struct archive_job keeper_job, round_job, claims_job;
+	struct archive_peer peers[REPLICA_MEMBERS_MAX]; /* this member reports to itself too */
+	struct archive_totals totals;
+	uint64_t generation; /* counts archiver_restart() */
+	uint64_t site, site_ms;
+	bool is_recalling;
+
+	struct archive_keeper keeper;
+	struct number_set uploaded; /* for the keeper's next run */
+	struct number_set damaged;  /* these two as of its last run */
+	struct fault damage;
+	bool has_label;
+	uint64_t label_ms, retry_ms;
+	struct backoff retries;
+
+	struct archive_plan plan;              /* constant while the round runs */
+	uint64_t retire_ms, scan_ms, erase_ms; /* when the last rounds of each kind ended */
+	bool has_scanned;
+	uint64_t erased_purge;
+	struct fault skipped;    /* a message that the last rounds could not read */
+	struct fault served_why; /* the result of the last thorough round */
+	lsn_t served_lsn;
+	bool has_claims_to_check;
+
+	struct catch_up_request {
+		uint64_t heard_ms; /* from the master, or when it was made */
+		bool is_answered;
+		lsn_t lsn; /* up to which the keeper must follow */
+		struct fault failure;
+	} catch_up;
+
+	struct object_fetch *fetch; /* archive_peers.c */
+	uint64_t fetches;
+};
+
+/* ---- archive_job.c ---- */
+
+bool archive_job_may_start(const struct archive_job *j);
+void archive_job_start(struct archive_job *j);
+
+/* The rest is for jobs. Call FN on the writer loop, and return its result; false if the member stops. */
+typedef bool archiver_fn(struct archiver *a, void *arg);
+bool archiver_call(struct archiver *a, archiver_fn *fn, void *arg);
+/* Repeat that until FN returns true. False: TIMEOUT_MS have passed, or the member stops. */
+bool archiver_await(struct archiver *a, archiver_fn *fn, void *arg, uint64_t timeout_ms);
+/* Journal IN, and wait for its commit. False with WHY. */
+bool archiver_submit(struct archiver *a, const struct intent_archive *in, struct fault *why);
+
+/* ---- archiver.c ---- */
+
+/* Start the jobs that are due, and send the reports that have changed. */
+void archiver_advance(struct archiver *a);
+
+/* ---- archive_peers.c ---- */
+
+void archive_peers_report(struct archiver *a);
+/* Those of MEMBERS that have not acted on R yet. */
+member_set_t archive_members_behind(const struct archiver *a, member_set_t members, const struct archive_record *r);
+/* For the keeper: get O from a member that has another archive. False: none has an intact copy. */
+bool archive_fetch(struct archiver *a, const struct archive_object *o, struct buffer *to);
+
+/* ---- archive_keeper.c, archive_round.c, archive_claims.c ---- */
+
+/* Start the job if it is due. */
+void archive_keeper_advance(struct archiver *a);
+bool archive_keeper_run(struct archiver *a, struct fault *why);
+void archive_keeper_end(struct archiver *a);
+void archive_keeper_fini(struct archive_keeper *k);
+
+void archive_round_advance(struct archiver *a);
+bool archive_round_run(struct archiver *a, struct fault *why);
+void archive_round_end(struct archiver *a);
+
+bool archive_claims_run(struct archiver *a, struct fault *why);
+
+/* ---- archive_access.c ---- */
+
+/* Whether this cluster may use the archive. With MAY_CREATE, a missing label is written. False with WHY. */
+bool archive_check_label(struct archiver *a, uint64_t site, bool may_create, struct archive_label *label_r,
+                         struct fault *why);
+/* Whether a backup with a hold at the time HOLD may need the released object R. */
+bool archive_is_held(const struct archiver *a, const struct archive_record *r, int64_t hold);
+
+#endif

@@ -48,6 +48,14 @@ static struct archive_name own_claim(const struct archive_duty *d)
 	return archive_claim_name(d->record.object.id, d->record.claim);
 }
 
+/* On a disk that is not mounted, every object and every hold seems to be missing. */
+static bool is_archive_present(struct archiver *a, struct fault *why)
+{
+	struct archive_label label;
+
+	return archive_check_label(a, a->keeper.site, false, &label, why);
+}
+
 /* ---- stored objects ---- */
 
 /* The copy is read back, because this member is about to rely on it. */
@@ -77,7 +85,7 @@ static void check_stored_object(struct archiver *a, struct archive_duty *d, cons
 	if (verdict == ARCHIVE_INTACT && d->needs_reading)
 		verdict = archive_verify(a->archive, &d->record.object, d->copies, d->copy_count, &d->why);
 	if (verdict == ARCHIVE_BROKEN)
-		verdict = replace_from_peer(a, d);
+		verdict = is_archive_present(a, &d->why) ? replace_from_peer(a, d) : ARCHIVE_UNREACHABLE;
 	d->outcome = verdict == ARCHIVE_INTACT        ? DUTY_DONE
 	             : verdict == ARCHIVE_UNREACHABLE ? DUTY_FAILED
 	                                              : DUTY_DAMAGED;
@@ -127,7 +135,9 @@ static void defer_held_objects(struct archiver *a, struct archive_duty *duties, 
 	for (struct archive_duty *d = duties; d < duties + count; d++) {
 		if (!is_duty_of(d, ARCHIVE_EXPIRED))
 			continue;
-		ok = has_asked ? ok : archive_oldest_hold(a->archive, a->writer->server, &hold, &why);
+		ok = has_asked ? ok
+		               : is_archive_present(a, &why) &&
+		                         archive_oldest_hold(a->archive, a->writer->server, &hold, &why);
 		has_asked = true;
 		if (!ok)
 			fail_duty(d, &why);

@@ -1,4 +1,5 @@
 unit_tests = {
+  'archived': ['store'],
   'attribute': ['store', 'index'],
   'backup': ['store'],
   'checkpoint': ['store'],

@@ -249,6 +249,21 @@ static const struct {
 	    .append.decision_count = 1,
 	    .append.decisions = &(struct entry_decision){ 4, 5, true, &(struct entry_memory){ TEXT("key"), 6 }, 1 } },
 	  0x528cc3b326163560 },
+	{ { .type = ENTRY_APPEND,
+	    WHO,
+	    .append = { .body_hash = 3, .stub = { 4, 5, TEXT("place") }, .structure = TEXT("structure") } },
+	  0x32bb9a0e4c685d0c },
+	{ { .type = ENTRY_ARCHIVE,
+	    WHO,
+	    .count = 1,
+	    .archive.record = &(struct archive_record){ .number = 1,
+	                                                .object = { "id", 2, 3, 4, 5 },
+	                                                .claim = { 6, 7 },
+	                                                .lender = { 8, 9 },
+	                                                .state = ARCHIVE_STORED,
+	                                                .since = 10 },
+	    .archive.bodies = &(struct archived_body){ .body = 2, .place = TEXT("place") } },
+	  0x68f77a139db56ae },
 };
 
 static void test_each_type_has_the_released_form(void **state)

@@ -47,6 +47,7 @@ static const struct example {
 	{ { .op = INTENT_LEVEL }, ROUTE_NAMED, "", "", NO_ANSWER },
 	{ { .op = INTENT_FREE_KEYWORDS }, ROUTE_NAMED, "", "", NO_ANSWER },
 	{ { .op = INTENT_RENEW }, ROUTE_NAMED, "", "", NO_ANSWER },
+	{ { .op = INTENT_ARCHIVE }, ROUTE_NAMED, "", "", NO_ANSWER },
 	{ { .op = INTENT_ARRIVE, .arrive.root = TEXT("a") }, ROUTE_NAMED, "", "", NO_ANSWER },
 	{ { .op = INTENT_BARRIER }, ROUTE_TO_ALL, "", "", NO_ANSWER },
 	{ { .op = INTENT_CREATE, .create = { .name = TEXT("a"), .partition = TEXT("p") } },

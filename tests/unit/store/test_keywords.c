@@ -209,7 +209,7 @@ static const struct parcel_tree *tree_for(uint64_t level)
 {
 	static struct parcel_tree tree;
 
-	tree = (struct parcel_tree){ BYTES_LIT("user.fred"), BYTES_LIT("fred"), BYTES_LIT("old"), level };
+	tree = (struct parcel_tree){ BYTES_LIT("user.fred"), BYTES_LIT("fred"), BYTES_LIT("old"), level, 0 };
 	return &tree;
 }
 

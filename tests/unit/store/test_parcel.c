@@ -18,7 +18,8 @@
 static const struct parcel_tree fred = { { (const uint8_t *)"user.fred", 9 },
 	                                 { (const uint8_t *)"fred", 4 },
 	                                 { (const uint8_t *)"old", 3 },
-	                                 STORE_FORMAT_LEVEL };
+	                                 STORE_FORMAT_LEVEL,
+	                                 0 };
 
 static struct store *open_with_delay(const char *name, bool rebuilds)
 {

@@ -1,4 +1,4 @@
-/* move_removal.c - the mailboxes lose their names, many at a time, and go a few hundred messages at a time; then
+/* move_removal.c - the mailboxes lose their names, many at a time, and go a thousand messages at a time; then
  * the user's subscriptions, where his INBOX has moved. If this member dies in between the next one begins again,
  * with the mailboxes that have lost their names already.
  *
@@ -12,7 +12,7 @@
 #include "names.h"
 
 #define MAILBOXES_AT_ONCE 1000
-#define MESSAGES_AT_ONCE 200
+#define MESSAGES_AT_ONCE 1000
 
 struct move_removal {
 	struct backend *backend;

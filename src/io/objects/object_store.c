@@ -118,6 +118,8 @@ static void record_object_outcome(struct object_store *s, const struct object_re
 	if (r->result == OBJECT_OK && r->method == OBJECT_GET)
 		s->bytes_read += r->length != 0 ? r->length : r->size;
 	(void)pthread_mutex_lock(&s->lock);
+	if (r->method == OBJECT_PUT)
+		s->delete_fault = (struct fault){ 0 };
 	*latest = r->result == OBJECT_FAILED ? r->why : (struct fault){ 0 };
 	(void)pthread_mutex_unlock(&s->lock);
 }

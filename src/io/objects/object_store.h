@@ -72,7 +72,7 @@ enum object_result object_store_send(struct object_store *s, struct object_reque
  * OK. */
 bool object_store_send_all(struct object_store *s, struct object_request *requests, size_t count);
 
-/* True with WHY: the latest read, the latest PUT or the latest DELETE has FAILED. */
+/* True with WHY: the latest read, the latest PUT or a DELETE after it has FAILED. */
 bool object_store_is_failing(struct object_store *s, struct fault *why);
 /* Append the metrics roost_archive_* of requests, errors, bytes and latency. */
 void object_store_metrics(struct object_store *s, struct buffer *to);

@@ -59,9 +59,7 @@ static size_t count_tables(uint64_t level)
 		return T_OPERATION;
 	if (level < STORE_LEVEL_SEEN)
 		return T_SEEN;
-	if (level < STORE_LEVEL_ARRIVE)
-		return T_ARRIVING;
-	return level < STORE_LEVEL_ARCHIVE ? T_ARCHIVE : T_COUNT;
+	return level < STORE_LEVEL_ARRIVE ? T_ARRIVING : T_COUNT;
 }
 
 bool checkpoint_file_write(const char *dir, struct kv_txn **t, const struct checkpoint_head *head,

@@ -1,14 +1,15 @@
-/* index_archive.c - the table "archive". The first byte of a key is its kind (docs/internals/formats.md, "Index"). */
+/* index_archive.c - the rows about the archive. The first byte of a key is its kind (docs/internals/formats.md,
+ * "Index"). */
 #include "index_archive.h"
 
 #include "index_probe.h"
 #include "index_tables.h"
 
-#define KIND_RECORD 'o'
-#define KIND_BODY 'b' /* such a row stays when its body leaves, so that an expunge touches fewer pages */
-#define KIND_CHANGE 'c'
-#define KIND_ID 'i'
-#define KIND_BORROWED 'l'
+#define KIND_RECORD 'O'
+#define KIND_BODY 'B' /* such a row stays when its body leaves, so that an expunge touches fewer pages */
+#define KIND_CHANGE 'C'
+#define KIND_ID 'I'
+#define KIND_BORROWED 'L'
 #define BODY_ROW_PAGES 64
 
 static struct bytes archive_key(uint8_t to[KEY_MAX], uint8_t kind, uint64_t number)

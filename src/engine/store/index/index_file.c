@@ -9,7 +9,7 @@
 const char *const store_tables[T_COUNT] = { "meta",     "name",           "mailbox",   "message",  "modseq",
 	                                    "body",     "subscription",   "op",        "op-order", "salvaged",
 	                                    "expunged", "expunged-order", "attribute", "quota",    "operation",
-	                                    "seen",     "arriving",       "archive" };
+	                                    "seen",     "arriving" };
 
 struct kv *index_open(const char *dir, uint64_t map_size, bool is_reader, struct fault *why)
 {

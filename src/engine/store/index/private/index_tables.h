@@ -26,8 +26,11 @@ enum {
 	T_OPERATION,
 	T_SEEN,
 	T_ARRIVING,
-	T_ARCHIVE,
-	T_COUNT
+	T_COUNT,
+
+	/* Earlier versions refuse an index with a table that they do not know, even an empty one. So the archive shares
+	 * this table. Its keys begin with a letter in upper case, and the others with one in lower case. */
+	T_ARCHIVE = T_SALVAGED
 };
 extern const char *const store_tables[T_COUNT];
 

@@ -1,5 +1,6 @@
 /* archive_access.c - decides whether the archive may be written, and what backups keep from being deleted. */
 #include "archiver_private.h"
+#include "keyring.h"
 #include "object_store.h"
 
 #define HOLD_MARGIN_MAX_S 86400 /* for clocks that differ, and for the backup of a member that is behind */
@@ -28,7 +29,7 @@ static bool refuse_archive(struct archiver *a, const char *reason, struct fault 
 bool archive_check_label(struct archiver *a, uint64_t site, bool may_create, struct archive_label *label_r,
                          struct fault *why)
 {
-	if (!archive_read_label(a->archive, label_r, why))
+	if (!keyring_is_current(a->archive->keys, why) || !archive_read_label(a->archive, label_r, why))
 		return false;
 	if (label_r->identity == 0 && may_create &&
 	    (!archive_write_label(a->archive, &(struct archive_label){ .site = site }, why) ||

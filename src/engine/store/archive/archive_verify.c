@@ -1,4 +1,4 @@
-/* archive_verify.c - see archive_verify.h. */
+/* archive_verify.c - compares objects with their descriptions, and words the findings. */
 #include "archive_verify.h"
 
 static enum archive_verdict report_broken(struct archive *a, const char *name, const char *finding, struct fault *why)

@@ -30,7 +30,9 @@ endif
 whole_wraps = []
 foreach f : ['pthread_create', 'pthread_join', 'pthread_cond_wait', 'pthread_cond_signal', 'pthread_cond_broadcast', 'pthread_mutex_lock',
     'pwritev64', 'fdatasync', 'fsync', 'fallocate64', 'posix_fallocate64', 'rename', 'unlink',
-    'file_read_all', 'kill', 'getrandom', 'nanosleep', 'store_turn_add', 'kv_erase']
+    'file_read_all', 'kill', 'getrandom', 'nanosleep', 'store_turn_add', 'kv_erase',
+    'pthread_cond_timedwait', 'pthread_self', 'pthread_setname_np',
+    'registry_flag', 'store_make_stubs', 'store_walk_archived', 'archive_verify', 'archive_judge_header']
   whole_wraps += '-Wl,--wrap=' + f
 endforeach
 if get_option('grouped')
@@ -41,12 +43,16 @@ whole_dirs = []
 foreach name : ['base', 'mime', 'trace', 'imap', 'lmtp', 'mupdate', 'replica', 'net', 'auth', 'kv', 'store', 'peer', 'directory', 'member', 'indexer', 'mail', 'backend']
   whole_dirs += layer_visible_dirs_of[name]
 endforeach
-whole = executable('whole', 'whole/check.c', 'whole/directory.c', 'whole/disk.c', 'whole/ground.c', 'whole/net.c', 'whole/numbers.c', 'whole/threads.c',
-  'whole/whole.c', 'whole/witness.c', 'whole/writers.c', include_directories: whole_dirs + [include_directories('whole')],
+whole = executable('whole', 'whole/archiving.c', 'whole/bucket.c', 'whole/check.c', 'whole/directory.c', 'whole/disk.c', 'whole/ground.c', 'whole/net.c',
+  'whole/numbers.c', 'whole/threads.c', 'whole/whole.c', 'whole/witness.c', 'whole/writers.c', include_directories: whole_dirs + [include_directories('whole')],
   dependencies: [layer_dep_of['backend'], layer_dep_of['member'], layer_dep_of['directory'], dep_xxhash, dep_threads], link_args: whole_wraps)
 test('sim_whole', whole, args: ['--seeds', '1..60'], suite: 'sim', priority: 1, timeout: 300)
 test('sim_whole_async', whole, args: ['--async', '--seeds', '1..30'], suite: 'sim', timeout: 300)
+test('sim_whole_archive', whole, args: ['--archive', '--seeds', '1..12'], suite: 'sim', timeout: 300)
+test('sim_whole_async_archive', whole, args: ['--async', '--archive', '--seeds', '1..10'], suite: 'sim', timeout: 300)
 # It tests the simulator's own checks, and may need hundreds of schedules.
 test('sim_whole_bites', whole, args: ['--lies'], suite: 'long', timeout: 900)
 test('sim_whole_long', whole, args: ['--seeds', '61..300'], suite: 'long', timeout: 900)
 test('sim_whole_async_long', whole, args: ['--async', '--seeds', '31..150'], suite: 'long', timeout: 900)
+test('sim_whole_archive_long', whole, args: ['--archive', '--seeds', '13..200'], suite: 'long', timeout: 900)
+test('sim_whole_async_archive_long', whole, args: ['--async', '--archive', '--seeds', '11..150'], suite: 'long', timeout: 900)

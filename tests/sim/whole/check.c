@@ -28,12 +28,26 @@ static void know_op(uint64_t op)
 	w.op_cap = cap;
 }
 
+/* A recalled message has the text of its operation, but no recipient. */
+static bool is_recalled(struct bytes raw)
+{
+	struct arena a = { 0 };
+	struct entry_header h;
+	struct entry e;
+	const bool is = entry_header_read(raw, &h) &&
+	                entry_read(bytes_sub(raw, 0, h.head_size), bytes_from(raw, h.head_size), false, &a, &e, NULL) &&
+	                e.type == ENTRY_APPEND && e.count == 0;
+
+	arena_fini(&a);
+	return is;
+}
+
 static void note_op(const struct whole_member *m, struct bytes raw, uint64_t lsn)
 {
 	const char *at = memmem(raw.p, raw.n, "operation-", 10);
 	uint64_t op;
 
-	if (at == NULL)
+	if (at == NULL || (w.archive.is_on && is_recalled(raw)))
 		return;
 	op = strtoull(at + 10, NULL, 10);
 	know_op(op);
@@ -147,6 +161,8 @@ void check_all(void)
 	for (size_t i = 0; i < w.count; i++) {
 		struct whole_member *m = &w.members[i];
 
+		if (w.archive.is_on && m->is_alive && !member_is_unseen(m))
+			archiving_check(m);
 		if (!w.is_async && m->is_alive && !member_is_unseen(m) && directory_in_sync((int)i) &&
 		    store_durable_lsn(m->store) < w.acked_last)
 			problem("%s is in the in-sync set, and acknowledged entry %llu is not on its disk",
@@ -222,6 +238,8 @@ static void read_bodies(struct whole_member *m, bool *is_found)
 	struct fault why;
 	struct store_view *v = store_view_open(m->store, &why);
 
+	w.current = m;
+	m->is_running = true; /* its threads may run while it waits for the archive */
 	for (lsn_t body = 0; v != NULL && (body = store_view_next_body(v, body)) != 0; buffer_clear(&text)) {
 		struct body_handle h;
 		uint64_t op;
@@ -237,6 +255,8 @@ static void read_bodies(struct whole_member *m, bool *is_found)
 			is_found[op] = true;
 	}
 	store_view_close(&v);
+	m->is_running = false;
+	w.current = NULL;
 	buffer_fini(&text);
 }
 
@@ -255,7 +275,6 @@ void check_dumps(void)
 		if (!store_dump_open(w.members[i].store, f, &why))
 			problem("%s cannot be dumped: %s", node_names[i], why.what);
 		read_bodies(&w.members[i], NULL);
-		w.current = NULL;
 		(void)fclose(f);
 		if (first != NULL && strcmp(first, text) != 0)
 			problem("the dumps of a and %s differ", node_names[i]);

@@ -26,6 +26,14 @@ uint64_t clock_mono_ns(void)
 	return clock_mono_ms() * 1000000;
 }
 
+/* In the world's time, for threads.c. */
+struct timespec clock_deadline(uint64_t ms)
+{
+	const uint64_t at = w.now + world_of_ms(w.current, ms);
+
+	return (struct timespec){ (time_t)(at / SECOND), (long)(at % SECOND) * 1000 };
+}
+
 int64_t clock_wall_us(void)
 {
 	return (int64_t)(1700000000ull * SECOND + w.now);

@@ -88,4 +88,6 @@ void __wrap_store_turn_add(struct store *s, struct intent *in, struct arena *a, 
 	if (w.lie == LIE_NUMBERS && in->op == INTENT_EPOCH)
 		in->epoch.skipped = 0;
 	__real_store_turn_add(s, in, a, answer_r);
+	if (in->op == INTENT_ARCHIVE && in->archive.action == ARCHIVE_RECALL && answer_r->result == STORE_OK)
+		w.archive.counts[COUNT_RECALLED] += in->archive.body_count;
 }

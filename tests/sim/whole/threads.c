@@ -20,7 +20,8 @@ struct thread {
 	ucontext_t here, back;
 	void *(*fn)(void *);
 	void *arg, *stack;
-	pthread_cond_t *waits_for; /* NULL: may run at DUE */
+	pthread_cond_t *waits_for;  /* NULL: may run at DUE */
+	pthread_cond_t *listens_to; /* a signal ends its sleep */
 	uint64_t due;
 	bool is_over;
 	loop_fn *work, *done; /* of the pool: instead of FN */
@@ -30,8 +31,11 @@ static struct thread *running; /* NULL: the member's loop, or the world */
 static pthread_cond_t *signalled;
 
 int __wrap_pthread_create(pthread_t *t, const pthread_attr_t *a, void *(*fn)(void *), void *arg);
+pthread_t __wrap_pthread_self(void);
+int __wrap_pthread_setname_np(pthread_t t, const char *name);
 int __wrap_pthread_join(pthread_t t, void **result);
 int __wrap_pthread_cond_wait(pthread_cond_t *c, pthread_mutex_t *lock);
+int __wrap_pthread_cond_timedwait(pthread_cond_t *c, pthread_mutex_t *lock, const struct timespec *deadline);
 int __wrap_pthread_cond_signal(pthread_cond_t *c);
 int __wrap_pthread_cond_broadcast(pthread_cond_t *c);
 int __wrap_pthread_mutex_lock(pthread_mutex_t *lock);
@@ -75,10 +79,17 @@ static void trampoline(void)
 
 static void resume(struct thread *t)
 {
+	struct thread *caller = running;
+
 	starting = t; /* where it has not begun yet */
 	running = t;
 	(void)swapcontext(&t->back, &t->here);
-	running = NULL;
+	running = caller;
+}
+
+bool threads_is_thread(void)
+{
+	return running != NULL;
 }
 
 static struct thread *thread_new(struct whole_member *m, void *arg)
@@ -113,6 +124,16 @@ int __wrap_pthread_create(pthread_t *id, const pthread_attr_t *a, void *(*fn)(vo
 	t->fn = fn;
 	*id = (pthread_t)(uintptr_t)t;
 	resume(t); /* up to where it first waits */
+	return 0;
+}
+
+pthread_t __wrap_pthread_self(void)
+{
+	return (pthread_t)(uintptr_t)running;
+}
+
+int __wrap_pthread_setname_np(pthread_t t, const char *name)
+{
 	return 0;
 }
 
@@ -201,11 +222,26 @@ int __wrap_pthread_cond_wait(pthread_cond_t *c, pthread_mutex_t *lock)
 	return __wrap_pthread_mutex_lock(lock);
 }
 
+/* Callers compare their own clock with the deadline. */
+int __wrap_pthread_cond_timedwait(pthread_cond_t *c, pthread_mutex_t *lock, const struct timespec *deadline)
+{
+	struct thread *t = running;
+
+	if (t == NULL)
+		return __wrap_pthread_cond_wait(c, lock);
+	(void)pthread_mutex_unlock(lock);
+	t->listens_to = c;
+	t->due = (uint64_t)deadline->tv_sec * SECOND + (uint64_t)deadline->tv_nsec / 1000;
+	(void)swapcontext(&t->here, &t->back);
+	t->listens_to = NULL;
+	return __wrap_pthread_mutex_lock(lock);
+}
+
 int __wrap_pthread_cond_signal(pthread_cond_t *c)
 {
 	signalled = c;
 	for (struct thread *t = w.current->threads; t != NULL; t = t->next) {
-		if (t->waits_for != c)
+		if (t->waits_for != c && t->listens_to != c)
 			continue;
 		t->waits_for = NULL;
 		t->due = w.now + 100 + chance(2 * MS);
@@ -238,9 +274,9 @@ bool threads_have_work(const struct whole_member *m)
 void threads_run(struct whole_member *m, bool is_all)
 {
 	for (struct thread *t = m->threads, *next; t != NULL; t = next) {
-		next = t->next;
 		if (t->waits_for == NULL && !t->is_over && (is_all || t->due <= w.now))
 			resume(t);
+		next = t->next; /* T may have joined its neighbour */
 		if (t->is_over && t->work != NULL)
 			thread_free(t);
 	}

@@ -1,6 +1,6 @@
 /* whole.c - runs schedules of faults over whole members by seed, and checks the promises after every step.
  *
- * With --async first: in asynchronous mode.
+ * With --async first: in asynchronous mode. With --archive next: with an archive (archiving.h).
  * usage: whole [--seeds A..B | --random COUNT]  run these; tell of the first three that fail, with their traces
  *        whole --seed N                         the trace of one
  *        whole --lies                           what the world itself does wrong must be found */
@@ -11,13 +11,15 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "archive.h"
 #include "instance.h"
 #include "map.h"
 #include "whole.h"
 
-#define FAULTS_FOR (5 * SECOND)
+#define FAULTS_FOR ((w.archive.is_on ? 10 : 5) * SECOND)
+#define COVERAGE_SEEDS 10 /* so many schedules with an archive must have had each enum archive_count */
 #define ACCEPT_BEACONS 250
-#define CONVERGE_BEACONS 500
+#define CONVERGE_BEACONS (w.archive.is_on ? 2000 : 500)
 /* What the world does wrong is looked for in so many seeds. */
 #define LIE_SEEDS 500
 
@@ -141,6 +143,8 @@ static struct config *make_config(const struct whole_member *m)
 	buffer_addf(&text, "\n%s", w.packs_early ? "erase_within: 1\n" : "");
 	if (w.remote >= 0)
 		buffer_addf(&text, "sync_remote: %s\n", node_names[w.remote]);
+	if (w.archive.is_on)
+		buffer_addf(&text, "archive_url: /archive\narchive_after_s: 1\narchive_grace_s: %d\n", w.seed % 5 == 0);
 	c = config_parse(buffer_bytes(&text), "sim.conf", &why);
 	if (c == NULL) {
 		(void)fprintf(stderr, "%s\n", why.what);
@@ -157,7 +161,7 @@ static void start_member(struct whole_member *m)
 	static const struct member_events events = { .on_serving = on_serving,
 		                                     .on_changes = on_changes,
 		                                     .on_replaced = on_replaced };
-	const struct store_options so = { .dir = m->disk.dir, .map_size = 16u << 20, .segment_size = 48u << 10 };
+	struct store_options so = { .dir = m->disk.dir, .map_size = 16u << 20, .segment_size = 48u << 10 };
 	struct member_options o = { .config = m->config,
 		                    .at.at = { [SERVICE_IMAP] = "i", [SERVICE_LMTP] = "l", [SERVICE_ADMIN] = "h" },
 		                    .events = &events,
@@ -172,12 +176,16 @@ static void start_member(struct whole_member *m)
 	m->loop = (struct loop){ .m = m };
 	list_init(&m->loop.posts);
 	w.current = m;
+	if (!archive_open(m->config, &m->archive, &why))
+		abort();
+	so.archive = m->archive;
 	m->store = store_open(&so, &why);
 	if (m->store == NULL) {
 		/* A disk that refuses is a fault of ours; anything else must not be. */
 		if (!m->disk.has_image && m->disk.full_until <= w.now && m->disk.fail_until <= w.now)
 			problem("%s does not start: %s", node_names[m->self], why.what);
 		tell("%s: does not start: %s", node_names[m->self], why.what);
+		archive_close(&m->archive);
 		if (m->disk.has_image)
 			disk_restore(m);
 		w.current = NULL;
@@ -218,6 +226,7 @@ static void bury(struct whole_member *m)
 	if (m->local_member != NULL)
 		member_stop(&m->local_member);
 	net_settle(m);
+	archive_close(&m->archive);
 	net_clear(m);
 	store_close(&m->store);
 	w.current = NULL;
@@ -226,7 +235,7 @@ static void bury(struct whole_member *m)
 		disk_restore(m);
 }
 
-static void member_crash(struct whole_member *m, bool is_power)
+void member_crash(struct whole_member *m, bool is_power)
 {
 	w.current = m;
 	disk_crash(m, is_power);
@@ -390,6 +399,7 @@ void world_advance(uint64_t limit)
 		w.is_directory_up = true;
 		tell("directory: up");
 	}
+	buckets_run();
 	deliver();
 	for (size_t i = 0; i < w.count; i++) {
 		struct whole_member *m = &w.members[i];
@@ -460,6 +470,7 @@ static void fault(void)
 static void heal(void)
 {
 	tell("all faults end");
+	archiving_heal();
 	memset(w.cut_until, 0, sizeof(w.cut_until));
 	for (size_t i = 0; i < w.count; i++) {
 		struct whole_member *m = &w.members[i];
@@ -492,14 +503,16 @@ static void recover(void)
 		w.writers_rest = true;
 		if (w.now >= look_at && check_at_rest()) {
 			look_at = w.now + 100 * MS;
-			if (!w.is_async || check_all_there()) {
+			if (archiving_is_settled() && (!w.is_async || check_all_there())) {
 				check_dumps();
 				return;
 			}
 		}
 		if (w.now > healed_at + CONVERGE_BEACONS * BEACON) {
 			check_tell_state();
-			problem("the members are not the same within %d beacons after the faults have ended",
+			problem("%s within %d beacons after the faults have ended",
+			        check_at_rest() && !archiving_is_settled() ? "the archive does not settle"
+			                                                   : "the members are not the same",
 			        CONVERGE_BEACONS);
 		}
 	}
@@ -540,7 +553,7 @@ static void restart_without_directory(void)
 	recover();
 }
 
-static bool is_async;
+static bool is_async, has_archive;
 
 static void init(uint64_t seed, enum lie lie, FILE *trace)
 {
@@ -551,6 +564,7 @@ static void init(uint64_t seed, enum lie lie, FILE *trace)
 		            .is_directory_up = true,
 		            .packs_early = seed % 2 == 0,
 		            .is_far = seed % 3 == 0,
+		            .archive = { .is_on = has_archive, .is_shared = seed / 2 % 2 == 0 },
 		            .is_async = is_async };
 	w.count = 2 + chance(3) / 2;
 	w.remote = seed % 7 == 0 ? (int)w.count - 1 : -1;
@@ -587,6 +601,7 @@ static void fini(void)
 		}
 	}
 	directory_fini();
+	buckets_fini();
 	free(w.agreed);
 	free(w.given);
 	free(w.lsn_of_op);
@@ -605,8 +620,12 @@ static bool run(uint64_t seed, enum lie lie, FILE *trace)
 	next_fault += chance(300 * MS);
 	while (w.now < FAULTS_FOR && w.problem[0] == '\0') {
 		world_advance(next_fault);
+		archiving_strike();
 		if (w.now >= next_fault) {
-			fault();
+			if (w.archive.is_on && chance(3) != 0)
+				archiving_fault();
+			else
+				fault();
 			next_fault = w.now + chance(400 * MS);
 		}
 	}
@@ -630,6 +649,9 @@ static int find_lies(void)
 		[LIE_ARBITER] = "the directory grants whatever is asked",
 		[LIE_WITNESS] = "a broken network is taken for the end of a process",
 		[LIE_NUMBERS] = "who takes over leaves no numbers out",
+		[LIE_GARBAGE] = "a replica deletes an unfinished upload",
+		[LIE_VERIFICATION] = "objects are not verified",
+		[LIE_DELETION] = "the bucket ignores deletions",
 	};
 	int missed = 0;
 
@@ -637,6 +659,7 @@ static int find_lies(void)
 		uint64_t seed = 1;
 
 		is_async = lie == LIE_NUMBERS;
+		has_archive = lie >= LIE_GARBAGE;
 		while (seed <= LIE_SEEDS && run(seed, (enum lie)lie, NULL))
 			seed++;
 		missed += seed > LIE_SEEDS;
@@ -655,18 +678,24 @@ static void begin_process(void)
 	(void)instance_id();
 }
 
+static bool take_flag(int *argc, char ***argv, const char *flag)
+{
+	if (*argc < 2 || strcmp((*argv)[1], flag) != 0)
+		return false;
+	--*argc;
+	++*argv;
+	return true;
+}
+
 int main(int argc, char **argv)
 {
 	unsigned long long first = 1, last = 100, count, seed;
-	uint64_t acked = 0, pipelined = 0, failed = 0;
+	uint64_t acked = 0, pipelined = 0, failed = 0, counts[ARCHIVE_COUNTS] = { 0 };
 	char *end;
 
 	begin_process();
-	if (argc > 1 && strcmp(argv[1], "--async") == 0) {
-		is_async = true;
-		argc--;
-		argv++;
-	}
+	is_async = take_flag(&argc, &argv, "--async");
+	has_archive = take_flag(&argc, &argv, "--archive");
 	if (argc == 3 && strcmp(argv[1], "--seed") == 0) {
 		seed = strtoull(argv[2], NULL, 10);
 		return run(seed, LIE_NONE, stdout) ? 0 : 1;
@@ -681,20 +710,26 @@ int main(int argc, char **argv)
 		first = (unsigned long long)time(NULL) * 1000000;
 		last = first + count - 1;
 	} else if (argc != 1) {
-		(void)fprintf(stderr, "usage: whole [--async] [--seeds A..B | --random COUNT | --seed N | --lies]\n");
+		(void)fprintf(
+			stderr,
+			"usage: whole [--async] [--archive] [--seeds A..B | --random COUNT | --seed N | --lies]\n");
 		return 2;
 	}
 	for (unsigned long long i = first; i <= last && failed < 3; i++) {
 		if (!run(i, LIE_NONE, NULL)) {
 			failed++;
 			(void)run(i, LIE_NONE, stdout);
-			(void)printf("to see it again: build/tests/sim/whole%s --seed %llu\n",
-			             is_async ? " --async" : "", i);
+			(void)printf("to see it again: build/tests/sim/whole%s%s --seed %llu\n",
+			             is_async ? " --async" : "", has_archive ? " --archive" : "", i);
 		}
 		acked += w.acked;
 		pipelined += w.pipelined;
+		for (size_t k = 0; k < ARCHIVE_COUNTS; k++)
+			counts[k] += w.archive.counts[k];
 	}
 	(void)printf("seeds %llu..%llu: %llu operations acknowledged, %llu of them ahead of later turns, %llu failed\n",
 	             first, last, (unsigned long long)acked, (unsigned long long)pipelined, (unsigned long long)failed);
+	if (has_archive && !archiving_report(counts) && last - first + 1 >= COVERAGE_SEEDS)
+		return 1;
 	return failed == 0 ? 0 : 1;
 }

@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "archiving.h"
 #include "buffer.h"
 #include "config.h"
 #include "local_member.h"
@@ -126,6 +127,7 @@ struct whole_member {
 	struct config *config;
 	struct own_partitions partitions;
 	struct store *store;
+	struct archive *archive;
 	struct local_member *local_member;
 	struct loop loop;
 	struct timer *timers;
@@ -135,7 +137,8 @@ struct whole_member {
 	void (*called)(struct conn *c, void *arg); /* who listens */
 	void *called_arg;
 	struct wdisk disk;
-	uint64_t checked; /* entries compared in this life */
+	uint64_t checked;         /* entries compared in this life */
+	uint64_t archive_checked; /* identifies the state that archiving_check() has seen */
 	bool was_acting;
 };
 
@@ -154,6 +157,9 @@ enum lie {
 	LIE_ARBITER,        /* the directory grants whatever is asked */
 	LIE_WITNESS,        /* a witness takes a broken network for the end of its process */
 	LIE_NUMBERS,        /* asynchronous mode: who takes over leaves no numbers out */
+	LIE_GARBAGE,        /* from here on with an archive: a replica takes an unfinished upload for garbage */
+	LIE_VERIFICATION,   /* members trust an object without reading it */
+	LIE_DELETION,       /* the bucket ignores deletions */
 	LIE_COUNT,
 };
 
@@ -173,6 +179,7 @@ struct world {
 	uint64_t cut_until[NODES][NODES];
 	bool is_directory_up;
 	uint64_t directory_up_at;
+	struct archive_world archive;
 	/* For the checks. */
 	uint64_t *agreed; /* hashes of committed entries */
 	uint64_t agreed_cap, agreed_last;
@@ -202,6 +209,7 @@ void tell(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void problem(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* It has crashed: what it does until it is buried happens nowhere. */
 bool member_is_unseen(const struct whole_member *m);
+void member_crash(struct whole_member *m, bool is_power);
 void world_advance(uint64_t limit);
 void packet_send(int from, int to, struct packet *p);
 
@@ -242,6 +250,8 @@ uint64_t world_of_ms(const struct whole_member *m, uint64_t ms);
 /* threads.c */
 uint64_t threads_due(const struct whole_member *m);
 void threads_run(struct whole_member *m, bool is_all);
+/* False: the caller is a loop, or the world. */
+bool threads_is_thread(void);
 /* Whether a job of the pool can still run. */
 bool threads_have_work(const struct whole_member *m);
 

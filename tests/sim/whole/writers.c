@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "mime.h"
 #include "whole.h"
 
 #define MAILBOX "user.fred"
@@ -52,6 +53,18 @@ static struct attribute_changes given(struct delivery *d)
 	return (struct attribute_changes){ .at = &d->change, .count = (size_t)chance(2) };
 }
 
+/* Only a message with a structure is archived. Any will do. */
+static struct bytes structure_for(struct delivery *d)
+{
+	struct buffer blob = { 0 };
+
+	if (!w.archive.is_on)
+		return BYTES_NONE;
+	mime_blob_write(&blob, BYTES_LIT("Subject: s\r\n\r\ntext\r\n"), &(struct mime_limits){ 10, 10, 1000 });
+	arena_on_free(&d->arena, free, blob.p);
+	return buffer_bytes(&blob);
+}
+
 static struct intent append_intent(struct delivery *d)
 {
 	size_t n = 16 + (size_t)chance(chance(8) == 0 ? 6000 : 300);
@@ -65,6 +78,7 @@ static struct intent append_intent(struct delivery *d)
 	return (struct intent){ .op = INTENT_APPEND,
 		                .append = { .targets = &d->target,
 		                            .target_count = 1,
+		                            .structure = structure_for(d),
 		                            .op_id = bytes_make(body, (size_t)head),
 		                            .body = bytes_make(body, (size_t)head + n) } };
 }
@@ -101,6 +115,7 @@ static struct intent place_intent(struct delivery *d, uint32_t replaced)
 
 		memset(body, (int)('a' + chance(26)), n);
 		d->messages[i] = (struct place_message){ .body = bytes_make(body, n),
+			                                 .structure = structure_for(d),
 			                                 .internaldate = 2000,
 			                                 .flags = (uint32_t)chance(16),
 			                                 .attributes = attributes };
@@ -136,14 +151,14 @@ static struct intent intent_of(struct delivery *d)
 		return (struct intent){ .op = INTENT_EXPUNGE,
 			                .expunge = { w.mailbox, &d->uids, 1, false, false, false } };
 	case WRITE_COPY:
-		return (struct intent){ .op = chance(2) == 0 ? INTENT_COPY : INTENT_MOVE,
+		return (struct intent){ .op = w.is_async || chance(2) == 0 ? INTENT_COPY : INTENT_MOVE,
 			                .copy = { .mailbox = w.mailbox,
 			                          .uids = &d->uids,
 			                          .uid_count = 1,
 			                          .target = other,
 			                          .user = BYTES_LIT("fred") } };
 	case WRITE_PLACE:
-		return place_intent(d, chance(2) == 0 ? uid : 0);
+		return place_intent(d, !w.is_async && chance(2) == 0 ? uid : 0);
 	case WRITE_OTHER_CREATE:
 		return (struct intent){ .op = INTENT_CREATE,
 			                .create = { .name = other,
@@ -193,8 +208,8 @@ static void write_by_the_way(int to)
 		            .outcome = WRITE_FLAGS + (int)chance(WRITE_KINDS - WRITE_FLAGS) };
 
 	/* What was removed again is not salvaged: in asynchronous mode nothing is removed, so that all has to be found.
-	 */
-	if (w.mailbox != 0 && !w.is_async)
+	 * With an archive, only the delivered messages stay. */
+	if (w.mailbox != 0 && (!w.is_async || (w.archive.is_on && p.outcome != WRITE_EXPUNGE)))
 		packet_send(CLIENTS, to, &p);
 }
 
@@ -264,8 +279,8 @@ void writer_take_result(const struct packet *p)
 			        (unsigned long long)r->op, (unsigned long long)w.lsn_of_op[r->op],
 			        (unsigned long long)r->first_complete_lsn);
 		r->op = 0;
-		r->next_at = w.now + chance(40 * MS);
-		if (chance(2) == 0)
+		r->next_at = w.now + chance((w.archive.is_on ? 150 : 40) * MS);
+		if (w.archive.is_on || chance(2) == 0)
 			write_by_the_way(r->to);
 	}
 }

@@ -107,7 +107,7 @@ static void sweep_homes(struct sweep_step *st)
 			catalog_discard(st->job.t, body);
 		st->at.key = body + 1;
 	}
-	if (catalog_count_garbage(st->job.t) > garbage)
+	if (catalog_count_garbage(st->job.t) > garbage && catalog_number(st->job.t, PACKS_DROPPED) < st->c->asked)
 		catalog_put_number(st->job.t, PACKS_DROPPED, st->c->asked);
 	if (kv_has_failed(t))
 		st->job.is_failed = !fault_set(&st->job.why, FAULT_OPERATOR,

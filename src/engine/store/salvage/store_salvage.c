@@ -33,6 +33,8 @@ struct before {
 	struct store *s;
 	struct kv_txn *t;
 	bool has_failed;
+	size_t unavailable; /* copies of archived messages that could not be read */
+	struct fault archive_fault;
 	struct arena arena; /* the packed messages that items refer to */
 };
 
@@ -74,23 +76,24 @@ static bool find_entry(struct before *b, lsn_t lsn, struct entry *e_r)
 	return entry_read(head, body, false, &b->arena, e_r, NULL) && e_r->type == ENTRY_APPEND;
 }
 
-/* Give the stub E its message. */
+/* Give the stub E its message. It stays a stub if the archive fails, which is then not asked again: the object may
+ * have been deleted while this member was away, and the member must still start. */
 static bool complete_stub(struct before *b, struct entry *e)
 {
 	struct buffer message = { 0 };
 	struct body_location l;
-	struct fault ignored;
-	bool ok;
 
 	if (!store_locate_body(b->s, e->lsn, true, &b->arena, &l))
-		return false;
+		return !fault_set(&b->archive_fault, FAULT_OPERATOR, "only the failed master had archived the message");
 	if (l.copy != 0)
 		return find_entry(b, l.copy, e);
-	ok = store_read_archived(b->s, &(struct archive_read){ l.record.object, l.body, .size = l.body.size }, true,
-	                         &message, &ignored);
+	if (b->unavailable == 0 &&
+	    store_read_archived(b->s, &(struct archive_read){ l.record.object, l.body, .size = l.body.size }, true,
+	                        &message, &b->archive_fault))
+		e->append.stub.size = 0;
 	arena_on_free(&b->arena, free, message.p);
 	e->body = buffer_bytes(&message);
-	return ok;
+	return true;
 }
 
 static bool before_body(void *arg, lsn_t body, struct salvage_item *item)
@@ -100,12 +103,17 @@ static bool before_body(void *arg, lsn_t body, struct salvage_item *item)
 	struct entry e;
 
 	if (index_body(b->t, body, &record) != KV_OK || !find_entry(b, body, &e) ||
-	    (e.append.stub.size > 0 && !complete_stub(b, &e)) || !index_body_is(&record, e.body))
+	    (e.append.stub.size > 0 && !complete_stub(b, &e)))
 		return false;
+	if (e.append.stub.size > 0) {
+		b->unavailable++;
+		*item = (struct salvage_item){ 0 };
+		return true;
+	}
 	item->body = e.body;
 	item->structure = record.structure.n > 0 ? record.structure : e.append.structure;
 	item->full_size = e.append.compressed.size;
-	return true;
+	return index_body_is(&record, e.body);
 }
 
 static bool before_is_subscribed(void *arg, struct bytes user, struct bytes name)
@@ -180,6 +188,9 @@ static bool write_items(struct store *s, const struct salvage_tail *x, struct be
 		log_event(LOG_WARNING, "store.suffix.saved", LOG_STR("dir", s->salvage_dir),
 		          LOG_U64("epoch", x->name.epoch), LOG_U64("from", x->name.first), LOG_U64("to", x->last),
 		          LOG_U64("items", count));
+	if (ok && b->unavailable > 0)
+		log_event(LOG_WARNING, "store.suffix.skipped", LOG_U64("messages", b->unavailable),
+		          LOG_FAULT(&b->archive_fault));
 	salvage_free(&net);
 	return ok;
 }

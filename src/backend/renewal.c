@@ -2,7 +2,7 @@
  * journaled with how far the walk has come. It never ends, as mail that moves here may be old, too; what is new costs
  * a look at its structure only. A batch that cannot be journaled is made again.
  *
- * BUGS: a message that is damaged when the walk passes it keeps its old structure. */
+ * BUGS: a message that is damaged or archived when the walk passes it keeps its old structure. */
 #include "renewal.h"
 
 #include <stdlib.h>
@@ -53,9 +53,9 @@ static void renew_body(struct renewal *r, const struct body_handle *h, struct by
 {
 	struct buffer message = { 0 }, made = { 0 };
 	struct fault why;
-	const enum body_result result = body_read_blocking(h, BODY_ALL, &message, &why);
+	const enum body_result result = body_read_local(h, BODY_ALL, &message, &why);
 
-	if (result != BODY_OK && result != BODY_GONE)
+	if (result != BODY_OK && result != BODY_GONE && result != BODY_UNAVAILABLE)
 		log_skipped_body(h->id, &why);
 	if (result == BODY_OK && mime_blob_renew(&made, old, buffer_bytes(&message), &r->backend->mail.mime_limits) &&
 	    made.n <= STRUCTURE_MAX)
@@ -117,6 +117,7 @@ static void make_batch(void *arg)
 	}
 	while (v != NULL && r->epoch == store_view_epoch(v) && find_old_body(r, v, &left, &h, &old)) {
 		store_view_close(&v);
+		h.access = BODY_LOCAL_ONLY;
 		renew_body(r, &h, buffer_bytes(&old));
 		buffer_clear(&old);
 		if (r->count < BATCH_RENEWED && r->bytes < BATCH_BYTES)

@@ -21,6 +21,7 @@
 
 struct body_job;
 struct client;
+struct mail_server;
 
 /* It has one read at a time, and must not be moved while it has one. */
 struct body_reader {
@@ -28,6 +29,8 @@ struct body_reader {
 	loop_fn *done; /* called with ARG, never from within body_read(), and not after the client has left */
 	void *arg;
 	size_t held; /* optional: uncounted bytes that the owner keeps while it waits; they are counted with the read */
+	/* Optional: when its reads have waited this long for the archive in vain, they only use the cache. */
+	uint64_t max_wasted_ms, wasted_ms;
 	struct body_job *job; /* private; NULL at first */
 };
 
@@ -35,9 +38,16 @@ struct body_reader {
  * to a call with the same body and range; a call with others cancels that read. A view may be open. */
 enum body_result body_read(struct body_reader *r, const struct body_handle *h, struct body_range range,
                            struct buffer *to, struct fault *why);
+/* Like body_read(), but it only brings RANGE of an archived message into the cache, as far as it fits, and verifies it.
+ * Call it before beginning a response that cannot be taken back. The result is OK, PENDING or UNAVAILABLE. */
+enum body_result body_preload(struct body_reader *r, const struct body_handle *h, struct body_range range,
+                              struct fault *why);
 /* Whether DONE has yet to be called. */
 bool body_read_is_pending(const struct body_reader *r);
 /* Drop the read or its result, if there is one; DONE is not called. Required before R is freed. R remains usable. */
 void body_read_cancel(struct body_reader *r);
+
+/* Whether the partition of MAILBOX has ever used an archive. */
+bool body_partition_has_archive(const struct mail_server *server, mailbox_id_t mailbox);
 
 #endif

@@ -197,3 +197,8 @@ struct pool_job *client_read(struct client *c, loop_fn *fn, client_worked_fn *do
 {
 	return start_job(c, POOL_READ, fn, done, arg);
 }
+
+struct pool_job *client_read_archive(struct client *c, loop_fn *fn, client_worked_fn *done, void *arg)
+{
+	return start_job(c, POOL_ARCHIVE, fn, done, arg);
+}

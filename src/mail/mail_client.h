@@ -136,9 +136,11 @@ void client_repair(struct client *c, lsn_t lsn, client_told_fn *told, void *arg)
  * meanwhile, and FN may then have been skipped. Never from within. The job counts against its user's share (pool.h). */
 typedef void client_worked_fn(struct client *c, void *arg);
 void client_work(struct client *c, loop_fn *fn, client_worked_fn *told, void *arg);
-/* The same for a job that mostly waits in body_read_blocking(). The result may be passed to pool_cancel() until DONE is
+/* The same for a job that mostly waits in body_read_local(). The result may be passed to pool_cancel() until DONE is
  * called. */
 struct pool_job *client_read(struct client *c, loop_fn *fn, client_worked_fn *done, void *arg);
+/* The same for a job that may wait for the archive, which no other job does. */
+struct pool_job *client_read_archive(struct client *c, loop_fn *fn, client_worked_fn *done, void *arg);
 
 /* Have class->changed called after commits that touch MAILBOX; 0: no more. */
 void client_watch(struct client *c, mailbox_id_t mailbox);

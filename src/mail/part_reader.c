@@ -44,6 +44,8 @@ void part_open(struct part_reader *r, struct body_reader *reader, const struct b
                const struct part_spec *spec, const struct part_place *place)
 {
 	*r = (struct part_reader){ .place = *place, .reader = reader, .body = *body, .spec = *spec };
+	if (spec->filter == PART_AS_STORED || spec->window.len >= place->source.len)
+		r->body.until = place->source.off + place->source.len;
 	r->has_size = spec->filter == PART_AS_STORED;
 	r->left = r->size = r->has_size ? place->source.len : 0;
 	rewind_pass(r);

@@ -30,10 +30,10 @@ def packed_bytes(member):
 class ArchiveWorld:
     """Old mail is archived only by compact(), unless a test lowers archive_after_s. `mail` has the messages by user and folder."""
 
-    def __init__(self, own_directories=False, partitions=(), **values):
+    def __init__(self, own_directories=False, partitions=(), sieve=False, **values):
         """With OWN_DIRECTORIES, each member has a directory instead of the bucket."""
         self.s3 = S3Server()
-        self.m = Murder(users=USERS, backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, partitions=partitions)
+        self.m = Murder(users=USERS, backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, partitions=partitions, sieve=sieve)
         self.key_file = Path(self.m.dir, "archive.key")
         self.key_file.write_text(secrets.token_hex(32) + "\n")
         self.key_file.chmod(0o600)

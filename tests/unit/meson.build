@@ -2,6 +2,7 @@
 unit_folders = ['access', 'backend', 'base', 'daemon', 'directory', 'frontend', 'io', 'mail', 'member', 'observe', 'protocol', 'store']
 # Functions that a test replaces with its own, which have the prefix "__wrap_".
 unit_wraps = {
+  'archive_read': ['clock_mono_ms', 'object_store_send'],
   'groups_cache': ['clock_mono_ms'],
   'journal': ['fallocate64'],
   'kv': ['mdb_version', 'file_read_all'],

@@ -19,6 +19,7 @@
 #include "view_keywords.h"
 #include "words.h"
 
+#define EVENT_ARCHIVE_PATIENCE_S 3600
 #define SLICE_MS 50
 #define SLICE_STEPS 256 /* messages and events */
 
@@ -230,6 +231,23 @@ static bool filter_event_message(struct slice *s, const struct imap_event *e, co
 	return ok;
 }
 
+/* Only one worker at a time waits for the archive, so that the events of recent mail continue. FAILED: try again. */
+static enum body_result read_event_body(const struct imap_event *e, const struct body_handle *h, struct buffer *to,
+                                        struct fault *why)
+{
+	static atomic_bool is_worker_waiting;
+	enum body_result result = body_read_local(h, BODY_ALL, to, why);
+
+	if (result != BODY_ARCHIVED)
+		return result;
+	if (atomic_exchange(&is_worker_waiting, true))
+		return BODY_FAILED;
+	result = body_read_blocking(h, BODY_ALL, to, why);
+	atomic_store(&is_worker_waiting, false);
+	return result == BODY_UNAVAILABLE && clock_wall_s() - (int64_t)e->time < EVENT_ARCHIVE_PATIENCE_S ? BODY_FAILED
+	                                                                                                  : result;
+}
+
 /* False: it has to be tried again. */
 static bool handle_event_message(struct slice *s, const struct imap_event *e)
 {
@@ -250,8 +268,8 @@ static bool handle_event_message(struct slice *s, const struct imap_event *e)
 		result = body_of(v, &m, &h, &why);
 	store_view_close(&v);
 	if (result == BODY_OK)
-		result = body_read_blocking(&h, BODY_ALL, &body, &why);
-	if (result == BODY_DAMAGED)
+		result = read_event_body(e, &h, &body, &why);
+	if (result == BODY_DAMAGED || result == BODY_UNAVAILABLE)
 		log_event_failure(s, e->uid, &why);
 	ok = result == BODY_OK ? filter_event_message(s, e, &m, &words, buffer_bytes(&body)) : result != BODY_FAILED;
 	arena_fini(&a);

@@ -1,6 +1,7 @@
 /* learner.c - arrivals become jobs of the outbox, each with a copy of its message.
  *
- * BUGS: a message is not learned if it is expunged, or the master is lost, before its job is journaled. */
+ * BUGS: a message is not learned if it is expunged, or the master is lost, before its job is journaled, or if it is
+ * archived and the archive is unavailable. */
 #include "learner.h"
 
 #include <stdlib.h>
@@ -9,12 +10,14 @@
 
 #include "alloc.h"
 #include "body.h"
+#include "clock.h"
 #include "log.h"
 #include "mail_metadata.h"
 #include "outbox_private.h"
 #include "special_use.h"
 
 #define ARRIVALS_BYTES_MAX (4u << 20)
+#define LEARNER_ARCHIVE_PAUSE_MS 30000
 
 struct noted_arrival {
 	struct list in_outbox;
@@ -90,9 +93,26 @@ static struct bytes new_lesson_id(struct arena *a)
 	return bytes_of(arena_printf(a, "%016llx%016llx", random[0], random[1]));
 }
 
-/* OK also if the message is gone. */
-static enum store_result queue_lesson(struct outbox *o, mailbox_id_t mailbox, uint32_t uid, struct bytes job)
+static enum body_result read_lesson(struct outbox *o, const struct body_handle *h, struct buffer *to, struct fault *why)
 {
+	enum body_result result = body_read_local(h, BODY_ALL, to, why);
+
+	if (result != BODY_ARCHIVED)
+		return result;
+	if (clock_mono_ms() < o->archive_retry_ms)
+		return BODY_UNAVAILABLE;
+	for (size_t i = 0; i < LANE_KINDS; i++) /* this thread cannot start them while it waits */
+		lane_start(&o->lanes[i]);
+	result = body_read_blocking(h, BODY_ALL, to, why);
+	if (result == BODY_UNAVAILABLE)
+		o->archive_retry_ms = clock_mono_ms() + LEARNER_ARCHIVE_PAUSE_MS;
+	return result;
+}
+
+/* OK also if the message is gone. */
+static enum store_result queue_lesson(struct outbox *o, const struct noted_arrival *n, uint32_t uid, struct bytes job)
+{
+	const mailbox_id_t mailbox = n->to;
 	struct arena a = { 0 };
 	const struct attribute_change change = { .name = new_lesson_id(&a), .value = job, .is_set = true };
 	struct append_target t = { .mailbox = BYTES_LIT(OUTBOX_NAME),
@@ -116,7 +136,9 @@ static enum store_result queue_lesson(struct outbox *o, mailbox_id_t mailbox, ui
 	}
 	store_view_close(&v);
 	if (read == BODY_OK)
-		read = body_read_blocking(&h, BODY_ALL, &body, &why);
+		read = read_lesson(o, &h, &body, &why);
+	if (read == BODY_UNAVAILABLE)
+		log_event(LOG_WARNING, "outbox.learner.skipped", LOG_STR("user", n->user), LOG_FAULT(&why));
 	in.append.body = buffer_bytes(&body);
 	if (body.n > 0)
 		result = outbox_commit(o, partition_of(mailbox), &in, &a).result;
@@ -138,7 +160,7 @@ static void queue_lessons(struct outbox *o, const struct noted_arrival *n)
 	outbox_job_write(&value, &job);
 	for (const struct uid_range *r = n->uids; r < n->uids + n->count; r++) {
 		for (uint32_t uid = r->first; uid <= r->last && result == STORE_OK; uid++)
-			result = queue_lesson(o, n->to, uid, buffer_bytes(&value));
+			result = queue_lesson(o, n, uid, buffer_bytes(&value));
 	}
 	if (result != STORE_OK)
 		log_event(LOG_WARNING, "outbox.learner.skipped", LOG_STR("user", n->user),

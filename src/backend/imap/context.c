@@ -39,6 +39,7 @@ struct context {
 	uint32_t looked_uid;    /* up to here messages were looked at when they came */
 	struct context_op *ops; /* owned; still to be told */
 	size_t op_count, op_cap;
+	bool has_failed;            /* the archive was needed and unavailable, so the updates end */
 	struct fetch_news *waiting; /* the response for the next new message, while it waits for a read */
 };
 
@@ -133,16 +134,21 @@ static void wake_session(void *arg)
 	session_wake(x->session);
 }
 
-static void refuse(struct session *s, struct command *cmd, const char *why)
+static void write_noupdate(struct session *s, struct bytes tag, const char *why)
 {
 	struct buffer line = { 0 };
 
-	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 	buffer_add_str(&line, "* NO [NOUPDATE ");
-	imap_write_string(&line, cmd->c.tag, false);
+	imap_write_string(&line, tag, false);
 	buffer_addf(&line, "] %s\r\n", why);
 	session_write(s, buffer_bytes(&line));
 	buffer_fini(&line);
+}
+
+static void refuse(struct session *s, struct command *cmd, const char *why)
+{
+	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
+	write_noupdate(s, cmd->c.tag, why);
 }
 
 static size_t count_contexts(const struct selected *selected)
@@ -276,8 +282,11 @@ static bool look(struct context *x, struct session *s, struct store_view *v, con
                  const struct message *msg, size_t index, uint64_t until_ns)
 {
 	const struct match_candidate c = { v, m, msg, index, clock_wall_s() };
-	const enum match_verdict verdict = matcher_test(x->matcher, &c, until_ns);
+	const enum match_verdict verdict = x->has_failed ? MATCH_UNREADABLE : matcher_test(x->matcher, &c, until_ns);
 
+	x->has_failed = matcher_has_missed_archive(x->matcher);
+	if (x->has_failed)
+		return true;
 	if (verdict == MATCH_AGAIN || verdict == MATCH_WAITS)
 		return false;
 	/* The FETCH response for a new message precedes its ADDTO (RFC 5465 sections 5.2 and 7). */
@@ -487,6 +496,11 @@ void contexts_tell(struct session *s)
 	{
 		struct context *x = LIST_OBJECT(l, struct context, in_box);
 
+		if (x->has_failed) {
+			write_noupdate(s, x->cmd.tag, "archived mail cannot be searched now");
+			free_context(x);
+			continue;
+		}
 		if (x->op_count == 0)
 			continue;
 		begin_line(&line, x);

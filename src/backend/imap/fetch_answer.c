@@ -17,6 +17,7 @@
 #define FETCH_BATCH 16384              /* short answers are handed over together */
 #define FETCH_COLLECT (1u << 20)       /* longer responses are streamed */
 #define FETCH_MIN_TURN_WORK (1u << 18) /* beyond it a turn ends with its slice; a byte takes about a nanosecond */
+#define FETCH_PRELOAD_WORK (8u << 20)  /* if locating the items takes more, the complete message is preloaded */
 #define FETCH_ITEM_WORK 64
 #define UNSOLICITED_WORK_FACTOR 4 /* an unsolicited response may read this multiple of its size limit */
 #define FETCH_PREVIEW_READ 65536  /* bytes of a message whose preview is not kept */
@@ -54,6 +55,7 @@ static bool find_body(struct fetch_answer *o)
 {
 	if (o->result == BODY_OK && o->body.id == 0)
 		o->result = body_of(o->v, &o->msg, &o->body, &o->why);
+	o->body.access = o->access;
 	return o->result == BODY_OK;
 }
 
@@ -215,7 +217,7 @@ static void begin_section(struct fetch_answer *o, const struct fetch_item *item)
 		buffer_add_str(&o->line, item->type == FETCH_BINARY_SIZE ? "0" : "NIL");
 	} else if (has_kept_fields(o, item, &fields)) {
 		write_kept_fields(o, item, fields);
-	} else if (find_body(o)) {
+	} else if (!o->omits_bodies && find_body(o)) {
 		part_open(&o->section, &o->reader, &o->body, &spec, &place);
 		o->item_phase = FETCH_MEASURING;
 		if (o->section.has_size)
@@ -266,7 +268,7 @@ static void write_preview(struct fetch_answer *o, bool is_lazy)
 	struct bytes text;
 	bool has = mime_blob_preview(blob_of(o), &text);
 
-	if (!has && !is_lazy && find_body(o)) {
+	if (!has && !is_lazy && !o->omits_bodies && find_body(o)) {
 		o->result = body_read(&o->reader, &o->body, (struct body_range){ 0, FETCH_PREVIEW_READ }, &body,
 		                      &o->why);
 		o->work += body.n;
@@ -431,7 +433,8 @@ static void add_needed_by(struct fetch_answer *o, const struct fetch_item *item)
 /* The response is too long to be collected. Reading it twice pays only where damage has proved to be permanent. */
 static void begin_long_response(struct fetch_answer *o)
 {
-	if (!atomic_load(&o->s->backend->mail.has_lasting_damage)) {
+	if (!atomic_load(&o->s->backend->mail.has_lasting_damage) &&
+	    !body_partition_has_archive(&o->s->backend->mail, o->s->selected->id)) {
 		o->phase = FETCH_STREAMING;
 		return;
 	}
@@ -451,6 +454,12 @@ static void verify_step(struct fetch_answer *o)
 	}
 	if (!find_body(o))
 		return;
+	if (!o->verifier.has_size && !atomic_load(&o->s->backend->mail.has_lasting_damage)) {
+		o->result = body_preload(&o->reader, &o->body, o->needed, &o->why);
+		if (o->result == BODY_OK)
+			o->phase = FETCH_STREAMING;
+		return;
+	}
 	if (!o->verifier.has_size)
 		part_open_range(&o->verifier, &o->reader, &o->body, o->needed);
 	o->result = part_measure(&o->verifier, &o->why);
@@ -460,6 +469,19 @@ static void verify_step(struct fetch_answer *o)
 		part_close(&o->verifier);
 		o->phase = FETCH_STREAMING;
 	}
+}
+
+enum body_result fetch_answer_preload(struct fetch_answer *o)
+{
+	o->result = BODY_OK;
+	o->has_blob = false;
+	o->body.id = 0;
+	o->needed = (struct body_range){ 0 };
+	for (size_t i = 0; i < o->wanted->count && o->work < FETCH_PRELOAD_WORK; i++)
+		add_needed_by(o, &o->wanted->items[i]);
+	if (o->work >= FETCH_PRELOAD_WORK)
+		o->needed = BODY_ALL;
+	return find_body(o) ? body_preload(&o->reader, &o->body, o->needed, &o->why) : BODY_OK;
 }
 
 static void send_line(struct fetch_answer *o)

@@ -3,7 +3,8 @@
  * A response is written in steps, over as many turns of the loop and waits for the disk as it takes. A short one is
  * collected and sent when it is complete, so a damaged message can be left out. A long one is sent in pieces, and
  * damage is repaired between them. If that fails, the session ends. From then on the backend verifies all stored bytes
- * of a long response before it sends any, so the client's next attempt gets the other messages. */
+ * of a long response before it sends any, so the client's next attempt gets the other messages. The bytes
+ * of an archived message are always fetched before a long response begins. */
 #ifndef ROOST_BACKEND_IMAP_FETCH_ANSWER_H
 #define ROOST_BACKEND_IMAP_FETCH_ANSWER_H
 
@@ -28,7 +29,9 @@ struct fetch_answer {
 	struct store_view *v; /* the caller sets it for each turn */
 	uint64_t work;        /* in this turn, roughly in bytes read */
 	uint64_t size_max;    /* not 0: responses are never streamed, and items that would exceed it are left out */
-	struct buffer line;   /* not sent yet: complete responses, then the present one from START on */
+	enum body_access access;
+	bool omits_bodies;  /* items that need the message's bytes are left out */
+	struct buffer line; /* not sent yet: complete responses, then the present one from START on */
 	size_t start;
 
 	/* The present response. */
@@ -53,6 +56,8 @@ struct fetch_answer {
 
 /* W's items are the COUNT ITEMS. */
 void fetch_answer_want(struct fetch_wanted *w, const struct fetch_item *items, size_t count);
+/* body_preload() for all that the response for o->msg will read. No response has been begun. */
+enum body_result fetch_answer_preload(struct fetch_answer *o);
 /* Begin the response for o->msg of mailbox M, which has NUMBER. */
 void fetch_answer_begin(struct fetch_answer *o, const struct mailbox *m, uint32_t number);
 /* Write the number, UID and flags of a response that is being collected again, for a new view and o->msg. */

@@ -4,7 +4,10 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "fetch_answer.h"
+
+#define NEWS_ARCHIVE_PAUSE_MS 60000
 
 struct fetch_news {
 	struct fetch_wanted wanted;
@@ -23,6 +26,8 @@ static struct fetch_news *begin_news(struct session *s, struct store_view *v, co
 		                              .v = v,
 		                              .msg = *msg,
 		                              .size_max = limit == 0 ? UINT64_MAX : limit } };
+	if (clock_mono_ms() < s->archive_retry_ms)
+		n->answer.access = BODY_LOCAL_ONLY;
 	fetch_answer_want(&n->wanted, items, count);
 	/* These responses cannot wait for the client. One that is far behind gets no more than UID and flags. */
 	if (limit != 0 && session_pending(s) > CONN_OUTPUT_HIGH + limit)
@@ -50,6 +55,14 @@ bool fetch_news_send(struct session *s, struct fetch_news **waiting, struct stor
 		fetch_answer_restate(o, m, number);
 	}
 	result = fetch_answer_continue(o);
+	if (result == BODY_UNAVAILABLE) {
+		if (o->access != BODY_LOCAL_ONLY)
+			s->archive_retry_ms = clock_mono_ms() + NEWS_ARCHIVE_PAUSE_MS;
+		fetch_answer_drop(o);
+		o->omits_bodies = true;
+		fetch_answer_begin(o, m, number);
+		result = fetch_answer_continue(o);
+	}
 	if (result == BODY_PENDING)
 		return false;
 	if (result != BODY_OK)

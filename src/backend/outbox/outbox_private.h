@@ -86,6 +86,7 @@ struct outbox {
 	struct fault last_deferral;
 	struct list arrivals; /* learner.c's; owned */
 	size_t arrival_bytes;
+	uint64_t archive_retry_ms; /* until then, the learner skips archived messages. Only its thread uses it */
 };
 
 /* outbox.c */

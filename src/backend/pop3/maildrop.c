@@ -77,6 +77,7 @@ static void begin_item(struct pop3_measuring *m, struct store_view *v, const str
 	    store_view_message(v, drop->mailbox, item->uid, &msg, &why) != STORE_OK ||
 	    (item->size > always && !has_bare_lf_in_header(v, &msg)) || body_of(v, &msg, &m->body, &why) != BODY_OK)
 		return;
+	m->body.access = m->access;
 	m->off = m->added = 0;
 	m->is_after_cr = false;
 	m->bytes_read += item->size;

@@ -44,6 +44,7 @@ struct pop3_ticket pop3_drop_ticket(const struct pop3_drop *drop);
 
 /* The progress of one call of the next two functions. Zero-initialise. */
 struct pop3_measuring {
+	enum body_access access;
 	struct body_handle body; /* that is being read; empty: there is none */
 	uint64_t off;
 	uint32_t added;

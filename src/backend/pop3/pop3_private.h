@@ -28,6 +28,7 @@ struct pop3_sending {
 	uint64_t off;
 	bool has_begun; /* its +OK is out */
 	bool has_tried_repair;
+	bool needs_preload;
 	struct pop3_message message;
 };
 
@@ -40,6 +41,7 @@ struct pop3_session {
 	bool is_leaving;   /* the answer to QUIT is all that is awaited */
 	bool is_resumable; /* a frontend will go on at the next master, which it learns by an end without words */
 	struct pop3_drop drop;
+	uint32_t last_retrieved; /* the number in the latest RETR */
 	struct pop3_sending sending;
 	struct body_reader reader;
 	struct prefetcher prefetcher;

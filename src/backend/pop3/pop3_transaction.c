@@ -104,6 +104,9 @@ static void send_totals(struct pop3_session *s)
 	end_sending(s);
 }
 
+#define POP3_TYPICAL_LINE 80
+#define POP3_ARCHIVE_ERROR "-ERR [SYS/TEMP] archived mail cannot be read now, try again later"
+
 /* It cannot be sent, or not to its end: then the connection ends, for no word would be taken for one. */
 static void fail_message(struct pop3_session *s, const char *text, const struct fault *why)
 {
@@ -148,6 +151,8 @@ static void send_piece(struct pop3_session *s)
 		client_repair(&s->client, f->body.id, repaired, NULL);
 	} else if (result == BODY_GONE) {
 		fail_message(s, "-ERR the message was removed meanwhile", NULL);
+	} else if (result == BODY_UNAVAILABLE) {
+		fail_message(s, POP3_ARCHIVE_ERROR, NULL);
 	} else if (result == BODY_DAMAGED || result == BODY_FAILED) {
 		fail_message(s, "-ERR [SYS/TEMP] the message cannot be read", &why);
 	} else if (result == BODY_OK) {
@@ -171,6 +176,16 @@ static void send_piece(struct pop3_session *s)
 	buffer_fini(&out);
 }
 
+static void preload_message(struct pop3_session *s)
+{
+	struct fault why;
+	const enum body_result result = body_preload(&s->reader, &s->sending.body, BODY_ALL, &why);
+
+	s->sending.needs_preload = result == BODY_PENDING;
+	if (result == BODY_UNAVAILABLE)
+		fail_message(s, POP3_ARCHIVE_ERROR, NULL);
+}
+
 /* Without a view the stored sizes are used. */
 static void measure_sizes(struct pop3_session *s)
 {
@@ -190,7 +205,9 @@ void pop3_send_more(struct pop3_session *s)
 
 	while (s->auth.line.state == POP3_SENDING && !conn_is_full(s->client.conn) &&
 	       !body_read_is_pending(&s->reader)) {
-		if (!f->is_measured)
+		if (f->needs_preload)
+			preload_message(s);
+		else if (!f->is_measured)
 			measure_sizes(s);
 		else if (f->verb == POP3_RETR || f->verb == POP3_TOP)
 			send_piece(s);
@@ -209,6 +226,7 @@ static void begin_sending(struct pop3_session *s, enum pop3_verb verb, struct po
 {
 	s->sending = (struct pop3_sending){ .verb = verb,
 		                            .item = item,
+		                            .measuring.access = verb == POP3_RETR ? BODY_SINGLE : BODY_LOCAL_ONLY,
 		                            .is_measured = verb == POP3_UIDL ||
 		                                           (item == NULL ? s->drop.is_measured : item->is_measured) };
 	pop3_enter(s, POP3_SENDING);
@@ -222,6 +240,18 @@ static void cmd_list(struct pop3_session *s, const struct pop3_command *cmd)
 		no_such_message(s);
 	else
 		begin_sending(s, cmd->verb, item);
+}
+
+/* Most or all of the message will be sent. Some clients use TOP for that. */
+static void plan_retrieval(struct pop3_session *s, uint32_t number)
+{
+	struct pop3_sending *f = &s->sending;
+
+	f->needs_preload = f->body.size > BODY_BLOCK;
+	f->body.until = f->body.size;
+	if (number > 1 && number == s->last_retrieved + 1)
+		f->body.access = BODY_DOWNLOAD;
+	s->last_retrieved = number;
 }
 
 /* RETR and TOP. */
@@ -253,6 +283,8 @@ static void cmd_retr(struct pop3_session *s, const struct pop3_command *cmd)
 		/* A message of one piece is measured when it is sent. */
 		f->is_measured = f->is_measured || cmd->verb == POP3_TOP || f->body.size <= BODY_BLOCK;
 		f->message.lines = cmd->verb == POP3_TOP ? cmd->lines : POP3_ALL_LINES;
+		if (f->message.lines >= BODY_BLOCK / POP3_TYPICAL_LINE)
+			plan_retrieval(s, cmd->number);
 	}
 }
 

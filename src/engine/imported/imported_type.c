@@ -52,6 +52,7 @@ struct repairing {
 	struct map sent;       /* the names of the head's annotations, each after its user */
 	struct attribute_change *changes;
 	size_t count, cap;
+	bool needs_archive; /* so nothing is decided */
 };
 
 /* Empty if there is none. */
@@ -76,16 +77,20 @@ static bool first_message_from(const struct repairing *r, uint32_t uid, struct m
 }
 
 /* Append the first bytes of M. This may wait for the disk. */
-static bool read_start(const struct repairing *r, const struct message *m, struct buffer *to)
+static bool read_start(struct repairing *r, const struct message *m, struct buffer *to)
 {
 	struct body_handle body;
 	struct fault why;
+	enum body_result result = body_of(r->view, m, &body, &why);
 
-	return body_of(r->view, m, &body, &why) == BODY_OK &&
-	       body_read_blocking(&body, (struct body_range){ 0, GUESS_BYTES }, to, &why) == BODY_OK;
+	body.access = BODY_LOCAL_ONLY;
+	if (result == BODY_OK)
+		result = body_read_local(&body, (struct body_range){ 0, GUESS_BYTES }, to, &why);
+	r->needs_archive = r->needs_archive || result == BODY_UNAVAILABLE;
+	return result == BODY_OK;
 }
 
-static enum mailbox_type type_in_head(const struct repairing *r)
+static enum mailbox_type type_in_head(struct repairing *r)
 {
 	const struct bytes letters = csync_get_text(r->head, "MBOXTYPE"), name = csync_get_text(r->head, "MBOXNAME");
 	enum mailbox_type type = MAILBOX_MAIL;
@@ -104,7 +109,7 @@ static enum mailbox_type type_in_head(const struct repairing *r)
 /* Whether a mailbox that has a type, or would get one, is in use as a mail folder. A master of an earlier version lets
  * mail into one that has a type, and copies the prefix to folders created below it. Salvage adds messages as well, but
  * those are DAV resources. */
-static bool is_used_for_mail(const struct repairing *r)
+static bool is_used_for_mail(struct repairing *r)
 {
 	struct buffer first = { 0 };
 	struct message m;
@@ -263,5 +268,5 @@ struct type_repair imported_type_repair(struct store_view *v, const struct mailb
 		plan_repair(&r, &repair);
 	map_fini(&r.sent);
 	csync_reader_fini(&reader);
-	return store_view_has_failed(v) ? none : repair;
+	return store_view_has_failed(v) || r.needs_archive ? none : repair;
 }

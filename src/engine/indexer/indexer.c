@@ -180,7 +180,8 @@ static void run_round(struct indexer *ix)
 	compactions = ix->compactions;
 	(void)pthread_mutex_unlock(&ix->lock);
 	through = store_applied_lsn(ix->store);
-	if (!begin_round(ix) || !take_changes(ix) || (compactions > ix->compacted && !tidy_compact(ix))) {
+	if (!begin_round(ix) || !take_changes(ix) || !backfill_step(ix) ||
+	    (compactions > ix->compacted && !tidy_compact(ix))) {
 		round_failed(ix);
 		return;
 	}
@@ -202,6 +203,7 @@ static bool has_work(struct indexer *ix, uint64_t *rest_ms_r)
 	has = ix->wants_scan || ix->dirty.n > 0 || ix->wants_rebuild != REBUILD_NOT || ix->text == NULL ||
 	      ix->erased < ix->erase_to || ix->compacted < ix->compactions;
 	(void)pthread_mutex_unlock(&ix->lock);
+	has = has || backfill_has_work(ix);
 	*rest_ms_r = POLL_MS;
 	if (has && now < ix->not_before_ms) {
 		has = false;
@@ -229,6 +231,7 @@ static void *indexer_main(void *arg)
 		}
 		(void)sleep_until_changed(ix, ms, works);
 	}
+	backfill_end(ix);
 	free(request);
 	return NULL;
 }

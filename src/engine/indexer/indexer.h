@@ -60,6 +60,10 @@ struct indexer_key {
 void indexer_ask(struct indexer *ix, const struct fulltext_range *range, struct indexer_key *keys, size_t count,
                  uint32_t *next_r);
 
+/* A search has read messages of MAILBOX from UID FIRST to LAST. Index those in that range that were skipped because
+ * they are archived. It returns immediately. Any thread. */
+void indexer_add_archived(struct indexer *ix, mailbox_id_t mailbox, uint32_t first, uint32_t last);
+
 /* Append members of a JSON object / Prometheus lines. Any thread. */
 void indexer_status_json(struct indexer *ix, struct buffer *to);
 void indexer_metrics(struct indexer *ix, struct buffer *to);

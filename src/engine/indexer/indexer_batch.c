@@ -179,6 +179,7 @@ static bool list_messages(struct batch *b, struct store_view *v, mailbox_id_t id
 		if (*is_over_r)
 			break;
 		(void)body_of(v, &msg, &b->bodies[b->count], &ignored);
+		b->bodies[b->count].access = BODY_LOCAL_ONLY;
 		b->entries[b->count++].uid = msg.uid;
 		b->mail_bytes += msg.size;
 	}
@@ -194,19 +195,13 @@ static bool read_messages(struct indexer *ix, bool *is_over)
 
 	buffer_clear(&b->bits);
 	for (size_t i = 0; i < b->count; i++) {
-		const struct message_filters *m = atomic_load(&ix->is_ending) ? NULL : text_filters(ix, &b->bodies[i]);
-		struct filter_entry *e = &b->entries[i];
-		size_t at = b->bits.n;
+		const struct message_filters *m = atomic_load(&ix->is_ending)
+		                                          ? NULL
+		                                          : text_filters(ix, ix->reader, &b->bodies[i]);
 
 		if (m == NULL)
 			return false;
-		e->seed = m->seed;
-		for (size_t part = 0; part < FILTER_PARTS; part++) {
-			e->stride[part] = e->width[part] = m->width[part];
-			e->at[part] = (uint32_t)at;
-			at += (size_t)m->width[part] * FILTER_SLICES;
-		}
-		buffer_add(&b->bits, buffer_bytes(&m->bits));
+		text_filters_append(m, &b->entries[i], &b->bits);
 		if (i + 1 < b->count && tidy_must_erase(ix)) {
 			b->count = i + 1;
 			*is_over = false;
@@ -373,4 +368,14 @@ bool batch_erase_mailbox(struct indexer *ix, mailbox_id_t id)
 	              fulltext_mailbox(ix->text, id, &indexed) && count_messages_below(ix, id, indexed.next, &exists)))
 		return false;
 	return indexed.count <= exists || prune_mailbox(ix, id, false);
+}
+
+bool batch_replace(struct indexer *ix, uint64_t generation, mailbox_id_t id, const struct filter_entry *entries,
+                   size_t count, struct bytes bits)
+{
+	struct store_view *v = open_batch_view(ix);
+	const bool ok = v != NULL && ix->batch->generation == generation && check_room(ix) && begin_step(ix, v);
+
+	store_view_close(&v);
+	return end_step(ix, ok && fulltext_replace(ix->text, id, entries, count, bits)) && batch_flush(ix);
 }

@@ -12,7 +12,13 @@
 #include "map.h"
 #include "store_view.h"
 
-enum { READERS_KEPT = 4 };
+enum { READERS_KEPT = 4, MAX_BACKFILLS = 1024 };
+
+/* Messages whose deferred filters are wanted. */
+struct backfill_range {
+	mailbox_id_t mailbox;
+	uint32_t first, last;
+};
 
 enum indexer_state {
 	INDEXER_BEHIND, /* some messages are not indexed yet */
@@ -50,12 +56,15 @@ struct indexer {
 	struct map dirty;                           /* mailbox id -> something */
 	uint64_t serving;                           /* number of the file that is asked; 0: none */
 	struct fulltext_reader *idle[READERS_KEPT]; /* of that file */
+	struct backfill_range backfills[MAX_BACKFILLS]; /* oldest first */
+	size_t backfill_count;
 
 	/* The thread's own. */
 	struct fulltext *text;      /* NULL: cannot be opened now */
 	uint64_t number;            /* of its file */
 	struct batch *batch;        /* indexer_batch.c */
 	struct text_reader *reader; /* indexer_text.c */
+	struct backfill *backfill;  /* indexer_backfill.c; NULL: none is running */
 	uint64_t not_before_ms;     /* after a failure */
 	struct backoff backoff;
 	uint64_t began_ns;       /* of a file's first filling */
@@ -77,16 +86,20 @@ bool batch_take_mailbox(struct indexer *ix, mailbox_id_t id);
 bool batch_compact_mailbox(struct indexer *ix, mailbox_id_t id);
 /* Only remove the filters of expunged messages. It reads no mail, and needs little free space. */
 bool batch_erase_mailbox(struct indexer *ix, mailbox_id_t id);
+/* fulltext_replace() and commit, unless the history has changed since GENERATION. */
+bool batch_replace(struct indexer *ix, uint64_t generation, mailbox_id_t id, const struct filter_entry *entries,
+                   size_t count, struct bytes bits);
 bool batch_flush(struct indexer *ix);
 /* Drop the batch, and report the failure of the file, if there was one. Always false. */
 bool batch_abandon(struct indexer *ix);
 void batch_open(struct indexer *ix);
 void batch_free(struct indexer *ix);
 
-/* indexer_text.c, on the thread. */
+/* indexer_text.c. Each thread has its own reader. */
 struct message_filters {
 	lsn_t body; /* 0: they are not reused */
 	uint64_t hash;
+	bool is_deferred; /* the message is archived, and was not read */
 	uint8_t seed, width[FILTER_PARTS];
 	struct buffer bits; /* the header's filter, and then the body's */
 };
@@ -95,7 +108,17 @@ void text_reader_free(struct text_reader *r);
 /* Free the filters and the message that it has kept. */
 void text_reader_forget(struct text_reader *r);
 /* Lent until the next call. H may be empty. NULL: the partition is unavailable. */
-const struct message_filters *text_filters(struct indexer *ix, const struct body_handle *h);
+const struct message_filters *text_filters(struct indexer *ix, struct text_reader *r, const struct body_handle *h);
+/* Append M to BITS, and set all of E but its UID. */
+void text_filters_append(const struct message_filters *m, struct filter_entry *e, struct buffer *bits);
+
+/* indexer_backfill.c, on the thread. */
+bool backfill_has_work(struct indexer *ix);
+/* Store the filters that are ready, and start on the next ones. It never waits for the archive. False as for a batch.
+ */
+bool backfill_step(struct indexer *ix);
+/* Wait for the running job, and drop its result. */
+void backfill_end(struct indexer *ix);
 
 /* indexer_tidy.c, on the thread. False as for a batch. */
 /* Call FN for each mailbox that the index has, and commit. */

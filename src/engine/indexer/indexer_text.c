@@ -78,9 +78,8 @@ static bool has_plain_header(struct bytes message, const struct mime_limits *lim
 }
 
 /* A conversion that has failed may succeed later, so such a message gets no filters. */
-static enum body_result collect_attachments(struct indexer *ix, const struct body_handle *h)
+static enum body_result collect_attachments(struct indexer *ix, struct text_reader *r, const struct body_handle *h)
 {
-	struct text_reader *r = ix->reader;
 	struct text_request request = { .body = h,
 		                        .message = buffer_bytes(&r->message),
 		                        .is_cancelled = &ix->is_ending };
@@ -95,9 +94,8 @@ static enum body_result collect_attachments(struct indexer *ix, const struct bod
 }
 
 /* Pass all text of the body H to add_text(), or clear r->is_complete. */
-static enum body_result collect_text(struct indexer *ix, const struct body_handle *h)
+static enum body_result collect_text(struct indexer *ix, struct text_reader *r, const struct body_handle *h)
 {
-	struct text_reader *r = ix->reader;
 	struct fault ignored;
 	enum body_result result;
 
@@ -108,21 +106,20 @@ static enum body_result collect_text(struct indexer *ix, const struct body_handl
 	if (r->is_complete)
 		(void)mime_each_text(buffer_bytes(&r->message), ix->limits, true, add_text, r);
 	if (result == BODY_OK)
-		result = collect_attachments(ix, h);
+		result = collect_attachments(ix, r, h);
 	if (r->message.cap > KEEP_BUFFER)
 		buffer_fini(&r->message);
 	return result;
 }
 
-const struct message_filters *text_filters(struct indexer *ix, const struct body_handle *h)
+const struct message_filters *text_filters(struct indexer *ix, struct text_reader *r, const struct body_handle *h)
 {
-	struct text_reader *r = ix->reader;
 	struct message_filters *m = &r->recent[h->id % RECENT_FILTERS];
 	enum body_result result;
 
 	if (h->id != 0 && m->body == h->id && m->hash == h->hash)
 		return m;
-	result = collect_text(ix, h);
+	result = collect_text(ix, r, h);
 	m->body = r->is_complete ? h->id : 0;
 	m->hash = h->hash;
 	m->seed = (uint8_t)h->id;
@@ -133,7 +130,23 @@ const struct message_filters *text_filters(struct indexer *ix, const struct body
 
 		m->width[i] = r->is_complete ? width : 0;
 	}
-	if (!r->is_complete)
+	m->is_deferred = result == BODY_UNAVAILABLE;
+	if (!r->is_complete) {
 		buffer_clear(&m->bits);
+		m->seed = m->is_deferred ? FULLTEXT_DEFERRED_SEED : 0;
+	}
 	return result == BODY_FAILED ? NULL : m;
+}
+
+void text_filters_append(const struct message_filters *m, struct filter_entry *e, struct buffer *bits)
+{
+	size_t at = bits->n;
+
+	e->seed = m->seed;
+	for (size_t part = 0; part < FILTER_PARTS; part++) {
+		e->stride[part] = e->width[part] = m->width[part];
+		e->at[part] = (uint32_t)at;
+		at += (size_t)m->width[part] * FILTER_SLICES;
+	}
+	buffer_add(bits, buffer_bytes(&m->bits));
 }

@@ -66,6 +66,15 @@ bool fulltext_begin(struct fulltext *f);
 #define FULLTEXT_ADD_MAX 500
 bool fulltext_add(struct fulltext *f, uint64_t mailbox, const struct filter_entry *entries, size_t count,
                   struct bytes bits);
+/* An entry without filters that has this seed is deferred: it may get them later. */
+#define FULLTEXT_DEFERRED_SEED 255
+/* Set the UIDs of up to FULLTEXT_ADD_MAX ENTRIES to those of the first deferred messages from FIRST to LAST. It needs
+ * no transaction. */
+bool fulltext_list_deferred(struct fulltext *f, uint64_t mailbox, uint32_t first, uint32_t last,
+                            struct filter_entry *entries, size_t *count_r);
+/* Like fulltext_add(), but it replaces the filters of indexed messages, and ignores the other ENTRIES. */
+bool fulltext_replace(struct fulltext *f, uint64_t mailbox, const struct filter_entry *entries, size_t count,
+                      struct bytes bits);
 /* Whether the message UID still exists. The calls mostly have ascending UIDs. */
 typedef bool fulltext_keep_fn(void *arg, uint32_t uid);
 /* Remove the filters that KEEP rejects from the next blocks of MAILBOX, at most a few megabytes. Only the blocks that

@@ -211,3 +211,85 @@ bool fulltext_prune(struct fulltext *f, uint64_t mailbox, uint32_t *position, bo
 	clear_run(&run);
 	return ok;
 }
+
+bool fulltext_list_deferred(struct fulltext *f, uint64_t mailbox, uint32_t first, uint32_t last,
+                            struct filter_entry *entries, size_t *count_r)
+{
+	bool ok = true;
+
+	*count_r = 0;
+	for (uint32_t position = first; ok && position != 0 && position <= last && *count_r < FULLTEXT_ADD_MAX;) {
+		struct block_run run = { 0 };
+
+		ok = choose_run(f, mailbox, &position, &run) && load_run(f, &run, false);
+		for (size_t i = 0; ok && i < run.count && *count_r < FULLTEXT_ADD_MAX; i++) {
+			const struct filter_entry *e = &run.entries[i];
+
+			if (e->uid >= first && e->uid <= last && e->width[FILTER_BODY] == 0 &&
+			    e->seed == FULLTEXT_DEFERRED_SEED)
+				entries[(*count_r)++].uid = e->uid;
+		}
+		clear_run(&run);
+	}
+	return ok;
+}
+
+/* Like replace_run(), for a run that has grown: it becomes as many blocks as it fills. */
+static bool split_run(struct fulltext *f, uint64_t mailbox, const struct block_run *run)
+{
+	struct block_run part = *run;
+	uint64_t size = 0;
+
+	part.count = 0;
+	for (size_t i = 0; i < run->count; i++) {
+		const struct block_shape shape = block_shape_of(&run->entries[i], 1);
+
+		part.count++;
+		size += block_size(&shape);
+		if (size < BLOCK_FULL && i + 1 < run->count)
+			continue;
+		if (!replace_run(f, mailbox, &part))
+			return false;
+		part.entries += part.count;
+		size = part.count = part.row_count = 0;
+	}
+	return true;
+}
+
+static void substitute_entries(struct block_run *run, const struct filter_entry *entries, size_t count,
+                               struct bytes bits)
+{
+	for (size_t i = 0, k = 0; i < run->count; i++) {
+		struct filter_entry *e = &run->entries[i];
+
+		while (k < count && entries[k].uid < e->uid)
+			k++;
+		if (k == count || entries[k].uid != e->uid)
+			continue;
+		*e = entries[k];
+		e->at[FILTER_HEADER] += (uint32_t)run->bits.n;
+		e->at[FILTER_BODY] += (uint32_t)run->bits.n;
+	}
+	buffer_add(&run->bits, bits);
+}
+
+bool fulltext_replace(struct fulltext *f, uint64_t mailbox, const struct filter_entry *entries, size_t count,
+                      struct bytes bits)
+{
+	bool ok = f->result == FULLTEXT_OK;
+
+	for (size_t i = 0; ok && i < count;) {
+		struct block_run run = { 0 };
+		uint32_t position = entries[i].uid;
+
+		ok = choose_run(f, mailbox, &position, &run) && load_run(f, &run, true);
+		if (ok) {
+			substitute_entries(&run, entries + i, count - i, bits);
+			ok = split_run(f, mailbox, &run);
+		}
+		clear_run(&run);
+		while (i < count && (position == 0 || entries[i].uid < position))
+			i++;
+	}
+	return ok;
+}

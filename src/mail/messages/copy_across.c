@@ -38,6 +38,7 @@ struct crossing_batch {
 	struct body_handle *bodies; /* only their ids are set before find_bodies() */
 	size_t count, read, origin_cap;
 	uint64_t bytes;
+	bool waits_for_archive;
 	enum body_result result;
 	struct fault why;
 };
@@ -142,10 +143,11 @@ static void read_batch(void *arg)
 	struct crossing_batch *b = arg;
 	struct buffer *to = &b->sub->body;
 
-	(void)buffer_reserve(to, b->bytes + 1);
-	b->result = find_bodies(b);
+	(void)buffer_reserve(to, b->bytes + 1 - to->n);
+	b->result = b->waits_for_archive ? BODY_OK : find_bodies(b);
 	while (b->result == BODY_OK && b->read < b->count)
-		b->result = body_read_blocking(&b->bodies[b->read++], BODY_ALL, to, &b->why);
+		b->result = (b->waits_for_archive ? body_read_blocking : body_read_local)(&b->bodies[b->read++],
+		                                                                          BODY_ALL, to, &b->why);
 	for (size_t i = 0, at = 0; b->result == BODY_OK && i < b->count; at += b->bodies[i++].size)
 		b->messages[i].body = bytes_make(to->p + at, b->bodies[i].size);
 }
@@ -167,6 +169,12 @@ static void batch_read(struct client *c, void *arg)
 	struct crossing_batch *b = arg;
 	struct copying *x = b->copying;
 
+	if (c != NULL && b->result == BODY_ARCHIVED) {
+		b->waits_for_archive = true;
+		b->read--;
+		(void)client_read_archive(c, read_batch, batch_read, b);
+		return;
+	}
 	if (c != NULL && b->result == BODY_OK) {
 		crossing_place(x->crossing, b->sub);
 		return;

@@ -76,7 +76,8 @@ static unsigned lacking(struct column_fill *f, uint32_t uid)
 	return kinds;
 }
 
-/* References are in the header, unless the index has the kept fields. False: the read is pending. */
+/* References are in the header, unless the index has the kept fields. False: the read is pending, or the archive is
+ * unavailable. */
 static bool read_header(struct column_fill *f, struct column_source *m)
 {
 	struct body_handle body;
@@ -90,7 +91,11 @@ static bool read_header(struct column_fill *f, struct column_source *m)
 	if (result == BODY_OK)
 		result = body_read(&f->reader, &body, range, &m->header, &why);
 	m->is_partial = m->is_partial || result != BODY_OK;
-	return result != BODY_PENDING;
+	if (result == BODY_UNAVAILABLE) {
+		m->result = BODY_FAILED;
+		m->why = why;
+	}
+	return result != BODY_PENDING && result != BODY_UNAVAILABLE;
 }
 
 /* client_told_fn. The next read shows whether the repair has worked. */

@@ -42,6 +42,7 @@ static void stop_reading(struct matcher *m, enum body_result result)
 	const lsn_t body = m->candidate->message->body;
 
 	m->stop = result == BODY_PENDING ? MATCH_WAITS : MATCH_UNREADABLE;
+	m->has_missed_archive = m->has_missed_archive || result == BODY_UNAVAILABLE;
 	if (result != BODY_DAMAGED || m->repaired == body)
 		return;
 	m->repaired = body;
@@ -56,7 +57,7 @@ static void stop_reading(struct matcher *m, enum body_result result)
 static bool load(struct matcher *m, struct body_range range)
 {
 	struct body_handle body;
-	enum body_result result = body_of(m->candidate->view, m->candidate->message, &body, &m->why);
+	enum body_result result = matcher_find_body(m, &body);
 
 	m->work += WORK_PER_CLOCK;
 	m->loaded = LOADED_NOTHING;
@@ -253,17 +254,22 @@ static bool has_attachments(struct matcher *m)
 
 static void score_on_pool(struct matcher *m, struct string_term *s)
 {
-	struct body_handle body;
+	struct body_handle body = { 0 };
 	enum body_result result = m->job_result;
+	struct bytes kept = BYTES_NONE;
+	int64_t sent;
+	const bool has_kept = s->is_kept && mime_blob_header(structure_of(m), &kept, &sent);
 
-	if (result == BODY_OK)
-		result = body_of(m->candidate->view, m->candidate->message, &body, &m->why);
+	if (m->stop != MATCH_NO)
+		return;
+	if (result == BODY_OK && !has_kept)
+		result = matcher_find_body(m, &body);
 	if (result != BODY_OK) {
 		stop_reading(m, result);
 		return;
 	}
 	m->stop = MATCH_WAITS;
-	matcher_offload(m, s, &body);
+	matcher_offload(m, s, &body, kept);
 }
 
 static void score_on_loop(struct matcher *m, struct string_term *s)
@@ -455,6 +461,11 @@ bool matcher_is_waiting(const struct matcher *m)
 	return m->job != NULL || body_read_is_pending(&m->reader) || prefetcher_is_pending(&m->prefetcher);
 }
 
+bool matcher_has_missed_archive(const struct matcher *m)
+{
+	return m->has_missed_archive;
+}
+
 bool matcher_has_strings(const struct matcher *m)
 {
 	return m->strings != NULL;
@@ -476,6 +487,27 @@ static struct string_term *new_string_term(struct matcher *m, const struct searc
 	return s;
 }
 
+/* Move the terms that read messages to the end of LIST, all of which must match. The others may make the read
+ * unnecessary. */
+static void postpone_reads(struct term **list)
+{
+	struct term *reading = NULL, **end = &reading;
+
+	while (*list != NULL) {
+		struct term *t = *list;
+
+		if (t->reads_message) {
+			*list = t->next;
+			*end = t;
+			end = &t->next;
+		} else {
+			list = &t->next;
+		}
+	}
+	*end = NULL;
+	*list = reading;
+}
+
 /* Make the terms of K and its siblings at TO, and link their strings at LAST. Returns the new end of the strings. */
 static struct string_term **compile(struct matcher *m, const struct search_key *k, struct term **to,
                                     struct string_term **last)
@@ -490,8 +522,13 @@ static struct string_term **compile(struct matcher *m, const struct search_key *
 		    k->type == SEARCH_ANNOTATION) {
 			t->string = *last = new_string_term(m, k);
 			last = &t->string->next;
+			t->reads_message = k->type != SEARCH_ANNOTATION && !t->string->is_kept;
 		}
 		last = compile(m, k->children, &t->children, last);
+		for (const struct term *child = t->children; child != NULL; child = child->next)
+			t->reads_message = t->reads_message || child->reads_message;
+		if (k->type == SEARCH_AND)
+			postpone_reads(&t->children);
 	}
 	return last;
 }
@@ -513,6 +550,7 @@ struct matcher *matcher_new(struct mail_user *user, const struct filter_spec *sp
 	m->reader = (struct body_reader){ .client = user->client, .done = spec->wake, .arg = spec->arg };
 	m->prefetcher = (struct prefetcher){ .client = user->client, .done = spec->wake, .arg = spec->arg };
 	(void)compile(m, spec->keys, &m->terms, &m->strings);
+	postpone_reads(&m->terms);
 	return m;
 }
 

@@ -56,6 +56,8 @@ uint32_t matcher_suspended_uid(const struct matcher *m);
 void matcher_discard(struct matcher *m);
 /* Whether a call of WAKE is outstanding. */
 bool matcher_is_waiting(const struct matcher *m);
+/* Whether any test was UNREADABLE because the archive was unavailable. */
+bool matcher_has_missed_archive(const struct matcher *m);
 /* Whether the filter searches for strings, so that one test can take long. */
 bool matcher_has_strings(const struct matcher *m);
 

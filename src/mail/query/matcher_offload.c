@@ -31,6 +31,8 @@ struct scoring_job {
 	struct mime_limits limits;
 	uint64_t attempt;
 	struct body_handle body;
+	struct bytes kept; /* is searched if BODY is empty */
+	bool waits_for_archive;
 	struct offloaded_key keys[KEYS_PER_JOB];
 	size_t count, scored;
 	enum body_result result;
@@ -102,9 +104,11 @@ static void score_keys(void *arg)
 	struct bytes header;
 	uint64_t until;
 
-	j->result = body_read_blocking(&j->body, BODY_ALL, &body, &j->why);
+	if (j->body.id != 0)
+		j->result = (j->waits_for_archive ? body_read_blocking : body_read_local)(&j->body, BODY_ALL, &body,
+		                                                                          &j->why);
 	j->request.message = buffer_bytes(&body);
-	header = mime_header_of(buffer_bytes(&body));
+	header = j->body.id == 0 ? j->kept : mime_header_of(buffer_bytes(&body));
 	until = began + (1 + SCORING_PER_READ) * (clock_mono_ns() - began) + POOL_SLICE_NS;
 	while (j->result == BODY_OK && j->scored < j->count && (j->scored == 0 || clock_mono_ns() < until)) {
 		struct offloaded_key *k = &j->keys[j->scored];
@@ -123,6 +127,11 @@ static void keys_scored(struct client *c, void *arg)
 	struct scoring_job *j = arg;
 	struct matcher *m = j->job.matcher;
 
+	if (m != NULL && c != NULL && j->result == BODY_ARCHIVED) {
+		j->waits_for_archive = true;
+		(void)client_read_archive(c, score_keys, keys_scored, j);
+		return;
+	}
 	if (m != NULL) {
 		for (size_t i = 0; i < j->scored; i++) {
 			j->keys[i].term->score = j->keys[i].score;
@@ -136,7 +145,7 @@ static void keys_scored(struct client *c, void *arg)
 	matcher_end_job(&j->job, c);
 }
 
-void matcher_offload(struct matcher *m, struct string_term *first, const struct body_handle *body)
+void matcher_offload(struct matcher *m, struct string_term *first, const struct body_handle *body, struct bytes kept)
 {
 	struct scoring_job *j = must_calloc(1, sizeof(*j));
 
@@ -144,6 +153,7 @@ void matcher_offload(struct matcher *m, struct string_term *first, const struct 
 	j->limits = m->user->server->mime_limits;
 	j->attempt = m->attempt;
 	j->body = *body;
+	j->kept = arena_copy(&j->arena, kept);
 	j->texts = m->user->server->attachment_texts[partition_of(m->candidate->mailbox->id)];
 	j->request = (struct text_request){
 		.body = &j->body,
@@ -153,7 +163,7 @@ void matcher_offload(struct matcher *m, struct string_term *first, const struct 
 		.budget_ns = config_number(m->user->server->cfg, "search_converter_wait_s") * NS_PER_S,
 	};
 	for (struct string_term *s = first; s != NULL && j->count < KEYS_PER_JOB; s = s->next) {
-		if (s->key->type == SEARCH_ANNOTATION || s->attempt == m->attempt ||
+		if (s->key->type == SEARCH_ANNOTATION || s->attempt == m->attempt || (body->id == 0 && !s->is_kept) ||
 		    matcher_excludes(m, s, m->candidate->message))
 			continue;
 		j->keys[j->count++] = (struct offloaded_key){

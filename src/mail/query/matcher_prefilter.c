@@ -15,6 +15,8 @@
 #define SUMMARIES_MIN 2000
 /* Further strings are searched without the index. */
 #define KEYS_MAX 16
+/* After reading this many consecutive messages, a search reads ahead in the archive. */
+#define SCAN_MIN_READS 3
 
 struct lookup_job {
 	struct matcher_job job;
@@ -62,7 +64,9 @@ void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, const uint32
 	struct indexer *indexer = m->user->server->indexers[partition_of(mailbox)];
 	struct lookup_job *j;
 
-	if (indexer == NULL || count < MESSAGES_MIN || m->strings == NULL)
+	/* A lookup is much faster than a single read from the archive. */
+	m->archived_mailbox = body_partition_has_archive(m->user->server, mailbox) ? mailbox : 0;
+	if (indexer == NULL || count < (m->archived_mailbox != 0 ? 1 : MESSAGES_MIN) || m->strings == NULL)
 		return;
 	j = must_calloc(1, sizeof(*j));
 	for (struct string_term *s = m->strings; s != NULL && j->count < KEYS_MAX; s = s->next) {
@@ -88,8 +92,37 @@ void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, const uint32
 	client_work(m->user->client, look_up, looked_up, j);
 }
 
+enum body_result matcher_find_body(struct matcher *m, struct body_handle *h_r)
+{
+	const struct match_candidate *c = m->candidate;
+	const enum body_result result = body_of(c->view, c->message, h_r, &m->why);
+
+	if (m->archived_mailbox != 0 && c->message->uid > m->read_uids.last) {
+		m->consecutive_reads = c->position == m->read_position + 1 ? m->consecutive_reads + 1 : 1;
+		m->read_position = c->position;
+		m->read_uids.last = c->message->uid;
+		if (m->read_uids.first == 0)
+			m->read_uids.first = c->message->uid;
+	}
+	if (m->consecutive_reads >= SCAN_MIN_READS)
+		h_r->access = BODY_DOWNLOAD;
+	return result;
+}
+
+static void request_archive_filters(struct matcher *m)
+{
+	struct indexer *indexer = m->user->server->indexers[partition_of(m->archived_mailbox)];
+
+	if (indexer != NULL && !m->has_missed_archive)
+		indexer_add_archived(indexer, untagged(m->archived_mailbox), m->read_uids.first, m->read_uids.last);
+	m->read_uids = (struct uid_range){ 0 };
+	m->consecutive_reads = 0;
+}
+
 void matcher_leave_mailbox(struct matcher *m)
 {
+	if (m->read_uids.first != 0)
+		request_archive_filters(m);
 	for (struct string_term *s = m->strings; s != NULL; s = s->next) {
 		free(s->candidates);
 		s->candidates = NULL;

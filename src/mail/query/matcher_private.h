@@ -37,6 +37,7 @@ struct term {
 	const struct search_key *key;
 	struct term *next, *children;
 	struct string_term *string; /* NULL unless the key searches for one */
+	bool reads_message;         /* it or one of its children needs more than the summary */
 };
 
 /* The first member of any work that a matcher waits for, other than a read. The job owns all that its thread uses. */
@@ -61,6 +62,11 @@ struct matcher {
 	struct uid_range prefetched; /* the messages of that mailbox whose summaries were last found in memory */
 	uint64_t work;               /* since the clock was last read */
 	uint64_t conversion_ns;      /* spent on converting attachments */
+	bool has_missed_archive;
+	mailbox_id_t archived_mailbox; /* the one that was entered, if its partition has an archive; otherwise 0 */
+	struct uid_range read_uids;    /* from the first to the last of its messages that were read; 0: none */
+	uint32_t consecutive_reads;
+	size_t read_position;
 
 	/* The current call: */
 	const struct match_candidate *candidate;
@@ -94,6 +100,8 @@ static inline bool matcher_is_late(struct matcher *m, uint64_t until_ns)
 /* Prepare for testing the COUNT ascending UIDS of MAILBOX. If it is worthwhile this consults the full-text index, and
  * the matcher waits. The index only saves reads: the verdicts are the same without it. */
 void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, const uint32_t *uids, size_t count);
+/* body_of() for the candidate, which is about to be read. */
+enum body_result matcher_find_body(struct matcher *m, struct body_handle *h_r);
 /* Free what was obtained for the mailbox. */
 void matcher_leave_mailbox(struct matcher *m);
 /* Like matcher_test(), for a matcher that is not waiting. It keeps its buffer for the next message, so call
@@ -113,8 +121,8 @@ unsigned matcher_score_text(enum search_type type, struct bytes field, struct by
 /* Whether the text of attachments could change SCORE, which the message has without it. Any thread. */
 bool matcher_needs_attachments(enum search_type type, unsigned score);
 /* Start a job on the pool that scores FIRST for the candidate, whose body is BODY, and as many of the following strings
- * as fit into the job. */
-void matcher_offload(struct matcher *m, struct string_term *first, const struct body_handle *body);
+ * as fit into the job. If BODY is empty, only KEPT, the header fields of the summary, is searched. */
+void matcher_offload(struct matcher *m, struct string_term *first, const struct body_handle *body, struct bytes kept);
 /* Free JOB, which has ended, and wake its matcher's owner. C is NULL if the client has left. */
 void matcher_end_job(struct matcher_job *job, const struct client *c);
 

@@ -269,6 +269,45 @@ static void large_blocks_give_few_false_hits_and_are_pruned_one_by_one(void **st
 	buffer_fini(&text);
 }
 
+static void deferred_messages_get_their_filters_later(void **state)
+{
+	static struct filter_entry entries[FULLTEXT_ADD_MAX];
+	struct buffer text = { 0 }, bits = { 0 };
+	struct fulltext *f = open_it();
+	struct fulltext_reader *r = open_reader();
+	uint8_t keys[TEXTS][40];
+	size_t count;
+
+	(void)state;
+	for (uint32_t i = 0; i < TEXTS; i++)
+		entries[i] = (struct filter_entry){ .uid = i + 1, .seed = FULLTEXT_DEFERRED_SEED };
+	assert_true(fulltext_begin(f) && fulltext_add(f, 2, entries, TEXTS, BYTES_NONE));
+	assert_true(fulltext_list_deferred(f, 2, 2, TEXTS - 1, entries, &count) && count == TEXTS - 2);
+	for (size_t i = 0; i < count; i++) {
+		struct filter_entry *e = &entries[i];
+
+		filter_add_text(maker, random_letters(&text, 15000));
+		memcpy(keys[i], text.p, 40);
+		e->at[FILTER_BODY] = (uint32_t)bits.n;
+		e->stride[FILTER_BODY] = e->width[FILTER_BODY] = filter_finish(maker, e->seed, 1, &bits);
+	}
+	assert_true(fulltext_replace(f, 2, entries, count, buffer_bytes(&bits)));
+	end(f, true);
+	assert_true(count_blocks() > 1 && fulltext_texts(f) == TEXTS);
+	for (uint32_t i = 0; i < count; i++) {
+		struct fulltext_hits hits = find(r, (struct fulltext_range){ 2, 1, TEXTS, 20 }, FULLTEXT_BODY,
+		                                 bytes_make(keys[i], 40));
+
+		assert_true(is_among(&hits, i + 2) && is_among(&hits, 1) && is_among(&hits, TEXTS));
+		free(hits.uids);
+	}
+	assert_true(fulltext_list_deferred(f, 2, 1, TEXTS, entries, &count) && count == 2);
+	fulltext_reader_close(&r);
+	fulltext_close(&f);
+	buffer_fini(&text);
+	buffer_fini(&bits);
+}
+
 static bool files_contain(struct bytes marker)
 {
 	struct buffer content = { 0 };
@@ -600,6 +639,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_damaged_file_loses_no_hit_unseen, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_page_without_its_end_is_compared_too, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(what_is_no_index_is_called_damaged, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(deferred_messages_get_their_filters_later, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(large_blocks_give_few_false_hits_and_are_pruned_one_by_one, make_dir,
 		                                remove_dir),
 		cmocka_unit_test(a_string_is_found_between_broken_characters),

@@ -1,5 +1,6 @@
 unit_tests = {
   'archived': ['store'],
+  'archive_read': ['store'],
   'attribute': ['store', 'index'],
   'backup': ['store'],
   'checkpoint': ['store'],

@@ -206,6 +206,7 @@ void cyrus_copy_begin(struct cyrus_copy *c, enum cyrus_task task)
 	while (task != CYRUS_UPDATE && task != CYRUS_FINISH && c->count > 0)
 		forget_copied(c, c->order[--c->count]);
 	forget_heard(c);
+	cyrus_forget_archived(c);
 	c->step = steps[task];
 	c->why.kind = FAULT_NONE;
 	c->reader.max_bytes = 64u << 20;
@@ -219,13 +220,15 @@ void cyrus_copy_next(struct cyrus_copy *c)
 	buffer_clear(&c->out);
 	c->w = (struct csync_writer){ .out = &c->out };
 	c->view = backend_view(c->backend, &c->why);
-	while (c->why.kind == FAULT_NONE && c->out.n == 0 && *c->step != NULL) {
+	while (c->why.kind == FAULT_NONE && c->out.n == 0 && !c->needs_archive && *c->step != NULL) {
 		if ((*c->step)(c))
 			c->step++;
 	}
 	if (store_view_has_failed(c->view))
 		(void)fault_set(&c->why, FAULT_OPERATOR, "the index cannot be read");
 	store_view_close(&c->view);
+	if (!c->needs_archive)
+		cyrus_forget_archived(c);
 	if (c->why.kind != FAULT_NONE)
 		buffer_clear(&c->out);
 }
@@ -236,6 +239,7 @@ void cyrus_copy_fini(struct cyrus_copy *c)
 		forget_copied(c, c->order[--c->count]);
 	free(c->order);
 	forget_heard(c);
+	cyrus_forget_archived(c);
 	special_uses_fini(&c->uses);
 	map_fini(&c->mailboxes);
 	map_fini(&c->subjects);

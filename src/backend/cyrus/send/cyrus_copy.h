@@ -26,6 +26,7 @@ struct cyrus_copy {
 	uint64_t copied, total; /* bytes */
 	bool is_there;          /* Cyrus has any of the tree */
 	struct buffer lacking;  /* the names that it has not, or in an older state; as of buffer_add_bytes32() */
+	bool needs_archive;     /* call cyrus_copy_read_archive(), and then cyrus_copy_next() again */
 
 	/* The rest is private to cyrus_copy*.c. */
 	bool (*const *step)(struct cyrus_copy *c);
@@ -42,6 +43,7 @@ struct cyrus_copy {
 	uint64_t user_hash;       /* of the subscriptions and scripts that were sent */
 	struct buffer seen_there; /* his seen state at Cyrus: maps as text, as of buffer_add_bytes32() */
 	bool has_user_changed;
+	struct map archived; /* struct archived_upload by body, for the next batch; owned */
 
 	/* What Cyrus has answered in this task. */
 	struct arena heard;
@@ -52,6 +54,8 @@ struct cyrus_copy {
 void cyrus_copy_begin(struct cyrus_copy *c, enum cyrus_task task);
 /* Make the next batch; it stays empty if the task is done or has failed. Reads the disk. */
 void cyrus_copy_next(struct cyrus_copy *c);
+/* Read the archived messages of the next batch. It waits for the archive, and may set WHY. */
+void cyrus_copy_read_archive(struct cyrus_copy *c);
 /* Take IN. True: the batch is answered, or the answers cannot be read. */
 bool cyrus_copy_hear(struct cyrus_copy *c, struct bytes in);
 void cyrus_copy_fini(struct cyrus_copy *c);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
 #include "body.h"
 #include "clock.h"
 #include "cyrus_fit.h"
@@ -85,6 +86,81 @@ static struct bytes guid_in_hex(struct cyrus_copy *c, const struct copied_messag
 	return bytes_make(hex, n);
 }
 
+struct archived_upload {
+	struct body_handle body;
+	struct buffer bytes;
+};
+
+void cyrus_forget_archived(struct cyrus_copy *c)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	while (map_next(&c->archived, &it, &key, &value)) {
+		buffer_fini(&((struct archived_upload *)value)->bytes);
+		free(value);
+	}
+	map_fini(&c->archived);
+	c->needs_archive = false;
+}
+
+void cyrus_copy_read_archive(struct cyrus_copy *c)
+{
+	struct map_iter it = { 0 };
+	struct bytes key;
+	void *value;
+
+	while (c->why.kind == FAULT_NONE && map_next(&c->archived, &it, &key, &value)) {
+		struct archived_upload *u = value;
+		struct fault why;
+
+		if (body_read_blocking(&u->body, BODY_ALL, &u->bytes, &why) == BODY_UNAVAILABLE)
+			c->why = why;
+	}
+	c->needs_archive = false;
+}
+
+/* List the archived messages that the next batch of K uploads, and set c->needs_archive if any has yet to be read. */
+static void list_archived_uploads(struct cyrus_copy *c, const struct copied_mailbox *k)
+{
+	const struct view_change *changes = (const void *)k->changes.p;
+	const size_t count = k->changes.n / sizeof(*changes);
+	uint64_t bytes = 0;
+
+	for (size_t i = k->next_change;
+	     i < count && i - k->next_change < CYRUS_BATCH_RECORDS && bytes < CYRUS_BATCH_BYTES; i++) {
+		struct archived_upload *u;
+		struct body_handle h;
+		struct message msg;
+		struct fault why;
+
+		if (changes[i].uid <= k->last_uid ||
+		    store_view_message(c->view, k->id, changes[i].uid, &msg, &why) != STORE_OK)
+			continue;
+		bytes += msg.size;
+		if (body_of(c->view, &msg, &h, &why) != BODY_OK || map_get_u64(&c->archived, h.id) != NULL ||
+		    !body_is_archived(&h))
+			continue;
+		u = must_calloc(1, sizeof(*u));
+		u->body = h;
+		u->body.access = BODY_DOWNLOAD;
+		(void)map_put_u64(&c->archived, h.id, u);
+		c->needs_archive = true;
+	}
+}
+
+static bool read_upload(const struct cyrus_copy *c, const struct body_handle *h, struct buffer *to)
+{
+	const struct archived_upload *u = map_get_u64(&c->archived, h->id);
+	struct fault why;
+
+	if (u == NULL)
+		return body_read_local(h, BODY_ALL, to, &why) == BODY_OK;
+	buffer_add(to, buffer_bytes(&u->bytes));
+	return u->body.hash == h->hash;
+}
+
 static void upload_message(struct cyrus_copy *c, struct copied_mailbox *k, const struct message *msg,
                            struct copied_message *sent)
 {
@@ -93,8 +169,8 @@ static void upload_message(struct cyrus_copy *c, struct copied_mailbox *k, const
 	struct fault why;
 
 	/* The view stays open, so that a message that is expunged meanwhile still matches the batch's records. */
-	if (msg->size == 0 || body_of(c->view, msg, &h, &why) != BODY_OK ||
-	    body_read_blocking(&h, BODY_ALL, &body, &why) != BODY_OK || body.n != msg->size) {
+	if (msg->size == 0 || body_of(c->view, msg, &h, &why) != BODY_OK || !read_upload(c, &h, &body) ||
+	    body.n != msg->size) {
 		(void)fault_set(&c->why, FAULT_OPERATOR, "UID %u of %.*s is empty or damaged", msg->uid,
 		                BYTES_FMT(k->name));
 	} else {
@@ -306,7 +382,9 @@ bool cyrus_send_mailboxes(struct cyrus_copy *c)
 		if (cyrus_fits_name(k->name, mailbox_type_of(k->acl), &c->why))
 			create_at_cyrus(c, k, &m);
 	} else if (k->state == COPIED_RECORDS) {
-		send_some_changes(c, k, &m);
+		list_archived_uploads(c, k);
+		if (!c->needs_archive)
+			send_some_changes(c, k, &m);
 	} else if (k->state == COPIED_WAITS &&
 	           (k->modseq != m.highestmodseq || k->last_uid + 1 != m.uidnext ||
 	            k->recent_uid != recent_stored(c->view, &m) || k->annotations_hash != hash_annotations(c, k))) {

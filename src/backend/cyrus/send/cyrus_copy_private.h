@@ -48,4 +48,6 @@ typedef bool cyrus_step_fn(struct cyrus_copy *c);
 cyrus_step_fn cyrus_ask_names, cyrus_ask_mailboxes, cyrus_remove_copies, cyrus_compare, cyrus_find_lacking;
 cyrus_step_fn cyrus_send_mailboxes, cyrus_ask_seen, cyrus_ask_user, cyrus_send_user, cyrus_send_quotas;
 
+void cyrus_forget_archived(struct cyrus_copy *c);
+
 #endif

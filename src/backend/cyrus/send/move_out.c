@@ -17,6 +17,7 @@
 #include "cyrus_copy.h"
 #include "imap_peer.h"
 #include "log.h"
+#include "pool.h"
 #include "move_record.h"
 #include "move_source_private.h"
 #include "option_words.h"
@@ -174,6 +175,15 @@ static void out_make_batch(void *arg)
 	cyrus_copy_next(&((struct move_out *)arg)->copy);
 }
 
+static void out_make_archived_batch(void *arg)
+{
+	struct cyrus_copy *c = &((struct move_out *)arg)->copy;
+
+	cyrus_copy_read_archive(c);
+	if (c->why.kind == FAULT_NONE)
+		cyrus_copy_next(c);
+}
+
 static void out_batch_made(void *arg)
 {
 	struct move_out *o = arg;
@@ -186,6 +196,8 @@ static void out_batch_made(void *arg)
 		out_fail(o, true, "the move was given up");
 	} else if (o->link == NULL) {
 		out_fail(o, false, "the connection to Cyrus was lost");
+	} else if (o->copy.needs_archive) {
+		(void)pool_run(loop_current(), POOL_ARCHIVE, o->copy.root, out_make_archived_batch, out_batch_made, o);
 	} else if (o->copy.out.n == 0) {
 		o->after_task(o);
 	} else {

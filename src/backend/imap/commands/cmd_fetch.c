@@ -1,7 +1,8 @@
 /* FETCH, UID FETCH (RFC 3501 sections 6.4.5 and 7.4.2).
  *
  * If a body is asked for without PEEK, \Seen is set first, for all messages at once, and committed; then the answers go
- * out in pieces as fast as the client takes them (fetch_answer.c).
+ * out in pieces as fast as the client takes them (fetch_answer.c). With an archive, \Seen is set for one batch at a
+ * time, and only for the messages that could be fetched from there.
  *
  * A message whose bytes are damaged waits until they are repaired from another member; where they cannot be it is left
  * out, the others are answered, and the command ends with NO. If a message becomes unreadable after a part of it has
@@ -16,6 +17,9 @@
 
 #define FETCH_TURN 500 /* messages in one turn of the loop */
 #define FETCH_MENDS 3  /* messages that could not be repaired before one command tries no more */
+#define FETCH_MAX_WASTED_MS 2000
+#define FETCH_SEEN_BATCH_BYTES (8u << 20)
+#define FETCH_MIN_DOWNLOAD 16 /* messages */
 
 struct fetching {
 	uint32_t *index;
@@ -27,9 +31,16 @@ struct fetching {
 	lsn_t tried;    /* the body that was last given to be repaired */
 	unsigned not_repaired;
 	struct fault why;
+
+	size_t sendable; /* the messages before this one need no more \Seen */
+	size_t checked;  /* the next batch ends here so far */
+	uint64_t checked_bytes;
+	uint32_t *unseen; /* its messages that get \Seen, as in INDEX */
+	size_t unseen_count;
 };
 
 static enum cmd_step go_on(struct session *s, struct command *cmd);
+static enum cmd_step prepare_seen_batch(struct session *s, struct command *cmd, struct store_view *v);
 
 bool fetch_sets_seen(const struct imap_command *c)
 {
@@ -114,7 +125,7 @@ static bool write_responses(struct session *s, struct command *cmd, struct store
 	bool needs_repair = false;
 
 	o->v = v;
-	for (size_t done = 0; f->at < f->count && s->state == SESSION_SELECTED; f->at++, done++) {
+	for (size_t done = 0; f->at < f->sendable && s->state == SESSION_SELECTED; f->at++, done++) {
 		enum body_result result;
 
 		if (o->phase == FETCH_IDLE) {
@@ -158,6 +169,14 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 		store_view_close(&v);
 		return CMD_WANT_BODY;
 	}
+	if (f->at == f->sendable && f->at < f->count) {
+		const enum cmd_step step = prepare_seen_batch(s, cmd, v);
+
+		if (step != CMD_DONE) {
+			store_view_close(&v);
+			return step;
+		}
+	}
 	needs_repair = !write_responses(s, cmd, v);
 	store_view_close(&v);
 	if (needs_repair) {
@@ -179,18 +198,35 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 	               : answer_ok(cmd, "done");
 }
 
+static void reverse_positions(uint32_t *positions, size_t count)
+{
+	for (size_t i = 0; i < count / 2; i++) {
+		const uint32_t swap = positions[i];
+
+		positions[i] = positions[count - 1 - i];
+		positions[count - 1 - i] = swap;
+	}
+}
+
+/* Whether the command names all messages, or most of a long range. */
+static bool is_mailbox_download(const struct session *s, const struct fetching *f)
+{
+	if (f->count < FETCH_MIN_DOWNLOAD)
+		return f->count > 1 && f->count == s->selected->count;
+	return f->index[f->count - 1] - f->index[0] < 2 * f->count;
+}
+
 /* Where a limit was hit the highest UIDs go first, so that a client that loses the connection goes on below (RFC 9738
  * section 3.1). */
 static enum cmd_step begin(struct session *s, struct command *cmd)
 {
 	struct fetching *f = cmd->state;
 
-	for (size_t i = 0; cmd->limited_uid != 0 && i < f->count / 2; i++) {
-		uint32_t swap = f->index[i];
-
-		f->index[i] = f->index[f->count - 1 - i];
-		f->index[f->count - 1 - i] = swap;
-	}
+	if (cmd->limited_uid != 0)
+		reverse_positions(f->index, f->count);
+	else if (is_mailbox_download(s, f))
+		f->answer.access = BODY_DOWNLOAD;
+	f->sendable = f->unseen != NULL ? 0 : f->count;
 	f->pass = (struct message_pass){
 		.mailbox = s->selected->id, .positions = f->index, .count = f->count, .parts = fetch_parts(&cmd->c)
 	};
@@ -219,7 +255,62 @@ static void set_seen(struct client *c, const struct mail_result *r)
 		cmd->told_count = f->wanted.seen_count;
 		cmd->told_modseq = a->modseq;
 	}
-	session_resume(s, begin(s, cmd));
+	session_resume(s, f->unseen != NULL ? go_on(s, cmd) : begin(s, cmd));
+}
+
+/* UNSEEN ascends. */
+static void store_seen(struct session *s, struct command *cmd, const uint32_t *unseen, size_t count)
+{
+	const struct message_set set = selected_set(s->selected, unseen, count, &cmd->arena);
+
+	mail_store(&s->user, &set, &(struct flag_change){ .how = INTENT_FLAGS_ADD, .flags = IMAP_FLAG_SEEN }, set_seen);
+}
+
+/* Add the next message to the batch. False: its read is pending. */
+static bool check_unseen(struct session *s, struct fetching *f)
+{
+	struct fetch_answer *o = &f->answer;
+	const uint32_t position = f->index[f->checked];
+
+	if (store_view_message(o->v, s->selected->id, s->selected->uids[position], &o->msg, &o->why) == STORE_OK) {
+		if ((o->msg.flags & IMAP_FLAG_SEEN) == 0) {
+			const enum body_result result = fetch_answer_preload(o);
+
+			if (result == BODY_PENDING)
+				return false;
+			if (result == BODY_OK)
+				f->unseen[f->unseen_count++] = position;
+		}
+		f->checked_bytes += o->msg.size;
+	}
+	f->checked++;
+	return true;
+}
+
+/* DONE: the batch can be sent immediately. */
+static enum cmd_step prepare_seen_batch(struct session *s, struct command *cmd, struct store_view *v)
+{
+	struct fetching *f = cmd->state;
+	size_t count;
+
+	f->answer.v = v;
+	f->answer.work = 0;
+	while (f->checked < f->pass.ready && f->checked - f->at < FETCH_TURN &&
+	       f->checked_bytes < FETCH_SEEN_BATCH_BYTES) {
+		if (f->answer.work > loop_slice_ns())
+			return CMD_WANT_TURN;
+		if (!check_unseen(s, f))
+			return CMD_WANT_BODY;
+	}
+	count = f->unseen_count;
+	f->sendable = f->checked;
+	f->checked_bytes = f->unseen_count = 0;
+	if (count == 0)
+		return CMD_DONE;
+	if (cmd->limited_uid != 0)
+		reverse_positions(f->unseen, count);
+	store_seen(s, cmd, f->unseen, count);
+	return CMD_WANT_COMMIT;
 }
 
 /* Set \Seen on the messages that lack it. False: there is none. */
@@ -228,7 +319,6 @@ static bool submit_seen(struct session *s, struct command *cmd)
 	struct fetching *f = cmd->state;
 	struct fault why;
 	struct store_view *v = mail_view(&s->user, &why);
-	struct message_set set;
 	struct message msg;
 	uint32_t *unseen;
 	size_t n = 0;
@@ -244,8 +334,7 @@ static bool submit_seen(struct session *s, struct command *cmd)
 	store_view_close(&v);
 	if (n == 0)
 		return false;
-	set = selected_set(s->selected, unseen, n, &cmd->arena);
-	mail_store(&s->user, &set, &(struct flag_change){ .how = INTENT_FLAGS_ADD, .flags = IMAP_FLAG_SEEN }, set_seen);
+	store_seen(s, cmd, unseen, n);
 	return true;
 }
 
@@ -296,6 +385,7 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 	cmd->state = f;
 	f->answer.s = s;
 	f->answer.reader = session_body_reader(s);
+	f->answer.reader.max_wasted_ms = FETCH_MAX_WASTED_MS;
 	f->answer.wanted = &f->wanted;
 	arena_on_free(&cmd->arena, free_answer, &f->answer);
 	/* "*" is the last message to the one, the last UID that ever was to what is gone. */
@@ -322,7 +412,11 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	limit_cut(s, cmd, &f->index, &f->count);
 	if (fetch_sets_seen(&cmd->c) && f->count > 0 && !s->selected->is_readonly &&
-	    (access_flags(s->selected->rights) & IMAP_FLAG_SEEN) != 0 && submit_seen(s, cmd))
-		return CMD_WANT_COMMIT;
+	    (access_flags(s->selected->rights) & IMAP_FLAG_SEEN) != 0) {
+		if (body_partition_has_archive(&s->backend->mail, s->selected->id))
+			f->unseen = arena_array(&cmd->arena, FETCH_TURN, sizeof(*f->unseen));
+		else if (submit_seen(s, cmd))
+			return CMD_WANT_COMMIT;
+	}
 	return begin(s, cmd);
 }

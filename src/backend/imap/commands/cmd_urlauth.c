@@ -305,7 +305,8 @@ static struct bytes name_of_user(const struct backend *b, struct command *cmd, s
 struct url_fetch {
 	size_t at; /* of cmd->words */
 	bool is_open;
-	struct arena arena; /* of that URL */
+	bool is_unavailable; /* the archive has failed, which ends the command */
+	struct arena arena;  /* of that URL */
 	struct imap_url url;
 	struct body_reader reader;
 	struct part_reader section;
@@ -381,6 +382,11 @@ static void prepare_url(struct session *s, struct command *cmd, struct store_vie
 	const enum body_result result = f->is_open || open_url(s, cmd, v, f) ? part_measure(&f->section, &why)
 	                                                                     : BODY_GONE;
 
+	if (result == BODY_UNAVAILABLE) {
+		f->is_unavailable = true;
+		f->at = cmd->c.word_count;
+		return;
+	}
 	f->is_open = (result == BODY_OK || result == BODY_PENDING) &&
 	             f->section.size <= s->backend->limits->max_message;
 	if (f->is_open && !f->section.is_measured)
@@ -423,6 +429,8 @@ static enum cmd_step fetch_some(struct session *s, struct command *cmd)
 		return CMD_WANT_BODY;
 	if (f->at < cmd->c.word_count)
 		return session_is_full(s) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
+	if (f->is_unavailable)
+		return answer_no(cmd, "UNAVAILABLE", "try again later");
 	return answer_ok(cmd, "done");
 }
 

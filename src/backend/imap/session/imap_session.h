@@ -89,6 +89,7 @@ struct session {
 	struct login login;
 	struct mail_user user; /* valid once authenticated */
 	struct imap_input input;
+	uint64_t archive_retry_ms;    /* until then, unsolicited responses do not wait for the archive */
 	struct prefetcher prefetcher; /* resumes a command that waits with CMD_WANT_BODY */
 	struct selected *selected;    /* while SELECTED; owned */
 	struct command *cmd;          /* NULL: none; owned */

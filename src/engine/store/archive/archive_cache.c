@@ -19,7 +19,7 @@
 #define CACHE_CAUTION_MS 5000
 #define CACHE_MAX_REQUESTS 128
 #define CACHE_MAX_REQUESTS_AHEAD 16
-#define CACHE_SILENCE_MS 15000 /* a reader gives up if no request at all is answered for this long */
+#define CACHE_GRACE_MS 2000 /* a reader gives up if no request at all is answered within s3_timeout_s and this */
 #define CACHE_PROBE_MS 1000
 #define CACHE_PROBE_SHARE_MS 250 /* the other readers wait for this part of a probe */
 
@@ -160,6 +160,11 @@ uint64_t cached_object_next_gap(struct cached_object *o, uint64_t start)
 	return start;
 }
 
+static uint64_t cache_timeout_ms(const struct archive_cache *c)
+{
+	return config_number(c->archive->config, "s3_timeout_s") * 1000;
+}
+
 static void cache_count_timeout(struct archive_cache *c)
 {
 	c->is_hanging = true;
@@ -178,7 +183,7 @@ static void span_finish(struct cached_span *s, const struct object_request *r, u
 	if (r->result != OBJECT_FAILED) {
 		c->answered_ms = o->used_ms = now;
 		c->is_hanging = false;
-	} else if (!c->is_hanging && c->answered_ms <= started_ms && now - started_ms >= CACHE_CAUTION_MS) {
+	} else if (!c->is_hanging && c->answered_ms <= started_ms && now - started_ms >= cache_timeout_ms(c) / 2) {
 		cache_count_timeout(c);
 	}
 	if (r->result == OBJECT_OK) {
@@ -317,7 +322,8 @@ static void span_wait(const struct cached_span *s)
 	while (s->state == SPAN_LOADING && s->timeouts == c->timeouts) {
 		const uint64_t silent_since_ms = c->answered_ms > started_ms ? c->answered_ms : started_ms;
 
-		if (!cache_wait(c, silent_since_ms + (c->is_hanging ? CACHE_PROBE_MS : CACHE_SILENCE_MS)))
+		if (!cache_wait(c, silent_since_ms +
+		                           (c->is_hanging ? CACHE_PROBE_MS : cache_timeout_ms(c) + CACHE_GRACE_MS)))
 			cache_count_timeout(c);
 	}
 	if (s->state == SPAN_FAILED) /* if this was the probe, the next one may begin */

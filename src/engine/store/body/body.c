@@ -1,7 +1,6 @@
 /* body.c - handles, and the part of a read that is the same for all back ends. */
 #include "body.h"
 
-#include "archive_read.h"
 #include "body_backend.h"
 #include "store_archived.h"
 #include "store_set.h"
@@ -34,6 +33,8 @@ enum body_result body_of(struct store_view *v, const struct message *m, struct b
 		                     .size = b.size,
 		                     .hash = b.hash,
 		                     .home = b.home,
+		                     .mailbox = untagged(m->mailbox),
+		                     .uid = m->uid,
 		                     .backend = slow != NULL ? slow : &body_stored,
 		                     .store = b.store };
 	return BODY_OK;
@@ -86,16 +87,12 @@ static enum body_result read_from_location(const struct body_handle *h, const st
                                            struct body_range range, enum body_reach reach, struct buffer *to,
                                            struct fault *why)
 {
-	const struct archive_read request = { l->record.object, l->body, .offset = range.off,
-		                              .size = (size_t)range.len };
 	struct body_handle copy = *h;
 
 	copy.id = l->copy;
 	if (l->copy != 0)
 		return read_own_copy(&copy, range, reach, to, why);
-	if (store_read_archived(h->store, &request, reach == REACH_ARCHIVE, to, why))
-		return BODY_OK;
-	return reach == REACH_ARCHIVE ? BODY_UNAVAILABLE : BODY_ARCHIVED;
+	return body_read_archived(h, l, range, reach == REACH_ARCHIVE, to, why);
 }
 
 /* A message may move to another object or copy during the read, so after a failure it is located again. */

@@ -22,13 +22,25 @@ struct body_backend;
 struct store;
 struct store_view;
 
+/* How an archived message is read. */
+enum body_access {
+	BODY_SINGLE,
+	BODY_DOWNLOAD,   /* the next messages of its mailbox will be read too */
+	BODY_LOCAL_ONLY, /* not at all: the result is UNAVAILABLE */
+};
+
 struct body_handle {
 	lsn_t id;      /* as in struct message; 0: the handle is empty */
 	uint32_t size; /* of the message */
 	uint64_t hash; /* of the message: the same for the same bytes, on every member and server */
 
+	/* The caller may set these two. They only affect archived messages. */
+	enum body_access access;
+	uint64_t until; /* reads will continue up to this offset */
+
 	/* Private. */
-	mailbox_id_t home;
+	mailbox_id_t home, mailbox;
+	uint32_t uid;
 	const struct body_backend *backend;
 	struct store *store;
 };
@@ -70,5 +82,10 @@ enum body_result body_read_blocking(const struct body_handle *h, struct body_ran
 /* The same without waiting for the archive. ARCHIVED: that is necessary. */
 enum body_result body_read_local(const struct body_handle *h, struct body_range range, struct buffer *to,
                                  struct fault *why);
+
+/* Whether the message is in the archive; a local copy may remain. It may wait for the disk. */
+bool body_is_archived(const struct body_handle *h);
+/* The same without waiting. It is also true if the answer is not in memory. */
+bool body_may_be_archived(const struct body_handle *h);
 
 #endif

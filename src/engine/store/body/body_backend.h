@@ -22,4 +22,9 @@ bool body_read_journal(const struct body_handle *h, struct body_range range, boo
 /* For tests: the same, with slow reads. NULL unless the environment asks for it (body_slow.c). */
 const struct body_backend *body_slow_backend(void);
 
+struct body_location;
+/* Append RANGE of H from the archive, where it is at L. OK; ARCHIVED, only without MAY_WAIT; or UNAVAILABLE. */
+enum body_result body_read_archived(const struct body_handle *h, const struct body_location *l, struct body_range range,
+                                    bool may_wait, struct buffer *to, struct fault *why);
+
 #endif

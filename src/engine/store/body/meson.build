@@ -1,5 +1,6 @@
 layer_sources += files(
   'body.c',
+  'body_archived.c',
   'body_journal.c',
   'body_slow.c',
   'body_stored.c',

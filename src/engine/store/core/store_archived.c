@@ -147,6 +147,20 @@ bool store_locate_body(struct store *s, lsn_t body, bool may_wait, struct arena 
 	return end_brief_read(&r, result, NULL) == STORE_OK && (l_r->copy != 0 || l_r->record.number != 0);
 }
 
+bool store_may_be_archived(struct store *s, lsn_t body)
+{
+	struct brief_read r;
+	struct index_body b;
+	bool may;
+
+	if (store_format_level(s) < STORE_LEVEL_ARCHIVE || !begin_brief_read(&r, s, NULL))
+		return false;
+	may = !index_probe_body(&(struct index_probe){ r.t, NULL }, body) ||
+	      (index_body(r.t, body, &b) == KV_OK && b.object != 0);
+	(void)end_brief_read(&r, KV_OK, NULL);
+	return may;
+}
+
 bool store_read_archived(struct store *s, const struct archive_read *r, bool may_wait, struct buffer *to,
                          struct fault *why)
 {

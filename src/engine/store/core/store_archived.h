@@ -35,6 +35,8 @@ struct body_location {
 };
 /* The place lives in A. False: BODY was never archived, or, without MAY_WAIT, its record is not in memory. */
 bool store_locate_body(struct store *s, lsn_t body, bool may_wait, struct arena *a, struct body_location *l_r);
+/* False: BODY is known not to be in the archive. It never waits. */
+bool store_may_be_archived(struct store *s, lsn_t body);
 /* archive_read() from the archive of S, which may have none. */
 bool store_read_archived(struct store *s, const struct archive_read *r, bool may_wait, struct buffer *to,
                          struct fault *why);

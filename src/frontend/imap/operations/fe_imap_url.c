@@ -305,7 +305,8 @@ static void urls_tagged(struct fe_imap *s, const struct imap_response *r)
 	struct url_item *item = &j->items[j->at];
 	bool is_ok = bytes_equal_nocase_str(r->word, "OK");
 
-	if (!is_ok && (bytes_equal_str(r->code, "LIMIT") || (!is_catenate(s) && s->cmd.c.verb != IMAP_URLFETCH))) {
+	if (!is_ok && (bytes_equal_str(r->code, "LIMIT") || bytes_equal_str(r->code, "UNAVAILABLE") ||
+	               (!is_catenate(s) && s->cmd.c.verb != IMAP_URLFETCH))) {
 		fe_imap_end(s, bytes_equal_nocase_str(r->word, "BAD") ? "BAD" : "NO",
 		            arena_str(&s->cmd.arena, bytes_trim(r->rest)));
 	} else if (s->cmd.c.verb != IMAP_GENURLAUTH && s->cmd.c.verb != IMAP_RESETKEY && !item->has_bytes) {

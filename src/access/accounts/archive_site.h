@@ -16,8 +16,17 @@ static inline bool archive_site_is_recalling(struct registry_txn *t)
 	return registry_flag(registry_get(t, SITE_RECORDS, BYTES_LIT("archive")), "recall");
 }
 
+/* Counts the calls of the next function, so that a repeated command makes the masters retry immediately. */
+static inline uint64_t archive_site_requests(struct registry_txn *t)
+{
+	return registry_number(registry_get(t, SITE_RECORDS, BYTES_LIT("archive")), "requests");
+}
+
 static inline void archive_site_set_recalling(struct registry_txn *t, bool is_recalling)
 {
+	const uint64_t requests = archive_site_requests(t) + 1;
+
+	registry_set_number(registry_edit(t, SITE_RECORDS, BYTES_LIT("archive")), "requests", requests);
 	registry_set_flag(registry_edit(t, SITE_RECORDS, BYTES_LIT("archive")), "recall", is_recalling);
 }
 

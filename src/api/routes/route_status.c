@@ -60,6 +60,7 @@ static void describe_server(struct api_call *call, json_t *server)
 	rename_member(server, "served", "serving");
 	(void)json_object_set_new(server, "master", text_or_null(server, "master"));
 	(void)json_object_set_new(server, "mailboxes", json_null());
+	(void)json_object_set_new(server, "archived_bytes", member_or_null(server, "archived_bytes", JSON_INTEGER));
 	(void)json_object_set_new(server, "drained",
 	                          json_boolean(
 					  server_is_drained(call->registry, bytes_of(registry_text(server, "name")))));
@@ -207,7 +208,7 @@ static json_t *list_backups(struct api_call *call)
 	"lag:integer|null disk_free_bytes:integer|null disk_bytes:integer|null}"
 #define SERVER_TYPE \
 	"{name:string epoch:integer master:string|null serving:boolean|null drained:boolean awaited:boolean " \
-	"mailboxes:integer|null members:[" MEMBER_TYPE "]}"
+	"mailboxes:integer|null archived_bytes:integer|null members:[" MEMBER_TYPE "]}"
 #define FRONTEND_TYPE "{" DAEMON_MEMBERS "up:boolean sessions:integer|null deliveries:integer|null}"
 #define SEVERITY_TYPE "'ok'|'notice'|'warning'|'critical'"
 

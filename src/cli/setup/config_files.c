@@ -10,6 +10,7 @@
 #include "command.h"
 #include "installed.h"
 #include "tls.h"
+#include "config_advice.h"
 
 static bool is_installed_path(const char *path)
 {
@@ -36,6 +37,8 @@ size_t config_files_tell_problems(const struct config *c, const struct cli_daemo
 
 	role->examine(c, &all); /* again, because it reads files, too */
 	role->examine_host(c, &all);
+	if (role->has_partitions)
+		config_advise_on_archive(c);
 	if (checks_dates && cert != NULL &&
 	    !tls_server_check(cert, config_string(c, "tls_server_key"), config_string(c, "tls_login_ca_file"), &why))
 		fault_list_add(&all, &why);

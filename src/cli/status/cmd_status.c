@@ -13,6 +13,7 @@
 #include "murder_health.h"
 #include "node_line.h"
 #include "registry_remote.h"
+#include "health_archive.h"
 
 /* Exit statuses of --check, as monitoring plugins have them. */
 enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL, CHECK_UNKNOWN };
@@ -80,12 +81,14 @@ static void add_lags_and_states(json_t *members);
 
 static json_t *server_json(const struct health *h, const struct health_server *s)
 {
+	const struct health_archive archive = health_archive(s->serving);
 	json_t *members = members_json(h, s);
 
 	add_lags_and_states(members);
-	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:b, s:o}", "name", s->name, "epoch", (json_int_t)s->epoch,
-	                 "master", s->master, "in_sync", s->in_sync, "served", is_served(members), "awaited",
-	                 s->is_awaited, "drained", false, "members", members);
+	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:b, s:o, s:o}", "name", s->name, "epoch",
+	                 (json_int_t)s->epoch, "master", s->master, "in_sync", s->in_sync, "served", is_served(members),
+	                 "awaited", s->is_awaited, "drained", false, "archived_bytes",
+	                 archive.is_used ? json_integer(archive.mail_bytes) : json_null(), "members", members);
 }
 
 static bool add_server_records(void *servers, struct registry_txn *t, struct fault *why)
@@ -434,18 +437,22 @@ static void print_frontend_table(const json_t *fronts, struct printer *out)
 	}
 }
 
-static void print_all(const json_t *all, struct printer *out)
+static void print_all(struct health *h, const json_t *all, struct printer *out)
 {
 	const json_t *directory = json_object_get(all, "directory");
 
 	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_text(directory, "server"),
 	             json_number(directory, "port"));
 	print_server_table(json_object_get(all, "servers"), out);
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (health_archive(s->serving).is_used)
+			(void)printf("%s has %s\n", s->name, health_archive_text(h, s));
+	}
 	(void)putchar('\n');
 	print_frontend_table(json_object_get(all, "frontends"), out);
 }
 
-static void print_status(const struct args *a, const struct health *h, bool has_directory)
+static void print_status(const struct args *a, struct health *h, bool has_directory)
 {
 	json_t *all = collect_status(a->config, h, has_directory);
 	struct buffer problems = { 0 };
@@ -455,7 +462,7 @@ static void print_status(const struct args *a, const struct health *h, bool has_
 		(void)putchar('\n');
 	} else {
 		if (!args_has(a, "--check")) {
-			print_all(all, a->out);
+			print_all(h, all, a->out);
 			(void)putchar('\n');
 		}
 		health_report_text(h, &problems);

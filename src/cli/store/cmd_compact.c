@@ -15,6 +15,7 @@
 #include "compact_request.h"
 #include "quota_size.h"
 #include "thread.h"
+#include "store_archived.h"
 
 #define COMPACT_POLL_US 50000
 /* A member that is starting may rebuild its index first. */
@@ -45,6 +46,8 @@ struct compacted_partition {
 	struct compact_progress shown;
 	bool has_noted_silence;
 	uint64_t before[SPACE_KINDS], after[SPACE_KINDS];
+	const struct store_options *archived; /* NULL: the member has no archive */
+	uint64_t archive_before;
 	struct fault failure;
 };
 
@@ -83,6 +86,21 @@ static void measure_space(const char *dir, enum space_kind parent, int depth, ui
 	(void)closedir(d);
 }
 
+/* The size of the partition's objects; QUOTA_NONE: it is unknown. */
+static uint64_t measure_archive(const struct compacted_partition *p)
+{
+	struct fault ignored;
+	struct store_set set;
+	uint64_t bytes;
+
+	if (p->archived == NULL ||
+	    !store_readers_open(&set, &(struct partition_options){ 1, { p->name }, { *p->archived } }, &ignored))
+		return QUOTA_NONE;
+	bytes = store_archive_totals(set.stores[0]).bytes;
+	store_readers_close(&set);
+	return bytes;
+}
+
 static bool check_member_running(const struct compacted_partition *p, struct fault *why)
 {
 	return backup_source_is_in_use(p->dir) ||
@@ -92,6 +110,7 @@ static bool check_member_running(const struct compacted_partition *p, struct fau
 static void ask_for_compaction(struct compacted_partition *p)
 {
 	measure_space(p->dir, SPACE_OTHER, 0, p->before);
+	p->archive_before = measure_archive(p);
 	p->request = check_member_running(p, &p->failure) ? compact_request_make(p->dir, &p->failure) : -1;
 }
 
@@ -153,16 +172,25 @@ static const struct table_column space_columns[] = {
 	{ 0 },
 };
 
-static void print_space(struct compacted_partition *p, struct printer *out)
+static void print_space_row(const char *partition, const char *files, uint64_t before, uint64_t after,
+                            struct printer *out)
 {
 	struct arena a = { 0 };
 
+	PRINTER_ROW(out, cell_str(partition), cell_str(files), quota_size_cell(&a, before / 1024),
+	            quota_size_cell(&a, after / 1024), cell_number(before), cell_number(after));
+	arena_fini(&a);
+}
+
+static void print_space(struct compacted_partition *p, struct printer *out)
+{
+	const uint64_t archive_after = measure_archive(p);
+
 	measure_space(p->dir, SPACE_OTHER, 0, p->after);
 	for (size_t i = 0; i < SPACE_KINDS; i++)
-		PRINTER_ROW(out, cell_str(p->name), cell_str(space_names[i]), quota_size_cell(&a, p->before[i] / 1024),
-		            quota_size_cell(&a, p->after[i] / 1024), cell_number(p->before[i]),
-		            cell_number(p->after[i]));
-	arena_fini(&a);
+		print_space_row(p->name, space_names[i], p->before[i], p->after[i], out);
+	if (p->archive_before != QUOTA_NONE && archive_after != QUOTA_NONE)
+		print_space_row(p->name, "archive", p->archive_before, archive_after, out);
 }
 
 static int run_compact(const struct args *a)
@@ -177,6 +205,7 @@ static int run_compact(const struct args *a)
 		return command_failed(&why);
 	for (size_t i = chosen.first; i < chosen.end; i++) {
 		all[count] = (struct compacted_partition){ .name = chosen.all.names[i], .dir = chosen.all.at[i].dir };
+		all[count].archived = config_is_set(a->config, "archive_url") ? &chosen.all.at[i] : NULL;
 		ask_for_compaction(&all[count++]);
 	}
 	wait_for_compactions(all, count, a->out);
@@ -200,6 +229,8 @@ const struct cli_command roost_compact = {
 	               "background. It packs all mail regardless of `journal_keep`, finishes a conversion, erases removed "
 	               "mail, and returns free space to the file system. It continues to serve meanwhile. Another member "
 	               "that is disconnected needs a snapshot afterwards.\n\n"
+	               "With an archive, the master first archives the mail that is due, and rewrites the objects that "
+	               "contain removed mail or use an older key. The row `archive` is not part of the total.\n\n"
 	               "The command shows each step, and prints the sizes before and after. If you interrupt it, the "
 	               "member stops after the current step.",
 	.example = "roost compact -C /etc/roost/backenda1.conf",

@@ -14,6 +14,7 @@
 #include "salvage_file.h"
 #include "store_salvage_from.h"
 #include "store_tool.h"
+#include "archive.h"
 
 /* How long a running member is waited for. */
 #define TAKEN_MS 5000
@@ -198,11 +199,20 @@ static bool decide_words(const char *dir, const struct args *a, bool is_apply, s
 	return ok;
 }
 
+/* A copy of an archived message is salvaged with its bytes. */
+static bool salvage_from_disk(const struct config *c, struct store_options o, const char *from, struct fault *why)
+{
+	const bool ok = archive_open(c, &o.archive, why) && store_salvage_from(from, &o, stdout, why);
+
+	archive_close(&o.archive);
+	return ok;
+}
+
 static bool salvage_from(const struct config *c, const struct store_options *o, const char *dir, const char *from,
                          struct fault *why)
 {
 	if (from != NULL)
-		return store_salvage_from(from, o, stdout, why);
+		return salvage_from_disk(c, *o, from, why);
 	if (!salvage_want(dir, why))
 		return false;
 	(void)printf("when %s is started next, it will set aside the changes that the master lacks, and then "

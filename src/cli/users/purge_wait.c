@@ -16,6 +16,7 @@
 #include "registry_remote.h"
 #include "thread.h"
 #include "user_job.h"
+#include "health_archive.h"
 
 #define PURGE_POLL_US 250000
 /* A member that is only restarting, or a failover, does not end the wait. */
@@ -102,6 +103,10 @@ static void survey_member(struct purge_survey *s, const struct health_server *se
 		if (health_string(page, "not_erased")[0] != '\0')
 			not_erased = health_say(h, ", except in %s", health_string(page, "not_erased"));
 	}
+	if (health_archive(m).objects > 0)
+		not_erased =
+			health_say(h, "%s; any archived copies remain for archive_grace_s, and while backups hold them",
+		                   not_erased);
 	s->is_working = s->is_working || activity != NULL;
 	if (activity == NULL)
 		print_member_once(s, name, health_say(h, "erased%s", not_erased));

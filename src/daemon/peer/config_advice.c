@@ -122,6 +122,22 @@ static void advise_on_rights(const struct config *c)
 	}
 }
 
+/* A member must start even if the archive's disk has failed. */
+void config_advise_on_archive(const struct config *c)
+{
+	const char *keys = config_string(c, "archive_key_file"), *url = config_string(c, "archive_url");
+	struct stat status;
+	struct fault why;
+
+	if (keys != NULL && stat(keys, &status) == 0 && (status.st_mode & S_IROTH) != 0)
+		log_event(
+			LOG_WARNING, "config.file.readable", LOG_STR("path", keys),
+			LOG_STR("why",
+		                "it holds encryption keys, and every user of this machine can read it: give it mode 0600"));
+	if (url != NULL && url[0] == '/' && !file_can_make_dir(url, &why))
+		advise(c, "archive_url", why.what);
+}
+
 /* A file of Cyrus's may name only mechanisms such as CRAM-MD5. */
 static void advise_on_mechanisms(const struct config *c)
 {
@@ -170,6 +186,7 @@ void config_advise(const struct config *c, enum advice_role role)
 		advise_mupdate(c);
 		return; /* nobody is told its addresses */
 	case ADVICE_BACKEND:
+		config_advise_on_archive(c);
 		advise_backend(c);
 		break;
 	case ADVICE_FRONTEND:

@@ -8,5 +8,7 @@ enum advice_role { ADVICE_MUPDATE, ADVICE_BACKEND, ADVICE_FRONTEND };
 
 /* Log a warning for each such thing in C, at the start of a daemon of ROLE. */
 void config_advise(const struct config *c, enum advice_role role);
+/* Only the part about the archive's key file and directory. */
+void config_advise_on_archive(const struct config *c);
 
 #endif

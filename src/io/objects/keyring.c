@@ -14,7 +14,6 @@
 #include "cursor.h"
 #include "file.h"
 
-#define KEY_FILE_SIZE_MAX 65536
 #define UTF8_BOM BYTES_LIT("\xef\xbb\xbf")
 
 struct file_key {

@@ -9,6 +9,7 @@
 #include "buffer.h"
 #include "fault.h"
 
+#define KEY_FILE_SIZE_MAX 65536
 #define SEAL_SALT_SIZE 16
 #define SEAL_TAG_SIZE 16
 

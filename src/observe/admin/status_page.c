@@ -7,6 +7,7 @@
 #include "health_words.h"
 #include "page_parts.h"
 #include "utc.h"
+#include "health_archive.h"
 
 static const char *figure(struct health *h, double n)
 {
@@ -181,7 +182,7 @@ static void write_reach(struct health *h, const struct health_server *s, struct 
 
 static void write_server(struct health *h, const struct health_server *s, struct buffer *to)
 {
-	const char *failover = health_failover_text(h, s);
+	const char *failover = health_failover_text(h, s), *archived = health_archive_text(h, s);
 
 	begin_card(h, s->name, s->severity, s->members, s->count, to);
 	write_daemons(h, s, s->members, s->count, to);
@@ -192,6 +193,8 @@ static void write_server(struct health *h, const struct health_server *s, struct
 		page_add(to, "<span>%s</span>", s->count == 1 ? "One member: no second copy" : "No member has joined");
 	if (s->serving != NULL && strcmp(health_string(s->serving->page, "sync_mode"), "async") == 0)
 		page_add(to, "<span>Asynchronous</span>");
+	if (archived[0] != '\0')
+		page_add(to, "<span>Has %s</span>", archived);
 	write_reach(h, s, to);
 	if (failover[0] != '\0')
 		page_add(to, "<span>Last failover %s</span>", failover);

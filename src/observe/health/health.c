@@ -48,6 +48,7 @@ void health_judge(json_t *facts, struct health *h)
 	if (!judge_start(h) && !judge_isolation(h)) {
 		judge_mupdate(h);
 		judge_servers(h);
+		judge_archive(h);
 		judge_missing_accounts(h);
 		judge_frontends(h);
 	}

@@ -73,6 +73,16 @@ const char *health_down_text(struct health *h, const struct health_daemon *d)
 	return d->lost_s > 0 ? health_say(h, "down for %s", health_duration(h, d->lost_s)) : "down";
 }
 
+const char *health_size_text(struct health *h, int64_t bytes)
+{
+	const char *unit = "kMGTP";
+	double n = (double)bytes / 1000;
+
+	for (; n >= 1000 && unit[1] != '\0'; unit++)
+		n /= 1000;
+	return bytes < 1000 ? health_say(h, "%d B", (int)bytes) : health_say(h, "%.*f %cB", n < 10, n, *unit);
+}
+
 const char *health_disk_text(struct health *h, const json_t *disk)
 {
 	const char *unit = "MGTP";

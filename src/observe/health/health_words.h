@@ -16,6 +16,8 @@ const char *health_severity_name(enum health_severity severity);
 /* "4 min"; the sign does not count. */
 const char *health_duration(struct health *h, int64_t seconds);
 const char *health_down_text(struct health *h, const struct health_daemon *d);
+/* "1.2 GB". */
+const char *health_size_text(struct health *h, int64_t bytes);
 const char *health_disk_text(struct health *h, const json_t *disk);
 const char *health_latency_text(struct health *h, double ms);
 const char *health_certificate_text(struct health *h, const struct health_daemon *d);

@@ -1,5 +1,6 @@
 layer_sources += files(
   'health.c',
+  'health_archive.c',
   'health_facts.c',
   'health_figures.c',
   'health_report.c',

@@ -87,7 +87,8 @@ function serverCard(server, status, reload) {
 		server.drained ? rowButton("Undrain", server.name, () => undrain(server, reload))
 			: status.servers.length > 1 && rowButton("Drain", server.name, () => drain(server)),
 		canFailOver && rowButton("Fail over", server.name, () => failOver(server, reload))];
-	const about = server.mailboxes !== null && count(server.mailboxes, "mailbox", "mailboxes");
+	const archived = server.archived_bytes > 0 ? `, ${size(server.archived_bytes)} archived` : "";
+	const about = server.mailboxes !== null && count(server.mailboxes, "mailbox", "mailboxes") + archived;
 
 	return h("div", { "data-key": server.name }, card(title, { about, actions }, table([
 		{ title: "Member", cell: member => h("strong", { title: member.address }, member.name) },

@@ -67,6 +67,10 @@ def test_every_list_has_json_and_is_tested_here():
     assert [name for name in with_json - {"help"} if "result(site, " + json.dumps(name.split())[1:-1] not in source] == []
 
 
+def test_archive_status(site):
+    assert (site.first.name, "off", None) in pick(result(site, "archive", "status")["members"], "member", "state", "mail_bytes")
+
+
 def test_compact(site):
     sizes = {row["files"]: row for row in result(site, "compact", config=site.first.config)["sizes"]}
     assert 0 < sizes["journal"]["after_bytes"] < sizes["journal"]["before_bytes"]

@@ -34,7 +34,7 @@ void archiver_open(struct member_partition *p)
 	a->store = p->store;
 	a->archive = store_archive(p->store);
 	a->totals = store_archive_totals(p->store);
-	a->scan_ms = a->retire_ms = clock_mono_ms();
+	a->scan_ms = a->retire_ms = a->checked_ms = clock_mono_ms();
 	init_archive_job(&a->keeper_job,
 	                 (struct archive_job){ a, "keeper", archive_keeper_run, .end = archive_keeper_end },
 	                 KEEPER_RETRY_LAST_MS);
@@ -72,8 +72,27 @@ void archiver_restart(struct member_partition *p)
 		a->peers[i].heard.done = 0;
 }
 
+static void read_site(struct archiver *a)
+{
+	struct registry_txn *t = registry_read();
+	const struct bytes id = bytes_of(archive_site_id(t));
+
+	a->site = id.n > 0 ? entry_hash(id) : 0;
+	a->is_recalling = archive_site_is_recalling(t);
+	if (a->site_requests != archive_site_requests(t)) {
+		a->site_requests = archive_site_requests(t);
+		a->round_job.not_before_ms = a->keeper_job.not_before_ms = 0;
+		backoff_reset(&a->round_job.backoff);
+	}
+	a->site_ms = clock_mono_ms();
+	registry_end(&t);
+}
+
+/* `roost compact` may directly follow `roost archive resume`. */
 static void advance_master_jobs(struct archiver *a)
 {
+	if (a->is_recalling && !a->round_job.is_running && registry_is_complete())
+		read_site(a);
 	archive_round_advance(a);
 	if (a->totals.borrowed == 0) {
 		a->claims_job.failure = (struct fault){ 0 };
@@ -105,15 +124,9 @@ void archiver_note_commit(struct member_partition *p)
 		archiver_advance(p->archiver);
 }
 
-static void read_site(struct archiver *a)
+static bool is_keeper_checking(const struct archiver *a)
 {
-	struct registry_txn *t = registry_read();
-	const struct bytes id = bytes_of(archive_site_id(t));
-
-	a->site = id.n > 0 ? entry_hash(id) : 0;
-	a->is_recalling = archive_site_is_recalling(t);
-	a->site_ms = clock_mono_ms();
-	registry_end(&t);
+	return !a->has_label || a->peers[a->writer->self].heard.done < a->totals.changed;
 }
 
 void archiver_tick(struct member_partition *p)
@@ -123,6 +136,8 @@ void archiver_tick(struct member_partition *p)
 	if (a->archive != NULL && (a->site == 0 || clock_mono_ms() >= a->site_ms + SITE_CHECK_MS) &&
 	    registry_is_complete())
 		read_site(a);
+	if (!is_keeper_checking(a))
+		a->checked_ms = clock_mono_ms();
 	if (replica_role(a->writer->core) != REPLICA_MASTER)
 		a->round_job.failure = a->claims_job.failure = a->skipped = (struct fault){ 0 };
 	archiver_advance(a);
@@ -248,7 +263,10 @@ void archiver_status(const struct member_partition *p, struct buffer *to)
 	json_key_u64(to, "unused_bytes", a->totals.unused_bytes);
 	json_key_u64(to, "mail_bytes", a->totals.mail_bytes);
 	json_key_u64(to, "damaged", a->damaged.count);
-	json_key_bool(to, "checking", !a->has_label || a->peers[a->writer->self].heard.done < a->totals.changed);
+	json_key_bool(to, "checking", is_keeper_checking(a));
+	json_key_u64(to, "checking_s", (clock_mono_ms() - a->checked_ms) / 1000);
+	json_key_bool(to, "available", a->has_label);
+	json_key_u64(to, "changed", a->totals.changed);
 	json_key_bool(to, "recalling", a->is_recalling && (!a->round_job.is_running || a->plan.recalls));
 	if (find_archive_problem(a, &why))
 		json_key_string(to, "problem", bytes_of(why.what));

@@ -88,6 +88,8 @@ struct archiver {
 	uint64_t generation; /* counts archiver_restart() */
 	uint64_t site, site_ms;
 	bool is_recalling;
+	uint64_t site_requests;
+	uint64_t checked_ms; /* when the keeper last had nothing left to check */
 
 	struct archive_keeper keeper;
 	struct number_set uploaded; /* for the keeper's next run */

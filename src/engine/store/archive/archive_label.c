@@ -64,3 +64,12 @@ bool archive_write_label(struct archive *a, const struct archive_label *label, s
 	buffer_fini(&sealed);
 	return put.result == OBJECT_OK;
 }
+
+bool archive_remove_label(struct archive *a, struct fault *why)
+{
+	struct object_request request = { .method = OBJECT_DELETE, .name = LABEL_NAME };
+
+	if (object_store_send(a->objects, &request) != OBJECT_OK)
+		*why = request.why;
+	return request.result == OBJECT_OK;
+}

@@ -185,6 +185,8 @@ static bool read_scanned_message(struct pack_scan *scan, struct pack_reader *r, 
 		result = packed_message_head(r, &head, why);
 	if (result == PACK_OK && !head.is_stub)
 		result = packed_message_read(r, 0, head.size, &message, why);
+	if (result == PACK_OK && head.is_stub && scan->stubs != NULL)
+		number_set_add(scan->stubs, at.key);
 	if (result == PACK_OK && scan->intact != NULL)
 		number_set_add(scan->intact, packed_body_mark(at.key, head.hash, at.owner));
 	scan->bytes += message.n;

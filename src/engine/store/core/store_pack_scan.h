@@ -15,6 +15,7 @@ struct store;
 struct pack_scan {
 	struct store *store;
 	struct number_set *intact; /* gets packed_body_mark() of each intact message; may be NULL */
+	struct number_set *stubs;  /* gets the bodies that are stubs; may be NULL */
 	bool names_all_users;      /* of a damaged attachment; otherwise one is enough for its repair */
 
 	/* Results. The caller may reset them between steps. */

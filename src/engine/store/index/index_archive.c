@@ -107,8 +107,7 @@ bool index_next_archived_body(struct kv_txn *t, struct index_scan *s, struct arc
 
 /* ---- writing ---- */
 
-/* SIGN is 1, or -1 to take R out. */
-static void add_to_totals(struct archive_totals *sum, const struct archive_record *r, int sign)
+void index_add_to_archive_totals(struct archive_totals *sum, const struct archive_record *r, int sign)
 {
 	const uint64_t times = r->state >= ARCHIVE_PLANNED && r->state < ARCHIVE_DELETED ? (uint64_t)sign : 0;
 
@@ -127,8 +126,8 @@ static enum kv_result update_totals(struct kv_txn *t, const struct archive_recor
 
 	if (index_archive_totals(t, &sum) != KV_OK)
 		return KV_FAILED;
-	add_to_totals(&sum, old, -1);
-	add_to_totals(&sum, r, 1);
+	index_add_to_archive_totals(&sum, old, -1);
+	index_add_to_archive_totals(&sum, r, 1);
 	end += key_u64(end, sum.objects);
 	end += key_u64(end, sum.bytes);
 	end += key_u64(end, sum.unused_bytes);

@@ -15,6 +15,8 @@ enum kv_result index_next_archived(struct kv_txn *t, enum archive_order order, l
 /* Add or replace R, or remove it if it is DELETED. Its live bytes are ignored. */
 enum kv_result index_put_archived(struct kv_txn *t, const struct archive_record *r);
 enum kv_result index_archive_totals(struct kv_txn *t, struct archive_totals *totals_r);
+/* SIGN is 1, or -1 to take R out. */
+void index_add_to_archive_totals(struct archive_totals *sum, const struct archive_record *r, int sign);
 
 /* Store B, which is not lent by T, and count it in its object or its copy, if it has one. */
 enum kv_result index_attach_body(struct kv_txn *t, lsn_t body, const struct index_body *b);

@@ -12,6 +12,7 @@
 #include "index_seen.h"
 #include "index_tables.h"
 #include "map.h"
+#include "index_archive.h"
 
 /* Counters of a mailbox against its messages, and references of bodies. */
 struct verify {
@@ -256,6 +257,71 @@ static void verify_digest(struct verify *v)
 		"the digest of all mailboxes, subscriptions, attributes, readers and quota roots is not that of their records\n");
 }
 
+static bool is_archive_record_consistent(struct kv_txn *t, const struct archive_record *r)
+{
+	struct archive_record found;
+	struct archived_body b;
+	struct index_scan scan;
+	uint64_t bytes = 0;
+	bool ok = true;
+
+	index_scan_archived_bodies(t, r->number, &scan);
+	while (index_next_archived_body(t, &scan, &b)) {
+		ok = ok && archive_place_read(b.place, b.size, &(struct archive_place){ 0 });
+		bytes += b.size;
+	}
+	return index_scan_end(&scan) && ok && bytes == r->live_bytes && (bytes == 0 || r->state == ARCHIVE_STORED) &&
+	       index_next_archived(t, ARCHIVE_BY_CHANGE, r->changed - 1, &found) == KV_OK && found.number == r->number;
+}
+
+/* Check the copies of recalled bodies. Returns the size of the archived ones. */
+static uint64_t verify_body_locations(struct verify *v)
+{
+	struct index_body b, copy;
+	struct index_scan scan;
+	uint64_t bytes = 0;
+	lsn_t body;
+
+	index_scan_bodies(v->t, 0, &scan);
+	while (index_next_body(&scan, &body)) {
+		if (index_body(v->t, body, &b) != KV_OK)
+			continue;
+		bytes += b.object != 0 ? b.size : 0;
+		if (b.copy == 0 ||
+		    (index_body(v->t, b.copy, &copy) == KV_OK && copy.hash == b.hash && copy.size == b.size))
+			continue;
+		v->problems++;
+		(void)fprintf(v->out, "body of entry %llu: its recalled copy is missing or different\n",
+		              (unsigned long long)body);
+	}
+	index_scan_close(&scan);
+	return bytes;
+}
+
+static void verify_archive_records(struct verify *v)
+{
+	struct archive_totals totals, sum = { 0 };
+	struct archive_record r = { 0 };
+	enum kv_result result = index_archive_totals(v->t, &totals);
+
+	if (result == KV_OK && totals.changed == 0)
+		return;
+	while ((result = index_next_archived(v->t, ARCHIVE_BY_NUMBER, r.number, &r)) == KV_OK) {
+		index_add_to_archive_totals(&sum, &r, 1);
+		if (is_archive_record_consistent(v->t, &r))
+			continue;
+		v->problems++;
+		(void)fprintf(v->out, "archived object %llu: its record differs from its messages\n",
+		              (unsigned long long)r.number);
+	}
+	sum.changed = totals.changed;
+	if (verify_body_locations(v) == sum.mail_bytes && result == KV_NOT_FOUND &&
+	    memcmp(&sum, &totals, sizeof(sum)) == 0)
+		return;
+	v->problems++;
+	(void)fprintf(v->out, "the records of archived objects are damaged, or differ from their totals\n");
+}
+
 struct index_findings index_verify(struct kv_txn *t, FILE *out)
 {
 	struct verify v = { .t = t, .out = out };
@@ -281,5 +347,6 @@ struct index_findings index_verify(struct kv_txn *t, FILE *out)
 	verify_quotas(&v);
 	verify_digest(&v);
 	verify_kept(&v);
+	verify_archive_records(&v);
 	return (struct index_findings){ v.problems, v.mailboxes, v.messages };
 }

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'archive_listing.c',
   'compact_request.c',
   'store_dump.c',
   'store_quarantine.c',
@@ -6,5 +7,6 @@ layer_sources += files(
   'store_tool.c',
   'store_verify.c',
   'undelete.c',
+  'verify_archive.c',
   'verify_packs.c',
 )

@@ -11,6 +11,8 @@
 #include "store_core.h"
 #include "store_reader.h"
 #include "store_tool.h"
+#include "archive.h"
+#include "index_archive.h"
 
 /* False: the record of a body is missing or damaged. */
 static bool dump_messages(struct store_view *v, struct kv_txn *t, const struct mailbox *m, FILE *out)
@@ -158,6 +160,40 @@ static void dump_subscriptions(struct kv_txn *t, FILE *out)
 	index_scan_close(&scan);
 }
 
+/* False, also from the next: a record is damaged. */
+static bool dump_places(struct kv_txn *t, lsn_t number, FILE *out)
+{
+	struct archive_place place;
+	struct archived_body b;
+	struct index_scan scan;
+	bool ok = true;
+
+	index_scan_archived_bodies(t, number, &scan);
+	while (index_next_archived_body(t, &scan, &b) && (ok = archive_place_read(b.place, b.size, &place)))
+		(void)fprintf(out, "place body=%llu size=%u hash=%016llx offset=%llu skip=%u\n",
+		              (unsigned long long)b.body, b.size, (unsigned long long)b.hash,
+		              (unsigned long long)place.offset, place.skip);
+	return index_scan_end(&scan) && ok;
+}
+
+static bool dump_archive(struct kv_txn *t, FILE *out)
+{
+	struct archive_record r = { 0 };
+	enum kv_result result;
+
+	while ((result = index_next_archived(t, ARCHIVE_BY_NUMBER, r.number, &r)) == KV_OK) {
+		(void)fprintf(out,
+		              "object %s state=%d since=%lld size=%llu live=%llu key=%016llx claim=%016llx%016llx\n",
+		              archive_object_name(r.object.id).text, (int)r.state, (long long)r.since,
+		              (unsigned long long)r.object.size, (unsigned long long)r.live_bytes,
+		              (unsigned long long)r.object.key, (unsigned long long)r.claim.holder,
+		              (unsigned long long)r.claim.serial);
+		if (!dump_places(t, r.number, out))
+			return false;
+	}
+	return result == KV_NOT_FOUND;
+}
+
 static bool dump_view(struct store *s, FILE *out, struct fault *why)
 {
 	struct store_view *v = store_view_open(s, why);
@@ -200,6 +236,8 @@ static bool dump_view(struct store *s, FILE *out, struct fault *why)
 	view_names_end(&it);
 	dump_quotas(t, out);
 	dump_subscriptions(t, out);
+	if (store_format_level(s) >= STORE_LEVEL_ARCHIVE)
+		is_whole = dump_archive(t, out) && is_whole;
 	is_whole = is_whole && !kv_has_failed(t) && it.result == STORE_OK;
 	store_view_close(&v);
 	if (!is_whole)

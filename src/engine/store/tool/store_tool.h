@@ -27,6 +27,10 @@ bool store_count_jobs(const struct store_options *options, uint64_t *jobs_r, str
 bool store_verify(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why);
 /* The same, but damaged summaries, which the member rebuilds, are only named and not counted. */
 bool store_verify_mail(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why);
+/* store_verify(), and also verify_archive() unless ARCHIVE is NULL. */
+struct archive_check;
+bool store_verify_with_archive(const struct store_options *options, struct archive_check *archive, FILE *out,
+                               uint64_t *problems_r, struct fault *why);
 
 /* Throw the index away and rebuild it from the journal, up to the last entry known committed; prints what it did.
  * Then verify. No daemon has the partition open. false with WHY set, also where it is made but something is wrong. */

@@ -12,6 +12,7 @@
 #include "store_reader.h"
 #include "store_tool.h"
 #include "verify_packs.h"
+#include "verify_archive.h"
 
 struct verify {
 	struct store *s;
@@ -33,7 +34,8 @@ static bool is_body(struct verify *v, lsn_t lsn)
 	          index_body_fits(&b, body.n);
 
 	if (ok && entry_read(head, body, false, &a, &e, &why))
-		ok = e.type == ENTRY_APPEND && e.append.body_hash == b.hash;
+		ok = e.type == ENTRY_APPEND && e.append.body_hash == b.hash &&
+		     (e.append.stub.size == 0 || b.object != 0 || b.copy != 0);
 	else
 		ok = ok && index_body_is(&b, body);
 	arena_fini(&a);
@@ -100,8 +102,8 @@ static void verify_checkpoints(struct verify *v)
 	free(lsns);
 }
 
-static bool verify_store(const struct store_options *options, bool counts_caches, FILE *out, uint64_t *problems_r,
-                         struct fault *why)
+static bool verify_store(const struct store_options *options, bool counts_caches, struct archive_check *archive,
+                         FILE *out, uint64_t *problems_r, struct fault *why)
 {
 	struct kv_txn *t = NULL;
 	struct store *s = store_open_reader(options, &t, why);
@@ -127,6 +129,7 @@ static bool verify_store(const struct store_options *options, bool counts_caches
 		v.problems += journal_verify_segment(&s->journal, i, s->journal.last, out);
 	if (store_format_level(s) >= STORE_LEVEL_PACKS)
 		v.problems += verify_packs(s, counts_caches, &pace, &v.damaged, out);
+	v.problems += verify_archive(s, archive, &pace, &v.damaged, out);
 	print_affected_mailboxes(s, &v.damaged, out);
 	number_set_fini(&v.damaged);
 	if (v.problems == 0)
@@ -141,10 +144,16 @@ static bool verify_store(const struct store_options *options, bool counts_caches
 
 bool store_verify(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why)
 {
-	return verify_store(options, true, out, problems_r, why);
+	return verify_store(options, true, NULL, out, problems_r, why);
+}
+
+bool store_verify_with_archive(const struct store_options *options, struct archive_check *archive, FILE *out,
+                               uint64_t *problems_r, struct fault *why)
+{
+	return verify_store(options, true, archive, out, problems_r, why);
 }
 
 bool store_verify_mail(const struct store_options *options, FILE *out, uint64_t *problems_r, struct fault *why)
 {
-	return verify_store(options, false, out, problems_r, why);
+	return verify_store(options, false, NULL, out, problems_r, why);
 }

@@ -103,10 +103,32 @@ static uint64_t compare_with_index(struct pack_scan *scan, struct number_set *da
 	return lost + !ok;
 }
 
+/* A body never loses both its place and its copy, so a later snapshot than the scan's is conclusive. */
+static uint64_t check_stubs_have_places(struct pack_scan *scan, struct number_set *damaged, FILE *out)
+{
+	uint64_t lost = 0;
+
+	number_set_sort(scan->stubs);
+	for (size_t i = 0; i < scan->stubs->count; i++) {
+		struct kv_txn *t = kv_read(scan->store->kv, NULL);
+		struct index_body b;
+
+		if (t != NULL && index_body(t, scan->stubs->at[i], &b) == KV_OK && b.object == 0 && b.copy == 0) {
+			number_set_add(damaged, scan->stubs->at[i]);
+			lost++;
+		}
+		kv_end(&t);
+	}
+	if (lost > 0)
+		(void)fprintf(out, "%s/index: lacks the places of %llu archived messages\n", scan->store->dir,
+		              (unsigned long long)lost);
+	return lost;
+}
+
 uint64_t verify_packs(struct store *s, bool counts_caches, struct pace *pace, struct number_set *damaged, FILE *out)
 {
-	struct number_set intact = { 0 };
-	struct pack_scan scan = { .store = s, .intact = &intact, .names_all_users = true };
+	struct number_set intact = { 0 }, stubs = { 0 };
+	struct pack_scan scan = { .store = s, .intact = &intact, .stubs = &stubs, .names_all_users = true };
 	struct fault why;
 	uint64_t problems = store_check_catalog(s, &why) ? 0 : 1;
 
@@ -114,10 +136,12 @@ uint64_t verify_packs(struct store *s, bool counts_caches, struct pace *pace, st
 		(void)fprintf(out, "%s\n", why.what);
 	problems += scan_all_packs(&scan, counts_caches, pace, out);
 	problems += compare_with_index(&scan, damaged, out);
+	problems += check_stubs_have_places(&scan, damaged, out);
 	for (size_t i = 0; i < scan.bodies.count; i++)
 		number_set_add(damaged, scan.bodies.at[i]);
 	pack_scan_fini(&scan);
 	number_set_fini(&intact);
+	number_set_fini(&stubs);
 	return problems;
 }
 

@@ -1,0 +1,115 @@
+/* cmd_archive.c - `roost archive status`: what each member reports about the archive. */
+#include "command.h"
+#include "health_archive.h"
+#include "health_report.h"
+#include "health_words.h"
+#include "murder_health.h"
+
+static const struct table_column archive_columns[] = {
+	{ .key = "server", .heading = "SERVER", .width = -12 },
+	{ .key = "member", .heading = "MEMBER", .width = -13 },
+	{ .key = "state", .heading = "STATE", .width = -9 },
+	{ .key = "objects", .heading = "OBJECTS", .width = 8 },
+	{ .heading = "MAIL", .width = 8 },
+	{ .heading = "STORED", .width = 8 },
+	{ .heading = "UNUSED", .width = 8 },
+	{ .key = "url", .heading = "URL", .has_gap = true },
+	{ .key = "mail_bytes" },
+	{ .key = "stored_bytes" },
+	{ .key = "unused_bytes" },
+	{ .key = "damaged" },
+	{ .key = "problem" },
+	{ 0 },
+};
+
+static const char *archive_state_name(const struct health_daemon *m, const struct health_archive *a)
+{
+	if (!a->is_used)
+		return json_object_get(m->page, "applied") == NULL ? "unknown" : "off";
+	if (a->damaged > 0)
+		return "damaged";
+	if (a->problem[0] != '\0')
+		return "failing";
+	if (a->is_recalling)
+		return a->mail_bytes > 0 ? "recalling" : "recalled";
+	return a->is_checking ? "checking" : "ok";
+}
+
+static void print_archive_row(struct health *h, const struct health_daemon *m, struct printer *out)
+{
+	const struct health_archive a = health_archive(m);
+	const size_t always_known = 3;
+	struct cell cells[] = {
+		cell_str(m->server),
+		cell_str(m->name),
+		cell_str(archive_state_name(m, &a)),
+		cell_number((uint64_t)a.objects),
+		cell_str(health_size_text(h, a.mail_bytes)),
+		cell_str(health_size_text(h, a.bytes)),
+		cell_str(health_size_text(h, a.unused_bytes)),
+		cell_str(a.url[0] != '\0' ? a.url : NULL),
+		cell_number((uint64_t)a.mail_bytes),
+		cell_number((uint64_t)a.bytes),
+		cell_number((uint64_t)a.unused_bytes),
+		cell_number((uint64_t)a.damaged),
+		cell_str(a.problem[0] != '\0' ? a.problem : NULL),
+	};
+	const size_t count = sizeof(cells) / sizeof(cells[0]);
+
+	for (size_t i = always_known; !a.is_used && i < count; i++)
+		cells[i] = cell_str(NULL);
+	printer_row(out, cells, count);
+}
+
+static int run_archive_status(const struct args *a)
+{
+	struct buffer problems = { 0 };
+	struct health h;
+	struct fault why;
+	const enum murder_health_result seen = murder_health(a->config, NULL, &h, &why);
+
+	if (seen == MURDER_UNSEEN)
+		return command_failed(&why);
+	printer_list(a->out, "members", archive_columns);
+	HEALTH_EACH (m, h.daemons, h.daemon_count) {
+		if (m->role == HEALTH_MEMBER && !m->is_cyrus)
+			print_archive_row(&h, m, a->out);
+	}
+	HEALTH_EACH (p, h.problems, h.problem_count) {
+		if (bytes_starts(bytes_of(p->kind), BYTES_LIT("archive_")))
+			health_report_problem(p, SIZE_MAX, &problems);
+	}
+	if (problems.n > 0)
+		printer_text(a->out, "\n%.*s", BYTES_FMT(buffer_bytes(&problems)));
+	buffer_fini(&problems);
+	health_fini(&h);
+	return seen == MURDER_SEEN ? 0 : command_failed(&why);
+}
+
+/* clang-format off */
+const struct cli_command roost_archive = {
+	.name = "archive",
+	.summary = "Manage the archive for old mail",
+	.description = "With `archive_url`, the servers move old mail to an S3 bucket or to a directory. `roost compact` "
+	               "archives immediately, and `roost verify` checks the archive.",
+	.example = "roost archive status",
+	.manual = "archive.md",
+};
+
+const struct cli_command roost_archive_status = {
+	.name = "archive status",
+	.summary = "Show how much mail is archived, and any problems",
+	.description = "MAIL is the size of the archived messages, STORED the size of their objects, and UNUSED the part "
+	               "of it that is waiting to be deleted. A member is in one of these states:\n\n"
+	               "- `ok`: It has checked all new objects.\n"
+	               "- `checking`: It is checking objects, or copying them to its own directory.\n"
+	               "- `failing`, `damaged`: The cause is printed below the table.\n"
+	               "- `recalling`, `recalled`: Archiving was stopped by `roost archive recall`.\n"
+	               "- `off`: It has no `archive_url`.\n"
+	               "- `unknown`: It does not respond on `admin_listen`.",
+	.example = "roost archive status",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_VIEW,
+	.run = run_archive_status,
+};
+/* clang-format on */

@@ -1,0 +1,119 @@
+/* archive_listing.c - an object and its claim are written and deleted separately, by any server. An item therefore
+ * counts as an orphan only if it is not recent, and is still there after a pause. */
+#include "archive_listing.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "object_store.h"
+#include "thread.h"
+
+#define ORPHAN_MIN_AGE_S 3600
+#define ORPHAN_PAUSE_US 2000000
+
+static void add_archive_item(void *arg, const struct object_info *info)
+{
+	struct archive_listing *l = arg;
+	struct archive_item item = { .size = info->size,
+		                     .is_recent = info->modified > clock_wall_s() - ORPHAN_MIN_AGE_S };
+
+	if (!archive_parse_name(info->name, item.id, &item.claim))
+		return;
+	if (l->count == l->capacity) {
+		l->capacity = 2 * l->capacity + 1;
+		l->at = must_realloc(l->at, l->capacity, sizeof(item));
+	}
+	l->at[l->count++] = item;
+}
+
+static int compare_archive_items(const void *a, const void *b)
+{
+	const struct archive_item *x = a, *y = b;
+	const int order = memcmp(x->id, y->id, sizeof(x->id));
+
+	return order != 0 ? order : memcmp(&x->claim, &y->claim, sizeof(x->claim));
+}
+
+bool archive_listing_read(struct archive_listing *l, struct archive *a, struct fault *why)
+{
+	struct object_request lists[] = {
+		{ .method = OBJECT_LIST, .name = ARCHIVE_MAIL, .on_object = add_archive_item, .arg = l },
+		{ .method = OBJECT_LIST, .name = ARCHIVE_CLAIMS, .on_object = add_archive_item, .arg = l },
+	};
+
+	if (!object_store_send_all(a->objects, lists, 2)) {
+		*why = lists[lists[0].result == OBJECT_OK].why;
+		archive_listing_fini(l);
+		return false;
+	}
+	if (l->count > 0)
+		qsort(l->at, l->count, sizeof(*l->at), compare_archive_items);
+	return true;
+}
+
+struct archive_item *archive_listing_find(const struct archive_listing *l, const uint8_t id[ARCHIVE_ID_SIZE],
+                                          struct archive_claim claim)
+{
+	struct archive_item key = { .claim = claim };
+
+	memcpy(key.id, id, sizeof(key.id));
+	return l->count > 0 ? bsearch(&key, l->at, l->count, sizeof(key), compare_archive_items) : NULL;
+}
+
+/* NULL: ITEM is not an orphan. */
+static const char *orphan_reason(const struct archive_listing *l, struct number_set *holders,
+                                 const struct archive_item *item)
+{
+	if (item == NULL || item->is_known || item->is_recent)
+		return NULL;
+	if (item->claim.holder == 0)
+		return item + 1 < l->at + l->count && memcmp(item[1].id, item->id, sizeof(item->id)) == 0
+		               ? NULL
+		               : "no partition claims it";
+	if (archive_listing_find(l, item->id, (struct archive_claim){ 0 }) == NULL)
+		return "its object does not exist";
+	return number_set_has(holders, item->claim.holder)
+	               ? "this server made the claim, but this member's index lacks it"
+	               : NULL;
+}
+
+bool archive_listing_print_orphans(struct archive_listing *l, struct archive *a, FILE *out, struct fault *why)
+{
+	struct archive_listing again = { 0 };
+	size_t suspects = 0, orphans = 0;
+
+	for (size_t i = 0; i < l->count; i++) {
+		const struct archive_item *item = &l->at[i];
+		const struct archive_name name = item->claim.holder != 0 ? archive_claim_name(item->id, item->claim)
+		                                                         : archive_object_name(item->id);
+		const char *reason;
+
+		if (orphan_reason(l, &l->holders, item) == NULL)
+			continue;
+		if (suspects++ == 0) {
+			thread_sleep_us(ORPHAN_PAUSE_US);
+			if (!archive_listing_read(&again, a, why))
+				return false;
+		}
+		if ((reason = orphan_reason(&again, &l->holders,
+		                            archive_listing_find(&again, item->id, item->claim))) == NULL)
+			continue;
+		(void)fprintf(out, "orphan %s: %s\n", name.text, reason);
+		orphans++;
+	}
+	if (orphans > 0)
+		(void)fprintf(out,
+		              "%zu orphan%s in %s; read \"Orphans\" in docs/archive.md before you delete anything\n",
+		              orphans, orphans == 1 ? "" : "s", object_store_url(a->objects));
+	archive_listing_fini(&again);
+	return true;
+}
+
+void archive_listing_fini(struct archive_listing *l)
+{
+	free(l->at);
+	number_set_fini(&l->holders);
+	*l = (struct archive_listing){ 0 };
+}

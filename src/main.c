@@ -4,7 +4,9 @@
 #include "api_message.h"
 #include "api_spawner.h"
 #include "backend.h"
+#include "backup_round.h"
 #include "cli_daemon.h"
+#include "cluster_backup.h"
 #include "command.h"
 #include "dir_convert.h"
 #include "dir_etcd_member.h"
@@ -45,8 +47,10 @@ int main(int argc, char **argv)
 	/* A backend starts its witness process this way. It is not a command for operators. */
 	if (argc >= 2 && strcmp(argv[1], "witness") == 0)
 		return backend_witness(argc - 1, argv + 1);
-	/* Neither is this one, which a frontend starts. */
+	/* Neither are these, which daemons start too. */
 	if (argc == 2 && strcmp(argv[1], API_SPAWNER_COMMAND) == 0)
 		return api_spawner_main();
+	if (argc == 2 && strcmp(argv[1], BACKUP_WORKER_COMMAND) == 0)
+		return backup_worker_main();
 	return command_main(argc, argv, daemons);
 }

@@ -41,7 +41,7 @@ layer_uses = {
   'daemon/peer': ['base', 'names', 'imap', 'mupdate', 'net', 'client', 'auth', 'registry', 'accounts'],
   'daemon/session': ['base', 'names', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login', 'registry', 'accounts', 'sources'],
   'daemon/http_server': ['base', 'http', 'net', 'auth', 'registry', 'login'],
-  'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'http', 'events', 'auth', 'groups', 'login', 'session', 'peer', 'admin', 'registry', 'accounts', 'sources'],
+  'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'http', 'objects', 'events', 'auth', 'groups', 'login', 'session', 'peer', 'admin', 'registry', 'accounts', 'sources'],
   'engine/replica': ['base'],
   'engine/store/common': ['base', 'names'],
   'engine/store/journal': ['base', 'common'],
@@ -57,9 +57,10 @@ layer_uses = {
   'engine/store/salvage': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'archive', 'index', 'entries', 'core', 'changes', 'transfer'],
   'engine/store/open': ['base', 'kv', 'common', 'journal', 'pack', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage'],
   'engine/store/tool': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'changes', 'view', 'salvage', 'open'],
-  'engine/store/backup': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage', 'open', 'tool'],
+  'engine/store/backup': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage', 'open', 'tool'],
+  'engine/store/repository': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage', 'open', 'tool', 'backup'],
   # The journal, the packs, the index and the entries are not visible outside the store.
-  'engine/store': ['common', 'archive', 'core', 'changes', 'view', 'body', 'transfer', 'salvage', 'open', 'tool', 'backup'],
+  'engine/store': ['common', 'archive', 'core', 'changes', 'view', 'body', 'transfer', 'salvage', 'open', 'tool', 'backup', 'repository'],
   'engine/imported': ['base', 'mime', 'names', 'csync', 'store'],
   'engine/member': ['base', 'mime', 'trace', 'names', 'mupdate', 'replica', 'net', 'auth', 'objects', 'store', 'peer', 'registry', 'accounts'],
   'engine/converter': ['base', 'mime', 'store'],
@@ -137,7 +138,7 @@ endforeach
 
 role_dirs = []
 role_deps = []
-foreach name : ['base', 'http', 'net', 'peer', 'role', 'directory', 'backend', 'frontend', 'cli', 'api']
+foreach name : ['base', 'http', 'net', 'registry', 'accounts', 'peer', 'role', 'directory', 'backend', 'frontend', 'cli', 'api']
   role_dirs += layer_dirs_of[name]
 endforeach
 foreach name : ['directory', 'backend', 'frontend', 'cli', 'api']

@@ -522,6 +522,15 @@ static void reloaded(void *arg, const struct fault *tls_why)
 	log_event(LOG_INFO, "backend.role.reloaded");
 }
 
+static struct role_backup_state backup_state(void *arg, struct registry_txn *t)
+{
+	struct backend *b = arg;
+
+	return (struct role_backup_state){ .is_master = backend_may_serve(b),
+		                           .is_settled = catch_up_has_journaled_all(b->catch_up, t),
+		                           .applied_change = catch_up_cursor(b->catch_up) };
+}
+
 static void stop(void *arg)
 {
 	struct backend *b = arg;
@@ -633,6 +642,7 @@ static const struct role_class backend_class = {
 	.begin = begin,
 	.started = started,
 	.reloaded = reloaded,
+	.backup_state = backup_state,
 	.wind_down = wind_down_step,
 	.stop = stop,
 	.end = end,

@@ -235,6 +235,7 @@ def send_signal(pid, signo):
     """SIGSTOP has had its effect when this returns: on a busy machine other threads go on until one has taken the signal."""
     def has_stopped():
         return any(stat.read_text().rpartition(") ")[2][0] in "TtZ" for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
+    assert pid > 0, "the daemon is not running"
     os.kill(pid, signo)
     if signo == signal.SIGSTOP:
         wait_for(has_stopped, "it stands still")

@@ -6,6 +6,7 @@ layer_sources += files(
   'address.c',
   'alias_edit.c',
   'backup_record.c',
+  'backup_round.c',
   'change.c',
   'domain.c',
   'domain_admin.c',

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "backup_round.h"
 #include "change_step.h"
 #include "clock.h"
 #include "json.h"
@@ -467,13 +468,18 @@ bool catch_up_has_applied_all(const struct catch_up *c, struct registry_txn *t)
 	return catch_up_is_idle(c) && is_quiet_after(t, catch_up_cursor(c), c->backend);
 }
 
+bool catch_up_has_journaled_all(const struct catch_up *c, struct registry_txn *t)
+{
+	return catch_up_has_applied_all(c, t) && registry_journal_is_complete(c->journal);
+}
+
 bool catch_up_may_move(const struct catch_up *c, struct bytes root, uint64_t other)
 {
 	const uint64_t cursor = catch_up_cursor(c);
 	struct registry_txn *t = registry_read();
 	const bool may = atomic_load(&c->is_recovered) && !holds_mailbox(c->backend->holds, root) &&
 	                 (other <= change_last(t) || registry_is_stuck()) &&
-	                 is_quiet_after(t, other < cursor ? other : cursor, NULL);
+	                 is_quiet_after(t, other < cursor ? other : cursor, NULL) && !backup_round_pauses_moves(t);
 
 	registry_end(&t);
 	return may;

@@ -32,6 +32,8 @@ bool catch_up_is_idle(const struct catch_up *c);
 /* The same for all renames and deletions in T, and all moves from or to this server. Only then does an INBOX belong
  * to the account that has its name in T. */
 bool catch_up_has_applied_all(const struct catch_up *c, struct registry_txn *t);
+/* The same, and the registry's records are in the journal, so that a backup would have them. */
+bool catch_up_has_journaled_all(const struct catch_up *c, struct registry_txn *t);
 /* Whether the tree ROOT may move between this server and one whose cursor is OTHER: both have applied the same renames
  * and deletions, and no more are known. */
 bool catch_up_may_move(const struct catch_up *c, struct bytes root, uint64_t other);

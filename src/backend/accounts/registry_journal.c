@@ -366,14 +366,24 @@ void registry_journal_set_serving(struct registry_journal *j, bool serves)
 	(void)pthread_mutex_unlock(&j->lock);
 }
 
+bool registry_journal_is_complete(struct registry_journal *j)
+{
+	bool is;
+
+	(void)pthread_mutex_lock(&j->lock);
+	is = j->serves && !j->has_round && !j->wants_scan && j->changed.n == 0;
+	(void)pthread_mutex_unlock(&j->lock);
+	return is;
+}
+
 void registry_journal_status_json(struct registry_journal *j, struct buffer *to)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *name;
 
+	json_key_bool(to, "registry_journaled", registry_journal_is_complete(j));
 	(void)pthread_mutex_lock(&j->lock);
-	json_key_bool(to, "registry_journaled", j->serves && !j->has_round && !j->wants_scan && j->changed.n == 0);
 	json_key_bool(to, "user_rules", true); /* earlier releases ignore account_rules.h */
 	json_key_u64(to, "held_accounts", j->held.n);
 	if (map_next(&j->held, &it, &key, &name))

@@ -22,5 +22,7 @@ void registry_journal_stop(struct registry_journal *j);
 /* Append the members of a JSON object that report this server's held accounts, and whether all records are in the
  * journal. Any thread. */
 void registry_journal_status_json(struct registry_journal *j, struct buffer *to);
+/* Whether all records are in the journal. Any thread. */
+bool registry_journal_is_complete(struct registry_journal *j);
 
 #endif

@@ -90,6 +90,10 @@ const struct metric_row metric_rows[] = {
 	{ "roost_search_conversion_failures_total", "counter", "conversions that failed or could not run" },
 	{ "roost_search_conversions_saved_total", "counter", "attachments whose conversion was found in the cache" },
 
+	/* Backends: backups */
+	{ "roost_backup_age_seconds", "gauge", "age of the server's last successful backup; absent before the first" },
+	{ "roost_backup_failing", "gauge", "1 if the last backup to backup_url has failed, or the next is overdue" },
+
 	/* Backends: outbox */
 	{ "roost_outbox_jobs", "gauge", "jobs that wait, on all partitions" },
 	{ "roost_outbox_oldest_seconds", "gauge", "age of the oldest one" },

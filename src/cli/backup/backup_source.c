@@ -10,6 +10,7 @@
 #include <strings.h>
 #include <sys/file.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "backup_record.h"
@@ -238,4 +239,15 @@ void backup_source_record(const struct config *config, const char *dir, int64_t 
 	if (server != NULL && config_is_set(config, "mupdate_server") &&
 	    !registry_remote_note(config, write_outcome, &outcome, &why))
 		(void)fprintf(stderr, "roost backup: `roost status` will not show this run: %s\n", why.what);
+}
+
+void backup_source_describe(const char *dir, bool only_warnings, FILE *to)
+{
+	struct backup_manifest m;
+	struct fault ignored;
+
+	if (backup_manifest_read(dir, &m, &ignored) && access(dir, F_OK) == 0 &&
+	    (!only_warnings || m.run.state == BACKUP_STALE))
+		backup_manifest_print(&m, to);
+	backup_manifest_fini(&m);
 }

@@ -1,27 +1,46 @@
-/* cmd_backup.c - `roost backup DIR` and `roost restore --from DIR`: copies of a member's partitions. */
+/* cmd_backup.c - `roost backup`: of the cluster, or of one member into a directory. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
+#include <string.h>
 
-#include "backup_set.h"
+#include "alloc.h"
+#include "backup_reader.h"
+#include "backup_settings.h"
 #include "backup_source.h"
 #include "chosen_partitions.h"
 #include "clock.h"
+#include "cluster_backup.h"
 #include "command.h"
-#include "restore_mail.h"
+#include "file.h"
 #include "time_option.h"
 
-/* Print the server, age and source of the backup in DIR. With ONLY_WARNINGS a backup of a good source is not shown. */
-static void describe_backup(const char *dir, bool only_warnings, FILE *to)
+/* Keep the archived mail that the backup in DIR refers to, and all that is in use now. */
+static bool hold_archive_for(const struct config *c, const struct partition_options *all, const char *dir,
+                             struct fault *why)
 {
-	struct backup_manifest m;
-	struct fault ignored;
+	uint64_t time = (uint64_t)clock_wall_s();
+	struct archive *archive = NULL;
+	char *real = NULL, *name;
+	bool ok = archive_open(c, &archive, why);
 
-	if (backup_manifest_read(dir, &m, &ignored) && access(dir, F_OK) == 0 &&
-	    (!only_warnings || m.run.state == BACKUP_STALE))
-		backup_manifest_print(&m, to);
-	backup_manifest_fini(&m);
+	if (archive == NULL)
+		return ok;
+	for (size_t i = 0; i < all->count; i++) {
+		char *path = backup_set_path(dir, i, all->names[i]);
+
+		time = backup_reader_oldest_time(path, time);
+		free(path);
+	}
+	if (file_make_dirs(dir, 0700, why))
+		real = realpath(dir, NULL);
+	/* The same path may be another directory on another member's host. */
+	name = must_printf("%s:%s", config_string(c, "member"), real != NULL ? real : dir);
+	ok = archive_hold(archive, config_string(c, "servername"), name, time > 0 ? (int64_t)time : 1, why);
+	archive_close(&archive);
+	free(real);
+	free(name);
+	return ok;
 }
 
 /* What a stale member has is still copied: it may be more than the backup has. */
@@ -30,21 +49,28 @@ static bool make_backup(const struct args *a, struct fault *why)
 	bool is_damaged = false;
 	struct backup_request r = { .is_forced = args_has(a, "--force"), .out = stdout, .is_damaged_r = &is_damaged };
 	struct chosen_partitions p;
-	struct fault reason = { 0 };
+	struct fault reason = { 0 }, not_held;
+	bool is_held;
 
 	if (!chosen_partitions_read(a->config, NULL, &p, why))
 		return false;
 	backup_source_examine(a->config, p.all.at[0].dir, &r.run, &reason);
+	is_held = hold_archive_for(a->config, &p.all, a->operands[0], &not_held);
 	if (!backup_set_make(&p.all, a->operands[0], &r, why))
 		return false;
-	describe_backup(a->operands[0], false, stdout);
+	backup_source_describe(a->operands[0], false, stdout);
 	if (is_damaged)
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"the member is damaged, and the backup has everything except the damaged messages; keep the "
 			"earlier full backups, and run `roost verify`");
+	if (!is_held)
+		return fault_set(why, FAULT_OPERATOR,
+		                 "the backup was made, but the archive may not keep its old mail; repeat it: %s",
+		                 not_held.what);
 	if (args_has(a, "--keep") && r.run.state != BACKUP_STALE)
-		return backup_set_prune(&p.all, a->operands[0], args_number(a, "--keep", 0), stdout, why);
+		return backup_set_prune(&p.all, a->operands[0], args_number(a, "--keep", 0), stdout, why) &&
+		       hold_archive_for(a->config, &p.all, a->operands[0], why);
 	return r.run.state != BACKUP_STALE || r.is_forced ||
 	       fault_set(why, FAULT_OPERATOR,
 	                 "the backup may be missing mail of %s: %s; back up a member that is in sync, or accept "
@@ -56,7 +82,7 @@ static bool verify_backup(const char *dir, struct fault *why)
 {
 	uint64_t problems;
 
-	describe_backup(dir, false, stdout);
+	backup_source_describe(dir, false, stdout);
 	if (!backup_set_verify(dir, stdout, &problems, why))
 		return false;
 	return problems == 0 ||
@@ -66,102 +92,115 @@ static bool verify_backup(const char *dir, struct fault *why)
 	                 dir, problems);
 }
 
+static bool is_inspection(const struct args *a)
+{
+	return args_has(a, "--list") || args_has(a, "--test");
+}
+
 static enum installed_need config_for_backup(const struct args *a)
 {
-	return args_has(a, "--verify") ? INSTALLED_NONE : INSTALLED_MEMBER;
+	if (args_has(a, "--verify"))
+		return INSTALLED_NONE;
+	if (is_inspection(a) && a->count > 0)
+		return backup_settings_need(a);
+	if (is_inspection(a) || args_has(a, "--files"))
+		return INSTALLED_VIEW;
+	return a->count > 0 ? INSTALLED_MEMBER : INSTALLED_ADMIN;
+}
+
+static bool check_backup(const struct args *a, struct fault *why)
+{
+	const bool is_for_directory = args_has(a, "--verify") || args_has(a, "--keep") || args_has(a, "--force");
+
+	if (is_for_directory + args_has(a, "--list") + args_has(a, "--test") + args_has(a, "--full") +
+	            args_has(a, "--files") >
+	    1)
+		return fault_set(why, FAULT_CLIENT, "these options belong to different forms of the command");
+	if (is_for_directory && a->count == 0)
+		return fault_set(why, FAULT_CLIENT, "DIR is missing");
+	if (a->count > 0 && (args_has(a, "--full") || args_has(a, "--files")))
+		return fault_set(why, FAULT_CLIENT, "--full and --files use backup_url, and take no DIR");
+	if (a->count > 0 && !is_inspection(a) && repository_is_at(a->operands[0]))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"this place is for backups of the cluster: set backup_url, and run `roost backup` or `roost backup --test` without DIR");
+	if (args_has(a, "--until") && args_number(a, "--until", 0) == 0)
+		return fault_set(why, FAULT_CLIENT, "--until takes a time after 1970");
+	return is_inspection(a) || !(args_has(a, "--server") || args_has(a, "--key-file")) ||
+	       fault_set(why, FAULT_CLIENT, "--server and --key-file need --list or --test");
+}
+
+static bool run_with_settings(const struct args *a, struct fault *why)
+{
+	const char *place = a->operands[0], *dir = place != NULL && !repository_is_at(place) ? place : NULL;
+	struct arena arena = { 0 };
+	const struct config *c = backup_settings_of(a->config, dir == NULL ? place : NULL, args_text(a, "--key-file"),
+	                                            &arena);
+	bool ok;
+
+	if (args_has(a, "--list"))
+		ok = cluster_backup_list(a, c, dir, why);
+	else if (args_has(a, "--test"))
+		ok = cluster_backup_test(a, c, dir, why);
+	else if (args_has(a, "--files"))
+		ok = cluster_backup_files(c, why);
+	else
+		ok = cluster_backup_make(c, args_has(a, "--full"), why);
+	arena_fini(&arena);
+	return ok;
 }
 
 static int run_backup(const struct args *a)
 {
 	const int64_t began = clock_wall_s();
 	struct fault why;
-	const bool ok = args_has(a, "--verify") ? verify_backup(a->operands[0], &why) : make_backup(a, &why);
-
-	if (!args_has(a, "--verify"))
-		backup_source_record(a->config, a->operands[0], began, ok ? NULL : why.what);
-	return ok ? 0 : command_failed(&why);
-}
-
-static bool restore_partitions(const struct args *a, struct fault *why)
-{
-	const char *server = config_string(a->config, "servername");
-	const struct restore_request r = { .dir = args_text(a, "--from"),
-		                           .server = server != NULL ? server : "",
-		                           .lsn = args_number(a, "--lsn", 0),
-		                           .is_exact = args_has(a, "--exact"),
-		                           .is_forced = args_has(a, "--force"),
-		                           .out = stdout };
-	struct chosen_partitions p;
-
-	if (!chosen_partitions_read(a->config, args_text(a, "--partition"), &p, why))
-		return false;
-	if (!args_has(a, "--partition"))
-		return backup_set_restore(&p.all, &r, why);
-	if (!backup_set_restore_one(&p.all, p.first, &r, why))
-		return false;
-	if (p.all.count > 1)
-		(void)printf("Run `roost mailbox check` before you start the member: a user who has moved since the "
-		             "backup may be stored twice.\n");
-	return true;
-}
-
-static bool is_partial_restore(const struct args *a)
-{
-	return args_has(a, "--user") || args_has(a, "--mailbox");
-}
-
-static enum installed_need config_for_restore(const struct args *a)
-{
-	return is_partial_restore(a) ? INSTALLED_ADMIN : INSTALLED_MEMBER;
-}
-
-static bool check_restore(const struct args *a, struct fault *why)
-{
-	if (!is_partial_restore(a) && (args_has(a, "--as") || args_has(a, "--until") || args_has(a, "--json")))
-		return fault_set(why, FAULT_CLIENT, "--as, --until and --json need --user or --mailbox");
-	if (args_has(a, "--until") && args_number(a, "--until", 0) == 0)
-		return fault_set(why, FAULT_CLIENT, "--until takes a time after 1970");
-	return !args_has(a, "--user") || !args_has(a, "--mailbox") ||
-	       fault_set(why, FAULT_CLIENT, "--user cannot be combined with --mailbox");
-}
-
-static int run_restore(const struct args *a)
-{
-	const struct restore_selection selection = { .config = a->config,
-		                                     .out = a->out,
-		                                     .from = args_text(a, "--from"),
-		                                     .partition = args_text(a, "--partition"),
-		                                     .lsn = args_number(a, "--lsn", 0),
-		                                     .until = args_number(a, "--until", 0),
-		                                     .as = args_text(a, "--as"),
-		                                     .user = args_text(a, "--user"),
-		                                     .mailbox = args_text(a, "--mailbox"),
-		                                     .is_forced = args_has(a, "--force") };
-	struct fault why;
 	bool ok;
 
-	/* Scripts read the list of a user's mailboxes, one to a line. */
-	describe_backup(selection.from, is_partial_restore(a) && !isatty(STDOUT_FILENO),
-	                a->out->is_json ? stderr : stdout);
-	ok = is_partial_restore(a) ? restore_mail(&selection, &why) : restore_partitions(a, &why);
+	if (a->count == 0 || is_inspection(a)) {
+		ok = run_with_settings(a, &why);
+	} else if (args_has(a, "--verify")) {
+		ok = verify_backup(a->operands[0], &why);
+	} else {
+		ok = make_backup(a, &why);
+		backup_source_record(a->config, a->operands[0], began, ok ? NULL : why.what);
+	}
 	return ok ? 0 : command_failed(&why);
 }
 
 /* clang-format off */
 const struct cli_command roost_backup = {
 	.name = "backup",
-	.summary = "Back up a running member, or verify a backup",
-	.operands = "DIR",
-	.usage = "DIR [--keep N] [--force] [-C FILE]\n"
+	.summary = "Back up the cluster or a member, or test a backup",
+	.operands = "[DIR]",
+	.usage = "[--full | --files] [-C FILE | --murder DIR]\n"
+	         "--list [DIR] [--server NAME] [--key-file FILE] [--json] [-C FILE | --murder DIR]\n"
+	         "--test [DIR] [--server NAME] [--until TIME] [--key-file FILE] [-C FILE | --murder DIR]\n"
+	         "DIR [--keep N] [--force] [-C FILE]\n"
 	         "--verify DIR",
-	.description = "The first run writes a full backup to DIR, which it creates if necessary. Later runs add only what is "
+	.description = "Without DIR, the daemons back up the mail of all servers and the files of all hosts to `backup_url`. "
+	               "The command waits for them, and its exit status is 1 if any has failed.\n\n"
+	               "With DIR, it copies one member without encryption. "
+	               "The first run writes a full backup to DIR, which it creates if necessary. Later runs add only what is "
 	               "new. An interrupted run does no harm. The backup of one member can restore any member of the "
 	               "same server.\n\n"
 	               "The exit status is 1 if the member may be missing some of its server's mail, if it is behind "
 	               "the backup, or if DIR holds the backup of another server.",
-	.example = "roost backup /backup && roost backup --verify /backup",
+	.example = "roost backup && roost backup --test\n"
+	           "roost backup /backup && roost backup --verify /backup",
 	.manual = "backup.md reference/backups.md",
 	.options = OPTIONS(
+		{ .name = "--full", .help = "Upload everything again, for example because the backup is damaged." },
+		{ .name = "--files",
+		  .help = "Back up only the files of this host, including those that the daemons cannot read." },
+		{ .name = "--list", .help = "Show the times that can be restored. DIR can also be a `backup_url`." },
+		{ .name = "--test",
+		  .help = "Restore each server into `$TMPDIR` or `/var/tmp`, compare its index and all its messages, and "
+		          "delete it again. DIR can also be a `backup_url`." },
+		{ .name = "--server", .value = "NAME", .flags = OPTION_ONCE, .help = "List or test only this server." },
+		{ .name = "--until", .value = "TIME", .needs = "--test", .parse = time_option_parse,
+		  .expects = TIME_OPTION_EXPECTS, .help = "Test the last backup up to TIME." },
+		OPTION_KEY_FILE,
+		{ .name = "--json", .needs = "--list", .help = "Print the list as one JSON object." },
 		{ .name = "--keep", .value = "N", .min = 2, .max = 1000, .excludes = "--verify",
 		  .help = "After a successful backup of a member that is in sync, delete all but the newest N full "
 		          "backups." },
@@ -171,50 +210,9 @@ const struct cli_command roost_backup = {
 		{ .name = "--verify",
 		  .help = "Check every file of the backup. Print its server, its age, and the journal entries that "
 		          "it can be restored to." },
-		OPTION_CONFIG),
-	.choose_config = config_for_backup,
-	.run = run_backup,
-};
-
-const struct cli_command roost_restore = {
-	.name = "restore",
-	.summary = "Restore a member, a user or a folder from a backup",
-	.usage = "--from DIR [--lsn N] [--exact] [--force] [--partition NAME] [-C FILE]\n"
-	         "--from DIR (--user NAME | --mailbox NAME) [--as NAME] [--lsn N | --until TIME] [--partition NAME] "
-	         "[--json] [-C FILE | --murder DIR]",
-	.description = "The first form restores the backup onto the empty partitions of a stopped member. Use it "
-	               "only if all members of the server are lost.\n\n"
-	               "The second form adds the missing messages of one user or folder to a running cluster. It is "
-	               "safe to repeat. It finds a user who has been renamed since the backup, and refuses to put an "
-	               "earlier user's mail into a new account of the same name.\n\n"
-	               "If a restore is interrupted, run it again. A member does not start until its restore is "
-	               "complete.",
-	.example = "roost restore --from /backup --user fred",
-	.manual = "backup.md reference/backups.md",
-	.options = OPTIONS(
-		{ .name = "--from", .value = "DIR", .flags = OPTION_REQUIRED,
-		  .help = "The directory that `roost backup` has written." },
-		{ .name = "--lsn", .value = "N", .min = 1, .max = UINT64_MAX,
-		  .help = "Restore the state at this journal entry instead of the latest state." },
-		{ .name = "--exact",
-		  .help = "Keep the UIDVALIDITY values. This is safe only if no client was served after the "
-		          "restored state." },
-		{ .name = "--force",
-		  .help = "Accept the backup of another server, or one with missing files or damaged packs." },
-		{ .name = "--user", .value = "NAME", .flags = OPTION_ONCE, .excludes = "--exact",
-		  .help = "Restore only this user." },
-		{ .name = "--mailbox", .value = "NAME", .flags = OPTION_ONCE, .excludes = "--exact",
-		  .help = "Restore only the folder with this internal name, and its subfolders." },
-		{ .name = "--as", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
-		  .help = "Restore into this user, or with `--mailbox` into the folder with this internal name." },
-		{ .name = "--until", .value = "TIME", .excludes = "--lsn", .parse = time_option_parse,
-		  .expects = TIME_OPTION_EXPECTS,
-		  .help = "Restore the user or folder as it was at TIME, which is " TIME_OPTION_FORMS "." },
-		OPTION_PARTITION,
-		OPTION_JSON,
 		OPTION_CLUSTER),
-	.choose_config = config_for_restore,
-	.check = check_restore,
-	.run = run_restore,
+	.choose_config = config_for_backup,
+	.check = check_backup,
+	.run = run_backup,
 };
 /* clang-format on */

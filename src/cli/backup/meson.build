@@ -1,6 +1,7 @@
 layer_sources += files(
   'backup_source.c',
   'cmd_backup.c',
+  'cmd_restore.c',
   'cmd_undelete.c',
   'deleted_list.c',
   'expunged_list.c',

@@ -66,6 +66,7 @@ struct identity_search {
 
 	const char *account; /* whose INBOX is looked for */
 	struct bytes inbox;  /* in the backup; empty: none has been found */
+	bool is_same_account;
 };
 
 /* The id of the account that the backup's INBOX belongs to. Empty: unknown. NULL: there is no such INBOX. */
@@ -128,6 +129,7 @@ static void find_inbox(struct identity_search *s)
 	if (s->account != NULL && (s->as.n == 0 || account_in_backup(s, s->asked_inbox) == NULL) &&
 	    !try_inbox(s, s->asked_inbox))
 		change_each(s->t, 0, try_former_name, s);
+	s->is_same_account = s->inbox.n > 0;
 	if (s->inbox.n == 0) {
 		s->inbox = s->asked_inbox;
 		s->account = account_in_backup(s, s->inbox);
@@ -239,21 +241,53 @@ static uint64_t last_change_in(struct store_view *v, uint64_t time)
 	return applied > 0 ? applied : time * US_PER_S;
 }
 
-bool restore_identity_find(struct restore_identity *id, const struct restore_selection *a, struct store_view *v,
-                           uint64_t time, struct fault *why)
+static struct identity_search begin_identity_search(struct restore_identity *id, const struct restore_selection *a,
+                                                    struct store_view *v, uint64_t time)
 {
 	struct identity_search s = { .id = id, .view = v };
-	bool is_old = false, ok;
-	struct registry_remote *r = registry_remote_open(a->config, &is_old, why);
 
-	*id = (struct restore_identity){
-		.config = a->config, .time = time, .since = last_change_in(v, time), .has_accounts = r != NULL
-	};
+	*id = (struct restore_identity){ .config = a->config, .time = time, .since = last_change_in(v, time) };
 	s.asked = a->user != NULL ? inbox_of_user(id, bytes_of(a->user)) : bytes_of(a->mailbox);
 	s.as = a->user != NULL && a->as != NULL ? inbox_of_user(id, bytes_of(a->as)) : bytes_of(a->as);
 	s.asked_inbox = top_of_tree(s.asked);
 	id->from = s.asked;
 	id->to = s.as.n > 0 ? s.as : s.asked;
+	return s;
+}
+
+static bool locate_tree(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct identity_search *s = arg;
+
+	(void)why;
+	s->t = t;
+	find_inbox(s);
+	s->id->from = replace_top(s->id, s->asked, s->asked_inbox, s->inbox);
+	return true;
+}
+
+bool restore_identity_match(const struct restore_selection *a, struct store_view *v, uint64_t time,
+                            enum restore_match *match_r, struct fault *why)
+{
+	struct restore_identity id;
+	struct identity_search s = begin_identity_search(&id, a, v, time);
+	const bool ok = !names_is_user_root(s.asked_inbox) || registry_remote_once(a->config, locate_tree, &s, why);
+
+	*match_r = s.is_same_account ? RESTORE_MATCH_ACCOUNT : RESTORE_MATCH_NAME;
+	if (store_view_partitions_below(v, id.from) == 0)
+		*match_r = RESTORE_MATCH_NONE;
+	restore_identity_fini(&id);
+	return ok;
+}
+
+bool restore_identity_find(struct restore_identity *id, const struct restore_selection *a, struct store_view *v,
+                           uint64_t time, struct fault *why)
+{
+	struct identity_search s = begin_identity_search(id, a, v, time);
+	bool is_old = false, ok;
+	struct registry_remote *r = registry_remote_open(a->config, &is_old, why);
+
+	id->has_accounts = r != NULL;
 	ok = is_old ||
 	     (r != NULL && (!names_is_user_root(s.asked_inbox) || registry_remote_run(r, decide_identity, &s, why)));
 	registry_remote_close(&r);

@@ -31,6 +31,12 @@ bool restore_identity_find(struct restore_identity *id, const struct restore_sel
                            uint64_t time, struct fault *why);
 void restore_identity_fini(struct restore_identity *id);
 
+/* Whether V has the tree that A means: not at all, only under that name, or as that of the same account. It changes
+ * nothing. False with WHY. */
+enum restore_match { RESTORE_MATCH_NONE, RESTORE_MATCH_NAME, RESTORE_MATCH_ACCOUNT };
+bool restore_identity_match(const struct restore_selection *a, struct store_view *v, uint64_t time,
+                            enum restore_match *match_r, struct fault *why);
+
 /* The present name of the backup's USER; empty if that user has been deleted. */
 bool restore_identity_user(struct restore_identity *id, struct bytes user, struct bytes *user_r, struct fault *why);
 /* The present name of any mailbox of the backup; empty if its owner has been deleted. */

@@ -161,6 +161,10 @@ static bool restore_everything(struct restoring *r, struct fault *why)
 			"%.*s has no password in the cluster. Unless the login is kept elsewhere, set one with `roost user passwd`.\n",
 			BYTES_FMT(r->id.to_owner));
 	restore_report_end(r);
+	if (ok && r->lost_in_archive > 0)
+		return fault_set(why, FAULT_OPERATOR,
+		                 "%llu archived messages are missing, and the other readable mail was restored: %s",
+		                 (unsigned long long)r->lost_in_archive, r->archive_fault.what);
 	return ok &&
 	       (r->unreadable == 0 ||
 	        fault_set(
@@ -193,7 +197,9 @@ bool restore_mail(const struct restore_selection *a, struct fault *why)
 
 	if (ok && (r.at = choose_daemon(&c, &r.is_frontend)) == NULL)
 		ok = fault_set(why, FAULT_TRANSIENT, "no frontend is up, and no server has a master");
-	ok = ok && restore_source_open(&backup, a, why) && (r.v = store_set_view(&backup.stores, why)) != NULL &&
+	ok = ok && restore_source_open(&backup, a, why);
+	r.archive = backup.archive;
+	ok = ok && (r.v = store_set_view(&backup.stores, why)) != NULL &&
 	     restore_identity_find(&r.id, a, r.v, backup.time, why) && restore_connect(&r, why) &&
 	     restore_everything(&r, why);
 	end_restoring(&r);

@@ -10,11 +10,13 @@ struct restore_selection {
 	const struct config *config;
 	struct printer *out;
 	const char *from, *user, *mailbox;
-	const char *partition; /* NULL: all */
-	const char *as;        /* the user or mailbox to restore into; NULL: the same account */
-	uint64_t until;        /* seconds since 1970; 0: the latest state */
-	uint64_t lsn;          /* 0: the latest state */
-	bool is_forced;        /* accept a backup with missing files */
+	const struct config *settings; /* from backup_settings_of(); its backup_url is used if FROM is NULL */
+	const char *server;            /* whose backup at backup_url is used; NULL: the one that has the mail */
+	const char *partition;         /* NULL: all */
+	const char *as;                /* the user or mailbox to restore into; NULL: the same account */
+	uint64_t until;                /* seconds since 1970; 0: the latest state */
+	uint64_t lsn;                  /* 0: the latest state */
+	bool is_forced;                /* accept a backup with missing files */
 };
 
 /* Add what is missing of the mailboxes of --user, or of --mailbox (internal name) and all below it, as the backup

@@ -8,11 +8,13 @@
 
 #include "alloc.h"
 #include "base64.h"
+#include "archive.h"
 #include "body.h"
 #include "cyrus_ids.h"
 #include "imap_date.h"
 #include "imap_flags.h"
 #include "mime.h"
+#include "object_store.h"
 #include "restore_private.h"
 #include "view_keywords.h"
 
@@ -186,6 +188,11 @@ static bool add_message(struct restoring *r, const struct mailbox *box, const st
 	if (!ok && has_ids && strstr(why->what, " says: BAD ") != NULL)
 		ok = append_restored(r, box, m, buffer_bytes(&body), NULL, why);
 	buffer_fini(&body);
+	if (result == BODY_UNAVAILABLE && (r->archive == NULL || !object_store_is_failing(r->archive->objects, why))) {
+		r->archive_fault = *why;
+		r->lost_in_archive++;
+		return true;
+	}
 	r->unreadable += result == BODY_DAMAGED || result == BODY_GONE;
 	return ok || result == BODY_DAMAGED || result == BODY_GONE;
 }

@@ -41,7 +41,10 @@ struct restoring {
 	struct buffer extern_name, command;
 	bool has_owner_seen; /* every daemon stores \Seen for the owner */
 	uint64_t seen_added;
-	uint64_t unreadable; /* messages that are damaged in the backup */
+	uint64_t unreadable;      /* messages that are damaged in the backup */
+	uint64_t lost_in_archive; /* messages that the archive does not return */
+	struct fault archive_fault;
+	struct archive *archive; /* of the backup; may be NULL */
 
 	/* Of the current mailbox. */
 	struct map there;                    /* how often a message is in it, by EMAILID */

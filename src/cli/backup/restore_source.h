@@ -2,11 +2,14 @@
 #ifndef ROOST_CLI_RESTORE_SOURCE_H
 #define ROOST_CLI_RESTORE_SOURCE_H
 
+#include "arena.h"
 #include "restore_mail.h"
 #include "store_set.h"
 
 struct restore_source {
 	struct store_set stores;
+	struct arena arena;
+	struct archive *archive;
 	uint64_t time; /* of that state, or somewhat earlier, in seconds since 1970; 0: unknown */
 };
 

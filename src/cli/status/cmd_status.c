@@ -350,8 +350,9 @@ static void print_backup_note(const json_t *s)
 		     *failure = json_object_get(backup, "last_failure");
 
 	if (json_is_object(success))
-		(void)printf("%s was last backed up at %s, on %s\n", json_text(s, "name"), json_text(success, "time"),
-		             json_text(success, "member"));
+		(void)printf("%s was last backed up at %s, on %s (%lld min ago)\n", json_text(s, "name"),
+		             json_text(success, "time"), json_text(success, "member"),
+		             (long long)health_number(backup, "age_seconds") / 60);
 	if (strcmp(json_text(backup, "state"), "failed") == 0)
 		(void)printf("the last backup of %s failed at %s, on %s: %s\n", json_text(s, "name"),
 		             json_text(failure, "time"), json_text(failure, "member"), json_text(failure, "error"));

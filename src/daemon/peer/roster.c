@@ -295,6 +295,23 @@ bool roster_is_first_server(struct roster *r, struct bytes server)
 	return is_first;
 }
 
+bool roster_is_in_sync(struct roster *r, struct bytes server, struct bytes member)
+{
+	const struct roster_daemon *d;
+	const struct roster_term *term;
+	struct buffer key = { 0 };
+	bool is;
+
+	buffer_addf(&key, "%.*s/%.*s", BYTES_FMT(server), BYTES_FMT(member));
+	(void)pthread_mutex_lock(&r->lock);
+	d = map_get(&r->daemons, buffer_bytes(&key));
+	term = map_get(&r->terms, server);
+	is = d != NULL && d->is_up && term != NULL && bytes_has_word(buffer_bytes(&term->in_sync), member);
+	(void)pthread_mutex_unlock(&r->lock);
+	buffer_fini(&key);
+	return is;
+}
+
 /* A Cyrus member never connects, and has told no address. */
 static bool is_cyrus_member(const struct roster_daemon *d)
 {

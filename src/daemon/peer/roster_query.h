@@ -8,5 +8,7 @@
 bool roster_may_have(struct roster *r, struct bytes daemon);
 /* Whether no known server's name sorts before SERVER. */
 bool roster_is_first_server(struct roster *r, struct bytes server);
+/* Whether MEMBER is up and in sync. SERVER is in lower case. */
+bool roster_is_in_sync(struct roster *r, struct bytes server, struct bytes member);
 
 #endif

@@ -1,5 +1,8 @@
 layer_sources += files(
   'await_network.c',
+  'backup_agent.c',
+  'backup_process.c',
+  'backup_status.c',
   'deferrals.c',
   'drain.c',
   'init.c',

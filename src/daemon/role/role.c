@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup_agent.h"
 #include "config_lines.h"
 #include "events.h"
 #include "inherited.h"
@@ -186,6 +187,7 @@ void role_begin_serving(struct role *r)
 	}
 	r->class->started(r->arg);
 	role_naming_start(r);
+	backup_agent_start(r);
 	if (r->class->has_successors)
 		successor_await(r);
 	supervisor_tell("READY=1");
@@ -208,6 +210,7 @@ void role_stop_serving(struct role *r)
 	close_listeners(r);
 	registry_stop();
 	role_naming_stop();
+	backup_agent_stop();
 	r->class->stop(r->arg);
 	/* Logins that wait are told on their connections' loop, which has to run. */
 	if (!r->class->has_loops)

@@ -20,6 +20,7 @@
 #include "traffic.h"
 #include "users.h"
 
+struct registry_txn;
 struct role;
 
 /* A service is offered where the configuration has its key. */
@@ -59,6 +60,12 @@ enum role_wind {
 	ROLE_WIND_DONE,  /* stop */
 };
 
+struct role_backup_state {
+	bool is_master;
+	bool is_settled;         /* the journal has all renames, deletions, moves and accounts */
+	uint64_t applied_change; /* otherwise, the last change that it has */
+};
+
 /* All functions get the role's ARG and run on the main thread, in this order. OPEN and BEGIN return false with WHY;
  * then STOP, END and CLOSE follow as after a start that succeeded, and find what was opened until then. */
 struct role_class {
@@ -96,6 +103,8 @@ struct role_class {
 	void (*started)(void *arg);
 	/* The configuration was read again. TLS_WHY: a certificate was refused; NULL: none. */
 	void (*reloaded)(void *arg, const struct fault *tls_why);
+	/* For backup_agent.h; NULL unless the role is that of a member. */
+	struct role_backup_state (*backup_state)(void *arg, struct registry_txn *t);
 	/* Asked again and again from SIGTERM until STOP. NULL: it stops at once. */
 	enum role_wind (*wind_down)(void *arg);
 	/* No connection is accepted any more: end those that there are, and what lives on the main thread's loop. */

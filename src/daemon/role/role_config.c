@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "admin_clients.h"
+#include "backup_agent.h"
 #include "balancers.h"
 #include "events.h"
 #include "local_socket.h"
@@ -89,8 +90,13 @@ static void examine_with(config_check_fn *const *checks, const struct config *c,
 
 void role_examine(const struct role_class *class, const struct config *c, struct fault_list *to)
 {
-	static config_check_fn *const of_all[] = { check_certificate,   check_advertised,           login_service_check,
-		                                   events_check_config, admin_clients_check_config, NULL };
+	static config_check_fn *const of_all[] = { check_certificate,
+		                                   check_advertised,
+		                                   login_service_check,
+		                                   events_check_config,
+		                                   admin_clients_check_config,
+		                                   backup_agent_check_config,
+		                                   NULL };
 	static config_check_fn *const for_people[] = { oauth_check_config, balancers_check, NULL };
 	static const struct role_service inner[] = { { .key = "admin_listen" },
 		                                     { .key = "sync_listen" },

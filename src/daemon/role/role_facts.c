@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 
 #include "account.h"
+#include "backup_agent.h"
 #include "clock.h"
 #include "conn_limits.h"
 #include "deferrals.h"
@@ -150,6 +151,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	reload_state_json(to);
 	registry_json(to);
 	accounts_json(to);
+	backup_agent_json(r, to);
 	if (!r->class->serves_people)
 		return;
 	mupdate_addresses_json(r, to);
@@ -163,6 +165,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 void role_facts_metrics(const struct role *r, struct buffer *to)
 {
 	conn_limit_metrics(to);
+	backup_agent_metrics(r, to);
 	disks_metric(r, "roost_disk_free_bytes", true, to);
 	disks_metric(r, "roost_disk_size_bytes", false, to);
 	if (!r->class->serves_people)

@@ -337,6 +337,20 @@ static void judge_recovery(struct health *h, struct health_server *s, const json
 		                    "Later ones wait for it. See roost user jobs and the master's log.");
 }
 
+static void judge_backup(struct health *h, struct health_server *s, const json_t *page)
+{
+	const char *error = health_string(page, "backup_error");
+
+	if (error[0] != '\0')
+		health_blame_server(h, s, HEALTH_WARNING, "backup_failed",
+		                    health_say(h, "the last backup of %s has failed: %s", s->name, error),
+		                    "Remove the cause, and run roost backup.");
+	else if (json_is_true(json_object_get(page, "backup_overdue")))
+		health_blame_server(
+			h, s, HEALTH_WARNING, "backup_overdue", health_say(h, "the backup of %s is overdue", s->name),
+			"A first backup can take long. Otherwise, check the members' clocks, and their roost-backup processes.");
+}
+
 /* A master that is too old itself does not know that there is a higher level. */
 static const char *members_holding_level(struct health *h, const struct health_server *s)
 {
@@ -365,6 +379,7 @@ static void judge_master(struct health *h, struct health_server *s)
 	long long xfers = health_number(page, "unfinished_xfers");
 
 	judge_recovery(h, s, page);
+	judge_backup(h, s, page);
 	if (contested > 0)
 		health_blame_server(h, s, HEALTH_WARNING, "mailbox_conflict",
 		                    health_say(h, "%s has %lld mailboxes that another server has, too", s->name,

@@ -137,7 +137,7 @@ def test_the_man_pages_are_current():
     ("dump --partition=", "--partition needs a value"),
     ("rebalance --at-once 101", "--at-once takes a number from 1 to 100"),
     ("config check --role back", "--role takes one of backend|frontend|mupdate"),
-    ("restore --user fred", "--from is required"),
+    ("murder", "--dir is required"),
     ("restore --from d --user a --mailbox b", "--user cannot be combined with --mailbox"),
     ("undelete user.fred --uid 3 --as x", "--messages and --uid cannot be combined with --folders or --as"),
     # An operand or a value could be a password, and is not repeated.

@@ -226,6 +226,7 @@ def test_what_can_be_undeleted(site):
 
 def test_restore(site, tmp_path):
     assert run(site, "backup", tmp_path / "backup", config=site.first.config).returncode == 0
+    assert list(result(site, "backup", "--list", tmp_path / "backup")) == ["first", "last"]
     restored = result(site, "restore", "--from", tmp_path / "backup", "--user", "ann")
     assert restored == {"mailboxes": [{"name": "user.ann", "created": False, "added": 0, "messages": 1}], "from": "user.ann", "to": "user.ann",
                         "scripts": 0, "quotas": 0, "subscriptions": 0, "rights": 0, "server_entries": 0, "notes": []}

@@ -286,7 +286,8 @@ static enum cmd_step freeze(struct session *s, struct command *cmd)
 		(void)bytes_to_u64(cmd->c.words[2], UINT64_MAX, &cursor);
 	if (!is_again && !catch_up_may_move(s->backend->catch_up, bytes_of(l->root), cursor)) {
 		release_job(l);
-		return answer_no(cmd, "INUSE", "one of the servers has yet to rename or delete a user");
+		return answer_no(cmd, "INUSE",
+		                 "one of the servers has yet to rename or delete a user, or to finish a backup");
 	}
 	l->client = s->client.id;
 	leaving_set(l, LEAVING_FROZEN);

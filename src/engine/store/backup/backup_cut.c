@@ -17,6 +17,7 @@
 #include "clock.h"
 #include "entry.h"
 #include "file.h"
+#include "index.h"
 #include "names.h"
 #include "sieve_records.h"
 #include "store_core.h"
@@ -106,13 +107,15 @@ static bool try_cut(struct store_set *set, struct backup_cut *cut, struct fault 
 	struct store_view *v = store_set_view(set, why);
 	bool ok = v != NULL;
 
-	if (ok && clock_mono_ms() - began > CUT_SPREAD_MS)
+	if (ok && set->count > 1 && clock_mono_ms() - began > CUT_SPREAD_MS)
 		ok = fault_set(why, FAULT_TRANSIENT, "the machine is too busy to read all partitions at one moment");
-	ok = ok && check_cut(v, why);
+	ok = ok && (set->count == 1 || check_cut(v, why));
 	cut->count = set->count;
 	for (size_t i = 0; ok && i < set->count; i++) {
 		(void)snprintf(cut->at[i].name, sizeof(cut->at[i].name), "%s", set->names[i]);
 		cut->at[i].lsn = store_view_lsn(view_numbered(v, i));
+		cut->at[i].digest = 0;
+		(void)index_meta(store_view_txn(view_numbered(v, i)), "digest", &cut->at[i].digest);
 	}
 	store_view_close(&v);
 	return ok;
@@ -127,6 +130,21 @@ bool backup_cut_take(const struct partition_options *all, struct backup_cut *cut
 	for (unsigned tries = 1; ok && !try_cut(&set, cut_r, why); tries++) {
 		ok = why->kind == FAULT_TRANSIENT && (tries < CUT_TRIES_LEAST || clock_mono_ms() < end);
 		cut_pause();
+	}
+	store_readers_close(&set);
+	return ok;
+}
+
+bool backup_cut_await_applied(const struct partition_options *all, struct fault *why)
+{
+	struct store_set set;
+	bool ok = store_readers_open(&set, all, why);
+
+	for (size_t i = 0; ok && i < set.count; i++) {
+		struct store_view *v = view_of_journal_end(set.stores[i], why);
+
+		ok = v != NULL;
+		store_view_close(&v);
 	}
 	store_readers_close(&set);
 	return ok;

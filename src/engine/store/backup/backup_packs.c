@@ -22,44 +22,6 @@ static char *base_pack_path(const char *base, uint64_t pack)
 	return path;
 }
 
-/* Appends the number of each pack to LIST. */
-static bool copy_all_packs(struct pack_source *src, struct pack_target *target, struct buffer *list, uint64_t *bytes,
-                           struct fault *why)
-{
-	struct buffer data = { 0 };
-	struct pack_piece piece;
-	bool ok;
-
-	while ((ok = pack_source_next(src, BACKUP_PIECE, &piece, &data, why)) && piece.number != 0 &&
-	       (ok = pack_target_add(target, &piece, buffer_bytes(&data), why))) {
-		if (piece.size != 0)
-			buffer_add_u64le(list, piece.number);
-		*bytes += data.n;
-		buffer_clear(&data);
-	}
-	buffer_fini(&data);
-	return ok;
-}
-
-static bool copy_and_list(struct pack_source *src, const char *base, uint64_t *bytes, struct fault *why)
-{
-	char *staging = must_printf("%s/packs.part", base), *path = must_printf("%s/packs.list", base);
-	struct pack_target *target = pack_target_open(staging, why);
-	struct buffer list = { 0 };
-	bool ok = target != NULL && copy_all_packs(src, target, &list, bytes, why) &&
-	          pack_target_finish(target, base, why);
-
-	if (ok && list.n > 0) {
-		buffer_add_u64le(&list, entry_hash(buffer_bytes(&list)));
-		ok = file_replace(path, buffer_bytes(&list), 0600, why);
-	}
-	pack_target_close(&target);
-	buffer_fini(&list);
-	free(staging);
-	free(path);
-	return ok;
-}
-
 struct expected_bodies {
 	struct number_set *bodies;
 	bool *is_copied; /* for each of them */
@@ -79,14 +41,19 @@ static void note_copied_body(void *arg, lsn_t body)
 	e->copied++;
 }
 
-bool backup_packs_write(struct pack_source *src, const char *base, struct number_set *bodies, lsn_t last,
-                        uint64_t *bytes, struct fault *why)
+bool backup_packs_read(struct pack_source *src, struct number_set *bodies, lsn_t last, backup_piece_fn *fn, void *arg,
+                       struct fault *why)
 {
 	struct expected_bodies e = { .bodies = bodies, .is_copied = must_calloc(bodies->count + 1, sizeof(bool)) };
+	struct buffer data = { 0 };
+	struct pack_piece piece;
 	bool ok;
 
 	pack_source_watch(src, note_copied_body, &e);
-	ok = copy_and_list(src, base, bytes, why);
+	while ((ok = pack_source_next(src, BACKUP_PIECE, &piece, &data, why)) && piece.number != 0 &&
+	       (ok = fn(arg, &piece, buffer_bytes(&data), why)))
+		buffer_clear(&data);
+	buffer_fini(&data);
 	pack_source_watch(src, NULL, NULL);
 	free(e.is_copied);
 	if (ok && e.copied < bodies->count)
@@ -139,6 +106,51 @@ static void list_present_packs(const char *base, struct number_set *packs)
 
 	pack_list_files(dir, packs);
 	free(dir);
+}
+
+bool backup_packs_write_list(const char *base, struct fault *why)
+{
+	char *path = must_printf("%s/packs.list", base);
+	struct number_set packs = { 0 };
+	struct buffer list = { 0 };
+	bool ok;
+
+	list_present_packs(base, &packs);
+	for (size_t i = 0; i < packs.count; i++)
+		buffer_add_u64le(&list, packs.at[i]);
+	buffer_add_u64le(&list, entry_hash(buffer_bytes(&list)));
+	ok = packs.count == 0 || file_replace(path, buffer_bytes(&list), 0600, why);
+	number_set_fini(&packs);
+	buffer_fini(&list);
+	free(path);
+	return ok;
+}
+
+struct staged_packs {
+	struct pack_target *target;
+	uint64_t bytes;
+};
+
+static bool stage_piece(void *arg, const struct pack_piece *piece, struct bytes data, struct fault *why)
+{
+	struct staged_packs *staged = arg;
+
+	staged->bytes += data.n;
+	return pack_target_add(staged->target, piece, data, why);
+}
+
+bool backup_packs_write(struct pack_source *src, const char *base, struct number_set *bodies, lsn_t last,
+                        uint64_t *bytes, struct fault *why)
+{
+	char *staging = must_printf("%s/packs.part", base);
+	struct staged_packs staged = { .target = pack_target_open(staging, why) };
+	const bool ok = staged.target != NULL && backup_packs_read(src, bodies, last, stage_piece, &staged, why) &&
+	                pack_target_finish(staged.target, base, why) && backup_packs_write_list(base, why);
+
+	*bytes += staged.bytes;
+	pack_target_close(&staged.target);
+	free(staging);
+	return ok;
 }
 
 bool backup_packs_check_files(const char *base, struct fault *why)
@@ -194,7 +206,7 @@ static bool restore_extents(const struct pack_restore *r, struct opened_pack *p,
 	return ok;
 }
 
-bool backup_packs_restore(const char *base, const char *journal, FILE *warnings, struct fault *why)
+bool backup_packs_restore(const char *base, const char *journal, FILE *warnings, bool consumes, struct fault *why)
 {
 	const struct pack_restore r = { must_printf("%s/" PACKS_DIR, base), must_printf("%s/" PACKS_DIR, journal),
 		                        warnings };
@@ -208,6 +220,8 @@ bool backup_packs_restore(const char *base, const char *journal, FILE *warnings,
 
 		ok = opened_pack_open(&p, path, packs.at[i], why) ? restore_extents(&r, &p, packs.at[i], why)
 		                                                  : tolerate_damage(&r, "its messages", why);
+		if (consumes)
+			(void)unlink(path);
 		opened_pack_close(&p);
 		free(path);
 	}

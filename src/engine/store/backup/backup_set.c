@@ -8,6 +8,7 @@
 
 #include "alloc.h"
 #include "backup_base.h"
+#include "backup_reader.h"
 
 char *backup_set_path(const char *dir, size_t number, const char *name)
 {
@@ -155,11 +156,22 @@ static struct restore_part part_of(const struct partition_options *all, size_t n
 		                      .lsn = lsn };
 }
 
+static bool rewind_part(struct restore_part *part, uint64_t until, struct fault *why)
+{
+	lsn_t found = part->lsn;
+
+	if (until != 0 && !backup_reader_entry_at(part->from, until, &found, why))
+		return false;
+	if (part->lsn == 0 || found < part->lsn)
+		part->lsn = found;
+	return true;
+}
+
 bool backup_set_restore_one(const struct partition_options *all, size_t number, const struct restore_request *r,
                             struct fault *why)
 {
 	struct restore_part part = part_of(all, number, r->dir, r->lsn);
-	bool ok = store_restore(&part, 1, false, r, why);
+	bool ok = rewind_part(&part, r->until, why) && store_restore(&part, 1, false, r, why);
 
 	free(part.from);
 	return ok;
@@ -199,6 +211,8 @@ bool backup_set_restore(const struct partition_options *all, const struct restor
 		else
 			ok = store_restore_check_empty(&all->at[i], why);
 	}
+	for (size_t i = 0; ok && i < count; i++)
+		ok = rewind_part(&parts[i], r->until, why);
 	ok = ok && store_restore(parts, count, all->count > 1, r, why);
 	for (size_t i = 0; ok && i < all->count; i++) {
 		if (lsns[i] == NULL)

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "alloc.h"
 #include "backup_base.h"
 #include "backup_reader.h"
 #include "checkpoint_file.h"
@@ -32,9 +33,9 @@ static bool read_entry_time(struct journal *j, lsn_t lsn, uint64_t *time_r, stru
 }
 
 /* When the full backup was written, or later if its files have been copied. */
-static uint64_t time_of_base(const struct journal *j, lsn_t base)
+static uint64_t time_of_base(const char *folder, lsn_t base)
 {
-	char *path = checkpoint_path(j->dir, base);
+	char *path = checkpoint_path(folder, base);
 	struct stat st;
 	const uint64_t time = stat(path, &st) == 0 ? (uint64_t)st.st_mtime : UINT64_MAX;
 
@@ -52,7 +53,7 @@ static bool search_base(const char *dir, lsn_t base, uint64_t time, lsn_t *lsn_r
 
 	if (!backup_open_base(&j, dir, base, why))
 		return false;
-	is_old_enough = time_of_base(&j, base) <= time;
+	is_old_enough = time_of_base(j.dir, base) <= time;
 	while (lsn < j.last && (ok = read_entry_time(&j, lsn + 1, &made, why)) && made <= time) {
 		is_old_enough = is_old_enough || made != 0;
 		lsn++;
@@ -89,8 +90,27 @@ bool backup_reader_time_of(const char *dir, lsn_t lsn, uint64_t *time_r, struct 
 		return false;
 	for (*time_r = 0; ok && *time_r == 0 && lsn > base; lsn--)
 		ok = read_entry_time(&j, lsn, time_r, why);
-	if (ok && *time_r == 0 && time_of_base(&j, base) != UINT64_MAX)
-		*time_r = time_of_base(&j, base);
+	if (ok && *time_r == 0 && time_of_base(j.dir, base) != UINT64_MAX)
+		*time_r = time_of_base(j.dir, base);
 	journal_close(&j);
 	return ok;
+}
+
+uint64_t backup_reader_oldest_time(const char *dir, uint64_t limit)
+{
+	struct fault ignored;
+	lsn_t *bases;
+	size_t count;
+
+	if (!backup_list_bases(dir, &bases, &count, &ignored))
+		return limit;
+	for (size_t i = 0; i < count; i++) {
+		char *folder = must_printf("%s/%016llx", dir, (unsigned long long)bases[i]);
+		const uint64_t time = time_of_base(folder, bases[i]);
+
+		limit = time < limit ? time : limit;
+		free(folder);
+	}
+	free(bases);
+	return limit;
 }

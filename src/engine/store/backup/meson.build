@@ -8,6 +8,7 @@ layer_sources += files(
   'backup_set.c',
   'backup_time.c',
   'backup_verify.c',
+  'backup_writer.c',
   'store_backup.c',
   'store_restore.c',
 )

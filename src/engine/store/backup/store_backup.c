@@ -14,18 +14,13 @@
 #include "backup_base.h"
 #include "backup_damage.h"
 #include "backup_packs.h"
+#include "backup_writer.h"
 #include "checkpoint_file.h"
 #include "entry.h"
 #include "file.h"
-#include "index.h"
 #include "index_term.h"
 #include "partition_files.h"
-#include "sparse.h"
-#include "store_checkpoint.h"
 #include "store_core.h"
-#include "store_pack_scan.h"
-#include "store_reader.h"
-#include "store_repair.h"
 #include "verify_packs.h"
 #include "words.h"
 
@@ -35,132 +30,26 @@
 /* ---- writing ---- */
 
 struct backup {
-	struct store *s; /* the partition, for reading */
+	struct backup_writer w;
 	const char *dir;
 	const struct backup_request *request;
 	struct backup_manifest *manifest;
-	char *base; /* directory being written to */
-	uint64_t segment_size;
-	struct sparse_writer segment;
-	struct buffer raw;
-	int hold;       /* on the packs, since before the snapshot of the index; -1: it was released */
-	bool is_adding; /* to an existing base */
-	lsn_t bare;     /* an entry whose original is not available, so that a new base is needed; 0: none */
-	uint64_t bytes;
-	struct pack_damage damage; /* of the base */
-	lsn_t common;              /* bases above it are of a history that the partition has left */
-	bool is_stale; /* a newer snapshot may help: this one is behind the backup, or an entry was compacted since */
+	lsn_t common; /* bases above it are of a history that the partition has left */
 };
 
-static bool end_backup_segment(struct backup *b, lsn_t last, struct fault *why)
-{
-	const struct journal *j = &b->s->journal;
-
-	return sparse_end_in(&b->segment, b->base, last, j->epochs, j->epoch_count, why);
-}
-
-/* Whether the entry that was read is the journal's. A copy from a pack is bare, and would deliver nothing when it is
- * replayed. */
-static bool is_original(struct backup *b, lsn_t lsn)
-{
-	struct bytes head, body;
-
-	return journal_find(&b->s->journal, lsn, &head, &body, NULL) && bytes_starts(buffer_bytes(&b->raw), head);
-}
-
-/* Add entry LSN, in a new segment if the present one is full. */
-static bool add_entry(struct backup *b, lsn_t lsn, struct fault *why)
-{
-	const lsn_t next = b->segment.newest + 1;
-	struct entry_header h;
-	struct bytes head, body;
-	enum store_result result;
-	bool ok = true;
-
-	buffer_clear(&b->raw);
-	result = store_entry_read(b->s, lsn, &b->raw, why);
-	if (result != STORE_OK) {
-		b->is_stale = result == STORE_GONE;
-		return false;
-	}
-	if (b->is_adding && !is_original(b, lsn)) {
-		b->bare = lsn;
-		b->is_stale = true;
-		return fault_set(why, FAULT_TRANSIENT, "%s: entry %llu is only in a pack", b->s->dir,
-		                 (unsigned long long)lsn);
-	}
-	(void)entry_header_read(buffer_bytes(&b->raw), &h);
-	head = bytes_sub(buffer_bytes(&b->raw), 0, h.head_size);
-	body = bytes_from(buffer_bytes(&b->raw), h.head_size);
-	if (b->segment.entries > 0 && b->segment.used + head.n + body.n > b->segment_size)
-		ok = end_backup_segment(b, b->segment.newest, why) && sparse_begin_in(&b->segment, b->base, next, why);
-	b->bytes += ok ? head.n + body.n : 0;
-	return ok && sparse_add(&b->segment, lsn, head, body, why);
-}
-
-static bool list_bodies(struct kv_txn *t, struct number_set *bodies)
-{
-	struct index_scan scan;
-	lsn_t lsn;
-
-	index_scan_bodies(t, 0, &scan);
-	while (index_next_body(&scan, &lsn))
-		number_set_add(bodies, lsn);
-	return index_scan_end(&scan);
-}
-
-static void note_lost_body(struct backup *b, lsn_t body)
-{
-	number_set_add(&b->damage.bodies, body);
-	if (b->damage.first.kind == FAULT_NONE)
-		(void)fault_set(&b->damage.first, FAULT_OPERATOR,
-		                "%s: some messages are in no pack and not in the journal", b->s->dir);
-}
-
-/* Write the checkpoint and the BODIES that are in the journal. The others are left in BODIES. */
-static bool write_index_and_entries(struct backup *b, struct kv_txn **t, struct number_set *bodies, struct fault *why)
-{
-	atomic_bool never = false;
-	struct checkpoint_head head = { 0 };
-	char *texts = NULL;
-	size_t left = 0;
-	bool ok = list_bodies(*t, bodies) && store_checkpoint_head(b->s, *t, &head, &texts);
-
-	if (!ok)
-		(void)fault_set(why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", b->s->dir);
-	ok = ok && checkpoint_file_write(b->base, t, &head, &never, why) &&
-	     sparse_begin_in(&b->segment, b->base, 1, why);
-	for (size_t i = 0; ok && i < bodies->count; i++) {
-		const bool is_lost = store_is_body_lost(b->s, bodies->at[i]);
-
-		if (is_lost && b->request->is_damaged_r != NULL)
-			note_lost_body(b, bodies->at[i]);
-		else if (is_lost || store_journal_has(b->s, bodies->at[i]))
-			ok = add_entry(b, bodies->at[i], why);
-		else
-			bodies->at[left++] = bodies->at[i];
-	}
-	bodies->count = left;
-	ok = ok && end_backup_segment(b, head.lsn, why);
-	sparse_drop(&b->segment);
-	free(head.epochs);
-	free(texts);
-	return ok;
-}
-
 /* The partition's journal was opened before the packs are, so they have the bodies that it lacks. */
-static bool write_base(struct backup *b, struct kv_txn **t, struct fault *why)
+static bool write_base(struct backup *b, struct fault *why)
 {
-	struct pack_source *packs = pack_source_open(b->s, BYTES_NONE, why);
+	struct pack_source *packs = pack_source_open(b->w.s, BYTES_NONE, why);
 	struct number_set bodies = { 0 };
-	bool ok = packs != NULL && write_index_and_entries(b, t, &bodies, why);
+	bool ok = packs != NULL && backup_writer_begin(&b->w, &bodies, why);
 
 	if (ok && b->request->is_damaged_r != NULL)
-		pack_source_accept_damage(packs, NULL, &b->damage);
-	if (ok && !(ok = backup_packs_write(packs, b->base, &bodies, store_applied_lsn(b->s), &b->bytes, why)))
-		b->is_stale = why->kind == FAULT_TRANSIENT;
-	if (ok && b->damage.first.kind != FAULT_NONE)
-		ok = backup_damage_write(b->base, &b->damage.bodies, why);
+		pack_source_accept_damage(packs, NULL, &b->w.damage);
+	if (ok && !(ok = backup_packs_write(packs, b->w.base, &bodies, store_applied_lsn(b->w.s), &b->w.bytes, why)))
+		b->w.is_stale = why->kind == FAULT_TRANSIENT;
+	if (ok && b->w.damage.first.kind != FAULT_NONE)
+		ok = backup_damage_write(b->w.base, &b->w.damage.bodies, why);
 	pack_source_close(&packs);
 	number_set_fini(&bodies);
 	return ok;
@@ -214,40 +103,35 @@ static bool set_base_aside(const struct backup *b, const char *path, FILE *out, 
 	return ok;
 }
 
-static bool new_base(struct backup *b, struct kv_txn **t, FILE *out, struct fault *why)
+static bool new_base(struct backup *b, FILE *out, struct fault *why)
 {
-	lsn_t lsn = store_applied_lsn(b->s);
+	lsn_t lsn = store_applied_lsn(b->w.s);
 	char *path = must_printf("%s/%016llx", b->dir, (unsigned long long)lsn);
 	bool ok;
 
-	b->base = must_printf("%s/new", b->dir);
-	ok = store_remove_tree(b->base, JOURNAL_TREE_DEPTH, why) && file_make_dirs(b->base, 0700, why) &&
-	     write_base(b, t, why) && (access(path, F_OK) != 0 || set_base_aside(b, path, out, why)) &&
-	     (rename(b->base, path) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be created", path)) &&
+	b->w.base = must_printf("%s/new", b->dir);
+	ok = store_remove_tree(b->w.base, JOURNAL_TREE_DEPTH, why) && file_make_dirs(b->w.base, 0700, why) &&
+	     write_base(b, why) && (access(path, F_OK) != 0 || set_base_aside(b, path, out, why)) &&
+	     (rename(b->w.base, path) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be created", path)) &&
 	     file_sync_dir(b->dir, why) && quarantine_parted(b, lsn, out, why);
 	if (ok)
 		(void)fprintf(out, "full backup %llu: wrote the index and %llu bytes of messages\n",
-		              (unsigned long long)lsn, (unsigned long long)b->bytes);
+		              (unsigned long long)lsn, (unsigned long long)b->w.bytes);
 	free(path);
 	return ok;
 }
 
 static bool add_entries(struct backup *b, lsn_t base, lsn_t from, FILE *out, struct fault *why)
 {
-	lsn_t last = store_applied_lsn(b->s);
+	lsn_t last = store_applied_lsn(b->w.s);
 	bool ok;
 
-	b->base = must_printf("%s/%016llx", b->dir, (unsigned long long)base);
-	b->is_adding = true;
-	ok = sparse_begin_in(&b->segment, b->base, from, why);
-	for (lsn_t lsn = from; ok && lsn <= last; lsn++)
-		ok = add_entry(b, lsn, why);
-	ok = ok && end_backup_segment(b, last, why);
-	sparse_drop(&b->segment);
+	b->w.base = must_printf("%s/%016llx", b->dir, (unsigned long long)base);
+	ok = backup_writer_extend(&b->w, from, last, why);
 	if (ok)
 		(void)fprintf(out, "full backup %llu: added entries %llu to %llu, %llu bytes\n",
 		              (unsigned long long)base, (unsigned long long)from, (unsigned long long)last,
-		              (unsigned long long)b->bytes);
+		              (unsigned long long)b->w.bytes);
 	return ok;
 }
 
@@ -322,17 +206,17 @@ static bool may_replace_history(const struct backup *b, const struct journal *j)
 {
 	const enum backup_state state = b->request->run.state;
 
-	return state == BACKUP_IN_SYNC ||
-	       (state != BACKUP_STALE && store_epoch_at(b->s, store_applied_lsn(b->s)) >= journal_epoch_at(j, j->last));
+	return state == BACKUP_IN_SYNC || (state != BACKUP_STALE && store_epoch_at(b->w.s, store_applied_lsn(b->w.s)) >=
+	                                                                    journal_epoch_at(j, j->last));
 }
 
 /* Compare the partition with the newest base *BASE, which is open as J. *BASE is set to 0 if a new one is needed. */
 static bool compare_with_base(struct backup *b, struct kv_txn *t, struct journal *j, lsn_t *base, struct fault *why)
 {
-	const unsigned long long applied = store_applied_lsn(b->s), whole = journal_first_whole(&b->s->journal);
+	const unsigned long long applied = store_applied_lsn(b->w.s), whole = journal_first_whole(&b->w.s->journal);
 	const lsn_t listed = backup_manifest_last(b->manifest, *base), written = listed > j->last ? listed : j->last;
 	bool is_proven;
-	const lsn_t common = find_common(j, &b->s->journal, applied, &is_proven);
+	const lsn_t common = find_common(j, &b->w.s->journal, applied, &is_proven);
 	const bool has_parted = common < applied && common < j->last;
 
 	if (!b->manifest->exists && !is_proven && !b->request->is_forced &&
@@ -345,13 +229,13 @@ static bool compare_with_base(struct backup *b, struct kv_txn *t, struct journal
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"%s has another history than the backup %s, and is not known to be newer: back up a member that is in sync, or use another directory",
-			b->s->dir, b->dir);
+			b->w.s->dir, b->dir);
 	if (!has_parted && applied < written) {
-		b->is_stale = true;
+		b->w.is_stale = true;
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"%s ends with entry %llu and is behind the backup %s, which has entry %llu: back up a member that is in sync, or use another directory",
-			b->s->dir, applied, b->dir, (unsigned long long)written);
+			b->w.s->dir, applied, b->dir, (unsigned long long)written);
 	}
 	if (has_parted) {
 		(void)fprintf(
@@ -366,9 +250,9 @@ static bool compare_with_base(struct backup *b, struct kv_txn *t, struct journal
 			"the journal is complete only from entry %llu, but full backup %llu ends with entry %llu: making a new full backup\n",
 			whole, (unsigned long long)*base, (unsigned long long)j->last);
 		*base = 0;
-	} else if (b->bare > j->last) {
+	} else if (b->w.bare > j->last) {
 		(void)fprintf(b->request->out, "entry %llu is only in a pack: making a new full backup\n",
-		              (unsigned long long)b->bare);
+		              (unsigned long long)b->w.bare);
 		*base = 0;
 	}
 	return true;
@@ -428,7 +312,7 @@ static bool record_bases(const struct backup *b, struct fault *why)
 	b->manifest->bases = NULL;
 	b->manifest->base_count = 0;
 	for (size_t i = 0; i < count; i++) {
-		lsn_t last = i == 0 ? store_applied_lsn(b->s) : backup_manifest_last(&old, bases[i]);
+		lsn_t last = i == 0 ? store_applied_lsn(b->w.s) : backup_manifest_last(&old, bases[i]);
 
 		backup_manifest_add_base(b->manifest, bases[i], last != 0 ? last : read_last(b->dir, bases[i]));
 	}
@@ -467,13 +351,13 @@ static bool is_base_improvable(struct backup *b, lsn_t base)
 {
 	char *path = must_printf("%s/%016llx", b->dir, (unsigned long long)base);
 	const bool is_damaged = b->request->is_damaged_r != NULL && backup_damage_exists(path);
-	const bool remains = is_damaged && backup_damage_remains(path, b->s, &b->damage.bodies);
+	const bool remains = is_damaged && backup_damage_remains(path, b->w.s, &b->w.damage.bodies);
 
 	if (remains) {
-		(void)fault_set(&b->damage.first, FAULT_OPERATOR,
+		(void)fault_set(&b->w.damage.first, FAULT_OPERATOR,
 		                "%s lacks messages that are still damaged on the member", path);
 	} else if (is_damaged) {
-		number_set_fini(&b->damage.bodies);
+		number_set_fini(&b->w.damage.bodies);
 		(void)fprintf(b->request->out, "full backup %llu is damaged: making a new full backup\n",
 		              (unsigned long long)base);
 	}
@@ -483,22 +367,20 @@ static bool is_base_improvable(struct backup *b, lsn_t base)
 
 static void report_base_damage(struct backup *b)
 {
-	(void)fprintf(b->request->out, "%s\n", b->damage.first.what);
-	print_affected_mailboxes(b->s, &b->damage.bodies, b->request->out);
+	(void)fprintf(b->request->out, "%s\n", b->w.damage.first.what);
+	print_affected_mailboxes(b->w.s, &b->w.damage.bodies, b->request->out);
 	*b->request->is_damaged_r = true;
 }
 
-static bool bring_up(struct backup *b, struct kv_txn **t, FILE *out, struct fault *why)
+static bool bring_up(struct backup *b, FILE *out, struct fault *why)
 {
 	lsn_t base, last;
 
-	if (!find_end(b, *t, &base, &last, why) || !claim_backup(b, why))
+	if (!find_end(b, b->w.t, &base, &last, why) || !claim_backup(b, why))
 		return false;
 	if (base == 0 || is_base_improvable(b, base))
-		return new_base(b, t, out, why);
-	kv_end(t);
-	file_close(&b->hold);
-	if (last < store_applied_lsn(b->s))
+		return new_base(b, out, why);
+	if (last < store_applied_lsn(b->w.s))
 		return add_entries(b, base, last + 1, out, why);
 	(void)fprintf(out, "full backup %llu: nothing to add, it ends with entry %llu\n", (unsigned long long)base,
 	              (unsigned long long)last);
@@ -507,29 +389,12 @@ static bool bring_up(struct backup *b, struct kv_txn **t, FILE *out, struct faul
 
 static bool back_up(const struct store_options *o, struct backup *b, struct fault *why)
 {
-	struct kv_txn *t = NULL;
-	char *journal = must_printf("%s/journal", o->dir);
-	struct fault not_held;
-	bool ok;
+	const bool ok = backup_writer_open(&b->w, o, why) && bring_up(b, b->request->out, why) && record_bases(b, why);
 
-	/* The store has the better message for a partition that does not exist. */
-	b->hold = packs_hold(journal, &not_held);
-	free(journal);
-	ok = (b->s = store_open_reader(o, &t, why)) != NULL;
-	if (ok && b->hold < 0)
-		ok = fault_set(why, not_held.kind, "%s", not_held.what);
-	if (ok && store_applied_lsn(b->s) == 0)
-		ok = fault_set(why, FAULT_OPERATOR, "%s: the partition is still empty", o->dir);
-	ok = ok && bring_up(b, &t, b->request->out, why) && record_bases(b, why);
-	kv_end(&t);
-	if (ok && b->damage.first.kind != FAULT_NONE)
+	kv_end(&b->w.t);
+	if (ok && b->w.damage.first.kind != FAULT_NONE)
 		report_base_damage(b);
-	number_set_fini(&b->damage.bodies);
-	if (b->s != NULL)
-		store_close_reader(b->s);
-	file_close(&b->hold);
-	buffer_fini(&b->raw);
-	free(b->base);
+	backup_writer_close(&b->w);
 	return ok;
 }
 
@@ -553,13 +418,12 @@ bool store_backup(const struct store_options *o, const char *dir, const struct b
 		struct backup b = { .dir = dir,
 			            .request = r,
 			            .manifest = &manifest,
-			            .segment_size = o->segment_size == 0 ? SEGMENT_DEFAULT : o->segment_size,
-			            .bare = bare,
+			            .w = { .accepts_damage = r->is_damaged_r != NULL, .bare = bare },
 			            .common = UINT64_MAX };
 
 		ok = back_up(o, &b, why);
-		bare = b.bare;
-		may_try = !ok && b.is_stale && tries < STALE_TRIES;
+		bare = b.w.bare;
+		may_try = !ok && b.w.is_stale && tries < STALE_TRIES;
 		if (may_try)
 			(void)nanosleep(&(const struct timespec){ .tv_nsec = STALE_PAUSE_NS }, NULL);
 	}

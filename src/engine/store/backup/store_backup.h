@@ -38,6 +38,8 @@ struct restore_request {
 	const char *dir;    /* of the backup */
 	const char *server; /* that is being restored */
 	lsn_t lsn;          /* 0: the newest there is */
+	uint64_t until;     /* for backup_set.h: a time instead of LSN; 0: none */
+	bool consumes;      /* the backup is a temporary copy, whose packs may be deleted */
 	/* Otherwise the first term gives all mailboxes a new UIDVALIDITY (store_restored.c): nothing else keeps UIDs
 	 * from being given again that clients saw after LSN. */
 	bool is_exact;

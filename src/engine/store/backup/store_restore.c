@@ -196,7 +196,7 @@ static bool take_packs(const struct target *t, const struct restore_request *r, 
 	const char *dir = t->part->options->dir;
 	char *journal = must_printf("%s/journal", dir);
 	const bool ok = store_take_incoming(dir, why) &&
-	                backup_packs_restore(t->backup.dir, journal, r->is_forced ? r->out : NULL, why);
+	                backup_packs_restore(t->backup.dir, journal, r->is_forced ? r->out : NULL, r->consumes, why);
 
 	free(journal);
 	return ok;

@@ -1,0 +1,37 @@
+/* backup_round.h - the records by which the daemons make a backup of the cluster (docs/internals/backups.md).
+ *
+ * A request begins a *round*. Each master then assigns its server's *run* to one member, which records the outcome. */
+#ifndef ROOST_ACCOUNTS_BACKUP_ROUND_H
+#define ROOST_ACCOUNTS_BACKUP_ROUND_H
+
+#include "backup_record.h"
+
+#define BACKUP_ROUND_RECORDS BACKUP_RECORDS "/"
+#define BACKUP_RUN_RECORDS BACKUP_ROUND_RECORDS "run/"   /* by server, in lower case */
+#define BACKUP_HOST_RECORDS BACKUP_ROUND_RECORDS "host/" /* by daemon */
+/* The hidden command of the process that does the work. Its input is a line with the job as a JSON object, followed by
+ * the result of config_pack(). Its output is the outcome as a JSON object. */
+#define BACKUP_WORKER_COMMAND "backup-worker"
+
+/* The latest request, or NULL. */
+const json_t *backup_round_request(struct registry_txn *t);
+/* The id of the cluster; empty if it keeps no accounts. */
+const char *backup_round_site(struct registry_txn *t);
+/* Whether RUN, which may be NULL, is assigned and has no outcome yet. */
+bool backup_run_is_open(const json_t *run);
+/* Whether JOB, an earlier copy of its server's run, is still wanted. */
+bool backup_run_is_current(struct registry_txn *t, const json_t *job);
+/* Whether a user has moved so that the servers' backups may not fit together. ARRIVALS has the number of the last move
+ * to each server. */
+bool backup_run_needs_repeat(const json_t *job, json_t *arrivals);
+/* Whether moves should wait, because a round is being repeated on account of them. */
+bool backup_round_pauses_moves(struct registry_txn *t);
+
+/* Only in an update. */
+
+/* Returns the number of the new round. */
+uint64_t backup_round_begin(struct registry_txn *t, bool is_full);
+/* Record the OUTCOME of JOB, and repeat the round if that is necessary. */
+void backup_run_finish(struct registry_txn *t, const json_t *job, const json_t *outcome);
+
+#endif

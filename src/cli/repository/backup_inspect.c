@@ -1,0 +1,195 @@
+/* backup_inspect.c - `roost backup --list` and `--test`. Both only read the backups and the archive. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup_reader.h"
+#include "backup_settings.h"
+#include "cluster_backup.h"
+#include "host_files.h"
+#include "printer.h"
+#include "restored_mail.h"
+#include "utc.h"
+
+static void print_points(const struct args *a, const struct backup_points *all)
+{
+	static const struct table_column columns[] = { { "server", "SERVER", -16, false },
+		                                       { "time", "TIME", -21, false },
+		                                       { "has_archive", "ARCHIVE COPY", 0, false },
+		                                       { 0 } };
+	char time[UTC_TEXT];
+
+	printer_list(a->out, "backups", columns);
+	for (size_t i = 0; i < all->count; i++) {
+		utc_text((int64_t)all->at[i].time, UTC_READABLE, time);
+		PRINTER_ROW(a->out, cell_str(all->at[i].server), cell_str(time), cell_bool(all->at[i].has_archive));
+	}
+}
+
+static struct bytes host_of_bundle(const char *name)
+{
+	const struct bytes rest = bytes_from(bytes_of(name), strlen(HOSTS_FOLDER));
+
+	return bytes_sub(rest, 0, bytes_find(rest, '/'));
+}
+
+static void print_saved_hosts(struct printer *out, const struct repository_listing *l)
+{
+	static const struct table_column columns[] = { { "host", "HOST", -16, false },
+		                                       { "changed", "FILES CHANGED", 0, false },
+		                                       { 0 } };
+	char time[UTC_TEXT];
+
+	printer_text(out, "\n");
+	printer_list(out, "hosts", columns);
+	for (size_t i = 0; i < l->count; i++) {
+		utc_text((int64_t)host_files_time(l->at[i].name), UTC_READABLE, time);
+		if (host_files_is_latest(l, i))
+			PRINTER_ROW(out, cell_text(host_of_bundle(l->at[i].name)), cell_str(time));
+	}
+}
+
+static bool list_directory_times(struct printer *out, const char *dir, struct fault *why)
+{
+	char first[UTC_TEXT], last[UTC_TEXT];
+	uint64_t oldest = 0, newest = 0;
+	struct backup_manifest m;
+	struct backup_cut cut;
+
+	if (!backup_set_read(dir, 0, &cut, why) || !backup_reader_time_of(dir, 0, &newest, why))
+		return false;
+	for (size_t i = 0; i < cut.count; i++) {
+		char *path = backup_set_path(dir, i, cut.at[i].name);
+		const uint64_t time = backup_reader_oldest_time(path, INT64_MAX);
+
+		oldest = time > oldest ? time : oldest;
+		free(path);
+	}
+	if (backup_manifest_read(dir, &m, why) && m.run.time > newest)
+		newest = m.run.time;
+	backup_manifest_fini(&m);
+	utc_text((int64_t)oldest, UTC_READABLE, first);
+	utc_text((int64_t)(newest > oldest ? newest : oldest), UTC_READABLE, last);
+	printer_text(out, "can be restored to times from %s to %s\n", first, last);
+	printer_field(out, "first", cell_str(first));
+	printer_field(out, "last", cell_str(last));
+	return true;
+}
+
+bool cluster_backup_list(const struct args *a, const struct config *c, const char *dir, struct fault *why)
+{
+	struct repository_listing hosts;
+	struct backup_points all;
+	struct repository r;
+	bool ok;
+
+	if (dir != NULL)
+		return list_directory_times(a->out, dir, why);
+	ok = repository_open(&r, c, NULL, why) && repository_points(&r, args_text(a, "--server"), &all, why) &&
+	     repository_list(&r, HOSTS_FOLDER, &hosts, why);
+	if (ok) {
+		print_points(a, &all);
+		print_saved_hosts(a->out, &hosts);
+	}
+	repository_close(&r);
+	return ok;
+}
+
+static bool make_scratch_partitions(const struct config *c, const struct backup_cut *cut, struct arena *arena,
+                                    struct partition_options *all_r, struct fault *why)
+{
+	const char *scratch = backup_settings_scratch(arena, why);
+
+	all_r->count = cut->count;
+	for (size_t i = 0; scratch != NULL && i < cut->count; i++) {
+		all_r->names[i] = cut->at[i].name;
+		all_r->at[i] = (struct store_options){ .dir = arena_printf(arena, "%s/%zu", scratch, i),
+			                               .map_size = config_number(c, "index_map_size"),
+			                               .segment_size = config_number(c, "journal_segment_size") };
+	}
+	return scratch != NULL;
+}
+
+static bool test_point(struct repository *r, const struct backup_point *p, struct fault *why)
+{
+	const struct restore_request request = { .server = p->server, .is_exact = true, .out = stdout };
+	struct archive *archive = NULL;
+	struct partition_options all;
+	struct arena arena = { 0 };
+	struct backup_cut cut;
+	char time[UTC_TEXT];
+	bool ok;
+
+	utc_text((int64_t)p->time, UTC_READABLE, time);
+	(void)printf("%s: testing the backup of %s\n", p->server, time);
+	repository_cut(p, &cut);
+	ok = backup_settings_open_archive(r->config, p->has_archive ? r : NULL, &arena, &archive, why) &&
+	     make_scratch_partitions(r->config, &cut, &arena, &all, why) &&
+	     repository_restore(r, p, &all, NULL, &request, why);
+	for (size_t i = 0; ok && i < cut.count; i++)
+		ok = restored_mail_compare(&all.at[i], &cut.at[i], archive, stdout, why);
+	arena_fini(&arena);
+	return ok;
+}
+
+static bool test_directory(const struct args *a, const struct config *c, const char *dir, struct fault *why)
+{
+	struct backup_manifest m = { 0 };
+	const struct restore_request request = { .dir = dir,
+		                                 .server = m.run.server,
+		                                 .until = args_number(a, "--until", 0),
+		                                 .is_exact = true,
+		                                 .out = stdout };
+	struct archive *archive = NULL;
+	struct partition_options all;
+	struct arena arena = { 0 };
+	struct backup_cut cut;
+	bool ok = backup_manifest_read(dir, &m, why) && backup_set_read(dir, 0, &cut, why) &&
+	          backup_settings_open_archive(c, NULL, &arena, &archive, why) &&
+	          make_scratch_partitions(c, &cut, &arena, &all, why) && backup_set_restore(&all, &request, why);
+
+	for (size_t i = 0; ok && i < cut.count; i++)
+		ok = restored_mail_compare(&all.at[i], NULL, archive, stdout, why);
+	backup_manifest_fini(&m);
+	arena_fini(&arena);
+	return ok;
+}
+
+static bool test_host_files(struct repository *r, struct fault *why)
+{
+	struct repository_listing l;
+	bool ok = repository_list(r, HOSTS_FOLDER, &l, why);
+
+	for (size_t i = 0; ok && i < l.count; i++) {
+		if (host_files_is_latest(&l, i) &&
+		    (ok = repository_keep(r, repository_read_json(r, l.at[i].name, why)) != NULL))
+			(void)printf("host %.*s: its files are intact\n", BYTES_FMT(host_of_bundle(l.at[i].name)));
+	}
+	return ok;
+}
+
+bool cluster_backup_test(const struct args *a, const struct config *c, const char *dir, struct fault *why)
+{
+	struct backup_points chosen;
+	struct repository r;
+	size_t failures = 0;
+	bool ok;
+
+	if (dir != NULL)
+		return test_directory(a, c, dir, why);
+	ok = repository_open(&r, c, NULL, why) &&
+	     repository_choose(&r, args_text(a, "--server"), args_number(a, "--until", 0), false, stdout, &chosen, why);
+	for (size_t i = 0; ok && i < chosen.count; i++) {
+		if (test_point(&r, &chosen.at[i], why)) {
+			(void)printf("%s: the restored mail matches\n", chosen.at[i].server);
+		} else {
+			(void)printf("%s: FAILED: %s\n", chosen.at[i].server, why->what);
+			failures++;
+		}
+	}
+	ok = ok && test_host_files(&r, why);
+	repository_close(&r);
+	return ok &&
+	       (failures == 0 ||
+	        fault_set(why, FAULT_OPERATOR,
+	                  "the test has failed; if the backup is damaged, `roost backup --full` makes a new one"));
+}

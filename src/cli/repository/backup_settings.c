@@ -1,0 +1,163 @@
+/* backup_settings.c - derived configurations are made by packing settings, of which the first with each name counts. */
+#include "backup_settings.h"
+
+#include <dirent.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "partition_files.h"
+
+#define SCRATCH_DEPTH 8
+
+enum installed_need backup_settings_need(const struct args *a)
+{
+	struct fault ignored;
+	char *path = args_has(a, "-C") || args_has(a, "--murder") ? NULL
+	                                                          : installed_for_command(INSTALLED_VIEW, &ignored);
+	const bool has_config = path != NULL || args_has(a, "--murder");
+
+	free(path);
+	return has_config ? INSTALLED_VIEW : INSTALLED_DEFAULTS;
+}
+
+const char *backup_settings_absolute(const char *path, struct arena *a)
+{
+	char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
+	const char *absolute = here != NULL ? arena_printf(a, "%s/%s", here, path) : path;
+
+	free(here);
+	return absolute;
+}
+
+void backup_settings_each_sibling(const char *path, sibling_config_fn *fn, void *arg)
+{
+	struct arena a = { 0 };
+	const char *dir = dirname(arena_str(&a, bytes_of(path)));
+	struct dirent **entries = NULL;
+	const int count = access(path, F_OK) == 0 ? scandir(dir, &entries, NULL, alphasort) : 0;
+
+	for (int i = 0; i < count; i++) {
+		struct config *c = NULL;
+		struct fault ignored;
+
+		if (bytes_ends(bytes_of(entries[i]->d_name), BYTES_LIT(".conf")))
+			c = config_read(arena_printf(&a, "%s/%s", dir, entries[i]->d_name), &ignored);
+		if (c != NULL && (config_is_set(c, "mupdate_server") || config_is_set(c, "mupdate_listen")))
+			fn(arg, c);
+		config_free(&c);
+		free(entries[i]);
+	}
+	free(entries);
+	arena_fini(&a);
+}
+
+static void release_derived_config(void *config)
+{
+	struct config *c = config;
+
+	config_free(&c);
+}
+
+/* Frees PACKED. */
+static const struct config *derive_config(struct buffer *packed, const struct config *from, struct arena *a)
+{
+	struct config *c = config_unpack(buffer_bytes(packed), config_path(from));
+
+	buffer_fini(packed);
+	arena_on_free(a, release_derived_config, c);
+	return c;
+}
+
+static void pack_storage_keys(void *packed, const struct config *c)
+{
+	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
+		const struct bytes name = bytes_of(k->name);
+		char number[24];
+
+		if (!(bytes_starts(name, BYTES_LIT("archive_")) || bytes_starts(name, BYTES_LIT("backup_")) ||
+		      bytes_starts(name, BYTES_LIT("s3_"))) ||
+		    !config_is_set(c, k->name))
+			continue;
+		if (k->type == CONFIG_NUMBER) {
+			(void)snprintf(number, sizeof(number), "%llu", (unsigned long long)config_number(c, k->name));
+			config_pack_setting(k->name, number, packed);
+		} else if (k->type == CONFIG_SWITCH) {
+			config_pack_setting(k->name, config_switch(c, k->name) ? "yes" : "no", packed);
+		} else if (config_string(c, k->name) != NULL) {
+			config_pack_setting(k->name, config_string(c, k->name), packed);
+		}
+	}
+}
+
+const struct config *backup_settings_of(const struct config *c, const char *url, const char *key_file, struct arena *a)
+{
+	struct buffer packed = { 0 };
+
+	if (url != NULL)
+		config_pack_setting("backup_url", strstr(url, "://") != NULL ? url : backup_settings_absolute(url, a),
+		                    &packed);
+	if (key_file != NULL)
+		config_pack_setting("archive_key_file", key_file, &packed);
+	config_pack(c, &packed);
+	if (!config_is_set(c, "backup_url") && !config_is_set(c, "archive_url") && !config_is_set(c, "member"))
+		backup_settings_each_sibling(config_path(c), pack_storage_keys, &packed);
+	return derive_config(&packed, c, a);
+}
+
+static const struct config *config_of_copy(const struct repository *r, struct arena *a)
+{
+	struct buffer packed = { 0 };
+
+	config_pack_setting("archive_url",
+	                    arena_printf(a, "%s%s" REPOSITORY_ARCHIVE, r->url,
+	                                 bytes_ends(bytes_of(r->url), BYTES_LIT("/")) ? "" : "/"),
+	                    &packed);
+	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
+		if (bytes_starts(bytes_of(k->name), BYTES_LIT("backup_s3_")) && k->type == CONFIG_STRING &&
+		    config_is_set(r->config, k->name))
+			config_pack_setting(k->name + strlen("backup_"),
+			                    arena_str(a, bytes_of(config_string(r->config, k->name))), &packed);
+	}
+	if (config_is_set(r->config, "backup_s3_access_key"))
+		config_pack_setting("s3_session_token", "", &packed); /* a token belongs to its access key */
+	config_pack(r->config, &packed);
+	return derive_config(&packed, r->config, a);
+}
+
+static void release_opened_archive(void *archive)
+{
+	struct archive *a = archive;
+
+	archive_close(&a);
+}
+
+bool backup_settings_open_archive(const struct config *c, const struct repository *copy_in, struct arena *a,
+                                  struct archive **archive_r, struct fault *why)
+{
+	if (!archive_open(copy_in != NULL ? config_of_copy(copy_in, a) : c, archive_r, why))
+		return false;
+	arena_on_free(a, release_opened_archive, *archive_r);
+	return true;
+}
+
+static void remove_scratch(void *path)
+{
+	struct fault ignored;
+
+	(void)store_remove_tree(path, SCRATCH_DEPTH, &ignored);
+}
+
+const char *backup_settings_scratch(struct arena *a, struct fault *why)
+{
+	const char *tmp = getenv("TMPDIR");
+	char *path = arena_printf(a, "%s/roost-restore.XXXXXX", tmp == NULL ? "/var/tmp" : tmp);
+
+	if (mkdtemp(path) == NULL) {
+		(void)fault_set(why, FAULT_OPERATOR, "cannot create %s: set TMPDIR to a writable directory", path);
+		return NULL;
+	}
+	arena_on_free(a, remove_scratch, path);
+	return path;
+}

@@ -1,0 +1,29 @@
+/* host_files.h - a host's configuration, accounts and certificates in a repository. The files that belong to one
+ * directory of configurations are one object, a *bundle* (docs/internals/formats.md, "Backup repository"). */
+#ifndef ROOST_CLI_HOST_FILES_H
+#define ROOST_CLI_HOST_FILES_H
+
+#include "repository.h"
+
+#define HOSTS_FOLDER "hosts/"
+
+/* The name of this host, or NAME unless it is NULL, as it is written in a repository. */
+const char *host_files_name(const char *name, struct arena *a);
+/* When the bundle with the object name NAME was saved. */
+uint64_t host_files_time(const char *name);
+/* Whether bundle number I of L is the latest of its directory. */
+bool host_files_is_latest(const struct repository_listing *l, size_t i);
+/* Save the files around R's configuration if they have changed. Files that this user cannot read keep their saved
+ * content. OUTCOME gets `host`, `daemons` and `unsaved`. False with WHY. */
+bool host_files_save(struct repository *r, json_t *outcome, struct fault *why);
+
+struct host_restore {
+	const char *host;  /* NULL: this one */
+	uint64_t until;    /* 0: the latest files */
+	const char *drill; /* replaces archive_url, and removes backup_url; may be NULL */
+	json_t *daemons;   /* the result: the names of the daemons, by the paths of their configurations */
+};
+/* Create the files that do not exist, and print their names. False with WHY. */
+bool host_files_restore(struct repository *r, struct host_restore *h, struct fault *why);
+
+#endif

@@ -1,0 +1,9 @@
+layer_sources += files(
+  'backup_inspect.c',
+  'backup_request.c',
+  'backup_settings.c',
+  'backup_worker.c',
+  'host_files_restore.c',
+  'host_files_save.c',
+  'restore_host.c',
+)

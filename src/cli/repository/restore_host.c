@@ -1,0 +1,132 @@
+/* restore_host.c - restores members from a repository, and with --cluster first their host's files. */
+#include <string.h>
+
+#include "backup_settings.h"
+#include "chosen_partitions.h"
+#include "cluster_backup.h"
+#include "host_files.h"
+#include "restored_mail.h"
+#include "store_tool.h"
+#include "utc.h"
+
+/* The archive of MEMBER is completed from the copy in R, or with IS_DRILL and no copy from the live archive. */
+static bool complete_archive(struct repository *r, bool has_copy, bool is_drill, const struct config *member,
+                             const struct chosen_partitions *p, struct fault *why)
+{
+	struct archive *archive = NULL, *copy = NULL;
+	struct arena arena = { 0 };
+	bool ok = backup_settings_open_archive(member, NULL, &arena, &archive, why) &&
+	          (!(has_copy || is_drill) ||
+	           backup_settings_open_archive(r->config, has_copy ? r : NULL, &arena, &copy, why)) &&
+	          (archive == NULL || restored_mail_label(archive, r->site, why));
+
+	ok = ok && restored_mail_complete(p->all.at + p->first, p->end - p->first, archive, copy, stdout, why);
+	arena_fini(&arena);
+	return ok;
+}
+
+static bool restore_one_member(const struct args *a, struct repository *r, const struct backup_points *chosen,
+                               const struct config *member, struct fault *why)
+{
+	const char *server = config_string(member, "servername");
+	const struct restore_request request = { .server = server != NULL ? server : "",
+		                                 .is_exact = args_has(a, "--exact"),
+		                                 .is_forced = args_has(a, "--force"),
+		                                 .out = stdout };
+	const struct backup_point *point;
+	struct chosen_partitions p;
+	char time[UTC_TEXT];
+
+	if (!chosen_partitions_read(member, args_text(a, "--partition"), &p, why) ||
+	    (point = repository_point_of(chosen, repository_name(request.server, &r->arena), why)) == NULL)
+		return false;
+	utc_text((int64_t)point->time, UTC_READABLE, time);
+	(void)printf("%s: restoring the backup of %s at %s\n", config_path(member), point->server, time);
+	return repository_restore(r, point, &p.all, args_text(a, "--partition"), &request, why) &&
+	       complete_archive(r, point->has_archive, args_has(a, "--drill"), member, &p, why);
+}
+
+bool cluster_restore_member(const struct args *a, const struct config *c, struct fault *why)
+{
+	struct backup_points chosen;
+	struct repository r;
+	const bool ok = repository_open(&r, c, NULL, why) &&
+	                repository_choose(&r, config_string(c, "servername"), args_number(a, "--until", 0), false, NULL,
+	                                  &chosen, why) &&
+	                restore_one_member(a, &r, &chosen, c, why);
+
+	repository_close(&r);
+	return ok;
+}
+
+bool cluster_restore_archive(const struct config *c, struct fault *why)
+{
+	struct repository r = { 0 };
+	struct chosen_partitions p;
+	const bool ok =
+		chosen_partitions_read(c, NULL, &p, why) &&
+		(config_string(c, "archive_url") != NULL || config_fault(c, "archive_url", why, "is not set")) &&
+		(store_has_content(p.all.at[0].dir) || fault_set(why, FAULT_CLIENT, "%s is empty", p.all.at[0].dir)) &&
+		repository_open(&r, c, NULL, why) && complete_archive(&r, true, false, c, &p, why);
+
+	if (ok)
+		(void)printf("the archive has all mail of this server\n");
+	repository_close(&r);
+	return ok;
+}
+
+/* A file that was there already has not been rewritten. */
+static bool check_drill_config(const struct config *c, const char *drill, struct fault *why)
+{
+	const char *archive = config_string(c, "archive_url");
+
+	if (config_string(c, "backup_url") != NULL)
+		return config_fault(c, "backup_url", why,
+		                    "a drill must not write to the live backups; remove this line");
+	return archive == NULL || strcmp(archive, drill) == 0 ||
+	       config_fault(c, "archive_url", why, "a drill must not use the live archive; change this line");
+}
+
+static bool restore_daemon(const struct args *a, struct repository *r, const struct backup_points *chosen,
+                           const char *path, struct fault *why)
+{
+	struct config *c = config_read(path, why);
+	const char *name, *dir;
+	bool ok = c != NULL && (!args_has(a, "--drill") || check_drill_config(c, args_text(a, "--drill"), why));
+
+	if (ok && config_is_set(c, "directory_conversion"))
+		ok = config_fault(c, "directory_conversion", why,
+		                  "a restored directory starts empty; remove this line, and repeat the command");
+	if (ok && config_is_set(c, "member") && config_family(c, "partition-", 0, &name, &dir))
+		ok = restore_one_member(a, r, chosen, c, why);
+	config_free(&c);
+	return ok;
+}
+
+bool cluster_restore_host(const struct args *a, const struct config *c, struct fault *why)
+{
+	struct host_restore h = { .host = args_text(a, "--host"),
+		                  .until = args_number(a, "--until", 0),
+		                  .drill = args_text(a, "--drill") };
+	struct backup_points chosen;
+	struct repository r;
+	size_t failures = 0;
+	const char *path;
+	json_t *name;
+	const bool ok = repository_open(&r, c, NULL, why) &&
+	                repository_choose(&r, NULL, h.until, !args_has(a, "--force"), stdout, &chosen, why) &&
+	                host_files_restore(&r, &h, why);
+
+	json_object_foreach(ok ? h.daemons : NULL, path, name)
+	{
+		if (restore_daemon(a, &r, &chosen, path, why)) {
+			(void)printf("%s can be started\n", json_string_value(name));
+		} else {
+			(void)printf("%s: FAILED: %s\n", json_string_value(name), why->what);
+			failures++;
+		}
+	}
+	repository_close(&r);
+	return ok && (failures == 0 ||
+	              fault_set(why, FAULT_OPERATOR, "the restore is incomplete; remove the cause and run it again"));
+}

@@ -1,0 +1,301 @@
+/* backup_agent.c - compares the registry with what this daemon is doing, and takes the next step. All state that must
+ * survive a restart or a failover is in the registry. */
+#include "backup_agent.h"
+
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "backup_process.h"
+#include "backup_round.h"
+#include "change.h"
+#include "clock.h"
+#include "registry.h"
+#include "roster_query.h"
+#include "user_name.h"
+
+#define AGENT_BUSY_MS 50
+#define AGENT_IDLE_MS 1000
+#define AGENT_SETTLE_MS 10000 /* for the master to journal all changes of accounts */
+#define AGENT_ACCEPT_MS 5000  /* for a replica, which may be of an older release, to start its run */
+
+/* While IS_UPDATING, the registry's thread reads it, and the main thread leaves it alone. */
+static struct backup_agent {
+	struct role *role;
+	struct timer *timer;
+	atomic_bool is_updating, has_update_failed;
+	struct buffer server; /* in lower case */
+	struct buffer name;   /* of this daemon's record */
+
+	uint64_t round, round_ms;     /* the last request, and when it was first seen */
+	uint64_t round_age_s;         /* its age at that moment */
+	uint64_t attempt, attempt_ms; /* the same for the server's run */
+	uint64_t unsettled_ms;        /* since when an assignment has been waiting; 0: none is */
+	uint64_t settled;             /* for the next assignment */
+	struct buffer assignee;
+	struct backup_process mail, files;
+} agent;
+
+static void agent_updated(void *arg, const struct fault *why)
+{
+	(void)arg;
+	atomic_store(&agent.has_update_failed, why != NULL);
+	atomic_store(&agent.is_updating, false);
+}
+
+static const json_t *own_run(struct registry_txn *t)
+{
+	return registry_get(t, BACKUP_RUN_RECORDS, buffer_bytes(&agent.server));
+}
+
+static bool has_backup_url(void)
+{
+	return config_string(agent.role->config, "backup_url") != NULL;
+}
+
+static bool is_own_member(struct bytes name)
+{
+	return bytes_equal_str(name, config_string(agent.role->config, "member"));
+}
+
+/* ---- updates, on the registry's thread ---- */
+
+typedef void agent_update_fn(struct registry_txn *t);
+static agent_update_fn *pending_agent_update;
+
+static bool decide_agent_update(void *arg, struct registry_txn *t, struct fault *why)
+{
+	(void)arg;
+	(void)why;
+	pending_agent_update(t);
+	return true;
+}
+
+static void request_round(struct registry_txn *t)
+{
+	if (registry_number(backup_round_request(t), "round") == agent.round)
+		(void)backup_round_begin(t, false);
+}
+
+static void assign_run(struct registry_txn *t)
+{
+	const json_t *request = backup_round_request(t);
+	json_t *run;
+
+	if (registry_number(own_run(t), "attempt") != agent.attempt || registry_number(request, "round") != agent.round)
+		return;
+	run = registry_edit(t, BACKUP_RUN_RECORDS, buffer_bytes(&agent.server));
+	registry_set_number(run, "attempt", agent.attempt + 1);
+	registry_set_number(run, "round", agent.round);
+	registry_set_number(run, "change", registry_number(request, "change"));
+	registry_set_number(run, "settled", agent.settled);
+	registry_set_text(run, "server", buffer_bytes(&agent.server));
+	registry_set_text(run, "member", buffer_bytes(&agent.assignee));
+	registry_set_flag(run, "is_full", registry_number(request, "full") > registry_number(run, "stored"));
+	registry_set_flag(run, "has_started", false);
+	if (!is_own_member(buffer_bytes(&agent.assignee)))
+		registry_set_text(run, "preferred", buffer_bytes(&agent.assignee));
+	if (registry_number(run, "first") == 0)
+		registry_set_number(run, "first", (uint64_t)clock_wall_s());
+}
+
+static void accept_run(struct registry_txn *t)
+{
+	if (registry_number(own_run(t), "attempt") == agent.attempt)
+		registry_set_flag(registry_edit(t, BACKUP_RUN_RECORDS, buffer_bytes(&agent.server)), "has_started",
+		                  true);
+}
+
+static void record_run(struct registry_txn *t)
+{
+	backup_run_finish(t, agent.mail.job, agent.mail.outcome);
+}
+
+static void record_host_files(struct registry_txn *t)
+{
+	json_t *record = registry_edit(t, BACKUP_HOST_RECORDS, buffer_bytes(&agent.name));
+
+	registry_set_number(record, "done", registry_number(agent.files.job, "round"));
+	(void)json_object_set_new(record, "outcome", json_deep_copy(agent.files.outcome));
+}
+
+/* ---- steps. Each returns the update that is due, or NULL. ---- */
+
+static void start_agent_job(struct backup_process *p, struct registry_txn *t, json_t *job)
+{
+	registry_set_text(job, "site", bytes_of(backup_round_site(t)));
+	backup_process_start(p, agent.role->config, job);
+}
+
+static agent_update_fn *step_as_host(struct registry_txn *t)
+{
+	const uint64_t done = registry_number(registry_get(t, BACKUP_HOST_RECORDS, buffer_bytes(&agent.name)), "done");
+
+	if (backup_process_poll(&agent.files, agent.role->config)) {
+		if (done < registry_number(agent.files.job, "round"))
+			return record_host_files;
+		backup_process_end(&agent.files);
+	}
+	if (agent.files.job == NULL && done < agent.round && has_backup_url())
+		start_agent_job(&agent.files, t, json_pack("{s:I}", "round", (json_int_t)agent.round));
+	return NULL;
+}
+
+static agent_update_fn *step_as_member(struct registry_txn *t, bool is_master)
+{
+	const json_t *run = own_run(t);
+
+	if (agent.mail.job != NULL) {
+		const bool has_ended = backup_process_poll(&agent.mail, agent.role->config);
+
+		if (backup_run_is_current(t, agent.mail.job))
+			return has_ended ? record_run : NULL;
+		backup_process_kill(&agent.mail);
+		if (!has_ended)
+			return NULL;
+		backup_process_end(&agent.mail);
+	}
+	if (!backup_run_is_open(run) || !is_own_member(bytes_of(registry_text(run, "member"))))
+		return NULL;
+	if (!registry_flag(run, "has_started"))
+		return is_master || has_backup_url() ? accept_run : NULL;
+	start_agent_job(&agent.mail, t, json_deep_copy(run));
+	return NULL;
+}
+
+/* An asynchronous replica may lack mail. */
+static bool may_back_up(struct bytes member)
+{
+	return is_own_member(member) ||
+	       (has_backup_url() && strcmp(config_string(agent.role->config, "sync_mode"), "async") != 0 &&
+	        roster_is_in_sync(agent.role->roster, buffer_bytes(&agent.server), member));
+}
+
+/* Members pack their mail differently, so the replica that was chosen once is kept even when it becomes the master. */
+static struct bytes choose_assignee(const json_t *run)
+{
+	const struct config *c = agent.role->config;
+	struct bytes name = bytes_of(registry_text(run, "preferred"));
+
+	if (backup_run_is_open(run))
+		return bytes_of(config_string(c, "member"));
+	if (may_back_up(name))
+		return name;
+	for (size_t i = 0; config_word(c, "sync_peers", i, &name); i++) {
+		name.n = bytes_find(name, '=');
+		if (!is_own_member(name) && may_back_up(name))
+			return name;
+	}
+	return bytes_of(config_string(c, "member"));
+}
+
+static bool needs_assignment(const json_t *run, uint64_t now)
+{
+	if (!backup_run_is_open(run))
+		return registry_number(run, "round") < agent.round;
+	return !may_back_up(bytes_of(registry_text(run, "member"))) ||
+	       (!registry_flag(run, "has_started") && now > agent.attempt_ms + AGENT_ACCEPT_MS);
+}
+
+static agent_update_fn *step_as_master(struct registry_txn *t, const struct role_backup_state *state, uint64_t now)
+{
+	const uint64_t interval = config_number(agent.role->config, "backup_interval_s");
+	const json_t *run = own_run(t);
+
+	if (!needs_assignment(run, now)) {
+		const bool is_due = agent.round == 0 || agent.round_age_s + (now - agent.round_ms) / 1000 >= interval;
+
+		agent.unsettled_ms = 0;
+		return has_backup_url() && interval != 0 && is_due && !backup_run_is_open(run) ? request_round : NULL;
+	}
+	agent.unsettled_ms = agent.unsettled_ms != 0 ? agent.unsettled_ms : now;
+	if (!state->is_settled && now < agent.unsettled_ms + AGENT_SETTLE_MS)
+		return NULL;
+	agent.settled = state->is_settled ? change_last(t) : state->applied_change;
+	buffer_clear(&agent.assignee);
+	buffer_add(&agent.assignee, choose_assignee(run));
+	return assign_run;
+}
+
+/* Another host's clock is trusted only for the first request that this process sees. */
+static void note_round(struct registry_txn *t, uint64_t now)
+{
+	const json_t *request = backup_round_request(t);
+	const int64_t age = clock_wall_s() - (int64_t)registry_number(request, "time");
+
+	if (registry_number(request, "round") == agent.round)
+		return;
+	agent.round_age_s = agent.round == 0 && age > 0 ? (uint64_t)age : 0;
+	agent.round = registry_number(request, "round");
+	agent.round_ms = now;
+}
+
+static agent_update_fn *next_agent_update(struct registry_txn *t)
+{
+	const uint64_t now = clock_mono_ms();
+	struct role_backup_state state;
+	agent_update_fn *update;
+
+	note_round(t, now);
+	if ((agent.round == 0 && !has_backup_url()) || backup_round_site(t)[0] == '\0')
+		return NULL;
+	if ((update = step_as_host(t)) != NULL || agent.role->class->backup_state == NULL)
+		return update;
+	if (registry_number(own_run(t), "attempt") != agent.attempt)
+		agent.attempt_ms = now;
+	agent.attempt = registry_number(own_run(t), "attempt");
+	state = agent.role->class->backup_state(agent.role->arg, t);
+	if (!state.is_master)
+		agent.unsettled_ms = 0;
+	update = step_as_member(t, state.is_master);
+	return update == NULL && state.is_master ? step_as_master(t, &state, now) : update;
+}
+
+static void step_agent(void *arg)
+{
+	struct registry_txn *t;
+	bool is_busy = atomic_load(&agent.is_updating);
+
+	(void)arg;
+	if (agent.timer == NULL)
+		return;
+	if (!is_busy && !atomic_exchange(&agent.has_update_failed, false) && registry_is_current()) {
+		t = registry_read();
+		pending_agent_update = next_agent_update(t);
+		registry_end(&t);
+		is_busy = pending_agent_update != NULL || agent.mail.job != NULL || agent.files.job != NULL ||
+		          agent.unsettled_ms != 0;
+		atomic_store(&agent.is_updating, pending_agent_update != NULL);
+		if (pending_agent_update != NULL)
+			registry_update(decide_agent_update, agent_updated, NULL);
+	}
+	timer_start(agent.timer, is_busy ? AGENT_BUSY_MS : AGENT_IDLE_MS, 0);
+}
+
+static void wake_agent(void *loop, struct bytes name)
+{
+	(void)name;
+	loop_post(loop, step_agent, NULL);
+}
+
+void backup_agent_start(struct role *r)
+{
+	char host[HOST_NAME_MAX + 1] = "";
+
+	(void)gethostname(host, sizeof(host) - 1);
+	agent = (struct backup_agent){ .role = r, .timer = timer_new(r->home, step_agent, NULL) };
+	user_name_lower(bytes_of(config_string(r->config, "servername")), &agent.server);
+	buffer_addf(&agent.name, "%s:%.300s", host, config_path(r->config));
+	registry_watch(BACKUP_ROUND_RECORDS, wake_agent, r->home);
+	timer_start(agent.timer, AGENT_IDLE_MS, 0);
+}
+
+void backup_agent_stop(void)
+{
+	timer_free(&agent.timer);
+	backup_process_end(&agent.mail);
+	backup_process_end(&agent.files);
+	buffer_fini(&agent.server);
+	buffer_fini(&agent.name);
+	buffer_fini(&agent.assignee);
+}

@@ -1,0 +1,16 @@
+/* backup_agent.h - this daemon's part in the cluster's backups (docs/internals/backups.md). Every daemon with a
+ * backup_url saves its host's files. A master keeps the schedule and assigns runs, and a member carries them out. */
+#ifndef ROOST_ROLE_BACKUP_AGENT_H
+#define ROOST_ROLE_BACKUP_AGENT_H
+
+#include "role.h"
+
+bool backup_agent_check_config(const struct config *c, struct fault *why);
+/* On the main thread. The stop follows registry_stop(), and needs no start. */
+void backup_agent_start(struct role *r);
+void backup_agent_stop(void);
+/* Append the age and the problems of the server's backup, if R is a member. Any thread. */
+void backup_agent_json(const struct role *r, struct buffer *to);
+void backup_agent_metrics(const struct role *r, struct buffer *to);
+
+#endif

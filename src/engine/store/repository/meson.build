@@ -1,0 +1,11 @@
+layer_sources += files(
+  'repository.c',
+  'repository_archive.c',
+  'repository_chunks.c',
+  'repository_points.c',
+  'repository_prune.c',
+  'repository_restore.c',
+  'repository_upload.c',
+  'restored_mail.c',
+)
+layer_deps = [dep_jansson, dep_ssl]

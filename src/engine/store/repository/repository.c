@@ -1,0 +1,258 @@
+/* repository.c - the label, and reading and writing single objects. */
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "alloc.h"
+#include "arena_grow.h"
+#include "clock.h"
+#include "compressed_body.h"
+#include "cursor.h"
+#include "keyring.h"
+#include "repository_private.h"
+
+#define REPOSITORY_LABEL "repository"
+#define REPOSITORY_FORMAT 1
+#define REPOSITORY_ZSTD_LEVEL 3
+
+const char *point_text(const json_t *record, const char *field)
+{
+	const char *text = json_string_value(json_object_get(record, field));
+
+	return text != NULL ? text : "";
+}
+
+uint64_t point_number(const json_t *record, const char *field)
+{
+	return (uint64_t)json_integer_value(json_object_get(record, field));
+}
+
+void point_set_number(json_t *record, const char *field, uint64_t number)
+{
+	(void)json_object_set_new(record, field, json_integer((json_int_t)number));
+}
+
+bool repository_send(struct object_store *s, struct object_request *request, struct fault *why)
+{
+	if (object_store_send(s, request) != OBJECT_OK)
+		*why = request->why;
+	return request->result == OBJECT_OK;
+}
+
+bool repository_write(struct repository *r, const char *name, struct bytes content, struct fault *why)
+{
+	struct object_request put = { .method = OBJECT_PUT, .name = name };
+	struct buffer plain = { 0 }, sealed = { 0 };
+	bool ok;
+
+	/* Daemons that create a repository concurrently must agree on its label. */
+	put.keeps_existing = r->id == NULL;
+	buffer_add_u64le(&plain, content.n);
+	ok = body_add_frame(&plain, content, REPOSITORY_ZSTD_LEVEL) ||
+	     fault_set(why, FAULT_OPERATOR, "%s cannot be compressed", name);
+	keyring_seal(r->keys, name, buffer_bytes(&plain), &sealed);
+	put.content = buffer_bytes(&sealed);
+	ok = ok && repository_send(r->objects, &put, why);
+	r->uploaded += sealed.n;
+	buffer_fini(&plain);
+	buffer_fini(&sealed);
+	return ok;
+}
+
+bool repository_read(struct repository *r, const char *name, struct buffer *to, struct fault *why)
+{
+	struct buffer plain = { 0 }, sealed = { 0 };
+	struct object_request get = { .method = OBJECT_GET, .name = name, .to = &sealed };
+	bool ok = repository_send(r->objects, &get, why) &&
+	          (keyring_unseal(r->keys, name, buffer_bytes(&sealed), &plain, why) ||
+	           fault_context(why, "%s", r->url));
+	struct cursor c = cursor_of(buffer_bytes(&plain));
+	uint64_t size;
+
+	if (ok && !(cursor_u64le(&c, &size) && size <= OBJECT_SIZE_MAX &&
+	            body_decompress(bytes_from(buffer_bytes(&plain), sizeof(size)), size, to)))
+		ok = fault_set(why, FAULT_OPERATOR, "%s/%s is malformed", r->url, name);
+	if (!ok)
+		why->kind = get.result == OBJECT_FAILED ? FAULT_TRANSIENT : FAULT_OPERATOR;
+	buffer_fini(&plain);
+	buffer_fini(&sealed);
+	return ok;
+}
+
+bool repository_write_json(struct repository *r, const char *name, const json_t *value, struct fault *why)
+{
+	char *text = json_dumps(value, JSON_COMPACT);
+	const bool ok = text != NULL ? repository_write(r, name, bytes_of(text), why)
+	                             : fault_set(why, FAULT_OPERATOR, "%s cannot be encoded", name);
+
+	free(text);
+	return ok;
+}
+
+json_t *repository_read_json(struct repository *r, const char *name, struct fault *why)
+{
+	struct buffer text = { 0 };
+	json_t *value = NULL;
+
+	if (repository_read(r, name, &text, why) && (value = json_loadb((const char *)text.p, text.n, 0, NULL)) == NULL)
+		(void)fault_set(why, FAULT_OPERATOR, "%s/%s is malformed", r->url, name);
+	buffer_fini(&text);
+	return value;
+}
+
+static void release_kept_json(void *value)
+{
+	json_decref(value);
+}
+
+json_t *repository_keep(struct repository *r, json_t *value)
+{
+	arena_on_free(&r->arena, release_kept_json, value);
+	return value;
+}
+
+bool repository_delete(struct repository *r, const char *name, struct fault *why)
+{
+	return repository_send(r->objects, &(struct object_request){ .method = OBJECT_DELETE, .name = name }, why);
+}
+
+const char *repository_name(const char *name, struct arena *a)
+{
+	char *text = arena_str(a, bytes_of(name));
+
+	for (char *c = text; *c != '\0'; c++)
+		*c = isalnum((unsigned char)*c) || *c == '-' || (*c == '.' && c > text) ? (char)ascii_lower((uint8_t)*c)
+		                                                                        : '_';
+	return text[0] != '\0' ? text : "_";
+}
+
+const char *repository_key(struct repository *r)
+{
+	return arena_printf(&r->arena, "%016llx", (unsigned long long)keyring_newest(r->keys));
+}
+
+struct growing_listing {
+	struct repository_listing listing;
+	struct arena *arena;
+	size_t capacity;
+};
+
+static void add_to_listing(void *arg, const struct object_info *info)
+{
+	struct growing_listing *g = arg;
+	struct repository_listing *l = &g->listing;
+
+	l->at = arena_grow(g->arena, l->at, l->count, &g->capacity, sizeof(*l->at));
+	l->at[l->count] = *info;
+	l->at[l->count++].name = arena_str(g->arena, bytes_of(info->name));
+}
+
+static int compare_listed(const void *a, const void *b)
+{
+	return strcmp(((const struct object_info *)a)->name, ((const struct object_info *)b)->name);
+}
+
+bool repository_list(struct repository *r, const char *prefix, struct repository_listing *l_r, struct fault *why)
+{
+	struct growing_listing g = { .arena = &r->arena };
+	struct object_request list = { .method = OBJECT_LIST, .name = prefix, .on_object = add_to_listing, .arg = &g };
+	const bool ok = repository_send(r->objects, &list, why);
+
+	*l_r = g.listing;
+	if (l_r->count > 0)
+		qsort(l_r->at, l_r->count, sizeof(*l_r->at), compare_listed);
+	return ok;
+}
+
+const struct object_info *repository_listed(const struct repository_listing *l, const char *name)
+{
+	const struct object_info wanted = { .name = name };
+
+	return l->count > 0 ? bsearch(&wanted, l->at, l->count, sizeof(*l->at), compare_listed) : NULL;
+}
+
+/* The id shows whether several hosts see the same directory. */
+static bool write_repository_label(struct repository *r, const char *site, struct fault *why)
+{
+	const char *id = object_store_is_bucket(r->objects)
+	                         ? r->url
+	                         : arena_printf(&r->arena, "%lld", (long long)clock_wall_us());
+	json_t *label = json_pack("{s:i, s:s, s:s, s:s}", "format", REPOSITORY_FORMAT, "site", site, "id",
+	                          r->id != NULL ? r->id : id, "key", repository_key(r));
+
+	return repository_write_json(r, REPOSITORY_LABEL, repository_keep(r, label), why);
+}
+
+/* Points name their site too, so a lost label neither prevents a restore nor admits another cluster. */
+static bool replace_missing_label(struct repository *r, const char *site, struct fault *why)
+{
+	struct backup_points all;
+
+	if (!repository_points(r, NULL, &all, why) ||
+	    (all.count > 0 && !repository_load(r, &all.at[all.count - 1], why)))
+		return false;
+	r->site = all.count > 0 ? point_text(all.at[all.count - 1].record, "site") : site;
+	if (r->site == NULL)
+		return fault_set(why, FAULT_CLIENT, "%s contains no backup", r->url);
+	return site == NULL || write_repository_label(r, r->site, why);
+}
+
+static bool check_repository_label(struct repository *r, const char *site, struct fault *why)
+{
+	struct object_request head = { .method = OBJECT_HEAD, .name = REPOSITORY_LABEL };
+	const json_t *label;
+
+	if (!repository_send(r->objects, &head, why) &&
+	    (head.result != OBJECT_MISSING || !replace_missing_label(r, site, why)))
+		return false;
+	if (head.result == OBJECT_MISSING && site == NULL)
+		return true;
+	if ((label = repository_keep(r, repository_read_json(r, REPOSITORY_LABEL, why))) == NULL)
+		return false;
+	if (point_number(label, "format") != REPOSITORY_FORMAT)
+		return fault_set(why, FAULT_OPERATOR, "%s was written by a newer version of Roost", r->url);
+	r->site = point_text(label, "site");
+	r->id = point_text(label, "id");
+	if (site != NULL && strcmp(site, r->site) != 0)
+		return fault_set(why, FAULT_OPERATOR,
+		                 "%s has the backups of another cluster; give each cluster its own backup_url", r->url);
+	return site == NULL || strcmp(point_text(label, "key"), repository_key(r)) == 0 ||
+	       write_repository_label(r, site, why);
+}
+
+static bool repository_connect(struct repository *r, const struct config *c, struct fault *why)
+{
+	const char *key_file = config_string(c, "archive_key_file");
+	struct fault cause;
+
+	*r = (struct repository){ .config = c, .url = config_string(c, "backup_url") };
+	if (r->url == NULL)
+		return config_fault(c, "backup_url", why, "is not set");
+	if (key_file == NULL)
+		return config_fault(c, "archive_key_file", why, "is not set, but backups at backup_url are encrypted");
+	if ((r->objects = object_store_open(r->url, c, "backup_", &cause)) == NULL)
+		return config_fault(c, "backup_url", why, "%s", cause.what);
+	return (r->keys = keyring_open(key_file, false, why)) != NULL;
+}
+
+bool repository_open(struct repository *r, const struct config *c, const char *site, struct fault *why)
+{
+	return repository_connect(r, c, why) && check_repository_label(r, site, why);
+}
+
+void repository_close(struct repository *r)
+{
+	keyring_close(&r->keys);
+	object_store_close(&r->objects);
+	arena_fini(&r->arena);
+}
+
+bool repository_is_at(const char *place)
+{
+	char *path = must_printf("%s/points", place);
+	const bool is = strstr(place, "://") != NULL || access(path, F_OK) == 0;
+
+	free(path);
+	return is;
+}

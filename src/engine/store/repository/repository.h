@@ -1,0 +1,127 @@
+/* repository.h - the encrypted backups of a cluster, at backup_url (docs/internals/formats.md, "Backup repository").
+ *
+ * Each run for a server adds a *point*, which lists all files of one state. Files are stored in chunks, and a point
+ * shares the unchanged ones with its predecessor. All functions block, and return false or NULL with WHY. */
+#ifndef ROOST_STORE_REPOSITORY_REPOSITORY_H
+#define ROOST_STORE_REPOSITORY_REPOSITORY_H
+
+#include <jansson.h>
+
+#include "arena.h"
+#include "backup_set.h"
+#include "map.h"
+#include "object_store.h"
+
+#define REPOSITORY_ARCHIVE "archive" /* the folder with the copy of the archive */
+
+struct repository {
+	const struct config *config;
+	const char *url;
+	struct object_store *objects;
+	struct keyring *keys;
+	const char *site, *id; /* from the label */
+	uint64_t uploaded;     /* bytes */
+	struct arena arena;    /* owns all that the functions return */
+};
+
+/* Open the repository that C names. To write, name the cluster's SITE; a repository is then created if there is none.
+ * C outlives R. The caller closes R in either case. */
+bool repository_open(struct repository *r, const struct config *c, const char *site, struct fault *why);
+void repository_close(struct repository *r);
+/* Whether PLACE is a URL, or a directory with a repository. */
+bool repository_is_at(const char *place);
+
+/* Sorted by name. */
+struct repository_listing {
+	struct object_info *at;
+	size_t count;
+};
+bool repository_list(struct repository *r, const char *prefix, struct repository_listing *l_r, struct fault *why);
+const struct object_info *repository_listed(const struct repository_listing *l, const char *name);
+/* Objects are compressed and encrypted. A read appends to TO; its fault is FAULT_TRANSIENT if the store is unavailable.
+ */
+bool repository_write(struct repository *r, const char *name, struct bytes content, struct fault *why);
+bool repository_read(struct repository *r, const char *name, struct buffer *to, struct fault *why);
+bool repository_write_json(struct repository *r, const char *name, const json_t *value, struct fault *why);
+/* The caller releases the result, or passes it to repository_keep(), which accepts NULL and returns its argument. */
+json_t *repository_read_json(struct repository *r, const char *name, struct fault *why);
+json_t *repository_keep(struct repository *r, json_t *value);
+bool repository_delete(struct repository *r, const char *name, struct fault *why);
+/* The NAME of a server or host as it is written in the names of objects. */
+const char *repository_name(const char *name, struct arena *a);
+/* The id of the newest key, as text. */
+const char *repository_key(struct repository *r);
+
+/* ---- repository_points.c ---- */
+
+struct backup_point {
+	const char *name, *server;
+	uint64_t serial; /* one more than its predecessor's */
+	uint64_t time;
+	bool has_archive; /* its archived mail is in the repository too */
+	json_t *record;   /* NULL until it is loaded */
+};
+
+/* Sorted by server and serial. */
+struct backup_points {
+	struct backup_point *at;
+	size_t count;
+};
+
+/* Those of SERVER, or with NULL all. */
+bool repository_points(struct repository *r, const char *server, struct backup_points *all_r, struct fault *why);
+bool repository_load(struct repository *r, struct backup_point *p, struct fault *why);
+/* Choose and load the last point of SERVER, or with NULL of each server, up to the time UNTIL (0: any). With REWINDS,
+ * earlier points are preferred if a user who has moved would otherwise be lost. NOTES, which may be NULL, gets a line
+ * about each such case. */
+bool repository_choose(struct repository *r, const char *server, uint64_t until, bool rewinds, FILE *notes,
+                       struct backup_points *chosen_r, struct fault *why);
+/* SERVER's point among CHOSEN. */
+const struct backup_point *repository_point_of(const struct backup_points *chosen, const char *server,
+                                               struct fault *why);
+
+/* ---- repository_upload.c ---- */
+
+struct repository_run {
+	/* Set by the caller. */
+	struct repository *repository;
+	const struct partition_options *partitions;
+	struct archive *archive; /* may be NULL */
+	const char *server;      /* in lower case */
+	bool is_full;            /* rely on nothing that is stored */
+
+	/* Results. The caller adds `settled` and `arrivals` to the record before the commit. */
+	struct backup_point point;
+	struct fault damage; /* some mail could not be copied, unless its kind is FAULT_NONE */
+
+	/* Private. */
+	struct backup_point *parent;
+	struct repository_listing stored; /* the server's chunks */
+	const char *scratch;
+};
+
+/* Upload the member's present state. */
+bool repository_upload(struct repository_run *run, struct fault *why);
+/* Store the point. It fails if another run has finished in the meantime. */
+bool repository_commit(struct repository_run *run, struct fault *why);
+/* After the commit, delete the server's points that are older than backup_keep_s, and all that only they need. */
+bool repository_prune(struct repository_run *run, struct fault *why);
+
+/* ---- repository_restore.c. P is loaded. ---- */
+
+/* The partitions of P. */
+void repository_cut(const struct backup_point *p, struct backup_cut *cut_r);
+enum repository_download {
+	DOWNLOAD_ALL,
+	DOWNLOAD_INTACT, /* leave out damaged packs, with a warning on standard error */
+	DOWNLOAD_INDEX,  /* leave out all packs */
+};
+/* Make the empty DIR a backup for backup_set.h. */
+bool repository_download(struct repository *r, const struct backup_point *p, enum repository_download what,
+                         const char *dir, struct fault *why);
+/* As backup_set_restore(), or only PARTITION unless that is NULL. It does nothing if the partitions are an unused
+ * restore of P already. */
+bool repository_restore(struct repository *r, const struct backup_point *p, const struct partition_options *all,
+                        const char *partition, const struct restore_request *request, struct fault *why);
+
+#endif

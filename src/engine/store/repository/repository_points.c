@@ -1,0 +1,189 @@
+/* repository_points.c - lists, commits and chooses points. Their order never depends on a clock. */
+#include <inttypes.h>
+#include <string.h>
+#include <strings.h>
+
+#include "repository_private.h"
+#include "utc.h"
+
+#define POINTS_FOLDER "points/"
+#define POINT_WITH_ARCHIVE ".archive"
+#define MAX_REWINDS 1000
+
+static struct bytes take_name_part(struct bytes *rest, uint8_t separator)
+{
+	const struct bytes part = bytes_sub(*rest, 0, bytes_find(*rest, separator));
+
+	*rest = bytes_from(*rest, part.n + 1);
+	return part;
+}
+
+bool repository_points(struct repository *r, const char *server, struct backup_points *all_r, struct fault *why)
+{
+	struct repository_listing l;
+
+	if (server != NULL)
+		server = repository_name(server, &r->arena);
+	if (!repository_list(r, server != NULL ? arena_printf(&r->arena, POINTS_FOLDER "%s/", server) : POINTS_FOLDER,
+	                     &l, why))
+		return false;
+	*all_r = (struct backup_points){ .at = arena_array(&r->arena, l.count + 1, sizeof(*all_r->at)) };
+	for (size_t i = 0; i < l.count; i++) {
+		struct bytes rest = bytes_from(bytes_of(l.at[i].name), strlen(POINTS_FOLDER));
+		struct backup_point p = { .name = l.at[i].name,
+			                  .has_archive = bytes_ends(rest, BYTES_LIT(POINT_WITH_ARCHIVE)) };
+
+		p.server = arena_str(&r->arena, take_name_part(&rest, '/'));
+		if (bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.serial) &&
+		    bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.time))
+			all_r->at[all_r->count++] = p;
+	}
+	return true;
+}
+
+bool repository_load(struct repository *r, struct backup_point *p, struct fault *why)
+{
+	if (p->record == NULL)
+		p->record = repository_keep(r, repository_read_json(r, p->name, why));
+	return p->record != NULL;
+}
+
+/* Whether the server has no point with the serial LIMIT or above. */
+static bool check_not_overtaken(struct repository_run *run, uint64_t limit, struct fault *why)
+{
+	struct backup_points all;
+
+	return repository_points(run->repository, run->server, &all, why) &&
+	       (all.count == 0 || all.at[all.count - 1].serial < limit ||
+	        fault_set(why, FAULT_CLIENT, "another run has backed up %s in the meantime", run->server));
+}
+
+/* If the process is frozen between the first check and the write, later runs may prune what the point refers to. */
+bool repository_commit(struct repository_run *run, struct fault *why)
+{
+	struct repository *r = run->repository;
+	struct backup_point *p = &run->point;
+	struct fault ignored;
+
+	p->name = arena_printf(&r->arena, POINTS_FOLDER "%s/%0*" PRIu64 "-%" PRIu64 "-%016" PRIx64 "%s", run->server,
+	                       POINT_SERIAL_DIGITS, p->serial, p->time, map_hash(bytes_of(run->server)),
+	                       p->has_archive ? POINT_WITH_ARCHIVE : "");
+	if (!check_not_overtaken(run, p->serial, why) || !repository_write_json(r, p->name, p->record, why))
+		return false;
+	if (check_not_overtaken(run, p->serial + 1, why))
+		return true;
+	/* The point may also be the predecessor of the later ones, so it stays unless pruning has passed its own. */
+	if (why->kind == FAULT_CLIENT && run->parent != NULL &&
+	    object_store_send(r->objects, &(struct object_request){ .method = OBJECT_HEAD,
+	                                                            .name = run->parent->name }) == OBJECT_MISSING)
+		(void)repository_delete(r, p->name, &ignored);
+	return false;
+}
+
+const struct backup_point *repository_point_of(const struct backup_points *chosen, const char *server,
+                                               struct fault *why)
+{
+	for (size_t i = 0; i < chosen->count; i++) {
+		if (strcasecmp(chosen->at[i].server, server) == 0)
+			return &chosen->at[i];
+	}
+	(void)fault_set(why, FAULT_CLIENT,
+	                "server %s has no such backup; `roost backup --list` shows the available ones", server);
+	return NULL;
+}
+
+/* The server to which, according to P, a user has moved who is not in that server's chosen point; NULL: none. */
+static const char *server_behind(const struct backup_point *p, const struct backup_points *chosen)
+{
+	const json_t *arrivals = json_object_get(p->record, "arrivals");
+
+	for (size_t i = 0; i < chosen->count; i++) {
+		if (point_number(arrivals, chosen->at[i].server) > point_number(chosen->at[i].record, "settled"))
+			return chosen->at[i].server;
+	}
+	return NULL;
+}
+
+static bool step_back(const struct backup_points *all, struct backup_point *p)
+{
+	for (size_t i = 1; i < all->count; i++) {
+		if (all->at[i].name == p->name && strcmp(all->at[i - 1].server, p->server) == 0) {
+			*p = all->at[i - 1];
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Replace points by earlier ones until they fit together. CHOSEN is unchanged if they never do. */
+static bool rewind_points(struct repository *r, const struct backup_points *all, struct backup_points *chosen,
+                          struct fault *why)
+{
+	struct backup_points tried = { arena_array(&r->arena, chosen->count, sizeof(*tried.at)), chosen->count };
+
+	memcpy(tried.at, chosen->at, chosen->count * sizeof(*tried.at));
+	for (size_t i = 0, steps = 0; i < tried.count;) {
+		if (server_behind(&tried.at[i], &tried) == NULL) {
+			i++;
+			continue;
+		}
+		if (++steps > MAX_REWINDS || !step_back(all, &tried.at[i]))
+			return true;
+		if (!repository_load(r, &tried.at[i], why))
+			return false;
+		i = 0;
+	}
+	*chosen = tried;
+	return true;
+}
+
+static void explain_choice(const struct backup_points *newest, const struct backup_points *chosen, FILE *notes)
+{
+	for (size_t i = 0; i < chosen->count; i++) {
+		const char *behind = server_behind(&chosen->at[i], chosen);
+		char time[UTC_TEXT];
+
+		utc_text((int64_t)newest->at[i].time, UTC_READABLE, time);
+		if (behind != NULL)
+			(void)fprintf(
+				notes,
+				"warning: the backup of %s is from after a move that the backup of %s lacks; check `roost user missing` and `roost quarantine list` after a restore\n",
+				chosen->at[i].server, behind);
+		else if (chosen->at[i].name != newest->at[i].name)
+			(void)fprintf(
+				notes,
+				"warning: the backup of %s at %s is skipped, because a user who has moved would be missing; --force uses it\n",
+				chosen->at[i].server, time);
+	}
+}
+
+bool repository_choose(struct repository *r, const char *server, uint64_t until, bool rewinds, FILE *notes,
+                       struct backup_points *chosen_r, struct fault *why)
+{
+	struct backup_points all, newest = { 0 };
+
+	if (!repository_points(r, server, &all, why))
+		return false;
+	newest.at = arena_array(&r->arena, all.count + 1, sizeof(*newest.at));
+	for (size_t i = 0; i < all.count; i++) {
+		if (until != 0 && all.at[i].time > until)
+			continue;
+		newest.count += newest.count == 0 || strcmp(newest.at[newest.count - 1].server, all.at[i].server) != 0;
+		newest.at[newest.count - 1] = all.at[i];
+	}
+	if (newest.count == 0)
+		return fault_set(why, FAULT_CLIENT, "%s contains no backup%s%s%s", r->url, server != NULL ? " of " : "",
+		                 server != NULL ? server : "",
+		                 all.count > 0 ? " that is so old; `roost backup --list` shows the available times"
+		                               : "");
+	for (size_t i = 0; i < newest.count; i++) {
+		if (!repository_load(r, &newest.at[i], why))
+			return false;
+	}
+	*chosen_r = newest;
+	if (rewinds && !rewind_points(r, &all, chosen_r, why))
+		return false;
+	if (notes != NULL)
+		explain_choice(&newest, chosen_r, notes);
+	return true;
+}

@@ -1,0 +1,80 @@
+"""A local cluster with a backup_url, and with a directory as its archive."""
+import contextlib
+import os
+import re
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+import scratch
+from local import LocalMurder
+from roost import ROOST, SMALL_SEGMENTS, wait_for
+
+LONG_AGO = '"01-Jan-2020 00:00:00 +0000"'
+
+
+class Site(LocalMurder):
+    def __init__(self, folder, s3=None, settings=(), **more):
+        """Without S3, the backups are in a directory."""
+        self.s3, self.key, self.archive, self.safe = s3, folder / "key", folder / "archive", folder / "safe.conf"
+        self.key.write_text(os.urandom(32).hex() + "\n")
+        self.storage = {"backup_url": s3.url() if s3 else folder / "backups", "archive_key_file": self.key}
+        self.storage.update((f"backup_{k}", v) for k, v in (s3.settings if s3 else {}).items())
+        self.safe.write_text("".join(f"{k}: {v}\n" for k, v in self.storage.items()))
+        super().__init__(restart=False, settings={**SMALL_SEGMENTS, **self.storage, "archive_url": self.archive, "backup_copies_archive": "yes",
+                                                  "backup_interval_s": 0, "backup_keep_s": 7 * 86400, "s3_timeout_s": 60, **dict(settings)}, **more)
+
+    def run(self, *args, status=0, on="cli"):
+        done = self.roost(*map(str, args), "-C", on if isinstance(on, Path) else f"{self.dir}/{on}.conf", check=False, timeout=120)
+        assert status in (None, done.returncode), done.stdout + done.stderr
+        return done.stdout + done.stderr
+
+    def begin_backup(self):
+        return scratch.popen([ROOST, "backup", "--murder", self.dir], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+    def home(self, user):
+        return re.search(rf"^{user} +(\w+)", self.run("user", "list"), re.M)[1]
+
+    def add(self, user, date=None, lines=1):
+        message = b"Subject: confidential\r\n\r\n" + b"".join(os.urandom(100).hex(" ").encode() + b"\r\n" for _ in range(lines))
+        with self.imap(user) as c:
+            assert c.append("INBOX", None, date, message)[0] == "OK"
+        return message
+
+    def mail(self, user):
+        with self.imap("admin") as c:
+            assert c.setacl(f"user/{user}", "admin", "lr")[0] == "OK" and c.select(f"user/{user}", readonly=True)[0] == "OK"
+            return sorted(item[1] for item in c.uid("FETCH", "1:*", "BODY.PEEK[]")[1] if isinstance(item, tuple))
+
+    def compact(self, server):
+        for member in self.wait_master(server), self.replica(server):
+            self.run("compact", on=member)
+
+    def names(self, prefix):
+        return sorted(name for name in list(self.s3.objects) if name.startswith(prefix))
+
+    @contextlib.contextmanager
+    def setting(self, key, value):
+        def change(new):
+            for path in Path(self.dir).glob("backend*.conf"):
+                log = Path(self.dir, "log", path.stem + ".log")
+                count = log.read_text().count("role.reloaded")
+                path.write_text(re.sub(rf"(?m)^{key}: .*", f"{key}: {new}", path.read_text()))
+                self.kill(path.stem, signal.SIGHUP)
+                wait_for(lambda: log.read_text().count("role.reloaded") > count, "the reload")
+        change(value)
+        try:
+            yield
+        finally:
+            change(self.settings[key])
+
+    def wipe_and_restore(self, *options):
+        self.stop(keep=True)
+        shutil.rmtree(self.dir)
+        shutil.rmtree(self.archive)
+        printed = self.run("restore", "--cluster", *options, on=self.safe)
+        assert self.config_hashes() == self.hashes
+        assert "restored already" in self.run("restore", "--cluster", *options, on=self.safe)
+        self.start()
+        return printed

@@ -189,7 +189,7 @@ static enum store_result take_parcel(struct store_turn *turn, const struct inten
 	struct parcel_head h;
 	struct fault why;
 	lsn_t *objects;
-	bool is_new;
+	bool is_new = false;
 	enum store_result result;
 
 	if (in->partition.n > 255)

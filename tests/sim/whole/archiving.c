@@ -179,7 +179,7 @@ static bool is_member_settled(const struct whole_member *m)
 	}
 	archiver_status(only_partition(m), &status);
 	buffer_add_u8(&status, 0);
-	ok = (strstr((char *)status.p, "problem") == NULL && strstr((char *)status.p, "true") == NULL) ||
+	ok = (strstr((char *)status.p, "problem") == NULL && strstr((char *)status.p, "\"checking\":true") == NULL) ||
 	     report_unsettled(m, "reports", (char *)status.p);
 	buffer_fini(&status);
 	return ok && is_bucket_clean(m);

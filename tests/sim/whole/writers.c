@@ -9,6 +9,7 @@
 
 #define MAILBOX "user.fred"
 #define OTHER "user.fred.other"
+#define FIRST_UIDS 20 /* later ones mostly do not exist, because asynchronous masters skip numbers */
 #define PATIENCE SECOND
 
 struct delivery {
@@ -131,7 +132,7 @@ static struct intent place_intent(struct delivery *d, uint32_t replaced)
 static struct intent intent_of(struct delivery *d)
 {
 	const struct bytes acl = BYTES_LIT("fred\tlrs\t"), other = BYTES_LIT(OTHER), third = BYTES_LIT(OTHER "2");
-	uint32_t uid = 1 + (uint32_t)chance(w.uid + 1);
+	uint32_t uid = 1 + (uint32_t)chance(w.is_async ? FIRST_UIDS : w.uid + 1);
 
 	d->uids = (struct uid_range){ uid, uid + (uint32_t)chance(3) };
 	switch (d->kind) {
@@ -209,7 +210,9 @@ static void write_by_the_way(int to)
 
 	/* What was removed again is not salvaged: in asynchronous mode nothing is removed, so that all has to be found.
 	 * With an archive, only the delivered messages stay. */
-	if (w.mailbox != 0 && (!w.is_async || (w.archive.is_on && p.outcome != WRITE_EXPUNGE)))
+	if (w.is_async && p.outcome != WRITE_PLACE && p.outcome != WRITE_OTHER_DELETE)
+		p.outcome = p.outcome >= WRITE_OTHER_RENAME ? WRITE_OTHER_CREATE : WRITE_COPY;
+	if (w.mailbox != 0 && (!w.is_async || w.archive.is_on))
 		packet_send(CLIENTS, to, &p);
 }
 

@@ -84,7 +84,7 @@ unnoticed: deps-test all
 	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/unnoticed.py --clients 200 --faults 120 $(if $(SEED),--seed $(SEED))
 
 year: deps-test all
-	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/year.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED))
+	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/year.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(if $(ARCHIVE),--archive $(ARCHIVE))
 
 bench: deps-test all
 	@packaging/install-deps bench

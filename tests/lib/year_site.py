@@ -18,6 +18,10 @@ class Refused(OSError):
     pass
 
 
+def text_of(subject):
+    return f"Subject: {subject}\r\n\r\ntext of {subject}\r\n"
+
+
 class Session(Raw):
     def __init__(self, port, user, password):
         super().__init__(port, timeout=PATIENCE)
@@ -31,14 +35,27 @@ class Session(Raw):
         return "\n".join(lines)
 
     def append(self, folder, subject):
-        text = f"Subject: {subject}\r\n\r\ntext\r\n"
+        text = text_of(subject)
         self.ok(f"APPEND {folder} {{{len(text)}+}}\r\n{text}")
 
     def subjects(self, folder):
         """None if the folder cannot be opened."""
         if not self.cmd(f'EXAMINE "{folder}"')[1].startswith("OK"):
             return None
-        return re.findall(r"(?m)^Subject: (\S+)", self.ok("UID FETCH 1:* BODY.PEEK[HEADER.FIELDS (Subject)]"))
+        return self.read("1:*")
+
+    def read(self, uids):
+        """The subjects of these messages, whose texts must be intact."""
+        response = self.ok(f"UID FETCH {uids} BODY.PEEK[]")
+        subjects = re.findall(r"(?m)^Subject: (\S+)", response)
+        assert subjects == re.findall(r"(?m)^text of (\S+)", response), response
+        return subjects
+
+    def listing(self, folder):
+        """The UIDs by subject. This never needs the archive."""
+        self.ok(f'EXAMINE "{folder}"')
+        response = self.ok("UID FETCH 1:* BODY.PEEK[HEADER.FIELDS (Subject)]")
+        return dict(zip(re.findall(r"(?m)^Subject: (\S+)", response), re.findall(r"UID (\d+)", response), strict=True))
 
     def own_folders(self):
         names = re.findall(r'(?m)^\* LIST \(.*?\) "/" "?(.*?)"?$', self.ok('LIST "" *'))
@@ -46,11 +63,18 @@ class Session(Raw):
 
 
 class Site(LocalMurder):
-    def __init__(self, rng):
+    def __init__(self, rng, archive_class):
         super().__init__(frontends=2, restart=False)
         self.rng, self.down = rng, []
         self.old_directory = None
+        self.archive = archive_class and archive_class(self.dir)
+        if self.archive:
+            self.settings = {**self.settings, **self.archive.settings}
         self.expect_event("driver.mailbox.conflict")  # an old directory lists a user at a server that may be slow to reconnect
+
+    def __exit__(self, *error):
+        with self.archive.server if self.archive else contextlib.nullcontext():
+            super().__exit__(*error)
 
     def port(self, service, frontend=None):
         return int(self.info["frontends"][self.rng.randrange(2) if frontend is None else frontend][service].rsplit(":", 1)[1])
@@ -96,6 +120,16 @@ class Site(LocalMurder):
         """The list proves nothing while it warns of a server that has not reported."""
         listed = self.roost("user", "list", "--json", "--murder", self.dir)
         return not listed.stderr and name not in [row["name"] for row in json.loads(listed.stdout)["users"]]
+
+    def archive_states(self):
+        return [self.own_status(member)["archive"] for server in SERVERS for member in self.member_names(server)]
+
+    def wait_for_archive(self):
+        def works():
+            if problems := [state["problem"] for state in self.archive_states() if "problem" in state]:
+                raise Refused(problems)
+            return True
+        wait_for(works, "no member reports a problem with the archive", PATIENCE)
 
     # Accidents.
 

@@ -1,13 +1,15 @@
 #!/usr/bin/python3
-"""year.py [--seconds N | --steps N] [--seed S]: a site's year, checked against a model (tests/lib/year_model.py).
+"""year.py [--seconds N | --steps N] [--seed S] [--archive KIND]: a site's year, checked against a model (tests/lib/year_model.py).
 
 An operator creates, renames, moves, deletes and restores the users of a few names, with rights, a group, an alias, scripts and quotas, while
 clients deliver, append and read. Daemons are killed, commands are interrupted, and servers and the directory are replaced by old copies.
 After every step no acknowledged message is lost unless a restore explains it, none is doubled, and nobody has read another account's mail.
+Mail moves to the archive after a second. Its bucket fails in several ways, its key is rotated, and the mail is recalled.
 
 A new feature joins with a method of Year that @step marks, and its part of check_account(). The seed repeats the choices, but not their timing.
 """
 import argparse
+import collections
 import contextlib
 import os
 import random
@@ -20,11 +22,14 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from local import Lmtp, Refused as LmtpRefused  # noqa: E402
 from roost import wait_for  # noqa: E402
+from year_archive import ARCHIVES  # noqa: E402
 from year_model import ALIAS, GROUP, NAMES, Message, Model  # noqa: E402
-from year_site import PATIENCE, SERVERS, Refused, Site  # noqa: E402
+from year_site import PATIENCE, SERVERS, Refused, Site, text_of  # noqa: E402
 
 ACCIDENT_RATE = 0.4
 CLIENT_OPERATIONS = 8  # of each client in one step, at most
+SLOW_FAULTS = {"hang", "slow"}  # of the bucket; a quick run has none
+COVERAGE_STEPS = 200  # a run of this length must have deleted objects, and have found mail unavailable
 FAILURES = (OSError, EOFError, LmtpRefused)
 STEPS = []
 
@@ -71,7 +76,7 @@ class Clients:
         subject, message = self.new_message(set())
         outcome = [name, message, 0]
         self.delivered.append(outcome)
-        outcome[2] = lmtp.deliver("sender@example.org", [name], f"Subject: {subject}\r\n\r\ntext\r\n".encode())[0][0]
+        outcome[2] = lmtp.deliver("sender@example.org", [name], text_of(subject).encode())[0][0]
         message.is_due = outcome[2] == 250
         lmtp.say("RSET")
         lmtp.reply()
@@ -98,10 +103,11 @@ class Clients:
 
 
 class Year:
-    def __init__(self, seed, report):
+    def __init__(self, seed, report, archive, is_quick):
         self.rng, self.report = random.Random(seed), report
-        self.model, self.site = Model(), Site(random.Random(seed))
-        self.clients = None
+        self.model, self.site = Model(), Site(random.Random(seed), ARCHIVES[archive])
+        self.archive, self.is_quick = self.site.archive, is_quick
+        self.clients, self.steps = None, collections.Counter()
 
     def number(self):
         return next(self.model.numbers)
@@ -120,10 +126,22 @@ class Year:
             "the directory is lost": lambda: site.lose_directory(False),
             "the directory is replaced by an old copy": lambda: site.lose_directory(True),
         }
+        if self.archive and not self.is_quick:
+            accidents["the bucket fails"] = self.interrupt_bucket
         what = self.rng.choice(sorted(accidents))
         self.report(f"    {what}")
         time.sleep(self.rng.choice([0, 0.005, 0.01, 0.02, 0.05]))
         accidents[what]()
+
+    def bucket_fault(self):
+        fault = self.rng.choice([fault for fault in self.archive.faults if not (self.is_quick and fault in SLOW_FAULTS)])
+        self.report(f"    bucket: {fault}")
+        return fault
+
+    def interrupt_bucket(self):
+        with self.archive.failing(self.bucket_fault()):
+            time.sleep(self.rng.choice([0.1, 1, 3]))
+        self.site.wait_for_archive()
 
     def command(self, *args, text="", is_done=None):
         """Run a command, perhaps with an accident, and repeat it until it has had its effect, as an operator would."""
@@ -189,9 +207,9 @@ class Year:
         self.command("user", "move", account.name, account.server, is_done=lambda: self.site.show(account.name).get("server") == account.server)
 
     @step(4)
-    def compact(self):
-        """One member packs its mail, so that later steps meet packs on some members and journals on others."""
-        member = self.rng.choice(self.site.member_names(self.rng.choice(SERVERS)))
+    def compact(self, member=None):
+        """One member archives and packs its mail, so that later steps meet packs on some members and journals on others."""
+        member = member or self.rng.choice(self.site.member_names(self.rng.choice(SERVERS)))
         self.report(f"  roost compact on {member}")
         command = self.site.begin_at(member, "compact")
         has_accident = self.rng.random() < ACCIDENT_RATE
@@ -203,6 +221,61 @@ class Year:
         check = self.site.begin_at(member, "verify")
         said = check.communicate(timeout=2 * PATIENCE)[0]
         assert check.returncode == 0, said
+
+    @step(3)
+    def fail_bucket(self):
+        """Mail is still delivered and listed, also after a failover. An old message is either read or temporarily unavailable."""
+        if not self.archive or not (account := self.somebody()):
+            return False
+        self.pause_clients()
+        for member in self.site.member_names(account.server):
+            self.compact(member)
+        before = wait_for(lambda: [self.read_inbox(account)], "the INBOX is read", PATIENCE)[0]
+        with self.archive.failing(fault := self.bucket_fault()):
+            if self.rng.random() < 0.7:  # the other member has nothing in its cache
+                self.site.crash(self.site.wait_master(account.server))
+                self.site.heal()
+            with wait_for(lambda: self.site.session(account), "the user logs in", PATIENCE) as session:
+                self.deliver_and_read(account, session)
+                uids = session.listing("INBOX")
+                assert set(before) <= set(uids), f"{account} has {uids}, instead of {before}"
+                for subject in self.rng.sample(before, min(len(before), 2)):
+                    self.read_old_message(session, uids[subject], subject, may_fail=fault not in ("slow", "full"))
+        self.site.wait_for_archive()
+
+    def deliver_and_read(self, account, session):
+        subject = f"m{self.number()}x"  # no script files it
+        self.model.messages[subject] = Message({account}, True)
+        with contextlib.closing(Lmtp(f"127.0.0.1:{self.site.port('lmtp')}", PATIENCE)) as lmtp:
+            assert lmtp.deliver("sender@example.org", [account.name], text_of(subject).encode())[0][0] == 250
+        assert session.read(session.listing("INBOX")[subject]) == [subject]
+
+    def read_old_message(self, session, uid, subject, may_fail):
+        try:
+            assert session.read(uid) == [subject]
+        except Refused as refusal:
+            assert may_fail and ": NO [UNAVAILABLE]" in str(refusal), refusal
+            self.archive.counts["reads unavailable"] += 1
+
+    @step(1)
+    def rotate_key(self):
+        """The old keys stay, because backups need them."""
+        if not self.archive:
+            return False
+        self.archive.add_key()
+        self.compact()
+
+    @step(1)
+    def recall_and_resume(self):
+        """In between, all mail is read without the bucket."""
+        if not self.archive:
+            return False
+        self.command("archive", "recall")
+        self.pause_clients()
+        with self.archive.failing("down"):
+            wait_for(self.check_site, "the recalled mail is read", PATIENCE)
+        self.site.wait_for_archive()
+        self.command("archive", "resume")
 
     @step(1)
     def rename_during_a_move(self):
@@ -431,17 +504,27 @@ class Year:
                 break
         self.pause_clients()
         wait_for(self.check_site, "the site is as the model", PATIENCE)
+        self.steps[method.__name__] += 1
         self.report(f"step {number}: {method.__name__}; {len(self.model.due())} messages of {self.model.live}")
 
+    def summarize(self):
+        self.report("steps: " + ", ".join(f"{count} {name}" for name, count in self.steps.most_common()))
+        if self.archive:
+            self.site.wait_for_archive()
+            counts = self.archive.summary()
+            self.report("archive: " + ", ".join(f"{count} {what}" for what, count in counts.items()))
+            assert self.steps.total() < COVERAGE_STEPS or (counts["objects deleted"] and counts.get("reads unavailable")), "the archive was hardly used"
 
-def live_a_year(seed, steps=None, seconds=None, report=print):
+
+def live_a_year(seed, steps=None, seconds=None, report=print, archive="s3", is_quick=False):
     """Returns the number of steps."""
-    year, began, number = Year(seed, report), time.monotonic(), 0
+    year, began, number = Year(seed, report, archive, is_quick), time.monotonic(), 0
     with year.site:
         year.site.run("group", "create", GROUP)
         while number != steps and (seconds is None or time.monotonic() < began + seconds):
             number += 1
             year.run_step(number)
+        year.summarize()
     return number
 
 
@@ -450,10 +533,11 @@ def main():
     parser.add_argument("--seconds", type=int)
     parser.add_argument("--steps", type=int)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 30))
+    parser.add_argument("--archive", choices=ARCHIVES, default="s3", help="the S3 server; seaweed needs `weed` on PATH")
     options = parser.parse_args()
     print("seed", options.seed, flush=True)
     steps = live_a_year(options.seed, options.steps, options.seconds or (None if options.steps else 120),
-                        lambda text: print(time.strftime("%H:%M:%S", time.gmtime()), text, flush=True))
+                        lambda text: print(time.strftime("%H:%M:%S", time.gmtime()), text, flush=True), options.archive)
     print(steps, "steps passed")
 
 

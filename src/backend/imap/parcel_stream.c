@@ -37,6 +37,14 @@ static void read_batch(void *arg)
 	store_view_close(&v);
 }
 
+static void fill_batch_from_archive(void *arg)
+{
+	struct parcel_stream *r = arg;
+
+	if (!parcel_source_fill_gaps(r->source, &r->parcel, &r->why))
+		r->next = PARCEL_FAILED;
+}
+
 static enum cmd_step continue_stream(struct session *s, struct command *cmd);
 
 static void send_batch(struct client *c, void *arg)
@@ -51,6 +59,9 @@ static void send_batch(struct client *c, void *arg)
 		session_resume(s, answer_fault(s, s->cmd, &r->why));
 	} else if (r->next == PARCEL_END) {
 		session_resume(s, answer_ok(s->cmd, "that is all now"));
+	} else if (parcel_source_has_gaps(r->source)) {
+		r->is_working = true;
+		(void)client_read_archive(c, fill_batch_from_archive, send_batch, r);
 	} else {
 		session_write_str(s, arena_printf(&s->cmd->arena, "* XCARRY {%zu}\r\n", r->parcel.n));
 		conn_write_lent(c->conn, buffer_bytes(&r->parcel), free, r->parcel.p);

@@ -8,7 +8,7 @@
  *	target                                          source
  *	parcel_position(view, &tree, &position)   ->    parcel_source_new(&tree, position)
  *	                                                while (parcel_source_next(p, view, &parcel) == PARCEL_READ)
- *	INTENT_ARRIVE, ARRIVE_PARCEL, each parcel <-            send it; a fresh view for each
+ *	INTENT_ARRIVE, ARRIVE_PARCEL, each parcel <-            fill its gaps, and send it; a fresh view for each
  *	...
  *	parcel_check(view, &tree)                       before the commit: whether it can have its names
  *	INTENT_ARRIVE, ARRIVE_SETTLE                    after the commit: it gets them
@@ -63,6 +63,10 @@ enum parcel_next {
  * for a pool thread. */
 enum parcel_next parcel_source_next(struct parcel_source *p, struct store_view *v, struct buffer *parcel,
                                     struct fault *why);
+/* Whether that batch still has gaps for messages that must be read from the archive. */
+bool parcel_source_has_gaps(const struct parcel_source *p);
+/* Fill them in PARCEL. This waits for the archive, so close the view first. False with WHY: P can only be freed. */
+bool parcel_source_fill_gaps(struct parcel_source *p, struct buffer *parcel, struct fault *why);
 
 /* ---- the target ---- */
 

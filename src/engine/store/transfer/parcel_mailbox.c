@@ -7,6 +7,7 @@
 #include "parcel_source_private.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "archive.h"
@@ -90,7 +91,7 @@ static uint64_t bytes_in_parcel(const struct parcel_body *b)
 	return b->structure.n + (b->place.n > 0 ? b->place.n + sizeof(b->object) + sizeof(b->claim) : b->size);
 }
 
-/* The parcel's number for BODY, from 1. Copies of one message that come together share it. */
+/* The batch's number for BODY, from 1. Copies of one message that come together share it. */
 static uint32_t number_body(struct filling *f, const struct body_handle *body, const struct parcel_body *sent)
 {
 	uint32_t *number = map_get_u64(&f->numbers, body->id);
@@ -343,8 +344,51 @@ static void write_mailbox(struct filling *f, uint8_t is_complete, struct bytes r
 	buffer_fini(&place);
 }
 
+struct parcel_gap {
+	struct body_handle body;
+	size_t offset;
+};
+
+static bool add_body_or_gap(struct parcel_source *p, const struct body_handle *body, struct buffer *parcel,
+                            struct fault *why)
+{
+	struct parcel_gap gap = { *body, parcel->n };
+	enum body_result result;
+
+	gap.body.access = BODY_DOWNLOAD;
+	result = body_read_local(&gap.body, BODY_ALL, parcel, why);
+	if (result != BODY_ARCHIVED)
+		return result == BODY_OK;
+	buffer_add(&p->gaps, bytes_make(&gap, sizeof(gap)));
+	memset(buffer_reserve(parcel, body->size), 0, body->size);
+	parcel->n += body->size;
+	return true;
+}
+
+bool parcel_source_has_gaps(const struct parcel_source *p)
+{
+	return p->gaps.n > 0;
+}
+
+bool parcel_source_fill_gaps(struct parcel_source *p, struct buffer *parcel, struct fault *why)
+{
+	const struct parcel_gap *gaps = (const void *)p->gaps.p;
+	struct buffer message = { 0 };
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < p->gaps.n / sizeof(*gaps); i++) {
+		buffer_clear(&message);
+		ok = body_read_blocking(&gaps[i].body, BODY_ALL, &message, why) == BODY_OK;
+		if (ok)
+			memcpy(parcel->p + gaps[i].offset, message.p, message.n);
+	}
+	buffer_fini(&message);
+	buffer_clear(&p->gaps);
+	return ok || fault_context(why, "%.*s", BYTES_FMT(p->tree.root));
+}
+
 /* Behind the head: what takes long. */
-static bool add_bodies(struct filling *f, struct buffer *parcel, struct fault *why)
+static bool add_bodies(struct parcel_source *p, struct filling *f, struct buffer *parcel, struct fault *why)
 {
 	for (size_t i = 0; i < f->body_count; i++) {
 		const struct parcel_body *b = &f->bodies[i];
@@ -353,7 +397,7 @@ static bool add_bodies(struct filling *f, struct buffer *parcel, struct fault *w
 		buffer_add_bytes32(parcel, b->structure);
 		if (b->place.n > 0)
 			continue;
-		if (b->size > 0 && body_read_blocking(&f->handles[i], BODY_ALL, parcel, why) != BODY_OK)
+		if (b->size > 0 && !add_body_or_gap(p, &f->handles[i], parcel, why))
 			return fault_context(why, "%.*s", BYTES_FMT(f->m.name));
 		if (parcel->n - start != b->size)
 			return fault_set(why, FAULT_OPERATOR, "%.*s: a message is shorter than it was",
@@ -383,10 +427,11 @@ static enum parcel_next write_filled(struct parcel_source *p, struct filling *f,
 		            (f->has_rest ? f->attributes.count + f->readers.count : 0);
 		write_mailbox(f, is_complete, buffer_bytes(&record), &data);
 		parcel_source_write(p, &h, buffer_bytes(&data), parcel);
-		if (add_bodies(f, parcel, why)) {
+		if (add_bodies(p, f, parcel, why)) {
 			*old = f->at;
 		} else {
 			p->at = before;
+			buffer_clear(&p->gaps);
 			parcel->n = start;
 			next = PARCEL_FAILED;
 		}

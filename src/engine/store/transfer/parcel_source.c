@@ -36,6 +36,7 @@ void parcel_source_free(struct parcel_source **p)
 	if (*p == NULL)
 		return;
 	arena_fini(&(*p)->arena);
+	buffer_fini(&(*p)->gaps);
 	free(*p);
 	*p = NULL;
 }

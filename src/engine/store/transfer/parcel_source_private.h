@@ -15,7 +15,8 @@ struct parcel_source {
 	bool has_answered; /* all answers were read; up to which session, if IS_ANSWERING */
 	bool is_answering;
 	uint8_t answered[SESSION_ID_SIZE];
-	bool has_list; /* the places are those of the mailboxes that there are */
+	bool has_list;      /* the places are those of the mailboxes that there are */
+	struct buffer gaps; /* of the latest batch: an array of struct parcel_gap */
 };
 
 /* A list in a parcel: its length is known at its end. */

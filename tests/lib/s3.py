@@ -82,6 +82,7 @@ class Rule:
     method: str | None
     pattern: str
     times: float
+    only_ranges: bool = False
     request: Request | None = None  # the latest that matched
     arrived: threading.Event = field(default_factory=threading.Event)
     released: threading.Event = field(default_factory=threading.Event)
@@ -233,10 +234,10 @@ class S3Server:
             self._fault = fault
             self._lock.notify_all()
 
-    def inject(self, fault, method=None, pattern="", times=1):
+    def inject(self, fault, method=None, pattern="", times=1, only_ranges=False):
         """Apply FAULT to the next requests with METHOD in whose key the regular expression PATTERN is found."""
         assert fault == "hold" or fault in FAULTS, fault
-        rule = Rule(fault, method, pattern, times)
+        rule = Rule(fault, method, pattern, times, only_ranges)
         self._rules.append(rule)
         return rule
 
@@ -276,7 +277,8 @@ class S3Server:
         """Log REQUEST, let it wait if it must, and return the rule that applies to it."""
         with self._lock:
             self.requests.append(request)
-            matching = (r for r in self._rules if r.times > 0 and r.method in (None, request.method) and re.search(r.pattern, request.key))
+            matching = (r for r in self._rules if r.times > 0 and r.method in (None, request.method) and re.search(r.pattern, request.key)
+                        and (request.range or not r.only_ranges))
             rule = next(matching, None) or Rule(self._fault, None, "", 1)
             rule.times -= 1
             rule.request = request

@@ -17,7 +17,7 @@ from roost import metric, reload, status, wait_for
 
 MEGABYTE = 1 << 20
 FOLDERS = {"One": (4, 1_200_000), "Forwards": (60, 50_000), "Backwards": (100, 50_000), "Down": (3, 0), "Hang": (2, 0), "Seen": (520, 0),
-           "Search": (520, 0), "Events": (1, 0), "Copy": (3, 300_000), "Unread": (12, 1_200_000), "Failover": (5, 1_200_000)}
+           "Search": (520, 0), "Events": (1, 0), "Once": (1, 0), "Copy": (3, 300_000), "Unread": (12, 1_200_000), "Failover": (5, 1_200_000)}
 
 
 @pytest.fixture(name="world", scope="module")
@@ -51,6 +51,11 @@ def fred(w):
 
 def reads(w):
     return [r for r in w.s3.requests if r.method == "GET" and "/mail/" in r.key and r.range]
+
+
+def disturb_next_read(w, fault):
+    """Members may still be verifying the objects that other tests have damaged. Those requests have no range."""
+    return w.s3.inject(fault, "GET", "/mail/", only_ranges=True)
 
 
 @contextmanager
@@ -108,6 +113,13 @@ def test_each_response_reports_that_its_message_is_seen(c):
     must(c, "SELECT Seen")
     assert sum(r"\Seen" in line and "BODY[TEXT]" in line for line in must(c, "FETCH 1:* BODY[TEXT]")) == 520
     assert search(c, "UNSEEN") == []
+
+
+def test_no_message_is_sent_without_being_seen(w, c):
+    must(c, "SELECT Once")
+    disturb_next_read(w, "denied")
+    assert refused(c, "FETCH 1 BODY[]").startswith("NO [UNAVAILABLE]") and search(c, "UNSEEN") == [1]
+    assert fetch(c, "BODY[]", 1) == w.mail["fred"]["Once"][0] and search(c, "UNSEEN") == []
 
 
 def test_summaries_need_no_archive(w, c):
@@ -182,7 +194,7 @@ def test_copies_to_other_partitions_and_servers(w, c):
 
 def test_a_hanging_bucket_delays_no_recent_mail(w, c):
     waiting = [w.at("fred") for _ in range(12)]
-    held = w.s3.hold("GET", "/mail/")
+    held = disturb_next_read(w, "hold")
     for other in waiting:
         must(other, "EXAMINE Hang")
         other.send("a FETCH 1 BODY[]\r\n")
@@ -221,7 +233,7 @@ def test_a_failover_in_the_middle_of_a_download(w, c):
     w.add("fred", 1, "Mixed", old=False)
     for command in ("SELECT Failover", "COPY 1:* Mixed", "SELECT Mixed"):
         must(c, command)
-    held = w.s3.hold("GET", "/mail/")
+    held = disturb_next_read(w, "hold")
     c.send("a FETCH 1:* BODY.PEEK[]\r\nb LOGOUT\r\n")
     held.wait()
     w.fail_over()

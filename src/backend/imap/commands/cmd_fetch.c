@@ -37,6 +37,7 @@ struct fetching {
 	uint64_t checked_bytes;
 	uint32_t *unseen; /* its messages that get \Seen, as in INDEX */
 	size_t unseen_count;
+	bool *is_unavailable; /* for its messages, by their offsets in INDEX modulo FETCH_TURN */
 };
 
 static enum cmd_step go_on(struct session *s, struct command *cmd);
@@ -94,6 +95,14 @@ static void repaired(struct client *c, bool is_repaired, void *arg)
 	session_resume(s, go_on(s, s->cmd));
 }
 
+/* The command ends with its first error. */
+static void remember_fetch_error(struct fetching *f)
+{
+	if (!f->is_broken)
+		f->why = f->answer.why;
+	f->is_broken = true;
+}
+
 /* The present message could not be read, as RESULT says. False: it has to be repaired first. */
 static bool skip_unreadable(struct command *cmd, enum body_result result)
 {
@@ -104,12 +113,10 @@ static bool skip_unreadable(struct command *cmd, enum body_result result)
 		return false;
 	}
 	fetch_answer_drop(&f->answer);
-	if (result == BODY_GONE) {
+	if (result == BODY_GONE)
 		cmd->missed++;
-	} else if (!f->is_broken) {
-		f->why = f->answer.why;
-		f->is_broken = true;
-	}
+	else
+		remember_fetch_error(f);
 	return true;
 }
 
@@ -133,6 +140,8 @@ static bool write_responses(struct session *s, struct command *cmd, struct store
 				f->at = f->count; /* it was deleted: the end tells */
 			if (!has_mailbox || done >= FETCH_TURN || f->at >= f->pass.ready || fetch_answer_has_to_wait(o))
 				break;
+			if (f->is_unavailable != NULL && f->is_unavailable[f->at % FETCH_TURN])
+				continue; /* it has not got \Seen, so it must not be sent */
 			if (selected_needs_flags(s->selected, &m)) {
 				fetch_answer_flush(o);
 				selected_write_flags(s, v, &m);
@@ -271,19 +280,21 @@ static bool check_unseen(struct session *s, struct fetching *f)
 {
 	struct fetch_answer *o = &f->answer;
 	const uint32_t position = f->index[f->checked];
+	enum body_result result = BODY_OK;
 
 	if (store_view_message(o->v, s->selected->id, s->selected->uids[position], &o->msg, &o->why) == STORE_OK) {
 		if ((o->msg.flags & IMAP_FLAG_SEEN) == 0) {
-			const enum body_result result = fetch_answer_preload(o);
-
+			result = fetch_answer_preload(o);
 			if (result == BODY_PENDING)
 				return false;
 			if (result == BODY_OK)
 				f->unseen[f->unseen_count++] = position;
+			else
+				remember_fetch_error(f);
 		}
 		f->checked_bytes += o->msg.size;
 	}
-	f->checked++;
+	f->is_unavailable[f->checked++ % FETCH_TURN] = result != BODY_OK;
 	return true;
 }
 
@@ -413,10 +424,12 @@ enum cmd_step cmd_fetch(struct session *s, struct command *cmd)
 	limit_cut(s, cmd, &f->index, &f->count);
 	if (fetch_sets_seen(&cmd->c) && f->count > 0 && !s->selected->is_readonly &&
 	    (access_flags(s->selected->rights) & IMAP_FLAG_SEEN) != 0) {
-		if (body_partition_has_archive(&s->backend->mail, s->selected->id))
+		if (body_partition_has_archive(&s->backend->mail, s->selected->id)) {
 			f->unseen = arena_array(&cmd->arena, FETCH_TURN, sizeof(*f->unseen));
-		else if (submit_seen(s, cmd))
+			f->is_unavailable = arena_array(&cmd->arena, FETCH_TURN, sizeof(*f->is_unavailable));
+		} else if (submit_seen(s, cmd)) {
 			return CMD_WANT_COMMIT;
+		}
 	}
 	return begin(s, cmd);
 }

@@ -115,7 +115,7 @@ class Pair:
             return dumps[0] if dumps[0] == dumps[1] else None
         dump = wait_for(same, "the dumps are equal", 20)
         for d in (self.one, self.two):
-            assert self.roost(d, "verify").startswith("ok"), d.name
+            assert self.roost(d, "verify").splitlines()[-1].startswith("ok"), d.name
         master = next(d for d in (self.one, self.two) if self.status(d)["role"] == "master")
         self.roost(master, "mailbox", "check")
         return dump

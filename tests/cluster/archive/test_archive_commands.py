@@ -1,6 +1,7 @@
 """What an operator sees of the archive: the status, roost archive, roost verify and the checks of the settings."""
 import json
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
@@ -50,14 +51,17 @@ def test_verify_names_damaged_objects_and_their_mailboxes(world):
     stored[key] = original[:-1] + bytes([original[-1] ^ 1])
     text = roost("verify", member, status=1)
     assert "was changed" in text and "mailbox user.fred: 3 damaged messages" in text and "Lists" not in text and "ok:" not in text
+    wait_for(lambda: ("archive_damaged", member.name) in problems(world), "the status reports the finding")
     assert "not read" in roost("verify", "--archive=list", member)
     del stored[key]
     assert "is missing" in roost("verify", "--archive=list", member, status=1)
     stored[key] = original
+    world.compact(member)
     claim, = (name for name in world.objects("claims") if key[-32:] in name)
     del stored[claim]
-    assert "create it as an empty object" in roost("verify", member, status=1)
-    stored[claim] = b""
+    assert f"{claim[-32:]} is missing" in roost("verify", member, status=1)
+    findings = Path(member.values["partition-default"], "findings")
+    wait_for(lambda: claim in stored and not findings.exists() and not problems(world), "the member recreates the claim")
 
 
 def test_verify_lists_orphans_but_not_the_objects_of_others(world):

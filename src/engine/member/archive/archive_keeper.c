@@ -2,12 +2,14 @@
  * batch, does its duties (archive_duties.h), and releases the copies of what it has verified. Records that fail stay
  * *open*, and are tried again in passes, so they do not hold up the others. */
 #include "archive_duties.h"
+#include "archive_findings.h"
 #include "archive_read.h"
 #include "arena_grow.h"
 #include "clock.h"
 #include "log.h"
 #include "object_store.h"
 
+#define FINDINGS_POLL_MS 500
 #define LABEL_CHECK_MS 300000
 #define LABEL_RECHECK_MS 1000          /* while requests fail */
 #define KEEPER_BATCH_BYTES (64u << 20) /* of the objects with local copies, or that are read */
@@ -207,6 +209,32 @@ static void take_suspects(struct archiver *a)
 	}
 }
 
+static void add_all_numbers(struct number_set *to, const struct number_set *from)
+{
+	for (size_t i = 0; i < from->count; i++)
+		number_set_add(to, from->at[i]);
+}
+
+/* The file stays until the damage is gone, so that a restart does not hide it. */
+static bool take_findings(struct archiver *a, struct fault *why)
+{
+	const uint64_t version = archive_findings_version(store_dir(a->store));
+	struct archive_keeper *k = &a->keeper;
+	struct archive_findings f = { 0 };
+
+	if (version != 0 && version != k->findings) {
+		if (!archive_findings_read(store_dir(a->store), &f, why))
+			return false;
+		add_all_numbers(&k->open, &f.claims);
+		add_all_numbers(&k->open, &f.objects);
+		add_all_numbers(&k->damaged, &f.objects);
+		k->retry_from = 1;
+		archive_findings_fini(&f);
+	}
+	k->findings = version;
+	return true;
+}
+
 bool archive_keeper_run(struct archiver *a, struct fault *why)
 {
 	struct archive_keeper *k = &a->keeper;
@@ -220,7 +248,8 @@ bool archive_keeper_run(struct archiver *a, struct fault *why)
 	if (k->checks_label && !follow_label(a, why))
 		return false;
 	take_suspects(a);
-	ok = fill_keeper_batch(a, &b, why);
+	ok = take_findings(a, why);
+	ok = fill_keeper_batch(a, &b, why) && ok;
 	archive_do_duties(a, b.duties, b.count);
 	for (const struct archive_duty *d = b.duties; d < b.duties + b.count; d++) {
 		note_duty(k, d);
@@ -230,6 +259,8 @@ bool archive_keeper_run(struct archiver *a, struct fault *why)
 	if (!release_copies(a, &b, &not_released))
 		ok = fault_set(why, FAULT_OPERATOR, "archived mail cannot be removed from the packs: %s",
 		               not_released.what);
+	if (ok && k->findings != 0 && k->retry_from == 0 && k->damaged.count == 0)
+		archive_findings_remove(store_dir(a->store), k->findings);
 	arena_fini(&b.arena);
 	return ok;
 }
@@ -244,10 +275,12 @@ void archive_keeper_fini(struct archive_keeper *k)
 	*k = (struct archive_keeper){ 0 };
 }
 
-static void add_all_numbers(struct number_set *to, const struct number_set *from)
+static bool has_new_findings(struct archiver *a, uint64_t now)
 {
-	for (size_t i = 0; i < from->count; i++)
-		number_set_add(to, from->at[i]);
+	if (now < a->findings_ms + FINDINGS_POLL_MS)
+		return false;
+	a->findings_ms = now;
+	return archive_findings_version(store_dir(a->store)) != a->keeper.findings;
 }
 
 void archive_keeper_advance(struct archiver *a)
@@ -280,7 +313,7 @@ void archive_keeper_advance(struct archiver *a)
 	k->safe = a->totals.changed < replicated ? a->totals.changed : replicated;
 	a->label_ms = k->checks_label ? now : a->label_ms;
 	if (k->checks_label || k->retry_from != 0 || k->progress.done < k->safe ||
-	    archive_next_suspect(a->archive, &(uint64_t){ k->suspects }, id))
+	    archive_next_suspect(a->archive, &(uint64_t){ k->suspects }, id) || has_new_findings(a, now))
 		archive_job_start(&a->keeper_job);
 }
 

@@ -57,6 +57,7 @@ struct archive_keeper {
 	lsn_t retry_from;           /* the next of OPEN in the current pass; 0: there is no pass */
 	struct fault damage;        /* the latest */
 	uint64_t suspects;          /* the position for archive_next_suspect() */
+	uint64_t findings;          /* the archive_findings_version() that it has read */
 	bool is_held;               /* the packs were held in this pass */
 
 	/* Set by the loop for each run. */
@@ -96,7 +97,7 @@ struct archiver {
 	struct number_set damaged;  /* these two as of its last run */
 	struct fault damage;
 	bool has_label;
-	uint64_t label_ms, retry_ms;
+	uint64_t label_ms, retry_ms, findings_ms;
 	struct backoff retries;
 
 	struct archive_plan plan;              /* constant while the round runs */

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'archive_findings.c',
   'archive_listing.c',
   'compact_request.c',
   'store_dump.c',

@@ -5,8 +5,10 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "archive_findings.h"
 #include "archive_verify.h"
 #include "store_archived.h"
+#include "store_state.h"
 #include "store_stubs.h"
 
 struct archive_walk {
@@ -17,6 +19,7 @@ struct archive_walk {
 	FILE *out;
 	lsn_t followed; /* the member had acted on the changes up to this entry when the walk began */
 	uint64_t objects, messages, awaited;
+	struct archive_findings findings;
 	struct number_set keys, retired_keys; /* of the objects in use, and of those that only backups may need */
 };
 
@@ -109,6 +112,7 @@ static bool verify_used_object(struct archive_walk *w, const struct archive_reco
 		w->awaited++;
 	} else if (verdict != ARCHIVE_UNREACHABLE && is_object_in_use(w, r)) {
 		report_archive_problem(w, why);
+		number_set_add(&w->findings.objects, r->number);
 		for (size_t i = 0; i < stubs.count; i++)
 			number_set_add(w->damaged, stubs.at[i]);
 	}
@@ -124,8 +128,8 @@ static bool verify_unlisted_claim(struct archive_walk *w, const struct archive_r
 	if (r->lender.holder != 0 || may_be_uncopied(w, r))
 		return true;
 	if (object_store_send(w->check->archive->objects, &head) == OBJECT_MISSING && is_object_in_use(w, r)) {
-		(void)fault_set(why, FAULT_OPERATOR, "the claim %s is missing; create it as an empty object",
-		                name.text);
+		(void)fault_set(why, FAULT_OPERATOR, "the claim %s is missing", name.text);
+		number_set_add(&w->findings.claims, r->number);
 		report_archive_problem(w, why);
 	}
 	*why = head.why;
@@ -191,6 +195,19 @@ static void print_archive_summary(struct archive_walk *w)
 	print_needed_keys(w, &w->retired_keys, "keys of unused objects, which backups may need");
 }
 
+static void pass_findings_to_member(const struct archive_walk *w)
+{
+	struct fault why;
+
+	if (w->findings.objects.count == 0 && w->findings.claims.count == 0)
+		return;
+	if (archive_findings_write(store_dir(w->store), &w->findings, &why))
+		(void)fprintf(w->out,
+		              "archive: the member will repair what it can, and report the rest in roost status\n");
+	else
+		(void)fprintf(w->out, "archive: the findings cannot be passed to the member: %s\n", why.what);
+}
+
 uint64_t verify_archive(struct store *s, struct archive_check *c, struct pace *pace, struct number_set *damaged,
                         FILE *out)
 {
@@ -225,6 +242,8 @@ uint64_t verify_archive(struct store *s, struct archive_check *c, struct pace *p
 		report_archive_problem(&w, &why);
 		c->is_incomplete = true;
 	}
+	pass_findings_to_member(&w);
+	archive_findings_fini(&w.findings);
 	number_set_fini(&w.keys);
 	number_set_fini(&w.retired_keys);
 	return c->problems;

@@ -189,15 +189,16 @@ static enum object_result list_object_files(const struct object_directory *d, co
 static enum object_result list_object_path(const struct object_directory *d, const char *path, struct object_request *r)
 {
 	const char *name = path + strlen(d->root) + 1;
+	const bool is_valid = object_name_is_valid(bytes_of(name), false);
 	struct stat st;
 
-	if (!bytes_starts(bytes_of(name), bytes_of(r->name)) || !object_name_is_valid(bytes_of(name), false))
+	if (!bytes_starts(bytes_of(name), bytes_of(r->name)) || (!is_valid && !r->lists_foreign))
 		return OBJECT_OK;
 	if (stat(path, &st) != 0)
 		return errno == ENOENT ? OBJECT_OK : path_failed(r, "read", path);
 	if (S_ISREG(st.st_mode))
 		r->on_object(r->arg, &(struct object_info){ name, (uint64_t)st.st_size, st.st_mtime });
-	return S_ISDIR(st.st_mode) ? list_object_files(d, path, r) : OBJECT_OK;
+	return is_valid && S_ISDIR(st.st_mode) ? list_object_files(d, path, r) : OBJECT_OK;
 }
 
 /* The entries are sorted, so that a simulation can be repeated. */

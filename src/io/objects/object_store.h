@@ -41,6 +41,7 @@ struct object_request {
 	struct buffer *to;       /* GET: the bytes are appended. It is unchanged after a failure */
 	struct bytes content;    /* PUT */
 	bool keeps_existing;     /* PUT: do nothing if the object exists. Some S3 servers ignore this */
+	bool lists_foreign;      /* LIST: also files with invalid names, which may contain control characters */
 	void (*on_object)(void *arg, const struct object_info *info); /* LIST: once for each, in any order */
 	void *arg;
 

@@ -183,7 +183,14 @@ static enum object_result delete_s3_object(struct s3_bucket *b, struct object_re
 	return result == OBJECT_FAILED ? OBJECT_FAILED : OBJECT_OK;
 }
 
-/* Keys that are not valid names, such as the folders of a web console, are not objects of this store. */
+/* A name that ends in a slash is a folder of a web console. */
+static bool is_listed_name(struct bytes name, const struct object_request *r)
+{
+	if (!r->lists_foreign)
+		return object_name_is_valid(name, false);
+	return name.n > 0 && !bytes_ends(name, BYTES_LIT("/")) && bytes_find(name, 0) == name.n;
+}
+
 static void report_listed_key(const struct s3_bucket *b, const char *prefix, struct object_info info,
                               const struct object_request *r)
 {
@@ -191,7 +198,7 @@ static void report_listed_key(const struct s3_bucket *b, const char *prefix, str
 
 	if (http_percent_decode(bytes_of(info.name), true, &key) &&
 	    bytes_starts(buffer_bytes(&key), bytes_of(prefix)) &&
-	    object_name_is_valid(bytes_from(buffer_bytes(&key), strlen(b->prefix)), false)) {
+	    is_listed_name(bytes_from(buffer_bytes(&key), strlen(b->prefix)), r)) {
 		buffer_add_u8(&key, 0);
 		info.name = (const char *)key.p + strlen(b->prefix);
 		r->on_object(r->arg, &info);

@@ -70,10 +70,13 @@ def test_verify_lists_orphans_but_not_the_objects_of_others(world):
     world.s3.objects.update(dict.fromkeys(orphans, b""))
     world.s3.modified.update({(world.s3.bucket, key): 1_600_000_000 for key in list(world.s3.objects)})
     uploading = f"site/mail/cc/{'c' * 32}"
-    world.s3.objects[uploading] = b""
+    foreign = "site/mail/notes.txt", "site/a \x1b[2J"
+    world.s3.objects.update(dict.fromkeys((uploading, *foreign), b""))
     lines = roost("verify", world.pair[0]).splitlines()
     assert {"site/" + line.split()[1][:-1] for line in lines if line.startswith("orphan ")} == orphans
-    for key in *orphans, uploading:
+    assert ["site/" + line.split()[2][:-1] for line in lines if line.startswith("possible orphan ")] == [uploading]
+    assert [line for line in lines if line.startswith("foreign ")] == [r"foreign a \x1b[2J", "foreign mail/notes.txt"]
+    for key in *orphans, uploading, *foreign:
         del world.s3.objects[key]
 
 

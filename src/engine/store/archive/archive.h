@@ -27,6 +27,8 @@ void archive_metrics(struct archive *a, struct buffer *to);
 
 /* ---- names ---- */
 
+#define ARCHIVE_LABEL "label"
+#define ARCHIVE_HOLDS "holds/"
 #define ARCHIVE_MAIL "mail/"
 #define ARCHIVE_CLAIMS "claims/"
 

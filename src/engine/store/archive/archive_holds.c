@@ -3,8 +3,6 @@
 #include "arena_grow.h"
 #include "object_store.h"
 
-#define HOLDS_FOLDER "holds/"
-
 struct hold_list {
 	struct arena arena;
 	struct listed_hold {
@@ -39,7 +37,7 @@ static bool send_hold_request(struct archive *a, enum object_method method, cons
 
 static const char *holds_of_server(struct arena *arena, const char *server)
 {
-	return arena_printf(arena, HOLDS_FOLDER "%016llx/", (unsigned long long)entry_hash(bytes_of(server)));
+	return arena_printf(arena, ARCHIVE_HOLDS "%016llx/", (unsigned long long)entry_hash(bytes_of(server)));
 }
 
 /* The list is read first, so that two concurrent calls do not remove each other's hold. */
@@ -73,7 +71,7 @@ bool archive_oldest_hold(struct archive *a, const char *server, int64_t *time_r,
 bool archive_drop_holds(struct archive *a, int64_t time, size_t *count_r, struct fault *why)
 {
 	struct hold_list l = { 0 };
-	bool ok = send_hold_request(a, OBJECT_LIST, HOLDS_FOLDER, &l, why);
+	bool ok = send_hold_request(a, OBJECT_LIST, ARCHIVE_HOLDS, &l, why);
 
 	*count_r = 0;
 	for (size_t i = 0; ok && i < l.count; i++) {

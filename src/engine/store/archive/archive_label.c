@@ -6,12 +6,10 @@
 #include "keyring.h"
 #include "object_store.h"
 
-#define LABEL_NAME "label"
-
 bool archive_read_label(struct archive *a, struct archive_label *label_r, struct fault *why)
 {
 	struct buffer sealed = { 0 }, plain = { 0 };
-	struct object_request get = { .method = OBJECT_GET, .name = LABEL_NAME, .to = &sealed };
+	struct object_request get = { .method = OBJECT_GET, .name = ARCHIVE_LABEL, .to = &sealed };
 	struct cursor c;
 	bool ok;
 
@@ -22,7 +20,7 @@ bool archive_read_label(struct archive *a, struct archive_label *label_r, struct
 		return get.result == OBJECT_MISSING;
 	}
 	label_r->key = sealed_key_id(buffer_bytes(&sealed));
-	ok = keyring_unseal(a->keys, LABEL_NAME, buffer_bytes(&sealed), &plain, why);
+	ok = keyring_unseal(a->keys, ARCHIVE_LABEL, buffer_bytes(&sealed), &plain, why);
 	c = cursor_of(buffer_bytes(&plain));
 	if (ok && (!cursor_u64le(&c, &label_r->identity) || !cursor_u64le(&c, &label_r->site)))
 		ok = fault_set(why, FAULT_OPERATOR, "the label is too short");
@@ -47,7 +45,7 @@ static bool choose_identity(const struct archive *a, uint64_t *identity_r, struc
 bool archive_write_label(struct archive *a, const struct archive_label *label, struct fault *why)
 {
 	struct object_request put = { .method = OBJECT_PUT,
-		                      .name = LABEL_NAME,
+		                      .name = ARCHIVE_LABEL,
 		                      .keeps_existing = label->identity == 0 };
 	struct buffer plain = { 0 }, sealed = { 0 };
 	uint64_t identity = label->identity;
@@ -56,7 +54,7 @@ bool archive_write_label(struct archive *a, const struct archive_label *label, s
 		return false;
 	buffer_add_u64le(&plain, identity);
 	buffer_add_u64le(&plain, label->site);
-	keyring_seal(a->keys, LABEL_NAME, buffer_bytes(&plain), &sealed);
+	keyring_seal(a->keys, ARCHIVE_LABEL, buffer_bytes(&plain), &sealed);
 	put.content = buffer_bytes(&sealed);
 	if (object_store_send(a->objects, &put) != OBJECT_OK)
 		*why = put.why;
@@ -67,7 +65,7 @@ bool archive_write_label(struct archive *a, const struct archive_label *label, s
 
 bool archive_remove_label(struct archive *a, struct fault *why)
 {
-	struct object_request request = { .method = OBJECT_DELETE, .name = LABEL_NAME };
+	struct object_request request = { .method = OBJECT_DELETE, .name = ARCHIVE_LABEL };
 
 	if (object_store_send(a->objects, &request) != OBJECT_OK)
 		*why = request.why;

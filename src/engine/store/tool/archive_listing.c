@@ -12,6 +12,17 @@
 
 #define ORPHAN_MIN_AGE_S 3600
 #define ORPHAN_PAUSE_US 2000000
+#define FOREIGN_NAMES_MAX 20
+
+static void add_foreign_name(struct archive_listing *l, const char *name)
+{
+	if (++l->foreign_count > FOREIGN_NAMES_MAX)
+		return;
+	buffer_add_str(&l->foreign_lines, "foreign ");
+	for (const uint8_t *c = (const uint8_t *)name; *c != 0; c++)
+		buffer_addf(&l->foreign_lines, *c < ' ' || *c > '~' || *c == '\\' ? "\\x%02x" : "%c", *c);
+	buffer_add_u8(&l->foreign_lines, '\n');
+}
 
 static void add_archive_item(void *arg, const struct object_info *info)
 {
@@ -19,8 +30,12 @@ static void add_archive_item(void *arg, const struct object_info *info)
 	struct archive_item item = { .size = info->size,
 		                     .is_recent = info->modified > clock_wall_s() - ORPHAN_MIN_AGE_S };
 
-	if (!archive_parse_name(info->name, item.id, &item.claim))
+	if (!archive_parse_name(info->name, item.id, &item.claim)) {
+		if (strcmp(info->name, ARCHIVE_LABEL) != 0 &&
+		    !bytes_starts(bytes_of(info->name), BYTES_LIT(ARCHIVE_HOLDS)))
+			add_foreign_name(l, info->name);
 		return;
+	}
 	if (l->count == l->capacity) {
 		l->capacity = 2 * l->capacity + 1;
 		l->at = must_realloc(l->at, l->capacity, sizeof(item));
@@ -36,17 +51,29 @@ static int compare_archive_items(const void *a, const void *b)
 	return order != 0 ? order : memcmp(&x->claim, &y->claim, sizeof(x->claim));
 }
 
-bool archive_listing_read(struct archive_listing *l, struct archive *a, struct fault *why)
+/* False with WHY; L is empty then. */
+static bool list_archive_prefix(struct archive_listing *l, struct archive *a, const char *prefix, struct fault *why)
 {
-	struct object_request lists[] = {
-		{ .method = OBJECT_LIST, .name = ARCHIVE_MAIL, .on_object = add_archive_item, .arg = l },
-		{ .method = OBJECT_LIST, .name = ARCHIVE_CLAIMS, .on_object = add_archive_item, .arg = l },
+	struct object_request list = {
+		.method = OBJECT_LIST, .name = prefix, .lists_foreign = true, .on_object = add_archive_item, .arg = l
 	};
 
-	if (!object_store_send_all(a->objects, lists, 2)) {
-		*why = lists[lists[0].result == OBJECT_OK].why;
-		archive_listing_fini(l);
-		return false;
+	if (object_store_send(a->objects, &list) == OBJECT_OK)
+		return true;
+	*why = list.why;
+	archive_listing_fini(l);
+	return false;
+}
+
+/* An unreadable directory beside the archive's own must not prevent the check. */
+bool archive_listing_read(struct archive_listing *l, struct archive *a, struct fault *why)
+{
+	if (!list_archive_prefix(l, a, "", why)) {
+		if (why->kind == FAULT_TRANSIENT)
+			return false;
+		buffer_addf(&l->foreign_lines, "foreign files cannot be listed: %s\n", why->what);
+		if (!list_archive_prefix(l, a, ARCHIVE_MAIL, why) || !list_archive_prefix(l, a, ARCHIVE_CLAIMS, why))
+			return false;
 	}
 	if (l->count > 0)
 		qsort(l->at, l->count, sizeof(*l->at), compare_archive_items);
@@ -62,11 +89,21 @@ struct archive_item *archive_listing_find(const struct archive_listing *l, const
 	return l->count > 0 ? bsearch(&key, l->at, l->count, sizeof(key), compare_archive_items) : NULL;
 }
 
-/* NULL: ITEM is not an orphan. */
+void archive_listing_print_foreign(const struct archive_listing *l, FILE *out)
+{
+	if (l->foreign_lines.n > 0)
+		(void)fwrite(l->foreign_lines.p, 1, l->foreign_lines.n, out);
+	if (l->foreign_count > 0)
+		(void)fprintf(out,
+		              "%zu foreign file%s, which this archive does not use; a backup or another cluster may\n",
+		              l->foreign_count, l->foreign_count == 1 ? "" : "s");
+}
+
+/* NULL: ITEM is not an orphan, whatever its age. */
 static const char *orphan_reason(const struct archive_listing *l, struct number_set *holders,
                                  const struct archive_item *item)
 {
-	if (item == NULL || item->is_known || item->is_recent)
+	if (item == NULL || item->is_known)
 		return NULL;
 	if (item->claim.holder == 0)
 		return item + 1 < l->at + l->count && memcmp(item[1].id, item->id, sizeof(item->id)) == 0
@@ -100,8 +137,12 @@ bool archive_listing_print_orphans(struct archive_listing *l, struct archive *a,
 		if ((reason = orphan_reason(&again, &l->holders,
 		                            archive_listing_find(&again, item->id, item->claim))) == NULL)
 			continue;
-		(void)fprintf(out, "orphan %s: %s\n", name.text, reason);
-		orphans++;
+		if (item->is_recent)
+			(void)fprintf(out, "possible orphan %s: %s; keep it, because it is less than an hour old\n",
+			              name.text, reason);
+		else
+			(void)fprintf(out, "orphan %s: %s\n", name.text, reason);
+		orphans += !item->is_recent;
 	}
 	if (orphans > 0)
 		(void)fprintf(out,
@@ -114,6 +155,7 @@ bool archive_listing_print_orphans(struct archive_listing *l, struct archive *a,
 void archive_listing_fini(struct archive_listing *l)
 {
 	free(l->at);
+	buffer_fini(&l->foreign_lines);
 	number_set_fini(&l->holders);
 	*l = (struct archive_listing){ 0 };
 }

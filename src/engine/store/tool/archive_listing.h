@@ -19,7 +19,9 @@ struct archive_item {
 struct archive_listing {
 	struct archive_item *at; /* sorted, so an object is followed by its claims */
 	size_t count, capacity;
-	struct number_set holders; /* added by the caller: the partitions whose items have all been marked as known */
+	size_t foreign_count;        /* files with names that the archive does not use */
+	struct buffer foreign_lines; /* the report about them */
+	struct number_set holders;   /* added by the caller: the partitions whose items have all been marked as known */
 };
 
 /* False with WHY; L is empty then. */
@@ -27,7 +29,8 @@ bool archive_listing_read(struct archive_listing *l, struct archive *a, struct f
 /* NULL: it was not listed. */
 struct archive_item *archive_listing_find(const struct archive_listing *l, const uint8_t id[ARCHIVE_ID_SIZE],
                                           struct archive_claim claim);
-/* Print a line for each orphan that a second listing confirms. False with WHY. */
+void archive_listing_print_foreign(const struct archive_listing *l, FILE *out);
+/* Print a line for each orphan, or recent item that may be one, that a second listing confirms. False with WHY. */
 bool archive_listing_print_orphans(struct archive_listing *l, struct archive *a, FILE *out, struct fault *why);
 void archive_listing_fini(struct archive_listing *l);
 

@@ -14,6 +14,15 @@ static bool has_s3_code(const struct s3_call *c, const char *codes)
 	return c->document.code.n > 0 && bytes_has_word(bytes_of(codes), c->document.code);
 }
 
+/* The part of the server's TEXT that a fault may quote. fault_set() replaces only the control characters of ASCII. */
+static struct bytes quotable_s3_text(struct bytes text, const struct s3_settings *s)
+{
+	if (!bytes_is_ascii(text) ||
+	    (s->session_token != NULL && bytes_search(text, bytes_of(s->session_token)) < text.n))
+		return BYTES_NONE;
+	return bytes_sub(text, 0, S3_MESSAGE_LENGTH_MAX);
+}
+
 static bool explain_missing_response(const struct http_response *r, const struct s3_settings *s, struct fault *why)
 {
 	switch (r->result) {
@@ -52,8 +61,9 @@ static long long s3_clock_skew(const struct s3_call *c)
 /* NULL: the cause is not known. */
 static const char *s3_refusal_cause(struct s3_call *c, const struct s3_settings *s)
 {
-	const struct bytes region = c->document.region.n > 0 ? c->document.region
-	                                                     : s3_call_field(c, "x-amz-bucket-region");
+	const struct bytes region = quotable_s3_text(c->document.region.n > 0 ? c->document.region
+	                                                                      : s3_call_field(c, "x-amz-bucket-region"),
+	                                             s);
 	const struct bytes message = c->document.message;
 	const char *keys = s->credentials_prefix;
 	const long status = c->response.status;
@@ -108,18 +118,16 @@ static bool is_transient_s3_error(const struct s3_call *c)
 	                      "ConditionalRequestConflict BadDigest XAmzContentSHA256Mismatch IncompleteBody");
 }
 
-/* The status, with the server's own code and message unless that quotes the session token. */
+/* The status, with the server's own code and message. */
 static const char *s3_error_details(struct s3_call *c, const struct s3_settings *s)
 {
-	const struct bytes message = c->document.message;
+	const struct bytes code = quotable_s3_text(c->document.code, s);
+	const struct bytes message = quotable_s3_text(c->document.message, s);
 	const char *text = arena_printf(&c->arena, "HTTP %ld", c->response.status);
 
-	if (c->document.code.n > 0)
-		text = arena_printf(&c->arena, "%s %.*s", text, BYTES_FMT(c->document.code));
-	if (message.n == 0 || !bytes_is_ascii(message) ||
-	    (s->session_token != NULL && bytes_search(message, bytes_of(s->session_token)) < message.n))
-		return text;
-	return arena_printf(&c->arena, "%s: %.*s", text, BYTES_FMT(bytes_sub(message, 0, S3_MESSAGE_LENGTH_MAX)));
+	if (code.n > 0)
+		text = arena_printf(&c->arena, "%s %.*s", text, BYTES_FMT(code));
+	return message.n > 0 ? arena_printf(&c->arena, "%s: %.*s", text, BYTES_FMT(message)) : text;
 }
 
 bool s3_error_explain(struct s3_call *c, const struct s3_settings *s, struct fault *why)

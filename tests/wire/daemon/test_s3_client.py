@@ -165,6 +165,8 @@ def test_failures_name_their_cause(s3, connect):
     assert "check s3_session_token" in why and "Hidden" not in why
     s3.skew, s3.region = 0, "eu-west-1"
     assert "in the region eu-west-1" in c.failure("GET")
+    s3.region = "\x9b2J"
+    assert c.failure("GET").isascii()
 
 
 def test_silence_and_a_trickle_time_out(s3, connect):

@@ -65,6 +65,14 @@ def test_nothing_is_written_to_a_disk_that_is_not_mounted(world):
     wait_for(lambda: not problem(master), "the problem is over")
 
 
+def test_after_a_rotation_no_member_needs_the_old_key(world):
+    roost("archive", "new-key", world.key_file)
+    world.compact()
+    for member in world.pair:
+        line, = (line for line in roost("verify", "--archive=list", member).splitlines() if "keys in use" in line)
+        assert "not the newest" not in line
+
+
 def test_a_move_to_another_archive_copies_the_messages(world):
     world.admin("user", "move", "fred", "backendb")
     wait_for(lambda: not any(map(files, world.pair)), "the old home deletes its objects")

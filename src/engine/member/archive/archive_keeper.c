@@ -6,6 +6,7 @@
 #include "archive_read.h"
 #include "arena_grow.h"
 #include "clock.h"
+#include "keyring.h"
 #include "log.h"
 #include "object_store.h"
 
@@ -186,6 +187,10 @@ static bool follow_label(struct archiver *a, struct fault *why)
 		k->progress = k->saved = (struct archive_progress){ label.identity, 0 };
 		number_set_fini(&k->verified);
 	}
+	/* The master's round does not reach a replica's own directory. */
+	if (k->renews_label && label.key != keyring_newest(a->archive->keys) &&
+	    !archive_write_label(a->archive, &label, why))
+		return false;
 	/* Only a write shows that writing works again. */
 	if (object_store_is_failing(a->archive->objects, why))
 		(void)archive_write_label(a->archive, &label, why);
@@ -275,6 +280,14 @@ void archive_keeper_fini(struct archive_keeper *k)
 	*k = (struct archive_keeper){ 0 };
 }
 
+static bool has_separate_archive(const struct archiver *a)
+{
+	const int master = replica_master(a->writer->core);
+	const uint64_t identity = master >= 0 ? a->peers[master].heard.identity : 0;
+
+	return identity != 0 && identity != a->keeper.progress.identity;
+}
+
 static bool has_new_findings(struct archiver *a, uint64_t now)
 {
 	if (now < a->findings_ms + FINDINGS_POLL_MS)
@@ -308,6 +321,7 @@ void archive_keeper_advance(struct archiver *a)
 	    (now >= a->label_ms + LABEL_RECHECK_MS &&
 	     (a->keeper_job.failure.kind != FAULT_NONE || object_store_is_failing(a->archive->objects, &ignored))))
 		k->checks_label = true;
+	k->renews_label = a->peers[a->writer->self].heard.asked != 0 && has_separate_archive(a);
 	k->site = a->site;
 	k->generation = a->generation;
 	k->safe = a->totals.changed < replicated ? a->totals.changed : replicated;

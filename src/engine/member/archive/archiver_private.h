@@ -64,6 +64,7 @@ struct archive_keeper {
 	uint64_t site, generation;
 	lsn_t safe; /* no entry up to here can be taken back */
 	bool checks_label;
+	bool renews_label; /* with the newest key, for `roost compact` */
 };
 
 /* What a round does. */

@@ -2,6 +2,7 @@
  * counts as an orphan only if it is not recent, and is still there after a pause. */
 #include "archive_listing.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -87,6 +88,38 @@ struct archive_item *archive_listing_find(const struct archive_listing *l, const
 
 	memcpy(key.id, id, sizeof(key.id));
 	return l->count > 0 ? bsearch(&key, l->at, l->count, sizeof(key), compare_archive_items) : NULL;
+}
+
+void archive_listing_print_holders(struct archive_listing *l, FILE *out)
+{
+	struct number_set all = { 0 };
+	bool has_others = false;
+	struct holder_sum {
+		size_t claims, known;
+	} * sums;
+
+	for (size_t i = 0; i < l->count; i++) {
+		const uint64_t holder = l->at[i].claim.holder;
+
+		if (holder == 0 || number_set_has(&all, holder))
+			continue;
+		number_set_add(&all, holder);
+		has_others = has_others || !number_set_has(&l->holders, holder);
+	}
+	sums = must_calloc(all.count + 1, sizeof(*sums));
+	for (size_t i = 0; i < l->count; i++) {
+		struct holder_sum *sum = &sums[number_set_rank(&all, l->at[i].claim.holder)];
+
+		if (l->at[i].claim.holder == 0)
+			continue;
+		sum->claims++;
+		sum->known += l->at[i].is_known;
+	}
+	for (size_t i = 0; has_others && i < all.count; i++)
+		(void)fprintf(out, "holder %016" PRIx64 ": %zu claim%s, %zu known here\n", all.at[i], sums[i].claims,
+		              sums[i].claims == 1 ? "" : "s", sums[i].known);
+	free(sums);
+	number_set_fini(&all);
 }
 
 void archive_listing_print_foreign(const struct archive_listing *l, FILE *out)

@@ -29,6 +29,8 @@ bool archive_listing_read(struct archive_listing *l, struct archive *a, struct f
 /* NULL: it was not listed. */
 struct archive_item *archive_listing_find(const struct archive_listing *l, const uint8_t id[ARCHIVE_ID_SIZE],
                                           struct archive_claim claim);
+/* Print the number of claims of each holder, unless all belong to the checked partitions. */
+void archive_listing_print_holders(struct archive_listing *l, FILE *out);
 void archive_listing_print_foreign(const struct archive_listing *l, FILE *out);
 /* Print a line for each orphan, or recent item that may be one, that a second listing confirms. False with WHY. */
 bool archive_listing_print_orphans(struct archive_listing *l, struct archive *a, FILE *out, struct fault *why);

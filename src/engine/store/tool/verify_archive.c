@@ -281,6 +281,8 @@ bool archive_check_end(struct archive_check *c, FILE *out, struct fault *why)
 	                (print_oldest_hold(c, out, why) &&
 	                 archive_listing_print_orphans(&c->listing, c->archive, out, why));
 
+	if (!c->is_incomplete)
+		archive_listing_print_holders(&c->listing, out);
 	archive_listing_print_foreign(&c->listing, out);
 	archive_listing_fini(&c->listing);
 	archive_close(&c->archive);

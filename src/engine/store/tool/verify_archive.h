@@ -28,8 +28,8 @@ void archive_check_begin(struct archive_check *c, const struct config *config);
  * findings, which are described on OUT. If C is NULL, it only notes that archived mail was not checked. */
 uint64_t verify_archive(struct store *s, struct archive_check *c, struct pace *pace, struct number_set *damaged,
                         FILE *out);
-/* Print the oldest hold, the orphans and the foreign files, and free C's parts. False with WHY: the archive could not
- * be listed. */
+/* Print the oldest hold, the orphans, the holders and the foreign files, and free C's parts. False with WHY: the
+ * archive could not be listed. */
 bool archive_check_end(struct archive_check *c, FILE *out, struct fault *why);
 
 #endif

@@ -197,8 +197,7 @@ bool keyring_is_current(struct keyring *k, struct fault *why)
 static bool report_missing_key(struct keyring *k, uint64_t id, struct fault *why)
 {
 	if (id == id_of_key(&(struct seal_key){ 0 }))
-		return fault_set(why, FAULT_OPERATOR,
-		                 "the data was written without a key, which is accepted only in a directory");
+		return fault_set(why, FAULT_OPERATOR, "the data was written without a key, so it cannot be trusted");
 	if (k->path == NULL)
 		return fault_set(why, FAULT_OPERATOR,
 		                 "the data is encrypted with the key %016" PRIx64 ", but archive_key_file is not set",

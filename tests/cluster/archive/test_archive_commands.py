@@ -56,11 +56,11 @@ def test_verify_names_damaged_objects_and_their_mailboxes(world):
     del stored[key]
     assert "is missing" in roost("verify", "--archive=list", member, status=1)
     stored[key] = original
-    world.compact(member)
+    findings = Path(member.values["partition-default"], "findings")
+    wait_for(lambda: not findings.exists(), "the member has read the object again", 120)
     claim, = (name for name in world.objects("claims") if key[-32:] in name)
     del stored[claim]
     assert f"{claim[-32:]} is missing" in roost("verify", member, status=1)
-    findings = Path(member.values["partition-default"], "findings")
     wait_for(lambda: claim in stored and not findings.exists() and not problems(world), "the member recreates the claim")
 
 

@@ -52,6 +52,19 @@ def test_a_missing_object_is_repaired_from_the_other_member(world):
     world.check()
 
 
+def test_a_member_repairs_what_verify_found_while_it_was_stopped(world):
+    master, replica = world.roles()
+    replica.stop()
+    directory = Path(replica.values["archive_url"])
+    path, = directory.glob("mail/*/*")
+    path.write_bytes(path.read_bytes()[:-16] + bytes(16))
+    (directory / "my notes").touch()
+    text = roost("verify", replica, status=1)
+    assert "was changed" in text and "foreign my notes\n1 foreign file," in text
+    replica.start()
+    wait_for(lambda: files(master) == files(replica), "it is repaired")
+
+
 def test_nothing_is_written_to_a_disk_that_is_not_mounted(world):
     master, _ = world.roles()
     directory = Path(master.values["archive_url"])

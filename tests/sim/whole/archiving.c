@@ -33,6 +33,17 @@ static void ask_for_round(struct whole_member *m)
 	w.current = NULL;
 }
 
+/* An asynchronous master then has changes that nobody else has. */
+static void isolate_master(uint64_t ms)
+{
+	const int master = directory_master();
+
+	tell("fault: nothing that %s sends to the others arrives for %llu ms", node_names[master],
+	     (unsigned long long)ms);
+	for (int to = 0; to <= ARBITER; to++)
+		w.cut_until[master][to] = w.now + ms * MS;
+}
+
 void archiving_fault(void)
 {
 	static const char *const names[BUCKET_FAULTS] = { "is down", "is slow", "is full", "loses answers",
@@ -47,14 +58,18 @@ void archiving_fault(void)
 	} else if (kind == BUCKET_FAULTS) {
 		tell("mail is recalled for %llu ms", (unsigned long long)ms + 500);
 		w.archive.recall_until = w.now + (ms + 500) * MS;
+	} else if (kind == BUCKET_FAULTS + 1) {
+		isolate_master(ms + 2 * LEASE_MS);
 	} else {
 		ask_for_round(m);
 	}
 }
 
-void archiving_note_request(struct whole_member *m)
+void archiving_note_request(struct whole_member *m, bool is_upload)
 {
-	if (w.archive.victim == NULL && m->was_acting && chance(6) == 0) {
+	if (!w.archive.is_healed && chance(6) == 0)
+		bucket_of(m)->until[BUCKET_TIMES_OUT] = w.now + 10 * MS;
+	if (w.archive.victim == NULL && m->was_acting && chance(is_upload ? 4 : 8) == 0) {
 		w.archive.victim = m;
 		w.archive.strike_at = w.now + (chance(2) == 0 ? 0 : chance(30 * MS));
 	}
@@ -78,6 +93,7 @@ void archiving_strike(void)
 
 void archiving_heal(void)
 {
+	w.archive.is_healed = true;
 	w.archive.recall_until = 0;
 	for (size_t i = 0; i < BUCKETS_MAX; i++)
 		memset(w.archive.buckets[i].until, 0, sizeof(w.archive.buckets[i].until));
@@ -194,20 +210,26 @@ bool archiving_is_settled(void)
 	return w.archive.late == NULL;
 }
 
+bool archiving_has_all(const uint64_t counts[ARCHIVE_COUNTS])
+{
+	for (size_t i = 0; i < ARCHIVE_COUNTS; i++) {
+		if (counts[i] == 0)
+			return false;
+	}
+	return true;
+}
+
 bool archiving_report(const uint64_t counts[ARCHIVE_COUNTS])
 {
 	static const char *const names[ARCHIVE_COUNTS] = {
 		"objects uploaded",           "deleted",           "stubs", "messages recalled", "late requests",
 		"failovers during an upload", "during a deletion",
 	};
-	bool has_all = true;
 
-	for (size_t i = 0; i < ARCHIVE_COUNTS; i++) {
+	for (size_t i = 0; i < ARCHIVE_COUNTS; i++)
 		(void)printf("%llu %s%s", (unsigned long long)counts[i], names[i],
 		             i + 1 < ARCHIVE_COUNTS ? ", " : "\n");
-		has_all = has_all && counts[i] > 0;
-	}
-	return has_all;
+	return archiving_has_all(counts);
 }
 
 /* ---- functions that the linker wraps ---- */

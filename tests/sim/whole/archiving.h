@@ -36,7 +36,7 @@ enum archive_count {
 };
 
 struct archive_world {
-	bool is_on, is_shared;
+	bool is_on, is_shared, is_healed;
 	struct bucket buckets[BUCKETS_MAX];
 	struct late_request *late; /* in the order of their times */
 	uint64_t recall_until;
@@ -62,7 +62,7 @@ void buckets_fini(void);
 /* Inject a random fault of a bucket, or act as the operator. */
 void archiving_fault(void);
 /* M begins to upload or delete an object. */
-void archiving_note_request(struct whole_member *m);
+void archiving_note_request(struct whole_member *m, bool is_upload);
 /* Inject the fault that archiving_note_request() has planned, if it is due. */
 void archiving_strike(void);
 void archiving_heal(void);
@@ -70,7 +70,8 @@ void archiving_heal(void);
 void archiving_check(struct whole_member *m);
 /* At rest: whether each member has its objects and reports no problem, and all garbage is deleted. */
 bool archiving_is_settled(void);
-/* Print the COUNTS of a series. False: one is 0. */
+/* Whether none of the COUNTS of a series is 0. The second also prints them. */
+bool archiving_has_all(const uint64_t counts[ARCHIVE_COUNTS]);
 bool archiving_report(const uint64_t counts[ARCHIVE_COUNTS]);
 
 #endif

@@ -162,7 +162,7 @@ static enum object_result exchange(const struct object_store *s, struct object_r
 	if (s->is_cancelled || member_is_unseen(s->member))
 		return OBJECT_FAILED;
 	if (is_mail(r->name) && (r->method == OBJECT_PUT || r->method == OBJECT_DELETE))
-		archiving_note_request(s->member);
+		archiving_note_request(s->member, r->method == OBJECT_PUT);
 	travel(b);
 	if (s->is_cancelled || member_is_unseen(s->member) || (b->until[BUCKET_TIMES_OUT] > w.now && chance(3) == 0)) {
 		send_late(b, r);

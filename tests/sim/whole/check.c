@@ -28,15 +28,15 @@ static void know_op(uint64_t op)
 	w.op_cap = cap;
 }
 
-/* A recalled message has the text of its operation, but no recipient. */
-static bool is_recalled(struct bytes raw)
+/* A recalled message and a salvaged copy have the text of their operation, but not its id. */
+static bool is_copy(struct bytes raw)
 {
 	struct arena a = { 0 };
 	struct entry_header h;
 	struct entry e;
 	const bool is = entry_header_read(raw, &h) &&
 	                entry_read(bytes_sub(raw, 0, h.head_size), bytes_from(raw, h.head_size), false, &a, &e, NULL) &&
-	                e.type == ENTRY_APPEND && e.count == 0;
+	                e.type == ENTRY_APPEND && e.append.op_id.n == 0;
 
 	arena_fini(&a);
 	return is;
@@ -47,7 +47,7 @@ static void note_op(const struct whole_member *m, struct bytes raw, uint64_t lsn
 	const char *at = memmem(raw.p, raw.n, "operation-", 10);
 	uint64_t op;
 
-	if (at == NULL || (w.archive.is_on && is_recalled(raw)))
+	if (at == NULL || (w.archive.is_on && is_copy(raw)))
 		return;
 	op = strtoull(at + 10, NULL, 10);
 	know_op(op);

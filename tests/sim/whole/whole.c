@@ -17,7 +17,7 @@
 #include "whole.h"
 
 #define FAULTS_FOR ((w.archive.is_on ? 10 : 5) * SECOND)
-#define COVERAGE_SEEDS 10 /* so many schedules with an archive must have had each enum archive_count */
+#define COVERAGE_SEEDS 30 /* a series is extended up to this length until it has had each enum archive_count */
 #define ACCEPT_BEACONS 250
 #define CONVERGE_BEACONS (w.archive.is_on ? 2000 : 500)
 /* What the world does wrong is looked for in so many seeds. */
@@ -631,7 +631,7 @@ static bool run(uint64_t seed, enum lie lie, FILE *trace)
 	}
 	if (w.problem[0] == '\0')
 		recover();
-	if (w.problem[0] == '\0' && seed % 4 == 2)
+	if (w.problem[0] == '\0' && seed % 4 == 2 && !w.archive.is_on)
 		restart_without_directory();
 	ok = w.problem[0] == '\0';
 	if (!ok && trace == NULL)
@@ -726,10 +726,11 @@ int main(int argc, char **argv)
 		pipelined += w.pipelined;
 		for (size_t k = 0; k < ARCHIVE_COUNTS; k++)
 			counts[k] += w.archive.counts[k];
+		last += has_archive && i == last && last - first + 1 < COVERAGE_SEEDS && !archiving_has_all(counts);
 	}
 	(void)printf("seeds %llu..%llu: %llu operations acknowledged, %llu of them ahead of later turns, %llu failed\n",
 	             first, last, (unsigned long long)acked, (unsigned long long)pipelined, (unsigned long long)failed);
-	if (has_archive && !archiving_report(counts) && last - first + 1 >= COVERAGE_SEEDS)
+	if (has_archive && !archiving_report(counts))
 		return 1;
 	return failed == 0 ? 0 : 1;
 }

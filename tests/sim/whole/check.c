@@ -36,7 +36,7 @@ static bool is_copy(struct bytes raw)
 	struct entry e;
 	const bool is = entry_header_read(raw, &h) &&
 	                entry_read(bytes_sub(raw, 0, h.head_size), bytes_from(raw, h.head_size), false, &a, &e, NULL) &&
-	                e.type == ENTRY_APPEND && e.append.op_id.n == 0;
+	                e.type == ENTRY_APPEND && !bytes_starts(e.append.op_id, BYTES_LIT("operation-"));
 
 	arena_fini(&a);
 	return is;

@@ -16,17 +16,22 @@ static inline bool archive_site_is_recalling(struct registry_txn *t)
 	return registry_flag(registry_get(t, SITE_RECORDS, BYTES_LIT("archive")), "recall");
 }
 
-/* Counts the calls of the next function, so that a repeated command makes the masters retry immediately. */
+/* Counts the calls of the next function, after each of which the members read the label and retry immediately. */
 static inline uint64_t archive_site_requests(struct registry_txn *t)
 {
 	return registry_number(registry_get(t, SITE_RECORDS, BYTES_LIT("archive")), "requests");
 }
 
-static inline void archive_site_set_recalling(struct registry_txn *t, bool is_recalling)
+static inline void archive_site_wake_members(struct registry_txn *t)
 {
 	const uint64_t requests = archive_site_requests(t) + 1;
 
 	registry_set_number(registry_edit(t, SITE_RECORDS, BYTES_LIT("archive")), "requests", requests);
+}
+
+static inline void archive_site_set_recalling(struct registry_txn *t, bool is_recalling)
+{
+	archive_site_wake_members(t);
 	registry_set_flag(registry_edit(t, SITE_RECORDS, BYTES_LIT("archive")), "recall", is_recalling);
 }
 

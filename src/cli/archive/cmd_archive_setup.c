@@ -4,7 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "archive.h"
+#include "archive_relabel.h"
 #include "archive_site.h"
 #include "clock.h"
 #include "command.h"
@@ -101,21 +101,15 @@ static bool init_archive_label(const struct args *a, struct archive *archive, st
 		if (!is_forced)
 			return fault_context(
 				why, "the label is unreadable; check the key file, or replace the label with --force");
-		if (!archive_remove_label(archive, why))
-			return false;
 		label = (struct archive_label){ 0 };
 	}
-	if (label.identity != 0 && label.site == site) {
-		printer_text(a->out, "%s already belongs to this cluster\n", url);
-		return true;
-	}
-	if (label.site != 0 && !is_forced)
+	if (label.site != 0 && label.site != site && !is_forced)
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"%s belongs to another cluster; choose another prefix, or use --force if that cluster no longer exists",
 			url);
-	label.site = site;
-	if (!archive_write_label(archive, &label, why))
+	/* Even the cluster's own label is replaced, because a member without archived mail may have recreated it. */
+	if (!archive_relabel(archive, site, why))
 		return false;
 	printer_text(a->out, "%s now belongs to this cluster\n", url);
 	return true;
@@ -156,7 +150,8 @@ const struct cli_command roost_archive_init = {
 	.name = "archive init",
 	.summary = "Label a member's archive as belonging to this cluster",
 	.description = "Members label a new archive automatically. Use this command if `roost status` reports that the "
-	               "label is lost, for example after you have replaced the disk of an archive directory.",
+	               "label is lost, for example after you have replaced the disk of an archive directory. All members "
+	               "that use the archive then check their objects again.",
 	.example = "roost archive init -C /etc/roost/backend-backenda1.conf",
 	.options = OPTIONS(
 		{ .name = "--force",

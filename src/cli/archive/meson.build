@@ -1,4 +1,5 @@
 layer_sources += files(
+  'archive_relabel.c',
   'cmd_archive.c',
   'cmd_archive_recall.c',
   'cmd_archive_setup.c',

@@ -1,6 +1,7 @@
 /* restore_host.c - restores members from a repository, and with --cluster first their host's files. */
 #include <string.h>
 
+#include "archive_relabel.h"
 #include "backup_settings.h"
 #include "chosen_partitions.h"
 #include "cluster_backup.h"
@@ -18,7 +19,7 @@ static bool complete_archive(struct repository *r, bool has_copy, bool is_drill,
 	bool ok = backup_settings_open_archive(member, NULL, &arena, &archive, why) &&
 	          (!(has_copy || is_drill) ||
 	           backup_settings_open_archive(r->config, has_copy ? r : NULL, &arena, &copy, why)) &&
-	          (archive == NULL || restored_mail_label(archive, r->site, why));
+	          (archive == NULL || restored_mail_label(archive, entry_hash(bytes_of(r->site)), why));
 
 	ok = ok && restored_mail_complete(p->all.at + p->first, p->end - p->first, archive, copy, stdout, why);
 	arena_fini(&arena);
@@ -59,15 +60,33 @@ bool cluster_restore_member(const struct args *a, const struct config *c, struct
 	return ok;
 }
 
+/* The members check the archive again even if it is still incomplete. */
+static bool refill_live_archive(struct repository *r, const struct chosen_partitions *p, struct fault *why)
+{
+	const uint64_t site = entry_hash(bytes_of(r->site));
+	struct archive *archive = NULL, *copy = NULL;
+	struct fault ignored;
+	bool ok;
+
+	if (!backup_settings_open_archive(r->config, NULL, &r->arena, &archive, why) ||
+	    !backup_settings_open_archive(r->config, r, &r->arena, &copy, why))
+		return false;
+	if (archive == NULL)
+		return config_fault(r->config, "archive_url", why, "is not set");
+	if (!restored_mail_label(archive, site, why))
+		return false;
+	ok = restored_mail_complete(p->all.at, p->all.count, archive, copy, stdout, why);
+	return archive_relabel(archive, site, ok ? why : &ignored) && ok;
+}
+
 bool cluster_restore_archive(const struct config *c, struct fault *why)
 {
 	struct repository r = { 0 };
 	struct chosen_partitions p;
-	const bool ok =
-		chosen_partitions_read(c, NULL, &p, why) &&
-		(config_string(c, "archive_url") != NULL || config_fault(c, "archive_url", why, "is not set")) &&
-		(store_has_content(p.all.at[0].dir) || fault_set(why, FAULT_CLIENT, "%s is empty", p.all.at[0].dir)) &&
-		repository_open(&r, c, NULL, why) && complete_archive(&r, true, false, c, &p, why);
+	const bool ok = chosen_partitions_read(c, NULL, &p, why) &&
+	                (store_has_content(p.all.at[0].dir) ||
+	                 fault_set(why, FAULT_CLIENT, "%s is empty", p.all.at[0].dir)) &&
+	                repository_open(&r, c, NULL, why) && refill_live_archive(&r, &p, why);
 
 	if (ok)
 		(void)printf("the archive has all mail of this server\n");

@@ -81,7 +81,7 @@ static void read_site(struct archiver *a)
 	a->is_recalling = archive_site_is_recalling(t);
 	if (a->site_requests != archive_site_requests(t)) {
 		a->site_requests = archive_site_requests(t);
-		a->round_job.not_before_ms = a->keeper_job.not_before_ms = 0;
+		a->label_ms = a->round_job.not_before_ms = a->keeper_job.not_before_ms = 0;
 		backoff_reset(&a->round_job.backoff);
 	}
 	a->site_ms = clock_mono_ms();

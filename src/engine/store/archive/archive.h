@@ -51,7 +51,8 @@ struct archive_label {
 bool archive_read_label(struct archive *a, struct archive_label *label_r, struct fault *why);
 /* Store LABEL under the newest key. If its identity is 0, it gets one, and a label that exists is left alone. */
 bool archive_write_label(struct archive *a, const struct archive_label *label, struct fault *why);
-bool archive_remove_label(struct archive *a, struct fault *why);
+/* Store a label with a new identity. Each member that sees it checks all its objects and claims again. */
+bool archive_renew_label(struct archive *a, uint64_t site, struct fault *why);
 
 /* ---- archive_holds.c: backups that depend on the archive ---- */
 

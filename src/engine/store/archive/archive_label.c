@@ -29,15 +29,22 @@ bool archive_read_label(struct archive *a, struct archive_label *label_r, struct
 	return ok || fault_context(why, "%s", object_store_url(a->objects));
 }
 
+static bool make_random_identity(uint64_t *identity_r, struct fault *why)
+{
+	if (getrandom(identity_r, sizeof(*identity_r), 0) != (ssize_t)sizeof(*identity_r))
+		return fault_errno(why, FAULT_OPERATOR, errno, "no random bytes");
+	*identity_r |= 1;
+	return true;
+}
+
 /* Members that start together must agree even if the S3 server cannot refuse the second label. Directories with the
  * same path may be on different hosts. */
 static bool choose_identity(const struct archive *a, uint64_t *identity_r, struct fault *why)
 {
-	if (object_store_is_bucket(a->objects))
-		*identity_r = entry_hash(bytes_of(object_store_url(a->objects))) +
-		              entry_hash(bytes_of(config_string(a->config, "s3_endpoint")));
-	else if (getrandom(identity_r, sizeof(*identity_r), 0) != (ssize_t)sizeof(*identity_r))
-		return fault_errno(why, FAULT_OPERATOR, errno, "no random bytes");
+	if (!object_store_is_bucket(a->objects))
+		return make_random_identity(identity_r, why);
+	*identity_r = entry_hash(bytes_of(object_store_url(a->objects))) +
+	              entry_hash(bytes_of(config_string(a->config, "s3_endpoint")));
 	*identity_r |= 1;
 	return true;
 }
@@ -63,11 +70,9 @@ bool archive_write_label(struct archive *a, const struct archive_label *label, s
 	return put.result == OBJECT_OK;
 }
 
-bool archive_remove_label(struct archive *a, struct fault *why)
+bool archive_renew_label(struct archive *a, uint64_t site, struct fault *why)
 {
-	struct object_request request = { .method = OBJECT_DELETE, .name = ARCHIVE_LABEL };
+	struct archive_label label = { .site = site };
 
-	if (object_store_send(a->objects, &request) != OBJECT_OK)
-		*why = request.why;
-	return request.result == OBJECT_OK;
+	return make_random_identity(&label.identity, why) && archive_write_label(a, &label, why);
 }

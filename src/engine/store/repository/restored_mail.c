@@ -78,13 +78,20 @@ static bool walk_partition(struct object_walk *w, const struct store_options *o,
 	return ok;
 }
 
+/* The claim comes first. Otherwise, a server from which the mail has moved could delete the object again. */
 static enum object_result complete_object(struct object_walk *w, const struct archive_record *r, struct fault *why)
 {
 	const struct archive_name name = archive_object_name(r->object.id);
+	const struct archive_name claim = archive_claim_name(r->object.id, r->claim);
 	struct object_request put = { .method = OBJECT_PUT, .name = name.text };
-	enum object_result result = fetch_checked(w->archive, &r->object, w->copy != NULL ? &w->content : NULL, why);
+	enum object_result result;
 
-	if (result != OBJECT_MISSING || w->copy == NULL ||
+	if (w->copy == NULL)
+		return fetch_checked(w->archive, &r->object, NULL, why);
+	if (!repository_send(w->archive->objects, &(struct object_request){ .method = OBJECT_PUT, .name = claim.text },
+	                     why))
+		return OBJECT_FAILED;
+	if ((result = fetch_checked(w->archive, &r->object, &w->content, why)) != OBJECT_MISSING ||
 	    (result = fetch_checked(w->copy, &r->object, &w->content, why)) != OBJECT_OK)
 		return result;
 	put.content = buffer_bytes(&w->content);
@@ -106,17 +113,16 @@ bool restored_mail_complete(const struct store_options *partitions, size_t count
 	       fault_context(why, "the partitions are complete, but the archive is not");
 }
 
-bool restored_mail_label(struct archive *archive, const char *site, struct fault *why)
+bool restored_mail_label(struct archive *archive, uint64_t site, struct fault *why)
 {
-	const struct archive_label own = { .site = entry_hash(bytes_of(site)) };
 	struct archive_label found;
 
 	if (!archive_read_label(archive, &found, why))
 		return fault_context(why, "the archive's label (delete it if it is damaged)");
 	if (found.identity == 0)
-		return archive_write_label(archive, &own, why);
-	return found.site == own.site || fault_set(why, FAULT_OPERATOR, "%s is the archive of another cluster",
-	                                           object_store_url(archive->objects));
+		return archive_renew_label(archive, site, why);
+	return found.site == site || fault_set(why, FAULT_OPERATOR, "%s is the archive of another cluster",
+	                                       object_store_url(archive->objects));
 }
 
 static enum object_result compare_object(struct object_walk *w, const struct archive_record *r, struct fault *why)

@@ -1,0 +1,27 @@
+/* archive_relabel.c - idle members rarely read the label, so they are notified through the registry. */
+#include "archive_relabel.h"
+
+#include <stdio.h>
+
+#include "archive_site.h"
+#include "registry_remote.h"
+
+/* registry_update_fn. */
+static bool announce_new_label(void *arg, struct registry_txn *t, struct fault *why)
+{
+	archive_site_wake_members(t);
+	return true;
+}
+
+bool archive_relabel(struct archive *archive, uint64_t site, struct fault *why)
+{
+	struct fault failure;
+
+	if (!archive_renew_label(archive, site, why))
+		return false;
+	if (config_is_set(archive->config, "mupdate_server") &&
+	    !registry_remote_once(archive->config, announce_new_label, NULL, &failure))
+		(void)fprintf(stderr, "warning: the members may take some minutes to notice the new label: %s\n",
+		              failure.what);
+	return true;
+}

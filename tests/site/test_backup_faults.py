@@ -1,0 +1,35 @@
+"""Backups and restores while a bucket is lost or hangs."""
+from backed_up import LONG_AGO, Site
+from roost import wait_for
+from s3 import S3Server
+
+
+def test_all_servers_claim_their_objects_in_a_refilled_bucket(tmp_path):
+    with S3Server() as s3, Site(tmp_path, s3, settings={**s3.settings, "archive_url": s3.url("live")}) as site:
+        def lose(*prefixes):
+            for name in site.names(prefixes):
+                del s3.objects[name]
+
+        if site.home("fred") == site.home("mary"):
+            site.move_away("mary")
+        mail = {user: [site.add(user, LONG_AGO)] for user in ("fred", "mary")}
+        for user in mail:
+            site.compact(site.home(user))
+        site.run("backup")
+        objects, claims = site.names("live/mail/"), site.names("live/claims/")
+        assert len(claims) == 2
+
+        for command in ("archive", "init"), ("restore", "--archive"):
+            for lost in ["live/claims/", "live/label"], ["live/claims/"]:
+                lose(*lost)
+                assert "warning" not in site.run(*command, on="backenda1")
+                wait_for(lambda: site.names("live/claims/") == claims, "both servers make their claims")
+
+        lose("live/")
+        for member in "backenda1", "backendb2":
+            site.run("restore", "--archive", on=member)
+        assert (site.names("live/mail/"), site.names("live/claims/")) == (objects, claims)
+        for user in mail:
+            site.move_away(user)
+            assert site.mail(user) == mail[user]
+        assert set(site.names("live/claims/")) > set(claims)

@@ -23,10 +23,16 @@ static struct bytes without_end_slashes(struct bytes url)
 	return url;
 }
 
-/* False: ARCHIVE_URL is a place that the live cluster uses. */
+static bool is_within_url(struct bytes place, struct bytes url)
+{
+	url = without_end_slashes(url);
+	return url.n > 0 && bytes_starts(place, url) && (place.n == url.n || place.p[url.n] == '/');
+}
+
+/* False: ARCHIVE_URL is in a place that the live cluster uses. */
 static bool rewrite_for_drill(struct buffer *config, const char *archive_url)
 {
-	const struct bytes place = without_end_slashes(bytes_of(archive_url));
+	const struct bytes place = bytes_of(archive_url);
 	bool is_separate = true;
 	struct buffer changed = { 0 };
 
@@ -34,7 +40,7 @@ static bool rewrite_for_drill(struct buffer *config, const char *archive_url)
 		const struct bytes line = bytes_sub(rest, 0, bytes_find(rest, '\n') + 1);
 		const struct bytes key = bytes_trim(bytes_sub(line, 0, bytes_find(line, ':')));
 
-		if (bytes_equal(without_end_slashes(bytes_trim(bytes_from(line, bytes_find(line, ':') + 1))), place))
+		if (is_within_url(place, bytes_trim(bytes_from(line, bytes_find(line, ':') + 1))))
 			is_separate = false;
 		if (bytes_equal_nocase_str(key, "archive_url"))
 			buffer_addf(&changed, "archive_url: %s\n", archive_url);

@@ -12,13 +12,34 @@
 
 #define OVERDUE_MARGIN_S 10
 
-static struct bytes url_without_slash(const struct config *c, const char *key)
+static struct bytes url_without_slash(struct bytes url)
 {
-	struct bytes url = bytes_of(config_string(c, key));
-
 	while (bytes_ends(url, BYTES_LIT("/")))
 		url.n--;
 	return url;
+}
+
+static struct bytes configured_url(const struct config *c, const char *key)
+{
+	return url_without_slash(bytes_of(config_string(c, key)));
+}
+
+/* In the folder for its own copy, the archive would be pruned together with the backups. */
+static bool check_apart_from_archive(const struct config *c, struct fault *why)
+{
+	const struct bytes backups = configured_url(c, "backup_url"), archive = configured_url(c, "archive_url");
+
+	if (bytes_starts(backups, BYTES_LIT("s3:")) && config_is_set(c, "backup_s3_endpoint") &&
+	    !bytes_equal(configured_url(c, "backup_s3_endpoint"), configured_url(c, "s3_endpoint")))
+		return true;
+	if (bytes_equal(backups, archive))
+		return config_fault(c, "backup_url", why,
+		                    "is the same as archive_url; choose another bucket or prefix");
+	return !bytes_ends(archive, BYTES_LIT("/archive")) ||
+	       !bytes_equal(backups, url_without_slash(bytes_sub(archive, 0, bytes_rfind(archive, '/')))) ||
+	       config_fault(
+		       c, "backup_url", why,
+		       "needs its folder \"archive\" for a copy, but that is archive_url; choose another bucket or prefix");
 }
 
 bool backup_agent_check_config(const struct config *c, struct fault *why)
@@ -33,9 +54,7 @@ bool backup_agent_check_config(const struct config *c, struct fault *why)
 	if ((objects = object_store_open(config_string(c, "backup_url"), c, "backup_", &cause)) == NULL)
 		return config_fault(c, "backup_url", why, "%s", cause.what);
 	object_store_close(&objects);
-	return config_is_set(c, "backup_s3_endpoint") ||
-	       !bytes_equal(url_without_slash(c, "backup_url"), url_without_slash(c, "archive_url")) ||
-	       config_fault(c, "backup_url", why, "is the same as archive_url; choose another bucket or prefix");
+	return check_apart_from_archive(c, why);
 }
 
 struct backup_facts {

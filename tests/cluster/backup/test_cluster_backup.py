@@ -160,6 +160,15 @@ def test_a_directory_backup_depends_on_the_archive(site, tmp_path):
     assert "objects to the archive" in site.run("restore", "--archive", on=other)
 
 
+def test_an_archive_cannot_share_its_place_with_the_backups(site, tmp_path):
+    member = Path(site.daemon("backenda1")["config"]).read_text() + "".join(f"{k}: {v}\n" for k, v in site.s3.settings.items())
+    for url in site.s3.url(), site.s3.url("archive") + "/":
+        (tmp_path / "member.conf").write_text(member.replace(str(site.archive), url))
+        checked = site.roost("config", "check", str(tmp_path / "member.conf"), check=False)
+        assert checked.returncode == 1 and "choose another bucket or prefix" in checked.stdout + checked.stderr
+        assert "--drill needs a place" in site.run("restore", "--cluster", "--drill", url, status=1, on=site.safe)
+
+
 def test_another_cluster_is_refused(site):
     points = site.names("points/")
     with LocalMurder(users=["bob"], pairs=1, settings={**SMALL_SEGMENTS, **site.storage}) as other:

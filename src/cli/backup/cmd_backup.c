@@ -13,6 +13,7 @@
 #include "cluster_backup.h"
 #include "command.h"
 #include "file.h"
+#include "murder_health.h"
 #include "time_option.h"
 
 /* Keep the archived mail that the backup in DIR refers to, and all that is in use now. */
@@ -105,7 +106,7 @@ static enum installed_need config_for_backup(const struct args *a)
 		return backup_settings_need(a);
 	if (is_inspection(a) || args_has(a, "--files"))
 		return INSTALLED_VIEW;
-	return a->count > 0 ? INSTALLED_MEMBER : INSTALLED_ADMIN;
+	return a->count > 0 ? INSTALLED_MEMBER : backup_settings_need_with_url(a, INSTALLED_ADMIN);
 }
 
 static bool check_backup(const struct args *a, struct fault *why)
@@ -130,24 +131,48 @@ static bool check_backup(const struct args *a, struct fault *why)
 	       fault_set(why, FAULT_CLIENT, "--server and --key-file need --list or --test");
 }
 
-static bool run_with_settings(const struct args *a, struct fault *why)
+/* The host of admin.conf does not need the key itself. */
+static bool cluster_has_backup_url(const struct config *c)
+{
+	bool has_url = config_string(c, "backup_url") != NULL;
+	struct fault ignored;
+	struct health h;
+
+	if (has_url || !config_is_set(c, "mupdate_server") || murder_health(c, NULL, &h, &ignored) == MURDER_UNSEEN)
+		return has_url;
+	HEALTH_EACH (s, h.servers, h.server_count) {
+		HEALTH_EACH (m, s->members, s->count)
+			has_url = has_url || health_flag(m->page, "has_backup_url");
+	}
+	health_fini(&h);
+	return has_url;
+}
+
+static int run_with_settings(const struct args *a)
 {
 	const char *place = a->operands[0], *dir = place != NULL && !repository_is_at(place) ? place : NULL;
 	struct arena arena = { 0 };
 	const struct config *c = backup_settings_of(a->config, dir == NULL ? place : NULL, args_text(a, "--key-file"),
 	                                            &arena);
+	struct fault why;
 	bool ok;
 
+	if (place == NULL && !args_has(a, "--files") && !cluster_has_backup_url(c)) {
+		arena_fini(&arena);
+		(void)fault_set(&why, FAULT_CLIENT,
+		                "DIR is missing, and neither this host nor a reachable member has backup_url");
+		return command_usage_error(a->command, &why);
+	}
 	if (args_has(a, "--list"))
-		ok = cluster_backup_list(a, c, dir, why);
+		ok = cluster_backup_list(a, c, dir, &why);
 	else if (args_has(a, "--test"))
-		ok = cluster_backup_test(a, c, dir, why);
+		ok = cluster_backup_test(a, c, dir, &why);
 	else if (args_has(a, "--files"))
-		ok = cluster_backup_files(c, why);
+		ok = cluster_backup_files(c, &why);
 	else
-		ok = cluster_backup_make(c, args_has(a, "--full"), why);
+		ok = cluster_backup_make(c, args_has(a, "--full"), &why);
 	arena_fini(&arena);
-	return ok;
+	return ok ? 0 : command_failed(&why);
 }
 
 static int run_backup(const struct args *a)
@@ -156,9 +181,9 @@ static int run_backup(const struct args *a)
 	struct fault why;
 	bool ok;
 
-	if (a->count == 0 || is_inspection(a)) {
-		ok = run_with_settings(a, &why);
-	} else if (args_has(a, "--verify")) {
+	if (a->count == 0 || is_inspection(a))
+		return run_with_settings(a);
+	if (args_has(a, "--verify")) {
 		ok = verify_backup(a->operands[0], &why);
 	} else {
 		ok = make_backup(a, &why);

@@ -55,9 +55,11 @@ static bool is_partial_restore(const struct args *a)
 
 static enum installed_need config_for_restore(const struct args *a)
 {
+	const enum installed_need need = is_partial_restore(a) ? INSTALLED_ADMIN : INSTALLED_MEMBER;
+
 	if (args_has(a, "--cluster"))
 		return backup_settings_need(a);
-	return is_partial_restore(a) ? INSTALLED_ADMIN : INSTALLED_MEMBER;
+	return args_has(a, "--from") ? need : backup_settings_need_with_url(a, need);
 }
 
 static bool check_restore(const struct args *a, struct fault *why)
@@ -100,6 +102,11 @@ static int run_restore(const struct args *a)
 	struct fault why;
 	bool ok;
 
+	if (dir == NULL && config_string(settings, "backup_url") == NULL) {
+		arena_fini(&arena);
+		(void)fault_set(&why, FAULT_CLIENT, "--from is required, because backup_url is not set");
+		return command_usage_error(a->command, &why);
+	}
 	/* Scripts read the list of a user's mailboxes, one to a line. */
 	if (dir != NULL)
 		backup_source_describe(dir, is_partial_restore(a) && !isatty(STDOUT_FILENO),

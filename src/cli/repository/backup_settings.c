@@ -22,6 +22,28 @@ enum installed_need backup_settings_need(const struct args *a)
 	return has_config ? INSTALLED_VIEW : INSTALLED_DEFAULTS;
 }
 
+static void note_backup_url(void *has_url, const struct config *c)
+{
+	if (config_is_set(c, "backup_url"))
+		*(bool *)has_url = true;
+}
+
+enum installed_need backup_settings_need_with_url(const struct args *a, enum installed_need need)
+{
+	struct fault ignored;
+	bool keeps_need;
+	char *path;
+
+	if (args_has(a, "-C") || args_has(a, "--murder"))
+		return need;
+	path = installed_for_command(need, &ignored);
+	keeps_need = path != NULL;
+	if (path == NULL && (path = installed_for_command(INSTALLED_VIEW, &ignored)) != NULL)
+		backup_settings_each_sibling(path, note_backup_url, &keeps_need);
+	free(path);
+	return keeps_need ? need : INSTALLED_DEFAULTS;
+}
+
 const char *backup_settings_absolute(const char *path, struct arena *a)
 {
 	char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);

@@ -14,6 +14,9 @@
 
 /* For a command that also works on a host without any configuration. */
 enum installed_need backup_settings_need(const struct args *a);
+/* NEED, for a command that uses backup_url. On a host with neither that key nor a configuration for NEED, the result is
+ * INSTALLED_DEFAULTS, so that the command can report its missing argument instead. */
+enum installed_need backup_settings_need_with_url(const struct args *a, enum installed_need need);
 /* Call FN with each readable configuration of a daemon or of the commands in the directory of the file PATH. */
 typedef void sibling_config_fn(void *arg, const struct config *c);
 void backup_settings_each_sibling(const char *path, sibling_config_fn *fn, void *arg);

@@ -101,6 +101,8 @@ void backup_agent_json(const struct role *r, struct buffer *to)
 		return;
 	t = registry_read();
 	f = read_backup_facts(r->config, t);
+	if (config_string(r->config, "backup_url") != NULL)
+		json_key_bool(to, "has_backup_url", true);
 	if (f.has_succeeded)
 		json_key_u64(to, "backup_age_s", f.age_s);
 	if (f.is_overdue)

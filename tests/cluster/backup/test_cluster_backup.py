@@ -156,7 +156,7 @@ def test_a_directory_backup_depends_on_the_archive(site, tmp_path):
     admin = tmp_path / "admin.conf"
     admin.write_text(Path(site.dir, "cli.conf").read_text() + f"archive_url: {tmp_path}/archive\narchive_key_file: {site.key}\n")
     assert "1 archived messages are missing" in site.run("restore", "--from", tmp_path / "backup", "--user", "fred", status=1, on=admin)
-    site.run("backup")
+    site.run("backup", on=admin)  # only the daemons have backup_url
     assert "objects to the archive" in site.run("restore", "--archive", on=other)
 
 

@@ -138,6 +138,8 @@ def test_the_man_pages_are_current():
     ("rebalance --at-once 101", "--at-once takes a number from 1 to 100"),
     ("config check --role back", "--role takes one of backend|frontend|mupdate"),
     ("murder", "--dir is required"),
+    ("restore --user fred", "--from is required, because backup_url is not set"),
+    ("backup", "DIR is missing, and neither this host nor a reachable member has backup_url"),
     ("restore --from d --user a --mailbox b", "--user cannot be combined with --mailbox"),
     ("undelete user.fred --uid 3 --as x", "--messages and --uid cannot be combined with --folders or --as"),
     # An operand or a value could be a password, and is not repeated.

@@ -225,6 +225,7 @@ def test_what_can_be_undeleted(site):
 
 
 def test_restore(site, tmp_path):
+    assert [run(site, command, config=site.first.config).returncode for command in ("backup", "restore")] == [2, 2]
     assert run(site, "backup", tmp_path / "backup", config=site.first.config).returncode == 0
     assert list(result(site, "backup", "--list", tmp_path / "backup")) == ["first", "last"]
     restored = result(site, "restore", "--from", tmp_path / "backup", "--user", "ann")

@@ -1,8 +1,10 @@
 /* cmd_backup.c - `roost backup`: of the cluster, or of one member into a directory. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "backup_reader.h"
@@ -16,25 +18,33 @@
 #include "murder_health.h"
 #include "time_option.h"
 
+static bool make_writable_dir(const char *dir, struct fault *why)
+{
+	return file_make_dirs(dir, 0700, why) &&
+	       (access(dir, W_OK | X_OK) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s", dir));
+}
+
 /* Keep the archived mail that the backup in DIR refers to, and all that is in use now. */
 static bool hold_archive_for(const struct config *c, const struct partition_options *all, const char *dir,
                              struct fault *why)
 {
 	uint64_t time = (uint64_t)clock_wall_s();
 	struct archive *archive = NULL;
-	char *real = NULL, *name;
+	char *real, *name;
 	bool ok = archive_open(c, &archive, why);
 
-	if (archive == NULL)
+	/* Nothing would ever release the hold for a mistyped path. */
+	if (archive == NULL || !(ok = make_writable_dir(dir, why))) {
+		archive_close(&archive);
 		return ok;
+	}
 	for (size_t i = 0; i < all->count; i++) {
 		char *path = backup_set_path(dir, i, all->names[i]);
 
 		time = backup_reader_oldest_time(path, time);
 		free(path);
 	}
-	if (file_make_dirs(dir, 0700, why))
-		real = realpath(dir, NULL);
+	real = realpath(dir, NULL);
 	/* The same path may be another directory on another member's host. */
 	name = must_printf("%s:%s", config_string(c, "member"), real != NULL ? real : dir);
 	ok = archive_hold(archive, config_string(c, "servername"), name, time > 0 ? (int64_t)time : 1, why);

@@ -138,6 +138,7 @@ def test_a_renamed_and_moved_user_is_restored_to_a_time(site):
 
 def test_a_directory_backup_depends_on_the_archive(site, tmp_path):
     member, holds = site.wait_master(site.home("fred")), len(list(site.archive.glob("holds/*/*")))
+    site.run("backup", site.key / "mistyped", status=1, on=member)
     site.run("backup", tmp_path / "backup", on=member)
     assert len(list(site.archive.glob("holds/*/*"))) == holds + 1
     then, count = past_second(), site.run("dump", on=member).count("\nmessage ")

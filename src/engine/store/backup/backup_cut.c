@@ -27,6 +27,7 @@
 #define CUT_TRIES_LEAST 5
 #define CUT_SPREAD_MS 2   /* between the snapshots: too short for a complete move */
 #define CUT_APPLY_MS 2000 /* a member that is stopped never applies the end of its journal */
+#define CUT_APPLY_TRIES 15
 #define CUT_FILE_MAX 4096
 #define CUT_HEAD "roost-cut 1\n"
 #define CUT_END "end\n"
@@ -36,19 +37,19 @@ static void cut_pause(void)
 	(void)nanosleep(&(const struct timespec){ .tv_nsec = 20000000 }, NULL);
 }
 
-/* A view that has what is in the journal of S by now. */
-static struct store_view *view_of_journal_end(struct store *s, struct fault *why)
+/* Lower *GOAL to the end of the journal of S, and wait briefly for a view that has this entry. */
+static struct store_view *view_of_journal_end(struct store *s, lsn_t *goal, struct fault *why)
 {
 	struct store_view *v;
 	struct journal j = { 0 };
 	bool ok = journal_open(&j, s->journal.dir, SEGMENT_DEFAULT, true, entry_check, why);
 	uint64_t end = clock_mono_ms() + CUT_APPLY_MS;
-	lsn_t last = j.last;
 
+	*goal = j.last < *goal ? j.last : *goal;
 	journal_close(&j);
 	if (!ok)
 		return NULL;
-	while ((v = store_view_open(s, why)) != NULL && store_view_lsn(v) < last && clock_mono_ms() < end) {
+	while ((v = store_view_open(s, why)) != NULL && store_view_lsn(v) < *goal && clock_mono_ms() < end) {
 		store_view_close(&v);
 		cut_pause();
 	}
@@ -59,9 +60,11 @@ static struct store_view *view_of_journal_end(struct store *s, struct fault *why
 static bool check_not_between(struct store_view *v, mailbox_id_t id, struct store_view **later, struct fault *why)
 {
 	enum store_result result;
+	lsn_t goal = UINT64_MAX;
 	struct mailbox m;
 
-	if (*later == NULL && (*later = view_of_journal_end(store_view_set(v)->stores[partition_of(id)], why)) == NULL)
+	if (*later == NULL &&
+	    (*later = view_of_journal_end(store_view_set(v)->stores[partition_of(id)], &goal, why)) == NULL)
 		return false;
 	result = store_view_mailbox_by_id(*later, untagged(id), &m, why);
 	if (result != STORE_OK)
@@ -135,17 +138,34 @@ bool backup_cut_take(const struct partition_options *all, struct backup_cut *cut
 	return ok;
 }
 
+/* The journal is read again for each try, because a failover may remove its last entries. */
+static bool await_journal_applied(struct store *s, struct fault *why)
+{
+	lsn_t goal = UINT64_MAX;
+
+	for (unsigned tries = 0; tries < CUT_APPLY_TRIES; tries++) {
+		struct store_view *v = view_of_journal_end(s, &goal, why);
+		lsn_t applied;
+
+		if (v == NULL)
+			return false;
+		applied = store_view_lsn(v);
+		store_view_close(&v);
+		if (applied >= goal)
+			return true;
+	}
+	return fault_set(why, FAULT_TRANSIENT,
+	                 "%s: the member has not applied entry %llu, so the backup could lack recent mail", s->dir,
+	                 (unsigned long long)goal);
+}
+
 bool backup_cut_await_applied(const struct partition_options *all, struct fault *why)
 {
 	struct store_set set;
 	bool ok = store_readers_open(&set, all, why);
 
-	for (size_t i = 0; ok && i < set.count; i++) {
-		struct store_view *v = view_of_journal_end(set.stores[i], why);
-
-		ok = v != NULL;
-		store_view_close(&v);
-	}
+	for (size_t i = 0; ok && i < set.count; i++)
+		ok = await_journal_applied(set.stores[i], why);
 	store_readers_close(&set);
 	return ok;
 }

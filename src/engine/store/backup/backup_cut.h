@@ -19,7 +19,8 @@ struct backup_cut {
 
 /* A cut of the present; waits some seconds for one. False with WHY, which names a mailbox that is in the way. */
 bool backup_cut_take(const struct partition_options *all, struct backup_cut *cut_r, struct fault *why);
-/* Wait briefly until each index has what its journal has now, because a replica applies entries a little later. */
+/* Wait until each index has what its journal has now, because a replica applies entries a little later.
+ * False with WHY, also if that takes too long. */
 bool backup_cut_await_applied(const struct partition_options *all, struct fault *why);
 /* Without the file the cut is empty. False with WHY: unreadable or damaged. */
 bool backup_cut_read(const char *dir, struct backup_cut *cut_r, struct fault *why);

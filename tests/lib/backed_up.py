@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 import scratch
-from local import LocalMurder
+from local import LocalMurder, partition_of
 from roost import ROOST, SMALL_SEGMENTS, wait_for
 
 LONG_AGO = '"01-Jan-2020 00:00:00 +0000"'
@@ -30,8 +30,13 @@ class Site(LocalMurder):
         assert status in (None, done.returncode), done.stdout + done.stderr
         return done.stdout + done.stderr
 
-    def begin_backup(self):
-        return scratch.popen([ROOST, "backup", "--murder", self.dir], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    def begin_backup(self, *options):
+        return scratch.popen([ROOST, "backup", *options, "--murder", self.dir], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+    def working_member(self, server):
+        """The member that is uploading chunks."""
+        member, = (name for name in self.member_names(server) if Path(partition_of(self, name), "upload").exists())
+        return member
 
     def home(self, user):
         return re.search(rf"^{user} +(\w+)", self.run("user", "list"), re.M)[1]

@@ -33,3 +33,18 @@ def test_all_servers_claim_their_objects_in_a_refilled_bucket(tmp_path):
             site.move_away(user)
             assert site.mail(user) == mail[user]
         assert set(site.names("live/claims/")) > set(claims)
+
+
+def test_a_backup_that_hangs_becomes_overdue(tmp_path):
+    with S3Server() as s3, Site(tmp_path, s3, pairs=1, settings={"s3_timeout_s": 600}) as site:
+        def is_overdue():
+            return "the backup of backenda is overdue" in site.run("status", status=None)
+
+        site.run("backup")
+        held = s3.hold("PUT", "points/")
+        with site.setting("backup_interval_s", 1):
+            held.wait()
+            wait_for(is_overdue, "the warning", 60)
+            assert "roost_backup_failing 1" in str(site.http(site.daemon("backenda1")["admin"], "/metrics"))
+            held.release()
+            wait_for(lambda: not is_overdue(), "the warning ends", 60)

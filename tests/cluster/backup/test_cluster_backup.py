@@ -78,9 +78,11 @@ def test_a_failing_bucket_is_reported(site, fault, cause):
 
 
 def test_a_late_write_and_a_new_key_survive_pruning(site):
-    member = re.search(r"backenda: .* by (\w+)", site.run("backup"))[1]
-    held = site.s3.hold("PUT", "points/backenda")
-    backup = site.begin_backup()
+    uploading, held = site.s3.hold("PUT", "data/backenda"), site.s3.hold("PUT", "points/backenda")
+    backup = site.begin_backup("--full")
+    uploading.wait()
+    member = site.working_member("backenda")
+    uploading.release()
     held.wait()
     site.kill(member)
     assert f"by {member}" not in finish(backup)

@@ -16,11 +16,6 @@ const json_t *backup_round_request(struct registry_txn *t)
 	return registry_get(t, BACKUP_ROUND_RECORDS, BYTES_LIT("request"));
 }
 
-const char *backup_round_site(struct registry_txn *t)
-{
-	return registry_text(registry_peek(t, SITE_RECORDS, BYTES_LIT("id")), "id");
-}
-
 bool backup_run_is_open(const json_t *run)
 {
 	return registry_number(run, "round") > registry_number(run, "done");

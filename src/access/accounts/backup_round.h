@@ -15,8 +15,6 @@
 
 /* The latest request, or NULL. */
 const json_t *backup_round_request(struct registry_txn *t);
-/* The id of the cluster; empty if it keeps no accounts. */
-const char *backup_round_site(struct registry_txn *t);
 /* Whether RUN, which may be NULL, is assigned and has no outcome yet. */
 bool backup_run_is_open(const json_t *run);
 /* Whether JOB, an earlier copy of its server's run, is still wanted. */

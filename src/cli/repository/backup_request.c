@@ -2,6 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "archive_site.h"
 #include "backup_round.h"
 #include "clock.h"
 #include "cluster.h"
@@ -202,7 +203,7 @@ static void report_run(struct round_watch *w, const char *server)
 static bool copy_site_id(void *to, struct registry_txn *t, struct fault *why)
 {
 	(void)why;
-	(void)snprintf(to, ACCOUNT_ID_LENGTH + 1, "%s", backup_round_site(t));
+	(void)snprintf(to, ACCOUNT_ID_LENGTH + 1, "%s", archive_site_id(t));
 	return true;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "archive_site.h"
 #include "backup_process.h"
 #include "backup_round.h"
 #include "change.h"
@@ -123,7 +124,7 @@ static void record_host_files(struct registry_txn *t)
 
 static void start_agent_job(struct backup_process *p, struct registry_txn *t, json_t *job)
 {
-	registry_set_text(job, "site", bytes_of(backup_round_site(t)));
+	registry_set_text(job, "site", bytes_of(archive_site_id(t)));
 	backup_process_start(p, agent.role->config, job);
 }
 
@@ -237,7 +238,7 @@ static agent_update_fn *next_agent_update(struct registry_txn *t)
 	agent_update_fn *update;
 
 	note_round(t, now);
-	if ((agent.round == 0 && !has_backup_url()) || backup_round_site(t)[0] == '\0')
+	if ((agent.round == 0 && !has_backup_url()) || archive_site_id(t)[0] == '\0')
 		return NULL;
 	if ((update = step_as_host(t)) != NULL || agent.role->class->backup_state == NULL)
 		return update;

@@ -1,6 +1,7 @@
 /* backup_status.c - checks the keys for backups, and reports a server's last backup. */
 #include <stdlib.h>
 
+#include "archive_site.h"
 #include "backup_agent.h"
 #include "backup_round.h"
 #include "clock.h"
@@ -77,8 +78,8 @@ static struct backup_facts read_backup_facts(const struct config *c, struct regi
 
 		success = registry_number(run, "success");
 		since = success != 0 ? success : registry_number(run, "first");
-		f.error = backup_round_site(t)[0] == '\0' ? "it waits until the cluster keeps accounts"
-		                                          : registry_text(json_object_get(run, "outcome"), "error");
+		f.error = archive_site_id(t)[0] == '\0' ? "it waits until the cluster keeps accounts"
+		                                        : registry_text(json_object_get(run, "outcome"), "error");
 	} else {
 		success = registry_number(json_object_get(registry_peek(t, BACKUP_RECORDS, buffer_bytes(&server)),
 		                                          "success"),

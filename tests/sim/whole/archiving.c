@@ -257,7 +257,8 @@ enum store_result __wrap_store_walk_archived(struct store *s, enum archive_order
 {
 	const enum store_result result = __real_store_walk_archived(s, order, after, r_r, why);
 
-	if (w.lie == LIE_GARBAGE && result == STORE_OK && r_r->state == ARCHIVE_PLANNED && !w.current->was_acting)
+	if (w.lie == LIE_GARBAGE && order == ARCHIVE_BY_CHANGE && result == STORE_OK && r_r->state == ARCHIVE_PLANNED &&
+	    !w.current->was_acting)
 		r_r->state = ARCHIVE_EXPIRED;
 	return result;
 }

@@ -4,4 +4,4 @@ from year import live_a_year
 
 
 def test_a_sites_year():
-    live_a_year(SEED, steps=30, is_quick=True)
+    live_a_year(SEED, steps=30, archive="none")

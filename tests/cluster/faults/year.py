@@ -28,7 +28,6 @@ from year_site import PATIENCE, SERVERS, Refused, Site, text_of  # noqa: E402
 
 ACCIDENT_RATE = 0.4
 CLIENT_OPERATIONS = 8  # of each client in one step, at most
-SLOW_FAULTS = {"hang", "slow"}  # of the bucket; a quick run has none
 COVERAGE_STEPS = 200  # a run of this length must have deleted objects, and have found mail unavailable
 FAILURES = (OSError, EOFError, LmtpRefused)
 STEPS = []
@@ -103,10 +102,10 @@ class Clients:
 
 
 class Year:
-    def __init__(self, seed, report, archive, is_quick):
+    def __init__(self, seed, report, archive):
         self.rng, self.report = random.Random(seed), report
         self.model, self.site = Model(), Site(random.Random(seed), ARCHIVES[archive])
-        self.archive, self.is_quick = self.site.archive, is_quick
+        self.archive = self.site.archive
         self.clients, self.steps = None, collections.Counter()
 
     def number(self):
@@ -126,7 +125,7 @@ class Year:
             "the directory is lost": lambda: site.lose_directory(False),
             "the directory is replaced by an old copy": lambda: site.lose_directory(True),
         }
-        if self.archive and not self.is_quick:
+        if self.archive:
             accidents["the bucket fails"] = self.interrupt_bucket
         what = self.rng.choice(sorted(accidents))
         self.report(f"    {what}")
@@ -134,7 +133,7 @@ class Year:
         accidents[what]()
 
     def bucket_fault(self):
-        fault = self.rng.choice([fault for fault in self.archive.faults if not (self.is_quick and fault in SLOW_FAULTS)])
+        fault = self.rng.choice(self.archive.faults)
         self.report(f"    bucket: {fault}")
         return fault
 
@@ -516,9 +515,9 @@ class Year:
             assert self.steps.total() < COVERAGE_STEPS or (counts["objects deleted"] and counts.get("reads unavailable")), "the archive was hardly used"
 
 
-def live_a_year(seed, steps=None, seconds=None, report=print, archive="s3", is_quick=False):
+def live_a_year(seed, steps=None, seconds=None, report=print, archive="s3"):
     """Returns the number of steps."""
-    year, began, number = Year(seed, report, archive, is_quick), time.monotonic(), 0
+    year, began, number = Year(seed, report, archive), time.monotonic(), 0
     with year.site:
         year.site.run("group", "create", GROUP)
         while number != steps and (seconds is None or time.monotonic() < began + seconds):

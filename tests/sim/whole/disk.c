@@ -43,7 +43,6 @@ int __wrap_unlink(const char *path);
 bool __wrap_file_read_all(const char *path, size_t limit, struct buffer *b, int *errno_r, struct fault *why);
 int __wrap_kill(pid_t pid, int signo);
 ssize_t __wrap_getrandom(void *to, size_t n, unsigned flags);
-ssize_t __real_getrandom(void *to, size_t n, unsigned flags);
 
 static struct wdisk *disk(void)
 {
@@ -530,10 +529,8 @@ ssize_t __wrap_getrandom(void *to, size_t n, unsigned flags)
 {
 	uint8_t *p = to;
 
-	/* Once for the whole process: the worlds after the first would lack it. */
-	if (w.current == NULL)
-		return __real_getrandom(to, n, flags);
+	/* What is chosen once for the process is constant. The order of a map decides where a copy is packed. */
 	for (size_t i = 0; i < n; i++)
-		p[i] = (uint8_t)chance(256);
+		p[i] = w.current == NULL ? 1 : (uint8_t)chance(256);
 	return (ssize_t)n;
 }

@@ -89,6 +89,9 @@ static bool step_checkpoint(struct member_partition *p, struct cleanup_pass *pas
 		return wait_for_obstacle(pass, "the last entries are not committed yet");
 	if (newest >= pass->closed && (store_older_checkpoint(p->store) >= pass->closed || applied == newest))
 		return true;
+	/* A new checkpoint displaces the older one, which is needed to take back the entries of the newest. */
+	if (store_older_checkpoint(p->store) != 0 && !store_is_replicated(p->store, newest))
+		return wait_for_obstacle(pass, NOT_REPLICATED);
 	maintenance_checkpoint(p, note_attempt);
 	return false;
 }

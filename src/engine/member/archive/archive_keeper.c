@@ -46,7 +46,9 @@ static void add_duty(struct archiver *a, struct keeper_batch *b, const struct ar
 	*d = (struct archive_duty){ .record = *r, .outcome = r->changed > k->safe ? DUTY_DEFERRED : DUTY_DONE };
 	if (d->outcome != DUTY_DONE || r->state != ARCHIVE_STORED)
 		return;
-	find_copies(a, b, d);
+	/* A move brings only stubs. */
+	if (r->lender.holder == 0)
+		find_copies(a, b, d);
 	d->needs_reading = number_set_has(&k->damaged, r->number) ||
 	                   ((d->copy_count > 0 || (r->live_bytes == 0 && r->lender.holder == 0)) &&
 	                    !number_set_has(&k->verified, r->number));

@@ -142,9 +142,13 @@ static enum store_result add_objects(struct store_turn *turn, const struct parce
 	enum store_result result = STORE_OK;
 
 	for (size_t i = 0; result == STORE_OK && i < h->body_count; i++) {
-		if (h->bodies[i].place.n > 0)
-			result = turn_borrow_object(turn, &h->bodies[i].object, h->bodies[i].claim, holder,
-			                            &objects_r[i]);
+		const struct parcel_body *b = &h->bodies[i];
+
+		if (i > 0 && b->claim.serial == b[-1].claim.serial && b->object.hash == b[-1].object.hash &&
+		    objects_r[i - 1] != 0)
+			objects_r[i] = objects_r[i - 1];
+		else if (b->place.n > 0)
+			result = turn_borrow_object(turn, &b->object, b->claim, holder, &objects_r[i]);
 	}
 	return result;
 }

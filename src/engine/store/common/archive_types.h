@@ -36,7 +36,7 @@ enum archive_state {
 /* An object as the index has it. */
 struct archive_record {
 	lsn_t number;  /* the entry that added it */
-	lsn_t changed; /* the newest ARCHIVE entry about it */
+	lsn_t changed; /* the newest ARCHIVE entry about it, other than the confirmation of its claim */
 	struct archive_object object;
 	struct archive_claim claim;
 	struct archive_claim lender; /* of a move's source, until CLAIM is known to be valid */

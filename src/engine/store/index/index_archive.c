@@ -189,6 +189,9 @@ enum kv_result index_put_archived(struct kv_txn *t, const struct archive_record 
 	if (result == KV_FAILED || (old.live_bytes > 0 && r->state != ARCHIVE_STORED))
 		return KV_FAILED;
 	now.live_bytes = old.live_bytes;
+	/* The confirmation of a claim gives the members nothing to do. */
+	if (old.lender.holder != 0 && r->lender.holder == 0 && r->state == ARCHIVE_STORED)
+		now.changed = old.changed;
 	result = link_archived(t, &old, &now);
 	return result == KV_OK ? replace_archived(t, &old, &now) : result;
 }

@@ -76,13 +76,18 @@ class Request:
     size: int = 0  # of both bodies
 
 
+def reads_mail(request):
+    """A member that verifies an object reads its header, and then all of it without a range."""
+    return bool(request.range) and request.range != "bytes=0-47"
+
+
 @dataclass
 class Rule:
     fault: str
     method: str | None
     pattern: str
     times: float
-    only_ranges: bool = False
+    only_mail: bool = False
     request: Request | None = None  # the latest that matched
     arrived: threading.Event = field(default_factory=threading.Event)
     released: threading.Event = field(default_factory=threading.Event)
@@ -234,10 +239,10 @@ class S3Server:
             self._fault = fault
             self._lock.notify_all()
 
-    def inject(self, fault, method=None, pattern="", times=1, only_ranges=False):
+    def inject(self, fault, method=None, pattern="", times=1, only_mail=False):
         """Apply FAULT to the next requests with METHOD in whose key the regular expression PATTERN is found."""
         assert fault == "hold" or fault in FAULTS, fault
-        rule = Rule(fault, method, pattern, times, only_ranges)
+        rule = Rule(fault, method, pattern, times, only_mail)
         self._rules.append(rule)
         return rule
 
@@ -278,7 +283,7 @@ class S3Server:
         with self._lock:
             self.requests.append(request)
             matching = (r for r in self._rules if r.times > 0 and r.method in (None, request.method) and re.search(r.pattern, request.key)
-                        and (request.range or not r.only_ranges))
+                        and (reads_mail(request) or not r.only_mail))
             rule = next(matching, None) or Rule(self._fault, None, "", 1)
             rule.times -= 1
             rule.request = request

@@ -14,6 +14,7 @@ from local import Lmtp
 from managesieve import install
 from pop3 import Pop3
 from roost import metric, reload, status, wait_for
+from s3 import reads_mail
 
 MEGABYTE = 1 << 20
 FOLDERS = {"One": (4, 1_200_000), "Forwards": (60, 50_000), "Backwards": (100, 50_000), "Down": (3, 0), "Hang": (2, 0), "Seen": (520, 0),
@@ -50,12 +51,12 @@ def fred(w):
 
 
 def reads(w):
-    return [r for r in w.s3.requests if r.method == "GET" and "/mail/" in r.key and r.range]
+    return [r for r in w.s3.requests if r.method == "GET" and "/mail/" in r.key and reads_mail(r)]
 
 
 def disturb_next_read(w, fault):
-    """Members may still be verifying the objects that other tests have damaged. Those requests have no range."""
-    return w.s3.inject(fault, "GET", "/mail/", only_ranges=True)
+    """Members may still be verifying the objects that other tests have damaged."""
+    return w.s3.inject(fault, "GET", "/mail/", only_mail=True)
 
 
 @contextmanager

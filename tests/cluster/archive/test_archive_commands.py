@@ -77,6 +77,7 @@ def test_verify_lists_orphans_but_not_the_objects_of_others(world):
     assert ["site/" + line.split()[2][:-1] for line in lines if line.startswith("possible orphan ")] == [uploading]
     assert [line for line in lines if line.startswith("foreign ")] == [r"foreign a \x1b[2J", "foreign mail/notes.txt"]
     assert f"holder {'1' * 16}: 1 claim, 0 known here" in lines
+    assert f"archive: this partition is holder {own[-32:-16]}" in lines
     for key in *orphans, uploading, *foreign:
         del world.s3.objects[key]
 

@@ -266,7 +266,7 @@ bool archive_keeper_run(struct archiver *a, struct fault *why)
 	if (!release_copies(a, &b, &not_released))
 		ok = fault_set(why, FAULT_OPERATOR, "archived mail cannot be removed from the packs: %s",
 		               not_released.what);
-	if (ok && k->findings != 0 && k->retry_from == 0 && k->damaged.count == 0)
+	if (ok && k->findings != 0 && k->retry_from == 0 && k->open.count == 0)
 		archive_findings_remove(store_dir(a->store), k->findings);
 	arena_fini(&b.arena);
 	return ok;

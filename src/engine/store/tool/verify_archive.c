@@ -195,13 +195,18 @@ static void print_archive_summary(struct archive_walk *w)
 	print_needed_keys(w, &w->retired_keys, "keys of unused objects, which backups may need");
 }
 
-static void pass_findings_to_member(const struct archive_walk *w)
+/* Earlier findings are kept, because a less thorough check does not repeat them. */
+static void pass_findings_to_member(struct archive_walk *w)
 {
+	const char *dir = store_dir(w->store);
 	struct fault why;
 
 	if (w->findings.objects.count == 0 && w->findings.claims.count == 0)
 		return;
-	if (archive_findings_write(store_dir(w->store), &w->findings, &why))
+	(void)archive_findings_read(dir, &w->findings, &why);
+	number_set_sort(&w->findings.objects);
+	number_set_sort(&w->findings.claims);
+	if (archive_findings_write(dir, &w->findings, &why))
 		(void)fprintf(w->out,
 		              "archive: the member will repair what it can, and report the rest in roost status\n");
 	else
@@ -233,7 +238,11 @@ uint64_t verify_archive(struct store *s, struct archive_check *c, struct pace *p
 		                "%s has no label; check archive_url, and that the disk is mounted",
 		                object_store_url(c->archive->objects));
 	} else if (totals.objects == 0 || walk_archive_records(&w, &why)) {
-		number_set_add(&c->listing.holders, archive_holder(c->server, c->partition));
+		const uint64_t holder = archive_holder(c->server, c->partition);
+
+		number_set_add(&c->listing.holders, holder);
+		if (totals.objects > 0)
+			(void)fprintf(out, "archive: this partition is holder %016" PRIx64 "\n", holder);
 		print_archive_summary(&w);
 		why.kind = FAULT_NONE;
 	}

@@ -14,6 +14,7 @@ static void print_points(const struct args *a, const struct backup_points *all)
 {
 	static const struct table_column columns[] = { { "server", "SERVER", -16, false },
 		                                       { "time", "TIME", -21, false },
+		                                       { "is_complete", "COMPLETE", -9, false },
 		                                       { "has_archive", "ARCHIVE COPY", 0, false },
 		                                       { 0 } };
 	char time[UTC_TEXT];
@@ -21,7 +22,8 @@ static void print_points(const struct args *a, const struct backup_points *all)
 	printer_list(a->out, "backups", columns);
 	for (size_t i = 0; i < all->count; i++) {
 		utc_text((int64_t)all->at[i].time, UTC_READABLE, time);
-		PRINTER_ROW(a->out, cell_str(all->at[i].server), cell_str(time), cell_bool(all->at[i].has_archive));
+		PRINTER_ROW(a->out, cell_str(all->at[i].server), cell_str(time), cell_bool(!all->at[i].is_incomplete),
+		            cell_bool(all->at[i].has_archive));
 	}
 }
 

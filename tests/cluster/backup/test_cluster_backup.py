@@ -65,6 +65,24 @@ def test_a_wrong_key_and_damage_are_named_and_repaired(site, tmp_path):
     site.run(*test)
 
 
+def test_a_backup_that_lacks_archived_mail_is_marked(site):
+    def completeness():
+        return [row["is_complete"] for row in json.loads(site.run("backup", "--list", "--json", *server))["backups"][-2:]]
+    server = "--server", site.home("fred")
+    lost = {path: path.read_bytes() for path in site.archive.glob("mail/*/*")}
+    for path in lost:
+        path.unlink()
+    for name in site.names("archive/"):
+        del site.s3.objects[name]
+    site.run("backup", status=1)
+    for path, content in lost.items():
+        path.write_bytes(content)
+    assert completeness() == [True, False]
+    assert "may lack mail" in site.run("backup", "--test", *server, status=1)
+    site.run("backup")
+    assert completeness() == [False, True]
+
+
 @pytest.mark.parametrize("fault, cause", [("full", "the bucket is full"), ("down", "unreachable")])
 def test_a_failing_bucket_is_reported(site, fault, cause):
     site.s3.fault = fault

@@ -58,8 +58,9 @@ struct backup_point {
 	const char *name, *server;
 	uint64_t serial; /* one more than its predecessor's */
 	uint64_t time;
-	bool has_archive; /* its archived mail is in the repository too */
-	json_t *record;   /* NULL until it is loaded */
+	bool has_archive;   /* its archived mail is in the repository too */
+	bool is_incomplete; /* its run could not secure all mail */
+	json_t *record;     /* NULL until it is loaded */
 };
 
 /* Sorted by server and serial. */
@@ -73,7 +74,7 @@ bool repository_points(struct repository *r, const char *server, struct backup_p
 bool repository_load(struct repository *r, struct backup_point *p, struct fault *why);
 /* Choose and load the last point of SERVER, or with NULL of each server, up to the time UNTIL (0: any). With REWINDS,
  * earlier points are preferred if a user who has moved would otherwise be lost. NOTES, which may be NULL, gets a line
- * about each such case. */
+ * about each such case. An incomplete point causes a warning on standard error. */
 bool repository_choose(struct repository *r, const char *server, uint64_t until, bool rewinds, FILE *notes,
                        struct backup_points *chosen_r, struct fault *why);
 /* SERVER's point among CHOSEN. */

@@ -8,6 +8,7 @@
 
 #define POINTS_FOLDER "points/"
 #define POINT_WITH_ARCHIVE ".archive"
+#define POINT_INCOMPLETE "incomplete-"
 #define MAX_REWINDS 1000
 
 static struct bytes take_name_part(struct bytes *rest, uint8_t separator)
@@ -34,9 +35,11 @@ bool repository_points(struct repository *r, const char *server, struct backup_p
 			                  .has_archive = bytes_ends(rest, BYTES_LIT(POINT_WITH_ARCHIVE)) };
 
 		p.server = arena_str(&r->arena, take_name_part(&rest, '/'));
-		if (bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.serial) &&
-		    bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.time))
-			all_r->at[all_r->count++] = p;
+		if (!bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.serial) ||
+		    !bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.time))
+			continue;
+		p.is_incomplete = bytes_starts(rest, BYTES_LIT(POINT_INCOMPLETE));
+		all_r->at[all_r->count++] = p;
 	}
 	return true;
 }
@@ -65,9 +68,10 @@ bool repository_commit(struct repository_run *run, struct fault *why)
 	struct backup_point *p = &run->point;
 	struct fault ignored;
 
-	p->name = arena_printf(&r->arena, POINTS_FOLDER "%s/%0*" PRIu64 "-%" PRIu64 "-%016" PRIx64 "%s", run->server,
-	                       POINT_SERIAL_DIGITS, p->serial, p->time, map_hash(bytes_of(run->server)),
-	                       p->has_archive ? POINT_WITH_ARCHIVE : "");
+	p->is_incomplete = run->damage.kind != FAULT_NONE;
+	p->name = arena_printf(&r->arena, POINTS_FOLDER "%s/%0*" PRIu64 "-%" PRIu64 "-%s%016" PRIx64 "%s", run->server,
+	                       POINT_SERIAL_DIGITS, p->serial, p->time, p->is_incomplete ? POINT_INCOMPLETE : "",
+	                       map_hash(bytes_of(run->server)), p->has_archive ? POINT_WITH_ARCHIVE : "");
 	if (!check_not_overtaken(run, p->serial, why) || !repository_write_json(r, p->name, p->record, why))
 		return false;
 	if (check_not_overtaken(run, p->serial + 1, why))
@@ -157,6 +161,20 @@ static void explain_choice(const struct backup_points *newest, const struct back
 	}
 }
 
+static void warn_of_incomplete_points(const struct backup_points *chosen)
+{
+	char time[UTC_TEXT];
+
+	for (size_t i = 0; i < chosen->count; i++) {
+		utc_text((int64_t)chosen->at[i].time, UTC_READABLE, time);
+		if (chosen->at[i].is_incomplete)
+			(void)fprintf(
+				stderr,
+				"warning: the backup of %s at %s may lack mail; `roost backup --list` shows complete ones, which you can choose with --until\n",
+				chosen->at[i].server, time);
+	}
+}
+
 bool repository_choose(struct repository *r, const char *server, uint64_t until, bool rewinds, FILE *notes,
                        struct backup_points *chosen_r, struct fault *why)
 {
@@ -185,5 +203,6 @@ bool repository_choose(struct repository *r, const char *server, uint64_t until,
 		return false;
 	if (notes != NULL)
 		explain_choice(&newest, chosen_r, notes);
+	warn_of_incomplete_points(chosen_r);
 	return true;
 }

@@ -13,6 +13,7 @@
 #include "pack_file.h"
 #include "partition_files.h"
 #include "repository_private.h"
+#include "store_archived.h"
 #include "store_core.h"
 #include "thread.h"
 
@@ -185,6 +186,9 @@ static bool upload_partition(struct repository_run *run, const struct store_opti
 			                      .arg = &u };
 		ok = backup_writer_open(&u.w, o, why) &&
 		     (tries == 1 && can_extend(&u) ? upload_increment(&u, goal, why) : upload_full_backup(&u, why));
+		if (ok && run->archive == NULL && store_archive_totals(u.w.s).mail_bytes > 0)
+			(void)fault_set(&run->damage, FAULT_OPERATOR,
+			                "some of the mail is archived, but archive_url is not set");
 		backup_writer_close(&u.w);
 		map_fini(&u.reusable);
 		buffer_fini(&u.pending);

@@ -7,6 +7,7 @@ layer_sources += files(
   'config_keys.c',
   'config_lines.c',
   'config_lists.c',
+  'config_places.c',
   'config_typed.c',
   'config_value.c',
   'reload_state.c',

@@ -56,8 +56,10 @@ static int run_archive_new_key(const struct args *a)
 	buffer_fini(&text);
 	if (!ok)
 		return command_failed(&why);
-	printer_text(a->out, "%s %s\ncopy it to every backend host, and to a safe place outside the cluster\n",
-	             exists ? "added a new key to" : "created", path);
+	printer_text(
+		a->out,
+		"%s %s\ncopy it to every host that has archive_url or backup_url, and to a safe place outside the cluster\n",
+		exists ? "added a new key to" : "created", path);
 	return 0;
 }
 
@@ -122,9 +124,17 @@ static int run_archive_init(const struct args *a)
 
 static bool drop_old_holds(const struct args *a, struct archive *archive, struct fault *why)
 {
+	const int64_t before = (int64_t)args_number(a, "--before", 0), age = clock_wall_s() - before;
 	size_t count;
 
-	if (!archive_drop_holds(archive, (int64_t)args_number(a, "--before", 0), &count, why))
+	if (age < 0)
+		return fault_set(why, FAULT_CLIENT,
+		                 "--before is in the future, so current backups would lose archived mail");
+	if (config_string(a->config, "backup_url") != NULL && (uint64_t)age < config_number(a->config, "backup_keep_s"))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"--before is within backup_keep_s, so the backups at backup_url could lose archived mail");
+	if (!archive_drop_holds(archive, before, &count, why))
 		return false;
 	printer_text(a->out, "dropped %zu hold%s\n", count, count == 1 ? "" : "s");
 	return true;

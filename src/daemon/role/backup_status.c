@@ -5,6 +5,7 @@
 #include "backup_agent.h"
 #include "backup_round.h"
 #include "clock.h"
+#include "config_places.h"
 #include "json.h"
 #include "metric.h"
 #include "object_store.h"
@@ -13,19 +14,31 @@
 
 #define OVERDUE_MARGIN_S 10
 
-static struct bytes url_without_slash(struct bytes url)
+static struct bytes configured_url(const struct config *c, const char *key)
 {
+	struct bytes url = bytes_of(config_string(c, key));
+
 	while (bytes_ends(url, BYTES_LIT("/")))
 		url.n--;
 	return url;
 }
 
-static struct bytes configured_url(const struct config *c, const char *key)
+/* Whether INNER is in a folder that an archive or backups at OUTER would use. */
+static bool is_in_reserved_folder(struct bytes inner, struct bytes outer)
 {
-	return url_without_slash(bytes_of(config_string(c, key)));
+	static const char *const reserved[] = { "mail", "claims", "holds", "archive", "data", "points", "hosts", NULL };
+
+	if (outer.n == 0 || inner.n <= outer.n || !bytes_starts(inner, outer) || inner.p[outer.n] != '/')
+		return false;
+	inner = bytes_from(inner, outer.n + 1);
+	for (size_t i = 0; reserved[i] != NULL; i++) {
+		if (bytes_equal_str(bytes_sub(inner, 0, bytes_find(inner, '/')), reserved[i]))
+			return true;
+	}
+	return false;
 }
 
-/* In the folder for its own copy, the archive would be pruned together with the backups. */
+/* Otherwise, pruning the backups could delete archived mail. */
 static bool check_apart_from_archive(const struct config *c, struct fault *why)
 {
 	const struct bytes backups = configured_url(c, "backup_url"), archive = configured_url(c, "archive_url");
@@ -36,11 +49,8 @@ static bool check_apart_from_archive(const struct config *c, struct fault *why)
 	if (bytes_equal(backups, archive))
 		return config_fault(c, "backup_url", why,
 		                    "is the same as archive_url; choose another bucket or prefix");
-	return !bytes_ends(archive, BYTES_LIT("/archive")) ||
-	       !bytes_equal(backups, url_without_slash(bytes_sub(archive, 0, bytes_rfind(archive, '/')))) ||
-	       config_fault(
-		       c, "backup_url", why,
-		       "needs its folder \"archive\" for a copy, but that is archive_url; choose another bucket or prefix");
+	return (!is_in_reserved_folder(archive, backups) && !is_in_reserved_folder(backups, archive)) ||
+	       config_fault(c, "backup_url", why, "overlaps with archive_url; choose another bucket or prefix");
 }
 
 bool backup_agent_check_config(const struct config *c, struct fault *why)
@@ -55,7 +65,7 @@ bool backup_agent_check_config(const struct config *c, struct fault *why)
 	if ((objects = object_store_open(config_string(c, "backup_url"), c, "backup_", &cause)) == NULL)
 		return config_fault(c, "backup_url", why, "%s", cause.what);
 	object_store_close(&objects);
-	return check_apart_from_archive(c, why);
+	return config_check_outside_partitions(c, "backup_url", why) && check_apart_from_archive(c, why);
 }
 
 struct backup_facts {

@@ -135,6 +135,7 @@ def test_only_old_holds_are_dropped(world):
     old, new = (f"site/holds/{'1' * 16}/{'2' * 16}.{time}" for time in (1_500_000_000, 1_700_000_000))
     world.s3.objects.update({old: b"", new: b""})
     assert roost("archive", "drop-holds", "--before=2020-01-01", world.other) == "dropped 1 hold\n"
+    assert "in the future" in roost("archive", "drop-holds", "--before=2099-01-01", world.other, status=1)
     assert world.objects("holds") == {new}
 
 

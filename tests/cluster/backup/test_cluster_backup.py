@@ -183,11 +183,18 @@ def test_a_directory_backup_depends_on_the_archive(site, tmp_path):
 
 def test_an_archive_cannot_share_its_place_with_the_backups(site, tmp_path):
     member = Path(site.daemon("backenda1")["config"]).read_text() + "".join(f"{k}: {v}\n" for k, v in site.s3.settings.items())
-    for url in site.s3.url(), site.s3.url("archive") + "/":
+    for url in site.s3.url(), site.s3.url("archive") + "/", site.s3.url("data/old"):
         (tmp_path / "member.conf").write_text(member.replace(str(site.archive), url))
         checked = site.roost("config", "check", str(tmp_path / "member.conf"), check=False)
         assert checked.returncode == 1 and "choose another bucket or prefix" in checked.stdout + checked.stderr
         assert "--drill needs a place" in site.run("restore", "--cluster", "--drill", url, status=1, on=site.safe)
+    (tmp_path / "member.conf").write_text(member.replace(site.s3.url(), f"{partition_of(site, 'backenda1')}/backups"))
+    checked = site.roost("config", "check", str(tmp_path / "member.conf"), check=False)
+    assert checked.returncode == 1 and "is inside partition" in checked.stdout + checked.stderr
+
+
+def test_holds_of_current_backups_cannot_be_dropped(site):
+    assert "backup_keep_s" in site.run("archive", "drop-holds", "--before", int(time.time()) - 86400, status=1, on="backenda1")
 
 
 def test_another_cluster_is_refused(site):

@@ -8,49 +8,11 @@
 
 #include "alloc.h"
 #include "archive_read.h"
+#include "config_places.h"
 #include "keyring.h"
 #include "object_store.h"
 
 #define FAN_OUT_LENGTH 3 /* two digits and a slash, which keep directories small */
-
-/* PATH with a slash at its end, and without links as far as it exists. The caller frees it. */
-static char *resolve_directory(struct bytes path)
-{
-	const size_t slash = bytes_rfind(path, '/');
-	char *text = must_printf("%.*s/", BYTES_FMT(path)), *known = realpath(text, NULL);
-
-	if (known == NULL && slash >= path.n)
-		return text;
-	free(text);
-	if (known != NULL) {
-		text = must_printf("%s%s", known, known[1] != '\0' ? "/" : "");
-	} else {
-		known = resolve_directory(bytes_sub(path, 0, slash));
-		text = must_printf("%s%.*s%s", known, BYTES_FMT(bytes_from(path, slash + 1)),
-		                   slash + 1 < path.n ? "/" : "");
-	}
-	free(known);
-	return text;
-}
-
-/* Replacing or emptying a partition must not take the archive with it. */
-static bool check_outside_partitions(const struct config *c, struct fault *why)
-{
-	char *archive = resolve_directory(bytes_of(config_string(c, "archive_url")));
-	const char *name, *dir;
-	bool ok = true;
-
-	for (size_t i = 0; ok && config_family(c, "partition-", i, &name, &dir); i++) {
-		char *partition = resolve_directory(bytes_of(dir));
-
-		ok = !bytes_starts(bytes_of(archive), bytes_of(partition)) ||
-		     config_fault(c, "archive_url", why,
-		                  "is inside partition-%s; choose a directory outside the partitions", name);
-		free(partition);
-	}
-	free(archive);
-	return ok;
-}
 
 static bool open_archive_parts(struct archive *a, const struct config *c, struct fault *why)
 {
@@ -59,7 +21,7 @@ static bool open_archive_parts(struct archive *a, const struct config *c, struct
 
 	if ((a->objects = object_store_open(config_string(c, "archive_url"), c, "", &cause)) == NULL)
 		return config_fault(c, "archive_url", why, "%s", cause.what);
-	if (!object_store_is_bucket(a->objects) && !check_outside_partitions(c, why))
+	if (!config_check_outside_partitions(c, "archive_url", why))
 		return false;
 	if (key_file == NULL && object_store_is_bucket(a->objects))
 		return config_fault(c, "archive_key_file", why,

@@ -64,6 +64,14 @@ def test_verify_names_damaged_objects_and_their_mailboxes(world):
     wait_for(lambda: claim in stored and not findings.exists() and not problems(world), "the member recreates the claim")
 
 
+def test_verify_makes_the_member_report_a_lost_label(world):
+    label = world.s3.objects.pop("site/label")
+    assert "has no label" in roost("verify", world.other, status=1)
+    wait_for(lambda: "lost its label" in problem(world.other), "the member reports it")
+    world.s3.objects["site/label"] = label
+    wait_for(lambda: not problems(world), "the members find the label", 120)
+
+
 def test_verify_lists_orphans_but_not_the_objects_of_others(world):
     own, = (name for name in world.objects("claims") if world.inbox_object[-32:] in name)
     orphans = {f"site/mail/aa/{'a' * 32}", f"site/claims/bb/{'b' * 32}.{'1' * 32}", own[:-16] + "2" * 16}

@@ -320,6 +320,7 @@ void archive_keeper_advance(struct archiver *a)
 		a->retry_ms = now + backoff_failed(&a->retries, now);
 	}
 	if (!k->is_loaded || k->site != a->site || a->label_ms == 0 || now >= a->label_ms + LABEL_CHECK_MS ||
+	    has_new_findings(a, now) ||
 	    (now >= a->label_ms + LABEL_RECHECK_MS &&
 	     (a->keeper_job.failure.kind != FAULT_NONE || object_store_is_failing(a->archive->objects, &ignored))))
 		k->checks_label = true;
@@ -329,7 +330,7 @@ void archive_keeper_advance(struct archiver *a)
 	k->safe = a->totals.changed < replicated ? a->totals.changed : replicated;
 	a->label_ms = k->checks_label ? now : a->label_ms;
 	if (k->checks_label || k->retry_from != 0 || k->progress.done < k->safe ||
-	    archive_next_suspect(a->archive, &(uint64_t){ k->suspects }, id) || has_new_findings(a, now))
+	    archive_next_suspect(a->archive, &(uint64_t){ k->suspects }, id))
 		archive_job_start(&a->keeper_job);
 }
 

@@ -19,6 +19,7 @@ struct archive_walk {
 	FILE *out;
 	lsn_t followed; /* the member had acted on the changes up to this entry when the walk began */
 	uint64_t objects, messages, awaited;
+	bool lacks_label;
 	struct archive_findings findings;
 	struct number_set keys, retired_keys; /* of the objects in use, and of those that only backups may need */
 };
@@ -201,7 +202,7 @@ static void pass_findings_to_member(struct archive_walk *w)
 	const char *dir = store_dir(w->store);
 	struct fault why;
 
-	if (w->findings.objects.count == 0 && w->findings.claims.count == 0)
+	if (!w->lacks_label && w->findings.objects.count == 0 && w->findings.claims.count == 0)
 		return;
 	(void)archive_findings_read(dir, &w->findings, &why);
 	number_set_sort(&w->findings.objects);
@@ -234,6 +235,7 @@ uint64_t verify_archive(struct store *s, struct archive_check *c, struct pace *p
 	} else if (c->archive == NULL) {
 		(void)fault_set(&why, FAULT_OPERATOR, "mail is archived, but archive_url is not set");
 	} else if (c->label.identity == 0 && totals.mail_bytes > 0) {
+		w.lacks_label = true;
 		(void)fault_set(&why, FAULT_OPERATOR,
 		                "%s has no label; check archive_url, and that the disk is mounted",
 		                object_store_url(c->archive->objects));

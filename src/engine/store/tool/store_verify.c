@@ -102,8 +102,8 @@ static void verify_checkpoints(struct verify *v)
 	free(lsns);
 }
 
-static bool verify_store(const struct store_options *options, bool counts_caches, struct archive_check *archive,
-                         FILE *out, uint64_t *problems_r, struct fault *why)
+static bool verify_store(const struct store_options *options, bool checks_all, struct archive_check *archive, FILE *out,
+                         uint64_t *problems_r, struct fault *why)
 {
 	struct kv_txn *t = NULL;
 	struct store *s = store_open_reader(options, &t, why);
@@ -128,8 +128,9 @@ static bool verify_store(const struct store_options *options, bool counts_caches
 	for (size_t i = 0; i < s->journal.count; i++)
 		v.problems += journal_verify_segment(&s->journal, i, s->journal.last, out);
 	if (store_format_level(s) >= STORE_LEVEL_PACKS)
-		v.problems += verify_packs(s, counts_caches, &pace, &v.damaged, out);
-	v.problems += verify_archive(s, archive, &pace, &v.damaged, out);
+		v.problems += verify_packs(s, checks_all, &pace, &v.damaged, out);
+	if (checks_all)
+		v.problems += verify_archive(s, archive, &pace, &v.damaged, out);
 	print_affected_mailboxes(s, &v.damaged, out);
 	number_set_fini(&v.damaged);
 	if (v.problems == 0)

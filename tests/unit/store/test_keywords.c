@@ -217,7 +217,7 @@ static enum store_result arrive(struct store *to, enum arrive_how how, struct by
 {
 	return submit(to,
 	              (struct intent){ .op = INTENT_ARRIVE,
-	                               .arrive = { how, BYTES_LIT("user.fred"), parcel, BYTES_LIT("default"), 50 } })
+	                               .arrive = { how, BYTES_LIT("user.fred"), parcel, BYTES_LIT("default"), 50, 0 } })
 	        .result;
 }
 

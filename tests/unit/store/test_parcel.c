@@ -173,7 +173,8 @@ static char *describe(struct store *s, const char *server)
 
 static struct intent arrive(enum arrive_how how, struct bytes parcel)
 {
-	return (struct intent){ .op = INTENT_ARRIVE, .arrive = { how, fred.root, parcel, BYTES_LIT("default"), 50 } };
+	return (struct intent){ .op = INTENT_ARRIVE,
+		                .arrive = { how, fred.root, parcel, BYTES_LIT("default"), 50, 0 } };
 }
 
 static struct parcel_source *ask(struct store *to, bool is_frozen)

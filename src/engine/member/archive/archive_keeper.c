@@ -298,11 +298,18 @@ static bool has_new_findings(struct archiver *a, uint64_t now)
 	return archive_findings_version(store_dir(a->store)) != a->keeper.findings;
 }
 
+static bool has_new_suspect(const struct archiver *a)
+{
+	uint64_t position = a->keeper.suspects;
+	uint8_t id[ARCHIVE_ID_SIZE];
+
+	return archive_next_suspect(a->archive, &position, id);
+}
+
 void archive_keeper_advance(struct archiver *a)
 {
 	const uint64_t now = clock_mono_ms(), replicated = replica_replicated(a->writer->core);
 	struct archive_keeper *k = &a->keeper;
-	uint8_t id[ARCHIVE_ID_SIZE];
 	struct fault ignored;
 
 	if (!archive_job_may_start(&a->keeper_job))
@@ -329,8 +336,7 @@ void archive_keeper_advance(struct archiver *a)
 	k->generation = a->generation;
 	k->safe = a->totals.changed < replicated ? a->totals.changed : replicated;
 	a->label_ms = k->checks_label ? now : a->label_ms;
-	if (k->checks_label || k->retry_from != 0 || k->progress.done < k->safe ||
-	    archive_next_suspect(a->archive, &(uint64_t){ k->suspects }, id))
+	if (k->checks_label || k->retry_from != 0 || k->progress.done < k->safe || has_new_suspect(a))
 		archive_job_start(&a->keeper_job);
 }
 

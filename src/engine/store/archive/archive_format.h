@@ -9,7 +9,8 @@
 #define ARCHIVE_HEADER_SIZE 48
 
 /* It may read the key file. False with WHY: the key is missing. */
-bool archive_object_key(struct keyring *keys, const struct archive_object *o, struct seal_key *key_r, struct fault *why);
+bool archive_object_key(struct keyring *keys, const struct archive_object *o, struct seal_key *key_r,
+                        struct fault *why);
 /* Whether HEADER, the first ARCHIVE_HEADER_SIZE bytes, is that of O. */
 bool archive_header_matches(const struct seal_key *key, const struct archive_object *o, struct bytes header);
 /* Append the mail in the block STORED, which is at OFFSET in its object. False: it was changed; TO is unchanged. */

@@ -8,6 +8,7 @@ extern const struct api_route users_routes[], user_imports_routes[], logins_rout
 	groups_routes[], quotas_routes[], folders_routes[], sessions_routes[], scripts_routes[];
 extern const struct api_route access_routes[];
 extern const struct api_route account_routes[];
+extern const struct api_route archive_routes[];
 extern const struct api_route audit_routes[];
 extern const struct api_route dns_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
@@ -32,6 +33,7 @@ static const struct {
 	{ "Logins and tokens", access_routes },
 	{ "Status", status_routes },
 	{ "Servers", servers_routes },
+	{ "Archive", archive_routes },
 	{ "Moves", moves_routes },
 	{ "Mailboxes and recovery", mailboxes_routes },
 	{ "Deleted mail", deleted_routes },

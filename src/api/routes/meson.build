@@ -5,6 +5,7 @@ layer_sources += files(
   'route_access.c',
   'route_account.c',
   'route_aliases.c',
+  'route_archive.c',
   'route_audit.c',
   'route_deleted.c',
   'route_dns.c',

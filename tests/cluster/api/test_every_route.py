@@ -230,7 +230,8 @@ LOCAL = {
     "It is a daemon, or starts some": "backend, frontend, mupdate, mupdate etcd, demo",
     "It runs a test cluster": "murder",
     "It needs no cluster": "help, config check, config convert, sieve run",
-    "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, user add, user del",
+    "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, user add, user del, archive new-key",
+    "It needs the key and the credentials of this host's member": "archive init, archive drop-holds",
     "It works on the disks of this host's daemon": "backup, compact, dump, mailbox check, partition remove, rebuild, reindex, replace, restore, resync, "
     "verify, salvage list, salvage show, salvage apply, salvage discard, salvage take, mupdate convert",
     "It waits for this host's daemon": "wait spare, wait in-sync, wait ready",

@@ -5,8 +5,9 @@ from pathlib import Path
 
 import pytest
 
+from api import Api, basic
 from archiving import ArchiveWorld, problem
-from roost import Murder, reload, wait_for
+from roost import PASSWORD, Murder, reload, wait_for
 from tools import dump_without_lsn, roost
 
 
@@ -185,3 +186,15 @@ def test_archiving_resumes_and_a_purge_mentions_the_archive(world):
         assert "3 objects with 12 messages: intact" in roost("verify", member)
     world.check()
     assert "erased; any archived copies remain" in world.admin("user", "delete", "bob", "--purge", "--wait")
+
+
+def test_the_api_recalls_and_resumes(world):
+    def states():
+        return {row["state"] for row in api.get("/archive")["members"]}
+    api = Api(f"127.0.0.1:{world.m.add_frontend(web=True).api}", basic("admin", PASSWORD))
+    wait_for(lambda: api.request("GET", "/archive").status == 200, "the API answers")
+    assert any(row["mail_bytes"] for row in api.get("/archive")["members"])
+    assert "all mail is on the members' disks" in str(api.post("/archive/recall")["output"])
+    wait_for(lambda: states() == {"recalled"}, "all members report the recall")
+    api.post("/archive/resume")
+    wait_for(lambda: states() == {"ok"}, "archiving resumes")

@@ -45,7 +45,7 @@ static void restore(const char *dir)
 {
 	char *journal = must_printf("%s/journal", dir);
 
-	FUZZ_CHECK(backup_packs_restore(dir, journal, NULL, NULL));
+	FUZZ_CHECK(backup_packs_restore(dir, journal, NULL, false, NULL));
 	free(journal);
 }
 

@@ -4,6 +4,7 @@ import struct
 import pytest
 
 import sync_peer as sync
+from archiving import ARCHIVE_LEVEL
 from roost import FORMAT_LEVEL, Murder, status, wait_for
 from sync_peer import FakeMaster, SyncPeer
 
@@ -76,8 +77,8 @@ def test_member_that_is_too_old_for_its_master_says_so(master):
     fake.m.expect_event("driver.level.unread")
     try:
         peer, last = fake.follow()
-        peer.say(sync.WELCOME, fake.epoch, last, 0, FORMAT_LEVEL + 1 | FORMAT_LEVEL + 1 << 32)
+        peer.say(sync.WELCOME, fake.epoch, last, 0, ARCHIVE_LEVEL + 1 | ARCHIVE_LEVEL + 1 << 32)
         assert peer.ends()
-        wait_for(lambda: status(fake.real).get("format_level_needed") == FORMAT_LEVEL + 1, "its status says so")
+        wait_for(lambda: status(fake.real).get("format_level_needed") == ARCHIVE_LEVEL + 1, "its status says so")
     finally:
         fake.stop()

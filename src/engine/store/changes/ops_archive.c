@@ -86,7 +86,8 @@ static enum store_result fill_archived(struct store_turn *turn, const struct int
 
 	if (!find_present_record(turn, in->records, &r) || r.state > ARCHIVE_STORED)
 		return STORE_CONFLICT;
-	for (const struct archived_body *b = in->bodies; b < in->bodies + in->body_count; b++) {
+	for (size_t i = 0; i < in->body_count; i++) {
+		const struct archived_body *b = &in->bodies[i];
 		struct index_body now;
 
 		if (!archive_place_read(b->place, b->size, &(struct archive_place){ 0 }))

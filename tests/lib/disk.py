@@ -22,7 +22,7 @@ SHIM_C = os.path.join(os.path.dirname(os.path.abspath(__file__)), "disk_shim.c")
 SECTOR = 512
 RECORD = struct.Struct("<IIQQQQ")
 OLD, SIZE, SYNCED, POISONED, RANGE_SYNCED, CREATE, RENAME, UNLINK, MKDIR, DIR_SYNCED, RMDIR = range(1, 12)
-MATCH, RULE, OPS = 64, struct.Struct("<IIiII"), ("write", "sync", "truncate", "allocate", "open")
+MATCH, RULE, OPS = 64, struct.Struct("<IIiIII"), ("write", "sync", "truncate", "allocate", "open")
 BUS = MATCH + len(OPS) * RULE.size
 HITS = (BUS + 8 + 7) // 8 * 8
 CONTROL_SIZE = HITS + 8 * len(OPS)
@@ -63,14 +63,14 @@ class Disk:
 
     # What fails.
 
-    def rule(self, op, error=0, per_million=0, countdown=0, delay_us=0, is_short=False, match=""):
-        """From now on OP of files whose path has MATCH in it (one match for all rules) fails so."""
+    def rule(self, op, error=0, per_million=0, countdown=0, delay_us=0, is_short=False, match="", min_bytes=0):
+        """From now on OP of files whose path has MATCH in it (one match for all rules) fails so. Syncs of less than MIN_BYTES are exempt."""
         self.control[0:MATCH] = match.encode().ljust(MATCH, b"\0")
-        RULE.pack_into(self.control, MATCH + OPS.index(op) * RULE.size, error, per_million, countdown, delay_us, is_short)
+        RULE.pack_into(self.control, MATCH + OPS.index(op) * RULE.size, error, per_million, countdown, delay_us, is_short, min_bytes)
 
     def heal(self):
         for op in OPS:
-            RULE.pack_into(self.control, MATCH + OPS.index(op) * RULE.size, 0, 0, 0, 0, 0)
+            RULE.pack_into(self.control, MATCH + OPS.index(op) * RULE.size, 0, 0, 0, 0, 0, 0)
 
     @contextlib.contextmanager
     def full(self, match=""):

@@ -70,6 +70,7 @@ struct fault_rule {
 	int32_t countdown;    /* if > 0: the n-th from now fails, once */
 	uint32_t delay_us;    /* before each */
 	uint32_t is_short;
+	uint32_t min_bytes; /* for OP_SYNC: the rule applies only if the sync covers at least this much */
 };
 struct control {
 	char match[64]; /* a part of the paths that the rules are for; "" is all */
@@ -81,6 +82,7 @@ struct control {
 
 struct file {
 	uint64_t ino, gen;
+	uint64_t unsynced_bytes;
 	int read_fd;
 	bool is_dir;
 	uint64_t *logged; /* a bit a sector: its old content is in the log, of this generation */
@@ -407,6 +409,8 @@ static ssize_t write_range(struct file *f, int fd, const struct iovec *v, int co
 	} else {
 		put_n = real_pwritev64(fd, v, count, off);
 	}
+	if (put_n > 0)
+		f->unsynced_bytes += (uint64_t)put_n;
 	if (put_n > 0 && is_dsync[fd]) {
 		put(R_RANGE_SYNCED, f->ino, f->gen, (uint64_t)off, (uint64_t)put_n, NULL, 0);
 		for (uint64_t s = (uint64_t)off / SECTOR; s <= ((uint64_t)off + (uint64_t)put_n - 1) / SECTOR; s++) {
@@ -548,19 +552,22 @@ static int sync_file(int fd, int (*sync_it)(int))
 {
 	struct file *f = file_of(fd);
 	bool is_short;
+	bool is_exempt;
 	uint64_t gen;
 	int rc, error;
 
 	if (f == NULL)
 		return sync_it(fd);
 	(void)pthread_mutex_lock(&lock);
+	is_exempt = control != NULL && f->unsynced_bytes < control->rules[OP_SYNC].min_bytes;
+	f->unsynced_bytes = 0;
 	gen = f->gen;
 	f->gen = next_gen++;
 	f->has_size = false;
 	if (f->words > 0)
 		memset(f->logged, 0, f->words * sizeof(*f->logged));
 	(void)pthread_mutex_unlock(&lock);
-	rc = fails(OP_SYNC, f->path, &is_short) ? -1 : sync_it(fd);
+	rc = !is_exempt && fails(OP_SYNC, f->path, &is_short) ? -1 : sync_it(fd);
 	error = errno;
 	(void)pthread_mutex_lock(&lock);
 	if (!f->is_dir)

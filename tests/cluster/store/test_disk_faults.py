@@ -5,7 +5,6 @@ import os
 import pathlib
 import re
 import subprocess
-import threading
 import time
 
 import pytest
@@ -184,14 +183,12 @@ def test_a_large_message_on_a_slow_disk_costs_no_master():
     c.start()
     try:
         master = c.wait_in_sync()
-        master.disk.rule("sync", delay_us=(10 * lease_ms + 1500) * 1000, match=".seg")
-        mta, answers = c.lmtp(), []
-        sender = threading.Thread(target=lambda: answers.extend(mta.deliver("s@example.org", ["fred"], b"Subject: x\r\n\r\n" + b"0123456789abcd\r\n" * 800000)))
-        sender.start()
-        wait_for(lambda: is_in_journal(c, master, b"0123456789abcd"), "it is written", 60)
-        time.sleep(1)  # until it is synced; what comes after it is not to wait
-        master.disk.heal()
-        sender.join()
+        message, delay_s = b"Subject: x\r\n\r\n" + (b"x" * 78 + b"\r\n") * 400_000, 10 * lease_ms // 1000 + 1
+        # The member also makes small changes of its own, for which such a delay would rightly count as a hang.
+        master.disk.rule("sync", delay_us=delay_s * 1_000_000, match=".seg", min_bytes=len(message))
+        began = time.monotonic()
+        answers = c.lmtp().deliver("s@example.org", ["fred"], message)
+        assert time.monotonic() - began >= delay_s, "the sync was not delayed"
         assert answers[0][0] == 250 and c.master() is master and "driver.journal.hangs" not in master.text()
     finally:
         problems = c.stop()

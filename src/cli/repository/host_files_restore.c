@@ -9,25 +9,13 @@
 #include <unistd.h>
 
 #include "base64.h"
+#include "config_places.h"
 #include "file.h"
 #include "host_files.h"
 #include "registry_txn.h"
 
 #define MAX_RESTORED_KEY_FILE (1u << 20)
 #define BUNDLE_DELAY_S 60 /* the files of a round may be saved a little after its mail */
-
-static struct bytes without_end_slashes(struct bytes url)
-{
-	while (bytes_ends(url, BYTES_LIT("/")) || bytes_ends(url, BYTES_LIT("\n")))
-		url.n--;
-	return url;
-}
-
-static bool is_within_url(struct bytes place, struct bytes url)
-{
-	url = without_end_slashes(url);
-	return url.n > 0 && bytes_starts(place, url) && (place.n == url.n || place.p[url.n] == '/');
-}
 
 /* False: ARCHIVE_URL is in a place that the live cluster uses. */
 static bool rewrite_for_drill(struct buffer *config, const char *archive_url)
@@ -40,7 +28,7 @@ static bool rewrite_for_drill(struct buffer *config, const char *archive_url)
 		const struct bytes line = bytes_sub(rest, 0, bytes_find(rest, '\n') + 1);
 		const struct bytes key = bytes_trim(bytes_sub(line, 0, bytes_find(line, ':')));
 
-		if (is_within_url(place, bytes_trim(bytes_from(line, bytes_find(line, ':') + 1))))
+		if (config_url_is_within(place, bytes_trim(bytes_from(line, bytes_find(line, ':') + 1))))
 			is_separate = false;
 		if (bytes_equal_nocase_str(key, "archive_url"))
 			buffer_addf(&changed, "archive_url: %s\n", archive_url);

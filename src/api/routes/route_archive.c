@@ -1,6 +1,17 @@
 /* route_archive.c - the routes that show the archive, and that bring its mail back. */
 #include "cluster_common.h"
 
+/* The command fails while the directory is down, but still prints what the members report. */
+static json_t *show_archive_status(struct api_call *call)
+{
+	json_t *status = api_run(call, "archive status --no-retry", NULL);
+
+	if (status != NULL || json_object_get(api_failed_output(call), "members") == NULL)
+		return status;
+	call->error_status = 0;
+	return json_deep_copy(api_failed_output(call));
+}
+
 /* clang-format off */
 const struct api_route archive_routes[] = {
 	{ "GET", "/archive", "getArchive", "Show each member's archived mail, and any problems",
@@ -8,7 +19,7 @@ const struct api_route archive_routes[] = {
 	  .result = "{members:[{server:string member:string state:string objects:integer|null url:string|null "
 	            "mail_bytes:integer|null stored_bytes:integer|null unused_bytes:integer|null damaged:integer|null "
 	            "problem:string|null}]}",
-	  .command = "archive status" },
+	  .command = "archive status", .handle = show_archive_status },
 	{ "POST", "/archive/recall", "recallArchive", "Bring all archived mail back to the members' disks",
 	  .description = "The recall continues if the job fails or is cancelled. To stop it, resume archiving.",
 	  .scope = "cluster", .result = "{output:[string]}", .is_job = true, .command = "archive recall",

@@ -61,29 +61,53 @@ static void print_archive_row(struct health *h, const struct health_daemon *m, s
 	printer_row(out, cells, count);
 }
 
+static bool is_archive_problem(const struct health_problem *p)
+{
+	return bytes_starts(bytes_of(p->kind), BYTES_LIT("archive_"));
+}
+
+/* The worst problem comes first, and takes precedence over members whose state is unknown. */
+static int archive_check_status(const struct health *h, bool is_known)
+{
+	HEALTH_EACH (p, h->problems, h->problem_count) {
+		if (is_archive_problem(p) && p->severity >= HEALTH_WARNING)
+			return murder_health_check_status(p->severity);
+	}
+	HEALTH_EACH (m, h->daemons, h->daemon_count) {
+		if (m->role == HEALTH_MEMBER && !m->is_cyrus && json_object_get(m->page, "applied") == NULL)
+			is_known = false;
+	}
+	return is_known ? CHECK_OK : CHECK_UNKNOWN;
+}
+
 static int run_archive_status(const struct args *a)
 {
 	struct buffer problems = { 0 };
 	struct health h;
 	struct fault why;
-	const enum murder_health_result seen = murder_health(a->config, NULL, &h, &why);
+	const enum murder_health_result seen = args_has(a, "--no-retry")
+	                                               ? murder_health_without_retry(a->config, &h, &why)
+	                                               : murder_health(a->config, NULL, &h, &why);
+	int status = seen == MURDER_SEEN ? 0 : command_failed(&why);
 
 	if (seen == MURDER_UNSEEN)
-		return command_failed(&why);
+		return args_has(a, "--check") ? CHECK_UNKNOWN : status;
 	printer_list(a->out, "members", archive_columns);
 	HEALTH_EACH (m, h.daemons, h.daemon_count) {
 		if (m->role == HEALTH_MEMBER && !m->is_cyrus)
 			print_archive_row(&h, m, a->out);
 	}
 	HEALTH_EACH (p, h.problems, h.problem_count) {
-		if (bytes_starts(bytes_of(p->kind), BYTES_LIT("archive_")))
+		if (is_archive_problem(p))
 			health_report_problem(p, SIZE_MAX, &problems);
 	}
 	if (problems.n > 0)
 		printer_text(a->out, "\n%.*s", BYTES_FMT(buffer_bytes(&problems)));
 	buffer_fini(&problems);
+	if (args_has(a, "--check"))
+		status = archive_check_status(&h, seen == MURDER_SEEN);
 	health_fini(&h);
-	return seen == MURDER_SEEN ? 0 : command_failed(&why);
+	return status;
 }
 
 /* clang-format off */
@@ -108,7 +132,7 @@ const struct cli_command roost_archive_status = {
 	               "- `off`: It has no `archive_url`.\n"
 	               "- `unknown`: It does not respond on `admin_listen`.",
 	.example = "roost archive status",
-	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.options = OPTIONS(OPTION_JSON, OPTION_HEALTH_CHECK, OPTION_NO_RETRY, OPTION_CLUSTER),
 	.config = INSTALLED_VIEW,
 	.run = run_archive_status,
 };

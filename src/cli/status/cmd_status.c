@@ -15,9 +15,6 @@
 #include "registry_remote.h"
 #include "health_archive.h"
 
-/* Exit statuses of --check, as monitoring plugins have them. */
-enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL, CHECK_UNKNOWN };
-
 /* Without the mupdate server its last word on D is out of date. */
 static bool is_shown_up(const struct health *h, const struct health_daemon *d)
 {
@@ -494,7 +491,7 @@ static int run_status(const struct args *a)
 		return status;
 	if (result == MURDER_UNSEEN)
 		return CHECK_UNKNOWN;
-	return severity == HEALTH_CRITICAL ? CHECK_CRITICAL : severity == HEALTH_WARNING ? CHECK_WARNING : CHECK_OK;
+	return murder_health_check_status(severity);
 }
 
 /* clang-format off */
@@ -510,11 +507,8 @@ const struct cli_command roost_status = {
 	.manual = "monitoring.md reference/status.md",
 	.options = OPTIONS(
 		OPTION_JSON,
-		{ .name = "--check", .error_status = CHECK_UNKNOWN,
-		  .help = "Exit like a monitoring plugin: with 0 if all is well, 1 for a warning, 2 for a critical "
-		          "problem, and 3 if the state is unknown." },
-		{ .name = "--no-retry",
-		  .help = "If the mupdate server accepts no connection, do not keep trying for 5 seconds." },
+		OPTION_HEALTH_CHECK,
+		OPTION_NO_RETRY,
 		OPTION_CLUSTER),
 	.config = INSTALLED_VIEW,
 	.run = run_status,

@@ -190,3 +190,8 @@ enum murder_health_result murder_health_without_retry(const struct config *confi
 
 	return gather_health(config, NULL, accepts, h_r, why);
 }
+
+int murder_health_check_status(enum health_severity severity)
+{
+	return severity == HEALTH_CRITICAL ? CHECK_CRITICAL : severity == HEALTH_WARNING ? CHECK_WARNING : CHECK_OK;
+}

@@ -19,4 +19,19 @@ enum murder_health_result murder_health(const struct config *config, const struc
 enum murder_health_result murder_health_without_retry(const struct config *config, struct health *h_r,
                                                       struct fault *why);
 
+/* Exit statuses of --check, as monitoring plugins have them. */
+enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL, CHECK_UNKNOWN };
+
+int murder_health_check_status(enum health_severity severity);
+
+/* clang-format off */
+#define OPTION_HEALTH_CHECK \
+	{ .name = "--check", .error_status = CHECK_UNKNOWN, \
+	  .help = "Exit like a monitoring plugin: with 0 if all is well, 1 for a warning, 2 for a critical " \
+	          "problem, and 3 if the state is unknown." }
+#define OPTION_NO_RETRY \
+	{ .name = "--no-retry", \
+	  .help = "If the mupdate server accepts no connection, do not keep trying for 5 seconds." }
+/* clang-format on */
+
 #endif

@@ -159,6 +159,7 @@ def test_without_the_directory(m):
         m.mupdate.kill()
     status = wait_for(lambda: (s := m.api.get("/status")) and "mupdate_down" in [p["kind"] for p in s["problems"]] and s, "the daemons miss the directory")
     assert not status["directory"]["up"] and len(status["servers"]) == 2
+    wait_for(lambda: m.api.request("GET", "/archive").status == 200, "the members report on the archive")
     assert m.api.items("/events")[-len(events):] == events
     m.mupdate.start()
     ended = m.api.wait(job)

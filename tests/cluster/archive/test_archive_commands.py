@@ -1,5 +1,6 @@
 """What an operator sees of the archive: the status, roost archive, roost verify and the checks of the settings."""
 import json
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -7,7 +8,7 @@ import pytest
 
 from api import Api, basic
 from archiving import ArchiveWorld, problem
-from roost import PASSWORD, Murder, reload, wait_for
+from roost import PASSWORD, ROOST, Murder, reload, wait_for
 from tools import dump_without_lsn, roost
 
 
@@ -29,6 +30,10 @@ def problems(world):
     return {(p["kind"], p["subject"]): p["severity"] for p in found if p["kind"].startswith("archive_")}
 
 
+def check_status(world):
+    return subprocess.run([ROOST, "archive", "status", "--check", "-C", world.config], capture_output=True, timeout=120, check=False).returncode
+
+
 def variant(member, folder, **values):
     """Arguments for a configuration like MEMBER's. A value of None removes the key."""
     path = folder / "variant.conf"
@@ -41,6 +46,7 @@ def test_the_amounts_are_shown(world):
     rows = {row["member"]: row for row in json.loads(world.admin("archive", "status", "--json"))["members"]}
     assert rows["backendb1"]["mail_bytes"] == sum(map(len, world.mail["bob"]["INBOX"]))
     assert "kB of mail in the archive" in world.admin("status") and not problems(world)
+    wait_for(lambda: check_status(world) == 0, "the check succeeds")
     assert roost("dump", world.other).count("\nplace ") == 4
     assert "1 object with 4 messages: intact" in roost("verify", world.other)
     assert json.loads(roost("compact", "--json", world.other))["sizes"][-1]["after_bytes"] == rows["backendb1"]["stored_bytes"]
@@ -53,6 +59,9 @@ def test_verify_names_damaged_objects_and_their_mailboxes(world):
     text = roost("verify", member, status=1)
     assert "was changed" in text and "mailbox user.fred: 3 damaged messages" in text and "Lists" not in text and "ok:" not in text
     wait_for(lambda: ("archive_damaged", member.name) in problems(world), "the status reports the finding")
+    severity = 2 if member is world.roles()[0] else 1
+    wait_for(lambda: check_status(world) == severity, "the check fails")
+    world.admin("archive", "status")
     assert "not read" in roost("verify", "--archive=list", member)
     del stored[key]
     assert "is missing" in roost("verify", "--archive=list", member, status=1)

@@ -35,6 +35,25 @@ def test_all_servers_claim_their_objects_in_a_refilled_bucket(tmp_path):
         assert set(site.names("live/claims/")) > set(claims)
 
 
+def test_an_unmounted_or_other_directory_is_refused(tmp_path):
+    with Site(tmp_path, pairs=1) as site:
+        place = tmp_path / "backups"
+        site.run("backup")
+        site.run("backup")
+        place.rename(tmp_path / "first")
+        with site.setting("backup_interval_s", 1):
+            for text in "has failed", "were not backed up":
+                wait_for(lambda: f"{text}: {place} lacks" in " ".join(site.run("status").split()), "the warning", 60)
+        assert not (place / "repository").exists()
+        site.run("backup", "--init")
+        label = place / "repository"
+        (tmp_path / "first/repository").replace(label)
+        assert "mount the same directory" in site.run("backup", status=1)
+        label.unlink()
+        site.run("backup")
+        site.run("backup", "--test")
+
+
 def test_a_backup_that_hangs_becomes_overdue(tmp_path):
     with S3Server() as s3, Site(tmp_path, s3, pairs=1, settings={"s3_timeout_s": 600}) as site:
         def is_overdue():

@@ -7,6 +7,7 @@
 #include "account.h"
 #include "change.h"
 #include "clock.h"
+#include "config_places.h"
 
 #define MAX_ROUND_REPEATS 5
 #define MAX_MOVE_PAUSE_S 30
@@ -14,6 +15,12 @@
 const json_t *backup_round_request(struct registry_txn *t)
 {
 	return registry_get(t, BACKUP_ROUND_RECORDS, BYTES_LIT("request"));
+}
+
+const char *backup_round_repository(struct registry_txn *t, const struct config *c)
+{
+	return registry_text(json_object_get(backup_round_request(t), "repositories"),
+	                     registry_copy(t, config_url(c, "backup_url")));
 }
 
 bool backup_run_is_open(const json_t *run)
@@ -75,6 +82,7 @@ static json_t *next_round(struct registry_txn *t, uint64_t repeats)
 	json_t *request = registry_edit(t, BACKUP_ROUND_RECORDS, BYTES_LIT("request"));
 	const uint64_t next = registry_number(request, "round") + 1, now = (uint64_t)clock_wall_us();
 
+	registry_set_number(request, "previous", registry_number(request, "round"));
 	/* The clock keeps the numbers rising if the directory has been lost. */
 	registry_set_number(request, "round", next > now ? next : now);
 	registry_set_number(request, "time", (uint64_t)clock_wall_s());
@@ -92,6 +100,30 @@ uint64_t backup_round_begin(struct registry_txn *t, bool is_full)
 	if (is_full)
 		registry_set_number(request, "full", registry_number(request, "round"));
 	return registry_number(request, "round");
+}
+
+void backup_round_forget_repositories(struct registry_txn *t)
+{
+	json_t *request = registry_edit(t, BACKUP_ROUND_RECORDS, BYTES_LIT("request"));
+
+	(void)json_object_del(request, "repositories");
+	registry_set_number(request, "init", registry_number(request, "round"));
+}
+
+void backup_round_note_repository(struct registry_txn *t, const struct config *c, const json_t *job,
+                                  const json_t *outcome)
+{
+	json_t *request;
+
+	if (!registry_flag(outcome, "is_stored") || backup_round_repository(t, c)[0] != '\0' ||
+	    registry_number(job, "round") < registry_number(backup_round_request(t), "init"))
+		return;
+	request = registry_edit(t, BACKUP_ROUND_RECORDS, BYTES_LIT("request"));
+	if (json_object_get(request, "repositories") == NULL)
+		(void)json_object_set_new(request, "repositories", json_object());
+	(void)json_object_set_new(json_object_get(request, "repositories"),
+	                          registry_copy(t, config_url(c, "backup_url")),
+	                          json_string(registry_text(outcome, "repository")));
 }
 
 /* False: it has been repeated too often. */

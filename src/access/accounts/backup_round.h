@@ -5,16 +5,20 @@
 #define ROOST_ACCOUNTS_BACKUP_ROUND_H
 
 #include "backup_record.h"
+#include "config.h"
 
 #define BACKUP_ROUND_RECORDS BACKUP_RECORDS "/"
 #define BACKUP_RUN_RECORDS BACKUP_ROUND_RECORDS "run/"   /* by server, in lower case */
 #define BACKUP_HOST_RECORDS BACKUP_ROUND_RECORDS "host/" /* by daemon */
+#define BACKUP_TEST_RECORDS BACKUP_ROUND_RECORDS "test/" /* by server; only while its last test has failed */
 /* The hidden command of the process that does the work. Its input is a line with the job as a JSON object, followed by
  * the result of config_pack(). Its output is the outcome as a JSON object. */
 #define BACKUP_WORKER_COMMAND "backup-worker"
 
 /* The latest request, or NULL. */
 const json_t *backup_round_request(struct registry_txn *t);
+/* The id of the repository that the cluster has used at the backup_url of C, or "". */
+const char *backup_round_repository(struct registry_txn *t, const struct config *c);
 /* Whether RUN, which may be NULL, is assigned and has no outcome yet. */
 bool backup_run_is_open(const json_t *run);
 /* Whether JOB, an earlier copy of its server's run, is still wanted. */
@@ -29,6 +33,11 @@ bool backup_round_pauses_moves(struct registry_txn *t);
 
 /* Returns the number of the new round. */
 uint64_t backup_round_begin(struct registry_txn *t, bool is_full);
+/* Let the round that has just begun create a repository, or accept another one. */
+void backup_round_forget_repositories(struct registry_txn *t);
+/* Remember the repository in which JOB has stored a backup, unless one is known at the backup_url of C. */
+void backup_round_note_repository(struct registry_txn *t, const struct config *c, const json_t *job,
+                                  const json_t *outcome);
 /* Record the OUTCOME of JOB, and repeat the round if that is necessary. */
 void backup_run_finish(struct registry_txn *t, const json_t *job, const json_t *outcome);
 

@@ -92,7 +92,8 @@ const struct metric_row metric_rows[] = {
 
 	/* Backends: backups */
 	{ "roost_backup_age_seconds", "gauge", "age of the server's last successful backup; absent before the first" },
-	{ "roost_backup_failing", "gauge", "1 if the last backup to backup_url has failed, or the next is overdue" },
+	{ "roost_backup_failing", "gauge",
+	  "1 if a backup to backup_url is overdue, or if the last backup, test or save of a host's files has failed" },
 
 	/* Backends: outbox */
 	{ "roost_outbox_jobs", "gauge", "jobs that wait, on all partitions" },

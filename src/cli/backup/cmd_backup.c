@@ -124,13 +124,13 @@ static bool check_backup(const struct args *a, struct fault *why)
 	const bool is_for_directory = args_has(a, "--verify") || args_has(a, "--keep") || args_has(a, "--force");
 
 	if (is_for_directory + args_has(a, "--list") + args_has(a, "--test") + args_has(a, "--full") +
-	            args_has(a, "--files") >
+	            args_has(a, "--init") + args_has(a, "--files") >
 	    1)
 		return fault_set(why, FAULT_CLIENT, "these options belong to different forms of the command");
 	if (is_for_directory && a->count == 0)
 		return fault_set(why, FAULT_CLIENT, "DIR is missing");
-	if (a->count > 0 && (args_has(a, "--full") || args_has(a, "--files")))
-		return fault_set(why, FAULT_CLIENT, "--full and --files use backup_url, and take no DIR");
+	if (a->count > 0 && (args_has(a, "--full") || args_has(a, "--init") || args_has(a, "--files")))
+		return fault_set(why, FAULT_CLIENT, "--full, --init and --files use backup_url, and take no DIR");
 	if (a->count > 0 && !is_inspection(a) && repository_is_at(a->operands[0]))
 		return fault_set(
 			why, FAULT_CLIENT,
@@ -180,7 +180,7 @@ static int run_with_settings(const struct args *a)
 	else if (args_has(a, "--files"))
 		ok = cluster_backup_files(c, &why);
 	else
-		ok = cluster_backup_make(c, args_has(a, "--full"), &why);
+		ok = cluster_backup_make(a, c, &why);
 	arena_fini(&arena);
 	return ok ? 0 : command_failed(&why);
 }
@@ -207,7 +207,7 @@ const struct cli_command roost_backup = {
 	.name = "backup",
 	.summary = "Back up the cluster or a member, or test a backup",
 	.operands = "[DIR]",
-	.usage = "[--full | --files] [-C FILE | --murder DIR]\n"
+	.usage = "[--full | --init | --files] [-C FILE | --murder DIR]\n"
 	         "--list [DIR] [--server NAME] [--key-file FILE] [--json] [-C FILE | --murder DIR]\n"
 	         "--test [DIR] [--server NAME] [--until TIME] [--key-file FILE] [-C FILE | --murder DIR]\n"
 	         "DIR [--keep N] [--force] [-C FILE]\n"
@@ -225,6 +225,8 @@ const struct cli_command roost_backup = {
 	.manual = "backup.md reference/backups.md",
 	.options = OPTIONS(
 		{ .name = "--full", .help = "Upload everything again, for example because the backup is damaged." },
+		{ .name = "--init",
+		  .help = "Start again at a `backup_url` whose earlier backups are lost, or accept another disk there." },
 		{ .name = "--files",
 		  .help = "Back up only the files of this host, including those that the daemons cannot read." },
 		{ .name = "--list", .help = "Show the times that can be restored. DIR can also be a `backup_url`." },

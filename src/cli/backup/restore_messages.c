@@ -231,6 +231,10 @@ static bool fetch_readable(struct restoring *r, uint64_t from, struct fault *why
 	ok = imap_client_run(r->to, bytes_of(command), take_id, r, why);
 	*limits = usual;
 	free(command);
+	if (!ok && imap_client_is_done(r->to) && bytes_equal_str(r->to->response.code, "UNAVAILABLE"))
+		return fault_context(
+			why,
+			"the present mail cannot be read; if archived mail is lost (`roost archive status`), restore under another name with --as");
 	return ok || (imap_client_is_done(r->to) && bytes_equal_str(r->to->response.code, "SERVERBUG"));
 }
 

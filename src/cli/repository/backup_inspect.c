@@ -1,12 +1,15 @@
 /* backup_inspect.c - `roost backup --list` and `--test`. Both only read the backups and the archive. */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "backup_cluster.h"
 #include "backup_reader.h"
 #include "backup_settings.h"
 #include "cluster_backup.h"
 #include "host_files.h"
 #include "printer.h"
+#include "registry_remote.h"
 #include "restored_mail.h"
 #include "utc.h"
 
@@ -86,7 +89,7 @@ bool cluster_backup_list(const struct args *a, const struct config *c, const cha
 
 	if (dir != NULL)
 		return list_directory_times(a->out, dir, why);
-	ok = repository_open(&r, c, NULL, why) && repository_points(&r, args_text(a, "--server"), &all, why) &&
+	ok = repository_open(&r, c, why) && repository_points(&r, args_text(a, "--server"), &all, why) &&
 	     repository_list(&r, HOSTS_FOLDER, &hosts, why);
 	if (ok) {
 		print_points(a, &all);
@@ -169,29 +172,103 @@ static bool test_host_files(struct repository *r, struct fault *why)
 	return ok;
 }
 
+struct cluster_test {
+	struct arena arena;
+	struct backup_cluster_ids id;
+	const char *only; /* the server of --server, or NULL */
+	json_t *servers;  /* of the running cluster; NULL unless the test is of its newest backups */
+	json_t *errors;   /* by repository_name() of the server */
+};
+
+static void ask_running_cluster(struct cluster_test *t)
+{
+	const struct config *c = t->id.config;
+	struct fault why;
+
+	if (!registry_remote_note(c, backup_cluster_identify, &t->id, &why) ||
+	    (t->id.repository[0] != '\0' && (t->servers = backup_cluster_servers(c, &why)) == NULL))
+		(void)fprintf(stderr, "warning: `roost status` will not show this test: %s\n", why.what);
+}
+
+static void note_failed_test(struct cluster_test *t, const char *server, const struct fault *why)
+{
+	(void)printf("%s: FAILED: %s\n", server, why->what);
+	(void)json_object_set_new_nocheck(t->errors, server, backup_cluster_error(why));
+}
+
+/* Without the running cluster, the newest point names the servers of its time. */
+static void find_servers_without_backup(struct cluster_test *t, const struct backup_points *chosen)
+{
+	const struct backup_point *newest = &chosen->at[0];
+	const json_t *servers;
+	struct fault why;
+
+	for (size_t i = 1; i < chosen->count; i++)
+		newest = chosen->at[i].time > newest->time ? &chosen->at[i] : newest;
+	servers = t->servers != NULL ? t->servers : json_object_get(newest->record, "servers");
+	for (size_t i = 0; i < json_array_size(servers); i++) {
+		const char *name = repository_name(json_string_value(json_array_get(servers, i)), &t->arena);
+
+		if (repository_point_of(chosen, name, &why) == NULL)
+			note_failed_test(t, name, &why);
+	}
+}
+
+/* False with WHY only for a failure that concerns all servers. */
+static bool test_repository(struct cluster_test *t, uint64_t until, struct fault *why)
+{
+	struct backup_points chosen = { 0 };
+	struct repository r;
+	bool ok = repository_open_known(&r, t->id.config, NULL, t->id.repository, why) &&
+	          repository_choose(&r, t->only, until, false, stdout, &chosen, why);
+
+	for (size_t i = 0; ok && i < chosen.count; i++) {
+		if (test_point(&r, &chosen.at[i], why))
+			(void)printf("%s: the restored mail matches\n", chosen.at[i].server);
+		else
+			note_failed_test(t, chosen.at[i].server, why);
+	}
+	if (ok && t->only == NULL)
+		find_servers_without_backup(t, &chosen);
+	ok = ok && test_host_files(&r, why);
+	repository_close(&r);
+	return ok;
+}
+
+/* FAILURE, which may be NULL, counts for each server that has no error of its own. */
+static void record_cluster_test(struct cluster_test *t, const struct fault *failure)
+{
+	json_t *common = failure != NULL ? backup_cluster_error(failure) : NULL;
+
+	for (size_t i = 0; i < json_array_size(t->servers); i++) {
+		const char *name = json_string_value(json_array_get(t->servers, i));
+		json_t *own = json_object_get(t->errors, repository_name(name, &t->arena));
+
+		if (t->only == NULL || strcasecmp(t->only, name) == 0)
+			backup_cluster_record_test(t->id.config, name, own != NULL ? own : common);
+	}
+	json_decref(common);
+}
+
 bool cluster_backup_test(const struct args *a, const struct config *c, const char *dir, struct fault *why)
 {
-	struct backup_points chosen;
-	struct repository r;
-	size_t failures = 0;
+	struct cluster_test t = { .only = args_text(a, "--server") };
 	bool ok;
 
 	if (dir != NULL)
 		return test_directory(a, c, dir, why);
-	ok = repository_open(&r, c, NULL, why) &&
-	     repository_choose(&r, args_text(a, "--server"), args_number(a, "--until", 0), false, stdout, &chosen, why);
-	for (size_t i = 0; ok && i < chosen.count; i++) {
-		if (test_point(&r, &chosen.at[i], why)) {
-			(void)printf("%s: the restored mail matches\n", chosen.at[i].server);
-		} else {
-			(void)printf("%s: FAILED: %s\n", chosen.at[i].server, why->what);
-			failures++;
-		}
-	}
-	ok = ok && test_host_files(&r, why);
-	repository_close(&r);
-	return ok &&
-	       (failures == 0 ||
-	        fault_set(why, FAULT_OPERATOR,
-	                  "the test has failed; if the backup is damaged, `roost backup --full` makes a new one"));
+	t.id = (struct backup_cluster_ids){ .config = c, .arena = &t.arena, .repository = "" };
+	t.errors = json_object();
+	if (config_is_set(c, "mupdate_server") && !args_has(a, "--until"))
+		ask_running_cluster(&t);
+	ok = test_repository(&t, args_number(a, "--until", 0), why);
+	if (!args_has(a, "--key-file"))
+		record_cluster_test(&t, ok ? NULL : why);
+	if (ok && json_object_size(t.errors) > 0)
+		ok = fault_set(why, FAULT_OPERATOR,
+		               "the test has failed; if the backup is damaged, `roost backup --full` makes a new one");
+	json_decref(t.servers);
+	json_decref(t.errors);
+	arena_fini(&t.arena);
+	return ok;
 }

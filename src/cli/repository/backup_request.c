@@ -2,7 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "archive_site.h"
+#include "backup_cluster.h"
 #include "backup_round.h"
 #include "clock.h"
 #include "cluster.h"
@@ -22,7 +22,7 @@ struct round_watch {
 	struct registry_remote *registry;
 	struct cluster cluster;
 	uint64_t cluster_ms;
-	bool is_full;
+	bool is_full, is_init;
 	uint64_t round;         /* the one that was requested */
 	uint64_t goal;          /* the same, or its last repetition */
 	json_t *runs;           /* by server */
@@ -38,6 +38,8 @@ static bool begin_requested_round(void *arg, struct registry_txn *t, struct faul
 
 	(void)why;
 	w->round = w->goal = backup_round_begin(t, w->is_full);
+	if (w->is_init)
+		backup_round_forget_repositories(t);
 	return true;
 }
 
@@ -200,22 +202,17 @@ static void report_run(struct round_watch *w, const char *server)
 	}
 }
 
-static bool copy_site_id(void *to, struct registry_txn *t, struct fault *why)
-{
-	(void)why;
-	(void)snprintf(to, ACCOUNT_ID_LENGTH + 1, "%s", archive_site_id(t));
-	return true;
-}
-
 static bool save_own_files(const struct config *c, json_t *outcome, struct fault *why)
 {
-	char site[ACCOUNT_ID_LENGTH + 1];
+	struct arena arena = { 0 };
+	struct backup_cluster_ids id = { .config = c, .arena = &arena };
 	struct repository r = { 0 };
-	const bool ok = registry_remote_once(c, copy_site_id, site, why) && repository_open(&r, c, site, why) &&
-	                host_files_save(&r, outcome, why);
+	const bool ok = registry_remote_once(c, backup_cluster_identify, &id, why) &&
+	                repository_open_known(&r, c, id.site, id.repository, why) && host_files_save(&r, outcome, why);
 
 	registry_set_text(outcome, "repository", bytes_of(r.id));
 	repository_close(&r);
+	arena_fini(&arena);
 	return ok;
 }
 
@@ -258,9 +255,13 @@ static bool report_hosts(struct round_watch *w, struct fault *why)
 	return ok;
 }
 
-bool cluster_backup_make(const struct config *c, bool is_full, struct fault *why)
+bool cluster_backup_make(const struct args *a, const struct config *c, struct fault *why)
 {
-	struct round_watch w = { .config = c, .is_full = is_full, .runs = json_object(), .hosts = json_object() };
+	struct round_watch w = { .config = c,
+		                 .is_full = args_has(a, "--full"),
+		                 .is_init = args_has(a, "--init"),
+		                 .runs = json_object(),
+		                 .hosts = json_object() };
 	bool ok = (w.registry = registry_remote_open(c, NULL, why)) != NULL &&
 	          registry_remote_run(w.registry, begin_requested_round, &w, why) && await_runs(&w, why);
 

@@ -3,6 +3,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "backup_cluster.h"
 #include "backup_round.h"
 #include "backup_settings.h"
 #include "backup_source.h"
@@ -11,7 +12,6 @@
 #include "clock.h"
 #include "cluster_backup.h"
 #include "host_files.h"
-#include "json.h"
 #include "log.h"
 #include "registry_remote.h"
 #include "thread.h"
@@ -60,6 +60,7 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 	if (!chosen_partitions_read(r->config, NULL, &p, why) ||
 	    !backup_settings_open_archive(r->config, NULL, &r->arena, &run.archive, why) ||
 	    !check_still_in_sync(&run, why) || !repository_upload(&run, why) ||
+	    json_object_set_new(run.point.record, "servers", backup_cluster_servers(r->config, why)) != 0 ||
 	    !registry_remote_once(r->config, review_run, &review, why))
 		return false;
 	registry_set_number(run.point.record, "settled", registry_number(job, "settled"));
@@ -76,18 +77,6 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 	       fault_context(why, "the backup was made, but old ones cannot be deleted");
 }
 
-/* A fault may be cut within a character. */
-static json_t *fault_as_json(const struct fault *why)
-{
-	struct buffer quoted = { 0 };
-	json_t *text;
-
-	json_add_text(&quoted, bytes_of(why->what));
-	text = json_loadb((const char *)quoted.p, quoted.n, JSON_DECODE_ANY, NULL);
-	buffer_fini(&quoted);
-	return text;
-}
-
 static int do_backup_job(const json_t *job, struct bytes settings)
 {
 	struct config *c = config_unpack(settings, registry_text(job, "config"));
@@ -96,10 +85,10 @@ static int do_backup_job(const json_t *job, struct bytes settings)
 	struct fault why;
 	int status;
 
-	if (!repository_open(&r, c, registry_text(job, "site"), &why) ||
+	if (!repository_open_known(&r, c, registry_text(job, "site"), registry_text(job, "repository"), &why) ||
 	    !(json_object_get(job, "server") != NULL ? back_up_server(&r, job, outcome, &why)
 	                                             : host_files_save(&r, outcome, &why)))
-		(void)json_object_set_new(outcome, "error", fault_as_json(&why));
+		(void)json_object_set_new(outcome, "error", backup_cluster_error(&why));
 	registry_set_number(outcome, "bytes", r.uploaded);
 	registry_set_text(outcome, "repository", bytes_of(r.id));
 	status = json_dumpfd(outcome, STDOUT_FILENO, JSON_COMPACT) == 0 ? 0 : 1;

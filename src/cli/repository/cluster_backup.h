@@ -6,7 +6,7 @@
 #include "args.h"
 
 /* backup_request.c: begin a round, and wait for its outcome. */
-bool cluster_backup_make(const struct config *c, bool is_full, struct fault *why);
+bool cluster_backup_make(const struct args *a, const struct config *c, struct fault *why);
 /* Save only this host's files. */
 bool cluster_backup_files(const struct config *c, struct fault *why);
 

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'backup_cluster.c',
   'backup_inspect.c',
   'backup_request.c',
   'backup_settings.c',

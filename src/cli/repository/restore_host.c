@@ -51,7 +51,7 @@ bool cluster_restore_member(const struct args *a, const struct config *c, struct
 {
 	struct backup_points chosen;
 	struct repository r;
-	const bool ok = repository_open(&r, c, NULL, why) &&
+	const bool ok = repository_open(&r, c, why) &&
 	                repository_choose(&r, config_string(c, "servername"), args_number(a, "--until", 0), false, NULL,
 	                                  &chosen, why) &&
 	                restore_one_member(a, &r, &chosen, c, why);
@@ -86,7 +86,7 @@ bool cluster_restore_archive(const struct config *c, struct fault *why)
 	const bool ok = chosen_partitions_read(c, NULL, &p, why) &&
 	                (store_has_content(p.all.at[0].dir) ||
 	                 fault_set(why, FAULT_CLIENT, "%s is empty", p.all.at[0].dir)) &&
-	                repository_open(&r, c, NULL, why) && refill_live_archive(&r, &p, why);
+	                repository_open(&r, c, why) && refill_live_archive(&r, &p, why);
 
 	if (ok)
 		(void)printf("the archive has all mail of this server\n");
@@ -132,7 +132,7 @@ bool cluster_restore_host(const struct args *a, const struct config *c, struct f
 	size_t failures = 0;
 	const char *path;
 	json_t *name;
-	const bool ok = repository_open(&r, c, NULL, why) &&
+	const bool ok = repository_open(&r, c, why) &&
 	                repository_choose(&r, NULL, h.until, !args_has(a, "--force"), stdout, &chosen, why) &&
 	                host_files_restore(&r, &h, why);
 

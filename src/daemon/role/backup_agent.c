@@ -109,6 +109,7 @@ static void accept_run(struct registry_txn *t)
 
 static void record_run(struct registry_txn *t)
 {
+	backup_round_note_repository(t, agent.role->config, agent.mail.job, agent.mail.outcome);
 	backup_run_finish(t, agent.mail.job, agent.mail.outcome);
 }
 
@@ -125,6 +126,7 @@ static void record_host_files(struct registry_txn *t)
 static void start_agent_job(struct backup_process *p, struct registry_txn *t, json_t *job)
 {
 	registry_set_text(job, "site", bytes_of(archive_site_id(t)));
+	registry_set_text(job, "repository", bytes_of(backup_round_repository(t, agent.role->config)));
 	backup_process_start(p, agent.role->config, job);
 }
 

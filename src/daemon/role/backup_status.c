@@ -14,45 +14,6 @@
 
 #define OVERDUE_MARGIN_S 10
 
-static struct bytes configured_url(const struct config *c, const char *key)
-{
-	struct bytes url = bytes_of(config_string(c, key));
-
-	while (bytes_ends(url, BYTES_LIT("/")))
-		url.n--;
-	return url;
-}
-
-/* Whether INNER is in a folder that an archive or backups at OUTER would use. */
-static bool is_in_reserved_folder(struct bytes inner, struct bytes outer)
-{
-	static const char *const reserved[] = { "mail", "claims", "holds", "archive", "data", "points", "hosts", NULL };
-
-	if (outer.n == 0 || inner.n <= outer.n || !bytes_starts(inner, outer) || inner.p[outer.n] != '/')
-		return false;
-	inner = bytes_from(inner, outer.n + 1);
-	for (size_t i = 0; reserved[i] != NULL; i++) {
-		if (bytes_equal_str(bytes_sub(inner, 0, bytes_find(inner, '/')), reserved[i]))
-			return true;
-	}
-	return false;
-}
-
-/* Otherwise, pruning the backups could delete archived mail. */
-static bool check_apart_from_archive(const struct config *c, struct fault *why)
-{
-	const struct bytes backups = configured_url(c, "backup_url"), archive = configured_url(c, "archive_url");
-
-	if (bytes_starts(backups, BYTES_LIT("s3:")) && config_is_set(c, "backup_s3_endpoint") &&
-	    !bytes_equal(configured_url(c, "backup_s3_endpoint"), configured_url(c, "s3_endpoint")))
-		return true;
-	if (bytes_equal(backups, archive))
-		return config_fault(c, "backup_url", why,
-		                    "is the same as archive_url; choose another bucket or prefix");
-	return (!is_in_reserved_folder(archive, backups) && !is_in_reserved_folder(backups, archive)) ||
-	       config_fault(c, "backup_url", why, "overlaps with archive_url; choose another bucket or prefix");
-}
-
 bool backup_agent_check_config(const struct config *c, struct fault *why)
 {
 	struct object_store *objects;
@@ -65,20 +26,36 @@ bool backup_agent_check_config(const struct config *c, struct fault *why)
 	if ((objects = object_store_open(config_string(c, "backup_url"), c, "backup_", &cause)) == NULL)
 		return config_fault(c, "backup_url", why, "%s", cause.what);
 	object_store_close(&objects);
-	return config_check_outside_partitions(c, "backup_url", why) && check_apart_from_archive(c, why);
+	return config_check_outside_partitions(c, "backup_url", why) && config_check_backups_apart(c, why);
 }
 
 struct backup_facts {
 	bool has_succeeded, is_overdue;
 	uint64_t age_s;
-	const char *error;
+	const char *error, *test_error;
+	const char *files_daemon, *files_error; /* the first daemon of the cluster that could not save its files */
+	struct registry_txn *txn;
 };
+
+/* Only the last two rounds count, so that a daemon which was removed is forgotten. */
+static bool find_failed_host(void *arg, struct bytes daemon, const json_t *record)
+{
+	const char *error = registry_text(json_object_get(record, "outcome"), "error");
+	struct backup_facts *f = arg;
+
+	if (error[0] == '\0' ||
+	    registry_number(record, "done") < registry_number(backup_round_request(f->txn), "previous"))
+		return true;
+	f->files_daemon = registry_copy(f->txn, daemon);
+	f->files_error = registry_copy(f->txn, bytes_of(error));
+	return false;
+}
 
 /* With a backup_url, backups to a member's own directory do not count, because they would hide a failure. */
 static struct backup_facts read_backup_facts(const struct config *c, struct registry_txn *t)
 {
 	const uint64_t now = (uint64_t)clock_wall_s(), interval = config_number(c, "backup_interval_s");
-	struct backup_facts f = { .error = "" };
+	struct backup_facts f = { .error = "", .test_error = "", .txn = t };
 	struct buffer server = { 0 };
 	uint64_t success, since = 0;
 
@@ -90,6 +67,8 @@ static struct backup_facts read_backup_facts(const struct config *c, struct regi
 		since = success != 0 ? success : registry_number(run, "first");
 		f.error = archive_site_id(t)[0] == '\0' ? "it waits until the cluster keeps accounts"
 		                                        : registry_text(json_object_get(run, "outcome"), "error");
+		f.test_error = registry_text(registry_peek(t, BACKUP_TEST_RECORDS, buffer_bytes(&server)), "error");
+		registry_list(t, BACKUP_HOST_RECORDS, BYTES_NONE, BYTES_NONE, find_failed_host, &f);
 	} else {
 		success = registry_number(json_object_get(registry_peek(t, BACKUP_RECORDS, buffer_bytes(&server)),
 		                                          "success"),
@@ -120,6 +99,12 @@ void backup_agent_json(const struct role *r, struct buffer *to)
 		json_key_bool(to, "backup_overdue", true);
 	if (f.error[0] != '\0')
 		json_key_string(to, "backup_error", bytes_of(f.error));
+	if (f.test_error[0] != '\0')
+		json_key_string(to, "backup_test_error", bytes_of(f.test_error));
+	if (f.files_error != NULL) {
+		json_key_string(to, "backup_files_daemon", bytes_of(f.files_daemon));
+		json_key_string(to, "backup_files_error", bytes_of(f.files_error));
+	}
 	registry_end(&t);
 }
 
@@ -134,6 +119,7 @@ void backup_agent_metrics(const struct role *r, struct buffer *to)
 	f = read_backup_facts(r->config, t);
 	if (f.has_succeeded)
 		metric_add(to, "roost_backup_age_seconds", f.age_s);
-	metric_add(to, "roost_backup_failing", f.is_overdue || f.error[0] != '\0');
+	metric_add(to, "roost_backup_failing",
+	           f.is_overdue || f.error[0] != '\0' || f.test_error[0] != '\0' || f.files_error != NULL);
 	registry_end(&t);
 }

@@ -238,10 +238,28 @@ static void judge_versions(struct health *h)
 		                                       "Upgrade and start these daemons." });
 }
 
+/* Each master reports for all daemons, because not every daemon is asked for its status. */
+static void judge_saved_files(struct health *h)
+{
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		const json_t *page = s->serving != NULL ? s->serving->page : NULL;
+		const char *error = health_string(page, "backup_files_error"), *text;
+
+		if (error[0] == '\0')
+			continue;
+		text = health_say(h, "the files of %s were not backed up: %s",
+		                  health_string(page, "backup_files_daemon"), error);
+		health_add(h, (struct health_problem){ HEALTH_WARNING, "backup_files_failed", "murder", text,
+		                                       "Remove the cause on that host, and run roost backup." });
+		return;
+	}
+}
+
 void judge_hosts(struct health *h)
 {
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		judge_host(h, d);
+	judge_saved_files(h);
 	judge_naming(h);
 	judge_awaited_accounts(h);
 	judge_versions(h);

@@ -339,8 +339,13 @@ static void judge_recovery(struct health *h, struct health_server *s, const json
 
 static void judge_backup(struct health *h, struct health_server *s, const json_t *page)
 {
-	const char *error = health_string(page, "backup_error");
+	const char *error = health_string(page, "backup_error"), *test_error = health_string(page, "backup_test_error");
 
+	if (test_error[0] != '\0')
+		health_blame_server(
+			h, s, HEALTH_WARNING, "backup_test_failed",
+			health_say(h, "the backup of %s has failed its last test: %s", s->name, test_error),
+			"Remove the cause, or replace a damaged backup with roost backup --full. Then run roost backup --test.");
 	if (error[0] != '\0')
 		health_blame_server(h, s, HEALTH_WARNING, "backup_failed",
 		                    health_say(h, "the last backup of %s has failed: %s", s->name, error),

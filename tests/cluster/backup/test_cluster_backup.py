@@ -15,7 +15,7 @@ from s3 import S3Server
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with S3Server() as s3, Site(tmp_path_factory.mktemp("storage"), s3) as s:
+    with S3Server() as s3, Site(tmp_path_factory.mktemp("storage"), s3, {"archive_cache_size": 0}) as s:
         s.add("fred", LONG_AGO)
         s.add("fred", lines=2000)
         s.compact(s.home("fred"))
@@ -33,6 +33,10 @@ def finish(process, status=0):
     printed = process.communicate(timeout=120)[0]
     assert process.returncode == status, printed
     return printed
+
+
+def problems(site):
+    return {(p["kind"], p["subject"]) for p in json.loads(site.run("status", "--json"))["health"]["problems"] if p["kind"].startswith("backup_")}
 
 
 def test_backups_are_incremental_encrypted_and_tested(site):
@@ -62,7 +66,9 @@ def test_a_wrong_key_and_damage_are_named_and_repaired(site, tmp_path):
         objects[name] = objects[name][:-8] + bytes(8)
         assert name in site.run(*test, status=1)
     site.run("backup", "--full")
+    wait_for(lambda: problems(site) == {("backup_test_failed", test[-1])}, "the warning outlasts a backup")
     site.run(*test)
+    wait_for(lambda: not problems(site), "the warning ends")
 
 
 def test_a_backup_that_lacks_archived_mail_is_marked(site):
@@ -72,6 +78,7 @@ def test_a_backup_that_lacks_archived_mail_is_marked(site):
     lost = {path: path.read_bytes() for path in site.archive.glob("mail/*/*")}
     for path in lost:
         path.unlink()
+    assert "with --as" in site.run("restore", "--user", "fred", *server, status=1)
     for name in site.names("archive/"):
         del site.s3.objects[name]
     site.run("backup", status=1)
@@ -89,10 +96,12 @@ def test_a_failing_bucket_is_reported(site, fault, cause):
     try:
         assert cause in site.run("backup", status=1)
         wait_for(lambda: re.search(f"the last backup of .* has failed: .*{cause}", site.run("status", status=None)), "the warning")
+        if fault == "down":
+            wait_for(lambda: ("backup_files_failed", "murder") in problems(site), "the warning about the hosts")
     finally:
         site.s3.fault = None
     site.run("backup")
-    wait_for(lambda: "backup_failed" not in site.run("status", "--json", status=None), "the warning ends")
+    wait_for(lambda: not {"backup_failed", "backup_files_failed"} & {kind for kind, _ in problems(site)}, "the warning ends")
 
 
 def test_a_late_write_and_a_new_key_survive_pruning(site):
@@ -188,9 +197,13 @@ def test_an_archive_cannot_share_its_place_with_the_backups(site, tmp_path):
         checked = site.roost("config", "check", str(tmp_path / "member.conf"), check=False)
         assert checked.returncode == 1 and "choose another bucket or prefix" in checked.stdout + checked.stderr
         assert "--drill needs a place" in site.run("restore", "--cluster", "--drill", url, status=1, on=site.safe)
-    (tmp_path / "member.conf").write_text(member.replace(site.s3.url(), f"{partition_of(site, 'backenda1')}/backups"))
-    checked = site.roost("config", "check", str(tmp_path / "member.conf"), check=False)
-    assert checked.returncode == 1 and "is inside partition" in checked.stdout + checked.stderr
+    partition = partition_of(site, "backenda1")
+    (tmp_path / "link").symlink_to(site.archive)
+    for url, mail, error in [(f"{partition}/backups", partition, "is inside partition"), (tmp_path, f"{tmp_path}/data/a", "overlaps with partition"),
+                             (tmp_path / "link", partition, "is the same as archive_url")]:
+        (tmp_path / "member.conf").write_text(member.replace(site.s3.url(), str(url)).replace(partition, mail))
+        checked = site.roost("config", "check", str(tmp_path / "member.conf"), check=False)
+        assert checked.returncode == 1 and error in checked.stdout + checked.stderr
 
 
 def test_holds_of_current_backups_cannot_be_dropped(site):
@@ -202,6 +215,25 @@ def test_another_cluster_is_refused(site):
     with LocalMurder(users=["bob"], pairs=1, settings={**SMALL_SEGMENTS, **site.storage}) as other:
         assert "the backups of another cluster" in other.roost("backup", "--murder", other.dir, check=False).stdout
     assert site.names("points/") == points
+
+
+def test_lost_backups_are_reported_and_not_silently_replaced(site):
+    for name in site.names("points/backendb"):
+        del site.s3.objects[name]
+    for config in "cli", site.safe:
+        assert "backendb: FAILED" in site.run("backup", "--test", status=1, on=config)
+    held = site.s3.hold("LIST", "data/backendb")
+    count, backup = len(site.names("points/")), site.begin_backup()
+    held.wait()
+    wait_for(lambda: len(site.names("points/")) > count, "the other server is backed up")
+    for name in site.names(("points/", "repository")):
+        del site.s3.objects[name]
+    held.release()
+    assert re.search("backendb: FAILED: .* lacks the cluster's earlier backups", finish(backup, 1))
+    for option in "--full", "--files":
+        assert "--init" in site.run("backup", option, status=1)
+    assert not site.names(("points/", "repository"))
+    site.run("backup", "--init")
 
 
 def test_a_user_who_moves_during_the_backup_survives_a_disaster(site):

@@ -184,6 +184,24 @@ static bool write_repository_label(struct repository *r, const char *site, struc
 	return repository_write_json(r, REPOSITORY_LABEL, repository_keep(r, label), why);
 }
 
+static bool report_lost_repository(const struct repository *r, struct fault *why)
+{
+	return fault_set(why, FAULT_OPERATOR,
+	                 "%s lacks the cluster's earlier backups; %s, or start again with `roost backup --init`",
+	                 r->url,
+	                 object_store_is_bucket(r->objects) ? "check the bucket"
+	                                                    : "mount the same directory on all hosts");
+}
+
+bool repository_check_present(struct repository *r, struct fault *why)
+{
+	struct object_request head = { .method = OBJECT_HEAD, .name = REPOSITORY_LABEL };
+
+	if (repository_send(r->objects, &head, why))
+		return true;
+	return head.result == OBJECT_MISSING ? report_lost_repository(r, why) : false;
+}
+
 /* Points name their site too, so a lost label neither prevents a restore nor admits another cluster. */
 static bool replace_missing_label(struct repository *r, const char *site, struct fault *why)
 {
@@ -192,12 +210,15 @@ static bool replace_missing_label(struct repository *r, const char *site, struct
 	if (!repository_points(r, NULL, &all, why) ||
 	    (all.count > 0 && !repository_load(r, &all.at[all.count - 1], why)))
 		return false;
+	if (all.count == 0 && r->id != NULL)
+		return report_lost_repository(r, why);
 	r->site = all.count > 0 ? point_text(all.at[all.count - 1].record, "site") : site;
 	if (r->site == NULL)
 		return fault_set(why, FAULT_CLIENT, "%s contains no backup", r->url);
 	return site == NULL || write_repository_label(r, r->site, why);
 }
 
+/* The id of R is the expected one, or NULL. */
 static bool check_repository_label(struct repository *r, const char *site, struct fault *why)
 {
 	struct object_request head = { .method = OBJECT_HEAD, .name = REPOSITORY_LABEL };
@@ -213,10 +234,12 @@ static bool check_repository_label(struct repository *r, const char *site, struc
 	if (point_number(label, "format") != REPOSITORY_FORMAT)
 		return fault_set(why, FAULT_OPERATOR, "%s was written by a newer version of Roost", r->url);
 	r->site = point_text(label, "site");
-	r->id = point_text(label, "id");
 	if (site != NULL && strcmp(site, r->site) != 0)
 		return fault_set(why, FAULT_OPERATOR,
 		                 "%s has the backups of another cluster; give each cluster its own backup_url", r->url);
+	if (r->id != NULL && strcmp(r->id, point_text(label, "id")) != 0)
+		return report_lost_repository(r, why);
+	r->id = point_text(label, "id");
 	return site == NULL || strcmp(point_text(label, "key"), repository_key(r)) == 0 ||
 	       write_repository_label(r, site, why);
 }
@@ -236,9 +259,18 @@ static bool repository_connect(struct repository *r, const struct config *c, str
 	return (r->keys = keyring_open(key_file, false, why)) != NULL;
 }
 
-bool repository_open(struct repository *r, const struct config *c, const char *site, struct fault *why)
+bool repository_open_known(struct repository *r, const struct config *c, const char *site, const char *known,
+                           struct fault *why)
 {
-	return repository_connect(r, c, why) && check_repository_label(r, site, why);
+	if (!repository_connect(r, c, why))
+		return false;
+	r->id = known[0] != '\0' ? arena_str(&r->arena, bytes_of(known)) : NULL;
+	return check_repository_label(r, site, why);
+}
+
+bool repository_open(struct repository *r, const struct config *c, struct fault *why)
+{
+	return repository_open_known(r, c, NULL, "", why);
 }
 
 void repository_close(struct repository *r)

@@ -24,9 +24,12 @@ struct repository {
 	struct arena arena;    /* owns all that the functions return */
 };
 
-/* Open the repository that C names. To write, name the cluster's SITE; a repository is then created if there is none.
- * C outlives R. The caller closes R in either case. */
-bool repository_open(struct repository *r, const struct config *c, const char *site, struct fault *why);
+/* Open the repository that C names, for reading. C outlives R. The caller closes R in either case. */
+bool repository_open(struct repository *r, const struct config *c, struct fault *why);
+/* The same, but it must have the id KNOWN, unless that is "". To write, name the cluster's SITE; a repository is then
+ * created if there is none, and none is known. */
+bool repository_open_known(struct repository *r, const struct config *c, const char *site, const char *known,
+                           struct fault *why);
 void repository_close(struct repository *r);
 /* Whether PLACE is a URL, or a directory with a repository. */
 bool repository_is_at(const char *place);
@@ -91,7 +94,7 @@ struct repository_run {
 	const char *server;      /* in lower case */
 	bool is_full;            /* rely on nothing that is stored */
 
-	/* Results. The caller adds `settled` and `arrivals` to the record before the commit. */
+	/* Results. The caller adds `servers`, `settled` and `arrivals` to the record before the commit. */
 	struct backup_point point;
 	struct fault damage; /* some mail could not be copied, unless its kind is FAULT_NONE */
 

@@ -72,7 +72,8 @@ bool repository_commit(struct repository_run *run, struct fault *why)
 	p->name = arena_printf(&r->arena, POINTS_FOLDER "%s/%0*" PRIu64 "-%" PRIu64 "-%s%016" PRIx64 "%s", run->server,
 	                       POINT_SERIAL_DIGITS, p->serial, p->time, p->is_incomplete ? POINT_INCOMPLETE : "",
 	                       map_hash(bytes_of(run->server)), p->has_archive ? POINT_WITH_ARCHIVE : "");
-	if (!check_not_overtaken(run, p->serial, why) || !repository_write_json(r, p->name, p->record, why))
+	if (!repository_check_present(r, why) || !check_not_overtaken(run, p->serial, why) ||
+	    !repository_write_json(r, p->name, p->record, why))
 		return false;
 	if (check_not_overtaken(run, p->serial + 1, why))
 		return true;

@@ -34,4 +34,7 @@ bool repository_copy_archive(struct repository_run *run, const struct backup_cut
 /* Delete the copies that only the server's points with a serial below FIRST_KEPT need. */
 bool repository_prune_archive(struct repository_run *run, uint64_t first_kept, struct fault *why);
 
+/* False with WHY: the label has disappeared since R was opened, as it does when a disk is unmounted. */
+bool repository_check_present(struct repository *r, struct fault *why);
+
 #endif

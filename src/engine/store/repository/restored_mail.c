@@ -62,10 +62,7 @@ static bool walk_objects(struct object_walk *w, object_step_fn *step, struct fau
 static bool check_none_lost(const struct object_walk *w, struct fault *why)
 {
 	return w->lost == 0 ||
-	       fault_set(
-		       why, FAULT_OPERATOR,
-		       "archived mail is missing: %zu objects are lost or damaged, and `roost verify` names their mailboxes",
-		       w->lost);
+	       fault_set(why, FAULT_OPERATOR, "archived mail is missing: %zu objects are lost or damaged", w->lost);
 }
 
 static bool walk_partition(struct object_walk *w, const struct store_options *o, object_step_fn *step,
@@ -113,7 +110,8 @@ bool restored_mail_complete(const struct store_options *partitions, size_t count
 	if (w.done > 0)
 		(void)fprintf(out, "copied %zu objects to the archive\n", w.done);
 	return (ok && check_none_lost(&w, why)) ||
-	       fault_context(why, "the member can run, but its archive is incomplete");
+	       fault_context(why,
+	                     "the member can run, but its archive is incomplete (`roost verify` names the mailboxes)");
 }
 
 bool restored_mail_label(struct archive *archive, uint64_t site, struct fault *why)

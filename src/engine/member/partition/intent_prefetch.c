@@ -28,7 +28,7 @@ static void probe_subject_mailbox(const struct intent_probe *i, const struct mai
 	if (changes_names(in) || in->op == INTENT_ATTRIBUTE || in->op == INTENT_SCRIPT)
 		prefetch_usage(p, BYTES_NONE, m);
 	if (in->op == INTENT_DELETE || in->op == INTENT_RENAME_INBOX)
-		prefetch_contents(p, m);
+		prefetch_contents(p, m, m->exists);
 	if (in->op == INTENT_UNDELETE)
 		prefetch_kept(p, m->id, PREFETCH_ALL_UIDS);
 	if (in->op == INTENT_APPEND) {
@@ -131,7 +131,7 @@ static void probe_purge(struct prefetch *p, const struct intent_purge *purge)
 		if (!prefetch_mailbox(p, purge->mailboxes[i], &m))
 			continue;
 		prefetch_changed_name(p, m.name);
-		prefetch_contents(p, &m);
+		prefetch_contents(p, &m, purge->most - messages);
 		messages += m.exists;
 	}
 }

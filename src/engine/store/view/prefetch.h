@@ -107,8 +107,8 @@ void prefetch_changed_name(struct prefetch *p, struct bytes name);
 void prefetch_usage(struct prefetch *p, struct bytes user, const struct mailbox *m);
 /* USER's subscriptions, without their mailboxes. */
 void prefetch_subscription(struct prefetch *p, struct bytes user);
-/* Everything that is removed together with M. */
-void prefetch_contents(struct prefetch *p, const struct mailbox *m);
+/* Everything that is removed together with M and its first COUNT messages. */
+void prefetch_contents(struct prefetch *p, const struct mailbox *m, size_t count);
 /* Expunged messages that are kept: by UID, and the MAX oldest. */
 void prefetch_kept(struct prefetch *p, mailbox_id_t mailbox, struct uid_range uids);
 void prefetch_oldest_kept(struct prefetch *p, size_t max);

@@ -93,11 +93,27 @@ void prefetch_oldest_kept(struct prefetch *p, size_t max)
 	index_scan_close(&scan);
 }
 
-void prefetch_contents(struct prefetch *p, const struct mailbox *m)
+/* The UIDs of the first COUNT messages of M. While their records are not in memory, it returns all UIDs. */
+static struct uid_range uids_of_first(struct prefetch *p, const struct mailbox *m, size_t count)
+{
+	struct uid_range uids = PREFETCH_ALL_UIDS;
+	struct index_scan scan;
+	struct message message;
+
+	if (count >= m->exists || !prefetch_messages(p, m->id, uids, 0))
+		return uids;
+	index_scan_messages(p->view->txn, m->id, uids.first, &scan);
+	for (size_t i = 0; i < count && index_next_message(&scan, &message); i++)
+		uids.last = message.uid;
+	index_scan_close(&scan);
+	return uids;
+}
+
+void prefetch_contents(struct prefetch *p, const struct mailbox *m, size_t count)
 {
 	const struct index_probe probe = own_probe(p);
 
-	prefetch_messages(p, m->id, PREFETCH_ALL_UIDS, PREFETCH_EXPUNGE);
+	prefetch_messages(p, m->id, uids_of_first(p, m, count), PREFETCH_EXPUNGE);
 	prefetch_kept(p, m->id, PREFETCH_ALL_UIDS);
 	index_probe_deliveries(&probe, m->id);
 }
@@ -227,7 +243,7 @@ static void probe_entry(struct prefetch *p, const struct entry *e)
 		prefetch_changed_name(p, e->create.name);
 	} else if (e->type == ENTRY_DELETE && m != NULL) {
 		probe_old_name(p, e->mailbox);
-		prefetch_contents(p, m);
+		prefetch_contents(p, m, m->exists);
 	} else if (e->type == ENTRY_QUOTA) {
 		index_probe_quotas(&probe, e->quota.root);
 		prefetch_tree(p, e->quota.root, PREFETCH_MAX_NAMES);

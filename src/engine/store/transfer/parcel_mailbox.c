@@ -13,6 +13,7 @@
 #include "archive.h"
 #include "body.h"
 #include "index.h"
+#include "index_archive.h"
 #include "index_attribute.h"
 #include "index_delivery.h"
 #include "index_modseq.h"
@@ -28,6 +29,8 @@ struct filling {
 	struct kv_txn *t;
 	struct mailbox m;
 	uint64_t target_archive;
+	struct index_body_finder finder;
+	struct archive_record object; /* of the latest message, if that is archived */
 	struct old_keywords old_keywords;
 	struct parcel_place at; /* behind what is in it */
 	uint32_t first_uid;     /* messages from this one on are new in it */
@@ -54,6 +57,7 @@ static void end_filling(struct filling *f)
 	free(f->bodies);
 	free(f->handles);
 	map_fini(&f->numbers);
+	index_body_finder_end(&f->finder);
 }
 
 static bool is_full(const struct filling *f, uint64_t more)
@@ -68,20 +72,27 @@ static uint64_t hash_of_uid(uint32_t uid)
 	return entry_hash(bytes_make((const uint8_t *)&uid, sizeof(uid)));
 }
 
-/* An object can be lent only under a claim that is known to be valid. */
+/* Whether the target may borrow the object NUMBER, which is then in F. Its claim must be known to be valid. */
+static bool may_lend_object(struct filling *f, lsn_t number)
+{
+	if (number != f->object.number && index_archived(f->t, number, &f->object) != KV_OK)
+		f->object.number = 0;
+	return f->object.number != 0 && f->object.lender.holder == 0;
+}
+
 static struct parcel_body describe_body(struct filling *f, const struct body_handle *body, struct bytes structure)
 {
 	struct parcel_body b = { body->size, body->hash, entry_hash(structure),
 		                 .structure = arena_copy(&f->arena, structure) };
 	struct archive *archive = store_archive(body->store);
-	struct body_location l;
+	struct index_body indexed;
 
 	if (f->target_archive != 0 && archive != NULL && f->target_archive == atomic_load(&archive->identity) &&
-	    store_locate_body(body->store, body->id, true, &f->arena, &l) && l.body.hash == body->hash &&
-	    l.record.lender.holder == 0) {
-		b.place = l.body.place;
-		b.object = l.record.object;
-		b.claim = l.record.claim;
+	    index_find_body(f->t, &f->finder, body->id, &indexed) == KV_OK && indexed.hash == body->hash &&
+	    may_lend_object(f, indexed.object)) {
+		b.place = arena_copy(&f->arena, indexed.place);
+		b.object = f->object.object;
+		b.claim = f->object.claim;
 	}
 	return b;
 }

@@ -12,7 +12,7 @@ from s3 import S3Server
 from tools import roost, write_admin_config
 
 ARCHIVE_LEVEL = 8
-USERS = ("fred", "bob", "ann", "cleo", "dan", "eve", "gus", "ida", "joe", "kim")
+USERS = ("fred", "bob", "ann", "cleo", "dan", "eve", "gus", "ida", "joe", "kim", "lea", "max")
 
 
 def archive_status(member):

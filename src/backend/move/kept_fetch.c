@@ -69,7 +69,7 @@ static void settle_if_complete(struct kept_fetch *f)
 	if (f->has_failed)
 		drop_remains(f);
 	else
-		move_archive_await(f->backend, f->partition, settle_if_claimed, f);
+		move_archive_await(f->backend, f->partition, f->name, settle_if_claimed, f);
 }
 
 static void request_batches(void *arg)

@@ -1,4 +1,5 @@
-/* move_archive.c - watches the records that the member's archiver confirms. */
+/* move_archive.c - watches the records that the member's archiver confirms. A move waits only for its own, because
+ * those of another may never be confirmed. */
 #include "move_archive.h"
 
 #include <stdlib.h>
@@ -6,6 +7,8 @@
 #include "alloc.h"
 #include "archive.h"
 #include "clock.h"
+#include "number_set.h"
+#include "parcel.h"
 #include "store_archived.h"
 
 #define CLAIM_POLL_MS 2
@@ -14,7 +17,10 @@
 struct claim_wait {
 	struct backend *backend;
 	struct store *store;
-	lsn_t confirmed, last; /* numbers of records */
+	struct bytes root;
+	bool is_listed;
+	struct number_set objects;
+	size_t confirmed; /* of these */
 	uint64_t progress_ms;
 	struct timer *timer;
 	move_archive_fn *done;
@@ -33,39 +39,67 @@ uint64_t move_archive_holder(const struct backend *b, size_t partition)
 	return archive_holder(config_string(b->cfg, "servername"), b->stores->names[partition]);
 }
 
+/* loop_fn on a pool thread. */
+static void list_borrowed(void *arg)
+{
+	struct claim_wait *w = arg;
+	struct fault ignored;
+	struct store_view *v = store_view_open(w->store, &ignored);
+
+	number_set_fini(&w->objects);
+	w->is_listed = v != NULL && parcel_borrowed(v, w->root, &w->objects, &ignored) == STORE_OK;
+	store_view_close(&v);
+}
+
 static bool are_claims_confirmed(struct claim_wait *w)
 {
-	struct archive_record r = { .number = w->confirmed };
-	enum store_result result;
+	for (; w->confirmed < w->objects.count; w->confirmed++) {
+		struct archive_record r;
+		const enum store_result result = store_archived(w->store, w->objects.at[w->confirmed], &r, NULL);
 
-	do
-		result = store_walk_archived(w->store, ARCHIVE_BORROWED, r.number, &r, NULL);
-	while (result == STORE_OK && r.live_bytes == 0);
-	if (result == STORE_OK && r.number - 1 > w->confirmed) {
-		w->confirmed = r.number - 1;
+		if (result == STORE_FAILED || (result == STORE_OK && r.lender.holder != 0 && r.live_bytes > 0))
+			return false;
 		w->progress_ms = clock_mono_ms();
 	}
-	return result == STORE_GONE || w->confirmed >= w->last;
+	return true;
 }
 
 static void poll_claims(void *arg)
 {
 	struct claim_wait *w = arg;
-	const bool is_confirmed = are_claims_confirmed(w);
+	const bool is_confirmed = w->is_listed && are_claims_confirmed(w);
 
-	if (!is_confirmed && backend_may_serve(w->backend) && clock_mono_ms() < w->progress_ms + CLAIM_PATIENCE_MS)
+	if (!is_confirmed && backend_may_serve(w->backend) && clock_mono_ms() < w->progress_ms + CLAIM_PATIENCE_MS) {
+		timer_start(w->timer, CLAIM_POLL_MS, 0);
 		return;
+	}
 	timer_free(&w->timer);
+	number_set_fini(&w->objects);
 	w->done(w->arg, is_confirmed ? NULL : "the new server cannot take over the archived mail: see roost status");
 	free(w);
 }
 
-void move_archive_await(struct backend *b, size_t partition, move_archive_fn *done, void *arg)
+/* Listing can fail for a moment, if the partition has too many readers. */
+static void continue_claim_wait(void *arg)
+{
+	struct claim_wait *w = arg;
+
+	if (w->is_listed)
+		poll_claims(w);
+	else
+		loop_work(loop_current(), list_borrowed, poll_claims, w);
+}
+
+void move_archive_await(struct backend *b, size_t partition, struct bytes root, move_archive_fn *done, void *arg)
 {
 	struct claim_wait *w = must_alloc(sizeof(*w));
-	struct store *store = b->stores->stores[partition];
 
-	*w = (struct claim_wait){ b, store, 0, store_applied_lsn(store), clock_mono_ms(), NULL, done, arg };
-	w->timer = timer_new(loop_current(), poll_claims, w);
-	timer_start(w->timer, 0, CLAIM_POLL_MS);
+	*w = (struct claim_wait){ .backend = b,
+		                  .store = b->stores->stores[partition],
+		                  .root = root,
+		                  .progress_ms = clock_mono_ms(),
+		                  .timer = timer_new(loop_current(), continue_claim_wait, w),
+		                  .done = done,
+		                  .arg = arg };
+	continue_claim_wait(w);
 }

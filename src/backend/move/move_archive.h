@@ -11,8 +11,8 @@ uint64_t move_archive_holder(const struct backend *b, size_t partition);
 
 /* FAILURE is NULL, or a constant text. */
 typedef void move_archive_fn(void *arg, const char *failure);
-/* Wait until PARTITION has valid claims to the objects that have arrived so far. Before that, the source must not give
- * up its copy of the tree. DONE is called once, never from within. */
-void move_archive_await(struct backend *b, size_t partition, move_archive_fn *done, void *arg);
+/* Wait until PARTITION has valid claims to the objects that have arrived with ROOT. Before that, the source must not
+ * give up its copy of the tree. DONE is called once, never from within. ROOT is borrowed until then. */
+void move_archive_await(struct backend *b, size_t partition, struct bytes root, move_archive_fn *done, void *arg);
 
 #endif

@@ -230,7 +230,7 @@ static void round_over(struct arriving *a)
 		begin_round(a);
 	} else {
 		a->open++;
-		move_archive_await(a->backend, a->partition, objects_claimed, a);
+		move_archive_await(a->backend, a->partition, bytes_of(a->root), objects_claimed, a);
 	}
 }
 

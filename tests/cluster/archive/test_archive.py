@@ -76,6 +76,25 @@ def test_objects_follow_a_user_and_are_deleted_by_the_last_home(world):
     world.check("bob")
 
 
+def test_a_move_waits_for_its_own_claims_only(world):
+    key, = archive_for(world, "lea", folder="Old")
+    archive_for(world, "max")
+    claim, = claims_to(world, key)
+    content = world.s3.objects.pop(claim)
+    with ThreadPoolExecutor() as pool:
+        blocked = pool.submit(world.admin, "user", "move", "lea", "backendb")
+        wait_for(lambda: "cannot take over" in problem(world.other), "the new home misses the claim")
+        world.admin("user", "move", "max", "backendb")
+        assert not blocked.done()
+        world.s3.objects[claim] = content
+        blocked.result()
+    world.check("lea", "max")
+    world.expunge("lea", 5, "Old")
+    world.expunge("max", 5)
+    world.compact(*world.roles(), world.other)
+    assert key not in world.objects()
+
+
 def test_small_objects_are_merged_and_dead_mail_is_erased(world):
     first = archive_for(world, "ann")
     merged, = archive_for(world, "ann")

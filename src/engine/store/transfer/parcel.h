@@ -24,6 +24,7 @@
 #include "buffer.h"
 #include "store_types.h"
 
+struct number_set;
 struct store_view;
 
 /* A parcel has about so many bytes; one with a large message as many as that needs, at most PARCEL_MAX. */
@@ -80,6 +81,10 @@ struct parcel_arrived {
 };
 enum store_result parcel_arrived(struct store_view *v, struct bytes root, struct parcel_arrived *a_r,
                                  struct fault *why);
+
+/* Add the numbers of the archive's objects that have arrived with ROOT, and whose claims are not confirmed yet. OK, or
+ * FAILED with WHY. */
+enum store_result parcel_borrowed(struct store_view *v, struct bytes root, struct number_set *to, struct fault *why);
 
 /* Whether ARRIVE_SETTLE would do, if nothing changed here: ask before the commit. OK; NO_MAILBOX: nothing has arrived;
  * EXISTS: there is a mailbox of such a name; OVER_QUOTA: the tree has no limits of its own, and does not fit into those

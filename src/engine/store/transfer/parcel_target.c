@@ -2,9 +2,11 @@
  * changes/ops_arrive.c. */
 
 #include "index.h"
+#include "index_archive.h"
 #include "index_arriving.h"
 #include "index_quota.h"
 #include "names.h"
+#include "number_set.h"
 #include "parcel.h"
 #include "parcel_form.h"
 #include "quota.h"
@@ -50,6 +52,61 @@ enum store_result parcel_arrived(struct store_view *v, struct bytes root, struct
 		a_r->messages += m.exists;
 		a_r->bytes += m.bytes;
 	}
+	return r == KV_NOT_FOUND ? STORE_OK : damaged(root, why);
+}
+
+struct borrowed_search {
+	struct kv_txn *t;
+	struct index_body_finder finder;
+	struct archive_record latest;
+	struct number_set *found;
+};
+
+/* False, also for the next: the index is damaged. */
+static bool note_if_borrowed(struct borrowed_search *s, lsn_t body)
+{
+	struct index_body b;
+
+	if (index_find_body(s->t, &s->finder, body, &b) != KV_OK)
+		return false;
+	if (b.object == 0 || b.object == s->latest.number)
+		return true;
+	if (index_archived(s->t, b.object, &s->latest) != KV_OK)
+		return false;
+	if (s->latest.lender.holder != 0)
+		number_set_add(s->found, b.object);
+	return true;
+}
+
+static bool find_borrowed_in(struct borrowed_search *s, mailbox_id_t mailbox)
+{
+	struct index_scan scan;
+	struct message m;
+	int64_t expunged;
+	bool ok = true;
+
+	index_scan_messages(s->t, mailbox, 0, &scan);
+	while (ok && index_next_message(&scan, &m))
+		ok = note_if_borrowed(s, m.body);
+	ok = index_scan_end(&scan) && ok;
+	index_scan_kept(s->t, mailbox, 0, &scan);
+	while (ok && index_next_kept(&scan, &m, &expunged))
+		ok = note_if_borrowed(s, m.body);
+	return index_scan_end(&scan) && ok;
+}
+
+enum store_result parcel_borrowed(struct store_view *v, struct bytes root, struct number_set *to, struct fault *why)
+{
+	struct borrowed_search s = { .t = store_view_txn(v), .found = to };
+	struct archive_totals totals;
+	struct arriving row = { 0 };
+	enum kv_result r = index_archive_totals(s.t, &totals);
+
+	if (r == KV_OK && totals.borrowed == 0)
+		return STORE_OK;
+	while (r == KV_OK && (r = index_next_arriving(s.t, root, row.source, &row)) == KV_OK)
+		r = find_borrowed_in(&s, row.mailbox) ? KV_OK : KV_FAILED;
+	index_body_finder_end(&s.finder);
 	return r == KV_NOT_FOUND ? STORE_OK : damaged(root, why);
 }
 

@@ -115,6 +115,8 @@ static bool show_items(const char *dir, const char *word, struct fault *why)
 	ok = ok && salvage_file_item(f, (size_t)s.item, &a, &item, why);
 	if (ok && item.kind != SALVAGE_MESSAGE)
 		ok = fault_set(why, FAULT_CLIENT, "%s is not a message", word);
+	if (ok && item.is_archived)
+		ok = fault_set(why, FAULT_OPERATOR, "%s only refers to a message in the archive", word);
 	if (ok && item.body.n > 0 && fwrite(item.body.p, 1, item.body.n, stdout) != item.body.n)
 		ok = fault_set(why, FAULT_OPERATOR, "the output could not be written");
 	arena_fini(&a);

@@ -63,13 +63,11 @@ static bool was_mailbox(void *arg, mailbox_id_t id, struct mailbox *m_r)
 	return id == 1;
 }
 
-#define UNAVAILABLE_BODY 2 /* of message 2 */
-
 static bool was_message(void *arg, mailbox_id_t mailbox, uint32_t uid, struct message *m_r)
 {
 	(void)arg;
 	*m_r = (struct message){
-		.uid = uid, .body = uid, .modseq = 5, .flags = uid == 3 ? IMAP_FLAG_SEEN : 0, .keywords = uid == 3
+		.uid = uid, .modseq = 5, .flags = uid == 3 ? IMAP_FLAG_SEEN : 0, .keywords = uid == 3
 	};
 	return mailbox == 1 && uid <= 3;
 }
@@ -79,8 +77,6 @@ static bool was_body(void *arg, lsn_t body, struct salvage_item *item)
 	(void)arg;
 	item->body = BYTES_LIT("old body");
 	item->structure = BYTES_NONE;
-	if (body == UNAVAILABLE_BODY)
-		*item = (struct salvage_item){ 0 };
 	return body < 10;
 }
 
@@ -291,16 +287,6 @@ static const struct net_case net_cases[] = {
 	    { .type = ENTRY_COPY, .mailbox = 2, .copy.source = 1, .count = 1, .copy.copies = COPY_OF(1, 1, 3) } },
 	  "mailbox b was created\na message of 8 bytes arrived in b (UID 1 there, 1970-01-01T00:16:40Z)\n"
 	  "UID 1 in user.fred was expunged\n" },
-	{ "a move of a message that the archive cannot provide",
-	  { CREATE_OF(2, "b"),
-	    { .type = ENTRY_COPY,
-	      .mailbox = 2,
-	      .copy.source = 1,
-	      .count = 1,
-	      .copy.copies = COPY_OF(2, 1, UNAVAILABLE_BODY) },
-	    ATTRIBUTE_OF(2, 1, "", "a", "x", true),
-	    EXPUNGE_OF(1, 1) },
-	  "mailbox b was created\nUID 1 in user.fred was expunged\n" },
 	{ "a move of one that had arrived",
 	  { APPEND_TO(1, 4, 0),
 	    CREATE_OF(2, "b"),

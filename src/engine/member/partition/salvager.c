@@ -3,7 +3,10 @@
  *
  * An item counts as done once the entry that did it is here, too, for until then the master's disk alone has it. What
  * the master could not do is kept until an operator has decided (`roost salvage`); decisions come as files, looked for
- * each second. Whoever is master itself does its own items. */
+ * each second. Whoever is master itself does its own items.
+ *
+ * A copy whose message the archive could not provide is read on a pool thread, after the other items, until that
+ * succeeds. Its attributes wait for it. So do all removals, which might remove its original. */
 #include "salvager.h"
 
 #include <stdlib.h>
@@ -15,6 +18,10 @@
 #include "cursor.h"
 #include "links.h"
 #include "log.h"
+#include "map.h"
+#include "names.h"
+#include "pool.h"
+#include "salvage_archived.h"
 #include "salvage_file.h"
 #include "salvage_merge.h"
 #include "writer.h"
@@ -29,8 +36,18 @@
 
 struct held {
 	struct salvage_file *file;
-	bool *is_sent; /* and not answered */
-	size_t next;   /* the first that may be pending */
+	bool *is_sent;    /* and not answered */
+	size_t next;      /* the first that may be pending */
+	size_t next_copy; /* the next item to consider in this pass over the archived copies */
+};
+
+/* The reading of an archived copy. */
+struct copy_reading {
+	struct member_partition *partition;
+	struct salvage_name name;
+	size_t item;
+	struct buffer reference, message;
+	bool is_ok;
 };
 
 struct salvager {
@@ -44,6 +61,11 @@ struct salvager {
 	struct backoff backoff; /* of what the master could not take yet */
 	uint64_t kept, pending;
 	bool is_pumping;
+
+	struct map open_copies; /* the keys of the archived copies that were not done at the last tick */
+	bool is_reading;
+	uint64_t read_ms; /* no copy is read before this time */
+	struct backoff read_backoff;
 };
 
 static void close_held(struct held *h)
@@ -52,15 +74,15 @@ static void close_held(struct held *h)
 	free(h->is_sent);
 }
 
-static bool is_held(const struct salvager *s, struct salvage_name name)
+static struct held *find_held(const struct salvager *s, struct salvage_name name)
 {
 	for (size_t i = 0; i < s->count; i++) {
 		struct salvage_name n = salvage_file_name(s->held[i].file);
 
 		if (n.epoch == name.epoch && n.first == name.first)
-			return true;
+			return &s->held[i];
 	}
-	return false;
+	return NULL;
 }
 
 static void count_items(struct salvager *s)
@@ -74,44 +96,6 @@ static void count_items(struct salvager *s)
 			s->pending += state == SALVAGE_IS_PENDING || state == SALVAGE_IS_FORCED;
 		}
 	}
-}
-
-/* Take up what is in salvage/ and not known yet. */
-static void load_files(struct member_partition *p)
-{
-	struct salvager *s = p->salvager;
-	struct fault why;
-	size_t n;
-	struct salvage_name *names = salvage_names(store_salvage_dir(p->store), ".items", &n, &why);
-
-	for (size_t i = 0; names != NULL && i < n; i++) {
-		struct salvage_file *f;
-
-		if (is_held(s, names[i]))
-			continue;
-		f = salvage_file_open(store_salvage_dir(p->store), names[i], &why);
-		if (f == NULL) {
-			log_event(LOG_ERROR, "driver.salvage.unreadable", LOG_FAULT(&why));
-			continue;
-		}
-		s->held = must_realloc(s->held, s->count + 1, sizeof(*s->held));
-		s->held[s->count++] = (struct held){ .file = f,
-			                             .is_sent = must_calloc(salvage_file_count(f), sizeof(bool)) };
-	}
-	free(names);
-	count_items(s);
-}
-
-static void save_states(struct member_partition *p)
-{
-	struct salvager *s = p->salvager;
-	struct fault why;
-
-	for (size_t i = 0; i < s->count; i++) {
-		if (!salvage_file_save(s->held[i].file, &why))
-			log_event(LOG_ERROR, "driver.salvage.unwritable", LOG_FAULT(&why));
-	}
-	s->unsaved = 0;
 }
 
 /* What is merged by an entry that is not here, though this member is further, was merged at a master whose end is lost:
@@ -129,6 +113,66 @@ static bool is_done(struct member_partition *p, struct held *h, size_t i)
 	salvage_file_set(h->file, i, &(struct salvage_fate){ .state = SALVAGE_IS_PENDING });
 	h->next = 0;
 	return false;
+}
+
+static void find_open_copies(struct member_partition *p)
+{
+	struct salvager *s = p->salvager;
+
+	map_fini(&s->open_copies);
+	for (size_t i = 0; i < s->count; i++) {
+		struct held *h = &s->held[i];
+
+		for (size_t k = 0; k < salvage_file_count(h->file); k++) {
+			uint8_t key[SALVAGED_KEY_MAX];
+			struct arena a = { 0 };
+			struct salvage_item item;
+
+			if (salvage_file_is_archived(h->file, k) && !is_done(p, h, k) &&
+			    salvage_file_item(h->file, k, &a, &item, NULL))
+				(void)map_put(&s->open_copies, salvage_item_key(&item, key), s);
+			arena_fini(&a);
+		}
+	}
+}
+
+/* Take up what is in salvage/ and not known yet. */
+static void load_files(struct member_partition *p)
+{
+	struct salvager *s = p->salvager;
+	struct fault why;
+	size_t n;
+	struct salvage_name *names = salvage_names(store_salvage_dir(p->store), ".items", &n, &why);
+
+	for (size_t i = 0; names != NULL && i < n; i++) {
+		struct salvage_file *f;
+
+		if (find_held(s, names[i]) != NULL)
+			continue;
+		f = salvage_file_open(store_salvage_dir(p->store), names[i], &why);
+		if (f == NULL) {
+			log_event(LOG_ERROR, "driver.salvage.unreadable", LOG_FAULT(&why));
+			continue;
+		}
+		s->held = must_realloc(s->held, s->count + 1, sizeof(*s->held));
+		s->held[s->count++] = (struct held){ .file = f,
+			                             .is_sent = must_calloc(salvage_file_count(f), sizeof(bool)) };
+	}
+	free(names);
+	find_open_copies(p);
+	count_items(s);
+}
+
+static void save_states(struct member_partition *p)
+{
+	struct salvager *s = p->salvager;
+	struct fault why;
+
+	for (size_t i = 0; i < s->count; i++) {
+		if (!salvage_file_save(s->held[i].file, &why))
+			log_event(LOG_ERROR, "driver.salvage.unwritable", LOG_FAULT(&why));
+	}
+	s->unsaved = 0;
 }
 
 static void remove_done(struct member_partition *p)
@@ -237,7 +281,7 @@ static void take_answer(struct member_partition *p, size_t peer, struct bytes id
 	}
 	if (s->sent == 0)
 		s->has_names_sent = false;
-	if (s->sent == 0 || s->unsaved >= SAVE_RESULTS)
+	if ((s->sent == 0 && !s->is_reading) || s->unsaved >= SAVE_RESULTS)
 		save_states(p);
 	send_pending(p);
 }
@@ -300,6 +344,16 @@ static bool is_names(enum salvage_kind kind)
 	return kind == SALVAGE_MAILBOX || kind == SALVAGE_RENAME;
 }
 
+static bool waits_for_copy(const struct salvager *s, const struct salvage_item *item, bool is_forced)
+{
+	if (s->open_copies.n == 0)
+		return false;
+	if (item->kind == SALVAGE_ATTRIBUTE)
+		return item->op_id.n > 0 && map_get(&s->open_copies, item->op_id) != NULL;
+	return is_forced && (item->kind == SALVAGE_EXPUNGE || item->kind == SALVAGE_DELETE ||
+	                     (item->kind == SALVAGE_RENAME && names_is_deleted(item->name, NULL, NULL)));
+}
+
 /* Send what may be sent of H. False: it waits. */
 static bool send_pending_of(struct member_partition *p, struct held *h)
 {
@@ -320,7 +374,6 @@ static bool send_pending_of(struct member_partition *p, struct held *h)
 				is_first = false;
 			continue;
 		}
-		is_first = false;
 		if (s->sent >= WINDOW_ITEMS || (s->sent > 0 && s->sent_bytes >= WINDOW_BYTES) || !may_send(p))
 			return false;
 		if (!salvage_file_item(h->file, i, &a, &item, &why)) {
@@ -329,6 +382,12 @@ static bool send_pending_of(struct member_partition *p, struct held *h)
 			arena_fini(&a);
 			continue;
 		}
+		if (item.is_archived || waits_for_copy(s, &item, state == SALVAGE_IS_FORCED)) {
+			h->next = is_first ? i + 1 : h->next;
+			arena_fini(&a);
+			continue;
+		}
+		is_first = false;
 		/* Names one after the other, and all before what is in them. */
 		if (s->has_names_sent || (is_names(item.kind) && s->sent > 0)) {
 			arena_fini(&a);
@@ -341,18 +400,115 @@ static bool send_pending_of(struct member_partition *p, struct held *h)
 	return !waits;
 }
 
+/* Whether item I is an archived copy that is to be sent. */
+static bool find_due_copy(const struct held *h, size_t i, struct arena *a, struct salvage_item *item_r)
+{
+	const struct salvage_fate fate = salvage_file_fate(h->file, i);
+	const bool is_due = fate.state == SALVAGE_IS_PENDING || fate.state == SALVAGE_IS_FORCED ||
+	                    (fate.state == SALVAGE_IS_KEPT && fate.outcome == SALVAGE_UNAVAILABLE);
+
+	return is_due && !h->is_sent[i] && salvage_file_is_archived(h->file, i) &&
+	       salvage_file_item(h->file, i, a, item_r, NULL);
+}
+
+/* On the pool. The status of the archive names the cause of a failure. */
+static void read_copy(void *arg)
+{
+	struct copy_reading *r = arg;
+	struct fault ignored;
+
+	r->is_ok = salvage_archived_read(r->partition->store, buffer_bytes(&r->reference), &r->message, &ignored);
+}
+
+/* The item may have been discarded during the read. */
+static void send_copy(struct member_partition *p, const struct copy_reading *r)
+{
+	struct held *h = find_held(p->salvager, r->name);
+	struct arena a = { 0 };
+	struct salvage_item item;
+
+	if (h != NULL && find_due_copy(h, r->item, &a, &item)) {
+		const enum salvage_state state = salvage_file_fate(h->file, r->item).state;
+
+		item.is_archived = false;
+		item.body = buffer_bytes(&r->message);
+		if (r->is_ok && may_send(p))
+			send_item(p, h, r->item, &item, state == SALVAGE_IS_FORCED);
+		else if (!r->is_ok && state == SALVAGE_IS_PENDING)
+			take_result(p, h, r->item,
+			            &(struct salvage_fate){ SALVAGE_IS_KEPT, SALVAGE_UNAVAILABLE, 0, 0 });
+	}
+	arena_fini(&a);
+}
+
+static void end_copy_reading(void *arg)
+{
+	struct copy_reading *r = arg;
+	struct member_partition *p = r->partition;
+	struct salvager *s = p->salvager;
+
+	if (s != NULL) {
+		s->read_ms = r->is_ok ? 0 : clock_mono_ms() + LOOK_MS;
+		send_copy(p, r);
+		s->is_reading = false;
+		send_pending(p);
+	}
+	buffer_fini(&r->reference);
+	buffer_fini(&r->message);
+	free(r);
+}
+
+static void read_next_copy_of(struct member_partition *p, struct held *h)
+{
+	for (; !p->salvager->is_reading && h->next_copy < salvage_file_count(h->file); h->next_copy++) {
+		struct arena a = { 0 };
+		struct salvage_item item;
+
+		if (find_due_copy(h, h->next_copy, &a, &item)) {
+			struct copy_reading *r = must_alloc(sizeof(*r));
+
+			*r = (struct copy_reading){ .partition = p,
+				                    .name = salvage_file_name(h->file),
+				                    .item = h->next_copy };
+			buffer_add(&r->reference, item.body);
+			p->salvager->is_reading = true;
+			(void)pool_run(p->writer->loop, POOL_ARCHIVER, BYTES_LIT("salvage"), read_copy,
+			               end_copy_reading, r);
+		}
+		arena_fini(&a);
+	}
+}
+
+/* The copies take turns, so that a lost object does not block the others. One is read while the last is being sent. */
+static void read_next_copy(struct member_partition *p)
+{
+	struct salvager *s = p->salvager;
+	const uint64_t now = clock_mono_ms();
+
+	if (s->open_copies.n == 0 || s->sent > 1 || now < s->read_ms)
+		return;
+	for (size_t i = 0; i < s->count; i++)
+		read_next_copy_of(p, &s->held[i]);
+	if (s->is_reading)
+		return;
+	for (size_t i = 0; i < s->count; i++)
+		s->held[i].next_copy = 0;
+	s->read_ms = now + backoff_failed(&s->read_backoff, now);
+}
+
 static void send_pending(struct member_partition *p)
 {
 	struct salvager *s = p->salvager;
+	size_t finished = 0;
 
 	/* An item that is done at once must not come back here from within. */
 	if (s->is_pumping || !may_send(p))
 		return;
 	s->is_pumping = true;
-	for (size_t i = 0; i < s->count; i++) {
-		if (!send_pending_of(p, &s->held[i]))
-			break;
-	}
+	while (finished < s->count && send_pending_of(p, &s->held[finished]))
+		finished++;
+	if (finished == s->count)
+		read_next_copy(p);
 	s->is_pumping = false;
 }
 
@@ -443,6 +599,7 @@ void salvager_open(struct member_partition *p)
 {
 	p->salvager = must_calloc(1, sizeof(*p->salvager));
 	backoff_init(&p->salvager->backoff, LOOK_MS, LAST_LOOK_MS);
+	backoff_init(&p->salvager->read_backoff, LOOK_MS, LAST_LOOK_MS);
 	load_files(p);
 }
 
@@ -461,6 +618,7 @@ void salvager_close(struct member_partition *p)
 	save_states(p);
 	for (size_t i = 0; i < s->count; i++)
 		close_held(&s->held[i]);
+	map_fini(&s->open_copies);
 	free(s->held);
 	free(s);
 	p->salvager = NULL;

@@ -23,12 +23,14 @@ const char *salvage_outcome_text(enum salvage_outcome o)
 		[SALVAGE_CHANGED] = "it was changed otherwise since",
 		[SALVAGE_IS_REMOVAL] = "it would remove mail",
 		[SALVAGE_REFUSED] = "the directory or a limit does not allow it",
+		[SALVAGE_UNAVAILABLE] = "the archive cannot provide the message; this is retried, and removals wait",
 	};
 
 	return (size_t)o < SALVAGE_OUTCOMES ? texts[o] : "unknown";
 }
 
-#define MANY_WORDS 255 /* in place of a count above KEYWORD_BITS, which follows as a u16 */
+#define ARCHIVED_ITEM_KIND 11 /* stands for a MESSAGE with is_archived */
+#define MANY_WORDS 255        /* in place of a count above KEYWORD_BITS, which follows as a u16 */
 
 static void write_words(struct buffer *to, const struct bytes *words, size_t count)
 {
@@ -41,7 +43,7 @@ static void write_words(struct buffer *to, const struct bytes *words, size_t cou
 
 void salvage_item_write(struct buffer *to, const struct salvage_item *item)
 {
-	buffer_add_u8(to, (uint8_t)item->kind);
+	buffer_add_u8(to, (uint8_t)(item->is_archived ? ARCHIVED_ITEM_KIND : item->kind));
 	buffer_add_u64le(to, item->epoch);
 	buffer_add_u64le(to, item->lsn);
 	buffer_add_u64le(to, item->mailbox);
@@ -85,6 +87,11 @@ static bool read_words(struct cursor *c, struct arena *a, const struct bytes **w
 	return true;
 }
 
+bool salvage_item_is_archived(struct bytes in)
+{
+	return in.n > 0 && in.p[0] == ARCHIVED_ITEM_KIND;
+}
+
 bool salvage_item_read(struct bytes in, struct arena *a, struct salvage_item *item_r, struct fault *why)
 {
 	struct cursor c = cursor_of(in);
@@ -93,18 +100,19 @@ bool salvage_item_read(struct bytes in, struct arena *a, struct salvage_item *it
 	uint64_t date;
 
 	*i = (struct salvage_item){ 0 };
-	if (!cursor_u8(&c, &kind) || kind < SALVAGE_MAILBOX || kind > SALVAGE_QUOTA || !cursor_u64le(&c, &i->epoch) ||
-	    !cursor_u64le(&c, &i->lsn) || !cursor_u64le(&c, &i->mailbox) || !cursor_u64le(&c, &i->mailbox_epoch) ||
-	    !cursor_u32le(&c, &i->uid) || !cursor_u64le(&c, &i->modseq) || !cursor_u64le(&c, &date) ||
-	    !cursor_u8(&c, &i->flags) || !cursor_u8(&c, &i->taken_flags) || !cursor_u8(&c, &on) || on > 1 ||
-	    !cursor_bytes32(&c, MAILBOX_NAME_MAX, &i->name) || !cursor_bytes32(&c, MAILBOX_ACL_MAX, &i->from) ||
-	    !cursor_bytes32(&c, MAILBOX_ACL_MAX, &i->acl) || !cursor_bytes32(&c, 255, &i->partition) ||
-	    !cursor_bytes32(&c, MAILBOX_NAME_MAX, &i->user) || !cursor_bytes32(&c, OP_ID_MAX, &i->op_id) ||
-	    !read_words(&c, a, &i->keywords, &i->keyword_count) ||
+	if (!cursor_u8(&c, &kind) || kind < SALVAGE_MAILBOX || kind > ARCHIVED_ITEM_KIND ||
+	    !cursor_u64le(&c, &i->epoch) || !cursor_u64le(&c, &i->lsn) || !cursor_u64le(&c, &i->mailbox) ||
+	    !cursor_u64le(&c, &i->mailbox_epoch) || !cursor_u32le(&c, &i->uid) || !cursor_u64le(&c, &i->modseq) ||
+	    !cursor_u64le(&c, &date) || !cursor_u8(&c, &i->flags) || !cursor_u8(&c, &i->taken_flags) ||
+	    !cursor_u8(&c, &on) || on > 1 || !cursor_bytes32(&c, MAILBOX_NAME_MAX, &i->name) ||
+	    !cursor_bytes32(&c, MAILBOX_ACL_MAX, &i->from) || !cursor_bytes32(&c, MAILBOX_ACL_MAX, &i->acl) ||
+	    !cursor_bytes32(&c, 255, &i->partition) || !cursor_bytes32(&c, MAILBOX_NAME_MAX, &i->user) ||
+	    !cursor_bytes32(&c, OP_ID_MAX, &i->op_id) || !read_words(&c, a, &i->keywords, &i->keyword_count) ||
 	    !read_words(&c, a, &i->taken_keywords, &i->taken_count) ||
 	    !cursor_bytes32(&c, STRUCTURE_MAX, &i->structure) || !cursor_at_end(&c))
 		return fault_set(why, FAULT_OPERATOR, "a salvaged item is malformed");
-	i->kind = (enum salvage_kind)kind;
+	i->is_archived = kind == ARCHIVED_ITEM_KIND;
+	i->kind = i->is_archived ? SALVAGE_MESSAGE : (enum salvage_kind)kind;
 	i->internaldate = (int64_t)date;
 	i->is_on = on != 0;
 	return true;
@@ -250,9 +258,10 @@ void salvage_item_describe(struct buffer *to, const struct salvage_item *item)
 		put_text(to, item->acl);
 		return;
 	case SALVAGE_MESSAGE:
-		buffer_add_str(to, "a message of ");
-		buffer_add_u64(to, item->body.n);
-		buffer_add_str(to, " bytes arrived in ");
+		if (item->is_archived)
+			buffer_add_str(to, "an archived message was copied to ");
+		else
+			buffer_addf(to, "a message of %zu bytes arrived in ", item->body.n);
 		put_text(to, item->name);
 		buffer_addf(to, " (UID %" PRIu32 " there, ", item->uid);
 		put_date(to, item->internaldate);

@@ -53,6 +53,7 @@ struct salvage_item {
 	struct bytes structure; /* MESSAGE */
 	struct bytes body;      /* MESSAGE, ATTRIBUTE */
 	uint32_t full_size;     /* not 0: BODY is compressed, and holds so many bytes. Only until the item is written */
+	bool is_archived;       /* MESSAGE: BODY is only a reference (salvage_archived.h). Never sent to the master */
 };
 
 /* What came of an item at the master. */
@@ -61,14 +62,15 @@ enum salvage_outcome {
 	SALVAGE_RETRY,      /* not now */
 	SALVAGE_NEEDS_NAME, /* from the store only: item.name has to be reserved at the directory first */
 	/* Kept, for: */
-	SALVAGE_NAME_TAKEN, /* another mailbox has the name */
-	SALVAGE_NO_MAILBOX, /* its mailbox is not there: not made again, or deleted since */
-	SALVAGE_NO_MESSAGE, /* the message was removed since */
-	SALVAGE_CHANGED,    /* changed since, otherwise */
-	SALVAGE_IS_REMOVAL, /* it would remove mail: an operator's decision */
-	SALVAGE_REFUSED,    /* the directory, or a limit of the store */
+	SALVAGE_NAME_TAKEN,  /* another mailbox has the name */
+	SALVAGE_NO_MAILBOX,  /* its mailbox is not there: not made again, or deleted since */
+	SALVAGE_NO_MESSAGE,  /* the message was removed since */
+	SALVAGE_CHANGED,     /* changed since, otherwise */
+	SALVAGE_IS_REMOVAL,  /* it would remove mail: an operator's decision */
+	SALVAGE_REFUSED,     /* the directory, or a limit of the store */
+	SALVAGE_UNAVAILABLE, /* not from the master: its archived message cannot be read yet */
 };
-#define SALVAGE_OUTCOMES 9
+#define SALVAGE_OUTCOMES 10
 /* The reason in words. */
 const char *salvage_outcome_text(enum salvage_outcome o);
 
@@ -77,6 +79,8 @@ const char *salvage_outcome_text(enum salvage_outcome o);
 void salvage_item_write(struct buffer *to, const struct salvage_item *item);
 /* Lists live in A, bytes are borrowed. False with WHY: malformed. */
 bool salvage_item_read(struct bytes in, struct arena *a, struct salvage_item *item_r, struct fault *why);
+/* Whether the encoded item IN has is_archived set. */
+bool salvage_item_is_archived(struct bytes in);
 /* One line that says what it is; no line end. Bytes outside of printable ASCII are escaped. */
 void salvage_item_describe(struct buffer *to, const struct salvage_item *item);
 /* Bytes that name it, for SALVAGED entries; of a MAILBOX those that name its mailbox. */

@@ -96,7 +96,6 @@ struct mail *salvage_find_mail(struct salvage *s, struct box *b, uint32_t uid)
 	m->flags = m->first_flags = (uint8_t)was.flags;
 	m->keywords = m->first_keywords = was.keywords;
 	m->first_modseq = was.modseq;
-	m->body = was.body;
 	(void)map_put(&s->mails, bytes_make(key, 12), m);
 	return m;
 }

@@ -11,8 +11,7 @@
 struct salvage_before {
 	bool (*mailbox)(void *arg, mailbox_id_t id, struct mailbox *m_r);
 	bool (*message)(void *arg, mailbox_id_t mailbox, uint32_t uid, struct message *m_r);
-	/* Sets body, full_size and structure. If the archive cannot provide the message, it clears ITEM instead. */
-	bool (*body)(void *arg, lsn_t body, struct salvage_item *item);
+	bool (*body)(void *arg, lsn_t body, struct salvage_item *item); /* sets the fields from structure on */
 	bool (*is_subscribed)(void *arg, struct bytes user, struct bytes name);
 	bool (*attribute)(void *arg, mailbox_id_t mailbox, const struct attribute *of, struct bytes *value_r);
 	bool (*limits)(void *arg, struct bytes root, struct quota_limits *limits_r);

@@ -1,5 +1,6 @@
 layer_sources += files(
   'salvage_accounts.c',
+  'salvage_archived.c',
   'salvage_compare.c',
   'salvage_file.c',
   'salvage_out.c',

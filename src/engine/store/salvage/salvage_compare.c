@@ -143,34 +143,6 @@ static bool compare_mail(struct salvage *s, const struct mail *m, struct fault *
 	return true;
 }
 
-/* A copy whose message is unavailable is dropped. Its original then stays unchanged, so that a MOVE loses nothing. */
-static bool compare_mails(struct salvage *s, struct fault *why)
-{
-	struct map unavailable = { 0 };
-	struct bytes key;
-	void *value;
-	bool ok = true;
-
-	for (struct map_iter it = { 0 }; ok && map_next(&s->mails, &it, &key, &value);) {
-		struct mail *m = value;
-
-		ok = m->made_epoch == 0 || compare_mail(s, m, why);
-		if (s->count > 0 && s->items[s->count - 1].kind == 0) {
-			s->count--;
-			m->gone_lsn = m->made_lsn; /* its attributes are dropped too */
-			(void)map_put_u64(&unavailable, m->body, m);
-		}
-	}
-	for (struct map_iter it = { 0 }; ok && map_next(&s->mails, &it, &key, &value);) {
-		const struct mail *m = value;
-
-		if (m->made_epoch == 0 && map_get_u64(&unavailable, m->body) == NULL)
-			ok = compare_mail(s, m, why);
-	}
-	map_fini(&unavailable);
-	return ok;
-}
-
 static void compare_value(struct salvage *s, const struct value *v)
 {
 	struct salvage_item *item;
@@ -237,15 +209,17 @@ static int by_order(const void *x, const void *y)
 
 bool salvage_items(struct salvage *s, const struct salvage_item **items_r, size_t *count_r, struct fault *why)
 {
-	struct map_iter mailboxes = { 0 }, subscriptions = { 0 }, values = { 0 }, roots = { 0 };
+	struct map_iter mailboxes = { 0 }, mails = { 0 }, subscriptions = { 0 }, values = { 0 }, roots = { 0 };
 	struct bytes key;
 	void *value;
 
 	s->count = 0;
 	while (map_next(&s->mailboxes, &mailboxes, &key, &value))
 		compare_box(s, value);
-	if (!compare_mails(s, why))
-		return false;
+	while (map_next(&s->mails, &mails, &key, &value)) {
+		if (!compare_mail(s, value, why))
+			return false;
+	}
 	while (map_next(&s->subscriptions, &subscriptions, &key, &value)) {
 		const struct subscription *sub = value;
 		struct salvage_item *item;

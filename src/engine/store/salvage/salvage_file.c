@@ -215,6 +215,11 @@ bool salvage_file_item(const struct salvage_file *f, size_t i, struct arena *a, 
 	return true;
 }
 
+bool salvage_file_is_archived(const struct salvage_file *f, size_t i)
+{
+	return salvage_item_is_archived(record_at(f, i).item);
+}
+
 uint64_t salvage_file_item_size(const struct salvage_file *f, size_t i)
 {
 	struct record r = record_at(f, i);

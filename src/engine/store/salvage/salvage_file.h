@@ -66,6 +66,8 @@ size_t salvage_file_count(const struct salvage_file *f);
 /* Item I; lists live in A, bytes in the file. False with WHY: its checksum is wrong. */
 bool salvage_file_item(const struct salvage_file *f, size_t i, struct arena *a, struct salvage_item *item_r,
                        struct fault *why);
+/* Whether item I has is_archived set, without reading its body. */
+bool salvage_file_is_archived(const struct salvage_file *f, size_t i);
 /* Bytes of item I, its body included. */
 uint64_t salvage_file_item_size(const struct salvage_file *f, size_t i);
 /* What has become of an item. */

@@ -21,6 +21,7 @@
 #include "log.h"
 #include "salvage.h"
 #include "salvage_accounts.h"
+#include "salvage_archived.h"
 #include "salvage_file.h"
 #include "store_archived.h"
 #include "store_core.h"
@@ -76,23 +77,25 @@ static bool find_entry(struct before *b, lsn_t lsn, struct entry *e_r)
 	return entry_read(head, body, false, &b->arena, e_r, NULL) && e_r->type == ENTRY_APPEND;
 }
 
-/* Give the stub E its message. It stays a stub if the archive fails, which is then not asked again: the object may
- * have been deleted while this member was away, and the member must still start. */
-static bool complete_stub(struct before *b, struct entry *e)
+/* Give the stub E its message. If the archive fails, E stays a stub and gets a reference as its body. The archive is
+ * then not asked again, because the member must start without it. */
+static bool complete_stub(struct before *b, const struct index_body *record, struct entry *e)
 {
 	struct buffer message = { 0 };
 	struct body_location l;
 
-	if (!store_locate_body(b->s, e->lsn, true, &b->arena, &l))
-		return !fault_set(&b->archive_fault, FAULT_OPERATOR, "only the failed master had archived the message");
-	if (l.copy != 0)
+	if (!store_locate_body(b->s, e->lsn, true, &b->arena, &l)) {
+		l = (struct body_location){ .body = { e->lsn, record->hash, record->size, BYTES_NONE } };
+		(void)fault_set(&b->archive_fault, FAULT_OPERATOR, "only the failed master had archived the message");
+	} else if (l.copy != 0) {
 		return find_entry(b, l.copy, e);
-	if (b->unavailable == 0 &&
-	    store_read_archived(b->s, &(struct archive_read){ l.record.object, l.body, .size = l.body.size }, true,
-	                        &message, &b->archive_fault))
+	} else if (b->unavailable == 0 &&
+	           store_read_archived(b->s, &(struct archive_read){ l.record.object, l.body, .size = l.body.size },
+	                               true, &message, &b->archive_fault)) {
 		e->append.stub.size = 0;
+	}
 	arena_on_free(&b->arena, free, message.p);
-	e->body = buffer_bytes(&message);
+	e->body = e->append.stub.size == 0 ? buffer_bytes(&message) : salvage_archived_reference(&l, &b->arena);
 	return true;
 }
 
@@ -103,17 +106,14 @@ static bool before_body(void *arg, lsn_t body, struct salvage_item *item)
 	struct entry e;
 
 	if (index_body(b->t, body, &record) != KV_OK || !find_entry(b, body, &e) ||
-	    (e.append.stub.size > 0 && !complete_stub(b, &e)))
+	    (e.append.stub.size > 0 && !complete_stub(b, &record, &e)))
 		return false;
-	if (e.append.stub.size > 0) {
-		b->unavailable++;
-		*item = (struct salvage_item){ 0 };
-		return true;
-	}
 	item->body = e.body;
 	item->structure = record.structure.n > 0 ? record.structure : e.append.structure;
 	item->full_size = e.append.compressed.size;
-	return index_body_is(&record, e.body);
+	item->is_archived = e.append.stub.size > 0;
+	b->unavailable += item->is_archived;
+	return item->is_archived || index_body_is(&record, e.body);
 }
 
 static bool before_is_subscribed(void *arg, struct bytes user, struct bytes name)
@@ -189,7 +189,7 @@ static bool write_items(struct store *s, const struct salvage_tail *x, struct be
 		          LOG_U64("epoch", x->name.epoch), LOG_U64("from", x->name.first), LOG_U64("to", x->last),
 		          LOG_U64("items", count));
 	if (ok && b->unavailable > 0)
-		log_event(LOG_WARNING, "store.suffix.skipped", LOG_U64("messages", b->unavailable),
+		log_event(LOG_WARNING, "store.suffix.delayed", LOG_U64("messages", b->unavailable),
 		          LOG_FAULT(&b->archive_fault));
 	salvage_free(&net);
 	return ok;

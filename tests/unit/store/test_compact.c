@@ -502,6 +502,38 @@ static void nothing_is_dropped_by_the_word_of_entries_that_may_be_lost(void **st
 	assert_int_equal(verify("async"), 0);
 }
 
+static void checkpoint_if_wanted(struct store *s)
+{
+	deliver(s, "user.fred", 1, 500);
+	if (store_wants_checkpoint(s, 0))
+		checkpoint(s);
+}
+
+static void isolated_master_keeps_a_checkpoint_to_return_to(void **state)
+{
+	struct store *s = wasteful("isolated");
+	const lsn_t common = store_applied_lsn(s);
+	struct fault why;
+
+	(void)state;
+	assert_true(compact_all(s, &at_once) > 0 && store_first_lsn(s) > 1);
+	store_note_replicated(s, common);
+	for (int i = 0; i < 3; i++)
+		checkpoint_if_wanted(s);
+	assert_int_equal(store_roll_back(s, common, &why), STORE_OK);
+
+	for (int i = 0; i < 2; i++)
+		checkpoint_if_wanted(s);
+	assert_false(store_checkpoint_begin(s, &why));
+	store_note_replicated(s, store_checkpoint_lsn(s)); /* the replica lags */
+	checkpoint_if_wanted(s);
+	assert_int_equal(store_checkpoint_lsn(s), store_applied_lsn(s));
+	store_note_replicated(s, UINT64_MAX); /* it has left the in-sync set */
+	checkpoint_if_wanted(s);
+	assert_int_equal(store_checkpoint_lsn(s), store_applied_lsn(s));
+	store_close(&s);
+}
+
 /* What a survey found before the journal was cut is not there any more, or something else. */
 static void rollback_forgets_what_was_to_be_compacted(void **state)
 {
@@ -686,6 +718,7 @@ int main(void)
 		cmocka_unit_test(crash_in_any_step_loses_nothing),
 		cmocka_unit_test(failing_disk_leaves_all_as_it_is),
 		cmocka_unit_test(nothing_is_dropped_by_the_word_of_entries_that_may_be_lost),
+		cmocka_unit_test(isolated_master_keeps_a_checkpoint_to_return_to),
 		cmocka_unit_test(rollback_forgets_what_was_to_be_compacted),
 		cmocka_unit_test(rollback_beneath_what_compaction_went_by_is_refused),
 		cmocka_unit_test(damaged_segment_is_left_and_told_and_the_others_go),

@@ -80,6 +80,14 @@ static bool step_delay(struct member_partition *p, struct cleanup_pass *pass)
 	return pass->purpose != FOR_ERASURE || erasure_may_proceed(p);
 }
 
+static bool checkpoint_or_wait(struct member_partition *p, struct cleanup_pass *pass, maintenance_done_fn *done)
+{
+	if (!store_may_checkpoint(p->store))
+		return wait_for_obstacle(pass, NOT_REPLICATED);
+	maintenance_checkpoint(p, done);
+	return false;
+}
+
 /* Both checkpoints are replaced if there are new entries. Otherwise step_prune() removes the older one. */
 static bool step_checkpoint(struct member_partition *p, struct cleanup_pass *pass)
 {
@@ -89,11 +97,7 @@ static bool step_checkpoint(struct member_partition *p, struct cleanup_pass *pas
 		return wait_for_obstacle(pass, "the last entries are not committed yet");
 	if (newest >= pass->closed && (store_older_checkpoint(p->store) >= pass->closed || applied == newest))
 		return true;
-	/* A new checkpoint displaces the older one, which is needed to take back the entries of the newest. */
-	if (store_older_checkpoint(p->store) != 0 && !store_is_replicated(p->store, newest))
-		return wait_for_obstacle(pass, NOT_REPLICATED);
-	maintenance_checkpoint(p, note_attempt);
-	return false;
+	return checkpoint_or_wait(p, pass, note_attempt);
 }
 
 /* Only the segments of the pass are exempt from journal_keep. */
@@ -140,8 +144,7 @@ static bool step_smaller_checkpoint(struct member_partition *p, struct cleanup_p
 	if (!pass->has_converted || pass->now.has_run)
 		return true;
 	pass->oldest_checkpoint = store_applied_lsn(p->store);
-	maintenance_checkpoint(p, note_single_attempt);
-	return false;
+	return checkpoint_or_wait(p, pass, note_single_attempt);
 }
 
 static bool prune_checkpoint(struct member_partition *p, struct fault *why)

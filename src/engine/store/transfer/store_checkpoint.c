@@ -17,6 +17,7 @@
 #include "index_term.h"
 #include "log.h"
 #include "store_copy.h"
+#include "store_erase.h"
 #include "store_pack_scan.h"
 #include "store_repair.h"
 #include "transfer_private.h"
@@ -90,9 +91,16 @@ lsn_t store_first_lsn(struct store *s)
 	return journal_first_whole(&s->journal);
 }
 
+bool store_may_checkpoint(const struct store *s)
+{
+	const lsn_t newest = store_checkpoint_lsn(s);
+
+	return store_older_checkpoint(s) == 0 || store_applied_lsn(s) == newest || store_is_replicated(s, newest);
+}
+
 bool store_wants_checkpoint(const struct store *s, uint64_t bytes)
 {
-	return s->transfer->checkpoints.job == NULL && !s->is_failed &&
+	return s->transfer->checkpoints.job == NULL && !s->is_failed && store_may_checkpoint(s) &&
 	       store_applied_lsn(s) > store_checkpoint_lsn(s) &&
 	       s->transfer->checkpoints.journaled +
 	                       (s->journal.flushed_bytes - s->transfer->checkpoints.flushed_before) >
@@ -140,6 +148,8 @@ bool store_checkpoint_begin(struct store *s, struct fault *why)
 
 	if (s->transfer->checkpoints.job != NULL)
 		return fault_set(why, FAULT_TRANSIENT, "%s: a checkpoint is being made", s->dir);
+	if (!store_may_checkpoint(s))
+		return fault_set(why, FAULT_TRANSIENT, "%s: the newest checkpoint is not replicated yet", s->dir);
 	t = kv_read(s->kv, why);
 	if (t == NULL)
 		return false;

@@ -28,6 +28,9 @@
 
 /* ---- making checkpoints ---- */
 
+/* False: a new checkpoint would displace the older one, which is still needed to take back entries of the newest
+ * (store_note_replicated()). The next functions then neither want nor begin one. */
+bool store_may_checkpoint(const struct store *s);
 /* Whether more than BYTES were journaled since the newest checkpoint (or since the beginning), and none is being made.
  */
 bool store_wants_checkpoint(const struct store *s, uint64_t bytes);

@@ -82,6 +82,24 @@ def test_verify_makes_the_member_report_a_lost_label(world):
     wait_for(lambda: not problems(world), "the members find the label", 120)
 
 
+def test_a_server_without_archived_mail_does_not_hide_a_lost_archive():
+    with ArchiveWorld() as w:
+        w.add("fred", 2)
+        w.compact()
+        master, _ = w.roles()
+        claims = w.objects("claims")
+        for key in "site/label", *claims:
+            del w.s3.objects[key]
+        w.compact(w.other)
+        assert "site/label" in w.s3.objects and "lost its label" in roost("compact", master, status=1)
+        roost("archive", "init", master)
+        wait_for(lambda: w.objects("claims") == claims, "the members accept that label", 120)
+
+        del w.s3.objects["site/label"]
+        w.compact(w.other)
+        wait_for(lambda: "lost its label" not in roost("compact", master, status=None), "the claim shows that only the label was lost", 120)
+
+
 def test_verify_lists_orphans_but_not_the_objects_of_others(world):
     own, = (name for name in world.objects("claims") if world.inbox_object[-32:] in name)
     orphans = {f"site/mail/aa/{'a' * 32}", f"site/claims/bb/{'b' * 32}.{'1' * 32}", own[:-16] + "2" * 16}

@@ -20,6 +20,16 @@ static bool has_own_claim(struct archiver *a)
 	                         &(struct object_request){ .method = OBJECT_HEAD, .name = name.text }) == OBJECT_OK;
 }
 
+/* A partition without archived mail cannot tell a lost label from a new archive, and writes another. If this
+ * partition's claim is still there, only the label has changed: two members may have created it at the same time. */
+static bool label_hides_loss(struct archiver *a, const struct archive_label *label)
+{
+	const struct archive_progress known = store_archive_progress(a->store);
+
+	return known.done != 0 && label->identity != known.identity && !label->is_renewed &&
+	       store_archive_totals(a->store).mail_bytes > 0 && !has_own_claim(a);
+}
+
 static bool refuse_archive(struct archiver *a, const char *reason, struct fault *why)
 {
 	atomic_store(&a->archive->identity, 0);
@@ -35,7 +45,7 @@ bool archive_check_label(struct archiver *a, uint64_t site, bool may_create, str
 	    (!archive_write_label(a->archive, &(struct archive_label){ .site = site }, why) ||
 	     !archive_read_label(a->archive, label_r, why)))
 		return false;
-	if (label_r->identity == 0)
+	if (label_r->identity == 0 || label_hides_loss(a, label_r))
 		return refuse_archive(a,
 		                      "has lost its label. Check archive_url, and that the disk is mounted. "
 		                      "To continue with it as it is, run: roost archive init",

@@ -47,6 +47,7 @@ struct archive_label {
 	uint64_t identity; /* 0: there is no label */
 	uint64_t site;     /* entry_hash() of the site's id */
 	uint64_t key;      /* that it is encrypted with */
+	bool is_renewed;   /* an operator's command has chosen the identity */
 };
 bool archive_read_label(struct archive *a, struct archive_label *label_r, struct fault *why);
 /* Store LABEL under the newest key. If its identity is 0, it gets one, and a label that exists is left alone. */

@@ -11,6 +11,7 @@ bool archive_read_label(struct archive *a, struct archive_label *label_r, struct
 	struct buffer sealed = { 0 }, plain = { 0 };
 	struct object_request get = { .method = OBJECT_GET, .name = ARCHIVE_LABEL, .to = &sealed };
 	struct cursor c;
+	uint8_t renewed;
 	bool ok;
 
 	*label_r = (struct archive_label){ 0 };
@@ -24,6 +25,7 @@ bool archive_read_label(struct archive *a, struct archive_label *label_r, struct
 	c = cursor_of(buffer_bytes(&plain));
 	if (ok && (!cursor_u64le(&c, &label_r->identity) || !cursor_u64le(&c, &label_r->site)))
 		ok = fault_set(why, FAULT_OPERATOR, "the label is too short");
+	label_r->is_renewed = ok && cursor_u8(&c, &renewed) && renewed != 0;
 	buffer_fini(&sealed);
 	buffer_fini(&plain);
 	return ok || fault_context(why, "%s", object_store_url(a->objects));
@@ -37,18 +39,6 @@ static bool make_random_identity(uint64_t *identity_r, struct fault *why)
 	return true;
 }
 
-/* Members that start together must agree even if the S3 server cannot refuse the second label. Directories with the
- * same path may be on different hosts. */
-static bool choose_identity(const struct archive *a, uint64_t *identity_r, struct fault *why)
-{
-	if (!object_store_is_bucket(a->objects))
-		return make_random_identity(identity_r, why);
-	*identity_r = entry_hash(bytes_of(object_store_url(a->objects))) +
-	              entry_hash(bytes_of(config_string(a->config, "s3_endpoint")));
-	*identity_r |= 1;
-	return true;
-}
-
 bool archive_write_label(struct archive *a, const struct archive_label *label, struct fault *why)
 {
 	struct object_request put = { .method = OBJECT_PUT,
@@ -57,10 +47,11 @@ bool archive_write_label(struct archive *a, const struct archive_label *label, s
 	struct buffer plain = { 0 }, sealed = { 0 };
 	uint64_t identity = label->identity;
 
-	if (identity == 0 && !choose_identity(a, &identity, why))
+	if (identity == 0 && !make_random_identity(&identity, why))
 		return false;
 	buffer_add_u64le(&plain, identity);
 	buffer_add_u64le(&plain, label->site);
+	buffer_add_u8(&plain, label->is_renewed);
 	keyring_seal(a->keys, ARCHIVE_LABEL, buffer_bytes(&plain), &sealed);
 	put.content = buffer_bytes(&sealed);
 	if (object_store_send(a->objects, &put) != OBJECT_OK)
@@ -72,7 +63,7 @@ bool archive_write_label(struct archive *a, const struct archive_label *label, s
 
 bool archive_renew_label(struct archive *a, uint64_t site, struct fault *why)
 {
-	struct archive_label label = { .site = site };
+	struct archive_label label = { .site = site, .is_renewed = true };
 
 	return make_random_identity(&label.identity, why) && archive_write_label(a, &label, why);
 }

@@ -229,7 +229,7 @@ uint64_t verify_archive(struct store *s, struct archive_check *c, struct pace *p
 		(void)fprintf(out, "archive: not checked\n");
 	if (c == NULL || (c->archive == NULL && c->failure.kind == FAULT_NONE && totals.mail_bytes == 0))
 		return 0;
-	w.followed = progress.identity == c->label.identity ? progress.done : 0;
+	w.followed = progress.identity == c->label.identity || !c->label.is_renewed ? progress.done : 0;
 	if (c->failure.kind != FAULT_NONE) {
 		why = c->failure;
 	} else if (c->archive == NULL) {

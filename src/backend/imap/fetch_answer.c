@@ -438,28 +438,36 @@ static void begin_long_response(struct fetch_answer *o)
 		o->phase = FETCH_STREAMING;
 		return;
 	}
-	o->phase = FETCH_VERIFYING;
-	o->verified_items = o->next_item;
+	o->phase = FETCH_LOCATING;
+	o->located_items = o->next_item;
 	o->needed = (struct body_range){ 0 };
 	if (o->item_phase == FETCH_COPYING && !o->section.is_measured)
 		add_needed(o, o->section.place.source);
 }
 
-static void verify_step(struct fetch_answer *o)
+static void locate_step(struct fetch_answer *o)
 {
-	if (o->verified_items < o->wanted->count) {
-		add_needed_by(o, &o->wanted->items[o->verified_items]);
-		o->verified_items += o->result == BODY_OK;
+	if (o->located_items == o->wanted->count) {
+		o->phase = atomic_load(&o->s->backend->mail.has_lasting_damage) ? FETCH_VERIFYING : FETCH_PRELOADING;
 		return;
 	}
+	add_needed_by(o, &o->wanted->items[o->located_items]);
+	o->located_items += o->result == BODY_OK;
+}
+
+static void preload_step(struct fetch_answer *o)
+{
 	if (!find_body(o))
 		return;
-	if (!o->verifier.has_size && !atomic_load(&o->s->backend->mail.has_lasting_damage)) {
-		o->result = body_preload(&o->reader, &o->body, o->needed, &o->why);
-		if (o->result == BODY_OK)
-			o->phase = FETCH_STREAMING;
+	o->result = body_preload(&o->reader, &o->body, o->needed, &o->why);
+	if (o->result == BODY_OK)
+		o->phase = FETCH_STREAMING;
+}
+
+static void verify_step(struct fetch_answer *o)
+{
+	if (!find_body(o))
 		return;
-	}
 	if (!o->verifier.has_size)
 		part_open_range(&o->verifier, &o->reader, &o->body, o->needed);
 	o->result = part_measure(&o->verifier, &o->why);
@@ -564,7 +572,11 @@ enum body_result fetch_answer_continue(struct fetch_answer *o)
 		if (fetch_answer_has_to_wait(o))
 			break;
 		o->reader.held = o->line.n - o->start;
-		if (o->phase == FETCH_VERIFYING)
+		if (o->phase == FETCH_LOCATING)
+			locate_step(o);
+		else if (o->phase == FETCH_PRELOADING)
+			preload_step(o);
+		else if (o->phase == FETCH_VERIFYING)
 			verify_step(o);
 		else if (o->phase == FETCH_COLLECTING && o->size_max == 0 && o->item_phase != FETCH_MEASURING &&
 		         outgrows_buffer(o, o->section.left))

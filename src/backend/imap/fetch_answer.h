@@ -35,7 +35,7 @@ struct fetch_answer {
 	size_t start;
 
 	/* The present response. */
-	enum { FETCH_IDLE, FETCH_COLLECTING, FETCH_VERIFYING, FETCH_STREAMING } phase;
+	enum { FETCH_IDLE, FETCH_COLLECTING, FETCH_LOCATING, FETCH_PRELOADING, FETCH_VERIFYING, FETCH_STREAMING } phase;
 	struct message msg;
 	struct bytes blob;       /* its structure, from V */
 	struct body_handle body; /* empty until it is needed */
@@ -44,7 +44,7 @@ struct fetch_answer {
 	size_t next_item;
 	enum { FETCH_NEXT_ITEM, FETCH_MEASURING, FETCH_COPYING } item_phase;
 	struct part_reader section; /* of the item before NEXT_ITEM */
-	size_t verified_items;
+	size_t located_items;
 	struct body_range needed; /* by those items */
 	struct part_reader verifier;
 

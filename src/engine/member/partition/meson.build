@@ -19,6 +19,7 @@ layer_sources += files(
   'pipeline.c',
   'salvage_merge.c',
   'salvager.c',
+  'salvager_copies.c',
   'scrub.c',
   'snapshot_receive.c',
   'snapshot_send.c',

@@ -3,27 +3,19 @@
  *
  * An item counts as done once the entry that did it is here, too, for until then the master's disk alone has it. What
  * the master could not do is kept until an operator has decided (`roost salvage`); decisions come as files, looked for
- * each second. Whoever is master itself does its own items.
- *
- * A copy whose message the archive could not provide is read on a pool thread, after the other items, until that
- * succeeds. Its attributes wait for it. So do all removals, which might remove its original. */
+ * each second. Whoever is master itself does its own items. */
 #include "salvager.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
-#include "backoff.h"
 #include "clock.h"
 #include "cursor.h"
 #include "links.h"
 #include "log.h"
-#include "map.h"
-#include "names.h"
-#include "pool.h"
-#include "salvage_archived.h"
-#include "salvage_file.h"
 #include "salvage_merge.h"
+#include "salvager_private.h"
 #include "writer.h"
 
 #define LOOK_MS 1000
@@ -34,47 +26,13 @@
 /* Results after which the states are written, though more are under way: they are only a matter of not asking again. */
 #define SAVE_RESULTS 256
 
-struct held {
-	struct salvage_file *file;
-	bool *is_sent;    /* and not answered */
-	size_t next;      /* the first that may be pending */
-	size_t next_copy; /* the next item to consider in this pass over the archived copies */
-};
-
-/* The reading of an archived copy. */
-struct copy_reading {
-	struct member_partition *partition;
-	struct salvage_name name;
-	size_t item;
-	struct buffer reference, message;
-	bool is_ok;
-};
-
-struct salvager {
-	struct held *held;
-	size_t count;
-	size_t sent; /* in all */
-	uint64_t sent_bytes;
-	size_t unsaved;
-	bool has_names_sent; /* mailboxes are being made or renamed: what comes after has to wait */
-	uint64_t look_ms, not_before_ms;
-	struct backoff backoff; /* of what the master could not take yet */
-	uint64_t kept, pending;
-	bool is_pumping;
-
-	struct map open_copies; /* the keys of the archived copies that were not done at the last tick */
-	bool is_reading;
-	uint64_t read_ms; /* no copy is read before this time */
-	struct backoff read_backoff;
-};
-
 static void close_held(struct held *h)
 {
 	salvage_file_close(&h->file);
 	free(h->is_sent);
 }
 
-static struct held *find_held(const struct salvager *s, struct salvage_name name)
+struct held *salvager_find_held(const struct salvager *s, struct salvage_name name)
 {
 	for (size_t i = 0; i < s->count; i++) {
 		struct salvage_name n = salvage_file_name(s->held[i].file);
@@ -100,7 +58,7 @@ static void count_items(struct salvager *s)
 
 /* What is merged by an entry that is not here, though this member is further, was merged at a master whose end is lost:
  * again. */
-static bool is_done(struct member_partition *p, struct held *h, size_t i)
+bool salvager_is_done(struct member_partition *p, struct held *h, size_t i)
 {
 	struct salvage_fate fate = salvage_file_fate(h->file, i);
 
@@ -115,27 +73,6 @@ static bool is_done(struct member_partition *p, struct held *h, size_t i)
 	return false;
 }
 
-static void find_open_copies(struct member_partition *p)
-{
-	struct salvager *s = p->salvager;
-
-	map_fini(&s->open_copies);
-	for (size_t i = 0; i < s->count; i++) {
-		struct held *h = &s->held[i];
-
-		for (size_t k = 0; k < salvage_file_count(h->file); k++) {
-			uint8_t key[SALVAGED_KEY_MAX];
-			struct arena a = { 0 };
-			struct salvage_item item;
-
-			if (salvage_file_is_archived(h->file, k) && !is_done(p, h, k) &&
-			    salvage_file_item(h->file, k, &a, &item, NULL))
-				(void)map_put(&s->open_copies, salvage_item_key(&item, key), s);
-			arena_fini(&a);
-		}
-	}
-}
-
 /* Take up what is in salvage/ and not known yet. */
 static void load_files(struct member_partition *p)
 {
@@ -147,7 +84,7 @@ static void load_files(struct member_partition *p)
 	for (size_t i = 0; names != NULL && i < n; i++) {
 		struct salvage_file *f;
 
-		if (find_held(s, names[i]) != NULL)
+		if (salvager_find_held(s, names[i]) != NULL)
 			continue;
 		f = salvage_file_open(store_salvage_dir(p->store), names[i], &why);
 		if (f == NULL) {
@@ -159,7 +96,7 @@ static void load_files(struct member_partition *p)
 			                             .is_sent = must_calloc(salvage_file_count(f), sizeof(bool)) };
 	}
 	free(names);
-	find_open_copies(p);
+	salvager_find_open_copies(p);
 	count_items(s);
 }
 
@@ -186,7 +123,7 @@ static void remove_done(struct member_partition *p)
 		bool all = true;
 
 		for (size_t k = 0; all && k < salvage_file_count(h->file); k++)
-			all = is_done(p, h, k);
+			all = salvager_is_done(p, h, k);
 		if (!all)
 			continue;
 		salvage_name_text(salvage_file_name(h->file), name);
@@ -220,9 +157,7 @@ static void wake_dependents(struct held *h, const struct salvage_item *item)
 	h->next = 0;
 }
 
-static void send_pending(struct member_partition *p);
-
-static void take_result(struct member_partition *p, struct held *h, size_t i, const struct salvage_fate *fate)
+void salvager_take_result(struct member_partition *p, struct held *h, size_t i, const struct salvage_fate *fate)
 {
 	struct salvager *s = p->salvager;
 	struct buffer words = { 0 };
@@ -276,14 +211,14 @@ static void take_answer(struct member_partition *p, size_t peer, struct bytes id
 				                           outcome, lsn, epoch };
 
 			backoff_reset(&s->backoff);
-			take_result(p, h, (size_t)i, &fate);
+			salvager_take_result(p, h, (size_t)i, &fate);
 		}
 	}
 	if (s->sent == 0)
 		s->has_names_sent = false;
 	if ((s->sent == 0 && !s->is_reading) || s->unsaved >= SAVE_RESULTS)
 		save_states(p);
-	send_pending(p);
+	salvager_send_pending(p);
 }
 
 /* Sending. */
@@ -297,8 +232,8 @@ static void put_id(uint8_t to[SALVAGE_ITEM_ID], struct salvage_name name, uint64
 	buffer_add_u64le(&b, i);
 }
 
-static void send_item(struct member_partition *p, struct held *h, size_t i, const struct salvage_item *item,
-                      bool is_forced)
+void salvager_send_item(struct member_partition *p, struct held *h, size_t i, const struct salvage_item *item,
+                        bool is_forced)
 {
 	struct writer *w = p->writer;
 	struct salvager *s = p->salvager;
@@ -327,7 +262,7 @@ static void send_item(struct member_partition *p, struct held *h, size_t i, cons
 	buffer_fini(&raw);
 }
 
-static bool may_send(struct member_partition *p)
+bool salvager_may_send(struct member_partition *p)
 {
 	struct writer *w = p->writer;
 	int master = replica_master(w->core);
@@ -342,16 +277,6 @@ static bool may_send(struct member_partition *p)
 static bool is_names(enum salvage_kind kind)
 {
 	return kind == SALVAGE_MAILBOX || kind == SALVAGE_RENAME;
-}
-
-static bool waits_for_copy(const struct salvager *s, const struct salvage_item *item, bool is_forced)
-{
-	if (s->open_copies.n == 0)
-		return false;
-	if (item->kind == SALVAGE_ATTRIBUTE)
-		return item->op_id.n > 0 && map_get(&s->open_copies, item->op_id) != NULL;
-	return is_forced && (item->kind == SALVAGE_EXPUNGE || item->kind == SALVAGE_DELETE ||
-	                     (item->kind == SALVAGE_RENAME && names_is_deleted(item->name, NULL, NULL)));
 }
 
 /* Send what may be sent of H. False: it waits. */
@@ -374,7 +299,7 @@ static bool send_pending_of(struct member_partition *p, struct held *h)
 				is_first = false;
 			continue;
 		}
-		if (s->sent >= WINDOW_ITEMS || (s->sent > 0 && s->sent_bytes >= WINDOW_BYTES) || !may_send(p))
+		if (s->sent >= WINDOW_ITEMS || (s->sent > 0 && s->sent_bytes >= WINDOW_BYTES) || !salvager_may_send(p))
 			return false;
 		if (!salvage_file_item(h->file, i, &a, &item, &why)) {
 			log_event(LOG_ERROR, "driver.salvage.unreadable", LOG_FAULT(&why));
@@ -382,7 +307,7 @@ static bool send_pending_of(struct member_partition *p, struct held *h)
 			arena_fini(&a);
 			continue;
 		}
-		if (item.is_archived || waits_for_copy(s, &item, state == SALVAGE_IS_FORCED)) {
+		if (item.is_archived || salvager_waits_for_copy(s, &item, state == SALVAGE_IS_FORCED)) {
 			h->next = is_first ? i + 1 : h->next;
 			arena_fini(&a);
 			continue;
@@ -393,122 +318,26 @@ static bool send_pending_of(struct member_partition *p, struct held *h)
 			arena_fini(&a);
 			return false;
 		}
-		send_item(p, h, i, &item, state == SALVAGE_IS_FORCED);
+		salvager_send_item(p, h, i, &item, state == SALVAGE_IS_FORCED);
 		arena_fini(&a);
 		waits = true;
 	}
 	return !waits;
 }
 
-/* Whether item I is an archived copy that is to be sent. */
-static bool find_due_copy(const struct held *h, size_t i, struct arena *a, struct salvage_item *item_r)
-{
-	const struct salvage_fate fate = salvage_file_fate(h->file, i);
-	const bool is_due = fate.state == SALVAGE_IS_PENDING || fate.state == SALVAGE_IS_FORCED ||
-	                    (fate.state == SALVAGE_IS_KEPT && fate.outcome == SALVAGE_UNAVAILABLE);
-
-	return is_due && !h->is_sent[i] && salvage_file_is_archived(h->file, i) &&
-	       salvage_file_item(h->file, i, a, item_r, NULL);
-}
-
-/* On the pool. The status of the archive names the cause of a failure. */
-static void read_copy(void *arg)
-{
-	struct copy_reading *r = arg;
-	struct fault ignored;
-
-	r->is_ok = salvage_archived_read(r->partition->store, buffer_bytes(&r->reference), &r->message, &ignored);
-}
-
-/* The item may have been discarded during the read. */
-static void send_copy(struct member_partition *p, const struct copy_reading *r)
-{
-	struct held *h = find_held(p->salvager, r->name);
-	struct arena a = { 0 };
-	struct salvage_item item;
-
-	if (h != NULL && find_due_copy(h, r->item, &a, &item)) {
-		const enum salvage_state state = salvage_file_fate(h->file, r->item).state;
-
-		item.is_archived = false;
-		item.body = buffer_bytes(&r->message);
-		if (r->is_ok && may_send(p))
-			send_item(p, h, r->item, &item, state == SALVAGE_IS_FORCED);
-		else if (!r->is_ok && state == SALVAGE_IS_PENDING)
-			take_result(p, h, r->item,
-			            &(struct salvage_fate){ SALVAGE_IS_KEPT, SALVAGE_UNAVAILABLE, 0, 0 });
-	}
-	arena_fini(&a);
-}
-
-static void end_copy_reading(void *arg)
-{
-	struct copy_reading *r = arg;
-	struct member_partition *p = r->partition;
-	struct salvager *s = p->salvager;
-
-	if (s != NULL) {
-		s->read_ms = r->is_ok ? 0 : clock_mono_ms() + LOOK_MS;
-		send_copy(p, r);
-		s->is_reading = false;
-		send_pending(p);
-	}
-	buffer_fini(&r->reference);
-	buffer_fini(&r->message);
-	free(r);
-}
-
-static void read_next_copy_of(struct member_partition *p, struct held *h)
-{
-	for (; !p->salvager->is_reading && h->next_copy < salvage_file_count(h->file); h->next_copy++) {
-		struct arena a = { 0 };
-		struct salvage_item item;
-
-		if (find_due_copy(h, h->next_copy, &a, &item)) {
-			struct copy_reading *r = must_alloc(sizeof(*r));
-
-			*r = (struct copy_reading){ .partition = p,
-				                    .name = salvage_file_name(h->file),
-				                    .item = h->next_copy };
-			buffer_add(&r->reference, item.body);
-			p->salvager->is_reading = true;
-			(void)pool_run(p->writer->loop, POOL_ARCHIVER, BYTES_LIT("salvage"), read_copy,
-			               end_copy_reading, r);
-		}
-		arena_fini(&a);
-	}
-}
-
-/* The copies take turns, so that a lost object does not block the others. One is read while the last is being sent. */
-static void read_next_copy(struct member_partition *p)
-{
-	struct salvager *s = p->salvager;
-	const uint64_t now = clock_mono_ms();
-
-	if (s->open_copies.n == 0 || s->sent > 1 || now < s->read_ms)
-		return;
-	for (size_t i = 0; i < s->count; i++)
-		read_next_copy_of(p, &s->held[i]);
-	if (s->is_reading)
-		return;
-	for (size_t i = 0; i < s->count; i++)
-		s->held[i].next_copy = 0;
-	s->read_ms = now + backoff_failed(&s->read_backoff, now);
-}
-
-static void send_pending(struct member_partition *p)
+void salvager_send_pending(struct member_partition *p)
 {
 	struct salvager *s = p->salvager;
 	size_t finished = 0;
 
 	/* An item that is done at once must not come back here from within. */
-	if (s->is_pumping || !may_send(p))
+	if (s->is_pumping || !salvager_may_send(p))
 		return;
 	s->is_pumping = true;
 	while (finished < s->count && send_pending_of(p, &s->held[finished]))
 		finished++;
 	if (finished == s->count)
-		read_next_copy(p);
+		salvager_read_next_copy(p);
 	s->is_pumping = false;
 }
 
@@ -591,7 +420,7 @@ void salvager_tick(struct member_partition *p)
 		save_states(p);
 		remove_done(p);
 	}
-	send_pending(p);
+	salvager_send_pending(p);
 	count_items(s);
 }
 

@@ -38,6 +38,7 @@
 #define AGAIN_MS 200            /* what was not answered is asked again */
 #define HOLD_MS 1000            /* the source is told that it is waited for */
 #define PROGRESS_MS 1000
+#define MAX_SOURCE_PAUSES 8 /* each twice as long as the one before, from 2 ms */
 
 /* A parcel on its way to the journal. */
 struct arrived {
@@ -351,6 +352,13 @@ static bool read_frozen(struct bytes code, uint64_t *attempt_r, uint64_t *epoch_
 	       bytes_to_u64(bytes_from(rest, n + 1), UINT64_MAX, epoch_r);
 }
 
+/* The directory announces a job to both servers at the same time, and this one may have been faster. */
+static bool is_source_behind(const struct arriving *a, struct bytes code)
+{
+	return a->phase == ARRIVING_TELLS && a->rounds == 0 && a->pauses < MAX_SOURCE_PAUSES &&
+	       bytes_equal_str(code, "NOPERM");
+}
+
 static void answered(void *arg, bool is_ok, struct bytes code, struct bytes text)
 {
 	struct arriving *a = arg;
@@ -361,6 +369,9 @@ static void answered(void *arg, bool is_ok, struct bytes code, struct bytes text
 		/* That changes go on waiting; if they do not, the directory knows. */
 	} else if (!is_ok && bytes_equal_str(code, "CANNOT")) {
 		arriving_give_up(a, why);
+	} else if (!is_ok && is_source_behind(a, code)) {
+		a->phase = ARRIVING_PAUSES;
+		timer_start(a->timer, 2u << a->pauses++, AGAIN_MS);
 	} else if (!is_ok) {
 		arriving_fail(a, why);
 	} else if (a->phase == ARRIVING_TELLS) {
@@ -401,6 +412,8 @@ static void tick(void *arg)
 {
 	struct arriving *a = arg;
 
+	if (a->phase == ARRIVING_PAUSES)
+		begin_round(a);
 	if (a->phase == ARRIVING_COMMITS && !a->is_asking)
 		arriving_commit(a);
 	if (a->phase == ARRIVING_COMMITS && a->link != NULL && !a->is_saying && clock_mono_ms() >= a->held_ms + HOLD_MS)

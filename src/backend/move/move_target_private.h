@@ -11,6 +11,7 @@ enum arriving_phase {
 	ARRIVING_DIALS,
 	ARRIVING_LOOKS, /* what has arrived */
 	ARRIVING_TELLS,
+	ARRIVING_PAUSES, /* the source has not heard of the job yet */
 	ARRIVING_READS,
 	ARRIVING_FREEZES,
 	ARRIVING_COMMITS,
@@ -38,7 +39,7 @@ struct arriving {
 	struct buffer position; /* what has arrived, as the source is told; from POSITION_AT on it was not */
 	size_t position_at;
 
-	unsigned rounds;
+	unsigned pauses, rounds;
 	bool is_read;     /* the source has sent all of this round */
 	bool is_stale;    /* a parcel did not fit: the source is told again what is here */
 	size_t in_flight; /* parcels */

@@ -1,5 +1,6 @@
 """What happens elsewhere in the last moments of a move, while the source is frozen. A relay that holds the commit back makes them last."""
 import threading
+import time
 
 import pytest
 
@@ -76,3 +77,19 @@ def test_a_frontend_that_hears_late_of_the_move_tells_all_subscriptions(m):
         lines, done = c.until("x")
         assert done.startswith("OK") and "INBOX" in "".join(lines), (text, lines, done)
     line.close()
+
+
+def test_the_target_asks_again_if_it_hears_of_the_move_first(m):
+    target, results = m.members["backenda1"], []
+    must(m.raw(m.frontends[0].imap).login("admin"), "CREATE user/early backendb")
+    m.relay.hold(b"user.early")
+    thread = threading.Thread(target=lambda: results.append(tool(m, "move", "early", "backenda")))
+    began = time.monotonic()
+    thread.start()
+    try:
+        wait_for(lambda: "backend.move.delayed" in target.text(), "the first attempt ends")
+        assert time.monotonic() - began > 0.5, "it has not waited for the source"
+    finally:
+        m.relay.hold(None)
+        thread.join()
+    assert results[0][0] == 0, results

@@ -226,7 +226,7 @@ def test_lost_backups_are_reported_and_not_silently_replaced(site):
     count, backup = len(site.names("points/")), site.begin_backup()
     held.wait()
     wait_for(lambda: len(site.names("points/")) > count, "the other server is backed up")
-    for name in site.names(("points/", "repository")):
+    for name in *site.names("points/"), *site.names("repository"):  # while points exist, a host would replace the label
         del site.s3.objects[name]
     held.release()
     assert re.search("backendb: FAILED: .* lacks the cluster's earlier backups", finish(backup, 1))

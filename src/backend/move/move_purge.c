@@ -3,26 +3,24 @@
 
 #define PURGED_AT_ONCE 200 /* messages */
 
-static void purge_stale_copies(struct move_purge *p);
+static void purge_stale_copies(void *arg);
 
-static void find_stale_copies(struct move_purge *p)
+/* loop_fn on a pool thread. It advances to the next partition that has copies. */
+static void find_stale_copies(void *arg)
 {
-	struct fault why;
-	struct store_view *v = store_view_open(p->backend->stores->stores[p->partition], &why);
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
+	struct move_purge *p = arg;
 
 	p->intent = (struct intent){ .op = INTENT_PURGE, .purge = { p->ids, 0, PURGED_AT_ONCE } };
-	if (v == NULL)
-		return;
-	store_view_names(v, BYTES_LIT("DELETED."), &it);
-	while (p->intent.purge.count < MOVE_PURGE_MAILBOXES && view_names_next(&it, &name, &id)) {
-		if (names_is_stale(name, NULL))
-			p->ids[p->intent.purge.count++] = id;
+	for (; p->partition < p->backend->stores->count; p->partition++) {
+		struct fault why;
+		struct store_view *v = store_view_open(p->backend->stores->stores[p->partition], &why);
+
+		if (v != NULL)
+			p->intent.purge.count = store_view_stale_copies(v, p->ids, MOVE_PURGE_MAILBOXES);
+		store_view_close(&v);
+		if (p->intent.purge.count > 0)
+			return;
 	}
-	view_names_end(&it);
-	store_view_close(&v);
 }
 
 static void stale_copies_purged(void *arg)
@@ -38,14 +36,15 @@ static void stale_copies_purged(void *arg)
 	p->intent.purge.mailboxes += p->request.answer.at;
 	p->intent.purge.count -= p->request.answer.at;
 	if (p->intent.purge.count == 0)
-		find_stale_copies(p);
-	purge_stale_copies(p);
+		loop_work(loop_current(), find_stale_copies, purge_stale_copies, p);
+	else
+		purge_stale_copies(p);
 }
 
-static void purge_stale_copies(struct move_purge *p)
+static void purge_stale_copies(void *arg)
 {
-	while (p->intent.purge.count == 0 && ++p->partition < p->backend->stores->count)
-		find_stale_copies(p);
+	struct move_purge *p = arg;
+
 	if (p->intent.purge.count == 0) {
 		p->is_running = false;
 		move_purge_if_wanted(p, p->backend);
@@ -59,9 +58,8 @@ static void purge_stale_copies(struct move_purge *p)
 
 void move_purge_if_wanted(struct move_purge *p, struct backend *b)
 {
-	if (!p->is_wanted || p->is_running || b->stores->count == 1 || !backend_may_serve(b))
+	if (!p->is_wanted || p->is_running || !backend_may_serve(b))
 		return;
 	*p = (struct move_purge){ .is_running = true, .backend = b };
-	find_stale_copies(p);
-	purge_stale_copies(p);
+	loop_work(loop_current(), find_stale_copies, purge_stale_copies, p);
 }

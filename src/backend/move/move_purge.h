@@ -1,5 +1,4 @@
-/* move_purge.h - frees the room of the copies that moves between partitions leave (names_is_stale()). Clients wait for
- * the end of such a move, so this comes after it. On one loop. */
+/* move_purge.h - removes the copies that moves leave behind (names_is_stale()), in the background. On one loop. */
 #ifndef ROOST_BACKEND_USER_MOVE_PURGE_H
 #define ROOST_BACKEND_USER_MOVE_PURGE_H
 

@@ -1,8 +1,8 @@
-/* move_removal.c - the mailboxes lose their names, many at a time, and go a thousand messages at a time; then
- * the user's subscriptions, where his INBOX has moved. If this member dies in between the next one begins again,
- * with the mailboxes that have lost their names already.
+/* move_removal.c - the mailboxes lose their names, many at a time. Then the user's subscriptions are removed, if the
+ * INBOX has moved. If this member dies in between, the next one begins again.
  *
- * After a move between partitions clients wait for this. So the messages are left to move_purge.h. */
+ * The move does not wait for more than the first messages to be removed, and leaves the others to move_purge.h. After a
+ * move between partitions, clients are waiting too, so it leaves all of them. */
 #include "move_removal.h"
 
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 #include "names.h"
 
 #define MAILBOXES_AT_ONCE 1000
-#define MESSAGES_AT_ONCE 1000
+#define MAX_REMOVED_MESSAGES 1000
 
 struct move_removal {
 	struct backend *backend;
@@ -32,6 +32,7 @@ struct move_removal {
 	size_t count, at;
 	struct fault why;
 	uint64_t mailboxes;
+	size_t messages_left; /* that may still be removed here */
 };
 
 static void step(void *removal);
@@ -80,18 +81,18 @@ static void purged(void *arg)
 	if (!went_well(r))
 		return;
 	r->at += r->request.answer.at;
-	r->mailboxes += r->request.answer.at;
+	r->messages_left -= r->request.answer.message_count;
 	purge(r);
 }
 
 static void purge(struct move_removal *r)
 {
-	if (r->at == r->count) {
+	if (r->at == r->count || r->messages_left == 0) {
 		step(r);
 		return;
 	}
 	r->intent = (struct intent){ .op = INTENT_PURGE,
-		                     .purge = { r->ids + r->at, r->count - r->at, MESSAGES_AT_ONCE } };
+		                     .purge = { r->ids + r->at, r->count - r->at, r->messages_left } };
 	submit(r, purged);
 }
 
@@ -142,22 +143,6 @@ static bool plan_mailboxes(struct move_removal *r, struct store_view *v)
 	}
 	view_names_end(&it);
 	r->intent = (struct intent){ .op = INTENT_SET_ASIDE, .set_aside = { names, r->count, true } };
-	return r->count > 0;
-}
-
-/* Those that an earlier master has set aside. False: there are none. */
-static bool plan_stale(struct move_removal *r, struct store_view *v)
-{
-	struct bytes root = bytes_of(r->root), name, was;
-	struct view_names it;
-	mailbox_id_t id;
-
-	store_view_names(v, bytes_of(arena_printf(&r->arena, "DELETED.%s.", r->root)), &it);
-	while (r->count < MAILBOXES_AT_ONCE && view_names_next(&it, &name, &id)) {
-		if (names_is_stale(name, &was) && names_is_in_tree(was, root))
-			r->ids[r->count++] = id;
-	}
-	view_names_end(&it);
 	return r->count > 0;
 }
 
@@ -221,11 +206,8 @@ static void step(void *removal)
 		finish(r, USER_PART_LEFT);
 	} else if (plan_mailboxes(r, v)) {
 		store_view_close(&v);
-		r->mailboxes += r->kept == PARTITION_NONE ? 0 : r->count;
-		submit(r, r->kept == PARTITION_NONE ? set_aside : removed);
-	} else if (r->kept == PARTITION_NONE && plan_stale(r, v)) {
-		store_view_close(&v);
-		purge(r);
+		r->mailboxes += r->count;
+		submit(r, set_aside);
 	} else if (r->user[0] != '\0' && has_arrived(r, bytes_of(r->root)) && remove_subscriptions(r, v)) {
 		store_view_close(&v);
 	} else {
@@ -257,6 +239,7 @@ void move_removal_start(struct backend *b, struct bytes root, size_t kept, user_
 		(void)names_owner(&names, root, &user);
 	r->backend = b;
 	r->kept = kept;
+	r->messages_left = kept == PARTITION_NONE ? MAX_REMOVED_MESSAGES : 0;
 	r->root = bytes_to_str(root);
 	r->user = bytes_to_str(buffer_bytes(&user));
 	r->done = done;

@@ -60,11 +60,9 @@ struct cleanup_pass *cleanup_pass_of(struct member_partition *p)
 
 static void begin_pass(struct member_partition *p, enum cleanup_purpose purpose)
 {
-	const bool archives = purpose == FOR_COMMAND && store_archive(p->store) != NULL;
-
 	archiver_cancel_catch_up(p);
 	p->cleanup->pass = (struct cleanup_pass){ .purpose = purpose,
-		                                  .step = archives ? CLEANUP_ARCHIVE : CLEANUP_SEGMENT,
+		                                  .step = purpose == FOR_COMMAND ? CLEANUP_MOVED_MAIL : CLEANUP_SEGMENT,
 		                                  .lsn = store_applied_lsn(p->store),
 		                                  .began_ns = clock_mono_ns() };
 	erasure_begin(p);

@@ -16,12 +16,17 @@
 #include "snapshot_receive.h"
 #include "store_copy.h"
 #include "store_erase.h"
+#include "store_set.h"
+#include "store_view.h"
 #include "writer.h"
+#include "writer_loads.h"
 
 #define OBSTACLE_RETRY_MS 1000
 #define FAILURE_RETRY_MS 10000
 /* A stalled indexer tries again within this time, and discards an index that it cannot erase. */
 #define SEARCH_PATIENCE_MS 40000
+#define STALE_PATIENCE_MS 10000
+#define STALE_MAILBOXES 1000
 #define NOT_REPLICATED "another member has not received the last changes"
 
 static void note_attempt(struct member_partition *p, const struct fault *failure)
@@ -58,10 +63,41 @@ static bool run_once(struct member_partition *p, maintenance_run_fn *run, mainte
 	return false;
 }
 
-/* The following steps also cover what this one has journaled and released. */
+static uint64_t count_stale_messages(struct store *s)
+{
+	mailbox_id_t ids[STALE_MAILBOXES];
+	struct fault ignored;
+	struct store_view *v = store_view_open(s, &ignored);
+	const size_t count = v != NULL ? store_view_stale_copies(v, ids, STALE_MAILBOXES) : 0;
+	uint64_t messages = count; /* a mailbox may have only expunged ones */
+	struct mailbox m;
+
+	for (size_t i = 0; i < count; i++)
+		messages += store_view_mailbox_by_id(v, ids[i], &m, &ignored) == STORE_OK ? m.exists : 0;
+	store_view_close(&v);
+	return messages;
+}
+
+/* The master removes the copies that moves have left. There may be no master, so this waits only while they shrink. */
+static bool step_moved_mail(struct member_partition *p, struct cleanup_pass *pass)
+{
+	const uint64_t now = clock_mono_ms();
+	uint64_t messages;
+
+	if (!writer_loads_tree(p, BYTES_LIT("DELETED.")))
+		return false;
+	messages = count_stale_messages(p->store);
+	if (messages != pass->now.stale_messages)
+		pass->now.stalled_ms = now;
+	pass->now.stale_messages = messages;
+	pass->now.retry_ms = now + OBSTACLE_RETRY_MS;
+	return messages == 0 || now >= pass->now.stalled_ms + STALE_PATIENCE_MS;
+}
+
+/* The following steps also cover what was journaled and released until the end of this one. */
 static bool step_archive(struct member_partition *p, struct cleanup_pass *pass)
 {
-	if (!archiver_catch_up(p, &pass->archive_failure, &pass->now.obstacle))
+	if (store_archive(p->store) != NULL && !archiver_catch_up(p, &pass->archive_failure, &pass->now.obstacle))
 		return false;
 	pass->lsn = store_applied_lsn(p->store);
 	erasure_begin(p);
@@ -262,6 +298,7 @@ static const struct {
 	bool (*run)(struct member_partition *p, struct cleanup_pass *pass);
 } cleanup_steps[CLEANUP_END] = {
 	[CLEANUP_NONE] = { "", NULL },
+	[CLEANUP_MOVED_MAIL] = { "removing mail that has moved", step_moved_mail },
 	[CLEANUP_ARCHIVE] = { "archiving", step_archive },
 	[CLEANUP_SEGMENT] = { "closing the segment", step_segment },
 	[CLEANUP_DELAY] = { "keeping the journal for backups and absent members", step_delay },

@@ -12,6 +12,7 @@ enum cleanup_purpose { FOR_ERASURE, FOR_CONVERSION, FOR_COMMAND };
 
 enum cleanup_step {
 	CLEANUP_NONE,
+	CLEANUP_MOVED_MAIL,
 	CLEANUP_ARCHIVE,
 	CLEANUP_SEGMENT,
 	CLEANUP_DELAY,
@@ -42,12 +43,13 @@ struct cleanup_pass {
 
 	/* Of the current step. */
 	struct cleanup_progress {
-		bool has_run;         /* its single action has succeeded */
-		uint64_t retry_ms;    /* after a failure */
-		uint64_t stalled_ms;  /* since when the search index cannot be written; 0: it can */
-		struct fault failure; /* of the last attempt */
-		const char *obstacle; /* that it is waiting for; NULL: none */
-		uint64_t done, total; /* 0: unknown */
+		bool has_run;            /* its single action has succeeded */
+		uint64_t retry_ms;       /* after a failure */
+		uint64_t stalled_ms;     /* since when it has made no progress; 0: it is not stalled */
+		struct fault failure;    /* of the last attempt */
+		const char *obstacle;    /* that it is waiting for; NULL: none */
+		uint64_t done, total;    /* 0: unknown */
+		uint64_t stale_messages; /* at the last count */
 	} now;
 };
 

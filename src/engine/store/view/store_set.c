@@ -151,6 +151,19 @@ bool store_view_is_stale(struct store_view *v, mailbox_id_t mailbox)
 	return mailbox != 0 && index_mailbox(v->txn, mailbox, &m) == KV_OK && names_is_stale(m.name, NULL);
 }
 
+size_t store_view_stale_copies(struct store_view *v, mailbox_id_t *ids_r, size_t max)
+{
+	struct view_names it;
+	struct bytes name;
+	size_t count = 0;
+
+	store_view_names(v, BYTES_LIT("DELETED."), &it);
+	while (count < max && view_names_next(&it, &name, &ids_r[count]))
+		count += names_is_stale(name, NULL);
+	view_names_end(&it);
+	return count;
+}
+
 uint32_t store_view_last_uidvalidity(struct store_view *v)
 {
 	uint64_t highest = 0, last;

@@ -107,13 +107,13 @@ class Site:
         wait_for(self.cluster.in_sync_master, "the new member is in sync", PATIENCE_S, 0.01)
         return time.monotonic() - began
 
-    def move(self, mail: list[Delivery]) -> float:
-        """Returns the seconds that `roost user move` takes for the owner of MAIL."""
-        user, began = user_name(mail[0].user), time.monotonic()
+    def move(self, number: int, messages: int) -> float:
+        """Returns the seconds that `roost user move` takes for the user with that number."""
+        user, began = user_name(number), time.monotonic()
         subprocess.run([ROOST, "user", "move", user, "backendb", "-C", self.admin_conf], stdout=subprocess.DEVNULL, check=True)
         seconds = time.monotonic() - began
         with self.cluster.imap(user, member=self.target) as c:
-            if int(c.select()[1][0]) != len(mail):
+            if int(c.select()[1][0]) != messages:
                 raise SystemExit(f"archive: {user} has lost mail in the move")
         return seconds
 

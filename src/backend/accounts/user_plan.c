@@ -284,7 +284,8 @@ static void plan_acls(struct store_view *v, const struct user_change *c, struct 
 		struct fault why;
 
 		if (may_name_user(c, name) && !is_his(c, name) && !is_his_deleted(c, name) &&
-		    store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && user_plan_new_acl(c, m.acl, &acl)) {
+		    !names_is_stale(name, NULL) && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK &&
+		    user_plan_new_acl(c, m.acl, &acl)) {
 			shrink_acl(c, p, name, &acl);
 			p->acls = arena_grow(&p->arena, p->acls, p->acl_count, &cap, sizeof(*p->acls));
 			p->acls[p->acl_count++] = (struct user_acl){ arena_copy(&p->arena, name),
@@ -341,6 +342,9 @@ static bool goes_along(struct store_view *v, const struct user_change *c, mailbo
 
 	if (mailbox == 0 || store_view_mailbox_by_id(v, mailbox, &m, &why) != STORE_OK)
 		return false;
+	/* The copy that a move has left accepts no changes, and is being removed. */
+	if (names_is_stale(m.name, NULL))
+		return true;
 	return c->to_root.n == 0 ? is_his(c, m.name) || is_his_deleted(c, m.name)
 	                         : is_of_earlier_user(v, c, mailbox, m.name);
 }

@@ -1,7 +1,7 @@
 """The source removes most of a large user's mail after the move has ended."""
 import pytest
 
-from imap_commands import must
+from imap_commands import must, rights
 from move_workload import login
 from partitioned import start_on_faulty_disk
 from roost import FORMAT_LEVEL, Murder, status, wait_for
@@ -15,7 +15,7 @@ BATCH = 500
 
 @pytest.fixture(scope="module")
 def m():
-    m = Murder(users=["fred", "ann", "bob"], backends={"backenda": list(PAIR), "backendb": ["backendb1"]}, limits={"imap_append_rate": 0, "log_level": "info"})
+    m = Murder(users=["fred", "ann", "bob", "eve"], backends={"backenda": list(PAIR), "backendb": ["backendb1"]}, limits={"imap_append_rate": 0, "log_level": "info"})
     m.mupdate.start()
     m.disks = [start_on_faulty_disk(m.members[name], "default", pytest.MonkeyPatch) for name in PAIR]
     m.members["backendb1"].start()
@@ -39,13 +39,14 @@ def delay_syncs(m, delay_us):
         disk.rule("sync", delay_us=delay_us, match=".seg")
 
 
-def move_large_user(m, user):
+def move_large_user(m, user, messages=MESSAGES):
     """Returns the last message, which is also the last to be removed. A slow disk makes that take some seconds."""
     delay_syncs(m, 0)
     wait_for(m.in_sync_master, "the pair is in sync")
     must(login(m, "admin"), f"CREATE user/{user} backenda")
     c, secret = login(m, user), Secret(user)
-    for _ in range(MESSAGES // BATCH):
+    must(c, "SETACL INBOX reader lrs")
+    for _ in range(messages // BATCH):
         append_all(c, [b"Subject: x\r\n\r\n"] * BATCH)
     append_all(c, [secret.message])
     delay_syncs(m, 100_000)
@@ -64,6 +65,14 @@ def test_a_purge_includes_the_old_copy(m):
     secret = move_large_user(m, "ann")
     succeed(m, "delete", "ann", "--purge", "--wait")
     assert not any(traces(member, secret.needles) for member in m.members.values())
+
+
+def test_renaming_a_reader_does_not_wait_for_the_removal(m):
+    must(login(m, "admin"), "CREATE user/reader backendb")
+    move_large_user(m, "eve", 50_000)
+    succeed(m, "rename", "reader", "heir")
+    assert "DELETED.user.eve" in dump(m.first)
+    assert set(rights(login(m, "eve"), "INBOX")) == {"eve", "heir"}
 
 
 def test_a_new_master_continues_while_the_user_returns(m):

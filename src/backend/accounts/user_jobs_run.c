@@ -212,10 +212,11 @@ static void run_again(void *jobs)
 
 static void look_after_moves(struct user_jobs *j)
 {
+	const bool is_purging = !j->is_stopping && move_purge_if_wanted(&j->purge, j->backend);
 	const bool has_moves = move_source_tick(j->backend->move_source);
 	const bool is_recording = move_record_tick(j->backend->move_record);
 
-	if (j->is_stopping || (!has_moves && !is_recording && j->all.n == 0))
+	if (j->is_stopping || (!is_purging && !has_moves && !is_recording && j->all.n == 0))
 		return;
 	if (j->ticker == NULL)
 		j->ticker = timer_new(j->loop, run_again, j);
@@ -247,6 +248,5 @@ void user_jobs_run(struct user_jobs *j)
 	if (!backend_may_serve(j->backend))
 		move_out_break_off(j->backend);
 	sweep_if_due(j);
-	move_purge_if_wanted(&j->purge, j->backend);
 	look_after_moves(j);
 }

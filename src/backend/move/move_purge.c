@@ -15,7 +15,9 @@ static void find_stale_copies(void *arg)
 		struct fault why;
 		struct store_view *v = store_view_open(p->backend->stores->stores[p->partition], &why);
 
-		if (v != NULL)
+		if (v == NULL)
+			p->has_failed = true;
+		else
 			p->intent.purge.count = store_view_stale_copies(v, p->ids, MOVE_PURGE_MAILBOXES);
 		store_view_close(&v);
 		if (p->intent.purge.count > 0)
@@ -47,7 +49,7 @@ static void purge_stale_copies(void *arg)
 
 	if (p->intent.purge.count == 0) {
 		p->is_running = false;
-		move_purge_if_wanted(p, p->backend);
+		p->is_wanted = p->is_wanted || p->has_failed;
 		return;
 	}
 	p->request = (struct member_request){
@@ -56,10 +58,11 @@ static void purge_stale_copies(void *arg)
 	backend_submit_moved(p->backend, p->partition, &p->request);
 }
 
-void move_purge_if_wanted(struct move_purge *p, struct backend *b)
+bool move_purge_if_wanted(struct move_purge *p, struct backend *b)
 {
 	if (!p->is_wanted || p->is_running || !backend_may_serve(b))
-		return;
+		return p->is_running;
 	*p = (struct move_purge){ .is_running = true, .backend = b };
 	loop_work(loop_current(), find_stale_copies, purge_stale_copies, p);
+	return true;
 }

@@ -11,7 +11,7 @@ struct move_purge {
 	bool is_wanted; /* set it when there may be such copies */
 
 	/* inside: */
-	bool is_running;
+	bool is_running, has_failed;
 	struct backend *backend;
 	size_t partition;
 	mailbox_id_t ids[MOVE_PURGE_MAILBOXES];
@@ -20,7 +20,8 @@ struct move_purge {
 	struct member_request request;
 };
 
-/* Begin, if it is wanted and B is master. After a failure it stays wanted. */
-void move_purge_if_wanted(struct move_purge *p, struct backend *b);
+/* Begin, if it is wanted and B is master. After a failure it stays wanted. True: it is running, so call this again
+ * later. */
+bool move_purge_if_wanted(struct move_purge *p, struct backend *b);
 
 #endif

@@ -95,6 +95,9 @@ static void finish_pass(struct member_partition *p)
 		end_command(p, "packs are missing, so some messages cannot be read: roost verify");
 	else if (c->pass.archive_failure.kind != FAULT_NONE)
 		end_command(p, c->pass.archive_failure.what);
+	else if (c->pass.has_skipped_moved_mail)
+		end_command(p,
+		            "the master has not removed all mail that has moved away yet; run the command again later");
 	else if (c->pass.purpose == FOR_COMMAND)
 		end_command(p, conversion_obstacle(p)[0] != '\0' ? unpacked : NULL);
 	c->pass = (struct cleanup_pass){ 0 };

@@ -63,18 +63,16 @@ static bool run_once(struct member_partition *p, maintenance_run_fn *run, mainte
 	return false;
 }
 
-static uint64_t count_stale_messages(struct store *s)
+static uint64_t count_stale_messages(struct store_view *v)
 {
 	mailbox_id_t ids[STALE_MAILBOXES];
 	struct fault ignored;
-	struct store_view *v = store_view_open(s, &ignored);
-	const size_t count = v != NULL ? store_view_stale_copies(v, ids, STALE_MAILBOXES) : 0;
+	const size_t count = store_view_stale_copies(v, ids, STALE_MAILBOXES);
 	uint64_t messages = count; /* a mailbox may have only expunged ones */
 	struct mailbox m;
 
 	for (size_t i = 0; i < count; i++)
 		messages += store_view_mailbox_by_id(v, ids[i], &m, &ignored) == STORE_OK ? m.exists : 0;
-	store_view_close(&v);
 	return messages;
 }
 
@@ -82,11 +80,19 @@ static uint64_t count_stale_messages(struct store *s)
 static bool step_moved_mail(struct member_partition *p, struct cleanup_pass *pass)
 {
 	const uint64_t now = clock_mono_ms();
+	struct store_view *v;
+	struct fault why;
 	uint64_t messages;
 
 	if (!writer_loads_tree(p, BYTES_LIT("DELETED.")))
 		return false;
-	messages = count_stale_messages(p->store);
+	v = store_view_open(p->store, &why);
+	note_attempt(p, v == NULL ? &why : NULL);
+	if (v == NULL)
+		return false;
+	messages = count_stale_messages(v);
+	store_view_close(&v);
+	pass->has_skipped_moved_mail = messages > 0;
 	if (messages != pass->now.stale_messages)
 		pass->now.stalled_ms = now;
 	pass->now.stale_messages = messages;

@@ -46,6 +46,7 @@ def test_an_unmounted_or_other_directory_is_refused(tmp_path):
                 wait_for(lambda: f"{text}: {place} lacks" in " ".join(site.run("status").split()), "the warning", 60)
         assert not (place / "repository").exists()
         site.run("backup", "--init")
+        site.run("backup")  # the jobs of the first round accept any label
         label = place / "repository"
         (tmp_path / "first/repository").replace(label)
         assert "mount the same directory" in site.run("backup", status=1)

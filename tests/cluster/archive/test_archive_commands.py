@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from api import Api, basic
-from archiving import ArchiveWorld, problem
+from archiving import ArchiveWorld, archive_status, problem
 from roost import PASSWORD, ROOST, Murder, reload, wait_for
 from tools import dump_without_lsn, roost
 
@@ -22,6 +22,7 @@ def world():
         w.add("bob", 4)
         w.compact()
         w.admin("user", "move", "bob", "backendb")
+        wait_for(lambda: archive_status(w.other)["mail_bytes"], "the status has the moved mail")
         yield w
 
 

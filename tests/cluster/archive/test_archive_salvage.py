@@ -48,7 +48,8 @@ def test_copies_are_salvaged_when_the_archive_has_their_messages(tmp_path, fault
         p.roost(p.one, "salvage", "apply", *items(p, "would remove mail"))
         if fault:
             wait_for(lambda: len(items(p, "the archive cannot provide")) == 2, "the copies are kept", 60)
-            assert texts(p, "INBOX") == [RECENT] and texts(p, "Work") == []
+            wait_for(lambda: texts(p, "INBOX") == [RECENT], "other mail does not wait for them")
+            assert texts(p, "Work") == []
             with p.imap(p.two, "fred", "Old") as c:
                 assert c.uid("SEARCH", "ALL") == ("OK", [b"1 2"])
             s3.fault = None

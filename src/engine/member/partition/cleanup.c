@@ -16,7 +16,6 @@
 #include "maintenance.h"
 #include "pack_repair.h"
 #include "snapshot_receive.h"
-#include "store_archived.h"
 #include "store_copy.h"
 #include "store_erase.h"
 #include "store_gap.h"

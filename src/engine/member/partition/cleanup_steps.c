@@ -14,6 +14,7 @@
 #include "maintenance.h"
 #include "partition_files.h"
 #include "snapshot_receive.h"
+#include "store_archived.h"
 #include "store_copy.h"
 #include "store_erase.h"
 #include "store_set.h"

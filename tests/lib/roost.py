@@ -352,6 +352,11 @@ class Murder:
     def is_master(self, name):
         return http(f"127.0.0.1:{self.members[name].admin}", "/role")[0] == 200
 
+    def kill_replica(self, master, replica):
+        """Returns when MASTER serves alone. On a busy machine its lease can lapse before that, which ends direct sessions."""
+        replica.kill()
+        wait_for(lambda: status(master)["in_sync"] == master.name and self.is_master(master.name), "the master serves alone")
+
     def in_sync_master(self, server="backenda"):
         """Its master, if all its members are in sync by the directory's newest term; else None. Status pages may be of the term before."""
         granted = re.findall(rf' directory\.reign\.granted .*server={server} .*master=(\w+) in_sync="?([^"\n]*)', self.mupdate.text())

@@ -19,9 +19,9 @@ def deliver(member, count, size=20000, user="fred"):
 
 
 def pair(limits):
-    """A pair in sync, with a user fred; the first member is master."""
+    """A pair in sync, with a user fred; the first member is master. A busy disk can stall a member for the default lease."""
     m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]},
-               limits={"journal_segment_size": "256K", "log_level": "info", **limits})
+               limits={"journal_segment_size": "256K", "log_level": "info", "lease_ms": 3000, **limits})
     one, two = m.members.values()
     m.start_pair()
     return m, one, two
@@ -102,9 +102,7 @@ def test_journal_does_not_grow_for_ever_and_members_stay_the_same():
         churn(m, one, 6)
         for member in (one, two):
             wait_for(lambda: status(member)["journal_first"] > 1, "old segments were compacted")
-        two.kill()
-        # On a busy machine the master's lease can lapse before this, which ends direct sessions.
-        wait_for(lambda: status(one)["in_sync"] == "backenda1" and m.is_master("backenda1"), "the master serves alone")
+        m.kill_replica(one, two)
         churn(m, one, 1)
         m.expect_event("driver.stream.unreadable")  # A compaction may overtake the returning member, which then takes a copy.
         two.start()
@@ -338,7 +336,7 @@ def test_member_that_the_journal_does_not_reach_back_to_takes_a_copy():
         deliver(one, 10)
         wait_for(lambda: dump_at(two) == dump_at(one), "the replica has applied the same")
         last = dump_at(two)[0]
-        two.kill()
+        m.kill_replica(one, two)
         for _ in range(20):
             churn(m, one, 1)
             if status(one)["journal_first"] > last + 1:

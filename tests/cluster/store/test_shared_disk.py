@@ -107,7 +107,8 @@ def test_a_nearly_full_master_keeps_the_entries_that_its_replica_has_just_missed
     replica = next(m.members[name] for name in m.servers["small"] if m.members[name] is not m.master)
     fred = make_user(m, m.master, "fred")
     assert all(append(fred) for _ in range(60))
-    replica.kill()
+    m.kill_replica(m.master, replica)
+    fred = m.raw(m.master.imap).login("fred")
     for _ in range(15):
         wait_for(lambda: append(fred), "the master continues alone")
     for disk in m.disks:

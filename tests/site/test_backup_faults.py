@@ -55,6 +55,28 @@ def test_an_unmounted_or_other_directory_is_refused(tmp_path):
         site.run("backup", "--test")
 
 
+def test_a_backup_fails_while_the_archive_is_not_mounted(tmp_path):
+    with Site(tmp_path, pairs=1) as site:
+        site.add("fred", LONG_AGO)
+        site.run("compact", on="backenda1")
+        site.run("backup")
+        site.archive.rename(tmp_path / "unmounted")
+        site.archive.mkdir()
+        assert "has lost its label" in site.run("backup", status=1)
+        assert not (site.archive / "holds").exists()
+
+
+def test_a_user_who_has_returned_is_backed_up_completely(tmp_path):
+    with Site(tmp_path) as site:
+        home = site.home("fred")
+        site.add("fred", LONG_AGO)
+        for server in *{"backenda", "backendb"} - {home}, home:
+            site.run("compact", on=f"{home}1")
+            site.run("user", "move", "fred", server)
+        site.run("backup", "--full")
+        site.run("backup", "--test")
+
+
 def test_a_backup_that_hangs_becomes_overdue(tmp_path):
     with S3Server() as s3, Site(tmp_path, s3, pairs=1, settings={"s3_timeout_s": 600}) as site:
         def is_overdue():

@@ -22,7 +22,7 @@ struct round_watch {
 	struct registry_remote *registry;
 	struct cluster cluster;
 	uint64_t cluster_ms;
-	bool is_full, is_init;
+	bool is_full, is_init, has_failed_test;
 	uint64_t round;         /* the one that was requested */
 	uint64_t goal;          /* the same, or its last repetition */
 	json_t *runs;           /* by server */
@@ -31,6 +31,12 @@ struct round_watch {
 	size_t failures;
 	struct arena arena;
 };
+
+static bool note_test_record(void *arg, struct bytes server, const json_t *record)
+{
+	((struct round_watch *)arg)->has_failed_test = true;
+	return false;
+}
 
 static bool begin_requested_round(void *arg, struct registry_txn *t, struct fault *why)
 {
@@ -69,6 +75,7 @@ static bool read_round(void *arg, struct registry_txn *t, struct fault *why)
 	(void)why;
 	registry_list(t, BACKUP_RUN_RECORDS, BYTES_NONE, BYTES_NONE, copy_run_record, w);
 	registry_list(t, BACKUP_HOST_RECORDS, BYTES_NONE, BYTES_NONE, copy_host_record, w);
+	registry_list(t, BACKUP_TEST_RECORDS, BYTES_NONE, BYTES_NONE, note_test_record, w);
 	repeated = registry_number(backup_round_request(t), "repeated");
 	w->goal = repeated > w->goal ? repeated : w->goal;
 	return true;
@@ -267,6 +274,10 @@ bool cluster_backup_make(const struct args *a, const struct config *c, struct fa
 
 	for (size_t i = 0; ok && i < w.cluster.server_count; i++)
 		report_run(&w, w.cluster.servers[i].name);
+	if (ok && w.has_failed_test && !w.is_full && !w.is_init)
+		(void)fprintf(
+			stderr,
+			"warning: the last test has failed, and this backup may reuse damaged data; run `roost backup --full`, and test again\n");
 	if (ok && w.repository == NULL)
 		ok = fault_set(why, FAULT_OPERATOR, "no server was backed up completely");
 	ok = ok && report_hosts(&w, why) &&

@@ -65,6 +65,7 @@ def test_a_wrong_key_and_damage_are_named_and_repaired(site, tmp_path):
     for name in site.names("archive/")[0], max(site.names("data/"), key=lambda name: len(objects[name])):
         objects[name] = objects[name][:-8] + bytes(8)
         assert name in site.run(*test, status=1)
+    assert "may reuse damaged data" in site.run("backup")
     site.run("backup", "--full")
     wait_for(lambda: problems(site) == {("backup_test_failed", test[-1])}, "the warning outlasts a backup")
     site.run(*test)
@@ -229,7 +230,7 @@ def test_lost_backups_are_reported_and_not_silently_replaced(site):
     for name in *site.names("points/"), *site.names("repository"):  # while points exist, a host would replace the label
         del site.s3.objects[name]
     held.release()
-    assert re.search("backendb: FAILED: .* lacks the cluster's earlier backups", finish(backup, 1))
+    assert re.search("backendb: FAILED: .* lacks the cluster's latest backups", finish(backup, 1))
     for option in "--full", "--files":
         assert "--init" in site.run("backup", option, status=1)
     assert not site.names(("points/", "repository"))

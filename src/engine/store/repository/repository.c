@@ -187,8 +187,7 @@ static bool write_repository_label(struct repository *r, const char *site, struc
 static bool report_lost_repository(const struct repository *r, struct fault *why)
 {
 	return fault_set(why, FAULT_OPERATOR,
-	                 "%s lacks the cluster's earlier backups; %s, or start again with `roost backup --init`",
-	                 r->url,
+	                 "%s lacks the cluster's latest backups; %s, or start again with `roost backup --init`", r->url,
 	                 object_store_is_bucket(r->objects) ? "check the bucket"
 	                                                    : "mount the same directory on all hosts");
 }

@@ -10,6 +10,23 @@
 
 #define COPIED_TOGETHER 8
 
+/* A hold on the mount point of a missing disk would keep nothing. A new archive may have no label yet. */
+static bool check_archive_present(const struct repository_run *run, struct fault *why)
+{
+	struct archive_label label;
+	struct store_set set;
+	bool ok = archive_read_label(run->archive, &label, why);
+
+	if (!ok || label.identity != 0)
+		return ok;
+	ok = store_readers_open(&set, run->partitions, why);
+	for (size_t i = 0; ok && i < set.count; i++)
+		ok = store_archive_totals(set.stores[i]).mail_bytes == 0 ||
+		     fault_set(why, FAULT_OPERATOR, "%s has lost its label", object_store_url(run->archive->objects));
+	store_readers_close(&set);
+	return ok;
+}
+
 bool repository_hold_archive(struct repository_run *run, const struct backup_points *points, struct fault *why)
 {
 	const struct repository *r = run->repository;
@@ -21,7 +38,8 @@ bool repository_hold_archive(struct repository_run *run, const struct backup_poi
 	}
 	/* A point's time is taken just after its state. */
 	if (run->archive == NULL ||
-	    archive_hold(run->archive, config_string(r->config, "servername"), r->url, (int64_t)time - 1, why))
+	    (check_archive_present(run, why) &&
+	     archive_hold(run->archive, config_string(r->config, "servername"), r->url, (int64_t)time - 1, why)))
 		return true;
 	/* New mail is backed up even while the archive is down. */
 	run->damage = *why;
@@ -109,6 +127,15 @@ static bool copy_archived_object(struct archive_copy *c, const struct archive_re
 	return c->count < COPIED_TOGETHER || copy_batch(c, why);
 }
 
+/* A user who has moved away and back leaves a released record of each object. */
+static bool has_successor(struct store *s, const struct archive_record *r)
+{
+	struct archive_record newest;
+
+	return store_archived_by_id(s, r->object.id, &newest, NULL) == STORE_OK && newest.number > r->number &&
+	       newest.state == ARCHIVE_STORED;
+}
+
 /* The index is newer than the CUT, but the hold has kept all objects that were in use then. */
 static bool copy_partition_objects(struct archive_copy *c, struct store *s, lsn_t cut, struct fault *why)
 {
@@ -117,7 +144,7 @@ static bool copy_partition_objects(struct archive_copy *c, struct store *s, lsn_
 
 	while ((result = store_next_archived(s, record.number, &record, why)) == STORE_OK) {
 		if ((record.state == ARCHIVE_STORED || record.state == ARCHIVE_RELEASED) &&
-		    !copy_archived_object(c, &record, cut, why))
+		    !has_successor(s, &record) && !copy_archived_object(c, &record, cut, why))
 			return false;
 	}
 	return result == STORE_GONE;

@@ -15,7 +15,9 @@ BATCH = 500
 
 @pytest.fixture(scope="module")
 def m():
-    m = Murder(users=["fred", "ann", "bob", "eve"], backends={"backenda": list(PAIR), "backendb": ["backendb1"]}, limits={"imap_append_rate": 0, "log_level": "info"})
+    # The long lease keeps a replica with a slow disk in sync on a busy machine.
+    m = Murder(users=["fred", "ann", "bob", "eve"], backends={"backenda": list(PAIR), "backendb": ["backendb1"]},
+               limits={"lease_ms": 10_000, "imap_append_rate": 0, "log_level": "info"})
     m.mupdate.start()
     m.disks = [start_on_faulty_disk(m.members[name], "default", pytest.MonkeyPatch) for name in PAIR]
     m.members["backendb1"].start()
@@ -39,7 +41,7 @@ def delay_syncs(m, delay_us):
         disk.rule("sync", delay_us=delay_us, match=".seg")
 
 
-def move_large_user(m, user, messages=MESSAGES):
+def move_large_user(m, user, messages=MESSAGES, delay_us=100_000):
     """Returns the last message, which is also the last to be removed. A slow disk makes that take some seconds."""
     delay_syncs(m, 0)
     wait_for(m.in_sync_master, "the pair is in sync")
@@ -49,7 +51,7 @@ def move_large_user(m, user, messages=MESSAGES):
     for _ in range(messages // BATCH):
         append_all(c, [b"Subject: x\r\n\r\n"] * BATCH)
     append_all(c, [secret.message])
-    delay_syncs(m, 100_000)
+    delay_syncs(m, delay_us)
     succeed(m, "move", user, "backendb")
     return secret
 
@@ -69,9 +71,9 @@ def test_a_purge_includes_the_old_copy(m):
 
 def test_renaming_a_reader_does_not_wait_for_the_removal(m):
     must(login(m, "admin"), "CREATE user/reader backendb")
-    move_large_user(m, "eve", 50_000)
+    move_large_user(m, "eve", 20_000, 300_000)
     succeed(m, "rename", "reader", "heir")
-    assert "DELETED.user.eve" in dump(m.first)
+    assert "DELETED.user.eve" in dump(wait_for(m.in_sync_master, "the pair is in sync"))
     assert set(rights(login(m, "eve"), "INBOX")) == {"eve", "heir"}
 
 

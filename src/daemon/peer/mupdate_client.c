@@ -125,6 +125,7 @@ static void answer(struct mupdate_client *c, const struct mupdate_line *line)
 		return;
 	}
 	list_remove(first);
+	roster_note_answer(c->o.roster);
 	if (cmd->done != NULL) {
 		enum mupdate_outcome outcome = bytes_equal_str(line->word, "OK")   ? MUPDATE_OUTCOME_OK
 		                               : bytes_equal_str(line->word, "NO") ? MUPDATE_OUTCOME_NO

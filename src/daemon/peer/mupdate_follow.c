@@ -130,9 +130,10 @@ void client_pushed_line(struct mupdate_client *c, const struct mupdate_line *lin
 			return;
 		}
 		known_epochs_set(&c->epochs, a[0], epoch);
-		roster_note_term(c->o.roster, a[0], epoch, a[2], a[3]);
 		if (e->on_server != NULL)
 			e->on_server(c->o.arg, a[0], epoch, a[2], a[3]);
+		/* Afterwards, so that a member's status shows a hand-over before its roster names it as the master. */
+		roster_note_term(c->o.roster, a[0], epoch, a[2], a[3]);
 	} else if (node_line_read(line, &node)) {
 		told_node(c, &node);
 	} else if (bytes_equal_str(line->word, "XPOP3") && line->count == 3) {

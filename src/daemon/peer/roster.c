@@ -37,7 +37,7 @@ struct roster {
 	struct map daemons; /* struct roster_daemon by "server/name"; the mupdate server's key is "mupdate" */
 	struct map terms;   /* struct roster_term by server */
 	struct roster_daemon *directory;
-	const struct roster_daemon *joining; /* this daemon, until the mupdate server has named it or has failed */
+	const struct roster_daemon *joining; /* this daemon, until it has a complete list with itself, or has failed */
 	struct buffer mupdate_server, awaited, why;
 	uint64_t connected_ms;
 };
@@ -192,12 +192,19 @@ void roster_note_node(struct roster *r, const struct node_line *n)
 		return;
 	d = daemon_of(r, n->server.n > 0 ? ROSTER_MEMBER : ROSTER_FRONTEND, n->server, n->name);
 	d->is_named = true;
-	if (d == r->joining && n->is_up)
-		r->joining = NULL;
 	d->was_up = d->was_up && !n->is_up;
 	set_presence(d, n->is_up);
 	buffer_clear(&d->at);
 	services_write(&d->at, &n->at);
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+void roster_note_answer(struct roster *r)
+{
+	if (!lock_roster(r))
+		return;
+	if (r->joining != NULL && r->joining->is_named && r->joining->is_up)
+		r->joining = NULL;
 	(void)pthread_mutex_unlock(&r->lock);
 }
 

@@ -21,6 +21,8 @@ void roster_disconnected(struct roster *r, const char *why);
 void roster_note_directory(struct roster *r, struct bytes services);
 void roster_note_awaited(struct roster *r, struct bytes servers);
 void roster_note_node(struct roster *r, const struct node_line *n);
+/* The mupdate server has answered a command, so a list that it was sending is complete. */
+void roster_note_answer(struct roster *r);
 void roster_forget_frontend(struct roster *r, struct bytes name);
 void roster_note_term(struct roster *r, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync);
 

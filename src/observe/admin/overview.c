@@ -18,6 +18,7 @@
 #define FRESH_MS 1000     /* readers within this time share one round */
 #define ROUND_MS 10000    /* between rounds for metrics, */
 #define SCRAPED_MS 150000 /* which go on for so long after they were read */
+#define MAX_READINGS 8    /* of a roster that keeps changing */
 
 struct overview {
 	const struct admin_source *source;
@@ -35,23 +36,41 @@ struct overview {
 	bool is_stopped;
 };
 
+/* False: the roster changed while the status was read, so the two may contradict each other. */
+static bool read_roster_and_status(const struct admin_source *s, struct buffer *roster, struct buffer *status)
+{
+	struct buffer later = { 0 };
+	bool is_unchanged;
+
+	buffer_clear(roster);
+	buffer_clear(status);
+	s->daemon.roster_json(s->daemon.arg, roster);
+	s->status_json(s->arg, status);
+	s->daemon.roster_json(s->daemon.arg, &later);
+	is_unchanged = bytes_equal(buffer_bytes(roster), buffer_bytes(&later));
+	buffer_fini(&later);
+	return is_unchanged;
+}
+
 /* The roster with this daemon's own status. Under SOURCE_LOCK. */
 static json_t *own_facts(const struct admin_source *s)
 {
-	struct buffer text = { 0 };
+	struct buffer roster = { 0 }, status = { 0 };
 	json_t *facts, *daemon;
 	size_t i;
 
-	s->daemon.roster_json(s->daemon.arg, &text);
-	facts = json_loadb((const char *)text.p, text.n, 0, NULL);
-	buffer_clear(&text);
-	s->status_json(s->arg, &text);
+	for (i = 0; i < MAX_READINGS; i++) {
+		if (read_roster_and_status(s, &roster, &status))
+			break;
+	}
+	facts = json_loadb((const char *)roster.p, roster.n, 0, NULL);
 	json_array_foreach(json_object_get(facts, "daemons"), i, daemon)
 	{
 		if (health_flag(daemon, "self"))
-			(void)gather_note(daemon, buffer_bytes(&text));
+			(void)gather_note(daemon, buffer_bytes(&status));
 	}
-	buffer_fini(&text);
+	buffer_fini(&status);
+	buffer_fini(&roster);
 	return facts;
 }
 

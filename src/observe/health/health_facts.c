@@ -301,7 +301,7 @@ static void find_life(struct health *h, struct health_daemon *d)
 		date_loss_by_failover(h, d);
 }
 
-/* The old master of a hand-over stays in the set. Only the new one reports the reason. */
+/* The old master of a hand-over stays in the set, unless it is stopping. Only the new one reports the reason. */
 static void find_successor(struct health *h, struct health_server *s)
 {
 	HEALTH_EACH (m, s->members, s->count) {
@@ -309,9 +309,10 @@ static void find_successor(struct health *h, struct health_server *s)
 		const char *why = health_string(f, "why");
 		const bool has_stayed = bytes_has_word(bytes_of(health_string(m->page, "in_sync")),
 		                                       bytes_of(health_string(f, "from")));
+		const bool is_leaving = m->is_stopping && strcmp(health_string(f, "from"), m->name) == 0;
 
 		if (f != NULL && health_number(f, "ago_s") < HAND_OVER_S &&
-		    (strcmp(why, "handed_over") == 0 || (why[0] == '\0' && has_stayed)))
+		    (strcmp(why, "handed_over") == 0 || (why[0] == '\0' && (has_stayed || is_leaving))))
 			s->successor = clean_string(h, f, "to");
 	}
 }

@@ -11,11 +11,15 @@ from typing import Callable, Iterator
 from cold_mail import Delivery, user_name
 from cold_servers import SETTINGS
 from mailbox import Client  # type: ignore[attr-defined]
-from roost import PASSWORD, ROOST, Murder, Raw, processor_time, status, wait_for
+from roost import PASSWORD, ROOST, Daemon, Murder, Raw, processor_time, status, wait_for
 
 DAY_S = 86400
 PATIENCE_S = 600
 APPEND_BATCH = 50
+
+
+def compact(member: Daemon) -> None:
+    subprocess.run([ROOST, "compact", "-C", member.config], stdout=subprocess.DEVNULL, check=True)
 
 
 class Site:
@@ -90,7 +94,7 @@ class Site:
 
     def compact(self) -> None:
         for member in self.master, self.replica:
-            subprocess.run([ROOST, "compact", "-C", member.config], stdout=subprocess.DEVNULL, check=True)
+            compact(member)
 
     def disk_use(self) -> int:
         """The bytes that both members of the pair occupy, including indexes and reserves."""
@@ -115,6 +119,8 @@ class Site:
         with self.cluster.imap(user, member=self.target) as c:
             if int(c.select()[1][0]) != messages:
                 raise SystemExit(f"archive: {user} has lost mail in the move")
+        # Compaction pauses long enough to look idle, and would otherwise run during the next measurement.
+        compact(self.target)
         return seconds
 
     def deliver(self, user: int, messages: Iterator[bytes], is_over: Callable[[], bool]) -> list[float]:

@@ -37,9 +37,16 @@ struct bytes config_url(const struct config *c, const char *key)
 	return trim_url(bytes_of(config_string(c, key)));
 }
 
-/* URL with one slash at its end. The caller frees it. */
+static bool is_bucket_url(struct bytes url)
+{
+	return bytes_starts_nocase(url, BYTES_LIT("s3:"));
+}
+
+/* URL with its scheme in lower case, and one slash at its end. The caller frees it. */
 static char *resolve_url(struct bytes url)
 {
+	if (is_bucket_url(url))
+		return must_printf("s%.*s/", BYTES_FMT(bytes_from(trim_url(url), 1)));
 	return bytes_starts(url, BYTES_LIT("/")) ? resolve_directory(url)
 	                                         : must_printf("%.*s/", BYTES_FMT(trim_url(url)));
 }
@@ -73,7 +80,7 @@ bool config_check_backups_apart(const struct config *c, struct fault *why)
 {
 	const struct bytes backups = config_url(c, "backup_url"), archive = config_url(c, "archive_url");
 
-	if (archive.n == 0 || (bytes_starts(backups, BYTES_LIT("s3:")) && config_is_set(c, "backup_s3_endpoint") &&
+	if (archive.n == 0 || (is_bucket_url(backups) && config_is_set(c, "backup_s3_endpoint") &&
 	                       !bytes_equal(config_url(c, "backup_s3_endpoint"), config_url(c, "s3_endpoint"))))
 		return true;
 	if (config_url_is_within(backups, archive) && config_url_is_within(archive, backups))
@@ -89,7 +96,7 @@ bool config_check_outside_partitions(const struct config *c, const char *key, st
 	const char *name, *dir;
 	bool ok = true;
 
-	if (bytes_starts(url, BYTES_LIT("s3:")))
+	if (is_bucket_url(url))
 		return true;
 	for (size_t i = 0; ok && config_family(c, "partition-", i, &name, &dir); i++) {
 		char *partition = resolve_directory(bytes_of(dir));

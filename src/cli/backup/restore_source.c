@@ -127,8 +127,7 @@ static bool open_repository_source(struct restore_source *s, const struct restor
 	const struct backup_point *p;
 	struct repository r;
 	const bool ok = repository_open(&r, a->settings, why) && (p = find_point(a, &r, why)) != NULL &&
-	                backup_settings_open_archive(a->settings, p->has_archive ? &r : NULL, &s->arena, &s->archive,
-	                                             why) &&
+	                backup_settings_open_archive_of(&r, p, &s->arena, &s->archive, why) &&
 	                open_point(s, *a, &r, p, a->is_forced ? DOWNLOAD_INTACT : DOWNLOAD_ALL, why);
 
 	repository_close(&r);

@@ -127,7 +127,7 @@ static bool test_point(struct repository *r, const struct backup_point *p, struc
 	utc_text((int64_t)p->time, UTC_READABLE, time);
 	(void)printf("%s: testing the backup of %s\n", p->server, time);
 	repository_cut(p, &cut);
-	ok = backup_settings_open_archive(r->config, p->has_archive ? r : NULL, &arena, &archive, why) &&
+	ok = backup_settings_open_archive_of(r, p, &arena, &archive, why) &&
 	     make_scratch_partitions(r->config, &cut, &arena, &all, why) &&
 	     repository_restore(r, p, &all, NULL, &request, why);
 	for (size_t i = 0; ok && i < cut.count; i++)

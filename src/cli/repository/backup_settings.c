@@ -5,9 +5,12 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
+#include "config_places.h"
 #include "partition_files.h"
+#include "registry_txn.h"
 
 #define SCRATCH_DEPTH 8
 
@@ -128,6 +131,15 @@ const struct config *backup_settings_of(const struct config *c, const char *url,
 	return derive_config(&packed, c, a);
 }
 
+const struct config *backup_settings_with_archive(const struct config *c, const char *url, struct arena *a)
+{
+	struct buffer packed = { 0 };
+
+	config_pack_setting("archive_url", url, &packed);
+	config_pack(c, &packed);
+	return derive_config(&packed, c, a);
+}
+
 static const struct config *config_of_copy(const struct repository *r, struct arena *a)
 {
 	struct buffer packed = { 0 };
@@ -162,6 +174,49 @@ bool backup_settings_open_archive(const struct config *c, const struct repositor
 		return false;
 	arena_on_free(a, release_opened_archive, *archive_r);
 	return true;
+}
+
+struct archive_search {
+	const struct config *config;
+	const struct backup_point *point;
+	struct arena *arena;
+	bool is_of_member; /* CONFIG has the archive_url of a member on this host */
+	const char *url;   /* that of a member of the point's server */
+};
+
+static bool is_member_of(const struct config *c, const struct backup_point *p, struct arena *a)
+{
+	return config_is_set(c, "member") && config_is_set(c, "servername") &&
+	       strcasecmp(repository_name(config_string(c, "servername"), a), p->server) == 0;
+}
+
+/* The member that made the backup is preferred, because only its directory has the hold. */
+static void note_archive_of_member(void *arg, const struct config *c)
+{
+	struct archive_search *s = arg;
+	const struct bytes url = config_url(c, "archive_url");
+
+	if (url.n == 0 || !config_is_set(c, "member"))
+		return;
+	s->is_of_member = s->is_of_member || bytes_equal(url, config_url(s->config, "archive_url"));
+	if (is_member_of(c, s->point, s->arena) &&
+	    (s->url == NULL || strcmp(config_string(c, "member"), registry_text(s->point->record, "member")) == 0))
+		s->url = arena_str(s->arena, url);
+}
+
+/* Each member on a host may have its own directory, so the configured one may be that of another server. */
+bool backup_settings_open_archive_of(const struct repository *r, const struct backup_point *p, struct arena *a,
+                                     struct archive **archive_r, struct fault *why)
+{
+	struct archive_search s = { .config = r->config, .point = p, .arena = a };
+
+	if (p->has_archive)
+		return backup_settings_open_archive(r->config, r, a, archive_r, why);
+	if (!is_member_of(r->config, p, a))
+		backup_settings_each_sibling(config_path(r->config), note_archive_of_member, &s);
+	if (s.is_of_member && s.url != NULL)
+		s.config = backup_settings_with_archive(r->config, s.url, a);
+	return backup_settings_open_archive(s.config, NULL, a, archive_r, why);
 }
 
 static void remove_scratch(void *path)

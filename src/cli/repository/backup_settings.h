@@ -27,6 +27,11 @@ const struct config *backup_settings_of(const struct config *c, const char *url,
  * none. False with WHY. */
 bool backup_settings_open_archive(const struct config *c, const struct repository *copy_in, struct arena *a,
                                   struct archive **archive_r, struct fault *why);
+/* The same for the archive that has the mail of P, which is loaded. */
+bool backup_settings_open_archive_of(const struct repository *r, const struct backup_point *p, struct arena *a,
+                                     struct archive **archive_r, struct fault *why);
+/* A copy of C whose archive_url is URL. It lives in A. */
+const struct config *backup_settings_with_archive(const struct config *c, const char *url, struct arena *a);
 /* A new directory in $TMPDIR, which is removed with A. NULL with WHY. */
 const char *backup_settings_scratch(struct arena *a, struct fault *why);
 /* PATH from the root, without resolving links. */

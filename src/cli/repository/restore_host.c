@@ -5,6 +5,7 @@
 #include "backup_settings.h"
 #include "chosen_partitions.h"
 #include "cluster_backup.h"
+#include "config_places.h"
 #include "host_files.h"
 #include "restored_mail.h"
 #include "store_tool.h"
@@ -94,6 +95,33 @@ bool cluster_restore_archive(const struct config *c, struct fault *why)
 	return ok;
 }
 
+/* 0: the archive has no label, or cannot be read. */
+static uint64_t read_archive_identity(const struct config *c, struct arena *a)
+{
+	struct archive_label label;
+	struct archive *archive;
+	struct fault ignored;
+	const bool ok = backup_settings_open_archive(c, NULL, a, &archive, &ignored) && archive != NULL &&
+	                archive_read_label(archive, &label, &ignored);
+
+	return ok ? label.identity : 0;
+}
+
+/* The labels reveal a second name of the live archive, such as another mount point. Equal URLs are left to the check of
+ * the host's files, because a repeated drill may be using a restored configuration. */
+static bool check_drill_place(struct repository *r, const char *drill, struct fault *why)
+{
+	const struct config *c = backup_settings_with_archive(r->config, drill, &r->arena);
+	uint64_t identity;
+
+	if (bytes_equal(config_url(c, "archive_url"), config_url(r->config, "archive_url")))
+		return true;
+	identity = read_archive_identity(c, &r->arena);
+	return identity == 0 || identity != read_archive_identity(r->config, &r->arena) ||
+	       fault_set(why, FAULT_CLIENT, "--drill needs a new place, but %s has the label of the live archive",
+	                 drill);
+}
+
 /* A file that was there already has not been rewritten. */
 static bool check_drill_config(const struct config *c, const char *drill, struct fault *why)
 {
@@ -132,7 +160,7 @@ bool cluster_restore_host(const struct args *a, const struct config *c, struct f
 	size_t failures = 0;
 	const char *path;
 	json_t *name;
-	const bool ok = repository_open(&r, c, why) &&
+	const bool ok = repository_open(&r, c, why) && (h.drill == NULL || check_drill_place(&r, h.drill, why)) &&
 	                repository_choose(&r, NULL, h.until, !args_has(a, "--force"), stdout, &chosen, why) &&
 	                host_files_restore(&r, &h, why);
 

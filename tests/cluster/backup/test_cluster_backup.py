@@ -193,7 +193,7 @@ def test_a_directory_backup_depends_on_the_archive(site, tmp_path):
 
 def test_an_archive_cannot_share_its_place_with_the_backups(site, tmp_path):
     member = Path(site.daemon("backenda1")["config"]).read_text() + "".join(f"{k}: {v}\n" for k, v in site.s3.settings.items())
-    for url in site.s3.url(), site.s3.url("archive") + "/", site.s3.url("data/old"):
+    for url in site.s3.url(), site.s3.url("archive") + "/", site.s3.url("data/old"), site.s3.url().replace("s3:", "S3:"):
         (tmp_path / "member.conf").write_text(member.replace(str(site.archive), url))
         checked = site.roost("config", "check", str(tmp_path / "member.conf"), check=False)
         assert checked.returncode == 1 and "choose another bucket or prefix" in checked.stdout + checked.stderr

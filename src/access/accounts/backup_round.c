@@ -102,6 +102,11 @@ uint64_t backup_round_begin(struct registry_txn *t, bool is_full)
 	return registry_number(request, "round");
 }
 
+uint64_t backup_round_time(uint64_t round)
+{
+	return round / 1000000;
+}
+
 void backup_round_forget_repositories(struct registry_txn *t)
 {
 	json_t *request = registry_edit(t, BACKUP_ROUND_RECORDS, BYTES_LIT("request"));

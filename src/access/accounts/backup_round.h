@@ -33,6 +33,8 @@ bool backup_round_pauses_moves(struct registry_txn *t);
 
 /* Returns the number of the new round. */
 uint64_t backup_round_begin(struct registry_txn *t, bool is_full);
+/* When ROUND began, by the clock of the host that requested it. It can be later if a clock was set back. */
+uint64_t backup_round_time(uint64_t round);
 /* Let the round that has just begun create a repository, or accept another one. */
 void backup_round_forget_repositories(struct registry_txn *t);
 /* Remember the repository in which JOB has stored a backup, unless one is known at the backup_url of C. */

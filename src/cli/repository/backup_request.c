@@ -209,13 +209,14 @@ static void report_run(struct round_watch *w, const char *server)
 	}
 }
 
-static bool save_own_files(const struct config *c, json_t *outcome, struct fault *why)
+static bool save_own_files(const struct config *c, uint64_t round, json_t *outcome, struct fault *why)
 {
 	struct arena arena = { 0 };
 	struct backup_cluster_ids id = { .config = c, .arena = &arena };
 	struct repository r = { 0 };
 	const bool ok = registry_remote_once(c, backup_cluster_identify, &id, why) &&
-	                repository_open_known(&r, c, id.site, id.repository, why) && host_files_save(&r, outcome, why);
+	                repository_open_known(&r, c, id.site, id.repository, why) &&
+	                host_files_save(&r, round, outcome, why);
 
 	registry_set_text(outcome, "repository", bytes_of(r.id));
 	repository_close(&r);
@@ -243,7 +244,7 @@ static bool report_hosts(struct round_watch *w, struct fault *why)
 	while (list_unsaved_daemons(w, &unsaved),
 	       unsaved.n > 0 && clock_mono_ms() < end_ms && (ok = refresh_round(w, why)))
 		thread_sleep_us(ROUND_POLL_US);
-	if (ok && config_string(w->config, "backup_url") != NULL && (ok = save_own_files(w->config, own, why)))
+	if (ok && config_string(w->config, "backup_url") != NULL && (ok = save_own_files(w->config, w->goal, own, why)))
 		(void)json_object_set(w->hosts, "this host", own);
 	json_object_foreach(w->hosts, name, outcome)
 	{
@@ -277,7 +278,7 @@ bool cluster_backup_make(const struct args *a, const struct config *c, struct fa
 	if (ok && w.has_failed_test && !w.is_full && !w.is_init)
 		(void)fprintf(
 			stderr,
-			"warning: the last test has failed, and this backup may reuse damaged data; run `roost backup --full`, and test again\n");
+			"warning: the last test has failed. If it found damage, this backup may reuse damaged data: run `roost backup --full`. Then test again\n");
 	if (ok && w.repository == NULL)
 		ok = fault_set(why, FAULT_OPERATOR, "no server was backed up completely");
 	ok = ok && report_hosts(&w, why) &&
@@ -293,7 +294,7 @@ bool cluster_backup_make(const struct args *a, const struct config *c, struct fa
 bool cluster_backup_files(const struct config *c, struct fault *why)
 {
 	json_t *outcome = json_object();
-	const bool ok = save_own_files(c, outcome, why) &&
+	const bool ok = save_own_files(c, 0, outcome, why) &&
 	                (json_object_get(outcome, "daemons") != NULL ||
 	                 fault_set(why, FAULT_CLIENT, "this host has no configuration files"));
 

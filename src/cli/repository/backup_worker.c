@@ -63,6 +63,7 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 	    json_object_set_new(run.point.record, "servers", backup_cluster_servers(r->config, why)) != 0 ||
 	    !registry_remote_once(r->config, review_run, &review, why))
 		return false;
+	registry_set_text(run.point.record, "member", bytes_of(config_string(r->config, "member")));
 	registry_set_number(run.point.record, "settled", registry_number(job, "settled"));
 	(void)json_object_set(run.point.record, "arrivals", review.arrivals);
 	(void)json_object_set(outcome, "arrivals", review.arrivals);
@@ -86,8 +87,9 @@ static int do_backup_job(const json_t *job, struct bytes settings)
 	int status;
 
 	if (!repository_open_known(&r, c, registry_text(job, "site"), registry_text(job, "repository"), &why) ||
-	    !(json_object_get(job, "server") != NULL ? back_up_server(&r, job, outcome, &why)
-	                                             : host_files_save(&r, outcome, &why)))
+	    !(json_object_get(job, "server") != NULL
+	              ? back_up_server(&r, job, outcome, &why)
+	              : host_files_save(&r, registry_number(job, "round"), outcome, &why)))
 		(void)json_object_set_new(outcome, "error", backup_cluster_error(&why));
 	registry_set_number(outcome, "bytes", r.uploaded);
 	registry_set_text(outcome, "repository", bytes_of(r.id));

@@ -9,13 +9,13 @@
 
 /* The name of this host, or NAME unless it is NULL, as it is written in a repository. */
 const char *host_files_name(const char *name, struct arena *a);
-/* When the bundle with the object name NAME was saved. */
+/* The time of the bundle with the object name NAME. */
 uint64_t host_files_time(const char *name);
 /* Whether bundle number I of L is the latest of its directory. */
 bool host_files_is_latest(const struct repository_listing *l, size_t i);
 /* Save the files around R's configuration if they have changed. Files that this user cannot read keep their saved
- * content. OUTCOME gets `host`, `daemons` and `unsaved`. False with WHY. */
-bool host_files_save(struct repository *r, json_t *outcome, struct fault *why);
+ * content. ROUND is the round that asks for it, or 0. OUTCOME gets `host`, `daemons` and `unsaved`. False with WHY. */
+bool host_files_save(struct repository *r, uint64_t round, json_t *outcome, struct fault *why);
 
 struct host_restore {
 	const char *host;  /* NULL: this one */

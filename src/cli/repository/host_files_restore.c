@@ -13,9 +13,9 @@
 #include "file.h"
 #include "host_files.h"
 #include "registry_txn.h"
+#include "utc.h"
 
 #define MAX_RESTORED_KEY_FILE (1u << 20)
-#define BUNDLE_DELAY_S 60 /* the files of a round may be saved a little after its mail */
 
 /* False: ARCHIVE_URL is in a place that the live cluster uses. */
 static bool rewrite_for_drill(struct buffer *config, const char *archive_url)
@@ -118,6 +118,19 @@ bool host_files_is_latest(const struct repository_listing *l, size_t i)
 	       strncmp(l->at[i].name, l->at[i + 1].name, bytes_rfind(bytes_of(l->at[i].name), '/') + 1) != 0;
 }
 
+static void warn_of_later_bundle(const struct host_restore *h, const char *name)
+{
+	char time[UTC_TEXT];
+
+	if (h->until == 0 || host_files_time(name) <= h->until)
+		return;
+	utc_text((int64_t)host_files_time(name), UTC_READABLE, time);
+	(void)fprintf(
+		stderr,
+		"warning: the oldest files of this host are from %s, which is after --until; check its configuration and users_file\n",
+		time);
+}
+
 bool host_files_restore(struct repository *r, struct host_restore *h, struct fault *why)
 {
 	const char *host = host_files_name(h->host, &r->arena), *chosen = NULL;
@@ -129,10 +142,11 @@ bool host_files_restore(struct repository *r, struct host_restore *h, struct fau
 	for (size_t i = 0; i < l.count; i++) {
 		const json_t *bundle;
 
-		if (chosen == NULL || h->until == 0 || host_files_time(l.at[i].name) <= h->until + BUNDLE_DELAY_S)
+		if (chosen == NULL || h->until == 0 || host_files_time(l.at[i].name) <= h->until)
 			chosen = l.at[i].name;
 		if (!host_files_is_latest(&l, i))
 			continue;
+		warn_of_later_bundle(h, chosen);
 		if ((bundle = repository_keep(r, repository_read_json(r, chosen, why))) == NULL ||
 		    !restore_bundle(r, h, bundle, why))
 			return false;

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup_round.h"
 #include "backup_settings.h"
 #include "base64.h"
 #include "clock.h"
@@ -23,6 +24,7 @@
 #define MAX_BUNDLE_BYTES (256u << 20)
 #define MAX_BUNDLE_DEPTH 5
 #define MIN_KEPT_BUNDLES 10
+#define MAX_BUNDLE_DELAY_S 60
 
 struct bundling {
 	struct arena *arena;
@@ -173,26 +175,35 @@ static const char *carry_forbidden_files(struct bundling *b, const json_t *previ
 	return unsaved;
 }
 
+/* A round may save its files after its mail. They get the time at which it began, so that --until finds both. */
+static uint64_t date_bundle(uint64_t round)
+{
+	const uint64_t now = (uint64_t)clock_wall_s(), began = backup_round_time(round);
+
+	return began <= now && now - began <= MAX_BUNDLE_DELAY_S ? began : now;
+}
+
 /* Of two concurrent bundles, the one that was read completely sorts last. */
 static bool store_bundle(struct repository *r, const char *folder, const struct repository_listing *earlier,
-                         const json_t *bundle, bool is_complete, struct fault *why)
+                         const json_t *bundle, bool is_complete, uint64_t time, struct fault *why)
 {
-	const uint64_t now = (uint64_t)clock_wall_s(), keep = config_number(r->config, "backup_keep_s");
+	const uint64_t keep = config_number(r->config, "backup_keep_s");
 	const uint64_t last = earlier->count > 0
 	                              ? strtoull(earlier->at[earlier->count - 1].name + strlen(folder), NULL, 10)
 	                              : 0;
 	bool ok = repository_write_json(r,
 	                                arena_printf(&r->arena, "%s%010" PRIu64 "-%d-%" PRIu64, folder, last + 1,
-	                                             is_complete, now),
+	                                             is_complete, time),
 	                                bundle, why);
 
 	for (size_t i = 0;
-	     ok && i + MIN_KEPT_BUNDLES <= earlier->count && host_files_time(earlier->at[i + 1].name) + keep < now; i++)
+	     ok && i + MIN_KEPT_BUNDLES <= earlier->count && host_files_time(earlier->at[i + 1].name) + keep < time;
+	     i++)
 		ok = repository_delete(r, earlier->at[i].name, why);
 	return ok;
 }
 
-bool host_files_save(struct repository *r, json_t *outcome, struct fault *why)
+bool host_files_save(struct repository *r, uint64_t round, json_t *outcome, struct fault *why)
 {
 	json_t *bundle = repository_keep(r,
 	                                 json_pack("{s:s, s:{}, s:{}}", "key", repository_key(r), "files", "daemons")),
@@ -202,6 +213,7 @@ bool host_files_save(struct repository *r, json_t *outcome, struct fault *why)
 		              .daemons = json_object_get(bundle, "daemons"),
 		              .forbidden = repository_keep(r, json_object()) };
 	const char *host = host_files_name(NULL, &r->arena), *dir, *folder;
+	const uint64_t time = date_bundle(round);
 	struct repository_listing earlier;
 
 	registry_set_text(outcome, "host", bytes_of(host));
@@ -220,5 +232,5 @@ bool host_files_save(struct repository *r, json_t *outcome, struct fault *why)
 	registry_set_text(outcome, "unsaved", bytes_of(carry_forbidden_files(&b, previous)));
 	(void)json_object_set(outcome, "daemons", b.daemons);
 	return json_equal(bundle, previous) ||
-	       store_bundle(r, folder, &earlier, bundle, json_object_size(b.forbidden) == 0, why);
+	       store_bundle(r, folder, &earlier, bundle, json_object_size(b.forbidden) == 0, time, why);
 }

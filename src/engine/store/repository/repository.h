@@ -94,7 +94,7 @@ struct repository_run {
 	const char *server;      /* in lower case */
 	bool is_full;            /* rely on nothing that is stored */
 
-	/* Results. The caller adds `servers`, `settled` and `arrivals` to the record before the commit. */
+	/* Results. The caller adds `member`, `servers`, `settled` and `arrivals` to the record before the commit. */
 	struct backup_point point;
 	struct fault damage; /* some mail could not be copied, unless its kind is FAULT_NONE */
 

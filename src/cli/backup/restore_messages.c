@@ -179,8 +179,10 @@ static bool add_message(struct restoring *r, const struct mailbox *box, const st
 
 	if (result == BODY_OK)
 		result = body_read_blocking(&h, BODY_ALL, &body, why);
-	ok = result == BODY_OK && store_view_summary(r->v, m, &structure, why) == STORE_OK;
-	has_ids = ok && mime_blob_cyrus_ids(structure, &ids);
+	ok = result == BODY_OK;
+	/* An archived message outlasts the pack that has its summary. It then only loses its ids from Cyrus. */
+	has_ids = ok && store_view_summary(r->v, m, &structure, why) == STORE_OK &&
+	          mime_blob_cyrus_ids(structure, &ids);
 	*added_r = ok && !is_there(r, &h, buffer_bytes(&body));
 	if (*added_r)
 		ok = append_restored(r, box, m, buffer_bytes(&body), has_ids ? &ids : NULL, why);

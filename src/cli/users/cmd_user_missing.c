@@ -45,13 +45,14 @@ static int run_user_missing(const struct args *a)
 
 	if (!registry_remote_once(a->config, print_accounts, a->out, &why))
 		return command_failed(&why);
-	printer_text(a->out, "%s",
-	             a->out->rows == 0
-	                     ? "No user is missing.\n"
-	                     : "\nTheir mail is deferred. For each of them, run one of these:\n"
-	                       "  roost restore --from DIR --user NAME   restores the mail from a backup\n"
-	                       "  roost user recreate NAME               creates an empty INBOX\n"
-	                       "  roost user delete NAME                 deletes the user; their mail then bounces\n");
+	printer_text(
+		a->out, "%s",
+		a->out->rows == 0
+			? "No user is missing.\n"
+			: "\nTheir mail is deferred. For each of them, run one of these:\n"
+			  "  roost restore --user NAME   restores the mail from backup_url, or with --from DIR from a directory\n"
+			  "  roost user recreate NAME    creates an empty INBOX\n"
+			  "  roost user delete NAME      deletes the user; their mail then bounces\n");
 	return 0;
 }
 

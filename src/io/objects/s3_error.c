@@ -100,7 +100,7 @@ static const char *s3_refusal_cause(struct s3_call *c, const struct s3_settings 
 		                              BYTES_FMT(region), s->key_prefix)
 		               : arena_printf(&c->arena,
 		                              "the region or the server is wrong; check %ss3_region and %ss3_endpoint",
-		                              s->key_prefix, s->key_prefix);
+		                              s->key_prefix, s->endpoint_prefix);
 	if (status == 401 || status == 403)
 		return arena_printf(
 			&c->arena,
@@ -146,6 +146,6 @@ bool s3_error_explain(struct s3_call *c, const struct s3_settings *s, struct fau
 	if (c->document.code.n == 0)
 		return fault_set(why, FAULT_OPERATOR,
 		                 "the server does not respond like an S3 server; check %ss3_endpoint (%s)",
-		                 s->key_prefix, details);
+		                 s->endpoint_prefix, details);
 	return fault_set(why, FAULT_OPERATOR, "the S3 server refused a %s request (%s)", c->method, details);
 }

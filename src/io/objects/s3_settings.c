@@ -52,6 +52,8 @@ static struct s3_settings collect_s3_settings(const struct config *c, const char
 		                     .secret_key = prefixed_setting(c, credentials, "s3_secret_key"),
 		                     .session_token = prefixed_setting(c, credentials, "s3_session_token"),
 		                     .key_prefix = prefix,
+		                     .endpoint_prefix = prefixed_setting(c, prefix, "s3_endpoint") != NULL ? prefix
+		                                                                                           : "",
 		                     .credentials_prefix = credentials };
 }
 

@@ -11,8 +11,8 @@ struct s3_settings {
 	const char *ca_file; /* NULL: the system's CAs */
 	const char *access_key, *secret_key;
 	const char *session_token; /* NULL: none */
-	/* For messages: the prefixes of the keys that set the server and the credentials. */
-	const char *key_prefix, *credentials_prefix;
+	/* For messages: the prefixes of the keys that can be set, and of those that are in effect. */
+	const char *key_prefix, *endpoint_prefix, *credentials_prefix;
 };
 
 /* A key with KEY_PREFIX replaces the key without it. The credentials are replaced together, and must be replaced if the

@@ -23,10 +23,12 @@
 bool store_restore_check_empty(const struct store_options *o, struct fault *why)
 {
 	static const char *const names[] = { "journal", "index", "incoming" };
-	bool ok = true;
+	char *index = must_printf("%s/index", o->dir);
+	bool ok = !kv_is_in_use(index, why);
 
-	if (restore_marker_is_pending(o->dir))
-		return true;
+	free(index);
+	if (!ok || restore_marker_is_pending(o->dir))
+		return ok;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		char *path = must_printf("%s/%s", o->dir, names[i]);
 

@@ -40,7 +40,8 @@ static bool download_file(struct repository *r, const json_t *file, enum reposit
 		return false;
 	if (!is_pack || what != DOWNLOAD_INTACT)
 		return fault_context(why, "the backup is damaged (%s)",
-		                     is_pack ? "--force restores the rest" : "--until chooses an earlier one");
+		                     is_pack ? "`roost restore --force` restores the rest"
+		                             : "--until chooses an earlier one");
 	(void)fprintf(stderr, "warning: %s; its messages are lost\n", why->what);
 	(void)unlink(path);
 	return true;

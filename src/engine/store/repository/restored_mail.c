@@ -61,8 +61,8 @@ static bool walk_objects(struct object_walk *w, object_step_fn *step, struct fau
 
 static bool check_none_lost(const struct object_walk *w, struct fault *why)
 {
-	return w->lost == 0 ||
-	       fault_set(why, FAULT_OPERATOR, "archived mail is missing: %zu objects are lost or damaged", w->lost);
+	return w->lost == 0 || fault_set(why, FAULT_OPERATOR, "archived mail is missing: %zu %s lost or damaged",
+	                                 w->lost, w->lost == 1 ? "object is" : "objects are");
 }
 
 static bool walk_partition(struct object_walk *w, const struct store_options *o, object_step_fn *step,

@@ -19,6 +19,7 @@
 #define ASK_MS 1000
 #define IMAP_MS 30000
 #define FIND_MS 10000
+#define REPORT_MS 20000
 
 bool murder_nap(unsigned ms)
 {
@@ -40,6 +41,26 @@ static bool daemon_is_ready(const struct daemon *d)
 	return http_get(daemon_address(d, "admin_listen"), "/readyz", ASK_MS, NULL) == 200;
 }
 
+/* After a restore, the directory lacks the mailboxes of a server until that server has reported them. */
+static bool are_mailboxes_awaited(const struct murder *m)
+{
+	struct fault ignored;
+	struct cluster c;
+	bool is_awaited;
+
+	if (!cluster_read(m->client, &c, &ignored))
+		return true;
+	is_awaited = bytes_of(c.awaited).n > 0;
+	cluster_fini(&c);
+	return is_awaited;
+}
+
+static bool pause_unless_stopped(bool *interrupted_r, struct fault *why)
+{
+	*interrupted_r = murder_nap(STEP_MS);
+	return !*interrupted_r || fault_set(why, FAULT_TRANSIENT, "stopped by a signal before the cluster was ready");
+}
+
 bool murder_wait_ready(struct murder *m, bool *interrupted_r, struct fault *why)
 {
 	uint64_t end = clock_mono_ms() + READY_MS;
@@ -58,10 +79,13 @@ bool murder_wait_ready(struct murder *m, bool *interrupted_r, struct fault *why)
 		if (clock_mono_ms() >= end)
 			return fault_set(why, FAULT_OPERATOR, "%s did not become ready within %d s; see %s/log/%s.log",
 			                 m->daemons[at].name, READY_MS / 1000, m->dir, m->daemons[at].name);
-		if (murder_nap(STEP_MS)) {
-			*interrupted_r = true;
-			return fault_set(why, FAULT_TRANSIENT, "stopped by a signal before the cluster was ready");
-		}
+		if (!pause_unless_stopped(interrupted_r, why))
+			return false;
+	}
+	/* A server that never reports does not prevent the start; `roost status` names it. */
+	for (end = clock_mono_ms() + REPORT_MS; clock_mono_ms() < end && are_mailboxes_awaited(m);) {
+		if (!pause_unless_stopped(interrupted_r, why))
+			return false;
 	}
 	return true;
 }

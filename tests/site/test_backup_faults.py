@@ -29,6 +29,8 @@ def test_all_servers_claim_their_objects_in_a_refilled_bucket(tmp_path):
         for member in "backenda1", "backendb2":
             site.run("restore", "--archive", on=member)
         assert (site.names("live/mail/"), site.names("live/claims/")) == (objects, claims)
+        for server in "backenda", "backendb":
+            site.compact(server)  # until both have read the new label, a move copies the messages
         for user in mail:
             site.move_away(user)
             assert site.mail(user) == mail[user]

@@ -364,6 +364,7 @@ def patient_server():
 def test_out_of_descriptors(patient_server):
     """Whatever max_connections says: who calls when there is no descriptor left is told, and those within go on."""
     server = patient_server
+    wait_for(server.mupdate.has_started, "the server has raised its limit")
     pid = server.mupdate.process.pid
     before = resource.prlimit(pid, resource.RLIMIT_NOFILE)
     resource.prlimit(pid, resource.RLIMIT_NOFILE, (64, before[1]))

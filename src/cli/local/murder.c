@@ -114,13 +114,11 @@ static bool take_program(struct murder *m, struct fault *why)
 
 static bool start_all(struct murder *m, struct fault *why)
 {
-	bool interrupted;
-
 	for (size_t i = 0; i < m->count; i++) {
 		if (!daemon_start(m, &m->daemons[i], why))
 			return false;
 	}
-	return murder_wait_ready(m, &interrupted, why) && murder_make_inboxes(m, why) && murder_write_json(m, why);
+	return murder_wait_ready(m, why) && murder_make_inboxes(m, why) && murder_write_json(m, why);
 }
 
 /* Print what there is, and until a signal start again what dies. */

@@ -96,8 +96,8 @@ bool murder_reap(struct murder *m, bool is_up, bool *has_changed_r, struct fault
 void murder_stop(struct murder *m);
 
 /* murder_ready.c */
-/* Wait until everything serves; false with WHY, or where *INTERRUPTED_R tells that a signal came. */
-bool murder_wait_ready(struct murder *m, bool *interrupted_r, struct fault *why);
+/* Wait until everything serves. False with WHY, also if a signal has stopped the wait. */
+bool murder_wait_ready(struct murder *m, struct fault *why);
 /* An INBOX for each user that has none, spread over the servers. */
 bool murder_make_inboxes(struct murder *m, struct fault *why);
 /* Whether SIGINT or SIGTERM came within MS; returns early for SIGCHLD. */

@@ -55,18 +55,17 @@ static bool are_mailboxes_awaited(const struct murder *m)
 	return is_awaited;
 }
 
-static bool pause_unless_stopped(bool *interrupted_r, struct fault *why)
+static bool pause_unless_stopped(struct fault *why)
 {
-	*interrupted_r = murder_nap(STEP_MS);
-	return !*interrupted_r || fault_set(why, FAULT_TRANSIENT, "stopped by a signal before the cluster was ready");
+	return !murder_nap(STEP_MS) ||
+	       fault_set(why, FAULT_TRANSIENT, "stopped by a signal before the cluster was ready");
 }
 
-bool murder_wait_ready(struct murder *m, bool *interrupted_r, struct fault *why)
+bool murder_wait_ready(struct murder *m, struct fault *why)
 {
 	uint64_t end = clock_mono_ms() + READY_MS;
 	size_t at = 0;
 
-	*interrupted_r = false;
 	while (at < m->count) {
 		bool has_changed;
 
@@ -79,12 +78,12 @@ bool murder_wait_ready(struct murder *m, bool *interrupted_r, struct fault *why)
 		if (clock_mono_ms() >= end)
 			return fault_set(why, FAULT_OPERATOR, "%s did not become ready within %d s; see %s/log/%s.log",
 			                 m->daemons[at].name, READY_MS / 1000, m->dir, m->daemons[at].name);
-		if (!pause_unless_stopped(interrupted_r, why))
+		if (!pause_unless_stopped(why))
 			return false;
 	}
 	/* A server that never reports does not prevent the start; `roost status` names it. */
 	for (end = clock_mono_ms() + REPORT_MS; clock_mono_ms() < end && are_mailboxes_awaited(m);) {
-		if (!pause_unless_stopped(interrupted_r, why))
+		if (!pause_unless_stopped(why))
 			return false;
 	}
 	return true;

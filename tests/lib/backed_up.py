@@ -5,6 +5,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 import scratch
@@ -12,6 +13,12 @@ from local import LocalMurder, partition_of
 from roost import ROOST, SMALL_SEGMENTS, wait_for
 
 LONG_AGO = '"01-Jan-2020 00:00:00 +0000"'
+
+
+def past_second():
+    now = int(time.time())
+    wait_for(lambda: time.time() > now + 1, "the next second")
+    return now
 
 
 class Site(LocalMurder):

@@ -1,13 +1,11 @@
 """Backups that depend on the archive, in a cluster whose members each have their own archive directory."""
 import glob
 import shutil
-import time
 from pathlib import Path
 
 import pytest
 
-from backed_up import LONG_AGO, Site
-from roost import wait_for
+from backed_up import LONG_AGO, Site, past_second
 
 
 class SeparateArchives(Site):
@@ -62,8 +60,7 @@ def test_a_running_member_is_not_told_to_move_its_data(site):
 
 
 def test_an_earlier_state_has_the_logins_of_its_time(site):
-    mail, then = site.mail("mary"), int(time.time())
-    wait_for(lambda: time.time() > then + 1, "the next second")
+    mail, then = site.mail("mary"), past_second()
     site.run("user", "rename", "mary", "maria")
     site.run("backup")
     site.stop(keep=True)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from backed_up import LONG_AGO, Site
+from backed_up import LONG_AGO, Site, past_second
 from local import LocalMurder, partition_of
 from roost import SMALL_SEGMENTS, wait_for
 from s3 import S3Server
@@ -21,12 +21,6 @@ def site(tmp_path_factory):
         s.compact(s.home("fred"))
         s.run("backup")
         yield s
-
-
-def past_second():
-    now = int(time.time())
-    wait_for(lambda: time.time() > now + 1, "the next second")
-    return now
 
 
 def finish(process, status=0):

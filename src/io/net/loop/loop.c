@@ -21,6 +21,8 @@
 #include "loop_step.h"
 #include "thread.h"
 
+#define POOL_THREAD_NAME "work-pool"
+
 struct post {
 	loop_fn *fn;
 	void *arg;
@@ -432,7 +434,7 @@ static void work_run(uv_work_t *uv)
 
 	/* libuv's threads inherit the name of the loop that has started them. */
 	if (!is_named)
-		thread_set_name("work-pool");
+		thread_set_name(POOL_THREAD_NAME);
 	is_named = true;
 	w->fn(w->arg);
 }
@@ -471,8 +473,10 @@ static void raise_priority(void *arg)
 
 void loop_prefer(struct loop *l)
 {
-	/* The pool's threads would have it from whoever starts them. */
+	/* The pool's threads inherit the priority and the name of the thread that starts them. */
+	thread_set_name(POOL_THREAD_NAME);
 	loop_work(l, start_pool, raise_priority, NULL);
+	thread_set_name(l->name);
 }
 
 struct timer *timer_new(struct loop *l, loop_fn *fn, void *arg)

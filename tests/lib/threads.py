@@ -1,7 +1,11 @@
 """Threads of a daemon that are stopped one by one, as one is that waits for a disk which does not answer: the rest of the process goes on."""
 import contextlib
 import ctypes
+import functools
 import os
+import pathlib
+
+from roost import wait_for
 
 SEIZE, INTERRUPT, DETACH = 0x4206, 0x4207, 17  # ptrace(2)
 ALL = 0x40000000  # __WALL: wait for threads, too (waitpid(2))
@@ -23,16 +27,32 @@ def threads(pid, name):
                 yield int(thread)
 
 
+def is_polling(pid, thread):
+    """Whether a stopped thread is in a system call on an epoll descriptor."""
+    call = pathlib.Path(f"/proc/{pid}/task/{thread}/syscall").read_text().split()
+    try:
+        return call[0] != "-1" and os.readlink(f"/proc/{pid}/fd/{int(call[1], 16)}") == "anon_inode:[eventpoll]"
+    except FileNotFoundError:
+        return False
+
+
+def stop(pid, thread, anywhere):
+    ptrace(SEIZE, thread)
+    ptrace(INTERRUPT, thread)
+    os.waitpid(thread, ALL)
+    if anywhere or is_polling(pid, thread):
+        return True
+    ptrace(DETACH, thread)
+    return False
+
+
 @contextlib.contextmanager
-def stopped(pid, name):
+def stopped(pid, name, anywhere=False):
+    """Stops event loops while they wait for events. With ANYWHERE, a thread may hold a lock and so block the others."""
     found = list(threads(pid, name))
     assert found, f"no thread {name}"
-    for thread in found:
-        ptrace(SEIZE, thread)
-        ptrace(INTERRUPT, thread)
-        os.waitpid(thread, ALL)
-    try:
-        yield
-    finally:
+    with contextlib.ExitStack() as cleanup:
         for thread in found:
-            ptrace(DETACH, thread)
+            wait_for(functools.partial(stop, pid, thread, anywhere), f"{name} waits for events")
+            cleanup.callback(ptrace, DETACH, thread)
+        yield

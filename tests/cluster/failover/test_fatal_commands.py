@@ -160,7 +160,7 @@ def crash(member, name):
     resource.prlimit(pid, resource.RLIMIT_CORE, (0, 0))
 
     def send():
-        with stopped(pid, name):
+        with stopped(pid, name, anywhere=True):
             busy = [t for t in threads(pid, name) if pathlib.Path(f"/proc/{pid}/task/{t}/syscall").read_text().startswith("-1 ")]
             return busy and ctypes.CDLL(None).tgkill(pid, busy[0], signal.SIGABRT) == 0
     wait_until_busy(pid, name)

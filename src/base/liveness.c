@@ -3,7 +3,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdio.h>
+#include <stddef.h>
 
 struct liveness {
 	atomic_bool has_moved;
@@ -45,7 +45,7 @@ void liveness_unwatch(void)
 	(void)pthread_mutex_unlock(&liveness_lock);
 }
 
-bool liveness_check(char name_r[LIVENESS_NAME])
+bool liveness_check(void (*report)(const char *name))
 {
 	bool have_all = true;
 
@@ -54,7 +54,7 @@ bool liveness_check(char name_r[LIVENESS_NAME])
 		if (atomic_exchange(&p->has_moved, false)) {
 			p->nudge(p->arg);
 		} else {
-			(void)snprintf(name_r, LIVENESS_NAME, "%s", p->name);
+			report(p->name);
 			have_all = false;
 		}
 	}

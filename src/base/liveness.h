@@ -7,15 +7,14 @@
 
 #include <stdbool.h>
 
-#define LIVENESS_NAME 16
-
 /* Watch the calling thread until it calls liveness_unwatch(). NAME is borrowed until then. NUDGE(ARG) is called on
  * another thread, and must not wait for this one. */
 void liveness_watch(const char *name, void (*nudge)(void *arg), void *arg);
 void liveness_unwatch(void);
 /* The calling thread has got a step further. Any thread; it costs one store. */
 void liveness_note(void);
-/* Whether each watched thread has got further since the last call. If not, NAME_R is one that has not. */
-bool liveness_check(char name_r[LIVENESS_NAME]);
+/* Whether each watched thread has made progress since the last call. REPORT is called for each one that has not,
+ * because a thread that hangs can block others. It must not start or end a watched thread. */
+bool liveness_check(void (*report)(const char *name));
 
 #endif

@@ -10,14 +10,15 @@
 
 #define CHECKS_PER_PERIOD 6
 
+static void report_stuck_thread(const char *thread)
+{
+	log_event(LOG_WARNING, "role.watchdog.withheld", LOG_STR("thread", thread));
+}
+
 static void watchdog_check(void *arg)
 {
-	char thread[LIVENESS_NAME];
-
-	if (liveness_check(thread))
+	if (liveness_check(report_stuck_thread))
 		supervisor_tell("WATCHDOG=1");
-	else
-		log_event(LOG_WARNING, "role.watchdog.withheld", LOG_STR("thread", thread));
 }
 
 void watchdog_start(struct role *r)

@@ -1,4 +1,5 @@
 """What systemd and the package's restart rely on: the watchdog, sockets that are passed in, and `roost wait`."""
+import contextlib
 import os
 import select
 import socket
@@ -51,11 +52,15 @@ def test_the_watchdog_hears_nothing_while_a_loop_hangs(murder, tmp_path, monkeyp
         monkeypatch.setenv("WATCHDOG_USEC", "300000")
         replica.stop()
         replica.start()
-        for thread in "writer", "loop-1":
+        assert wait(replica, "in-sync") == (0, "")
+        for names in ["writer"], ["loop-1"], ["writer", "loop-1"]:
             wait_for(lambda: b"WATCHDOG=1" in heard(), "a sign of life")
-            with threads.stopped(replica.process.pid, thread):
+            logged = len(replica.text())
+            with contextlib.ExitStack() as stack:
+                for name in names:
+                    stack.enter_context(threads.stopped(replica.process.pid, name))
                 wait_for(lambda: heard() == [] and not select.select([supervisor], [], [], 0.3)[0], "silence for a period")
-                wait_for(lambda: any("role.watchdog.withheld" in l and thread in l for l in replica.text().splitlines()), "its name")
+                wait_for(lambda: all(f"thread={name}" in replica.text()[logged:] for name in names), "the log names each thread")
         wait_for(lambda: b"WATCHDOG=1" in heard(), "it goes on")
 
 

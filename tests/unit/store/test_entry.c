@@ -328,19 +328,21 @@ static void test_an_event_ends_an_entry_that_changes_messages(void **state)
 
 static void ignore_nudge(void *arg) {}
 
+static void expect_writer(const char *name)
+{
+	assert_string_equal(name, "writer");
+}
+
 /* As a writer that replays a long journal within one turn of its loop. */
 static void test_checking_entries_is_a_sign_of_life(void **state)
 {
-	char name[LIVENESS_NAME];
-
 	liveness_watch("writer", ignore_nudge, NULL);
-	assert_true(liveness_check(name));
-	assert_false(liveness_check(name));
-	assert_string_equal(name, "writer");
+	assert_true(liveness_check(expect_writer));
+	assert_false(liveness_check(expect_writer));
 	(void)entry_hash(BYTES_LIT("entry"));
-	assert_true(liveness_check(name));
+	assert_true(liveness_check(expect_writer));
 	liveness_unwatch();
-	assert_true(liveness_check(name));
+	assert_true(liveness_check(expect_writer));
 }
 
 int main(int argc, char **argv)

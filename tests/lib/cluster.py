@@ -4,6 +4,7 @@ be cut and on a disk that loses power and fails. Nobody restarts what dies but t
 import glob
 import json
 import os
+import pathlib
 import re
 import signal
 import socket
@@ -13,7 +14,7 @@ import scratch
 from disk import Disk
 from local import Lmtp
 from network import network
-from roost import NO_LOGINS_NOTED, PASSWORD, ROOST, Daemon, Raw, account_written, http, scram_line, send_signal, wait_for
+from roost import NO_LOGINS_NOTED, PASSWORD, ROOST, Daemon, Raw, http, scram_line, send_signal, wait_for
 
 SERVER = "backenda"
 
@@ -61,6 +62,9 @@ class Machine(Daemon):
     def status(self):
         code, body = self.http("/status.json")
         return json.loads(body) if code == 200 else {}
+
+    def has_in_journal(self, text):
+        return any(text in segment.read_bytes() for segment in pathlib.Path(self.cluster.dir, self.name, "mail").rglob("*.seg"))
 
     def imap(self, user, timeout=30):
         """A session at this daemon itself."""
@@ -144,14 +148,19 @@ class Cluster:
             wait_for(lambda: self.imap("admin").close() or True, "the frontend serves", 30)
             for u in self.users:
                 c = self.imap("admin")
-                with account_written(self.wait_in_sync().status):
-                    lines, done = c.cmd(f"CREATE user/{u}")
-                    assert done.startswith("OK"), done
+                lines, done = c.cmd(f"CREATE user/{u}")
+                assert done.startswith("OK"), done
                 c.close()
+            wait_for(self.has_journaled_accounts, "the accounts are in the journal")
         except AssertionError as e:
             self.destroy()
             raise AssertionError(f"{e}\n{self.tails()}") from None
         return self
+
+    def has_journaled_accounts(self):
+        """A new account causes journal entries in the background. A disk fault that is meant for a command must not hit those."""
+        master = self.wait_in_sync()
+        return all(master.has_in_journal(f"name/{u}".encode()) for u in self.users) and master.status()["registry_journaled"]
 
     # Looking.
 

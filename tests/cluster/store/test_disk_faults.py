@@ -56,11 +56,6 @@ def seen(cluster, user="fred"):
     return wait_for(look, "the member serves", 30)
 
 
-def is_in_journal(cluster, member, text):
-    segments = pathlib.Path(cluster.dir, member.name, "mail").rglob("*.seg")
-    return any(text in segment.read_bytes() for segment in segments)
-
-
 def test_power_lost_everywhere_right_after_the_first_start(alone):
     """The names of directories and files are as durable as what is in them."""
     c = alone.members[0].imap("fred")
@@ -80,7 +75,7 @@ def test_what_a_killed_process_left_unsynced_is_lost_before_it_is_shown_or_never
     before = seen(alone)
     m.disk.rule("sync", delay_us=3000000, match="/journal/")
     c = start_append(m)
-    wait_for(lambda: is_in_journal(alone, m, MESSAGE.encode()), "the entry is written")
+    wait_for(lambda: m.has_in_journal(MESSAGE.encode()), "the entry is written")
     m.kill()
     m.disk.heal()
     c.close()

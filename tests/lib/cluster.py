@@ -4,12 +4,12 @@ be cut and on a disk that loses power and fails. Nobody restarts what dies but t
 import glob
 import json
 import os
-import pathlib
 import re
 import signal
 import socket
 import subprocess
 
+import damage
 import scratch
 from disk import Disk
 from local import Lmtp
@@ -62,9 +62,6 @@ class Machine(Daemon):
     def status(self):
         code, body = self.http("/status.json")
         return json.loads(body) if code == 200 else {}
-
-    def has_in_journal(self, text):
-        return any(text in segment.read_bytes() for segment in pathlib.Path(self.cluster.dir, self.name, "mail").rglob("*.seg"))
 
     def imap(self, user, timeout=30):
         """A session at this daemon itself."""
@@ -160,7 +157,7 @@ class Cluster:
     def has_journaled_accounts(self):
         """A new account causes journal entries in the background. A disk fault that is meant for a command must not hit those."""
         master = self.wait_in_sync()
-        return all(master.has_in_journal(f"name/{u}".encode()) for u in self.users) and master.status()["registry_journaled"]
+        return all(damage.find(master, f"name/{u}".encode()) for u in self.users) and master.status()["registry_journaled"]
 
     # Looking.
 

@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+import damage
 from cluster import Cluster
 from roost import ROOT, wait_for
 
@@ -75,7 +76,7 @@ def test_what_a_killed_process_left_unsynced_is_lost_before_it_is_shown_or_never
     before = seen(alone)
     m.disk.rule("sync", delay_us=3000000, match="/journal/")
     c = start_append(m)
-    wait_for(lambda: m.has_in_journal(MESSAGE.encode()), "the entry is written")
+    wait_for(lambda: damage.find(m, MESSAGE.encode()), "the entry is written")
     m.kill()
     m.disk.heal()
     c.close()

@@ -328,21 +328,22 @@ static void test_an_event_ends_an_entry_that_changes_messages(void **state)
 
 static void ignore_nudge(void *arg) {}
 
-static void expect_writer(const char *name)
+static void report_stuck(const char *name)
 {
-	assert_string_equal(name, "writer");
+	check_expected_ptr(name);
 }
 
 /* As a writer that replays a long journal within one turn of its loop. */
 static void test_checking_entries_is_a_sign_of_life(void **state)
 {
 	liveness_watch("writer", ignore_nudge, NULL);
-	assert_true(liveness_check(expect_writer));
-	assert_false(liveness_check(expect_writer));
+	assert_true(liveness_check(report_stuck));
+	expect_string(report_stuck, name, "writer");
+	assert_false(liveness_check(report_stuck));
 	(void)entry_hash(BYTES_LIT("entry"));
-	assert_true(liveness_check(expect_writer));
+	assert_true(liveness_check(report_stuck));
 	liveness_unwatch();
-	assert_true(liveness_check(expect_writer));
+	assert_true(liveness_check(report_stuck));
 }
 
 int main(int argc, char **argv)

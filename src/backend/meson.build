@@ -7,4 +7,4 @@ layer_sources += files(
   'renewal.c',
   'wind_down.c',
 )
-layer_dirs = ['accounts', 'cyrus', 'cyrus/receive', 'cyrus/send', 'delivery', 'imap', 'imap/commands', 'imap/session', 'lmtp', 'managesieve', 'move', 'outbox', 'partitions', 'pop3']
+layer_dirs = ['accounts', 'cyrus', 'cyrus/receive', 'cyrus/send', 'delivery', 'imap', 'imap/commands', 'imap/session', 'jmap', 'jmap/mailboxes', 'jmap/objects', 'jmap/push', 'jmap/reading', 'jmap/search', 'jmap/submission', 'jmap/writing', 'lmtp', 'managesieve', 'move', 'outbox', 'partitions', 'pop3']

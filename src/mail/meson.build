@@ -16,4 +16,4 @@ layer_sources += files(
   'upload_pace.c',
   'watchers.c',
 )
-layer_dirs = ['mailboxes', 'messages', 'query']
+layer_dirs = ['ledger', 'mailboxes', 'messages', 'query']

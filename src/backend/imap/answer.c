@@ -93,6 +93,7 @@ static const char *code_of_error(const struct session *s, enum mail_code code)
 	case MAIL_NOT_MASTER:
 		return s->identity.is_proxy ? "XNOTMASTER" : "UNAVAILABLE";
 	case MAIL_GROUPS_UNKNOWN:
+	case MAIL_INDEXING:
 	case MAIL_UNAVAILABLE:
 		return "UNAVAILABLE";
 	case MAIL_STORE_FAILED:

@@ -1,0 +1,77 @@
+/* jmap_type.h - the standard methods (RFC 8620 section 5) for a type whose objects are few enough to be listed for each
+ * call. The ledger compares each list with the one before, so a type needs no code for states and /changes. */
+#ifndef ROOST_BACKEND_JMAP_OBJECTS_TYPE_H
+#define ROOST_BACKEND_JMAP_OBJECTS_TYPE_H
+
+#include "jmap_call.h"
+
+enum jmap_property_flag {
+	JMAP_SERVER_SET = 1 << 0, /* a client cannot give it to a new object, nor change it */
+	JMAP_IMMUTABLE = 1 << 1,  /* a client cannot change it */
+	JMAP_MINOR = 1 << 2,      /* it is named in updatedProperties of /changes, if only such properties changed */
+	JMAP_REFERENCE = 1 << 3,  /* an id: a creation id is resolved, and its object is created first */
+	JMAP_SORTABLE = 1 << 4,   /* a string, number or boolean by which /query can sort */
+};
+
+struct jmap_property {
+	const char *name;
+	unsigned flags;
+	const char *capability; /* it exists only in requests that use this; NULL: in all */
+};
+
+/* All functions but LIST are optional. Their JSON arguments are borrowed, and they report errors as jmap_call.h
+ * describes. OBJECT is the number for jmap_place. During a /set the ledger is open. */
+struct jmap_type {
+	const char *name;
+	const struct jmap_property *properties; /* including "id"; the last has a NULL name */
+
+	/* A new array of all objects with all properties, in the order of a /query without a sort. */
+	json_t *(*list)(struct jmap_call *c);
+
+	/* Further arguments of /set and of /query, separated by spaces. The functions below read them. */
+	const char *set_arguments, *query_arguments;
+
+	/* Check a FilterCondition, and fail with unsupportedFilter or invalidArguments; test an object against it. */
+	bool (*check_condition)(struct jmap_call *c, json_t *condition);
+	bool (*matches)(struct jmap_call *c, json_t *condition, json_t *object);
+	/* Reorder or shorten the array RESULT of a /query. ALL has all objects, sorted in the same way. */
+	bool (*arrange)(struct jmap_call *c, json_t *all, json_t *result);
+
+	/* Returns the new id as a new string. GIVEN has no unknown and no server-set properties. The response gets the
+	 * properties in which the listed object then differs from GIVEN. NULL function: creating is forbidden. */
+	json_t *(*create)(struct jmap_call *c, unsigned object, json_t *given);
+	/* AFTER is BEFORE with the patch applied; a property that was set to null is null. It is also called if the two
+	 * are equal, because an earlier attempt may be incomplete. */
+	bool (*update)(struct jmap_call *c, unsigned object, json_t *before, json_t *after);
+	bool (*destroy)(struct jmap_call *c, unsigned object, json_t *before);
+	/* Objects with a higher rank are destroyed first, such as children before their parents. */
+	size_t (*destroy_rank)(struct jmap_call *c, json_t *object);
+	/* Called after all changes and before the last list, with the response so far; and after the response has been
+	 * added, for implicit calls. */
+	bool (*before_response)(struct jmap_call *c, unsigned next_object, json_t *response);
+	bool (*after_response)(struct jmap_call *c, unsigned next_object, json_t *response);
+};
+
+/* For struct jmap_handler. */
+bool jmap_get(struct jmap_call *c, const struct jmap_type *type);
+bool jmap_changes(struct jmap_call *c, const struct jmap_type *type);
+bool jmap_set(struct jmap_call *c, const struct jmap_type *type);
+bool jmap_query(struct jmap_call *c, const struct jmap_type *type);
+bool jmap_query_changes(struct jmap_call *c, const struct jmap_type *type);
+
+/* List TYPE, and record the list in the ledger, which stays open. The array lasts as long as the call. */
+json_t *jmap_list(struct jmap_call *c, const struct jmap_type *type);
+
+/* ---- records: small JSON objects that are stored with the account's INBOX, and move with it ---- */
+
+/* A new array of the records of KIND, in the order of their ids. Each has its "id". */
+json_t *jmap_records(struct jmap_call *c, const char *kind);
+/* Store RECORD, which is borrowed, or remove it if that is NULL. It is refused with tooLarge or overQuota if it is
+ * over JMAP_MAX_RECORD_BYTES, or would be one more than MAX. */
+#define JMAP_MAX_RECORD_BYTES (64u << 10)
+bool jmap_put_record(struct jmap_call *c, struct jmap_place place, const char *kind, struct bytes id,
+                     const json_t *record, size_t max);
+/* An id for an object that PLACE creates: PREFIX and 24 hexadecimal digits, in the call's arena. */
+const char *jmap_new_id(struct jmap_call *c, struct jmap_place place, char prefix);
+
+#endif

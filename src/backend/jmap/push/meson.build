@@ -1,0 +1,3 @@
+layer_sources += files(
+  'push_handlers.c',
+)

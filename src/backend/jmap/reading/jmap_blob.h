@@ -1,0 +1,23 @@
+/* jmap_blob.h - the blobs of an account: messages, their parts, uploads and Sieve scripts. */
+#ifndef ROOST_BACKEND_JMAP_READING_BLOB_H
+#define ROOST_BACKEND_JMAP_READING_BLOB_H
+
+#include "jmap_call.h"
+
+/* The first letter of a blob's id. */
+#define BLOB_OF_EMAIL 'B' /* followed by the email's id */
+#define BLOB_OF_UPLOAD 'U'
+#define BLOB_OF_SCRIPT 'V' /* followed by the SHA-256 of a stored script's text, in hexadecimal digits */
+
+enum blob_result {
+	BLOB_FOUND,
+	BLOB_NOT_FOUND, /* also if the user may not read it */
+	BLOB_FAILED,    /* the call has failed */
+};
+
+/* Append the blob ID, which may be a creation id. The ledger is left open or closed, as it was. */
+enum blob_result jmap_blob_read(struct jmap_call *c, struct bytes id, struct buffer *to);
+/* Store DATA as an upload of the user. Returns its id in the call's arena, or NULL after a refusal or a failure. */
+const char *jmap_blob_store(struct jmap_call *c, struct jmap_place place, struct bytes data);
+
+#endif

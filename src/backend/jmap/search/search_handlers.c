@@ -1,0 +1,6 @@
+/* search_handlers.c - the methods of this folder. */
+#include "jmap_handlers.h"
+
+const struct jmap_handler jmap_search_handlers[] = {
+	{ NULL, NULL, NULL, false },
+};

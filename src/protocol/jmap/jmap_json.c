@@ -1,0 +1,183 @@
+/* jmap_json.c - jansson's own writer is thirty times slower than appending to a buffer, so it is not used. */
+#include "jmap_json.h"
+
+#include <stdio.h>
+#include <time.h>
+
+#include "cursor.h"
+#include "json.h"
+#include "utf8.h"
+
+#define MAX_ID 255
+#define FIRST_SECOND (-62167219200ll) /* of the year 0 */
+#define LAST_SECOND 253402300799ll    /* of the year 9999 */
+
+static void write_object(struct buffer *to, const json_t *value)
+{
+	json_t *object = (json_t *)(uintptr_t)value; /* jansson has no iterator for a constant object */
+
+	buffer_add_u8(to, '{');
+	for (void *it = json_object_iter(object); it != NULL; it = json_object_iter_next(object, it)) {
+		json_sep(to);
+		json_add_text(to, bytes_make(json_object_iter_key(it), json_object_iter_key_len(it)));
+		buffer_add_u8(to, ':');
+		jmap_json_write(to, json_object_iter_value(it));
+	}
+	buffer_add_u8(to, '}');
+}
+
+void jmap_json_write(struct buffer *to, const json_t *value)
+{
+	if (json_is_object(value)) {
+		write_object(to, value);
+	} else if (json_is_array(value)) {
+		buffer_add_u8(to, '[');
+		for (size_t i = 0; i < json_array_size(value); i++) {
+			json_sep(to);
+			jmap_json_write(to, json_array_get(value, i));
+		}
+		buffer_add_u8(to, ']');
+	} else if (json_is_string(value)) {
+		json_add_text(to, jmap_bytes(value));
+	} else if (json_is_integer(value)) {
+		buffer_addf(to, "%lld", (long long)json_integer_value(value));
+	} else if (json_is_real(value)) {
+		buffer_addf(to, "%.17g", json_real_value(value));
+	} else {
+		buffer_add_str(to, json_is_true(value) ? "true" : json_is_false(value) ? "false" : "null");
+	}
+}
+
+struct bytes jmap_bytes(const json_t *value)
+{
+	return json_is_string(value) ? bytes_make(json_string_value(value), json_string_length(value)) : BYTES_NONE;
+}
+
+json_t *jmap_string(struct bytes text)
+{
+	json_t *string = json_stringn(text.n > 0 ? (const char *)text.p : "", text.n);
+	struct buffer valid = { 0 };
+
+	if (string != NULL)
+		return string;
+	while (text.n > 0) {
+		const size_t n = utf8_valid(text);
+
+		buffer_add(&valid, n > 0 ? bytes_sub(text, 0, n) : BYTES_LIT("\xef\xbf\xbd"));
+		text = bytes_from(text, n > 0 ? n : 1);
+	}
+	string = json_stringn_nocheck((const char *)valid.p, valid.n);
+	buffer_fini(&valid);
+	return string;
+}
+
+bool jmap_is_null(const json_t *value)
+{
+	return value == NULL || json_is_null(value);
+}
+
+bool jmap_list_has(const json_t *list, const char *text)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *item = json_array_get(list, i);
+
+		if (json_is_string(item) && bytes_equal_str(jmap_bytes(item), text))
+			return true;
+	}
+	return false;
+}
+
+bool jmap_is_id(struct bytes text)
+{
+	for (size_t i = 0; i < text.n; i++) {
+		if (!ascii_is_alnum(text.p[i]) && text.p[i] != '-' && text.p[i] != '_')
+			return false;
+	}
+	return text.n > 0 && text.n <= MAX_ID;
+}
+
+bool jmap_read_int(const json_t *value, int64_t min, int64_t *number_r)
+{
+	if (!json_is_integer(value) || json_integer_value(value) < min || json_integer_value(value) > JMAP_MAX_INT)
+		return false;
+	*number_r = json_integer_value(value);
+	return true;
+}
+
+/* Take DIGITS digits of at most MAX, and then the byte AFTER unless that is 0. */
+static bool take_date_field(struct cursor *c, size_t digits, uint64_t max, uint8_t after, int *field_r)
+{
+	struct bytes text;
+	uint64_t value;
+
+	if (!cursor_bytes(c, digits, &text) || !bytes_to_u64(text, max, &value))
+		return false;
+	*field_r = (int)value;
+	return after == 0 || cursor_take(c, after);
+}
+
+static bool take_zone(struct cursor *c, int *zone_r)
+{
+	const int sign = cursor_take(c, '+') ? 1 : cursor_take(c, '-') ? -1 : 0;
+	int hours, minutes;
+
+	if (sign == 0 || !take_date_field(c, 2, 23, ':', &hours) || !take_date_field(c, 2, 59, 0, &minutes))
+		return false;
+	*zone_r = sign * (hours * 60 + minutes);
+	return true;
+}
+
+bool jmap_read_date(const json_t *value, int64_t *seconds_r, int *zone_r)
+{
+	struct cursor c = cursor_of(jmap_bytes(value));
+	struct tm tm = { 0 };
+	int day, second, zone = 0;
+
+	if (!take_date_field(&c, 4, 9999, '-', &tm.tm_year) || !take_date_field(&c, 2, 12, '-', &tm.tm_mon) ||
+	    !take_date_field(&c, 2, 31, 'T', &day) || !take_date_field(&c, 2, 23, ':', &tm.tm_hour) ||
+	    !take_date_field(&c, 2, 59, ':', &tm.tm_min) || !take_date_field(&c, 2, 60, 0, &second) || tm.tm_mon == 0)
+		return false;
+	if (cursor_take(&c, '.')) {
+		const uint8_t *fraction = c.p;
+
+		while (!cursor_at_end(&c) && ascii_is_digit(*c.p))
+			c.p++;
+		if (c.p == fraction)
+			return false;
+	}
+	if ((!cursor_take(&c, 'Z') && (zone_r == NULL || !take_zone(&c, &zone))) || !cursor_at_end(&c))
+		return false;
+	tm.tm_year -= 1900;
+	tm.tm_mon--;
+	tm.tm_mday = day;
+	*seconds_r = (int64_t)timegm(&tm) + second - (int64_t)zone * 60;
+	if (zone_r != NULL)
+		*zone_r = zone;
+	return tm.tm_mday == day; /* timegm() moves a day that the month does not have */
+}
+
+json_t *jmap_date(int64_t seconds, int zone)
+{
+	const int64_t shift = (int64_t)zone * 60;
+	const time_t local = seconds < FIRST_SECOND - shift  ? FIRST_SECOND
+	                     : seconds > LAST_SECOND - shift ? LAST_SECOND
+	                                                     : seconds + shift;
+	const unsigned offset = (unsigned)(zone < 0 ? -zone : zone);
+	char suffix[16] = "Z";
+	struct tm tm;
+
+	(void)gmtime_r(&local, &tm);
+	if (zone != 0)
+		(void)snprintf(suffix, sizeof(suffix), "%c%02u:%02u", zone < 0 ? '-' : '+', offset / 60, offset % 60);
+	return json_sprintf("%04d-%02d-%02dT%02d:%02d:%02d%s", tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour,
+	                    tm.tm_min, tm.tm_sec, suffix);
+}
+
+json_t *jmap_error(const char *type, const char *description)
+{
+	json_t *error = json_pack("{s:s}", "type", type);
+
+	if (description != NULL)
+		(void)json_object_set_new(error, "description", jmap_string(bytes_of(description)));
+	return error;
+}

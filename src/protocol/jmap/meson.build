@@ -1,0 +1,6 @@
+layer_sources += files(
+  'jmap_json.c',
+  'jmap_wire.c',
+)
+layer_dirs = ['compose', 'email', 'push', 'request']
+layer_deps = [dep_jansson]

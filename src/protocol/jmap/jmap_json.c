@@ -19,7 +19,7 @@ static void write_object(struct buffer *to, const json_t *value)
 	buffer_add_u8(to, '{');
 	for (void *it = json_object_iter(object); it != NULL; it = json_object_iter_next(object, it)) {
 		json_sep(to);
-		json_add_text(to, bytes_make(json_object_iter_key(it), json_object_iter_key_len(it)));
+		json_add_text(to, jmap_iter_key(it));
 		buffer_add_u8(to, ':');
 		jmap_json_write(to, json_object_iter_value(it));
 	}
@@ -85,6 +85,21 @@ bool jmap_list_has(const json_t *list, const char *text)
 			return true;
 	}
 	return false;
+}
+
+json_t *jmap_get_member(const json_t *object, struct bytes key)
+{
+	return json_object_getn(object, (const char *)key.p, key.n);
+}
+
+void jmap_set_member(json_t *object, struct bytes key, json_t *value)
+{
+	(void)json_object_setn_new(object, (const char *)key.p, key.n, value);
+}
+
+struct bytes jmap_iter_key(void *iterator)
+{
+	return bytes_make(json_object_iter_key(iterator), json_object_iter_key_len(iterator));
 }
 
 bool jmap_is_id(struct bytes text)

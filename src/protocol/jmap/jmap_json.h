@@ -20,6 +20,11 @@ bool jmap_is_null(const json_t *value);
 /* Whether the array LIST has the string TEXT. */
 bool jmap_list_has(const json_t *list, const char *text);
 
+/* The members of an object by bytes. A key with p NULL names no member. VALUE is given. */
+json_t *jmap_get_member(const json_t *object, struct bytes key);
+void jmap_set_member(json_t *object, struct bytes key, json_t *value);
+struct bytes jmap_iter_key(void *iterator);
+
 bool jmap_is_id(struct bytes text);
 /* False unless VALUE is an integer from MIN to JMAP_MAX_INT. */
 bool jmap_read_int(const json_t *value, int64_t min, int64_t *number_r);

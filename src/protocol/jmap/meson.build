@@ -1,5 +1,7 @@
 layer_sources += files(
   'jmap_json.c',
+  'jmap_patch.c',
+  'jmap_query.c',
   'jmap_wire.c',
 )
 layer_dirs = ['compose', 'email', 'push', 'request']

@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib
 
 import scratch  # noqa: E402
 from fixtures import backend, c, fronted, m, murder, port, session, team  # noqa: E402, F401
+from jmap import jmap_cluster, new_user, user  # noqa: E402, F401
 
 # No test finds the configurations of a Roost that is installed on this machine.
 os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"

@@ -347,6 +347,8 @@ enum script_change {
 	SCRIPT_DELETE,   /* CONFLICT: it is active */
 	SCRIPT_RENAME,   /* EXISTS */
 	SCRIPT_RESTORE,  /* whatever the limits; EXISTS */
+	SCRIPT_CREATE,   /* as PUT, of a new script with that ID; EXISTS */
+	SCRIPT_UPDATE,   /* replace its text, and rename it if NEW_NAME differs; EXISTS, OVER_QUOTA */
 };
 /* Change a Sieve script (sieve_records.h). OK; NO_MAILBOX; GONE: there is no such script; BAD: the format level is too
  * low. */
@@ -354,7 +356,8 @@ struct intent_script {
 	enum script_change how;
 	struct bytes inbox;          /* empty: a global one */
 	struct bytes name, new_name; /* valid ones */
-	struct bytes record;         /* PUT, RESTORE */
+	struct bytes record;         /* PUT, RESTORE, CREATE, UPDATE */
+	uint64_t id;                 /* CREATE */
 	size_t most;
 	bool was_active; /* RESTORE: it becomes active, unless another one is */
 };

@@ -9,6 +9,7 @@
 #include "index_attribute.h"
 #include "index_grants.h"
 #include "intent_row.h"
+#include "jmap_records.h"
 #include "keywords.h"
 #include "map.h"
 #include "ops_limit.h"
@@ -375,9 +376,10 @@ enum store_result attributes_gather_own(struct store_turn *turn, mailbox_id_t fr
 
 	index_scan_mailbox_attributes(turn->txn, from, 0, &scan);
 	while (bytes <= RENAMED_BYTES_MAX && index_next_attribute(&scan, &of)) {
-		/* Sieve's data and the account's stamp are the user's. Keywords are added with the messages. */
+		/* The data of Sieve, JMAP and the account are the user's. Keywords are added with the messages. */
 		if (bytes_equal_str(of.user, SCRIPTS_USER) || bytes_equal_str(of.user, MEMORY_USER) ||
-		    bytes_equal_str(of.user, ACCOUNT_USER) || bytes_equal_str(of.user, KEYWORDS_USER))
+		    bytes_equal_str(of.user, ACCOUNT_USER) || bytes_equal_str(of.user, KEYWORDS_USER) ||
+		    bytes_starts(of.user, BYTES_LIT(JMAP_RECORDS_USER)))
 			continue;
 		bytes += 17 + index_usage_size(of.user, of.name, of.value);
 		if (of.uid == 0)

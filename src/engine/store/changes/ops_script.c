@@ -12,13 +12,13 @@ struct script_plan {
 	const struct intent_script *in;
 	mailbox_id_t inbox;
 	struct bytes key, record, active; /* the last two are lent by the index; empty: there is none */
-	struct attribute_change changes[3];
+	struct attribute_change changes[5];
 	size_t count;
 };
 
-static struct bytes script_key(struct arena *a, struct bytes name)
+static struct bytes script_key(struct arena *a, char mark, struct bytes name)
 {
-	return bytes_of(arena_printf(a, "%c%s", SCRIPT_MARK, arena_str(a, name)));
+	return bytes_of(arena_printf(a, "%c%s", mark, arena_str(a, name)));
 }
 
 static struct bytes script_value(const struct script_plan *p, struct bytes key)
@@ -37,41 +37,102 @@ static void plan_script_value(struct script_plan *p, struct bytes key, struct by
 	};
 }
 
-static enum store_result plan_script_put(struct script_plan *p)
+static void plan_script_id(struct script_plan *p, struct bytes name, uint64_t id)
+{
+	struct buffer value = { 0 };
+
+	buffer_add_u64le(&value, id);
+	plan_script_value(p, script_key(p->a, SCRIPT_ID_MARK, name), arena_copy(p->a, buffer_bytes(&value)));
+	buffer_fini(&value);
+}
+
+static bool script_id_is_stored(const struct script_plan *p, uint64_t id)
+{
+	const struct attribute from = { .user = BYTES_LIT(SCRIPTS_USER),
+		                        .name = script_key(p->a, SCRIPT_ID_MARK, BYTES_NONE) };
+	struct index_scan scan;
+	struct attribute of;
+	bool is_stored = false;
+
+	index_scan_user_attributes(p->turn->txn, p->inbox, &from, &scan);
+	while (!is_stored && index_next_attribute(&scan, &of) && of.name.p[0] == SCRIPT_ID_MARK)
+		is_stored = script_id_of(bytes_from(of.name, 1), of.value) == id;
+	index_scan_close(&scan);
+	return is_stored;
+}
+
+/* A script that had this name before may still have the id that the name stands for. */
+static void plan_new_script_id(struct script_plan *p)
+{
+	const uint64_t implied = script_id_of(p->in->name, BYTES_NONE);
+	uint64_t id = p->in->how == SCRIPT_CREATE ? p->in->id : implied;
+
+	while (p->in->how != SCRIPT_CREATE && script_id_is_stored(p, id))
+		id++;
+	if (id != implied)
+		plan_script_id(p, p->in->name, id);
+}
+
+static enum store_result check_script_quota(struct script_plan *p)
 {
 	const struct intent_script *in = p->in;
 	const size_t had = p->record.n > 0 ? p->record.n : SCRIPT_DIGEST_SIZE;
+
+	if (p->inbox == 0 || in->record.n <= had)
+		return STORE_OK;
+	return check_quota(p->turn, in->inbox, (uint64_t[QUOTA_RESOURCES]){ [QUOTA_STORAGE] = in->record.n - had });
+}
+
+static enum store_result plan_script_put(struct script_plan *p)
+{
+	const struct intent_script *in = p->in;
 	struct script_usage usage = index_script_usage(p->turn->txn, p->inbox);
 
 	if (p->record.n == 0 && usage.count >= in->most)
 		return STORE_LIMIT;
+	if (p->record.n == 0)
+		plan_new_script_id(p);
 	plan_script_value(p, p->key, in->record);
-	if (p->inbox == 0 || in->record.n <= had)
-		return STORE_OK;
-	return check_quota(p->turn, in->inbox, (uint64_t[QUOTA_RESOURCES]){ [QUOTA_STORAGE] = in->record.n - had });
+	return check_script_quota(p);
 }
 
 static enum store_result plan_script_restore(struct script_plan *p)
 {
 	if (p->record.n > 0)
 		return STORE_EXISTS;
+	plan_new_script_id(p);
 	plan_script_value(p, p->key, p->in->record);
 	if (p->in->was_active && p->active.n == 0)
 		plan_script_value(p, BYTES_LIT(SCRIPT_ACTIVE), p->in->name);
 	return STORE_OK;
 }
 
-static enum store_result plan_script_rename(struct script_plan *p)
+static enum store_result plan_script_rename(struct script_plan *p, struct bytes record)
 {
-	struct bytes to = script_key(p->a, p->in->new_name);
+	const struct bytes id_key = script_key(p->a, SCRIPT_ID_MARK, p->in->name);
+	struct bytes to = script_key(p->a, SCRIPT_MARK, p->in->new_name);
 
 	if (script_value(p, to).n > 0)
 		return STORE_EXISTS;
-	plan_script_value(p, to, arena_copy(p->a, p->record));
+	plan_script_value(p, to, arena_copy(p->a, record));
 	plan_script_value(p, p->key, BYTES_NONE);
+	if (p->inbox != 0) {
+		plan_script_id(p, p->in->new_name, script_id_of(p->in->name, script_value(p, id_key)));
+		plan_script_value(p, id_key, BYTES_NONE);
+	}
 	if (bytes_equal(p->active, p->in->name))
 		plan_script_value(p, BYTES_LIT(SCRIPT_ACTIVE), p->in->new_name);
 	return STORE_OK;
+}
+
+static enum store_result plan_script_update(struct script_plan *p)
+{
+	enum store_result result;
+
+	if (bytes_equal(p->in->name, p->in->new_name))
+		return plan_script_put(p);
+	result = plan_script_rename(p, p->in->record);
+	return result == STORE_OK ? check_script_quota(p) : result;
 }
 
 static enum store_result plan_script(struct script_plan *p)
@@ -79,14 +140,19 @@ static enum store_result plan_script(struct script_plan *p)
 	switch (p->in->how) {
 	case SCRIPT_PUT:
 		return plan_script_put(p);
+	case SCRIPT_CREATE:
+		return p->record.n > 0 ? STORE_EXISTS : plan_script_put(p);
+	case SCRIPT_UPDATE:
+		return p->record.n == 0 ? STORE_GONE : plan_script_update(p);
 	case SCRIPT_RESTORE:
 		return plan_script_restore(p);
 	case SCRIPT_RENAME:
-		return p->record.n == 0 ? STORE_GONE : plan_script_rename(p);
+		return p->record.n == 0 ? STORE_GONE : plan_script_rename(p, p->record);
 	case SCRIPT_ACTIVATE:
 		plan_script_value(p, BYTES_LIT(SCRIPT_ACTIVE), p->in->name);
 		return p->record.n == 0 && p->in->name.n > 0 ? STORE_GONE : STORE_OK;
 	case SCRIPT_DELETE:
+		plan_script_value(p, script_key(p->a, SCRIPT_ID_MARK, p->in->name), BYTES_NONE);
 		plan_script_value(p, p->key, BYTES_NONE);
 		return p->record.n == 0 ? STORE_GONE : bytes_equal(p->active, p->in->name) ? STORE_CONFLICT : STORE_OK;
 	}
@@ -97,7 +163,7 @@ static enum store_result run_script(struct store_turn *turn, struct intent *inte
                                     struct intent_answer *out)
 {
 	const struct intent_script *in = &intent->script;
-	struct script_plan p = { .turn = turn, .a = a, .in = in, .key = script_key(a, in->name) };
+	struct script_plan p = { .turn = turn, .a = a, .in = in, .key = script_key(a, SCRIPT_MARK, in->name) };
 	struct intent set = { .op = INTENT_ATTRIBUTE, .attribute.name = in->inbox };
 	struct mailbox m = { 0 };
 	enum store_result result = in->inbox.n > 0 ? find_mailbox(turn, in->inbox, &m) : STORE_OK;
@@ -118,7 +184,7 @@ static enum store_result run_script(struct store_turn *turn, struct intent *inte
 
 static uint64_t cost_of_script(const struct intent *in)
 {
-	return 3 * ATTRIBUTE_NAME_MAX + (in->script.how == SCRIPT_RENAME ? ATTRIBUTE_VALUE_MAX : in->script.record.n);
+	return 6 * ATTRIBUTE_NAME_MAX + (in->script.how == SCRIPT_RENAME ? ATTRIBUTE_VALUE_MAX : in->script.record.n);
 }
 
 static void subjects_of_script(struct intent *in, const struct subject_sink *to)

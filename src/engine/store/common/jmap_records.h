@@ -1,0 +1,12 @@
+/* jmap_records.h - where an INBOX keeps its user's small JMAP objects (docs/internals/formats.md, "JMAP"). */
+#ifndef ROOST_STORE_COMMON_JMAP_RECORDS_H
+#define ROOST_STORE_COMMON_JMAP_RECORDS_H
+
+#include "store_types.h"
+
+/* A record is an attribute of the user with this prefix and its kind, so the store counts each kind by itself. */
+#define JMAP_RECORDS_USER "-jmap-"
+/* Its name is this prefix and its id. A record may contain keys and secret URLs, so dumps show only its hash. */
+#define JMAP_RECORD_PREFIX ATTRIBUTE_SECRET
+
+#endif

@@ -158,7 +158,7 @@ bool charset_iconv_knows(struct bytes charset)
 	return conversion_from(charset) != (iconv_t)-1;
 }
 
-bool charset_iconv(struct bytes charset, struct bytes in, struct buffer *to)
+bool charset_iconv(struct bytes charset, struct bytes in, struct buffer *to, bool *is_malformed)
 {
 	iconv_t cd = conversion_from(charset);
 	char *from = (char *)(uintptr_t)in.p;
@@ -180,6 +180,7 @@ bool charset_iconv(struct bytes charset, struct bytes in, struct buffer *to)
 			continue;
 		/* A broken byte: keep it as Latin-1 and go on behind it. */
 		utf8_add_latin1(to, (uint8_t)*from);
+		*is_malformed = true;
 		from++;
 		left--;
 	}

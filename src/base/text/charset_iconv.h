@@ -7,8 +7,9 @@
 #include "bytes.h"
 
 /* Append IN of CHARSET, whatever name mail gives it, to TO: what is broken as Latin-1. It may be not quite UTF-8, as
- * iconv takes code points for characters that are none. False: iconv knows no such charset; nothing is appended. */
-bool charset_iconv(struct bytes charset, struct bytes in, struct buffer *to);
+ * iconv takes code points for characters that are none. False: iconv knows no such charset; nothing is appended.
+ * *IS_MALFORMED is set to true if something was broken. */
+bool charset_iconv(struct bytes charset, struct bytes in, struct buffer *to, bool *is_malformed);
 bool charset_iconv_knows(struct bytes charset);
 
 #endif

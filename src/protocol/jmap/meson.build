@@ -5,4 +5,4 @@ layer_sources += files(
   'jmap_wire.c',
 )
 layer_dirs = ['compose', 'email', 'push', 'request']
-layer_deps = [dep_jansson]
+layer_deps = [dep_jansson, dep_utf8proc]

@@ -21,9 +21,11 @@ void charset_add_character(struct buffer *to, uint32_t c)
 	to->n += (size_t)utf8proc_encode_char((utf8proc_int32_t)c, buffer_reserve(to, 4));
 }
 
-/* IN is windows-1252, but for what is valid UTF-8 if it MAY_BE_UTF8. */
-static void add_western(struct buffer *to, struct bytes in, bool may_be_utf8)
+/* IN is windows-1252, but for what is valid UTF-8 if it MAY_BE_UTF8. This and the functions below return false
+ * if IN is malformed. */
+static bool add_western(struct buffer *to, struct bytes in, bool may_be_utf8)
 {
+	bool is_valid = true;
 	size_t i = 0;
 
 	while (i < in.n) {
@@ -34,18 +36,24 @@ static void add_western(struct buffer *to, struct bytes in, bool may_be_utf8)
 			i += n;
 		}
 		buffer_add(to, bytes_sub(in, start, i - start));
-		if (i < in.n)
+		if (i < in.n) {
 			charset_add_character(to, in.p[i++]);
+			is_valid = !may_be_utf8;
+		}
 	}
+	return is_valid;
 }
 
 /* iconv takes code points for UTF-8 that are none, so what comes from it is looked at, too. */
-static void add_converted(struct buffer *to, struct bytes name, struct bytes in)
+static bool add_converted(struct buffer *to, struct bytes name, struct bytes in)
 {
 	struct buffer made = { 0 };
+	bool is_malformed = false;
+	const bool is_known = charset_iconv(name, in, &made, &is_malformed);
+	const bool is_utf8 = add_western(to, is_known ? buffer_bytes(&made) : in, true);
 
-	add_western(to, charset_iconv(name, in, &made) ? buffer_bytes(&made) : in, true);
 	buffer_fini(&made);
+	return is_known && is_utf8 && !is_malformed;
 }
 
 static bool is_jis_byte(uint8_t c)
@@ -63,10 +71,11 @@ static void add_shift_jis(struct buffer *to, uint8_t row, uint8_t cell)
 
 /* ISO-2022-JP as Windows writes it has circled digits, more kanji and half-width kana. iconv knows them in Shift_JIS
  * only, so it takes that way. */
-static void add_jis(struct buffer *to, struct bytes in)
+static bool add_jis(struct buffer *to, struct bytes in)
 {
 	enum { ASCII, KANA, KANJI } set = ASCII;
 	struct buffer shifted = { 0 };
+	bool is_valid;
 
 	for (size_t i = 0; i < in.n; i++) {
 		uint8_t c = in.p[i];
@@ -80,8 +89,9 @@ static void add_jis(struct buffer *to, struct bytes in)
 			buffer_add_u8(&shifted, set == KANA && c > ' ' && c < 0x60 ? c | 0x80 : c);
 		}
 	}
-	add_converted(to, BYTES_LIT("CP932"), buffer_bytes(&shifted));
+	is_valid = add_converted(to, BYTES_LIT("CP932"), buffer_bytes(&shifted));
 	buffer_fini(&shifted);
+	return is_valid;
 }
 
 static bool begins_hong_kong_pair(uint8_t c)
@@ -90,28 +100,30 @@ static bool begins_hong_kong_pair(uint8_t c)
 }
 
 /* iconv's BIG5-HKSCS lacks signs of its BIG5, and has others for some: it gets only the rows that it adds to. */
-static void add_big5(struct buffer *to, struct bytes hong_kong, struct bytes in)
+static bool add_big5(struct buffer *to, struct bytes hong_kong, struct bytes in)
 {
+	bool is_valid = true;
+
 	while (in.n > 0) {
 		bool is_hong_kong = begins_hong_kong_pair(in.p[0]);
 		size_t n = 0;
 
 		while (n < in.n && begins_hong_kong_pair(in.p[n]) == is_hong_kong)
 			n += in.p[n] > 0x80 ? 2 : 1;
-		add_converted(to, is_hong_kong ? hong_kong : BYTES_LIT("BIG5"), bytes_sub(in, 0, n));
+		is_valid &= add_converted(to, is_hong_kong ? hong_kong : BYTES_LIT("BIG5"), bytes_sub(in, 0, n));
 		in = bytes_from(in, n);
 	}
+	return is_valid;
 }
 
 /* A byte order mark counts more than the label. */
-static void add_utf16(struct buffer *to, struct bytes name, struct bytes in)
+static bool add_utf16(struct buffer *to, struct bytes name, struct bytes in)
 {
 	if (bytes_starts(in, BYTES_LIT("\xfe\xff")))
-		add_converted(to, BYTES_LIT("UTF-16BE"), bytes_from(in, 2));
-	else if (bytes_starts(in, BYTES_LIT("\xff\xfe")))
-		add_converted(to, BYTES_LIT("UTF-16LE"), bytes_from(in, 2));
-	else
-		add_converted(to, name, in);
+		return add_converted(to, BYTES_LIT("UTF-16BE"), bytes_from(in, 2));
+	if (bytes_starts(in, BYTES_LIT("\xff\xfe")))
+		return add_converted(to, BYTES_LIT("UTF-16LE"), bytes_from(in, 2));
+	return add_converted(to, name, in);
 }
 
 bool charset_is_known(struct bytes label)
@@ -124,27 +136,23 @@ bool charset_keeps_ascii(struct bytes label)
 	return charset_of(label).kind <= CHARSET_ABOVE_ASCII;
 }
 
-void charset_to_utf8(struct bytes label, struct bytes in, struct buffer *to)
+bool charset_to_utf8(struct bytes label, struct bytes in, struct buffer *to)
 {
 	struct charset c = charset_of(label);
 
 	switch (c.kind) {
 	case CHARSET_UTF8:
 	case CHARSET_WINDOWS_1252:
-		add_western(to, in, c.kind == CHARSET_UTF8);
-		break;
+		return add_western(to, in, c.kind == CHARSET_UTF8);
 	case CHARSET_BIG5:
-		add_big5(to, c.iconv_name, in);
-		break;
+		return add_big5(to, c.iconv_name, in);
 	case CHARSET_JIS:
-		add_jis(to, in);
-		break;
+		return add_jis(to, in);
 	case CHARSET_UTF16:
-		add_utf16(to, c.iconv_name, in);
-		break;
+		return add_utf16(to, c.iconv_name, in);
 	case CHARSET_ABOVE_ASCII:
 	case CHARSET_OTHER:
-		add_converted(to, c.iconv_name, in);
 		break;
 	}
+	return add_converted(to, c.iconv_name, in);
 }

@@ -20,4 +20,9 @@ struct envelope {
 enum envelope_field { ENVELOPE_DATE, ENVELOPE_SUBJECT, ENVELOPE_FROM, ENVELOPE_TO, ENVELOPE_CC, ENVELOPE_IDS };
 bool envelope_read(struct bytes text, enum envelope_field up_to, struct arena *a, struct envelope *e_r);
 
+/* Read TEXT, a stored BODYSTRUCTURE, as a tree in A. Only the types, ids, dispositions and parameters are set, and
+ * attached messages have no children. NULL: it is malformed. */
+struct mime_part;
+struct mime_part *bodystructure_read(struct bytes text, struct arena *a);
+
 #endif

@@ -12,9 +12,6 @@ static inline bool mime_is_space(uint8_t c)
 /* A string of an answer: NIL if p is NULL, quoted, or a literal. */
 void mime_write_nstring(struct buffer *to, struct bytes s);
 
-/* mime_preview.c: as mime_preview(), of a message that is parsed. */
-void mime_preview_of(struct bytes message, const struct mime_part *root, struct buffer *to);
-
 /* charset_labels.c */
 struct charset {
 	enum charset_kind {

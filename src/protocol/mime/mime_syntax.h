@@ -32,8 +32,9 @@ struct mime_address {
 typedef void mime_address_fn(struct buffer *to, const struct mime_address *address);
 void mime_each_address(struct bytes body, mime_address_fn *fn, struct buffer *to);
 
-/* charset.c: append IN as UTF-8. Without a LABEL that is known it is UTF-8 where it can be, else windows-1252. */
-void charset_to_utf8(struct bytes label, struct bytes in, struct buffer *to);
+/* charset.c: append IN as UTF-8. Without a LABEL that is known it is UTF-8 where it can be, else windows-1252.
+ * False: LABEL is unknown or IN is malformed, so some of the result is a guess. */
+bool charset_to_utf8(struct bytes label, struct bytes in, struct buffer *to);
 bool charset_is_known(struct bytes label);
 bool charset_keeps_ascii(struct bytes label);
 /* Append a character; 0x80 to 0x9f are those of windows-1252. */
@@ -56,6 +57,9 @@ struct mime_readable {
 };
 void mime_readable_init(struct mime_readable *r, struct bytes message, const struct mime_part *part, size_t most);
 void mime_readable_fini(struct mime_readable *r);
+
+/* mime_preview.c: as mime_preview(), of a message that is parsed. */
+void mime_preview_of(struct bytes message, const struct mime_part *root, struct buffer *to);
 
 /* mime_html.c: append the next piece of the text, which may be empty. False: there is no more. */
 struct html_reader {

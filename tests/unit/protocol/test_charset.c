@@ -97,7 +97,7 @@ static void the_commonest_are_decoded_as_iconv_does_it(void **state)
 			struct buffer here = { 0 }, there = { 0 };
 
 			charset_to_utf8(bytes_of(names[i]), bytes_make(bytes, 3), &here);
-			assert_true(charset_iconv(BYTES_LIT("CP1252"), bytes_make(bytes, 3), &there));
+			assert_true(charset_iconv(BYTES_LIT("CP1252"), bytes_make(bytes, 3), &there, &(bool){ false }));
 			if (!bytes_equal(buffer_bytes(&here), buffer_bytes(&there)))
 				fail_msg("%s %02x", names[i], c);
 			buffer_fini(&here);

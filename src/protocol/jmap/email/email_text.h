@@ -1,0 +1,25 @@
+/* email_text.h - text of a message as the strings that JMAP returns. Pure. */
+#ifndef ROOST_PROTOCOL_JMAP_EMAIL_TEXT_H
+#define ROOST_PROTOCOL_JMAP_EMAIL_TEXT_H
+
+#include "mime.h"
+
+/* Append TEXT as a JSON string, without NUL. Bytes that are not UTF-8, and noncharacters, become U+FFFD. */
+void email_write_string(struct buffer *to, struct bytes text);
+/* The same, but null if TEXT is empty. */
+void email_write_optional(struct buffer *to, struct bytes text);
+
+/* Append the BODY of a field in the Text form (RFC 8621 section 4.1.2.2), as UTF-8. */
+void email_decode_text(struct bytes body, struct buffer *to);
+
+/* A part's ENTITY is its header and its body. */
+struct bytes email_entity(struct bytes message, const struct mime_part *part);
+/* Append the body of ENTITY without its transfer encoding. False: that is unknown, and the body is unchanged. */
+bool email_decode_entity(struct bytes entity, struct buffer *to);
+/* The number of bytes that this would append. */
+size_t email_decoded_size(struct bytes entity);
+
+/* Append the EmailBodyValue of a text PART of MESSAGE, with at most MAX_BYTES in its value unless that is 0. */
+void email_write_body_value(struct buffer *to, struct bytes message, const struct mime_part *part, uint64_t max_bytes);
+
+#endif

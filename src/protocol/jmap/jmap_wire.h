@@ -50,4 +50,7 @@ json_t *jmap_head_read(struct bytes text, struct jmap_head *h_r);
 #define JMAP_DOWNLOAD "Roost/download"
 #define JMAP_STATES "Roost/states"
 
+/* An argument that the frontend adds to the methods of Principal: { PRINCIPAL-ID: { ACCOUNT-ID: Account } }. */
+#define JMAP_OWNED_ACCOUNTS "roost:accounts"
+
 #endif

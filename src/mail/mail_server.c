@@ -2,6 +2,8 @@
 #include "mail_server.h"
 
 #include <string.h>
+
+#include "ledger_cache.h"
 #include "store_compact.h"
 
 bool mail_first_mailbox(struct store_view *v, struct bytes prefix, struct buffer *name)
@@ -45,11 +47,13 @@ void mail_server_init(struct mail_server *s, const struct config *cfg, struct st
 	};
 	store_set_pack_cache(config_number(cfg, "pack_cache"));
 	column_cache_init(&s->columns, (size_t)config_number(cfg, "mailbox_cache"));
+	s->ledgers = ledger_cache_new();
 }
 
 void mail_server_fini(struct mail_server *s)
 {
 	column_cache_fini(&s->columns);
+	ledger_cache_free(&s->ledgers);
 }
 
 bool mail_keeps_deleted(const struct mail_server *s)

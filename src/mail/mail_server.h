@@ -13,6 +13,7 @@
 
 struct attachment_texts;
 struct indexer;
+struct ledger_cache;
 
 struct users;
 
@@ -27,6 +28,7 @@ struct mail_server {
 	struct inflight inflight; /* the host configures it */
 	struct upload_pace upload_pace;
 	struct column_cache columns;
+	struct ledger_cache *ledgers;
 	struct indexer *indexers[PARTITIONS_MAX]; /* the host starts and stops them; NULL: no full-text index */
 	struct attachment_texts *attachment_texts[PARTITIONS_MAX]; /* likewise; may be NULL */
 	atomic_bool has_lasting_damage;                            /* a client_repair() has failed since the start */

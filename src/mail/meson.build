@@ -7,6 +7,7 @@ layer_sources += files(
   'mail_call.c',
   'mail_error.c',
   'mail_server.c',
+  'mail_task.c',
   'mail_user.c',
   'message_reader.c',
   'number_list.c',

@@ -579,6 +579,8 @@ const struct config_key config_keys[] = {
 	  "Milliseconds after which a client receives a progress report for its command" },
 	{ "mailbox_cache", "B", CONFIG_NUMBER, "64M", 0, 1ull << 40, "B",
 	  "Bytes of memory for recently used mailboxes: lists of UIDs, and what messages are sorted and threaded by; 0: none" },
+	{ "jmap_cache", "B", CONFIG_NUMBER, "256M", 0, 1ull << 40, "B",
+	  "Bytes of memory for the emails and threads of accounts that have recently used JMAP; about 250 for each message" },
 	{ "imap_max_search_mailboxes", "BF", CONFIG_NUMBER, "10000", 1, 1u << 24, NULL,
 	  "Most mailboxes that one ESEARCH looks through" },
 	{ "imap_max_notify_mailboxes", "B", CONFIG_NUMBER, "2000", 1, 1u << 20, NULL,

@@ -41,12 +41,14 @@ struct ledger_email {
 	uint32_t copies;   /* the first */
 	uint32_t thread;
 	uint32_t next_in_thread; /* among the live emails, by the time of arrival and then by id */
+	bool is_unsettled;       /* private */
 };
 
 struct ledger_copy {
 	uint32_t folder, uid;
 	uint32_t keywords;
-	uint32_t next; /* of the same email; a folder can have several */
+	uint32_t email;
+	uint32_t next, previous; /* of the same email; a folder can have several */
 };
 
 struct ledger_thread {
@@ -54,6 +56,7 @@ struct ledger_thread {
 	struct ledger_stamp stamp;
 	uint32_t emails; /* the oldest live one */
 	uint32_t size;
+	bool is_unsettled, has_new_members; /* private */
 };
 
 /* A mailbox for mail that the user may read. */
@@ -64,7 +67,9 @@ struct ledger_folder {
 	uint32_t emails, unread_emails, threads, unread_threads; /* unread: without $seen and $draft */
 
 	/* Private. */
-	uint64_t modseq, resync_modseq;
+	uint32_t uidvalidity;
+	uint64_t modseq; /* up to which it has been followed */
+	uint64_t visit, email_mark, thread_mark, unread_mark;
 	struct ledger_slot *slots;
 	size_t slot_count, slot_cap, unused_slots;
 };
@@ -82,6 +87,8 @@ struct ledger {
  * owner. NULL with E. Errors: NO_MAILBOX if the user can see nothing of the tree; CANNOT if it is on several
  * partitions; INDEXING if much mail has yet to be read, which continues in the background; NOT_MASTER, FAULT. */
 struct ledger *ledger_open(struct mail_task *t, struct bytes root, struct bytes user_id, struct mail_error *e);
+/* Whether U has ever opened that ledger. Any thread. */
+bool ledger_exists(const struct mail_user *u, struct store_view *v, struct bytes root, struct bytes user_id);
 /* Bring it up to date again, after the task's own changes. After a failure it can only be closed. */
 bool ledger_update(struct ledger *l, struct mail_error *e);
 /* *L may be NULL. */

@@ -376,6 +376,17 @@ static bool parse_strings(struct imap_parser *p)
 	return true;
 }
 
+/* " CALL", the head and the data. */
+static bool parse_jmap_call(struct imap_parser *p)
+{
+	struct imap_command *c = p->cmd;
+
+	c->word_count = 2;
+	c->words = arena_array(p->a, c->word_count, sizeof(*c->words));
+	return (cursor_take_nocase(&p->c, BYTES_LIT(" CALL ")) || imap_expected(&p->c, "CALL", p->why)) &&
+	       imap_take_string(&p->c, p->a, &c->words[0], p->why) && space(p) && imap_take_nstring8(p, &c->words[1]);
+}
+
 static bool parse_id(struct imap_parser *p)
 {
 	struct bytes_list words = { 0 };
@@ -460,6 +471,8 @@ bool imap_parse_args(struct imap_parser *p)
 		return true;
 	case IMAP_XRETRACT:
 		return astring(p, &c->mailbox) && parse_set(p) && parse_strings(p);
+	case IMAP_XJMAP:
+		return parse_jmap_call(p);
 	case IMAP_XOPERATION:
 		return parse_operation(p);
 	case IMAP_CANCELUPDATE:

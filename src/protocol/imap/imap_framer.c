@@ -31,7 +31,7 @@ static bool has_messages(struct bytes in, size_t *arguments_r)
 
 	*arguments_r = 2;
 	if (bytes_starts_nocase(rest, BYTES_LIT("APPEND ")) || bytes_starts_nocase(rest, BYTES_LIT("LOCALAPPEND ")) ||
-	    bytes_starts_nocase(rest, BYTES_LIT("XFILE ")))
+	    bytes_starts_nocase(rest, BYTES_LIT("XFILE ")) || bytes_starts_nocase(rest, BYTES_LIT("XJMAP ")))
 		return true;
 	*arguments_r = 3;
 	if (bytes_starts_nocase(rest, BYTES_LIT("REPLACE ")))

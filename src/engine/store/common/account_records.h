@@ -5,6 +5,7 @@
 /* The attributes of these users are hidden from clients, and are neither dumped nor salvaged. */
 #define ACCOUNT_USER "-account"
 #define REGISTRY_USER "-account-registry" /* of the server: a record's key -> its line (registry_batch.h) */
+#define LEDGER_USER "-account-ledger"     /* of the top mailbox of a tree: the pieces of its ledgers */
 #define ACCOUNT_STAMP "stamp"             /* ACCOUNT_USER's attribute of an INBOX: "ID GENERATION" */
 #define ACCOUNT_MARK "changes"            /* ACCOUNT_USER's attribute of a partition: "applied=NUMBER ..." */
 #define ERASURE_REQUEST "erase"           /* ACCOUNT_USER's attribute of a partition: a number that each purge raises */

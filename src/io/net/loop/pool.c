@@ -13,6 +13,7 @@
 #define USERS_TO_FILL 4  /* how many users it takes to occupy every thread */
 #define READS_PER_USER 8 /* these threads mostly sleep, and disks are faster with many requests */
 #define ARCHIVER_JOBS_PER_NAME 8
+#define TASKS_PER_USER 16
 
 /* LOCK guards the rest, and each job's ITEM and IS_QUEUED. */
 struct pool {
@@ -41,10 +42,11 @@ static struct pool read_pool = { POOL_INIT("read-pool"), .threads_per_user = REA
 static struct pool archive_pool = { POOL_INIT("archive-pool"), .threads_per_user = READS_PER_USER };
 static struct pool archiver_pool = { POOL_INIT("archiver"), .threads_per_user = ARCHIVER_JOBS_PER_NAME,
 	                             .is_bulk = true };
+static struct pool task_pool = { POOL_INIT("task-pool"), .threads_per_user = TASKS_PER_USER };
 
 static struct pool *const pool_of_class[] = {
 	[POOL_COMMAND] = &work_pool,    [POOL_DELIVERY] = &work_pool,     [POOL_READ] = &read_pool,
-	[POOL_ARCHIVE] = &archive_pool, [POOL_ARCHIVER] = &archiver_pool,
+	[POOL_ARCHIVE] = &archive_pool, [POOL_ARCHIVER] = &archiver_pool, [POOL_TASK] = &task_pool,
 };
 
 static void finish_job(void *arg)

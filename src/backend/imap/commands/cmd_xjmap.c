@@ -1,0 +1,165 @@
+/* XJMAP, by which a frontend runs a JMAP method for one of its users (jmap_wire.h). */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "answer.h"
+#include "dispatch.h"
+#include "holds.h"
+#include "imap_writer.h"
+#include "jmap_dispatch.h"
+#include "move_gate.h"
+#include "policy.h"
+
+#define MAX_HEAD_ON_LOOP (16u << 10) /* a longer head takes too long to parse there */
+
+/* It outlives a session that ends. */
+struct xjmap {
+	struct jmap_call call;
+	struct shard *shard;
+	uint64_t client;
+	struct xjmap **in_command; /* NULL once the command has ended */
+	struct buffer head_text, data;
+	json_t *head;
+	struct inflight_share share;
+};
+
+static void free_xjmap(struct xjmap *x)
+{
+	if (x->in_command != NULL)
+		*x->in_command = NULL;
+	(void)inflight_set(&x->shard->server->inflight, &x->share, 0);
+	jmap_call_fini(&x->call);
+	json_decref(x->head);
+	buffer_fini(&x->head_text);
+	buffer_fini(&x->data);
+	free(x);
+}
+
+static void abandon_xjmap(void *arg)
+{
+	struct xjmap *x = *(struct xjmap **)arg;
+
+	if (x == NULL)
+		return;
+	x->in_command = NULL;
+	atomic_store(&x->call.task.is_abandoned, true);
+}
+
+static bool serves_account(const struct jmap_call *c)
+{
+	struct backend *b = c->backend;
+
+	return backend_may_serve(b) && !holds_user(b, bytes_of(c->head.user)) &&
+	       !move_gate_has_moved(b, bytes_of(c->head.root));
+}
+
+static enum cmd_step answer_xjmap(struct session *s, struct jmap_call *c)
+{
+	/* What was read while the account left this server may be incomplete. */
+	if (c->interruption == MAIL_NOT_MASTER || c->interruption == MAIL_OUTCOME_UNKNOWN || !serves_account(c))
+		return answer_store_result(s, s->cmd, STORE_NOT_MASTER);
+	if (c->interruption != MAIL_OK)
+		return answer_no(s->cmd, "XINDEXING", json_string_value(json_object_get(c->error, "description")));
+	session_write_piece(s, &c->responses, false);
+	if (c->data_out.n > 0) {
+		buffer_add_str(&c->responses, "* XJMAPDATA ~");
+		imap_write_literal_head(&c->responses, c->data_out.n, false);
+		session_write_piece(s, &c->responses, true);
+		session_write_piece(s, &c->data_out, false);
+		session_write_str(s, "\r\n");
+	}
+	return answer_ok(s->cmd, "done");
+}
+
+static void end_xjmap(void *arg)
+{
+	struct xjmap *x = arg;
+	struct session *s = map_get_u64(&x->shard->clients, x->client);
+	const enum cmd_step step = s != NULL ? answer_xjmap(s, &x->call) : CMD_DONE;
+
+	free_xjmap(x);
+	if (s != NULL) {
+		s->client.waiting--;
+		session_resume(s, step);
+	}
+}
+
+static void run_xjmap(void *arg)
+{
+	struct xjmap *x = arg;
+
+	if (!atomic_load(&x->call.task.is_abandoned))
+		jmap_dispatch(&x->call);
+}
+
+static void parse_xjmap_head(void *arg)
+{
+	struct xjmap *x = arg;
+
+	x->head = jmap_head_read(buffer_bytes(&x->head_text), &x->call.head);
+	buffer_fini(&x->head_text);
+}
+
+static enum cmd_step start_xjmap(struct session *s, struct xjmap *x)
+{
+	struct jmap_call *c = &x->call;
+	struct xjmap **in_command;
+
+	if (x->head == NULL || !serves_account(c)) {
+		const bool is_malformed = x->head == NULL;
+
+		free_xjmap(x);
+		return is_malformed ? answer_no(s->cmd, "CANNOT", "the head of the call is malformed")
+		                    : answer_store_result(s, s->cmd, STORE_NOT_MASTER);
+	}
+	in_command = x->in_command = arena_alloc(&s->cmd->arena, sizeof(*in_command));
+	*in_command = x;
+	arena_on_free(&s->cmd->arena, abandon_xjmap, in_command);
+	s->client.waiting++;
+	mail_task_init(&c->task, x->shard, bytes_of(c->head.user), "jmap", c->head.peer);
+	mail_task_start(&c->task, run_xjmap, end_xjmap, x);
+	return CMD_WANT_COMMIT;
+}
+
+static void start_parsed_xjmap(struct client *c, void *arg)
+{
+	struct session *s = (struct session *)c;
+	enum cmd_step step;
+
+	if (c == NULL) {
+		free_xjmap(arg);
+		return;
+	}
+	step = start_xjmap(s, arg);
+	if (step != CMD_WANT_COMMIT)
+		session_resume(s, step);
+}
+
+enum cmd_step cmd_xjmap(struct session *s, struct command *cmd)
+{
+	const struct bytes head = cmd->c.words[0], data = cmd->c.words[1];
+	struct mail_error e;
+	struct xjmap *x;
+
+	/* Not in a session that a frontend has opened for a user. */
+	if (!s->identity.is_proxy || !auth_is_proxy(s->backend->cfg, bytes_of(s->identity.user)))
+		return answer_no(cmd, "NOPERM", "only frontends run JMAP methods");
+	x = must_calloc(1, sizeof(*x));
+	x->shard = s->client.shard;
+	x->client = s->client.id;
+	(void)imap_input_hold(&s->input, 0); /* the input is freed once it is copied */
+	if (!client_charge(&s->client, &x->share, head.n + data.n, &e)) {
+		free_xjmap(x);
+		return answer_error(s, cmd, &e);
+	}
+	buffer_add(&x->head_text, head);
+	buffer_add(&x->data, data);
+	x->call.backend = s->backend;
+	x->call.data = buffer_bytes(&x->data);
+	if (head.n > MAX_HEAD_ON_LOOP) {
+		client_work(&s->client, parse_xjmap_head, start_parsed_xjmap, x);
+		return CMD_WANT_COMMIT;
+	}
+	parse_xjmap_head(x);
+	return start_xjmap(s, x);
+}

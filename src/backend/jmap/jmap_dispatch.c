@@ -1,0 +1,77 @@
+/* jmap_dispatch.c - finds the handler of a call, and the types that have a state. */
+#include "jmap_dispatch.h"
+
+#include <string.h>
+
+#include "jmap_handlers.h"
+#include "jmap_type.h"
+
+static const struct jmap_handler *const handler_tables[] = {
+	jmap_history_handlers, jmap_objects_handlers, jmap_mailboxes_handlers,  jmap_reading_handlers,
+	jmap_writing_handlers, jmap_search_handlers,  jmap_submission_handlers, jmap_push_handlers,
+};
+#define HANDLER_TABLE_COUNT (sizeof(handler_tables) / sizeof(handler_tables[0]))
+
+static const struct jmap_handler *find_jmap_handler(const char *method)
+{
+	for (size_t i = 0; i < HANDLER_TABLE_COUNT; i++) {
+		for (const struct jmap_handler *h = handler_tables[i]; h->method != NULL; h++) {
+			if (strcmp(h->method, method) == 0)
+				return h;
+		}
+	}
+	return NULL;
+}
+
+static bool is_state_wanted(const json_t *types, const char *name)
+{
+	return types == NULL || jmap_list_has(types, name);
+}
+
+bool jmap_states(struct jmap_call *c, const struct jmap_type *unused)
+{
+	static const char *const fixed[] = { LEDGER_EMAIL, LEDGER_THREAD, LEDGER_DELIVERY };
+	json_t *states = jmap_keep(c, json_object()), *types = NULL;
+	struct buffer text = { 0 };
+	bool ok;
+
+	(void)unused;
+	if (!jmap_argument(c, "types", JSON_ARRAY, &types) || jmap_ledger(c) == NULL)
+		return false;
+	for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++) {
+		if (is_state_wanted(types, fixed[i]))
+			(void)json_object_set_new(states, fixed[i], jmap_state(c, fixed[i]));
+	}
+	jmap_json_write(&text, states);
+	ok = jmap_respond_text(c, NULL, buffer_bytes(&text));
+	buffer_fini(&text);
+	return ok;
+}
+
+void jmap_dispatch(struct jmap_call *c)
+{
+	const struct jmap_handler *h = find_jmap_handler(c->head.method);
+
+	c->root = bytes_of(c->head.root);
+	c->is_owner = names_is_inbox(&c->task.user.names, c->root, c->task.user.names.user);
+	if (!json_is_object(c->head.created_ids))
+		c->head.created_ids = jmap_keep(c, json_object());
+	if (h == NULL)
+		(void)jmap_fail(c, "unknownMethod", "The account's server does not know %s.", c->head.method);
+	else if (h->is_personal && !c->is_owner)
+		(void)jmap_fail(c, "accountNotSupportedByMethod", "%s works only in your own account.", h->method);
+	else if (!h->run(c, h->type))
+		(void)jmap_fail(c, "serverFail", "%s has failed.", h->method); /* unless the handler has said why */
+	jmap_close_ledger(c);
+	jmap_respond_error(c);
+}
+
+void jmap_call_fini(struct jmap_call *c)
+{
+	json_decref(c->error);
+	json_decref(c->refusal);
+	json_decref(c->kept);
+	buffer_fini(&c->responses);
+	buffer_fini(&c->data_out);
+	mail_task_fini(&c->task);
+}

@@ -1,0 +1,262 @@
+/* ledger_follow.c - compares a ledger with the mailboxes of its tree.
+ *
+ * A round adds and changes copies first. Copies are removed, and modseqs are noted, only by a round that has seen all
+ * mailboxes in one view. So a message that was moved never appears destroyed, and an incomplete round can be repeated.
+ */
+#include <stdlib.h>
+
+#include "imap_flags.h"
+#include "ledger_private.h"
+
+#define MESSAGES_PER_ROUND 20000
+#define MAX_KEYWORD_TEXT (64u << 20) /* of all distinct sets */
+
+struct follow_round {
+	struct ledger_content *c;
+	const struct mail_user *user;
+	struct store_view *view;
+	uint64_t visit;
+	size_t budget;                /* of new messages */
+	struct ledger_pairs removals; /* folder, UID */
+	struct followed_folder {
+		uint32_t folder;
+		modseq_t modseq;
+	} * followed;
+	size_t followed_count;
+	struct fault *unreadable;
+	struct mail_error *error;
+
+	/* Of the current mailbox. */
+	struct mailbox mailbox;
+	uint32_t folder;
+	bool is_incomplete;
+	struct message last; /* whose keywords are LAST_KEYWORDS; UID 0: none */
+	uint32_t last_keywords;
+};
+
+static void note_removal(struct follow_round *r, uint32_t uid)
+{
+	if (ledger_copy_at(r->c, r->folder, uid) != 0)
+		ledger_add_pair(&r->removals, r->folder, uid);
+}
+
+static void follow_message(struct follow_round *r, const struct message *m)
+{
+	struct ledger_content *c = r->c;
+	const struct ledger_copy known = c->l.copies[ledger_copy_at(c, r->folder, m->uid)];
+	uint32_t email = known.email;
+
+	if ((m->flags & IMAP_FLAG_DELETED) != 0) {
+		note_removal(r, m->uid);
+		return;
+	}
+	if (r->last.uid == 0 || r->last.flags != m->flags || r->last.keywords != m->keywords) {
+		r->last = *m;
+		r->last_keywords = ledger_log_keywords(c, r->view, &r->mailbox, m);
+	}
+	if (email == 0) {
+		email = ledger_identify(c, r->view, m, r->unreadable);
+		r->is_incomplete |= email == 0;
+		r->budget -= email != 0;
+	} else if (c->sets[known.keywords].logged == r->last_keywords) {
+		return;
+	}
+	if (email != 0)
+		ledger_emit(c,
+		            (struct ledger_op){ LEDGER_OP_COPY, .n = { r->folder, m->uid, email, r->last_keywords } });
+}
+
+static bool round_continues(const struct follow_round *r)
+{
+	return r->budget > 0 && r->c->set_bytes <= MAX_KEYWORD_TEXT;
+}
+
+static enum store_result follow_changes(struct follow_round *r)
+{
+	enum store_result result = STORE_OK;
+	struct view_changes it;
+	struct view_change change;
+	struct message m;
+	struct fault why;
+
+	store_view_changes(r->view, r->mailbox.id, r->c->l.folders[r->folder].modseq, &it);
+	while (result == STORE_OK && round_continues(r) && view_changes_next(&it, &change)) {
+		if (change.is_gone)
+			note_removal(r, change.uid);
+		else if ((result = store_view_message(r->view, r->mailbox.id, change.uid, &m, &why)) == STORE_OK)
+			follow_message(r, &m);
+	}
+	view_changes_end(&it);
+	return result == STORE_OK ? it.result : result;
+}
+
+static enum store_result follow_all_messages(struct follow_round *r)
+{
+	const struct ledger_folder *f = &r->c->l.folders[r->folder];
+	struct view_messages it;
+	struct message m;
+	size_t slot = 0;
+
+	store_view_messages(r->view, r->mailbox.id, 1, &it);
+	while (round_continues(r) && view_messages_next(&it, &m)) {
+		for (; slot < f->slot_count && f->slots[slot].uid < m.uid; slot++)
+			note_removal(r, f->slots[slot].uid);
+		follow_message(r, &m);
+		slot += slot < f->slot_count && f->slots[slot].uid == m.uid;
+	}
+	view_messages_end(&it);
+	for (; slot < f->slot_count; slot++)
+		note_removal(r, f->slots[slot].uid);
+	return it.result;
+}
+
+/* Find or add the folder of the current mailbox, and refresh what is not logged. */
+static void enter_folder(struct follow_round *r)
+{
+	const struct mailbox *m = &r->mailbox;
+	struct ledger *l = &r->c->l;
+	struct buffer id = { 0 };
+	struct ledger_folder *f;
+
+	mail_mailbox_id(r->user->server, m, &id);
+	r->folder = ledger_find_folder(l, buffer_bytes(&id));
+	if (r->folder == 0 || l->folders[r->folder].uidvalidity != m->uidvalidity) {
+		r->folder = l->folder_count;
+		ledger_emit(r->c,
+		            (struct ledger_op){ LEDGER_OP_FOLDER, { r->folder, m->uidvalidity }, buffer_bytes(&id) });
+	}
+	buffer_fini(&id);
+	f = &l->folders[r->folder];
+	f->visit = r->visit;
+	f->handle = mail_handle_of(r->user, m);
+	if (f->name == NULL || !bytes_equal_str(m->name, f->name)) {
+		free(f->name);
+		f->name = bytes_to_str(m->name);
+	}
+	r->last.uid = 0;
+	r->is_incomplete = false;
+}
+
+static bool follow_folder(struct follow_round *r)
+{
+	const struct mailbox *m = &r->mailbox;
+	const size_t removals = r->removals.count;
+	const struct ledger_folder *f;
+	enum store_result result = STORE_OK;
+	bool can_follow;
+
+	enter_folder(r);
+	f = &r->c->l.folders[r->folder];
+	if (f->modseq == m->highestmodseq)
+		return true;
+	can_follow = f->modseq != 0 && f->modseq < m->highestmodseq;
+	if (can_follow)
+		result = follow_changes(r);
+	/* The count also reveals messages that have come or gone without a modseq. */
+	if (result == STORE_OK && round_continues(r) &&
+	    (!can_follow ||
+	     f->slot_count - f->unused_slots - (r->removals.count - removals) != m->exists - m->deleted)) {
+		r->removals.count = removals;
+		result = follow_all_messages(r);
+	}
+	if (!r->is_incomplete) {
+		r->followed = ledger_grow(r->followed, r->followed_count, sizeof(*r->followed));
+		r->followed[r->followed_count++] = (struct followed_folder){ r->folder, m->highestmodseq };
+	}
+	return mail_store_succeeded(result == STORE_OK ? STORE_OK : STORE_FAILED, r->error);
+}
+
+/* *IS_VISIBLE is set if the user may know of it. */
+static bool follow_mailbox(struct follow_round *r, mailbox_id_t id, bool *is_visible)
+{
+	const struct mailbox *m = &r->mailbox;
+	acl_rights_t rights;
+	struct fault why;
+
+	if (store_view_mailbox_by_id(r->view, id, &r->mailbox, &why) != STORE_OK)
+		return mail_store_succeeded(STORE_FAILED, r->error);
+	if (!mailbox_is_mail(m->acl))
+		return true;
+	if (mail_check(r->user, MAY_LIST_AND_READ, m->name, m->acl, &rights, r->error)) {
+		*is_visible = true;
+		return follow_folder(r);
+	}
+	*is_visible |= access_grants(MAY_LIST, rights) || names_is_owner(&r->user->names, m->name, r->user->names.user);
+	return r->error->code != MAIL_GROUPS_UNKNOWN;
+}
+
+static bool follow_tree(struct follow_round *r, struct bytes root)
+{
+	struct buffer below = { 0 };
+	struct view_names it;
+	struct bytes name;
+	struct fault why;
+	mailbox_id_t id;
+	bool is_visible = false;
+	const enum store_result found = store_view_mailbox(r->view, root, &r->mailbox, &why);
+	bool ok = found == STORE_OK ? follow_mailbox(r, r->mailbox.id, &is_visible)
+	                            : found == STORE_NO_MAILBOX || mail_fail_with(r->error, &why);
+
+	buffer_add(&below, root);
+	buffer_add_u8(&below, '.');
+	store_view_names(r->view, buffer_bytes(&below), &it);
+	while (ok && round_continues(r) && view_names_next(&it, &name, &id))
+		ok = follow_mailbox(r, id, &is_visible);
+	view_names_end(&it);
+	buffer_fini(&below);
+	return ok && mail_store_succeeded(it.result, r->error) &&
+	       (is_visible || mail_store_succeeded(STORE_NO_MAILBOX, r->error));
+}
+
+static void finish_follow_round(struct follow_round *r)
+{
+	struct ledger_content *c = r->c;
+
+	for (size_t i = 0; i < r->removals.count; i++)
+		ledger_emit(c, (struct ledger_op){ LEDGER_OP_COPY,
+		                                   .n = { r->removals.at[i].key, r->removals.at[i].value } });
+	for (size_t i = 0; i < r->followed_count; i++) {
+		const struct followed_folder *done = &r->followed[i];
+		const struct ledger_folder *f = &c->l.folders[done->folder];
+
+		ledger_emit(c, (struct ledger_op){ LEDGER_OP_FOLDER,
+		                                   { done->folder, f->uidvalidity, done->modseq },
+		                                   bytes_of(f->id) });
+	}
+	for (uint32_t i = 1; i < c->l.folder_count; i++) {
+		const struct ledger_folder *f = &c->l.folders[i];
+
+		if (f->id == NULL || f->visit == r->visit)
+			continue;
+		/* A removal may shorten the list of slots. */
+		for (size_t at = f->slot_count; at > 0; at = at - 1 < f->slot_count ? at - 1 : f->slot_count) {
+			if (f->slots[at - 1].copy != 0)
+				ledger_emit(c, (struct ledger_op){ LEDGER_OP_COPY, .n = { i, f->slots[at - 1].uid } });
+		}
+		ledger_emit(c, (struct ledger_op){ LEDGER_OP_FOLDER, .n = { i } });
+	}
+}
+
+enum ledger_progress ledger_follow(struct ledger_content *c, const struct mail_user *u, struct store_view *v,
+                                   struct bytes root, struct fault *unreadable_r, struct mail_error *e)
+{
+	struct follow_round r = { .c = c,
+		                  .user = u,
+		                  .view = v,
+		                  .visit = ++c->mark,
+		                  .budget = MESSAGES_PER_ROUND,
+		                  .unreadable = unreadable_r,
+		                  .error = e };
+	const bool ok =
+		follow_tree(&r, root) &&
+		(c->set_bytes <= MAX_KEYWORD_TEXT ||
+	         mail_fail_limit(e, &(struct limit_hit){ "the account's combinations of keywords have too many bytes",
+	                                                 NULL, MAX_KEYWORD_TEXT }));
+
+	if (ok && r.budget > 0)
+		finish_follow_round(&r);
+	ledger_settle(c, true);
+	free(r.removals.at);
+	free(r.followed);
+	return !ok ? LEDGER_FAILED : r.budget > 0 ? LEDGER_FOLLOWED : LEDGER_HAS_MORE;
+}

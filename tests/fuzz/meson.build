@@ -16,6 +16,7 @@ fuzz_targets = {
   'imap_threads': ['base', 'imap'],
   'imap_url': ['base', 'imap'],
   'inflate': ['base', 'net'],
+  'jmap_patch': ['base', 'jmap'],
   'journal_open': ['base', 'mime', 'imap', 'kv', 'store'],
   'keywords': ['base', 'kv', 'store'],
   'kv_check': ['base', 'kv'],

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "log.h"
 #include "managesieve_global.h"
 #include "quota.h"
 #include "script_cache.h"
+#include "script_rules.h"
 #include "scripts.h"
 #include "sieve_records.h"
 #include "view_scripts.h"
@@ -26,14 +26,10 @@ void managesieve_answer_result(struct managesieve_session *s, enum store_result 
 			"NO (TRYLATER) \"scripts cannot be stored until all members of the server are upgraded\"\r\n",
 	};
 
-	if (result == STORE_LIMIT)
-		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
-	if (result == STORE_OVER_QUOTA)
-		atomic_fetch_add(&s->backend->counters.over_quota, 1);
+	script_count_result(s->backend, result);
 	if (result == STORE_LIMIT)
 		managesieve_answer(&s->front, "NO (QUOTA/MAXSCRIPTS)",
-		                   s->inbox.n > 0 ? "too many scripts (limit: sieve_maxscripts)"
-		                                  : "too many global scripts (limit: 1000)");
+		                   s->inbox.n > 0 ? SCRIPTS_ARE_TOO_MANY : "too many global scripts (limit: 1000)");
 	else if (answers[result] != NULL)
 		managesieve_answer_lines(&s->front, bytes_of(answers[result]));
 	else if (result == STORE_NO_MAILBOX)
@@ -52,10 +48,9 @@ static size_t most_scripts(const struct managesieve_session *s)
 /* False: answered. */
 static bool script_size_is_allowed(struct managesieve_session *s, uint64_t size)
 {
-	if (size <= scripts_config(s->backend)->max_script_size && size <= SCRIPT_TEXT_MAX)
+	if (script_size_fits(s->backend, size))
 		return true;
-	atomic_fetch_add(&s->backend->counters.limits_hit, 1);
-	managesieve_answer(&s->front, "NO (QUOTA/MAXSIZE)", "the script is too large (limit: sieve_maxscriptsize)");
+	managesieve_answer(&s->front, "NO (QUOTA/MAXSIZE)", SCRIPT_IS_TOO_LARGE);
 	return false;
 }
 
@@ -144,15 +139,8 @@ static enum store_result send_script(struct managesieve_session *s, struct store
 
 static void answer_change(struct managesieve_session *s, const struct intent_script *in, enum store_result result)
 {
-	static const char *const words[] = { [SCRIPT_PUT] = "put",
-		                             [SCRIPT_ACTIVATE] = "activate",
-		                             [SCRIPT_DELETE] = "delete",
-		                             [SCRIPT_RENAME] = "rename" };
-
 	if (result == STORE_OK)
-		log_event(LOG_INFO, "backend.managesieve.changed", LOG_U64("conn", s->client.id),
-		          LOG_STR("user", s->front.line.identity.user), LOG_STR("how", words[in->how]),
-		          LOG_BYTES("script", in->name));
+		script_log_change(s->client.id, s->front.line.identity.user, in);
 	managesieve_answer_result(s, result);
 }
 
@@ -197,7 +185,7 @@ struct script_check {
 	struct arena arena;
 	struct managesieve_command cmd;
 	struct bytes text;
-	sieve_extensions_t extensions;
+	const struct backend *backend;
 	bool compiles;
 	struct fault why;
 };
@@ -205,10 +193,8 @@ struct script_check {
 static void compile_on_pool(void *arg)
 {
 	struct script_check *check = arg;
-	struct sieve_script *script = sieve_compile(check->text, check->extensions, &check->why);
 
-	check->compiles = script != NULL;
-	sieve_script_free(&script);
+	check->compiles = script_compiles(check->backend, check->text, &check->why);
 }
 
 static void script_checked(struct client *c, void *arg)
@@ -239,7 +225,7 @@ static void check_script(struct managesieve_session *s, const struct managesieve
 	check->cmd = *cmd;
 	for (size_t i = 0; i < cmd->count; i++)
 		check->text = check->cmd.args[i] = arena_copy(&check->arena, cmd->args[i]);
-	check->extensions = scripts_config(s->backend)->extensions;
+	check->backend = s->backend;
 	client_work(&s->client, compile_on_pool, script_checked, check);
 }
 
@@ -262,7 +248,7 @@ void managesieve_do(struct managesieve_session *s, struct store_view *v, mailbox
 		break;
 	case MANAGESIEVE_PUTSCRIPT:
 		if (cmd->args[1].n == 0) /* RFC 5804 section 2.6 */
-			managesieve_answer(&s->front, "NO", "the script is empty");
+			managesieve_answer(&s->front, "NO", SCRIPT_IS_EMPTY);
 		else if (script_size_is_allowed(s, cmd->args[1].n))
 			check_script(s, cmd);
 		break;

@@ -55,15 +55,30 @@ bool mail_quota_of(const struct mail_user *u, struct store_view *v, struct bytes
 	return result != STORE_FAILED || mail_fail_with(e, &why);
 }
 
-/* Whether little enough of the resource R is left, by Cyrus's keys. */
-static bool is_running_out(const struct config *cfg, const struct quota *q, unsigned r)
+/* How little of the resource R must be left for a warning, by Cyrus's keys; 0: that does not matter. */
+static uint64_t warning_margin(const struct config *cfg, const struct quota *q, unsigned r)
 {
-	const uint64_t limit = q->limits.limit[r];
 	const uint64_t margin = r == QUOTA_STORAGE   ? config_number(cfg, "quotawarnkb")
 	                        : r == QUOTA_MESSAGE ? config_number(cfg, "quotawarnmsg")
 	                                             : 0;
 
-	return margin == 0 || limit < margin || limit - quota_used(q, r) < margin;
+	return margin <= q->limits.limit[r] ? margin : 0;
+}
+
+static bool is_running_out(const struct config *cfg, const struct quota *q, unsigned r)
+{
+	const uint64_t margin = warning_margin(cfg, q, r);
+
+	return margin == 0 || q->limits.limit[r] - quota_used(q, r) < margin;
+}
+
+uint64_t mail_quota_warning_level(const struct mail_user *u, const struct quota *q, enum quota_resource r)
+{
+	const uint64_t limit = q->limits.limit[r], margin = warning_margin(u->server->cfg, q, r);
+	const uint64_t percent = config_number(u->server->cfg, "quotawarn");
+	const uint64_t level = percent >= 100 ? limit : limit / 100 * percent + limit % 100 * percent / 100;
+
+	return margin > 0 && limit - margin > level ? limit - margin : level;
 }
 
 double mail_quota_warning(const struct mail_user *u, const struct quota *q)

@@ -14,6 +14,8 @@ bool mail_quota_of(const struct mail_user *u, struct store_view *v, struct bytes
                    struct mail_error *e);
 /* How full Q is, in percent, if the `quotawarn` keys call for a warning; else 0. Exceeded limits are left out. */
 double mail_quota_warning(const struct mail_user *u, const struct quota *q);
+/* The usage of the limited resource R above which those keys call for a warning, in the unit of its limit. */
+uint64_t mail_quota_warning_level(const struct mail_user *u, const struct quota *q, enum quota_resource r);
 
 /* Error: DENIED. */
 bool mail_quota_may_set(const struct mail_user *u, struct bytes root, struct mail_error *e);

@@ -9,6 +9,7 @@ unit_tests = {
   'imap_reader': ['imap'],
   'imap_threads': ['imap'],
   'imap_url': ['imap'],
+  'jmap_objects': ['jmap'],
   'lmtp': ['lmtp'],
   'managesieve': ['managesieve'],
   'mime': ['mime'],

@@ -27,6 +27,8 @@ struct jmap_type {
 
 	/* A new array of all objects with all properties, in the order of a /query without a sort. */
 	json_t *(*list)(struct jmap_call *c);
+	/* Change the array ALL for the capabilities of this request. States do not depend on that. */
+	void (*adapt)(struct jmap_call *c, json_t *all);
 
 	/* Further arguments of /set and of /query, separated by spaces. The functions below read them. */
 	const char *set_arguments, *query_arguments;
@@ -41,13 +43,15 @@ struct jmap_type {
 	 * properties in which the listed object then differs from GIVEN. NULL function: creating is forbidden. */
 	json_t *(*create)(struct jmap_call *c, unsigned object, json_t *given);
 	/* AFTER is BEFORE with the patch applied; a property that was set to null is null. It is also called if the two
-	 * are equal, because an earlier attempt may be incomplete. */
+	 * are equal, because an earlier attempt may be incomplete. BEFORE was listed after the call's last creation,
+	 * and for DESTROY after its last update. */
 	bool (*update)(struct jmap_call *c, unsigned object, json_t *before, json_t *after);
 	bool (*destroy)(struct jmap_call *c, unsigned object, json_t *before);
 	/* Objects with a higher rank are destroyed first, such as children before their parents. */
 	size_t (*destroy_rank)(struct jmap_call *c, json_t *object);
 	/* Called after all changes and before the last list, with the response so far; and after the response has been
-	 * added, for implicit calls. */
+	 * added, for implicit calls. For the first, empty members such as notCreated are not yet null, "created" has
+	 * only the ids, and further objects may be added to "updated". */
 	bool (*before_response)(struct jmap_call *c, unsigned next_object, json_t *response);
 	bool (*after_response)(struct jmap_call *c, unsigned next_object, json_t *response);
 };

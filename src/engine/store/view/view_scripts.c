@@ -23,6 +23,7 @@ bool view_scripts_next(struct view_scripts *it)
 	if (!view_attributes_next(&it->attributes, &of) || of.name.p[0] != SCRIPT_MARK)
 		return false;
 	it->name = bytes_from(of.name, 1);
+	it->digest = bytes_sub(of.value, 0, SCRIPT_DIGEST_SIZE);
 	it->text = bytes_from(of.value, SCRIPT_DIGEST_SIZE);
 	it->is_active = bytes_equal(it->name, it->active);
 	return true;

@@ -5,7 +5,7 @@
 #include "store_view.h"
 
 struct view_scripts {
-	struct bytes name, text; /* of the one at hand; lent until the view is closed */
+	struct bytes name, text, digest; /* of the current one; lent until the view is closed */
 	bool is_active;
 
 	struct view_attributes attributes;

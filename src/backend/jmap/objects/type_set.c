@@ -1,0 +1,434 @@
+/* type_set.c - /set of a listed type. Objects are numbered as they appear in "create", "update" and "destroy", whatever
+ * the order in which they are processed. The type is listed at most once for each of these, and once at the end. */
+#include <stdlib.h>
+
+#include "jmap_patch.h"
+#include "type_private.h"
+
+struct listed_set {
+	struct jmap_call *call;
+	const struct jmap_type *type;
+	json_t *create, *update, *destroy; /* the arguments; each may be NULL */
+	json_t *objects;                   /* by id, as last listed */
+	bool is_stale;                     /* something has changed since */
+	bool has_changed;
+	json_t *waiting;  /* creation id -> its number, until its creation begins */
+	json_t *doomed;   /* id -> the number under which it is destroyed */
+	json_t *expected; /* id -> the object as the client believes it to be after its update */
+	json_t *given;    /* creation id -> the object with its references resolved */
+	json_t *response;
+};
+
+static const char *const listed_set_members[] = { "created",    "updated",    "destroyed",
+	                                          "notCreated", "notUpdated", "notDestroyed" };
+#define LISTED_SET_MEMBERS (sizeof(listed_set_members) / sizeof(*listed_set_members))
+
+static json_t *listed_answers(const struct listed_set *s, const char *member)
+{
+	return json_object_get(s->response, member);
+}
+
+static bool list_for_set(struct listed_set *s)
+{
+	json_t *all;
+
+	if (!s->is_stale)
+		return true;
+	if ((s->objects != NULL && jmap_updated_ledger(s->call) == NULL) || (all = jmap_list(s->call, s->type)) == NULL)
+		return false;
+	s->objects = type_index(s->call, all);
+	s->is_stale = false;
+	return true;
+}
+
+/* Put the refusal of the object KEY into MEMBER. False: the call has failed instead. */
+static bool answer_with_refusal(struct listed_set *s, const char *member, struct bytes key)
+{
+	if (jmap_has_failed(s->call))
+		return false;
+	if (s->call->refusal == NULL)
+		return jmap_fail(s->call, "serverFail", "a change has failed without a reason");
+	jmap_set_member(listed_answers(s, member), key, jmap_take_refusal(s->call));
+	return true;
+}
+
+static bool was_object_changed_before(struct jmap_call *c, unsigned object)
+{
+	for (unsigned action = 0; c->head.attempt > 0 && action < JMAP_MAX_ACTIONS; action++) {
+		if (jmap_was_done(c, (struct jmap_place){ object, action }))
+			return true;
+	}
+	return false;
+}
+
+/* Refuse the members of OBJECT that are no properties. */
+static void refuse_unknown_properties(struct listed_set *s, json_t *object)
+{
+	unsigned count = 0;
+
+	for (void *it = json_object_iter(object); it != NULL && count < 32; it = json_object_iter_next(object, it)) {
+		const struct bytes name = jmap_iter_key(it);
+
+		if (type_property(s->call, s->type, name) == NULL) {
+			(void)jmap_refuse_property(s->call, json_object_iter_key(it), "%s has no property \"%.*s\"",
+			                           s->type->name, TYPE_QUOTED(name));
+			count++;
+		}
+	}
+}
+
+/* The creation id in OBJECT's property P, without its #; p is NULL if there is none. */
+static struct bytes creation_id_in(const json_t *object, const struct jmap_property *p)
+{
+	const struct bytes value = jmap_bytes(json_object_get(object, p->name));
+
+	return (p->flags & JMAP_REFERENCE) != 0 && bytes_starts(value, BYTES_LIT("#")) ? bytes_from(value, 1)
+	                                                                               : BYTES_NONE;
+}
+
+static void resolve_listed_references(struct listed_set *s, json_t *object)
+{
+	for (const struct jmap_property *p = s->type->properties; p->name != NULL; p++) {
+		const struct bytes creation_id = creation_id_in(object, p);
+		json_t *id = jmap_get_member(s->call->head.created_ids, creation_id);
+
+		if (id != NULL)
+			(void)json_object_set(object, p->name, id);
+		else if (creation_id.p != NULL)
+			(void)jmap_refuse_property(s->call, p->name, "no object was created as \"%.*s\"",
+			                           TYPE_QUOTED(creation_id));
+	}
+}
+
+/* ---- create ---- */
+
+static json_t *try_listed_creation(struct listed_set *s, unsigned object, json_t *given)
+{
+	struct jmap_call *c = s->call;
+
+	if (s->type->create == NULL) {
+		(void)jmap_refuse(c, "forbidden", "clients cannot create objects of the type %s", s->type->name);
+		return NULL;
+	}
+	if (!json_is_object(given)) {
+		(void)jmap_refuse(c, "invalidProperties", "a new %s must be an object", s->type->name);
+		return NULL;
+	}
+	refuse_unknown_properties(s, given);
+	for (const struct jmap_property *p = s->type->properties; p->name != NULL; p++) {
+		if ((p->flags & JMAP_SERVER_SET) != 0 && type_shows(c, p) && json_object_get(given, p->name) != NULL)
+			(void)jmap_refuse_property(c, p->name, "only the server sets \"%s\"", p->name);
+	}
+	resolve_listed_references(s, given);
+	return c->refusal == NULL ? s->type->create(c, object, given) : NULL;
+}
+
+/* Create the object CREATION_ID, unless that has begun, after those that it refers to. */
+static bool create_listed_object(struct listed_set *s, struct bytes creation_id)
+{
+	const json_t *waiting = jmap_get_member(s->waiting, creation_id);
+	const unsigned object = (unsigned)json_integer_value(waiting);
+	json_t *given, *id;
+
+	if (waiting == NULL)
+		return true;
+	(void)json_object_deln(s->waiting, (const char *)creation_id.p, creation_id.n);
+	given = json_copy(jmap_get_member(s->create, creation_id));
+	jmap_set_member(s->given, creation_id, given);
+	for (const struct jmap_property *p = s->type->properties; p->name != NULL; p++) {
+		if (!create_listed_object(s, creation_id_in(given, p)))
+			return false;
+	}
+	id = try_listed_creation(s, object, given);
+	if (id == NULL)
+		return answer_with_refusal(s, "notCreated", creation_id);
+	s->is_stale = s->has_changed = true;
+	jmap_set_member(listed_answers(s, "created"), creation_id, json_pack("{s:O}", "id", id));
+	jmap_set_member(s->call->head.created_ids, creation_id, id);
+	return true;
+}
+
+static bool create_listed_objects(struct listed_set *s)
+{
+	json_int_t object = 0;
+
+	for (void *it = json_object_iter(s->create); it != NULL; it = json_object_iter_next(s->create, it))
+		jmap_set_member(s->waiting, jmap_iter_key(it), json_integer(object++));
+	for (void *it = json_object_iter(s->create); it != NULL; it = json_object_iter_next(s->create, it)) {
+		if (!create_listed_object(s, jmap_iter_key(it)))
+			return false;
+	}
+	return true;
+}
+
+/* ---- update ---- */
+
+/* An earlier attempt may have changed what the client has correctly repeated from before it. */
+static void check_fixed_properties(struct listed_set *s, unsigned object, const json_t *before, json_t *after)
+{
+	for (const struct jmap_property *p = s->type->properties; p->name != NULL; p++) {
+		if ((p->flags & (JMAP_SERVER_SET | JMAP_IMMUTABLE)) == 0 ||
+		    json_equal(type_value(before, p->name), type_value(after, p->name)))
+			continue;
+		if (was_object_changed_before(s->call, object))
+			(void)json_object_set(after, p->name, type_value(before, p->name));
+		else
+			(void)jmap_refuse_property(s->call, p->name, "\"%s\" cannot be changed", p->name);
+	}
+}
+
+/* BEFORE with PATCH applied, for as long as the call lasts. NULL: it is refused. */
+static json_t *patch_listed_object(struct listed_set *s, unsigned object, json_t *before, json_t *patch)
+{
+	json_t *after = jmap_keep(s->call, json_deep_copy(before));
+	struct bytes path;
+	const char *reason;
+
+	/* A property of a capability that is not used is as unknown as any other. */
+	for (const struct jmap_property *p = s->type->properties; p->name != NULL; p++) {
+		if (!type_shows(s->call, p))
+			(void)json_object_del(after, p->name);
+	}
+	reason = jmap_patch_apply(after, patch, &path);
+	if (reason != NULL) {
+		(void)jmap_refuse(s->call, "invalidPatch", "\"%.*s\" %s", TYPE_QUOTED(path), reason);
+		return NULL;
+	}
+	refuse_unknown_properties(s, after);
+	(void)json_object_update_missing(after, before);
+	resolve_listed_references(s, after);
+	check_fixed_properties(s, object, before, after);
+	return s->call->refusal == NULL && !jmap_has_failed(s->call) ? after : NULL;
+}
+
+static bool was_destroyed_before(struct listed_set *s, struct bytes id)
+{
+	const json_t *object = jmap_get_member(s->doomed, id);
+	const struct ledger *l = object != NULL && s->call->head.attempt > 0 ? jmap_ledger(s->call) : NULL;
+
+	return l != NULL && (ledger_was_destroyed(l, s->type->name, id) ||
+	                     was_object_changed_before(s->call, (unsigned)json_integer_value(object)));
+}
+
+static bool try_listed_update(struct listed_set *s, unsigned object, struct bytes id, json_t *patch)
+{
+	struct jmap_call *c = s->call;
+	json_t *before = jmap_get_member(s->objects, id), *after;
+
+	if (before == NULL && !was_destroyed_before(s, id))
+		return jmap_refuse(c, "notFound", "there is no such %s", s->type->name);
+	if (s->type->update == NULL)
+		return jmap_refuse(c, "forbidden", "clients cannot update objects of the type %s", s->type->name);
+	if (jmap_get_member(s->doomed, id) != NULL)
+		return jmap_refuse(c, "willDestroy", "the same call destroys it");
+	after = patch_listed_object(s, object, before, patch);
+	if (after == NULL || !s->type->update(c, object, before, after))
+		return false;
+	jmap_set_member(s->expected, id, json_incref(after));
+	return true;
+}
+
+static bool update_listed_objects(struct listed_set *s)
+{
+	unsigned object = (unsigned)json_object_size(s->create);
+
+	if (json_object_size(s->update) > 0 && !list_for_set(s))
+		return false;
+	for (void *it = json_object_iter(s->update); it != NULL; it = json_object_iter_next(s->update, it)) {
+		const struct bytes id = jmap_resolve_id(s->call, jmap_iter_key(it));
+
+		/* It can be named twice: by its id, and by a creation id. */
+		if (jmap_get_member(s->expected, id) != NULL && !list_for_set(s))
+			return false;
+		if (try_listed_update(s, object++, id, json_object_iter_value(it))) {
+			s->is_stale = s->has_changed = true;
+			jmap_set_member(listed_answers(s, "updated"), id, json_null());
+		} else if (!answer_with_refusal(s, "notUpdated", id)) {
+			return false;
+		}
+	}
+	return true;
+}
+
+/* ---- destroy ---- */
+
+struct doomed_object {
+	struct bytes id;
+	unsigned object;
+	json_t *before; /* NULL: it does not exist */
+	size_t rank;
+};
+
+static void note_doomed_objects(struct listed_set *s)
+{
+	const size_t first = json_object_size(s->create) + json_object_size(s->update);
+
+	for (size_t i = 0; i < json_array_size(s->destroy); i++) {
+		const struct bytes id = jmap_resolve_id(s->call, jmap_bytes(json_array_get(s->destroy, i)));
+
+		if (jmap_get_member(s->doomed, id) == NULL)
+			jmap_set_member(s->doomed, id, json_integer((json_int_t)(first + i)));
+	}
+}
+
+static int compare_doomed_objects(const void *left, const void *right)
+{
+	const struct doomed_object *a = left, *b = right;
+
+	return a->rank != b->rank ? (a->rank > b->rank ? -1 : 1) : (int)a->object - (int)b->object;
+}
+
+static bool try_listed_destruction(struct listed_set *s, const struct doomed_object *d)
+{
+	if (d->before == NULL)
+		return was_destroyed_before(s, d->id) ||
+		       jmap_refuse(s->call, "notFound", "there is no such %s", s->type->name);
+	if (s->type->destroy == NULL)
+		return jmap_refuse(s->call, "forbidden", "clients cannot destroy objects of the type %s",
+		                   s->type->name);
+	return s->type->destroy(s->call, d->object, d->before);
+}
+
+static bool destroy_listed_objects(struct listed_set *s)
+{
+	struct doomed_object *rows = arena_array(&s->call->task.arena, json_object_size(s->doomed), sizeof(*rows));
+	size_t count = 0;
+
+	if (json_object_size(s->doomed) > 0 && !list_for_set(s))
+		return false;
+	for (void *it = json_object_iter(s->doomed); it != NULL; it = json_object_iter_next(s->doomed, it)) {
+		struct doomed_object *d = &rows[count++];
+
+		d->id = jmap_iter_key(it);
+		d->object = (unsigned)json_integer_value(json_object_iter_value(it));
+		d->before = jmap_get_member(s->objects, d->id);
+		if (d->before != NULL && s->type->destroy_rank != NULL)
+			d->rank = s->type->destroy_rank(s->call, d->before);
+	}
+	qsort(rows, count, sizeof(*rows), compare_doomed_objects);
+	for (size_t i = 0; i < count; i++) {
+		if (try_listed_destruction(s, &rows[i])) {
+			s->is_stale = s->has_changed = true;
+			(void)json_array_append_new(listed_answers(s, "destroyed"), jmap_string(rows[i].id));
+		} else if (!answer_with_refusal(s, "notDestroyed", rows[i].id)) {
+			return false;
+		}
+	}
+	return true;
+}
+
+/* ---- the response ---- */
+
+/* Add to the object TO the properties of the object ID that are not as in KNOWN. */
+static void add_unexpected_properties(const struct listed_set *s, struct bytes id, const json_t *known, json_t *to)
+{
+	const json_t *object = jmap_get_member(s->objects, id);
+
+	for (const struct jmap_property *p = s->type->properties; object != NULL && p->name != NULL; p++) {
+		if (type_shows(s->call, p) && !json_equal(type_value(object, p->name), json_object_get(known, p->name)))
+			(void)json_object_set(to, p->name, type_value(object, p->name));
+	}
+}
+
+/* Add what the server has changed to "created" and "updated". Returns the ids that the call has changed, as keys. */
+static json_t *complete_listed_answers(struct listed_set *s)
+{
+	json_t *created = listed_answers(s, "created"), *updated = listed_answers(s, "updated");
+	json_t *destroyed = listed_answers(s, "destroyed"), *own_ids = jmap_keep(s->call, json_copy(updated));
+
+	for (void *it = json_object_iter(created); it != NULL; it = json_object_iter_next(created, it)) {
+		json_t *answer = json_object_iter_value(it);
+
+		jmap_set_member(own_ids, type_id_of(answer), json_null());
+		add_unexpected_properties(s, type_id_of(answer), jmap_get_member(s->given, jmap_iter_key(it)), answer);
+	}
+	for (void *it = json_object_iter(s->expected); it != NULL; it = json_object_iter_next(s->expected, it)) {
+		const struct bytes id = jmap_iter_key(it);
+		json_t *answer = json_object();
+
+		(void)json_object_update(answer, jmap_get_member(updated, id));
+		add_unexpected_properties(s, id, json_object_iter_value(it), answer);
+		if (json_object_size(answer) > 0)
+			jmap_set_member(updated, id, json_incref(answer));
+		json_decref(answer);
+	}
+	for (size_t i = 0; i < json_array_size(destroyed); i++)
+		jmap_set_member(own_ids, jmap_bytes(json_array_get(destroyed, i)), json_null());
+	return own_ids;
+}
+
+static bool respond_to_listed_set(struct listed_set *s, json_t *old_state)
+{
+	jmap_add_states(s->call, s->type->name, old_state, complete_listed_answers(s), s->response);
+	for (size_t i = 0; i < LISTED_SET_MEMBERS; i++) {
+		const json_t *answers = listed_answers(s, listed_set_members[i]);
+
+		if (json_object_size(answers) + json_array_size(answers) == 0)
+			(void)json_object_set_new(s->response, listed_set_members[i], json_null());
+	}
+	return jmap_respond(s->call, NULL, json_incref(s->response));
+}
+
+static bool read_listed_set(struct listed_set *s, unsigned *count_r)
+{
+	struct jmap_call *c = s->call;
+	size_t count;
+
+	if (!type_allow_arguments(c, "ifInState create update destroy", s->type->set_arguments) ||
+	    !jmap_argument(c, "create", JSON_OBJECT, &s->create) ||
+	    !jmap_argument(c, "update", JSON_OBJECT, &s->update) ||
+	    !jmap_argument(c, "destroy", JSON_ARRAY, &s->destroy))
+		return false;
+	count = json_object_size(s->create) + json_object_size(s->update) + json_array_size(s->destroy);
+	if (count > JMAP_MAX_SET)
+		return jmap_fail(c, "requestTooLarge", "the call has %zu objects (limit: %d)", count, JMAP_MAX_SET);
+	for (size_t i = 0; i < json_array_size(s->destroy); i++) {
+		if (!json_is_string(json_array_get(s->destroy, i)))
+			return jmap_fail(c, "invalidArguments", "\"destroy\" must be an array of ids");
+	}
+	*count_r = (unsigned)count;
+	return true;
+}
+
+static bool change_listed_objects(struct listed_set *s, unsigned count)
+{
+	if (!create_listed_objects(s))
+		return false;
+	note_doomed_objects(s);
+	if (!update_listed_objects(s) || !destroy_listed_objects(s))
+		return false;
+	if (s->type->before_response != NULL) {
+		s->is_stale = true;
+		if (!s->type->before_response(s->call, count, s->response))
+			return false;
+	}
+	return list_for_set(s) && jmap_ledger(s->call) != NULL;
+}
+
+bool jmap_set(struct jmap_call *c, const struct jmap_type *type)
+{
+	struct listed_set s = {
+		.call = c,
+		.type = type,
+		.is_stale = true,
+		.waiting = jmap_keep(c, json_object()),
+		.doomed = jmap_keep(c, json_object()),
+		.expected = jmap_keep(c, json_object()),
+		.given = jmap_keep(c, json_object()),
+		.response = jmap_keep(c, json_pack("{s:{}, s:{}, s:[], s:{}, s:{}, s:{}}", "created", "updated",
+		                                   "destroyed", "notCreated", "notUpdated", "notDestroyed")),
+	};
+	unsigned count = 0;
+	json_t *old_state;
+
+	/* BEFORE_RESPONSE may be the only change, and has the next number. */
+	if (!read_listed_set(&s, &count) || !list_for_set(&s) ||
+	    (old_state = jmap_check_state(c, type->name, count + (type->before_response != NULL))) == NULL)
+		return false;
+	if (change_listed_objects(&s, count) && respond_to_listed_set(&s, old_state))
+		return type->after_response == NULL || type->after_response(c, count, s.response);
+	/* Every other method error promises that nothing has changed. */
+	if (s.has_changed)
+		(void)json_object_set_new(c->error, "type", json_string("serverPartialFail"));
+	return false;
+}

@@ -7,6 +7,7 @@ layer_sources += files(
   'mime_blob.c',
   'mime_date.c',
   'mime_decode.c',
+  'mime_encode.c',
   'mime_envelope.c',
   'mime_fuzzy.c',
   'mime_header.c',

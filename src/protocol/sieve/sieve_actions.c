@@ -164,7 +164,7 @@ bool sieve_log(struct sieve_state *r, struct bytes text)
 
 	if (r->count_of[SIEVE_LOG] == LOG_LINES_MAX)
 		return true;
-	sieve_write_clean(&b, sieve_cut(text, LOG_TEXT_MAX), " ");
+	sieve_write_clean(&b, mime_cut(text, LOG_TEXT_MAX), " ");
 	return sieve_act(r, (struct sieve_action){ .kind = SIEVE_LOG, .text = sieve_settle(r, &b) });
 }
 

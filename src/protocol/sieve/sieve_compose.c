@@ -1,85 +1,19 @@
 /* sieve_compose.c - writes fields and bodies. Whatever a script or a message supplies, the result is valid mail. */
 #include <string.h>
 
-#include "base64.h"
 #include "sieve_run_private.h"
 
-#define LINE_WANTED 76
-#define LINE_LIMIT 998 /* RFC 5322 section 2.1.1 */
-#define WORD_BYTES 39  /* in an encoded word, which then fits behind "Subject: " */
 #define DISPLAY_NAME_MAX 200
 #define SUBJECT_MAX 900
 #define SENDER_CHECK_STEPS 5000
-#define PARAMETER_BYTES 18 /* in one section of a parameter (RFC 2231) */
-
-void sieve_write_escape(struct buffer *to, uint8_t mark, uint8_t c)
-{
-	static const uint8_t digits[] = "0123456789ABCDEF";
-	const uint8_t escape[] = { mark, digits[c >> 4], digits[c & 15] };
-
-	buffer_add(to, bytes_make(escape, sizeof(escape)));
-}
-
-static void write_without_controls(struct buffer *to, struct bytes text, const char *line_end)
-{
-	for (size_t i = 0; i < text.n; i++) {
-		uint8_t c = text.p[i];
-
-		if (c == '\r' || c == '\n') {
-			buffer_add_str(to, line_end);
-			i += c == '\r' && i + 1 < text.n && text.p[i + 1] == '\n';
-		} else if (c == '\t' || (c >= ' ' && c != 127)) {
-			buffer_add_u8(to, c);
-		}
-	}
-}
 
 void sieve_write_clean(struct buffer *to, struct bytes text, const char *line_end)
 {
 	struct buffer utf8 = { 0 };
 
 	charset_to_utf8(BYTES_NONE, text, &utf8);
-	write_without_controls(to, buffer_bytes(&utf8), line_end);
+	mime_encode_without_controls(to, buffer_bytes(&utf8), line_end);
 	buffer_fini(&utf8);
-}
-
-static bool has_long_line(struct bytes text)
-{
-	while (text.n > 0) {
-		if (mime_take_line(&text, NULL).n > LINE_LIMIT)
-			return true;
-	}
-	return false;
-}
-
-/* RFC 2047; a blank stands before each, and LINE_END between them. */
-static void write_encoded_words(struct buffer *to, struct bytes text, const char *line_end)
-{
-	while (text.n > 0) {
-		struct bytes piece = sieve_cut(text, WORD_BYTES);
-
-		text = bytes_from(text, piece.n);
-		buffer_add_str(to, " =?UTF-8?B?");
-		base64_encode(to, piece);
-		buffer_addf(to, "?=%s", text.n > 0 ? line_end : "");
-	}
-}
-
-/* TEXT is trimmed. Lines are broken before blanks, and none has only blanks. */
-static void write_folded(struct buffer *to, struct bytes text, size_t column)
-{
-	for (size_t start = 0, end = 0; start < text.n; start = end) {
-		while (end < text.n && (text.p[end] == ' ' || text.p[end] == '\t'))
-			end++;
-		while (end < text.n && text.p[end] != ' ')
-			end++;
-		column += end - start;
-		if (start > 0 && column > LINE_WANTED) {
-			buffer_add_str(to, "\r\n");
-			column = end - start;
-		}
-		buffer_add(to, bytes_sub(text, start, end - start));
-	}
 }
 
 /* Take the text before the first of DELIMITERS that is outside quotes. *PLAIN, unless NULL, gets it unquoted. */
@@ -111,7 +45,7 @@ static void write_comment(struct buffer *to, struct bytes *text)
 	if (bytes_is_ascii(comment))
 		buffer_add(to, comment);
 	else
-		write_encoded_words(to, comment, "");
+		mime_encode_words(to, comment, "");
 	buffer_add_u8(to, ')');
 }
 
@@ -136,7 +70,7 @@ static void write_phrase(struct buffer *to, struct bytes *text)
 		buffer_add(to, phrase);
 	} else {
 		to->n -= to->n > 0 && to->p[to->n - 1] == ' ';
-		write_encoded_words(to, bytes_trim(buffer_bytes(&plain)), "");
+		mime_encode_words(to, bytes_trim(buffer_bytes(&plain)), "");
 		buffer_add_u8(to, ' ');
 	}
 	buffer_fini(&plain);
@@ -163,28 +97,6 @@ static void write_addresses(struct buffer *to, struct bytes text)
 	}
 }
 
-/* RFC 2231. */
-static void write_encoded_parameter(struct buffer *to, struct bytes name, struct bytes value)
-{
-	const bool has_sections = value.n > PARAMETER_BYTES;
-
-	for (size_t section = 0; section == 0 || value.n > 0; section++) {
-		struct bytes piece = sieve_cut(value, PARAMETER_BYTES);
-
-		value = bytes_from(value, piece.n);
-		buffer_addf(to, "; %.*s*", BYTES_FMT(name));
-		if (has_sections)
-			buffer_addf(to, "%zu*", section);
-		buffer_add_str(to, section == 0 ? "=utf-8''" : "=");
-		for (size_t i = 0; i < piece.n; i++) {
-			if (ascii_is_alnum(piece.p[i]) || piece.p[i] == '.' || piece.p[i] == '-')
-				buffer_add_u8(to, piece.p[i]);
-			else
-				sieve_write_escape(to, '%', piece.p[i]);
-		}
-	}
-}
-
 static void write_parameters(struct buffer *to, struct bytes text)
 {
 	buffer_add(to, take_phrase(&text, ";", NULL));
@@ -194,9 +106,10 @@ static void write_parameters(struct buffer *to, struct bytes text)
 		const struct bytes all = buffer_bytes(&plain);
 		const size_t equals = bytes_find(all, '=');
 
-		if (equals < LINE_WANTED && equals < all.n && (!bytes_is_ascii(all) || all.n > LINE_LIMIT / 2))
-			write_encoded_parameter(to, bytes_trim(bytes_sub(all, 0, equals)),
-			                        bytes_trim(bytes_from(all, equals + 1)));
+		if (equals < MIME_LINE_WANTED && equals < all.n &&
+		    (!bytes_is_ascii(all) || all.n > MIME_LINE_LIMIT / 2))
+			mime_encode_parameter(to, bytes_trim(bytes_sub(all, 0, equals)),
+			                      bytes_trim(bytes_from(all, equals + 1)));
 		else if (parameter.n > 0)
 			buffer_addf(to, "; %.*s", BYTES_FMT(parameter));
 		text = rest;
@@ -219,8 +132,8 @@ static bool rewrite_folded(struct buffer *to, size_t start, struct bytes name, s
 {
 	to->n = start;
 	buffer_addf(to, "%.*s: ", BYTES_FMT(name));
-	write_folded(to, bytes_trim(value), name.n + 2);
-	return !has_long_line(bytes_from(buffer_bytes(to), start));
+	mime_encode_folded(to, bytes_trim(value), name.n + 2);
+	return !mime_has_long_line(bytes_from(buffer_bytes(to), start));
 }
 
 void sieve_write_field(struct buffer *to, struct bytes name, struct bytes value)
@@ -243,7 +156,7 @@ void sieve_write_field(struct buffer *to, struct bytes name, struct bytes value)
 	if (!is_written) {
 		to->n = start;
 		buffer_addf(to, "%.*s:", BYTES_FMT(name));
-		write_encoded_words(to, value, "\r\n");
+		mime_encode_words(to, value, "\r\n");
 	}
 	buffer_add_str(to, "\r\n");
 	buffer_fini(&encoded);
@@ -261,14 +174,14 @@ static void write_display_name(struct buffer *to, struct bytes name, struct byte
 	if (mime_take_quoted(&c, &scratch, &unquoted) && cursor_at_end(&c))
 		name = unquoted;
 	charset_decode_header(name, &decoded);
-	sieve_write_clean(&clean, sieve_cut(buffer_bytes(&decoded), DISPLAY_NAME_MAX), " ");
+	sieve_write_clean(&clean, mime_cut(buffer_bytes(&decoded), DISPLAY_NAME_MAX), " ");
 	name = buffer_bytes(&clean);
 	if (bytes_find(name, '@') < name.n && !bytes_equal_nocase(name, address))
 		name = BYTES_NONE;
 	if (name.n > 0 && bytes_is_ascii(name) && bytes_find(name, '"') == name.n && bytes_find(name, '\\') == name.n)
 		buffer_addf(to, " \"%.*s\"", BYTES_FMT(name));
 	else
-		write_encoded_words(to, name, "\r\n");
+		mime_encode_words(to, name, "\r\n");
 	buffer_fini(&clean);
 	buffer_fini(&decoded);
 	arena_fini(&scratch);
@@ -309,31 +222,13 @@ void sieve_write_origin(struct sieve_state *r, struct buffer *to, struct bytes f
 	sieve_date_write(to, r->in->now, r->in->zone);
 	buffer_add_str(to, "\r\n");
 	write_from(to, author);
-	sieve_write_field(to, BYTES_LIT("Subject"), sieve_cut(subject, SUBJECT_MAX));
+	sieve_write_field(to, BYTES_LIT("Subject"), mime_cut(subject, SUBJECT_MAX));
 	buffer_add_str(to, "MIME-Version: 1.0\r\n");
-}
-
-static void write_quoted_printable(struct buffer *to, struct bytes line)
-{
-	size_t start = to->n;
-
-	for (size_t i = 0; i < line.n; i++) {
-		uint8_t c = line.p[i];
-
-		if (to->n - start + 3 >= LINE_WANTED) {
-			buffer_add_str(to, "=\r\n");
-			start = to->n;
-		}
-		if (c > 126 || c == '=' || (c < ' ' && c != '\t') || (c <= ' ' && i + 1 == line.n))
-			sieve_write_escape(to, '=', c);
-		else
-			buffer_add_u8(to, c);
-	}
 }
 
 static bool is_7bit(struct bytes text)
 {
-	return bytes_is_ascii(text) && !has_long_line(text);
+	return bytes_is_ascii(text) && !mime_has_long_line(text);
 }
 
 static void write_body(struct buffer *to, struct bytes text, void (*write_line)(struct buffer *, struct bytes))
@@ -355,7 +250,7 @@ void sieve_write_text(struct buffer *to, struct bytes text)
 	is_plain = is_7bit(text);
 	buffer_add_str(to, "Content-Type: text/plain; charset=utf-8\r\n");
 	buffer_addf(to, "Content-Transfer-Encoding: %s\r\n", is_plain ? "7bit" : "quoted-printable");
-	write_body(to, text, is_plain ? buffer_add : write_quoted_printable);
+	write_body(to, text, is_plain ? buffer_add : mime_encode_quoted_printable);
 	buffer_fini(&clean);
 }
 
@@ -388,18 +283,6 @@ static void write_part_header(struct buffer *to, struct bytes entity, const stru
 	arena_fini(&scratch);
 }
 
-static void write_base64(struct buffer *to, struct bytes content)
-{
-	const size_t line_bytes = LINE_WANTED / 4 * 3;
-
-	buffer_add_str(to, "Content-Transfer-Encoding: base64\r\n");
-	for (; content.n > 0; content = bytes_from(content, line_bytes)) {
-		buffer_add_str(to, "\r\n");
-		base64_encode(to, bytes_sub(content, 0, line_bytes));
-	}
-	buffer_add_str(to, "\r\n");
-}
-
 static void write_recoded(struct buffer *to, const struct mime_part *part, struct bytes body)
 {
 	struct buffer decoded = { 0 };
@@ -408,11 +291,12 @@ static void write_recoded(struct buffer *to, const struct mime_part *part, struc
 		body = buffer_bytes(&decoded);
 	if (bytes_equal_nocase_str(part->type, "text") && !bytes_equal_nocase_str(part->encoding, "base64")) {
 		buffer_add_str(to, "Content-Transfer-Encoding: quoted-printable\r\n");
-		write_body(to, body, write_quoted_printable);
+		write_body(to, body, mime_encode_quoted_printable);
 		/* The line end before a boundary belongs to the boundary. */
 		to->n -= body.n > 0 && !bytes_ends(body, BYTES_LIT("\n")) ? 2 : 0;
 	} else {
-		write_base64(to, body);
+		buffer_add_str(to, "Content-Transfer-Encoding: base64\r\n\r\n");
+		mime_encode_base64(to, body);
 	}
 	buffer_fini(&decoded);
 }
@@ -457,7 +341,7 @@ void sieve_write_entity(struct sieve_state *r, struct buffer *to, struct bytes e
 
 	if (!sieve_spend(r, 2 * entity.n))
 		return;
-	write_without_controls(&clean, entity, "\r\n");
+	mime_encode_without_controls(&clean, entity, "\r\n");
 	entity = buffer_bytes(&clean);
 	if (has_content_field(entity)) {
 		write_part(to, entity, mime_parse(entity, &limits, &scratch));
@@ -465,7 +349,7 @@ void sieve_write_entity(struct sieve_state *r, struct buffer *to, struct bytes e
 			buffer_add_str(to, "\r\n");
 	}
 	/* A long line outside all parts has no encoding. */
-	if (to->n == start || has_long_line(bytes_from(buffer_bytes(to), start))) {
+	if (to->n == start || mime_has_long_line(bytes_from(buffer_bytes(to), start))) {
 		to->n = start;
 		sieve_write_text(to, bytes_trim(entity));
 	}

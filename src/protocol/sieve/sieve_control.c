@@ -124,7 +124,7 @@ static bool run_ihave(struct sieve_state *r, const struct sieve_node *n)
 
 static bool run_error(struct sieve_state *r, const struct sieve_node *n)
 {
-	struct bytes text = sieve_cut(sieve_string(r, n->at[0]), FAULT_WHAT_MAX / 2);
+	struct bytes text = mime_cut(sieve_string(r, n->at[0]), FAULT_WHAT_MAX / 2);
 
 	return sieve_fail(r, FAULT_CLIENT, "%.*s", BYTES_FMT(text));
 }

@@ -197,7 +197,7 @@ static bool placeholder_value(struct sieve_state *r, struct bytes name, struct b
 		*value_r = sieve_first_part_text(r);
 	else
 		return false;
-	*value_r = sieve_cut(*value_r, most > 0 && most < SIEVE_VALUE_MAX ? (size_t)most : SIEVE_VALUE_MAX);
+	*value_r = mime_cut(*value_r, most > 0 && most < SIEVE_VALUE_MAX ? (size_t)most : SIEVE_VALUE_MAX);
 	return true;
 }
 

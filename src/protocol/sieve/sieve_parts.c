@@ -208,7 +208,7 @@ static bool run_break(struct sieve_state *r, const struct sieve_node *n)
 static bool run_extracttext(struct sieve_state *r, const struct sieve_node *n)
 {
 	struct sieve_part *part = &r->parts[r->part];
-	struct bytes text = is_text_part(part) ? sieve_cut(part_text(r, part), SIEVE_VALUE_MAX) : BYTES_NONE;
+	struct bytes text = is_text_part(part) ? mime_cut(part_text(r, part), SIEVE_VALUE_MAX) : BYTES_NONE;
 
 	if (HAS_TAG(n, FIRST)) {
 		size_t size = 0;

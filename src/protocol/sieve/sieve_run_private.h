@@ -186,8 +186,6 @@ void sieve_remember(struct sieve_state *r, const struct sieve_memory *m);
 
 /* sieve_compose.c: append TEXT as UTF-8 whose only control characters are tabs and LINE_END. */
 void sieve_write_clean(struct buffer *to, struct bytes text, const char *line_end);
-/* Append MARK and C in two hexadecimal digits. */
-void sieve_write_escape(struct buffer *to, uint8_t mark, uint8_t c);
 /* Append an unstructured field, folded and encoded as needed. */
 void sieve_write_field(struct buffer *to, struct bytes name, struct bytes value);
 /* Append Message-ID, Date, From (empty: the user), Subject and MIME-Version of a new message. */

@@ -2,12 +2,13 @@
 #ifndef ROOST_SIEVE_SCRIPT_PRIVATE_H
 #define ROOST_SIEVE_SCRIPT_PRIVATE_H
 
+#include "mime_encode.h"
 #include "mime_syntax.h"
 #include "sieve.h"
 
 #define SIEVE_COUNT(array) (sizeof(array) / sizeof((array)[0]))
 /* For "%.*s" in an error: enough of B to recognise it. */
-#define SIEVE_SHOWN(b) BYTES_FMT((b).n > 0 ? sieve_cut(b, 80) : BYTES_LIT(""))
+#define SIEVE_SHOWN(b) BYTES_FMT((b).n > 0 ? mime_cut(b, 80) : BYTES_LIT(""))
 
 enum sieve_extension {
 	EXT_FILEINTO,
@@ -263,8 +264,6 @@ struct sieve_named_address {
 	struct bytes name, address;
 };
 struct sieve_named_address sieve_address_read(struct bytes text, struct arena *a);
-/* At most MOST bytes, and no part of a character. */
-struct bytes sieve_cut(struct bytes text, size_t most);
 /* Take "before${name}" off TEXT. False: there is no further reference to a variable. */
 bool sieve_next_reference(struct bytes *text, struct bytes *before_r, struct bytes *name_r);
 

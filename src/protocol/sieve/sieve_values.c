@@ -145,13 +145,6 @@ static bool has_valid_address(struct bytes text)
 	return is_valid;
 }
 
-struct bytes sieve_cut(struct bytes text, size_t most)
-{
-	for (int i = 0; i < 3 && most > 0 && most < text.n && (text.p[most] & 0xc0) == 0x80; i++)
-		most--;
-	return bytes_sub(text, 0, most);
-}
-
 /* RFC 5229 section 3: a number, or an identifier that further names may follow behind dots. */
 static bool is_reference(struct bytes name)
 {

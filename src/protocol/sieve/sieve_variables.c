@@ -51,7 +51,7 @@ static struct bytes expand(struct sieve_state *r, struct bytes text)
 
 	sieve_spend(r, text.n / 4);
 	while (sieve_spend(r, 4) && sieve_next_reference(&text, &before, &name)) {
-		struct bytes value = sieve_cut(*sieve_variable(r, name), room);
+		struct bytes value = mime_cut(*sieve_variable(r, name), room);
 
 		room -= value.n;
 		buffer_add(&b, before);
@@ -100,7 +100,7 @@ struct bytes sieve_tag_string(struct sieve_state *r, const struct sieve_node *n,
 static void add_modified_byte(struct buffer *to, const struct sieve_node *n, uint8_t c)
 {
 	if (HAS_TAG(n, ENCODEURL) && !ascii_is_alnum(c) && (c == 0 || strchr("-._~", c) == NULL))
-		sieve_write_escape(to, '%', c);
+		mime_encode_escape(to, '%', c);
 	else
 		buffer_add_u8(to, c);
 }
@@ -134,8 +134,8 @@ static struct bytes modify(struct sieve_state *r, const struct sieve_node *n, st
 bool sieve_assign(struct sieve_state *r, const struct sieve_node *n, struct bytes value)
 {
 	if ((n->tags & TAGS_MODIFIER) != 0)
-		value = modify(r, n, sieve_cut(value, max_value_size(r)));
-	*sieve_variable(r, n->at[0]->strings.at[0]) = sieve_cut(value, max_value_size(r));
+		value = modify(r, n, mime_cut(value, max_value_size(r)));
+	*sieve_variable(r, n->at[0]->strings.at[0]) = mime_cut(value, max_value_size(r));
 	return true;
 }
 

@@ -1,0 +1,354 @@
+/* compose_part.c - writes an EmailBodyPart (RFC 8621 sections 4.1.4 and 4.6). */
+#include <string.h>
+
+#include "compose_private.h"
+#include "mime_encode.h"
+#include "mime_syntax.h"
+#include "utf8.h"
+
+#define TOKEN_SPECIALS "()<>@,;:\\\"/[]?="
+#define MAX_QUOTED_PARAMETER 60 /* a longer one is split into sections */
+
+struct part_draft {
+	struct composer *x;
+	const struct part_source *source;
+	struct header_draft *header;
+	struct bytes type;
+	struct bytes parameters; /* of a Content-Type that was given as a header field */
+	const char *type_property;
+	const char *boundary; /* NULL: it is not a multipart */
+};
+
+static json_t *part_member(const struct part_draft *p, const char *name)
+{
+	json_t *value = json_object_get(p->source->given, name);
+
+	return jmap_is_null(value) ? NULL : value;
+}
+
+static void reject_in_part(const struct part_draft *p, const char *name, const char *reason)
+{
+	composer_reject(p->x, p->source->path, name, reason);
+}
+
+static bool is_mime_token(struct bytes text)
+{
+	return bytes_is_ascii(text) && compose_is_word(text, TOKEN_SPECIALS);
+}
+
+/* ---- the header ---- */
+
+/* The server adds parameters to this field, so it is written later. */
+static void read_content_type_field(struct part_draft *p, const struct email_field *field, const char *property,
+                                    const json_t *value)
+{
+	struct buffer written = { 0 };
+	const char *problem = compose_field(&written, field, value);
+	struct bytes rest = buffer_bytes(&written), name, body;
+
+	if (problem != NULL) {
+		reject_in_part(p, property, problem);
+	} else if (mime_next_field(&rest, &name, &body)) {
+		body = mime_unfold(arena_copy(&p->x->arena, body), &p->x->arena);
+		if (rest.n > 0 || p->type_property != NULL || part_member(p, "type") != NULL ||
+		    part_member(p, "charset") != NULL)
+			reject_in_part(p, property, "stands for a header field that is given twice");
+		p->type = bytes_trim(bytes_sub(body, 0, bytes_find(body, ';')));
+		p->parameters = bytes_from(body, bytes_find(body, ';'));
+		p->parameters.n -= bytes_ends(p->parameters, BYTES_LIT(";"));
+		p->type_property = property;
+	}
+	buffer_fini(&written);
+}
+
+static void add_part_field(struct part_draft *p, const char *property, const json_t *value)
+{
+	struct email_field field;
+	const char *problem = email_field_parse(bytes_of(property), &field);
+
+	if (problem != NULL)
+		reject_in_part(p, property, arena_printf(&p->x->arena, "is invalid: %s", problem));
+	else if (bytes_equal_nocase_str(field.name, "Content-Transfer-Encoding"))
+		reject_in_part(p, property, "is chosen by the server");
+	else if (bytes_equal_nocase_str(field.name, "Content-Type"))
+		read_content_type_field(p, &field, property, value);
+	else
+		composer_add_field(p->x, p->header, &field, p->source->path, property, value);
+}
+
+static void read_part_properties(struct part_draft *p)
+{
+	const char *name;
+	json_t *value;
+
+	json_object_foreach (p->source->given, name, value) {
+		const struct bytes property = bytes_of(name);
+
+		if (json_is_null(value))
+			continue;
+		if (bytes_starts(property, BYTES_LIT("header:"))) {
+			add_part_field(p, name, value);
+		} else if (bytes_has_word(BYTES_LIT("partId blobId name type charset disposition cid location"),
+		                          property)) {
+			if (!json_is_string(value))
+				reject_in_part(p, name, "must be a string");
+		} else if (strcmp(name, "headers") == 0) {
+			reject_in_part(p, name, "cannot be set; give each header field as a property");
+		} else if (!bytes_has_word(BYTES_LIT("size language subParts"), property)) {
+			reject_in_part(p, name, "is not a property of an EmailBodyPart");
+		}
+	}
+}
+
+static void choose_part_type(struct part_draft *p)
+{
+	const struct part_source *s = p->source;
+	size_t slash;
+
+	if (p->type_property == NULL) {
+		p->type_property = "type";
+		p->type = jmap_bytes(part_member(p, "type"));
+	}
+	if (p->type.p == NULL)
+		p->type = bytes_of(s->type != NULL                      ? s->type
+		                   : part_member(p, "subParts") != NULL ? "multipart/mixed"
+		                   : part_member(p, "blobId") != NULL   ? "application/octet-stream"
+		                                                        : "text/plain");
+	slash = bytes_find(p->type, '/');
+	if (!is_mime_token(bytes_sub(p->type, 0, slash)) || !is_mime_token(bytes_from(p->type, slash + 1)))
+		reject_in_part(p, p->type_property, "must be a media type such as text/plain");
+	else if (s->has_fixed_type && !bytes_equal_nocase_str(p->type, s->type))
+		reject_in_part(p, p->type_property, arena_printf(&p->x->arena, "must be %s", s->type));
+	/* No encoded content has "=_", and no boundary begins with another one. */
+	if (bytes_starts_nocase(p->type, BYTES_LIT("multipart/")))
+		p->boundary = arena_printf(&p->x->arena, "=_%u_%s", p->x->part_count, p->x->unique);
+}
+
+static void add_name_parameter(struct part_draft *p, struct buffer *body, const char *parameter)
+{
+	const struct bytes name = jmap_bytes(part_member(p, "name"));
+
+	if (name.n == 0)
+		return;
+	if (!utf8_is_printable(name)) {
+		reject_in_part(p, "name", "has a control character");
+	} else if (name.n > COMPOSE_MAX_NAME) {
+		reject_in_part(p, "name", "is too long");
+	} else if (bytes_is_ascii(name) && name.n <= MAX_QUOTED_PARAMETER) {
+		buffer_addf(body, "; %s=", parameter);
+		compose_quoted(body, name);
+	} else {
+		mime_encode_parameter(body, bytes_of(parameter), name);
+	}
+}
+
+/* BODY is released. */
+static void add_content_field(struct part_draft *p, const char *name, const char *property, struct buffer *body)
+{
+	if (composer_claim_field(p->x, p->header, bytes_of(name), p->source->path, property)) {
+		const char *problem = compose_folded_field(p->x->to, bytes_of(name), buffer_bytes(body));
+
+		if (problem != NULL)
+			reject_in_part(p, property, problem);
+	}
+	buffer_fini(body);
+}
+
+static void add_charset_parameter(struct part_draft *p, struct buffer *body, struct bytes in_field)
+{
+	const struct bytes charset = jmap_bytes(part_member(p, "charset"));
+
+	if (part_member(p, "partId") == NULL) {
+		if (charset.p != NULL && !is_mime_token(charset))
+			reject_in_part(p, "charset", "must be the name of a charset");
+		else if (charset.p != NULL)
+			buffer_addf(body, "; charset=%.*s", BYTES_FMT(charset));
+	} else if (charset.p != NULL) {
+		reject_in_part(p, "charset", "cannot be given with a partId");
+	} else if (in_field.p != NULL && !bytes_equal_nocase_str(in_field, "utf-8")) {
+		reject_in_part(p, p->type_property, "cannot have another charset than utf-8 with a partId");
+	} else if (in_field.p == NULL && bytes_starts_nocase(p->type, BYTES_LIT("text/"))) {
+		buffer_add_str(body, "; charset=utf-8");
+	}
+}
+
+static void add_content_type(struct part_draft *p)
+{
+	struct arena *a = &p->x->arena;
+	struct cursor c = cursor_of(p->parameters);
+	struct mime_params given = { 0 };
+	struct buffer body = { 0 };
+
+	mime_take_params(&c, a, &given);
+	buffer_add(&body, p->type);
+	if (p->boundary != NULL)
+		buffer_addf(&body, "; boundary=\"%s\"", p->boundary);
+	if (p->boundary != NULL && mime_param(&given, "boundary", a).p != NULL)
+		reject_in_part(p, p->type_property, "cannot have a boundary, which the server chooses");
+	if (p->source->children != NULL && bytes_equal_str(p->type, "multipart/related"))
+		buffer_add_str(&body, "; type=\"text/html\"");
+	add_charset_parameter(p, &body, mime_param(&given, "charset", a));
+	if (mime_param(&given, "name", a).p == NULL)
+		add_name_parameter(p, &body, "name");
+	buffer_add(&body, p->parameters);
+	add_content_field(p, "Content-Type", p->type_property, &body);
+}
+
+static void add_content_disposition(struct part_draft *p)
+{
+	struct bytes disposition = jmap_bytes(part_member(p, "disposition"));
+	struct buffer body = { 0 };
+
+	if (disposition.p == NULL && json_object_get(p->header->names, "content-disposition") == NULL)
+		disposition = bytes_of(p->source->disposition);
+	if (disposition.n == 0)
+		return;
+	if (!is_mime_token(disposition))
+		reject_in_part(p, "disposition", "must be a word such as inline or attachment");
+	buffer_add(&body, disposition);
+	add_name_parameter(p, &body, "filename");
+	add_content_field(p, "Content-Disposition", "disposition", &body);
+}
+
+static void add_content_language(struct part_draft *p)
+{
+	const json_t *tags = part_member(p, "language");
+	struct buffer body = { 0 };
+
+	if (tags != NULL && !json_is_array(tags))
+		reject_in_part(p, "language", "must be a list");
+	for (size_t i = 0; i < json_array_size(tags); i++) {
+		const struct bytes tag = jmap_bytes(json_array_get(tags, i));
+
+		if (!is_mime_token(tag))
+			reject_in_part(p, "language", "must have language tags");
+		buffer_add_str(&body, i > 0 ? ", " : "");
+		buffer_add(&body, tag);
+	}
+	if (json_array_size(tags) > 0)
+		add_content_field(p, "Content-Language", "language", &body);
+}
+
+static void add_content_word(struct part_draft *p, const char *name, const char *property, bool has_brackets)
+{
+	const struct bytes word = jmap_bytes(part_member(p, property));
+	struct buffer body = { 0 };
+
+	if (word.n == 0)
+		return;
+	if (!compose_is_word(word, "<>"))
+		reject_in_part(p, property, "cannot have spaces, control characters or angle brackets");
+	buffer_addf(&body, "%s%.*s%s", has_brackets ? "<" : "", BYTES_FMT(word), has_brackets ? ">" : "");
+	add_content_field(p, name, property, &body);
+}
+
+/* ---- the body ---- */
+
+static enum content_domain write_child_part(struct composer *x, const struct part_source *child, unsigned depth)
+{
+	struct header_draft header = { x->to->n, json_object() };
+	const enum content_domain domain = compose_part(x, child, &header, depth);
+
+	json_decref(header.names);
+	return domain;
+}
+
+static enum content_domain write_multipart_body(struct part_draft *p, unsigned depth)
+{
+	const struct part_source *s = p->source;
+	const json_t *given = part_member(p, "subParts");
+	const size_t count = s->children != NULL ? s->child_count : json_array_size(given), header_end = p->x->to->n;
+	enum content_domain widest = CONTENT_7BIT;
+
+	if (count == 0)
+		reject_in_part(p, "subParts", "must be a list of at least one part in a multipart");
+	if (part_member(p, "partId") != NULL || part_member(p, "blobId") != NULL)
+		reject_in_part(p, part_member(p, "partId") != NULL ? "partId" : "blobId",
+		               "cannot be given for a multipart");
+	for (size_t i = 0; i < count && p->x->too_large == NULL; i++) {
+		const struct part_source child = { .given = json_array_get(given, i),
+			                           .path = arena_printf(&p->x->arena, "%ssubParts/%zu/", s->path, i) };
+		enum content_domain domain;
+
+		buffer_addf(p->x->to, "\r\n--%s\r\n", p->boundary);
+		domain = write_child_part(p->x, s->children != NULL ? &s->children[i] : &child, depth + 1);
+		widest = domain > widest ? domain : widest;
+	}
+	buffer_addf(p->x->to, "\r\n--%s--\r\n", p->boundary);
+	composer_insert(p->x, header_end, bytes_of(compose_domain_field(widest)));
+	return widest;
+}
+
+static struct bytes value_of_part(struct part_draft *p, struct bytes id)
+{
+	const json_t *values = json_object_get(p->x->in->email, "bodyValues");
+	const json_t *value = json_object_getn(values, (const char *)id.p, id.n);
+
+	if (value == NULL)
+		reject_in_part(p, "partId", "is not a key of bodyValues");
+	if (part_member(p, "size") != NULL)
+		reject_in_part(p, "size", "cannot be given with a partId");
+	return jmap_bytes(json_object_get(value, "value"));
+}
+
+static struct bytes blob_of_part(struct part_draft *p, struct bytes id, struct buffer *memory)
+{
+	struct composer *x = p->x;
+
+	if (!x->in->read_blob(x->in->arg, id, memory))
+		json_object_setn_new(x->missing, (const char *)id.p, id.n, json_true());
+	return buffer_bytes(memory);
+}
+
+static enum content_domain write_leaf_body(struct part_draft *p)
+{
+	const struct bytes part_id = jmap_bytes(part_member(p, "partId"));
+	const struct bytes blob_id = jmap_bytes(part_member(p, "blobId"));
+	struct bytes content = BYTES_NONE;
+	enum content_domain domain = CONTENT_7BIT;
+	struct buffer memory = { 0 };
+
+	if (part_member(p, "subParts") != NULL && json_array_size(part_member(p, "subParts")) > 0)
+		reject_in_part(p, "subParts", "can be given only for a multipart");
+	else if (part_id.p != NULL && blob_id.p != NULL)
+		reject_in_part(p, "blobId", "cannot be given with a partId");
+	else if (part_id.p != NULL)
+		content = value_of_part(p, part_id);
+	else if (blob_id.p != NULL)
+		content = blob_of_part(p, blob_id, &memory);
+	else if (p->source->given != NULL)
+		reject_in_part(p, "partId", "or a blobId must be given");
+	if (composer_has_room(p->x, content.n))
+		domain = compose_content(p->x->to, content, part_id.p != NULL,
+		                         bytes_starts_nocase(p->type, BYTES_LIT("message/")));
+	buffer_fini(&memory);
+	return domain;
+}
+
+enum content_domain compose_part(struct composer *x, const struct part_source *part, struct header_draft *h,
+                                 unsigned depth)
+{
+	struct part_draft p = { .x = x, .source = part, .header = h };
+
+	if (++x->part_count > COMPOSE_MAX_PARTS)
+		x->too_large = arena_printf(&x->arena, "a new message may have at most %d parts", COMPOSE_MAX_PARTS);
+	if (depth > COMPOSE_MAX_DEPTH)
+		x->too_large = arena_printf(&x->arena, "parts may be nested at most %d deep", COMPOSE_MAX_DEPTH);
+	if (!composer_has_room(x, 0))
+		return CONTENT_7BIT;
+	if (part->given != NULL && !json_is_object(part->given)) {
+		composer_reject(x, "", arena_str(&x->arena, bytes_make(part->path, strlen(part->path) - 1)),
+		                "must be an EmailBodyPart");
+		return CONTENT_7BIT;
+	}
+	read_part_properties(&p);
+	choose_part_type(&p);
+	add_content_type(&p);
+	add_content_disposition(&p);
+	add_content_language(&p);
+	add_content_word(&p, "Content-ID", "cid", true);
+	add_content_word(&p, "Content-Location", "location", false);
+	if (x->to->n - h->start > COMPOSE_MAX_HEADER)
+		x->too_large = arena_printf(&x->arena, "a header may have at most %u bytes", COMPOSE_MAX_HEADER);
+	return p.boundary != NULL ? write_multipart_body(&p, depth) : write_leaf_body(&p);
+}

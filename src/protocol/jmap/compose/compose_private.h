@@ -1,0 +1,59 @@
+/* compose_private.h - the state of one composition. It continues after a problem, so that the error names all. */
+#ifndef ROOST_PROTOCOL_JMAP_COMPOSE_PRIVATE_H
+#define ROOST_PROTOCOL_JMAP_COMPOSE_PRIVATE_H
+
+#include "compose.h"
+#include "compose_field.h"
+
+struct composer {
+	const struct compose_input *in;
+	struct buffer *to;
+	struct arena arena;
+	const char *unique; /* in hexadecimal digits */
+	unsigned part_count;
+	json_t *invalid;       /* the SetError; NULL: all properties are valid so far */
+	json_t *missing;       /* an object whose keys are the ids of blobs */
+	const char *too_large; /* the description; NULL: it is not */
+};
+
+/* The header of the message or of one part, while it is written. */
+struct header_draft {
+	size_t start;  /* in the output */
+	json_t *names; /* an object whose keys are the fields that it has, in lower case */
+};
+
+/* An EmailBodyPart with the defaults of its position. */
+struct part_source {
+	json_t *given;
+	const char *path; /* of its properties in errors, with a slash at its end */
+	const char *type, *disposition;
+	bool has_fixed_type;
+	struct part_source *children; /* only of a multipart that the server adds; then GIVEN is NULL */
+	size_t child_count;
+};
+
+/* What a part's content needs of its transport, in rising order. */
+enum content_domain { CONTENT_7BIT, CONTENT_8BIT, CONTENT_BINARY };
+
+/* compose.c: the property NAME below PATH is invalid. REASON reads well after its name. */
+void composer_reject(struct composer *x, const char *path, const char *name, const char *reason);
+/* Record that PROPERTY stands for the field NAME of H. False: another one does, so it is rejected. */
+bool composer_claim_field(struct composer *x, struct header_draft *h, struct bytes name, const char *path,
+                          const char *property);
+void composer_add_field(struct composer *x, struct header_draft *h, const struct email_field *field, const char *path,
+                        const char *property, const json_t *value);
+/* Whether MORE bytes fit into the message. */
+bool composer_has_room(struct composer *x, size_t more);
+void composer_insert(struct composer *x, size_t at, struct bytes text);
+
+/* compose_part.c: complete the header H with the fields of PART, and append its body. */
+enum content_domain compose_part(struct composer *x, const struct part_source *part, struct header_draft *h,
+                                 unsigned depth);
+
+/* compose_content.c: append the Content-Transfer-Encoding, the empty line and CONTENT. IS_TEXT: its line ends may be
+ * converted. IS_MESSAGE: it should not be encoded (RFC 2046 section 5.2.1). */
+enum content_domain compose_content(struct buffer *to, struct bytes content, bool is_text, bool is_message);
+/* The field for content that is not encoded. It is empty for CONTENT_7BIT. */
+const char *compose_domain_field(enum content_domain domain);
+
+#endif

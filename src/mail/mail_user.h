@@ -10,6 +10,8 @@
 
 #include "mail_client.h"
 
+struct thread_map;
+
 /* A plain value that owns nothing. A copy without CLIENT can be used on any thread. */
 struct mail_user {
 	struct mail_server *server;
@@ -18,6 +20,7 @@ struct mail_user {
 	bool uses_owner_seen;  /* in other users' mailboxes the \Seen flag is the owner's, not the user's own */
 	bool is_absent; /* the user has not logged in, so nothing has waited for their groups: a script acts for them */
 	bool is_operator; /* an administrator has logged in, perhaps as this user, as imports and restores do */
+	struct thread_map *threads; /* for THREADIDs (thread_map.h); may be NULL */
 };
 
 /* The user NAME, which is borrowed. CLIENT may be NULL. */

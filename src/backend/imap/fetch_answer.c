@@ -249,12 +249,12 @@ static void write_email_id(struct fetch_answer *o)
 		buffer_addf(&o->line, "EMAILID (%s)", id);
 }
 
-/* RFC 8474 section 5.2. Only messages from Cyrus have one. */
+/* RFC 8474 section 5.2. */
 static void write_thread_id(struct fetch_answer *o)
 {
 	char id[EMAIL_ID_MAX];
 
-	o->result = body_result_of(email_thread_id_of(o->v, &o->msg, id, &o->why));
+	o->result = body_result_of(email_thread_id_of(o->s->user.threads, o->v, &o->msg, id, &o->why));
 	if (id[0] == '\0')
 		buffer_add_str(&o->line, "THREADID NIL");
 	else

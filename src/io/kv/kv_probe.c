@@ -120,7 +120,7 @@ static size_t probe_value(struct probe_walk *w, const struct probe_page *page, s
 	if ((u16_at(node + 4) & NODE_BIG) == 0)
 		return 0;
 	key = probe_key(page, i);
-	if (page->p + page->size - (key.p + key.n) < 8)
+	if (page->p + page->size - (key.p + key.n) < 8 || (w->range->skips_value != NULL && w->range->skips_value(key)))
 		return 0;
 	count = (PAGE_HEAD + (size_t)u32_at(node) + page->size - 1) / page->size;
 	count = count < max_pages ? count : max_pages;

@@ -27,9 +27,14 @@ uint32_t ledger_find_email(const struct ledger *l, struct bytes id)
 	return l->emails[email].stamp.is_live ? email : 0;
 }
 
+void ledger_write_thread_id(uint64_t id, char *id_r)
+{
+	(void)snprintf(id_r, LEDGER_THREAD_ID_MAX, "T%016" PRIx64, id);
+}
+
 void ledger_thread_id(const struct ledger *l, uint32_t thread, char id_r[LEDGER_THREAD_ID_MAX])
 {
-	(void)snprintf(id_r, LEDGER_THREAD_ID_MAX, "T%016" PRIx64, l->threads[thread].id);
+	ledger_write_thread_id(l->threads[thread].id, id_r);
 }
 
 uint32_t ledger_find_thread(const struct ledger *l, struct bytes id)

@@ -138,6 +138,7 @@ bool ledger_replay(struct ledger_content *c, struct bytes log);
 
 /* ---- ledger_emails.c ---- */
 
+void ledger_write_thread_id(uint64_t id, char *id_r);
 /* Also finds an email that is not live. */
 uint32_t ledger_any_email(const struct ledger_content *c, struct bytes id);
 uint32_t ledger_copy_at(const struct ledger_content *c, uint32_t folder, uint32_t uid);

@@ -9,4 +9,5 @@ layer_sources += files(
   'ledger_log.c',
   'ledger_snapshot.c',
   'ledger_store.c',
+  'thread_map.c',
 )

@@ -13,6 +13,7 @@
 #include "body.h"
 #include "cyrus_ids.h"
 #include "mime.h"
+#include "thread_map.h"
 
 /* "S" and the bytes in the URL's alphabet of base64, of which every character may stand in an id. */
 static void write_strong(const uint8_t *id, char to[EMAIL_ID_MAX])
@@ -54,14 +55,17 @@ enum store_result email_id_of(struct store_view *v, const struct message *m, cha
 	return STORE_OK;
 }
 
-enum store_result email_thread_id_of(struct store_view *v, const struct message *m, char to[EMAIL_ID_MAX],
-                                     struct fault *why)
+enum store_result email_thread_id_of(const struct thread_map *threads, struct store_view *v, const struct message *m,
+                                     char to[EMAIL_ID_MAX], struct fault *why)
 {
 	struct bytes structure;
-	const enum store_result result = store_view_summary(v, m, &structure, why);
+	enum store_result result;
 	struct cyrus_ids ids;
 
 	to[0] = '\0';
+	if (thread_map_find(threads, m, to))
+		return STORE_OK;
+	result = store_view_summary(v, m, &structure, why);
 	if (result == STORE_OK && mime_blob_cyrus_ids(structure, &ids))
 		cyrus_thread_id_write(&ids, to);
 	return result;

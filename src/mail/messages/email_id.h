@@ -10,8 +10,9 @@
 
 /* The EMAILID of the stored message M. OK; FAILED with WHY set, and it is empty. */
 enum store_result email_id_of(struct store_view *v, const struct message *m, char to[EMAIL_ID_MAX], struct fault *why);
-/* The same for its THREADID, which is empty if it has none. */
-enum store_result email_thread_id_of(struct store_view *v, const struct message *m, char to[EMAIL_ID_MAX],
-                                     struct fault *why);
+/* The same for its THREADID: that in THREADS, which may be NULL, or else the one from Cyrus. Empty: it has none. */
+struct thread_map;
+enum store_result email_thread_id_of(const struct thread_map *threads, struct store_view *v, const struct message *m,
+                                     char to[EMAIL_ID_MAX], struct fault *why);
 
 #endif

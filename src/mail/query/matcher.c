@@ -156,7 +156,8 @@ static bool has_thread_id(struct matcher *m, struct bytes id)
 {
 	char own[EMAIL_ID_MAX];
 
-	return check_lookup(m, email_thread_id_of(m->candidate->view, m->candidate->message, own, &m->why)) &&
+	return check_lookup(m, email_thread_id_of(m->user->threads, m->candidate->view, m->candidate->message, own,
+	                                          &m->why)) &&
 	       own[0] != '\0' && bytes_equal_str(id, own);
 }
 

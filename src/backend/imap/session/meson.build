@@ -8,4 +8,5 @@ layer_sources += files(
   'session_moved.c',
   'session_prefetch.c',
   'session_receive.c',
+  'session_threads.c',
 )

@@ -296,7 +296,7 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 	else
 		session_enable(s, imap_command_enables(&cmd->c));
 	handler = dispatch_handler(cmd->c.verb);
-	return handler != NULL ? handler(s, cmd) : answer_bad(cmd, "unknown command");
+	return handler != NULL ? session_with_threads(s, cmd, handler) : answer_bad(cmd, "unknown command");
 }
 
 void session_leave_for(struct session *s, struct bytes command)

@@ -37,6 +37,9 @@ void session_leave_for(struct session *s, struct bytes command);
 /* session_prefetch.c. The must_wait() of a login_class. */
 bool session_prefetch_login(void *session, struct bytes authcid, struct bytes authzid);
 
+/* session_threads.c. Call HANDLER, after loading the threads if CMD asks for THREADIDs. */
+enum cmd_step session_with_threads(struct session *s, struct command *cmd, cmd_fn *handler);
+
 /* session_moved.c. Whether CMD is about a mailbox that is on another server now. */
 bool session_names_moved(struct session *s, const struct command *cmd);
 

@@ -378,7 +378,7 @@ enum store_result attributes_gather_own(struct store_turn *turn, mailbox_id_t fr
 	while (bytes <= RENAMED_BYTES_MAX && index_next_attribute(&scan, &of)) {
 		/* The data of Sieve, JMAP and the account are the user's. Keywords are added with the messages. */
 		if (bytes_equal_str(of.user, SCRIPTS_USER) || bytes_equal_str(of.user, MEMORY_USER) ||
-		    bytes_equal_str(of.user, ACCOUNT_USER) || bytes_equal_str(of.user, KEYWORDS_USER) ||
+		    bytes_starts(of.user, BYTES_LIT(ACCOUNT_USER)) || bytes_equal_str(of.user, KEYWORDS_USER) ||
 		    bytes_starts(of.user, BYTES_LIT(JMAP_RECORDS_USER)))
 			continue;
 		bytes += 17 + index_usage_size(of.user, of.name, of.value);

@@ -13,11 +13,22 @@
 #define NAMES_PER_PAGE 16  /* at least, if they are of usual length */
 #define SLICE_PAGES 96     /* of each table */
 
+/* These are large, and only threads that may wait read them. */
+static bool is_ledger_piece(struct bytes key)
+{
+	return bytes_starts(bytes_from(key, sizeof(mailbox_id_t) + sizeof(uint32_t)), BYTES_LIT(LEDGER_USER "\0"));
+}
+
 static bool probe_between(const struct index_probe *p, size_t table, struct bytes from, struct bytes to,
                           size_t max_pages)
 {
-	return kv_probe(p->txn, &(struct kv_range){ .table = table, .from = from, .to = to, .max_pages = max_pages },
-	                p->misses);
+	const struct kv_range range = { .table = table,
+		                        .from = from,
+		                        .to = to,
+		                        .max_pages = max_pages,
+		                        .skips_value = table == T_ATTRIBUTE ? is_ledger_piece : NULL };
+
+	return kv_probe(p->txn, &range, p->misses);
 }
 
 bool index_probe_prefix(const struct index_probe *p, size_t table, struct bytes prefix, size_t max_pages)

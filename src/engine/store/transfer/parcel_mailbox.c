@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account_records.h"
 #include "alloc.h"
 #include "archive.h"
 #include "body.h"
@@ -22,6 +23,8 @@
 #include "map.h"
 #include "store_archived.h"
 #include "store_view.h"
+
+#define MAX_MOVED_LEDGER_BYTES (ENTRY_HEAD_MAX / 4 * 3)
 
 /* A parcel of one, while it is filled. */
 struct filling {
@@ -287,15 +290,32 @@ static void add_kept(struct filling *f)
 	f->at.kept = sum;
 }
 
-/* The mailbox's own attributes. */
+static uint64_t count_ledger_bytes(struct filling *f)
+{
+	const struct attribute first = { .user = BYTES_LIT(LEDGER_USER) };
+	struct index_scan scan;
+	struct attribute of;
+	uint64_t bytes = 0;
+
+	index_scan_user_attributes(f->t, f->m.id, &first, &scan);
+	while (index_next_attribute(&scan, &of))
+		bytes += of.value.n;
+	index_scan_close(&scan);
+	return bytes;
+}
+
+/* The mailbox's own attributes. Ledgers that do not fit into one entry stay behind, and the target derives new ones. */
 static void add_own_attributes(struct filling *f)
 {
 	const struct bytes keyword_rows = BYTES_LIT(KEYWORDS_USER "\0");
+	const bool omits_ledgers = count_ledger_bytes(f) > MAX_MOVED_LEDGER_BYTES;
 	struct index_scan scan;
 	struct index_row row;
 
 	index_scan_attributes(f->t, f->m.id, 0, &scan);
 	while (index_next_row(&scan, &row)) {
+		if (omits_ledgers && bytes_starts(row.key, BYTES_LIT(LEDGER_USER "\0")))
+			continue;
 		if (!f->old_keywords.is_needed || !bytes_starts(row.key, keyword_rows))
 			parcel_list_add_row(&f->attributes, &row);
 	}

@@ -28,6 +28,13 @@ static bool is_state_wanted(const json_t *types, const char *name)
 	return types == NULL || jmap_list_has(types, name);
 }
 
+/* A type with a /get and an accountId has a state. */
+static bool has_listed_state(const struct jmap_call *c, const struct jmap_handler *h)
+{
+	return h->type != NULL && bytes_ends(bytes_of(h->method), BYTES_LIT("/get")) &&
+	       strcmp(h->type->name, "PushSubscription") != 0 && (c->is_owner || !h->is_personal);
+}
+
 bool jmap_states(struct jmap_call *c, const struct jmap_type *unused)
 {
 	static const char *const fixed[] = { LEDGER_EMAIL, LEDGER_THREAD, LEDGER_DELIVERY };
@@ -38,6 +45,15 @@ bool jmap_states(struct jmap_call *c, const struct jmap_type *unused)
 	(void)unused;
 	if (!jmap_argument(c, "types", JSON_ARRAY, &types) || jmap_ledger(c) == NULL)
 		return false;
+	for (size_t i = 0; i < HANDLER_TABLE_COUNT; i++) {
+		for (const struct jmap_handler *h = handler_tables[i]; h->method != NULL; h++) {
+			if (!has_listed_state(c, h) || !is_state_wanted(types, h->type->name))
+				continue;
+			if (jmap_list(c, h->type) == NULL)
+				return false;
+			(void)json_object_set_new(states, h->type->name, jmap_state(c, h->type->name));
+		}
+	}
 	for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++) {
 		if (is_state_wanted(types, fixed[i]))
 			(void)json_object_set_new(states, fixed[i], jmap_state(c, fixed[i]));

@@ -3,25 +3,39 @@
 
 #include "utf8.h"
 
+/* The number of bytes at the start of S that need no escape. */
+static size_t unescaped_prefix(struct bytes s)
+{
+	size_t i = 0;
+
+	while (i < s.n) {
+		const uint8_t c = s.p[i];
+		const size_t n = c >= 0x80 ? utf8_valid(bytes_from(s, i))
+		                           : c >= ' ' && c != '"' && c != '\\' && c != 0x7f;
+
+		if (n == 0)
+			break;
+		i += n;
+	}
+	return i;
+}
+
 void json_add_text(struct buffer *to, struct bytes s)
 {
 	buffer_add_u8(to, '"');
 	while (s.n > 0) {
-		size_t n = utf8_valid(s);
+		const size_t n = unescaped_prefix(s);
 
-		if (n == 0) {
-			buffer_addf(to, "\\u%04x", s.p[0]);
-			n = 1;
-		} else if (n > 1) {
-			buffer_add(to, bytes_sub(s, 0, n));
-		} else if (s.p[0] < ' ' || s.p[0] == 0x7f) {
-			buffer_addf(to, "\\u%04x", s.p[0]);
-		} else {
-			if (s.p[0] == '"' || s.p[0] == '\\')
-				buffer_add_u8(to, '\\');
-			buffer_add_u8(to, s.p[0]);
+		buffer_add(to, bytes_sub(s, 0, n));
+		if (n < s.n && (s.p[n] == '"' || s.p[n] == '\\')) {
+			buffer_add_u8(to, '\\');
+			buffer_add_u8(to, s.p[n]);
+		} else if (n < s.n) {
+			buffer_add(to, BYTES_LIT("\\u00"));
+			buffer_add_u8(to, (uint8_t) "0123456789abcdef"[s.p[n] >> 4]);
+			buffer_add_u8(to, (uint8_t) "0123456789abcdef"[s.p[n] & 15]);
 		}
-		s = bytes_from(s, n);
+		s = bytes_from(s, n + 1);
 	}
 	buffer_add_u8(to, '"');
 }

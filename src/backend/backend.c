@@ -47,6 +47,7 @@
 #include "store_erase.h"
 #include "trace.h"
 #include "type_conversion.h"
+#include "upload_expiry.h"
 #include "user_jobs.h"
 
 /* member_events: on the writer thread. */
@@ -450,6 +451,7 @@ static bool begin(void *arg, struct fault *why)
 	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
 	b->quota_setter = quota_setter_new(b);
+	upload_expiry_start(b);
 	for (size_t i = 0; i < b->stores->count; i++) {
 		b->partitions[i].renewal = renewal_new(b, i);
 		b->partitions[i].conversion = type_conversion_new(b, i);
@@ -541,6 +543,7 @@ static void stop(void *arg)
 	outbox_stop(b->outbox);
 	provisioner_stop(b->provisioner);
 	quota_setter_stop(b->quota_setter);
+	upload_expiry_stop();
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
 	for (size_t i = 0; i < b->stores->count && b->partitions[i].renewal != NULL; i++) {

@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "domain_usage.h"
+#include "hidden_names.h"
 #include "map.h"
 #include "names.h"
 #include "sieve_records.h"
@@ -130,7 +131,7 @@ static void count_mailbox(struct domain_count *c, struct store_view *v, mailbox_
 	struct mailbox m;
 
 	if (store_view_mailbox_by_id(v, is_scan ? id : untagged(id), &m, NULL) == STORE_OK &&
-	    !bytes_equal_str(m.name, OUTBOX_NAME))
+	    !bytes_equal_str(m.name, OUTBOX_NAME) && !hidden_is_mailbox(m.name, m.acl))
 		(void)domain_of_mailbox(c->config, m.name, &domain);
 	(void)pthread_mutex_lock(&c->lock);
 	slot = mailbox_slot(c, id);

@@ -4,6 +4,7 @@
 #include "arena_grow.h"
 #include "body.h"
 #include "csync_read.h"
+#include "hidden_names.h"
 #include "import.h"
 #include "map.h"
 #include "mime.h"
@@ -232,7 +233,7 @@ static void plan_repair(struct repairing *r, struct type_repair *to)
 	const acl_rights_t of_anyone = acl_get(m->acl, anyone);
 	struct buffer acl = { 0 };
 
-	to->has_own_mail = type != MAILBOX_MAIL && is_used_for_mail(r);
+	to->has_own_mail = type != MAILBOX_MAIL && !hidden_is_mailbox(m->name, m->acl) && is_used_for_mail(r);
 	if (!to->has_own_mail)
 		acl_write_typed(&acl, type, m->acl);
 	else if (!mailbox_is_mail(m->acl) ||

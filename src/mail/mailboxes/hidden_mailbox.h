@@ -17,5 +17,7 @@ enum store_result hidden_mailbox_find(struct store_view *v, struct bytes root, e
  * open. Errors: CANNOT if a folder has its name; those of mail_create(). */
 bool hidden_mailbox_ensure(struct mail_task *t, struct bytes root, enum mailbox_type type, mailbox_id_t *id_r,
                            struct mail_error *e);
+/* Delete the hidden mailbox NAME, in the same way. */
+bool hidden_mailbox_delete(struct mail_task *t, struct bytes name, struct mail_error *e);
 
 #endif

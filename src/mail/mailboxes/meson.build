@@ -1,5 +1,6 @@
 layer_sources += files(
   'autocreate.c',
+  'hidden_mailbox.c',
   'mail_domain_quota.c',
   'mail_metadata.c',
   'mail_quota.c',

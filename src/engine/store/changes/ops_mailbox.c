@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "clock.h"
+#include "hidden_names.h"
 #include "index.h"
 #include "index_quota.h"
 #include "intent_row.h"
@@ -76,6 +77,7 @@ static enum store_result make_mailbox(struct store_turn *turn, const struct inte
                                       struct arena *a, struct intent_answer *out)
 {
 	static const uint64_t one[QUOTA_RESOURCES] = { [QUOTA_MAILBOX] = 1 };
+	const bool is_hidden = hidden_is_mailbox(in->name, in->acl);
 	struct entry e = {
 		.type = ENTRY_CREATE, .create.name = in->name, .create.acl = in->acl, .create.partition = in->partition
 	};
@@ -90,8 +92,8 @@ static enum store_result make_mailbox(struct store_turn *turn, const struct inte
 	result = find_mailbox(turn, in->name, &m);
 	if (result != STORE_NO_MAILBOX)
 		return result == STORE_OK ? STORE_EXISTS : result;
-	result = check_quota(turn, in->name, one);
-	if (result == STORE_OK && !names_is_user_root(in->name))
+	result = is_hidden ? STORE_OK : check_quota(turn, in->name, one);
+	if (result == STORE_OK && !is_hidden && !names_is_user_root(in->name))
 		result = limit_check(turn, USAGE_FOLDERS, index_usage_owner(in->name), 1);
 	if (result == STORE_OK)
 		result = attributes_check(turn, 0, &in->attributes, a, out);

@@ -7,6 +7,7 @@
 #include "arena_grow.h"
 #include "clock.h"
 #include "entry_event.h"
+#include "hidden_names.h"
 #include "imap_flags.h"
 #include "index.h"
 #include "index_seen.h"
@@ -187,7 +188,7 @@ static enum store_result run_expunge(struct store_turn *turn, struct intent *int
 
 	if (result != STORE_OK)
 		return result;
-	if (bytes_equal_str(m.name, OUTBOX_NAME))
+	if (bytes_equal_str(m.name, OUTBOX_NAME) || hidden_is_mailbox(m.name, m.acl))
 		e.type = ENTRY_EXPUNGE;
 	out->mailbox = in->mailbox;
 	out->uidvalidity = m.uidvalidity;

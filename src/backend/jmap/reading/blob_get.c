@@ -1,0 +1,158 @@
+/* blob_get.c - Blob/get (RFC 9404 section 4.2). */
+#include <openssl/evp.h>
+
+#include "base64.h"
+#include "json.h"
+#include "reading_private.h"
+#include "utf8.h"
+
+enum blob_property {
+	BLOB_ID,
+	BLOB_SIZE,
+	BLOB_DATA,
+	BLOB_AS_TEXT,
+	BLOB_AS_BASE64,
+	BLOB_SHA_1,
+	BLOB_SHA_256,
+	BLOB_SHA_512,
+	BLOB_PROPERTIES,
+};
+
+/* The Session resource lists the digests too. */
+static const struct {
+	const char *name;
+	const EVP_MD *(*digest)(void);
+} blob_properties[BLOB_PROPERTIES] = {
+	[BLOB_ID] = { "id", NULL },
+	[BLOB_SIZE] = { "size", NULL },
+	[BLOB_DATA] = { "data", NULL },
+	[BLOB_AS_TEXT] = { "data:asText", NULL },
+	[BLOB_AS_BASE64] = { "data:asBase64", NULL },
+	[BLOB_SHA_1] = { "digest:sha", EVP_sha1 },
+	[BLOB_SHA_256] = { "digest:sha-256", EVP_sha256 },
+	[BLOB_SHA_512] = { "digest:sha-512", EVP_sha512 },
+};
+
+struct blob_request {
+	bool wants[BLOB_PROPERTIES];
+	int64_t offset, length; /* length -1: up to the end */
+};
+
+static bool read_blob_properties(struct jmap_call *c, struct blob_request *r)
+{
+	json_t *names = NULL;
+
+	if (!jmap_argument(c, "properties", JSON_ARRAY, &names))
+		return false;
+	r->wants[BLOB_DATA] = r->wants[BLOB_SIZE] = names == NULL;
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const struct bytes name = jmap_bytes(json_array_get(names, i));
+		size_t p = 0;
+
+		while (p < BLOB_PROPERTIES && !bytes_equal_str(name, blob_properties[p].name))
+			p++;
+		if (p == BLOB_PROPERTIES)
+			return jmap_fail(c, "invalidArguments", "a blob has no property \"%.*s\"",
+			                 BYTES_FMT(bytes_sub(name, 0, EMAIL_MAX_PROPERTY_BYTES)));
+		r->wants[p] = true;
+	}
+	return true;
+}
+
+static bool is_blob_text(struct bytes data)
+{
+	for (size_t n; data.n > 0; data = bytes_from(data, n)) {
+		n = utf8_valid(data);
+		if (n == 0)
+			return false;
+	}
+	return true;
+}
+
+static void add_base64_member(struct buffer *to, enum blob_property p, struct bytes data)
+{
+	json_key(to, blob_properties[p].name);
+	buffer_add_u8(to, '"');
+	base64_encode(to, data);
+	buffer_add_u8(to, '"');
+}
+
+static void write_blob_data(struct buffer *to, const struct blob_request *r, struct bytes data)
+{
+	const bool tries_text = r->wants[BLOB_DATA] || r->wants[BLOB_AS_TEXT];
+	const bool is_text = tries_text && is_blob_text(data);
+
+	if (is_text)
+		json_key_string(to, blob_properties[BLOB_AS_TEXT].name, data);
+	else if (r->wants[BLOB_AS_TEXT])
+		buffer_add_str(to, ",\"data:asText\":null");
+	if (tries_text && !is_text)
+		json_key_bool(to, "isEncodingProblem", true);
+	if (r->wants[BLOB_AS_BASE64] || (r->wants[BLOB_DATA] && !is_text))
+		add_base64_member(to, BLOB_AS_BASE64, data);
+}
+
+static void write_blob_object(struct buffer *to, const struct blob_request *r, struct bytes id, struct bytes blob)
+{
+	const struct bytes data = bytes_sub(blob, (size_t)r->offset, r->length < 0 ? blob.n : (size_t)r->length);
+
+	json_sep(to);
+	buffer_add_u8(to, '{');
+	json_key_string(to, "id", id);
+	write_blob_data(to, r, data);
+	for (enum blob_property p = BLOB_SHA_1; p < BLOB_PROPERTIES; p++) {
+		uint8_t digest[EVP_MAX_MD_SIZE];
+		unsigned n;
+
+		if (r->wants[p] && EVP_Digest(data.p, data.n, digest, &n, blob_properties[p].digest(), NULL) == 1)
+			add_base64_member(to, p, bytes_make(digest, n));
+	}
+	if ((uint64_t)(r->offset + (r->length < 0 ? 0 : r->length)) > blob.n)
+		json_key_bool(to, "isTruncated", true);
+	if (r->wants[BLOB_SIZE])
+		json_key_u64(to, "size", blob.n);
+	buffer_add_u8(to, '}');
+}
+
+static bool respond_with_blobs(struct jmap_call *c, const struct blob_request *r, const json_t *ids)
+{
+	struct buffer response = { 0 }, not_found = { 0 }, blob = { 0 };
+	uint64_t work = 0;
+	bool ok = true;
+
+	buffer_add_u8(&response, '{');
+	json_key_string(&response, "accountId", bytes_of(c->head.account_id));
+	buffer_add_str(&response, ",\"list\":[");
+	for (size_t i = 0; ok && i < json_array_size(ids); i++) {
+		const struct bytes id = jmap_bytes(json_array_get(ids, i));
+		const enum blob_result result = blob_read_counted(c, id, &blob, &work);
+
+		if (result == BLOB_FOUND)
+			write_blob_object(&response, r, id, buffer_bytes(&blob));
+		else
+			reading_add_id(&not_found, id);
+		buffer_fini(&blob);
+		ok = result != BLOB_FAILED && reading_may_continue(c, work, response.n);
+	}
+	buffer_add_str(&response, "],\"notFound\":[");
+	buffer_add(&response, buffer_bytes(&not_found));
+	buffer_add_str(&response, "]}");
+	ok = ok && jmap_respond_text(c, NULL, buffer_bytes(&response));
+	buffer_fini(&response);
+	buffer_fini(&not_found);
+	return ok;
+}
+
+bool jmap_blob_get(struct jmap_call *c, const struct jmap_type *type)
+{
+	struct blob_request r = { .length = -1 };
+	json_t *ids = NULL;
+
+	if (!jmap_allow_arguments(c, "ids properties offset length") ||
+	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) || !read_blob_properties(c, &r) ||
+	    !jmap_int_argument(c, "offset", 0, &r.offset) || !jmap_int_argument(c, "length", 0, &r.length))
+		return false;
+	if (ids == NULL)
+		return jmap_fail(c, "invalidArguments", "ids is required, because blobs cannot be listed");
+	return respond_with_blobs(c, &r, ids);
+}

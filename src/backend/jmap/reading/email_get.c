@@ -1,0 +1,263 @@
+/* email_get.c - Email/get (RFC 8621 section 4.2), in three passes that each release what the next does not need: the
+ * metadata from the ledger, then the summaries from a view, then the bodies, if any are necessary. */
+#include "json.h"
+#include "reading_private.h"
+#include "words.h"
+
+struct wanted_email {
+	struct bytes id;
+	bool is_found;
+	struct message message;
+	struct {
+		size_t at, size;
+	} metadata, content;  /* its pieces of the getter's text */
+	enum email_need need; /* by the last pass */
+	struct body_handle body;
+	uint64_t header_size;
+	struct email_source source;
+};
+
+struct email_getter {
+	struct jmap_call *call;
+	struct email_writer writer;
+	struct wanted_email *emails;
+	size_t count;
+	struct buffer text; /* the members that the first two passes have written; content begins with a comma */
+	struct buffer response;
+};
+
+bool reading_begin_emails(struct jmap_call *c, bool is_get, struct buffer *to, struct email_writer *w_r)
+{
+	struct email_request *request = arena_alloc(&c->task.arena, sizeof(*request));
+	const char *why = email_request_read(c->head.arguments, is_get, &c->task.arena, request);
+
+	*w_r = (struct email_writer){ .request = request,
+		                      .limits = &c->backend->mail.mime_limits,
+		                      .to = to,
+		                      .max_bytes = JMAP_MAX_RESPONSE_BYTES,
+		                      .max_work = JMAP_MAX_READ_BYTES };
+	return why == NULL || jmap_fail(c, "invalidArguments", "%s", why);
+}
+
+/* ---- the ledger ---- */
+
+static void write_set_member(struct buffer *to, struct bytes name)
+{
+	json_sep(to);
+	json_add_text(to, name);
+	buffer_add_str(to, ":true");
+}
+
+static void write_mailbox_ids(struct buffer *to, const struct ledger *l, const struct ledger_email *email)
+{
+	struct map seen = { 0 }; /* a folder can have several copies */
+	const bool has_several = l->copies[email->copies].next != 0;
+
+	buffer_add_u8(to, '{');
+	for (uint32_t i = email->copies; i != 0; i = l->copies[i].next) {
+		if (!has_several || map_put_u64(&seen, l->copies[i].folder, to) == NULL)
+			write_set_member(to, bytes_of(l->folders[l->copies[i].folder].id));
+	}
+	buffer_add_u8(to, '}');
+	map_fini(&seen);
+}
+
+static void write_keyword_set(struct buffer *to, struct bytes keywords)
+{
+	struct bytes keyword;
+
+	buffer_add_u8(to, '{');
+	while (words_next(&keywords, &keyword))
+		write_set_member(to, keyword);
+	buffer_add_u8(to, '}');
+}
+
+static void write_email_metadata(struct buffer *to, const struct ledger *l, const struct ledger_email *email,
+                                 enum email_property_kind kind)
+{
+	char thread[LEDGER_THREAD_ID_MAX];
+	json_t *date;
+
+	switch (kind) {
+	case EMAIL_ID:
+		json_add_text(to, bytes_of(email->id));
+		break;
+	case EMAIL_BLOB_ID:
+		buffer_addf(to, "\"%c%s\"", BLOB_OF_EMAIL, email->id);
+		break;
+	case EMAIL_THREAD_ID:
+		ledger_thread_id(l, email->thread, thread);
+		json_add_text(to, bytes_of(thread));
+		break;
+	case EMAIL_MAILBOX_IDS:
+		write_mailbox_ids(to, l, email);
+		break;
+	case EMAIL_KEYWORDS:
+		write_keyword_set(to, ledger_keywords(l, email->keywords));
+		break;
+	case EMAIL_SIZE:
+		buffer_add_u64(to, email->size);
+		break;
+	default:
+		date = jmap_date(email->received, 0);
+		jmap_json_write(to, date);
+		json_decref(date);
+	}
+}
+
+/* IDS is NULL for all emails. */
+static bool list_wanted_emails(struct email_getter *g, struct ledger *l, const json_t *ids)
+{
+	struct arena *a = &g->call->task.arena;
+	const uint32_t *all = ids == NULL ? ledger_by_arrival(l, &g->count) : NULL;
+
+	if (ids != NULL)
+		g->count = json_array_size(ids);
+	if (g->count > JMAP_MAX_GET)
+		return jmap_fail(g->call, "requestTooLarge", "the account has more than %d emails: ask for their ids",
+		                 JMAP_MAX_GET);
+	g->emails = arena_array(a, g->count, sizeof(*g->emails));
+	for (size_t i = 0; i < g->count; i++)
+		g->emails[i].id = ids != NULL ? jmap_bytes(json_array_get(ids, i))
+		                              : arena_copy(a, bytes_of(l->emails[all[i]].id));
+	return true;
+}
+
+static bool use_email_ledger(struct email_getter *g, struct email_finder *f, struct wanted_email *e)
+{
+	const struct email_request *r = g->writer.request;
+	const uint32_t index = ledger_find_email(f->ledger, e->id);
+	const enum blob_result result = index == 0                       ? BLOB_NOT_FOUND
+	                                : r->need == EMAIL_NEEDS_NOTHING ? BLOB_FOUND
+	                                                                 : email_finder_get(f, index, &e->message);
+
+	e->is_found = result == BLOB_FOUND;
+	if (!e->is_found)
+		return result != BLOB_FAILED;
+	e->metadata.at = g->text.n;
+	buffer_add_u8(&g->text, '{');
+	for (size_t i = 0; i < r->metadata.count; i++) {
+		email_write_key(&g->text, &r->metadata.at[i]);
+		write_email_metadata(&g->text, f->ledger, &f->ledger->emails[index], r->metadata.at[i].kind);
+	}
+	e->metadata.size = g->text.n - e->metadata.at;
+	return reading_may_continue(g->call, 0, g->text.n);
+}
+
+/* ---- summaries ---- */
+
+static bool use_email_summary(struct email_getter *g, struct store_view *v, struct wanted_email *e)
+{
+	struct bytes structure;
+	enum blob_result result;
+	struct fault why;
+
+	/* Without its summary the message is read, which also repairs it. */
+	e->need = store_view_summary(v, &e->message, &structure, &why) == STORE_OK
+	                  ? email_source_of_summary(g->writer.request, structure, &e->source, &e->header_size)
+	                  : EMAIL_NEEDS_MESSAGE;
+	if (e->need == EMAIL_NEEDS_NOTHING) {
+		e->content.at = g->text.n;
+		(void)email_write_content(&g->writer, &e->source);
+		e->content.size = g->text.n - e->content.at;
+		return reading_may_continue(g->call, g->writer.work, g->text.n);
+	}
+	e->source.preview = arena_copy(&g->call->task.arena, e->source.preview);
+	result = jmap_body_of(g->call, v, &e->message, &e->body);
+	e->is_found = result == BLOB_FOUND;
+	return result != BLOB_FAILED;
+}
+
+/* The first two passes. They share a view, so a message that the first has found is there for the second. */
+static bool use_email_index(struct email_getter *g, const json_t *ids)
+{
+	struct jmap_call *c = g->call;
+	struct ledger *l = jmap_ledger(c);
+	struct email_finder f = { .call = c, .ledger = l };
+	char state[LEDGER_STATE_MAX];
+	bool ok = l != NULL && list_wanted_emails(g, l, ids) && (f.view = jmap_view(c)) != NULL;
+
+	if (!ok)
+		return false;
+	ledger_state(l, LEDGER_EMAIL, state);
+	json_key_string(&g->response, "state", bytes_of(state));
+	for (size_t i = 0; ok && i < g->count; i++)
+		ok = use_email_ledger(g, &f, &g->emails[i]);
+	jmap_close_ledger(c);
+	for (size_t i = 0; ok && g->writer.request->need != EMAIL_NEEDS_NOTHING && i < g->count; i++)
+		ok = !g->emails[i].is_found || use_email_summary(g, f.view, &g->emails[i]);
+	email_finder_end(&f);
+	return ok;
+}
+
+/* ---- bodies, and the response ---- */
+
+/* Complete the source of E, which borrows from DATA. */
+static bool read_wanted_email(struct email_getter *g, struct wanted_email *e, struct buffer *data)
+{
+	const bool is_header = e->need == EMAIL_NEEDS_HEADER;
+	const enum blob_result result = jmap_body_read(g->call, &e->body,
+	                                               is_header ? (struct body_range){ 0, e->header_size } : BODY_ALL,
+	                                               data);
+
+	g->writer.work += data->n;
+	e->is_found = result == BLOB_FOUND;
+	if (is_header)
+		e->source.header = buffer_bytes(data);
+	else
+		e->source.message = data->n > 0 ? buffer_bytes(data) : BYTES_LIT("");
+	e->source.blob_id = bytes_of(arena_printf(&g->call->task.arena, "%c%.*s", BLOB_OF_EMAIL, BYTES_FMT(e->id)));
+	return result != BLOB_FAILED;
+}
+
+static bool write_wanted_email(struct email_getter *g, struct wanted_email *e)
+{
+	const struct bytes text = buffer_bytes(&g->text);
+	struct buffer data = { 0 };
+	const bool ok = e->need == EMAIL_NEEDS_NOTHING || read_wanted_email(g, e, &data);
+
+	if (e->is_found) {
+		json_sep(&g->response);
+		buffer_add(&g->response, bytes_sub(text, e->metadata.at, e->metadata.size));
+		buffer_add(&g->response, bytes_sub(text, e->content.at, e->content.size));
+		if (e->need != EMAIL_NEEDS_NOTHING)
+			(void)email_write_content(&g->writer, &e->source);
+		buffer_add_u8(&g->response, '}');
+	}
+	buffer_fini(&data);
+	return ok && reading_may_continue(g->call, g->writer.work, g->response.n);
+}
+
+static bool respond_with_emails(struct email_getter *g)
+{
+	g->writer.to = &g->response;
+	buffer_add_str(&g->response, ",\"list\":[");
+	for (size_t i = 0; i < g->count; i++) {
+		if (g->emails[i].is_found && !write_wanted_email(g, &g->emails[i]))
+			return false;
+	}
+	buffer_add_str(&g->response, "],\"notFound\":[");
+	for (size_t i = 0; i < g->count; i++) {
+		if (!g->emails[i].is_found)
+			reading_add_id(&g->response, g->emails[i].id);
+	}
+	buffer_add_str(&g->response, "]}");
+	return jmap_respond_text(g->call, NULL, buffer_bytes(&g->response));
+}
+
+bool jmap_email_get(struct jmap_call *c, const struct jmap_type *type)
+{
+	struct email_getter g = { .call = c };
+	json_t *ids = NULL;
+	bool ok;
+
+	if (!jmap_allow_arguments(c, "ids " EMAIL_REQUEST_ARGUMENTS) ||
+	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) || !reading_begin_emails(c, true, &g.text, &g.writer))
+		return false;
+	buffer_add_u8(&g.response, '{');
+	json_key_string(&g.response, "accountId", bytes_of(c->head.account_id));
+	ok = use_email_index(&g, ids) && respond_with_emails(&g);
+	buffer_fini(&g.text);
+	buffer_fini(&g.response);
+	return ok;
+}

@@ -1,0 +1,149 @@
+/* jmap_blob.c - the first letter of an id selects the source. A part is a range of another blob, decoded. */
+#include <string.h>
+
+#include <openssl/sha.h>
+
+#include "email_text.h"
+#include "json.h"
+#include "reading_private.h"
+#include "view_scripts.h"
+
+static enum blob_result find_email_body(struct jmap_call *c, struct bytes id, struct body_handle *h_r)
+{
+	struct email_finder f = { .call = c, .ledger = jmap_ledger(c) };
+	enum blob_result result;
+	struct message m;
+	uint32_t email;
+
+	if (f.ledger == NULL)
+		return BLOB_FAILED;
+	email = ledger_find_email(f.ledger, id);
+	if (email == 0)
+		return BLOB_NOT_FOUND;
+	f.view = jmap_view(c);
+	result = f.view != NULL ? email_finder_get(&f, email, &m) : BLOB_FAILED;
+	if (result == BLOB_FOUND)
+		result = jmap_body_of(c, f.view, &m, h_r);
+	email_finder_end(&f);
+	return result;
+}
+
+static enum blob_result read_email_blob(struct jmap_call *c, struct bytes id, struct body_range range,
+                                        struct buffer *to)
+{
+	const bool had_ledger = c->ledger != NULL;
+	struct body_handle h;
+	const enum blob_result result = find_email_body(c, id, &h);
+
+	if (!had_ledger)
+		jmap_close_ledger(c);
+	return result == BLOB_FOUND ? jmap_body_read(c, &h, range, to) : result;
+}
+
+static enum blob_result read_script_blob(struct jmap_call *c, struct bytes hex, struct body_range range,
+                                         struct buffer *to)
+{
+	uint8_t wanted[SHA256_DIGEST_LENGTH], digest[SHA256_DIGEST_LENGTH];
+	enum blob_result result = BLOB_NOT_FOUND;
+	struct view_scripts it;
+	struct store_view *v;
+	struct mailbox inbox;
+	struct fault why;
+
+	if (!c->is_owner || !bytes_read_hex(hex, wanted, sizeof(wanted)))
+		return BLOB_NOT_FOUND;
+	v = jmap_view(c);
+	if (v == NULL)
+		return BLOB_FAILED;
+	if (store_view_mailbox(v, c->root, &inbox, &why) == STORE_OK) {
+		store_view_scripts(v, inbox.id, &it);
+		while (result == BLOB_NOT_FOUND && view_scripts_next(&it)) {
+			if (memcmp(SHA256(it.text.p, it.text.n, digest), wanted, sizeof(wanted)) != 0)
+				continue;
+			buffer_add(to, bytes_sub(it.text, range.off, range.len));
+			result = BLOB_FOUND;
+		}
+		if (view_scripts_end(&it) != STORE_OK && !jmap_fail(c, "serverFail", "the scripts cannot be read"))
+			result = BLOB_FAILED;
+	}
+	store_view_close(&v);
+	return result;
+}
+
+static enum blob_result read_blob_range(struct jmap_call *c, struct bytes id, struct body_range range,
+                                        struct buffer *to, uint64_t *work);
+
+static enum blob_result read_part_blob(struct jmap_call *c, const struct email_part_id *part, struct body_range range,
+                                       struct buffer *to, uint64_t *work)
+{
+	struct buffer entity = { 0 }, content = { 0 };
+	enum blob_result result = read_blob_range(c, part->container, (struct body_range){ part->offset, part->size },
+	                                          &entity, work);
+
+	if (result == BLOB_FOUND && entity.n != part->size)
+		result = BLOB_NOT_FOUND;
+	if (result == BLOB_FOUND)
+		(void)email_decode_entity(buffer_bytes(&entity), &content);
+	buffer_fini(&entity);
+	buffer_add(to, bytes_sub(buffer_bytes(&content), range.off, range.len));
+	buffer_fini(&content);
+	return result;
+}
+
+static enum blob_result read_blob_range(struct jmap_call *c, struct bytes id, struct body_range range,
+                                        struct buffer *to, uint64_t *work)
+{
+	const size_t before = to->n;
+	enum blob_result result = BLOB_NOT_FOUND;
+	struct email_part_id part;
+
+	if (id.p[0] == BLOB_OF_EMAIL)
+		result = read_email_blob(c, bytes_from(id, 1), range, to);
+	else if (id.p[0] == BLOB_OF_UPLOAD)
+		result = upload_read(c, id, range, to);
+	else if (id.p[0] == BLOB_OF_SCRIPT)
+		result = read_script_blob(c, bytes_from(id, 1), range, to);
+	else if (email_part_id_read(id, &part))
+		result = read_part_blob(c, &part, range, to, work);
+	*work += to->n - before;
+	return result;
+}
+
+enum blob_result blob_read_counted(struct jmap_call *c, struct bytes id, struct buffer *to, uint64_t *work)
+{
+	id = jmap_resolve_id(c, id);
+	return jmap_is_id(id) ? read_blob_range(c, id, BODY_ALL, to, work) : BLOB_NOT_FOUND;
+}
+
+enum blob_result jmap_blob_read(struct jmap_call *c, struct bytes id, struct buffer *to)
+{
+	return blob_read_counted(c, id, to, &(uint64_t){ 0 });
+}
+
+bool jmap_download(struct jmap_call *c, const struct jmap_type *type)
+{
+	const enum blob_result result = jmap_blob_read(c, jmap_bytes(json_object_get(c->head.arguments, "blobId")),
+	                                               &c->data_out);
+
+	if (result == BLOB_NOT_FOUND)
+		return jmap_fail(c, "notFound", "there is no such blob");
+	return result == BLOB_FOUND && jmap_respond(c, NULL, json_pack("{s:I}", "size", (json_int_t)c->data_out.n));
+}
+
+bool reading_may_continue(struct jmap_call *c, uint64_t work, size_t size)
+{
+	if (atomic_load(&c->task.is_abandoned))
+		return jmap_fail(c, "serverUnavailable", "the call was abandoned");
+	if (size > JMAP_MAX_RESPONSE_BYTES)
+		return jmap_fail(c, "requestTooLarge", "the response would have more than %u bytes: ask for less",
+		                 JMAP_MAX_RESPONSE_BYTES);
+	return work <= JMAP_MAX_READ_BYTES ||
+	       jmap_fail(c, "requestTooLarge", "the call would read more than %u bytes: ask for less",
+	                 JMAP_MAX_READ_BYTES);
+}
+
+void reading_add_id(struct buffer *to, struct bytes id)
+{
+	json_sep(to);
+	json_add_text(to, id);
+}

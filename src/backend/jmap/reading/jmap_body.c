@@ -1,0 +1,128 @@
+/* jmap_body.c - a moved message is looked for among the changes of the ledger's folders. Updating the ledger instead
+ * would invalidate the caller's indexes. */
+#include "jmap_body.h"
+
+#include "imap_flags.h"
+
+struct body_repair {
+	lsn_t body;
+	bool is_repaired;
+};
+
+enum blob_result jmap_body_fail(struct jmap_call *c, const struct fault *why)
+{
+	struct mail_error e;
+
+	(void)mail_fail_with(&e, why);
+	(void)jmap_fail_with(c, &e);
+	return BLOB_FAILED;
+}
+
+static void note_changed_messages(struct email_finder *f, const struct ledger_folder *folder)
+{
+	struct view_changes it;
+	struct view_change change;
+	char id[EMAIL_ID_MAX];
+	struct message m;
+	struct fault why;
+
+	store_view_changes(f->view, folder->handle.id, folder->modseq, &it);
+	while (view_changes_next(&it, &change)) {
+		struct message *kept;
+
+		if (change.is_gone ||
+		    store_view_message(f->view, folder->handle.id, change.uid, &m, &why) != STORE_OK ||
+		    (m.flags & IMAP_FLAG_DELETED) != 0 || email_id_of(f->view, &m, id, &why) != STORE_OK)
+			continue;
+		kept = arena_alloc(&f->call->task.arena, sizeof(m));
+		*kept = m;
+		(void)map_put(&f->changed, bytes_of(id), kept);
+	}
+	view_changes_end(&it);
+}
+
+enum blob_result email_finder_get(struct email_finder *f, uint32_t email, struct message *m_r)
+{
+	const struct ledger *l = f->ledger;
+	const struct message *moved;
+	struct fault why;
+
+	for (uint32_t i = l->emails[email].copies; i != 0; i = l->copies[i].next) {
+		const mailbox_id_t mailbox = l->folders[l->copies[i].folder].handle.id;
+		const enum store_result result = store_view_message(f->view, mailbox, l->copies[i].uid, m_r, &why);
+
+		if (result != STORE_NO_MAILBOX)
+			return result == STORE_OK ? BLOB_FOUND : jmap_body_fail(f->call, &why);
+	}
+	for (uint32_t i = 1; !f->has_changed && i < l->folder_count; i++) {
+		if (l->folders[i].id != NULL)
+			note_changed_messages(f, &l->folders[i]);
+	}
+	f->has_changed = true;
+	moved = map_get(&f->changed, bytes_of(l->emails[email].id));
+	if (moved == NULL)
+		return BLOB_NOT_FOUND;
+	*m_r = *moved;
+	return BLOB_FOUND;
+}
+
+void email_finder_end(struct email_finder *f)
+{
+	map_fini(&f->changed);
+	store_view_close(&f->view);
+}
+
+static enum blob_result blob_result_of(struct jmap_call *c, enum body_result result, const struct fault *why)
+{
+	switch (result) {
+	case BODY_OK:
+		return BLOB_FOUND;
+	case BODY_GONE:
+		return BLOB_NOT_FOUND;
+	case BODY_DAMAGED:
+		(void)jmap_fail(c, "serverFail", "a message is damaged, and could not be repaired");
+		return BLOB_FAILED;
+	case BODY_UNAVAILABLE:
+		(void)jmap_fail(c, "serverUnavailable", "a message is in the archive, which is not available now");
+		return BLOB_FAILED;
+	default:
+		return jmap_body_fail(c, why);
+	}
+}
+
+enum blob_result jmap_body_of(struct jmap_call *c, struct store_view *v, const struct message *m,
+                              struct body_handle *h_r)
+{
+	struct fault why;
+
+	return blob_result_of(c, body_of(v, m, h_r, &why), &why);
+}
+
+static void end_body_repair(struct client *c, bool is_repaired, void *step)
+{
+	struct mail_step *s = step;
+
+	((struct body_repair *)s->arg)->is_repaired = is_repaired;
+	mail_step_end(s, NULL);
+}
+
+static void start_body_repair(struct mail_step *s, const struct mail_user *u, mail_done_fn *done)
+{
+	client_repair(u->client, ((const struct body_repair *)s->arg)->body, end_body_repair, s);
+}
+
+enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h, struct body_range range,
+                                struct buffer *to)
+{
+	struct fault why;
+	enum body_result result = body_read_blocking(h, range, to, &why);
+
+	if (result == BODY_DAMAGED) {
+		struct body_repair repair = { .body = h->id };
+		struct mail_step step = { .start = start_body_repair, .arg = &repair };
+
+		if (mail_task_run(&c->task, &(struct mail_step *){ &step }, 1) && repair.is_repaired)
+			result = body_read_blocking(h, range, to, &why);
+	}
+	return blob_result_of(c, result, &why);
+}

@@ -1,0 +1,154 @@
+/* upload_expiry.c - a task walks the names of all mailboxes in batches, so it needs no state that a failover or a move
+ * could lose. Whatever fails is left to the next walk. */
+#include "upload_expiry.h"
+
+#include <string.h>
+
+#include "clock.h"
+#include "hidden_mailbox.h"
+#include "reading_private.h"
+
+#define EXPIRY_MAX_NAMES 5000   /* in one view */
+#define EXPIRY_MAX_UPLOADS 1024 /* in one change */
+#define EXPIRY_MAX_PAUSE_MS (30 * 60 * 1000)
+
+static struct {
+	struct backend *backend; /* NULL: it has not started */
+	struct timer *timer;     /* NULL: it has stopped */
+	struct mail_task task;
+	bool is_running;
+} upload_expiry;
+
+struct expired_uploads {
+	mailbox_id_t mailbox; /* 0: the batch has found no mailbox for uploads */
+	struct uid_range uids[EXPIRY_MAX_UPLOADS];
+	size_t count;
+	bool is_orphan; /* the mailbox is empty, and its shared tree was deleted or renamed */
+};
+
+static void find_expired_uploads(struct store_view *v, const struct mailbox *box, struct expired_uploads *x)
+{
+	const int64_t before = clock_wall_s() -
+	                       (int64_t)config_number(upload_expiry.backend->cfg, "jmap_upload_expiry");
+	const struct bytes top = names_above(box->name);
+	struct view_messages it;
+	struct mailbox parent;
+	struct message m;
+	struct fault why;
+
+	x->mailbox = box->id;
+	x->is_orphan = box->exists == 0 && store_view_mailbox(v, top, &parent, &why) == STORE_NO_MAILBOX;
+	store_view_messages(v, box->id, 1, &it);
+	while (x->count < EXPIRY_MAX_UPLOADS && view_messages_next(&it, &m)) {
+		if (m.internaldate < before && upload_is_ours(v, &m))
+			x->uids[x->count++] = (struct uid_range){ m.uid, m.uid };
+	}
+	view_messages_end(&it);
+}
+
+/* Examine the names from FROM on, up to the first mailbox for uploads, and set NEXT to the last one. False: there are
+ * no more. */
+static bool examine_upload_names(struct store_view *v, struct bytes from, struct buffer *next,
+                                 struct expired_uploads *x)
+{
+	struct view_names it;
+	struct mailbox box;
+	struct bytes name;
+	mailbox_id_t id;
+
+	store_view_names_from(v, BYTES_NONE, from, &it);
+	for (size_t n = 1; next->n == 0 && view_names_next(&it, &name, &id); n++) {
+		if (bytes_ends(name, hidden_suffix(HIDDEN_UPLOADS)) &&
+		    store_view_mailbox_by_id(v, id, &box, NULL) == STORE_OK && hidden_is_mailbox(name, box.acl) &&
+		    !names_is_deleted(name, NULL, NULL))
+			find_expired_uploads(v, &box, x);
+		if (x->mailbox != 0 || n == EXPIRY_MAX_NAMES)
+			buffer_add(next, name);
+	}
+	view_names_end(&it);
+	return next->n > 0;
+}
+
+/* Handle one batch, and advance FROM. */
+static bool expire_some_uploads(struct mail_task *t, struct buffer *from)
+{
+	struct expired_uploads x = { 0 };
+	struct buffer next = { 0 };
+	struct mail_error e;
+	struct fault why;
+	struct store_view *v = mail_view(&t->user, &why);
+	const bool has_more = v != NULL && examine_upload_names(v, buffer_bytes(from), &next, &x);
+
+	store_view_close(&v);
+	if (x.is_orphan)
+		(void)hidden_mailbox_delete(t, buffer_bytes(&next), &e);
+	if (!upload_remove(t, x.mailbox, x.uids, x.count, &e) || x.count < EXPIRY_MAX_UPLOADS)
+		buffer_add_u8(&next, '\0'); /* continue after this name, not with it */
+	buffer_fini(from);
+	*from = next;
+	return has_more;
+}
+
+static void expire_uploads(void *arg)
+{
+	struct mail_task *t = arg;
+	struct buffer from = { 0 };
+
+	while (!atomic_load(&t->is_abandoned) && expire_some_uploads(t, &from))
+		continue;
+	buffer_fini(&from);
+}
+
+static void schedule_upload_expiry(void)
+{
+	const uint64_t ms = config_number(upload_expiry.backend->cfg, "jmap_upload_expiry") * 1000 / 4;
+
+	if (upload_expiry.timer != NULL)
+		timer_start(upload_expiry.timer, ms < EXPIRY_MAX_PAUSE_MS ? ms : EXPIRY_MAX_PAUSE_MS, 0);
+}
+
+static void end_upload_expiry(void *task)
+{
+	mail_task_fini(task);
+	upload_expiry.is_running = false;
+	schedule_upload_expiry();
+}
+
+static void begin_upload_expiry(void *arg)
+{
+	struct mail_task *t = &upload_expiry.task;
+
+	if (!backend_may_serve(upload_expiry.backend)) {
+		schedule_upload_expiry();
+		return;
+	}
+	memset(t, 0, sizeof(*t));
+	mail_task_init(t, &upload_expiry.backend->shards[0], BYTES_NONE, "expiry", "");
+	upload_expiry.is_running = true;
+	mail_task_start(t, expire_uploads, end_upload_expiry, t);
+}
+
+static void arm_upload_expiry(void *arg)
+{
+	upload_expiry.timer = timer_new(loop_current(), begin_upload_expiry, NULL);
+	schedule_upload_expiry();
+}
+
+static void disarm_upload_expiry(void *arg)
+{
+	timer_free(&upload_expiry.timer);
+	if (upload_expiry.is_running)
+		atomic_store(&upload_expiry.task.is_abandoned, true);
+}
+
+void upload_expiry_start(struct backend *b)
+{
+	upload_expiry.backend = b;
+	loop_post(b->shards[0].loop, arm_upload_expiry, NULL);
+}
+
+void upload_expiry_stop(void)
+{
+	if (upload_expiry.backend != NULL)
+		loop_post(upload_expiry.backend->shards[0].loop, disarm_upload_expiry, NULL);
+}

@@ -469,6 +469,29 @@ enum login_result login_password_of_request(struct login *l, struct bytes name, 
 	return login_password(l, name, password);
 }
 
+enum login_result login_token_of_request(struct login *l, struct bytes token)
+{
+	struct buffer message = { 0 }, base64 = { 0 };
+	enum login_result result;
+
+	l->given = print_of(l, &(struct sasl_question){ .secret = token });
+	buffer_add_str(&message, "n,,\1auth=Bearer ");
+	buffer_add(&message, token);
+	buffer_add_str(&message, "\1\1");
+	base64_encode(&base64, buffer_bytes(&message));
+	result = login_start(l, BYTES_LIT("OAUTHBEARER"), true, buffer_bytes(&base64));
+	login_wipe(&message);
+	login_wipe(&base64);
+	return result;
+}
+
+void login_set_class(struct login *l, const struct login_class *class)
+{
+	if (l->class != class)
+		l->accepted = 0;
+	l->class = class;
+}
+
 bool login_is_repeated(const struct login *l)
 {
 	return l->given != 0 && l->given == l->accepted;

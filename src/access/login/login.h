@@ -141,6 +141,10 @@ enum login_result login_password(struct login *l, struct bytes name, struct byte
 /* The same where every request carries the password. It is checked each time, but the credentials that were last
  * accepted on this connection are neither throttled nor logged and counted again. */
 enum login_result login_password_of_request(struct login *l, struct bytes name, struct bytes password);
+/* The same for an OAuth token. It continues as an exchange of OAUTHBEARER. */
+enum login_result login_token_of_request(struct login *l, struct bytes token);
+/* For a connection that carries several protocols; between attempts. */
+void login_set_class(struct login *l, const struct login_class *class);
 /* With LOGIN_CONTINUE: base64 for the client, lent until the next call. */
 struct bytes login_challenge(const struct login *l);
 /* After LOGIN_OK: base64 that goes with the OK, or nothing. The caller owns it, and gets it once. */

@@ -21,8 +21,6 @@ static void read_request(struct http_connection *h, struct http_exchange *x)
 		http_exchange_refuse(x);
 	} else if (result == HTTP_PARSE_HEAD) {
 		http_exchange_await_body(x);
-		if (x->message.expects_continue)
-			conn_write(h->conn, BYTES_LIT("HTTP/1.1 100 Continue\r\n\r\n"));
 	} else if (result == HTTP_PARSE_DONE) {
 		http_exchange_set_ready(x);
 		http_exchange_handle(x);
@@ -36,7 +34,11 @@ static void http1_proceed(struct http_connection *h)
 	while (!h->is_closing) {
 		struct http_exchange *x = current_exchange(h);
 
-		if (x != NULL && x->stage == HTTP_STAGE_HANDLED)
+		if (x != NULL && x->stage == HTTP_STAGE_ANNOUNCED) {
+			http_exchange_handle(x);
+			continue;
+		}
+		if (x != NULL && (x->stage == HTTP_STAGE_DECIDING || x->stage == HTTP_STAGE_HANDLED))
 			return;
 		if (conn_input(h->conn).n == 0) {
 			if (h->has_eof)
@@ -70,6 +72,16 @@ static void http1_send(struct http_exchange *x, unsigned status, struct bytes bo
 		conn_kick(h->conn);
 }
 
+static void http1_invite(struct http_exchange *x)
+{
+	struct http_connection *h = x->connection;
+
+	if (x->message.expects_continue)
+		conn_write(h->conn, BYTES_LIT("HTTP/1.1 100 Continue\r\n\r\n"));
+	if (x->on_body != NULL)
+		conn_kick(h->conn);
+}
+
 static void http1_retire(struct http_connection *h)
 {
 	if (current_exchange(h) == NULL && conn_input(h->conn).n == 0 && !conn_has_unread(h->conn))
@@ -85,6 +97,7 @@ const struct http_version http1_version = {
 	.name = "1.1",
 	.proceed = http1_proceed,
 	.send = http1_send,
+	.invite = http1_invite,
 	.retire = http1_retire,
 	.close = http1_close,
 };

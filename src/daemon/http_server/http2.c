@@ -148,11 +148,15 @@ static nghttp2_nv make_field(struct bytes name, struct bytes value)
 		             NGHTTP2_NV_FLAG_NONE };
 }
 
-static void invite_body(nghttp2_session *session, int32_t id)
+static void http2_invite(struct http_exchange *x)
 {
 	const nghttp2_nv status = make_field(BYTES_LIT(":status"), BYTES_LIT("100"));
+	struct http2 *t = x->connection->http2;
 
-	(void)nghttp2_submit_headers(session, NGHTTP2_FLAG_NONE, id, NULL, &status, 1, NULL);
+	if (x->message.expects_continue)
+		(void)nghttp2_submit_headers(t->session, NGHTTP2_FLAG_NONE, x->stream->id, NULL, &status, 1, NULL);
+	if (x->on_body != NULL)
+		timer_start(t->later, 0, 0);
 }
 
 static int on_frame_received(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
@@ -161,16 +165,12 @@ static int on_frame_received(nghttp2_session *session, const nghttp2_frame *fram
 
 	if (x == NULL || (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA))
 		return 0;
-	if (x->message.refusal != 0 ||
-	    (x->stage == HTTP_STAGE_HEAD && !http_message_has_room(&x->message, x->message.length))) {
+	if (x->message.refusal != 0)
 		http_exchange_refuse(x);
-	} else if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
+	else if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
 		http_exchange_set_ready(x);
-	} else if (x->stage == HTTP_STAGE_HEAD) {
+	else if (x->stage == HTTP_STAGE_HEAD)
 		http_exchange_await_body(x);
-		if (x->message.expects_continue)
-			invite_body(session, frame->hd.stream_id);
-	}
 	return 0;
 }
 
@@ -323,6 +323,19 @@ static void read_frames(struct http_connection *h)
 	}
 }
 
+/* Returns NULL if there is none. */
+static struct http_exchange *exchange_at_stage(struct http_connection *h, enum http_stage stage)
+{
+	LIST_EACH(m, &h->exchanges)
+	{
+		struct http_exchange *x = LIST_OBJECT(m, struct http_exchange, in_connection);
+
+		if (x->stage == stage)
+			return x;
+	}
+	return NULL;
+}
+
 /* Returns NULL if no request may be handled now. */
 static struct http_exchange *next_exchange(struct http_connection *h)
 {
@@ -336,14 +349,7 @@ static struct http_exchange *next_exchange(struct http_connection *h)
 	{
 		handled += LIST_OBJECT(m, struct http_exchange, in_connection)->stage == HTTP_STAGE_HANDLED;
 	}
-	LIST_EACH(m, &h->exchanges)
-	{
-		struct http_exchange *x = LIST_OBJECT(m, struct http_exchange, in_connection);
-
-		if (x->stage == HTTP_STAGE_READY && handled < MAX_HANDLED)
-			return x;
-	}
-	return NULL;
+	return handled < MAX_HANDLED ? exchange_at_stage(h, HTTP_STAGE_READY) : NULL;
 }
 
 /* Some clients cannot read responses after a GOAWAY, so it waits until no stream is open, unless the client keeps
@@ -370,8 +376,10 @@ static void http2_proceed(struct http_connection *h)
 
 		write_frames(h);
 		announce_end(h);
-		if ((x = next_exchange(h)) != NULL)
+		if ((x = exchange_at_stage(h, HTTP_STAGE_ANNOUNCED)) != NULL || (x = next_exchange(h)) != NULL)
 			http_exchange_handle(x);
+		else if (exchange_at_stage(h, HTTP_STAGE_DECIDING) != NULL)
+			return;
 		else if (conn_input(h->conn).n > 0 && !conn_is_full(h->conn) && conn_has_time(h->conn, until_ns, NULL))
 			read_frames(h);
 		else if (nghttp2_session_want_read(session) == 0 && nghttp2_session_want_write(session) == 0)
@@ -392,7 +400,10 @@ static void on_no_progress(void *arg)
 
 	LIST_EACH(m, &h->exchanges)
 	{
-		if (LIST_OBJECT(m, struct http_exchange, in_connection)->stage == HTTP_STAGE_HANDLED) {
+		const struct http_exchange *x = LIST_OBJECT(m, struct http_exchange, in_connection);
+
+		if (x->stage == HTTP_STAGE_DECIDING || x->stage == HTTP_STAGE_HANDLED ||
+		    (x->stage == HTTP_STAGE_BODY && x->on_body != NULL)) {
 			note_progress(h);
 			return;
 		}
@@ -423,6 +434,7 @@ const struct http_version http2_version = {
 	.name = "2",
 	.proceed = http2_proceed,
 	.send = http2_send,
+	.invite = http2_invite,
 	.retire = http2_retire,
 	.close = http2_close,
 	.fini = http2_fini,

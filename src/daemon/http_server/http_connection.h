@@ -17,6 +17,8 @@ struct http_service {
 	/* Both get the ARG of http_connection_new(). The connection is gone when CLOSED is called. */
 	void (*handle)(void *arg, struct http_exchange *x);
 	void (*closed)(void *arg);
+	/* Whether the handler for PATH calls http_read_body(), so that it can get a request before its body. */
+	bool (*reads_body)(void *arg, struct bytes path);
 	atomic_uint_fast64_t responses;
 	atomic_uint_fast64_t refusals; /* of requests that were malformed, too large or too slow */
 };

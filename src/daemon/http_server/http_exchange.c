@@ -12,6 +12,8 @@
 
 /* A request up to this size is never refused for lack of memory. */
 #define SMALL_REQUEST (16 * 1024)
+/* A body that its handler has accepted must grow by this much in each http_request_timeout_s. */
+#define BODY_STEP (16 * 1024)
 
 static void on_request_late(void *arg)
 {
@@ -39,6 +41,7 @@ struct http_exchange *http_exchange_new(struct http_connection *h)
 
 	x->connection = h;
 	x->message.max_body = config_number(h->service->config, "http_max_body");
+	x->message.defers_length_check = true;
 	x->began_ns = clock_mono_ns();
 	x->deadline = timer_new(conn_loop(h->conn), on_request_late, x);
 	start_request_deadline(x);
@@ -59,10 +62,57 @@ static void free_exchange(struct http_exchange *x)
 	free(x);
 }
 
+static void invite_or_refuse_body(struct http_exchange *x)
+{
+	struct http_message *m = &x->message;
+
+	x->stage = HTTP_STAGE_BODY;
+	if (m->length > m->max_body || m->body.n > m->max_body) {
+		(void)http_message_refuse(m, 413, HTTP_BODY_TOO_LARGE);
+		http_exchange_refuse(x);
+		return;
+	}
+	start_request_deadline(x);
+	x->connection->version->invite(x);
+}
+
+/* A small body is read first in any case, so that the connection survives a failed login. */
 void http_exchange_await_body(struct http_exchange *x)
 {
-	x->stage = HTTP_STAGE_BODY;
-	start_request_deadline(x);
+	const struct http_connection *h = x->connection;
+	struct http_message *m = &x->message;
+	const struct bytes target = buffer_bytes(&m->target);
+
+	if ((m->has_length && m->length <= SMALL_REQUEST / 2 && m->length <= m->max_body) ||
+	    !h->service->reads_body(h->arg, bytes_sub(target, 0, bytes_find(target, '?')))) {
+		invite_or_refuse_body(x);
+		return;
+	}
+	x->stage = HTTP_STAGE_ANNOUNCED;
+	m->max_body = UINT64_MAX; /* HTTP/2 reads the rest of its current piece of input */
+	timer_stop(x->deadline);
+}
+
+void http_read_body(struct http_exchange *x, const char *user, uint64_t max, http_body_fn *fn, void *arg)
+{
+	conn_set_user(x->connection->conn, user);
+	if (x->stage == HTTP_STAGE_HANDLED) {
+		fn(x, x->message.body.n <= max, arg);
+		return;
+	}
+	(void)inflight_set(x->connection->service->inflight, &x->share, 0); /* it was nobody's */
+	x->message.max_body = max;
+	x->on_body = fn;
+	x->body_arg = arg;
+	invite_or_refuse_body(x);
+}
+
+static void pass_body(struct http_exchange *x, bool is_complete)
+{
+	http_body_fn *fn = x->on_body;
+
+	x->on_body = NULL;
+	fn(x, is_complete, x->body_arg);
 }
 
 /* Only the oldest request of a connection is exempt, so that streams cannot multiply the exemption. The others are
@@ -72,6 +122,10 @@ bool http_exchange_charge(struct http_exchange *x)
 	const size_t size = http_message_size(&x->message) + x->parser.line.n;
 	const bool is_oldest = x->connection->exchanges.next == &x->in_connection;
 
+	if (x->on_body != NULL && x->message.body.n / BODY_STEP > x->body_steps) {
+		x->body_steps = x->message.body.n / BODY_STEP;
+		start_request_deadline(x);
+	}
 	return size <= (is_oldest ? SMALL_REQUEST : SMALL_REQUEST / 8) ||
 	       conn_charge(x->connection->conn, &x->share, size) ||
 	       http_message_refuse(&x->message, 503, x->share.refusal);
@@ -89,7 +143,7 @@ void http_exchange_handle(struct http_exchange *x)
 	const struct bytes target = buffer_bytes(&x->message.target);
 	const size_t mark = bytes_find(target, '?');
 
-	x->stage = HTTP_STAGE_HANDLED;
+	x->stage = x->stage == HTTP_STAGE_ANNOUNCED ? HTTP_STAGE_DECIDING : HTTP_STAGE_HANDLED;
 	x->request = (struct http_request){ .method = buffer_bytes(&x->message.method),
 		                            .path = bytes_sub(target, 0, mark),
 		                            .query = bytes_from(target, mark + 1),
@@ -97,13 +151,22 @@ void http_exchange_handle(struct http_exchange *x)
 		                            .body = buffer_bytes(&x->message.body),
 		                            .peer = conn_peer(h->conn),
 		                            .is_tls = conn_is_tls(h->conn) };
-	h->service->handle(h->arg, x);
+	if (x->on_body != NULL)
+		pass_body(x, true);
+	else
+		h->service->handle(h->arg, x);
 }
 
 void http_exchange_refuse(struct http_exchange *x)
 {
-	http_note_refusal(x->connection, x->message.refusal, x->message.reason);
-	http_respond_problem(x, x->message.refusal, "%s", x->message.reason);
+	const bool is_over_own_limit = x->on_body != NULL && x->message.refusal == 413;
+
+	http_note_refusal(x->connection, x->message.refusal,
+	                  is_over_own_limit ? "The body is too large for this path." : x->message.reason);
+	if (is_over_own_limit)
+		pass_body(x, false);
+	else
+		http_exchange_fail(x, x->message.refusal, x->message.reason);
 }
 
 static void abort_handler(struct http_exchange *x)

@@ -8,13 +8,17 @@
 
 #include "alloc.h"
 #include "http_private.h"
+#include "http_url.h"
+
+#define BASIC_CHALLENGE "Basic realm=\"Roost\", charset=\"UTF-8\""
 
 struct http_attempt {
 	struct list in_queue;
 	struct http_exchange *exchange; /* NULL: it has ended during the check */
 	struct buffer secret;           /* the name, then the password */
 	size_t name_length;
-	bool wants_challenge;
+	bool wants_challenge, is_for_mail;
+	bool is_token; /* SECRET is an OAuth token */
 	http_login_fn *fn;
 	void *arg;
 };
@@ -36,6 +40,22 @@ static void free_attempt(struct http_attempt *a)
 	free(a);
 }
 
+void http_add_mail_challenges(struct http_exchange *x, bool has_bad_token)
+{
+	http_add_field(x, "WWW-Authenticate",
+	               bytes_of(has_bad_token ? "Bearer realm=\"Roost\", error=\"invalid_token\""
+	                                      : BASIC_CHALLENGE ", Bearer realm=\"Roost\""));
+}
+
+static void refuse_credentials(const struct http_attempt *a, const char *detail)
+{
+	if (a->is_for_mail)
+		http_add_mail_challenges(a->exchange, a->is_token);
+	else if (a->wants_challenge)
+		http_add_field(a->exchange, "WWW-Authenticate", BYTES_LIT(BASIC_CHALLENGE));
+	http_exchange_fail(a->exchange, 401, detail);
+}
+
 static void refuse_login(struct http_logins *l, const struct http_attempt *a, enum login_result result)
 {
 	struct http_exchange *x = a->exchange;
@@ -45,7 +65,10 @@ static void refuse_login(struct http_logins *l, const struct http_attempt *a, en
 		http_exchange_fail(x, 403, "Passwords are accepted only over HTTPS.");
 		return;
 	case LOGIN_UNKNOWN:
-		http_exchange_fail(x, 403, "Logins with a password are turned off (sasl_mech_list).");
+		if (a->is_token)
+			refuse_credentials(a, "This server accepts no OAuth tokens.");
+		else
+			http_exchange_fail(x, 403, "Logins with a password are turned off (sasl_mech_list).");
 		return;
 	case LOGIN_TOO_MANY:
 		http_exchange_fail(x, 429, "This user has too many connections (limit: max_connections_per_user).");
@@ -57,9 +80,7 @@ static void refuse_login(struct http_logins *l, const struct http_attempt *a, en
 			http_exchange_fail(x, 503, "The password cannot be checked now. Try again later.");
 		return;
 	default:
-		if (a->wants_challenge)
-			http_add_field(x, "WWW-Authenticate", BYTES_LIT("Basic realm=\"Roost\", charset=\"UTF-8\""));
-		http_exchange_fail(x, 401, "The name or the password is wrong.");
+		refuse_credentials(a, a->is_token ? "The token is not valid." : "The name or the password is wrong.");
 	}
 }
 
@@ -81,12 +102,32 @@ static void finish_attempt(struct http_logins *l, enum login_result result)
 	free_attempt(a);
 }
 
+static void on_attempt_done(void *arg, enum login_result result);
+
+/* An application password is valid for the protocols that it names, and it cannot name "http". */
+static const struct login_class http_login_class = { .protocol = "http",
+	                                             .done = on_attempt_done,
+	                                             .has_mailboxes = true },
+				mail_login_class = { .protocol = "jmap",
+	                                             .done = on_attempt_done,
+	                                             .takes_tokens = true,
+	                                             .has_mailboxes = true };
+
+/* After a bad token, OAUTHBEARER sends a challenge and fails with the client's next line. */
+static enum login_result end_exchange(struct http_logins *l, enum login_result result)
+{
+	return result == LOGIN_CONTINUE ? login_line(&l->login, BYTES_LIT("AQ==")) : result;
+}
+
 static enum login_result check_attempt(struct http_logins *l, const struct http_attempt *a)
 {
 	const struct bytes secret = buffer_bytes(&a->secret);
 
 	if (login_is_spent(&l->login))
 		return LOGIN_UNAVAILABLE;
+	login_set_class(&l->login, a->is_for_mail ? &mail_login_class : &http_login_class);
+	if (a->is_token)
+		return end_exchange(l, login_token_of_request(&l->login, secret));
 	return login_password_of_request(&l->login, bytes_sub(secret, 0, a->name_length),
 	                                 bytes_from(secret, a->name_length));
 }
@@ -111,16 +152,14 @@ static void on_attempt_done(void *arg, enum login_result result)
 {
 	struct http_logins *l = arg;
 
+	result = end_exchange(l, result);
+	if (result == LOGIN_WAITS)
+		return;
 	l->is_running = true;
 	finish_attempt(l, result);
 	l->is_running = false;
 	run_attempts(l);
 }
-
-/* An application password is valid for the protocols that it names, and it cannot name "http". */
-static const struct login_class http_login_class = { .protocol = "http",
-	                                             .done = on_attempt_done,
-	                                             .has_mailboxes = true };
 
 static struct http_logins *logins_of(struct http_connection *h)
 {
@@ -134,23 +173,52 @@ static struct http_logins *logins_of(struct http_connection *h)
 	return h->logins;
 }
 
-void http_login(struct http_exchange *x, struct bytes name, struct bytes password, bool wants_challenge,
-                http_login_fn *fn, void *arg)
+static void queue_attempt(struct http_attempt attempt, struct bytes name, struct bytes password)
 {
-	struct http_logins *l = logins_of(x->connection);
+	struct http_logins *l = logins_of(attempt.exchange->connection);
 	struct http_attempt *a = must_alloc(sizeof(*a));
 
 	/* No other protocol can carry longer credentials. Empty ones fail as any wrong password does. */
 	if (name.n + password.n > LOGIN_LINE_MAX)
 		name = password = BYTES_NONE;
-	*a = (struct http_attempt){
-		.exchange = x, .name_length = name.n, .wants_challenge = wants_challenge, .fn = fn, .arg = arg
-	};
+	*a = attempt;
+	a->name_length = name.n;
 	buffer_add(&a->secret, name);
 	buffer_add(&a->secret, password);
-	x->attempt = a;
+	a->exchange->attempt = a;
 	list_push(&l->queue, &a->in_queue);
 	run_attempts(l);
+}
+
+void http_login(struct http_exchange *x, struct bytes name, struct bytes password, bool wants_challenge,
+                http_login_fn *fn, void *arg)
+{
+	queue_attempt((struct http_attempt){ .exchange = x, .wants_challenge = wants_challenge, .fn = fn, .arg = arg },
+	              name, password);
+}
+
+/* An OAuth token cannot contain a colon. */
+void http_login_for_mail(struct http_exchange *x, http_login_fn *fn, void *arg)
+{
+	const struct bytes value = http_field(x, "Authorization"), bearer = BYTES_LIT("Bearer ");
+	struct http_attempt attempt = { .exchange = x, .is_for_mail = true, .fn = fn, .arg = arg };
+	struct buffer secret = { 0 };
+	struct bytes name, password;
+
+	if (bytes_starts_nocase(value, bearer)) {
+		const struct bytes token = bytes_trim(bytes_from(value, bearer.n));
+		const size_t colon = bytes_find(token, ':');
+
+		attempt.is_token = colon == token.n;
+		queue_attempt(attempt, bytes_sub(token, 0, colon), bytes_from(token, colon + 1));
+	} else if (http_basic_credentials(value, &secret, &name, &password)) {
+		queue_attempt(attempt, name, password);
+	} else {
+		refuse_credentials(&attempt, "The field Authorization must have a Basic password or a Bearer token.");
+	}
+	if (secret.p != NULL)
+		explicit_bzero(secret.p, secret.cap);
+	buffer_fini(&secret);
 }
 
 /* A check that has begun runs to its end, so that resetting a stream does not escape the delay after a failure. */

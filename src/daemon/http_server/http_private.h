@@ -15,6 +15,8 @@ struct http_version {
 	void (*proceed)(struct http_connection *h);
 	/* Send the response to X, whose fields are complete. X is freed afterwards. */
 	void (*send)(struct http_exchange *x, unsigned status, struct bytes body);
+	/* Read the body of X, whose head is complete. */
+	void (*invite)(struct http_exchange *x);
 	/* The connection is to end after the requests that have begun. */
 	void (*retire)(struct http_connection *h);
 	/* Close it now. */
@@ -39,6 +41,8 @@ struct http_connection {
 
 enum http_stage {
 	HTTP_STAGE_HEAD,
+	HTTP_STAGE_ANNOUNCED, /* its handler is to decide whether the body is read */
+	HTTP_STAGE_DECIDING,  /* the handler has it, and the connection reads nothing */
 	HTTP_STAGE_BODY,
 	HTTP_STAGE_READY,   /* complete, and waiting for its turn */
 	HTTP_STAGE_HANDLED, /* the handler has it */
@@ -59,6 +63,9 @@ struct http_exchange {
 	struct buffer fields; /* of the response, for http_fields_next() */
 	loop_fn *on_abort;
 	void *abort_arg;
+	http_body_fn *on_body; /* of http_read_body(), until it is called */
+	void *body_arg;
+	size_t body_steps;            /* that have restarted the deadline */
 	struct http_attempt *attempt; /* of http_login(); NULL: none is under way */
 };
 
@@ -72,13 +79,13 @@ void http_note_refusal(struct http_connection *h, unsigned status, const char *r
 /* http_exchange.c */
 /* A request begins, and the deadline for its head starts. */
 struct http_exchange *http_exchange_new(struct http_connection *h);
-/* The head is complete, and the deadline for the body starts. */
+/* The head is complete, and a body follows. This may end X, or lead to HTTP_STAGE_ANNOUNCED. */
 void http_exchange_await_body(struct http_exchange *x);
 /* Count the request against the memory budget. Returns false, with the message's refusal set, if it does not fit. */
 bool http_exchange_charge(struct http_exchange *x);
 /* The request is complete. */
 void http_exchange_set_ready(struct http_exchange *x);
-/* Pass it to the handler, which may end X before this returns. */
+/* Pass it, complete or announced, to the handler, which may end X before this returns. */
 void http_exchange_handle(struct http_exchange *x);
 /* Respond with the message's refusal, and end X. */
 void http_exchange_refuse(struct http_exchange *x);

@@ -38,6 +38,13 @@ void http_respond_problem(struct http_exchange *x, unsigned status, const char *
 /* FN(ARG) is called instead if the client leaves, or the daemon stops, before the response. X is gone afterwards. */
 void http_on_abort(struct http_exchange *x, loop_fn *fn, void *arg);
 
+/* Without IS_COMPLETE the body is too large, and FN must respond before it returns. */
+typedef void http_body_fn(struct http_exchange *x, bool is_complete, void *arg);
+/* For a handler that may get a request before its body (http_connection.h), once it knows who USER is: accept up to
+ * MAX bytes within that user's memory budget. FN is called when they have arrived, perhaps from within this call. If
+ * they stall or there is no memory, the server responds, and calls the abort function. */
+void http_read_body(struct http_exchange *x, const char *user, uint64_t max, http_body_fn *fn, void *arg);
+
 /* Whether a password or token may be accepted on this connection: under TLS, from loopback, or with `allowplaintext`.
  */
 bool http_accepts_secrets(const struct http_exchange *x);
@@ -49,5 +56,10 @@ typedef void http_login_fn(struct http_exchange *x, const struct identity *who, 
  * Application passwords are not accepted. */
 void http_login(struct http_exchange *x, struct bytes name, struct bytes password, bool wants_challenge,
                 http_login_fn *fn, void *arg);
+/* The same for JMAP, with the credentials in the field Authorization, which must be present. It accepts application
+ * passwords for "jmap", OAuth tokens, and "NAME:PASSWORD" as a bearer token. */
+void http_login_for_mail(struct http_exchange *x, http_login_fn *fn, void *arg);
+/* Add the challenges of a 401 for those credentials. */
+void http_add_mail_challenges(struct http_exchange *x, bool has_bad_token);
 
 #endif

@@ -98,8 +98,7 @@ bool http_message_set_host(struct http_message *m, struct bytes host)
 
 bool http_message_has_room(struct http_message *m, uint64_t n)
 {
-	return n <= m->max_body - m->body.n ||
-	       http_message_refuse(m, 413, "The body is too large (limit: http_max_body).");
+	return n <= m->max_body - m->body.n || http_message_refuse(m, 413, HTTP_BODY_TOO_LARGE);
 }
 
 static bool set_content_length(struct http_message *m, struct bytes value)

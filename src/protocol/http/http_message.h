@@ -8,10 +8,12 @@
 #define HTTP_MAX_TARGET 8192
 #define HTTP_MAX_FIELD_BYTES (32 * 1024) /* of all names and values, with four more for each field */
 #define HTTP_MAX_FIELDS 100
+#define HTTP_BODY_TOO_LARGE "The body is too large (limit: http_max_body)."
 
 /* Zero-initialize, and set MAX_BODY. */
 struct http_message {
 	uint64_t max_body;
+	bool defers_length_check; /* the caller compares LENGTH with MAX_BODY, after the head */
 	struct buffer method, target, host, body;
 	struct buffer fields; /* for http_fields_next(); names are in lower case */
 	size_t field_count, field_bytes;

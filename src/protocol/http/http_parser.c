@@ -101,7 +101,7 @@ static bool finish_head(struct http_parser *p, struct http_message *m)
 		m->expects_continue = false;
 	p->data_left = m->length;
 	p->state = p->is_chunked ? HTTP_AT_CHUNK_SIZE : m->length > 0 ? HTTP_AT_DATA : HTTP_AT_END;
-	return http_message_has_room(m, m->length);
+	return m->defers_length_check || http_message_has_room(m, m->length);
 }
 
 /* Extensions are ignored. Their values must be tokens, because programs disagree about quoted strings. */

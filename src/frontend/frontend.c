@@ -14,6 +14,7 @@
 #include "domain.h"
 #include "fe_api.h"
 #include "fe_imap.h"
+#include "fe_jmap_service.h"
 #include "fe_link.h"
 #include "fe_managesieve.h"
 #include "fe_mta.h"
@@ -254,6 +255,7 @@ static void end_shard(void *arg)
 	give_notice(sh, SIZE_MAX);
 	fe_lmtp_end_idle(sh);
 	fe_web_end_sessions(sh);
+	fe_jmap_close_idle_links(sh);
 }
 
 struct dismissal {
@@ -299,6 +301,8 @@ static void open_shards(struct frontend *fe)
 		fe->shards[i].loop = fe->loops.at[i];
 		list_init(&fe->shards[i].sessions);
 		list_init(&fe->shards[i].lmtp_idle);
+		list_init(&fe->shards[i].jmap_idle);
+		list_init(&fe->shards[i].jmap_lanes);
 		list_init(&fe->shards[i].links);
 	}
 }
@@ -501,9 +505,11 @@ bool frontend_run(const struct config *config, struct fault *why)
 	fe->name = config_string(config, "member");
 	list_init(&fe->probes);
 	fe->reach = reach_new(fe);
+	fe->jmap = fe_jmap_new();
 	take_limits(fe);
 	ok = role_run(&frontend_class, fe, config, why);
 	reach_free(&fe->reach);
+	fe_jmap_free(&fe->jmap);
 	free(fe);
 	return ok;
 }

@@ -35,7 +35,9 @@ struct fe_shard {
 	struct list links;        /* struct fe_link, in use */
 	struct list lmtp_idle;    /* struct fe_link, not in use */
 	size_t lmtp_idle_count;
-	size_t dialled_again; /* struct imap_link, of sessions that lost their server, not logged in yet */
+	struct list jmap_idle;  /* struct fe_link, not in use */
+	struct list jmap_lanes; /* for operation ids, not in use */
+	size_t dialled_again;   /* struct imap_link, of sessions that lost their server, not logged in yet */
 	bool is_ending;
 };
 
@@ -67,6 +69,7 @@ struct frontend {
 	_Atomic uint64_t progress_ms;
 	struct inflight inflight;
 	struct http_service http;
+	struct fe_jmap *jmap;
 	unsigned http_port, https_port; /* 0: not offered */
 	atomic_uint_fast64_t imap_sessions, lmtp_sessions, pop3_sessions, logins, login_failures, commands, accepted,
 		refused, resent;

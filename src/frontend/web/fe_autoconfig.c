@@ -125,19 +125,6 @@ void fe_web_serve_autodiscover(struct frontend *fe, struct http_exchange *x)
 	end_inquiry(&q, result == AUTODISCOVER_INVALID ? 400 : 200, XML_TYPE);
 }
 
-/* The site's name is valid, so it needs no escapes in JSON. */
-static void add_autodiscover_url(const struct public_site *site, struct buffer *to)
-{
-	const bool is_tls = site->ports[PUBLIC_HTTPS] != 0 || site->ports[PUBLIC_HTTP] == 0;
-	const unsigned port = site->ports[is_tls ? PUBLIC_HTTPS : PUBLIC_HTTP];
-
-	buffer_add_str(to, is_tls ? "https://" : "http://");
-	buffer_addf(to, bytes_find(site->name, ':') < site->name.n ? "[%.*s]" : "%.*s", BYTES_FMT(site->name));
-	if (port != 0 && port != (is_tls ? 443 : 80))
-		buffer_addf(to, ":%u", port);
-	buffer_add_str(to, "/autodiscover/autodiscover.xml");
-}
-
 /* Version 2 of Autodiscover can only point to version 1 here. */
 void fe_web_serve_autodiscover_json(struct frontend *fe, struct http_exchange *x)
 {
@@ -149,8 +136,8 @@ void fe_web_serve_autodiscover_json(struct frontend *fe, struct http_exchange *x
 		return;
 	if (is_known) {
 		buffer_add_str(&q.reply, "{\"Protocol\":\"AutodiscoverV1\",\"Url\":\"");
-		add_autodiscover_url(&q.site, &q.reply);
-		buffer_add_str(&q.reply, "\"}");
+		public_site_add_origin(&q.site, &q.reply); /* the name is valid, so it needs no escapes */
+		buffer_add_str(&q.reply, "/autodiscover/autodiscover.xml\"}");
 	} else {
 		buffer_add_str(&q.reply, "{\"ErrorCode\":\"InvalidProtocol\","
 		                         "\"ErrorMessage\":\"The only supported protocol is AutodiscoverV1.\"}");

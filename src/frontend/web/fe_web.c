@@ -5,9 +5,16 @@
 
 #include "alloc.h"
 #include "fe_api.h"
+#include "fe_jmap_service.h"
 #include "role.h"
 
-enum web_ports { WEB_USERS = 1, WEB_ADMINS = 2, WEB_BOTH = WEB_USERS | WEB_ADMINS, WEB_ANY_CASE = 4 };
+enum web_ports {
+	WEB_USERS = 1,
+	WEB_ADMINS = 2,
+	WEB_BOTH = WEB_USERS | WEB_ADMINS,
+	WEB_ANY_CASE = 4,
+	WEB_READS_BODY = 8, /* the handler calls http_read_body() */
+};
 
 /* The first row that matches wins. A path that ends with an asterisk is a prefix. WEB_ANY_CASE is about the path. */
 static const struct web_mount {
@@ -24,6 +31,11 @@ static const struct web_mount {
 	{ WEB_USERS, "/account", fe_web_serve_account },
 	{ WEB_USERS, "/account/*", fe_web_serve_account },
 	{ WEB_USERS, "/shared/*", fe_web_serve_account },
+	{ WEB_USERS, "/.well-known/jmap", fe_jmap_serve_session },
+	{ WEB_USERS, "/jmap/session", fe_jmap_serve_session },
+	{ WEB_USERS | WEB_READS_BODY, "/jmap/api", fe_jmap_serve_api },
+	{ WEB_USERS | WEB_READS_BODY, "/jmap/upload/*", fe_jmap_serve_upload },
+	{ WEB_USERS, "/jmap/download/*", fe_jmap_serve_download },
 	{ WEB_USERS, "/.well-known/acme-challenge/*", fe_web_serve_acme_challenge },
 	{ WEB_USERS, "/.well-known/autoconfig/mail/config-v1.1.xml", fe_web_serve_autoconfig },
 	{ WEB_USERS, "/mail/config-v1.1.xml", fe_web_serve_autoconfig },
@@ -47,6 +59,17 @@ static bool is_mounted_at(const struct web_mount *mount, struct bytes path)
 		path = bytes_sub(path, 0, pattern.n);
 	}
 	return (mount->ports & WEB_ANY_CASE) != 0 ? bytes_equal_nocase(path, pattern) : bytes_equal(path, pattern);
+}
+
+static bool handler_reads_body(void *arg, struct bytes path)
+{
+	const struct fe_web *s = arg;
+
+	for (size_t i = 0; i < sizeof(mounts) / sizeof(mounts[0]); i++) {
+		if ((mounts[i].ports & s->port) != 0 && is_mounted_at(&mounts[i], path))
+			return (mounts[i].ports & WEB_READS_BODY) != 0;
+	}
+	return false;
 }
 
 static void route_web_request(void *arg, struct http_exchange *x)
@@ -139,6 +162,7 @@ void fe_web_begin(struct frontend *fe)
 	fe->http.login_service = fe->login_service;
 	fe->http.inflight = &fe->inflight;
 	fe->http.handle = route_web_request;
+	fe->http.reads_body = handler_reads_body;
 	fe->http.closed = free_web_session;
 	fe->http_port = listening_port(fe, "http_listen");
 	fe->https_port = listening_port(fe, "https_listen");

@@ -138,6 +138,17 @@ void public_site_json(const struct public_site *site, struct buffer *to)
 	buffer_add_u8(to, '}');
 }
 
+void public_site_add_origin(const struct public_site *site, struct buffer *to)
+{
+	const bool is_tls = site->ports[PUBLIC_HTTPS] != 0 || site->ports[PUBLIC_HTTP] == 0;
+	const unsigned port = site->ports[is_tls ? PUBLIC_HTTPS : PUBLIC_HTTP];
+
+	buffer_add_str(to, is_tls ? "https://" : "http://");
+	buffer_addf(to, bytes_find(site->name, ':') < site->name.n ? "[%.*s]" : "%.*s", BYTES_FMT(site->name));
+	if (port != 0 && port != (is_tls ? 443 : 80))
+		buffer_addf(to, ":%u", port);
+}
+
 struct bytes public_site_host(const struct public_site *site, enum public_service service)
 {
 	return public_services[service].key == NULL && site->submission_server.n > 0 ? site->submission_server

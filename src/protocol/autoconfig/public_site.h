@@ -39,6 +39,8 @@ bool public_site_check_config(const struct config *c, struct fault *why);
 /* Append "public" to a JSON object. */
 void public_site_json(const struct public_site *site, struct buffer *to);
 
+/* Append the start of the URLs for users, as in "https://mail.example.org". SITE has a name. */
+void public_site_add_origin(const struct public_site *site, struct buffer *to);
 struct bytes public_site_host(const struct public_site *site, enum public_service service);
 enum public_security public_site_security(const struct public_site *site, enum public_service service);
 /* Whether HOST is an IPv4 or IPv6 address, and not a name. */

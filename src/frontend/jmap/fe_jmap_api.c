@@ -1,0 +1,59 @@
+/* fe_jmap_api.c - the API resource: a request in the body of a POST (RFC 8620 section 3.1). */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "fe_jmap_private.h"
+#include "jmap_request.h"
+
+struct jmap_post {
+	struct http_exchange *x;
+	struct fe_jmap_user user;
+	struct fe_jmap_request *request; /* NULL while the body arrives */
+};
+
+static void abort_jmap_post(void *arg)
+{
+	struct jmap_post *p = arg;
+
+	fe_jmap_run_cancel(&p->request);
+	free(p);
+}
+
+static void answer_jmap_post(void *arg, unsigned status, struct bytes body)
+{
+	struct jmap_post *p = arg;
+
+	http_respond(p->x, status, status == 200 ? "application/json" : "application/problem+json", body);
+	free(p);
+}
+
+static void run_jmap_post(struct http_exchange *x, bool is_complete, void *arg)
+{
+	const struct bytes type = http_field(x, "Content-Type");
+	struct jmap_post *p = arg;
+	struct buffer problem = { 0 };
+
+	if (!is_complete)
+		jmap_problem_write_too_large(&problem);
+	else if (!bytes_equal_nocase_str(bytes_trim(bytes_sub(type, 0, bytes_find(type, ';'))), "application/json"))
+		jmap_problem_write(&problem, 400, "notJSON", NULL, "The Content-Type must be application/json.");
+	if (problem.n > 0)
+		answer_jmap_post(p, 400, buffer_bytes(&problem));
+	else
+		p->request = fe_jmap_run(&p->user, http_request_of(x)->body, answer_jmap_post, p);
+	buffer_fini(&problem);
+}
+
+static void read_jmap_post(struct http_exchange *x, const struct fe_jmap_user *user)
+{
+	struct jmap_post *p = must_alloc(sizeof(*p));
+
+	*p = (struct jmap_post){ .x = x, .user = *user };
+	http_on_abort(x, abort_jmap_post, p);
+	http_read_body(x, user->name, JMAP_MAX_REQUEST_BYTES, run_jmap_post, p);
+}
+
+void fe_jmap_serve_api(struct frontend *fe, struct http_exchange *x)
+{
+	fe_jmap_authenticate(fe, x, "POST", read_jmap_post);
+}

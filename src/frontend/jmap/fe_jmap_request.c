@@ -1,0 +1,236 @@
+/* fe_jmap_request.c - runs the calls of a request one after the other, each in a new turn of the loop. */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "fe_jmap_private.h"
+#include "jmap_request.h"
+
+struct fe_jmap_request {
+	struct fe_jmap_user user;
+	fe_jmap_done_fn *fn;
+	void *arg;
+	bool is_admitted;
+	unsigned status;
+	struct buffer body; /* the problem, or the Response */
+
+	struct jmap_request request;
+	size_t size; /* of its text */
+	struct inflight_share share;
+	struct fe_jmap_accounts accounts;
+	bool has_refreshed; /* ACCOUNTS */
+
+	struct fe_jmap_pause pause;
+	struct fe_jmap_lookup *lookup;
+	struct fe_jmap_sender *sender;
+	struct fe_jmap_invocation invocation;
+};
+
+static struct fe_jmap_request *request_of_invocation(struct fe_jmap_invocation *i)
+{
+	return LIST_OBJECT(i, struct fe_jmap_request, invocation);
+}
+
+void fe_jmap_run_cancel(struct fe_jmap_request **request)
+{
+	struct fe_jmap_request *r = *request;
+
+	if (r == NULL)
+		return;
+	*request = NULL;
+	if (r->invocation.cancel != NULL)
+		r->invocation.cancel(r->invocation.cancel_arg);
+	fe_jmap_send_cancel(&r->sender);
+	fe_jmap_lookup_cancel(&r->lookup);
+	fe_jmap_pause_fini(&r->pause);
+	if (r->is_admitted)
+		fe_jmap_dismiss(&r->user, FE_JMAP_REQUEST);
+	(void)fe_jmap_charge(&r->user, &r->share, 0);
+	fe_jmap_accounts_fini(&r->accounts);
+	jmap_request_fini(&r->request);
+	buffer_fini(&r->body);
+	free(r);
+}
+
+/* The request is freed first, so that the callback can start another one in its place. */
+static void complete_jmap_request(struct fe_jmap_request *r)
+{
+	fe_jmap_done_fn *fn = r->fn;
+	void *arg = r->arg;
+	const unsigned status = r->status;
+	struct buffer body = r->body;
+
+	r->body = (struct buffer){ 0 };
+	fe_jmap_run_cancel(&r);
+	fn(arg, status, buffer_bytes(&body));
+	buffer_fini(&body);
+}
+
+static void set_unavailable(struct fe_jmap_request *r, const char *detail)
+{
+	json_t *problem = json_pack("{s:s,s:i,s:s}", "type", "about:blank", "status", 503, "detail", detail);
+
+	r->status = 503;
+	jmap_json_write(&r->body, problem);
+	json_decref(problem);
+}
+
+/* ---- for methods ---- */
+
+void fe_jmap_respond(struct fe_jmap_invocation *i, const char *name, json_t *arguments)
+{
+	struct buffer text = { 0 };
+
+	jmap_json_write(&text, arguments);
+	json_decref(arguments);
+	jmap_request_add(&request_of_invocation(i)->request, name != NULL ? name : i->method, &text);
+}
+
+void fe_jmap_pass_on(struct fe_jmap_invocation *i, struct fe_jmap_response *response)
+{
+	jmap_request_add(&request_of_invocation(i)->request, response->name, &response->arguments);
+}
+
+void fe_jmap_fail(struct fe_jmap_invocation *i, const char *type, const char *format, ...)
+{
+	struct buffer description = { 0 };
+	va_list ap;
+
+	va_start(ap, format);
+	buffer_vaddf(&description, format, ap);
+	va_end(ap);
+	buffer_add_u8(&description, '\0');
+	jmap_request_fail(&request_of_invocation(i)->request, type, (const char *)description.p);
+	buffer_fini(&description);
+}
+
+void fe_jmap_finish(struct fe_jmap_invocation *i)
+{
+	i->cancel = NULL;
+	fe_jmap_pause_briefly(&request_of_invocation(i)->pause);
+}
+
+/* ---- calls ---- */
+
+static void pass_reply_on(void *arg, struct fe_jmap_reply *reply)
+{
+	struct fe_jmap_request *r = arg;
+
+	r->sender = NULL;
+	for (size_t i = 0; i < reply->count; i++)
+		fe_jmap_pass_on(&r->invocation, &reply->responses[i]);
+	fe_jmap_finish(&r->invocation);
+}
+
+static void forward_to_master(struct fe_jmap_invocation *i)
+{
+	struct fe_jmap_request *r = request_of_invocation(i);
+	const struct fe_jmap_call call = { .account_id = i->account->id,
+		                           .method = i->method,
+		                           .arguments = i->arguments,
+		                           .using = i->using,
+		                           .created_ids = i->created_ids,
+		                           .changes = r->request.method->changes,
+		                           .accounts = i->accounts };
+
+	r->sender = fe_jmap_send(i->user, &call, pass_reply_on, r);
+}
+
+static void run_current_call(struct fe_jmap_request *r);
+
+static void adopt_accounts(struct fe_jmap_request *r, struct fe_jmap_accounts *accounts)
+{
+	fe_jmap_accounts_fini(&r->accounts);
+	r->accounts = *accounts;
+	*accounts = (struct fe_jmap_accounts){ 0 };
+}
+
+static void run_call_with_fresh_accounts(void *arg, struct fe_jmap_accounts *accounts)
+{
+	struct fe_jmap_request *r = arg;
+
+	r->lookup = NULL;
+	r->has_refreshed = true;
+	if (accounts != NULL)
+		adopt_accounts(r, accounts);
+	run_current_call(r);
+}
+
+static void run_current_call(struct fe_jmap_request *r)
+{
+	const struct jmap_request *q = &r->request;
+	const struct bytes id = q->method->lacks_account ? bytes_of(r->user.id)
+	                                                 : jmap_bytes(json_object_get(q->arguments, "accountId"));
+	fe_jmap_method_fn *own = fe_jmap_own_method(q->method->name);
+	struct fe_jmap_invocation *i = &r->invocation;
+
+	*i = (struct fe_jmap_invocation){ .user = &r->user,
+		                          .accounts = &r->accounts,
+		                          .account = fe_jmap_account_of(&r->accounts, id),
+		                          .method = q->method->name,
+		                          .arguments = q->arguments,
+		                          .using = q->using,
+		                          .created_ids = q->created_ids };
+	if (i->account == NULL && !r->has_refreshed) {
+		r->lookup = fe_jmap_look_up(&r->user, true, run_call_with_fresh_accounts, r);
+	} else if (i->account == NULL) {
+		fe_jmap_fail(i, "accountNotFound", "there is no such account, or it is not shared with this user");
+		fe_jmap_finish(i);
+	} else if (!fe_jmap_charge(&r->user, &r->share, r->size + q->result_bytes)) {
+		fe_jmap_fail(i, "serverUnavailable", "%s", r->share.refusal);
+		fe_jmap_finish(i);
+	} else {
+		(own != NULL ? own : forward_to_master)(i);
+	}
+}
+
+static void run_next_call(void *arg)
+{
+	struct fe_jmap_request *r = arg;
+	char state[FE_JMAP_STATE_SIZE];
+
+	if (r->status == 200 && jmap_request_next(&r->request)) {
+		atomic_fetch_add(&r->user.shard->fe->jmap->calls, 1);
+		run_current_call(r);
+		return;
+	}
+	if (r->status == 200) {
+		fe_jmap_session_state(&r->user, &r->accounts, state);
+		jmap_request_write(&r->request, state, &r->body);
+	}
+	complete_jmap_request(r);
+}
+
+static void run_first_call(void *arg, struct fe_jmap_accounts *accounts)
+{
+	struct fe_jmap_request *r = arg;
+
+	r->lookup = NULL;
+	if (accounts != NULL)
+		adopt_accounts(r, accounts);
+	else
+		set_unavailable(r, "The user's accounts cannot be read now.");
+	run_next_call(r);
+}
+
+struct fe_jmap_request *fe_jmap_run(const struct fe_jmap_user *user, struct bytes text, fe_jmap_done_fn *fn, void *arg)
+{
+	struct fe_jmap_request *r = must_alloc(sizeof(*r));
+
+	*r = (struct fe_jmap_request){ .user = *user,
+		                       .fn = fn,
+		                       .arg = arg,
+		                       .status = 200,
+		                       .size = text.n,
+		                       .pause = { .shard = user->shard, .fn = run_next_call, .arg = r } };
+	atomic_fetch_add(&user->shard->fe->jmap->requests, 1);
+	r->is_admitted = fe_jmap_admit(user, FE_JMAP_REQUEST, &r->body);
+	if (!r->is_admitted)
+		r->status = 429;
+	else if (!jmap_request_parse(&r->request, text, &r->body))
+		r->status = 400;
+	if (r->status == 200)
+		r->lookup = fe_jmap_look_up(user, false, run_first_call, r);
+	else
+		fe_jmap_pause_briefly(&r->pause);
+	return r;
+}

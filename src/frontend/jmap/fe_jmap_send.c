@@ -1,0 +1,337 @@
+/* fe_jmap_send.c - one call on its way to the master of its account (jmap_wire.h). Each attempt finds the account's
+ * server again, so a call follows both a failover and a move. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "fe_jmap_link.h"
+#include "fe_jmap_private.h"
+#include "log.h"
+
+/* A server remembers the last call of each lane for ten minutes, so lanes are reused. */
+struct jmap_lane {
+	struct list in_shard;
+	uint8_t id[JMAP_LANE_SIZE];
+	uint32_t number;
+};
+
+struct fe_jmap_sender {
+	struct fe_jmap_user user;
+	struct fe_jmap_call call;
+	fe_jmap_reply_fn *fn;
+	void *arg;
+
+	struct fe_jmap_pause pause;
+	char root[NAMES_MAX + 1], server[LOCATIONS_SERVER_MAX]; /* empty until the account is found */
+	bool has_refreshed;                                     /* the list of mailboxes */
+	struct jmap_lane *lane;                                 /* NULL: the call changes nothing */
+	int64_t time;
+	unsigned attempts, losses;
+	struct master_losses deaths;
+	bool may_have_changed; /* an earlier attempt has ended without an answer */
+
+	struct jmap_link *link;
+	bool is_sent; /* on LINK */
+	struct fe_jmap_reply reply;
+	struct inflight_share share;
+};
+
+json_t *fe_jmap_response_parse(const struct fe_jmap_response *r)
+{
+	json_t *arguments = json_loadb((const char *)r->arguments.p, r->arguments.n, JSON_ALLOW_NUL, NULL);
+
+	return arguments != NULL ? arguments : json_object();
+}
+
+bool fe_jmap_is_error(const struct fe_jmap_response *r)
+{
+	return strcmp(r->name, "error") == 0;
+}
+
+/* ---- lanes ---- */
+
+static struct jmap_lane *take_jmap_lane(struct fe_shard *shard)
+{
+	struct jmap_lane *lane;
+	char id[FRONTEND_ID_SIZE];
+
+	if (list_is_empty(&shard->jmap_lanes)) {
+		lane = must_calloc(1, sizeof(*lane));
+		fe_choose_id(id);
+		(void)bytes_read_hex(bytes_of(id), lane->id, sizeof(lane->id));
+	} else {
+		lane = LIST_OBJECT(shard->jmap_lanes.prev, struct jmap_lane, in_shard);
+		list_remove(&lane->in_shard);
+	}
+	lane->number++;
+	return lane;
+}
+
+/* Only after a single attempt with an answer: an abandoned one may still be running. */
+static void return_jmap_lane(struct fe_jmap_sender *s)
+{
+	if (s->lane == NULL || s->attempts > 1 || s->lane->number == UINT32_MAX || s->user.shard->is_ending)
+		return;
+	list_push(&s->user.shard->jmap_lanes, &s->lane->in_shard);
+	s->lane = NULL;
+}
+
+void fe_jmap_free_lanes(struct fe_shard *shard)
+{
+	while (!list_is_empty(&shard->jmap_lanes))
+		free(LIST_OBJECT(list_shift(&shard->jmap_lanes), struct jmap_lane, in_shard));
+}
+
+/* ---- the end ---- */
+
+static void add_to_reply(struct fe_jmap_reply *reply, struct bytes name, struct buffer *arguments)
+{
+	reply->responses = must_realloc(reply->responses, reply->count + 1, sizeof(*reply->responses));
+	reply->responses[reply->count++] = (struct fe_jmap_response){ bytes_to_str(name), *arguments };
+	*arguments = (struct buffer){ 0 };
+}
+
+static void discard_reply(struct fe_jmap_sender *s)
+{
+	for (size_t i = 0; i < s->reply.count; i++) {
+		free(s->reply.responses[i].name);
+		buffer_fini(&s->reply.responses[i].arguments);
+	}
+	free(s->reply.responses);
+	buffer_fini(&s->reply.data);
+	s->reply = (struct fe_jmap_reply){ 0 };
+	(void)fe_jmap_charge(&s->user, &s->share, 0);
+}
+
+void fe_jmap_send_cancel(struct fe_jmap_sender **sender)
+{
+	struct fe_jmap_sender *s = *sender;
+
+	if (s == NULL)
+		return;
+	*sender = NULL;
+	jmap_link_drop(&s->link);
+	fe_jmap_pause_fini(&s->pause);
+	discard_reply(s);
+	free(s->lane);
+	free(s);
+}
+
+static void deliver_reply(struct fe_jmap_sender *s)
+{
+	(void)fe_jmap_charge(&s->user, &s->share, 0);
+	s->fn(s->arg, &s->reply);
+	fe_jmap_send_cancel(&s);
+}
+
+static void fail_sending(struct fe_jmap_sender *s, const char *type, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+static void fail_sending(struct fe_jmap_sender *s, const char *type, const char *format, ...)
+{
+	struct buffer text = { 0 };
+	json_t *error;
+	va_list ap;
+
+	va_start(ap, format);
+	buffer_vaddf(&text, format, ap);
+	va_end(ap);
+	buffer_add_u8(&text, '\0');
+	if (s->may_have_changed)
+		type = "serverPartialFail";
+	if (bytes_starts(bytes_of(type), BYTES_LIT("server"))) {
+		atomic_fetch_add(&s->user.shard->fe->jmap->errors, 1);
+		log_event(LOG_WARNING, "frontend.jmap.call_failed", LOG_STR("user", s->user.name),
+		          LOG_STR("method", s->call.method), LOG_STR("server", s->server), LOG_STR("type", type),
+		          LOG_STR("why", (const char *)text.p));
+	}
+	error = jmap_error(type, (const char *)text.p);
+	buffer_clear(&text);
+	jmap_json_write(&text, error);
+	json_decref(error);
+	discard_reply(s);
+	add_to_reply(&s->reply, BYTES_LIT("error"), &text);
+	deliver_reply(s);
+}
+
+static void retry_sending(struct fe_jmap_sender *s, const char *why)
+{
+	discard_reply(s);
+	if (!fe_jmap_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
+		fail_sending(s, "serverUnavailable", "the account's server is not available: %s", why);
+}
+
+/* ---- one attempt ---- */
+
+static void write_jmap_call(void *arg, struct conn *c)
+{
+	struct fe_jmap_sender *s = arg;
+	struct jmap_head head = { .user = s->user.name,
+		                  .user_id = s->user.id,
+		                  .peer = s->user.peer,
+		                  .account_id = s->call.account_id,
+		                  .root = s->root,
+		                  .method = s->call.method,
+		                  .arguments = s->call.arguments,
+		                  .using = s->call.using,
+		                  .created_ids = s->call.created_ids,
+		                  .time = s->time,
+		                  .attempt = s->attempts++ };
+	struct buffer text = { 0 }, line = { 0 };
+
+	if (s->lane != NULL) {
+		memcpy(head.lane, s->lane->id, sizeof(head.lane));
+		head.number = s->lane->number;
+	}
+	if (head.attempt > 0)
+		atomic_fetch_add(&s->user.shard->fe->jmap->resent, 1);
+	s->is_sent = true;
+	jmap_head_write(&text, &head);
+	buffer_addf(&line, JMAP_LINK_TAG " XJMAP CALL {%zu+}\r\n", text.n);
+	buffer_addf(&text, " ~{%zu+}\r\n", s->call.data.n);
+	conn_write(c, buffer_bytes(&line));
+	conn_write(c, buffer_bytes(&text));
+	conn_write(c, s->call.data);
+	conn_write(c, BYTES_LIT("\r\n"));
+	buffer_fini(&text);
+	buffer_fini(&line);
+}
+
+/* The outcome of a change must reach the client in any case. */
+static void charge_jmap_reply(void *arg, size_t size)
+{
+	struct fe_jmap_sender *s = arg;
+
+	if (!fe_jmap_charge(&s->user, &s->share, size) && !s->call.changes) {
+		jmap_link_drop(&s->link);
+		fail_sending(s, "serverUnavailable", "%s", s->share.refusal);
+	}
+}
+
+static void collect_jmap_response(void *arg, const struct imap_response *r, struct buffer *literal)
+{
+	struct fe_jmap_sender *s = arg;
+
+	if (bytes_equal_nocase_str(r->word, "XJMAP")) {
+		add_to_reply(&s->reply, bytes_sub(r->rest, 0, bytes_find(r->rest, ' ')), literal);
+	} else if (bytes_equal_nocase_str(r->word, "XJMAPDATA") && s->reply.data.p == NULL) {
+		s->reply.data = *literal;
+		*literal = (struct buffer){ 0 };
+	}
+}
+
+static void on_jmap_call_answered(void *arg, const struct imap_response *r)
+{
+	struct fe_jmap_sender *s = arg;
+
+	s->link = NULL;
+	if (bytes_equal_nocase_str(r->word, "OK") && s->reply.count > 0) {
+		return_jmap_lane(s);
+		deliver_reply(s);
+	} else if (bytes_starts(r->code, BYTES_LIT("XNOTMASTER"))) {
+		s->may_have_changed = s->call.changes;
+		s->deaths = (struct master_losses){ 0 };
+		retry_sending(s, "it is not the master");
+	} else if (bytes_equal_nocase_str(r->code, "XINDEXING")) {
+		retry_sending(s, "the account's mail is still being indexed");
+	} else if (bytes_equal_nocase_str(r->word, "BAD") && r->code.n == 0) {
+		fail_sending(s, "serverFail", "the server %s runs a release without JMAP, and must be upgraded (%.*s)",
+		             s->server, BYTES_FMT(r->text));
+	} else {
+		fail_sending(s,
+		             bytes_has_word(BYTES_LIT("UNAVAILABLE LIMIT"), r->code) ? "serverUnavailable"
+		                                                                     : "serverFail",
+		             "the server %s has refused the call: %.*s", s->server, BYTES_FMT(r->text));
+	}
+}
+
+static void on_jmap_call_lost(void *arg, const char *why, enum master_end end, uint64_t epoch)
+{
+	struct fe_jmap_sender *s = arg;
+	const char *danger = NULL;
+
+	s->link = NULL;
+	if (s->is_sent) {
+		s->may_have_changed = s->call.changes;
+		danger = master_losses_add(&s->deaths, end, epoch);
+		if (danger == NULL && ++s->losses > FRONTEND_LOSSES_MAX)
+			danger = "five connections to the server were lost during this call";
+	}
+	if (danger != NULL)
+		fail_sending(s, "serverFail", "%s", danger);
+	else
+		retry_sending(s, why);
+}
+
+static void send_to_account(struct fe_jmap_sender *s, const struct fe_jmap_account *a)
+{
+	static const struct jmap_link_events events = { .write = write_jmap_call,
+		                                        .grown = charge_jmap_reply,
+		                                        .received = collect_jmap_response,
+		                                        .answered = on_jmap_call_answered,
+		                                        .lost = on_jmap_call_lost };
+
+	(void)snprintf(s->server, sizeof(s->server), "%s", a->server);
+	s->is_sent = false;
+	s->link = jmap_link_start(s->user.shard, s->server, "", &events, s);
+	if (s->link != NULL)
+		return;
+	if (locations_is_down(s->user.shard->fe->locations, s->server))
+		fail_sending(s, "serverUnavailable", "the account's server is down");
+	else
+		retry_sending(s, "it has no master");
+}
+
+/* A is NULL if the user has no such account. */
+static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_account *a)
+{
+	if (a != NULL)
+		(void)snprintf(s->root, sizeof(s->root), "%s", a->root);
+	if (a != NULL && !a->is_split) {
+		send_to_account(s, a);
+	} else if (s->root[0] != '\0' && locations_is_settling(s->user.shard->fe->locations, bytes_of(s->root))) {
+		retry_sending(s, "the account is being moved");
+	} else if (!s->has_refreshed) {
+		s->has_refreshed = true;
+		fe_jmap_pause_for_directory(&s->pause);
+	} else if (a == NULL) {
+		fail_sending(s, "accountNotFound", "there is no such account, or it is not shared with this user");
+	} else {
+		fail_sending(
+			s, "serverFail",
+			"the mailboxes of %s are on several servers; an administrator must bring them together with %s",
+			a->name, a->is_shared ? "`roost user move --shared`" : "`roost user gather`");
+	}
+}
+
+static void attempt_jmap_call(void *arg)
+{
+	struct fe_jmap_sender *s = arg;
+	const struct fe_jmap_accounts *known = s->call.accounts;
+	struct fe_jmap_accounts current = { 0 };
+
+	s->call.accounts = NULL;
+	if (known != NULL || fe_jmap_accounts_read(&s->user, &current))
+		route_jmap_call(s, fe_jmap_account_of(known != NULL ? known : &current, bytes_of(s->call.account_id)));
+	else
+		retry_sending(s, "the list of mailboxes is incomplete, or no longer has the user");
+	fe_jmap_accounts_fini(&current);
+}
+
+struct fe_jmap_sender *fe_jmap_send(const struct fe_jmap_user *user, const struct fe_jmap_call *call,
+                                    fe_jmap_reply_fn *fn, void *arg)
+{
+	struct fe_jmap_sender *s = must_alloc(sizeof(*s));
+
+	*s = (struct fe_jmap_sender){ .user = *user,
+		                      .call = *call,
+		                      .fn = fn,
+		                      .arg = arg,
+		                      .pause = { .shard = user->shard, .fn = attempt_jmap_call, .arg = s },
+		                      .lane = call->changes ? take_jmap_lane(user->shard) : NULL,
+		                      .time = clock_wall_s() };
+	fe_jmap_pause_briefly(&s->pause);
+	return s;
+}

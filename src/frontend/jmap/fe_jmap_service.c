@@ -1,0 +1,143 @@
+/* fe_jmap_service.c - what all JMAP requests of a frontend share: limits for each user, counters, and waiting. */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "fe_jmap_private.h"
+#include "jmap_request.h"
+#include "metric.h"
+
+#define JMAP_SMALL_BYTES (64 * 1024)
+
+struct fe_jmap_load {
+	unsigned running[FE_JMAP_WORK_COUNT];
+};
+
+static const struct {
+	const char *name, *noun;
+	unsigned max;
+} work_limits[FE_JMAP_WORK_COUNT] = {
+	[FE_JMAP_REQUEST] = { "maxConcurrentRequests", "requests", JMAP_MAX_CONCURRENT_REQUESTS },
+	[FE_JMAP_UPLOAD] = { "maxConcurrentUpload", "uploads", JMAP_MAX_CONCURRENT_UPLOADS },
+};
+
+struct fe_jmap *fe_jmap_new(void)
+{
+	struct fe_jmap *jmap = must_calloc(1, sizeof(*jmap));
+
+	pthread_mutex_init(&jmap->lock, NULL);
+	return jmap;
+}
+
+void fe_jmap_free(struct fe_jmap **jmap)
+{
+	pthread_mutex_destroy(&(*jmap)->lock);
+	map_fini(&(*jmap)->loads);
+	free(*jmap);
+	*jmap = NULL;
+}
+
+void fe_jmap_metrics(struct fe_jmap *jmap, struct buffer *to)
+{
+	metric_add(to, "roost_frontend_jmap_requests_total", atomic_load(&jmap->requests));
+	metric_add(to, "roost_frontend_jmap_calls_total", atomic_load(&jmap->calls));
+	metric_add(to, "roost_frontend_jmap_failures_total", atomic_load(&jmap->errors));
+	metric_add(to, "roost_frontend_jmap_resent_total", atomic_load(&jmap->resent));
+}
+
+bool fe_jmap_admit(const struct fe_jmap_user *user, enum fe_jmap_work work, struct buffer *problem)
+{
+	struct fe_jmap *jmap = user->shard->fe->jmap;
+	struct fe_jmap_load *load;
+	bool has_room;
+
+	pthread_mutex_lock(&jmap->lock);
+	if ((load = map_get(&jmap->loads, bytes_of(user->id))) == NULL) {
+		load = must_calloc(1, sizeof(*load));
+		(void)map_put(&jmap->loads, bytes_of(user->id), load);
+	}
+	has_room = load->running[work] < work_limits[work].max;
+	load->running[work] += has_room;
+	pthread_mutex_unlock(&jmap->lock);
+	if (!has_room)
+		jmap_problem_write(problem, 429, "limit", work_limits[work].name,
+		                   "This user already has %u running %s.", work_limits[work].max,
+		                   work_limits[work].noun);
+	return has_room;
+}
+
+void fe_jmap_dismiss(const struct fe_jmap_user *user, enum fe_jmap_work work)
+{
+	struct fe_jmap *jmap = user->shard->fe->jmap;
+	struct fe_jmap_load *load;
+
+	pthread_mutex_lock(&jmap->lock);
+	load = map_get(&jmap->loads, bytes_of(user->id));
+	load->running[work]--;
+	if (bytes_is_zero(bytes_make(load, sizeof(*load))))
+		free(map_take(&jmap->loads, bytes_of(user->id)));
+	pthread_mutex_unlock(&jmap->lock);
+}
+
+bool fe_jmap_charge(const struct fe_jmap_user *user, struct inflight_share *share, size_t n)
+{
+	struct inflight *budget = &user->shard->fe->inflight;
+	struct inflight_user *account;
+	bool fits;
+
+	if (n <= JMAP_SMALL_BYTES)
+		return inflight_set(budget, share, 0);
+	account = inflight_user_get(budget, user->name);
+	fits = inflight_charge(budget, account, share, n);
+	inflight_user_release(budget, &account);
+	return fits;
+}
+
+static void start_pause_timer(struct fe_jmap_pause *p, uint64_t ms)
+{
+	if (p->timer == NULL)
+		p->timer = timer_new(p->shard->loop, p->fn, p->arg);
+	timer_start(p->timer, ms, 0);
+}
+
+void fe_jmap_pause_briefly(struct fe_jmap_pause *p)
+{
+	start_pause_timer(p, 0);
+}
+
+bool fe_jmap_pause_to_retry(struct fe_jmap_pause *p, uint64_t patience_ms)
+{
+	const uint64_t now_ms = loop_now_ms(p->shard->loop);
+
+	if (p->deadline_ms == 0)
+		p->deadline_ms = now_ms + patience_ms;
+	if (now_ms >= p->deadline_ms)
+		return false;
+	start_pause_timer(p, fe_wait_ms(&p->wait, p->deadline_ms, now_ms));
+	return true;
+}
+
+static void end_directory_pause(void *arg)
+{
+	struct fe_jmap_pause **waiting = arg, *p = *waiting;
+
+	free(waiting);
+	if (p != NULL) {
+		p->waiting = NULL;
+		p->fn(p->arg);
+	}
+}
+
+void fe_jmap_pause_for_directory(struct fe_jmap_pause *p)
+{
+	p->waiting = must_alloc(sizeof(*p->waiting));
+	*p->waiting = p;
+	locations_refresh(p->shard->fe->locations, end_directory_pause, p->waiting);
+}
+
+void fe_jmap_pause_fini(struct fe_jmap_pause *p)
+{
+	timer_free(&p->timer);
+	if (p->waiting != NULL)
+		*p->waiting = NULL;
+	p->waiting = NULL;
+}

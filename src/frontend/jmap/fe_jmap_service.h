@@ -1,0 +1,21 @@
+/* fe_jmap_service.h - how the rest of the frontend starts, mounts and stops JMAP. */
+#ifndef ROOST_FRONTEND_JMAP_FE_JMAP_SERVICE_H
+#define ROOST_FRONTEND_JMAP_FE_JMAP_SERVICE_H
+
+#include "frontend_private.h"
+
+/* On the main thread: before the loops start, and after they have ended. */
+struct fe_jmap *fe_jmap_new(void);
+void fe_jmap_free(struct fe_jmap **jmap);
+/* The frontend stops. On the shard's loop. */
+void fe_jmap_close_idle_links(struct fe_shard *shard);
+/* Any thread. */
+void fe_jmap_metrics(struct fe_jmap *jmap, struct buffer *to);
+
+/* The handlers. Those of the API and of uploads call http_read_body(). */
+void fe_jmap_serve_session(struct frontend *fe, struct http_exchange *x);
+void fe_jmap_serve_api(struct frontend *fe, struct http_exchange *x);
+void fe_jmap_serve_upload(struct frontend *fe, struct http_exchange *x);
+void fe_jmap_serve_download(struct frontend *fe, struct http_exchange *x);
+
+#endif

@@ -19,6 +19,7 @@
 #include "private_entries.h"
 #include "registry.h"
 #include "registry_backup.h"
+#include "share_records.h"
 #include "store.h"
 
 #define KEYS_PER_ROUND 500
@@ -63,7 +64,8 @@ static void note_key(void *journal, struct bytes key);
 static bool is_volatile(struct bytes key)
 {
 	return bytes_starts(key, BYTES_LIT("usage/")) || bytes_starts(key, BYTES_LIT("daemon/")) ||
-	       bytes_starts(key, BYTES_LIT(HISTORY_RECORDS)) || bytes_starts(key, BYTES_LIT(BACKUP_RECORDS));
+	       bytes_starts(key, BYTES_LIT(HISTORY_RECORDS)) || bytes_starts(key, BYTES_LIT(BACKUP_RECORDS)) ||
+	       bytes_starts(key, BYTES_LIT(SHARE_RECORDS));
 }
 
 static bool is_ours(const struct backend *b, const struct account *a)

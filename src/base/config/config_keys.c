@@ -585,6 +585,8 @@ const struct config_key config_keys[] = {
 	  "Bytes of memory for recently used mailboxes: lists of UIDs, and what messages are sorted and threaded by; 0: none" },
 	{ "jmap_cache", "B", CONFIG_NUMBER, "256M", 0, 1ull << 40, "B",
 	  "Bytes of memory for the emails and threads of accounts that have recently used JMAP; about 250 for each message" },
+	{ "jmap_list_users", "B", CONFIG_SWITCH, "no", 0, 0, NULL,
+	  "Let JMAP clients list and search the users and groups of their own domain; the same on all backends" },
 	{ "imap_max_search_mailboxes", "BF", CONFIG_NUMBER, "10000", 1, 1u << 24, NULL,
 	  "Most mailboxes that one ESEARCH looks through" },
 	{ "imap_max_notify_mailboxes", "B", CONFIG_NUMBER, "2000", 1, 1u << 20, NULL,

@@ -13,6 +13,7 @@
 #include "names.h"
 #include "option_words.h"
 #include "private_entries.h"
+#include "share_records.h"
 #include "words.h"
 
 /* The owner of MAILBOX, which belongs to T; empty if it is shared. */
@@ -144,7 +145,7 @@ static struct account *account_of_job(struct registry_txn *t, const struct job *
 
 static void delete_account(struct registry_txn *t, struct account *a, bool purges)
 {
-	static const char *const purged_kinds[] = { LOGIN_RECORDS, PRIVATE_RECORDS, RULES_RECORDS };
+	static const char *const purged_kinds[] = { LOGIN_RECORDS, PRIVATE_RECORDS, RULES_RECORDS, SHARE_RECORDS };
 
 	if (a->state != ACCOUNT_DELETED)
 		account_set_state(t, a, ACCOUNT_DELETED);

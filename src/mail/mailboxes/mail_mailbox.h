@@ -35,6 +35,9 @@ enum acl_change { ACL_CHANGE_REPLACE, ACL_CHANGE_ADD, ACL_CHANGE_REMOVE };
  * with the user's domain, and replaced with its canonical name from LDAP. Error: CANNOT. */
 void mail_set_acl(const struct mail_user *u, struct bytes name, struct bytes identifier, enum acl_change how,
                   acl_rights_t rights, mail_done_fn *done);
+/* Replace the complete ACL of NAME if it still is OLD_ACL. The caller has made its identifiers canonical. */
+void mail_replace_acl(const struct mail_user *u, struct bytes name, struct bytes old_acl, struct bytes new_acl,
+                      mail_done_fn *done);
 bool mail_acl_is_identifier(struct bytes identifier);
 /* The rights that IDENTIFIER has in NAME whatever the ACL is. */
 acl_rights_t mail_acl_fixed_rights(const struct mail_user *u, struct bytes name, struct bytes identifier);

@@ -1,4 +1,5 @@
-/* mailbox_acl.c - changes one entry of an ACL. While LDAP looks a name up, the change is retried from its start. */
+/* mailbox_acl.c - changes an ACL, or one entry of it. While LDAP looks a name up, the change is retried from its start.
+ */
 #include "acl_words.h"
 #include "clock.h"
 #include "mailbox_call.h"
@@ -72,10 +73,22 @@ static enum name_lookup make_canonical(struct acl_call *x, struct bytes *identif
 	return result;
 }
 
+static bool commit_whole_acl(struct mailbox_call *c, struct bytes old_acl, struct bytes new_acl)
+{
+	struct mailbox_op *op;
+
+	if (new_acl.n > MAILBOX_ACL_MAX)
+		return mail_fail_limit(c->error, &(struct limit_hit){ "the mailbox's ACL has too many bytes", NULL,
+		                                                      MAILBOX_ACL_MAX });
+	op = mailbox_call_op(c);
+	mailbox_op_set_acl(op, c->name, old_acl, new_acl);
+	mailbox_op_start(op);
+	return true;
+}
+
 static bool commit_acl(struct acl_call *x, struct bytes acl, struct bytes identifier)
 {
-	struct mailbox_call *c = &x->c;
-	const struct config *cfg = c->user->server->cfg;
+	const struct config *cfg = x->c.user->server->cfg;
 	const acl_rights_t old = acl_get_for(acl, cfg, identifier);
 	struct buffer to = { 0 };
 	bool fits;
@@ -84,15 +97,7 @@ static bool commit_acl(struct acl_call *x, struct bytes acl, struct bytes identi
 	            x->how == ACL_CHANGE_ADD      ? old | x->rights
 	            : x->how == ACL_CHANGE_REMOVE ? old & ~x->rights
 	                                          : x->rights);
-	fits = to.n <= MAILBOX_ACL_MAX ||
-	       mail_fail_limit(c->error,
-	                       &(struct limit_hit){ "the mailbox's ACL has too many bytes", NULL, MAILBOX_ACL_MAX });
-	if (fits) {
-		struct mailbox_op *op = mailbox_call_op(c);
-
-		mailbox_op_set_acl(op, c->name, acl, buffer_bytes(&to));
-		mailbox_op_start(op);
-	}
+	fits = commit_whole_acl(&x->c, acl, buffer_bytes(&to));
 	buffer_fini(&to);
 	return fits;
 }
@@ -166,4 +171,29 @@ void mail_set_acl(const struct mail_user *u, struct bytes name, struct bytes ide
 	x->rights = rights;
 	x->started_ms = clock_mono_ms();
 	mailbox_call_run(&x->c, change_acl);
+}
+
+struct acl_replacement {
+	struct mailbox_call c;
+	struct bytes old_acl, new_acl;
+};
+
+static bool replace_acl(struct mailbox_call *c)
+{
+	const struct acl_replacement *x = (struct acl_replacement *)c;
+	struct bytes acl;
+
+	if (c->user->client->is_repeated)
+		return mailbox_call_repeat(c, &(struct rename_pair){ .to = c->name }, 1);
+	return find_acl(c, &acl) && commit_whole_acl(c, x->old_acl, x->new_acl);
+}
+
+void mail_replace_acl(const struct mail_user *u, struct bytes name, struct bytes old_acl, struct bytes new_acl,
+                      mail_done_fn *done)
+{
+	struct acl_replacement *x = mailbox_call_new(sizeof(*x), u, name, done);
+
+	x->old_acl = arena_copy(&x->c.call.arena, old_acl);
+	x->new_acl = arena_copy(&x->c.call.arena, new_acl);
+	mailbox_call_run(&x->c, replace_acl);
 }

@@ -1,3 +1,16 @@
 layer_sources += files(
+  'folder_label.c',
+  'folder_methods.c',
+  'folder_plan.c',
+  'folder_query.c',
+  'folder_rename.c',
+  'folder_set.c',
+  'folder_sharing.c',
+  'folder_steps.c',
+  'folder_tree.c',
   'mailboxes_handlers.c',
+  'principal.c',
+  'principal_methods.c',
+  'principal_query.c',
+  'share_notices.c',
 )

@@ -1,0 +1,275 @@
+/* folder_set.c - Mailbox/set. Each object is checked against the tree as it is then, and changed in several commits. */
+#include "folder_methods.h"
+#include "folder_plan.h"
+#include "folder_rename.h"
+#include "folder_sharing.h"
+#include "folder_steps.h"
+
+static struct bytes special_use_text(struct folder_tree *t, unsigned use)
+{
+	struct buffer text = { 0 };
+	const char *kept;
+
+	special_use_write(&text, use);
+	kept = arena_str(&t->arena, buffer_bytes(&text));
+	buffer_fini(&text);
+	return bytes_of(kept);
+}
+
+/* The entries in which F differs from P. */
+static size_t planned_entries(const struct jmap_call *c, struct folder_tree *t, const struct folder *f,
+                              const struct folder_plan *p, struct mail_entry entries_r[3])
+{
+	size_t count = 0;
+
+	if (p->role != f->role)
+		entries_r[count++] = (struct mail_entry){ BYTES_LIT(METADATA_SPECIAL_USE),
+			                                  special_use_text(t, p->use) };
+	if (p->sort_order != f->sort_order)
+		entries_r[count++] = (struct mail_entry){
+			BYTES_LIT(METADATA_SORT_ORDER),
+			p->sort_order > 0 ? bytes_of(arena_printf(&t->arena, "%u", p->sort_order)) : BYTES_NONE
+		};
+	if (p->is_subscribed != f->is_subscribed && !c->is_owner)
+		entries_r[count++] = (struct mail_entry){ BYTES_LIT(METADATA_SUBSCRIBED),
+			                                  p->is_subscribed ? BYTES_LIT("true") : BYTES_NONE };
+	return count;
+}
+
+/* Make F as P and SHARING say. The ACL is last, because users can take away their own rights. *HAS_CHANGED_R is set
+ * after each change. */
+static bool apply_folder_plan(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f,
+                              const struct folder_plan *p, const struct sharing_plan *sharing, bool *has_changed_r)
+{
+	struct mail_entry entries[3];
+	const size_t count = planned_entries(c, t, f, p, entries);
+
+	if (!bytes_equal(f->name, p->name)) {
+		if (!folder_rename(c, object, t, f, p->name))
+			return false;
+		*has_changed_r = true;
+	}
+	if (!folder_step_entries(c, (struct jmap_place){ object, FOLDER_SET_ENTRIES }, p->name, entries, count))
+		return false;
+	*has_changed_r = *has_changed_r || count > 0;
+	if (c->is_owner && p->is_subscribed != f->is_subscribed) {
+		if (!folder_step_subscribe(c, &(struct folder_subscription){ p->name, p->is_subscribed }, 1))
+			return false;
+		*has_changed_r = true;
+	}
+	return sharing_plan_apply(c, object, t, f, p->name, sharing);
+}
+
+/* ---- creating ---- */
+
+/* A new mailbox inherits the ACL of ABOVE, which a given shareWith then changes. */
+static bool plan_first_sharing(struct jmap_call *c, struct folder_tree *t, const struct folder *above, json_t *given,
+                               struct sharing_plan *sharing_r)
+{
+	json_t *wanted = json_object_get(given, "shareWith"), *inherited = jmap_keep(c, folder_sharees(t, above->acl));
+
+	if (jmap_is_null(wanted) && !mail_may(&c->task.user, MAY_ADMINISTER, above->name, above->acl))
+		wanted = NULL;
+	return sharing_plan_make(c, t, above, inherited, wanted != NULL ? wanted : inherited, sharing_r);
+}
+
+/* A setting that is refused now does not undo the creation: the response has the mailbox's actual properties. */
+static json_t *finish_new_folder(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f,
+                                 struct folder_plan p, json_t *given)
+{
+	struct sharing_plan sharing;
+	bool has_changed = false;
+
+	/* What the creation has set is left alone, because an earlier attempt may have updated it since. */
+	p.name = f->name;
+	if (!json_is_null(json_object_get(given, "role")) || names_special_use(&t->owner, f->name) == NULL)
+		p.role = f->role;
+	if (p.sort_order == 0)
+		p.sort_order = f->sort_order;
+	if (!c->is_owner && !p.is_subscribed)
+		p.is_subscribed = f->is_subscribed;
+	if (!plan_first_sharing(c, t, f, given, &sharing) ||
+	    !apply_folder_plan(c, object, t, f, &p, &sharing, &has_changed))
+		json_decref(jmap_take_refusal(c));
+	return jmap_has_failed(c) ? NULL : json_string(f->id);
+}
+
+static const struct folder *folder_by_mailbox(const struct folder_tree *t, mailbox_id_t mailbox)
+{
+	for (size_t i = 0; mailbox != 0 && i < t->count; i++) {
+		if (t->at[i]->mailbox == mailbox)
+			return t->at[i];
+	}
+	return NULL;
+}
+
+/* MAILBOX is the one that an earlier attempt has created, and may have renamed since; or 0. */
+static json_t *find_new_folder(struct jmap_call *c, unsigned object, mailbox_id_t mailbox, const struct folder_plan *p,
+                               json_t *given)
+{
+	struct folder_tree t;
+	json_t *id = NULL;
+
+	if (folder_tree_load(c, &t)) {
+		const struct folder *f = folder_by_mailbox(&t, mailbox);
+
+		if (f == NULL)
+			f = folder_by_name(&t, p->name);
+		if (f != NULL && f->mailbox != 0)
+			id = finish_new_folder(c, object, &t, f, *p, given);
+		else
+			(void)jmap_fail(c, "serverPartialFail", "a new mailbox has been removed or hidden meanwhile");
+	}
+	folder_tree_fini(&t);
+	return id;
+}
+
+static json_t *create_in_tree(struct jmap_call *c, unsigned object, struct folder_tree *t, json_t *given)
+{
+	const bool was_done = jmap_was_done(c, (struct jmap_place){ object, FOLDER_SET_NAME });
+	struct sharing_plan sharing;
+	struct folder_plan p;
+
+	if (!folder_plan_read(c, t, NULL, given, &p))
+		return NULL;
+	if (!was_done && (!folder_plan_check(c, t, NULL, &p) ||
+	                  !plan_first_sharing(c, t, folder_plan_above(t, &p), given, &sharing)))
+		return NULL;
+	if (!folder_step_create(c, object, p.name, special_use_text(t, p.use)))
+		return NULL;
+	return find_new_folder(c, object, was_done ? folder_step_created(c, object) : 0, &p, given);
+}
+
+json_t *folder_create(struct jmap_call *c, unsigned object, json_t *given)
+{
+	struct folder_tree t;
+	json_t *id = folder_tree_load(c, &t) ? create_in_tree(c, object, &t, given) : NULL;
+
+	folder_tree_fini(&t);
+	return id;
+}
+
+/* ---- updating ---- */
+
+static const struct folder *find_listed_folder(struct jmap_call *c, const struct folder_tree *t, json_t *object)
+{
+	const struct folder *f = folder_by_id(t, jmap_bytes(json_object_get(object, "id")));
+
+	if (f == NULL)
+		(void)jmap_refuse(c, "notFound", "the mailbox no longer exists");
+	return f;
+}
+
+/* BEFORE can be older than the tree. Only what the patch has changed is taken from AFTER. */
+static json_t *wanted_folder(struct jmap_call *c, const struct folder *f, json_t *before, json_t *after)
+{
+	json_t *wanted = json_pack("{s:o, s:s?, s:s?, s:i, s:b}", "name", jmap_string(f->label), "parentId",
+	                           f->parent != NULL ? f->parent->id : NULL, "role", f->role, "sortOrder",
+	                           (int)f->sort_order, "isSubscribed", f->is_subscribed);
+	const char *key;
+	json_t *value;
+
+	json_object_foreach (after, key, value) {
+		if (!json_equal(value, json_object_get(before, key)))
+			(void)json_object_set(wanted, key, value);
+	}
+	return jmap_keep(c, wanted);
+}
+
+static bool fail_partial_update(struct jmap_call *c, const struct folder *f)
+{
+	json_t *refusal = jmap_keep(c, jmap_take_refusal(c));
+
+	return jmap_fail(c, "serverPartialFail", "mailbox %s was changed only in part: %.*s", f->id,
+	                 BYTES_FMT(jmap_bytes(json_object_get(refusal, "description"))));
+}
+
+static bool update_in_tree(struct jmap_call *c, unsigned object, struct folder_tree *t, json_t *before, json_t *after)
+{
+	const struct folder *f = find_listed_folder(c, t, before);
+	bool has_changed = jmap_was_done(c, (struct jmap_place){ object, FOLDER_SET_NAME });
+	struct sharing_plan sharing;
+	struct folder_plan p;
+
+	if (f == NULL)
+		return false;
+	if (jmap_was_done(c, (struct jmap_place){ object, FOLDER_SET_ACL }))
+		return folder_step_acl(c, object, f->name, f->acl, f->acl); /* only informs the directory */
+	if (!folder_plan_read(c, t, f, wanted_folder(c, f, before, after), &p))
+		return false;
+	if (has_changed)
+		p.name = f->name;
+	if (!folder_plan_check(c, t, f, &p) || !sharing_plan_make(c, t, f, json_object_get(before, "shareWith"),
+	                                                          json_object_get(after, "shareWith"), &sharing))
+		return false;
+	if (sharing.count > 0 && f->mailbox == 0)
+		return jmap_refuse(c, "forbidden", "you may not share this mailbox");
+	if (has_changed && !folder_step_rename(c, object, f->name, f->name)) /* likewise */
+		return false;
+	if (apply_folder_plan(c, object, t, f, &p, &sharing, &has_changed))
+		return true;
+	return has_changed && !jmap_has_failed(c) && fail_partial_update(c, f);
+}
+
+bool folder_update(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+{
+	struct folder_tree t;
+	const bool ok = folder_tree_load(c, &t) && update_in_tree(c, object, &t, before, after);
+
+	folder_tree_fini(&t);
+	return ok;
+}
+
+/* ---- destroying ---- */
+
+static bool destroy_in_tree(struct jmap_call *c, unsigned object, const struct folder_tree *t, json_t *before)
+{
+	const struct bytes id = jmap_bytes(json_object_get(before, "id"));
+	const bool removes_emails = json_is_true(json_object_get(c->head.arguments, "onDestroyRemoveEmails"));
+	const struct folder *f;
+
+	/* A placeholder goes with its last child. */
+	if (bytes_starts(id, BYTES_LIT(PLACEHOLDER_PREFIX)) && folder_by_id(t, id) == NULL)
+		return true;
+	if ((f = find_listed_folder(c, t, before)) == NULL)
+		return false;
+	if (f->mailbox != 0 && !access_grants(MAY_DELETE, f->rights))
+		return jmap_refuse(c, "forbidden", "you may not delete this mailbox");
+	if (f->has_children) /* as every placeholder does */
+		return jmap_refuse(c, "mailboxHasChild", "the mailbox has others below it");
+	if (f->has_messages && !removes_emails)
+		return jmap_refuse(c, "mailboxHasEmail", "the mailbox is not empty");
+	if (!folder_step_delete(c, object, f->name))
+		return false;
+	if (c->is_owner && f->is_subscribed &&
+	    !folder_step_subscribe(c, &(struct folder_subscription){ f->name, false }, 1))
+		json_decref(jmap_take_refusal(c));
+	return !jmap_has_failed(c);
+}
+
+bool folder_destroy(struct jmap_call *c, unsigned object, json_t *before)
+{
+	struct folder_tree t;
+	const bool ok = folder_tree_load(c, &t) && destroy_in_tree(c, object, &t, before);
+
+	folder_tree_fini(&t);
+	return ok;
+}
+
+size_t folder_destroy_rank(struct jmap_call *c, json_t *object)
+{
+	struct folder_tree t;
+	const struct folder *f = folder_tree_load(c, &t) ? folder_by_id(&t, jmap_bytes(json_object_get(object, "id")))
+	                                                 : NULL;
+	const size_t rank = f != NULL ? f->name.n : 0;
+
+	folder_tree_fini(&t);
+	return rank;
+}
+
+bool folder_set(struct jmap_call *c, const struct jmap_type *type)
+{
+	bool removes_emails;
+
+	return jmap_bool_argument(c, "onDestroyRemoveEmails", &removes_emails) && jmap_set(c, type);
+}

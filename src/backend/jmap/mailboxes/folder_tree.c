@@ -1,0 +1,252 @@
+/* folder_tree.c - one walk over the account's names, in which a parent comes before its children. */
+#include "folder_tree.h"
+
+#include <string.h>
+#include <xxhash.h>
+
+#include "arena_grow.h"
+#include "folder_label.h"
+#include "mail_metadata.h"
+
+#define INBOX_LABEL "Inbox"
+
+/* A mailbox with several uses gets the first role that is free. */
+static const struct {
+	const char *name;
+	unsigned use;
+} folder_roles[] = {
+	{ "inbox", 0 },
+	{ "trash", SPECIAL_USE_TRASH },
+	{ "junk", SPECIAL_USE_JUNK },
+	{ "drafts", SPECIAL_USE_DRAFTS },
+	{ "sent", SPECIAL_USE_SENT },
+	{ "archive", SPECIAL_USE_ARCHIVE },
+	{ "important", SPECIAL_USE_IMPORTANT },
+};
+#define FOLDER_ROLE_COUNT (sizeof(folder_roles) / sizeof(folder_roles[0]))
+
+struct tree_loader {
+	struct jmap_call *call;
+	struct folder_tree *tree;
+	struct store_view *view;
+	struct bytes below_inbox; /* "user.NAME.INBOX"; empty for a shared tree */
+	struct special_uses uses;
+	unsigned taken_uses;
+	struct buffer scratch;
+};
+
+const char *folder_role_named(struct bytes text, unsigned *use_r)
+{
+	for (size_t i = 0; i < FOLDER_ROLE_COUNT; i++) {
+		if (bytes_equal_str(text, folder_roles[i].name)) {
+			*use_r = folder_roles[i].use;
+			return folder_roles[i].name;
+		}
+	}
+	return NULL;
+}
+
+static struct folder *folder_at_level(struct tree_loader *l, struct bytes name);
+
+static struct folder *find_parent_folder(struct tree_loader *l, struct bytes name)
+{
+	const struct folder_tree *t = l->tree;
+	const struct bytes above = names_above(name);
+
+	if (name.n == t->root.n || (t->owner.user.n > 0 && above.n == t->root.n))
+		return NULL;
+	if (bytes_equal(above, l->below_inbox) && folder_by_name(t, above) == NULL)
+		return folder_at_level(l, t->root);
+	return folder_at_level(l, above);
+}
+
+static struct folder *add_tree_folder(struct tree_loader *l, struct bytes name)
+{
+	struct folder_tree *t = l->tree;
+	struct folder *f = arena_zalloc(&t->arena, sizeof(*f));
+
+	f->name = arena_copy(&t->arena, name);
+	f->label = names_is_user_root(name) ? BYTES_LIT(INBOX_LABEL)
+	                                    : folder_label_of(&t->owner, folder_last_level(f->name), &t->arena);
+	f->parent = find_parent_folder(l, name);
+	if (f->parent != NULL)
+		f->parent->has_children = true;
+	t->at = arena_grow(&t->arena, t->at, t->count, &t->cap, sizeof(struct folder *));
+	t->at[t->count++] = f;
+	(void)map_put(&t->by_name, name, f);
+	return f;
+}
+
+/* It is derived from the parent's id, so it survives the renaming of a mailbox above. */
+static const char *placeholder_id(struct folder_tree *t, const struct folder *f)
+{
+	const struct bytes level = folder_last_level(f->name);
+	const char *key = arena_printf(&t->arena, "%s.%.*s", f->parent != NULL ? f->parent->id : "",
+	                               BYTES_FMT(f->name.n == t->root.n ? BYTES_LIT("") : level));
+	const XXH128_hash_t hash = XXH3_128bits(key, strlen(key));
+
+	return arena_printf(&t->arena, PLACEHOLDER_PREFIX "%016llx%016llx", (unsigned long long)hash.high64,
+	                    (unsigned long long)hash.low64);
+}
+
+/* The folder NAME, which becomes a placeholder if the walk has not found it. */
+static struct folder *folder_at_level(struct tree_loader *l, struct bytes name)
+{
+	struct folder_tree *t = l->tree;
+	struct folder *f = map_get(&t->by_name, name);
+	const struct folder *above;
+
+	if (f != NULL)
+		return f;
+	f = add_tree_folder(l, name);
+	f->id = placeholder_id(t, f);
+	above = f->parent != NULL ? f->parent : folder_by_name(t, t->root);
+	f->acl = above->acl;
+	f->rights = mail_rights(&l->call->task.user, name, f->acl) & ACL_CREATE;
+	return f;
+}
+
+static struct bytes private_folder_entry(struct tree_loader *l, mailbox_id_t mailbox, const char *entry)
+{
+	const struct attribute of = { .user = l->call->task.user.names.user, .name = bytes_of(entry) };
+	struct bytes value;
+	struct fault why;
+
+	return store_view_attribute(l->view, mailbox, &of, &value, &why) == STORE_OK ? value : BYTES_NONE;
+}
+
+static void read_folder_settings(struct tree_loader *l, struct folder *f)
+{
+	uint64_t order;
+
+	if (bytes_to_u64(private_folder_entry(l, f->mailbox, METADATA_SORT_ORDER), INT32_MAX, &order))
+		f->sort_order = (uint32_t)order;
+	f->is_subscribed = l->call->is_owner
+	                           ? store_view_is_subscribed(l->view, l->call->task.user.names.user, f->name)
+	                           : bytes_equal_str(private_folder_entry(l, f->mailbox, METADATA_SUBSCRIBED), "true");
+	/* Clients hide a mailbox without a subscription, and all that is below it. */
+	for (struct folder *p = f->parent; f->is_subscribed && p != NULL && p->mailbox == 0; p = p->parent)
+		p->is_subscribed = true;
+}
+
+static void assign_folder_role(struct tree_loader *l, struct folder *f)
+{
+	if (l->tree->owner.user.n == 0)
+		return;
+	if (f->name.n == l->tree->root.n) {
+		f->role = folder_roles[0].name;
+		return;
+	}
+	f->uses = special_use_of(&l->uses, &l->tree->owner, f->name);
+	for (size_t i = 0; f->role == NULL && i < FOLDER_ROLE_COUNT; i++) {
+		if ((f->uses & ~l->taken_uses & folder_roles[i].use) != 0) {
+			f->role = folder_roles[i].name;
+			l->taken_uses |= folder_roles[i].use;
+		}
+	}
+}
+
+static void add_tree_mailbox(struct tree_loader *l, const struct mailbox *m, acl_rights_t rights)
+{
+	struct folder_tree *t = l->tree;
+	struct folder *f = add_tree_folder(l, m->name);
+
+	buffer_clear(&l->scratch);
+	mail_mailbox_id(l->call->task.user.server, m, &l->scratch);
+	f->id = arena_str(&t->arena, buffer_bytes(&l->scratch));
+	f->mailbox = m->id;
+	f->acl = arena_copy(&t->arena, m->acl);
+	f->rights = f->name.n == t->root.n ? rights & ~(acl_rights_t)ACL_DELETE_MAILBOX : rights;
+	f->has_messages = m->exists > m->deleted;
+	read_folder_settings(l, f);
+	assign_folder_role(l, f);
+}
+
+static bool walk_tree_mailboxes(struct tree_loader *l, struct fault *why)
+{
+	const struct bytes root = l->tree->root;
+	enum store_result result;
+	struct view_names it;
+	struct bytes name;
+	struct mailbox m;
+	mailbox_id_t id;
+
+	/* The names of other accounts can lie between these two ranges. */
+	result = store_view_mailbox(l->view, root, &m, why);
+	store_view_names(l->view, bytes_of(arena_printf(&l->tree->arena, "%.*s.", BYTES_FMT(root))), &it);
+	while (result != STORE_FAILED) {
+		const acl_rights_t rights = result == STORE_OK ? mail_rights(&l->call->task.user, m.name, m.acl) : 0;
+
+		if (access_grants(MAY_LIST, rights))
+			add_tree_mailbox(l, &m, rights);
+		if (!view_names_next(&it, &name, &id))
+			break;
+		result = names_is_below(name, root) ? store_view_mailbox_by_id(l->view, id, &m, why) : STORE_NO_MAILBOX;
+	}
+	view_names_end(&it);
+	return result != STORE_FAILED &&
+	       (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the index cannot be read"));
+}
+
+/* Without `altnamespace`, IMAP can create folders whose names the inbox needs. */
+static void yield_inbox_names(struct tree_loader *l)
+{
+	struct folder_tree *t = l->tree;
+	struct folder *inbox = map_get(&t->by_name, t->root);
+
+	if (inbox == NULL || t->owner.user.n == 0)
+		return;
+	if (folder_by_name(t, folder_child_name(t, NULL, BYTES_LIT(INBOX_LABEL))) != NULL)
+		inbox->label = BYTES_LIT("INBOX");
+	if (folder_by_name(t, l->below_inbox) != NULL)
+		inbox->rights &= ~(acl_rights_t)ACL_CREATE;
+}
+
+bool folder_tree_load(struct jmap_call *c, struct folder_tree *t)
+{
+	struct tree_loader l = { .call = c, .tree = t, .view = jmap_view(c) };
+	struct mail_error e = { .code = MAIL_FAULT };
+	bool ok;
+
+	*t = (struct folder_tree){ .root = c->root, .owner = mail_names(c->task.user.server, BYTES_NONE, false) };
+	if (l.view == NULL)
+		return false;
+	if (names_owner(&t->owner, c->root, &l.scratch)) {
+		t->owner.user = arena_copy(&t->arena, buffer_bytes(&l.scratch));
+		l.below_inbox = folder_child_name(t, NULL, BYTES_LIT("INBOX"));
+		mail_special_uses(&t->owner, l.view, &l.uses);
+	}
+	ok = walk_tree_mailboxes(&l, &e.why);
+	yield_inbox_names(&l);
+	store_view_close(&l.view);
+	special_uses_fini(&l.uses);
+	buffer_fini(&l.scratch);
+	return ok || jmap_fail_with(c, &e);
+}
+
+void folder_tree_fini(struct folder_tree *t)
+{
+	map_fini(&t->by_name);
+	arena_fini(&t->arena);
+}
+
+const struct folder *folder_by_id(const struct folder_tree *t, struct bytes id)
+{
+	for (size_t i = 0; i < t->count; i++) {
+		if (bytes_equal_str(id, t->at[i]->id))
+			return t->at[i];
+	}
+	return NULL;
+}
+
+const struct folder *folder_by_name(const struct folder_tree *t, struct bytes name)
+{
+	return map_get(&t->by_name, name);
+}
+
+struct bytes folder_child_name(struct folder_tree *t, const struct folder *parent, struct bytes level)
+{
+	return bytes_of(arena_printf(&t->arena, "%.*s%s.%.*s", BYTES_FMT(parent != NULL ? parent->name : t->root),
+	                             parent != NULL && names_is_user_root(parent->name) ? ".INBOX" : "",
+	                             BYTES_FMT(level)));
+}

@@ -1,0 +1,55 @@
+/* folder_tree.h - the mailboxes of an account as the tree that JMAP shows to one user.
+ *
+ * The tree does not depend on `altnamespace`. A user's folders stand beside the inbox, and the children of the inbox
+ * are below "user.NAME.INBOX". A shared tree has one mailbox at the top. A level that has mailboxes below it, but does
+ * not exist or is hidden from the user, is a *placeholder*. */
+#ifndef ROOST_BACKEND_JMAP_MAILBOXES_FOLDER_TREE_H
+#define ROOST_BACKEND_JMAP_MAILBOXES_FOLDER_TREE_H
+
+#include "jmap_call.h"
+#include "special_use.h"
+
+/* Metadata entries of a mailbox. The second is used only outside the user's own account. */
+#define METADATA_SORT_ORDER "/private/vendor/cmu/cyrus-imapd/sortorder"
+#define METADATA_SUBSCRIBED "/private/vendor/roost/subscribed"
+
+#define PLACEHOLDER_PREFIX "L" /* of its id */
+
+struct folder {
+	const char *id;
+	struct bytes name;     /* internal */
+	struct bytes label;    /* its last level in UTF-8 */
+	struct folder *parent; /* NULL: it is at the top */
+	mailbox_id_t mailbox;  /* 0: a placeholder */
+	struct bytes acl;      /* of a placeholder: that of the nearest mailbox above it in the tree, or empty */
+	acl_rights_t rights;   /* the user's, less those that JMAP cannot use here */
+	unsigned uses;         /* enum special_use, as the owner has them */
+	const char *role;      /* from folder_role_named(), so pointers can be compared; NULL: none */
+	uint32_t sort_order;
+	bool is_subscribed, has_children, has_messages;
+};
+
+/* Everything is in ARENA. */
+struct folder_tree {
+	struct arena arena;
+	struct bytes root;
+	struct names owner; /* owner.user is empty for a shared tree */
+	struct folder **at; /* parents before their children */
+	size_t count, cap;
+	struct map by_name;
+};
+
+/* Read the tree as it is now. False: the call has failed. Free it in either case. */
+bool folder_tree_load(struct jmap_call *c, struct folder_tree *t_r);
+void folder_tree_fini(struct folder_tree *t);
+
+/* NULL if there is none. */
+const struct folder *folder_by_id(const struct folder_tree *t, struct bytes id);
+const struct folder *folder_by_name(const struct folder_tree *t, struct bytes name);
+/* The internal name of the child LEVEL of PARENT, which is NULL for the top of a user's tree. */
+struct bytes folder_child_name(struct folder_tree *t, const struct folder *parent, struct bytes level);
+
+/* The role that is spelled TEXT, and in *USE_R its special use; NULL if there is none. "inbox" has no use. */
+const char *folder_role_named(struct bytes text, unsigned *use_r);
+
+#endif

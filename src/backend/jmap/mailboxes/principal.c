@@ -1,0 +1,170 @@
+/* principal.c - finds principals in the registry. */
+#include "principal.h"
+
+#include <string.h>
+
+#include "group.h"
+#include "jmap_json.h"
+#include "mail_mailbox.h"
+#include "user_name.h"
+
+#define GROUP_PREFIX "group:"
+#define MAX_NAMED_IDENTIFIER 127 /* an id has at most 255 bytes */
+
+bool principals_are_listed(const struct config *config)
+{
+	return config_switch(config, "jmap_list_users");
+}
+
+static void add_named_id(struct buffer *to, struct bytes identifier)
+{
+	buffer_add_u8(to, 'N');
+	for (size_t i = 0; i < identifier.n; i++)
+		buffer_addf(to, "%02x", identifier.p[i]);
+}
+
+struct bytes principal_id_of(struct registry_txn *t, const struct config *config, struct bytes identifier)
+{
+	struct buffer id = { 0 }, scratch = { 0 };
+	struct account account;
+	const char *kept;
+
+	if (!user_name_is_acl_keyword(identifier) &&
+	    account_by_name(t, config, names_decode_user(identifier, &scratch), &account)) {
+		buffer_add_str(&id, account.id);
+	} else if (identifier.n <= MAX_NAMED_IDENTIFIER) {
+		buffer_clear(&scratch);
+		user_name_canonical(config, user_name_short(config, identifier), &scratch);
+		add_named_id(&id, buffer_bytes(&scratch));
+	}
+	kept = registry_copy(t, buffer_bytes(&id));
+	buffer_fini(&id);
+	buffer_fini(&scratch);
+	return bytes_of(kept);
+}
+
+bool principal_is_user(struct bytes id)
+{
+	return id.n == ACCOUNT_ID_LENGTH && id.p[0] != 'N';
+}
+
+static bool is_in_domain_of(const struct mail_user *u, struct bytes name)
+{
+	const struct config *config = u->server->cfg;
+
+	return bytes_equal_nocase(user_name_domain(config, name), user_name_domain(config, u->names.user));
+}
+
+static bool find_user_principal(struct registry_txn *t, const struct mail_user *u, struct principal *p)
+{
+	struct account account;
+
+	if (!account_by_id(t, p->id, &account) || account.state == ACCOUNT_DELETED)
+		return false;
+	p->identifier = bytes_of(account.name);
+	p->name = bytes_of(registry_text(account.record, "display_name"));
+	/* Somebody who only knows a user's name must not learn more. */
+	if (p->name.n == 0 ||
+	    (!principals_are_listed(u->server->cfg) && !names_same_user(u->server->cfg, p->identifier, u->names.user)))
+		p->name = p->identifier;
+	return is_in_domain_of(u, p->identifier);
+}
+
+static bool find_group_principal(struct registry_txn *t, const struct mail_user *u, struct principal *p)
+{
+	const struct bytes hex = bytes_from(p->id, 1);
+	uint8_t identifier[MAX_NAMED_IDENTIFIER];
+
+	if (hex.n / 2 > sizeof(identifier) || !bytes_read_hex(hex, identifier, hex.n / 2) ||
+	    !mail_acl_is_identifier(bytes_make(identifier, hex.n / 2)))
+		return false;
+	p->name = p->identifier = bytes_of(registry_copy(t, bytes_make(identifier, hex.n / 2)));
+	p->is_group = true;
+	if (!bytes_equal(principal_id_of(t, u->server->cfg, p->identifier), p->id))
+		return false;
+	if (!bytes_starts(p->identifier, BYTES_LIT(GROUP_PREFIX)))
+		return bytes_equal_str(p->identifier, "anyone");
+	p->name = bytes_from(p->identifier, strlen(GROUP_PREFIX));
+	return p->name.n > 0 && is_in_domain_of(u, p->name) &&
+	       !acl_is_unknown_group(u->server->names.groups, p->identifier);
+}
+
+bool principal_find(struct registry_txn *t, const struct mail_user *u, struct bytes id, struct principal *p)
+{
+	if (!jmap_is_id(id))
+		return false;
+	*p = (struct principal){ .id = bytes_of(registry_copy(t, id)) };
+	return principal_is_user(id) ? find_user_principal(t, u, p) : find_group_principal(t, u, p);
+}
+
+/* Whether TEXT can stand in an addr-spec without quotes. */
+static bool is_plain_address(struct bytes text)
+{
+	for (size_t i = 0; i < text.n; i++) {
+		if (text.p[i] > '~' || strchr(" \"(),:;<>[\\]", text.p[i]) != NULL)
+			return false;
+	}
+	return bytes_find(text, '@') == bytes_rfind(text, '@');
+}
+
+bool principal_email(const struct config *config, const struct principal *p, struct buffer *to)
+{
+	const char *domain = config_string(config, "defaultdomain");
+	const bool has_domain = bytes_find(p->identifier, '@') < p->identifier.n;
+
+	if (p->is_group || (!has_domain && domain == NULL) || !is_plain_address(p->identifier))
+		return false;
+	buffer_add(to, p->identifier);
+	if (!has_domain)
+		buffer_addf(to, "@%s", domain);
+	return true;
+}
+
+struct principal_walk {
+	const struct mail_user *user;
+	principal_fn *fn;
+	void *arg;
+	struct buffer id, identifier, name;
+};
+
+static bool report_user_principal(void *arg, struct bytes id, struct bytes record)
+{
+	struct principal_walk *w = arg;
+	struct principal p = { .id = id, .identifier = REGISTRY_RAW_TEXT(record, "name", &w->identifier) };
+
+	if (!is_in_domain_of(w->user, p.identifier) ||
+	    !(REGISTRY_RAW_HAS(record, "state", "\"active\"") || REGISTRY_RAW_HAS(record, "state", "\"new\"")))
+		return true;
+	p.name = REGISTRY_RAW_TEXT(record, "display_name", &w->name);
+	if (p.name.n == 0)
+		p.name = p.identifier;
+	w->fn(w->arg, &p);
+	return true;
+}
+
+static bool report_group_principal(void *arg, struct bytes name, struct bytes record)
+{
+	struct principal_walk *w = arg;
+
+	(void)record;
+	buffer_clear(&w->identifier);
+	buffer_add_str(&w->identifier, GROUP_PREFIX);
+	buffer_add(&w->identifier, name);
+	if (w->identifier.n > MAX_NAMED_IDENTIFIER || !is_in_domain_of(w->user, name))
+		return true;
+	buffer_clear(&w->id);
+	add_named_id(&w->id, buffer_bytes(&w->identifier));
+	w->fn(w->arg, &(struct principal){ buffer_bytes(&w->id), buffer_bytes(&w->identifier), name, true });
+	return true;
+}
+
+void principals_each(struct registry_txn *t, const struct mail_user *u, principal_fn *fn, void *arg)
+{
+	struct principal_walk w = { .user = u, .fn = fn, .arg = arg };
+
+	registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, report_user_principal, &w);
+	registry_list_raw(t, GROUP_RECORDS, BYTES_NONE, BYTES_NONE, report_group_principal, &w);
+	buffer_fini(&w.id);
+	buffer_fini(&w.identifier);
+	buffer_fini(&w.name);
+}

@@ -1,0 +1,180 @@
+/* principal_methods.c - Principal/get, /changes and /set. */
+#include "principal_methods.h"
+
+#include <inttypes.h>
+#include <xxhash.h>
+
+#include "registry.h"
+
+#define PRINCIPAL_PROPERTIES "id type name description email timeZone capabilities accounts"
+
+static void hash_principal(void *arg, const struct principal *p)
+{
+	const struct bytes parts[] = { p->id, p->identifier, p->name };
+	uint64_t *hash = arg;
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		*hash = XXH3_64bits_withSeed(parts[i].p, parts[i].n, *hash);
+}
+
+json_t *principal_state(struct jmap_call *c)
+{
+	const struct config *config = c->task.user.server->cfg;
+	const char *domain = config_string(config, "defaultdomain");
+	struct registry_txn *t = registry_read();
+	struct buffer rest = { 0 };
+	uint64_t hash;
+	bool ok;
+
+	buffer_addf(&rest, "%d %s ", principals_are_listed(config), domain != NULL ? domain : "");
+	jmap_json_write(&rest, json_object_get(c->head.arguments, JMAP_OWNED_ACCOUNTS));
+	hash = XXH3_64bits(rest.p, rest.n);
+	buffer_fini(&rest);
+	principals_each(t, &c->task.user, hash_principal, &hash);
+	ok = !registry_has_failed(t, NULL) && registry_is_complete();
+	registry_end(&t);
+	if (ok)
+		return jmap_keep(c, json_sprintf("%016" PRIx64, hash));
+	(void)jmap_fail(c, "serverUnavailable", "this server cannot read the list of users now");
+	return NULL;
+}
+
+json_t *principal_accounts(const struct jmap_call *c, const struct principal *p)
+{
+	return jmap_get_member(json_object_get(c->head.arguments, JMAP_OWNED_ACCOUNTS), p->id);
+}
+
+/* ---- /get ---- */
+
+struct principal_listing {
+	struct jmap_call *call;
+	json_t *properties; /* NULL: all */
+	json_t *list;
+	size_t count; /* it can exceed the size of LIST */
+};
+
+static void add_principal_object(void *arg, const struct principal *p)
+{
+	struct principal_listing *l = arg;
+	struct buffer email = { 0 };
+	json_t *object, *value;
+	const char *key;
+	void *next;
+
+	if (++l->count > JMAP_MAX_GET)
+		return;
+	object = json_pack("{s:o, s:s, s:o, s:n, s:o, s:n, s:{}, s:O?}", "id", jmap_string(p->id), "type",
+	                   p->is_group ? "group" : "individual", "name", jmap_string(p->name), "description", "email",
+	                   principal_email(l->call->task.user.server->cfg, p, &email)
+	                           ? jmap_string(buffer_bytes(&email))
+	                           : json_null(),
+	                   "timeZone", "capabilities", "accounts", principal_accounts(l->call, p));
+	buffer_fini(&email);
+	json_object_foreach_safe (object, next, key, value) {
+		if (l->properties != NULL && !bytes_equal_str(bytes_of(key), "id") &&
+		    !jmap_list_has(l->properties, key))
+			(void)json_object_del(object, key);
+	}
+	(void)json_array_append_new(l->list, object);
+}
+
+static void add_named_principals(struct principal_listing *l, json_t *ids, json_t *missing)
+{
+	struct registry_txn *t = registry_read();
+	struct principal p;
+
+	for (size_t i = 0; i < json_array_size(ids); i++) {
+		if (principal_find(t, &l->call->task.user, jmap_bytes(json_array_get(ids, i)), &p))
+			add_principal_object(l, &p);
+		else
+			(void)json_array_append(missing, json_array_get(ids, i));
+	}
+	registry_end(&t);
+}
+
+bool principal_get(struct jmap_call *c, const struct jmap_type *type)
+{
+	struct principal_listing l = { .call = c, .list = jmap_keep(c, json_array()) };
+	json_t *ids = NULL, *missing = jmap_keep(c, json_array()), *state;
+
+	(void)type;
+	if (!jmap_allow_arguments(c, "ids properties " JMAP_OWNED_ACCOUNTS) ||
+	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
+	    !jmap_argument(c, "properties", JSON_ARRAY, &l.properties))
+		return false;
+	for (size_t i = 0; i < json_array_size(l.properties); i++) {
+		if (!bytes_has_word(BYTES_LIT(PRINCIPAL_PROPERTIES), jmap_bytes(json_array_get(l.properties, i))))
+			return jmap_fail(c, "invalidArguments",
+			                 "the properties of a Principal are " PRINCIPAL_PROPERTIES);
+	}
+	if ((state = principal_state(c)) == NULL)
+		return false;
+	if (ids != NULL)
+		add_named_principals(&l, ids, missing);
+	else
+		principal_candidates(c, NULL, add_principal_object, &l);
+	if (l.count > JMAP_MAX_GET)
+		return jmap_fail(c, "requestTooLarge", "there are %zu principals, and one call returns at most %d",
+		                 l.count, JMAP_MAX_GET);
+	return jmap_respond(c, NULL, json_pack("{s:O, s:O, s:O}", "state", state, "list", l.list, "notFound", missing));
+}
+
+/* ---- /changes and /set ---- */
+
+bool principal_changes(struct jmap_call *c, const struct jmap_type *type)
+{
+	json_t *since = NULL, *state;
+	int64_t max = 1;
+
+	(void)type;
+	if (!jmap_allow_arguments(c, "sinceState maxChanges " JMAP_OWNED_ACCOUNTS) ||
+	    !jmap_argument(c, "sinceState", JSON_STRING, &since) || !jmap_int_argument(c, "maxChanges", 1, &max))
+		return false;
+	if (since == NULL)
+		return jmap_fail(c, "invalidArguments", "\"sinceState\" is missing");
+	if ((state = principal_state(c)) == NULL)
+		return false;
+	if (!json_equal(since, state))
+		return jmap_fail(c, "cannotCalculateChanges", "principals have no history");
+	return jmap_respond(c, NULL,
+	                    json_pack("{s:O, s:O, s:b, s:[], s:[], s:[]}", "oldState", state, "newState", state,
+	                              "hasMoreChanges", false, "created", "updated", "destroyed"));
+}
+
+/* A new object with a SetError for each of OBJECTS, which is an object or an array of ids; null if there is none. */
+static json_t *refuse_principals(json_t *objects)
+{
+	json_t *refusals, *error;
+
+	if (json_object_size(objects) + json_array_size(objects) == 0)
+		return json_null();
+	refusals = json_object();
+	error = jmap_error("forbidden", "administrators manage users and groups");
+	for (void *it = json_object_iter(objects); it != NULL; it = json_object_iter_next(objects, it))
+		jmap_set_member(refusals, jmap_iter_key(it), json_incref(error));
+	for (size_t i = 0; i < json_array_size(objects); i++)
+		jmap_set_member(refusals, jmap_bytes(json_array_get(objects, i)), json_incref(error));
+	json_decref(error);
+	return refusals;
+}
+
+bool principal_set(struct jmap_call *c, const struct jmap_type *type)
+{
+	json_t *expected = NULL, *create = NULL, *update = NULL, *destroy = NULL, *state;
+
+	(void)type;
+	if (!jmap_allow_arguments(c, "ifInState create update destroy " JMAP_OWNED_ACCOUNTS) ||
+	    !jmap_argument(c, "ifInState", JSON_STRING, &expected) ||
+	    !jmap_argument(c, "create", JSON_OBJECT, &create) || !jmap_argument(c, "update", JSON_OBJECT, &update) ||
+	    !jmap_ids_argument(c, "destroy", JMAP_MAX_SET, &destroy) || (state = principal_state(c)) == NULL)
+		return false;
+	if (json_object_size(create) + json_object_size(update) + json_array_size(destroy) > JMAP_MAX_SET)
+		return jmap_fail(c, "requestTooLarge", "a call has at most %d objects", JMAP_MAX_SET);
+	if (expected != NULL && !json_equal(expected, state))
+		return jmap_fail(c, "stateMismatch", "the principals have changed");
+	return jmap_respond(c, NULL,
+	                    json_pack("{s:O, s:O, s:n, s:n, s:n, s:o, s:o, s:o}", "oldState", state, "newState", state,
+	                              "created", "updated", "destroyed", "notCreated", refuse_principals(create),
+	                              "notUpdated", refuse_principals(update), "notDestroyed",
+	                              refuse_principals(destroy)));
+}

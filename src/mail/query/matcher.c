@@ -225,6 +225,17 @@ static bool needs_pool(struct matcher *m, const struct string_term *s)
 	return mime_blob_section(structure, NULL, 0, MIME_HEADER, &off, &len) && len * weight >= POOL_MIN_BYTES;
 }
 
+/* NAMES are separated by spaces. */
+static bool any_field_contains(struct bytes header, struct bytes names, struct bytes folded)
+{
+	for (size_t n; names.n > 0; names = bytes_from(names, n + 1)) {
+		n = bytes_find(names, ' ');
+		if (mime_header_contains(header, bytes_sub(names, 0, n), folded))
+			return true;
+	}
+	return false;
+}
+
 unsigned matcher_score_text(enum search_type type, struct bytes field, struct bytes folded, struct mime_fuzzy *fuzzy,
                             struct bytes text, const struct mime_limits *limits)
 {
@@ -234,7 +245,11 @@ unsigned matcher_score_text(enum search_type type, struct bytes field, struct by
 		return mime_header_contains(text, field, folded) ? SCORE_EXACT : 0;
 	if (fuzzy != NULL)
 		return mime_fuzzy_text(fuzzy, text, limits, type == SEARCH_TEXT);
-	return mime_text_contains(text, limits, folded, type == SEARCH_TEXT) ? SCORE_EXACT : 0;
+	if (mime_text_contains(text, limits, folded, type == SEARCH_TEXT && field.n == 0))
+		return SCORE_EXACT;
+	if (type != SEARCH_TEXT || field.n == 0)
+		return 0;
+	return any_field_contains(bytes_sub(mime_header_of(text), 0, limits->header), field, folded) ? SCORE_EXACT : 0;
 }
 
 bool matcher_needs_attachments(enum search_type type, unsigned score)

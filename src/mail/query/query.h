@@ -61,6 +61,7 @@ struct query_spec {
 	const struct sort_criterion *criteria; /* QUERY_LIST only */
 	size_t criterion_count;
 	enum thread_algorithm algorithm; /* QUERY_THREADS only */
+	bool ignores_expunged;           /* the result need not count them, which is faster for a partial scope */
 };
 
 enum query_state {

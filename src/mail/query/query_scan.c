@@ -163,7 +163,7 @@ static enum query_state walk(struct query *q, struct store_view *v, const struct
 		return QUERY_DONE;
 	if (prefetcher_wait_for_pass(&q->prefetcher, v, &q->pass, at))
 		return QUERY_WAITS;
-	may_skip = q->matcher->indexed > 0 && is_intact(v, m, &p->scope);
+	may_skip = q->matcher->indexed > 0 && (q->spec.ignores_expunged || is_intact(v, m, &p->scope));
 	store_view_messages(v, p->mailbox, uids[at], &it);
 	for (; at < end && at < q->pass.ready && (at == q->scan_at || !matcher_is_late(q->matcher, until_ns)); at++) {
 		const size_t next = may_skip ? skip_excluded(q->matcher, uids, at, end) : at;

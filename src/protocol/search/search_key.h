@@ -28,7 +28,8 @@ enum search_type {
 	SEARCH_YOUNGER,
 	SEARCH_HEADER,     /* the header field FIELD contains STRING */
 	SEARCH_BODY,       /* the text of the body contains STRING */
-	SEARCH_TEXT,       /* the header or the text of the body contains STRING */
+	SEARCH_TEXT,       /* the text of the body or the header contains STRING; FIELD may limit the header to some
+	                      fields, whose names are separated by spaces, unless the key is fuzzy */
 	SEARCH_ANNOTATION, /* an annotation whose name matches the pattern FIELD contains STRING; FLAGS */
 	SEARCH_MODSEQ,     /* the modseq is at least NUMBER (RFC 7162 section 3.1.5) */
 	SEARCH_EMAILID,    /* STRING (RFC 8474) */

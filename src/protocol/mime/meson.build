@@ -18,6 +18,7 @@ layer_sources += files(
   'mime_parse.c',
   'mime_preview.c',
   'mime_readable.c',
+  'mime_snippet.c',
   'mime_subject.c',
   'mime_text.c',
   'mime_write.c',

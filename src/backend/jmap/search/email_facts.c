@@ -1,0 +1,175 @@
+/* email_facts.c - obtains the facts that a pass lacks, and keeps them for the next.
+ *
+ * A fact is looked up in one copy of its email, and mail can be moved meanwhile. A UID is never used again, so the
+ * answer is valid if that copy still exists afterwards. Otherwise the next pass asks for the fact again. */
+#include "email_search.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "message_reader.h"
+#include "radix.h"
+
+/* So few facts are looked up with the ledger open, as are all from that pass on. New mail then cannot prolong a search.
+ */
+#define MAX_FACTS_WHILE_OPEN 16
+#define FIRST_OPEN_PASS 10
+#define MAX_SEARCH_PASSES 32
+
+/* Indexes can change while the ledger is closed. Ids are hashes after their first letter. */
+static uint64_t email_fact_tag(const struct email_search *s, uint32_t email)
+{
+	uint64_t tag;
+
+	memcpy(&tag, s->ledger->emails[email].id + 1, sizeof(tag));
+	return tag;
+}
+
+const struct email_facts *email_facts_of(const struct email_search *s, uint32_t email)
+{
+	static const struct email_facts none;
+
+	return email < s->fact_count && s->facts[email].tag == email_fact_tag(s, email) ? &s->facts[email] : &none;
+}
+
+void email_facts_want(struct email_search *s, uint32_t email, uint32_t facts)
+{
+	for (; facts != 0; facts &= facts - 1) {
+		number_list_add(&s->wanted[__builtin_ctz(facts)], email);
+		s->lacking++;
+	}
+}
+
+/* ITEMS have the folder and the UID as their key. Makes a lookup for those of the first folder. */
+static struct email_lookup *new_email_lookup(struct email_search *s, const struct radix_item *items, size_t count)
+{
+	const struct mail_handle *folder = &s->ledger->folders[items[0].key >> 32].handle;
+	struct email_lookup *l = arena_zalloc(&s->arena, sizeof(*l));
+	size_t end = 1;
+
+	while (end < count && items[end].key >> 32 == items[0].key >> 32)
+		end++;
+	l->mailbox = (struct query_mailbox){ folder->id, folder->rights };
+	l->uids = arena_array(&s->arena, end, sizeof(*l->uids));
+	l->values = arena_array(&s->arena, end, sizeof(*l->values));
+	for (; l->count < end; l->count++)
+		l->uids[l->count] = (uint32_t)items[l->count].key;
+	return l;
+}
+
+/* Add a lookup of FACT to LIST for each folder. */
+static void plan_lookups(struct email_search *s, unsigned fact, struct email_lookup **list)
+{
+	const struct number_list *wanted = &s->wanted[fact];
+	struct radix_item *items = must_realloc(NULL, 2 * wanted->count, sizeof(*items));
+	size_t count = 0;
+
+	for (size_t i = 0; i < wanted->count; i++) {
+		const struct ledger_copy *copy = &s->ledger->copies[s->ledger->emails[wanted->at[i]].copies];
+
+		items[i] = (struct radix_item){ (uint64_t)copy->folder << 32 | copy->uid, 0 };
+	}
+	radix_sort(items, items + wanted->count, wanted->count);
+	for (size_t i = 0; i < wanted->count; i++) {
+		if (count == 0 || items[i].key != items[count - 1].key)
+			items[count++] = items[i];
+	}
+	for (size_t at = 0; at < count; at += (*list)->count) {
+		struct email_lookup *l = new_email_lookup(s, items + at, count - at);
+
+		l->fact = fact;
+		l->next = *list;
+		*list = l;
+	}
+	free(items);
+}
+
+/* Whether the messages of all LOOKUPS are still in the store. */
+static bool copies_remain(struct email_search *s, const struct email_lookup *lookups)
+{
+	struct store_view *v = jmap_view(s->call);
+	bool remain = v != NULL;
+
+	for (const struct email_lookup *l = lookups; remain && l != NULL; l = l->next) {
+		struct message_reader reader = { .view = v, .mailbox = l->mailbox.id };
+		struct message m;
+		struct mailbox mailbox;
+		struct fault why;
+
+		remain = store_view_mailbox_by_id(v, l->mailbox.id, &mailbox, &why) == STORE_OK &&
+		         !names_is_deleted(mailbox.name, NULL, NULL);
+		for (size_t i = 0; remain && i < l->count; i++)
+			remain = message_reader_get(&reader, l->uids[i], &m);
+		message_reader_end(&reader);
+	}
+	store_view_close(&v);
+	return remain;
+}
+
+static void make_room_for_facts(struct email_search *s)
+{
+	const size_t count = s->ledger->email_count;
+
+	if (count <= s->fact_count)
+		return;
+	s->facts = must_realloc(s->facts, count, sizeof(*s->facts));
+	memset(s->facts + s->fact_count, 0, (count - s->fact_count) * sizeof(*s->facts));
+	s->fact_count = count;
+	for (size_t i = 0; i < s->query.sort_count; i++) {
+		struct email_sort_value **values = &s->values[s->sort[i].fact];
+
+		if (s->sort[i].by == ORDER_BY_FACT)
+			*values = must_realloc(*values, count, sizeof(**values));
+	}
+}
+
+static void record_facts(struct email_search *s, const struct email_lookup *l)
+{
+	const uint32_t folder = ledger_folder_of(s->ledger, l->mailbox.id), bit = 1u << l->fact;
+
+	if (folder == 0 || (l->fact < SORT_FACTS && l->column == NULL))
+		return;
+	for (size_t i = 0; i < l->count; i++) {
+		const uint32_t email = ledger_email_at(s->ledger, folder, l->uids[i]);
+		struct email_facts *facts = &s->facts[email];
+
+		if (email == 0)
+			continue;
+		if (facts->tag != email_fact_tag(s, email))
+			*facts = (struct email_facts){ .tag = email_fact_tag(s, email) };
+		facts->known |= bit;
+		if (l->fact < SORT_FACTS)
+			s->values[l->fact][email] = (struct email_sort_value){ l->column, l->values[i] };
+		else if (l->values[i] != 0)
+			facts->are_true |= bit;
+	}
+}
+
+bool email_facts_fetch(struct email_search *s)
+{
+	const bool stays_open = s->lacking <= MAX_FACTS_WHILE_OPEN || s->pass >= FIRST_OPEN_PASS;
+	struct email_lookup *lookups = NULL;
+
+	if (s->pass == MAX_SEARCH_PASSES)
+		return jmap_fail(s->call, "serverUnavailable",
+		                 "the mail is being moved faster than it can be searched");
+	for (unsigned fact = 0; fact < EMAIL_FACTS; fact++) {
+		if (s->wanted[fact].count > 0)
+			plan_lookups(s, fact, &lookups);
+	}
+	if (!stays_open)
+		jmap_close_ledger(s->call);
+	for (struct email_lookup *l = lookups; l != NULL; l = l->next) {
+		if (!email_lookup_run(s, l))
+			return false;
+	}
+	if (!stays_open || !copies_remain(s, lookups))
+		s->ledger = jmap_updated_ledger(s->call);
+	if (jmap_has_failed(s->call))
+		return false;
+	make_room_for_facts(s);
+	for (const struct email_lookup *l = lookups; l != NULL; l = l->next)
+		record_facts(s, l);
+	return true;
+}

@@ -1,0 +1,269 @@
+/* email_lookup.c - looks up one fact in messages of one mailbox. Texts are searched and columns are filled by the mail
+ * layer, in steps on the loop. */
+#include "email_search.h"
+
+#include "clock.h"
+#include "column_fill.h"
+#include "email_parts.h"
+#include "message_reader.h"
+#include "uid_block.h"
+#include "uid_list.h"
+
+#define STRUCTURES_PER_VIEW 1024
+
+struct lookup_work {
+	struct mail_step step;
+	struct email_search *search;
+	struct email_lookup *lookup;
+	struct query_scope scope;
+	enum query_state (*advance)(struct lookup_work *w, struct fault *why);
+	void (*release)(struct lookup_work *w);
+
+	/* On the loop. */
+	struct mail_user user;
+	struct loop_step turn;
+	struct query *query;
+	struct column_fill fill;
+	struct prefetcher prefetcher;
+};
+
+static bool check_still_wanted(const struct email_search *s, struct mail_error *e)
+{
+	return !atomic_load(&s->call->task.is_abandoned) || mail_fail(e, MAIL_UNAVAILABLE, "the search was cancelled");
+}
+
+static void continue_lookup(void *arg);
+
+static void queue_lookup(void *arg)
+{
+	struct lookup_work *w = arg;
+	const struct jmap_call *c = w->search->call;
+
+	loop_step_queue(c->task.shard->loop, &w->turn, c->head.user, continue_lookup, w);
+}
+
+static void continue_lookup(void *arg)
+{
+	struct lookup_work *w = arg;
+	enum query_state state = QUERY_FAILED;
+	struct mail_error e;
+	struct fault why;
+
+	if (check_still_wanted(w->search, &e) && (state = w->advance(w, &why)) == QUERY_FAILED)
+		(void)mail_fail_with(&e, &why);
+	if (state == QUERY_AGAIN)
+		queue_lookup(w);
+	if (state == QUERY_AGAIN || state == QUERY_WAITS)
+		return;
+	w->release(w);
+	mail_step_end(&w->step, state == QUERY_FAILED ? &e : NULL);
+}
+
+/* mail_step_fn. */
+static void start_lookup(struct mail_step *step, const struct mail_user *u, mail_done_fn *done)
+{
+	struct lookup_work *w = step->arg;
+
+	w->user = *u;
+	queue_lookup(w);
+}
+
+static bool run_lookup_on_loop(struct lookup_work *w)
+{
+	struct mail_step *step = &w->step;
+
+	step->start = start_lookup;
+	step->arg = w;
+	return mail_task_run(&w->search->call->task, &step, 1) || jmap_fail_with(w->search->call, &step->error);
+}
+
+/* ---- texts ---- */
+
+/* query_scope_fn. */
+static enum store_result supply_lookup_scope(void *arg, size_t index, struct store_view *v, const struct mailbox *m,
+                                             struct query_scope *scope_r, struct fault *why)
+{
+	*scope_r = ((struct lookup_work *)arg)->scope;
+	return STORE_OK;
+}
+
+static enum query_state advance_text_lookup(struct lookup_work *w, struct fault *why)
+{
+	const struct query_spec spec = {
+		.mailboxes = &w->lookup->mailbox,
+		.mailbox_count = 1,
+		.filter = { .keys = w->search->searches[w->lookup->fact - FACT_FIRST_SEARCH],
+		            .wake = queue_lookup,
+		            .arg = w },
+		.scope = supply_lookup_scope,
+		.ignores_expunged = true,
+	};
+	enum query_state state;
+
+	if (w->query == NULL && (w->query = query_new(&w->user, &spec, why)) == NULL)
+		return QUERY_FAILED;
+	state = query_step(w->query, why);
+	for (size_t i = 0; state == QUERY_DONE && i < query_result(w->query)->count; i++)
+		w->lookup->values[query_result(w->query)->positions[i]] = 1;
+	return state;
+}
+
+static void release_text_lookup(struct lookup_work *w)
+{
+	query_free(&w->query);
+}
+
+static bool look_up_text(struct email_search *s, struct email_lookup *l)
+{
+	struct lookup_work w = {
+		.search = s,
+		.lookup = l,
+		.scope = { .uids = l->uids, .count = l->count, .to = l->count },
+		.advance = advance_text_lookup,
+		.release = release_text_lookup,
+	};
+
+	return run_lookup_on_loop(&w);
+}
+
+/* ---- values to sort by ---- */
+
+static const enum column_kind column_of_fact[SORT_FACTS] = {
+	[FACT_FROM] = COLUMN_DISPLAYFROM,
+	[FACT_TO] = COLUMN_DISPLAYTO,
+	[FACT_SUBJECT] = COLUMN_SUBJECT,
+	[FACT_SENT] = COLUMN_DATE,
+};
+
+static enum query_state advance_column_lookup(struct lookup_work *w, struct fault *why)
+{
+	struct column **column = &w->fill.columns[column_of_fact[w->lookup->fact]];
+	enum query_state state;
+
+	w->prefetcher.client = w->fill.reader.client = w->user.client;
+	state = column_fill_step(&w->fill, clock_mono_ns() + loop_slice_ns(), why);
+	if (state == QUERY_DONE) {
+		column_fill_rows(&w->fill, *column, w->lookup->values);
+		w->lookup->column = *column;
+		*column = NULL;
+	}
+	return state;
+}
+
+static void release_column_lookup(struct lookup_work *w)
+{
+	prefetcher_cancel(&w->prefetcher);
+	column_fill_fini(&w->fill);
+}
+
+/* arena_cleanup_fn. */
+static void release_sort_column(void *held)
+{
+	struct column *c = held;
+
+	column_release(&c);
+}
+
+/* ALL are the UIDs of the mailbox, by which the cached column loses its expunged messages. */
+static bool fill_sort_column(struct email_search *s, struct email_lookup *l, const struct column *all)
+{
+	uint32_t *positions = arena_array(&s->arena, l->count, sizeof(*positions));
+	struct lookup_work w = {
+		.search = s,
+		.lookup = l,
+		.scope = { all->uids, all->count, all->last_uid, 0, all->count },
+		.advance = advance_column_lookup,
+		.release = release_column_lookup,
+		.prefetcher = { .done = queue_lookup, .arg = &w },
+	};
+	size_t kept = 0, at = 0;
+
+	for (size_t i = 0; i < l->count; i++) {
+		if (column_seek(all, &at, l->uids[i])) {
+			positions[kept] = (uint32_t)at;
+			l->uids[kept++] = l->uids[i];
+		}
+	}
+	l->count = kept;
+	w.fill = (struct column_fill){
+		.user = &w.user,
+		.mailbox = l->mailbox.id,
+		.scope = &w.scope,
+		.positions = positions,
+		.count = kept,
+		.kinds = 1u << column_of_fact[l->fact],
+		.reader = { .done = queue_lookup, .arg = &w },
+		.prefetcher = &w.prefetcher,
+	};
+	if (kept > 0 && !run_lookup_on_loop(&w))
+		return false;
+	arena_on_free(&s->call->task.arena, release_sort_column, l->column);
+	return true;
+}
+
+static bool fail_lookup(struct email_search *s, const struct fault *why)
+{
+	struct mail_error e;
+
+	(void)mail_fail_with(&e, why);
+	return jmap_fail_with(s->call, &e);
+}
+
+static bool look_up_column(struct email_search *s, struct email_lookup *l)
+{
+	struct mail_server *server = s->call->task.user.server;
+	struct fault why;
+	struct mailbox m;
+	/* The list of UIDs is shared with other users, so the view must not have this user's \Seen. */
+	struct store_view *v = store_set_view(server->stores, &why);
+	const enum store_result found = v == NULL ? STORE_FAILED : store_view_mailbox_by_id(v, l->mailbox.id, &m, &why);
+	struct column *all = found == STORE_OK ? uid_list_take(&server->columns, v, &m, &why) : NULL;
+	bool ok;
+
+	store_view_close(&v);
+	if (all == NULL)
+		return found == STORE_NO_MAILBOX || fail_lookup(s, &why);
+	ok = fill_sort_column(s, l, all);
+	column_release(&all);
+	return ok;
+}
+
+/* ---- attachments ---- */
+
+static bool look_up_attachments(struct email_search *s, struct email_lookup *l, size_t from)
+{
+	struct message_reader reader = { .view = jmap_view(s->call), .mailbox = l->mailbox.id };
+	bool ok = reader.view != NULL;
+
+	for (size_t i = from; ok && i < l->count && i - from < STRUCTURES_PER_VIEW; i++) {
+		enum store_result result = STORE_NO_MAILBOX;
+		struct bytes structure;
+		struct message m;
+		struct fault why;
+
+		if (message_reader_get(&reader, l->uids[i], &m))
+			result = store_view_summary(reader.view, &m, &structure, &why);
+		if (result == STORE_OK)
+			l->values[i] = email_has_attachment(structure);
+		else if (result != STORE_NO_MAILBOX)
+			ok = fail_lookup(s, &why);
+	}
+	message_reader_end(&reader);
+	store_view_close(&reader.view);
+	return ok;
+}
+
+bool email_lookup_run(struct email_search *s, struct email_lookup *l)
+{
+	struct mail_error e;
+
+	if (l->fact != FACT_ATTACHMENT)
+		return l->fact < SORT_FACTS ? look_up_column(s, l) : look_up_text(s, l);
+	for (size_t from = 0; from < l->count; from += STRUCTURES_PER_VIEW) {
+		if (!check_still_wanted(s, &e))
+			return jmap_fail_with(s->call, &e);
+		if (!look_up_attachments(s, l, from))
+			return false;
+	}
+	return true;
+}

@@ -1,0 +1,124 @@
+/* email_search.c - lists the results of a query. In the order of arrival it stops as early as it can, and it looks up
+ * facts for a growing number of emails, so that the first page of a common word does not read every match. */
+#include "email_search.h"
+
+#include <stdlib.h>
+
+#define FIRST_PASS_FACTS 256 /* each further pass may ask for four times as many */
+#define GROWING_PASSES 10
+
+static void release_email_search(struct email_search *s)
+{
+	for (size_t i = 0; i < EMAIL_FACTS; i++)
+		free(s->wanted[i].at);
+	for (size_t i = 0; i < SORT_FACTS; i++)
+		free(s->values[i]);
+	free(s->facts);
+	free(s->results.at);
+	arena_fini(&s->arena);
+}
+
+static bool begin_search_pass(struct email_search *s)
+{
+	arena_fini(&s->arena);
+	for (size_t i = 0; i < EMAIL_FACTS; i++)
+		s->wanted[i].count = 0;
+	s->results.count = s->lacking = 0;
+	s->pass++;
+	s->ledger = jmap_ledger(s->call);
+	return s->ledger != NULL;
+}
+
+bool email_search_run(struct email_search *s, email_pass_fn *run_pass)
+{
+	bool ok = jmap_bool_argument(s->call, "collapseThreads", &s->collapses_threads) && email_filter_read(s) &&
+	          email_sort_read(s);
+
+	while (ok && (ok = begin_search_pass(s) && run_pass(s)) && s->lacking > 0)
+		ok = email_facts_fetch(s);
+	release_email_search(s);
+	return ok;
+}
+
+bool email_search_is_by_arrival(const struct email_search *s, bool *is_ascending_r)
+{
+	const bool has_only_arrival = s->query.sort_count == 1 && s->sort[0].by == ORDER_BY_ARRIVAL;
+
+	*is_ascending_r = has_only_arrival && s->sort[0].is_ascending;
+	return has_only_arrival || s->query.sort_count == 0;
+}
+
+size_t email_search_known_total(struct email_search *s)
+{
+	const struct email_condition *f = s->filter;
+	size_t total = SIZE_MAX;
+
+	if (f->test == FILTER_IN_MAILBOX && !f->is_negated) {
+		const uint32_t index = email_search_folder(s, f->mailboxes);
+		const struct ledger_folder *folder = &s->ledger->folders[index];
+
+		total = index == 0 ? 0 : s->collapses_threads ? folder->threads : folder->emails;
+	} else if (f->test == FILTER_ALL_OF && f->operands == NULL && !f->is_negated && !s->collapses_threads) {
+		(void)ledger_by_arrival(s->ledger, &total);
+	}
+	return total;
+}
+
+/* NULL unless threads are collapsed. */
+static bool *new_thread_marks(struct email_search *s)
+{
+	return s->collapses_threads ? arena_array(&s->arena, s->ledger->thread_count, sizeof(bool)) : NULL;
+}
+
+/* With IS_LISTED, which is indexed by thread, only the first match of each thread is listed. */
+static void list_by_arrival(struct email_search *s, bool is_ascending, bool *is_listed, email_result_fn *needs_more,
+                            void *arg)
+{
+	const bool may_stop = needs_more != NULL && s->pass <= GROWING_PASSES;
+	const size_t max_lacking = may_stop ? (size_t)FIRST_PASS_FACTS << 2 * (s->pass - 1) : SIZE_MAX;
+	const size_t total = s->collapses_threads == (is_listed != NULL) ? email_search_known_total(s) : SIZE_MAX;
+	size_t count;
+	const uint32_t *emails = ledger_by_arrival(s->ledger, &count);
+
+	for (size_t i = 0; i < count && s->results.count < total && s->lacking < max_lacking; i++) {
+		const uint32_t email = emails[is_ascending ? i : count - 1 - i];
+		const uint32_t thread = s->ledger->emails[email].thread;
+
+		if ((is_listed != NULL && is_listed[thread]) || email_match(s, email) != FILTER_PASSES)
+			continue;
+		if (is_listed != NULL)
+			is_listed[thread] = true;
+		number_list_add(&s->results, email);
+		if (needs_more != NULL && !needs_more(arg, email))
+			return;
+	}
+}
+
+static void collapse_results(struct email_search *s, bool *is_listed)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < s->results.count; i++) {
+		const uint32_t email = s->results.at[i], thread = s->ledger->emails[email].thread;
+
+		if (!is_listed[thread])
+			s->results.at[kept++] = email;
+		is_listed[thread] = true;
+	}
+	s->results.count = kept;
+}
+
+void email_search_list(struct email_search *s, email_result_fn *needs_more, void *arg)
+{
+	bool is_ascending;
+
+	if (email_search_is_by_arrival(s, &is_ascending)) {
+		list_by_arrival(s, is_ascending, new_thread_marks(s), needs_more, arg);
+		return;
+	}
+	list_by_arrival(s, false, NULL, NULL, NULL);
+	if (s->lacking == 0)
+		email_sort(s);
+	if (s->lacking == 0 && s->collapses_threads)
+		collapse_results(s, new_thread_marks(s));
+}

@@ -1,0 +1,136 @@
+/* email_sort.c - the comparators of RFC 8621 section 4.4.2. The results are sorted by one number for each, from the
+ * last comparator to the first, and each sort keeps the order of equal ones. */
+#include "email_search.h"
+
+#include <stdlib.h>
+
+#include "radix.h"
+
+static const struct email_sort_property {
+	const char *name;
+	struct email_comparator model;
+} email_sort_properties[] = {
+	{ "receivedAt", { .by = ORDER_BY_ARRIVAL } },
+	{ "size", { .by = ORDER_BY_SIZE } },
+	{ "from", { .by = ORDER_BY_FACT, .fact = FACT_FROM } },
+	{ "to", { .by = ORDER_BY_FACT, .fact = FACT_TO } },
+	{ "subject", { .by = ORDER_BY_FACT, .fact = FACT_SUBJECT } },
+	{ "sentAt", { .by = ORDER_BY_FACT, .fact = FACT_SENT } },
+	{ "hasKeyword", { .by = ORDER_BY_CONDITION, .condition.test = FILTER_HAS_KEYWORD } },
+	{ "allInThreadHaveKeyword", { .by = ORDER_BY_CONDITION, .condition.test = FILTER_ALL_IN_THREAD } },
+	{ "someInThreadHaveKeyword", { .by = ORDER_BY_CONDITION, .condition.test = FILTER_SOME_IN_THREAD } },
+};
+
+static bool read_email_comparator(struct email_search *s, const struct jmap_comparator *given,
+                                  struct email_comparator *to)
+{
+	for (size_t i = 0; i < sizeof(email_sort_properties) / sizeof(email_sort_properties[0]); i++) {
+		if (!bytes_equal_str(given->property, email_sort_properties[i].name))
+			continue;
+		*to = email_sort_properties[i].model;
+		to->is_ascending = given->is_ascending;
+		if (to->by == ORDER_BY_FACT && to->fact != FACT_SENT && given->collation == JMAP_OCTET)
+			return jmap_fail(s->call, "unsupportedSort",
+			                 "emails can only be sorted without regard to case");
+		return to->by != ORDER_BY_CONDITION ||
+		       email_keyword_read(s, "keyword", json_object_get(given->given, "keyword"), to->condition.test,
+		                          &to->condition);
+	}
+	return jmap_fail(s->call, "unsupportedSort", "emails cannot be sorted by \"%.*s\"",
+	                 BYTES_FMT(bytes_sub(given->property, 0, 64)));
+}
+
+bool email_sort_read(struct email_search *s)
+{
+	for (size_t i = 0; i < s->query.sort_count; i++) {
+		if (!read_email_comparator(s, &s->query.sort[i], &s->sort[i]))
+			return false;
+	}
+	return true;
+}
+
+static void want_sort_facts(struct email_search *s)
+{
+	uint32_t needed = 0;
+
+	for (size_t i = 0; i < s->query.sort_count; i++)
+		needed |= s->sort[i].by == ORDER_BY_FACT ? 1u << s->sort[i].fact : 0;
+	for (size_t i = 0; needed != 0 && i < s->results.count; i++)
+		email_facts_want(s, s->results.at[i], needed & ~email_facts_of(s, s->results.at[i])->known);
+}
+
+/* For qsort_r(). The items' values are emails, by which VALUES is indexed. */
+static int compare_sort_values(const void *x, const void *y, void *values)
+{
+	const struct email_sort_value *a = (struct email_sort_value *)values + ((const struct radix_item *)x)->value;
+	const struct email_sort_value *b = (struct email_sort_value *)values + ((const struct radix_item *)y)->value;
+
+	if (a->column != b->column)
+		return column_compare(a->column, a->row, b->column, b->row);
+	return (a->column->ranks[a->row] > b->column->ranks[b->row]) -
+	       (a->column->ranks[a->row] < b->column->ranks[b->row]);
+}
+
+/* A column has ranks, but those of several columns cannot be compared. */
+static void rank_by_fact(struct email_search *s, unsigned fact, struct radix_item *items, struct radix_item *spare)
+{
+	struct email_sort_value *values = s->values[fact];
+	const size_t count = s->results.count;
+	bool has_one_column = true;
+	uint64_t rank = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct email_sort_value *v = &values[items[i].value];
+
+		items[i].key = v->column->ranks[v->row];
+		has_one_column = has_one_column && v->column == values[items[0].value].column;
+		spare[i] = (struct radix_item){ i, items[i].value };
+	}
+	if (has_one_column)
+		return;
+	qsort_r(spare, count, sizeof(*spare), compare_sort_values, values);
+	for (size_t i = 0; i < count; i++) {
+		rank += i > 0 && compare_sort_values(&spare[i - 1], &spare[i], values) != 0;
+		items[spare[i].key].key = rank;
+	}
+}
+
+static uint64_t email_sort_key(struct email_search *s, struct email_comparator *by, uint32_t email)
+{
+	const struct ledger_email *e = &s->ledger->emails[email];
+
+	if (by->by == ORDER_BY_CONDITION)
+		return email_meets(s, &by->condition, email);
+	return by->by == ORDER_BY_SIZE ? e->size : (uint64_t)e->received ^ 1ull << 63;
+}
+
+void email_sort(struct email_search *s)
+{
+	const size_t count = s->results.count;
+	struct radix_item *items, *spare;
+
+	if (count < 2)
+		return;
+	want_sort_facts(s);
+	if (s->lacking > 0)
+		return;
+	items = arena_array(&s->arena, 2 * count, sizeof(*items));
+	spare = items + count;
+	for (size_t i = 0; i < count; i++)
+		items[i].value = s->results.at[i];
+	for (size_t left = s->query.sort_count; left > 0; left--) {
+		struct email_comparator *by = &s->sort[left - 1];
+
+		if (by->by == ORDER_BY_FACT)
+			rank_by_fact(s, by->fact, items, spare);
+		for (size_t i = 0; i < count; i++) {
+			const uint64_t key = by->by == ORDER_BY_FACT ? items[i].key
+			                                             : email_sort_key(s, by, items[i].value);
+
+			items[i].key = by->is_ascending ? key : ~key;
+		}
+		radix_sort(items, spare, count);
+	}
+	for (size_t i = 0; i < count; i++)
+		s->results.at[i] = items[i].value;
+}

@@ -1,0 +1,147 @@
+/* search_snippet.c - SearchSnippet/get (RFC 8621 section 5). A message that cannot be read has null snippets. */
+#include "email_search.h"
+
+#include "body.h"
+#include "mime_snippet.h"
+
+#define SNIPPET_MAX_EMAILS 500
+#define SNIPPET_MAX_PREVIEW_BYTES 255
+#define SNIPPET_MAX_READ_BYTES (1u << 20) /* of a message; if only its subject is marked, a BODY_BLOCK is read */
+
+/* The folded strings of a filter that a match contains. */
+struct snippet_terms {
+	struct bytes in_subject[EMAIL_FILTER_MAX_TERMS], in_body[EMAIL_FILTER_MAX_TERMS];
+	size_t subject_count, body_count;
+	struct arena *arena;
+};
+
+struct snippet_source {
+	json_t *id;
+	struct body_handle body; /* may be empty */
+};
+
+static void add_snippet_keys(struct snippet_terms *t, const struct search_key *k, bool is_negated)
+{
+	for (; k != NULL; k = k->next) {
+		struct buffer folded = { 0 };
+		struct bytes term;
+
+		add_snippet_keys(t, k->children, is_negated != (k->type == SEARCH_NOT));
+		if (is_negated || k->string.n == 0)
+			continue;
+		(void)mime_fold_key(k->string, BYTES_NONE, &folded);
+		term = arena_copy(t->arena, buffer_bytes(&folded));
+		buffer_fini(&folded);
+		if (k->type == SEARCH_TEXT || bytes_equal_nocase_str(k->field, "Subject"))
+			t->in_subject[t->subject_count++] = term;
+		if (k->type != SEARCH_HEADER)
+			t->in_body[t->body_count++] = term;
+	}
+}
+
+static void add_snippet_conditions(struct snippet_terms *t, const struct email_condition *c, bool is_negated)
+{
+	for (; c != NULL; c = c->next) {
+		add_snippet_conditions(t, c->operands, is_negated != c->is_negated);
+		add_snippet_keys(t, c->key, is_negated != c->is_negated);
+	}
+}
+
+static struct body_handle find_snippet_body(const struct ledger *l, struct store_view *v, uint32_t email)
+{
+	for (uint32_t at = l->emails[email].copies; at != 0; at = l->copies[at].next) {
+		const struct ledger_copy *copy = &l->copies[at];
+		struct body_handle body;
+		struct message m;
+		struct fault why;
+
+		if (store_view_message(v, l->folders[copy->folder].handle.id, copy->uid, &m, &why) == STORE_OK &&
+		    body_of(v, &m, &body, &why) == BODY_OK)
+			return body;
+	}
+	return (struct body_handle){ 0 };
+}
+
+/* Fill SOURCES, and add the other IDS to NOT_FOUND. The ledger is closed afterwards. */
+static bool find_snippet_sources(struct jmap_call *c, json_t *ids, struct snippet_source *sources, size_t *count_r,
+                                 json_t *not_found)
+{
+	const struct ledger *l = jmap_ledger(c);
+	struct store_view *v = l == NULL ? NULL : jmap_view(c);
+
+	*count_r = 0;
+	if (v == NULL)
+		return false;
+	for (size_t i = 0; i < json_array_size(ids); i++) {
+		json_t *id = json_array_get(ids, i);
+		const uint32_t email = ledger_find_email(l, jmap_bytes(id));
+
+		if (email == 0)
+			(void)json_array_append(not_found, id);
+		else
+			sources[(*count_r)++] = (struct snippet_source){ id, find_snippet_body(l, v, email) };
+	}
+	store_view_close(&v);
+	jmap_close_ledger(c);
+	return true;
+}
+
+static json_t *new_search_snippet(const struct jmap_call *c, const struct snippet_terms *t,
+                                  const struct snippet_source *source)
+{
+	const struct body_range range = { 0, t->body_count > 0 ? SNIPPET_MAX_READ_BYTES : BODY_BLOCK };
+	json_t *subject = NULL, *preview = NULL;
+	struct buffer message = { 0 }, html = { 0 };
+	struct fault why;
+
+	if (source->body.id != 0 && t->subject_count + t->body_count > 0 && !atomic_load(&c->task.is_abandoned) &&
+	    body_read_blocking(&source->body, range, &message, &why) == BODY_OK) {
+		if (mime_subject_snippet(mime_header_of(buffer_bytes(&message)), t->in_subject, t->subject_count,
+		                         &html))
+			subject = jmap_string(buffer_bytes(&html));
+		buffer_clear(&html);
+		if (t->body_count > 0 && mime_body_snippet(buffer_bytes(&message), &c->task.user.server->mime_limits,
+		                                           t->in_body, t->body_count, SNIPPET_MAX_PREVIEW_BYTES, &html))
+			preview = jmap_string(buffer_bytes(&html));
+	}
+	buffer_fini(&message);
+	buffer_fini(&html);
+	return json_pack("{s:O, s:o?, s:o?}", "emailId", source->id, "subject", subject, "preview", preview);
+}
+
+static bool read_snippet_terms(struct jmap_call *c, struct snippet_terms *t)
+{
+	json_t *filter = json_object_get(c->head.arguments, "filter");
+	struct email_search s = { .call = c, .query.filter = jmap_is_null(filter) ? NULL : filter };
+	struct jmap_query_error e;
+
+	if (!jmap_filter_check(filter, &e))
+		return jmap_fail(c, e.type, "%s", e.text);
+	if (!email_filter_read(&s))
+		return false;
+	add_snippet_conditions(t, s.filter, false);
+	return true;
+}
+
+bool jmap_search_snippet_get(struct jmap_call *c, const struct jmap_type *type)
+{
+	struct snippet_terms terms = { .arena = &c->task.arena };
+	json_t *ids = NULL, *list, *not_found = jmap_keep(c, json_array());
+	struct snippet_source *sources;
+	size_t count;
+
+	if (!jmap_allow_arguments(c, "filter emailIds") || !read_snippet_terms(c, &terms) ||
+	    !jmap_ids_argument(c, "emailIds", SNIPPET_MAX_EMAILS, &ids))
+		return false;
+	if (ids == NULL)
+		return jmap_fail(c, "invalidArguments", "\"emailIds\" is missing");
+	sources = arena_array(&c->task.arena, json_array_size(ids) + 1, sizeof(*sources));
+	if (!find_snippet_sources(c, ids, sources, &count, not_found))
+		return false;
+	list = json_array();
+	for (size_t i = 0; i < count; i++)
+		(void)json_array_append_new(list, new_search_snippet(c, &terms, &sources[i]));
+	return jmap_respond(c, NULL,
+	                    json_pack("{s:o, s:O?}", "list", list, "notFound",
+	                              json_array_size(not_found) > 0 ? not_found : NULL));
+}

@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <openssl/sha.h>
+
 #include "base64.h"
 #include "body.h"
 #include "cyrus_ids.h"
@@ -27,6 +29,13 @@ static void write_strong(const uint8_t *id, char to[EMAIL_ID_MAX])
 	to[0] = 'S';
 	to[text.n + 1] = '\0';
 	buffer_fini(&text);
+}
+
+void email_id_of_bytes(struct bytes message, char to[EMAIL_ID_MAX])
+{
+	uint8_t hash[SHA256_DIGEST_LENGTH];
+
+	write_strong(SHA256(message.p, message.n, hash), to);
 }
 
 enum store_result email_id_of(struct store_view *v, const struct message *m, char to[EMAIL_ID_MAX], struct fault *why)

@@ -15,4 +15,7 @@ struct thread_map;
 enum store_result email_thread_id_of(const struct thread_map *threads, struct store_view *v, const struct message *m,
                                      char to[EMAIL_ID_MAX], struct fault *why);
 
+/* The EMAILID that a new message with exactly these bytes gets, from format level 1 on. */
+void email_id_of_bytes(struct bytes message, char to[EMAIL_ID_MAX]);
+
 #endif

@@ -45,9 +45,11 @@ json_t *jmap_head_read(struct bytes text, struct jmap_head *h_r);
  *
  *   upload     arguments { type }, and data. The response is { blobId, type, size }
  *   download   arguments { blobId }. The response is { size }, and data; or the error "notFound"
+ *   import     as Email/import for at most one email, whose message is the data instead of a blob
  *   states     arguments { types: [NAME] or null }. The response is { NAME: state } */
 #define JMAP_UPLOAD "Roost/upload"
 #define JMAP_DOWNLOAD "Roost/download"
+#define JMAP_IMPORT "Roost/import"
 #define JMAP_STATES "Roost/states"
 
 /* An argument that the frontend adds to the methods of Principal: { PRINCIPAL-ID: { ACCOUNT-ID: Account } }. */

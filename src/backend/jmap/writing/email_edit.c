@@ -1,0 +1,279 @@
+/* email_edit.c - the rounds, their places, and taking changes back. */
+#include "email_edit.h"
+
+#include "words.h"
+
+#define EDIT_SPARE_ROUNDS 8 /* for changes that miss their messages because of other clients */
+
+_Static_assert(EMAIL_MILESTONES <= JMAP_MAX_ACTIONS, "each milestone needs a place");
+
+static bool has_milestone(const struct email_edit *e, unsigned milestone)
+{
+	return (e->used_places & 1u << milestone) != 0;
+}
+
+/* ---- the start ---- */
+
+static void resume_edit(struct jmap_call *c, struct email_edit *e)
+{
+	for (unsigned i = 0; i < EMAIL_MILESTONES; i++)
+		e->used_places |= (unsigned)jmap_was_done(c, (struct jmap_place){ e->object, i }) << i;
+	if (e->is_new)
+		e->used_places |= 1u << MILESTONE_BEGUN;
+	if (has_milestone(e, MILESTONE_UNDO))
+		return;
+	e->was_begun = e->used_places != 0;
+	e->is_finished = has_milestone(e, MILESTONE_COMPLETE);
+	for (unsigned phase = 0; phase < PHASE_EXPUNGE; phase++) {
+		if (has_milestone(e, MILESTONE_PHASE + phase))
+			e->skipped_phases = (2u << phase) - 1;
+	}
+}
+
+/* Name the members of CURRENT that an exact set removes. */
+static void name_removed_members(struct wanted_set *s, json_t *current)
+{
+	const char *name;
+	json_t *value;
+
+	json_object_foreach (current, name, value) {
+		if (!wanted_set_has(s, name, true))
+			json_object_set_new(s->named, name, json_false());
+	}
+}
+
+/* Reduce the wanted keywords to additions and removals, so that other clients' changes of the others survive. */
+static void reduce_keywords(struct email_edit *e, json_t *current)
+{
+	struct wanted_set *s = &e->goal.keywords;
+	const char *name;
+	json_t *value;
+	void *next;
+
+	name_removed_members(s, current);
+	if (s->is_exact && json_object_get(s->named, "$seen") == NULL)
+		json_object_set_new(s->named, "$seen", json_false());
+	s->is_exact = false;
+	if (e->was_begun) /* the email may look finished although some of its copies are not */
+		return;
+	json_object_foreach_safe (s->named, next, name, value) {
+		if (json_is_true(value) == (json_object_get(current, name) != NULL))
+			json_object_del(s->named, name);
+	}
+}
+
+/* A keyword that only some copies have must not leave with them. */
+static void keep_partial_keywords(const struct ledger *l, uint32_t email, struct wanted_set *s)
+{
+	const struct ledger_email *m = &l->emails[email];
+	uint32_t checked = m->keywords;
+
+	for (uint32_t i = m->copies; i != 0; checked = l->copies[i].keywords, i = l->copies[i].next) {
+		struct bytes rest = ledger_keywords(l, m->keywords), keyword;
+
+		while (l->copies[i].keywords != checked && words_next(&rest, &keyword)) {
+			if (!bytes_has_word(ledger_keywords(l, l->copies[i].keywords), keyword) &&
+			    json_object_getn(s->named, (const char *)keyword.p, keyword.n) == NULL)
+				json_object_setn_new(s->named, (const char *)keyword.p, keyword.n, json_true());
+		}
+	}
+}
+
+static bool leaves_any_mailbox(const struct wanted_set *s, json_t *current)
+{
+	const char *id;
+	json_t *value;
+
+	json_object_foreach (current, id, value) {
+		if (!wanted_set_has(s, id, true))
+			return true;
+	}
+	return false;
+}
+
+/* Give each name of WANTED the value that it has in CURRENT, which may be NULL. */
+static void remember_members(struct wanted_set *earlier, const struct wanted_set *wanted, json_t *current)
+{
+	const char *name;
+	json_t *value;
+
+	json_object_foreach (wanted->named, name, value)
+		json_object_set_new(earlier->named, name, json_boolean(json_object_get(current, name) != NULL));
+}
+
+static void prepare_goals(struct jmap_call *c, struct email_edit *e, uint32_t email)
+{
+	const struct ledger *l = jmap_ledger(c);
+	json_t *keywords = email_current_keywords(l, email), *mailboxes = email_current_mailboxes(l, email);
+	json_t *after = wanted_set_apply(&e->goal.keywords, json_copy(keywords));
+
+	e->expected = jmap_keep(c, json_pack("{s:o, s:o}", "keywords", after, "mailboxIds",
+	                                     wanted_set_apply(&e->goal.mailboxes, json_copy(mailboxes))));
+	if (!e->is_finished && json_object_size(after) > EMAIL_MAX_KEYWORDS &&
+	    json_object_size(after) > json_object_size(keywords))
+		(void)jmap_refuse(c, "tooManyKeywords", "an email may have at most %d keywords", EMAIL_MAX_KEYWORDS);
+	reduce_keywords(e, keywords);
+	name_removed_members(&e->goal.mailboxes, mailboxes);
+	e->earlier = email_goal_new(c);
+	e->earlier.may_vanish = e->is_new;
+	remember_members(&e->earlier.keywords, &e->goal.keywords, keywords);
+	remember_members(&e->earlier.mailboxes, &e->goal.mailboxes, e->is_new ? NULL : mailboxes);
+	if (!e->goal.may_vanish && leaves_any_mailbox(&e->goal.mailboxes, mailboxes))
+		keep_partial_keywords(l, email, &e->goal.keywords);
+	json_decref(keywords);
+	json_decref(mailboxes);
+}
+
+/* ---- failures ---- */
+
+static bool fail_half_done(struct jmap_call *c, const struct email_edit *e)
+{
+	return jmap_fail(c, "serverPartialFail", "email %s was changed only in part: %s", e->id,
+	                 json_string_value(json_object_get(e->refusal, "description")));
+}
+
+/* Take c->refusal, and turn back if anything has changed. False: the call has failed. */
+static bool give_up_edit(struct jmap_call *c, struct email_edit *e)
+{
+	if (jmap_has_failed(c))
+		return false;
+	if (e->is_undoing) {
+		json_decref(jmap_take_refusal(c));
+		return fail_half_done(c, e);
+	}
+	e->refusal = jmap_keep(c, jmap_take_refusal(c));
+	if (e->was_begun && !e->is_new) /* its state before the earlier attempt is not known */
+		return fail_half_done(c, e);
+	e->is_finished = !e->has_effect && !e->is_new;
+	e->is_undoing = true;
+	e->goal = e->earlier;
+	e->skipped_phases = 0;
+	e->has_planned = false;
+	return true;
+}
+
+static void end_without_email(struct jmap_call *c, struct email_edit *e)
+{
+	const bool was_there = e->has_planned || e->was_begun;
+
+	e->is_finished = true;
+	if (e->is_undoing || e->is_new || (e->goal.may_vanish && was_there))
+		return;
+	e->refusal = jmap_keep(c, jmap_error("notFound", "there is no such email"));
+}
+
+/* ---- a round ---- */
+
+/* EMAIL_MILESTONES: the first change of P is none. */
+static unsigned milestone_of(const struct email_edit *e, const struct email_plan *p)
+{
+	if (e->is_undoing)
+		return MILESTONE_UNDO;
+	if (p->count == 1)
+		return MILESTONE_COMPLETE;
+	if (p->count_in[p->first.phase] == 1)
+		return MILESTONE_PHASE + p->first.phase;
+	return e->used_places == 0 ? MILESTONE_BEGUN : EMAIL_MILESTONES;
+}
+
+static void prepare_edit_step(struct jmap_call *c, struct email_edit *e, const struct email_plan *p)
+{
+	e->milestone = milestone_of(e, p);
+	e->change = p->first;
+	e->step = (struct mail_step){ .start = email_change_start, .arg = &e->change };
+	if (e->milestone != EMAIL_MILESTONES && !has_milestone(e, e->milestone))
+		e->step.operation = jmap_step(c, (struct jmap_place){ e->object, e->milestone }, NULL, NULL)->operation;
+	/* Keywords are not checked again, so another client may change them from now on. */
+	for (unsigned phase = PHASE_SET_KEYWORDS; phase <= PHASE_CLEAR_KEYWORDS && phase < p->first.phase; phase++)
+		e->skipped_phases |= 1u << phase;
+}
+
+/* Either finish E or prepare its step. False: it is refused, or the call has failed. */
+static bool plan_edit(struct jmap_call *c, struct email_edit *e, struct arena *a)
+{
+	const uint32_t email = ledger_find_email(jmap_ledger(c), bytes_of(e->id));
+	struct email_plan p = { .goal = &e->goal,
+		                .skipped = e->skipped_phases,
+		                .checks_limits = !e->has_planned && !e->is_undoing,
+		                .is_undo = e->is_undoing };
+
+	if (email == 0) {
+		end_without_email(c, e);
+		return true;
+	}
+	if (!email_plan_make(c, email, &p, a))
+		return false;
+	if (!e->has_planned) /* a new copy may need both changes of keywords */
+		e->rounds_left = p.count + 2 * p.count_in[PHASE_COPY] + EDIT_SPARE_ROUNDS;
+	e->has_planned = true;
+	e->is_finished = p.count == 0;
+	if (e->is_finished)
+		return true;
+	if (e->rounds_left-- == 0)
+		return jmap_refuse(c, "serverFail", "other clients keep changing this email; try again");
+	prepare_edit_step(c, e, &p);
+	return true;
+}
+
+static bool take_step_result(struct jmap_call *c, struct email_edit *e)
+{
+	const enum mail_code code = e->step.error.code;
+
+	if (code == MAIL_OK && e->step.answer.message_count > 0) {
+		e->has_effect = true;
+		e->used_places |= 1u << e->milestone;
+	}
+	/* After a mailbox was renamed or deleted, the next plan decides. */
+	if (code == MAIL_OK || code == MAIL_NO_MAILBOX || code == MAIL_NO_TARGET)
+		return true;
+	(void)email_refuse_with(c, &e->step.error);
+	return give_up_edit(c, e);
+}
+
+/* *IS_LAST_R: all edits are finished. */
+static bool run_edit_round(struct jmap_call *c, struct email_edit *edits, size_t count, struct arena *a,
+                           bool *is_last_r)
+{
+	struct mail_step **steps = arena_array(a, count, sizeof(*steps));
+	size_t running = 0;
+
+	for (struct email_edit *e = edits; e < edits + count; e++) {
+		while (!e->is_finished && !plan_edit(c, e, a)) {
+			if (!give_up_edit(c, e))
+				return false;
+		}
+		if (!e->is_finished)
+			steps[running++] = &e->step;
+	}
+	*is_last_r = running == 0;
+	if (running == 0)
+		return true;
+	(void)mail_task_run(&c->task, steps, running);
+	for (struct email_edit *e = edits; e < edits + count; e++) {
+		if (!e->is_finished && !take_step_result(c, e))
+			return false;
+	}
+	return jmap_updated_ledger(c) != NULL;
+}
+
+bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count)
+{
+	bool ok = true, is_last = false;
+
+	for (struct email_edit *e = edits; e < edits + count; e++) {
+		const uint32_t email = ledger_find_email(jmap_ledger(c), bytes_of(e->id));
+
+		resume_edit(c, e);
+		if (email != 0)
+			prepare_goals(c, e, email);
+		if (jmap_has_failed(c) || (c->refusal != NULL && !give_up_edit(c, e)))
+			return false;
+	}
+	while (ok && !is_last) {
+		struct arena a = { 0 };
+
+		ok = run_edit_round(c, edits, count, &a, &is_last);
+		arena_fini(&a);
+	}
+	return ok;
+}

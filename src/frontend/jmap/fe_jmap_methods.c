@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "fe_jmap.h"
+#include "fe_jmap_copy.h"
 
 static void echo_arguments(struct fe_jmap_invocation *i)
 {
@@ -13,7 +14,9 @@ static const struct {
 	const char *name;
 	fe_jmap_method_fn *run;
 } own_methods[] = {
+	{ "Blob/copy", fe_jmap_copy_blobs },
 	{ "Core/echo", echo_arguments },
+	{ "Email/copy", fe_jmap_copy_emails },
 };
 
 fe_jmap_method_fn *fe_jmap_own_method(const char *name)

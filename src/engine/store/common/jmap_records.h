@@ -1,4 +1,4 @@
-/* jmap_records.h - where an INBOX keeps its user's small JMAP objects (docs/internals/formats.md, "JMAP"). */
+/* jmap_records.h - where an INBOX keeps its user's small JMAP objects (docs/internals/formats.md, "JMAP records"). */
 #ifndef ROOST_STORE_COMMON_JMAP_RECORDS_H
 #define ROOST_STORE_COMMON_JMAP_RECORDS_H
 

@@ -1,5 +1,6 @@
 unit_tests = {
   'column': ['mail'],
+  'ledger': ['mail'],
   'mail_changes': ['mail'],
   'mail_query': ['mail'],
   'mail_rights': ['mail'],

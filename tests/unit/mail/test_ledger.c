@@ -1,0 +1,336 @@
+/* test_ledger.c - a ledger follows random changes of a store. After each, it is compared with a new ledger, with its
+ * own log and its snapshot, and with a client that has only been told its changes. */
+#include "mail_fixture.h"
+
+#include "ledger_private.h"
+#include "words.h"
+
+#define ROOT "user.bob"
+#define STEPS 250
+#define MAX_EMAILS 40
+
+static const char *const folder_names[] = { ROOT, ROOT ".A", ROOT ".B", ROOT ".B.C" };
+
+static void follow(struct ledger_content *c)
+{
+	struct fault why = { 0 };
+	struct store_view *v = mail_view(&fx.bob, &why);
+	struct mail_error e;
+
+	if (c->type_count == 0) {
+		ledger_content_init(c);
+		ledger_begin_history(c);
+	}
+	assert_int_equal(ledger_follow(c, &fx.bob, v, BYTES_LIT(ROOT), &why, &e), LEDGER_FOLLOWED);
+	assert_int_equal(why.kind, FAULT_NONE);
+	store_view_close(&v);
+}
+
+static void add_letter(const char *folder, const char *subject, unsigned number, unsigned parent)
+{
+	char text[256];
+
+	(void)snprintf(text, sizeof(text), "Subject: %s\r\nMessage-ID: <%u@x>\r\nReferences: <%u@x>\r\n\r\ntext\r\n",
+	               subject, number, parent);
+	(void)fixture_append(&fx.bob, folder, text, 0);
+}
+
+static bool pick_messages(const char *folder, unsigned *seed, struct uid_range *uids, struct message_set *set)
+{
+	struct fault why;
+	struct store_view *v = mail_view(&fx.bob, &why);
+	struct mailbox m;
+	const bool exists = store_view_mailbox(v, bytes_of(folder), &m, &why) == STORE_OK;
+
+	if (exists) {
+		uids->first = 1 + (uint32_t)rand_r(seed) % m.uidnext;
+		uids->last = uids->first + (uint32_t)rand_r(seed) % 6;
+		*set = (struct message_set){ .mailbox = mail_handle_of(&fx.bob, &m), .uids = uids, .uid_count = 1 };
+	}
+	store_view_close(&v);
+	return exists;
+}
+
+static void change_something(unsigned *seed)
+{
+	const struct bytes keywords[] = { BYTES_LIT("Work"), BYTES_LIT("$Junk") };
+	const char *folder = folder_names[rand_r(seed) % 4], *other = folder_names[rand_r(seed) % 4];
+	const unsigned number = (unsigned)rand_r(seed) % MAX_EMAILS, what = (unsigned)rand_r(seed) % 20;
+	struct uid_range uids;
+	struct message_set set;
+
+	if (!pick_messages(folder, seed, &uids, &set)) {
+		(void)fixture_create(&fx.bob, folder, PARTITION_NONE);
+		return;
+	}
+	if (what < 6) {
+		add_letter(folder, number % 2 ? "Re: odd" : "even", number, number / 4);
+		return;
+	}
+	if (what < 12) {
+		const struct flag_change change = { (enum intent_store_how)(rand_r(seed) % 3),
+			                            (uint32_t)rand_r(seed) & IMAP_FLAGS_ALL, keywords + what % 2,
+			                            number % 2 };
+
+		mail_store(&fx.bob, &set, &change, fixture_done);
+	} else if (what < 16) {
+		mail_copy(&fx.bob, &(struct mail_copy){ .source = set, .target = bytes_of(other), .is_move = what % 2 },
+		          fixture_done);
+	} else if (what < 19) {
+		mail_expunge(&fx.bob, &set, false, fixture_done);
+	} else {
+		mail_delete(&fx.bob, bytes_of(folder), fixture_done);
+	}
+	fixture_wait();
+}
+
+/* The keywords and folders of a live email, in A. */
+static char *describe_email(const struct ledger *l, uint32_t email, struct arena *a)
+{
+	uint64_t folders = 0;
+
+	for (uint32_t f = 1; f < l->folder_count; f++)
+		folders += ledger_is_in_folder(l, email, f) ? map_hash(bytes_of(l->folders[f].id)) : 0;
+	return arena_printf(a, "%.*s in %llx", BYTES_FMT(ledger_keywords(l, l->emails[email].keywords)),
+	                    (unsigned long long)folders);
+}
+
+static void assert_counts(const struct ledger *l, uint32_t folder)
+{
+	uint32_t counts[4] = { 0 };
+
+	for (uint32_t thread = 1; thread < l->thread_count; thread++) {
+		uint32_t emails = 0, unread = 0;
+
+		for (uint32_t i = 1; i < l->email_count; i++) {
+			const struct bytes keywords = ledger_keywords(l, l->emails[i].keywords);
+
+			if (l->emails[i].thread != thread || !ledger_is_in_folder(l, i, folder))
+				continue;
+			emails++;
+			unread += !words_have(keywords, BYTES_LIT("$seen")) &&
+			          !words_have(keywords, BYTES_LIT("$draft"));
+		}
+		counts[0] += emails;
+		counts[1] += unread;
+		counts[2] += emails > 0;
+		counts[3] += unread > 0;
+	}
+	assert_memory_equal(counts, &l->folders[folder].emails, sizeof(counts));
+}
+
+static void assert_same_emails(struct ledger_content *x, struct ledger_content *y, bool have_one_history)
+{
+	size_t count, other_count;
+	const uint32_t *order = ledger_by_arrival(&x->l, &count), *other = ledger_by_arrival(&y->l, &other_count);
+	char state[LEDGER_STATE_MAX], other_state[LEDGER_STATE_MAX];
+	struct arena a = { 0 };
+
+	assert_int_equal(count, other_count);
+	for (size_t i = 0; i < count; i++) {
+		const struct ledger_email *e = &x->l.emails[order[i]], *same = &y->l.emails[other[i]];
+
+		assert_string_equal(e->id, same->id);
+		assert_string_equal(describe_email(&x->l, order[i], &a), describe_email(&y->l, other[i], &a));
+		assert_true(!have_one_history || x->l.threads[e->thread].id == y->l.threads[same->thread].id);
+	}
+	for (uint32_t f = 1; f < y->l.folder_count; f++)
+		assert_counts(&y->l, f);
+	ledger_state(&x->l, LEDGER_EMAIL, state);
+	ledger_state(&y->l, LEDGER_EMAIL, other_state);
+	assert_int_equal(strcmp(state, other_state) == 0, have_one_history);
+	arena_fini(&a);
+}
+
+struct follower {
+	char state[LEDGER_STATE_MAX];
+	struct map emails; /* id -> description */
+	struct arena arena;
+};
+
+/* Apply one page of changes. Returns whether there are more. */
+static bool read_page(struct follower *f, const struct ledger *l, size_t max)
+{
+	struct ledger_changes changes;
+
+	assert_true(ledger_changes(l, LEDGER_EMAIL, bytes_of(f->state), max, &f->arena, &changes));
+	assert_true(changes.count <= max);
+	for (const struct ledger_change *c = changes.at; c != NULL && c < changes.at + changes.count; c++) {
+		if (c->kind == LEDGER_DESTROYED)
+			(void)map_take(&f->emails, bytes_of(c->id));
+		else if (map_put(&f->emails, bytes_of(c->id), describe_email(l, c->index, &f->arena)) == NULL)
+			assert_int_equal(c->kind, LEDGER_CREATED);
+	}
+	memcpy(f->state, changes.state, sizeof(f->state));
+	return changes.has_more;
+}
+
+static void assert_follower(struct follower *f, struct ledger *l)
+{
+	size_t count;
+	const uint32_t *order = ledger_by_arrival(l, &count);
+
+	assert_int_equal(f->emails.n, count);
+	for (size_t i = 0; i < count; i++)
+		assert_string_equal(map_get(&f->emails, bytes_of(l->emails[order[i]].id)),
+		                    describe_email(l, order[i], &f->arena));
+}
+
+/* Replace C by what its snapshot yields, whose log then continues. */
+static void compact(struct ledger_content *c, uint32_t horizon)
+{
+	struct ledger_content next;
+	struct buffer snapshot = { 0 };
+
+	ledger_write_snapshot(c, horizon, &snapshot);
+	ledger_content_init(&next);
+	assert_true(ledger_replay(&next, buffer_bytes(&snapshot)));
+	assert_same_emails(c, &next, true);
+	next.pending = snapshot;
+	ledger_content_fini(c);
+	*c = next;
+}
+
+static void a_ledger_equals_the_store_and_its_follower(void **state)
+{
+	struct ledger_content c = { 0 }, other = { 0 };
+	struct follower f = { 0 };
+	unsigned seed = 8621;
+
+	(void)state;
+	follow(&c);
+	ledger_state(&c.l, LEDGER_EMAIL, f.state);
+	for (int step = 0; step < STEPS; step++) {
+		for (int n = rand_r(&seed) % 4; n >= 0; n--)
+			change_something(&seed);
+		follow(&c);
+		follow(&other);
+		assert_same_emails(&other, &c, false);
+		ledger_content_fini(&other);
+		ledger_content_init(&other);
+		assert_true(ledger_replay(&other, buffer_bytes(&c.pending)));
+		assert_same_emails(&c, &other, true);
+		ledger_content_fini(&other);
+		if (rand_r(&seed) % 10 == 0)
+			compact(&c, 0);
+		if (rand_r(&seed) % 2 == 0 && !read_page(&f, &c.l, 1 + (size_t)rand_r(&seed) % 12))
+			assert_follower(&f, &c.l);
+	}
+	while (read_page(&f, &c.l, 3))
+		continue;
+	assert_follower(&f, &c.l);
+	assert_true(f.emails.n > 5);
+	map_fini(&f.emails);
+	arena_fini(&f.arena);
+	ledger_content_fini(&c);
+}
+
+static bool knows_state(const struct ledger_content *c, const char *state)
+{
+	struct ledger_changes changes;
+	struct arena a = { 0 };
+	const bool knows = ledger_changes(&c->l, LEDGER_EMAIL, bytes_of(state), 10, &a, &changes);
+
+	arena_fini(&a);
+	return knows;
+}
+
+static void a_state_of_lost_changes_is_not_taken_for_a_later_one(void **state)
+{
+	char before[LEDGER_STATE_MAX], lost[LEDGER_STATE_MAX];
+	struct ledger_content old = { 0 }, next;
+
+	(void)state;
+	follow(&old);
+	ledger_state(&old.l, LEDGER_EMAIL, before);
+	ledger_content_init(&next);
+	assert_true(ledger_replay(&next, buffer_bytes(&old.pending)));
+	add_letter(ROOT, "one", 1, 0);
+	follow(&old);
+	ledger_state(&old.l, LEDGER_EMAIL, lost);
+	add_letter(ROOT, "two", 2, 0);
+	follow(&next);
+	assert_true(next.number > old.number && knows_state(&next, before));
+	assert_false(knows_state(&next, lost) || knows_state(&next, "") || knows_state(&next, "p"));
+	ledger_content_fini(&old);
+	ledger_content_fini(&next);
+}
+
+static void only_states_from_before_a_forgotten_email_expire(void **state)
+{
+	static const struct uid_range first = { 1, 1 };
+	char before[LEDGER_STATE_MAX], after[LEDGER_STATE_MAX];
+	struct ledger_content c = { 0 };
+	uint32_t today;
+
+	(void)state;
+	add_letter(ROOT, "one", 1, 0);
+	add_letter(ROOT, "two", 2, 0);
+	follow(&c);
+	ledger_state(&c.l, LEDGER_EMAIL, before);
+	mail_expunge(&fx.bob,
+	             &(struct message_set){ .mailbox = fixture_open(&fx.bob, ROOT), .uids = &first, .uid_count = 1 },
+	             false, fixture_done);
+	assert_int_equal(fixture_result(), MAIL_OK);
+	follow(&c);
+	ledger_state(&c.l, LEDGER_EMAIL, after);
+	today = c.days.at[c.days.count - 1].key;
+	ledger_emit(&c, (struct ledger_op){ LEDGER_OP_DAY, .n = { today + 40, c.number } });
+	compact(&c, today - 1);
+	assert_true(knows_state(&c, before));
+	compact(&c, today + 10);
+	assert_int_equal(c.l.email_count, 2);
+	assert_true(knows_state(&c, after) && !knows_state(&c, before));
+	ledger_content_fini(&c);
+}
+
+static void a_long_thread_is_divided(void **state)
+{
+	struct ledger_content c = { 0 };
+
+	(void)state;
+	for (unsigned i = 1; i <= LEDGER_MAX_THREAD_SIZE + 3; i++)
+		add_letter(ROOT, "Re: long", i, 1);
+	follow(&c);
+	assert_int_equal(c.l.thread_count, 3);
+	assert_int_equal(c.l.threads[2].size, 3);
+	ledger_content_fini(&c);
+}
+
+static void a_damaged_log_is_refused_or_harmless(void **state)
+{
+	struct ledger_content c = { 0 }, read;
+	unsigned seed = 1, refused = 0;
+
+	(void)state;
+	for (int i = 0; i < 60; i++) {
+		change_something(&seed);
+		follow(&c);
+	}
+	for (size_t at = 0; at < c.pending.n; at++) {
+		const uint8_t byte = c.pending.p[at];
+
+		c.pending.p[at] = (uint8_t)(rand_r(&seed) % 16);
+		ledger_content_init(&read);
+		refused += !ledger_replay(&read, buffer_bytes(&c.pending));
+		ledger_content_fini(&read);
+		c.pending.p[at] = byte;
+	}
+	assert_true(refused > 0);
+	ledger_content_fini(&c);
+}
+
+#define LEDGER_TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		LEDGER_TEST(a_ledger_equals_the_store_and_its_follower),
+		LEDGER_TEST(a_state_of_lost_changes_is_not_taken_for_a_later_one),
+		LEDGER_TEST(only_states_from_before_a_forgotten_email_expire),
+		LEDGER_TEST(a_long_thread_is_divided),
+		LEDGER_TEST(a_damaged_log_is_refused_or_harmless),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

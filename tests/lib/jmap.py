@@ -11,7 +11,7 @@ import pytest
 
 from local import Lmtp
 from mta import Smtp
-from roost import PASSWORD, Murder, Raw, wait_for_level
+from roost import FORMAT_LEVEL, PASSWORD, Murder, Raw, status, wait_for
 
 URN = "urn:ietf:params:jmap:"
 CORE, MAIL = URN + "core", URN + "mail"
@@ -163,7 +163,7 @@ class JmapCluster(Murder):
     def start(self):
         super().start()
         self.front = self.add_frontend(self.values, web=True)
-        wait_for_level(self)
+        wait_for(lambda: all(status(member)["format_level"] >= FORMAT_LEVEL for member in self.members.values()), "the format level is in force")
         self.administrator = Client(self.front, "admin")
         return self
 

@@ -1,6 +1,7 @@
 /* restore_settings.c - scripts and quotas are set by the administrator, and subscriptions in the user's name. */
 #include <string.h>
 
+#include "hidden_names.h"
 #include "restore_private.h"
 #include "view_scripts.h"
 
@@ -71,11 +72,14 @@ bool restore_quotas(struct restoring *r, struct fault *why)
 {
 	struct view_names it;
 	struct bytes name;
+	struct mailbox m;
 	mailbox_id_t id;
 	bool ok = true;
 
 	for (store_view_names(r->v, r->id.from, &it); ok && view_names_next(&it, &name, &id);) {
-		if (names_is_in_tree(name, r->id.from))
+		/* A hidden mailbox becomes a quota root again when it is next used. */
+		if (names_is_in_tree(name, r->id.from) &&
+		    (store_view_mailbox_by_id(r->v, id, &m, NULL) != STORE_OK || !hidden_is_mailbox(name, m.acl)))
 			ok = restore_quota(r, name, why);
 	}
 	view_names_end(&it);

@@ -95,7 +95,7 @@ static json_t *describe_blobs(const struct fe_jmap_user *user, const struct fe_j
 {
 	return json_pack("{s:I,s:i,s:o,s:o}", "maxSizeBlobSet", (json_int_t)user->shard->fe->max_message,
 	                 "maxDataSources", 64, "supportedTypeNames", list_of_words(BYTES_LIT("Mailbox Thread Email")),
-	                 "supportedDigestAlgorithms", list_of_words(BYTES_LIT("sha-256 sha")));
+	                 "supportedDigestAlgorithms", list_of_words(BYTES_LIT("sha-256 sha-512 sha")));
 }
 
 static json_t *describe_principals(const struct fe_jmap_user *user, const struct fe_jmap_account *a)

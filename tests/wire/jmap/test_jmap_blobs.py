@@ -1,0 +1,260 @@
+"""Uploads and downloads (RFC 8620 section 6), and the methods of RFC 9404."""
+import base64
+import hashlib
+import json
+import re
+import secrets
+
+import pytest
+
+import damage
+from jmap import CORE, URN, Client, JmapCluster, message
+from managesieve import ManageSieve
+from roost import Raw, status, wait_for
+from s3 import S3Server
+from tools import roost, write_admin_config
+
+FOX = "The quick brown fox jumped over the lazy dog."
+
+
+def create(user, **sources):
+    return user.call("Blob/upload", create={name: {"data": data} for name, data in sources.items()})
+
+
+def exists(user, blob, account=None):
+    return {200: True, 404: False}[user.try_download(blob, account=account).status]
+
+
+def blob_of(user, email_id):
+    return user.call("Email/get", ids=[email_id], properties=["blobId"])["list"][0]["blobId"]
+
+
+def test_any_bytes_come_back(user, new_user):
+    """RFC 8620 section 6.1."""
+    for data in b"", b"\0", b"a\nb\r\n\r\n", bytes(range(256)) * 1000:
+        result = json.loads(user.try_upload(data, "image/png").body)
+        assert result == {"accountId": user.account, "blobId": result["blobId"], "type": "image/png", "size": len(data)}
+        assert user.download(result["blobId"]) == data
+    blob, other = result["blobId"], new_user()
+    for wrong in blob[:-1] + "1", blob + "0", "U" + "0" * 32 + "1", "U", "B", "V", "P", f"P0-999999_{blob}", f"P-_{blob}", "P0-0_", "P0-0_Bx":
+        assert not exists(user, wrong), wrong
+    other.upload(b"x")
+    assert not exists(other, blob) and not exists(other, blob_of(user, user.append()))
+
+
+def test_a_shared_account(user, new_user):
+    """RFC 8620 section 6.1: only the uploader reads an upload. An email's blob needs the right to read the email."""
+    guest = new_user("backendb")
+    user.imap("CREATE Shared")
+    private, shared, own = blob_of(user, user.append()), blob_of(user, user.append(mailbox="Shared")), user.upload(b"own")
+    user.imap(f"SETACL Shared {guest.name} lr")
+    wait_for(lambda: user.account in guest.session()["accounts"], "the account is shared")
+    assert [exists(guest, blob, user.account) for blob in (shared, private, f"P0-9_{private}", own)] == [True, False, False, False]
+    assert guest.try_upload(b"x", account=user.account).status == 403
+    user.imap(f"SETACL Shared {guest.name} lri")
+    blob = guest.upload(b"guest", account=user.account)
+    assert exists(guest, blob, user.account) and not exists(user, blob) and not exists(guest, blob)
+
+
+def test_a_script_is_a_blob(user, jmap_cluster):
+    blob = "V" + hashlib.sha256(b"keep;").hexdigest()
+    assert not exists(user, blob)
+    sieve = ManageSieve(jmap_cluster.front.sieve, user.name)
+    sieve.put("a", "keep;")
+    sieve.close()
+    assert user.download(blob) == b"keep;"
+
+
+def test_uploads_are_hidden_and_outside_the_quota(user, jmap_cluster):
+    """RFC 8620 section 6: they have a quota of their own."""
+    jmap_cluster.admin(f"SETQUOTA user/{user.name} (STORAGE 1 MAILBOX 1)")
+    before = user.imap('LIST "" *'), user.imap("GETQUOTAROOT INBOX")
+    assert exists(user, user.upload(b"x" * 5000))
+    assert (user.imap('LIST "" *'), user.imap("GETQUOTAROOT INBOX")) == before
+    assert user.own_imap.cmd('SELECT "#jmap"')[1].startswith("NO")
+    user.deliver()
+    assert len(user.call("Email/get", ids=None, properties=["id"])["list"]) == 1
+
+
+def test_a_folder_that_has_the_name(user):
+    user.imap('CREATE "#jmap"')
+    assert "rename that folder" in create(user, a=[])["notCreated"]["a"]["description"]
+    user.imap('RENAME "#jmap" Other')
+    assert exists(user, user.upload(b"x"))
+
+
+def test_blob_upload(user):
+    """RFC 9404 section 4.1: sources are joined, also those that the same call creates; each id becomes a creation id."""
+    joined = [{"data:asText": "How"}, {"blobId": "#fox", "offset": 3, "length": 7}, {"data:asBase64": "AP8=", "blobId": None}, {"blobId": "#fox", "offset": 41}]
+    result = user.request(
+        ("Blob/upload", {"create": {"joined": {"data": joined, "type": "a/b"}, "fox": {"data": [{"data:asText": FOX}]}, "none": {"data": []}}}),
+        ("Blob/get", {"ids": ["#fox"]}), createdIds={})
+    made, got = (r[1] for r in result["methodResponses"])
+    ids = result["createdIds"]
+    assert made["notCreated"] is None and made["created"]["joined"] == {"id": ids["joined"], "type": "a/b", "size": 16}
+    assert user.download(ids["joined"]) == b"How quick \0\xffdog." and user.download(ids["none"]) == b""
+    assert got["list"] == [{"id": ids["fox"], "data:asText": FOX, "size": 45}]
+
+
+def test_blob_upload_refuses(user):
+    """RFC 9404 sections 3.1 and 4.1: the limits, and no guessing about invalid sources."""
+    limits = user.session()["accounts"][user.account]["accountCapabilities"][URN + "blob"]
+    large = user.upload(b"x" * (limits["maxSizeBlobSet"] // 4))
+    small, text = user.upload(b"abc"), {"data:asText": "a"}
+    invalid = [[{}], [5], [{"data:asText": 5}], [{"data:asBase64": "!"}], [{**text, "data:asBase64": ""}], [{**text, "offset": 0}], None,
+               [{"blobId": small, "offset": 4}], [{"blobId": small, "offset": 1, "length": 3}], [{"blobId": small, "length": -1}]]
+    result = create(user, **{f"i{i}": data for i, data in enumerate(invalid)}, missing=[{"blobId": "Ux"}], circle=[{"blobId": "#circle"}],
+                    many=[text] * (limits["maxDataSources"] + 1), enough=[text] * limits["maxDataSources"], large=[{"blobId": large}] * 4 + [text])
+    assert list(result["created"]) == ["enough"] and limits["maxDataSources"] >= 64
+    assert {name: error["type"] for name, error in result["notCreated"].items()} == {
+        **{f"i{i}": "invalidProperties" for i in range(len(invalid))}, "missing": "blobNotFound", "circle": "blobNotFound", "many": "tooLarge", "large": "tooLarge"}
+    assert user.error("Blob/upload", create={f"c{i}": {"data": []} for i in range(501)}) == "requestTooLarge"
+
+
+def test_a_resent_call_stores_each_blob_once(user, jmap_cluster):
+    link = Raw(jmap_cluster.members["backenda1"].imap).login("frontend")
+
+    def send(attempt):
+        head = json.dumps({"user": user.name, "userId": user.account, "peer": "", "accountId": user.account, "root": f"user.{user.name}",
+                           "method": "Blob/upload", "time": 0, "attempt": attempt, "number": 1, "lane": "5b" * 16,
+                           "arguments": {"create": {"b": {"data": [{"blobId": "#a"}] * 2}, "a": {"data": [{"data:asText": "x"}]}}}})
+        lines, done = link.cmd(f"XJMAP CALL {{{len(head)}+}}\r\n{head} ~{{0+}}\r\n")
+        assert done.startswith("OK"), done
+        return lines
+    first = send(0)
+    assert send(1) == first and '"size":2' in "".join(first)
+    link.close()
+    assert user.upload(b"")[33:] == "3"  # its UID
+
+
+def test_blob_get(user):
+    """RFC 9404 section 4.2: ranges, text, and digests of the range."""
+    blob = user.upload("a\0\xe4b".encode())
+
+    def get(*properties, **arguments):
+        (found,) = user.call("Blob/get", ids=[blob], properties=properties or None, **arguments)["list"]
+        assert found.pop("id") == blob
+        return found
+    assert get() == {"data:asText": "a\0\xe4b", "size": 5}
+    assert get(length=3) == {"data:asBase64": "YQDD", "isEncodingProblem": True, "size": 5}
+    assert get("data:asText", offset=3) == {"data:asText": None, "isEncodingProblem": True}
+    assert get("data:asText", "data:asBase64", offset=4, length=2) == {"data:asText": "b", "data:asBase64": "Yg==", "isTruncated": True}
+    assert get("data", offset=5) == {"data:asText": ""} and get("data", offset=6) == {"data:asText": "", "isTruncated": True}
+    for name in user.session()["accounts"][user.account]["accountCapabilities"][URN + "blob"]["supportedDigestAlgorithms"]:
+        digest = hashlib.new("sha1" if name == "sha" else name.replace("-", ""), b"a\0").digest()
+        assert get(f"digest:{name}", length=2) == {f"digest:{name}": base64.b64encode(digest).decode()}
+    assert user.call("Blob/get", ids=["Ux", "#y"])["notFound"] == ["Ux", "#y"]
+    for arguments in {"ids": None}, {"ids": [], "properties": ["digest:crc"]}, {"ids": [], "offset": -1}:
+        assert user.error("Blob/get", arguments) == "invalidArguments"
+
+
+def test_blob_lookup(user, new_user):
+    """RFC 9404 section 4.3: a blob that is invisible looks like one that does not exist."""
+    types = user.session()["accounts"][user.account]["accountCapabilities"][URN + "blob"]["supportedTypeNames"]
+    (email,) = user.call("Email/get", ids=[user.append()])["list"]
+    other = new_user()
+    ids = [email["blobId"], email["textBody"][0]["blobId"], blob_of(other, other.append()), user.upload(b"x"), "Bx"]
+    matched = {"Email": [email["id"]], "Mailbox": [user.mailbox_id()], "Thread": [email["threadId"]]}
+    assert user.call("Blob/lookup", ids=ids, typeNames=types)["list"] == [
+        {"id": blob, "matchedIds": matched if i < 2 else dict.fromkeys(types, [])} for i, blob in enumerate(ids)]
+    assert user.error("Blob/lookup", ids=ids, typeNames=["Email Mailbox"]) == "unknownDataType"
+    assert user.responses(("Blob/lookup", {"ids": ids, "typeNames": ["Email"]}), using=[CORE, URN + "blob"])[0][1]["type"] == "unknownDataType"
+
+
+# ---- with a pair of members ----
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory):
+    """backendb has an archive."""
+    key = tmp_path_factory.mktemp("jmap") / "archive.key"
+    key.write_text(secrets.token_hex(32) + "\n")
+    key.chmod(0o600)
+    with S3Server() as s3:
+        cluster = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, jmap_upload_quota="10K")
+        cluster.s3, cluster.config = s3, cluster.dir + "/admin.conf"
+        cluster.members["backendb1"].values.update(s3.settings, archive_url=s3.url("site"), archive_key_file=key)
+        write_admin_config(cluster.config, cluster.mupdate_port)
+        wait_for(cluster.start().in_sync_master, "the pair is in sync")
+        yield cluster
+        cluster.stop()
+
+
+def test_the_oldest_uploads_make_room(pair):
+    """RFC 8620 section 6. Each user has their own limit."""
+    user, guest = pair.new_user(), pair.new_user()
+    user.imap(f"SETACL INBOX {guest.name} lri")
+    wait_for(lambda: user.account in guest.session()["accounts"], "the account is shared")
+    foreign = guest.upload(b"g" * 9000, account=user.account)
+    blobs = [user.upload(b"x" * size) for size in (4000, 4000, 2240)]
+    assert all(exists(user, blob) for blob in blobs)
+    blobs.append(user.upload(b"x"))
+    assert [exists(user, blob) for blob in blobs] == [False, True, True, True]
+    blobs.append(user.upload(b"x" * 20000))
+    assert [exists(user, blob) for blob in blobs] == [False] * 4 + [True] and exists(guest, foreign, user.account)
+
+
+def test_a_damaged_message_is_repaired(pair):
+    """A list of messages reads no body."""
+    user, master = pair.new_user(), pair.in_sync_master()
+    text = message(body="filler\r\n" * 100 + "the damaged words")
+    email_id = user.append(text)
+    user.call("Email/get", ids=[], properties=["id"])
+    pair.expect_event("driver.entry.damaged")
+    damage.spoil(master, b"the damaged words")
+    user.call("Email/get", ids=[email_id], properties="blobId threadId mailboxIds keywords from subject references preview hasAttachment".split())
+    assert not damage.find(master, b"the damaged words")
+    assert user.download(blob_of(user, email_id)) == text
+
+
+def test_archived_mail(pair):
+    """It is listed without the archive."""
+    user, member, text = pair.new_user("backendb"), pair.members["backendb1"], message(body="old words\r\n" * 1000)
+    ids = [user.append(text, date="01-Feb-2020 12:00:00 +0000")]
+    wait_for(lambda: not status(member)["archive"]["checking"], "the server can archive")
+    roost("compact", member)
+    pair.s3.fault = "down"
+    (listed,) = user.call("Email/get", ids=ids, properties=["blobId", "subject", "preview", "hasAttachment"])["list"]
+    assert user.error("Email/get", ids=ids) == "serverUnavailable" and user.try_download(listed["blobId"]).status == 503
+    pair.s3.fault = None
+    wait_for(lambda: user.try_download(listed["blobId"]).body == text, "the archive is back")
+
+
+def test_uploads_follow_their_user(pair, tmp_path):
+    def admin(*words):
+        return roost(*words, "-C", pair.config)
+    user, name = pair.new_user(), pair.new_name()
+    blob = user.upload(b"\0data")
+    admin("user", "rename", user.name, name)
+    user = Client(pair.front, name)
+    wait_for(lambda: user.http("GET", "/.well-known/jmap").status == 200 and exists(user, blob), "the new name has it")
+    roost("backup", tmp_path / "backup", pair.in_sync_master())
+    admin("failover", "backenda")
+    assert exists(user, blob)
+    admin("user", "move", name, "backendb")
+    assert user.download(blob) == b"\0data" and exists(user, user.upload(b"more"))
+    admin("export", name, "--maildir", tmp_path / "export")
+    assert "#jmap" in admin("user", "show", name)
+    admin("user", "delete", name)
+    admin("undelete", f"user.{name}")
+    wait_for(lambda: user.http("GET", "/.well-known/jmap").status == 200 and exists(user, blob), "it is undeleted")
+    admin("user", "delete", name, "--purge")
+    assert f"user.{name}." not in admin("mailbox", "list")
+    assert "#jmap (collection) was created" in admin("restore", "--from", tmp_path / "backup", "--user", name)
+    assert re.search(rf"user\.{name}\.#jmap\t.*-type:collection", admin("mailbox", "list"))
+    assert not any("csync.type" in member.text() for member in pair.members.values())
+
+
+def test_uploads_expire(pair):
+    """The mailbox of a shared tree is deleted after the tree."""
+    user, member = pair.new_user("backendb"), pair.members["backendb1"]
+    pair.admin("CREATE board backendb")
+    pair.admin(f"SETACL board {user.name} lri")
+    (board,) = wait_for(lambda: set(user.session()["accounts"]) - {user.account}, "the tree is shared")
+    blob = user.upload(b"x")
+    user.upload(b"x", account=board)
+    pair.admin("DELETE board")
+    member.values["jmap_upload_expiry"] = 1
+    member.stop()
+    member.start()
+    wait_for(lambda: not exists(user, blob), "the upload has expired")
+    wait_for(lambda: "board.#jmap" not in roost("mailbox", "list", "-C", pair.config), "the mailbox is deleted")

@@ -72,6 +72,7 @@ def imap_commands(run, url):
         read("UNAUTHENTICATE", large, is_stable=False),
         read("LOGOUT", large),
         read("NAMESPACE", times=2000),
+        read("GETJMAPACCESS", expect="BAD"),
         read("ENABLE " + many("X{}", 9999) + " QRESYNC"),
         read("NOOP", small, times=200),
         read("CHECK", small, times=200),

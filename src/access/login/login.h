@@ -27,6 +27,7 @@ struct identity {
 	char *authcid;           /* owned; the name whose password was given */
 	bool is_admin;           /* USER administers the whole cluster (auth_is_admin()) */
 	bool is_proxy;           /* AUTHCID is one of `proxyservers`: a frontend speaks for USER */
+	bool suits_jmap;         /* the same credentials would open USER's JMAP session */
 	struct login_stay *stay; /* owned; may be NULL */
 };
 void identity_fini(struct identity *id);
@@ -79,6 +80,7 @@ struct login_proof {
 	const char *source;                        /* fixed text; NULL: no password is used */
 	uint64_t credential;                       /* identifies the account and its hash in the cluster; else 0 */
 	char app_password[LOGIN_APP_NAME_MAX + 1]; /* the name of the application password that was sent */
+	bool excludes_jmap;                        /* that application password is not valid for JMAP */
 	bool is_undecided;                         /* SCRAM: it is not known whether the user exists */
 };
 

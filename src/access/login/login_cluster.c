@@ -92,6 +92,7 @@ static void match_app_password(struct login *l, struct registry_txn *t, const st
 		    bytes_has_word(bytes_of(p.protocols), bytes_of(protocol))) {
 			(void)snprintf(l->proof.app_password, sizeof(l->proof.app_password), "%s", p.name);
 			l->proof.credential = credential_of(a, p.hash);
+			l->proof.excludes_jmap = !bytes_has_word(bytes_of(p.protocols), BYTES_LIT("jmap"));
 		}
 	}
 	buffer_fini(&hash);

@@ -6,6 +6,7 @@
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "fe_imap_notify.h"
+#include "fe_jmap_service.h"
 #include "log.h"
 #include "login_admins.h"
 #include "policy.h"
@@ -15,12 +16,40 @@
 /* Backends that are dialled later learn nothing of the login: they may follow on one that was lost. */
 #define OWN_LOGIN_MS 60000
 
+/* Append the URL of the user's JMAP session (RFC 9698). False: it is unknown, or their credentials would not open it.
+ */
+static bool add_jmap_url(struct fe_imap *s, struct buffer *to)
+{
+	return s->user != NULL && s->auth.suits_jmap && fe_jmap_add_session_url(fe_imap_frontend(s), s->conn, to);
+}
+
+static void add_jmap_capability(struct fe_imap *s, struct buffer *out)
+{
+	struct buffer url = { 0 };
+
+	if (add_jmap_url(s, &url) && words_have(buffer_bytes(out), BYTES_LIT("OBJECTID")))
+		buffer_add_str(out, " JMAPACCESS");
+	buffer_fini(&url);
+}
+
+enum fe_step fe_cmd_getjmapaccess(struct fe_imap *s)
+{
+	struct buffer url = { 0 };
+
+	if (!add_jmap_url(s, &url))
+		return fe_imap_reply(s, "BAD", "JMAP is not offered for this login");
+	fe_imap_say(s, "* JMAPACCESS \"%.*s\"", BYTES_FMT(buffer_bytes(&url)));
+	buffer_fini(&url);
+	return fe_imap_reply(s, "OK", "done");
+}
+
 void fe_auth_write_capability(struct fe_imap *s, struct buffer *out)
 {
 	buffer_add_str(out, "CAPABILITY IMAP4rev1");
 	s->auth.told_version = capabilities_write(fe_imap_frontend(s)->capabilities, s->user != NULL, out);
 	if (s->user != NULL && capabilities_have_imapsieve(fe_imap_frontend(s)->capabilities))
 		managesieve_add_imap_capability(out, fe_imap_frontend(s)->config, s->conn);
+	add_jmap_capability(s, out);
 	if (s->user == NULL) {
 		struct buffer words = { 0 };
 		struct bytes rest, word;
@@ -79,6 +108,7 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 
 	s->user = bytes_to_str(user);
 	s->auth.authcid = bytes_to_str(bytes_of(s->auth.identity.authcid));
+	s->auth.suits_jmap = s->auth.identity.suits_jmap;
 	conn_set_user(s->conn, s->user);
 	s->is_admin = auth_is_admin(fe->config, user);
 	s->names = frontend_names(fe, bytes_of(s->user), s->is_admin);

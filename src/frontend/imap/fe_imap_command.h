@@ -132,6 +132,7 @@ void fe_imap_leave_for(struct fe_imap *s, struct bytes command);
 /* The handlers, by the file that has them. */
 /* fe_imap_auth.c, fe_imap_enable.c, fe_imap_dispatch.c: answered by the frontend */
 fe_handler fe_cmd_authenticate, fe_cmd_capability, fe_cmd_login, fe_cmd_unauthenticate, fe_cmd_enable;
+fe_handler fe_cmd_getjmapaccess;
 /* fe_imap_sessions.c: for administrators */
 fe_handler fe_cmd_sessions;
 /* fe_imap_route.c: one server does it; which one? */

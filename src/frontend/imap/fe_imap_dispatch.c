@@ -103,6 +103,7 @@ static fe_handler *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_CAPABILITY] = fe_cmd_capability,
 	[IMAP_COMPRESS] = cmd_compress,
 	[IMAP_ENABLE] = fe_cmd_enable, /* with a mailbox selected: its server */
+	[IMAP_GETJMAPACCESS] = fe_cmd_getjmapaccess,
 	[IMAP_ID] = cmd_id,
 	[IMAP_LOGIN] = fe_cmd_login,
 	[IMAP_LOGOUT] = cmd_logout,

@@ -142,6 +142,8 @@ void fe_jmap_pass_on(struct fe_jmap_invocation *i, struct fe_jmap_response *resp
 /* Add an "error" response. */
 void fe_jmap_fail(struct fe_jmap_invocation *i, const char *type, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+/* Send the call to the master of its account, pass the responses on, and finish. */
+void fe_jmap_forward(struct fe_jmap_invocation *i);
 /* Every method calls this once, immediately or later, and after its responses. I is invalid afterwards. */
 void fe_jmap_finish(struct fe_jmap_invocation *i);
 

@@ -48,6 +48,8 @@ void fe_jmap_pause_fini(struct fe_jmap_pause *p);
 
 /* ---- fe_jmap_session.c ---- */
 
+/* A new Account object. */
+json_t *fe_jmap_describe_account(const struct fe_jmap_user *user, const struct fe_jmap_account *a);
 #define FE_JMAP_STATE_SIZE 17
 void fe_jmap_session_state(const struct fe_jmap_user *user, const struct fe_jmap_accounts *accounts,
                            char state_r[FE_JMAP_STATE_SIZE]);

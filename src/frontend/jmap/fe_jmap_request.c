@@ -121,7 +121,7 @@ static void pass_reply_on(void *arg, struct fe_jmap_reply *reply)
 	fe_jmap_finish(&r->invocation);
 }
 
-static void forward_to_master(struct fe_jmap_invocation *i)
+void fe_jmap_forward(struct fe_jmap_invocation *i)
 {
 	struct fe_jmap_request *r = request_of_invocation(i);
 	const struct fe_jmap_call call = { .account_id = i->account->id,
@@ -179,7 +179,7 @@ static void run_current_call(struct fe_jmap_request *r)
 		fe_jmap_fail(i, "serverUnavailable", "%s", r->share.refusal);
 		fe_jmap_finish(i);
 	} else {
-		(own != NULL ? own : forward_to_master)(i);
+		(own != NULL ? own : fe_jmap_forward)(i);
 	}
 }
 

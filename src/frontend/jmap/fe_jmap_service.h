@@ -12,6 +12,10 @@ void fe_jmap_close_idle_links(struct fe_shard *shard);
 /* Any thread. */
 void fe_jmap_metrics(struct fe_jmap *jmap, struct buffer *to);
 
+/* Append the URL of the Session resource for the client of another protocol on C. False, with nothing appended: JMAP is
+ * not offered, or the site's name is unknown. */
+bool fe_jmap_add_session_url(const struct frontend *fe, const struct conn *c, struct buffer *to);
+
 /* The handlers. Those of the API and of uploads call http_read_body(). */
 void fe_jmap_serve_session(struct frontend *fe, struct http_exchange *x);
 void fe_jmap_serve_api(struct frontend *fe, struct http_exchange *x);

@@ -8,6 +8,7 @@
 #include "fe_jmap_private.h"
 #include "jmap_method.h"
 #include "managesieve_command.h"
+#include "net_address.h"
 #include "public_site.h"
 #include "sieve_config.h"
 #include "version.h"
@@ -31,6 +32,25 @@ void fe_jmap_add_origin(const struct frontend *fe, struct http_exchange *x, stru
 		public_site_add_origin(&site, to);
 	else
 		buffer_addf(to, "%s://%.*s", is_tls ? "https" : "http", BYTES_FMT(r->host));
+}
+
+/* Without `public_name`, only a client on this host can be given an address that is certain to work. */
+bool fe_jmap_add_session_url(const struct frontend *fe, const struct conn *c, struct buffer *to)
+{
+	struct public_site site = public_site_of(fe->config);
+	char local[NET_ADDRESS_MAX];
+
+	if (site.name.n == 0 && conn_is_loopback(c)) {
+		net_address_of_conn(c, local);
+		site = (struct public_site){ .name = net_address_host(bytes_of(local)),
+			                     .ports[PUBLIC_HTTP] = fe->http_port };
+	}
+	if (!config_switch(fe->config, "jmap") || site.name.n == 0 ||
+	    (site.ports[PUBLIC_HTTPS] == 0 && site.ports[PUBLIC_HTTP] == 0))
+		return false;
+	public_site_add_origin(&site, to);
+	buffer_add_str(to, "/.well-known/jmap");
+	return true;
 }
 
 static json_t *list_of_words(struct bytes words)
@@ -129,7 +149,7 @@ static const struct {
 
 #define ACCOUNT_CAPABILITY_COUNT (sizeof(account_capabilities) / sizeof(account_capabilities[0]))
 
-static json_t *describe_account(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+json_t *fe_jmap_describe_account(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
 {
 	json_t *capabilities = json_pack("{s:{}}", JMAP_URN "core");
 
@@ -208,7 +228,8 @@ static json_t *describe_session(const struct fe_jmap_user *user, const struct fe
 	char state[FE_JMAP_STATE_SIZE];
 
 	for (size_t i = 0; i < accounts->count; i++)
-		(void)json_object_set_new(described, accounts->at[i].id, describe_account(user, &accounts->at[i]));
+		(void)json_object_set_new(described, accounts->at[i].id,
+		                          fe_jmap_describe_account(user, &accounts->at[i]));
 	for (size_t i = 0; i < ACCOUNT_CAPABILITY_COUNT; i++)
 		(void)json_object_set_new(primary, account_capabilities[i].uri, json_string(user->id));
 	fe_jmap_session_state(user, accounts, state);

@@ -460,6 +460,7 @@ bool imap_parse_args(struct imap_parser *p)
 	case IMAP_CAPABILITY:
 	case IMAP_CHECK:
 	case IMAP_CLOSE:
+	case IMAP_GETJMAPACCESS:
 	case IMAP_IDLE:
 	case IMAP_LOGOUT:
 	case IMAP_NAMESPACE:

@@ -33,6 +33,7 @@ enum imap_verb {
 	IMAP_GETANNOTATION, /* ANNOTATEMORE, the draft that became METADATA */
 	IMAP_GETQUOTA,      /* RFC 9208 */
 	IMAP_GETQUOTAROOT,
+	IMAP_GETJMAPACCESS, /* RFC 9698; only at a frontend */
 	IMAP_GETMETADATA,
 	IMAP_ID,
 	IMAP_IDLE,

@@ -17,6 +17,7 @@ fuzz_targets = {
   'imap_url': ['base', 'imap'],
   'inflate': ['base', 'net'],
   'jmap_patch': ['base', 'jmap'],
+  'jmap_request': ['base', 'jmap'],
   'journal_open': ['base', 'mime', 'imap', 'kv', 'store'],
   'keywords': ['base', 'kv', 'store'],
   'kv_check': ['base', 'kv'],

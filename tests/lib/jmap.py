@@ -61,7 +61,7 @@ class Client:
         fields = {"Authorization": self.authorization, **(fields or {})}
         self.connection.request(method, path, body, {name: value for name, value in fields.items() if value is not None})
         r = self.connection.getresponse()
-        return Response(r.status, {name.lower(): value for name, value in r.getheaders()}, r.read())
+        return Response(r.status, {name.lower(): r.getheader(name) for name in r.headers}, r.read())
 
     def session(self):
         r = self.http("GET", "/.well-known/jmap")

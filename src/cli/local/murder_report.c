@@ -91,6 +91,9 @@ static void print_tries(const struct murder *m, const struct daemon *front)
 		if (daemon_address(front, "pop3_listen")[0] != '\0')
 			(void)printf("  curl -sS 'pop3://%s/1' -u '%s:%s'\n", daemon_address(front, "pop3_listen"),
 			             u->name, u->password);
+		if (config_is_set(front->config, "http_listen"))
+			(void)printf("  curl -sS 'http://%s/.well-known/jmap' -u '%s:%s'\n",
+			             daemon_address(front, "http_listen"), u->name, u->password);
 	}
 	(void)printf("  %s status --murder %s\n  %s failover %s --murder %s\n", m->program, m->dir, m->program,
 	             m->daemons[1].server, m->dir);

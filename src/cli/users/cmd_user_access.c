@@ -266,7 +266,7 @@ const struct cli_command roost_user_app_password = {
 	           "roost user app-password revoke fred phone",
 	.options = OPTIONS(
 		{ .name = "--protocols", .value = "LIST", .flags = OPTION_ONCE,
-		  .help = "Accept the password only for these of `imap`, `pop3`, `sieve` and `smtp`, separated by "
+		  .help = "Accept the password only for these of `imap`, `jmap`, `pop3`, `sieve` and `smtp`, separated by "
 		          "commas. The default is all four." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -42,9 +42,11 @@ static void free_attempt(struct http_attempt *a)
 
 void http_add_mail_challenges(struct http_exchange *x, bool has_bad_token)
 {
+	if (!has_bad_token)
+		http_add_field(x, "WWW-Authenticate", BYTES_LIT(BASIC_CHALLENGE));
 	http_add_field(x, "WWW-Authenticate",
 	               bytes_of(has_bad_token ? "Bearer realm=\"Roost\", error=\"invalid_token\""
-	                                      : BASIC_CHALLENGE ", Bearer realm=\"Roost\""));
+	                                      : "Bearer realm=\"Roost\""));
 }
 
 static void refuse_credentials(const struct http_attempt *a, const char *detail)

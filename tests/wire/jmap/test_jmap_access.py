@@ -1,0 +1,146 @@
+"""Who may use JMAP, and from where: logins, origins, and IMAP's JMAPACCESS (RFC 8620 sections 1.7 and 8.2, RFC 9698)."""
+import contextlib
+import json
+import subprocess
+
+import pytest
+
+import issuer
+import scratch
+from http_wire import Http1, head
+from jmap import Client, JmapCluster, basic
+from roost import PASSWORD, ROOST, Raw, reload, wait_for
+from tools import write_admin_config
+
+KEY = issuer.Key("ES256", "one")
+BALANCER = "127.0.0.41"
+
+
+def start_cluster():
+    keys = scratch.directory("roost-keys.") + "/jwks"
+    with open(keys, "w") as f:
+        f.write(issuer.jwks(KEY))
+    m = JmapCluster({"backenda": ["backenda1"]}, oauth_jwks_file=keys, oauth_issuer=issuer.ISSUER, oauth_audience=issuer.AUDIENCE, autocreate="yes",
+                    proxy_protocol_networks=BALANCER, proxy_protocol_services="http").start()
+    write_admin_config(m.dir + "/admin.conf", m.mupdate_port)
+    return m
+
+
+@pytest.fixture
+def ann(m):
+    with contextlib.closing(m.new_user()) as client:
+        assert client.account
+        yield client
+
+
+@contextlib.contextmanager
+def configured(m, **values):
+    reload(m.front, **values)
+    yield
+    reload(m.front, **{key: m.values.get(key) for key in values})
+
+
+def roost_user(m, *words):
+    return subprocess.run([ROOST, "user", *words, "-C", m.dir + "/admin.conf"], capture_output=True, text=True, check=True).stdout.strip()
+
+
+def get(client, authorization, **fields):
+    return client.http("GET", "/jmap/session", fields={"Authorization": authorization, **fields})
+
+
+def jmap_access(m, name, password=PASSWORD):
+    """The URL that IMAP reports, or None."""
+    with contextlib.closing(Raw(m.front.imap)) as c:
+        assert "JMAPACCESS" not in c.line()
+        is_offered = "JMAPACCESS" in c.cmd(f"LOGIN {name} {password}")[1]
+        lines, done = c.cmd("GETJMAPACCESS")
+        assert done.startswith("OK" if is_offered else "BAD")
+        return lines[0].removeprefix("* JMAPACCESS ").strip('"') if is_offered else None
+
+
+def test_every_resource_needs_a_login(m, ann):
+    for method, path in ("GET", "session"), ("POST", "api"), ("POST", f"upload/{ann.account}"), ("GET", f"download/{ann.account}/a/b"):
+        r = ann.http(method, "/jmap/" + path, fields={"Authorization": None})
+        assert r.status == 401 and r.fields["www-authenticate"] == 'Basic realm="Roost", charset="UTF-8", Bearer realm="Roost"'
+    for wrong in basic(ann.name, "wrong"), "Basic !", "Digest x":
+        assert get(ann, wrong).status == 401
+    wait_for(lambda: "login.attempt.refused name=frontend1 protocol=jmap" in m.front.text(), "the log line")
+    assert get(ann, basic("admin")).status == 403
+    with Http1(m.front.http, source=BALANCER) as remote:
+        remote.send("PROXY TCP4 192.0.2.7 192.0.2.1 4711 80\r\n")
+        assert remote.get("/jmap/session", "Authorization: " + ann.authorization).status == 403
+
+
+def test_oauth_tokens(ann):
+    def bearer(key=KEY, user=ann.name, **more):
+        return get(ann, "Bearer " + issuer.token(key, issuer.claims(user, **more)))
+    assert json.loads(bearer().body)["username"] == ann.name
+    for r in bearer(exp=1), bearer(issuer.Key("ES256", "one")), bearer(user="admin"), get(ann, "Bearer not a token"):
+        assert r.status == 401 and "invalid_token" in r.fields["www-authenticate"]
+
+
+def test_application_passwords_and_disabled_accounts(m, ann):
+    everything, imap_only = (roost_user(m, "app-password", "add", ann.name, *words) for words in (["phone"], ["old", "--protocols", "imap"]))
+    wait_for(lambda: m.imap(ann.name, imap_only, member=m.front), "the frontend has both").logout()
+    assert [get(ann, a).status for a in (basic(ann.name, everything), f"Bearer {ann.name}:{everything}", basic(ann.name, imap_only))] == [200, 200, 401]
+    assert ann.http("GET", "/api/v1/login", fields={"Authorization": basic(ann.name, everything)}).status == 401
+    assert jmap_access(m, ann.name, everything) and not jmap_access(m, ann.name, imap_only)
+    roost_user(m, "disable", ann.name)
+    wait_for(lambda: get(ann, ann.authorization).status == 401, "the open connection is refused")
+
+
+def test_autocreate(m):
+    with contextlib.closing(Client(m.front, m.new_name())) as new:
+        with configured(m, autocreate="no"):
+            assert get(new, new.authorization).status == 403
+        assert new.account and new.imap("STATUS INBOX (MESSAGES)")
+
+
+def test_urls_and_the_switch(m, ann):
+    assert jmap_access(m, ann.name) == f"http://127.0.0.1:{m.front.http}/.well-known/jmap" and not jmap_access(m, "admin")
+    state = ann.session()["state"]
+    with configured(m, public_name="mail.example.org", public_ports="https=443"):
+        assert ann.session()["apiUrl"] == "https://mail.example.org/jmap/api" and ann.session()["state"] != state
+        assert jmap_access(m, ann.name) == "https://mail.example.org/.well-known/jmap"
+    with configured(m, jmap="no"):
+        assert get(ann, ann.authorization).status == 404 and not jmap_access(m, ann.name)
+
+
+def test_origins(m, ann):
+    def preflight(origin):
+        return ann.http("OPTIONS", "/jmap/api", fields={"Authorization": None, "Origin": origin, "Access-Control-Request-Method": "POST"})
+    webmail, other = "https://webmail.example.org", "https://other.example.org"
+    assert preflight(webmail).status == get(ann, ann.authorization, Origin=webmail).status == 403
+    assert get(ann, ann.authorization, Origin=f"http://127.0.0.1:{m.front.http}").status == 200
+    with configured(m, jmap_cors_origins=webmail):
+        r = preflight(webmail)
+        assert (r.status, r.fields["access-control-allow-origin"], r.fields["access-control-allow-methods"]) == (204, webmail, "POST")
+        assert "Authorization" in r.fields["access-control-allow-headers"] and preflight(other).status == 403
+        for authorization in ann.authorization, None:
+            r = get(ann, authorization, Origin=webmail)
+            assert (r.fields["access-control-allow-origin"], r.fields["vary"]) == (webmail, "Origin")
+    with configured(m, jmap_cors_origins="*"):
+        r = get(ann, ann.authorization, Origin=other)
+        assert r.fields["access-control-allow-origin"] == "*" and "access-control-allow-credentials" not in r.fields
+        assert get(ann, ann.authorization, Origin=other, Upgrade="websocket").status == 403
+
+
+def test_a_slow_upload_continues_and_a_stalled_one_ends(m, ann):
+    def begin(c):
+        c.send(head(f"/jmap/upload/{ann.account}", "Authorization: " + ann.authorization, "Content-Length: 4000000", method="POST"))
+    with configured(m, http_request_timeout_s=1), Http1(m.front.http) as slow, Http1(m.front.http) as stalled:
+        begin(slow)
+        begin(stalled)
+        pieces = []
+        wait_for(lambda: pieces.append(slow.send(b"x" * 20_000)) or not stalled.is_unanswered(), "the stalled upload ends", pause=0.1)
+        slow.send(b"x" * (4_000_000 - 20_000 * len(pieces)))
+        assert (stalled.response().status, slow.response().status) == (408, 201)
+
+
+def test_uploads_count_against_the_memory_budget(m, ann):
+    start = head(f"/jmap/upload/{ann.account}", "Authorization: " + ann.authorization, "Content-Length: 1000000", method="POST") + "x" * 900_000
+    with configured(m, max_inflight="4M", maxmessagesize="1M"), contextlib.ExitStack() as stack:
+        uploads = [stack.enter_context(Http1(m.front.http)) for _ in range(3)]
+        for c in uploads:
+            c.send(start)
+        assert wait_for(lambda: next((c for c in uploads if not c.is_unanswered()), None), "one is refused").response().status == 503

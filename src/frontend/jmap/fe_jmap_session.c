@@ -138,6 +138,7 @@ static const struct {
 	json_t *(*describe)(const struct fe_jmap_user *user, const struct fe_jmap_account *a);
 } account_capabilities[] = {
 	{ JMAP_URN "mail", describe_mail },
+	{ JMAP_URN "mail:share", describe_universal },
 	{ JMAP_URN "submission", describe_submission },
 	{ JMAP_URN "vacationresponse", describe_personal },
 	{ JMAP_URN "quota", describe_universal },
@@ -165,6 +166,17 @@ json_t *fe_jmap_describe_account(const struct fe_jmap_user *user, const struct f
 		                                    a->id));
 	return json_pack("{s:o,s:b,s:b,s:o}", "name", jmap_string(bytes_of(a->name)), "isPersonal", a->is_personal,
 	                 "isReadOnly", a->is_read_only, "accountCapabilities", capabilities);
+}
+
+json_t *fe_jmap_owned_accounts(const struct fe_jmap_user *user, const struct fe_jmap_accounts *accounts)
+{
+	json_t *owners = json_object();
+
+	for (const struct fe_jmap_account *a = accounts->at; a < accounts->at + accounts->count; a++) {
+		if (!a->is_shared)
+			(void)json_object_set_new(owners, a->id, json_pack("{s:o}", a->id, describe_account(user, a)));
+	}
+	return owners;
 }
 
 /* ---- the resource ---- */

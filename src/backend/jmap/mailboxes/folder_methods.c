@@ -15,7 +15,7 @@ static const struct jmap_property folder_properties[] = {
 	{ "unreadThreads", JMAP_SERVER_SET | JMAP_MINOR, NULL },
 	{ "myRights", JMAP_SERVER_SET, NULL },
 	{ "isSubscribed", 0, NULL },
-	{ "shareWith", 0, JMAP_MAIL_SHARE },
+	{ "shareWith", JMAP_NULL_IS_EMPTY, JMAP_MAIL_SHARE },
 	{ NULL, 0, NULL },
 };
 

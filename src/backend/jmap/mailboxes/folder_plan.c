@@ -144,7 +144,7 @@ static bool changes_folder_entries(const struct jmap_call *c, const struct folde
 bool folder_plan_check(struct jmap_call *c, struct folder_tree *t, const struct folder *old,
                        const struct folder_plan *p)
 {
-	const bool moves = old == NULL || !bytes_equal(old->name, p->name);
+	const bool moves = old == NULL || old->parent != p->parent || !bytes_equal(old->name, p->name);
 
 	if (old != NULL && old->mailbox == 0)
 		return !(moves || changes_folder_entries(c, old, p) || p->is_subscribed != old->is_subscribed) ||

@@ -197,8 +197,10 @@ static bool update_in_tree(struct jmap_call *c, unsigned object, struct folder_t
 		return folder_step_acl(c, object, f->name, f->acl, f->acl); /* only informs the directory */
 	if (!folder_plan_read(c, t, f, wanted_folder(c, f, before, after), &p))
 		return false;
-	if (has_changed)
+	if (has_changed) {
 		p.name = f->name;
+		p.parent = f->parent;
+	}
 	if (!folder_plan_check(c, t, f, &p) || !sharing_plan_make(c, t, f, json_object_get(before, "shareWith"),
 	                                                          json_object_get(after, "shareWith"), &sharing))
 		return false;

@@ -101,7 +101,7 @@ static struct folder *folder_at_level(struct tree_loader *l, struct bytes name)
 	f = add_tree_folder(l, name);
 	f->id = placeholder_id(t, f);
 	above = f->parent != NULL ? f->parent : folder_by_name(t, t->root);
-	f->acl = above->acl;
+	f->acl = above != NULL ? above->acl : BYTES_NONE;
 	f->rights = mail_rights(&l->call->task.user, name, f->acl) & ACL_CREATE;
 	return f;
 }

@@ -17,6 +17,18 @@ static void hash_principal(void *arg, const struct principal *p)
 		*hash = XXH3_64bits_withSeed(parts[i].p, parts[i].n, *hash);
 }
 
+/* Capabilities are left out, because one of them contains the current time. */
+static void add_owned_accounts(struct buffer *to, json_t *owners)
+{
+	const char *owner, *id;
+	json_t *accounts, *account;
+
+	json_object_foreach (owners, owner, accounts) {
+		json_object_foreach (accounts, id, account)
+			buffer_addf(to, "%s %d ", id, json_is_true(json_object_get(account, "isReadOnly")));
+	}
+}
+
 json_t *principal_state(struct jmap_call *c)
 {
 	const struct config *config = c->task.user.server->cfg;
@@ -27,7 +39,7 @@ json_t *principal_state(struct jmap_call *c)
 	bool ok;
 
 	buffer_addf(&rest, "%d %s ", principals_are_listed(config), domain != NULL ? domain : "");
-	jmap_json_write(&rest, json_object_get(c->head.arguments, JMAP_OWNED_ACCOUNTS));
+	add_owned_accounts(&rest, json_object_get(c->head.arguments, JMAP_OWNED_ACCOUNTS));
 	hash = XXH3_64bits(rest.p, rest.n);
 	buffer_fini(&rest);
 	principals_each(t, &c->task.user, hash_principal, &hash);

@@ -6,11 +6,12 @@
 #include "jmap_call.h"
 
 enum jmap_property_flag {
-	JMAP_SERVER_SET = 1 << 0, /* a client cannot give it to a new object, nor change it */
-	JMAP_IMMUTABLE = 1 << 1,  /* a client cannot change it */
-	JMAP_MINOR = 1 << 2,      /* it is named in updatedProperties of /changes, if only such properties changed */
-	JMAP_REFERENCE = 1 << 3,  /* an id: a creation id is resolved, and its object is created first */
-	JMAP_SORTABLE = 1 << 4,   /* a string, number or boolean by which /query can sort */
+	JMAP_SERVER_SET = 1 << 0,    /* a client cannot give it to a new object, nor change it */
+	JMAP_IMMUTABLE = 1 << 1,     /* a client cannot change it */
+	JMAP_MINOR = 1 << 2,         /* it is named in updatedProperties of /changes, if only such properties changed */
+	JMAP_REFERENCE = 1 << 3,     /* an id: a creation id is resolved, and its object is created first */
+	JMAP_SORTABLE = 1 << 4,      /* a string, number or boolean by which /query can sort */
+	JMAP_NULL_IS_EMPTY = 1 << 5, /* a map that is null when it is empty; a patch can add to it even then */
 };
 
 struct jmap_property {

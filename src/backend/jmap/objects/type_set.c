@@ -188,8 +188,16 @@ static json_t *patch_listed_object(struct listed_set *s, unsigned object, json_t
 	for (const struct jmap_property *p = s->type->properties; p->name != NULL; p++) {
 		if (!type_shows(s->call, p))
 			(void)json_object_del(after, p->name);
+		else if ((p->flags & JMAP_NULL_IS_EMPTY) != 0 && json_is_null(type_value(after, p->name)))
+			(void)json_object_set_new(after, p->name, json_object());
 	}
 	reason = jmap_patch_apply(after, patch, &path);
+	for (const struct jmap_property *p = s->type->properties; p->name != NULL; p++) {
+		const json_t *value = json_object_get(after, p->name);
+
+		if ((p->flags & JMAP_NULL_IS_EMPTY) != 0 && json_is_object(value) && json_object_size(value) == 0)
+			(void)json_object_set_new(after, p->name, json_null());
+	}
 	if (reason != NULL) {
 		(void)jmap_refuse(s->call, "invalidPatch", "\"%.*s\" %s", TYPE_QUOTED(path), reason);
 		return NULL;

@@ -2,7 +2,7 @@
 #include "jmap_method.h"
 
 #define CAPABILITY_NAMES \
-	"core mail submission vacationresponse quota sieve blob mdn principals principals:owner websocket webpush-vapid"
+	"core mail mail:share submission vacationresponse quota sieve blob mdn principals principals:owner websocket webpush-vapid"
 
 static const struct jmap_method known_methods[] = {
 	{ "Core/echo", JMAP_URN "core", false, true },

@@ -1,0 +1,114 @@
+"""An account's ledger through restarts, compaction, renames, full disks and split accounts."""
+import contextlib
+import subprocess
+
+import pytest
+
+from full_disk import LARGE, Server, use_up
+from jmap import Client, JmapCluster, MethodError, message
+from jmap_model import Replica
+from roost import PASSWORD, ROOST, wait_for
+from tools import roost, write_admin_config
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    cluster = JmapCluster().start()
+    write_admin_config(cluster.dir + "/cli.conf", cluster.mupdate_port)
+    yield cluster
+    cluster.stop()
+
+
+def restart(cluster):
+    cluster.first.kill()
+    cluster.first.start()
+    wait_for(lambda: cluster.is_master("backenda1"), "the backend serves")
+
+
+def append_many(user, count):
+    texts = [message(f"Re: topic {i // 4}", Message_ID=f"<{i}@x>", References=f"<{i - i % 4}@x>") for i in range(count)]
+    user.imap(b"APPEND INBOX" + b"".join(b" {%d+}\r\n%s" % (len(text), text) for text in texts))
+
+
+def test_states_outlive_compaction_and_restarts(cluster):
+    """Each round adds about 10 KB to the log, so it is replaced by a snapshot several times."""
+    with contextlib.closing(cluster.new_user()) as user:
+        append_many(user, 500)
+        early, steady = Replica(user, user.account), Replica(user, user.account)
+        user.imap("SELECT INBOX")
+        for number in range(40):
+            user.imap(f"STORE 1:* {'+-'[number % 2]}FLAGS.SILENT (\\Seen)")
+            user.imap("STORE 1 +FLAGS.SILENT (\\Deleted)")
+            user.imap("EXPUNGE")
+            user.call("Email/get", ids=[])
+            if number % 20 == 17:
+                restart(cluster)
+                steady.check(user)
+        early.check(user)
+        assert len(early.objects["Email"]) == 460
+
+
+def test_many_copies_are_indexed_in_several_rounds(cluster):
+    with contextlib.closing(cluster.new_user()) as user:
+        append_many(user, 8)
+        user.imap("SELECT INBOX")
+        for _ in range(12):
+            user.imap("COPY 1:* INBOX")
+        replica = Replica(user, user.account)
+        assert [(box["totalEmails"], box["totalThreads"]) for box in replica.objects["Mailbox"].values()] == [(8, 2)]
+        user.imap("STORE 2:* +FLAGS.SILENT (\\Deleted)")
+        restart(cluster)
+        replica.check(user)
+        assert len(replica.objects["Email"]) == 1
+
+
+def logged_in(cluster, name):
+    client = Client(cluster.front, name)
+    wait_for(lambda: client.http("GET", "/jmap/session").status == 200, f"{name} logs in")
+    return contextlib.closing(client)
+
+
+def create(cluster, name):
+    subprocess.run([ROOST, "user", "create", name, "backenda", "-C", cluster.dir + "/cli.conf"], input=PASSWORD + "\n", text=True, check=True)
+    return logged_in(cluster, name)
+
+
+def test_states_follow_a_renamed_user_and_not_the_name(cluster):
+    with create(cluster, "ann") as user:
+        user.deliver()
+        replica = Replica(user, user.account)
+    roost("user", "rename", "ann", "anne", "-C", cluster.dir + "/cli.conf")
+    with logged_in(cluster, "anne") as renamed:
+        renamed.deliver()
+        replica.check(renamed)
+        assert renamed.account == replica.account and len(replica.objects["Email"]) == 2
+    with create(cluster, "ann") as other:
+        assert other.call("Email/query")["ids"] == []
+        assert other.error("Email/changes", sinceState=replica.states["Email"]) == "cannotCalculateChanges"
+        assert other.error("Email/query", accountId=replica.account) == "accountNotFound"
+
+
+def test_a_split_account_names_the_cure():
+    cluster = JmapCluster({"backenda": ["backenda1"]})
+    cluster.first.values["partition-second"] = cluster.dir + "/second"
+    cluster.start()
+    with contextlib.closing(cluster.new_user()) as user:
+        cluster.admin(f"CREATE user/{user.name}/Far second")
+        with pytest.raises(MethodError, match="roost user gather"):
+            user.call("Email/query")
+    cluster.stop()
+
+
+def test_mail_is_read_and_destroyed_on_a_full_disk(small_disk):
+    with Server(1, [small_disk("32m")]) as s, contextlib.closing(Client(s.m.add_frontend(web=True), "fred")) as user:
+        for number in range(60):
+            assert s.takes(b"X-Number: %d\r\n" % number + LARGE)
+        replica = Replica(user, user.account)
+        use_up(s, LARGE, 900)
+        wait_for(lambda: not s.takes(LARGE), "the disk is full")
+        replica.check(user)
+        ids = list(replica.objects["Email"])
+        assert len(ids) > 60 and sorted(user.call("Email/set", destroy=ids[:60])["destroyed"]) == sorted(ids[:60])
+        replica.check(user)
+        wait_for(lambda: s.takes(LARGE), "there is room again", 60)
+        replica.check(user)

@@ -170,12 +170,15 @@ def test_the_keywords_of_a_mailbox_are_limited(user):
     assert update_email(user, email, {"keywords/k0-0": True, "mailboxIds": {a: True}}) is None
 
 
-def test_many_emails_in_one_call(user):
-    a, = folders(user, "A")
+def test_many_emails_in_one_call(jmap_cluster, user):
+    a, *others = folders(user, "A", *(f"F{i}" for i in range(24)))
     texts = [message(str(i)) for i in range(500)]
     user.imap(b"APPEND INBOX" + b"".join(b" {%d+}\r\n%s" % (len(text), text) for text in texts))
     user.imap("EXAMINE INBOX")
     ids = re.findall(r"EMAILID \((\S+?)\)", "".join(user.imap("FETCH 1:* EMAILID")))
+    jmap_cluster.admin(f"SETQUOTA user/{user.name}/F0 (MESSAGE 0)")
+    r = user.call("Email/set", update={email: {"mailboxIds": dict.fromkeys([*others, a], True)} for email in ids})
+    assert [r["notUpdated"][email]["type"] for email in ids] == ["overQuota"] * 400 + ["rateLimit"] * 100
     r = user.call("Email/set", update={email: {"keywords/$seen": True, "mailboxIds": {a: True}} for email in ids})
     assert r["updated"] == dict.fromkeys(ids) and r["oldState"] and flags_in(user, "A") == [{"\\Seen"}] * 500
     assert user.call("Email/set", destroy=ids)["destroyed"] == ids and flags_in(user, "A") == []

@@ -1,9 +1,8 @@
 /* email_edit.c - the rounds, their places, and taking changes back. */
 #include "email_edit.h"
 
-#include "words.h"
-
-#define EDIT_SPARE_ROUNDS 8 /* for changes that miss their messages because of other clients */
+#define EDIT_MAX_CHANGES 10000 /* of all edits together, except that the first edit may need any number */
+#define EDIT_SPARE_ROUNDS 8    /* for changes that miss their messages because of other clients */
 
 _Static_assert(EMAIL_MILESTONES <= JMAP_MAX_ACTIONS, "each milestone needs a place");
 
@@ -63,19 +62,23 @@ static void reduce_keywords(struct email_edit *e, json_t *current)
 }
 
 /* A keyword that only some copies have must not leave with them. */
-static void keep_partial_keywords(const struct ledger *l, uint32_t email, struct wanted_set *s)
+static void keep_partial_keywords(const struct ledger *l, uint32_t email, json_t *current, struct wanted_set *s)
 {
-	const struct ledger_email *m = &l->emails[email];
-	uint32_t checked = m->keywords;
+	uint32_t checked = l->emails[email].keywords;
 
-	for (uint32_t i = m->copies; i != 0; checked = l->copies[i].keywords, i = l->copies[i].next) {
-		struct bytes rest = ledger_keywords(l, m->keywords), keyword;
+	for (uint32_t i = l->emails[email].copies; i != 0; i = l->copies[i].next) {
+		json_t *members, *value;
+		const char *keyword;
 
-		while (l->copies[i].keywords != checked && words_next(&rest, &keyword)) {
-			if (!bytes_has_word(ledger_keywords(l, l->copies[i].keywords), keyword) &&
-			    json_object_getn(s->named, (const char *)keyword.p, keyword.n) == NULL)
-				json_object_setn_new(s->named, (const char *)keyword.p, keyword.n, json_true());
+		if (l->copies[i].keywords == checked)
+			continue;
+		checked = l->copies[i].keywords;
+		members = email_keywords_in(l, checked);
+		json_object_foreach (current, keyword, value) {
+			if (json_object_get(members, keyword) == NULL && json_object_get(s->named, keyword) == NULL)
+				json_object_set(s->named, keyword, value);
 		}
+		json_decref(members);
 	}
 }
 
@@ -119,7 +122,7 @@ static void prepare_goals(struct jmap_call *c, struct email_edit *e, uint32_t em
 	remember_members(&e->earlier.keywords, &e->goal.keywords, keywords);
 	remember_members(&e->earlier.mailboxes, &e->goal.mailboxes, e->is_new ? NULL : mailboxes);
 	if (!e->goal.may_vanish && leaves_any_mailbox(&e->goal.mailboxes, mailboxes))
-		keep_partial_keywords(l, email, &e->goal.keywords);
+		keep_partial_keywords(l, email, keywords, &e->goal.keywords);
 	json_decref(keywords);
 	json_decref(mailboxes);
 }
@@ -188,8 +191,23 @@ static void prepare_edit_step(struct jmap_call *c, struct email_edit *e, const s
 		e->skipped_phases |= 1u << phase;
 }
 
+/* Count the first plan of E in *PLANNED. What an earlier attempt has begun must be completed. */
+static bool admit_edit(struct jmap_call *c, struct email_edit *e, const struct email_plan *p, size_t *planned)
+{
+	const bool is_optional = !e->is_undoing && (e->is_new || !e->was_begun) && p->count > 0 && *planned > 0;
+
+	if (is_optional && *planned + p->count > EDIT_MAX_CHANGES)
+		return jmap_refuse(c, "rateLimit", "one call may make %d changes in mailboxes; send this email again",
+		                   EDIT_MAX_CHANGES);
+	*planned += p->count;
+	/* A new copy may need both changes of keywords. */
+	e->rounds_left = p->count + 2 * p->count_in[PHASE_COPY] + EDIT_SPARE_ROUNDS;
+	e->has_planned = true;
+	return true;
+}
+
 /* Either finish E or prepare its step. False: it is refused, or the call has failed. */
-static bool plan_edit(struct jmap_call *c, struct email_edit *e, struct arena *a)
+static bool plan_edit(struct jmap_call *c, struct email_edit *e, struct arena *a, size_t *planned)
 {
 	const uint32_t email = ledger_find_email(jmap_ledger(c), bytes_of(e->id));
 	struct email_plan p = { .goal = &e->goal,
@@ -201,11 +219,8 @@ static bool plan_edit(struct jmap_call *c, struct email_edit *e, struct arena *a
 		end_without_email(c, e);
 		return true;
 	}
-	if (!email_plan_make(c, email, &p, a))
+	if (!email_plan_make(c, email, &p, a) || (!e->has_planned && !admit_edit(c, e, &p, planned)))
 		return false;
-	if (!e->has_planned) /* a new copy may need both changes of keywords */
-		e->rounds_left = p.count + 2 * p.count_in[PHASE_COPY] + EDIT_SPARE_ROUNDS;
-	e->has_planned = true;
 	e->is_finished = p.count == 0;
 	if (e->is_finished)
 		return true;
@@ -235,10 +250,10 @@ static bool run_edit_round(struct jmap_call *c, struct email_edit *edits, size_t
                            bool *is_last_r)
 {
 	struct mail_step **steps = arena_array(a, count, sizeof(*steps));
-	size_t running = 0;
+	size_t running = 0, planned = 0;
 
 	for (struct email_edit *e = edits; e < edits + count; e++) {
-		while (!e->is_finished && !plan_edit(c, e, a)) {
+		while (!e->is_finished && !plan_edit(c, e, a, &planned)) {
 			if (!give_up_edit(c, e))
 				return false;
 		}

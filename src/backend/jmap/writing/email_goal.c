@@ -171,14 +171,19 @@ json_t *wanted_set_apply(const struct wanted_set *s, json_t *members)
 	return members;
 }
 
-json_t *email_current_keywords(const struct ledger *l, uint32_t email)
+json_t *email_keywords_in(const struct ledger *l, uint32_t set)
 {
-	struct bytes rest = ledger_keywords(l, l->emails[email].keywords), keyword;
+	struct bytes rest = ledger_keywords(l, set), keyword;
 	json_t *keywords = json_object();
 
 	while (words_next(&rest, &keyword))
 		json_object_setn_new(keywords, (const char *)keyword.p, keyword.n, json_true());
 	return keywords;
+}
+
+json_t *email_current_keywords(const struct ledger *l, uint32_t email)
+{
+	return email_keywords_in(l, l->emails[email].keywords);
 }
 
 json_t *email_current_mailboxes(const struct ledger *l, uint32_t email)

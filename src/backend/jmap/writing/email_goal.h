@@ -33,6 +33,8 @@ bool wanted_set_has(const struct wanted_set *s, const char *name, bool is_member
 /* Change the object MEMBERS, whose values are true, as S demands. Returns MEMBERS. */
 json_t *wanted_set_apply(const struct wanted_set *s, json_t *members);
 
+/* A new object whose keys are the keywords of SET (ledger_keywords()). */
+json_t *email_keywords_in(const struct ledger *l, uint32_t set);
 /* New objects with the current values of these properties. */
 json_t *email_current_keywords(const struct ledger *l, uint32_t email);
 json_t *email_current_mailboxes(const struct ledger *l, uint32_t email);

@@ -37,14 +37,16 @@ static void convert_line_ends(struct jmap_call *c, struct buffer *message)
 	arena_fini(&scratch);
 }
 
-/* The newest Received field comes first, and has its date behind the last semicolon. */
+/* The newest Received field comes first, and has its date behind the last semicolon. A date in the future is
+ * ignored, because it would keep the email at the top of every list. */
 static void read_received_date(struct bytes message, int64_t *received)
 {
 	const struct bytes body = mime_field(mime_header_of(message), "Received");
 	const size_t semicolon = bytes_rfind(body, ';');
 	int64_t seconds, days;
 
-	if (semicolon < body.n && mime_date(bytes_from(body, semicolon + 1), &seconds, &days))
+	if (semicolon < body.n && mime_date(bytes_from(body, semicolon + 1), &seconds, &days) && seconds >= 0 &&
+	    seconds <= *received)
 		*received = seconds;
 }
 

@@ -26,25 +26,20 @@ struct email_planner {
 
 /* ---- keywords ---- */
 
-static void add_to_flags(struct flag_change *f, struct bytes *names, const char *keyword)
-{
-	const uint32_t flag = ledger_flag_of(bytes_of(keyword));
-
-	f->flags |= flag;
-	f->keywords = names;
-	if (flag == 0)
-		names[f->keyword_count++] = bytes_of(keyword);
-}
-
 struct flag_change email_flags_of(json_t *keywords, struct arena *a)
 {
 	struct bytes *names = arena_array(a, json_object_size(keywords), sizeof(*names));
-	struct flag_change f = { .how = INTENT_FLAGS_ADD };
+	struct flag_change f = { .how = INTENT_FLAGS_ADD, .keywords = names };
 	const char *keyword;
 	json_t *value;
 
-	json_object_foreach (keywords, keyword, value)
-		add_to_flags(&f, names, keyword);
+	json_object_foreach (keywords, keyword, value) {
+		const uint32_t flag = ledger_flag_of(bytes_of(keyword));
+
+		f.flags |= flag;
+		if (flag == 0)
+			names[f.keyword_count++] = bytes_of(keyword);
+	}
 	return f;
 }
 
@@ -87,14 +82,17 @@ static bool check_keyword_room(struct jmap_call *c, const struct ledger_folder *
 	                           folder->id, limit);
 }
 
-static bool any_copy_differs(const struct ledger *l, const struct holding *h, const char *keyword, bool is_wanted)
+/* Add to the object DIFFERING the keywords that SET lacks, or with !IS_WANTED those that it must lose. */
+static void add_differing_keywords(struct email_planner *p, uint32_t set, bool is_wanted, json_t *differing)
 {
-	for (size_t i = 0; i < h->count; i++) {
-		if ((i == 0 || h->copies[i].keywords != h->copies[i - 1].keywords) &&
-		    bytes_has_word(ledger_keywords(l, h->copies[i].keywords), bytes_of(keyword)) != is_wanted)
-			return true;
+	json_t *members = email_keywords_in(p->ledger, set), *value;
+	const char *keyword;
+
+	json_object_foreach (p->plan->goal->keywords.named, keyword, value) {
+		if (json_is_true(value) == is_wanted && (json_object_get(members, keyword) != NULL) != is_wanted)
+			json_object_set_new(differing, keyword, json_true());
 	}
-	return false;
+	json_decref(members);
 }
 
 /* ---- mailboxes ---- */
@@ -226,30 +224,47 @@ static void plan_change(struct email_planner *p, const struct holding *h, struct
 	plan->first = change;
 }
 
-static bool plan_keywords_in(struct email_planner *p, const struct holding *h, enum email_phase phase)
+static void release_keywords(void *keywords)
 {
-	const bool sets = phase == PHASE_SET_KEYWORDS;
-	json_t *named = p->plan->goal->keywords.named, *is_wanted;
-	struct bytes *names = arena_array(p->arena, json_object_size(named), sizeof(*names));
-	struct flag_change f = { .how = sets ? INTENT_FLAGS_ADD : INTENT_FLAGS_TAKE };
-	const char *keyword;
+	json_decref(keywords);
+}
 
-	json_object_foreach (named, keyword, is_wanted) {
-		if (json_is_true(is_wanted) == sets && any_copy_differs(p->ledger, h, keyword, sets))
-			add_to_flags(&f, names, keyword);
+static struct flag_change flags_to_change(struct email_planner *p, const struct holding *h, bool sets)
+{
+	json_t *differing = json_object();
+	struct flag_change f;
+
+	arena_on_free(p->arena, release_keywords, differing);
+	for (size_t i = 0; i < h->count; i++) {
+		if (i == 0 || h->copies[i].keywords != h->copies[i - 1].keywords)
+			add_differing_keywords(p, h->copies[i].keywords, sets, differing);
 	}
-	if (f.flags == 0 && f.keyword_count == 0)
-		return true;
-	plan_change(p, h, (struct email_change){ .phase = phase, .flags = f });
-	return may_change_flags(p->call, h->folder, &f) &&
-	       (!sets || !p->plan->checks_limits || check_keyword_room(p->call, h->folder, &f));
+	f = email_flags_of(differing, p->arena);
+	f.how = sets ? INTENT_FLAGS_ADD : INTENT_FLAGS_TAKE;
+	return f;
+}
+
+static bool has_same_keywords(const struct holding *a, const struct holding *b)
+{
+	return a->count == 1 && b->count == 1 && a->copies->keywords == b->copies->keywords;
 }
 
 static bool plan_keywords(struct email_planner *p, enum email_phase phase)
 {
-	for (size_t i = 0; i < p->held_count && !is_phase_skipped(p, phase); i++) {
-		if (!plan_keywords_in(p, &p->held[i], phase))
+	const bool sets = phase == PHASE_SET_KEYWORDS;
+	struct flag_change f = { .flags = 0 };
+
+	if (is_phase_skipped(p, phase) || json_object_size(p->plan->goal->keywords.named) == 0)
+		return true;
+	for (const struct holding *h = p->held; h < p->held + p->held_count; h++) {
+		if (h == p->held || !has_same_keywords(h, h - 1))
+			f = flags_to_change(p, h, sets);
+		if (f.flags == 0 && f.keyword_count == 0)
+			continue;
+		if (!may_change_flags(p->call, h->folder, &f) ||
+		    (sets && p->plan->checks_limits && !check_keyword_room(p->call, h->folder, &f)))
 			return false;
+		plan_change(p, h, (struct email_change){ .phase = phase, .flags = f });
 	}
 	return true;
 }

@@ -10,6 +10,8 @@ struct vacation vacation_from_record(const json_t *record)
 	return (struct vacation){ .is_enabled = registry_flag(record, "vacation"),
 		                  .subject = registry_text(record, "subject"),
 		                  .text = registry_text(record, "text"),
+		                  .html = registry_text(record, "html"),
+		                  .is_text_generated = registry_flag(record, "generated_text"),
 		                  .start = registry_number(record, "start"),
 		                  .end = registry_number(record, "end") };
 }
@@ -30,6 +32,8 @@ void vacation_to_record(const struct vacation *v, json_t *record)
 	registry_set_flag(record, "vacation", v->is_enabled);
 	registry_set_text(record, "subject", bytes_of(v->subject));
 	registry_set_text(record, "text", bytes_of(v->text));
+	registry_set_text(record, "html", bytes_of(v->html));
+	registry_set_flag(record, "generated_text", v->is_text_generated);
 	registry_set_number(record, "start", v->start);
 	registry_set_number(record, "end", v->end);
 }
@@ -44,6 +48,27 @@ void forwarding_to_record(const struct forwarding *f, json_t *record)
 	if (f->count == 0)
 		(void)json_object_del(record, "forward");
 	registry_set_flag(record, "no_copy", f->count > 0 && !f->keeps_copy);
+}
+
+/* A form in a browser may change line ends and the spaces around a text. */
+static bool is_same_vacation_text(struct bytes a, struct bytes b)
+{
+	for (a = bytes_trim(a), b = bytes_trim(b); a.n > 0 && b.n > 0; a = bytes_from(a, 1), b = bytes_from(b, 1)) {
+		a = bytes_from(a, bytes_starts(a, BYTES_LIT("\r\n")));
+		b = bytes_from(b, bytes_starts(b, BYTES_LIT("\r\n")));
+		if (a.p[0] != b.p[0])
+			return false;
+	}
+	return a.n == b.n;
+}
+
+void vacation_set_text(struct vacation *v, const char *text)
+{
+	if (!is_same_vacation_text(bytes_of(v->text), bytes_of(text))) {
+		v->html = "";
+		v->is_text_generated = false;
+	}
+	v->text = text;
 }
 
 bool vacation_is_active(const struct vacation *v, uint64_t now)
@@ -78,6 +103,10 @@ bool vacation_check(const struct vacation *v, uint64_t now, struct fault *why)
 		return fault_set(why, FAULT_CLIENT, "the subject must be one line of UTF-8 without control characters");
 	if (!is_plain_text(v->text, BYTES_LIT("\t\n")))
 		return fault_set(why, FAULT_CLIENT, "the text must be UTF-8 without control characters");
+	if (strlen(v->html) > MAX_VACATION_HTML)
+		return fault_set(why, FAULT_CLIENT, "the HTML is longer than %d bytes", MAX_VACATION_HTML);
+	if (!is_plain_text(v->html, BYTES_LIT("\t\n")))
+		return fault_set(why, FAULT_CLIENT, "the HTML must be UTF-8 without control characters");
 	if (!v->is_enabled)
 		return true;
 	if (v->text[strspn(v->text, " \t\r\n")] == '\0')

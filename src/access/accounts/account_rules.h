@@ -5,18 +5,22 @@
 
 #include "account.h"
 
-/* By account id: { "vacation": true, "subject", "text", "start", "end", "forward": [address...], "no_copy": true }. */
+/* By account id: { "vacation": true, "subject", "text", "generated_text": true, "html", "start", "end",
+ * "forward": [address...], "no_copy": true }. */
 #define RULES_RECORDS "rules/"
 
 #define MAX_VACATION_SUBJECT 500 /* bytes */
 #define MAX_VACATION_TEXT 8192
+#define MAX_VACATION_HTML 32768
 #define MAX_FORWARD_ADDRESSES 10
 
 struct vacation {
 	bool is_enabled;
 	const char *subject; /* empty: it is derived from the message */
 	const char *text;
-	uint64_t start, end; /* seconds since 1970, or 0. END is not included */
+	const char *html;       /* an alternative to TEXT; may be empty */
+	bool is_text_generated; /* the user has given none, or only HTML */
+	uint64_t start, end;    /* seconds since 1970, or 0. END is not included */
 };
 
 struct forwarding {
@@ -31,6 +35,9 @@ struct forwarding forwarding_from_record(const json_t *record);
 /* The strings may be those of RECORD. */
 void vacation_to_record(const struct vacation *v, json_t *record);
 void forwarding_to_record(const struct forwarding *f, json_t *record);
+
+/* Replace the text. If that changes it, the HTML is dropped, because it would still have the old message. */
+void vacation_set_text(struct vacation *v, const char *text);
 
 /* Whether mail that arrives at NOW is answered. */
 bool vacation_is_active(const struct vacation *v, uint64_t now);

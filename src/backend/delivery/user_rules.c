@@ -2,6 +2,7 @@
  * "variables" nor "encoded-character", so the user's text has no special meaning in it. */
 #include "user_rules.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "account_rules.h"
@@ -79,6 +80,22 @@ static void write_string(struct buffer *to, const char *text)
 	buffer_add_u8(to, '"');
 }
 
+/* Neither part can contain the boundary, which is made of their hashes. Sieve encodes the parts. */
+static void write_vacation_alternatives(struct buffer *to, const struct vacation *v)
+{
+	struct arena a = { 0 };
+	const char *boundary = arena_printf(&a, "=_%016" PRIx64 "%016" PRIx64, entry_hash(bytes_of(v->text)),
+	                                    entry_hash(bytes_of(v->html)));
+
+	buffer_add_str(to, " :mime");
+	write_string(to, arena_printf(&a,
+	                              "Content-Type: multipart/alternative; boundary=\"%s\"\r\n\r\n"
+	                              "--%s\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n%s\r\n"
+	                              "--%s\r\nContent-Type: text/html; charset=utf-8\r\n\r\n%s\r\n--%s--\r\n",
+	                              boundary, boundary, v->text, boundary, v->html, boundary));
+	arena_fini(&a);
+}
+
 static void write_script(struct buffer *to, const struct rules *rules, bool must_keep)
 {
 	buffer_add_str(to, "require [\"copy\", \"vacation\"];\n");
@@ -91,7 +108,10 @@ static void write_script(struct buffer *to, const struct rules *rules, bool must
 		return;
 	buffer_add_str(to, "vacation :subject");
 	write_string(to, rules->vacation.subject);
-	write_string(to, rules->vacation.text);
+	if (rules->vacation.html[0] != '\0')
+		write_vacation_alternatives(to, &rules->vacation);
+	else
+		write_string(to, rules->vacation.text);
 	buffer_add_str(to, ";\n");
 }
 

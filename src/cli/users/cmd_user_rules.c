@@ -111,7 +111,7 @@ static struct vacation changed_vacation(const struct args *a, const json_t *reco
 	if (args_has(a, "--subject"))
 		v.subject = args_text(a, "--subject");
 	if (args_has(a, "--text"))
-		v.text = args_text(a, "--text");
+		vacation_set_text(&v, args_text(a, "--text"));
 	v.start = args_number(a, "--start", v.start);
 	v.end = args_number(a, "--end", v.end);
 	return v;

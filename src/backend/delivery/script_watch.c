@@ -10,6 +10,8 @@
 #include "event_script.h"
 #include "filter.h"
 #include "imap_event.h"
+#include "mailbox_type.h"
+#include "outbox.h"
 #include "registry.h"
 #include "scripts.h"
 #include "sieve_check.h"
@@ -182,10 +184,12 @@ static void examine_for_scripts(struct script_watch *w, struct store_view *v, ma
 {
 	struct mailbox m;
 	struct fault why;
-	const bool is_served = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && !names_is_moving(m.name) &&
-	                       !names_is_deleted(m.name, NULL, NULL);
+	const bool exists = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK;
+	const bool is_served = exists && !names_is_moving(m.name) && !names_is_deleted(m.name, NULL, NULL);
 	const bool is_inbox = is_served && names_is_user_root(m.name);
 
+	if (exists && mailbox_type_of(m.acl) == MAILBOX_JMAP_SUBMISSIONS)
+		outbox_examine_submissions(w->backend->outbox, id);
 	if (is_served && store_view_has_events(v, id))
 		event_queue_add(w->backend->event_queue, id, m.name);
 	if (what == STORE_CHANGE_EVENTS)

@@ -10,4 +10,8 @@ layer_sources += files(
   'outbox_smtp.c',
   'outbox_turns.c',
   'outbox_work.c',
+  'submission_notice.c',
+  'submission_queue.c',
+  'submission_store.c',
+  'submission_work.c',
 )

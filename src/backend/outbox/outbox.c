@@ -5,8 +5,8 @@
 #include "clock.h"
 #include "json.h"
 #include "metric.h"
-#include "outbox_private.h"
 #include "send_limit.h"
+#include "submission_private.h"
 #include "thread.h"
 #include "trace.h"
 
@@ -29,6 +29,14 @@ void outbox_sleep(struct outbox *o, unsigned seen, uint64_t ms)
 	(void)pthread_mutex_lock(&o->lock);
 	if (o->wakes == seen)
 		(void)pthread_cond_timedwait(&o->woken, &o->lock, &until);
+	(void)pthread_mutex_unlock(&o->lock);
+}
+
+void outbox_note_deferral(struct outbox *o, const struct fault *why)
+{
+	(void)pthread_mutex_lock(&o->lock);
+	o->last_deferral = *why;
+	o->deferred++;
 	(void)pthread_mutex_unlock(&o->lock);
 }
 
@@ -104,6 +112,7 @@ struct outbox *outbox_new(struct backend *b, struct fault *why)
 	(void)pthread_condattr_destroy(&monotonic);
 	for (size_t i = 0; i < LANE_KINDS; i++)
 		lane_init(&o->lanes[i], o, (enum lane_kind)i);
+	o->submissions = submission_queue_new(o);
 	o->send_limit = send_limit_new();
 	if (!thread_start(&o->thread, "outbox", watch_outboxes, o, why))
 		outbox_free(&o);
@@ -128,6 +137,7 @@ void outbox_join(struct outbox *o)
 	if (o == NULL)
 		return;
 	(void)pthread_join(o->thread, NULL);
+	submission_queue_join(o->submissions);
 	for (size_t i = 0; i < LANE_KINDS; i++) {
 		for (size_t k = 0; k < o->lanes[i].worker_count; k++)
 			(void)pthread_join(o->lanes[i].workers[k].thread, NULL);
@@ -142,6 +152,7 @@ void outbox_free(struct outbox **o)
 		;
 	for (size_t i = 0; i < LANE_KINDS; i++)
 		lane_fini(&(*o)->lanes[i]);
+	submission_queue_free(&(*o)->submissions);
 	send_limit_free(&(*o)->send_limit);
 	(void)pthread_cond_destroy(&(*o)->woken);
 	(void)pthread_mutex_destroy(&(*o)->lock);
@@ -156,7 +167,7 @@ struct send_limit *outbox_send_limit(struct outbox *o)
 
 static uint64_t waiting_jobs(const struct outbox *o)
 {
-	uint64_t jobs = 0;
+	uint64_t jobs = submission_queue_backlog(o->submissions).jobs;
 
 	for (size_t i = 0; i < PARTITIONS_MAX; i++)
 		jobs += o->counts[i].jobs;
@@ -166,7 +177,8 @@ static uint64_t waiting_jobs(const struct outbox *o)
 static uint64_t oldest_job_s(const struct outbox *o)
 {
 	const int64_t now = clock_wall_s();
-	int64_t oldest = now;
+	const int64_t submitted = submission_queue_backlog(o->submissions).oldest;
+	int64_t oldest = submitted != 0 && submitted < now ? submitted : now;
 
 	for (size_t i = 0; i < PARTITIONS_MAX; i++) {
 		const int64_t time = o->counts[i].oldest;
@@ -188,7 +200,7 @@ void outbox_status_json(struct outbox *o, struct buffer *to)
 
 void outbox_problems_json(struct outbox *o, struct buffer *to)
 {
-	const uint64_t age = oldest_job_s(o);
+	const uint64_t age = oldest_job_s(o), jobs = waiting_jobs(o);
 	struct bytes reason;
 	char *text;
 
@@ -196,8 +208,8 @@ void outbox_problems_json(struct outbox *o, struct buffer *to)
 		return;
 	(void)pthread_mutex_lock(&o->lock);
 	reason = trace_censor(bytes_of(o->deferred > 0 ? o->last_deferral.what : "no attempt has failed"));
-	text = must_printf("%llu jobs wait in the outbox, the oldest for %llu s: %.*s",
-	                   (unsigned long long)waiting_jobs(o), (unsigned long long)age, BYTES_FMT(reason));
+	text = must_printf("%llu jobs wait in the outbox, the oldest for %llu s: %.*s", (unsigned long long)jobs,
+	                   (unsigned long long)age, BYTES_FMT(reason));
 	(void)pthread_mutex_unlock(&o->lock);
 	json_sep(to);
 	json_add_text(to, bytes_of(text));

@@ -6,6 +6,7 @@
 #include "user_jobs.h"
 
 #define XFILE_LOOK_MS 100
+#define NO_SPACE_PAUSE_MS 1000
 
 void call_on_loop(struct outbox *o, loop_fn *begin, struct loop_call *c)
 {
@@ -42,6 +43,17 @@ struct intent_answer outbox_commit(struct outbox *o, size_t partition, struct in
 
 	call_on_loop(o, begin_commit_call, &c.call);
 	return c.request.answer;
+}
+
+struct intent_answer outbox_commit_with_space(struct outbox *o, size_t partition, struct intent *in, struct arena *a)
+{
+	for (;;) {
+		const struct intent_answer answer = outbox_commit(o, partition, in, a);
+
+		if (answer.result != STORE_NO_SPACE || o->is_stopping)
+			return answer;
+		outbox_sleep(o, o->wakes, NO_SPACE_PAUSE_MS);
+	}
 }
 
 struct locate_call {

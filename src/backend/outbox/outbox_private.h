@@ -68,6 +68,7 @@ struct outbox {
 	struct backend *backend;
 	pthread_t thread;
 	struct lane lanes[LANE_KINDS];
+	struct submission_queue *submissions;
 	struct send_limit *send_limit;
 	atomic_bool is_stopping, is_broken_off;
 	atomic_uint busy;
@@ -93,6 +94,8 @@ struct outbox {
 void outbox_wake(struct outbox *o);
 /* Sleep for MS, or until o->wakes is not SEEN any more. */
 void outbox_sleep(struct outbox *o, unsigned seen, uint64_t ms);
+/* Count an attempt after which its job waits. */
+void outbox_note_deferral(struct outbox *o, const struct fault *why);
 /* A view of PARTITION alone, and its outbox. NULL: it has none. */
 struct store_view *outbox_view(struct outbox *o, size_t partition, struct mailbox *m_r);
 
@@ -116,6 +119,8 @@ void call_on_loop(struct outbox *o, loop_fn *begin, struct loop_call *c);
 void end_loop_call(void *arg);
 /* As backend_submit_to(); the answer's lists live in A. */
 struct intent_answer outbox_commit(struct outbox *o, size_t partition, struct intent *in, struct arena *a);
+/* The same, but a full disk is waited for, or what is sent would be sent again and again. */
+struct intent_answer outbox_commit_with_space(struct outbox *o, size_t partition, struct intent *in, struct arena *a);
 /* The other server that has MAILBOX, in A. DONE, LATER, NO_MAILBOX. */
 enum attempt outbox_locate(struct outbox *o, struct bytes mailbox, struct arena *a, const char **server_r,
                            struct fault *why);
@@ -135,12 +140,19 @@ struct program_end {
 enum attempt outbox_run_to_end(struct outbox *o, const char *const *argv, struct bytes input, struct program_end *end_r,
                                struct fault *why);
 
+struct recipient_result {
+	enum attempt attempt;
+	const char *reply; /* of the SMTP server, as one line; NULL: the result of the message applies */
+};
+
 /* outbox_mta.c: MAY_SEND(ARG) is asked once, as late as possible, before the MTA can accept MESSAGE. */
 struct outgoing {
 	const struct outbox_job *job;
 	struct bytes message;
 	bool (*may_send)(void *arg);
 	void *arg;
+	/* One for each recipient, zeroed. NULL: a recipient that is refused stops the message for all. */
+	struct recipient_result *results;
 };
 enum attempt outbox_send(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
 /* outbox_smtp.c: the same by smtp_host, for an envelope without control characters. */

@@ -16,6 +16,7 @@
 #include "utf8.h"
 
 #define SMTP_LOGIN_NEEDED 530 /* the operator's to repair, and no verdict on the message */
+#define SMTP_CLOSING 421
 #define SMTP_MAX_REPLY_LINE 4096
 #define SMTP_QUIT_MS 1000
 #define SMTP_CHUNK 16384
@@ -27,6 +28,7 @@ struct smtp_client {
 	bool offers_8bitmime, offers_smtputf8;
 	bool has_sent_all;
 	unsigned code;       /* of the reply to the transaction's last command; 0: it has none */
+	char reply[256];     /* that reply, as one line of printable ASCII */
 	char refusal[200];   /* the server's first; empty: none */
 	const char *problem; /* other than a refusal; NULL: none */
 };
@@ -156,7 +158,27 @@ static bool open_smtp(struct smtp_client *s)
 static bool write_smtp(struct smtp_client *s, struct bytes data)
 {
 	s->code = 0;
+	s->reply[0] = '\0';
 	return check_smtp_stream(s, client_stream_write(s->stream, data, NULL));
+}
+
+/* Further lines lose the codes that they share with the first (RFC 8621 section 7). */
+static void join_smtp_reply(struct smtp_client *s, const struct lmtp_reply *line)
+{
+	const struct bytes status = bytes_sub(line->text, 0, bytes_find(line->text, ' ') + 1);
+	size_t n = strlen(s->reply);
+	struct bytes text = line->text;
+
+	if (n == 0)
+		(void)snprintf(s->reply, sizeof(s->reply), "%u", line->code);
+	else if (status.n > 0 && ascii_is_digit(status.p[0]) && bytes_starts(bytes_from(bytes_of(s->reply), 4), status))
+		text = bytes_from(text, status.n);
+	n = strlen(s->reply);
+	(void)snprintf(s->reply + n, sizeof(s->reply) - n, " %.*s", BYTES_FMT(text));
+	for (char *c = s->reply + n; *c != '\0'; c++) {
+		if (*c < ' ' || *c > '~')
+			*c = '?';
+	}
 }
 
 /* Whether the next reply has the first digit WANTED. */
@@ -174,6 +196,7 @@ static bool expect_smtp_reply(struct smtp_client *s, unsigned wanted)
 			break;
 		}
 		note_smtp_refusal(s, line);
+		join_smtp_reply(s, &reply);
 		s->code = reply.is_last ? reply.code : 0;
 		buffer_clear(&input);
 	}
@@ -211,6 +234,30 @@ static bool is_utf8_header(struct bytes header)
 	return header.n == 0;
 }
 
+static enum attempt attempt_of_smtp_refusal(unsigned code)
+{
+	return code >= 500 && code != SMTP_LOGIN_NEEDED ? ATTEMPT_REFUSED : ATTEMPT_LATER;
+}
+
+/* Whether the message can be sent. */
+static bool send_smtp_recipients(struct smtp_client *s, const struct outgoing *mail, const char *const *to)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; i < mail->job->recipient_count; i++) {
+		const bool is_accepted = run_smtp_command(s, arena_printf(s->arena, "RCPT TO:<%s>\r\n", to[i]), 2);
+
+		if (!is_accepted && (mail->results == NULL || s->code < 400 || s->code == SMTP_CLOSING))
+			return false;
+		if (mail->results != NULL)
+			mail->results[i] = (struct recipient_result){ is_accepted ? ATTEMPT_DONE
+				                                                  : attempt_of_smtp_refusal(s->code),
+				                                      arena_str(s->arena, bytes_of(s->reply)) };
+		has_any = has_any || is_accepted;
+	}
+	return has_any;
+}
+
 /* What a server does not offer is not declared: most of those take the message all the same, and the others refuse it.
  * Nor is a header in another charset, as the message could then be relayed only to servers with SMTPUTF8. */
 static bool send_smtp_envelope(struct smtp_client *s, const struct outgoing *mail)
@@ -231,9 +278,7 @@ static bool send_smtp_envelope(struct smtp_client *s, const struct outgoing *mai
 	                                   s->offers_8bitmime && !bytes_is_ascii(mail->message) ? " BODY=8BITMIME" : "",
 	                                   s->offers_smtputf8 && is_utf8 ? " SMTPUTF8" : ""),
 	                      2);
-	for (size_t i = 0; ok && i < job->recipient_count; i++)
-		ok = run_smtp_command(s, arena_printf(s->arena, "RCPT TO:<%s>\r\n", to[i]), 2);
-	return ok;
+	return ok && send_smtp_recipients(s, mail, to);
 }
 
 /* CR and LF go out in pairs only, or a server might see the message's end, and commands, in its text. */
@@ -293,9 +338,18 @@ static enum attempt explain_smtp_failure(const struct smtp_client *s, struct fau
 	                                                                  : "its reply does not fit the command");
 
 	(void)fault_set(why, FAULT_TRANSIENT, "smtp_host: %.*s", BYTES_FMT(reason));
-	if (s->code >= 500 && s->code != SMTP_LOGIN_NEEDED)
-		return ATTEMPT_REFUSED;
-	return s->code >= 400 || !s->has_sent_all ? ATTEMPT_LATER : ATTEMPT_UNKNOWN;
+	return s->code >= 400 || !s->has_sent_all ? attempt_of_smtp_refusal(s->code) : ATTEMPT_UNKNOWN;
+}
+
+/* The failure of a message applies to each recipient that was not refused before. */
+static void fail_smtp_recipients(const struct smtp_client *s, const struct outgoing *mail, enum attempt result)
+{
+	const char *reply = s->code >= 400 ? arena_str(s->arena, bytes_of(s->reply)) : NULL;
+
+	for (size_t i = 0; mail->results != NULL && i < mail->job->recipient_count; i++) {
+		if (mail->results[i].attempt == ATTEMPT_DONE)
+			mail->results[i] = (struct recipient_result){ result, reply };
+	}
 }
 
 enum attempt outbox_send_by_smtp(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why)
@@ -303,8 +357,12 @@ enum attempt outbox_send_by_smtp(struct outbox *o, const struct outgoing *mail, 
 	struct smtp_client s = { .outbox = o, .arena = a };
 	enum attempt result = ATTEMPT_DONE;
 
-	if (!open_smtp(&s) || !send_smtp_message(&s, mail))
+	if (!open_smtp(&s) || !send_smtp_message(&s, mail)) {
 		result = explain_smtp_failure(&s, why);
+		fail_smtp_recipients(&s, mail, result);
+	} else if (s.refusal[0] != '\0') {
+		(void)explain_smtp_failure(&s, why); /* of some recipients */
+	}
 	client_stream_set_deadline(s.stream, clock_mono_ms() + SMTP_QUIT_MS);
 	if (s.problem == NULL)
 		(void)run_smtp_command(&s, "QUIT\r\n", 2);

@@ -15,7 +15,6 @@
 #include "trace_header.h"
 
 #define SALVAGED_KEEP_S (7 * 86400)
-#define NO_SPACE_PAUSE_MS 1000
 
 struct job_work {
 	struct outbox *outbox;
@@ -36,16 +35,12 @@ bool outbox_may_expunge(const struct message *m)
 	return (m->flags & IMAP_FLAG_FLAGGED) == 0 || clock_wall_s() - m->savedate > SALVAGED_KEEP_S;
 }
 
-/* Whether IN has changed the message. A full disk is waited for, or what is sent would be sent again and again. */
+/* Whether IN has changed the message. */
 static bool commit_for_job(struct job_work *w, struct intent *in)
 {
-	for (;;) {
-		const struct intent_answer answer = outbox_commit(w->outbox, w->at->partition, in, &w->arena);
+	const struct intent_answer answer = outbox_commit_with_space(w->outbox, w->at->partition, in, &w->arena);
 
-		if (answer.result != STORE_NO_SPACE || w->outbox->is_stopping)
-			return answer.result == STORE_OK && answer.uid_count > 0;
-		outbox_sleep(w->outbox, w->outbox->wakes, NO_SPACE_PAUSE_MS);
-	}
+	return answer.result == STORE_OK && answer.uid_count > 0;
 }
 
 static bool set_job_value(struct job_work *w, struct bytes value, bool is_set)
@@ -253,16 +248,11 @@ static void trace_job(const struct job_work *w, enum trace_kind kind)
 
 static void defer_job(struct job_work *w)
 {
-	struct outbox *o = w->outbox;
-
 	if (w->is_taken)
 		(void)set_job_value(w, w->value, true);
 	log_event(LOG_WARNING, "outbox.job.deferred", LOG_OUTBOX_JOB(w),
 	          LOG_BYTES("why", trace_censor(bytes_of(w->why.what))));
-	(void)pthread_mutex_lock(&o->lock);
-	o->last_deferral = w->why;
-	o->deferred++;
-	(void)pthread_mutex_unlock(&o->lock);
+	outbox_note_deferral(w->outbox, &w->why);
 }
 
 /* False: that is not journaled. */

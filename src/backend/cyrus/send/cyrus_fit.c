@@ -6,6 +6,7 @@
 #include "cyrus_files.h"
 #include "sieve.h"
 #include "sieve_records.h"
+#include "submission_store.h"
 #include "view_keywords.h"
 #include "view_others.h"
 #include "view_scripts.h"
@@ -106,6 +107,9 @@ static void fit_mailbox(struct fitting *f, const struct mailbox *m)
 			keyword_slots_of(store_view_keywords(f->view, m), msg.keywords, &more);
 			keyword_set_join(&keywords, &more);
 		}
+		if (mailbox_type_of(m->acl) == MAILBOX_JMAP_SUBMISSIONS && submission_is_job(f->view, m->id, msg.uid))
+			f->fn(f->arg, true,
+			      "a message is waiting to be sent, which Cyrus would not do: wait, or cancel it");
 		if (msg.size == 0)
 			f->fn(f->arg, true,
 			      arena_printf(&f->arena, "Cyrus takes no empty message: expunge UID %u of %.*s", msg.uid,

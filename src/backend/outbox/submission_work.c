@@ -1,0 +1,378 @@
+/* submission_work.c - one attempt at a user's submission. Each step is journaled, and can be repeated by the next
+ * master:
+ *
+ *  1. The job is claimed just before the MTA can accept it. That fails if the user has cancelled it, or has moved.
+ *  2. The result for each recipient is stored. The claim is released if the MTA certainly does not have the message.
+ *  3. The user gets a notice about the recipients that have failed.
+ *  4. If no recipient is left, the record is written and the message is expunged. */
+#include <stdlib.h>
+
+#include "account_login.h"
+#include "body.h"
+#include "clock.h"
+#include "jmap_json.h"
+#include "log.h"
+#include "move_gate.h"
+#include "outbox_file.h"
+#include "registry.h"
+#include "submission_private.h"
+#include "trace.h"
+
+#define SUBMISSION_MAX_PAUSE_S 256
+#define SUBMISSION_RECHECK_S 3600
+/* A job that is found this long after its expiry, as in a restored backup, is not tried any more. */
+#define SUBMISSION_STALE_S 3600
+
+#define SUBMISSION_RECORD_LIFE_S (7 * 86400)
+#define SUBMISSION_MAX_RECORDS 100
+/* More are kept for a short time, so that a client sees the results of a large call. */
+#define SUBMISSION_RECENT_S 300
+#define SUBMISSION_MAX_RECENT_RECORDS 1000
+
+struct submission_run {
+	struct outbox *outbox;
+	struct arena arena;
+	struct submissions all;
+	struct bytes user;
+	struct fault why;
+
+	struct submission_entry *job;
+	json_t *value, *object;
+	struct buffer text;
+	bool is_outdated; /* a change of the job has failed */
+};
+
+static struct intent_answer commit_submission(struct submission_run *r, struct intent *in)
+{
+	return outbox_commit_with_space(r->outbox, partition_of(r->all.mailbox), in, &r->arena);
+}
+
+static bool store_submission(struct submission_run *r, int64_t due)
+{
+	struct intent_answer answer;
+
+	registry_set_number(r->value, SUBMISSION_ATTEMPTS, registry_number(r->value, SUBMISSION_ATTEMPTS) + 1);
+	answer = commit_submission(r,
+	                           submission_job_intent(untagged(r->all.mailbox), r->job, due, r->value, &r->arena));
+	r->is_outdated = answer.result != STORE_OK || answer.uid_count == 0;
+	r->job->message.modseq = answer.modseq;
+	r->job->time = due;
+	return !r->is_outdated;
+}
+
+static bool claim_submission(void *arg)
+{
+	struct submission_run *r = arg;
+
+	registry_set_flag(r->value, SUBMISSION_CLAIMED, true);
+	return store_submission(r, r->job->time);
+}
+
+static bool load_submitted_text(struct submission_run *r)
+{
+	struct body_handle h;
+	struct store_view *v;
+	bool ok;
+
+	if (r->text.n > 0)
+		return true;
+	v = backend_view(r->outbox->backend, &r->why);
+	ok = v != NULL && body_of(v, &r->job->message, &h, &r->why) == BODY_OK;
+	store_view_close(&v);
+	return ok && body_read_blocking(&h, BODY_ALL, &r->text, &r->why) == BODY_OK;
+}
+
+/* The envelope, with the recipients that are still queued. */
+static struct outbox_job remaining_envelope(struct submission_run *r)
+{
+	json_t *statuses = json_object_get(r->object, "deliveryStatus"), *status;
+	const json_t *from = json_object_get(json_object_get(r->object, "envelope"), "mailFrom");
+	struct bytes *recipients = arena_array(&r->arena, json_object_size(statuses), sizeof(*recipients));
+	struct outbox_job envelope = { .sender = jmap_bytes(json_object_get(from, "email")), .recipients = recipients };
+	const char *address;
+
+	json_object_foreach (statuses, address, status) {
+		if (bytes_equal_str(jmap_bytes(json_object_get(status, "delivered")), "queued"))
+			recipients[envelope.recipient_count++] = bytes_of(address);
+	}
+	return envelope;
+}
+
+/* The mail of a disabled account waits, because it may be an intruder's. */
+static bool sender_is_enabled(struct submission_run *r)
+{
+	struct registry_txn *t = registry_read();
+	struct account account;
+	const bool ok = !account_by_exact_name(t, r->user, &account) || account_check_enabled(&account, &r->why);
+
+	registry_end(&t);
+	return ok;
+}
+
+/* How many seconds ago the job has expired; negative if it has not. */
+static int64_t submission_overdue_s(const struct submission_run *r)
+{
+	return clock_wall_s() - r->job->message.internaldate -
+	       (int64_t)config_number(r->outbox->backend->cfg, "outbox_expire_s");
+}
+
+static enum attempt send_submission(struct submission_run *r, struct outgoing *mail)
+{
+	if (submission_overdue_s(r) >= SUBMISSION_STALE_S) {
+		(void)fault_set(&r->why, FAULT_OPERATOR, "it was found too late");
+		return ATTEMPT_LATER;
+	}
+	if (!sender_is_enabled(r) || !load_submitted_text(r))
+		return ATTEMPT_LATER;
+	mail->message = buffer_bytes(&r->text);
+	return outbox_send(r->outbox, mail, &r->arena, &r->why);
+}
+
+/* Set the status of one recipient, and return DONE, REFUSED or LATER. */
+static enum attempt note_recipient_result(struct submission_run *r, struct bytes address,
+                                          struct recipient_result result)
+{
+	const char *key = arena_str(&r->arena, address), *delivered = "queued";
+	const char *reply = "451 4.4.1 The message could not be passed to the mail server yet";
+	enum attempt outcome = ATTEMPT_LATER;
+
+	if (result.attempt == ATTEMPT_DONE) {
+		outcome = ATTEMPT_DONE;
+		delivered = "unknown";
+		reply = "250 2.0.0 The mail server has accepted the message";
+		(void)json_object_set_new(r->object, "undoStatus", json_string("final"));
+	} else if (result.attempt == ATTEMPT_REFUSED || submission_overdue_s(r) >= 0) {
+		outcome = ATTEMPT_REFUSED;
+		delivered = "no";
+		reply = result.attempt == ATTEMPT_REFUSED ? "554 5.0.0 The mail server has refused the message"
+		                                          : "554 5.4.7 The message could not be sent in time";
+		if (json_object_get(r->value, SUBMISSION_UNREPORTED) == NULL)
+			(void)json_object_set_new(r->value, SUBMISSION_UNREPORTED, json_array());
+		(void)json_array_append_new(json_object_get(r->value, SUBMISSION_UNREPORTED), json_string(key));
+	}
+	(void)json_object_set_new(json_object_get(r->object, "deliveryStatus"), key,
+	                          submission_status(delivered, result.reply != NULL ? result.reply : reply));
+	return outcome;
+}
+
+#define LOG_SUBMISSION(r, to) \
+	LOG_BYTES("job", (r)->job->id), LOG_STR("kind", "submission"), LOG_BYTES("user", (r)->user), \
+		LOG_BYTES("to", trace_censor(to))
+
+/* EXAMPLES has one recipient for each outcome that has occurred. */
+static void log_submission(struct submission_run *r, const struct bytes examples[ATTEMPT_NO_MAILBOX])
+{
+	if (examples[ATTEMPT_DONE].n > 0) {
+		log_event(LOG_INFO, "outbox.job.done", LOG_SUBMISSION(r, examples[ATTEMPT_DONE]));
+		r->outbox->sent++;
+	}
+	if (examples[ATTEMPT_REFUSED].n > 0) {
+		log_event(LOG_WARNING, "outbox.job.failed", LOG_SUBMISSION(r, examples[ATTEMPT_REFUSED]),
+		          LOG_BYTES("why", trace_censor(bytes_of(r->why.what))));
+		r->outbox->failed++;
+	}
+	if (examples[ATTEMPT_LATER].n > 0) {
+		log_event(LOG_WARNING, "outbox.job.deferred", LOG_SUBMISSION(r, examples[ATTEMPT_LATER]),
+		          LOG_BYTES("why", trace_censor(bytes_of(r->why.what))));
+		outbox_note_deferral(r->outbox, &r->why);
+	}
+}
+
+/* The pause is a quarter of the job's age. */
+static int64_t next_submission_attempt(const struct submission_run *r)
+{
+	const int64_t now = clock_wall_s(), pause = (now - r->job->message.internaldate) / 4;
+
+	return now + (pause < 1 ? 1 : pause > SUBMISSION_MAX_PAUSE_S ? SUBMISSION_MAX_PAUSE_S : pause);
+}
+
+/* False: the result is not journaled. */
+static bool attempt_submission(struct submission_run *r, const struct outbox_job *envelope)
+{
+	struct recipient_result *results = arena_array(&r->arena, envelope->recipient_count, sizeof(*results));
+	struct outgoing mail = { .job = envelope, .may_send = claim_submission, .arg = r, .results = results };
+	const bool was_claimed = registry_flag(r->value, SUBMISSION_CLAIMED);
+	const enum attempt result = send_submission(r, &mail);
+	struct bytes examples[ATTEMPT_NO_MAILBOX] = { { NULL, 0 } };
+
+	if (r->is_outdated)
+		return false;
+	for (size_t i = 0; i < envelope->recipient_count; i++) {
+		if (results[i].reply == NULL)
+			results[i].attempt = result;
+		examples[note_recipient_result(r, envelope->recipients[i], results[i])] = envelope->recipients[i];
+	}
+	if (result != ATTEMPT_REFUSED && submission_overdue_s(r) >= 0)
+		(void)fault_context(&r->why, "expired");
+	log_submission(r, examples);
+	registry_set_flag(r->value, SUBMISSION_CLAIMED, was_claimed || result == ATTEMPT_UNKNOWN);
+	if (examples[ATTEMPT_LATER].n > 0)
+		return store_submission(r, next_submission_attempt(r));
+	(void)json_object_set_new(r->object, "undoStatus", json_string("final"));
+	return store_submission(r, r->job->time);
+}
+
+/* The id of the delivery is the same if the next master repeats this. */
+static bool file_submission_notice(struct submission_run *r)
+{
+	const int64_t now = clock_wall_s();
+	const char *id = arena_printf(&r->arena, "%.*s.%llu", BYTES_FMT(r->job->id),
+	                              (unsigned long long)registry_number(r->value, SUBMISSION_ATTEMPTS));
+	struct bytes words[XFILE_WORDS] = { [XFILE_ID] = bytes_of(id),
+		                            [XFILE_USER] = r->user,
+		                            [XFILE_DATE] = bytes_of(arena_printf(&r->arena, "%lld", (long long)now)) };
+	struct buffer notice = { 0 };
+	enum attempt result;
+
+	(void)load_submitted_text(r);
+	submission_notice_write(&notice, r->value, id, r->outbox->backend->server, buffer_bytes(&r->text), now);
+	words[XFILE_MESSAGE] = buffer_bytes(&notice);
+	result = outbox_file(r->outbox, words, &r->arena, &r->why);
+	buffer_fini(&notice);
+	return result == ATTEMPT_DONE || result == ATTEMPT_REFUSED;
+}
+
+static bool report_failed_recipients(struct submission_run *r)
+{
+	if (json_object_get(r->value, SUBMISSION_UNREPORTED) == NULL || registry_flag(r->value, SUBMISSION_UNLISTED))
+		return true;
+	if (!file_submission_notice(r))
+		return false;
+	(void)json_object_del(r->value, SUBMISSION_UNREPORTED);
+	return store_submission(r, r->job->time);
+}
+
+static bool expunge_submission(struct submission_run *r)
+{
+	const struct uid_range uid = { r->job->message.uid, r->job->message.uid };
+	struct intent in = { .op = INTENT_EXPUNGE,
+		             .expunge = { .mailbox = untagged(r->all.mailbox), .uids = &uid, .uid_count = 1 } };
+
+	return commit_submission(r, &in).result == STORE_OK;
+}
+
+/* If the user has destroyed the submission, the record of that stays. */
+static bool finish_submission(struct submission_run *r)
+{
+	const struct attribute_change *record = submission_attribute(r->job->id, clock_wall_s(), r->object, &r->arena);
+	struct intent *in = submission_record_intent(untagged(r->all.mailbox), record, 1, &r->arena);
+
+	in->attribute.only_new = true;
+	return (registry_flag(r->value, SUBMISSION_UNLISTED) || commit_submission(r, in).result == STORE_OK) &&
+	       expunge_submission(r);
+}
+
+/* A salvage can bring a second job for one submission. */
+static bool submission_is_over(const struct submission_run *r)
+{
+	json_t *record = submission_parse(submission_find(&r->all.records, r->job->id));
+	const bool is_over = json_object_get(record, "id") != NULL;
+
+	json_decref(record);
+	return is_over;
+}
+
+/* False: a step has failed. */
+static bool advance_submission(struct submission_run *r)
+{
+	struct outbox_job envelope;
+
+	r->value = submission_parse(r->job);
+	r->object = json_object_get(r->value, SUBMISSION_OBJECT);
+	if (r->object == NULL || submission_is_over(r))
+		return expunge_submission(r);
+	envelope = remaining_envelope(r);
+	if (!report_failed_recipients(r) ||
+	    (envelope.recipient_count > 0 && !(attempt_submission(r, &envelope) && report_failed_recipients(r))))
+		return false;
+	return remaining_envelope(r).recipient_count > 0 || finish_submission(r);
+}
+
+static int compare_newest_first(const void *a, const void *b)
+{
+	const struct submission_entry *x = a, *y = b;
+
+	return (x->time < y->time) - (x->time > y->time);
+}
+
+static void remove_old_submissions(struct submission_run *r, int64_t now)
+{
+	const struct submission_list *records = &r->all.records;
+	struct attribute_change *removals = arena_array(&r->arena, records->count, sizeof(*removals));
+	size_t count = 0;
+
+	if (records->count > 1)
+		qsort(records->at, records->count, sizeof(*records->at), compare_newest_first);
+	for (size_t i = 0; i < records->count; i++) {
+		const int64_t age = now - records->at[i].time;
+		const size_t max = age < SUBMISSION_RECENT_S ? SUBMISSION_MAX_RECENT_RECORDS : SUBMISSION_MAX_RECORDS;
+
+		if ((i >= max || age >= SUBMISSION_RECORD_LIFE_S) &&
+		    submission_find(&r->all.jobs, records->at[i].id) == NULL)
+			removals[count++] = *submission_attribute(records->at[i].id, 0, NULL, &r->arena);
+	}
+	if (count > 0)
+		(void)commit_submission(r,
+		                        submission_record_intent(untagged(r->all.mailbox), removals, count, &r->arena));
+}
+
+/* NO_MAILBOX: it is deleted, or not this server's. */
+static enum attempt load_submissions(struct submission_run *r, mailbox_id_t id)
+{
+	struct backend *b = r->outbox->backend;
+	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
+	struct store_view *v = backend_view(b, &r->why);
+	struct buffer user = { 0 };
+	struct bytes name = BYTES_NONE;
+	struct mailbox m;
+	enum store_result result = v != NULL ? store_view_mailbox_by_id(v, id, &m, &r->why) : STORE_FAILED;
+
+	if (result == STORE_OK &&
+	    (names_is_moving(m.name) || names_is_deleted(m.name, NULL, NULL) || !names_owner(&names, m.name, &user)))
+		result = STORE_NO_MAILBOX;
+	if (result == STORE_OK && submissions_read(v, id, &r->arena, &r->all, &r->why))
+		name = arena_copy(&r->arena, m.name);
+	store_view_close(&v);
+	r->user = arena_copy(&r->arena, buffer_bytes(&user));
+	buffer_fini(&user);
+	if (result == STORE_NO_MAILBOX)
+		return ATTEMPT_NO_MAILBOX;
+	return name.n > 0 && !move_gate_has_moved(b, name) ? ATTEMPT_DONE : ATTEMPT_LATER;
+}
+
+static int64_t work_on_submissions(struct submission_run *r, struct submission_backlog *backlog)
+{
+	const int64_t now = clock_wall_s();
+	const int64_t recheck = now + (r->all.records.count > SUBMISSION_MAX_RECORDS ? SUBMISSION_RECENT_S
+	                                                                             : SUBMISSION_RECHECK_S);
+
+	for (size_t i = 0; i < r->all.jobs.count; i++) {
+		struct submission_entry *job = &r->all.jobs.at[i];
+
+		if (r->job == NULL || job->time < r->job->time)
+			r->job = job;
+		if (job->message.internaldate <= now &&
+		    (backlog->jobs++ == 0 || job->message.internaldate < backlog->oldest))
+			backlog->oldest = job->message.internaldate;
+	}
+	remove_old_submissions(r, now);
+	if (r->job == NULL)
+		return r->all.records.count > 0 ? recheck : 0;
+	if (r->job->time > now)
+		return r->job->time < recheck ? r->job->time : recheck;
+	return advance_submission(r) ? now : clock_wall_s() + 1;
+}
+
+int64_t submission_work(struct outbox *o, mailbox_id_t mailbox, struct submission_backlog *backlog_r)
+{
+	struct submission_run r = { .outbox = o };
+	const enum attempt found = load_submissions(&r, mailbox);
+	int64_t due = found == ATTEMPT_LATER ? clock_wall_s() + 1 : 0;
+
+	if (found == ATTEMPT_DONE)
+		due = work_on_submissions(&r, backlog_r);
+	json_decref(r.value);
+	buffer_fini(&r.text);
+	arena_fini(&r.arena);
+	return due;
+}

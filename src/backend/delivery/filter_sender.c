@@ -1,11 +1,8 @@
 /* filter_sender.c - which sender addresses a user's scripts may use (the key sieve_senders). An address belongs to the
- * user to whom Roost would deliver it. Aliases come from the registry and from the external list ":senders". */
-#include "address.h"
+ * user to whom Roost would deliver it. */
 #include "filter_private.h"
-#include "lists.h"
 #include "lmtp_route.h"
-#include "mime_syntax.h"
-#include "registry.h"
+#include "own_address.h"
 
 /* "a\b"@c and ab@c are the same address. */
 static struct bytes unquoted_address(struct arena *a, struct bytes address)
@@ -46,38 +43,8 @@ static struct bytes inbox_of_address(struct filter *f, struct bytes address, boo
 
 static bool is_listed_sender(struct filter *f, struct bytes address)
 {
-	struct bytes members;
-	struct fault why;
-
 	f->wants_pool = !f->may_block;
-	if (!f->may_block || !lists_members(f->backend, f->user, BYTES_LIT(":senders"), &f->scratch, &members, &why))
-		return false;
-	while (members.n > 0) {
-		if (bytes_equal_nocase(mime_take_line(&members, NULL), address))
-			return true;
-	}
-	return false;
-}
-
-/* Whether ADDRESS is an alias. *IS_OWN_R: it reaches the user. */
-static bool is_alias_address(struct filter *f, struct bytes address, bool *is_own_r)
-{
-	const struct config *config = f->backend->cfg;
-	const struct bytes key = address_key(config, address, &f->scratch);
-	struct address_targets targets = { .arena = &f->scratch };
-	struct registry_txn *t = registry_read();
-	const struct bytes name = alias_find(t, key);
-	struct account user;
-	const bool is_alias = name.n > 0 && !address_account(t, config, address, &user) &&
-	                      (name.n == key.n || address_domain_is_ours(t, config, address_split(key).domain));
-
-	if (is_alias)
-		(void)alias_expand(t, name, &targets, NULL);
-	registry_end(&t);
-	*is_own_r = false;
-	for (size_t i = 0; i < targets.count; i++)
-		*is_own_r = *is_own_r || names_same_user(config, bytes_of(targets.at[i].user), f->user);
-	return is_alias;
+	return f->may_block && own_address_is_listed(f->backend, f->user, address, &f->scratch);
 }
 
 bool filter_forbids_sender(void *filter, struct bytes address)
@@ -86,15 +53,16 @@ bool filter_forbids_sender(void *filter, struct bytes address)
 	const struct bytes policy = bytes_of(config_string(f->backend->cfg, "sieve_senders"));
 	const struct bytes plain = unquoted_address(&f->scratch, address);
 	struct bytes exact, lower;
-	bool is_own;
+	enum alias_owner alias;
 
 	if (bytes_equal_str(policy, "any") || bytes_equal_nocase(address, f->input.address) ||
 	    bytes_equal_nocase(address, f->input.recipient))
 		return false;
 	exact = inbox_of_address(f, plain, false);
 	lower = inbox_of_address(f, plain, true);
-	if (is_alias_address(f, plain, &is_own)) {
-		if (is_own)
+	alias = own_address_alias(f->backend->cfg, f->user, plain, &f->scratch);
+	if (alias != NOT_AN_ALIAS) {
+		if (alias == ALIAS_OF_USER)
 			return false;
 	} else if (bytes_equal_str(policy, "own")) {
 		if (bytes_equal(exact, f->decision.inbox) &&

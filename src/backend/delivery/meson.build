@@ -12,6 +12,7 @@ layer_sources += files(
   'filtered_delivery.c',
   'learner.c',
   'lists.c',
+  'own_address.c',
   'script_cache.c',
   'script_watch.c',
   'scripts.c',

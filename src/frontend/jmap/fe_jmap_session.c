@@ -14,8 +14,6 @@
 #include "version.h"
 #include "words.h"
 
-#define JMAP_MAX_DELAYED_SEND_S (30 * 24 * 3600)
-
 struct session_inquiry {
 	struct http_exchange *x;
 	struct fe_jmap_user user;

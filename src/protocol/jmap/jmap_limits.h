@@ -9,6 +9,7 @@
 #define JMAP_MAX_CONCURRENT_REQUESTS 8 /* of one user at one frontend, as is the next */
 #define JMAP_MAX_CONCURRENT_UPLOADS 4
 #define JMAP_MAX_MAILBOXES_PER_EMAIL 100
+#define JMAP_MAX_DELAYED_SEND_S (30 * 24 * 3600)
 #define JMAP_MAX_MAILBOX_NAME 255 /* bytes; the depth has no limit of its own */
 
 #define JMAP_MAX_RESPONSE_BYTES (64u << 20) /* of one call, and of one request */

@@ -1,6 +1,7 @@
 /* compose_content.c - chooses the transfer encoding. A blob is decoded to the same bytes again, unless it is a message
  * with bare line feeds. */
-#include "compose_private.h"
+#include "compose_content.h"
+
 #include "mime_encode.h"
 #include "mime_line_ends.h"
 #include "mime_syntax.h"

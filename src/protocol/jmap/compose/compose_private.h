@@ -3,6 +3,7 @@
 #define ROOST_PROTOCOL_JMAP_COMPOSE_PRIVATE_H
 
 #include "compose.h"
+#include "compose_content.h"
 #include "compose_field.h"
 
 struct composer {
@@ -32,9 +33,6 @@ struct part_source {
 	size_t child_count;
 };
 
-/* What a part's content needs of its transport, in rising order. */
-enum content_domain { CONTENT_7BIT, CONTENT_8BIT, CONTENT_BINARY };
-
 /* compose.c: the property NAME below PATH is invalid. REASON reads well after its name. */
 void composer_reject(struct composer *x, const char *path, const char *name, const char *reason);
 /* Record that PROPERTY stands for the field NAME of H. False: another one does, so it is rejected. */
@@ -49,11 +47,5 @@ void composer_insert(struct composer *x, size_t at, struct bytes text);
 /* compose_part.c: complete the header H with the fields of PART, and append its body. */
 enum content_domain compose_part(struct composer *x, const struct part_source *part, struct header_draft *h,
                                  unsigned depth);
-
-/* compose_content.c: append the Content-Transfer-Encoding, the empty line and CONTENT. IS_TEXT: its line ends may be
- * converted. IS_MESSAGE: it should not be encoded (RFC 2046 section 5.2.1). */
-enum content_domain compose_content(struct buffer *to, struct bytes content, bool is_text, bool is_message);
-/* The field for content that is not encoded. It is empty for CONTENT_7BIT. */
-const char *compose_domain_field(enum content_domain domain);
 
 #endif

@@ -1,0 +1,310 @@
+/* identity.c - Identity (RFC 8621 section 6). The user's address and each of their aliases have a default identity, of
+ * which only the user's changes are stored. Those that the user has created are stored completely. */
+#include <inttypes.h>
+
+#include "address.h"
+#include "jmap_sending.h"
+#include "own_address.h"
+#include "registry.h"
+#include "sieve.h"
+#include "utf8.h"
+
+#define CREATED_IDENTITIES "identity"
+#define CHANGED_IDENTITIES "identity-default"
+/* The key of the main identity's changes, which survive a rename although its id does not. */
+#define MAIN_IDENTITY "main"
+#define DEFAULT_IDENTITY_PREFIX "ID"
+
+#define MAX_CREATED_IDENTITIES 100
+#define MAX_ALIAS_IDENTITIES 100
+#define MAX_CHANGED_IDENTITIES 500 /* including those of former aliases */
+
+/* ---- the user's addresses ---- */
+
+static bool copy_first_domain(void *to, struct bytes name, const json_t *record)
+{
+	(void)record;
+	buffer_add(to, name);
+	return false;
+}
+
+/* A user without a domain has the default one, else the first of the cluster, else the server's name. */
+static struct bytes main_address(struct jmap_call *c, struct registry_txn *t)
+{
+	const struct bytes user = bytes_of(c->head.user);
+	struct buffer domain = { 0 };
+	const char *address;
+
+	if (bytes_find(user, '@') < user.n)
+		return user;
+	buffer_add(&domain, bytes_of(config_string(c->backend->cfg, "defaultdomain")));
+	if (domain.n == 0)
+		registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, copy_first_domain, &domain);
+	if (domain.n == 0)
+		buffer_add_str(&domain, c->backend->server);
+	address = arena_printf(&c->task.arena, "%s@%.*s", c->head.user, BYTES_FMT(buffer_bytes(&domain)));
+	buffer_fini(&domain);
+	return bytes_of(address);
+}
+
+static bool is_same_mailbox(struct bytes a, struct bytes b)
+{
+	const struct address x = address_split(a), y = address_split(b);
+
+	return bytes_equal_nocase(x.local, y.local) && bytes_equal_nocase(x.domain, y.domain);
+}
+
+static bool is_address_of_account(struct jmap_call *c, struct bytes address)
+{
+	const struct config *config = c->backend->cfg;
+	struct registry_txn *t = registry_read();
+	const struct bytes own = main_address(c, t);
+	const struct bytes domain = address_split(address).domain;
+	struct account account;
+	const bool is_own = bytes_equal_nocase(address, own) ||
+	                    (address_account(t, config, address, &account) &&
+	                     bytes_equal_str(bytes_of(account.id), c->head.user_id) &&
+	                     (bytes_equal_nocase(domain, address_split(own).domain) ||
+	                      address_domain_is_ours(t, config, domain)));
+
+	registry_end(&t);
+	return is_own;
+}
+
+bool identity_is_allowed(struct jmap_call *c, struct bytes address)
+{
+	const struct bytes user = bytes_of(c->head.user);
+	struct arena a = { 0 };
+	const bool is_allowed = sieve_is_address(address) &&
+	                        (is_address_of_account(c, address) ||
+	                         own_address_alias(c->backend->cfg, user, address, &a) == ALIAS_OF_USER ||
+	                         own_address_is_listed(c->backend, user, address, &a));
+
+	arena_fini(&a);
+	return is_allowed;
+}
+
+bool identity_has_address(const json_t *identity, struct bytes address)
+{
+	return is_same_mailbox(jmap_bytes(json_object_get(identity, "email")), address);
+}
+
+struct alias_addresses {
+	json_t *list;
+	struct bytes domain; /* for an alias that is valid in all */
+};
+
+static bool add_alias_address(void *arg, struct bytes name)
+{
+	const struct alias_addresses *to = arg;
+	const size_t at = bytes_rfind(name, '@');
+
+	if (at == name.n)
+		(void)json_array_append_new(to->list,
+		                            json_sprintf("%.*s@%.*s", BYTES_FMT(name), BYTES_FMT(to->domain)));
+	else if (at > 0)
+		(void)json_array_append_new(to->list, jmap_string(name));
+	return json_array_size(to->list) <= MAX_ALIAS_IDENTITIES;
+}
+
+/* The main address and then the aliases, and the user's name for others. Both last as long as the call. */
+static json_t *default_addresses(struct jmap_call *c, json_t **name_r)
+{
+	struct registry_txn *t = registry_read();
+	const struct bytes id = bytes_of(c->head.user_id), own = main_address(c, t);
+	struct alias_addresses all = { jmap_keep(c, json_pack("[o]", jmap_string(own))), address_split(own).domain };
+	struct fault why;
+
+	*name_r = jmap_keep(c, json_string(registry_text(registry_peek(t, ACCOUNT_RECORDS, id), "display_name")));
+	aliases_of_account(t, id, add_alias_address, &all);
+	if (registry_has_failed(t, &why)) {
+		(void)jmap_fail(c, "serverUnavailable", "the user's addresses cannot be read");
+		all.list = NULL;
+	}
+	registry_end(&t);
+	return all.list;
+}
+
+/* ---- listing ---- */
+
+static json_t *with_identity_id(json_t *list, struct bytes id)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		if (bytes_equal(jmap_bytes(json_object_get(json_array_get(list, i), "id")), id))
+			return json_array_get(list, i);
+	}
+	return NULL;
+}
+
+static json_t *blank_identity(json_t *name, json_t *email)
+{
+	return json_pack("{sOsOsnsnsssssb}", "name", name, "email", email, "replyTo", "bcc", "textSignature", "",
+	                 "htmlSignature", "", "mayDelete", true);
+}
+
+static void add_default_identity(struct jmap_call *c, json_t *list, json_t *changes, json_t *name, json_t *address)
+{
+	const bool is_main = json_array_size(list) == 0;
+	const char *id = arena_printf(&c->task.arena, DEFAULT_IDENTITY_PREFIX "%016" PRIx64,
+	                              entry_hash(jmap_bytes(address)));
+	json_t *change = with_identity_id(changes, bytes_of(is_main ? MAIN_IDENTITY : id)), *identity;
+
+	if (!is_main &&
+	    (json_object_get(change, "isDestroyed") != NULL || with_identity_id(list, bytes_of(id)) != NULL ||
+	     own_address_alias(c->backend->cfg, bytes_of(c->head.user), jmap_bytes(address), &c->task.arena) !=
+	             ALIAS_OF_USER))
+		return;
+	identity = blank_identity(name, address);
+	(void)json_object_update_existing(identity, change);
+	(void)json_object_set_new(identity, "id", json_string(id));
+	(void)json_object_set_new(identity, "mayDelete", json_boolean(!is_main));
+	(void)json_array_append_new(list, identity);
+}
+
+static json_t *list_identities(struct jmap_call *c)
+{
+	json_t *name, *addresses = default_addresses(c, &name);
+	json_t *changes = jmap_records(c, CHANGED_IDENTITIES), *created = jmap_records(c, CREATED_IDENTITIES);
+	json_t *list = jmap_has_failed(c) ? NULL : json_array();
+
+	for (size_t i = 0; list != NULL && i < json_array_size(addresses); i++)
+		add_default_identity(c, list, changes, name, json_array_get(addresses, i));
+	(void)json_array_extend(list, created);
+	json_decref(changes);
+	json_decref(created);
+	return list;
+}
+
+json_t *identity_find(struct jmap_call *c, struct bytes id)
+{
+	json_t *list = list_identities(c), *identity = json_incref(with_identity_id(list, id));
+
+	json_decref(list);
+	return identity != NULL ? jmap_keep(c, identity) : NULL;
+}
+
+/* ---- changing ---- */
+
+static bool is_one_line(const json_t *value)
+{
+	return json_is_string(value) && utf8_is_printable(jmap_bytes(value));
+}
+
+static bool is_signature(const json_t *value)
+{
+	const struct bytes text = jmap_bytes(value);
+
+	return json_is_string(value) && bytes_find(text, '\0') == text.n;
+}
+
+static bool is_identity_address_list(const json_t *list)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *address = json_array_get(list, i), *name = json_object_get(address, "name");
+
+		if (!is_one_line(json_object_get(address, "email")) || !(jmap_is_null(name) || is_one_line(name)) ||
+		    json_object_size(address) != 1u + (name != NULL))
+			return false;
+	}
+	return json_is_array(list);
+}
+
+/* The properties of GIVEN that the user may change, which last as long as the call. NULL: one is invalid. */
+static json_t *identity_settings(struct jmap_call *c, json_t *given)
+{
+	static const struct {
+		const char *name, *expected;
+		bool (*is_valid)(const json_t *value);
+	} rows[] = {
+		{ "name", "one line of text", is_one_line },
+		{ "textSignature", "a text", is_signature },
+		{ "htmlSignature", "a text", is_signature },
+		{ "replyTo", "a list of EmailAddress objects", is_identity_address_list },
+		{ "bcc", "a list of EmailAddress objects", is_identity_address_list },
+	};
+	json_t *settings = jmap_keep(c, json_object());
+	bool ok = true;
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		json_t *value = json_object_get(given, rows[i].name);
+
+		if (jmap_is_null(value))
+			value = rows[i].is_valid == is_identity_address_list ? json_null()
+			                                                     : jmap_keep(c, json_string(""));
+		else if (!rows[i].is_valid(value))
+			ok = jmap_refuse_property(c, rows[i].name, "%s must be %s", rows[i].name, rows[i].expected);
+		(void)json_object_set(settings, rows[i].name, value);
+	}
+	return ok ? settings : NULL;
+}
+
+/* Store the SETTINGS of IDENTITY, or destroy it if they are NULL. */
+static bool store_identity(struct jmap_call *c, unsigned object, json_t *identity, json_t *settings)
+{
+	const struct jmap_place place = { object, 0 };
+	const struct bytes id = jmap_bytes(json_object_get(identity, "id"));
+
+	if (json_is_false(json_object_get(identity, "mayDelete")))
+		return jmap_put_record(c, place, CHANGED_IDENTITIES, BYTES_LIT(MAIN_IDENTITY), settings,
+		                       MAX_CHANGED_IDENTITIES);
+	if (bytes_starts(id, BYTES_LIT(DEFAULT_IDENTITY_PREFIX)))
+		return jmap_put_record(c, place, CHANGED_IDENTITIES, id,
+		                       settings != NULL ? settings
+		                                        : jmap_keep(c, json_pack("{sb}", "isDestroyed", true)),
+		                       MAX_CHANGED_IDENTITIES);
+	if (settings != NULL) {
+		(void)json_object_set(settings, "email", json_object_get(identity, "email"));
+		(void)json_object_set_new(settings, "mayDelete", json_true());
+	}
+	return jmap_put_record(c, place, CREATED_IDENTITIES, id, settings, MAX_CREATED_IDENTITIES);
+}
+
+static json_t *create_identity(struct jmap_call *c, unsigned object, json_t *given)
+{
+	const struct jmap_place place = { object, 0 };
+	const char *id = jmap_new_id(c, place, 'I');
+	json_t *email = json_object_get(given, "email"), *settings = identity_settings(c, given);
+	bool ok = settings != NULL;
+
+	if (!sieve_is_address(jmap_bytes(email)))
+		ok = jmap_refuse_property(c, "email", "email must be an address of the form name@example.org");
+	if (ok && !identity_is_allowed(c, jmap_bytes(email)) && !jmap_was_done(c, place))
+		ok = jmap_refuse(c, "forbiddenFrom", "%s is not one of the user's addresses", json_string_value(email));
+	ok = ok && store_identity(c, object, jmap_keep(c, json_pack("{sssO}", "id", id, "email", email)), settings);
+	return ok ? json_string(id) : NULL;
+}
+
+static bool update_identity(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+{
+	json_t *settings = identity_settings(c, after);
+
+	return settings != NULL && store_identity(c, object, before, settings);
+}
+
+static bool destroy_identity(struct jmap_call *c, unsigned object, json_t *before)
+{
+	if (json_is_false(json_object_get(before, "mayDelete")))
+		return jmap_refuse(c, "forbidden", "the identity for the user's main address cannot be destroyed");
+	return store_identity(c, object, before, NULL);
+}
+
+static const struct jmap_property identity_properties[] = {
+	{ "id", JMAP_SERVER_SET, NULL },
+	{ "name", 0, NULL },
+	{ "email", JMAP_IMMUTABLE, NULL },
+	{ "replyTo", 0, NULL },
+	{ "bcc", 0, NULL },
+	{ "textSignature", 0, NULL },
+	{ "htmlSignature", 0, NULL },
+	{ "mayDelete", JMAP_SERVER_SET, NULL },
+	{ NULL, 0, NULL },
+};
+
+const struct jmap_type jmap_identity_type = {
+	.name = "Identity",
+	.properties = identity_properties,
+	.list = list_identities,
+	.create = create_identity,
+	.update = update_identity,
+	.destroy = destroy_identity,
+};

@@ -1,0 +1,173 @@
+/* submission_enqueue.c - adds a job to the user's submissions (submission_store.h). The message is a copy, so it does
+ * not depend on its Email. */
+#include "clock.h"
+#include "hidden_mailbox.h"
+#include "jmap_blob.h"
+#include "jmap_sending.h"
+#include "log.h"
+#include "new_message.h"
+#include "outbox.h"
+#include "quota.h"
+#include "send_limit.h"
+#include "trace.h"
+
+#define MAX_WAITING_SUBMISSIONS 200
+#define MAX_WAITING_SUBMISSION_BYTES (256u << 20) /* the message that passes it is accepted */
+
+static bool fail_reading_submissions(struct jmap_call *c, const struct fault *why)
+{
+	struct mail_error e;
+
+	(void)mail_fail_with(&e, why);
+	return jmap_fail_with(c, &e);
+}
+
+bool submissions_of_account(struct jmap_call *c, struct arena *a, struct submissions *all_r)
+{
+	struct store_view *v = jmap_view(c);
+	enum store_result result;
+	struct mailbox m;
+	struct fault why;
+	bool ok;
+
+	*all_r = (struct submissions){ .mailbox = 0 };
+	if (v == NULL)
+		return false;
+	result = hidden_mailbox_find(v, c->root, HIDDEN_SUBMISSIONS, &m, &why);
+	ok = result == STORE_NO_MAILBOX || (result == STORE_OK && submissions_read(v, m.id, a, all_r, &why));
+	store_view_close(&v);
+	return ok || fail_reading_submissions(c, &why);
+}
+
+static bool check_submission_size(struct jmap_call *c, uint64_t size)
+{
+	const uint64_t max = c->backend->limits->max_message;
+
+	if (size <= max)
+		return true;
+	(void)jmap_refuse(c, "tooLarge", "a message can have at most %llu bytes", (unsigned long long)max);
+	(void)json_object_set_new(c->refusal, "maxSize", json_integer((json_int_t)max));
+	return false;
+}
+
+bool submission_read_email(struct jmap_call *c, const struct ledger_email *email, struct buffer *to)
+{
+	const struct bytes blob = bytes_of(arena_printf(&c->task.arena, "%c%s", BLOB_OF_EMAIL, email->id));
+	enum blob_result result;
+
+	if (!check_submission_size(c, email->size))
+		return false;
+	result = jmap_blob_read(c, blob, to);
+	return result == BLOB_FOUND ||
+	       (result == BLOB_NOT_FOUND && jmap_refuse(c, "notFound", "the Email has just been destroyed"));
+}
+
+/* The notice about a failure is stored regardless of the quota, so a user who is over it must not cause more. */
+static bool check_room_for_notice(struct jmap_call *c)
+{
+	struct store_view *v = jmap_view(c);
+	struct quota quota;
+	struct fault why;
+	const bool is_over = v != NULL && store_view_quota_of(v, c->root, &quota, &why) == STORE_OK &&
+	                     quota_is_over(&quota);
+
+	store_view_close(&v);
+	return !jmap_has_failed(c) && (!is_over || jmap_refuse(c, "overQuota", "the account is over its quota"));
+}
+
+static bool check_waiting_submissions(struct jmap_call *c, struct arena *a)
+{
+	struct submissions all;
+	uint64_t bytes = 0;
+
+	if (!submissions_of_account(c, a, &all))
+		return false;
+	for (size_t i = 0; i < all.jobs.count; i++)
+		bytes += all.jobs.at[i].message.size;
+	return (all.jobs.count < MAX_WAITING_SUBMISSIONS && bytes < MAX_WAITING_SUBMISSION_BYTES) ||
+	       jmap_refuse(c, "overQuota", "too much mail is waiting to be sent (limits: %d messages, %u MiB)",
+	                   MAX_WAITING_SUBMISSIONS, MAX_WAITING_SUBMISSION_BYTES >> 20);
+}
+
+/* Returns the number of recipients. */
+static uint32_t add_submission_state(const struct new_submission *s)
+{
+	const json_t *recipients = json_object_get(json_object_get(s->object, "envelope"), "rcptTo");
+	json_t *statuses = json_object();
+
+	for (size_t i = 0; i < json_array_size(recipients); i++)
+		jmap_set_member(statuses, jmap_bytes(json_object_get(json_array_get(recipients, i), "email")),
+		                submission_status("queued", "250 2.0.0 The message is waiting to be sent"));
+	(void)json_object_update_new(s->object,
+	                             json_pack("{sosssos[]s[]}", "sendAt", jmap_date(s->release, 0), "undoStatus",
+	                                       "pending", "deliveryStatus", statuses, "dsnBlobIds", "mdnBlobIds"));
+	return (uint32_t)json_object_size(statuses);
+}
+
+static bool append_submission(struct jmap_call *c, unsigned object, const struct new_submission *s, struct arena *a)
+{
+	const struct bytes id = jmap_bytes(json_object_get(s->object, "id"));
+	const json_t *job = jmap_keep(c, json_pack("{sOsb}", SUBMISSION_OBJECT, s->object, SUBMISSION_UNLISTED,
+	                                           s->is_unlisted));
+	const struct new_message message = new_message_prepare(&c->backend->mail, s->message, &message_as_stored, a);
+	struct append_target target = { .mailbox = hidden_mailbox_name(c->root, HIDDEN_SUBMISSIONS, a),
+		                        .internaldate = s->release,
+		                        .quota = QUOTA_CHECK_NONE,
+		                        .attributes = { submission_attribute(id, s->release, job, a), 1, 0 } };
+	struct intent in = { .op = INTENT_APPEND,
+		             .needs_in_sync = true,
+		             .append = { .targets = &target,
+		                         .target_count = 1,
+		                         .body = message.body,
+		                         .structure = message.structure } };
+	mailbox_id_t mailbox;
+	struct mail_error e;
+	bool ok;
+
+	if (!hidden_mailbox_ensure(&c->task, c->root, HIDDEN_SUBMISSIONS, &mailbox, &e))
+		return jmap_refuse_with(c, &e);
+	ok = jmap_change(c, (struct jmap_place){ object, 0 }, mail_step_submit, &in) != NULL;
+	outbox_examine_submissions(c->backend->outbox, mailbox); /* a failure may leave the outcome open */
+	return ok;
+}
+
+static bool append_within_send_limit(struct jmap_call *c, unsigned object, const struct new_submission *s,
+                                     struct arena *a)
+{
+	const uint64_t max = config_number(c->backend->cfg, "sieve_max_sent_per_hour"), now_ms = clock_mono_ms();
+	struct send_limit *limit = outbox_send_limit(c->backend->outbox);
+	const uint32_t count = add_submission_state(s);
+	const json_t *from = json_object_get(json_object_get(s->object, "envelope"), "mailFrom");
+
+	if (max > 0 && !send_limit_take(limit, bytes_of(c->head.user), count, max, now_ms)) {
+		atomic_fetch_add(&c->backend->counters.limits_hit, 1);
+		return jmap_refuse(c, "rateLimit", "%s",
+		                   limit_hit_text(&(struct limit_hit){ "the user has sent too much mail",
+		                                                       "sieve_max_sent_per_hour", max },
+		                                  a));
+	}
+	if (!append_submission(c, object, s, a)) {
+		if (max > 0)
+			send_limit_refund(limit, bytes_of(c->head.user), count, now_ms);
+		return false;
+	}
+	log_event(LOG_INFO, "outbox.job.submitted", LOG_BYTES("job", jmap_bytes(json_object_get(s->object, "id"))),
+	          LOG_STR("user", c->head.user), LOG_STR("client", c->head.peer),
+	          LOG_BYTES("from", trace_censor(jmap_bytes(json_object_get(from, "email")))),
+	          LOG_U64("recipients", count));
+	return true;
+}
+
+bool submission_enqueue(struct jmap_call *c, unsigned object, const struct new_submission *s)
+{
+	struct arena a = { 0 };
+	bool ok;
+
+	if (!outbox_has_mta(c->backend->cfg))
+		return jmap_refuse(c, "forbiddenToSend",
+		                   "this server cannot send mail: its sendmail program is missing");
+	ok = check_submission_size(c, s->message.n) && check_room_for_notice(c) && check_waiting_submissions(c, &a) &&
+	     append_within_send_limit(c, object, s, &a);
+	arena_fini(&a);
+	return ok;
+}

@@ -1,0 +1,163 @@
+/* submission_envelope.c - checks an Envelope (RFC 8621 section 7), and reads the parameters of FUTURERELEASE (RFC
+ * 4865). The parameters that describe the message are accepted and ignored, because the outbox declares these itself.
+ */
+#include "email_header.h"
+#include "jmap_sending.h"
+#include "mime.h"
+#include "sieve.h"
+#include "words.h"
+
+#define SENDER_PARAMETERS "HOLDFOR HOLDUNTIL SIZE BODY SMTPUTF8"
+#define MAX_PARAMETER_BYTES 64
+
+json_t *addresses_in_header(struct jmap_call *c, struct bytes header, const char *names)
+{
+	json_t *list = jmap_keep(c, json_array());
+	struct bytes name, body;
+
+	/* Addresses may be repeated, so somewhat more than the limit are needed. */
+	while (json_array_size(list) < 100 * SUBMISSION_MAX_RECIPIENTS && mime_next_field(&header, &name, &body)) {
+		struct arena a = { 0 };
+		size_t count = 0;
+		const struct email_address *found = words_have(bytes_of(names), name)
+		                                            ? email_addresses(body, &a, &count)
+		                                            : NULL;
+
+		for (size_t i = 0; i < count; i++)
+			(void)json_array_append_new(list, jmap_string(found[i].email));
+		arena_fini(&a);
+	}
+	return list;
+}
+
+static json_t *envelope_address(struct bytes email)
+{
+	return json_pack("{sosn}", "email", jmap_string(email), "parameters");
+}
+
+static bool refuse_many_recipients(struct jmap_call *c)
+{
+	(void)jmap_refuse(c, "tooManyRecipients", "a message can have at most %d recipients",
+	                  SUBMISSION_MAX_RECIPIENTS);
+	(void)json_object_set_new(c->refusal, "maxRecipients", json_integer(SUBMISSION_MAX_RECIPIENTS));
+	return false;
+}
+
+static bool check_envelope_recipients(struct jmap_call *c, const json_t *recipients)
+{
+	json_t *invalid = jmap_keep(c, json_array());
+
+	if (json_array_size(recipients) == 0)
+		return jmap_refuse(c, "noRecipients", "the message has no recipients");
+	if (json_array_size(recipients) > SUBMISSION_MAX_RECIPIENTS)
+		return refuse_many_recipients(c);
+	for (size_t i = 0; i < json_array_size(recipients); i++) {
+		json_t *email = json_object_get(json_array_get(recipients, i), "email");
+
+		if (!sieve_is_address(jmap_bytes(email)))
+			(void)json_array_append(invalid, email);
+	}
+	if (json_array_size(invalid) == 0)
+		return true;
+	(void)jmap_refuse(c, "invalidRecipients", "each recipient must be of the form name@example.org");
+	(void)json_object_set(c->refusal, "invalidRecipients", invalid);
+	return false;
+}
+
+/* Local parts may differ in their case, but domains do not. */
+static bool has_envelope_address(const json_t *recipients, struct bytes address)
+{
+	const struct bytes local = bytes_sub(address, 0, bytes_rfind(address, '@'));
+
+	for (size_t i = 0; i < json_array_size(recipients); i++) {
+		const struct bytes other = jmap_bytes(json_object_get(json_array_get(recipients, i), "email"));
+
+		if (bytes_equal_nocase(other, address) && bytes_starts(other, local))
+			return true;
+	}
+	return false;
+}
+
+json_t *envelope_from_addresses(struct jmap_call *c, struct bytes sender, json_t *recipients)
+{
+	json_t *to = jmap_keep(c, json_array());
+
+	for (size_t i = 0; i < json_array_size(recipients) && json_array_size(to) <= SUBMISSION_MAX_RECIPIENTS; i++) {
+		const struct bytes address = jmap_bytes(json_array_get(recipients, i));
+
+		if (!has_envelope_address(to, address))
+			(void)json_array_append_new(to, envelope_address(address));
+	}
+	return check_envelope_recipients(c, to)
+	               ? json_pack("{sosO}", "mailFrom", envelope_address(sender), "rcptTo", to)
+	               : NULL;
+}
+
+/* ALLOWED has the names of the parameters that ADDRESS may have. Missing parameters are set to null. */
+static bool check_envelope_address(struct jmap_call *c, json_t *address, const char *allowed)
+{
+	json_t *parameters = json_object_get(address, "parameters");
+
+	if (parameters == NULL)
+		(void)json_object_set_new(address, "parameters", json_null());
+	if (!json_is_string(json_object_get(address, "email")) || json_object_size(address) != 2 ||
+	    !(jmap_is_null(parameters) || json_is_object(parameters)))
+		return jmap_refuse_property(c, "envelope", "an Address is an object with email and parameters");
+	for (void *it = json_object_iter(parameters); it != NULL; it = json_object_iter_next(parameters, it)) {
+		const struct bytes name = jmap_iter_key(it), value = jmap_bytes(json_object_iter_value(it));
+
+		if (!words_have(bytes_of(allowed), name))
+			return jmap_refuse_property(c, "envelope", "the parameter %.*s is not supported",
+			                            BYTES_FMT(bytes_sub(name, 0, MAX_PARAMETER_BYTES)));
+		if ((value.p == NULL && !json_is_null(json_object_iter_value(it))) || value.n > MAX_PARAMETER_BYTES ||
+		    bytes_find(value, '\0') < value.n)
+			return jmap_refuse_property(c, "envelope", "%.*s must be null or a text of at most %d bytes",
+			                            BYTES_FMT(name), MAX_PARAMETER_BYTES);
+	}
+	return true;
+}
+
+json_t *envelope_from_client(struct jmap_call *c, json_t *given)
+{
+	json_t *envelope = jmap_keep(c, json_deep_copy(given)), *recipients = json_object_get(envelope, "rcptTo");
+	bool ok = json_is_array(recipients) && json_object_size(envelope) == 2;
+
+	if (!ok)
+		(void)jmap_refuse_property(c, "envelope", "an Envelope is an object with mailFrom and rcptTo");
+	ok = ok && check_envelope_address(c, json_object_get(envelope, "mailFrom"), SENDER_PARAMETERS);
+	for (size_t i = 0; ok && i < json_array_size(recipients); i++)
+		ok = check_envelope_address(c, json_array_get(recipients, i), "");
+	return ok && check_envelope_recipients(c, recipients) ? json_incref(envelope) : NULL;
+}
+
+bool envelope_add_delay(struct jmap_call *c, const json_t *envelope, int64_t *time)
+{
+	json_t *parameters = json_object_get(json_object_get(envelope, "mailFrom"), "parameters");
+	const int64_t now = *time;
+	unsigned count = 0;
+
+	for (void *it = json_object_iter(parameters); it != NULL; it = json_object_iter_next(parameters, it)) {
+		const json_t *value = json_object_iter_value(it);
+		uint64_t delay;
+		int zone;
+
+		if (bytes_equal_nocase_str(jmap_iter_key(it), "HOLDFOR")) {
+			if (!bytes_to_u64(jmap_bytes(value), UINT32_MAX, &delay))
+				return jmap_refuse_property(c, "envelope", "HOLDFOR must be a number of seconds");
+			*time = now + (int64_t)delay;
+			count++;
+		} else if (bytes_equal_nocase_str(jmap_iter_key(it), "HOLDUNTIL")) {
+			if (!jmap_read_date(value, time, &zone))
+				return jmap_refuse_property(c, "envelope",
+				                            "HOLDUNTIL must be like 2030-01-31T12:00:00Z");
+			count++;
+		}
+	}
+	if (count > 1)
+		return jmap_refuse_property(c, "envelope", "only one of HOLDFOR and HOLDUNTIL can be given");
+	if (*time < now)
+		*time = now;
+	return *time - now <= JMAP_MAX_DELAYED_SEND_S ||
+	       jmap_refuse_property(c, "envelope", "a message can be delayed by at most %d seconds",
+	                            JMAP_MAX_DELAYED_SEND_S);
+}

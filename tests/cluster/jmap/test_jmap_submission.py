@@ -1,0 +1,119 @@
+"""Submissions across outages, failovers, moves, renames and deletions, and the limits on sending."""
+import concurrent.futures
+
+import pytest
+
+from jmap import JmapCluster, message
+from mta import Program, Smtp, SmtpSession
+from roost import reload, status, wait_for
+from sending import Sender, envelope
+from tools import tool
+
+
+@pytest.fixture(scope="module", name="m")
+def cluster():
+    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}).start()
+    yield m
+    m.stop()
+
+
+@pytest.fixture(name="new_sender")
+def senders(m):
+    made = []
+
+    def make(server):
+        made.append(Sender(m, m.new_user(server)))
+        return made[-1]
+    yield make
+    m.mta.set_down(False)
+    for s in made:
+        s.user.close()
+
+
+def command(m, *words):
+    code, output = tool(m, *words)
+    assert code == 0, output
+
+
+def test_held_mail_is_sent_once_after_a_failover_a_move_and_a_rename(m, new_sender):
+    """The MTA is down until then, so no timing matters. The users make no request that could wake the new masters."""
+    stays, moves, renamed, deleted, cancels = senders = [new_sender("backenda") for _ in range(5)]
+    m.mta.set_down(True)
+    ids = {s: s.submit(hold=3600 if s is cancels else 1) for s in senders}
+    master = wait_for(m.in_sync_master, "the pair is in sync")
+    wait_for(lambda: stays.get(ids[stays])["deliveryStatus"][stays.to]["smtpReply"] == "451 down" and status(master)["outbox_jobs"] == 4, "the MTA defers")
+    master.kill()
+    master.start()
+    wait_for(m.in_sync_master, "the pair is in sync again")
+    new_name = m.new_name()
+    for words in ["move", moves.user.name, "backendb"], ["move", cancels.user.name, "backendb"], ["delete", deleted.user.name]:
+        command(m, *words)
+    command(m, "rename", renamed.user.name, new_name + "-renamed")
+    assert cancels.cancel(ids[cancels]) is None
+    m.mta.set_down(False)
+    for s in stays, moves, renamed:
+        s.wait_for_mail()
+    wait_for(lambda: not any(status(d)["outbox_jobs"] for d in m.members.values()), "no job is left")
+    assert [len(s.sent()) for s in senders] == [1, 1, 1, 0, 0]
+    assert [s.get(ids[s])["undoStatus"] for s in (stays, moves, cancels)] == ["final", "final", "canceled"]
+
+
+def test_a_call_that_is_resent_creates_each_submission_once(m, new_sender):
+    s = new_sender("backenda")
+    draft, master = s.draft(), wait_for(m.in_sync_master, "the pair is in sync")
+    arguments = {"create": {f"k{n}": s.new(draft, hold=3600) for n in range(201)}, "onSuccessDestroyEmail": ["#k0"]}
+    logged = len(master.text())
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        call = pool.submit(s.user.responses, ("EmailSubmission/set", arguments))
+        wait_for(lambda: "outbox.job.submitted" in master.text()[logged:], "the call has begun", pause=0.002)
+        master.kill()
+        (_, result, _), (_, emails, _) = call.result()
+    master.start()
+    assert {key: error["type"] for key, error in result["notCreated"].items()} == {"k200": "overQuota"} and emails["destroyed"] == [draft]
+    assert sorted(s.user.call("EmailSubmission/query")["ids"]) == sorted(created["id"] for created in result["created"].values())
+    wait_for(m.in_sync_master, "the pair is in sync again")
+
+
+class SpamFilter(SmtpSession):
+    def accept(self, mail):
+        return "550-5.7.1 This looks\r\n550 5.7.1 like spam"
+
+
+def test_a_refused_message_has_the_reply_to_its_data(m, new_sender):
+    """RFC 8621 section 7: the lines of a reply are joined."""
+    s, backend, mta = new_sender("backendb"), m.members["backendb1"], Smtp(session=SpamFilter)
+    reload(backend, smtp_host=mta.address)
+    final = s.wait_until_final(s.submit(envelope=envelope(s.address, "never@example.net", s.to)))
+    reload(backend, smtp_host=m.mta.address)
+    mta.close()
+    assert [(x["delivered"], x["smtpReply"]) for x in final["deliveryStatus"].values()] == [
+        ("no", "550 nobody of that name"), ("no", "550 5.7.1 This looks like spam")]
+    assert wait_for(s.notices, "the user has a notice")[0].get_payload()[1].get_payload()[2]["Status"] == "5.7.1"
+
+
+def test_the_sendmail_program_and_the_limits(m, new_sender, tmp_path):
+    """RFC 8621 section 7.5: tooLarge has maxSize."""
+    s, backend, program = new_sender("backendb"), m.members["backendb1"], Program(tmp_path)
+    draft, large = s.draft(), s.user.append(message(body="x\r\n" * 1000, From=s.address))
+    reload(backend, smtp_backend=None, sendmail=tmp_path / "missing")
+    assert s.refusal(draft)["type"] == "forbiddenToSend"
+    assert s.user.call("VacationResponse/set", update={"singleton": {"isEnabled": True}})["notUpdated"]["singleton"]["type"] == "forbidden"
+    reload(backend, sendmail=program.path, sieve_max_sent_per_hour=4, maxmessagesize=2000, outbox_expire_s=1)
+    refusal = s.refusal(large)
+    assert (refusal["type"], refusal["maxSize"]) == ("tooLarge", 2000)
+    ids = {to: s.submit(draft, envelope=envelope(s.address, to)) for to in (s.to, "never@example.net", "later@example.net")}
+    assert s.refusal(draft, envelope=envelope(s.address, "a@example.net", "b@example.net"))["type"] == "rateLimit"
+    assert [s.wait_until_final(ids[to])["deliveryStatus"][to]["smtpReply"][:9] for to in ids] == ["250 2.0.0", "554 5.0.0", "554 5.4.7"]
+    assert [(mail.sender, mail.recipients) for mail in program.mails()] == [(s.address, [s.to])]
+    wait_for(lambda: len(s.notices()) == 2, "the user has the notices")
+
+    # The mail of a disabled user waits.
+    reload(backend, outbox_expire_s=None)
+    program.set_down(True)
+    waiting = s.submit(draft)
+    command(m, "disable", s.user.name)
+    wait_for(lambda: "is disabled" in backend.text().rpartition(waiting)[2], "the job is held")
+    program.set_down(False)
+    assert len(program.mails()) == 1
+    command(m, "enable", s.user.name)
+    wait_for(lambda: len(program.mails()) == 2, "it is sent")

@@ -53,8 +53,6 @@ json_t *fe_jmap_describe_account(const struct fe_jmap_user *user, const struct f
 #define FE_JMAP_STATE_SIZE 17
 void fe_jmap_session_state(const struct fe_jmap_user *user, const struct fe_jmap_accounts *accounts,
                            char state_r[FE_JMAP_STATE_SIZE]);
-/* A new value for JMAP_OWNED_ACCOUNTS. */
-json_t *fe_jmap_owned_accounts(const struct fe_jmap_user *user, const struct fe_jmap_accounts *accounts);
 
 /* ---- fe_jmap_accounts.c ---- */
 

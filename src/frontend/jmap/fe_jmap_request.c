@@ -132,9 +132,6 @@ void fe_jmap_forward(struct fe_jmap_invocation *i)
 		                           .changes = r->request.method->changes,
 		                           .accounts = i->accounts };
 
-	if (bytes_starts(bytes_of(i->method), BYTES_LIT("Principal/")))
-		(void)json_object_set_new(i->arguments, JMAP_OWNED_ACCOUNTS,
-		                          fe_jmap_owned_accounts(i->user, i->accounts));
 	r->sender = fe_jmap_send(i->user, &call, pass_reply_on, r);
 }
 

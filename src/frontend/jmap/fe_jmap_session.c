@@ -166,17 +166,6 @@ json_t *fe_jmap_describe_account(const struct fe_jmap_user *user, const struct f
 	                 "isReadOnly", a->is_read_only, "accountCapabilities", capabilities);
 }
 
-json_t *fe_jmap_owned_accounts(const struct fe_jmap_user *user, const struct fe_jmap_accounts *accounts)
-{
-	json_t *owners = json_object();
-
-	for (const struct fe_jmap_account *a = accounts->at; a < accounts->at + accounts->count; a++) {
-		if (!a->is_shared)
-			(void)json_object_set_new(owners, a->id, json_pack("{s:o}", a->id, describe_account(user, a)));
-	}
-	return owners;
-}
-
 /* ---- the resource ---- */
 
 static json_t *describe_site(const struct frontend *fe)

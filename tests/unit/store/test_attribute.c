@@ -724,6 +724,7 @@ static void a_copy_leaves_what_is_not_its_users(void **state)
 	assert_string_equal(value_of(s, "user.fred", 2, "", "/y"), VALUE_NONE);
 	/* A RENAME of INBOX leaves nothing. */
 	(void)set_attribute(s, "user.fred", "bob", "/own", "x", &a);
+	(void)set_attribute(s, "user.fred", "-jmap-identity", "secret:I1", "{}", &a);
 	(void)run(s,
 	          (struct intent){ .op = INTENT_RENAME_INBOX,
 	                           .rename_inbox = { BYTES_LIT("user.fred"), BYTES_LIT("user.fred.old"),
@@ -733,6 +734,8 @@ static void a_copy_leaves_what_is_not_its_users(void **state)
 	assert_string_equal(value_of(s, "user.fred.old", 1, "", "/y"), "all");
 	assert_string_equal(value_of(s, "user.fred.old", 0, "bob", "/own"), "x");
 	assert_string_equal(value_of(s, "user.fred", 0, "bob", "/own"), "x");
+	assert_string_equal(value_of(s, "user.fred.old", 0, "-jmap-identity", "secret:I1"), VALUE_NONE);
+	assert_string_equal(value_of(s, "user.fred", 0, "-jmap-identity", "secret:I1"), "{}");
 	arena_fini(&a);
 	store_close(&s);
 	assert_int_equal(verify("users"), 0);

@@ -2,6 +2,7 @@
 import pytest
 
 from jmap import CORE, MAIL, URN, message, reference
+from jmap_resend import send_twice
 from managesieve import ManageSieve
 from roost import wait_for
 
@@ -142,6 +143,30 @@ def test_references_decide_the_order(user):
     a, b, c = (r["created"][name]["id"] for name in "abc")
     assert [m["parentId"] for m in user.call("Mailbox/get", ids=[a, b, c])["list"]] == [None, a, b]
     assert user.call("Mailbox/set", destroy=[a, b, c])["destroyed"] == [c, b, a]
+
+
+def test_a_resent_set_gives_the_first_answers(user, jmap_cluster):
+    a, b, c = create(user, "a", "b", "c")
+    user.call("SieveScript/set", onSuccessActivateScript=a)
+    arguments = {"ifInState": state(user), "create": {"k": {"blobId": scripts(user)["c"]["blobId"]}, "brief": script(user, "brief")},
+                 "update": {b: script(user, "B", DISCARD)}, "destroy": [c, "#brief"], "onSuccessActivateScript": "#k"}
+    first, second = send_twice(jmap_cluster.members["backenda1"], user.name, user.account, "SieveScript/set", arguments)
+    assert refusals(first) == {} and first["updated"][a] == second["updated"][a] == {"isActive": False}
+    assert {**first, "oldState": None, "updated": set(first["updated"])} == {**second, "updated": set(second["updated"])}
+    assert list(scripts(user)) == ["B", "a", first["created"]["k"]["name"]]
+
+    arguments = {"update": {a: {"name": "A"}, b: {}}, "destroy": [b, "unknown"]}
+    first, second = send_twice(jmap_cluster.members["backenda1"], user.name, user.account, "SieveScript/set", arguments)
+    assert refusals(first) == {b: "willDestroy", "unknown": "notFound"} and {**first, "oldState": None} == second
+
+
+def test_records_are_hidden_from_imap(user):
+    identity, = user.call("Identity/get")["list"]
+    assert refusals(user.call("Identity/set", update={identity["id"]: {"textSignature": "concealed"}})) == {}
+    user.imap("RENAME INBOX Old")
+    for mailbox in ("INBOX", "Old"):
+        assert "concealed" not in str(user.imap(f"GETMETADATA (DEPTH infinity) {mailbox} (/private /shared)"))
+    assert user.call("Identity/get")["list"][0]["textSignature"] == "concealed"
 
 
 def test_query(user):

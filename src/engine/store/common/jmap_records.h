@@ -4,7 +4,7 @@
 
 #include "store_types.h"
 
-/* A record is an attribute of the user with this prefix and its kind, so the store counts each kind by itself. */
+/* A record is an attribute of the user with this prefix and its kind, so the store counts each kind separately. */
 #define JMAP_RECORDS_USER "-jmap-"
 /* Its name is this prefix and its id. A record may contain keys and secret URLs, so dumps show only its hash. */
 #define JMAP_RECORD_PREFIX ATTRIBUTE_SECRET

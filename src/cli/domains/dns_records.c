@@ -37,7 +37,7 @@ static void add_mail_records(struct zone *z, struct bytes dkim)
 	add_record(z, "_dmarc.", "TXT", dmarc, "DMARC: the policy for mail that fails both checks");
 }
 
-/* RFC 6186, RFC 8314 and RFC 5804. A lower priority is preferred. */
+/* RFC 6186, RFC 8314, RFC 5804 and RFC 8620. A lower priority is preferred. */
 static void add_service_records(struct zone *z)
 {
 	static const unsigned priorities[] = {
@@ -52,6 +52,10 @@ static void add_service_records(struct zone *z)
 			                        BYTES_FMT(public_site_host(z->site, s))),
 			           "The servers for mail clients");
 	}
+	if (z->site->ports[PUBLIC_HTTPS] != 0)
+		add_record(z, "_jmap._tcp.", "SRV",
+		           arena_printf(&z->arena, "0 1 %u %s", z->site->ports[PUBLIC_HTTPS], z->host),
+		           "The servers for mail clients");
 }
 
 static void add_alias_record(struct zone *z, const char *prefix, const char *purpose)

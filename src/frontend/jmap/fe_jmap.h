@@ -44,7 +44,8 @@ struct fe_jmap_account {
 	bool is_personal;   /* it is the user's own */
 	bool is_shared;     /* it is a shared tree, which has no owner */
 	bool is_read_only;
-	bool is_split; /* it has mailboxes on several servers */
+	bool may_create_at_top; /* the user may create mailboxes beside the INBOX */
+	bool is_split;          /* it has mailboxes on several servers */
 };
 
 /* The user's own account is the first. The others are those in which they can read a mailbox. */

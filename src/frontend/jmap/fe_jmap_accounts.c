@@ -43,6 +43,7 @@ static struct fe_jmap_account *account_at_root(struct account_walk *w, struct by
 	all->at = must_realloc(all->at, all->count + 1, sizeof(*all->at));
 	all->at[all->count] = (struct fe_jmap_account){ .root = arena_str(&all->arena, root),
 		                                        .is_personal = all->count == 0,
+		                                        .may_create_at_top = all->count == 0,
 		                                        .is_shared = !names_is_user_root(root),
 		                                        .is_read_only = all->count > 0 };
 	(void)map_put(&w->places, root, (void *)(uintptr_t)(all->count + 1));
@@ -61,6 +62,8 @@ static bool add_to_account(void *arg, struct bytes name, struct bytes location, 
 		if ((rights & JMAP_RIGHTS_TO_SEE) != JMAP_RIGHTS_TO_SEE || (a = account_at_root(w, root)) == NULL)
 			return true;
 		a->is_read_only = a->is_read_only && (rights & JMAP_RIGHTS_TO_CHANGE) == 0;
+		if (names_is_user_root(name))
+			a->may_create_at_top = (rights & ACL_CREATE) != 0;
 	}
 	if (a->server == NULL)
 		a->server = arena_str(&w->accounts->arena, server);

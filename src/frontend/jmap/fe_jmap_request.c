@@ -14,7 +14,6 @@ struct fe_jmap_request {
 	struct buffer body; /* the problem, or the Response */
 
 	struct jmap_request request;
-	size_t size; /* of its text */
 	struct inflight_share share;
 	struct fe_jmap_accounts accounts;
 	bool has_refreshed; /* ACCOUNTS */
@@ -175,7 +174,7 @@ static void run_current_call(struct fe_jmap_request *r)
 	} else if (i->account == NULL) {
 		fe_jmap_fail(i, "accountNotFound", "there is no such account, or it is not shared with this user");
 		fe_jmap_finish(i);
-	} else if (!fe_jmap_charge(&r->user, &r->share, r->size + q->result_bytes)) {
+	} else if (!fe_jmap_charge(&r->user, &r->share, q->own_bytes + q->result_bytes)) {
 		fe_jmap_fail(i, "serverUnavailable", "%s", r->share.refusal);
 		fe_jmap_finish(i);
 	} else {
@@ -220,7 +219,6 @@ struct fe_jmap_request *fe_jmap_run(const struct fe_jmap_user *user, struct byte
 		                       .fn = fn,
 		                       .arg = arg,
 		                       .status = 200,
-		                       .size = text.n,
 		                       .pause = { .shard = user->shard, .fn = run_next_call, .arg = r } };
 	atomic_fetch_add(&user->shard->fe->jmap->requests, 1);
 	r->is_admitted = fe_jmap_admit(user, FE_JMAP_REQUEST, &r->body);

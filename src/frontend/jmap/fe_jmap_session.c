@@ -73,7 +73,7 @@ static json_t *describe_mail(const struct fe_jmap_user *user, const struct fe_jm
 	                 max_attachments, "emailQuerySortOptions",
 	                 list_of_words(BYTES_LIT("receivedAt size from to subject sentAt hasKeyword "
 	                                         "allInThreadHaveKeyword someInThreadHaveKeyword")),
-	                 "mayCreateTopLevelMailbox", a->is_personal);
+	                 "mayCreateTopLevelMailbox", a->may_create_at_top);
 }
 
 static json_t *describe_submission(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
@@ -200,9 +200,8 @@ void fe_jmap_session_state(const struct fe_jmap_user *user, const struct fe_jmap
 		buffer_add_bytes32(&facts, bytes_of(config_string(config, texts[i])));
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
 		buffer_add_u64le(&facts, config_number(config, numbers[i]));
-	for (size_t i = 0; i < accounts->count; i++)
-		buffer_addf(&facts, "%s %d %s\n", accounts->at[i].id, accounts->at[i].is_read_only,
-		            accounts->at[i].name);
+	for (const struct fe_jmap_account *a = accounts->at; a < accounts->at + accounts->count; a++)
+		buffer_addf(&facts, "%s %d%d %s\n", a->id, a->is_read_only, a->may_create_at_top, a->name);
 	fe_jmap_digest(buffer_bytes(&facts), state_r, FE_JMAP_STATE_SIZE);
 	buffer_fini(&facts);
 }

@@ -184,7 +184,7 @@ def test_dns_records(m, tmp_path):
     assert [(r["name"].removesuffix("example.org."), r["type"], r["value"].replace("mail.example.org.", "@")) for r in records] == [
         ("", "MX", "10 @"), ("", "TXT", "v=spf1 mx ~all"), ("roost._domainkey.", "TXT", key), ("_dmarc.", "TXT", "v=DMARC1; p=none; rua=mailto:postmaster@example.org"),
         ("_imaps._tcp.", "SRV", f"0 1 {m.imaps} @"), ("_imap._tcp.", "SRV", f"10 1 {m.front.imap} @"), ("_pop3._tcp.", "SRV", f"30 1 {m.front.pop3} @"),
-        ("_submissions._tcp.", "SRV", "0 1 465 @"), ("_submission._tcp.", "SRV", "10 1 587 @"),
+        ("_submissions._tcp.", "SRV", "0 1 465 @"), ("_submission._tcp.", "SRV", "10 1 587 @"), ("_jmap._tcp.", "SRV", f"0 1 {m.front.https} @"),
         ("autoconfig.", "CNAME", "@"), ("autodiscover.", "CNAME", "@"), ("_autodiscover._tcp.", "SRV", f"0 1 {m.front.https} @")]
     lines = [line for line in dns("example.org").splitlines() if line and line[0] != ";"]
     assert [line.split()[:3] for line in lines] == [[r["name"], "IN", r["type"]] for r in records]

@@ -8,6 +8,9 @@ from roost import metric
 ECHO = {"using": [CORE], "methodCalls": [["Core/echo", {"a": 1}, "x"]]}
 TREE = {"list": [{"id": "a", "ids": ["1", "2"], "deep": [{"n": 1}, {"n": 2}]}, {"id": "b", "ids": ["3"], "deep": []}],
         "a/b": 1, "m~n": 2, "": 3, "*": 4, "none": None}
+PATHS = {
+    "": TREE, "/list/0/id": "a", "/list/*/id": ["a", "b"], "/list/*/ids": ["1", "2", "3"], "/list/*/deep/*/n": [1, 2], "/list/1/deep/*/n": [],
+    "/list/*/ids/0": ["1", "3"], "/a~1b": 1, "/m~0n": 2, "/": 3, "/*": 4, "/none": None}
 
 
 def problem(response, status=400):
@@ -59,6 +62,11 @@ def test_accounts_follow_rights(jmap_cluster, user, new_user):
     other.imap(f"SETACL Work {user.name} lrsi")
     assert not user.session()["accounts"][other.account]["isReadOnly"] and user.session()["state"] != s["state"]
 
+    assert not account["accountCapabilities"][MAIL]["mayCreateTopLevelMailbox"]
+    other.imap(f"SETACL INBOX {user.name} lrk")
+    assert user.session()["accounts"][other.account]["accountCapabilities"][MAIL]["mayCreateTopLevelMailbox"]
+
+    other.imap(f"DELETEACL INBOX {user.name}")
     other.imap(f"DELETEACL Work {user.name}")
     assert user.session()["state"] == alone
     jmap_cluster.admin(f"CREATE team-{user.name}/below backendb")
@@ -129,9 +137,18 @@ def test_request_limits(user):
     assert problem(too_long) == ("limit", "maxSizeRequest")
 
 
-PATHS = {
-    "": TREE, "/list/0/id": "a", "/list/*/id": ["a", "b"], "/list/*/ids": ["1", "2", "3"], "/list/*/deep/*/n": [1, 2], "/list/1/deep/*/n": [],
-    "/list/*/ids/0": ["1", "3"], "/a~1b": 1, "/m~0n": 2, "/": 3, "/*": 4, "/none": None}
+def test_a_call_is_no_larger_than_a_message(user):
+    assert [user.error("Mailbox/get", unknown="x" * size) for size in (2_000_000, 4_200_000)] == ["invalidArguments", "requestTooLarge"]
+
+
+def test_created_ids(user):
+    """Sections 3.3, 3.4 and 5.3: later calls know the ids of the client and of earlier calls."""
+    def create(key, parent):
+        return "Mailbox/set", {"create": {key: {"name": key, "parentId": parent}}}
+    given = user.call("Mailbox/set", create={"top": {"name": "top"}})["created"]["top"]["id"]
+    r = user.request(create("a", "#given"), create("b", "#a"), createdIds={"given": given})
+    made = {key: value["id"] for response in r["methodResponses"] for key, value in response[1]["created"].items()}
+    assert r["createdIds"] == {"given": given, **made} and user.mailbox_id("top/a/b") == made["b"]
 
 
 def test_references(user):

@@ -16,6 +16,7 @@ struct jmap_request {
 	json_t *using;       /* an array of capabilities */
 	json_t *created_ids; /* an object */
 	size_t result_bytes; /* of the responses so far */
+	size_t own_bytes;    /* an estimate of the memory of the parsed request */
 
 	/* The current call. */
 	const struct jmap_method *method;

@@ -3,6 +3,7 @@
 #include "jmap_request.h"
 #include "json.h"
 
+#define BYTES_PER_VALUE 128
 #define MAX_QUOTED 100 /* bytes of the client's text in a problem */
 
 void jmap_problem_write(struct buffer *to, unsigned status, const char *type, const char *limit, const char *format,
@@ -35,7 +36,7 @@ static bool reject_request(struct buffer *problem, const char *detail)
 }
 
 /* This precedes the parser, which has no such limits. TEXT need not be valid. */
-static bool check_json_extent(struct bytes text, struct buffer *problem)
+static bool check_json_extent(struct bytes text, size_t *memory_r, struct buffer *problem)
 {
 	size_t depth = 0, values = 1;
 	bool is_in_string = false;
@@ -59,10 +60,11 @@ static bool check_json_extent(struct bytes text, struct buffer *problem)
 	else if (values > JMAP_MAX_VALUES)
 		jmap_problem_write(problem, 400, "limit", "maxSizeRequest", "The request has more than %d JSON values.",
 		                   JMAP_MAX_VALUES);
+	*memory_r = text.n + values * BYTES_PER_VALUE;
 	return depth <= JMAP_MAX_JSON_DEPTH && values <= JMAP_MAX_VALUES;
 }
 
-static json_t *parse_request_json(struct bytes text, struct buffer *problem)
+static json_t *parse_request_json(struct bytes text, size_t *memory_r, struct buffer *problem)
 {
 	json_error_t error;
 	json_t *value;
@@ -71,7 +73,7 @@ static json_t *parse_request_json(struct bytes text, struct buffer *problem)
 		jmap_problem_write_too_large(problem);
 		return NULL;
 	}
-	if (!check_json_extent(text, problem))
+	if (!check_json_extent(text, memory_r, problem))
 		return NULL;
 	value = json_loadb(text.n > 0 ? (const char *)text.p : "", text.n,
 	                   JSON_REJECT_DUPLICATES | JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
@@ -133,10 +135,9 @@ bool jmap_request_parse(struct jmap_request *r, struct bytes text, struct buffer
 {
 	json_t *using, *created_ids;
 
-	*r = (struct jmap_request){ .parsed = parse_request_json(text, problem),
-		                    .using = json_array(),
+	*r = (struct jmap_request){ .using = json_array(),
 		                    .budget = { .values = JMAP_MAX_VALUES, .bytes = JMAP_MAX_REQUEST_BYTES } };
-	if (r->parsed == NULL)
+	if ((r->parsed = parse_request_json(text, &r->own_bytes, problem)) == NULL)
 		return false;
 	using = json_object_get(r->parsed, "using");
 	created_ids = json_object_get(r->parsed, "createdIds");

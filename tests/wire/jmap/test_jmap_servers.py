@@ -1,0 +1,87 @@
+"""Calls while their server is slow or lost, and while the frontend is replaced or stopped."""
+import contextlib
+import json
+import os
+import signal
+
+import pytest
+
+from http_wire import Http1, head
+from jmap import URN, USING, JmapCluster
+from roost import Daemon, metric, send_signal, wait_for
+
+CALLS = "roost_frontend_jmap_calls_total"
+
+
+def start_cluster():
+    return JmapCluster({"backenda": ["backenda1", "backenda2"]}, loops=1).start()
+
+
+@pytest.fixture
+def ann(m):
+    with contextlib.closing(m.new_user()) as client:
+        client.call("Mailbox/get")
+        yield client
+
+
+@contextlib.contextmanager
+def frozen(daemon):
+    send_signal(daemon.process.pid, signal.SIGSTOP)
+    yield
+    if daemon.process:
+        send_signal(daemon.process.pid, signal.SIGCONT)
+
+
+def begin(user, method, arguments):
+    """A connection whose request has begun to run."""
+    body = json.dumps({"using": USING, "methodCalls": [user.invocation(0, method, arguments)]})
+    calls = metric(user.frontend, CALLS)
+    c = Http1(user.frontend.http)
+    c.send(head("/jmap/api", "Authorization: " + user.authorization, "Content-Type: application/json", f"Content-Length: {len(body)}", method="POST") + body)
+    wait_for(lambda: metric(user.frontend, CALLS) > calls, "the call begins")
+    return c
+
+
+def result(c):
+    with c:
+        return json.loads(c.response().body)["methodResponses"][0]
+
+
+def test_concurrency_limit(m, ann):
+    """RFC 8620 sections 2 and 3.6.1."""
+    with frozen(wait_for(m.in_sync_master, "a master")):
+        running = [begin(ann, "Mailbox/get", {}) for _ in range(8)]
+        r = ann.post({"using": [], "methodCalls": []})
+    problem = json.loads(r.body)
+    assert (r.status, problem["type"], problem["limit"]) == (429, URN + "error:limit", "maxConcurrentRequests")
+    assert [result(c)[0] for c in running] == ["Mailbox/get"] * 8 and ann.call("Mailbox/get")
+
+
+def test_a_replaced_frontend_finishes_its_requests(m, ann):
+    old = m.front
+    with frozen(wait_for(m.in_sync_master, "a master")):
+        c = begin(ann, "Mailbox/get", {})
+        m.front = m.frontends[0] = Daemon(m.dir, "frontend", old.name, old.values)
+        vars(m.front).update(vars(old), log=os.path.join(m.dir, "successor.log"))
+        m.front.start()
+        wait_for(lambda: "role.drain.begun" in old.text(), "the takeover")
+    assert result(c)[0] == "Mailbox/get"
+    ann.close()
+    m.administrator.close()
+    m.administrator.own_imap = None
+    assert old.process.wait(30) == 0
+
+
+def test_a_call_follows_a_failover(m, ann):
+    master = wait_for(m.in_sync_master, "a master")
+    with frozen(master):
+        c = begin(ann, "Mailbox/set", {"create": {"a": {"name": "Once"}}})
+        master.kill()
+    assert result(c)[1]["created"]["a"]["id"] == ann.mailbox_id("Once")
+    assert metric(m.front, "roost_frontend_jmap_resent_total") >= 1
+    master.start()
+
+
+def test_a_stop_ends_running_requests(m, ann):
+    with frozen(wait_for(m.in_sync_master, "a master")), begin(ann, "Mailbox/get", {}) as c:
+        assert m.front.stop() == 0 and c.response().status == 503

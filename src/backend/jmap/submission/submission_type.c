@@ -61,7 +61,7 @@ static json_t *list_submissions(struct jmap_call *c)
 
 /* ---- queries ---- */
 
-static bool is_list_of_strings(const json_t *list)
+static bool is_list_of_filter_ids(const json_t *list)
 {
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		if (!json_is_string(json_array_get(list, i)))
@@ -79,7 +79,7 @@ static bool check_submission_condition(struct jmap_call *c, json_t *condition)
 		bool is_valid;
 
 		if (bytes_has_word(BYTES_LIT("identityIds emailIds threadIds"), name))
-			is_valid = is_list_of_strings(value) && json_array_size(value) <= JMAP_MAX_GET;
+			is_valid = is_list_of_filter_ids(value) && json_array_size(value) <= JMAP_MAX_GET;
 		else if (bytes_has_word(BYTES_LIT("before after"), name))
 			is_valid = jmap_read_date(value, &time, NULL);
 		else if (bytes_equal_str(name, "undoStatus"))

@@ -16,6 +16,7 @@ def send_twice(member, user, account, method, arguments, using=USING):
     for attempt in range(2):
         text = json.dumps({**head, "attempt": attempt})
         lines, done = link.cmd(f"XJMAP CALL {{{len(text)}+}}\r\n{text} ~{{0+}}\r\n")
+        lines = [line for line in lines if not line.startswith("* OK [INPROGRESS")]
         assert done.startswith("OK") and method in lines[0], (lines, done)
         results.append(json.loads(lines[1]))
     link.close()

@@ -282,15 +282,13 @@ static struct email_condition *read_filter_node(struct email_search *s, json_t *
 
 	group->is_negated = kind == JMAP_NOT;
 	if (kind == JMAP_CONDITION) {
-		json_object_foreach(node, name, value)
-		{
+		json_object_foreach (node, name, value) {
 			if (!read_filter_property(s, name, value, group))
 				return NULL;
 		}
 		return simplified_group(group);
 	}
-	json_array_foreach(json_object_get(node, "conditions"), i, value)
-	{
+	json_array_foreach (json_object_get(node, "conditions"), i, value) {
 		struct email_condition *operand = read_filter_node(s, value);
 
 		if (operand == NULL)

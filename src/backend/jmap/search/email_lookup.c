@@ -5,6 +5,7 @@
 #include "clock.h"
 #include "column_fill.h"
 #include "email_parts.h"
+#include "jmap_body.h"
 #include "message_reader.h"
 #include "uid_block.h"
 #include "uid_list.h"
@@ -201,14 +202,6 @@ static bool fill_sort_column(struct email_search *s, struct email_lookup *l, con
 	return true;
 }
 
-static bool fail_lookup(struct email_search *s, const struct fault *why)
-{
-	struct mail_error e;
-
-	(void)mail_fail_with(&e, why);
-	return jmap_fail_with(s->call, &e);
-}
-
 static bool look_up_column(struct email_search *s, struct email_lookup *l)
 {
 	struct mail_server *server = s->call->task.user.server;
@@ -221,8 +214,12 @@ static bool look_up_column(struct email_search *s, struct email_lookup *l)
 	bool ok;
 
 	store_view_close(&v);
-	if (all == NULL)
-		return found == STORE_NO_MAILBOX || fail_lookup(s, &why);
+	if (found == STORE_NO_MAILBOX)
+		return true;
+	if (all == NULL) {
+		(void)jmap_body_fail(s->call, &why);
+		return false;
+	}
 	ok = fill_sort_column(s, l, all);
 	column_release(&all);
 	return ok;
@@ -246,7 +243,7 @@ static bool look_up_attachments(struct email_search *s, struct email_lookup *l, 
 		if (result == STORE_OK)
 			l->values[i] = email_has_attachment(structure);
 		else if (result != STORE_NO_MAILBOX)
-			ok = fail_lookup(s, &why);
+			ok = jmap_body_fail(s->call, &why) != BLOB_FAILED;
 	}
 	message_reader_end(&reader);
 	store_view_close(&reader.view);

@@ -1,7 +1,7 @@
 /* search_snippet.c - SearchSnippet/get (RFC 8621 section 5). A message that cannot be read has null snippets. */
 #include "email_search.h"
 
-#include "body.h"
+#include "jmap_body.h"
 #include "mime_snippet.h"
 
 #define SNIPPET_MAX_EMAILS 500
@@ -17,7 +17,8 @@ struct snippet_terms {
 
 struct snippet_source {
 	json_t *id;
-	struct body_handle body; /* may be empty */
+	struct body_handle body;
+	bool has_body;
 };
 
 static void add_snippet_keys(struct snippet_terms *t, const struct search_key *k, bool is_negated)
@@ -47,43 +48,31 @@ static void add_snippet_conditions(struct snippet_terms *t, const struct email_c
 	}
 }
 
-static struct body_handle find_snippet_body(const struct ledger *l, struct store_view *v, uint32_t email)
-{
-	for (uint32_t at = l->emails[email].copies; at != 0; at = l->copies[at].next) {
-		const struct ledger_copy *copy = &l->copies[at];
-		struct body_handle body;
-		struct message m;
-		struct fault why;
-
-		if (store_view_message(v, l->folders[copy->folder].handle.id, copy->uid, &m, &why) == STORE_OK &&
-		    body_of(v, &m, &body, &why) == BODY_OK)
-			return body;
-	}
-	return (struct body_handle){ 0 };
-}
-
 /* Fill SOURCES, and add the other IDS to NOT_FOUND. The ledger is closed afterwards. */
 static bool find_snippet_sources(struct jmap_call *c, json_t *ids, struct snippet_source *sources, size_t *count_r,
                                  json_t *not_found)
 {
-	const struct ledger *l = jmap_ledger(c);
-	struct store_view *v = l == NULL ? NULL : jmap_view(c);
+	struct email_finder finder = { .call = c, .ledger = jmap_ledger(c) };
 
 	*count_r = 0;
-	if (v == NULL)
+	if (finder.ledger == NULL || (finder.view = jmap_view(c)) == NULL)
 		return false;
-	for (size_t i = 0; i < json_array_size(ids); i++) {
-		json_t *id = json_array_get(ids, i);
-		const uint32_t email = ledger_find_email(l, jmap_bytes(id));
+	for (size_t i = 0; i < json_array_size(ids) && !jmap_has_failed(c); i++) {
+		struct snippet_source source = { .id = json_array_get(ids, i) };
+		const uint32_t email = ledger_find_email(finder.ledger, jmap_bytes(source.id));
+		struct message m;
+		struct fault why;
 
-		if (email == 0)
-			(void)json_array_append(not_found, id);
-		else
-			sources[(*count_r)++] = (struct snippet_source){ id, find_snippet_body(l, v, email) };
+		if (email == 0 || email_finder_get(&finder, email, &m) != BLOB_FOUND) {
+			(void)json_array_append(not_found, source.id);
+			continue;
+		}
+		source.has_body = body_of(finder.view, &m, &source.body, &why) == BODY_OK;
+		sources[(*count_r)++] = source;
 	}
-	store_view_close(&v);
+	email_finder_end(&finder);
 	jmap_close_ledger(c);
-	return true;
+	return !jmap_has_failed(c);
 }
 
 static json_t *new_search_snippet(const struct jmap_call *c, const struct snippet_terms *t,
@@ -94,7 +83,7 @@ static json_t *new_search_snippet(const struct jmap_call *c, const struct snippe
 	struct buffer message = { 0 }, html = { 0 };
 	struct fault why;
 
-	if (source->body.id != 0 && t->subject_count + t->body_count > 0 && !atomic_load(&c->task.is_abandoned) &&
+	if (source->has_body && t->subject_count + t->body_count > 0 && !atomic_load(&c->task.is_abandoned) &&
 	    body_read_blocking(&source->body, range, &message, &why) == BODY_OK) {
 		if (mime_subject_snippet(mime_header_of(buffer_bytes(&message)), t->in_subject, t->subject_count,
 		                         &html))

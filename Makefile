@@ -102,6 +102,7 @@ bench: deps-test all
 	@if command -v weed >/dev/null; then bench/archive; else echo "bench/archive is skipped: it needs weed (SeaweedFS) on PATH"; fi
 	@bench/accounts
 	@bench/api
+	@bench/jmap
 
 clean:
 	rm -rf build build-*

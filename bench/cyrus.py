@@ -15,6 +15,8 @@ import time
 SERVER = "/usr/sbin/cyrmaster"
 MUPDATE = "/usr/lib/cyrus/bin/mupdate"
 CTL = "/usr/lib/cyrus/bin/ctl_mboxlist"
+HTTPD = "/usr/lib/cyrus/bin/httpd"
+SQUATTER = "/usr/lib/cyrus/bin/squatter"
 
 
 def available():
@@ -23,6 +25,10 @@ def available():
 
 def has_mupdate():
     return available() and os.path.exists(MUPDATE)
+
+
+def has_jmap():
+    return available() and os.path.exists(HTTPD)
 
 
 def start_master(directory):
@@ -51,6 +57,7 @@ class Cyrus:
     def __init__(self, directory, users, imap_port, lmtp_port):
         self.dir, self.users = directory, users
         self.imap, self.lmtp = f"127.0.0.1:{imap_port}", f"127.0.0.1:{lmtp_port}"
+        self.more_settings = self.more_services = ""
         self.process = None
 
     def write(self):
@@ -76,7 +83,7 @@ defaultpartition: default
 servername: bench
 duplicatesuppression: no
 syslog_prefix: bench
-""")
+{self.more_settings}""")
         conf = f"-C {self.dir}/imapd.conf"
         with open(f"{self.dir}/cyrus.conf", "w") as f:
             f.write(f"""START {{
@@ -85,7 +92,7 @@ syslog_prefix: bench
 SERVICES {{
  imap cmd="imapd {conf} -U 30" listen="{self.imap}" prefork=10 maxchild=6000
  lmtp cmd="lmtpd {conf} -a" listen="{self.lmtp}" prefork=34 maxchild=200
-}}
+{self.more_services}}}
 EVENTS {{
  checkpoint cmd="ctl_cyrusdb {conf} -c" period=30
 }}
@@ -129,6 +136,38 @@ EVENTS {{
 
     def stop(self):
         stop_master(self.process, self.dir)
+
+
+class CyrusJmap(Cyrus):
+    """With JMAP, which needs conversations, and Xapian for its searches. It takes previews from the annotation /comment."""
+
+    def __init__(self, directory, users, imap_port, lmtp_port, http_port):
+        super().__init__(directory, users, imap_port, lmtp_port)
+        self.imap_port, self.http_port = imap_port, http_port
+        self.more_services = f' http cmd="httpd -C {directory}/imapd.conf" listen="127.0.0.1:{http_port}" prefork=2\n'
+        self.more_settings = f"""httpmodules: jmap
+httpallowcompress: no
+conversations: yes
+conversations_db: twoskip
+conversations_counted_flags: \\Draft \\Flagged $HasAttachment
+jmap_querycache_max_age: 5m
+jmap_preview_annot: /shared/comment
+search_engine: xapian
+search_index_headers: no
+search_batchsize: 8192
+defaultsearchtier: data
+datasearchpartition-default: {directory}/search
+"""
+
+    def write(self):
+        super().write()
+        os.mkdir(f"{self.dir}/search")
+        shutil.chown(f"{self.dir}/search", "cyrus", "mail")
+
+    def index(self, user):
+        """Index the user's mail, and compact the index."""
+        for options in ["-i", "-u", user], ["-z", "data", "-t", "data", "-u", user]:
+            subprocess.run([SQUATTER, "-C", f"{self.dir}/imapd.conf", *options], stderr=subprocess.DEVNULL, check=True, user="cyrus", group="mail")
 
 
 class CyrusMupdate:

@@ -1,4 +1,5 @@
 """Calendars and address books move from a real Cyrus to Roost and back."""
+import json
 import re
 import subprocess
 
@@ -42,3 +43,15 @@ def test_calendars_go_to_roost_and_back(mixed):  # noqa: F811
     wait_for(lambda: m.servers_of("native") == {"backendb"}, "Cyrus has the user")
     assert described_by_cyrus(m) == before
     assert "-type:" not in directory(m)
+
+
+def test_a_user_with_jmap_uploads_moves_to_cyrus(mixed):  # noqa: F811
+    m = mixed
+    m.make("bob")
+    for number, data in enumerate(("", "a\0\nb"), 1):
+        head = json.dumps({"user": "bob", "userId": "a", "peer": "", "accountId": "a", "root": "user.bob", "method": "Roost/upload",
+                           "arguments": {}, "time": 0, "attempt": 0, "number": number, "lane": "5c" * 16})
+        assert "blobId" in m.say("murder", f"XJMAP CALL {{{len(head)}+}}\r\n{head} ~{{{len(data)}+}}\r\n{data}")
+    m.move("bob", "backendb")
+    wait_for(lambda: m.servers_of("bob") == {"backendb"}, "Cyrus has the user")
+    assert "LAST_UID 2" in m.say("cyrus", 'SYNCGET MAILBOXES ("user.bob.#jmap")', at_cyrus=True)

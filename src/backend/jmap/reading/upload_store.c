@@ -12,10 +12,12 @@
 
 #define UPLOAD_DOMAIN "@uploads.invalid"
 #define UPLOAD_KEY_DIGITS (2 * SESSION_ID_SIZE)
+/* Cyrus requires a unique file name in a collection, if the user is moved there. */
 #define UPLOAD_HEADER_FORMAT \
 	"From: %s" UPLOAD_DOMAIN "\r\nMessage-ID: <%s" UPLOAD_DOMAIN ">\r\n" \
+	"Content-Disposition: attachment; filename=%s\r\n" \
 	"Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: binary\r\n\r\n"
-#define UPLOAD_HEADER_SIZE (sizeof(UPLOAD_HEADER_FORMAT) - 1 + 2 * (UPLOAD_KEY_DIGITS - 2))
+#define UPLOAD_HEADER_SIZE (sizeof(UPLOAD_HEADER_FORMAT) - 1 + 3 * (UPLOAD_KEY_DIGITS - 2))
 
 /* In hexadecimal digits. */
 struct upload_key {
@@ -198,7 +200,7 @@ static uint32_t append_upload(struct jmap_call *c, struct jmap_place place, cons
 	struct buffer message = { 0 };
 	const struct mail_step *step;
 
-	buffer_addf(&message, UPLOAD_HEADER_FORMAT, uploader.text, key->text);
+	buffer_addf(&message, UPLOAD_HEADER_FORMAT, uploader.text, key->text, key->text);
 	buffer_add(&message, data);
 	in.append.body = buffer_bytes(&message);
 	in.append.structure = new_message_prepare(&c->backend->mail, in.append.body, &message_as_stored, &a).structure;

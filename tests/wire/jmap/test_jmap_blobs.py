@@ -191,6 +191,9 @@ def test_the_oldest_uploads_make_room(pair):
     assert [exists(user, blob) for blob in blobs] == [False, True, True, True]
     blobs.append(user.upload(b"x" * 20000))
     assert [exists(user, blob) for blob in blobs] == [False] * 4 + [True] and exists(guest, foreign, user.account)
+    user.append()
+    log = wait_for(lambda: re.findall(rf"mail\.message\..*user\.{user.name}\b.*", pair.in_sync_master().text()), "the message is traced")
+    assert not any("#jmap" in line for line in log)
 
 
 def test_a_damaged_message_is_repaired(pair):

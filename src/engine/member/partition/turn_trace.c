@@ -6,6 +6,7 @@
 #include "turn_trace.h"
 
 #include "clock.h"
+#include "hidden_names.h"
 #include "intent_effect.h"
 #include "local_member.h"
 #include "mime.h"
@@ -51,6 +52,14 @@ static struct trace_line line_about(const struct turn_tracer *t, enum trace_kind
 	return l;
 }
 
+/* The outbox and JMAP's uploads hold no mail of the user. */
+static bool has_traced_messages(struct turn_tracer *t, struct bytes name)
+{
+	if (bytes_ends(name, hidden_suffix(HIDDEN_UPLOADS)))
+		return !hidden_is_mailbox(name, mailbox_before(t, 0, name).acl);
+	return !bytes_equal_str(name, OUTBOX_NAME);
+}
+
 /* ---- messages that come ---- */
 
 static void describe_body(struct trace_line *l, struct bytes body)
@@ -67,7 +76,7 @@ static void trace_target(struct turn_tracer *t, enum trace_kind kind, const stru
 
 	/* Of a duplicate, the store may have a script's verdict in place of a UID. */
 	l.number[TRACE_UID] = target->was_done ? 0 : target->uid;
-	if (!bytes_equal_str(target->mailbox, OUTBOX_NAME))
+	if (has_traced_messages(t, target->mailbox))
 		trace_add(&t->lines, &l);
 }
 
@@ -202,7 +211,7 @@ static void trace_expunged(struct turn_tracer *t, mailbox_id_t id, struct bytes 
 	const struct mailbox m = mailbox_before(t, id, name);
 	struct trace_line l = line_about(t, TRACE_EXPUNGED, m.name, m.uidvalidity);
 
-	if (!bytes_equal_str(m.name, OUTBOX_NAME))
+	if (has_traced_messages(t, m.name))
 		trace_messages(t, &l, m.id, 0);
 }
 

@@ -60,7 +60,7 @@ static const char *look_up_property(struct bytes name, bool is_of_part, struct e
 	return !is_of_part && email_field_of_shorthand(name, &p->field) ? NULL : "it does not exist";
 }
 
-static const char *add_email_property(struct email_request *r, struct bytes name, bool is_of_part, struct arena *a)
+static const char *request_property(struct email_request *r, struct bytes name, bool is_of_part, struct arena *a)
 {
 	struct email_property p = { 0 };
 	const char *why = look_up_property(name, is_of_part, &p);
@@ -93,14 +93,14 @@ static const char *read_email_properties(struct email_request *r, const json_t *
 
 	if (jmap_is_null(names)) {
 		while (words_next(&defaults, &name))
-			(void)add_email_property(r, name, is_of_part, a);
+			(void)request_property(r, name, is_of_part, a);
 		return NULL;
 	}
 	if (!json_is_array(names) || json_array_size(names) > EMAIL_MAX_PROPERTIES)
 		return arena_printf(a, "%s must be an array of at most %d strings", argument, EMAIL_MAX_PROPERTIES);
 	for (size_t i = 0; why == NULL && i < json_array_size(names); i++) {
 		name = jmap_bytes(json_array_get(names, i));
-		why = name.p != NULL ? add_email_property(r, name, is_of_part, a)
+		why = name.p != NULL ? request_property(r, name, is_of_part, a)
 		                     : arena_printf(a, "%s must contain only strings", argument);
 	}
 	return why;
@@ -157,7 +157,7 @@ const char *email_request_read(const json_t *arguments, bool is_get, struct aren
 		                     .content.at = arena_array(a, EMAIL_MAX_PROPERTIES, sizeof(*r->content.at)),
 		                     .of_parts.at = arena_array(a, EMAIL_MAX_PROPERTIES, sizeof(*r->of_parts.at)) };
 	if (is_get)
-		(void)add_email_property(r, BYTES_LIT("id"), false, a);
+		(void)request_property(r, BYTES_LIT("id"), false, a);
 	why = read_email_properties(r, arguments, false,
 	                            bytes_of(is_get ? DEFAULT_METADATA DEFAULT_CONTENT : DEFAULT_CONTENT), a);
 	if (why == NULL)

@@ -1,5 +1,7 @@
 /* http1.c - HTTP/1.1 on a connection. The next request is read only when the previous one has its response and the
  * output has room, so a client that pipelines and never reads holds little memory. */
+#include <stdio.h>
+
 #include "clock.h"
 #include "http_private.h"
 
@@ -40,6 +42,12 @@ static void http1_proceed(struct http_connection *h)
 		}
 		if (x != NULL && (x->stage == HTTP_STAGE_DECIDING || x->stage == HTTP_STAGE_HANDLED))
 			return;
+		if (!list_is_empty(&h->streams)) {
+			http_streams_proceed(h);
+			if (h->has_eof)
+				http_connection_close(h);
+			return;
+		}
 		if (conn_input(h->conn).n == 0) {
 			if (h->has_eof)
 				http_connection_close(h);
@@ -51,11 +59,8 @@ static void http1_proceed(struct http_connection *h)
 	}
 }
 
-static void http1_send(struct http_exchange *x, unsigned status, struct bytes body)
+static void write_response_head(struct http_exchange *x, unsigned status, bool is_last)
 {
-	struct http_connection *h = x->connection;
-	const bool is_last = x->stage != HTTP_STAGE_HANDLED || x->parser.wants_close || h->is_retiring ||
-	                     (h->has_eof && conn_input(h->conn).n == 0);
 	struct bytes fields = buffer_bytes(&x->fields), name, value;
 	struct buffer head = { 0 };
 
@@ -63,9 +68,12 @@ static void http1_send(struct http_exchange *x, unsigned status, struct bytes bo
 	while (http_fields_next(&fields, &name, &value))
 		buffer_addf(&head, "%.*s: %.*s\r\n", BYTES_FMT(name), BYTES_FMT(value));
 	buffer_add_str(&head, is_last ? "Connection: close\r\n\r\n" : "\r\n");
-	conn_write(h->conn, buffer_bytes(&head));
-	conn_write(h->conn, body);
+	conn_write(x->connection->conn, buffer_bytes(&head));
 	buffer_fini(&head);
+}
+
+static void finish_response(struct http_connection *h, bool is_last)
+{
 	if (is_last)
 		http_connection_close(h);
 	else if (conn_input(h->conn).n > 0)
@@ -82,9 +90,64 @@ static void http1_invite(struct http_exchange *x)
 		conn_kick(h->conn);
 }
 
+static void http1_send(struct http_exchange *x, unsigned status, struct bytes body)
+{
+	struct http_connection *h = x->connection;
+	const bool is_last = x->stage != HTTP_STAGE_HANDLED || x->parser.wants_close || h->is_retiring ||
+	                     (h->has_eof && conn_input(h->conn).n == 0);
+
+	write_response_head(x, status, is_last);
+	conn_write(h->conn, body);
+	finish_response(h, is_last);
+}
+
+/* HTTP/1.0 has no chunks, so there the body ends with the connection. */
+static void http1_open_stream(struct http_exchange *x, unsigned status, struct http_stream *s)
+{
+	struct http_connection *h = x->connection;
+
+	s->is_chunked = !s->is_upgrade && !x->parser.is_version_1_0;
+	s->is_last = !s->is_chunked || x->parser.wants_close || h->is_retiring;
+	if (s->is_chunked)
+		http_add_field(x, "Transfer-Encoding", BYTES_LIT("chunked"));
+	write_response_head(x, status, s->is_last && !s->is_upgrade);
+	if (h->has_eof)
+		http_connection_close(h);
+	else
+		conn_kick(h->conn);
+}
+
+static bool http1_is_stream_full(struct http_stream *s)
+{
+	return conn_is_full(s->connection->conn);
+}
+
+static void http1_write_stream(struct http_stream *s, struct bytes data)
+{
+	struct conn *c = s->connection->conn;
+	char size[24];
+
+	if (!s->is_chunked) {
+		conn_write(c, data);
+		return;
+	}
+	(void)snprintf(size, sizeof(size), "%zx\r\n", data.n);
+	conn_write(c, bytes_of(size));
+	conn_write(c, data);
+	conn_write(c, BYTES_LIT("\r\n"));
+}
+
+static void http1_end_stream(struct http_connection *h, struct http_stream *s)
+{
+	if (s->is_chunked)
+		conn_write(h->conn, BYTES_LIT("0\r\n\r\n"));
+	finish_response(h, s->is_last || h->is_retiring);
+}
+
 static void http1_retire(struct http_connection *h)
 {
-	if (current_exchange(h) == NULL && conn_input(h->conn).n == 0 && !conn_has_unread(h->conn))
+	if (current_exchange(h) == NULL && list_is_empty(&h->streams) && conn_input(h->conn).n == 0 &&
+	    !conn_has_unread(h->conn))
 		http_connection_close(h);
 }
 
@@ -98,6 +161,10 @@ const struct http_version http1_version = {
 	.proceed = http1_proceed,
 	.send = http1_send,
 	.invite = http1_invite,
+	.open_stream = http1_open_stream,
+	.is_stream_full = http1_is_stream_full,
+	.write_stream = http1_write_stream,
+	.end_stream = http1_end_stream,
 	.retire = http1_retire,
 	.close = http1_close,
 };

@@ -17,6 +17,7 @@
 #define MAX_QUEUED_BYTES CONN_OUTPUT_HIGH
 #define MAX_RESETS 200 /* in one period */
 #define RESET_PERIOD_MS 10000
+#define MAX_STREAMED_BYTES 16384 /* that wait in one open body */
 #define INPUT_STEP 16384
 #define SLICE_NS 1000000
 
@@ -26,6 +27,9 @@ struct http2_stream {
 	struct http_exchange *exchange; /* NULL once it has its response */
 	struct buffer body;             /* of the response */
 	size_t sent;
+	struct http_stream *writer; /* adds to BODY; NULL: the body is complete */
+	bool is_streamed;           /* BODY has only what is unsent, and does not count in queued_bytes */
+	uint64_t waits_since_ms;    /* since then, the client has taken nothing of that */
 	struct inflight_share share;
 };
 
@@ -68,7 +72,10 @@ static int fail_session(struct http_connection *h, const char *violation)
 
 static void free_stream(struct http_connection *h, struct http2_stream *s)
 {
-	h->http2->queued_bytes -= s->body.n;
+	if (s->writer != NULL)
+		http_stream_detach(s->writer);
+	if (!s->is_streamed)
+		h->http2->queued_bytes -= s->body.n;
 	(void)inflight_set(h->service->inflight, &s->share, 0);
 	list_remove(&s->in_session);
 	buffer_fini(&s->body);
@@ -280,6 +287,74 @@ static void http2_send(struct http_exchange *x, unsigned status, struct bytes bo
 	timer_start(h->http2->later, 0, 0);
 }
 
+static ssize_t read_streamed_body(nghttp2_session *session, int32_t id, uint8_t *to, size_t room, uint32_t *flags,
+                                  nghttp2_data_source *source, void *arg)
+{
+	const struct http_connection *h = arg;
+	struct http2_stream *s = source->ptr;
+	const size_t n = s->body.n < room ? s->body.n : room;
+
+	if (n == 0 && s->writer != NULL)
+		return NGHTTP2_ERR_DEFERRED;
+	if (n > 0)
+		memcpy(to, s->body.p, n);
+	buffer_drop_front(&s->body, n);
+	s->waits_since_ms = loop_now_ms(conn_loop(h->conn));
+	if (s->body.n == 0)
+		buffer_fini(&s->body);
+	if (s->body.n == 0 && s->writer == NULL)
+		*flags |= NGHTTP2_DATA_FLAG_EOF;
+	return (ssize_t)n;
+}
+
+static void http2_open_stream(struct http_exchange *x, unsigned status, struct http_stream *writer)
+{
+	struct http_connection *h = x->connection;
+	struct http2_stream *s = x->stream;
+	const nghttp2_data_provider provider = { .source.ptr = s, .read_callback = read_streamed_body };
+
+	s->exchange = NULL;
+	s->writer = writer;
+	s->is_streamed = true;
+	writer->http2 = s;
+	if (h->is_closing)
+		return;
+	submit_response(x, status, &provider);
+	note_progress(h);
+	timer_start(h->http2->later, 0, 0);
+}
+
+static bool http2_is_stream_full(struct http_stream *writer)
+{
+	return writer->http2->body.n >= MAX_STREAMED_BYTES;
+}
+
+static void resume_body(struct http_connection *h, const struct http2_stream *s)
+{
+	if (h->is_closing)
+		return;
+	(void)nghttp2_session_resume_data(h->http2->session, s->id);
+	timer_start(h->http2->later, 0, 0);
+}
+
+static void http2_write_stream(struct http_stream *writer, struct bytes data)
+{
+	struct http2_stream *s = writer->http2;
+
+	if (s->body.n == 0)
+		s->waits_since_ms = loop_now_ms(conn_loop(writer->connection->conn));
+	buffer_add(&s->body, data);
+	resume_body(writer->connection, s);
+}
+
+static void http2_end_stream(struct http_connection *h, struct http_stream *writer)
+{
+	writer->http2->writer = NULL;
+	resume_body(h, writer->http2);
+	if (!h->is_closing)
+		note_progress(h);
+}
+
 static void write_frames(struct http_connection *h)
 {
 	const uint8_t *data;
@@ -385,8 +460,9 @@ static void http2_proceed(struct http_connection *h)
 		else if (nghttp2_session_want_read(session) == 0 && nghttp2_session_want_write(session) == 0)
 			http_connection_close(h);
 		else
-			return;
+			break;
 	}
+	http_streams_proceed(h);
 }
 
 static void proceed_later(void *arg)
@@ -394,10 +470,29 @@ static void proceed_later(void *arg)
 	http2_proceed(arg);
 }
 
+/* Whether the client still reads, or waits for, an open body. */
+static bool has_live_body(struct http_connection *h)
+{
+	const uint64_t now_ms = loop_now_ms(conn_loop(h->conn));
+
+	LIST_EACH(m, &h->streams)
+	{
+		const struct http2_stream *s = LIST_OBJECT(m, struct http_stream, in_connection)->http2;
+
+		if (s->body.n == 0 || now_ms - s->waits_since_ms < http_timeout_ms(h, "http_idle_timeout_s"))
+			return true;
+	}
+	return false;
+}
+
 static void on_no_progress(void *arg)
 {
 	struct http_connection *h = arg;
 
+	if (h->http2->queued_bytes == 0 && has_live_body(h)) {
+		note_progress(h);
+		return;
+	}
 	LIST_EACH(m, &h->exchanges)
 	{
 		const struct http_exchange *x = LIST_OBJECT(m, struct http_exchange, in_connection);
@@ -435,6 +530,10 @@ const struct http_version http2_version = {
 	.proceed = http2_proceed,
 	.send = http2_send,
 	.invite = http2_invite,
+	.open_stream = http2_open_stream,
+	.is_stream_full = http2_is_stream_full,
+	.write_stream = http2_write_stream,
+	.end_stream = http2_end_stream,
 	.retire = http2_retire,
 	.close = http2_close,
 	.fini = http2_fini,

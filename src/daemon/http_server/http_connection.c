@@ -79,7 +79,7 @@ static void on_http_silence(struct conn *c, void *arg)
 
 	if (conn_pending(c) > 0)
 		conn_abort(c);
-	else if (list_is_empty(&h->exchanges))
+	else if (list_is_empty(&h->exchanges) && list_is_empty(&h->streams))
 		http_connection_close(h);
 }
 
@@ -98,6 +98,8 @@ static void on_http_closed(struct conn *c, void *arg, const struct fault *why)
 	http_logins_free(h);
 	if (h->version != NULL && h->version->fini != NULL)
 		h->version->fini(h);
+	while (!list_is_empty(&h->streams))
+		http_stream_detach(LIST_OBJECT(h->streams.next, struct http_stream, in_connection));
 	h->service->closed(h->arg);
 	free(h);
 }
@@ -113,6 +115,7 @@ struct http_connection *http_connection_new(struct http_service *service, struct
 
 	*h = (struct http_connection){ .service = service, .conn = c, .arg = arg };
 	list_init(&h->exchanges);
+	list_init(&h->streams);
 	conn_set_events(c, &events, h);
 	conn_serve_client(c, service->inflight);
 	await_first_bytes(h);
@@ -125,13 +128,18 @@ void http_connection_retire(struct http_connection *h)
 	if (h->is_retiring || h->is_closing)
 		return;
 	h->is_retiring = true;
+	http_streams_retire(h);
 	if (h->version != NULL)
 		h->version->retire(h);
 }
 
 void http_connection_stop(struct http_connection *h)
 {
+	const bool was_retiring = h->is_retiring;
+
 	h->is_retiring = true;
+	if (!was_retiring)
+		http_streams_retire(h);
 	while (!list_is_empty(&h->exchanges))
 		http_exchange_fail(oldest_exchange(h), 503, "The server is stopping.");
 	http_connection_close(h);

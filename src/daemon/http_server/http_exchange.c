@@ -49,7 +49,7 @@ struct http_exchange *http_exchange_new(struct http_connection *h)
 	return x;
 }
 
-static void free_exchange(struct http_exchange *x)
+void http_exchange_free(struct http_exchange *x)
 {
 	list_remove(&x->in_connection);
 	http_login_cancel(x);
@@ -187,7 +187,7 @@ void http_exchange_fail(struct http_exchange *x, unsigned status, const char *de
 void http_exchange_abort(struct http_exchange *x)
 {
 	abort_handler(x);
-	free_exchange(x);
+	http_exchange_free(x);
 }
 
 const struct http_request *http_request_of(const struct http_exchange *x)
@@ -259,24 +259,32 @@ static void add_standard_fields(struct http_exchange *x, unsigned status)
 		add_default_field(x, "Retry-After", "5");
 }
 
+void http_exchange_note_response(struct http_exchange *x, unsigned status)
+{
+	struct http_connection *h = x->connection;
+	const struct bytes method = buffer_bytes(&x->message.method);
+
+	add_standard_fields(x, status);
+	atomic_fetch_add(&h->service->responses, 1);
+	log_event(LOG_DEBUG, "http.request.answered", LOG_U64("conn", conn_id(h->conn)),
+	          LOG_STR("version", h->version->name), LOG_BYTES("method", method), LOG_BYTES("path", x->request.path),
+	          LOG_U64("status", status), LOG_NS("dur", clock_mono_ns() - x->began_ns));
+	list_remove(&x->in_connection);
+}
+
 void http_respond(struct http_exchange *x, unsigned status, const char *type, struct bytes body)
 {
 	struct http_connection *h = x->connection;
 	const struct bytes method = buffer_bytes(&x->message.method);
 	const bool has_content = status != 204 && status != 304;
 
-	add_standard_fields(x, status);
 	if (has_content && type != NULL)
 		http_add_field(x, "Content-Type", bytes_of(type));
 	if (has_content)
 		buffer_addf(&x->fields, "Content-Length:%zu\n", body.n);
-	atomic_fetch_add(&h->service->responses, 1);
-	log_event(LOG_DEBUG, "http.request.answered", LOG_U64("conn", conn_id(h->conn)),
-	          LOG_STR("version", h->version->name), LOG_BYTES("method", method), LOG_BYTES("path", x->request.path),
-	          LOG_U64("status", status), LOG_NS("dur", clock_mono_ns() - x->began_ns));
-	list_remove(&x->in_connection);
+	http_exchange_note_response(x, status);
 	h->version->send(x, status, has_content && !bytes_equal_str(method, "HEAD") ? body : BYTES_NONE);
-	free_exchange(x);
+	http_exchange_free(x);
 }
 
 void http_respond_problem(struct http_exchange *x, unsigned status, const char *format, ...)

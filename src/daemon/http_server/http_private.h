@@ -5,6 +5,7 @@
 #include "arena.h"
 #include "http_connection.h"
 #include "http_parser.h"
+#include "http_stream.h"
 #include "inflight.h"
 #include "list.h"
 
@@ -17,6 +18,12 @@ struct http_version {
 	void (*send)(struct http_exchange *x, unsigned status, struct bytes body);
 	/* Read the body of X, whose head is complete. */
 	void (*invite)(struct http_exchange *x);
+	/* Send only the head, and connect S to the body. X is freed afterwards. */
+	void (*open_stream)(struct http_exchange *x, unsigned status, struct http_stream *s);
+	bool (*is_stream_full)(struct http_stream *s);
+	void (*write_stream)(struct http_stream *s, struct bytes data);
+	/* S has just been detached from H. */
+	void (*end_stream)(struct http_connection *h, struct http_stream *s);
 	/* The connection is to end after the requests that have begun. */
 	void (*retire)(struct http_connection *h);
 	/* Close it now. */
@@ -34,6 +41,7 @@ struct http_connection {
 	void *arg;
 	const struct http_version *version; /* NULL until the first bytes have arrived */
 	struct list exchanges;              /* oldest first; at most one with HTTP/1.1 */
+	struct list streams;                /* with HTTP/1.1, one takes the place of the exchange */
 	struct http_logins *logins;         /* NULL before the first login */
 	struct http2 *http2;
 	bool is_retiring, has_eof, is_closing;
@@ -69,6 +77,16 @@ struct http_exchange {
 	struct http_attempt *attempt; /* of http_login(); NULL: none is under way */
 };
 
+struct http_stream {
+	struct list in_connection;
+	struct http_connection *connection; /* NULL: it is ending */
+	const struct http_stream_class *class;
+	void *arg;
+	struct http2_stream *http2;
+	bool is_upgrade;
+	bool is_chunked, is_last; /* HTTP/1.1; the connection ends with the last one */
+};
+
 /* http_connection.c */
 /* The value of a key that is in seconds. */
 uint64_t http_timeout_ms(const struct http_connection *h, const char *key);
@@ -93,6 +111,16 @@ void http_exchange_refuse(struct http_exchange *x);
 void http_exchange_fail(struct http_exchange *x, unsigned status, const char *detail);
 /* Call the handler's abort function, and end X without a response. */
 void http_exchange_abort(struct http_exchange *x);
+/* Complete the response's fields, count and log it, and take X off its connection's list. */
+void http_exchange_note_response(struct http_exchange *x, unsigned status);
+void http_exchange_free(struct http_exchange *x);
+
+/* http_stream.c */
+/* Take S off its connection. Its owner is informed in a later turn. */
+void http_stream_detach(struct http_stream *s);
+/* Call that function of each stream's class. */
+void http_streams_proceed(struct http_connection *h);
+void http_streams_retire(struct http_connection *h);
 
 /* http_login.c */
 void http_login_cancel(struct http_exchange *x);

@@ -216,6 +216,7 @@ const char *http_status_text(unsigned status)
 		unsigned status;
 		const char *text;
 	} texts[] = {
+		{ 101, "Switching Protocols" },
 		{ 200, "OK" },
 		{ 201, "Created" },
 		{ 202, "Accepted" },

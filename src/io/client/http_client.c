@@ -2,6 +2,7 @@
  * interrupted. Each request has a handle of its own, so no option or secret outlives it. */
 #include "http_client.h"
 
+#include <netinet/in.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +10,10 @@
 
 #include "alloc.h"
 #include "client_private.h"
+#include "ip_address.h"
+#include "list.h"
 #include "net_address.h"
+#include "thread.h"
 
 #define MAX_CONCURRENT_REQUESTS 128
 #define DEFAULT_MAX_BODY ((size_t)1 << 20)
@@ -21,9 +25,11 @@ _Static_assert(HTTP_DETAIL_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors i
 struct http_client {
 	CURLM *multi; /* NULL: libcurl cannot be used */
 	atomic_bool is_cancelled;
+	struct list started; /* by http_client_start() */
 };
 
 struct http_transfer {
+	struct list in_client;
 	const struct http_request *request;
 	struct http_response *response;
 	CURL *curl; /* NULL: not running */
@@ -36,6 +42,7 @@ struct http_client *http_client_new(void)
 	struct http_client *c = must_calloc(1, sizeof(*c));
 
 	c->multi = client_curl_new_multi();
+	list_init(&c->started);
 	return c;
 }
 
@@ -134,6 +141,22 @@ static void set_tunnel_options(struct http_transfer *t)
 	free(target);
 }
 
+static curl_socket_t open_permitted_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
+{
+	const struct http_request *r = ((const struct http_transfer *)arg)->request;
+	const uint8_t *raw = (const uint8_t *)to + offsetof(struct curl_sockaddr, addr);
+	struct ip_address address;
+
+	if (to->family == AF_INET)
+		address = ip_address_of(bytes_make(raw + offsetof(struct sockaddr_in, sin_addr), 4));
+	else if (to->family == AF_INET6)
+		address = ip_address_of(bytes_make(raw + offsetof(struct sockaddr_in6, sin6_addr), 16));
+	else
+		return CURL_SOCKET_BAD;
+	return r->may_connect(r->arg, &address) ? socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol)
+	                                        : CURL_SOCKET_BAD;
+}
+
 static void set_request_options(struct http_transfer *t)
 {
 	const struct http_request *r = t->request;
@@ -152,6 +175,10 @@ static void set_request_options(struct http_transfer *t)
 		(void)curl_easy_setopt(t->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	if (r->tunnel != NULL)
 		set_tunnel_options(t);
+	if (r->may_connect != NULL) {
+		(void)curl_easy_setopt(t->curl, CURLOPT_OPENSOCKETFUNCTION, open_permitted_socket);
+		(void)curl_easy_setopt(t->curl, CURLOPT_OPENSOCKETDATA, t);
+	}
 	if (r->on_body != NULL || r->is_overdue != NULL)
 		(void)curl_easy_setopt(t->curl, CURLOPT_TIMEOUT_MS, 0L);
 	(void)curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
@@ -247,13 +274,11 @@ static uint64_t transferred_http_bytes(const struct http_transfer *t)
 	return (uint64_t)(sent + received);
 }
 
-/* Make progress without blocking, and end the transfers that are complete or cancelled. Returns how many still run;
- * *WAIT_MS_R is the longest time until the next call. */
-static size_t advance_http_transfers(struct http_client *c, struct http_transfer *all, size_t count, int *wait_ms_r)
+/* Make progress without blocking, and end the transfers that are complete. False: libcurl has failed. */
+static bool perform_http_transfers(struct http_client *c)
 {
 	int unused;
-	const bool is_broken = curl_multi_perform(c->multi, &unused) != CURLM_OK;
-	size_t running = 0;
+	const bool ok = curl_multi_perform(c->multi, &unused) == CURLM_OK;
 
 	for (const CURLMsg *done; (done = curl_multi_info_read(c->multi, &unused)) != NULL;) {
 		char *transfer = NULL;
@@ -261,6 +286,16 @@ static size_t advance_http_transfers(struct http_client *c, struct http_transfer
 		(void)curl_easy_getinfo(done->easy_handle, CURLINFO_PRIVATE, &transfer);
 		end_http_transfer(c, (void *)transfer, done->data.result);
 	}
+	return ok;
+}
+
+/* Make progress without blocking, and end the transfers that are complete or cancelled. Returns how many still run;
+ * *WAIT_MS_R is the longest time until the next call. */
+static size_t advance_http_transfers(struct http_client *c, struct http_transfer *all, size_t count, int *wait_ms_r)
+{
+	const bool is_broken = !perform_http_transfers(c);
+	size_t running = 0;
+
 	*wait_ms_r = DEFAULT_CHECK_MS;
 	for (struct http_transfer *t = all; t < all + count; t++) {
 		const struct http_request *r = t->request;
@@ -312,6 +347,54 @@ bool http_client_send(struct http_client *c, const struct http_request *request,
 	return response_r->result == HTTP_ANSWERED;
 }
 
+void http_client_start(struct http_client *c, const struct http_request *request, struct http_response *response_r)
+{
+	struct http_transfer *t = must_alloc(sizeof(*t));
+
+	*t = (struct http_transfer){ .request = request, .response = response_r };
+	list_push(&c->started, &t->in_client);
+	(void)begin_http_transfer(c, t);
+}
+
+/* With ENDS_ANY, a transfer that still runs is cancelled. */
+static struct http_response *take_ended_transfer(struct http_client *c, bool ends_any)
+{
+	LIST_EACH(m, &c->started)
+	{
+		struct http_transfer *t = LIST_OBJECT(m, struct http_transfer, in_client);
+		struct http_response *response = t->response;
+
+		if (t->curl != NULL && !ends_any)
+			continue;
+		if (t->curl != NULL)
+			end_http_transfer(c, t, CURLE_ABORTED_BY_CALLBACK);
+		list_remove(m);
+		free(t);
+		return response;
+	}
+	return NULL;
+}
+
+struct http_response *http_client_wait(struct http_client *c)
+{
+	struct http_response *response = take_ended_transfer(c, c->is_cancelled);
+
+	if (response != NULL || c->is_cancelled)
+		return response;
+	if (c->multi == NULL) {
+		thread_sleep_us(DEFAULT_CHECK_MS * 1000);
+		return NULL;
+	}
+	(void)curl_multi_poll(c->multi, NULL, 0, DEFAULT_CHECK_MS, NULL);
+	return take_ended_transfer(c, !perform_http_transfers(c));
+}
+
+void http_client_wake(struct http_client *c)
+{
+	if (c->multi != NULL)
+		(void)curl_multi_wakeup(c->multi);
+}
+
 static bool has_url_part(CURLU *url, CURLUPart part)
 {
 	char *text = NULL;
@@ -337,4 +420,23 @@ bool http_url_parse(const char *url, struct http_url *url_r)
 	curl_free(host);
 	curl_url_cleanup(parsed);
 	return ok;
+}
+
+char *http_url_origin(const char *url)
+{
+	CURLU *parsed = curl_url();
+	char *scheme = NULL, *host = NULL, *port = NULL, *origin = NULL;
+
+	if (curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
+	    curl_url_get(parsed, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
+	    curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK) {
+		(void)curl_url_get(parsed, CURLUPART_PORT, &port, CURLU_NO_DEFAULT_PORT);
+		origin = must_printf("%s://%s%s%s", scheme, host, port != NULL ? ":" : "", port != NULL ? port : "");
+		bytes_lower((uint8_t *)origin, bytes_of(origin));
+	}
+	curl_free(scheme);
+	curl_free(host);
+	curl_free(port);
+	curl_url_cleanup(parsed);
+	return origin;
 }

@@ -9,6 +9,8 @@
 #include "buffer.h"
 #include "client_tls.h"
 
+struct ip_address;
+
 #define HTTP_MAX_HEADERS 8
 #define HTTP_DETAIL_SIZE 256
 
@@ -41,6 +43,8 @@ struct http_request {
 	/* If set, replaces TIMEOUT_MS after connecting. It is called like IS_CANCELLED, with the number of bytes of
 	 * both bodies that were transferred so far. */
 	bool (*is_overdue)(void *arg, uint64_t transferred);
+	/* If set, is asked before each new connection, with the address that the host's name has resolved to. */
+	bool (*may_connect)(void *arg, const struct ip_address *address);
 	unsigned check_ms;
 	void *arg;
 };
@@ -81,6 +85,13 @@ bool http_client_send(struct http_client *c, const struct http_request *request,
 /* The same for COUNT requests, up to 128 of them concurrently. */
 void http_client_send_all(struct http_client *c, const struct http_request *requests, struct http_response *responses_r,
                           size_t count);
+/* For requests that must not wait for each other: begin one. Both arguments are borrowed until http_client_wait() has
+ * returned the response, which must happen before C is freed. IS_CANCELLED and IS_OVERDUE are not used. */
+void http_client_start(struct http_client *c, const struct http_request *request, struct http_response *response_r);
+/* Let those requests proceed, and return the response of one that has ended. NULL after at most a second, and soon
+ * after http_client_wake(), which any thread may call. */
+struct http_response *http_client_wait(struct http_client *c);
+void http_client_wake(struct http_client *c);
 void http_response_fini(struct http_response *r);
 
 struct http_url {
@@ -89,5 +100,7 @@ struct http_url {
 };
 /* Parse URL as a request would. Returns false, with *URL_R zeroed, unless it is an http or https URL with a host. */
 bool http_url_parse(const char *url, struct http_url *url_r);
+/* A new string with the scheme, the host, and any port but the default, in lower case. NULL: URL is malformed. */
+char *http_url_origin(const char *url);
 
 #endif

@@ -67,3 +67,29 @@ bool ip_network_has(const struct ip_network *n, const struct ip_address *a)
 	return n->base.n == a->n && memcmp(n->base.bytes, a->bytes, full) == 0 &&
 	       (rest == 0 || ((n->base.bytes[full] ^ a->bytes[full]) >> (8 - rest)) == 0);
 }
+
+static bool is_in_network(const struct ip_address *a, const char *network)
+{
+	struct ip_network n;
+
+	return ip_network_parse(bytes_of(network), &n) && ip_network_has(&n, a);
+}
+
+/* From IANA's registries of special-purpose addresses. 2001::/23 includes Teredo, and 2002::/16 is 6to4. */
+bool ip_address_is_public(const struct ip_address *a)
+{
+	static const char *const special[] = {
+		"0.0.0.0/8",     "10.0.0.0/8",      "100.64.0.0/10",  "127.0.0.0/8",    "169.254.0.0/16",
+		"172.16.0.0/12", "192.0.0.0/24",    "192.0.2.0/24",   "192.88.99.0/24", "192.168.0.0/16",
+		"198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/3",    "2001::/23",
+		"2001:db8::/32", "2002::/16",       "3fff::/20",
+	};
+	const bool is_nat64 = is_in_network(a, "64:ff9b::/96");
+	const struct ip_address target = is_nat64 ? ip_address_of(bytes_make(a->bytes + 12, 4)) : *a;
+
+	for (size_t i = 0; i < sizeof(special) / sizeof(special[0]); i++) {
+		if (is_in_network(&target, special[i]))
+			return false;
+	}
+	return target.n == 4 || is_in_network(&target, "2000::/3");
+}

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "account_watch.h"
 #include "alloc.h"
 #include "archive.h"
 #include "attachment_text.h"
@@ -35,6 +36,7 @@
 #include "pop3_session.h"
 #include "receiver.h"
 #include "provisioner.h"
+#include "push_service.h"
 #include "quota_setter.h"
 #include "renewal.h"
 #include "role.h"
@@ -57,6 +59,7 @@ static void on_serving(void *arg, bool may_serve)
 	struct backend *b = arg;
 
 	catch_up_set_serving(b->catch_up, may_serve);
+	push_service_set_serving(b->push_service, may_serve);
 	for (size_t i = 0; !may_serve && i < b->loops.count; i++)
 		shard_notice(&b->shards[i], NOTICE_NOT_MASTER);
 	if (may_serve)
@@ -74,6 +77,7 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	catch_up_note_commit(b->catch_up, partition, changes);
 	domains_changed(b->domains, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
+	push_service_changed(b->push_service, partition, changes);
 	script_watch_changed(b->script_watch, partition, changes);
 	if (b->mail.indexers[partition] != NULL)
 		indexer_changed(b->mail.indexers[partition], changes);
@@ -439,6 +443,8 @@ static bool begin(void *arg, struct fault *why)
 	b->shard_count = b->loops.count;
 	for (size_t i = 0; i < b->shard_count; i++)
 		shard_init(&b->shards[i], &b->mail, b->loops.at[i]);
+	b->account_watches = account_watches_new(b);
+	b->push_service = push_service_new(b);
 	b->move_gate = move_gate_new(b);
 	b->lists = lists_new(b->cfg);
 	b->move_source = move_source_new(b);
@@ -541,6 +547,7 @@ static void stop(void *arg)
 		log_event(LOG_INFO, "backend.role.stopping");
 	site_migration_stop();
 	outbox_stop(b->outbox);
+	push_service_stop(b->push_service);
 	provisioner_stop(b->provisioner);
 	quota_setter_stop(b->quota_setter);
 	upload_expiry_stop();
@@ -592,6 +599,8 @@ static bool close_disk(void *arg, struct fault *why)
 	script_watch_free(&b->script_watch);
 	event_queue_free(&b->event_queue);
 	outbox_free(&b->outbox);
+	push_service_free(&b->push_service);
+	account_watches_free(&b->account_watches);
 	lists_free(&b->lists);
 	domains_free(&b->domains);
 	move_record_close(&b->move_record);

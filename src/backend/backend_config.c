@@ -10,6 +10,7 @@
 #include "mail_mailbox.h"
 #include "outbox.h"
 #include "placement.h"
+#include "push_target.h"
 #include "scripts.h"
 #include "server_entries.h"
 
@@ -28,10 +29,19 @@ static bool check_imap_listen(const struct config *c, struct fault *why)
 }
 
 config_check_fn *const backend_checks[] = {
-	check_mupdate_server, placement_check,  cyrus_spool_check,
-	scripts_check_config, lists_check,      outbox_check,
-	check_imap_listen,    autocreate_check, mail_check_default_acl,
-	member_check_config,  converter_check,  NULL,
+	check_mupdate_server,
+	placement_check,
+	cyrus_spool_check,
+	scripts_check_config,
+	lists_check,
+	outbox_check,
+	check_imap_listen,
+	autocreate_check,
+	mail_check_default_acl,
+	member_check_config,
+	converter_check,
+	push_target_check_config,
+	NULL,
 };
 
 void backend_take_limits(struct backend *b)

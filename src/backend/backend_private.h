@@ -96,6 +96,8 @@ struct backend {
 	struct lists *lists;
 	struct domains *domains;
 	struct outbox *outbox;
+	struct account_watches *account_watches;
+	struct push_service *push_service;
 	struct salvage_forwards *salvage_forwards;
 	struct provisioner *provisioner;
 	struct quota_setter *quota_setter;

@@ -19,6 +19,7 @@
 #include "fe_managesieve.h"
 #include "fe_mta.h"
 #include "fe_pop3.h"
+#include "fe_push.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "log.h"
@@ -256,6 +257,7 @@ static void end_shard(void *arg)
 	fe_lmtp_end_idle(sh);
 	fe_web_end_sessions(sh);
 	fe_jmap_close_idle_links(sh);
+	fe_push_end_shard(sh);
 }
 
 struct dismissal {
@@ -323,6 +325,7 @@ static bool begin(void *arg, struct fault *why)
 
 	open_shards(fe);
 	fe_web_begin(fe);
+	fe->push = fe_push_new(fe);
 	fe->capabilities = capabilities_new(fe);
 	fe->locations = locations_open(fe->home, &po, why);
 	if (fe->locations == NULL)
@@ -421,6 +424,7 @@ static bool close_all(void *arg, struct fault *why)
 
 	(void)why;
 	sources_close();
+	fe_push_free(&fe->push);
 	capabilities_free(&fe->capabilities);
 	account_placer_free(&fe->placer);
 	domain_watch_free(&fe->domain_watch);

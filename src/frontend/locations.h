@@ -161,6 +161,8 @@ void locations_note(struct locations *p, struct bytes key, struct bytes value);
 typedef void locations_note_fn(void *arg, struct bytes key, struct bytes value);
 void locations_notes(struct locations *p, struct bytes prefix, locations_note_fn *fn, void *arg);
 
+/* A number that rises after each change of the list. */
+uint64_t locations_commits(const struct locations *p);
 size_t locations_count(struct locations *p);
 /* Append members of a JSON object. Any thread. */
 void locations_status_json(struct locations *p, struct buffer *to);

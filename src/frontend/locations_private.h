@@ -72,6 +72,7 @@ struct locations {
 	char last_move[64];           /* the id of the job for which `moved` was called last */
 	atomic_bool is_ready, is_connected;
 	atomic_bool has_user_jobs;
+	_Atomic uint64_t commits;
 	atomic_bool is_followed; /* connected, and the whole list was read since */
 	atomic_bool has_awaited, lacks_servers;
 	bool has_grants; /* false: the index of grants is outdated, and could not be rebuilt */

@@ -54,6 +54,12 @@ void locations_commit(void *arg)
 		p->are_servers_changed = false;
 	else
 		fail(p, &why);
+	p->commits++;
+}
+
+uint64_t locations_commits(const struct locations *p)
+{
+	return p->commits;
 }
 
 struct kv_txn *locations_writing(struct locations *p)

@@ -50,6 +50,7 @@ fuzz_targets = {
   'sieve_run': ['base', 'mime', 'sieve'],
   'token': ['base', 'auth'],
   'users_line': ['base', 'auth'],
+  'websocket': ['base', 'jmap'],
 }
 fuzz_main = get_option('fuzz') ? [] : static_library('replay_main', 'replay_main.c', include_directories: layer_visible_dirs_of['base'])
 fuzz_flags = get_option('fuzz') ? ['-fsanitize=fuzzer'] : []

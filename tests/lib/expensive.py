@@ -135,7 +135,8 @@ def imap_commands(run, url):
         read(f"XFER Many {'s' * 200}", expect="NO"),
         # Only daemons may use the rest.
         *(read(f"{internal} " + many('"{}"', 5), expect="BAD|NO")
-          for internal in ("XAUTOCREATE", "XCARRY", "XCAUSE", "XFILE", "XJMAP", "XKEPT", "XOPERATION", "XPEER", "XRESUME", "XRETRACT")),
+          for internal in ("XAUTOCREATE", "XCARRY", "XCAUSE", "XFILE", "XJMAP", "XJMAPWATCH", "XKEPT",
+                           "XOPERATION", "XPEER", "XRESUME", "XRETRACT")),
     ]
 
 

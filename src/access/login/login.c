@@ -32,6 +32,7 @@ void identity_fini(struct identity *id)
 	login_stay_end(&id->stay);
 	free(id->user);
 	free(id->authcid);
+	free(id->app_password);
 	*id = (struct identity){ 0 };
 }
 

@@ -1,6 +1,7 @@
 /* login_accept.c - a client has proved who it is: whether it may log in, and as whom. */
 #include <stdlib.h>
 
+#include "alloc.h"
 #include "clock.h"
 #include "log.h"
 #include "login_admins.h"
@@ -175,6 +176,8 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	identity_fini(id);
 	id->user = stored_name(l, authzid);
 	id->authcid = bytes_to_str(authcid);
+	id->app_password = l->proof.app_password[0] != '\0' ? must_strdup(l->proof.app_password) : NULL;
+	id->has_token = login_uses_token(l);
 	id->is_admin = auth_is_admin(cfg, authzid);
 	id->is_proxy = auth_is_proxy(cfg, authcid);
 	id->suits_jmap = (login_uses_token(l) || l->proof.source != NULL) && !l->proof.excludes_jmap &&

@@ -64,6 +64,7 @@ static cmd_fn *const handlers[IMAP_VERB_COUNT] = {
 	[IMAP_XCARRY] = cmd_xcarry,
 	[IMAP_XFILE] = cmd_xfile,
 	[IMAP_XJMAP] = cmd_xjmap,
+	[IMAP_XJMAPWATCH] = cmd_xjmapwatch,
 	[IMAP_XKEPT] = cmd_xkept,
 	[IMAP_XFER] = cmd_xfer,
 	[IMAP_XAUTOCREATE] = cmd_xautocreate,

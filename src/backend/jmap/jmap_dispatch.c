@@ -35,22 +35,19 @@ static bool has_listed_state(const struct jmap_call *c, const struct jmap_handle
 	       strcmp(h->type->name, "PushSubscription") != 0 && (c->is_owner || !h->is_personal);
 }
 
-bool jmap_states(struct jmap_call *c, const struct jmap_type *unused)
+json_t *jmap_read_states(struct jmap_call *c, const json_t *types)
 {
 	static const char *const fixed[] = { LEDGER_EMAIL, LEDGER_THREAD, LEDGER_DELIVERY };
-	json_t *states = jmap_keep(c, json_object()), *types = NULL;
-	struct buffer text = { 0 };
-	bool ok;
+	json_t *states = jmap_keep(c, json_object());
 
-	(void)unused;
-	if (!jmap_argument(c, "types", JSON_ARRAY, &types) || jmap_ledger(c) == NULL)
-		return false;
+	if (jmap_ledger(c) == NULL)
+		return NULL;
 	for (size_t i = 0; i < HANDLER_TABLE_COUNT; i++) {
 		for (const struct jmap_handler *h = handler_tables[i]; h->method != NULL; h++) {
 			if (!has_listed_state(c, h) || !is_state_wanted(types, h->type->name))
 				continue;
 			if (jmap_list(c, h->type) == NULL)
-				return false;
+				return NULL;
 			(void)json_object_set_new(states, h->type->name, jmap_state(c, h->type->name));
 		}
 	}
@@ -58,6 +55,18 @@ bool jmap_states(struct jmap_call *c, const struct jmap_type *unused)
 		if (is_state_wanted(types, fixed[i]))
 			(void)json_object_set_new(states, fixed[i], jmap_state(c, fixed[i]));
 	}
+	return states;
+}
+
+bool jmap_states(struct jmap_call *c, const struct jmap_type *unused)
+{
+	struct buffer text = { 0 };
+	json_t *types = NULL, *states;
+	bool ok;
+
+	(void)unused;
+	if (!jmap_argument(c, "types", JSON_ARRAY, &types) || (states = jmap_read_states(c, types)) == NULL)
+		return false;
 	jmap_json_write(&text, states);
 	ok = jmap_respond_text(c, NULL, buffer_bytes(&text));
 	buffer_fini(&text);

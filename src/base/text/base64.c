@@ -20,6 +20,17 @@ void base64_encode(struct buffer *to, struct bytes in)
 	}
 }
 
+void base64url_encode(struct buffer *to, struct bytes in)
+{
+	const size_t start = to->n;
+
+	base64_encode(to, in);
+	while (to->n > start && to->p[to->n - 1] == '=')
+		to->n--;
+	for (size_t i = start; i < to->n; i++)
+		to->p[i] = to->p[i] == '+' ? '-' : to->p[i] == '/' ? '_' : to->p[i];
+}
+
 static int value_of(uint8_t c)
 {
 	if (c >= 'A' && c <= 'Z')

@@ -10,6 +10,7 @@ void base64_encode(struct buffer *to, struct bytes in);
  * is then as before. */
 bool base64_decode(struct buffer *to, struct bytes in);
 /* The same with the alphabet of RFC 4648 section 5 and without padding, as JOSE has it (RFC 7515 section 2). */
+void base64url_encode(struct buffer *to, struct bytes in);
 bool base64url_decode(struct buffer *to, struct bytes in);
 
 #endif

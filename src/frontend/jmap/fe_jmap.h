@@ -23,6 +23,7 @@ struct fe_jmap_user {
 	char authcid[NAMES_MAX + 1]; /* whose password or token was given */
 	char id[FE_JMAP_ID_SIZE];    /* of the user's own account */
 	char peer[FE_JMAP_PEER_SIZE];
+	char credential[sizeof(JMAP_APP_CREDENTIAL) + LOGIN_APP_NAME_MAX]; /* as in struct jmap_head */
 };
 
 /* USER is borrowed for the call. X has no abort function. */

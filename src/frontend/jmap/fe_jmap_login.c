@@ -144,6 +144,11 @@ static void on_jmap_user_known(struct http_exchange *x, const struct identity *w
 	(void)snprintf(l->user.name, sizeof(l->user.name), "%s", who->user);
 	(void)snprintf(l->user.authcid, sizeof(l->user.authcid), "%s", who->authcid);
 	(void)snprintf(l->user.peer, sizeof(l->user.peer), "%s", http_request_of(x)->peer);
+	if (who->app_password != NULL)
+		(void)snprintf(l->user.credential, sizeof(l->user.credential), JMAP_APP_CREDENTIAL "%s",
+		               who->app_password);
+	else if (who->has_token)
+		(void)snprintf(l->user.credential, sizeof(l->user.credential), "token");
 	find_own_account(l);
 }
 

@@ -170,6 +170,7 @@ static void write_jmap_call(void *arg, struct conn *c)
 	struct fe_jmap_sender *s = arg;
 	struct jmap_head head = { .user = s->user.name,
 		                  .user_id = s->user.id,
+		                  .credential = s->user.credential,
 		                  .peer = s->user.peer,
 		                  .account_id = s->call.account_id,
 		                  .root = s->root,

@@ -6,6 +6,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "fe_jmap_private.h"
+#include "fe_push.h"
 #include "jmap_method.h"
 #include "managesieve_command.h"
 #include "net_address.h"
@@ -202,6 +203,7 @@ void fe_jmap_session_state(const struct fe_jmap_user *user, const struct fe_jmap
 		buffer_add_u64le(&facts, config_number(config, numbers[i]));
 	for (const struct fe_jmap_account *a = accounts->at; a < accounts->at + accounts->count; a++)
 		buffer_addf(&facts, "%s %d%d %s\n", a->id, a->is_read_only, a->may_create_at_top, a->name);
+	fe_push_add_vapid_key(&facts);
 	fe_jmap_digest(buffer_bytes(&facts), state_r, FE_JMAP_STATE_SIZE);
 	buffer_fini(&facts);
 }
@@ -235,6 +237,7 @@ static json_t *describe_session(const struct fe_jmap_user *user, const struct fe
 	                    described, "primaryAccounts", primary, "username",
 	                    jmap_string(bytes_of(accounts->at[0].name)), "state", state);
 	add_session_urls(session, origin);
+	fe_push_add_capabilities(json_object_get(session, "capabilities"), origin);
 	return session;
 }
 

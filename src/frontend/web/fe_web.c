@@ -6,6 +6,7 @@
 #include "alloc.h"
 #include "fe_api.h"
 #include "fe_jmap_service.h"
+#include "fe_push.h"
 #include "role.h"
 
 enum web_ports {
@@ -36,6 +37,8 @@ static const struct web_mount {
 	{ WEB_USERS | WEB_READS_BODY, "/jmap/api", fe_jmap_serve_api },
 	{ WEB_USERS | WEB_READS_BODY, "/jmap/upload/*", fe_jmap_serve_upload },
 	{ WEB_USERS, "/jmap/download/*", fe_jmap_serve_download },
+	{ WEB_USERS, "/jmap/eventsource", fe_push_serve_event_source },
+	{ WEB_USERS, FE_WEBSOCKET_PATH, fe_push_serve_websocket },
 	{ WEB_USERS, "/.well-known/acme-challenge/*", fe_web_serve_acme_challenge },
 	{ WEB_USERS, "/.well-known/autoconfig/mail/config-v1.1.xml", fe_web_serve_autoconfig },
 	{ WEB_USERS, "/mail/config-v1.1.xml", fe_web_serve_autoconfig },

@@ -17,6 +17,7 @@ void jmap_head_write(struct buffer *to, const struct jmap_head *h)
 	buffer_add_u8(to, '{');
 	json_key_string(to, "user", bytes_of(h->user));
 	json_key_string(to, "userId", bytes_of(h->user_id));
+	json_key_string(to, "credential", bytes_of(h->credential));
 	json_key_string(to, "peer", bytes_of(h->peer));
 	json_key_string(to, "accountId", bytes_of(h->account_id));
 	json_key_string(to, "root", bytes_of(h->root));
@@ -50,6 +51,7 @@ json_t *jmap_head_read(struct bytes text, struct jmap_head *h_r)
 		json_decref(head);
 		return NULL;
 	}
+	h_r->credential = json_string_value(json_object_get(head, "credential"));
 	h_r->time = time;
 	h_r->attempt = (unsigned)attempt;
 	h_r->number = (uint32_t)number;

@@ -18,10 +18,14 @@
 
 #define JMAP_LANE_SIZE 16
 
+/* Credentials: "" for the user's password, "token" for OAuth, or this and the name of an application password. */
+#define JMAP_APP_CREDENTIAL "app:"
+
 /* Nothing is owned. The strings are never NULL. */
 struct jmap_head {
 	const char *user;       /* who has logged in, as the owner of an INBOX is spelled */
 	const char *user_id;    /* the id of that user's own account */
+	const char *credential; /* with which the user has logged in; as an exception, it may be NULL */
 	const char *peer;       /* the client's address; may be empty */
 	const char *account_id; /* of the call */
 	const char *root;       /* the internal name of that account's INBOX, or of the top of its shared tree */

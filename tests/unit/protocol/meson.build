@@ -10,6 +10,7 @@ unit_tests = {
   'imap_threads': ['imap'],
   'imap_url': ['imap'],
   'jmap_objects': ['jmap'],
+  'jmap_push': ['jmap', 'net'],
   'lmtp': ['lmtp'],
   'managesieve': ['managesieve'],
   'mime': ['mime'],

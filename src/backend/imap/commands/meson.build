@@ -41,6 +41,7 @@ layer_sources += files(
   'cmd_xfercheck.c',
   'cmd_xfile.c',
   'cmd_xjmap.c',
+  'cmd_xjmapwatch.c',
   'cmd_xkept.c',
   'cmd_xquarantine.c',
   'cmd_xresume.c',

@@ -212,6 +212,7 @@ void session_logged_out(struct session *s)
 		session_enter(s, SESSION_AUTHED);
 	session_enter(s, SESSION_NOT_AUTHED);
 	notify_free(&s->notify);
+	session_end_jmap_watches(s);
 	s->features = 0;
 	client_set_peer(&s->client, BYTES_NONE);
 	s->user.names = (struct names){ 0 };
@@ -315,6 +316,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 		log_event(LOG_DEBUG, "imap.session.broken", LOG_U64("conn", s->client.id), LOG_FAULT(why));
 	prefetcher_cancel(&s->prefetcher);
 	notify_free(&s->notify);
+	session_end_jmap_watches(s);
 	receiver_free(&s->receiver);
 	client_leave(&s->client);
 	imap_input_fini(&s->input);

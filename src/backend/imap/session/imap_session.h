@@ -107,6 +107,7 @@ struct session {
 	struct notify *notify;              /* what NOTIFY has asked for; owned; NULL: it was never used */
 	struct operation_id next_operation; /* XOPERATION's, for the next command; number 0: none */
 	struct receiver *receiver;          /* of session_receive.c; owned; NULL: it was never used */
+	struct map *jmap_watches;           /* of cmd_xjmapwatch.c; owned; NULL: it was never used */
 	struct timer *progress;             /* of inprogress.c; owned; NULL: not made yet */
 };
 
@@ -136,6 +137,8 @@ void session_logged_in(struct session *s);
 void session_enable(struct session *s, unsigned features);
 /* Nobody is logged in any more; a selected mailbox is left. */
 void session_logged_out(struct session *s);
+/* Undo XJMAPWATCH. */
+void session_end_jmap_watches(struct session *s);
 /* A login that had to wait has its result. */
 void session_login_done(void *session, enum login_result result);
 /* Append the capabilities of the present state. */

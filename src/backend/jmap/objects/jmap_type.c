@@ -162,7 +162,8 @@ bool jmap_get(struct jmap_call *c, const struct jmap_type *type)
 			(void)json_array_append(missing, id);
 	}
 	return jmap_respond(c, NULL,
-	                    json_pack("{s:o, s:o, s:o}", "state", jmap_state(c, type->name), "list", found, "notFound",
+	                    json_pack("{s:o*, s:o, s:o}", "state",
+	                              type->hides_states ? NULL : jmap_state(c, type->name), "list", found, "notFound",
 	                              missing));
 }
 

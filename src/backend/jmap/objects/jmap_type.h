@@ -25,6 +25,7 @@ struct jmap_property {
 struct jmap_type {
 	const char *name;
 	const struct jmap_property *properties; /* including "id"; the last has a NULL name */
+	bool hides_states;                      /* the responses of /get and /set have none */
 
 	/* A new array of all objects with all properties, in the order of a /query without a sort. */
 	json_t *(*list)(struct jmap_call *c);

@@ -367,7 +367,10 @@ static json_t *complete_listed_answers(struct listed_set *s)
 
 static bool respond_to_listed_set(struct listed_set *s, json_t *old_state)
 {
-	jmap_add_states(s->call, s->type->name, old_state, complete_listed_answers(s), s->response);
+	const json_t *own_ids = complete_listed_answers(s);
+
+	if (!s->type->hides_states)
+		jmap_add_states(s->call, s->type->name, old_state, own_ids, s->response);
 	for (size_t i = 0; i < LISTED_SET_MEMBERS; i++) {
 		const json_t *answers = listed_answers(s, listed_set_members[i]);
 

@@ -1,0 +1,68 @@
+"""Streams and push subscriptions across a failover, a move, and the restart of a frontend."""
+import pytest
+
+from jmap import Client, JmapCluster
+from jmap_push import EventSource, PushService, WebSocket, state_of
+from roost import wait_for
+
+
+@pytest.fixture
+def service(tmp_path):
+    with PushService(tmp_path) as s:
+        yield s
+
+
+@pytest.fixture
+def m(service):
+    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, **service.values).start()
+    yield m
+    m.stop()
+
+
+def test_push_continues_after_a_failover_and_a_move(m, service):
+    master = wait_for(m.in_sync_master, "both members are in sync")
+    user, reader = m.new_user(), m.new_user("backendb")
+    user.imap(f"SETACL INBOX {reader.name} lr")
+    endpoint = service.endpoint(has_keys=True).subscribe(user, types=["Email"])
+
+    def deliver_and_expect():
+        """The subscription is read before any request could remind the master of it."""
+        user.deliver()
+        pushed = endpoint.change()[user.account]["Email"]
+        if pushed != state_of(user, "Email"):
+            endpoint.until_current(user)
+
+    with EventSource(user, types="Email") as own, WebSocket(reader) as shared:
+        shared.put("WebSocketPushEnable", dataTypes=["Email"])
+        shared.echo()
+        for outage in (master.kill, lambda: m.admin(f"XFER user/{user.name} backendb")):
+            outage()
+            deliver_and_expect()
+            own.until_current(user)
+            shared.until_current(reader, account=user.account)
+
+    endpoint.replies = [(429, {"Retry-After": "600"})]
+    deliver_and_expect()
+    assert m.members["backendb1"].stop() == 0
+    m.members["backendb1"].start()
+    assert endpoint.change() == {user.account: {"Email": state_of(user, "Email")}}
+    user.close()
+    reader.close()
+
+
+def test_a_frontend_that_stops_ends_its_streams_cleanly(m):
+    user = m.new_user()
+    other = Client(m.add_frontend(web=True), user.name)
+    with EventSource(other) as events, WebSocket(other) as ws:
+        ws.put("WebSocketPushEnable")
+        ws.echo()
+        other.frontend.process.terminate()
+        last = events.event()
+        assert last.data is None and events.event() is None
+        assert ws.close_status() == 1001
+    other.frontend.process.wait(30)
+    assert other.frontend.stop() == 0
+    user.deliver()
+    with EventSource(user, last_id=last.id) as events:
+        events.until_current(user)
+    user.close()

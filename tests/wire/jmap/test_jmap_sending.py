@@ -5,6 +5,7 @@ import time
 import pytest
 
 from jmap import CORE, URN, message
+from jmap_push import EventSource
 from roost import wait_for
 from sending import Sender, envelope, parse
 from tools import run, tool
@@ -125,6 +126,14 @@ def test_a_delayed_message_outlives_its_email_and_its_submission(s):
     assert len(first[1]["destroyed"]) == 1 and second[1]["destroyed"] == [draft]
     s.wait_for_mail()
     assert time.time() >= release and s.user.call("EmailSubmission/get")["list"] == []
+
+
+def test_changes_in_the_background_are_pushed(s):
+    """Section 1.5. No request is made between the release and its event."""
+    with EventSource(s.user, types="EmailSubmission") as events:
+        s.submit(hold=2)
+        while "EmailSubmission" not in events.change()[s.user.account] or not s.sent():
+            pass
 
 
 def test_cancelling_and_queries(s, new_user):

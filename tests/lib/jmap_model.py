@@ -60,15 +60,12 @@ class Replica:
             self.ids.insert(added["index"], added["id"])
         self.query_state = changes["newQueryState"]
 
-    def follow(self, client, page=1000):
-        for kind in PROPERTIES:
-            while self.follow_page(client, kind, page):
-                pass
-        self.follow_query(client)
-
     def check(self, client):
         """The account must not change meanwhile."""
-        self.follow(client)
+        for kind in PROPERTIES:
+            while self.follow_page(client, kind, 100):
+                pass
+        self.follow_query(client)
         fresh = Replica(client, self.account)
         assert self.states == fresh.states, (self.states, fresh.states)
         for kind, objects in self.objects.items():

@@ -6,6 +6,7 @@ import shutil
 import signal
 import subprocess
 
+from jmap_model import connect
 from local import ADMIN, LocalMurder
 from managesieve import ManageSieve
 from roost import ROOST, Raw, wait_for
@@ -81,6 +82,14 @@ class Site(LocalMurder):
 
     def session(self, account, frontend=None):
         return contextlib.closing(Session(self.port("imap", frontend), account.name, account.password))
+
+    @contextlib.contextmanager
+    def jmap(self, account):
+        with contextlib.closing(connect(self.rng.choice(self.info["frontends"])["http"], account.name, account.password, PATIENCE)) as client:
+            client.own_account = account.id
+            if (response := client.http("GET", "/jmap/session")).status != 200:
+                raise Refused(response)
+            yield client
 
     def admin(self):
         return contextlib.closing(Session(self.port("imap"), "admin", ADMIN))

@@ -1,6 +1,6 @@
 /* jmap_places.c - changes that take effect once.
  *
- * The store remembers the newest command of each session. Each place is a session of its own, derived from the call's
+ * The store remembers the newest command of each session. Each place has its own id there, derived from the call's
  * lane, so places do not depend on each other's order, and the lane's next call reuses their records. */
 #include <string.h>
 

@@ -20,7 +20,7 @@
 #define LEDGER_MAX_THREAD_SIZE 256 /* a further reply begins a new thread */
 #define LEDGER_HISTORY_DAYS 30
 
-/* The types whose history the ledger keeps by itself. The last has a state only, which changes with new mail. */
+/* The types whose history the ledger keeps automatically. The last has a state only, which changes with new mail. */
 #define LEDGER_EMAIL "Email"
 #define LEDGER_THREAD "Thread"
 #define LEDGER_DELIVERY "EmailDelivery"

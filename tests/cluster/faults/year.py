@@ -5,6 +5,7 @@ An operator creates, renames, moves, deletes and restores the users of a few nam
 clients deliver, append and read. Daemons are killed, commands are interrupted, and servers and the directory are replaced by old copies.
 After every step no acknowledged message is lost unless a restore explains it, none is doubled, and nobody has read another account's mail.
 Mail moves to the archive after a second. Its bucket fails in several ways, its key is rotated, and the mail is recalled.
+For each account, a JMAP client that follows only /changes must have what IMAP shows. Only a restore or a deletion may invalidate its state.
 
 A new feature joins with a method of Year that @step marks, and its part of check_account(). The seed repeats the choices, but not their timing.
 """
@@ -20,6 +21,8 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
+from jmap import MethodError  # noqa: E402
+from jmap_model import Replica  # noqa: E402
 from local import Lmtp, Refused as LmtpRefused  # noqa: E402
 from roost import wait_for  # noqa: E402
 from year_archive import ARCHIVES  # noqa: E402
@@ -107,6 +110,7 @@ class Year:
         self.model, self.site = Model(), Site(random.Random(seed), ARCHIVES[archive])
         self.archive = self.site.archive
         self.clients, self.steps = None, collections.Counter()
+        self.replicas, self.may_forget = {}, set()  # by account: its JMAP client's copy; the accounts whose states may be invalid
 
     def number(self):
         return next(self.model.numbers)
@@ -299,6 +303,7 @@ class Year:
         is_purged = self.rng.random() < 0.4
         self.command("user", "delete", account.name, *["--purge"] * is_purged, is_done=lambda: self.site.lacks(account.name))
         self.model.delete(account, is_purged)
+        self.may_forget.add(account)
 
     @step(3)
     def undelete(self):
@@ -428,6 +433,7 @@ class Year:
         self.report(f"  of {server}")
         self.site.lose_and_restore(server, self.model.backups[server].path)
         self.site.heal()
+        self.may_forget |= {account for account in self.model.accounts if account.server == server}
         for account in self.model.restore(server):
             self.replace_if_missing(account)
         assert self.site.ask("user", "missing")["missing"] == []
@@ -470,6 +476,21 @@ class Year:
         if (int(limit[1]) if limit else 0, script) != (account.settings.quota_kb, account.settings.script):
             raise Refused(f"{account} has the quota {limit} and the script {script!r}, instead of {account.settings}")
 
+    def check_jmap(self, account, subjects):
+        with self.site.jmap(account) as client:
+            try:
+                if account not in self.replicas:
+                    self.replicas[account] = Replica(client, account.id)
+                self.replicas[account].check(client)
+            except MethodError as error:
+                if error.type == "cannotCalculateChanges":
+                    assert account in self.may_forget, f"the JMAP state of {account} has become invalid"
+                    del self.replicas[account]
+                raise Refused(error) from None
+        self.may_forget.discard(account)
+        if self.replicas[account].subjects() != sorted(subjects):
+            raise Refused(f"JMAP shows {self.replicas[account].subjects()} to {account}, and IMAP {sorted(subjects)}")
+
     def check_site(self):
         found = {}
         for account in self.model.live:
@@ -480,6 +501,7 @@ class Year:
                 assert subject not in found, f"{subject} is doubled: {found[subject]} and {account} have it"
                 found[subject] = account
             self.check_account(account)
+            self.check_jmap(account, subjects)
         if lost := self.model.due() - set(found):
             raise Refused(f"lost: { {subject: self.model.messages[subject].owners for subject in lost} }")
         if (listed := {row["name"] for row in self.site.ask("user", "list")["users"]} & set(NAMES)) != {a.name for a in self.model.live}:

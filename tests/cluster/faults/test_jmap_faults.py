@@ -1,0 +1,7 @@
+"""A short run of jmap_faults.py. ROOST_SEED chooses another one."""
+from jmap_faults import survive_faults
+from roost import SEED
+
+
+def test_jmap_clients_notice_no_failover_and_no_move():
+    survive_faults(SEED, faults=5)

@@ -1,9 +1,12 @@
 """A JMAP client, and a cluster for it. The fixtures `jmap_cluster`, `new_user` and `user` are available in all tests."""
 import base64
 import collections
+import contextlib
 import email.utils
 import itertools
 import json
+import os
+import time
 import urllib.parse
 from http.client import HTTPConnection
 
@@ -148,6 +151,32 @@ class Client:
         replies = lmtp.deliver(sender, [recipient or self.name], text or message())
         lmtp.close()
         assert replies[0][0] == 250, replies
+
+
+@contextlib.contextmanager
+def attempts(member, name, account, using=USING):
+    """A function (method, arguments) that sends the next attempt of one call straight to the master MEMBER, as a frontend does after a failover.
+    Its result is that of Client.call(). ACCOUNT is the own account of the user NAME."""
+    head = {"user": name, "userId": account, "peer": "", "accountId": account, "root": f"user.{name}", "using": using,
+            "time": int(time.time()), "number": 1, "lane": os.urandom(16).hex()}
+    numbers = itertools.count()
+
+    def send(method, arguments):
+        text = json.dumps({**head, "method": method, "arguments": {"accountId": account, **arguments}, "attempt": next(numbers)})
+        lines, done = link.cmd(f"XJMAP CALL {{{len(text)}+}}\r\n{text} ~{{0+}}\r\n")
+        assert done.startswith("OK"), (lines, done)
+        lines = [line for line in lines if not line.startswith("* OK [INPROGRESS")]
+        if method not in lines[0]:
+            raise MethodError(json.loads(lines[1]))
+        return json.loads(lines[1])
+    with contextlib.closing(Raw(member.imap).login("frontend")) as link:
+        yield send
+
+
+def send_twice(member, name, account, method, arguments, using=USING):
+    """The results of two equal attempts()."""
+    with attempts(member, name, account, using) as send:
+        return send(method, arguments), send(method, arguments)
 
 
 class JmapCluster(Murder):

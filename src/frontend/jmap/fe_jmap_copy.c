@@ -7,12 +7,19 @@
 
 #include "alloc.h"
 #include "fe_jmap_copy_private.h"
+#include "fe_jmap_private.h"
 
 json_t *copy_argument(const struct account_copy *x, const char *name)
 {
 	json_t *value = json_object_get(x->invocation->arguments, name);
 
 	return jmap_is_null(value) ? NULL : value;
+}
+
+static void release_copied_data(struct account_copy *x)
+{
+	buffer_fini(&x->data);
+	(void)fe_jmap_charge(x->invocation->user, &x->share, 0);
 }
 
 static void free_account_copy(void *arg)
@@ -24,7 +31,7 @@ static void free_account_copy(void *arg)
 	fe_jmap_send_cancel(&x->sender);
 	for (size_t i = 0; i < sizeof(owned) / sizeof(*owned); i++)
 		json_decref(owned[i]);
-	buffer_fini(&x->data);
+	release_copied_data(x);
 	free(x);
 }
 
@@ -61,7 +68,7 @@ json_t *receive_for_copy(struct account_copy *x, const struct fe_jmap_reply *rep
 	const char *type = json_string_value(json_object_get(result, "type"));
 
 	x->sender = NULL;
-	buffer_fini(&x->data);
+	release_copied_data(x);
 	*error_r = !fe_jmap_is_error(&reply->responses[0]) ? NULL : type != NULL ? type : "serverFail";
 	return result;
 }
@@ -100,9 +107,9 @@ void abandon_copy_items(struct account_copy *x, json_t *error, bool is_of_source
 	x->kind->finish(x);
 }
 
-json_t *copy_item_not_found(const struct account_copy *x)
+void refuse_missing_copy_item(struct account_copy *x)
 {
-	return jmap_error(x->kind->not_found, "it is not in the account fromAccountId");
+	finish_copy_item(x, x->refused, jmap_error("notFound", "it is not in the account fromAccountId"));
 }
 
 static fe_jmap_reply_fn copy_item_downloaded;
@@ -129,9 +136,10 @@ static void copy_item_downloaded(void *arg, struct fe_jmap_reply *reply)
 	if (error == NULL) {
 		x->data = reply->data;
 		reply->data = (struct buffer){ 0 };
+		(void)fe_jmap_charge(x->invocation->user, &x->share, x->data.n); /* it has just fitted as a reply */
 		x->kind->store(x);
 	} else if (strcmp(error, "notFound") == 0) {
-		finish_copy_item(x, x->refused, copy_item_not_found(x));
+		refuse_missing_copy_item(x);
 		copy_next_item(x);
 	} else {
 		abandon_copy_items(x, result, true);
@@ -240,8 +248,8 @@ static void finish_blob_copy(struct account_copy *x)
 
 void fe_jmap_copy_blobs(struct fe_jmap_invocation *i)
 {
-	static const struct copy_kind kind = { "copied",          "notCopied",       "blobNotFound",
-		                               blob_of_blob_item, store_copied_blob, finish_blob_copy };
+	static const struct copy_kind kind = { "copied", "notCopied", blob_of_blob_item, store_copied_blob,
+		                               finish_blob_copy };
 	static const struct copy_parameter parameters[] = {
 		{ "fromAccountId", JSON_STRING, true },
 		{ "blobIds", JSON_ARRAY, true },
@@ -254,7 +262,7 @@ void fe_jmap_copy_blobs(struct fe_jmap_invocation *i)
 	for (size_t n = 0; n < json_array_size(ids) && json_object_size(items) <= JMAP_MAX_SET; n++) {
 		json_t *id = json_array_get(ids, n);
 
-		if (!json_is_string(id)) {
+		if (!json_is_string(id) || strlen(json_string_value(id)) != json_string_length(id)) {
 			json_decref(items);
 			fe_jmap_fail(i, "invalidArguments", "blobIds must be a list of ids");
 			fe_jmap_finish(i);

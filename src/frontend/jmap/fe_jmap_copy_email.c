@@ -9,15 +9,13 @@ static json_t *id_of_original(const struct account_copy *x, const json_t *given)
 	json_t *id = json_object_get(given, "id"), *resolved = NULL;
 
 	if (bytes_starts(jmap_bytes(id), BYTES_LIT("#")))
-		resolved = json_object_get(x->invocation->created_ids, json_string_value(id) + 1);
+		resolved = jmap_get_member(x->invocation->created_ids, bytes_from(jmap_bytes(id), 1));
 	return resolved != NULL ? resolved : json_is_string(id) ? id : NULL;
 }
 
 static json_t *original_of_item(const struct account_copy *x)
 {
-	const struct bytes id = jmap_bytes(id_of_original(x, json_object_iter_value(x->item)));
-
-	return id.p != NULL ? json_object_getn(x->originals, (const char *)id.p, id.n) : NULL;
+	return jmap_get_member(x->originals, jmap_bytes(id_of_original(x, json_object_iter_value(x->item))));
 }
 
 static json_t *blob_of_email_item(struct account_copy *x)
@@ -40,7 +38,7 @@ static json_t *blob_of_email_item(struct account_copy *x)
 		finish_copy_item(x, x->refused, error);
 		blob = NULL;
 	} else if (blob == NULL) {
-		finish_copy_item(x, x->refused, copy_item_not_found(x));
+		refuse_missing_copy_item(x);
 	}
 	json_decref(invalid);
 	return blob;
@@ -94,12 +92,15 @@ static void copied_email_stored(void *arg, struct fe_jmap_reply *reply)
 	json_decref(result);
 }
 
-/* EMAILS is given. ifInState applies until the first email has been created. */
+/* EMAILS is given. ifInState applies until the first email has been created. A refused one can change the state, if it
+ * was stored and taken back. */
 static void import_copied_emails(struct account_copy *x, json_t *emails)
 {
+	json_t *state = json_object_size(x->done) == 0 ? copy_argument(x, "ifInState") : NULL;
+
 	send_for_copy(x, x->invocation->account->id, JMAP_IMPORT,
 	              json_pack("{s:o, s:O?}", "emails", emails, "ifInState",
-	                        json_object_size(x->done) == 0 ? copy_argument(x, "ifInState") : NULL),
+	                        state != NULL && x->new_state != NULL ? x->new_state : state),
 	              true, copied_email_stored);
 }
 
@@ -164,8 +165,8 @@ static void originals_listed(void *arg, struct fe_jmap_reply *reply)
 
 void fe_jmap_copy_emails(struct fe_jmap_invocation *i)
 {
-	static const struct copy_kind kind = { "created",          "notCreated",       "notFound",
-		                               blob_of_email_item, store_copied_email, finish_email_copy };
+	static const struct copy_kind kind = { "created", "notCreated", blob_of_email_item, store_copied_email,
+		                               finish_email_copy };
 	static const struct copy_parameter parameters[] = {
 		{ "fromAccountId", JSON_STRING, true },
 		{ "create", JSON_OBJECT, true },

@@ -10,7 +10,6 @@ struct account_copy;
 /* What differs between emails and blobs. */
 struct copy_kind {
 	const char *done_list, *refused_list;
-	const char *not_found; /* the type of that SetError */
 	/* The id of the current item's blob. NULL: the item has been refused. */
 	json_t *(*blob_of)(struct account_copy *x);
 	void (*store)(struct account_copy *x);
@@ -22,10 +21,11 @@ struct account_copy {
 	const struct copy_kind *kind;
 	const char *from;
 	struct fe_jmap_sender *sender;
-	json_t *sent;       /* the arguments that SENDER borrows */
-	struct buffer data; /* of the current item */
-	json_t *items;      /* an object; its keys are those of the response's lists */
-	void *item;         /* an iterator over ITEMS; NULL: all are finished */
+	json_t *sent;                /* the arguments that SENDER borrows */
+	struct buffer data;          /* of the current item */
+	struct inflight_share share; /* counts DATA */
+	json_t *items;               /* an object; its keys are those of the response's lists */
+	void *item;                  /* an iterator over ITEMS; NULL: all are finished */
 	json_t *done, *refused;
 
 	/* Of emails. */
@@ -56,7 +56,7 @@ json_t *copy_response(const struct account_copy *x);
 void finish_copy_item(struct account_copy *x, json_t *list, json_t *result);
 /* After a method error, which is borrowed. What has been copied before must still be reported. */
 void abandon_copy_items(struct account_copy *x, json_t *error, bool is_of_source);
-json_t *copy_item_not_found(const struct account_copy *x);
+void refuse_missing_copy_item(struct account_copy *x);
 /* Start the download of the next item, or finish. */
 void copy_next_item(struct account_copy *x);
 /* ITEMS is given. NULL: the call has failed, and is finished. */

@@ -8,9 +8,9 @@ import secrets
 import pytest
 
 import damage
-from jmap import CORE, URN, Client, JmapCluster, message
+from jmap import CORE, URN, Client, JmapCluster, message, send_twice
 from managesieve import ManageSieve
-from roost import Raw, status, wait_for
+from roost import status, wait_for
 from s3 import S3Server
 from tools import roost, write_admin_config
 
@@ -112,18 +112,9 @@ def test_blob_upload_refuses(user):
 
 
 def test_a_resent_call_stores_each_blob_once(user, jmap_cluster):
-    link = Raw(jmap_cluster.members["backenda1"].imap).login("frontend")
-
-    def send(attempt):
-        head = json.dumps({"user": user.name, "userId": user.account, "peer": "", "accountId": user.account, "root": f"user.{user.name}",
-                           "method": "Blob/upload", "time": 0, "attempt": attempt, "number": 1, "lane": "5b" * 16,
-                           "arguments": {"create": {"b": {"data": [{"blobId": "#a"}] * 2}, "a": {"data": [{"data:asText": "x"}]}}}})
-        lines, done = link.cmd(f"XJMAP CALL {{{len(head)}+}}\r\n{head} ~{{0+}}\r\n")
-        assert done.startswith("OK"), done
-        return lines
-    first = send(0)
-    assert send(1) == first and '"size":2' in "".join(first)
-    link.close()
+    first, second = send_twice(jmap_cluster.members["backenda1"], user.name, user.account, "Blob/upload", {
+        "create": {"b": {"data": [{"blobId": "#a"}] * 2}, "a": {"data": [{"data:asText": "x"}]}}})
+    assert second == first and first["created"]["b"]["size"] == 2
     assert user.upload(b"")[33:] == "3"  # its UID
 
 
@@ -218,6 +209,8 @@ def test_archived_mail(pair):
     pair.s3.fault = "down"
     (listed,) = user.call("Email/get", ids=ids, properties=["blobId", "subject", "preview", "hasAttachment"])["list"]
     assert user.error("Email/get", ids=ids) == "serverUnavailable" and user.try_download(listed["blobId"]).status == 503
+    again = {"blobId": listed["blobId"], "mailboxIds": {user.mailbox_id(): True}}
+    assert user.error("Email/import", emails={"e": again}) == "serverUnavailable", "nothing has changed, so it is no serverPartialFail"
     pair.s3.fault = None
     wait_for(lambda: user.try_download(listed["blobId"]).body == text, "the archive is back")
 

@@ -137,6 +137,15 @@ def test_missing_blobs_and_limits(user, new_user):
     assert [error["type"] for error in others] == ["tooLarge"] * 4
 
 
+def test_the_reading_of_one_call_is_limited(user):
+    """Each draft reads 4 MiB before it is found too large. After 1 GiB, nothing else reads a message."""
+    email, inbox = user.append(), {user.mailbox_id(): True}
+    draft = {"mailboxIds": inbox, "attachments": [{"blobId": user.upload(b"x" * (4 << 20))}]}
+    r = user.call("Email/set", create={f"c{i}": draft for i in range(260)}, update={email: {"header:X-A": None}})
+    assert [error["type"] for error in r["notCreated"].values()] == ["tooLarge"] * 256 + ["rateLimit"] * 4
+    assert r["notUpdated"][email]["type"] == "rateLimit"
+
+
 def test_saving_a_draft_again(user):
     """The old draft provides a blob, and is destroyed by the same call. An unchanged draft must not be lost that way."""
     old = user.append(message())

@@ -55,6 +55,15 @@ def test_destroying_the_originals(user, owner):
     assert get_email(owner, second, "id") and len(flags_in(owner, "INBOX")) == len(flags_in(user, "INBOX")) == 2
 
 
+def test_a_refused_copy_does_not_fail_if_in_state(jmap_cluster, user, owner):
+    """RFC 8620 section 5.4: each copy fails alone, also if it was stored and taken back."""
+    inbox, full = folders(user, "INBOX", "Full")
+    jmap_cluster.admin(f"SETQUOTA user/{user.name}/Full (MESSAGE 0)")
+    r = user.call("Email/copy", fromAccountId=owner.account, ifInState=state_of(user, user.account), create={
+        "a": {"id": owner.append(), "mailboxIds": {inbox: True, full: True}}, "b": {"id": owner.append(), "mailboxIds": {inbox: True}}})
+    assert r["notCreated"]["a"]["type"] == "overQuota" and list(r["created"]) == ["b"]
+
+
 def test_errors_of_the_call(user, owner, new_user):
     """RFC 8620 sections 5.4 and 6.3."""
     create, stranger = {"a": {"id": owner.append(), "mailboxIds": {user.mailbox_id(): True}}}, new_user().account
@@ -64,6 +73,7 @@ def test_errors_of_the_call(user, owner, new_user):
                                  ({"fromAccountId": stranger}, "fromAccountNotFound"), ({"accountId": stranger}, "accountNotFound"),
                                  ({"other": 1}, "invalidArguments"), (dict.fromkeys(good, [1]), "invalidArguments"), (too_many, "requestTooLarge")]:
             assert user.error(method, {"fromAccountId": owner.account, **good, **change}) == expected, (method, change)
+    assert user.error("Blob/copy", fromAccountId=owner.account, blobIds=["a\0b"]) == "invalidArguments"
     for arguments in {"ifInState": "none", "create": create}, {"ifInState": "none", "create": {}}, {"ifFromInState": "none", "create": create}:
         assert user.error("Email/copy", arguments, fromAccountId=owner.account) == "stateMismatch"
     assert flags_in(user, "INBOX") == []
@@ -74,6 +84,6 @@ def test_blob_copy(user, owner):
     text = message()
     blobs = {user.upload(b"\0\xff"): b"\0\xff", user.upload(b""): b"", "B" + user.append(text): text}
     r = user.call("Blob/copy", fromAccountId=user.account, accountId=owner.account, blobIds=[*blobs, "none"])
-    assert (r["fromAccountId"], r["accountId"], r["notCopied"]["none"]["type"]) == (user.account, owner.account, "blobNotFound")
+    assert (r["fromAccountId"], r["accountId"], r["notCopied"]["none"]["type"]) == (user.account, owner.account, "notFound")
     assert {blob: user.download(copy, owner.account) for blob, copy in r["copied"].items()} == blobs
     assert user.call("Blob/copy", fromAccountId=owner.account, blobIds=[owner.upload(b"private")])["copied"] is None

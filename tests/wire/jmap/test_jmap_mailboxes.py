@@ -1,8 +1,7 @@
 """Mailboxes (RFC 8621 section 2), with IMAP beside JMAP."""
 import pytest
 
-from jmap import Client, JmapCluster, message
-from jmap_resend import send_twice
+from jmap import Client, JmapCluster, message, send_twice
 
 COUNTS = ["totalEmails", "unreadEmails", "totalThreads", "unreadThreads"]
 

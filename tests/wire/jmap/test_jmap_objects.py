@@ -1,8 +1,7 @@
 """The standard methods (RFC 8620 section 5), with Sieve scripts as their objects; SieveScript (RFC 9661); Quota (RFC 9425)."""
 import pytest
 
-from jmap import CORE, MAIL, URN, message, reference
-from jmap_resend import send_twice
+from jmap import CORE, MAIL, URN, message, reference, send_twice
 from managesieve import ManageSieve
 from roost import wait_for
 

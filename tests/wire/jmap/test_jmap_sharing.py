@@ -1,8 +1,7 @@
 """Principals, shareWith and ShareNotifications (RFC 9670), with IMAP's ACLs beside them."""
 import pytest
 
-from jmap import URN, USING, Client, JmapCluster
-from jmap_resend import send_twice
+from jmap import URN, USING, Client, JmapCluster, send_twice
 from roost import PASSWORD, reload, scram_line, wait_for
 from tools import roost, write_admin_config
 

@@ -6,6 +6,8 @@ import pytest
 
 from jmap import message
 from jmap_mail import flags_in, folders, get_email, refusal, share, update_email
+from managesieve import ManageSieve
+from roost import wait_for
 
 
 def import_email(user, text, mailboxes, account=None, **properties):
@@ -40,6 +42,24 @@ def test_import_converts_line_ends_and_reads_received(user):
     assert made["blobId"] != blobs[0] and user.download(made["blobId"]) == text
     assert get_email(user, made["id"], "receivedAt") == {"receivedAt": "2019-01-01T10:00:00Z"}
     assert r["notCreated"]["b"]["existingId"] == made["id"]
+
+
+def test_import_beside_an_email_from_cyrus(jmap_cluster, user):
+    """RFC 8621 section 4.8: a duplicate that is allowed has its own id and its own keywords."""
+    text = message()
+    user.imap("SETACL INBOX admin lri")
+    jmap_cluster.admin(b"APPEND user/%s XCYRUSIDS NIL {%d+}\r\n%s" % (user.name.encode(), len(text), text))
+    old, = user.call("Email/query")["ids"]
+    new = import_email(user, text, [user.mailbox_id()], keywords={"new": True})["created"]["new"]["id"]
+    assert new != old and [get_email(user, email, "keywords")["keywords"] for email in (old, new)] == [{}, {"new": True}]
+
+
+@pytest.mark.parametrize("date", ["0001-01-01T00:00:00Z", "1969-12-31T23:59:59Z", "9999-12-31T23:59:59Z"])
+def test_extreme_dates_of_arrival(user, date):
+    made = import_email(user, message(), [user.mailbox_id()], receivedAt=date)["created"]["new"]
+    assert get_email(user, made["id"], "receivedAt") == {"receivedAt": date}
+    user.imap("EXAMINE INBOX")
+    assert f"-{date[:4]} {date[11:19]} +0000" in user.imap("FETCH 1 INTERNALDATE")[0]
 
 
 def test_import_refuses_bad_input(user, new_user):
@@ -90,6 +110,19 @@ def test_mailboxes(user):
     assert flags_in(user, "A") == [{"\\Seen", "\\Flagged"}]
 
 
+def test_the_work_of_a_sieve_script_stays(user):
+    """The script runs while the call is still adding the email to the other mailboxes."""
+    sieve = ManageSieve(user.frontend.sieve, user.name)
+    sieve.put("events", 'require "fileinto"; fileinto "Filed";')
+    sieve.close()
+    filed, box, *others = folders(user, "Filed", "Box", *(f"F{i}" for i in range(12)))
+    user.imap('SETMETADATA Box (/shared/imapsieve/script "events")')
+    email = user.append()
+    assert user.call("Email/set", update={email: {"mailboxIds": dict.fromkeys([box, *others], True)}})["updated"]
+    wait_for(lambda: set(get_email(user, email, "mailboxIds")["mailboxIds"]) == {filed, *others}, "the script has moved the email")
+    assert flags_in(user, "Box") == [{"\\Deleted"}] and flags_in(user, "Filed") == [set()]
+
+
 def test_bad_patches(user):
     """RFC 8620 section 5.3; RFC 8621 section 4.1.1: an email is always in a mailbox."""
     inbox, email = user.mailbox_id(), user.append(flags="old")
@@ -104,7 +137,7 @@ def test_bad_patches(user):
     assert flags_in(user, "INBOX") == [{"old"}]
     whole = user.call("Email/get", ids=[email])["list"][0]
     assert update_email(user, email, {**whole, "keywords": {"new": True}}) is None and flags_in(user, "INBOX") == [{"new"}]
-    for arguments in {"update": []}, {"destroy": [1]}, {"create": "x"}, {"ifInState": 1}, {"other": 1}:
+    for arguments in {"update": []}, {"destroy": [1]}, {"destroy": ["a\0b"]}, {"create": "x"}, {"ifInState": 1}, {"other": 1}:
         assert user.error("Email/set", arguments) == "invalidArguments"
     assert user.error("Email/set", update={email: {}}, destroy=["x"] * 500) == "requestTooLarge"
 
@@ -177,8 +210,9 @@ def test_many_emails_in_one_call(jmap_cluster, user):
     user.imap("EXAMINE INBOX")
     ids = re.findall(r"EMAILID \((\S+?)\)", "".join(user.imap("FETCH 1:* EMAILID")))
     jmap_cluster.admin(f"SETQUOTA user/{user.name}/F0 (MESSAGE 0)")
-    r = user.call("Email/set", update={email: {"mailboxIds": dict.fromkeys([*others, a], True)} for email in ids})
-    assert [r["notUpdated"][email]["type"] for email in ids] == ["overQuota"] * 400 + ["rateLimit"] * 100
+    r = user.call("Email/set", create={"e": {"mailboxIds": {others[1]: True}}},
+                  update={email: {"mailboxIds": dict.fromkeys([*others, a], True)} for email in ids[:499]})
+    assert [r["notUpdated"][email]["type"] for email in ids[:499]] == ["overQuota"] * 399 + ["rateLimit"] * 100
     r = user.call("Email/set", update={email: {"keywords/$seen": True, "mailboxIds": {a: True}} for email in ids})
     assert r["updated"] == dict.fromkeys(ids) and r["oldState"] and flags_in(user, "A") == [{"\\Seen"}] * 500
     assert user.call("Email/set", destroy=ids)["destroyed"] == ids and flags_in(user, "A") == []

@@ -5,8 +5,7 @@
 #include "email_object.h"
 #include "jmap_body.h"
 
-#define JMAP_MAX_READ_BYTES (1u << 30) /* of stored data that one of these methods examines */
-#define JMAP_MAX_UPLOADS 4096          /* that are kept for one user in one account */
+#define JMAP_MAX_UPLOADS 4096 /* that are kept for one user in one account */
 
 /* For struct jmap_handler. */
 bool jmap_email_get(struct jmap_call *c, const struct jmap_type *type);
@@ -19,8 +18,6 @@ bool jmap_download(struct jmap_call *c, const struct jmap_type *type);
 
 /* ---- jmap_blob.c ---- */
 
-/* jmap_blob_read(), which adds the bytes that it has examined to *WORK. */
-enum blob_result blob_read_counted(struct jmap_call *c, struct bytes id, struct buffer *to, uint64_t *work);
 /* Fail the call if it is abandoned, or if WORK or the SIZE of its response is over the limit. */
 bool reading_may_continue(struct jmap_call *c, uint64_t work, size_t size);
 /* Append ID to the elements of a JSON array. */

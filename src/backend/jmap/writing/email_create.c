@@ -35,7 +35,8 @@ struct email_creation {
 
 struct email_outcome email_outcome_new(struct jmap_call *c)
 {
-	return (struct email_outcome){ jmap_keep(c, json_object()), jmap_keep(c, json_object()) };
+	return (struct email_outcome){ .response = jmap_keep(c, json_object()),
+		                       .own_ids = jmap_keep(c, json_object()) };
 }
 
 void email_outcome_add(struct email_outcome *o, const char *list, struct bytes key, json_t *value)
@@ -58,9 +59,10 @@ bool email_outcome_respond(struct jmap_call *c, struct email_outcome *o, const c
 	return jmap_respond(c, name, json_incref(o->response));
 }
 
-bool email_fail_partly(struct jmap_call *c)
+bool email_outcome_fail(struct jmap_call *c, const struct email_outcome *o)
 {
-	json_object_set_new(c->error, "type", json_string("serverPartialFail"));
+	if (o->steps > 0 || c->head.attempt > 0)
+		json_object_set_new(c->error, "type", json_string("serverPartialFail"));
 	return false;
 }
 
@@ -145,6 +147,7 @@ static bool append_batch(struct email_creation *x)
 	}
 	if (count == 0)
 		return true;
+	x->outcome->steps += count;
 	(void)mail_task_run(&c->task, steps, count);
 	for (struct new_email *n = x->batch; n < x->batch + x->count; n++) {
 		buffer_fini(&n->append.bytes);
@@ -177,7 +180,7 @@ static bool copy_batch_to_other_mailboxes(struct email_creation *x)
 		};
 		n->edit->goal.mailboxes.named = n->goal.mailboxes.named;
 	}
-	return email_edits_run(c, edits, count);
+	return email_edits_run(c, edits, count, &x->outcome->steps);
 }
 
 static bool store_batch(struct email_creation *x)
@@ -207,7 +210,7 @@ static bool make_message(struct email_creation *x, struct new_email *n, json_t *
 	int64_t *date = &n->message.internaldate;
 
 	*date = c->head.time;
-	if (!x->source(c, n->object, given, &n->append.bytes, date))
+	if (!x->source(c, n->object, given, &n->append.bytes, date, &x->outcome->work))
 		return false;
 	if (!jmap_is_null(received) && !jmap_read_date(received, date, NULL))
 		return jmap_refuse_property(c, "receivedAt", "receivedAt must be a UTCDate");
@@ -282,7 +285,8 @@ static bool prepare_new_email(struct email_creation *x, struct new_email *n, jso
 		return false;
 	if (!was_undone && jmap_was_done(c, place))
 		return recover_email(x, n, given);
-	if (!make_message(x, n, given) || (is_in_batch(x, n->id) && !store_batch(x)))
+	if (!email_check_work(c, x->outcome->work) || !make_message(x, n, given) ||
+	    (is_in_batch(x, n->id) && !store_batch(x)))
 		return false;
 	if (ledger_find_email(jmap_ledger(c), bytes_of(n->id)) != 0)
 		return was_undone || refuse_duplicate(c, n->id);
@@ -326,5 +330,5 @@ bool email_create_all(struct jmap_call *c, json_t *given, email_source_fn *sourc
 	ok = ok && store_batch(&x);
 	for (size_t i = 0; i < count; i++)
 		buffer_fini(&all[i].append.bytes);
-	return ok || email_fail_partly(c);
+	return ok || email_outcome_fail(c, o);
 }

@@ -7,6 +7,8 @@
 struct email_outcome {
 	json_t *response; /* its lists are missing while they are empty */
 	json_t *own_ids;  /* for jmap_add_states() */
+	size_t steps;     /* changes of mailboxes that the call has planned */
+	uint64_t work;    /* bytes that it has read and composed */
 };
 
 /* Both objects last as long as the call. */
@@ -16,13 +18,14 @@ void email_outcome_add(struct email_outcome *o, const char *list, struct bytes k
 /* Add the states, set the missing LISTS, which are separated by spaces, to null, and respond as NAME. */
 bool email_outcome_respond(struct jmap_call *c, struct email_outcome *o, const char *name, json_t *old_state,
                            const char *lists);
-/* The call has failed after its changes may have begun, so make its error serverPartialFail. Returns false. */
-bool email_fail_partly(struct jmap_call *c);
+/* The call has failed. Make its error serverPartialFail if it may have changed something. Returns false. */
+bool email_outcome_fail(struct jmap_call *c, const struct email_outcome *o);
 
 /* Put the message that GIVEN describes into the empty buffer TO, exactly as it is to be stored. The bytes are the same
- * in each attempt. *RECEIVED is the time of the call, and may be changed. False: it is refused, or the call has
- * failed. */
-typedef bool email_source_fn(struct jmap_call *c, unsigned object, json_t *given, struct buffer *to, int64_t *received);
+ * in each attempt. *RECEIVED is the time of the call, and may be changed. The bytes that are examined are added to
+ * *WORK. False: it is refused, or the call has failed. */
+typedef bool email_source_fn(struct jmap_call *c, unsigned object, json_t *given, struct buffer *to, int64_t *received,
+                             uint64_t *work);
 
 /* Create an email for each member of the object GIVEN, which may be NULL. They are the objects from 0 on. The ledger is
  * open, and is up to date afterwards. False: the call has failed. */

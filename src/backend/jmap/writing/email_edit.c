@@ -1,7 +1,7 @@
 /* email_edit.c - the rounds, their places, and taking changes back. */
 #include "email_edit.h"
 
-#define EDIT_MAX_CHANGES 10000 /* of all edits together, except that the first edit may need any number */
+#define EDIT_MAX_CHANGES 10000 /* of one call, except that its first edit may need any number */
 #define EDIT_SPARE_ROUNDS 8    /* for changes that miss their messages because of other clients */
 
 _Static_assert(EMAIL_MILESTONES <= JMAP_MAX_ACTIONS, "each milestone needs a place");
@@ -129,10 +129,14 @@ static void prepare_goals(struct jmap_call *c, struct email_edit *e, uint32_t em
 
 /* ---- failures ---- */
 
-static bool fail_half_done(struct jmap_call *c, const struct email_edit *e)
+static bool check_none_is_half_done(struct jmap_call *c, const struct email_edit *edits, size_t count)
 {
-	return jmap_fail(c, "serverPartialFail", "email %s was changed only in part: %s", e->id,
-	                 json_string_value(json_object_get(e->refusal, "description")));
+	for (const struct email_edit *e = edits; e < edits + count; e++) {
+		if (e->is_half_done)
+			return jmap_fail(c, "serverPartialFail", "email %s was changed only in part: %s", e->id,
+			                 json_string_value(json_object_get(e->refusal, "description")));
+	}
+	return true;
 }
 
 /* Take c->refusal, and turn back if anything has changed. False: the call has failed. */
@@ -140,14 +144,13 @@ static bool give_up_edit(struct jmap_call *c, struct email_edit *e)
 {
 	if (jmap_has_failed(c))
 		return false;
-	if (e->is_undoing) {
+	if (e->is_undoing)
 		json_decref(jmap_take_refusal(c));
-		return fail_half_done(c, e);
-	}
-	e->refusal = jmap_keep(c, jmap_take_refusal(c));
-	if (e->was_begun && !e->is_new) /* its state before the earlier attempt is not known */
-		return fail_half_done(c, e);
-	e->is_finished = !e->has_effect && !e->is_new;
+	else
+		e->refusal = jmap_keep(c, jmap_take_refusal(c));
+	/* Its state before an earlier attempt is not known. */
+	e->is_half_done = e->is_undoing || (e->was_begun && !e->is_new);
+	e->is_finished = e->is_half_done || (!e->has_effect && !e->is_new);
 	e->is_undoing = true;
 	e->goal = e->earlier;
 	e->skipped_phases = 0;
@@ -160,7 +163,7 @@ static void end_without_email(struct jmap_call *c, struct email_edit *e)
 	const bool was_there = e->has_planned || e->was_begun;
 
 	e->is_finished = true;
-	if (e->is_undoing || e->is_new || (e->goal.may_vanish && was_there))
+	if (e->is_undoing || e->is_new || has_milestone(e, MILESTONE_COMPLETE) || (e->goal.may_vanish && was_there))
 		return;
 	e->refusal = jmap_keep(c, jmap_error("notFound", "there is no such email"));
 }
@@ -183,6 +186,7 @@ static void prepare_edit_step(struct jmap_call *c, struct email_edit *e, const s
 {
 	e->milestone = milestone_of(e, p);
 	e->change = p->first;
+	e->ends_phase = p->count_in[p->first.phase] == 1;
 	e->step = (struct mail_step){ .start = email_change_start, .arg = &e->change };
 	if (e->milestone != EMAIL_MILESTONES && !has_milestone(e, e->milestone))
 		e->step.operation = jmap_step(c, (struct jmap_place){ e->object, e->milestone }, NULL, NULL)->operation;
@@ -230,6 +234,25 @@ static bool plan_edit(struct jmap_call *c, struct email_edit *e, struct arena *a
 	return true;
 }
 
+/* After a step with an effect, and before the ledger is updated. */
+static void drop_reached_goal(struct jmap_call *c, struct email_edit *e)
+{
+	const struct email_change *change = &e->change;
+
+	if (change->target_id != NULL) {
+		const struct ledger *l = jmap_ledger(c);
+		json_t *before = email_current_mailboxes(l, ledger_find_email(l, bytes_of(e->id)));
+
+		name_removed_members(&e->goal.mailboxes, before);
+		json_decref(before);
+		e->goal.mailboxes.is_exact = false;
+		json_object_del(e->goal.mailboxes.named, change->target_id);
+	} else if (change->phase != PHASE_EXPUNGE && e->ends_phase &&
+	           e->step.answer.message_count == change->messages.max_count) {
+		e->skipped_phases |= 1u << change->phase;
+	}
+}
+
 static bool take_step_result(struct jmap_call *c, struct email_edit *e)
 {
 	const enum mail_code code = e->step.error.code;
@@ -237,6 +260,7 @@ static bool take_step_result(struct jmap_call *c, struct email_edit *e)
 	if (code == MAIL_OK && e->step.answer.message_count > 0) {
 		e->has_effect = true;
 		e->used_places |= 1u << e->milestone;
+		drop_reached_goal(c, e);
 	}
 	/* After a mailbox was renamed or deleted, the next plan decides. */
 	if (code == MAIL_OK || code == MAIL_NO_MAILBOX || code == MAIL_NO_TARGET)
@@ -247,13 +271,13 @@ static bool take_step_result(struct jmap_call *c, struct email_edit *e)
 
 /* *IS_LAST_R: all edits are finished. */
 static bool run_edit_round(struct jmap_call *c, struct email_edit *edits, size_t count, struct arena *a,
-                           bool *is_last_r)
+                           size_t *planned, bool *is_last_r)
 {
 	struct mail_step **steps = arena_array(a, count, sizeof(*steps));
-	size_t running = 0, planned = 0;
+	size_t running = 0;
 
 	for (struct email_edit *e = edits; e < edits + count; e++) {
-		while (!e->is_finished && !plan_edit(c, e, a, &planned)) {
+		while (!e->is_finished && !plan_edit(c, e, a, planned)) {
 			if (!give_up_edit(c, e))
 				return false;
 		}
@@ -271,7 +295,7 @@ static bool run_edit_round(struct jmap_call *c, struct email_edit *edits, size_t
 	return jmap_updated_ledger(c) != NULL;
 }
 
-bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count)
+bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count, size_t *planned)
 {
 	bool ok = true, is_last = false;
 
@@ -287,8 +311,8 @@ bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count
 	while (ok && !is_last) {
 		struct arena a = { 0 };
 
-		ok = run_edit_round(c, edits, count, &a, &is_last);
+		ok = run_edit_round(c, edits, count, &a, planned, &is_last);
 		arena_fini(&a);
 	}
-	return ok;
+	return ok && check_none_is_half_done(c, edits, count);
 }

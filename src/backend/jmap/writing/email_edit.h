@@ -3,7 +3,8 @@
  * All emails of a call advance together in rounds, so that they share commits. In each round every email gets the first
  * change of a new plan, which is made from the updated ledger. An email is finished when that plan is empty, so a copy
  * that another client has moved meanwhile is found again. After a failure the goal becomes the email's earlier state.
- */
+ *
+ * What has been reached leaves the goal, so that later changes by other clients or by Sieve scripts stay. */
 #ifndef ROOST_BACKEND_JMAP_WRITING_EMAIL_EDIT_H
 #define ROOST_BACKEND_JMAP_WRITING_EMAIL_EDIT_H
 
@@ -35,12 +36,14 @@ struct email_edit {
 	unsigned used_places, skipped_phases; /* sets of bits */
 	unsigned milestone;                   /* of STEP */
 	size_t rounds_left;
-	bool has_planned, was_begun, has_effect, is_undoing, is_finished;
+	bool has_planned, was_begun, has_effect, is_undoing, is_finished, is_half_done;
+	bool ends_phase; /* STEP does */
 	struct email_change change;
 	struct mail_step step;
 };
 
-/* Run COUNT edits of different emails. The ledger is open, and is up to date afterwards. False: the call has failed. */
-bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count);
+/* Run COUNT edits of different emails. *PLANNED counts the changes of the whole call. The ledger is open, and is up to
+ * date afterwards. False: the call has failed. */
+bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count, size_t *planned);
 
 #endif

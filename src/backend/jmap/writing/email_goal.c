@@ -1,6 +1,7 @@
 /* email_goal.c - reads keywords and mailboxIds, as whole values or as patches (RFC 8621 sections 4.1.1 and 4.6). */
 #include "email_goal.h"
 
+#include "jmap_blob.h"
 #include "jmap_patch.h"
 #include "keywords.h"
 #include "words.h"
@@ -146,6 +147,13 @@ bool email_goal_read_patch(struct jmap_call *c, json_t *patch, struct email_goal
 			return false;
 	}
 	return has_any_mailbox(c, &goal->mailboxes);
+}
+
+bool email_check_work(struct jmap_call *c, uint64_t work)
+{
+	return work <= JMAP_MAX_READ_BYTES ||
+	       jmap_refuse(c, "rateLimit", "one call may read and compose %u bytes; send this email again",
+	                   JMAP_MAX_READ_BYTES);
 }
 
 bool wanted_set_has(const struct wanted_set *s, const char *name, bool is_member)

@@ -5,8 +5,6 @@
 #include "jmap_blob.h"
 #include "jmap_patch.h"
 
-#define IMMUTABLE_MAX_WORK (1ull << 30) /* bytes that are examined for one email */
-
 static json_t *immutable_metadata(const struct ledger *l, uint32_t email)
 {
 	const struct ledger_email *m = &l->emails[email];
@@ -54,7 +52,8 @@ static json_t *patched_properties(struct jmap_call *c, json_t *patch)
 	return NULL;
 }
 
-static bool add_content_properties(struct jmap_call *c, const struct email_request *request, json_t *current)
+static bool add_content_properties(struct jmap_call *c, const struct email_request *request, json_t *current,
+                                   uint64_t *work)
 {
 	struct email_source source = { .blob_id = jmap_bytes(json_object_get(current, "blobId")) };
 	struct buffer message = { 0 }, text = { 0 };
@@ -62,17 +61,20 @@ static bool add_content_properties(struct jmap_call *c, const struct email_reque
 		                  .limits = &c->task.user.server->mime_limits,
 		                  .to = &text,
 		                  .max_bytes = JMAP_MAX_RESPONSE_BYTES,
-		                  .max_work = IMMUTABLE_MAX_WORK };
+		                  .max_work = JMAP_MAX_READ_BYTES };
 	json_t *content = NULL;
 
+	if (!email_check_work(c, *work))
+		return false;
 	buffer_add_u8(&text, '{');
-	if (jmap_blob_read(c, source.blob_id, &message) == BLOB_FOUND) {
+	if (blob_read_counted(c, source.blob_id, &message, work) == BLOB_FOUND) {
 		source.message = buffer_bytes(&message);
 		if (email_write_content(&w, &source)) {
 			buffer_add_u8(&text, '}');
 			content = json_loadb((const char *)text.p, text.n, JSON_ALLOW_NUL, NULL);
 		}
 	}
+	*work += w.work;
 	buffer_fini(&message);
 	buffer_fini(&text);
 	if (content == NULL)
@@ -82,15 +84,16 @@ static bool add_content_properties(struct jmap_call *c, const struct email_reque
 	return json_object_update_new(current, content) == 0;
 }
 
-static bool add_named_properties(struct jmap_call *c, json_t *names, json_t *patch, json_t *current)
+static bool add_named_properties(struct jmap_call *c, json_t *names, json_t *patch, json_t *current, uint64_t *work)
 {
 	json_t *arguments = json_pack("{s:O, s:b}", "properties", names, "fetchAllBodyValues",
 	                              json_object_size(json_object_get(patch, "bodyValues")) > 0);
 	struct arena scratch = { 0 };
 	struct email_request request;
 	const char *problem = email_request_read(arguments, true, &scratch, &request);
-	const bool ok = problem != NULL ? jmap_refuse(c, "invalidProperties", "%s", problem)
-	                                : request.content.count == 0 || add_content_properties(c, &request, current);
+	const bool ok = problem != NULL
+	                        ? jmap_refuse(c, "invalidProperties", "%s", problem)
+	                        : request.content.count == 0 || add_content_properties(c, &request, current, work);
 
 	arena_fini(&scratch);
 	json_decref(arguments);
@@ -117,7 +120,7 @@ static bool compare_patched(struct jmap_call *c, json_t *names, json_t *patch, j
 	return c->refusal == NULL;
 }
 
-bool email_check_immutable(struct jmap_call *c, uint32_t email, json_t *patch)
+bool email_check_immutable(struct jmap_call *c, uint32_t email, json_t *patch, uint64_t *work)
 {
 	json_t *names, *current;
 	bool ok;
@@ -132,7 +135,7 @@ bool email_check_immutable(struct jmap_call *c, uint32_t email, json_t *patch)
 	if (names == NULL)
 		return false;
 	current = immutable_metadata(jmap_ledger(c), email);
-	ok = add_named_properties(c, names, patch, current) && compare_patched(c, names, patch, current);
+	ok = add_named_properties(c, names, patch, current, work) && compare_patched(c, names, patch, current);
 	json_decref(current);
 	json_decref(names);
 	return ok;

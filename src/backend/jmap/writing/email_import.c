@@ -51,7 +51,7 @@ static void read_received_date(struct bytes message, int64_t *received)
 }
 
 static bool read_imported_blob(struct jmap_call *c, unsigned object, json_t *given, struct buffer *to,
-                               int64_t *received)
+                               int64_t *received, uint64_t *work)
 {
 	const struct bytes id = jmap_bytes(json_object_get(given, "blobId"));
 	enum blob_result result;
@@ -60,7 +60,7 @@ static bool read_imported_blob(struct jmap_call *c, unsigned object, json_t *giv
 		return false;
 	if (id.p == NULL)
 		return jmap_refuse_property(c, "blobId", "blobId must be the id of a blob");
-	result = jmap_blob_read(c, id, to);
+	result = blob_read_counted(c, id, to, work);
 	if (result == BLOB_NOT_FOUND)
 		return jmap_refuse_property(c, "blobId", "there is no such blob");
 	if (result != BLOB_FOUND || !check_imported_message(c, buffer_bytes(to)))
@@ -72,7 +72,7 @@ static bool read_imported_blob(struct jmap_call *c, unsigned object, json_t *giv
 
 /* A copy keeps its bytes, and so its id. */
 static bool read_copied_message(struct jmap_call *c, unsigned object, json_t *given, struct buffer *to,
-                                int64_t *received)
+                                int64_t *received, uint64_t *work)
 {
 	buffer_add(to, c->data);
 	return true;

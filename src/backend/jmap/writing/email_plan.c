@@ -163,9 +163,12 @@ static bool list_targets(struct email_planner *p, uint32_t email)
 
 	p->joined = arena_array(p->arena, json_object_size(goal->mailboxes.named), sizeof(*p->joined));
 	json_object_foreach (goal->mailboxes.named, id, is_wanted) {
-		uint32_t folder = ledger_find_folder(p->ledger, bytes_of(id));
+		uint32_t folder;
 
-		if (!json_is_true(is_wanted) || (folder != 0 && ledger_is_in_folder(p->ledger, email, folder)))
+		if (!json_is_true(is_wanted))
+			continue;
+		folder = ledger_find_folder(p->ledger, bytes_of(id));
+		if (folder != 0 && ledger_is_in_folder(p->ledger, email, folder))
 			continue;
 		if (keywords == NULL)
 			keywords = wanted_set_apply(&goal->keywords, email_current_keywords(p->ledger, email));
@@ -269,6 +272,11 @@ static bool plan_keywords(struct email_planner *p, enum email_phase phase)
 	return true;
 }
 
+static struct email_change change_into(const struct ledger_folder *target, enum email_phase phase)
+{
+	return (struct email_change){ .phase = phase, .target = bytes_of(target->name), .target_id = target->id };
+}
+
 /* The mailboxes of p->joined from the index TARGET on are reached by moves. */
 static bool plan_departures(struct email_planner *p, size_t target)
 {
@@ -276,8 +284,7 @@ static bool plan_departures(struct email_planner *p, size_t target)
 		struct email_change change = { .phase = PHASE_EXPUNGE };
 
 		if (target < p->joined_count)
-			change = (struct email_change){ .phase = PHASE_MOVE,
-				                        .target = bytes_of(p->joined[target]->name) };
+			change = change_into(p->joined[target], PHASE_MOVE);
 		if (!p->plan->is_undo && !has_right_for(p->call, MAY_TAKE, p->left[i]->folder))
 			return false;
 		plan_change(p, p->left[i], change);
@@ -294,8 +301,7 @@ bool email_plan_make(struct jmap_call *c, uint32_t email, struct email_plan *pla
 	if (!list_targets(&p, email) || !check_mailbox_count(&p))
 		return false;
 	for (; copied + p.left_count < p.joined_count; copied++)
-		plan_change(&p, &p.held[0],
-		            (struct email_change){ .phase = PHASE_COPY, .target = bytes_of(p.joined[copied]->name) });
+		plan_change(&p, &p.held[0], change_into(p.joined[copied], PHASE_COPY));
 	return plan_keywords(&p, PHASE_SET_KEYWORDS) && plan_keywords(&p, PHASE_CLEAR_KEYWORDS) &&
 	       plan_departures(&p, copied);
 }

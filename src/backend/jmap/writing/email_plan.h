@@ -14,7 +14,8 @@ struct email_change {
 	enum email_phase phase;
 	struct message_set messages;
 	struct flag_change flags;
-	struct bytes target;
+	struct bytes target; /* of a copy or a move */
+	const char *target_id;
 };
 
 struct email_plan {

@@ -16,13 +16,20 @@ struct email_setting {
 
 /* ---- create ---- */
 
+struct attachment_reader {
+	struct jmap_call *call;
+	uint64_t work; /* a small part of an attached message costs as much as all of that */
+};
+
 static bool read_attached_blob(void *arg, struct bytes id, struct buffer *to)
 {
-	struct jmap_call *c = arg;
+	struct attachment_reader *r = arg;
+	struct jmap_call *c = r->call;
 
 	if (atomic_load(&c->task.is_abandoned))
 		(void)jmap_fail_with(c, &(struct mail_error){ .code = MAIL_NOT_MASTER });
-	return !jmap_has_failed(c) && jmap_blob_read(c, id, to) == BLOB_FOUND;
+	return !jmap_has_failed(c) && r->work <= JMAP_MAX_READ_BYTES &&
+	       blob_read_counted(c, id, to, &r->work) == BLOB_FOUND;
 }
 
 /* A client saves a draft again by creating it and destroying the old one. If they were equal, both would be lost. */
@@ -52,22 +59,27 @@ static void make_draft_distinct(struct buffer *message, struct bytes key)
 }
 
 static bool compose_given_email(struct jmap_call *c, unsigned object, json_t *given, struct buffer *to,
-                                int64_t *received)
+                                int64_t *received, uint64_t *work)
 {
+	struct attachment_reader reader = { .call = c };
 	uint8_t key[SESSION_ID_SIZE] = { 0 };
 	const struct compose_input in = { .email = given,
 		                          .now = c->head.time,
 		                          .unique = bytes_make(key, sizeof(key)),
 		                          .max_size = email_max_size(c),
 		                          .read_blob = read_attached_blob,
-		                          .arg = c };
+		                          .arg = &reader };
 	json_t *error;
 
 	jmap_place_key(c, (struct jmap_place){ object, MILESTONE_BEGUN }, key);
 	error = compose_email(&in, to);
+	*work += reader.work + to->n;
 	if (error != NULL) {
 		json_decref(jmap_take_refusal(c));
 		c->refusal = error;
+		if (reader.work > JMAP_MAX_READ_BYTES)
+			(void)jmap_refuse(c, "tooLarge", "the blobs of one email may need at most %u bytes to be read",
+			                  JMAP_MAX_READ_BYTES);
 		return false;
 	}
 	if (replaces_equal_draft(c, to))
@@ -99,7 +111,8 @@ static bool read_email_update(struct email_setting *x, struct email_edit *e, jso
 		return jmap_refuse(c, "invalidPatch", "the call has two patches for this email");
 	json_object_set_new(x->updated, e->id, json_true());
 	rest = json_object();
-	ok = email_goal_read_patch(c, patch, &e->goal, rest) && (email == 0 || email_check_immutable(c, email, rest));
+	ok = email_goal_read_patch(c, patch, &e->goal, rest) &&
+	     (email == 0 || email_check_immutable(c, email, rest, &x->outcome.work));
 	json_decref(rest);
 	return ok;
 }
@@ -197,11 +210,11 @@ static bool edit_emails_and_respond(struct email_setting *x, json_t *update, jso
 		json_object_setn_new(x->destroyed, (const char *)id.p, id.n, json_true());
 	}
 	if (!list_email_updates(x, update))
-		return email_fail_partly(c);
+		return email_outcome_fail(c, &x->outcome);
 	update_count = x->edit_count;
 	list_email_removals(x, destroy);
-	if (!email_edits_run(c, x->edits, x->edit_count))
-		return email_fail_partly(c);
+	if (!email_edits_run(c, x->edits, x->edit_count, &x->outcome.steps))
+		return email_outcome_fail(c, &x->outcome);
 	for (size_t i = 0; i < x->edit_count; i++)
 		report_email_edit(x, &x->edits[i], i < update_count);
 	return email_outcome_respond(c, &x->outcome, "Email/set", old_state,
@@ -215,7 +228,9 @@ static bool check_email_set_lists(struct jmap_call *c, const json_t *destroy, si
 	if (count > JMAP_MAX_SET)
 		return jmap_fail(c, "requestTooLarge", "one call may change at most %d emails", JMAP_MAX_SET);
 	for (size_t i = 0; i < json_array_size(destroy); i++) {
-		if (!json_is_string(json_array_get(destroy, i)))
+		const struct bytes id = jmap_bytes(json_array_get(destroy, i));
+
+		if (id.p == NULL || bytes_find(id, '\0') < id.n) /* it could not be a key of the response */
 			return jmap_fail(c, "invalidArguments", "destroy must be a list of ids");
 	}
 	return true;

@@ -8,6 +8,7 @@
 #include "fe_jmap_private.h"
 #include "fe_push.h"
 #include "jmap_method.h"
+#include "jmap_query.h"
 #include "managesieve_command.h"
 #include "net_address.h"
 #include "public_site.h"
@@ -169,6 +170,15 @@ json_t *fe_jmap_describe_account(const struct fe_jmap_user *user, const struct f
 
 /* ---- the resource ---- */
 
+static json_t *list_collations(void)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < JMAP_COLLATIONS; i++)
+		(void)json_array_append_new(list, json_string(jmap_collation_names[i]));
+	return list;
+}
+
 static json_t *describe_site(const struct frontend *fe)
 {
 	json_t *capabilities = json_pack("{s:{s:I,s:i,s:i,s:i,s:i,s:i,s:i,s:o}}", JMAP_URN "core", "maxSizeUpload",
@@ -176,8 +186,7 @@ static json_t *describe_site(const struct frontend *fe)
 	                                 JMAP_MAX_CONCURRENT_UPLOADS, "maxSizeRequest", JMAP_MAX_REQUEST_BYTES,
 	                                 "maxConcurrentRequests", JMAP_MAX_CONCURRENT_REQUESTS, "maxCallsInRequest",
 	                                 JMAP_MAX_CALLS, "maxObjectsInGet", JMAP_MAX_GET, "maxObjectsInSet",
-	                                 JMAP_MAX_SET, "collationAlgorithms",
-	                                 list_of_words(BYTES_LIT("i;ascii-casemap i;octet i;unicode-casemap")));
+	                                 JMAP_MAX_SET, "collationAlgorithms", list_collations());
 
 	for (size_t i = 0; i < ACCOUNT_CAPABILITY_COUNT; i++)
 		(void)json_object_set_new(capabilities, account_capabilities[i].uri, json_object());

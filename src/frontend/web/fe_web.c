@@ -104,10 +104,10 @@ static void dismiss_web_session(struct fe_session *base, enum fe_notice why)
 
 static const struct fe_session_class web_class = { .notice = dismiss_web_session };
 
+/* A connection outlives this call, but the session after it may be a handler's, which ends with its request. */
 void fe_web_end_sessions(struct fe_shard *shard)
 {
-	LIST_EACH(m, &shard->sessions)
-	{
+	for (struct list *m = shard->sessions.next; m != &shard->sessions; m = m->next) {
 		struct fe_session *s = LIST_OBJECT(m, struct fe_session, in_shard);
 
 		if (s->class == &web_class)

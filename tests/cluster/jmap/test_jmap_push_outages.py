@@ -1,6 +1,7 @@
 """Streams and push subscriptions across a failover, a move, and the restart of a frontend."""
 import pytest
 
+from http_wire import Http1, head
 from jmap import Client, JmapCluster
 from jmap_push import EventSource, PushService, WebSocket, state_of
 from roost import wait_for
@@ -53,10 +54,18 @@ def test_push_continues_after_a_failover_and_a_move(m, service):
 def test_a_frontend_that_stops_ends_its_streams_cleanly(m):
     user = m.new_user()
     other = Client(m.add_frontend(web=True), user.name)
-    with EventSource(other) as events, WebSocket(other) as ws:
+    stranded = m.new_user("backendb")
+    wait_for(lambda: Client(other.frontend, stranded.name).account, "the frontend knows the user")
+    assert m.members["backendb1"].stop() == 0
+    with EventSource(other) as events, WebSocket(other) as ws, Http1(other.frontend.http) as waiting:
         ws.put("WebSocketPushEnable")
         ws.echo()
+        waiting.send(head("/jmap/eventsource", "Authorization: " + stranded.authorization))
+        administrator = Client(other.frontend, "admin")
+        wait_for(lambda: administrator.imap(f'XSESSIONS "LIST" "{stranded.name}"'), "it waits for its first states")
+        administrator.close()
         other.frontend.process.terminate()
+        assert waiting.response().status in (200, 503)
         last = events.event()
         assert last.data is None and events.event() is None
         assert ws.close_status() == 1001

@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 from jmap import URN, Client, basic
 from jmap_push import PushService, base64url, from_base64url, state_of
+from jmap_resend import send_twice
 from roost import reload, wait_for
 from tools import roost, write_admin_config
 
@@ -104,6 +105,14 @@ def test_bad_properties(user, service):
     for name, value in [("url", endpoint.url + "0"), ("keys", None), ("deviceClientId", "other"), ("verificationCode", None)]:
         assert refusal(user, endpoint.id, {name: value}) == ("invalidProperties", [name])
     assert user.error("PushSubscription/set", ifInState="1") == "invalidArguments"
+
+
+def test_a_call_that_is_sent_again_takes_effect_once(jmap_cluster, user, service):
+    old, endpoint = service.endpoint().subscribe(user), service.endpoint()
+    first, second = send_twice(jmap_cluster.first, user.name, user.account, "PushSubscription/set",
+                               {"create": {"p": {"deviceClientId": "d", "url": endpoint.url}}, "destroy": [old.id]})
+    assert first == second and first["destroyed"] == [old.id] and [s["id"] for s in listed(user)] == [first["created"]["p"]["id"]]
+    assert endpoint.message() == endpoint.message()
 
 
 def test_expiry(jmap_cluster, user, service):

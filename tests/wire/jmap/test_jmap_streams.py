@@ -209,6 +209,8 @@ def test_request_errors(user):
         assert summary(ws.echo(id=5)) == ("notRequest", None)
         assert summary(ws.echo(id="c", using=["urn:other"])) == ("unknownCapability", "c")
         assert ws.echo(methodCalls=[["Core/echo", {}, "0"]] * 65)["limit"] == "maxCallsInRequest"
+        ws.send_frame(TEXT, b"[" + b"0," * 400000 + b"0]")
+        assert ws.message()["type"] == URN + "error:limit"
         ws.send_frame(TEXT, size=10000001)
         assert ws.message()["limit"] == "maxSizeRequest" and ws.close_status() == 1009
     with WebSocket(user) as ws:

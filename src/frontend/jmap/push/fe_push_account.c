@@ -9,8 +9,8 @@
 #include "fe_push_private.h"
 
 #define FETCH_PAUSE_MS 250
-#define FETCH_RETRY_MS 5000
-#define MAX_FETCHES 8 /* of one loop at one server */
+#define FETCH_RETRY_MS 30000 /* after a failure, unless the master reports a change first */
+#define MAX_FETCHES 8        /* of one loop at one server */
 
 static void on_states_fetched(void *arg, struct fe_jmap_reply *reply);
 
@@ -33,6 +33,9 @@ static void start_fetches(struct push_server *s)
 void push_account_note_change(struct push_account *a)
 {
 	a->is_stale = true;
+	if (a->pause != NULL && a->awaits_retry)
+		timer_start(a->pause, FETCH_PAUSE_MS, 0);
+	a->awaits_retry = false;
 	if (a->sender != NULL || a->pause != NULL || !list_is_empty(&a->in_queue))
 		return;
 	list_push(&a->server->queue, &a->in_queue);
@@ -74,12 +77,13 @@ static void on_states_fetched(void *arg, struct fe_jmap_reply *reply)
 	a->sender = NULL;
 	a->server->fetching--;
 	a->was_fetched = true;
+	a->awaits_retry = has_failed && !a->is_stale;
 	if (has_failed)
 		a->is_stale = true;
 	else
 		store_states(a, &reply->responses[0]);
 	a->pause = timer_new(u->shard->shard->loop, end_fetch_pause, a);
-	timer_start(a->pause, has_failed ? FETCH_RETRY_MS : FETCH_PAUSE_MS, 0);
+	timer_start(a->pause, a->awaits_retry ? FETCH_RETRY_MS : FETCH_PAUSE_MS, 0);
 	start_fetches(a->server);
 	/* An active user need not wait for the sweep. A ShareNotification, in particular, announces a new account. */
 	if (has_failed || (u->version != version && strcmp(a->id, u->id) == 0))

@@ -116,6 +116,7 @@ struct push_account {
 	struct fe_jmap_sender *sender;
 	struct timer *pause; /* after a fetch; NULL: it is over */
 	bool is_stale;       /* it may have changed since the last fetch began */
+	bool awaits_retry;   /* PAUSE is the long one after a failure */
 	bool was_fetched;    /* with or without success */
 	char id[FE_JMAP_ID_SIZE];
 	char root[];

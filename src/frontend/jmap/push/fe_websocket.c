@@ -3,19 +3,18 @@
  * Requests run one at a time and in order. The next message is read only when the output has room, so a client that
  * never reads holds one response. Control frames are answered meanwhile. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "alloc.h"
 #include "clock.h"
 #include "fe_push_private.h"
 #include "http_message.h"
+#include "jmap_request.h"
 #include "push_state.h"
 #include "websocket.h"
 
 #define SOCKET_SLICE_NS 1000000
 #define SOCKET_SMALL_MESSAGE 16384 /* a larger one counts against the memory budget */
 #define SOCKET_MAX_REQUEST_ID 1024
-#define JMAP_ERROR_URN "urn:ietf:params:jmap:error:"
 
 struct jmap_socket {
 	struct push_client client;
@@ -55,34 +54,34 @@ static void close_socket(struct jmap_socket *s, unsigned status, const char *rea
 	buffer_fini(&frame);
 }
 
-/* OBJECT is JSON with at least one member. */
-static void answer_socket_message(struct jmap_socket *s, const char *type, struct bytes object)
+/* OBJECT is JSON with at least one member. ID may be NULL. */
+static void answer_socket_message(struct jmap_socket *s, bool is_error, const json_t *id, struct bytes object)
 {
 	struct buffer start = { 0 };
 
-	buffer_addf(&start, "{\"@type\":\"%s\",", type);
-	if (s->request_id != NULL) {
+	buffer_addf(&start, "{\"@type\":\"%s\",", is_error ? "RequestError" : "Response");
+	if (id != NULL || is_error) {
 		buffer_add_str(&start, "\"requestId\":");
-		jmap_json_write(&start, s->request_id);
+		jmap_json_write(&start, id != NULL ? id : json_null());
 		buffer_add_u8(&start, ',');
-	} else if (strcmp(type, "RequestError") == 0) {
-		buffer_add_str(&start, "\"requestId\":null,");
 	}
 	send_socket_frame(s, WEBSOCKET_TEXT, buffer_bytes(&start), bytes_from(object, 1));
 	buffer_fini(&start);
 }
 
-/* LIMIT may be NULL. */
-static void refuse_socket_message(struct jmap_socket *s, const char *type, const char *limit, const char *detail)
+/* PROBLEM is left empty. */
+static void send_socket_problem(struct jmap_socket *s, const json_t *id, struct buffer *problem)
 {
-	json_t *problem = json_pack("{s:s+,s:i,s:s*,s:s}", "type", JMAP_ERROR_URN, type, "status", 400, "limit", limit,
-	                            "detail", detail);
-	struct buffer text = { 0 };
+	answer_socket_message(s, true, id, bytes_trim(buffer_bytes(problem)));
+	buffer_fini(problem);
+}
 
-	jmap_json_write(&text, problem);
-	answer_socket_message(s, "RequestError", buffer_bytes(&text));
-	buffer_fini(&text);
-	json_decref(problem);
+static void refuse_socket_message(struct jmap_socket *s, const char *detail)
+{
+	struct buffer problem = { 0 };
+
+	jmap_problem_write(&problem, 400, "notRequest", NULL, "%s", detail);
+	send_socket_problem(s, s->request_id, &problem);
 }
 
 static void send_socket_change(struct jmap_socket *s)
@@ -116,7 +115,7 @@ static void on_socket_response(void *arg, unsigned status, struct bytes body)
 	struct jmap_socket *s = arg;
 
 	s->request = NULL;
-	answer_socket_message(s, status == 200 ? "Response" : "RequestError", body);
+	answer_socket_message(s, status != 200, s->request_id, body);
 	forget_request_id(s);
 	if (s->is_retiring)
 		close_socket(s, WEBSOCKET_GOING_AWAY, "The server is stopping.");
@@ -143,9 +142,9 @@ static void enable_socket_push(struct jmap_socket *s, const json_t *message)
 	char *types = NULL;
 
 	if (!jmap_is_null(state) && !json_is_string(state)) {
-		refuse_socket_message(s, "notRequest", NULL, "pushState must be a string.");
+		refuse_socket_message(s, "pushState must be a string.");
 	} else if (!jmap_is_null(list) && (types = push_types_of(list)) == NULL) {
-		refuse_socket_message(s, "notRequest", NULL, "dataTypes must be null, or a list of at most 64 names.");
+		refuse_socket_message(s, "dataTypes must be null, or a list of at most 64 names.");
 	} else {
 		push_listener_stop(&s->listener);
 		push_listener_start(&s->listener, &class, &s->client, types, jmap_bytes(state));
@@ -159,10 +158,8 @@ static void dispatch_socket_message(struct jmap_socket *s, json_t *message, stru
 
 	if (json_is_string(id) && json_string_length(id) <= SOCKET_MAX_REQUEST_ID)
 		s->request_id = json_incref(id);
-	if (message == NULL)
-		refuse_socket_message(s, "notJSON", NULL, "The message is not valid I-JSON.");
-	else if (!jmap_is_null(id) && s->request_id == NULL)
-		refuse_socket_message(s, "notRequest", NULL, "id must be a string of at most 1,024 bytes.");
+	if (!jmap_is_null(id) && s->request_id == NULL)
+		refuse_socket_message(s, "id must be a string of at most 1,024 bytes.");
 	else if (bytes_equal_str(type, "Request"))
 		s->request = fe_jmap_run(&s->user, text, on_socket_response, s);
 	else if (bytes_equal_str(type, "WebSocketPushEnable"))
@@ -170,17 +167,20 @@ static void dispatch_socket_message(struct jmap_socket *s, json_t *message, stru
 	else if (bytes_equal_str(type, "WebSocketPushDisable"))
 		push_listener_stop(&s->listener);
 	else
-		refuse_socket_message(s, "notRequest", NULL,
-		                      "@type must be Request, WebSocketPushEnable or WebSocketPushDisable.");
+		refuse_socket_message(s, "@type must be Request, WebSocketPushEnable or WebSocketPushDisable.");
 }
 
 static void handle_socket_message(struct jmap_socket *s)
 {
 	const struct bytes text = buffer_bytes(&s->reader.message);
-	json_t *message = json_loadb((const char *)text.p, text.n,
-	                             JSON_DECODE_ANY | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
+	struct buffer problem = { 0 };
+	size_t memory;
+	json_t *message = jmap_request_parse_json(text, &memory, &problem);
 
-	dispatch_socket_message(s, message, text);
+	if (message != NULL)
+		dispatch_socket_message(s, message, text);
+	else
+		send_socket_problem(s, NULL, &problem);
 	if (s->request == NULL)
 		forget_request_id(s);
 	json_decref(message);
@@ -198,11 +198,10 @@ static void read_socket_input(struct jmap_socket *s, struct conn *c)
 
 	conn_consume(c, conn_input(c).n - in.n);
 	if (event == WEBSOCKET_FAILED && s->reader.status == WEBSOCKET_TOO_BIG) {
-		json_t *running_id = s->request_id;
+		struct buffer problem = { 0 };
 
-		s->request_id = NULL;
-		refuse_socket_message(s, "limit", "maxSizeRequest", "The message is too large.");
-		s->request_id = running_id;
+		jmap_problem_write_too_large(&problem);
+		send_socket_problem(s, NULL, &problem);
 	}
 	if (event == WEBSOCKET_FAILED || event == WEBSOCKET_GOT_CLOSE)
 		close_socket(s, s->reader.status, s->reader.reason);

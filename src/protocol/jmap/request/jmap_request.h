@@ -31,6 +31,9 @@ struct jmap_request {
 	struct jmap_pointer_budget budget;
 };
 
+/* The first half of the next function: a new value from TEXT, within the limits of a request, and an estimate of its
+ * memory. NULL: a problem with the status 400 is appended to PROBLEM. */
+json_t *jmap_request_parse_json(struct bytes text, size_t *memory_r, struct buffer *problem);
 /* False: a problem with the status 400 is appended to PROBLEM. *R_R needs jmap_request_fini() in both cases. */
 bool jmap_request_parse(struct jmap_request *r_r, struct bytes text, struct buffer *problem);
 void jmap_request_fini(struct jmap_request *r);

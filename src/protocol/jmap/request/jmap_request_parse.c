@@ -64,7 +64,7 @@ static bool check_json_extent(struct bytes text, size_t *memory_r, struct buffer
 	return depth <= JMAP_MAX_JSON_DEPTH && values <= JMAP_MAX_VALUES;
 }
 
-static json_t *parse_request_json(struct bytes text, size_t *memory_r, struct buffer *problem)
+json_t *jmap_request_parse_json(struct bytes text, size_t *memory_r, struct buffer *problem)
 {
 	json_error_t error;
 	json_t *value;
@@ -137,7 +137,7 @@ bool jmap_request_parse(struct jmap_request *r, struct bytes text, struct buffer
 
 	*r = (struct jmap_request){ .using = json_array(),
 		                    .budget = { .values = JMAP_MAX_VALUES, .bytes = JMAP_MAX_REQUEST_BYTES } };
-	if ((r->parsed = parse_request_json(text, &r->own_bytes, problem)) == NULL)
+	if ((r->parsed = jmap_request_parse_json(text, &r->own_bytes, problem)) == NULL)
 		return false;
 	using = json_object_get(r->parsed, "using");
 	created_ids = json_object_get(r->parsed, "createdIds");

@@ -115,7 +115,7 @@ class Client:
     def upload(self, data, type="application/octet-stream", account=None):
         """The blob's id."""
         r = self.try_upload(data, type, account)
-        assert r.status == 201, r
+        assert r.status == 200, r
         return json.loads(r.body)["blobId"]
 
     def try_download(self, blob, type="application/octet-stream", name="blob", account=None):

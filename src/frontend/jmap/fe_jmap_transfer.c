@@ -139,7 +139,8 @@ static void answer_upload(void *arg, struct fe_jmap_reply *reply)
 	jmap_json_write(&body, result);
 	x = t->x;
 	free_jmap_transfer(t); /* before the client can start its next upload */
-	http_respond(x, 201, "application/json", buffer_bytes(&body));
+	/* RFC 8620 names no status, and aerc takes 201 for a failure. */
+	http_respond(x, 200, "application/json", buffer_bytes(&body));
 	buffer_fini(&body);
 	json_decref(result);
 }

@@ -134,7 +134,7 @@ def test_a_slow_upload_continues_and_a_stalled_one_ends(m, ann):
         pieces = []
         wait_for(lambda: pieces.append(slow.send(b"x" * 20_000)) or not stalled.is_unanswered(), "the stalled upload ends", pause=0.1)
         slow.send(b"x" * (4_000_000 - 20_000 * len(pieces)))
-        assert (stalled.response().status, slow.response().status) == (408, 201)
+        assert (stalled.response().status, slow.response().status) == (408, 200)
 
 
 def test_uploads_count_against_the_memory_budget(m, ann):

@@ -26,7 +26,7 @@ def test_round_trip(user):
     for data in b"", bytes(range(256)), random.randbytes(MAX_UPLOAD):
         r = user.try_upload(data, "image/png")
         blob = json.loads(r.body)
-        assert (r.status, r.fields["content-type"]) == (201, "application/json")
+        assert (r.status, r.fields["content-type"]) == (200, "application/json")
         assert blob == {"accountId": user.account, "blobId": blob["blobId"], "type": "image/png", "size": len(data)}
         assert user.download(blob["blobId"]) == data
 
@@ -57,7 +57,7 @@ def test_a_large_body_is_read_only_after_the_login(user):
     with start_upload(user, "Content-Length: 100000", "Expect: 100-continue") as c:
         assert c.response().status == 100
         c.send(b"x" * 100_000)
-        assert c.response().status == 201 and c.get("/jmap/session", "Authorization: " + user.authorization).status == 200
+        assert c.response().status == 200 and c.get("/jmap/session", "Authorization: " + user.authorization).status == 200
 
 
 def test_size_limit(user):
@@ -74,7 +74,7 @@ def test_concurrency_limit(user, new_user):
             assert stack.enter_context(start_upload(user, "Content-Length: 100000", "Expect: 100-continue")).response().status == 100
         assert limit_of(user.try_upload(b"x")) == (429, "maxConcurrentUpload")
         assert new_user().upload(b"x")
-    wait_for(lambda: user.try_upload(b"x").status == 201, "the abandoned uploads no longer count")
+    wait_for(lambda: user.try_upload(b"x").status == 200, "the abandoned uploads no longer count")
 
 
 def test_http2(user):

@@ -122,6 +122,9 @@ json_t *envelope_from_client(struct jmap_call *c, json_t *given)
 	json_t *envelope = jmap_keep(c, json_deep_copy(given)), *recipients = json_object_get(envelope, "rcptTo");
 	bool ok = json_is_array(recipients) && json_object_size(envelope) == 2;
 
+	/* aerc 0.20 spells it in lower case. */
+	if (json_object_set(envelope, "mailFrom", json_object_get(envelope, "mailfrom")) == 0)
+		(void)json_object_del(envelope, "mailfrom");
 	if (!ok)
 		(void)jmap_refuse_property(c, "envelope", "an Envelope is an object with mailFrom and rcptTo");
 	ok = ok && check_envelope_address(c, json_object_get(envelope, "mailFrom"), SENDER_PARAMETERS);

@@ -27,6 +27,7 @@ struct jmap_call {
 	struct buffer data_out; /* of a download */
 	json_t *error;          /* owned; NULL: the call has not failed */
 	json_t *refusal;        /* owned; a SetError that nobody has taken yet */
+	void *context;          /* for the handler, and the functions of its type */
 
 	/* Private. */
 	struct ledger *ledger;

@@ -177,6 +177,33 @@ def test_a_missing_parent_is_a_placeholder(user):
     assert sorted(user.call("Mailbox/set", destroy=ids)["destroyed"]) == sorted(ids)
 
 
+def test_each_object_sees_the_changes_before_it(user):
+    """2: no loops, no equal siblings and no equal roles, also within one call."""
+    a, b, c, d = (create(user, name) for name in "ABCD")
+    child, sent = create(user, "Child", c), create(user, "Out", role="sent")
+    user.imap("CREATE Gap/Deep/Leaf")
+    leaf = user.mailbox_id("Gap/Deep/Leaf")
+    result = user.call("Mailbox/set", create={
+        "x": {"name": "X", "role": "junk"}, "same_role": {"name": "Y", "role": "junk"}, "z": {"name": "Z"}, "same_name": {"name": "Z"}}, update={
+        a: {"parentId": b}, b: {"parentId": a}, c: {"name": "A"}, child: {"name": "Kid"}, sent: {"role": None}, leaf: {"parentId": d},
+        "#z": {"name": "Gap", "role": "sent"}}, destroy=[d])
+    assert {key: error["type"] for member in ("notCreated", "notUpdated", "notDestroyed") for key, error in result[member].items()} == {
+        "same_role": "invalidProperties", "same_name": "alreadyExists", b: "invalidProperties", d: "mailboxHasChild"}
+    assert listed(user) == {"INBOX", "B", "B/A", "A", "A/Kid", "D", "D/Leaf", "Out", "X", "Gap"}
+    assert listed(user, 'LIST (SPECIAL-USE) "" *') == {"X", "Gap"}
+
+
+def test_the_tree_is_that_of_imap(user):
+    """Only what IMAP shows below INBOX is a child of the inbox, whichever protocol has put it there."""
+    names = {"Top", "Top/INBOX", "Top 2", "INBOX/Top", "INBOX/Top/Deep", "INBOX/INBOX", "INBOX/INBOX/x", "INBOXES"}
+    for name in sorted(names):
+        user.imap(f'CREATE "{name}"')
+    update(user, user.mailbox_id("Top 2"), {"parentId": user.mailbox_id()})
+    update(user, user.mailbox_id("INBOX/Top/Deep"), {"parentId": None})
+    paths = {path.replace("Inbox", "INBOX").replace(">", "/") for path in mailboxes(user)}
+    assert paths == listed(user) == names - {"Top 2", "INBOX/Top/Deep"} | {"INBOX", "INBOX/Top 2", "Deep"}
+
+
 def test_changes(user):
     """2.2: updatedProperties is null unless only counts have changed."""
     a, b = create(user, "A"), create(user, "B")
@@ -207,7 +234,7 @@ def test_query(user):
         assert query(filter=condition) == expected
     assert query(filter={"isSubscribed": True}, filterAsTree=True) == "bz"
     assert query(filter={"isSubscribed": True}, sortAsTree=True) == "bcz"
-    assert user.error("Mailbox/query", filter={"size": 1}) == "unsupportedFilter"
+    assert user.error("Mailbox/query", filter={"size": 1}) == user.error("Mailbox/query", filter={"name": "x" * 481}) == "unsupportedFilter"
     assert user.error("Mailbox/query", filter={"name": 1}) == user.error("Mailbox/query", sortAsTree=1) == "invalidArguments"
     old = user.call("Mailbox/query", sort=by_name, sortAsTree=True)
     update(user, ids["b"], {"name": "y"})
@@ -280,6 +307,7 @@ def classic_user():
 
 
 def test_the_tree_without_altnamespace(classic_user):
+    """2: no folder has the name of the inbox."""
     user = classic_user
     create(user, "a/b")
     create(user, "Later", user.mailbox_id())
@@ -288,3 +316,5 @@ def test_the_tree_without_altnamespace(classic_user):
     assert set(mailboxes(user)) == {"Inbox", "a/b", "Inbox>Later"}
     user.imap("CREATE INBOX.Inbox")
     assert set(mailboxes(user)) == {"INBOX", "Inbox", "a/b", "INBOX>Later"}
+    user.imap("CREATE INBOX.INBOX")
+    assert set(mailboxes(user)) == {"INBOX_", "INBOX", "Inbox", "a/b", "INBOX>Later"}

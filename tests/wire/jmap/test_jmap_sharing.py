@@ -163,13 +163,13 @@ def domains():
 
 
 def test_a_listed_domain(domains):
-    """2.4, 2.5: searching and paging, which never leave the user's domain."""
+    """2: an address is an addr-spec. 2.4, 2.5: searching and paging, which never leave the user's domain."""
     for name in ["ann@a.example", "bob@a.example", "bob@b.example", "bob"]:
         domains.admin(f"CREATE user/{name}")
     for group in ["staff@a.example", "staff@b.example"]:
         administer(domains, "group", "create", group)
     ann, outsider = Client(domains.front, "ann@a.example"), domains.new_user()
-    wait_for(lambda: find(outsider, email="bob@example.org"), "the accounts have reached the server")
+    wait_for(lambda: find(outsider, email="bob@example.org") and find(ann, name="staff@a.example"), "the records have reached the server")
     assert find(ann, email="bob@b.example") == find(ann, name="staff@b.example") == find(ann, name="bo") == []
     reload(domains.first, jmap_list_users="yes")
     query = ann.call("Principal/query", sort=[{"property": "name", "isAscending": False}], position=1, calculateTotal=True)
@@ -182,5 +182,11 @@ def test_a_listed_domain(domains):
     (staff,) = find(ann, type="group", name="sta")
     assert share(ann, ann.mailbox_id(), {"shareWith": {staff: READ}}) is None
     assert acl(ann, "INBOX") == {"group:staff@a.example": "lrs"} and mailbox(ann, ann.mailbox_id())["shareWith"] == {staff: READ}
+    for name, add in [("a..b@a.example", lambda: domains.admin(f"CREATE user/{name}")), ("more@a.example", lambda: administer(domains, "group", "create", name))]:
+        state = ann.call("Principal/get", ids=[])["state"]
+        add()
+        wait_for(lambda: find(ann, name=name) and ann.call("Principal/get", ids=[])["state"] != state, "the state has changed")
+    assert {p["name"]: p["email"] for p in ann.call("Principal/get", properties=["name", "email", "name"])["list"] if "@" in p["name"]} == {
+        "ann@a.example": "ann@a.example", "bob@a.example": "bob@a.example", "a..b@a.example": None, "staff@a.example": None, "more@a.example": None}
     ann.close()
     outsider.close()

@@ -53,7 +53,7 @@ static json_t *folder_object(const struct folder_tree *t, const struct folder *f
                              struct shared_values *cache)
 {
 	static const struct ledger_folder unreadable;
-	const uint32_t index = f->mailbox != 0 ? ledger_folder_of(l, f->mailbox) : 0;
+	const uint32_t index = ledger_find_folder(l, bytes_of(f->id));
 	const struct ledger_folder *counts = index != 0 ? &l->folders[index] : &unreadable;
 	json_t *o = json_object();
 

@@ -20,7 +20,7 @@ static bool read_planned_name(struct jmap_call *c, struct folder_tree *t, const 
 
 	if (!json_is_string(label))
 		return jmap_refuse_property(c, "name", "a mailbox needs a name, which is a string");
-	if (!is_kept && !folder_level_of(&t->owner, jmap_bytes(label), &t->arena, &level, &why))
+	if (!is_kept && !folder_level_of(&t->owner, jmap_bytes(label), &t->scratch, &level, &why))
 		return jmap_refuse_property(c, "name", "%s", why.what);
 	p->name = is_kept && p->parent == old->parent ? old->name : folder_child_name(t, p->parent, level);
 	return true;
@@ -94,7 +94,7 @@ static size_t longest_new_name(const struct folder_tree *t, const struct folder 
 {
 	size_t longest = name.n;
 
-	for (size_t i = 0; old != NULL && i < t->count; i++) {
+	for (size_t i = 0; old != NULL && old->child_count > 0 && i < t->count; i++) {
 		const struct bytes below = t->at[i]->name;
 
 		if (names_is_below(below, old->name) && below.n - old->name.n + name.n > longest)

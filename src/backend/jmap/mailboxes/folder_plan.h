@@ -4,7 +4,7 @@
 
 #include "folder_tree.h"
 
-/* Its bytes are in the tree's arena. */
+/* Its bytes are in the tree's scratch arena, or belong to the old folder. */
 struct folder_plan {
 	const struct folder *parent; /* NULL: the top */
 	struct bytes name;           /* internal */

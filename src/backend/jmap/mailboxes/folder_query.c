@@ -22,6 +22,9 @@ bool folder_check_condition(struct jmap_call *c, json_t *condition)
 			return jmap_fail(c, "unsupportedFilter", "mailboxes cannot be filtered by \"%.100s\"", key);
 		if (!is_valid)
 			return jmap_fail(c, "invalidArguments", "the condition \"%s\" has the wrong type", key);
+		if (json_string_length(value) > NAMES_MAX)
+			return jmap_fail(c, "unsupportedFilter", "the condition \"%s\" has more than %d bytes", key,
+			                 NAMES_MAX);
 	}
 	return true;
 }

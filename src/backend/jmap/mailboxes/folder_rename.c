@@ -34,19 +34,21 @@ static bool list_moved_subscriptions(struct jmap_call *c, struct folder_tree *t,
 
 	if (v == NULL)
 		return false;
-	m->new_names = arena_array(&t->arena, t->count, sizeof(*m->new_names));
-	m->old_names = arena_array(&t->arena, t->count, sizeof(*m->old_names));
+	m->new_names = arena_array(&t->scratch, t->count, sizeof(*m->new_names));
+	m->old_names = arena_array(&t->scratch, t->count, sizeof(*m->old_names));
 	for (size_t i = 0; i < t->count; i++) {
 		const struct folder *f = t->at[i];
 		struct bytes name;
+		bool is_subscribed;
 
 		if (f->mailbox == 0 || !names_is_in_tree(f->name, from))
 			continue;
 		name = bytes_of(
-			arena_printf(&t->arena, "%.*s%.*s", BYTES_FMT(to), BYTES_FMT(bytes_from(f->name, from.n))));
-		if (store_view_is_subscribed(v, c->task.user.names.user, name) != f->is_subscribed)
-			m->new_names[m->new_count++] = (struct folder_subscription){ name, f->is_subscribed };
-		if (f->is_subscribed)
+			arena_printf(&t->scratch, "%.*s%.*s", BYTES_FMT(to), BYTES_FMT(bytes_from(f->name, from.n))));
+		is_subscribed = store_view_is_subscribed(v, c->task.user.names.user, f->name);
+		if (store_view_is_subscribed(v, c->task.user.names.user, name) != is_subscribed)
+			m->new_names[m->new_count++] = (struct folder_subscription){ name, is_subscribed };
+		if (is_subscribed)
 			m->old_names[m->old_count++] = (struct folder_subscription){ f->name, false };
 	}
 	store_view_close(&v);

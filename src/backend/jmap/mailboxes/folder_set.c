@@ -1,9 +1,34 @@
-/* folder_set.c - Mailbox/set. Each object is checked against the tree as it is then, and changed in several commits. */
+/* folder_set.c - Mailbox/set. Each object is checked against the tree, and then changed in several commits.
+ *
+ * The tree is read once, and is the call's context. IMAP can change it meanwhile, so the mailboxes that an object names
+ * are read again before it is checked. */
 #include "folder_methods.h"
 #include "folder_plan.h"
 #include "folder_rename.h"
 #include "folder_sharing.h"
 #include "folder_steps.h"
+
+/* Read the mailbox ID again, if the tree has it. For a placeholder that is the nearest mailbox above. */
+static bool reread_named_folder(struct jmap_call *c, struct folder_tree *t, const json_t *id)
+{
+	const struct folder *f = folder_by_id(t, jmap_bytes(id));
+
+	while (f != NULL && f->mailbox == 0)
+		f = f->parent;
+	return f == NULL || folder_tree_reread(c, t, f->mailbox, BYTES_NONE);
+}
+
+/* The tree for a change of the Mailbox OBJECT. NULL: the call has failed. */
+static struct folder_tree *tree_for_change(struct jmap_call *c, const json_t *object)
+{
+	struct folder_tree *t = c->context;
+
+	arena_fini(&t->scratch);
+	return reread_named_folder(c, t, json_object_get(object, "parentId")) &&
+	                       reread_named_folder(c, t, json_object_get(object, "id"))
+	               ? t
+	               : NULL;
+}
 
 static struct bytes special_use_text(struct folder_tree *t, unsigned use)
 {
@@ -11,7 +36,7 @@ static struct bytes special_use_text(struct folder_tree *t, unsigned use)
 	const char *kept;
 
 	special_use_write(&text, use);
-	kept = arena_str(&t->arena, buffer_bytes(&text));
+	kept = arena_str(&t->scratch, buffer_bytes(&text));
 	buffer_fini(&text);
 	return bytes_of(kept);
 }
@@ -28,7 +53,7 @@ static size_t planned_entries(const struct jmap_call *c, struct folder_tree *t, 
 	if (p->sort_order != f->sort_order)
 		entries_r[count++] = (struct mail_entry){
 			BYTES_LIT(METADATA_SORT_ORDER),
-			p->sort_order > 0 ? bytes_of(arena_printf(&t->arena, "%u", p->sort_order)) : BYTES_NONE
+			p->sort_order > 0 ? bytes_of(arena_printf(&t->scratch, "%u", p->sort_order)) : BYTES_NONE
 		};
 	if (p->is_subscribed != f->is_subscribed && !c->is_owner)
 		entries_r[count++] = (struct mail_entry){ BYTES_LIT(METADATA_SUBSCRIBED),
@@ -60,6 +85,22 @@ static bool apply_folder_plan(struct jmap_call *c, unsigned object, struct folde
 	return sharing_plan_apply(c, object, t, f, p->name, sharing);
 }
 
+/* The call has failed, and other errors would promise that nothing has changed. Returns false. */
+static bool fail_after_change(struct jmap_call *c)
+{
+	(void)json_object_set_new(c->error, "type", json_string("serverPartialFail"));
+	return false;
+}
+
+/* Bring T up to date after an attempt to apply P to F. */
+static bool follow_folder_plan(struct jmap_call *c, struct folder_tree *t, const struct folder *f,
+                               const struct folder_plan *p)
+{
+	if (p->role != f->role)
+		return folder_tree_load(c, t);
+	return f->mailbox == 0 || folder_tree_reread(c, t, f->mailbox, BYTES_NONE);
+}
+
 /* ---- creating ---- */
 
 /* A new mailbox inherits the ACL of ABOVE, which a given shareWith then changes. */
@@ -79,6 +120,7 @@ static json_t *finish_new_folder(struct jmap_call *c, unsigned object, struct fo
 {
 	struct sharing_plan sharing;
 	bool has_changed = false;
+	json_t *id;
 
 	/* What the creation has set is left alone, because an earlier attempt may have updated it since. */
 	p.name = f->name;
@@ -91,62 +133,46 @@ static json_t *finish_new_folder(struct jmap_call *c, unsigned object, struct fo
 	if (!plan_first_sharing(c, t, f, given, &sharing) ||
 	    !apply_folder_plan(c, object, t, f, &p, &sharing, &has_changed))
 		json_decref(jmap_take_refusal(c));
-	return jmap_has_failed(c) ? NULL : json_string(f->id);
-}
-
-static const struct folder *folder_by_mailbox(const struct folder_tree *t, mailbox_id_t mailbox)
-{
-	for (size_t i = 0; mailbox != 0 && i < t->count; i++) {
-		if (t->at[i]->mailbox == mailbox)
-			return t->at[i];
-	}
-	return NULL;
+	id = jmap_keep(c, json_string(f->id));
+	return (!jmap_has_failed(c) && follow_folder_plan(c, t, f, &p)) || fail_after_change(c) ? json_incref(id)
+	                                                                                        : NULL;
 }
 
 /* MAILBOX is the one that an earlier attempt has created, and may have renamed since; or 0. */
-static json_t *find_new_folder(struct jmap_call *c, unsigned object, mailbox_id_t mailbox, const struct folder_plan *p,
-                               json_t *given)
+static const struct folder *find_new_folder(struct jmap_call *c, struct folder_tree *t, mailbox_id_t mailbox,
+                                            struct bytes name)
 {
-	struct folder_tree t;
-	json_t *id = NULL;
+	const struct folder *f = folder_by_mailbox(t, mailbox);
 
-	if (folder_tree_load(c, &t)) {
-		const struct folder *f = folder_by_mailbox(&t, mailbox);
-
-		if (f == NULL)
-			f = folder_by_name(&t, p->name);
-		if (f != NULL && f->mailbox != 0)
-			id = finish_new_folder(c, object, &t, f, *p, given);
-		else
-			(void)jmap_fail(c, "serverPartialFail", "a new mailbox has been removed or hidden meanwhile");
+	if (!folder_tree_reread(c, t, f != NULL ? mailbox : 0, name)) {
+		(void)fail_after_change(c);
+		return NULL;
 	}
-	folder_tree_fini(&t);
-	return id;
+	if ((f = folder_by_mailbox(t, mailbox)) == NULL)
+		f = folder_by_name(t, name);
+	if (f != NULL && f->mailbox != 0)
+		return f;
+	(void)jmap_fail(c, "serverPartialFail", "a new mailbox has been removed or hidden meanwhile");
+	return NULL;
 }
 
-static json_t *create_in_tree(struct jmap_call *c, unsigned object, struct folder_tree *t, json_t *given)
+json_t *folder_create(struct jmap_call *c, unsigned object, json_t *given)
 {
 	const bool was_done = jmap_was_done(c, (struct jmap_place){ object, FOLDER_SET_NAME });
+	struct folder_tree *t = tree_for_change(c, given);
 	struct sharing_plan sharing;
+	const struct folder *f;
 	struct folder_plan p;
 
-	if (!folder_plan_read(c, t, NULL, given, &p))
+	if (t == NULL || !folder_plan_read(c, t, NULL, given, &p))
 		return NULL;
 	if (!was_done && (!folder_plan_check(c, t, NULL, &p) ||
 	                  !plan_first_sharing(c, t, folder_plan_above(t, &p), given, &sharing)))
 		return NULL;
 	if (!folder_step_create(c, object, p.name, special_use_text(t, p.use)))
 		return NULL;
-	return find_new_folder(c, object, was_done ? folder_step_created(c, object) : 0, &p, given);
-}
-
-json_t *folder_create(struct jmap_call *c, unsigned object, json_t *given)
-{
-	struct folder_tree t;
-	json_t *id = folder_tree_load(c, &t) ? create_in_tree(c, object, &t, given) : NULL;
-
-	folder_tree_fini(&t);
-	return id;
+	f = find_new_folder(c, t, was_done ? folder_step_created(c, object) : 0, p.name);
+	return f != NULL ? finish_new_folder(c, object, t, f, p, given) : NULL;
 }
 
 /* ---- updating ---- */
@@ -184,9 +210,10 @@ static bool fail_partial_update(struct jmap_call *c, const struct folder *f)
 	                 BYTES_FMT(jmap_bytes(json_object_get(refusal, "description"))));
 }
 
-static bool update_in_tree(struct jmap_call *c, unsigned object, struct folder_tree *t, json_t *before, json_t *after)
+bool folder_update(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
 {
-	const struct folder *f = find_listed_folder(c, t, before);
+	struct folder_tree *t = tree_for_change(c, after);
+	const struct folder *f = t != NULL ? find_listed_folder(c, t, before) : NULL;
 	bool has_changed = jmap_was_done(c, (struct jmap_place){ object, FOLDER_SET_NAME });
 	struct sharing_plan sharing;
 	struct folder_plan p;
@@ -209,27 +236,21 @@ static bool update_in_tree(struct jmap_call *c, unsigned object, struct folder_t
 	if (has_changed && !folder_step_rename(c, object, f->name, f->name)) /* likewise */
 		return false;
 	if (apply_folder_plan(c, object, t, f, &p, &sharing, &has_changed))
-		return true;
-	return has_changed && !jmap_has_failed(c) && fail_partial_update(c, f);
-}
-
-bool folder_update(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
-{
-	struct folder_tree t;
-	const bool ok = folder_tree_load(c, &t) && update_in_tree(c, object, &t, before, after);
-
-	folder_tree_fini(&t);
-	return ok;
+		return follow_folder_plan(c, t, f, &p) || fail_after_change(c);
+	return has_changed && (jmap_has_failed(c) ? fail_after_change(c) : fail_partial_update(c, f));
 }
 
 /* ---- destroying ---- */
 
-static bool destroy_in_tree(struct jmap_call *c, unsigned object, const struct folder_tree *t, json_t *before)
+bool folder_destroy(struct jmap_call *c, unsigned object, json_t *before)
 {
+	struct folder_tree *t = tree_for_change(c, before);
 	const struct bytes id = jmap_bytes(json_object_get(before, "id"));
 	const bool removes_emails = json_is_true(json_object_get(c->head.arguments, "onDestroyRemoveEmails"));
 	const struct folder *f;
 
+	if (t == NULL)
+		return false;
 	/* A placeholder goes with its last child. */
 	if (bytes_starts(id, BYTES_LIT(PLACEHOLDER_PREFIX)) && folder_by_id(t, id) == NULL)
 		return true;
@@ -237,7 +258,7 @@ static bool destroy_in_tree(struct jmap_call *c, unsigned object, const struct f
 		return false;
 	if (f->mailbox != 0 && !access_grants(MAY_DELETE, f->rights))
 		return jmap_refuse(c, "forbidden", "you may not delete this mailbox");
-	if (f->has_children) /* as every placeholder does */
+	if (f->child_count > 0) /* as every placeholder does */
 		return jmap_refuse(c, "mailboxHasChild", "the mailbox has others below it");
 	if (f->has_messages && !removes_emails)
 		return jmap_refuse(c, "mailboxHasEmail", "the mailbox is not empty");
@@ -246,32 +267,26 @@ static bool destroy_in_tree(struct jmap_call *c, unsigned object, const struct f
 	if (c->is_owner && f->is_subscribed &&
 	    !folder_step_subscribe(c, &(struct folder_subscription){ f->name, false }, 1))
 		json_decref(jmap_take_refusal(c));
-	return !jmap_has_failed(c);
-}
-
-bool folder_destroy(struct jmap_call *c, unsigned object, json_t *before)
-{
-	struct folder_tree t;
-	const bool ok = folder_tree_load(c, &t) && destroy_in_tree(c, object, &t, before);
-
-	folder_tree_fini(&t);
-	return ok;
+	return (!jmap_has_failed(c) && folder_tree_reread(c, t, f->mailbox, BYTES_NONE)) || fail_after_change(c);
 }
 
 size_t folder_destroy_rank(struct jmap_call *c, json_t *object)
 {
-	struct folder_tree t;
-	const struct folder *f = folder_tree_load(c, &t) ? folder_by_id(&t, jmap_bytes(json_object_get(object, "id")))
-	                                                 : NULL;
-	const size_t rank = f != NULL ? f->name.n : 0;
+	const struct folder *f = folder_by_id(c->context, jmap_bytes(json_object_get(object, "id")));
 
-	folder_tree_fini(&t);
-	return rank;
+	return f != NULL ? f->name.n : 0;
 }
 
 bool folder_set(struct jmap_call *c, const struct jmap_type *type)
 {
-	bool removes_emails;
+	struct folder_tree t = { 0 };
+	bool removes_emails, ok;
 
-	return jmap_bool_argument(c, "onDestroyRemoveEmails", &removes_emails) && jmap_set(c, type);
+	c->context = &t;
+	/* With the ledger open, the user's other calls have finished their changes. */
+	ok = jmap_bool_argument(c, "onDestroyRemoveEmails", &removes_emails) && jmap_ledger(c) != NULL &&
+	     folder_tree_load(c, &t) && jmap_set(c, type);
+	c->context = NULL;
+	folder_tree_fini(&t);
+	return ok;
 }

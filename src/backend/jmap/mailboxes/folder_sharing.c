@@ -158,7 +158,7 @@ static bool write_sharee_entry(struct jmap_call *c, struct folder_tree *t, struc
 			                            BYTES_FMT(bytes_sub(s->id, 0, 64)));
 		if (sharee_id(t, txn, found.identifier).n == 0)
 			return jmap_refuse_property(c, "shareWith", "the owner of the account cannot be in shareWith");
-		s->identifier = arena_copy(&t->arena, found.identifier);
+		s->identifier = arena_copy(&t->scratch, found.identifier);
 	}
 	acl_set(acl, BYTES_NONE, s->identifier, (s->old & ~expressed_rights(s->old)) | s->wanted | ACL_LOOKUP);
 	return true;
@@ -185,7 +185,7 @@ static bool write_planned_acl(struct jmap_call *c, struct folder_tree *t, struct
 	for (size_t i = 0; ok && i < p->count; i++)
 		ok = write_sharee_entry(c, t, txn, &p->changes[i], &acl);
 	registry_end(&txn);
-	p->acl = arena_copy(&t->arena, buffer_bytes(&acl));
+	p->acl = arena_copy(&t->scratch, buffer_bytes(&acl));
 	buffer_fini(&acl);
 	return ok && (p->acl.n <= MAILBOX_ACL_MAX ||
 	              jmap_refuse(c, "tooLarge", "the ACL of a mailbox has at most %u bytes", MAILBOX_ACL_MAX));
@@ -194,7 +194,7 @@ static bool write_planned_acl(struct jmap_call *c, struct folder_tree *t, struct
 bool sharing_plan_make(struct jmap_call *c, struct folder_tree *t, const struct folder *f, json_t *before,
                        json_t *after, struct sharing_plan *p)
 {
-	*p = (struct sharing_plan){ .changes = arena_array(&t->arena, MAX_SHAREE_CHANGES, sizeof(*p->changes)) };
+	*p = (struct sharing_plan){ .changes = arena_array(&t->scratch, MAX_SHAREE_CHANGES, sizeof(*p->changes)) };
 	if (!list_sharee_changes(c, before, after, p))
 		return false;
 	if (p->count == 0)
@@ -221,10 +221,10 @@ static acl_rights_t rights_of_sharee(const struct jmap_call *c, struct bytes use
 bool sharing_plan_apply(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f,
                         struct bytes name, const struct sharing_plan *p)
 {
-	struct share_notice *notices = arena_array(&t->arena, p->count, sizeof(*notices));
+	struct share_notice *notices = arena_array(&t->scratch, p->count, sizeof(*notices));
 	const struct bytes label = bytes_equal(name, f->name)
 	                                   ? f->label
-	                                   : folder_label_of(&t->owner, folder_last_level(name), &t->arena);
+	                                   : folder_label_of(&t->owner, folder_last_level(name), &t->scratch);
 	const struct jmap_place place = { object, FOLDER_SET_ACL };
 	const bool was_done = jmap_was_done(c, place);
 	size_t count = 0;

@@ -11,7 +11,7 @@ json_t *folder_rights_json(acl_rights_t rights);
 /* A new value of shareWith for a mailbox of T with that ACL. */
 json_t *folder_sharees(const struct folder_tree *t, struct bytes acl);
 
-/* In the tree's arena. */
+/* In the tree's scratch arena. */
 struct sharing_plan {
 	struct bytes acl;
 	struct sharee_change *changes;

@@ -9,6 +9,7 @@
 #include "mail_metadata.h"
 
 #define INBOX_LABEL "Inbox"
+#define MAX_PLACEHOLDERS 20000 /* one mailbox can need over 200 */
 
 /* A mailbox with several uses gets the first role that is free. */
 static const struct {
@@ -70,7 +71,7 @@ static struct folder *add_tree_folder(struct tree_loader *l, struct bytes name)
 	                                    : folder_label_of(&t->owner, folder_last_level(f->name), &t->arena);
 	f->parent = find_parent_folder(l, name);
 	if (f->parent != NULL)
-		f->parent->has_children = true;
+		f->parent->child_count++;
 	t->at = arena_grow(&t->arena, t->at, t->count, &t->cap, sizeof(struct folder *));
 	t->at[t->count++] = f;
 	(void)map_put(&t->by_name, name, f);
@@ -100,6 +101,8 @@ static struct folder *folder_at_level(struct tree_loader *l, struct bytes name)
 		return f;
 	f = add_tree_folder(l, name);
 	f->id = placeholder_id(t, f);
+	(void)map_put(&t->by_id, bytes_of(f->id), f);
+	t->placeholder_count++;
 	above = f->parent != NULL ? f->parent : folder_by_name(t, t->root);
 	f->acl = above != NULL ? above->acl : BYTES_NONE;
 	f->rights = mail_rights(&l->call->task.user, name, f->acl) & ACL_CREATE;
@@ -119,8 +122,9 @@ static void read_folder_settings(struct tree_loader *l, struct folder *f)
 {
 	uint64_t order;
 
-	if (bytes_to_u64(private_folder_entry(l, f->mailbox, METADATA_SORT_ORDER), INT32_MAX, &order))
-		f->sort_order = (uint32_t)order;
+	if (!bytes_to_u64(private_folder_entry(l, f->mailbox, METADATA_SORT_ORDER), INT32_MAX, &order))
+		order = 0;
+	f->sort_order = (uint32_t)order;
 	f->is_subscribed = l->call->is_owner
 	                           ? store_view_is_subscribed(l->view, l->call->task.user.names.user, f->name)
 	                           : bytes_equal_str(private_folder_entry(l, f->mailbox, METADATA_SUBSCRIBED), "true");
@@ -146,6 +150,15 @@ static void assign_folder_role(struct tree_loader *l, struct folder *f)
 	}
 }
 
+static void read_folder_state(struct tree_loader *l, struct folder *f, const struct mailbox *m, acl_rights_t rights)
+{
+	if (!bytes_equal(f->acl, m->acl))
+		f->acl = arena_copy(&l->tree->arena, m->acl);
+	f->rights = f->name.n == l->tree->root.n ? rights & ~(acl_rights_t)ACL_DELETE_MAILBOX : rights;
+	f->has_messages = m->exists > m->deleted;
+	read_folder_settings(l, f);
+}
+
 static void add_tree_mailbox(struct tree_loader *l, const struct mailbox *m, acl_rights_t rights)
 {
 	struct folder_tree *t = l->tree;
@@ -155,10 +168,8 @@ static void add_tree_mailbox(struct tree_loader *l, const struct mailbox *m, acl
 	mail_mailbox_id(l->call->task.user.server, m, &l->scratch);
 	f->id = arena_str(&t->arena, buffer_bytes(&l->scratch));
 	f->mailbox = m->id;
-	f->acl = arena_copy(&t->arena, m->acl);
-	f->rights = f->name.n == t->root.n ? rights & ~(acl_rights_t)ACL_DELETE_MAILBOX : rights;
-	f->has_messages = m->exists > m->deleted;
-	read_folder_settings(l, f);
+	(void)map_put(&t->by_id, bytes_of(f->id), f);
+	read_folder_state(l, f, m, rights);
 	assign_folder_role(l, f);
 }
 
@@ -179,11 +190,13 @@ static bool walk_tree_mailboxes(struct tree_loader *l, struct fault *why)
 
 		if (access_grants(MAY_LIST, rights))
 			add_tree_mailbox(l, &m, rights);
-		if (!view_names_next(&it, &name, &id))
+		if (l->tree->placeholder_count > MAX_PLACEHOLDERS || !view_names_next(&it, &name, &id))
 			break;
 		result = names_is_below(name, root) ? store_view_mailbox_by_id(l->view, id, &m, why) : STORE_NO_MAILBOX;
 	}
 	view_names_end(&it);
+	if (l->tree->placeholder_count > MAX_PLACEHOLDERS)
+		return fault_set(why, FAULT_LIMIT, "more than %d parents of mailboxes do not exist", MAX_PLACEHOLDERS);
 	return result != STORE_FAILED &&
 	       (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the index cannot be read"));
 }
@@ -196,44 +209,150 @@ static void yield_inbox_names(struct tree_loader *l)
 
 	if (inbox == NULL || t->owner.user.n == 0)
 		return;
-	if (folder_by_name(t, folder_child_name(t, NULL, BYTES_LIT(INBOX_LABEL))) != NULL)
+	inbox->label = BYTES_LIT(INBOX_LABEL);
+	if (folder_by_name(t, folder_child_name(t, NULL, inbox->label)) != NULL)
 		inbox->label = BYTES_LIT("INBOX");
+	while (folder_by_name(t, folder_child_name(t, NULL, inbox->label)) != NULL)
+		inbox->label = bytes_of(arena_printf(&t->arena, "%.*s_", BYTES_FMT(inbox->label)));
 	if (folder_by_name(t, l->below_inbox) != NULL)
 		inbox->rights &= ~(acl_rights_t)ACL_CREATE;
 }
 
+static bool open_tree_loader(struct jmap_call *c, struct folder_tree *t, struct tree_loader *l)
+{
+	*l = (struct tree_loader){ .call = c, .tree = t, .view = jmap_view(c) };
+	if (t->owner.user.n > 0)
+		l->below_inbox = folder_child_name(t, NULL, BYTES_LIT("INBOX"));
+	return l->view != NULL;
+}
+
+static void close_tree_loader(struct tree_loader *l)
+{
+	yield_inbox_names(l);
+	store_view_close(&l->view);
+	special_uses_fini(&l->uses);
+	buffer_fini(&l->scratch);
+}
+
+static void free_tree_folders(struct folder_tree *t)
+{
+	map_fini(&t->by_name);
+	map_fini(&t->by_id);
+	arena_fini(&t->arena);
+}
+
 bool folder_tree_load(struct jmap_call *c, struct folder_tree *t)
 {
-	struct tree_loader l = { .call = c, .tree = t, .view = jmap_view(c) };
 	struct mail_error e = { .code = MAIL_FAULT };
+	struct buffer owner = { 0 };
+	struct tree_loader l;
 	bool ok;
 
-	*t = (struct folder_tree){ .root = c->root, .owner = mail_names(c->task.user.server, BYTES_NONE, false) };
-	if (l.view == NULL)
+	free_tree_folders(t);
+	*t = (struct folder_tree){ .scratch = t->scratch,
+		                   .root = c->root,
+		                   .owner = mail_names(c->task.user.server, BYTES_NONE, false) };
+	if (names_owner(&t->owner, c->root, &owner))
+		t->owner.user = arena_copy(&t->arena, buffer_bytes(&owner));
+	buffer_fini(&owner);
+	if (!open_tree_loader(c, t, &l))
 		return false;
-	if (names_owner(&t->owner, c->root, &l.scratch)) {
-		t->owner.user = arena_copy(&t->arena, buffer_bytes(&l.scratch));
-		l.below_inbox = folder_child_name(t, NULL, BYTES_LIT("INBOX"));
+	if (t->owner.user.n > 0)
 		mail_special_uses(&t->owner, l.view, &l.uses);
-	}
 	ok = walk_tree_mailboxes(&l, &e.why);
-	yield_inbox_names(&l);
-	store_view_close(&l.view);
-	special_uses_fini(&l.uses);
-	buffer_fini(&l.scratch);
+	close_tree_loader(&l);
 	return ok || jmap_fail_with(c, &e);
+}
+
+/* ---- following one mailbox; false: other folders may be affected ---- */
+
+/* A placeholder goes with its last child. */
+static bool remove_tree_leaf(struct folder_tree *t, struct folder *f)
+{
+	size_t i = 0;
+
+	if (f->child_count > 0 || f->uses != 0 || f->name.n == t->root.n)
+		return false;
+	while (t->at[i] != f)
+		i++;
+	t->count--;
+	memmove(&t->at[i], &t->at[i + 1], (t->count - i) * sizeof(struct folder *));
+	t->placeholder_count -= f->mailbox == 0;
+	(void)map_take(&t->by_name, f->name);
+	(void)map_take(&t->by_id, bytes_of(f->id));
+	return f->parent == NULL || --f->parent->child_count > 0 || f->parent->mailbox != 0 ||
+	       remove_tree_leaf(t, f->parent);
+}
+
+static bool add_tree_leaf(struct tree_loader *l, const struct mailbox *m, acl_rights_t rights)
+{
+	const struct folder_tree *t = l->tree;
+	const struct attribute use = { .user = t->owner.user, .name = BYTES_LIT(METADATA_SPECIAL_USE) };
+	const struct bytes above = names_above(m->name);
+	struct bytes value;
+	struct fault why;
+
+	if (folder_by_name(t, m->name) != NULL || bytes_equal(m->name, l->below_inbox) ||
+	    folder_by_name(t, bytes_equal(above, l->below_inbox) ? t->root : above) == NULL)
+		return false;
+	if (names_special_use(&t->owner, m->name) != NULL ||
+	    store_view_attribute(l->view, m->id, &use, &value, &why) != STORE_NO_MAILBOX)
+		return false;
+	add_tree_mailbox(l, m, rights);
+	return true;
+}
+
+static bool follow_tree_mailbox(struct tree_loader *l, mailbox_id_t mailbox, struct bytes name)
+{
+	struct folder_tree *t = l->tree;
+	struct mailbox m;
+	struct fault why;
+	const enum store_result result = mailbox != 0 ? store_view_mailbox_by_id(l->view, mailbox, &m, &why)
+	                                              : store_view_mailbox(l->view, name, &m, &why);
+	const bool is_in_tree = result == STORE_OK && names_is_in_tree(m.name, t->root);
+	const acl_rights_t rights = is_in_tree ? mail_rights(&l->call->task.user, m.name, m.acl) : 0;
+	const bool is_listed = is_in_tree && access_grants(MAY_LIST, rights);
+	const struct folder *known = folder_by_mailbox(t, result == STORE_OK ? m.id : mailbox);
+	struct folder *f = known != NULL ? map_get(&t->by_name, known->name) : NULL;
+
+	if (result == STORE_FAILED || (mailbox == 0 && !is_listed))
+		return false;
+	if (f != NULL && is_listed && bytes_equal(f->name, m.name)) {
+		read_folder_state(l, f, &m, rights);
+		return true;
+	}
+	return (f == NULL || remove_tree_leaf(t, f)) && (!is_listed || add_tree_leaf(l, &m, rights));
+}
+
+bool folder_tree_reread(struct jmap_call *c, struct folder_tree *t, mailbox_id_t mailbox, struct bytes name)
+{
+	struct tree_loader l;
+	bool is_current;
+
+	if (!open_tree_loader(c, t, &l))
+		return false;
+	is_current = follow_tree_mailbox(&l, mailbox, name);
+	close_tree_loader(&l);
+	return is_current || folder_tree_load(c, t);
 }
 
 void folder_tree_fini(struct folder_tree *t)
 {
-	map_fini(&t->by_name);
-	arena_fini(&t->arena);
+	free_tree_folders(t);
+	arena_fini(&t->scratch);
 }
+
+/* ---- looking up ---- */
 
 const struct folder *folder_by_id(const struct folder_tree *t, struct bytes id)
 {
-	for (size_t i = 0; i < t->count; i++) {
-		if (bytes_equal_str(id, t->at[i]->id))
+	return id.n > 0 ? map_get(&t->by_id, id) : NULL;
+}
+
+const struct folder *folder_by_mailbox(const struct folder_tree *t, mailbox_id_t mailbox)
+{
+	for (size_t i = 0; mailbox != 0 && i < t->count; i++) {
+		if (t->at[i]->mailbox == mailbox)
 			return t->at[i];
 	}
 	return NULL;
@@ -246,7 +365,7 @@ const struct folder *folder_by_name(const struct folder_tree *t, struct bytes na
 
 struct bytes folder_child_name(struct folder_tree *t, const struct folder *parent, struct bytes level)
 {
-	return bytes_of(arena_printf(&t->arena, "%.*s%s.%.*s", BYTES_FMT(parent != NULL ? parent->name : t->root),
+	return bytes_of(arena_printf(&t->scratch, "%.*s%s.%.*s", BYTES_FMT(parent != NULL ? parent->name : t->root),
 	                             parent != NULL && names_is_user_root(parent->name) ? ".INBOX" : "",
 	                             BYTES_FMT(level)));
 }

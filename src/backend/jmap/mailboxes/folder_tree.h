@@ -26,27 +26,33 @@ struct folder {
 	unsigned uses;         /* enum special_use, as the owner has them */
 	const char *role;      /* from folder_role_named(), so pointers can be compared; NULL: none */
 	uint32_t sort_order;
-	bool is_subscribed, has_children, has_messages;
+	uint32_t child_count;
+	bool is_subscribed, has_messages;
 };
 
-/* Everything is in ARENA. */
 struct folder_tree {
-	struct arena arena;
+	struct arena arena;   /* has the folders */
+	struct arena scratch; /* for the caller; it outlasts a reload */
 	struct bytes root;
 	struct names owner; /* owner.user is empty for a shared tree */
 	struct folder **at; /* parents before their children */
-	size_t count, cap;
-	struct map by_name;
+	size_t count, cap, placeholder_count;
+	struct map by_name, by_id;
 };
 
-/* Read the tree as it is now. False: the call has failed. Free it in either case. */
-bool folder_tree_load(struct jmap_call *c, struct folder_tree *t_r);
+/* Read the tree as it is now. T is zeroed, or has been loaded before, which invalidates its folders. False: the call
+ * has failed. Free it in either case. */
+bool folder_tree_load(struct jmap_call *c, struct folder_tree *t);
+/* Bring T up to date for one mailbox, which may be new, renamed or gone: MAILBOX, or NAME if that is 0. The whole tree
+ * is loaded if other folders depend on the change. Only that shows the new role of a folder that keeps its name. */
+bool folder_tree_reread(struct jmap_call *c, struct folder_tree *t, mailbox_id_t mailbox, struct bytes name);
 void folder_tree_fini(struct folder_tree *t);
 
 /* NULL if there is none. */
 const struct folder *folder_by_id(const struct folder_tree *t, struct bytes id);
 const struct folder *folder_by_name(const struct folder_tree *t, struct bytes name);
-/* The internal name of the child LEVEL of PARENT, which is NULL for the top of a user's tree. */
+const struct folder *folder_by_mailbox(const struct folder_tree *t, mailbox_id_t mailbox);
+/* The internal name of the child LEVEL of PARENT, which is NULL for the top of a user's tree. It is in t->scratch. */
 struct bytes folder_child_name(struct folder_tree *t, const struct folder *parent, struct bytes level);
 
 /* The role that is spelled TEXT, and in *USE_R its special use; NULL if there is none. "inbox" has no use. */

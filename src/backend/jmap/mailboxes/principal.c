@@ -1,15 +1,21 @@
 /* principal.c - finds principals in the registry. */
 #include "principal.h"
 
+#include <pthread.h>
+#include <stdatomic.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "group.h"
 #include "jmap_json.h"
 #include "mail_mailbox.h"
+#include "map.h"
+#include "registry.h"
 #include "user_name.h"
 
 #define GROUP_PREFIX "group:"
 #define MAX_NAMED_IDENTIFIER 127 /* an id has at most 255 bytes */
+#define CACHED_DOMAIN_HASHES 256
 
 bool principals_are_listed(const struct config *config)
 {
@@ -103,6 +109,8 @@ static bool is_plain_address(struct bytes text)
 	for (size_t i = 0; i < text.n; i++) {
 		if (text.p[i] > '~' || strchr(" \"(),:;<>[\\]", text.p[i]) != NULL)
 			return false;
+		if (text.p[i] == '.' && (i == 0 || i + 1 == text.n || text.p[i + 1] == '.' || text.p[i + 1] == '@'))
+			return false;
 	}
 	return bytes_find(text, '@') == bytes_rfind(text, '@');
 }
@@ -167,4 +175,70 @@ void principals_each(struct registry_txn *t, const struct mail_user *u, principa
 	buffer_fini(&w.id);
 	buffer_fini(&w.identifier);
 	buffer_fini(&w.name);
+}
+
+/* ---- the hash of a domain's principals; like the registry, its cache belongs to the process ---- */
+
+static pthread_once_t principal_watch_once = PTHREAD_ONCE_INIT;
+static _Atomic uint64_t principal_generation = 1;
+static pthread_mutex_t domain_hashes_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct domain_hash {
+	uint64_t domain, generation, hash;
+} domain_hashes[CACHED_DOMAIN_HASHES];
+
+static void on_principal_changed(void *arg, struct bytes name)
+{
+	principal_generation++;
+}
+
+static void watch_principals(void)
+{
+	registry_watch(ACCOUNT_RECORDS, on_principal_changed, NULL);
+	registry_watch(GROUP_RECORDS, on_principal_changed, NULL);
+}
+
+static void hash_principal(void *arg, const struct principal *p)
+{
+	const struct bytes parts[] = { p->id, p->identifier, p->name };
+	uint64_t *hash = arg;
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		*hash = XXH3_64bits_withSeed(parts[i].p, parts[i].n, *hash);
+}
+
+static bool compute_principals_hash(const struct mail_user *u, uint64_t *hash_r)
+{
+	struct registry_txn *t = registry_read();
+	bool ok;
+
+	*hash_r = 0;
+	principals_each(t, u, hash_principal, hash_r);
+	ok = !registry_has_failed(t, NULL);
+	registry_end(&t);
+	return ok;
+}
+
+bool principals_hash(const struct mail_user *u, uint64_t *hash_r)
+{
+	const uint64_t domain = map_hash(user_name_domain(u->server->cfg, u->names.user));
+	struct domain_hash *cached = &domain_hashes[domain % CACHED_DOMAIN_HASHES];
+	uint64_t generation;
+	bool is_cached;
+
+	if (!registry_is_complete())
+		return false;
+	pthread_once(&principal_watch_once, watch_principals);
+	generation = principal_generation; /* before the records are read */
+	pthread_mutex_lock(&domain_hashes_lock);
+	is_cached = cached->domain == domain && cached->generation == generation;
+	*hash_r = cached->hash;
+	pthread_mutex_unlock(&domain_hashes_lock);
+	if (is_cached)
+		return true;
+	if (!compute_principals_hash(u, hash_r))
+		return false;
+	pthread_mutex_lock(&domain_hashes_lock);
+	*cached = (struct domain_hash){ domain, generation, *hash_r };
+	pthread_mutex_unlock(&domain_hashes_lock);
+	return true;
 }

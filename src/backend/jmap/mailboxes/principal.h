@@ -31,5 +31,7 @@ typedef void principal_fn(void *arg, const struct principal *p);
 /* Call FN for the users with an INBOX and the groups of U's domain, whether or not they are listed. It reads all
  * accounts of the site. */
 void principals_each(struct registry_txn *t, const struct mail_user *u, principal_fn *fn, void *arg);
+/* A hash of those principals. It is kept until an account or a group changes. False: they cannot be read. */
+bool principals_hash(const struct mail_user *u, uint64_t *hash_r);
 
 #endif

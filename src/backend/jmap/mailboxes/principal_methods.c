@@ -8,15 +8,6 @@
 
 #define PRINCIPAL_PROPERTIES "id type name description email timeZone capabilities accounts"
 
-static void hash_principal(void *arg, const struct principal *p)
-{
-	const struct bytes parts[] = { p->id, p->identifier, p->name };
-	uint64_t *hash = arg;
-
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-		*hash = XXH3_64bits_withSeed(parts[i].p, parts[i].n, *hash);
-}
-
 /* Capabilities are left out, because one of them contains the current time. */
 static void add_owned_accounts(struct buffer *to, json_t *owners)
 {
@@ -33,22 +24,18 @@ json_t *principal_state(struct jmap_call *c)
 {
 	const struct config *config = c->task.user.server->cfg;
 	const char *domain = config_string(config, "defaultdomain");
-	struct registry_txn *t = registry_read();
 	struct buffer rest = { 0 };
 	uint64_t hash;
-	bool ok;
 
+	if (!principals_hash(&c->task.user, &hash)) {
+		(void)jmap_fail(c, "serverUnavailable", "this server cannot read the list of users now");
+		return NULL;
+	}
 	buffer_addf(&rest, "%d %s ", principals_are_listed(config), domain != NULL ? domain : "");
 	add_owned_accounts(&rest, json_object_get(c->head.arguments, JMAP_OWNED_ACCOUNTS));
-	hash = XXH3_64bits(rest.p, rest.n);
+	hash = XXH3_64bits_withSeed(rest.p, rest.n, hash);
 	buffer_fini(&rest);
-	principals_each(t, &c->task.user, hash_principal, &hash);
-	ok = !registry_has_failed(t, NULL) && registry_is_complete();
-	registry_end(&t);
-	if (ok)
-		return jmap_keep(c, json_sprintf("%016" PRIx64, hash));
-	(void)jmap_fail(c, "serverUnavailable", "this server cannot read the list of users now");
-	return NULL;
+	return jmap_keep(c, json_sprintf("%016" PRIx64, hash));
 }
 
 json_t *principal_accounts(const struct jmap_call *c, const struct principal *p)
@@ -60,7 +47,7 @@ json_t *principal_accounts(const struct jmap_call *c, const struct principal *p)
 
 struct principal_listing {
 	struct jmap_call *call;
-	json_t *properties; /* NULL: all */
+	json_t *properties; /* the wanted ones, as keys; NULL: all */
 	json_t *list;
 	size_t count; /* it can exceed the size of LIST */
 };
@@ -83,8 +70,7 @@ static void add_principal_object(void *arg, const struct principal *p)
 	                   "timeZone", "capabilities", "accounts", principal_accounts(l->call, p));
 	buffer_fini(&email);
 	json_object_foreach_safe (object, next, key, value) {
-		if (l->properties != NULL && !bytes_equal_str(bytes_of(key), "id") &&
-		    !jmap_list_has(l->properties, key))
+		if (l->properties != NULL && json_object_get(l->properties, key) == NULL)
 			(void)json_object_del(object, key);
 	}
 	(void)json_array_append_new(l->list, object);
@@ -104,6 +90,25 @@ static void add_named_principals(struct principal_listing *l, json_t *ids, json_
 	registry_end(&t);
 }
 
+static bool read_principal_properties(struct principal_listing *l)
+{
+	json_t *names = NULL;
+
+	if (!jmap_argument(l->call, "properties", JSON_ARRAY, &names))
+		return false;
+	if (names != NULL)
+		l->properties = jmap_keep(l->call, json_pack("{s:n}", "id"));
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const struct bytes name = jmap_bytes(json_array_get(names, i));
+
+		if (!bytes_has_word(BYTES_LIT(PRINCIPAL_PROPERTIES), name))
+			return jmap_fail(l->call, "invalidArguments",
+			                 "the properties of a Principal are " PRINCIPAL_PROPERTIES);
+		jmap_set_member(l->properties, name, json_null());
+	}
+	return true;
+}
+
 bool principal_get(struct jmap_call *c, const struct jmap_type *type)
 {
 	struct principal_listing l = { .call = c, .list = jmap_keep(c, json_array()) };
@@ -111,15 +116,8 @@ bool principal_get(struct jmap_call *c, const struct jmap_type *type)
 
 	(void)type;
 	if (!jmap_allow_arguments(c, "ids properties " JMAP_OWNED_ACCOUNTS) ||
-	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
-	    !jmap_argument(c, "properties", JSON_ARRAY, &l.properties))
-		return false;
-	for (size_t i = 0; i < json_array_size(l.properties); i++) {
-		if (!bytes_has_word(BYTES_LIT(PRINCIPAL_PROPERTIES), jmap_bytes(json_array_get(l.properties, i))))
-			return jmap_fail(c, "invalidArguments",
-			                 "the properties of a Principal are " PRINCIPAL_PROPERTIES);
-	}
-	if ((state = principal_state(c)) == NULL)
+	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) || !read_principal_properties(&l) ||
+	    (state = principal_state(c)) == NULL)
 		return false;
 	if (ids != NULL)
 		add_named_principals(&l, ids, missing);

@@ -25,6 +25,7 @@ struct jmap_call {
 	struct bytes data;      /* of an upload */
 	bool is_owner;          /* the account is the user's own */
 	struct buffer data_out; /* of a download */
+	uint64_t blob_bytes;    /* that jmap_blob_read() has examined */
 	json_t *error;          /* owned; NULL: the call has not failed */
 	json_t *refusal;        /* owned; a SetError that nobody has taken yet */
 	void *context;          /* for the handler, and the functions of its type */

@@ -6,9 +6,12 @@
 #include <xxhash.h>
 
 #include "entry.h"
+#include "index_attribute.h"
 #include "index_tables.h"
+#include "sieve_records.h"
 #include "store.h"
 #include "store_core.h"
+#include "store_level.h"
 
 #define VALUE_NONE "(none)"
 
@@ -741,6 +744,56 @@ static void a_copy_leaves_what_is_not_its_users(void **state)
 	assert_int_equal(verify("users"), 0);
 }
 
+static void change_script(struct store *s, enum script_change how, const char *name, const char *new_name)
+{
+	struct arena a = { 0 };
+	const struct intent_script script = { .how = how,
+		                              .inbox = BYTES_LIT("user.fred"),
+		                              .name = bytes_of(name),
+		                              .new_name = bytes_of(new_name),
+		                              .record = BYTES_LIT("a digest of exactly 32 bytes ...keep;"),
+		                              .most = 5 };
+
+	assert_int_equal(run(s, (struct intent){ .op = INTENT_SCRIPT, .script = script }, &a).result, STORE_OK);
+	arena_fini(&a);
+}
+
+static uint64_t script_id(struct store *s, mailbox_id_t inbox, const char *name)
+{
+	struct fault why;
+	struct kv_txn *t = kv_read(s->kv, &why);
+	const uint64_t id = index_script_id(t, inbox, bytes_of(name));
+
+	kv_end(&t);
+	return id;
+}
+
+/* An older release writes and removes only the attribute with a script's text. */
+static void scripts_of_older_releases_take_no_other_id(void **state)
+{
+	struct store *s = must_open("scripts");
+	const mailbox_id_t inbox = make(s, "user.fred", 0);
+	struct arena a = { 0 };
+	uint64_t first, second;
+
+	(void)run(s, (struct intent){ .op = INTENT_LEVEL, .level = { STORE_LEVEL_SIEVE } }, &a);
+	change_script(s, SCRIPT_PUT, "a", "");
+	first = script_id(s, inbox, "a");
+	change_script(s, SCRIPT_RENAME, "a", "z");
+	(void)set_attribute(s, "user.fred", SCRIPTS_USER, ":a", "a digest of exactly 32 bytes ...stop;", &a);
+	second = script_id(s, inbox, "a");
+	assert_int_not_equal(second, first);
+	change_script(s, SCRIPT_RENAME, "a", "b");
+	assert_int_equal(script_id(s, inbox, "b"), second);
+	assert_int_equal(script_id(s, inbox, "z"), first);
+
+	(void)set_attribute(s, "user.fred", SCRIPTS_USER, ":z", NULL, &a);
+	change_script(s, SCRIPT_PUT, "z", "");
+	assert_int_not_equal(script_id(s, inbox, "z"), first);
+	arena_fini(&a);
+	store_close(&s);
+}
+
 static void all_of_it_comes_back(void **state)
 {
 	struct store *s = must_open("all"), *f = must_open("follower");
@@ -832,6 +885,7 @@ int main(void)
 		cmocka_unit_test(what_is_given_has_one_form),
 		cmocka_unit_test(large_values_are_not_applied_all_at_once),
 		cmocka_unit_test(a_copy_leaves_what_is_not_its_users),
+		cmocka_unit_test(scripts_of_older_releases_take_no_other_id),
 		cmocka_unit_test(all_of_it_comes_back),
 		cmocka_unit_test(index_of_before_is_taken_as_it_is),
 	};

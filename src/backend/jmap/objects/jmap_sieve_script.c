@@ -9,6 +9,9 @@
 #include "utf8.h"
 #include "view_scripts.h"
 
+/* Any blob can be offered as a script, even a large message, and once for each object. */
+#define MAX_SIEVE_BLOB_BYTES (16u << 20)
+
 static json_t *sieve_id_text(uint64_t id)
 {
 	return json_sprintf("S%016llx", (unsigned long long)id);
@@ -27,45 +30,24 @@ static json_t *sieve_blob_id(struct bytes digest)
 	return id;
 }
 
-/* Add the current script of IT to SCRIPTS. TAKEN has the ids of the earlier ones. */
-static bool add_sieve_script(struct store_view *v, mailbox_id_t inbox, const struct view_scripts *it, struct map *taken,
-                             json_t *scripts)
-{
-	struct buffer key = { 0 };
-	struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER) };
-	struct bytes stored;
-	struct fault why;
-	enum store_result result;
-	uint64_t id;
-
-	buffer_add_u8(&key, SCRIPT_ID_MARK);
-	buffer_add(&key, it->name);
-	of.name = buffer_bytes(&key);
-	result = store_view_attribute(v, inbox, &of, &stored, &why);
-	buffer_fini(&key);
-	id = script_id_of(it->name, result == STORE_OK ? stored : BYTES_NONE);
-	/* Replication from Cyrus and masters of older releases store no ids, so two can be equal. */
-	while (map_put_u64(taken, id, scripts) != NULL)
-		id++;
-	(void)json_array_append_new(scripts, json_pack("{s:o, s:o, s:o, s:b}", "id", sieve_id_text(id), "name",
-	                                               jmap_string(it->name), "blobId", sieve_blob_id(it->digest),
-	                                               "isActive", it->is_active));
-	return result != STORE_FAILED;
-}
-
 static bool read_sieve_scripts(struct jmap_call *c, struct store_view *v, mailbox_id_t inbox, json_t *scripts)
 {
 	struct map taken = { 0 };
 	struct view_scripts it;
 	struct mail_error e;
-	enum store_result result;
-	bool ok = true;
 
-	for (store_view_scripts(v, inbox, &it); ok && view_scripts_next(&it);)
-		ok = add_sieve_script(v, inbox, &it, &taken, scripts);
-	result = view_scripts_end(&it);
+	for (store_view_scripts(v, inbox, &it); view_scripts_next(&it);) {
+		uint64_t id = store_view_script_id(v, inbox, it.name);
+
+		/* A salvage can bring back one id under a second name. */
+		while (map_put_u64(&taken, id, scripts) != NULL)
+			id++;
+		(void)json_array_append_new(scripts, json_pack("{s:o, s:o, s:o, s:b}", "id", sieve_id_text(id), "name",
+		                                               jmap_string(it.name), "blobId", sieve_blob_id(it.digest),
+		                                               "isActive", it.is_active));
+	}
 	map_fini(&taken);
-	return mail_store_succeeded(ok ? result : STORE_FAILED, &e) || jmap_fail_with(c, &e);
+	return mail_store_succeeded(view_scripts_end(&it), &e) || jmap_fail_with(c, &e);
 }
 
 static json_t *list_sieve_scripts(struct jmap_call *c)
@@ -210,6 +192,9 @@ static bool change_sieve_script(struct jmap_call *c, unsigned object, struct int
 	/* An earlier attempt may have removed the script that had this blob. */
 	if (jmap_was_done(c, (struct jmap_place){ object, 0 }))
 		return true;
+	if (blob_id != NULL && c->blob_bytes > MAX_SIEVE_BLOB_BYTES)
+		return jmap_refuse(c, "rateLimit", "the call has read more than %u bytes of blobs",
+		                   MAX_SIEVE_BLOB_BYTES);
 	if (blob_id == NULL || read_sieve_blob(c, blob_id, &a, &change.record))
 		step = submit_sieve_change(c, object, change);
 	arena_fini(&a);
@@ -308,16 +293,15 @@ static bool activate_sieve_script(struct jmap_call *c, unsigned object, json_t *
 	const bool deactivates = json_is_true(json_object_get(c->head.arguments, "onSuccessDeactivateScript"));
 	struct intent_script change = { .how = SCRIPT_ACTIVATE };
 	const struct mail_step *step;
+	const bool was_done = jmap_was_done(c, (struct jmap_place){ object, 0 });
 	json_t *scripts, *chosen;
-	bool was_done;
 
-	if (has_sieve_refusals(response) || (id.p == NULL && !deactivates))
+	if (!was_done && (has_sieve_refusals(response) || (id.p == NULL && !deactivates)))
 		return true;
 	if ((scripts = list_sieve_scripts(c)) == NULL)
 		return false;
 	chosen = jmap_get_member(type_index(c, jmap_keep(c, scripts)), jmap_resolve_id(c, id));
-	was_done = jmap_was_done(c, (struct jmap_place){ object, 0 });
-	if (chosen == NULL && !deactivates)
+	if (!was_done && chosen == NULL && !deactivates)
 		return true;
 	change.name = jmap_bytes(json_object_get(chosen, "name"));
 	if (!was_done && (step = submit_sieve_change(c, object, change))->error.code != MAIL_OK)

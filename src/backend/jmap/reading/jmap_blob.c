@@ -117,7 +117,7 @@ enum blob_result blob_read_counted(struct jmap_call *c, struct bytes id, struct 
 
 enum blob_result jmap_blob_read(struct jmap_call *c, struct bytes id, struct buffer *to)
 {
-	return blob_read_counted(c, id, to, &(uint64_t){ 0 });
+	return blob_read_counted(c, id, to, &c->blob_bytes);
 }
 
 bool jmap_download(struct jmap_call *c, const struct jmap_type *type)

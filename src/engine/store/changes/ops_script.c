@@ -46,31 +46,16 @@ static void plan_script_id(struct script_plan *p, struct bytes name, uint64_t id
 	buffer_fini(&value);
 }
 
-static bool script_id_is_stored(const struct script_plan *p, uint64_t id)
-{
-	const struct attribute from = { .user = BYTES_LIT(SCRIPTS_USER),
-		                        .name = script_key(p->a, SCRIPT_ID_MARK, BYTES_NONE) };
-	struct index_scan scan;
-	struct attribute of;
-	bool is_stored = false;
-
-	index_scan_user_attributes(p->turn->txn, p->inbox, &from, &scan);
-	while (!is_stored && index_next_attribute(&scan, &of) && of.name.p[0] == SCRIPT_ID_MARK)
-		is_stored = script_id_of(bytes_from(of.name, 1), of.value) == id;
-	index_scan_close(&scan);
-	return is_stored;
-}
-
-/* A script that had this name before may still have the id that the name stands for. */
+/* An older release may have left the id of a deleted script under this name, so that is always replaced. */
 static void plan_new_script_id(struct script_plan *p)
 {
-	const uint64_t implied = script_id_of(p->in->name, BYTES_NONE);
-	uint64_t id = p->in->how == SCRIPT_CREATE ? p->in->id : implied;
+	const struct intent_script *in = p->in;
+	const uint64_t id = in->how == SCRIPT_CREATE ? in->id : index_free_script_id(p->turn->txn, p->inbox, in->name);
 
-	while (p->in->how != SCRIPT_CREATE && script_id_is_stored(p, id))
-		id++;
-	if (id != implied)
-		plan_script_id(p, p->in->name, id);
+	if (id != entry_hash(in->name))
+		plan_script_id(p, in->name, id);
+	else
+		plan_script_value(p, script_key(p->a, SCRIPT_ID_MARK, in->name), BYTES_NONE);
 }
 
 static enum store_result check_script_quota(struct script_plan *p)
@@ -109,7 +94,6 @@ static enum store_result plan_script_restore(struct script_plan *p)
 
 static enum store_result plan_script_rename(struct script_plan *p, struct bytes record)
 {
-	const struct bytes id_key = script_key(p->a, SCRIPT_ID_MARK, p->in->name);
 	struct bytes to = script_key(p->a, SCRIPT_MARK, p->in->new_name);
 
 	if (script_value(p, to).n > 0)
@@ -117,8 +101,8 @@ static enum store_result plan_script_rename(struct script_plan *p, struct bytes 
 	plan_script_value(p, to, arena_copy(p->a, record));
 	plan_script_value(p, p->key, BYTES_NONE);
 	if (p->inbox != 0) {
-		plan_script_id(p, p->in->new_name, script_id_of(p->in->name, script_value(p, id_key)));
-		plan_script_value(p, id_key, BYTES_NONE);
+		plan_script_id(p, p->in->new_name, index_script_id(p->turn->txn, p->inbox, p->in->name));
+		plan_script_value(p, script_key(p->a, SCRIPT_ID_MARK, p->in->name), BYTES_NONE);
 	}
 	if (bytes_equal(p->active, p->in->name))
 		plan_script_value(p, BYTES_LIT(SCRIPT_ACTIVE), p->in->new_name);

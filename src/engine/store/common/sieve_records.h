@@ -12,7 +12,7 @@
 /* The attributes of SCRIPTS_USER. */
 #define SCRIPT_ACTIVE "active" /* -> the name of the active script */
 #define SCRIPT_MARK ':'        /* and a script's name -> its record: the SHA-256 of its text, then the text */
-#define SCRIPT_ID_MARK ';'     /* and a script's name -> its u64 id; without this, the id is the name's entry_hash() */
+#define SCRIPT_ID_MARK ';'     /* and a script's name -> its u64 id; it may be missing (index_script_id) */
 #define SCRIPT_EVENT "event:"  /* and a modseq in 16 hexadecimal digits -> an event (imap_event.h); of any mailbox */
 #define SCRIPT_PROGRESS "progress" /* -> u64 modseq, u32 UID: the last message of an event that has been handled */
 #define SCRIPT_DIGEST_SIZE 32
@@ -28,9 +28,6 @@ struct event_flags {
 /* The mailbox of messages with which something remains to be done; each of their shared attributes is a job. The
  * first APPEND makes it. No client can name it, no list of names has it, and what is expunged from it is not kept. */
 #define OUTBOX_NAME ".outbox"
-
-/* The id of the script NAME. STORED is the value of its SCRIPT_ID_MARK attribute, or empty. */
-uint64_t script_id_of(struct bytes name, struct bytes stored);
 
 /* Whether the memory with that VALUE holds at NOW. */
 bool memory_holds(struct bytes value, int64_t now);

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "buffer.h"
+#include "cursor.h"
 #include "index_tables.h"
 #include "sieve_records.h"
 
@@ -153,4 +155,49 @@ struct script_usage index_script_usage(struct kv_txn *t, mailbox_id_t inbox)
 	}
 	kv_cursor_end(&c);
 	return usage;
+}
+
+/* Whether a script of INBOX has the stored id ID. */
+static bool is_script_id_stored(struct kv_txn *t, mailbox_id_t inbox, uint64_t id)
+{
+	const uint8_t mark = SCRIPT_ID_MARK;
+	const struct attribute from = { .user = BYTES_LIT(SCRIPTS_USER), .name = { &mark, 1 } };
+	struct index_scan scan;
+	struct attribute of;
+	bool is_stored = false;
+
+	index_scan_user_attributes(t, inbox, &from, &scan);
+	while (!is_stored && index_next_attribute(&scan, &of) && of.name.p[0] == mark) {
+		struct cursor value = cursor_of(of.value);
+		uint64_t stored;
+
+		is_stored = cursor_u64le(&value, &stored) && stored == id;
+	}
+	index_scan_close(&scan);
+	return is_stored;
+}
+
+uint64_t index_free_script_id(struct kv_txn *t, mailbox_id_t inbox, struct bytes name)
+{
+	uint64_t id = entry_hash(name);
+
+	while (is_script_id_stored(t, inbox, id))
+		id++;
+	return id;
+}
+
+uint64_t index_script_id(struct kv_txn *t, mailbox_id_t inbox, struct bytes name)
+{
+	struct buffer key = { 0 };
+	struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER) };
+	struct bytes stored;
+	struct cursor value;
+	uint64_t id;
+
+	buffer_add_u8(&key, SCRIPT_ID_MARK);
+	buffer_add(&key, name);
+	of.name = buffer_bytes(&key);
+	value = cursor_of(index_attribute(t, inbox, &of, &stored) == KV_OK ? stored : BYTES_NONE);
+	buffer_fini(&key);
+	return cursor_u64le(&value, &id) ? id : index_free_script_id(t, inbox, name);
 }

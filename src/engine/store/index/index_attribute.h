@@ -37,5 +37,9 @@ struct script_usage {
 };
 /* The Sieve scripts of INBOX; 0: the global ones. kv_has_failed() tells of a failure. */
 struct script_usage index_script_usage(struct kv_txn *t, mailbox_id_t inbox);
+/* The id of the script NAME: the stored one, or else index_free_script_id(). That is the hash of NAME, or the next
+ * number that no script has stored. Older releases and replication from Cyrus store no ids. */
+uint64_t index_script_id(struct kv_txn *t, mailbox_id_t inbox, struct bytes name);
+uint64_t index_free_script_id(struct kv_txn *t, mailbox_id_t inbox, struct bytes name);
 
 #endif

@@ -35,6 +35,12 @@ enum store_result view_scripts_end(struct view_scripts *it)
 	return it->attributes.result;
 }
 
+uint64_t store_view_script_id(struct store_view *v, mailbox_id_t inbox, struct bytes name)
+{
+	v = view_part(v, &inbox);
+	return index_script_id(v->txn, inbox, name);
+}
+
 mailbox_id_t store_view_next_with_attributes(struct store_view *v, mailbox_id_t after)
 {
 	for (; v != NULL; v = v->next) {

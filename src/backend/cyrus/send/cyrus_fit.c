@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "cyrus_files.h"
+#include "jmap_records.h"
 #include "sieve.h"
 #include "sieve_records.h"
 #include "submission_store.h"
@@ -22,7 +23,7 @@ struct fitting {
 	struct arena arena;
 	cyrus_misfit_fn *fn;
 	void *arg;
-	uint64_t kept, expiring, high_limits, odd_dates, keys, memories, empty_values, open_to_many;
+	uint64_t kept, expiring, high_limits, odd_dates, keys, memories, jmap_records, empty_values, open_to_many;
 };
 
 uint32_t cyrus_time(int64_t seconds)
@@ -58,6 +59,7 @@ static void fit_attribute(void *arg, const struct attribute *of)
 	f->keys += bytes_equal_str(of->name, ATTRIBUTE_SECRET "urlauth");
 	f->expiring += bytes_equal_str(of->name, "/shared/vendor/cmu/cyrus-imapd/expire");
 	f->memories += bytes_equal_str(of->user, MEMORY_USER);
+	f->jmap_records += bytes_starts(of->user, BYTES_LIT(JMAP_RECORDS_USER));
 	f->empty_values += bytes_starts(of->name, BYTES_LIT("/")) && of->value.n == 0;
 }
 
@@ -172,6 +174,7 @@ static void fit_tree(struct fitting *f, struct bytes root)
 	tell_count(f, f->expiring, "old mail, once cyr_expire runs there, in folders with the annotation expire");
 	tell_count(f, f->keys, "keys of URLAUTH");
 	tell_count(f, f->memories, "what Sieve's vacation and duplicate remember");
+	tell_count(f, f->jmap_records, "records of JMAP, such as identities and push subscriptions");
 	tell_count(f, f->empty_values, "empty annotations of folders");
 	tell_count(f, f->open_to_many,
 	           "folders where a first-time reader from a group, or anyone, may find more mail unseen");

@@ -1,9 +1,11 @@
 """The standard methods (RFC 8620 section 5), with Sieve scripts as their objects; SieveScript (RFC 9661); Quota (RFC 9425)."""
+import contextlib
+
 import pytest
 
 from jmap import CORE, MAIL, URN, message, reference, send_twice
 from managesieve import ManageSieve
-from roost import wait_for
+from roost import Raw, wait_for
 
 QUOTA, SIEVE = URN + "quota", URN + "sieve"
 KEEP, DISCARD = "keep;\r\n", "discard;\r\n"
@@ -63,6 +65,13 @@ def test_get(user, new_user):
     assert user.error("SieveScript/get", ids=[f"x{i}" for i in range(limit + 1)]) == "requestTooLarge"
 
 
+def test_get_without_ids_has_no_limit(user):
+    """Each missing parent is a mailbox, so a few deep names exceed maxObjectsInGet."""
+    for i in range(21):
+        user.imap(f"CREATE {i}{'/x' * 200}")
+    assert len(user.call("Mailbox/get", properties=[])["list"]) > user.session()["capabilities"][CORE]["maxObjectsInGet"]
+
+
 def test_changes(user):
     """Section 5.2."""
     a, b = create(user, "a", "b")
@@ -114,11 +123,13 @@ def test_set_continues_after_a_refusal(user):
 
 def test_set_rejects_bad_arguments_before_any_change(user):
     a, = create(user, "a")
-    for bad in ({"create": []}, {"update": []}, {"destroy": [a, 1]}, {"ifInState": 1}, {"delete": []}, {"onSuccessActivateScript": 1},
+    for bad in ({"create": []}, {"update": []}, {"destroy": [a, 1]}, {"destroy": [a, "a\0"]}, {"ifInState": 1}, {"delete": []}, {"onSuccessActivateScript": 1},
                 {"onSuccessDeactivateScript": "yes"}):
         assert user.error("SieveScript/set", {"destroy": [a], **bad}) == "invalidArguments"
     limit = user.session()["capabilities"][CORE]["maxObjectsInSet"]
     assert user.error("SieveScript/set", destroy=[a], update={f"x{i}": {} for i in range(limit)}) == "requestTooLarge"
+    (name, error, _), = user.responses(("SieveScript/set", {"update": {a: {"name": "b"}, "#k": {"name": "c"}}}), createdIds={"k": a})
+    assert (name, error.get("type")) == ("error", "invalidArguments")
     assert list(scripts(user)) == ["a"]
 
 
@@ -159,13 +170,22 @@ def test_a_resent_set_gives_the_first_answers(user, jmap_cluster):
     assert refusals(first) == {b: "willDestroy", "unknown": "notFound"} and {**first, "oldState": None} == second
 
 
-def test_records_are_hidden_from_imap(user):
+def test_a_resent_update_may_quote_what_its_activation_has_changed(user, jmap_cluster):
+    a, b = create(user, "a", "b")
+    arguments = {"update": {a: scripts(user)["a"], b: {**scripts(user)["b"], "name": "B"}}, "onSuccessActivateScript": a}
+    for r in send_twice(jmap_cluster.members["backenda1"], user.name, user.account, "SieveScript/set", arguments):
+        assert refusals(r) == {} and r["updated"][a] == {"isActive": True}
+
+
+def test_records_are_hidden_from_imap(user, jmap_cluster):
     identity, = user.call("Identity/get")["list"]
     assert refusals(user.call("Identity/set", update={identity["id"]: {"textSignature": "concealed"}})) == {}
     user.imap("RENAME INBOX Old")
     for mailbox in ("INBOX", "Old"):
         assert "concealed" not in str(user.imap(f"GETMETADATA (DEPTH infinity) {mailbox} (/private /shared)"))
     assert user.call("Identity/get")["list"][0]["textSignature"] == "concealed"
+    with contextlib.closing(Raw(jmap_cluster.members["backenda1"].imap).login("admin")) as admin:
+        assert "identities and push subscriptions: 1" in str(admin.cmd(f"XFERCHECK user/{user.name}"))
 
 
 def test_query(user):
@@ -262,7 +282,7 @@ def test_scripts_are_checked(user, jmap_cluster):
     good = script(user, "c")
     bad = {"syntax": script(user, "c", "keep;\r\nkep;"), "empty": script(user, "c", ""), "require": script(user, "c", 'require "magic";'),
            "large": script(user, "c", "#" * 32769), "blob": {**good, "blobId": "Unone"}, "no-blob": {"name": "c"}, "taken": {**good, "name": "a"}}
-    names = {f"n{i}": {**good, "name": name} for i, name in enumerate(("", "a\n", "\x7f", "\x9f", "\u2028", "\u2029", "ä" * 200, 1))}
+    names = {f"n{i}": {**good, "name": name} for i, name in enumerate(("", "a\0", "a\n", "\x7f", "\x9f", "\u2028", "\u2029", "ä" * 200, 1))}
     r = user.call("SieveScript/set", create=bad | names, update={a: {**bad["syntax"]}, b: script(user, "a", DISCARD)})
     assert refusals(r) == {**dict.fromkeys(("syntax", "empty", "require", a), "invalidSieve"), "large": "tooLarge", "blob": "blobNotFound",
                            **dict.fromkeys(("no-blob", *names), "invalidProperties"), "taken": "alreadyExists", b: "alreadyExists"}
@@ -274,6 +294,22 @@ def test_scripts_are_checked(user, jmap_cluster):
     longer = script(user, "z", "#" * 2000)
     jmap_cluster.admin(f"SETQUOTA user/{user.name} (STORAGE 1)")
     assert refusals(user.call("SieveScript/set", update={a: longer})) == {a: "overQuota"} and "a" in scripts(user)
+
+
+def test_a_script_from_blob_upload(user):
+    """Sections 2.2 and 2.4.1."""
+    a, = create(user, "a")
+    *_, (_, got, _) = user.responses(("Blob/upload", {"create": {"B": {"data": [{"data:asText": DISCARD}]}}}),
+                                     ("SieveScript/set", {"update": {a: {"blobId": "#B"}}}), ("SieveScript/get", {}),
+                                     ("Blob/get", {"#ids": reference("2", "SieveScript/get", "/list/*/blobId")}))
+    assert got["list"][0]["data:asText"] == DISCARD
+
+
+def test_a_set_reads_a_limited_amount(user):
+    """Section 5."""
+    blob = user.upload(b"#" * 3_000_000)
+    r = user.call("SieveScript/set", create={f"k{i}": {"blobId": blob} for i in range(8)})
+    assert list(refusals(r).values()) == ["tooLarge"] * 6 + ["rateLimit"] * 2
 
 
 def test_activation(user):
@@ -318,7 +354,9 @@ def quotas(user, **arguments):
 
 
 def test_quotas(user, jmap_cluster):
-    """Sections 4.1 and 4.2."""
+    """Sections 2.1, 4.1 and 4.2."""
+    session = user.session()
+    assert session["capabilities"][QUOTA] == session["accounts"][user.account]["accountCapabilities"][QUOTA] == {}
     assert quotas(user) == {}
     user.imap("CREATE B&APw-ro")
     jmap_cluster.admin(f"SETQUOTA user/{user.name} (STORAGE 100 MESSAGE 50 MAILBOX 10)")
@@ -353,7 +391,7 @@ def test_quota_changes_and_queries(user, jmap_cluster):
 
     by_use = [{"property": "name"}, {"property": "used"}]
     for condition, ids in (({}, [mailboxes, emails, octets]), ({"name": "box", "resourceType": "count", "type": "Email"}, [emails]),
-                           ({"scope": "account", "type": "SieveScript"}, [octets]), ({"scope": "acc"}, []), ({"name": "x" * 9}, [])):
+                           ({"scope": "account", "type": "SieveScript"}, [octets]), ({"scope": "acc"}, []), ({"type": "Email\0"}, [])):
         assert user.call("Quota/query", filter=condition, sort=by_use)["ids"] == ids
     assert user.call("Quota/queryChanges", sort=by_use, sinceQueryState=since)["added"] == [{"id": emails, "index": 1}, {"id": octets, "index": 2}]
 

@@ -129,11 +129,13 @@ static bool check_quota_condition(struct jmap_call *c, json_t *condition)
 
 static bool quota_matches(struct jmap_call *c, json_t *condition, json_t *quota)
 {
-	const char *type = json_string_value(json_object_get(condition, "type"));
+	const json_t *type = json_object_get(condition, "type"), *types = json_object_get(quota, "types");
+	bool has_type = type == NULL;
 
+	for (size_t i = 0; i < json_array_size(types); i++)
+		has_type = has_type || json_equal(type, json_array_get(types, i));
 	return type_name_matches(condition, quota) && type_property_matches(condition, quota, "scope") &&
-	       type_property_matches(condition, quota, "resourceType") &&
-	       (type == NULL || jmap_list_has(json_object_get(quota, "types"), type));
+	       type_property_matches(condition, quota, "resourceType") && has_type;
 }
 
 static const struct jmap_property quota_properties[] = {

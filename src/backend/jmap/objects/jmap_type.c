@@ -136,6 +136,7 @@ static json_t *pick_properties(const json_t *object, const char **names)
 	return picked;
 }
 
+/* Without ids it returns all objects, even more than maxObjectsInGet: clients have no other way to begin. */
 bool jmap_get(struct jmap_call *c, const struct jmap_type *type)
 {
 	json_t *ids = NULL, *wanted = NULL, *all, *index, *found, *missing;
@@ -145,9 +146,6 @@ bool jmap_get(struct jmap_call *c, const struct jmap_type *type)
 	    !jmap_argument(c, "properties", JSON_ARRAY, &wanted) || !check_wanted_properties(c, type, wanted) ||
 	    (all = jmap_list(c, type)) == NULL)
 		return false;
-	if (ids == NULL && json_array_size(all) > JMAP_MAX_GET)
-		return jmap_fail(c, "requestTooLarge", "there are %zu objects, and one call returns at most %d",
-		                 json_array_size(all), JMAP_MAX_GET);
 	names = names_to_get(c, type, wanted);
 	index = ids != NULL ? type_index(c, all) : NULL;
 	found = json_array();

@@ -53,7 +53,8 @@ struct jmap_type {
 	size_t (*destroy_rank)(struct jmap_call *c, json_t *object);
 	/* Called after all changes and before the last list, with the response so far; and after the response has been
 	 * added, for implicit calls. For the first, empty members such as notCreated are not yet null, "created" has
-	 * only the ids, and further objects may be added to "updated". */
+	 * only the ids, and further objects may be added to "updated". The first may change something only if no
+	 * object has been refused. */
 	bool (*before_response)(struct jmap_call *c, unsigned next_object, json_t *response);
 	bool (*after_response)(struct jmap_call *c, unsigned next_object, json_t *response);
 };

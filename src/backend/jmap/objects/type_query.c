@@ -157,6 +157,8 @@ static bool run_listed_query(struct listed_query *x)
 	x->all = jmap_keep(c, sort_listed_objects(&x->q, all));
 	x->result = jmap_keep(c, json_array());
 	for (size_t i = 0; i < json_array_size(x->all); i++) {
+		if (atomic_load(&c->task.is_abandoned))
+			return jmap_fail(c, "serverUnavailable", "the call was abandoned");
 		x->tested = json_array_get(x->all, i);
 		if (jmap_filter_matches(x->q.filter, test_listed_condition, x))
 			(void)json_array_append(x->result, x->tested);

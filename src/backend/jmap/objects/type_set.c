@@ -9,6 +9,7 @@ struct listed_set {
 	struct jmap_call *call;
 	const struct jmap_type *type;
 	json_t *create, *update, *destroy; /* the arguments; each may be NULL */
+	unsigned count;                    /* of their objects */
 	json_t *objects;                   /* by id, as last listed */
 	bool is_stale;                     /* something has changed since */
 	bool has_changed;
@@ -163,16 +164,16 @@ static bool create_listed_objects(struct listed_set *s)
 
 /* ---- update ---- */
 
-/* An earlier attempt may have changed what the client has correctly repeated from before it. */
-static void check_fixed_properties(struct listed_set *s, unsigned object, const json_t *before, json_t *after)
+/* The check is not repeated once an earlier attempt has passed it, because that may have changed what the client has
+ * correctly quoted from before the call. */
+static void check_fixed_properties(struct listed_set *s, unsigned object, const json_t *before, const json_t *after)
 {
+	if (was_object_changed_before(s->call, object) ||
+	    (s->type->before_response != NULL && was_object_changed_before(s->call, s->count)))
+		return;
 	for (const struct jmap_property *p = s->type->properties; p->name != NULL; p++) {
-		if ((p->flags & (JMAP_SERVER_SET | JMAP_IMMUTABLE)) == 0 ||
-		    json_equal(type_value(before, p->name), type_value(after, p->name)))
-			continue;
-		if (was_object_changed_before(s->call, object))
-			(void)json_object_set(after, p->name, type_value(before, p->name));
-		else
+		if ((p->flags & (JMAP_SERVER_SET | JMAP_IMMUTABLE)) != 0 &&
+		    !json_equal(type_value(before, p->name), type_value(after, p->name)))
 			(void)jmap_refuse_property(s->call, p->name, "\"%s\" cannot be changed", p->name);
 	}
 }
@@ -245,9 +246,6 @@ static bool update_listed_objects(struct listed_set *s)
 	for (void *it = json_object_iter(s->update); it != NULL; it = json_object_iter_next(s->update, it)) {
 		const struct bytes id = jmap_resolve_id(s->call, jmap_iter_key(it));
 
-		/* It can be named twice: by its id, and by a creation id. */
-		if (jmap_get_member(s->expected, id) != NULL && !list_for_set(s))
-			return false;
 		if (try_listed_update(s, object++, id, json_object_iter_value(it))) {
 			s->is_stale = s->has_changed = true;
 			jmap_set_member(listed_answers(s, "updated"), id, json_null());
@@ -380,7 +378,35 @@ static bool respond_to_listed_set(struct listed_set *s, json_t *old_state)
 	return jmap_respond(s->call, NULL, json_incref(s->response));
 }
 
-static bool read_listed_set(struct listed_set *s, unsigned *count_r)
+/* The ids become keys of the response, and jansson cannot read a key with NUL. */
+static bool check_destroyed_ids(const struct listed_set *s)
+{
+	for (size_t i = 0; i < json_array_size(s->destroy); i++) {
+		const struct bytes id = jmap_bytes(json_array_get(s->destroy, i));
+
+		if (id.p == NULL || bytes_find(id, '\0') < id.n)
+			return jmap_fail(s->call, "invalidArguments", "\"destroy\" must be an array of ids");
+	}
+	return true;
+}
+
+/* With creation ids, several keys can name one object, but the response has only one answer for it. */
+static bool check_updated_ids(const struct listed_set *s)
+{
+	json_t *named = jmap_keep(s->call, json_object());
+
+	for (void *it = json_object_iter(s->update); it != NULL; it = json_object_iter_next(s->update, it)) {
+		const struct bytes id = jmap_resolve_id(s->call, jmap_iter_key(it));
+
+		if (jmap_get_member(named, id) != NULL)
+			return jmap_fail(s->call, "invalidArguments", "\"update\" names \"%.*s\" twice",
+			                 TYPE_QUOTED(id));
+		jmap_set_member(named, id, json_null());
+	}
+	return true;
+}
+
+static bool read_listed_set(struct listed_set *s)
 {
 	struct jmap_call *c = s->call;
 	size_t count;
@@ -393,15 +419,11 @@ static bool read_listed_set(struct listed_set *s, unsigned *count_r)
 	count = json_object_size(s->create) + json_object_size(s->update) + json_array_size(s->destroy);
 	if (count > JMAP_MAX_SET)
 		return jmap_fail(c, "requestTooLarge", "the call has %zu objects (limit: %d)", count, JMAP_MAX_SET);
-	for (size_t i = 0; i < json_array_size(s->destroy); i++) {
-		if (!json_is_string(json_array_get(s->destroy, i)))
-			return jmap_fail(c, "invalidArguments", "\"destroy\" must be an array of ids");
-	}
-	*count_r = (unsigned)count;
-	return true;
+	s->count = (unsigned)count;
+	return check_updated_ids(s) && check_destroyed_ids(s);
 }
 
-static bool change_listed_objects(struct listed_set *s, unsigned count)
+static bool change_listed_objects(struct listed_set *s)
 {
 	if (!create_listed_objects(s))
 		return false;
@@ -410,8 +432,9 @@ static bool change_listed_objects(struct listed_set *s, unsigned count)
 		return false;
 	if (s->type->before_response != NULL) {
 		s->is_stale = true;
-		if (!s->type->before_response(s->call, count, s->response))
+		if (!s->type->before_response(s->call, s->count, s->response))
 			return false;
+		s->has_changed = s->has_changed || json_object_size(listed_answers(s, "updated")) > 0;
 	}
 	return list_for_set(s) && jmap_ledger(s->call) != NULL;
 }
@@ -429,15 +452,15 @@ bool jmap_set(struct jmap_call *c, const struct jmap_type *type)
 		.response = jmap_keep(c, json_pack("{s:{}, s:{}, s:[], s:{}, s:{}, s:{}}", "created", "updated",
 		                                   "destroyed", "notCreated", "notUpdated", "notDestroyed")),
 	};
-	unsigned count = 0;
 	json_t *old_state;
 
 	/* BEFORE_RESPONSE may be the only change, and has the next number. */
-	if (!read_listed_set(&s, &count) || !list_for_set(&s) ||
-	    (old_state = jmap_check_state(c, type->name, count + (type->before_response != NULL))) == NULL)
+	if (!read_listed_set(&s) || !list_for_set(&s) ||
+	    (old_state = jmap_check_state(c, type->name, s.count + (type->before_response != NULL))) == NULL)
 		return false;
-	if (change_listed_objects(&s, count) && respond_to_listed_set(&s, old_state))
-		return type->after_response == NULL || type->after_response(c, count, s.response);
+	s.has_changed = json_is_null(old_state); /* by an earlier attempt */
+	if (change_listed_objects(&s) && respond_to_listed_set(&s, old_state))
+		return type->after_response == NULL || type->after_response(c, s.count, s.response);
 	/* Every other method error promises that nothing has changed. */
 	if (s.has_changed)
 		(void)json_object_set_new(c->error, "type", json_string("serverPartialFail"));

@@ -8,9 +8,8 @@ import pytest
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 
-from jmap import URN, Client, basic
+from jmap import URN, Client, basic, send_twice
 from jmap_push import PushService, base64url, from_base64url, state_of
-from jmap_resend import send_twice
 from roost import reload, wait_for
 from tools import roost, write_admin_config
 

@@ -2,12 +2,27 @@
  * their account. */
 #include "hidden_mailbox.h"
 
+#include "import.h"
 #include "mailbox_op.h"
 
 struct hidden_creation {
 	struct bytes name;
 	enum mailbox_type type;
+	struct attribute_changes mark;
 };
+
+/* A master of version 0.3.0 turns a mailbox with a type into a mail folder unless its messages came from Cyrus. This
+ * attribute says that all of them did. */
+static struct attribute_changes mark_as_imported(struct arena *a)
+{
+	struct attribute_change *mark = arena_alloc(a, sizeof(*mark));
+
+	*mark = (struct attribute_change){ .user = BYTES_LIT(IMPORT_USER),
+		                           .name = BYTES_LIT(IMPORT_LAST_UID),
+		                           .value = bytes_of(arena_printf(a, "%u", IMPORT_UID_MAX)),
+		                           .is_set = true };
+	return (struct attribute_changes){ .at = mark, .count = 1 };
+}
 
 struct bytes hidden_mailbox_name(struct bytes root, enum mailbox_type type, struct arena *a)
 {
@@ -39,7 +54,7 @@ static void start_hidden_creation(struct mail_step *s, const struct mail_user *u
 	struct buffer acl = { 0 };
 
 	acl_write_typed(&acl, x->type, BYTES_NONE);
-	mailbox_op_also_create(op, x->name, buffer_bytes(&acl), NULL, false, BYTES_NONE);
+	mailbox_op_also_create(op, x->name, buffer_bytes(&acl), &x->mark, false, BYTES_NONE);
 	op->intents[0].create.limits = &no_limits;
 	buffer_fini(&acl);
 	mailbox_op_start(op);
@@ -85,7 +100,9 @@ static bool examine_hidden(struct mail_task *t, const struct hidden_creation *x,
 bool hidden_mailbox_ensure(struct mail_task *t, struct bytes root, enum mailbox_type type, mailbox_id_t *id_r,
                            struct mail_error *e)
 {
-	struct hidden_creation x = { hidden_mailbox_name(root, type, &t->arena), type };
+	struct hidden_creation x = { hidden_mailbox_name(root, type, &t->arena), type, mark_as_imported(&t->arena) };
+	struct intent mark = { .op = INTENT_ATTRIBUTE,
+		               .attribute = { .name = x.name, .changes = x.mark, .only_new = true } };
 	struct intent make_root = { .op = INTENT_SET_QUOTA, .set_quota.name = x.name };
 	bool is_root;
 
@@ -100,7 +117,8 @@ bool hidden_mailbox_ensure(struct mail_task *t, struct bytes root, enum mailbox_
 			return mail_fail(e, MAIL_IN_USE, "the account is being changed, try again");
 	}
 	/* It has come from Cyrus or from a backup if it is no quota root. */
-	return is_root || run_hidden_step(t, mail_step_submit, &make_root, e);
+	return is_root ||
+	       (run_hidden_step(t, mail_step_submit, &mark, e) && run_hidden_step(t, mail_step_submit, &make_root, e));
 }
 
 bool hidden_mailbox_delete(struct mail_task *t, struct bytes name, struct mail_error *e)

@@ -9,6 +9,7 @@
 #include "log.h"
 
 #define MAX_DESCRIPTION 512
+#define JMAP_CHARGE_UNIT (64u << 10) /* so that small calls touch no shared counter, and are never refused */
 
 json_t *jmap_keep(struct jmap_call *c, json_t *value)
 {
@@ -17,6 +18,23 @@ json_t *jmap_keep(struct jmap_call *c, json_t *value)
 	if (value != NULL)
 		(void)json_array_append_new(c->kept, value);
 	return value;
+}
+
+bool jmap_charge(struct jmap_call *c, enum jmap_memory use, size_t bytes)
+{
+	struct inflight *budget = &c->backend->mail.inflight;
+	struct inflight_user *user;
+	bool fits;
+
+	bytes -= bytes % JMAP_CHARGE_UNIT;
+	if (bytes <= c->charged[use])
+		return true;
+	user = inflight_user_get(budget, c->head.user);
+	fits = inflight_charge(budget, user, &c->share, c->share.bytes + bytes - c->charged[use]);
+	inflight_user_release(budget, &user);
+	if (fits)
+		c->charged[use] = bytes;
+	return fits || jmap_fail(c, "serverUnavailable", "%s", c->share.refusal);
 }
 
 /* ---- responses ---- */
@@ -232,6 +250,11 @@ struct ledger *jmap_updated_ledger(struct jmap_call *c)
 void jmap_close_ledger(struct jmap_call *c)
 {
 	ledger_close(&c->ledger);
+}
+
+bool jmap_has_ledger(const struct jmap_call *c)
+{
+	return c->ledger != NULL;
 }
 
 struct store_view *jmap_view(struct jmap_call *c)

@@ -17,6 +17,8 @@
 #include "jmap_wire.h"
 #include "ledger.h"
 
+enum jmap_memory { JMAP_MEMORY_BLOB, JMAP_MEMORY_RESPONSE, JMAP_MEMORY_USES };
+
 struct jmap_call {
 	struct mail_task task; /* has the user, and an arena that lasts as long as the call */
 	struct backend *backend;
@@ -35,6 +37,8 @@ struct jmap_call {
 	enum mail_code interruption; /* the frontend is to send the call again */
 	struct buffer responses;
 	json_t *kept;
+	size_t charged[JMAP_MEMORY_USES];
+	struct inflight_share share;
 };
 
 struct jmap_type;
@@ -73,6 +77,9 @@ json_t *jmap_take_refusal(struct jmap_call *c);
 
 /* VALUE, which is given, is released when the call ends. Returns VALUE. */
 json_t *jmap_keep(struct jmap_call *c, json_t *value);
+/* Count BYTES against the user's share of max_inflight. The largest number for each USE is held until the call ends.
+ * False: there is no room, and the call has failed. */
+bool jmap_charge(struct jmap_call *c, enum jmap_memory use, size_t bytes);
 
 /* ---- arguments; false: the call has failed with invalidArguments. A missing or null one leaves *VALUE unchanged ----
  */
@@ -98,6 +105,7 @@ struct ledger *jmap_ledger(struct jmap_call *c);
 struct ledger *jmap_updated_ledger(struct jmap_call *c);
 /* Close it, before slow work that does not need it. The end of the call does so, too. */
 void jmap_close_ledger(struct jmap_call *c);
+bool jmap_has_ledger(const struct jmap_call *c);
 /* mail_view() of the user. Close it before a change. NULL: the call has failed. */
 struct store_view *jmap_view(struct jmap_call *c);
 /* A new string with the state of TYPE in the open ledger. */

@@ -93,6 +93,8 @@ void jmap_dispatch(struct jmap_call *c)
 
 void jmap_call_fini(struct jmap_call *c)
 {
+	if (c->share.bytes > 0)
+		(void)inflight_set(&c->backend->mail.inflight, &c->share, 0);
 	json_decref(c->error);
 	json_decref(c->refusal);
 	json_decref(c->kept);

@@ -20,6 +20,15 @@ static size_t unescaped_prefix(struct bytes s)
 	return i;
 }
 
+size_t json_text_size(struct bytes s)
+{
+	size_t size = s.n + 2;
+
+	for (size_t n; (n = unescaped_prefix(s)) < s.n; s = bytes_from(s, n + 1))
+		size += s.p[n] == '"' || s.p[n] == '\\' ? 1 : 5;
+	return size;
+}
+
 void json_add_text(struct buffer *to, struct bytes s)
 {
 	buffer_add_u8(to, '"');

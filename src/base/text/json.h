@@ -6,6 +6,8 @@
 
 /* A quoted string; bytes that are not valid UTF-8 are taken for Latin-1. */
 void json_add_text(struct buffer *to, struct bytes s);
+/* The number of bytes that this would append: up to six for each of S. */
+size_t json_text_size(struct bytes s);
 /* A comma unless the last byte is '{', '[', ':' or ',' or the buffer is empty. */
 void json_sep(struct buffer *to);
 /* ,"KEY": in front of a value, ,"KEY":"VALUE", ,"KEY":N, ,"KEY":true; each with json_sep(). KEY is plain text. */

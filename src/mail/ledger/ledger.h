@@ -65,10 +65,10 @@ struct ledger_folder {
 	char *name;                /* internal */
 	struct mail_handle handle; /* with the user's rights; the reader is borrowed from the open task */
 	uint32_t emails, unread_emails, threads, unread_threads; /* unread: without $seen and $draft */
+	uint64_t modseq;                                         /* up to which it has been followed */
 
 	/* Private. */
 	uint32_t uidvalidity;
-	uint64_t modseq; /* up to which it has been followed */
 	uint64_t visit, email_mark, thread_mark, unread_mark;
 	struct ledger_slot *slots;
 	size_t slot_count, slot_cap, unused_slots;

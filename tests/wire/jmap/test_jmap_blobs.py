@@ -10,7 +10,7 @@ import pytest
 import damage
 from jmap import CORE, URN, Client, JmapCluster, message, send_twice
 from managesieve import ManageSieve
-from roost import status, wait_for
+from roost import metric, status, wait_for
 from s3 import S3Server
 from tools import roost, write_admin_config
 
@@ -43,13 +43,17 @@ def test_any_bytes_come_back(user, new_user):
 
 
 def test_a_shared_account(user, new_user):
-    """RFC 8620 section 6.1: only the uploader reads an upload. An email's blob needs the right to read the email."""
+    """RFC 8620 section 6.1: only the uploader reads an upload. An email's blob needs the right to read the email, also
+    in a lookup (RFC 9404 section 5)."""
     guest = new_user("backendb")
     user.imap("CREATE Shared")
     private, shared, own = blob_of(user, user.append()), blob_of(user, user.append(mailbox="Shared")), user.upload(b"own")
     user.imap(f"SETACL Shared {guest.name} lr")
     wait_for(lambda: user.account in guest.session()["accounts"], "the account is shared")
     assert [exists(guest, blob, user.account) for blob in (shared, private, f"P0-9_{private}", own)] == [True, False, False, False]
+    user.imap("COPY 1 INBOX")
+    found = guest.call("Blob/lookup", accountId=user.account, ids=[shared, private], typeNames=["Mailbox"])["list"]
+    assert [blob["matchedIds"] for blob in found] == [{"Mailbox": [user.mailbox_id("Shared")]}, {"Mailbox": []}]
     assert guest.try_upload(b"x", account=user.account).status == 403
     user.imap(f"SETACL Shared {guest.name} lri")
     blob = guest.upload(b"guest", account=user.account)
@@ -84,20 +88,22 @@ def test_a_folder_that_has_the_name(user):
 
 
 def test_blob_upload(user):
-    """RFC 9404 section 4.1: sources are joined, also those that the same call creates; each id becomes a creation id."""
+    """RFC 9404 section 4.1: sources are joined, also those that the same call creates; each id becomes a creation id. Section 5: the
+    content need not match its type."""
     joined = [{"data:asText": "How"}, {"blobId": "#fox", "offset": 3, "length": 7}, {"data:asBase64": "AP8=", "blobId": None}, {"blobId": "#fox", "offset": 41}]
     result = user.request(
-        ("Blob/upload", {"create": {"joined": {"data": joined, "type": "a/b"}, "fox": {"data": [{"data:asText": FOX}]}, "none": {"data": []}}}),
+        ("Blob/upload", {"create": {"joined": {"data": joined, "type": "image/png"}, "fox": {"data": [{"data:asText": FOX}]}, "none": {"data": []}}}),
         ("Blob/get", {"ids": ["#fox"]}), createdIds={})
     made, got = (r[1] for r in result["methodResponses"])
     ids = result["createdIds"]
-    assert made["notCreated"] is None and made["created"]["joined"] == {"id": ids["joined"], "type": "a/b", "size": 16}
+    assert made["notCreated"] is None and made["created"]["joined"] == {"id": ids["joined"], "type": "image/png", "size": 16}
     assert user.download(ids["joined"]) == b"How quick \0\xffdog." and user.download(ids["none"]) == b""
     assert got["list"] == [{"id": ids["fox"], "data:asText": FOX, "size": 45}]
 
 
 def test_blob_upload_refuses(user):
     """RFC 9404 sections 3.1 and 4.1: the limits, and no guessing about invalid sources."""
+    assert user.session()["capabilities"][URN + "blob"] == {}
     limits = user.session()["accounts"][user.account]["accountCapabilities"][URN + "blob"]
     large = user.upload(b"x" * (limits["maxSizeBlobSet"] // 4))
     small, text = user.upload(b"abc"), {"data:asText": "a"}
@@ -127,16 +133,26 @@ def test_blob_get(user):
         assert found.pop("id") == blob
         return found
     assert get() == {"data:asText": "a\0\xe4b", "size": 5}
-    assert get(length=3) == {"data:asBase64": "YQDD", "isEncodingProblem": True, "size": 5}
+    assert get(length=3) == {"data:asText": None, "data:asBase64": "YQDD", "isEncodingProblem": True, "size": 5}
     assert get("data:asText", offset=3) == {"data:asText": None, "isEncodingProblem": True}
     assert get("data:asText", "data:asBase64", offset=4, length=2) == {"data:asText": "b", "data:asBase64": "Yg==", "isTruncated": True}
     assert get("data", offset=5) == {"data:asText": ""} and get("data", offset=6) == {"data:asText": "", "isTruncated": True}
+    assert get("size", offset=1, length=4) == {"size": 5} and get("size", offset=1, length=5) == {"size": 5, "isTruncated": True}
     for name in user.session()["accounts"][user.account]["accountCapabilities"][URN + "blob"]["supportedDigestAlgorithms"]:
         digest = hashlib.new("sha1" if name == "sha" else name.replace("-", ""), b"a\0").digest()
         assert get(f"digest:{name}", length=2) == {f"digest:{name}": base64.b64encode(digest).decode()}
     assert user.call("Blob/get", ids=["Ux", "#y"])["notFound"] == ["Ux", "#y"]
     for arguments in {"ids": None}, {"ids": [], "properties": ["digest:crc"]}, {"ids": [], "offset": -1}:
         assert user.error("Blob/get", arguments) == "invalidArguments"
+
+
+def test_a_blob_outlives_its_email_within_a_call(user):
+    """RFC 8620 section 6."""
+    (old,) = user.call("Email/get", ids=[user.append()])["list"]
+    new = {"mailboxIds": old["mailboxIds"], "attachments": [{"blobId": old["textBody"][0]["blobId"], "type": "a/b"}]}
+    result = user.call("Email/set", destroy=[old["id"]], create={"new": new})
+    assert result["destroyed"] == [old["id"]] and list(result["created"]) == ["new"]
+    assert not exists(user, old["blobId"])
 
 
 def test_blob_lookup(user, new_user):
@@ -156,14 +172,14 @@ def test_blob_lookup(user, new_user):
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory):
-    """backendb has an archive."""
+    """backendb has an archive, and memory for one message of each user."""
     key = tmp_path_factory.mktemp("jmap") / "archive.key"
     key.write_text(secrets.token_hex(32) + "\n")
     key.chmod(0o600)
     with S3Server() as s3:
-        cluster = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, jmap_upload_quota="10K")
+        cluster = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, jmap_upload_quota="256K")
         cluster.s3, cluster.config = s3, cluster.dir + "/admin.conf"
-        cluster.members["backendb1"].values.update(s3.settings, archive_url=s3.url("site"), archive_key_file=key)
+        cluster.members["backendb1"].values.update(s3.settings, archive_url=s3.url("site"), archive_key_file=key, max_inflight="8M")
         write_admin_config(cluster.config, cluster.mupdate_port)
         wait_for(cluster.start().in_sync_master, "the pair is in sync")
         yield cluster
@@ -171,20 +187,42 @@ def pair(tmp_path_factory):
 
 
 def test_the_oldest_uploads_make_room(pair):
-    """RFC 8620 section 6. Each user has their own limit."""
+    """RFC 8620 section 6. Each user has their own limit, and an upload counts as at least 64 KiB."""
     user, guest = pair.new_user(), pair.new_user()
     user.imap(f"SETACL INBOX {guest.name} lri")
     wait_for(lambda: user.account in guest.session()["accounts"], "the account is shared")
-    foreign = guest.upload(b"g" * 9000, account=user.account)
-    blobs = [user.upload(b"x" * size) for size in (4000, 4000, 2240)]
+    foreign = guest.upload(b"g" * 250000, account=user.account)
+    blobs = [user.upload(b"x" * size) for size in (1, 128 << 10, 64 << 10)]
     assert all(exists(user, blob) for blob in blobs)
     blobs.append(user.upload(b"x"))
     assert [exists(user, blob) for blob in blobs] == [False, True, True, True]
-    blobs.append(user.upload(b"x" * 20000))
+    blobs.append(user.upload(b"x" * 300000))
     assert [exists(user, blob) for blob in blobs] == [False] * 4 + [True] and exists(guest, foreign, user.account)
     user.append()
     log = wait_for(lambda: re.findall(rf"mail\.message\..*user\.{user.name}\b.*", pair.in_sync_master().text()), "the message is traced")
     assert not any("#jmap" in line for line in log)
+
+
+def test_a_call_does_not_displace_its_own_blobs(pair):
+    user = pair.new_user()
+    result = create(user, **dict.fromkeys("abcde", []))
+    assert [exists(user, blob["id"]) for blob in result["created"].values()] == [True] * 4
+    assert result["notCreated"]["e"]["type"] == "overQuota"
+
+
+def test_memory_is_charged_to_the_user(pair):
+    """A control character takes six bytes in JSON. The largest message can always be downloaded."""
+    user, member, text = pair.new_user("backendb"), pair.members["backendb1"], message(body="\1" * 700000)
+    ids = [user.append(text)]
+    blobs = [blob_of(user, ids[0])]
+    largest = user.upload(b"x" * (4 << 20))
+    for _, error, _ in user.responses(("Email/get", {"ids": ids, "fetchAllBodyValues": True}), ("Blob/get", {"ids": blobs}),
+                                      ("Email/parse", {"blobIds": blobs, "fetchAllBodyValues": True}),
+                                      ("Blob/upload", {"create": {"a": {"data": [{"blobId": largest}] * 2}}})):
+        assert error["type"] == "serverUnavailable" and "max_inflight_user_percent" in error["description"]
+    assert user.call("Email/get", ids=ids, fetchAllBodyValues=True, maxBodyValueBytes=9)["list"]
+    assert len(user.download(largest)) == 4 << 20
+    wait_for(lambda: metric(member, "roost_inflight_octets") == 0, "the memory is released")
 
 
 def test_a_damaged_message_is_repaired(pair):
@@ -200,6 +238,22 @@ def test_a_damaged_message_is_repaired(pair):
     assert user.download(blob_of(user, email_id)) == text
 
 
+def test_damage_that_cannot_be_repaired(pair):
+    """It is an error, and not a message that has gone."""
+    user = pair.new_user("backendb")
+    damaged, sound = user.append(message(body="filler\r\n" * 100 + "the lost words")), user.append()
+    blob = blob_of(user, damaged)
+    pair.expect_event("driver.entry.damaged")
+    pair.expect_event("driver.entry.not_mended")
+    place = damage.spoil(pair.members["backendb1"], b"the lost words")
+    assert user.error("Email/get", ids=[sound, damaged]) == user.error("Email/parse", blobIds=[blob]) == "serverFail"
+    assert user.try_download(blob).status == 500 and user.call("Email/get", ids=[sound])["list"]
+    with open(place[0], "r+b") as segment:
+        segment.seek(place[1])
+        segment.write(b"t")
+    assert exists(user, blob)
+
+
 def test_archived_mail(pair):
     """It is listed without the archive."""
     user, member, text = pair.new_user("backendb"), pair.members["backendb1"], message(body="old words\r\n" * 1000)
@@ -211,6 +265,9 @@ def test_archived_mail(pair):
     assert user.error("Email/get", ids=ids) == "serverUnavailable" and user.try_download(listed["blobId"]).status == 503
     again = {"blobId": listed["blobId"], "mailboxIds": {user.mailbox_id(): True}}
     assert user.error("Email/import", emails={"e": again}) == "serverUnavailable", "nothing has changed, so it is no serverPartialFail"
+    local = user.append()
+    assert user.call("Email/get", ids=[local])["list"] and user.error("Email/get", ids=[local, *ids], properties=["headers"]) == "serverUnavailable"
+    assert user.call("Blob/get", ids=[listed["blobId"]], properties=["size"])["list"][0]["size"] == len(text)
     pair.s3.fault = None
     wait_for(lambda: user.try_download(listed["blobId"]).body == text, "the archive is back")
 
@@ -228,6 +285,8 @@ def test_uploads_follow_their_user(pair, tmp_path):
     assert exists(user, blob)
     admin("user", "move", name, "backendb")
     assert user.download(blob) == b"\0data" and exists(user, user.upload(b"more"))
+    # Without this attribute, a master of version 0.3.0 turns the mailbox into a mail folder.
+    assert re.search(rf"mailbox user\.{name}\.#jmap .*\n(?:(?!mailbox ).*\n)*attribute uid=0 user=-import name=uid value=4294967292", roost("dump", pair.members["backendb1"]))
     admin("export", name, "--maildir", tmp_path / "export")
     assert "#jmap" in admin("user", "show", name)
     admin("user", "delete", name)

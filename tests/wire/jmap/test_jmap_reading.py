@@ -54,6 +54,7 @@ FORMS = [
     ("Text", b" x=?utf-8?q?a?= =?utf-8?q?a?=x =?utf-8?q?a b?= =?utf-8?x?a?=", "x=?utf-8?q?a?= =?utf-8?q?a?=x =?utf-8?q?a b?= =?utf-8?x?a?="),
     ("Text", b" =?no-such?q?a?= =?= =??=", "=?no-such?q?a?= =?= =??="),
     ("Text", b" a\xcc\x88 =?utf-8?q?o=CC=88?= \xfc", "\xe4 \xf6 \xfc"),
+    ("Text", (" a" + "\u0301\u0323" * 16).encode(), "a" + "\u0301\u0323" * 16),  # sorting many marks would take too long
     ("Addresses", b' "  Ann \\"A\\"\r\n B " <ann@a.org>, Team: b@b.org (Bob), =?utf-8?q?Zoe=CC=88?= <z@z.org>;',
      [address("ann@a.org", 'Ann "A" B'), address("b@b.org", "Bob"), address("z@z.org", "Zo\xeb")]),
     ("Addresses", ' "a b"@c.org, draft, J\xf6rg <j\xf6@\xfc.example>'.encode(), [address('"a b"@c.org'), address("draft"), address("j\xf6@\xfc.example", "J\xf6rg")]),

@@ -35,7 +35,8 @@ static const struct {
 
 struct blob_request {
 	bool wants[BLOB_PROPERTIES];
-	int64_t offset, length; /* length -1: up to the end */
+	bool needs_content;
+	struct body_range range;
 };
 
 static bool read_blob_properties(struct jmap_call *c, struct blob_request *r)
@@ -44,7 +45,7 @@ static bool read_blob_properties(struct jmap_call *c, struct blob_request *r)
 
 	if (!jmap_argument(c, "properties", JSON_ARRAY, &names))
 		return false;
-	r->wants[BLOB_DATA] = r->wants[BLOB_SIZE] = names == NULL;
+	r->needs_content = r->wants[BLOB_DATA] = r->wants[BLOB_SIZE] = names == NULL;
 	for (size_t i = 0; i < json_array_size(names); i++) {
 		const struct bytes name = jmap_bytes(json_array_get(names, i));
 		size_t p = 0;
@@ -55,6 +56,7 @@ static bool read_blob_properties(struct jmap_call *c, struct blob_request *r)
 			return jmap_fail(c, "invalidArguments", "a blob has no property \"%.*s\"",
 			                 BYTES_FMT(bytes_sub(name, 0, EMAIL_MAX_PROPERTY_BYTES)));
 		r->wants[p] = true;
+		r->needs_content |= p >= BLOB_DATA;
 	}
 	return true;
 }
@@ -77,29 +79,35 @@ static void add_base64_member(struct buffer *to, enum blob_property p, struct by
 	buffer_add_u8(to, '"');
 }
 
-static void write_blob_data(struct buffer *to, const struct blob_request *r, struct bytes data)
+/* False: the call has failed. */
+static bool write_blob_data(struct jmap_call *c, struct buffer *to, const struct blob_request *r, struct bytes data)
 {
 	const bool tries_text = r->wants[BLOB_DATA] || r->wants[BLOB_AS_TEXT];
 	const bool is_text = tries_text && is_blob_text(data);
+	const bool is_base64 = r->wants[BLOB_AS_BASE64] || (r->wants[BLOB_DATA] && !is_text);
 
+	if (!reading_may_continue(c, 0,
+	                          to->n + (is_text ? json_text_size(data) : 0) + (is_base64 ? data.n / 3 * 4 : 0)))
+		return false;
 	if (is_text)
 		json_key_string(to, blob_properties[BLOB_AS_TEXT].name, data);
-	else if (r->wants[BLOB_AS_TEXT])
-		buffer_add_str(to, ",\"data:asText\":null");
-	if (tries_text && !is_text)
-		json_key_bool(to, "isEncodingProblem", true);
-	if (r->wants[BLOB_AS_BASE64] || (r->wants[BLOB_DATA] && !is_text))
+	else if (tries_text)
+		buffer_add_str(to, ",\"data:asText\":null,\"isEncodingProblem\":true");
+	if (is_base64)
 		add_base64_member(to, BLOB_AS_BASE64, data);
+	return true;
 }
 
-static void write_blob_object(struct buffer *to, const struct blob_request *r, struct bytes id, struct bytes blob)
+static bool write_blob_object(struct jmap_call *c, struct buffer *to, const struct blob_request *r, struct bytes id,
+                              const struct blob_slice *s)
 {
-	const struct bytes data = bytes_sub(blob, (size_t)r->offset, r->length < 0 ? blob.n : (size_t)r->length);
+	const struct bytes data = buffer_bytes(s->to);
 
 	json_sep(to);
 	buffer_add_u8(to, '{');
 	json_key_string(to, "id", id);
-	write_blob_data(to, r, data);
+	if (!write_blob_data(c, to, r, data))
+		return false;
 	for (enum blob_property p = BLOB_SHA_1; p < BLOB_PROPERTIES; p++) {
 		uint8_t digest[EVP_MAX_MD_SIZE];
 		unsigned n;
@@ -107,11 +115,12 @@ static void write_blob_object(struct buffer *to, const struct blob_request *r, s
 		if (r->wants[p] && EVP_Digest(data.p, data.n, digest, &n, blob_properties[p].digest(), NULL) == 1)
 			add_base64_member(to, p, bytes_make(digest, n));
 	}
-	if ((uint64_t)(r->offset + (r->length < 0 ? 0 : r->length)) > blob.n)
+	if (blob_ends_before(s->size, r->range))
 		json_key_bool(to, "isTruncated", true);
 	if (r->wants[BLOB_SIZE])
-		json_key_u64(to, "size", blob.n);
+		json_key_u64(to, "size", s->size);
 	buffer_add_u8(to, '}');
+	return true;
 }
 
 static bool respond_with_blobs(struct jmap_call *c, const struct blob_request *r, const json_t *ids)
@@ -125,14 +134,15 @@ static bool respond_with_blobs(struct jmap_call *c, const struct blob_request *r
 	buffer_add_str(&response, ",\"list\":[");
 	for (size_t i = 0; ok && i < json_array_size(ids); i++) {
 		const struct bytes id = jmap_bytes(json_array_get(ids, i));
-		const enum blob_result result = blob_read_counted(c, id, &blob, &work);
+		struct blob_slice slice = { { r->range.off, r->needs_content ? r->range.len : 0 }, &blob, &work, 0 };
+		const enum blob_result result = blob_read_slice(c, id, &slice);
 
-		if (result == BLOB_FOUND)
-			write_blob_object(&response, r, id, buffer_bytes(&blob));
-		else
+		if (result == BLOB_NOT_FOUND)
 			reading_add_id(&not_found, id);
+		else
+			ok = result == BLOB_FOUND && write_blob_object(c, &response, r, id, &slice);
 		buffer_fini(&blob);
-		ok = result != BLOB_FAILED && reading_may_continue(c, work, response.n);
+		ok = ok && reading_may_continue(c, work, response.n);
 	}
 	buffer_add_str(&response, "],\"notFound\":[");
 	buffer_add(&response, buffer_bytes(&not_found));
@@ -145,14 +155,16 @@ static bool respond_with_blobs(struct jmap_call *c, const struct blob_request *r
 
 bool jmap_blob_get(struct jmap_call *c, const struct jmap_type *type)
 {
-	struct blob_request r = { .length = -1 };
+	struct blob_request r = { 0 };
+	int64_t offset = 0, length = -1;
 	json_t *ids = NULL;
 
 	if (!jmap_allow_arguments(c, "ids properties offset length") ||
 	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) || !read_blob_properties(c, &r) ||
-	    !jmap_int_argument(c, "offset", 0, &r.offset) || !jmap_int_argument(c, "length", 0, &r.length))
+	    !jmap_int_argument(c, "offset", 0, &offset) || !jmap_int_argument(c, "length", 0, &length))
 		return false;
 	if (ids == NULL)
 		return jmap_fail(c, "invalidArguments", "ids is required, because blobs cannot be listed");
+	r.range = (struct body_range){ (uint64_t)offset, length < 0 ? BODY_ALL.len : (uint64_t)length };
 	return respond_with_blobs(c, &r, ids);
 }

@@ -1,20 +1,30 @@
 /* blob_lookup.c - Blob/lookup (RFC 9404 section 4.3). The id of a blob names the only email that can refer to it. A
  * blob that does not exist has empty lists, like one that the user cannot see. */
+#include "json.h"
 #include "reading_private.h"
 
 #define LOOKUP_CAPABILITY "urn:ietf:params:jmap:mail"
 
-static bool check_lookup_types(struct jmap_call *c, const json_t *types)
+enum lookup_type { LOOKUP_EMAIL, LOOKUP_MAILBOX, LOOKUP_THREAD, LOOKUP_TYPES };
+static const char *const lookup_names[LOOKUP_TYPES] = { "Email", "Mailbox", "Thread" };
+
+static bool read_lookup_types(struct jmap_call *c, const json_t *types, bool *is_wanted)
 {
+	const bool uses_mail = jmap_list_has(c->head.using, LOOKUP_CAPABILITY);
+
 	for (size_t i = 0; i < json_array_size(types); i++) {
 		const struct bytes name = jmap_bytes(json_array_get(types, i));
+		size_t type = 0;
 
 		if (name.p == NULL)
 			return jmap_fail(c, "invalidArguments", "typeNames must contain only strings");
-		if (!bytes_has_word(BYTES_LIT("Email Mailbox Thread"), name))
+		while (type < LOOKUP_TYPES && !bytes_equal_str(name, lookup_names[type]))
+			type++;
+		if (type == LOOKUP_TYPES)
 			return jmap_fail(c, "unknownDataType", "only Email, Mailbox and Thread can be looked up");
-		if (!jmap_list_has(c->head.using, LOOKUP_CAPABILITY))
-			return jmap_fail(c, "unknownDataType", "%.*s needs " LOOKUP_CAPABILITY, BYTES_FMT(name));
+		if (!uses_mail)
+			return jmap_fail(c, "unknownDataType", "%s needs " LOOKUP_CAPABILITY, lookup_names[type]);
+		is_wanted[type] = true;
 	}
 	return true;
 }
@@ -30,56 +40,64 @@ static uint32_t email_of_blob(const struct ledger *l, struct bytes id)
 	return id.p[0] == BLOB_OF_EMAIL ? ledger_find_email(l, bytes_from(id, 1)) : 0;
 }
 
-static json_t *ids_with_email(const struct ledger *l, uint32_t email, const char *type)
+static void add_ids_with_email(struct buffer *to, const struct ledger *l, const struct ledger_email *email,
+                               enum lookup_type type)
 {
 	char thread[LEDGER_THREAD_ID_MAX];
-	json_t *ids;
 
-	if (email == 0)
-		return json_array();
-	if (type[0] == 'E')
-		return json_pack("[s]", l->emails[email].id);
-	if (type[0] == 'T') {
-		ledger_thread_id(l, l->emails[email].thread, thread);
-		return json_pack("[s]", thread);
+	if (type == LOOKUP_EMAIL) {
+		json_add_text(to, bytes_of(email->id));
+	} else if (type == LOOKUP_THREAD) {
+		ledger_thread_id(l, email->thread, thread);
+		json_add_text(to, bytes_of(thread));
+	} else {
+		reading_add_mailboxes(to, l, email, "");
 	}
-	ids = json_array();
-	for (uint32_t i = l->emails[email].copies; i != 0; i = l->copies[i].next) {
-		const char *id = l->folders[l->copies[i].folder].id;
+}
 
-		if (!jmap_list_has(ids, id))
-			(void)json_array_append_new(ids, json_string(id));
+static void write_blob_info(struct buffer *to, const struct ledger *l, struct bytes id, const bool *is_wanted)
+{
+	const uint32_t email = email_of_blob(l, id);
+
+	json_sep(to);
+	buffer_add_u8(to, '{');
+	json_key_string(to, "id", id);
+	buffer_add_str(to, ",\"matchedIds\":{");
+	for (enum lookup_type type = 0; type < LOOKUP_TYPES; type++) {
+		if (!is_wanted[type])
+			continue;
+		json_key(to, lookup_names[type]);
+		buffer_add_u8(to, '[');
+		if (email != 0)
+			add_ids_with_email(to, l, &l->emails[email], type);
+		buffer_add_u8(to, ']');
 	}
-	return ids;
+	buffer_add_str(to, "}}");
 }
 
 bool jmap_blob_lookup(struct jmap_call *c, const struct jmap_type *type)
 {
-	static const char *const names[] = { "Email", "Mailbox", "Thread" };
-	bool is_wanted[3];
-	json_t *ids = NULL, *types = NULL, *list;
+	bool is_wanted[LOOKUP_TYPES] = { false }, ok;
+	json_t *ids = NULL, *types = NULL;
+	struct buffer response = { 0 };
 	const struct ledger *l;
 
 	if (!jmap_allow_arguments(c, "ids typeNames") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
-	    !jmap_argument(c, "typeNames", JSON_ARRAY, &types) || !check_lookup_types(c, types))
+	    !jmap_argument(c, "typeNames", JSON_ARRAY, &types) || !read_lookup_types(c, types, is_wanted))
 		return false;
 	if (ids == NULL || types == NULL)
 		return jmap_fail(c, "invalidArguments", "ids and typeNames are required");
-	for (size_t k = 0; k < 3; k++)
-		is_wanted[k] = jmap_list_has(types, names[k]);
 	l = jmap_ledger(c);
-	if (l == NULL)
-		return false;
-	list = json_array();
-	for (size_t i = 0; i < json_array_size(ids); i++) {
-		json_t *id = json_array_get(ids, i), *matched = json_object();
-		const uint32_t email = email_of_blob(l, jmap_bytes(id));
-
-		for (size_t k = 0; k < 3; k++) {
-			if (is_wanted[k])
-				(void)json_object_set_new(matched, names[k], ids_with_email(l, email, names[k]));
-		}
-		(void)json_array_append_new(list, json_pack("{s:O, s:o}", "id", id, "matchedIds", matched));
+	ok = l != NULL;
+	buffer_add_u8(&response, '{');
+	json_key_string(&response, "accountId", bytes_of(c->head.account_id));
+	buffer_add_str(&response, ",\"list\":[");
+	for (size_t i = 0; ok && i < json_array_size(ids); i++) {
+		write_blob_info(&response, l, jmap_bytes(json_array_get(ids, i)), is_wanted);
+		ok = reading_may_continue(c, 0, response.n);
 	}
-	return jmap_respond(c, NULL, json_pack("{s:o, s:[]}", "list", list, "notFound"));
+	buffer_add_str(&response, "],\"notFound\":[]}");
+	ok = ok && jmap_respond_text(c, NULL, buffer_bytes(&response));
+	buffer_fini(&response);
+	return ok;
 }

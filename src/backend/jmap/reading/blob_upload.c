@@ -10,6 +10,7 @@ struct blob_uploads {
 	json_t *pending; /* creation id -> the number of its object, for those that have not begun */
 	json_t *created, *not_created;
 	uint64_t work;
+	uint64_t weight; /* of those that are created */
 };
 
 /* Whether OBJECT is an object whose members are all null or among NAMES. */
@@ -18,8 +19,7 @@ static bool has_only_members(json_t *object, struct bytes names)
 	const char *name;
 	json_t *value;
 
-	json_object_foreach(object, name, value)
-	{
+	json_object_foreach (object, name, value) {
 		if (!json_is_null(value) && !bytes_has_word(names, bytes_of(name)))
 			return false;
 	}
@@ -38,25 +38,22 @@ static bool add_source_range(struct blob_uploads *u, json_t *source, struct buff
 	struct jmap_call *c = u->call;
 	json_t *id = json_object_get(source, "blobId");
 	int64_t offset = 0, length = -1;
-	struct buffer blob = { 0 };
+	struct blob_slice slice = { .to = to, .work = &u->work };
 	enum blob_result result;
-	bool is_within;
 
 	if (!read_source_number(source, "offset", &offset) || !read_source_number(source, "length", &length))
 		return jmap_refuse_property(c, "data", "offset and length must be integers that are not negative");
 	if (u->work > JMAP_MAX_READ_BYTES)
 		return jmap_refuse(c, "rateLimit", "the call has read more than %u bytes: use another call",
 		                   JMAP_MAX_READ_BYTES);
-	result = blob_read_counted(c, jmap_bytes(id), &blob, &u->work);
-	is_within = (uint64_t)(offset + (length < 0 ? 0 : length)) <= blob.n;
-	buffer_add(to, bytes_sub(buffer_bytes(&blob), (size_t)offset, length < 0 ? blob.n : (size_t)length));
-	buffer_fini(&blob);
+	slice.range = (struct body_range){ (uint64_t)offset, length < 0 ? BODY_ALL.len : (uint64_t)length };
+	result = blob_read_slice(c, jmap_bytes(id), &slice);
 	if (result == BLOB_NOT_FOUND) {
 		(void)jmap_refuse(c, "blobNotFound", "a data source names a blob that does not exist");
 		(void)json_object_set_new(c->refusal, "notFound", json_pack("[O]", id));
 	}
-	return result == BLOB_FOUND &&
-	       (is_within || jmap_refuse_property(c, "data", "a range extends beyond the end of its blob"));
+	return result == BLOB_FOUND && (!blob_ends_before(slice.size, slice.range) ||
+	                                jmap_refuse_property(c, "data", "a range extends beyond the end of its blob"));
 }
 
 static bool add_data_source(struct blob_uploads *u, json_t *source, struct buffer *to)
@@ -84,8 +81,7 @@ static bool assemble_blob(struct blob_uploads *u, json_t *given, struct buffer *
 	const char *name;
 	json_t *value;
 
-	json_object_foreach(given, name, value)
-	{
+	json_object_foreach (given, name, value) {
 		if (!bytes_has_word(BYTES_LIT("data type"), bytes_of(name)))
 			return jmap_refuse_property(c, name, "an upload has only data and type");
 	}
@@ -104,21 +100,39 @@ static bool assemble_blob(struct blob_uploads *u, json_t *given, struct buffer *
 	return true;
 }
 
-/* Returns the id, and leaves the content in DATA. */
-static const char *store_assembled_blob(struct blob_uploads *u, struct jmap_place place, json_t *given,
-                                        struct buffer *data)
+/* Otherwise the call would displace its own blobs, and still report them as created. */
+static bool fits_beside_created(const struct blob_uploads *u, size_t size)
 {
-	struct jmap_call *c = u->call;
-	const char *id;
+	return u->weight == 0 ||
+	       u->weight + upload_weight(size) <= config_number(u->call->backend->cfg, "jmap_upload_quota") ||
+	       jmap_refuse(u->call, "overQuota", "the blobs of this call exceed jmap_upload_quota");
+}
 
-	if (!jmap_was_done(c, place))
-		return assemble_blob(u, given, data) ? jmap_blob_store(c, place, buffer_bytes(data)) : NULL;
-	/* The earlier attempt may have displaced the sources. */
-	id = jmap_blob_store(c, place, BYTES_NONE);
-	if (id == NULL || jmap_blob_read(c, bytes_of(id), data) == BLOB_FOUND)
-		return id;
-	(void)jmap_refuse(c, "overQuota", "later uploads have displaced it");
-	return NULL;
+static const char *store_new_blob(struct blob_uploads *u, struct jmap_place place, json_t *given, uint64_t *size_r)
+{
+	struct buffer data = { 0 };
+	const char *id = NULL;
+
+	if (assemble_blob(u, given, &data) && fits_beside_created(u, data.n) &&
+	    jmap_charge(u->call, JMAP_MEMORY_BLOB, data.n))
+		id = jmap_blob_store(u->call, place, buffer_bytes(&data));
+	*size_r = data.n;
+	buffer_fini(&data);
+	return id;
+}
+
+/* An earlier attempt has stored it, and may have displaced its sources. */
+static const char *find_stored_blob(struct blob_uploads *u, struct jmap_place place, uint64_t *size_r)
+{
+	struct blob_slice nothing = { .to = &(struct buffer){ 0 }, .work = &u->work };
+	const char *id = jmap_blob_store(u->call, place, BYTES_NONE);
+
+	if (id != NULL && blob_read_slice(u->call, bytes_of(id), &nothing) != BLOB_FOUND) {
+		(void)jmap_refuse(u->call, "overQuota", "later uploads have displaced it");
+		return NULL;
+	}
+	*size_r = nothing.size;
+	return id;
 }
 
 static bool create_named_blob(struct blob_uploads *u, const char *creation_id);
@@ -142,24 +156,24 @@ static bool create_named_blob(struct blob_uploads *u, const char *creation_id)
 	const json_t *number = json_object_get(u->pending, creation_id);
 	const struct jmap_place place = { (unsigned)json_integer_value(number), 0 };
 	json_t *given = json_object_get(u->create, creation_id);
-	struct buffer data = { 0 };
 	const char *id;
+	uint64_t size;
 
 	if (number == NULL)
 		return true;
 	(void)json_object_del(u->pending, creation_id);
 	if (!create_source_blobs(u, json_object_get(given, "data")) || !reading_may_continue(c, 0, 0))
 		return false;
-	id = store_assembled_blob(u, place, given, &data);
+	id = jmap_was_done(c, place) ? find_stored_blob(u, place, &size) : store_new_blob(u, place, given, &size);
 	if (id != NULL) {
+		u->weight += upload_weight(size);
 		(void)json_object_set_new(u->created, creation_id,
 		                          json_pack("{s:s, s:O?, s:I}", "id", id, "type",
-		                                    json_object_get(given, "type"), "size", (json_int_t)data.n));
+		                                    json_object_get(given, "type"), "size", (json_int_t)size));
 		(void)json_object_set_new(c->head.created_ids, creation_id, json_string(id));
 	} else if (!jmap_has_failed(c)) {
 		(void)json_object_set_new(u->not_created, creation_id, jmap_take_refusal(c));
 	}
-	buffer_fini(&data);
 	return !jmap_has_failed(c);
 }
 
@@ -178,10 +192,11 @@ bool jmap_blob_upload(struct jmap_call *c, const struct jmap_type *type)
 		return jmap_fail(c, "invalidArguments", "create is required");
 	if (json_object_size(u.create) > JMAP_MAX_SET)
 		return jmap_fail(c, "requestTooLarge", "a call may create at most %d blobs", JMAP_MAX_SET);
-	json_object_foreach(u.create, creation_id, given)(void)
-		json_object_set_new(u.pending, creation_id, json_integer((json_int_t)json_object_size(u.pending)));
-	json_object_foreach(u.create, creation_id, given)
-	{
+	json_object_foreach (u.create, creation_id, given) {
+		(void)json_object_set_new(u.pending, creation_id,
+		                          json_integer((json_int_t)json_object_size(u.pending)));
+	}
+	json_object_foreach (u.create, creation_id, given) {
 		if (!create_named_blob(&u, creation_id))
 			return false;
 	}

@@ -26,6 +26,11 @@ struct email_getter {
 	struct buffer response;
 };
 
+static bool charge_email_writer(void *call, size_t bytes)
+{
+	return jmap_charge(call, JMAP_MEMORY_RESPONSE, bytes);
+}
+
 bool reading_begin_emails(struct jmap_call *c, bool is_get, struct buffer *to, struct email_writer *w_r)
 {
 	struct email_request *request = arena_alloc(&c->task.arena, sizeof(*request));
@@ -35,30 +40,35 @@ bool reading_begin_emails(struct jmap_call *c, bool is_get, struct buffer *to, s
 		                      .limits = &c->backend->mail.mime_limits,
 		                      .to = to,
 		                      .max_bytes = JMAP_MAX_RESPONSE_BYTES,
-		                      .max_work = JMAP_MAX_READ_BYTES };
+		                      .max_work = JMAP_MAX_READ_BYTES,
+		                      .may_use = charge_email_writer,
+		                      .arg = c };
 	return why == NULL || jmap_fail(c, "invalidArguments", "%s", why);
+}
+
+bool reading_write_content(struct jmap_call *c, struct email_writer *w, const struct email_source *s)
+{
+	if (!email_write_content(w, s))
+		return jmap_fail(c, "requestTooLarge",
+		                 "the call would return more than %u bytes, or read more than %u: ask for less",
+		                 JMAP_MAX_RESPONSE_BYTES, JMAP_MAX_READ_BYTES);
+	return reading_may_continue(c, w->work, w->to->n);
 }
 
 /* ---- the ledger ---- */
 
-static void write_set_member(struct buffer *to, struct bytes name)
-{
-	json_sep(to);
-	json_add_text(to, name);
-	buffer_add_str(to, ":true");
-}
-
-static void write_mailbox_ids(struct buffer *to, const struct ledger *l, const struct ledger_email *email)
+void reading_add_mailboxes(struct buffer *to, const struct ledger *l, const struct ledger_email *email,
+                           const char *suffix)
 {
 	struct map seen = { 0 }; /* a folder can have several copies */
 	const bool has_several = l->copies[email->copies].next != 0;
 
-	buffer_add_u8(to, '{');
 	for (uint32_t i = email->copies; i != 0; i = l->copies[i].next) {
-		if (!has_several || map_put_u64(&seen, l->copies[i].folder, to) == NULL)
-			write_set_member(to, bytes_of(l->folders[l->copies[i].folder].id));
+		if (has_several && map_put_u64(&seen, l->copies[i].folder, to) != NULL)
+			continue;
+		reading_add_id(to, bytes_of(l->folders[l->copies[i].folder].id));
+		buffer_add_str(to, suffix);
 	}
-	buffer_add_u8(to, '}');
 	map_fini(&seen);
 }
 
@@ -67,8 +77,10 @@ static void write_keyword_set(struct buffer *to, struct bytes keywords)
 	struct bytes keyword;
 
 	buffer_add_u8(to, '{');
-	while (words_next(&keywords, &keyword))
-		write_set_member(to, keyword);
+	while (words_next(&keywords, &keyword)) {
+		reading_add_id(to, keyword);
+		buffer_add_str(to, ":true");
+	}
 	buffer_add_u8(to, '}');
 }
 
@@ -90,7 +102,9 @@ static void write_email_metadata(struct buffer *to, const struct ledger *l, cons
 		json_add_text(to, bytes_of(thread));
 		break;
 	case EMAIL_MAILBOX_IDS:
-		write_mailbox_ids(to, l, email);
+		buffer_add_u8(to, '{');
+		reading_add_mailboxes(to, l, email, ":true");
+		buffer_add_u8(to, '}');
 		break;
 	case EMAIL_KEYWORDS:
 		write_keyword_set(to, ledger_keywords(l, email->keywords));
@@ -152,15 +166,15 @@ static bool use_email_summary(struct email_getter *g, struct store_view *v, stru
 	enum blob_result result;
 	struct fault why;
 
-	/* Without its summary the message is read, which also repairs it. */
 	e->need = store_view_summary(v, &e->message, &structure, &why) == STORE_OK
 	                  ? email_source_of_summary(g->writer.request, structure, &e->source, &e->header_size)
 	                  : EMAIL_NEEDS_MESSAGE;
 	if (e->need == EMAIL_NEEDS_NOTHING) {
 		e->content.at = g->text.n;
-		(void)email_write_content(&g->writer, &e->source);
+		if (!reading_write_content(g->call, &g->writer, &e->source))
+			return false;
 		e->content.size = g->text.n - e->content.at;
-		return reading_may_continue(g->call, g->writer.work, g->text.n);
+		return true;
 	}
 	e->source.preview = arena_copy(&g->call->task.arena, e->source.preview);
 	result = jmap_body_of(g->call, v, &e->message, &e->body);
@@ -214,14 +228,14 @@ static bool write_wanted_email(struct email_getter *g, struct wanted_email *e)
 {
 	const struct bytes text = buffer_bytes(&g->text);
 	struct buffer data = { 0 };
-	const bool ok = e->need == EMAIL_NEEDS_NOTHING || read_wanted_email(g, e, &data);
+	bool ok = e->need == EMAIL_NEEDS_NOTHING || read_wanted_email(g, e, &data);
 
 	if (e->is_found) {
 		json_sep(&g->response);
 		buffer_add(&g->response, bytes_sub(text, e->metadata.at, e->metadata.size));
 		buffer_add(&g->response, bytes_sub(text, e->content.at, e->content.size));
 		if (e->need != EMAIL_NEEDS_NOTHING)
-			(void)email_write_content(&g->writer, &e->source);
+			ok = reading_write_content(g->call, &g->writer, &e->source);
 		buffer_add_u8(&g->response, '}');
 	}
 	buffer_fini(&data);
@@ -242,6 +256,7 @@ static bool respond_with_emails(struct email_getter *g)
 			reading_add_id(&g->response, g->emails[i].id);
 	}
 	buffer_add_str(&g->response, "]}");
+	buffer_fini(&g->text); /* before the response is copied */
 	return jmap_respond_text(g->call, NULL, buffer_bytes(&g->response));
 }
 

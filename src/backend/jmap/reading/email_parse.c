@@ -7,7 +7,7 @@ struct parsed_emails {
 	struct buffer parsed, not_parsable, not_found;
 };
 
-static void write_parsed_email(struct email_writer *w, struct bytes id, struct bytes message)
+static bool write_parsed_email(struct jmap_call *c, struct email_writer *w, struct bytes id, struct bytes message)
 {
 	const struct email_properties *metadata = &w->request->metadata;
 
@@ -22,23 +22,26 @@ static void write_parsed_email(struct email_writer *w, struct bytes id, struct b
 		else
 			buffer_add_str(w->to, "null");
 	}
-	(void)email_write_content(w, &(struct email_source){ .message = message, .blob_id = id });
+	if (!reading_write_content(c, w, &(struct email_source){ .message = message, .blob_id = id }))
+		return false;
 	buffer_add_u8(w->to, '}');
+	return true;
 }
 
 static bool parse_email_blob(struct jmap_call *c, struct email_writer *w, struct bytes id, struct parsed_emails *p)
 {
 	struct buffer data = { 0 };
 	const enum blob_result result = blob_read_counted(c, id, &data, &w->work);
+	bool ok = result != BLOB_FAILED;
 
 	if (result != BLOB_FOUND)
 		reading_add_id(&p->not_found, id);
 	else if (id.n > EMAIL_MAX_PARSED_ID || !email_is_parsable(buffer_bytes(&data)))
 		reading_add_id(&p->not_parsable, id);
 	else
-		write_parsed_email(w, id, buffer_bytes(&data));
+		ok = write_parsed_email(c, w, id, buffer_bytes(&data));
 	buffer_fini(&data);
-	return result != BLOB_FAILED && reading_may_continue(c, w->work, p->parsed.n);
+	return ok && reading_may_continue(c, w->work, p->parsed.n);
 }
 
 /* Append CONTENT, which is given, between the two BRACKETS; or null if it is empty. */

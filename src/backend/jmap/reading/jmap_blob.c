@@ -28,20 +28,21 @@ static enum blob_result find_email_body(struct jmap_call *c, struct bytes id, st
 	return result;
 }
 
-static enum blob_result read_email_blob(struct jmap_call *c, struct bytes id, struct body_range range,
-                                        struct buffer *to)
+static enum blob_result read_email_blob(struct jmap_call *c, struct bytes id, struct blob_slice *s)
 {
-	const bool had_ledger = c->ledger != NULL;
+	const bool had_ledger = jmap_has_ledger(c);
 	struct body_handle h;
 	const enum blob_result result = find_email_body(c, id, &h);
 
 	if (!had_ledger)
 		jmap_close_ledger(c);
-	return result == BLOB_FOUND ? jmap_body_read(c, &h, range, to) : result;
+	if (result != BLOB_FOUND)
+		return result;
+	s->size = h.size;
+	return jmap_body_read(c, &h, s->range, s->to);
 }
 
-static enum blob_result read_script_blob(struct jmap_call *c, struct bytes hex, struct body_range range,
-                                         struct buffer *to)
+static enum blob_result read_script_blob(struct jmap_call *c, struct bytes hex, struct blob_slice *s)
 {
 	uint8_t wanted[SHA256_DIGEST_LENGTH], digest[SHA256_DIGEST_LENGTH];
 	enum blob_result result = BLOB_NOT_FOUND;
@@ -60,7 +61,8 @@ static enum blob_result read_script_blob(struct jmap_call *c, struct bytes hex, 
 		while (result == BLOB_NOT_FOUND && view_scripts_next(&it)) {
 			if (memcmp(SHA256(it.text.p, it.text.n, digest), wanted, sizeof(wanted)) != 0)
 				continue;
-			buffer_add(to, bytes_sub(it.text, range.off, range.len));
+			buffer_add(s->to, bytes_sub(it.text, s->range.off, s->range.len));
+			s->size = it.text.n;
 			result = BLOB_FOUND;
 		}
 		if (view_scripts_end(&it) != STORE_OK && !jmap_fail(c, "serverFail", "the scripts cannot be read"))
@@ -70,49 +72,52 @@ static enum blob_result read_script_blob(struct jmap_call *c, struct bytes hex, 
 	return result;
 }
 
-static enum blob_result read_blob_range(struct jmap_call *c, struct bytes id, struct body_range range,
-                                        struct buffer *to, uint64_t *work);
-
-static enum blob_result read_part_blob(struct jmap_call *c, const struct email_part_id *part, struct body_range range,
-                                       struct buffer *to, uint64_t *work)
+static enum blob_result read_part_blob(struct jmap_call *c, const struct email_part_id *part, struct blob_slice *s)
 {
 	struct buffer entity = { 0 }, content = { 0 };
-	enum blob_result result = read_blob_range(c, part->container, (struct body_range){ part->offset, part->size },
-	                                          &entity, work);
+	struct blob_slice whole = { .range = { part->offset, part->size }, .to = &entity, .work = s->work };
+	enum blob_result result = blob_read_slice(c, part->container, &whole);
 
-	if (result == BLOB_FOUND && entity.n != part->size)
+	if (result == BLOB_FOUND && blob_ends_before(whole.size, whole.range))
 		result = BLOB_NOT_FOUND;
 	if (result == BLOB_FOUND)
 		(void)email_decode_entity(buffer_bytes(&entity), &content);
 	buffer_fini(&entity);
-	buffer_add(to, bytes_sub(buffer_bytes(&content), range.off, range.len));
+	buffer_add(s->to, bytes_sub(buffer_bytes(&content), s->range.off, s->range.len));
+	s->size = content.n;
 	buffer_fini(&content);
 	return result;
 }
 
-static enum blob_result read_blob_range(struct jmap_call *c, struct bytes id, struct body_range range,
-                                        struct buffer *to, uint64_t *work)
+enum blob_result blob_read_slice(struct jmap_call *c, struct bytes id, struct blob_slice *s)
 {
-	const size_t before = to->n;
+	const size_t before = s->to->n;
 	enum blob_result result = BLOB_NOT_FOUND;
 	struct email_part_id part;
 
+	id = jmap_resolve_id(c, id);
+	if (!jmap_is_id(id))
+		return BLOB_NOT_FOUND;
 	if (id.p[0] == BLOB_OF_EMAIL)
-		result = read_email_blob(c, bytes_from(id, 1), range, to);
+		result = read_email_blob(c, bytes_from(id, 1), s);
 	else if (id.p[0] == BLOB_OF_UPLOAD)
-		result = upload_read(c, id, range, to);
+		result = upload_read(c, id, s);
 	else if (id.p[0] == BLOB_OF_SCRIPT)
-		result = read_script_blob(c, bytes_from(id, 1), range, to);
+		result = read_script_blob(c, bytes_from(id, 1), s);
 	else if (email_part_id_read(id, &part))
-		result = read_part_blob(c, &part, range, to, work);
-	*work += to->n - before;
+		result = read_part_blob(c, &part, s);
+	*s->work += s->to->n - before;
 	return result;
+}
+
+bool blob_ends_before(uint64_t size, struct body_range range)
+{
+	return size < range.off + (range.len == BODY_ALL.len ? 0 : range.len);
 }
 
 enum blob_result blob_read_counted(struct jmap_call *c, struct bytes id, struct buffer *to, uint64_t *work)
 {
-	id = jmap_resolve_id(c, id);
-	return jmap_is_id(id) ? read_blob_range(c, id, BODY_ALL, to, work) : BLOB_NOT_FOUND;
+	return blob_read_slice(c, id, &(struct blob_slice){ .range = BODY_ALL, .to = to, .work = work });
 }
 
 enum blob_result jmap_blob_read(struct jmap_call *c, struct bytes id, struct buffer *to)
@@ -137,9 +142,10 @@ bool reading_may_continue(struct jmap_call *c, uint64_t work, size_t size)
 	if (size > JMAP_MAX_RESPONSE_BYTES)
 		return jmap_fail(c, "requestTooLarge", "the response would have more than %u bytes: ask for less",
 		                 JMAP_MAX_RESPONSE_BYTES);
-	return work <= JMAP_MAX_READ_BYTES ||
-	       jmap_fail(c, "requestTooLarge", "the call would read more than %u bytes: ask for less",
-	                 JMAP_MAX_READ_BYTES);
+	if (work > JMAP_MAX_READ_BYTES)
+		return jmap_fail(c, "requestTooLarge", "the call would read more than %u bytes: ask for less",
+		                 JMAP_MAX_READ_BYTES);
+	return jmap_charge(c, JMAP_MEMORY_RESPONSE, size);
 }
 
 void reading_add_id(struct buffer *to, struct bytes id)

@@ -115,8 +115,14 @@ enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h
                                 struct buffer *to)
 {
 	struct fault why;
-	enum body_result result = body_read_blocking(h, range, to, &why);
+	enum body_result result;
 
+	range = body_clamp(h, range);
+	if (range.len == 0)
+		return BLOB_FOUND;
+	if (!jmap_charge(c, JMAP_MEMORY_BLOB, to->n + range.len))
+		return BLOB_FAILED;
+	result = body_read_blocking(h, range, to, &why);
 	if (result == BODY_DAMAGED) {
 		struct body_repair repair = { .body = h->id };
 		struct mail_step step = { .start = start_body_repair, .arg = &repair };

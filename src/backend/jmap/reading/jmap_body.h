@@ -23,7 +23,8 @@ void email_finder_end(struct email_finder *f);
 /* body_of() for a call. */
 enum blob_result jmap_body_of(struct jmap_call *c, struct store_view *v, const struct message *m,
                               struct body_handle *h_r);
-/* Append RANGE of H. Damage is repaired from another member. It may wait for the archive, so no view may be open. */
+/* Append RANGE of H, and charge the call for all of TO. Damage is repaired from another member. It may wait for the
+ * archive, so no view may be open. */
 enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h, struct body_range range,
                                 struct buffer *to);
 /* Fail the call because of a fault of the store. Returns FAILED. */

@@ -10,6 +10,7 @@
 #include "new_message.h"
 #include "reading_private.h"
 
+#define UPLOAD_MIN_WEIGHT (64u << 10) /* so that the quota also limits their number */
 #define UPLOAD_DOMAIN "@uploads.invalid"
 #define UPLOAD_KEY_DIGITS (2 * SESSION_ID_SIZE)
 /* Cyrus requires a unique file name in a collection, if the user is moved there. */
@@ -88,18 +89,25 @@ static enum blob_result find_upload(struct jmap_call *c, struct store_view *v, s
 	return jmap_body_of(c, v, &m, h_r);
 }
 
-enum blob_result upload_read(struct jmap_call *c, struct bytes id, struct body_range range, struct buffer *to)
+enum blob_result upload_read(struct jmap_call *c, struct bytes id, struct blob_slice *s)
 {
 	struct store_view *v = jmap_view(c);
 	struct body_handle h;
 	const enum blob_result result = v != NULL ? find_upload(c, v, id, &h) : BLOB_FAILED;
 
 	store_view_close(&v);
-	range.off += UPLOAD_HEADER_SIZE;
-	return result == BLOB_FOUND ? jmap_body_read(c, &h, range, to) : result;
+	if (result != BLOB_FOUND)
+		return result;
+	s->size = h.size - UPLOAD_HEADER_SIZE;
+	return jmap_body_read(c, &h, (struct body_range){ s->range.off + UPLOAD_HEADER_SIZE, s->range.len }, s->to);
 }
 
 /* ---- the limit ---- */
+
+uint64_t upload_weight(uint64_t size)
+{
+	return size > UPLOAD_MIN_WEIGHT ? size : UPLOAD_MIN_WEIGHT;
+}
 
 bool upload_remove(struct mail_task *t, mailbox_id_t mailbox, const struct uid_range *uids, size_t count,
                    struct mail_error *e)
@@ -113,7 +121,7 @@ bool upload_remove(struct mail_task *t, mailbox_id_t mailbox, const struct uid_r
 	return ok;
 }
 
-/* The user's oldest uploads that exceed the limits, in A. Later ones than NEWEST are left to their own calls. */
+/* The user's oldest uploads that exceed the quota, in A. Later ones than NEWEST are left to their own calls. */
 static struct uid_range *surplus_uploads(struct jmap_call *c, struct store_view *v, mailbox_id_t mailbox,
                                          uint32_t newest, struct arena *a, size_t *count_r)
 {
@@ -128,7 +136,7 @@ static struct uid_range *surplus_uploads(struct jmap_call *c, struct store_view 
 
 	*count_r = 0;
 	if (store_view_mailbox_by_id(v, mailbox, &box, NULL) != STORE_OK ||
-	    (box.bytes <= quota && box.exists <= JMAP_MAX_UPLOADS))
+	    box.bytes + (uint64_t)box.exists * UPLOAD_MIN_WEIGHT <= quota)
 		return NULL;
 	store_view_messages(v, mailbox, 1, &it);
 	while (view_messages_next(&it, &m) && m.uid <= newest) {
@@ -137,10 +145,10 @@ static struct uid_range *surplus_uploads(struct jmap_call *c, struct store_view 
 		uids = arena_grow(a, uids, count, &cap, sizeof(*uids));
 		sizes = arena_grow(a, sizes, count, &size_cap, sizeof(*sizes));
 		uids[count] = (struct uid_range){ m.uid, m.uid };
-		total += sizes[count++] = m.size - UPLOAD_HEADER_SIZE;
+		total += sizes[count++] = upload_weight(m.size - UPLOAD_HEADER_SIZE);
 	}
 	view_messages_end(&it);
-	while (*count_r + 1 < count && (total > quota || count - *count_r > JMAP_MAX_UPLOADS))
+	while (*count_r + 1 < count && total > quota)
 		total -= sizes[(*count_r)++];
 	return uids;
 }

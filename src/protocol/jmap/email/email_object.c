@@ -14,6 +14,7 @@ struct email_output {
 	struct email_leaves leaves;
 	size_t *sizes; /* of the decoded leaves, plus 1; 0: not known yet */
 	struct arena arena;
+	bool has_stopped;
 };
 
 bool email_part_id_read(struct bytes id, struct email_part_id *part_r)
@@ -64,9 +65,20 @@ enum email_need email_source_of_summary(const struct email_request *r, struct by
 	return EMAIL_NEEDS_NOTHING;
 }
 
-static bool is_within_limits(const struct email_output *o)
+/* Whether MORE bytes may be written while SCRATCH bytes of other memory are in use. The first refusal is final. */
+static bool has_room_for(struct email_output *o, size_t more, size_t scratch)
 {
-	return o->to->n <= o->writer->max_bytes && o->writer->work <= o->writer->max_work;
+	const struct email_writer *w = o->writer;
+	const size_t size = o->to->n + more;
+
+	o->has_stopped = o->has_stopped || size > w->max_bytes || w->work > w->max_work ||
+	                 (w->may_use != NULL && !w->may_use(w->arg, size + scratch));
+	return !o->has_stopped;
+}
+
+static bool is_within_limits(struct email_output *o)
+{
+	return has_room_for(o, 0, 0);
 }
 
 static void write_header_property(struct email_output *o, struct bytes header, const struct email_property *p)
@@ -256,6 +268,22 @@ static void write_part_list(struct email_output *o, enum email_list list)
 	buffer_add_u8(o->to, ']');
 }
 
+static void write_body_value(struct email_output *o, const struct mime_part *part)
+{
+	struct email_body_value v = { 0 };
+
+	if (has_room_for(o, 0, 2 * part->body_len)) /* decoded, and converted */
+		v = email_body_value_of(o->source.message, part, o->writer->request->max_value_bytes);
+	if (has_room_for(o, json_text_size(buffer_bytes(&v.text)), v.text.n)) {
+		buffer_add_u8(o->to, '{');
+		json_key_string(o->to, "value", buffer_bytes(&v.text));
+		json_key_bool(o->to, "isEncodingProblem", !v.is_exact);
+		json_key_bool(o->to, "isTruncated", v.is_truncated);
+		buffer_add_u8(o->to, '}');
+	}
+	buffer_fini(&v.text);
+}
+
 static void write_body_values(struct email_output *o)
 {
 	const struct email_request *r = o->writer->request;
@@ -268,7 +296,7 @@ static void write_body_values(struct email_output *o)
 			continue;
 		json_sep(o->to);
 		buffer_addf(o->to, "\"%zu\":", i + 1);
-		email_write_body_value(o->to, o->source.message, leaf->part, r->max_value_bytes);
+		write_body_value(o, leaf->part);
 	}
 	buffer_add_u8(o->to, '}');
 }

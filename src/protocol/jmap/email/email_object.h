@@ -41,6 +41,9 @@ struct email_writer {
 	size_t max_bytes; /* of TO */
 	uint64_t work;    /* the bytes that were examined; the caller may add its own */
 	uint64_t max_work;
+	/* Asked before TO and the working memory together grow to BYTES. It may be NULL. */
+	bool (*may_use)(void *arg, size_t bytes);
+	void *arg;
 };
 
 /* Append the members for request->content, without braces. False: it has stopped at one of W's limits. */

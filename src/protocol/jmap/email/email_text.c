@@ -11,6 +11,7 @@
 
 #define REPLACEMENT_CHARACTER BYTES_LIT("\xef\xbf\xbd")
 #define MEASURED_PIECE (256u << 10)
+#define MAX_COMBINING_MARKS 30 /* in a row, as in Unicode's Stream-Safe Text Format */
 
 /* I-JSON does not allow these (RFC 7493 section 2.1). */
 static bool is_noncharacter(uint32_t c)
@@ -138,14 +139,29 @@ static void add_unfolded_text(struct buffer *to, struct bytes text)
 	(void)charset_to_utf8(BYTES_NONE, bytes_from(text, plain), to);
 }
 
-/* Convert TEXT from the offset FROM on to NFC. */
+static bool has_too_many_marks(struct bytes text)
+{
+	size_t marks = 0;
+
+	for (size_t n; marks <= MAX_COMBINING_MARKS && text.n > 0 && (n = utf8_valid(text)) > 0;
+	     text = bytes_from(text, n)) {
+		const utf8proc_category_t kind = n > 1 ? utf8proc_category((utf8proc_int32_t)utf8_value(text, n))
+		                                       : UTF8PROC_CATEGORY_CN;
+
+		marks = kind == UTF8PROC_CATEGORY_MN || kind == UTF8PROC_CATEGORY_MC ? marks + 1 : 0;
+	}
+	return marks > MAX_COMBINING_MARKS;
+}
+
+/* Convert TEXT from the offset FROM on to NFC. utf8proc sorts a run of combining marks in quadratic time, so a text
+ * with a long run stays as it is. */
 static void compose_characters(struct buffer *text, size_t from)
 {
 	const struct bytes given = bytes_from(buffer_bytes(text), from);
 	utf8proc_uint8_t *composed = NULL;
 	utf8proc_ssize_t n;
 
-	if (bytes_is_ascii(given))
+	if (bytes_is_ascii(given) || has_too_many_marks(given))
 		return;
 	n = utf8proc_map(given.p, (utf8proc_ssize_t)given.n, &composed, UTF8PROC_STABLE | UTF8PROC_COMPOSE);
 	if (n >= 0) {
@@ -234,26 +250,23 @@ static size_t truncated_size(struct bytes text, size_t max, bool is_html)
 	return bytes_find(bytes_from(text, tag), '>') == max - tag ? tag : max;
 }
 
-void email_write_body_value(struct buffer *to, struct bytes message, const struct mime_part *part, uint64_t max_bytes)
+struct email_body_value email_body_value_of(struct bytes message, const struct mime_part *part, uint64_t max_bytes)
 {
+	struct email_body_value v = { 0 };
+	struct buffer utf8 = { 0 };
 	struct arena a = { 0 };
-	struct buffer value = { 0 }, utf8 = { 0 };
-	bool is_exact = email_decode_entity(email_entity(message, part), &value), is_truncated;
+	const struct bytes charset = bytes_trim(mime_param(&part->params, "charset", &a));
 
-	is_exact &= charset_to_utf8(bytes_trim(mime_param(&part->params, "charset", &a)), buffer_bytes(&value), &utf8);
-	buffer_clear(&value);
-	add_clean(&value, buffer_bytes(&utf8));
+	v.is_exact = email_decode_entity(email_entity(message, part), &v.text);
+	v.is_exact &= charset_to_utf8(charset, buffer_bytes(&v.text), &utf8);
+	buffer_clear(&v.text);
+	add_clean(&v.text, buffer_bytes(&utf8));
 	buffer_fini(&utf8);
-	remove_carriage_returns(&value);
-	is_truncated = max_bytes > 0 && value.n > max_bytes;
-	if (is_truncated)
-		value.n = truncated_size(buffer_bytes(&value), max_bytes,
-		                         bytes_equal_nocase_str(part->subtype, "html"));
-	buffer_add_u8(to, '{');
-	json_key_string(to, "value", buffer_bytes(&value));
-	json_key_bool(to, "isEncodingProblem", !is_exact);
-	json_key_bool(to, "isTruncated", is_truncated);
-	buffer_add_u8(to, '}');
-	buffer_fini(&value);
+	remove_carriage_returns(&v.text);
+	v.is_truncated = max_bytes > 0 && v.text.n > max_bytes;
+	if (v.is_truncated)
+		v.text.n = truncated_size(buffer_bytes(&v.text), max_bytes,
+		                          bytes_equal_nocase_str(part->subtype, "html"));
 	arena_fini(&a);
+	return v;
 }

@@ -19,7 +19,11 @@ bool email_decode_entity(struct bytes entity, struct buffer *to);
 /* The number of bytes that this would append. */
 size_t email_decoded_size(struct bytes entity);
 
-/* Append the EmailBodyValue of a text PART of MESSAGE, with at most MAX_BYTES in its value unless that is 0. */
-void email_write_body_value(struct buffer *to, struct bytes message, const struct mime_part *part, uint64_t max_bytes);
+struct email_body_value {
+	struct buffer text; /* the caller frees it */
+	bool is_exact, is_truncated;
+};
+/* The EmailBodyValue of a text PART of MESSAGE, with at most MAX_BYTES in its text unless that is 0. */
+struct email_body_value email_body_value_of(struct bytes message, const struct mime_part *part, uint64_t max_bytes);
 
 #endif

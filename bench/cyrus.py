@@ -150,7 +150,6 @@ httpallowcompress: no
 conversations: yes
 conversations_db: twoskip
 conversations_counted_flags: \\Draft \\Flagged $HasAttachment
-jmap_querycache_max_age: 5m
 jmap_preview_annot: /shared/comment
 search_engine: xapian
 search_index_headers: no

@@ -19,7 +19,7 @@ from api_idle import private_kb
 from cold_mail import user_name
 from jmap_client import Jmap, fill, messages
 from local import Lmtp
-from roost import PASSWORD, ROOST, Daemon, Murder, Raw
+from roost import PASSWORD, ROOST, Daemon, Murder, Raw, status, wait_for
 
 SETTINGS = {"log_level": "warning", "max_connections_per_address": "0"}
 SMALL = 1000  # messages
@@ -51,10 +51,10 @@ def processor_s(daemons: list[Daemon]) -> float:
     return sum(int(path.read_text().split()[0]) for d in daemons for path in pathlib.Path(f"/proc/{d.process.pid}/task").glob("*/schedstat")) / 1e9
 
 
-def discard_events(stream: http.client.HTTPResponse) -> None:
+def collect_events(stream: http.client.HTTPResponse, received: list[bytes]) -> None:
     with contextlib.suppress(OSError, http.client.HTTPException):
-        while stream.read1():
-            pass
+        while data := stream.read1():
+            received.append(data)
 
 
 def deliveries(corpus: list[bytes], a: argparse.Namespace) -> dict[str, Pair]:
@@ -67,16 +67,20 @@ def deliveries(corpus: list[bytes], a: argparse.Namespace) -> dict[str, Pair]:
         daemons, lmtp = [front, *m.members.values()], Lmtp(f"127.0.0.1:{front.lmtp}")
         clients = {user: Jmap(front.http, user, PASSWORD) for user in users[1:]}
         states = {user: client.state() for user, client in clients.items()}
-        threading.Thread(target=discard_events, args=(Jmap(front.http, "push", PASSWORD).listen(),), daemon=True).start()
-        for first in range(0, len(texts), DELIVERIES_PER_ROUND):
-            for user in users:
+        events: list[bytes] = []
+        threading.Thread(target=collect_events, args=(Jmap(front.http, "push", PASSWORD).listen(), events), daemon=True).start()
+        for number, first in enumerate(range(0, len(texts), DELIVERIES_PER_ROUND)):
+            events.clear()
+            for user in users[number % 3:] + users[:number % 3]:
                 before = processor_s(daemons)
                 for text in texts[first:first + DELIVERIES_PER_ROUND]:
                     assert lmtp.deliver("ann@example.org", [user], text)[0][0] == 250
                 if user in clients:
                     states[user] = clients[user].request(("Email/changes", {"sinceState": states[user]}))[0]["newState"]
-                time.sleep(0.3)  # for the indexer
+                time.sleep(0.3)  # for the last push, and so that one question for the status is usually enough
+                wait_for(lambda: all(status(member)["search_lag"] == 0 for member in m.members.values()), "the mail is indexed", 600)
                 costs[user].append((processor_s(daemons) - before) / DELIVERIES_PER_ROUND * 1e6)
+            wait_for(lambda: b"StateChange" in b"".join(events), "the EventSource has reported the deliveries")
         lmtp.close()
     cost = {user: statistics.median(rounds) for user, rounds in costs.items()}
     return {"a delivery with JMAP / without, µs": (cost["jmap"], cost["plain"]), "the same with an EventSource": (cost["push"], cost["plain"])}

@@ -5,10 +5,14 @@
 #include "fe_jmap_private.h"
 #include "jmap_request.h"
 
+/* An HTTP/1.1 client that has left looks like one that has only ended its direction, so it gets so much time. */
+#define JMAP_POST_WATCH_MS 1000
+
 struct jmap_post {
 	struct http_exchange *x;
 	struct fe_jmap_user user;
 	struct fe_jmap_request *request; /* NULL while the body arrives */
+	struct timer *watch;
 };
 
 static void abort_jmap_post(void *arg)
@@ -16,7 +20,18 @@ static void abort_jmap_post(void *arg)
 	struct jmap_post *p = arg;
 
 	fe_jmap_run_cancel(&p->request);
+	timer_free(&p->watch);
 	free(p);
+}
+
+static void watch_jmap_client(void *arg)
+{
+	struct http_exchange *x = ((struct jmap_post *)arg)->x;
+
+	if (!conn_is_hung_up(http_conn(x), true))
+		return;
+	abort_jmap_post(arg);
+	http_respond_problem(x, 400, "The request was cancelled, because the client has ended the connection.");
 }
 
 static void answer_jmap_post(void *arg, unsigned status, struct bytes body)
@@ -24,6 +39,7 @@ static void answer_jmap_post(void *arg, unsigned status, struct bytes body)
 	struct jmap_post *p = arg;
 
 	http_respond(p->x, status, status == 200 ? "application/json" : "application/problem+json", body);
+	timer_free(&p->watch);
 	free(p);
 }
 
@@ -37,10 +53,13 @@ static void run_jmap_post(struct http_exchange *x, bool is_complete, void *arg)
 		jmap_problem_write_too_large(&problem);
 	else if (!bytes_equal_nocase_str(bytes_trim(bytes_sub(type, 0, bytes_find(type, ';'))), "application/json"))
 		jmap_problem_write(&problem, 400, "notJSON", NULL, "The Content-Type must be application/json.");
-	if (problem.n > 0)
+	if (problem.n > 0) {
 		answer_jmap_post(p, 400, buffer_bytes(&problem));
-	else
+	} else {
+		p->watch = timer_new(http_loop(x), watch_jmap_client, p);
+		timer_start(p->watch, JMAP_POST_WATCH_MS, JMAP_POST_WATCH_MS);
 		p->request = fe_jmap_run(&p->user, http_request_of(x)->body, answer_jmap_post, p);
+	}
 	buffer_fini(&problem);
 }
 

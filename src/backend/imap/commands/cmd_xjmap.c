@@ -11,6 +11,7 @@
 #include "policy.h"
 
 #define MAX_HEAD_ON_LOOP (16u << 10) /* a longer head takes too long to parse there */
+#define XJMAP_WATCH_MS 250
 
 /* It outlives a session that ends. */
 struct xjmap {
@@ -18,6 +19,7 @@ struct xjmap {
 	struct shard *shard;
 	uint64_t client;
 	struct xjmap **in_command; /* NULL once the command has ended */
+	struct timer *watch;
 	struct buffer head_text, data;
 	json_t *head;
 	struct inflight_share share;
@@ -27,6 +29,7 @@ static void free_xjmap(struct xjmap *x)
 {
 	if (x->in_command != NULL)
 		*x->in_command = NULL;
+	timer_free(&x->watch);
 	(void)inflight_set(&x->shard->server->inflight, &x->share, 0);
 	jmap_call_fini(&x->call);
 	json_decref(x->head);
@@ -43,6 +46,16 @@ static void abandon_xjmap(void *arg)
 		return;
 	x->in_command = NULL;
 	atomic_store(&x->call.task.is_abandoned, true);
+}
+
+/* A session reads nothing during a command, so it does not notice that the frontend has dropped the link. */
+static void watch_xjmap_link(void *arg)
+{
+	const struct xjmap *x = arg;
+	const struct session *s = map_get_u64(&x->shard->clients, x->client);
+
+	if (s != NULL && conn_is_hung_up(s->client.conn, true))
+		conn_abort(s->client.conn);
 }
 
 static bool serves_account(const struct jmap_call *c)
@@ -115,6 +128,8 @@ static enum cmd_step start_xjmap(struct session *s, struct xjmap *x)
 	in_command = x->in_command = arena_alloc(&s->cmd->arena, sizeof(*in_command));
 	*in_command = x;
 	arena_on_free(&s->cmd->arena, abandon_xjmap, in_command);
+	x->watch = timer_new(x->shard->loop, watch_xjmap_link, x);
+	timer_start(x->watch, XJMAP_WATCH_MS, XJMAP_WATCH_MS);
 	s->client.waiting++;
 	mail_task_init(&c->task, x->shard, bytes_of(c->head.user), "jmap", c->head.peer);
 	mail_task_start(&c->task, run_xjmap, end_xjmap, x);

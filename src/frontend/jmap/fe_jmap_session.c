@@ -170,15 +170,6 @@ json_t *fe_jmap_describe_account(const struct fe_jmap_user *user, const struct f
 
 /* ---- the resource ---- */
 
-static json_t *list_collations(void)
-{
-	json_t *list = json_array();
-
-	for (size_t i = 0; i < JMAP_COLLATIONS; i++)
-		(void)json_array_append_new(list, json_string(jmap_collation_names[i]));
-	return list;
-}
-
 static json_t *describe_site(const struct frontend *fe)
 {
 	json_t *capabilities = json_pack("{s:{s:I,s:i,s:i,s:i,s:i,s:i,s:i,s:o}}", JMAP_URN "core", "maxSizeUpload",
@@ -186,7 +177,8 @@ static json_t *describe_site(const struct frontend *fe)
 	                                 JMAP_MAX_CONCURRENT_UPLOADS, "maxSizeRequest", JMAP_MAX_REQUEST_BYTES,
 	                                 "maxConcurrentRequests", JMAP_MAX_CONCURRENT_REQUESTS, "maxCallsInRequest",
 	                                 JMAP_MAX_CALLS, "maxObjectsInGet", JMAP_MAX_GET, "maxObjectsInSet",
-	                                 JMAP_MAX_SET, "collationAlgorithms", list_collations());
+	                                 JMAP_MAX_SET, "collationAlgorithms",
+	                                 json_pack("[s]", jmap_collation_names[JMAP_UNICODE_CASEMAP]));
 
 	for (size_t i = 0; i < ACCOUNT_CAPABILITY_COUNT; i++)
 		(void)json_object_set_new(capabilities, account_capabilities[i].uri, json_object());

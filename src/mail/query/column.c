@@ -18,6 +18,11 @@ bool column_has_texts(enum column_kind kind)
 	return !column_has_numbers(kind) && kind != COLUMN_IDS && kind != COLUMN_UIDS;
 }
 
+bool column_has_marks(enum column_kind kind)
+{
+	return kind == COLUMN_SUBJECT || kind == COLUMN_DATE;
+}
+
 struct bytes column_text(const struct column *c, size_t row)
 {
 	size_t begin = row == 0 ? 0 : c->ends[row - 1];

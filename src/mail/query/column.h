@@ -21,7 +21,7 @@
 enum column_kind {
 	COLUMN_ARRIVAL, /* numbers */
 	COLUMN_SIZE,
-	COLUMN_DATE,
+	COLUMN_DATE,    /* marks: it has no valid date, so this is its arrival */
 	COLUMN_SUBJECT, /* texts: base subject; marks: it is a reply */
 	COLUMN_FROM,
 	COLUMN_TO,
@@ -59,6 +59,7 @@ struct column {
 
 bool column_has_numbers(enum column_kind kind);
 bool column_has_texts(enum column_kind kind);
+bool column_has_marks(enum column_kind kind);
 struct bytes column_text(const struct column *c, size_t row);
 /* Compare two rows of columns of one kind: less than, equal to or greater than 0. */
 int column_compare(const struct column *a, size_t row_a, const struct column *b, size_t row_b);

@@ -132,6 +132,10 @@ static struct column *with_room(const struct column_draft *d)
 		c->ranks = must_realloc(NULL, n, sizeof(*c->ranks));
 		c->size += n * sizeof(*c->ranks);
 	}
+	if (column_has_marks(c->kind)) {
+		c->marks = must_alloc(n);
+		c->size += n;
+	}
 	if (column_has_numbers(c->kind)) {
 		c->numbers = must_realloc(NULL, n, sizeof(*c->numbers));
 		c->size += n * sizeof(*c->numbers);
@@ -145,10 +149,6 @@ static struct column *with_room(const struct column_draft *d)
 	} else {
 		c->bytes = must_alloc(values);
 		c->size += values;
-	}
-	if (c->kind == COLUMN_SUBJECT) {
-		c->marks = must_alloc(n);
-		c->size += n;
 	}
 	return c;
 }

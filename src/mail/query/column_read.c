@@ -28,7 +28,7 @@ static void begin_row(struct column_draft *d, uint32_t uid)
 			c->numbers = must_realloc(c->numbers, d->cap, sizeof(*c->numbers));
 		else
 			c->ends = must_realloc(c->ends, d->cap, sizeof(*c->ends));
-		if (c->kind == COLUMN_SUBJECT)
+		if (column_has_marks(c->kind))
 			c->marks = must_realloc(c->marks, d->cap, sizeof(*c->marks));
 	}
 	c->uids[c->count] = uid;
@@ -116,13 +116,13 @@ static void take_ids(struct column_source *m, struct column_draft *d)
 		add_id(d, ids[i]);
 }
 
-static int64_t date_of(const struct column_source *m)
+static void take_date(const struct column_source *m, struct column *c)
 {
-	int64_t sent, day;
+	int64_t sent = m->sent, day;
+	const bool is_valid = m->has_kept ? sent != INT64_MIN : mime_date(m->envelope.date, &sent, &day);
 
-	if (m->has_kept)
-		return m->sent != INT64_MIN ? m->sent : m->msg.internaldate;
-	return mime_date(m->envelope.date, &sent, &day) ? sent : m->msg.internaldate;
+	c->numbers[c->count] = is_valid ? sent : m->msg.internaldate;
+	c->marks[c->count] = !is_valid;
 }
 
 static void take_value(struct column_source *m, struct column_draft *d)
@@ -139,7 +139,7 @@ static void take_value(struct column_source *m, struct column_draft *d)
 		c->numbers[c->count] = m->msg.size;
 		return;
 	case COLUMN_DATE:
-		c->numbers[c->count] = date_of(m);
+		take_date(m, c);
 		return;
 	case COLUMN_IDS:
 		take_ids(m, d);

@@ -34,6 +34,7 @@ bool jmap_filter_matches(json_t *filter, jmap_condition_fn *test, void *arg);
 
 /* ---- sorting ---- */
 
+/* The Session lists only the first, because emails cannot be sorted by the others. */
 enum jmap_collation { JMAP_UNICODE_CASEMAP, JMAP_ASCII_CASEMAP, JMAP_OCTET, JMAP_COLLATIONS };
 extern const char *const jmap_collation_names[JMAP_COLLATIONS];
 

@@ -25,49 +25,76 @@ static size_t snippet_character_end(struct bytes text, size_t at)
 	return at;
 }
 
-/* Fold TEXT as a key is folded. ORIGINS gets a uint32_t for each folded byte: the offset of its character in TEXT. */
-static void fold_with_origins(struct bytes text, struct buffer *folded, struct buffer *origins)
+/* A text that is folded as a key is. */
+struct folded_text {
+	struct bytes original;
+	struct buffer folded;
+	struct buffer origins; /* a uint32_t for each folded byte: the offset of its character; empty for ASCII */
+};
+
+static void fold_with_origins(struct folded_text *t)
 {
-	for (size_t at = 0, end; at < text.n; at = end) {
-		const size_t before = folded->n;
+	if (bytes_is_ascii(t->original)) {
+		buffer_add(&t->folded, t->original);
+		bytes_lower(t->folded.p, buffer_bytes(&t->folded));
+		return;
+	}
+	for (size_t at = 0, end; at < t->original.n; at = end) {
+		const size_t before = t->folded.n;
 		const uint32_t origin = (uint32_t)at;
 
-		end = snippet_character_end(text, at);
-		charset_fold(bytes_sub(text, at, end - at), folded);
-		mime_squeeze(folded, before > 0 ? before - 1 : 0);
-		for (size_t i = before; i < folded->n; i++)
-			buffer_add(origins, bytes_make(&origin, sizeof(origin)));
+		end = snippet_character_end(t->original, at);
+		charset_fold(bytes_sub(t->original, at, end - at), &t->folded);
+		mime_squeeze(&t->folded, before > 0 ? before - 1 : 0);
+		for (size_t i = before; i < t->folded.n; i++)
+			buffer_add(&t->origins, bytes_make(&origin, sizeof(origin)));
 	}
 }
 
-/* Set IS_MARKED for each byte of TEXT that belongs to a match. Returns the first of them, or text.n. */
-static size_t mark_matches(struct bytes text, struct snippet_keys keys, uint8_t *is_marked)
+static size_t snippet_origin(const struct folded_text *t, size_t at)
 {
-	struct buffer folded = { 0 }, mapping = { 0 };
-	const bool is_ascii = bytes_is_ascii(text);
-	const uint32_t *origins;
-	struct bytes searched;
-	size_t first = text.n;
+	const uint32_t *origins = (const void *)t->origins.p;
 
-	if (!is_ascii)
-		fold_with_origins(text, &folded, &mapping);
-	origins = (const void *)mapping.p;
-	searched = is_ascii ? text : buffer_bytes(&folded);
+	return at == t->folded.n ? t->original.n : origins != NULL ? origins[at] : at;
+}
+
+/* The first match of KEY that begins from FROM on and before END; or END. */
+static size_t find_snippet_key(const struct folded_text *t, struct bytes key, size_t from, size_t end)
+{
+	struct bytes range;
+	size_t found;
+
+	if (key.n == 0 || from >= end)
+		return end;
+	range = bytes_sub(buffer_bytes(&t->folded), from, end - from + key.n - 1);
+	found = bytes_search(range, key);
+	return found < range.n ? from + found : end;
+}
+
+/* Set IS_MARKED for each byte of the matches in TEXT that begin within REACH bytes of the first. Returns where that is,
+ * or text.n. */
+static size_t mark_matches(struct bytes text, struct snippet_keys keys, size_t reach, uint8_t *is_marked)
+{
+	struct folded_text t = { .original = text };
+	size_t first, end;
+
+	fold_with_origins(&t);
+	first = t.folded.n;
+	for (size_t i = 0; i < keys.count; i++)
+		first = find_snippet_key(&t, keys.at[i], 0, first);
+	for (end = first; end < t.folded.n && snippet_origin(&t, end) - snippet_origin(&t, first) < reach; end++)
+		continue;
 	for (const struct bytes *key = keys.at; key < keys.at + keys.count; key++) {
-		for (size_t at = 0; key->n > 0; at += key->n) {
-			size_t from, to;
+		for (size_t at = first; (at = find_snippet_key(&t, *key, at, end)) < end; at += key->n) {
+			const size_t from = snippet_origin(&t, at);
 
-			at += bytes_search_lower(bytes_from(searched, at), *key);
-			if (at >= searched.n)
-				break;
-			from = is_ascii ? at : origins[at];
-			to = is_ascii ? at + key->n : snippet_character_end(text, origins[at + key->n - 1]);
-			memset(is_marked + from, 1, to - from);
-			first = from < first ? from : first;
+			memset(is_marked + from, 1,
+			       snippet_character_end(text, snippet_origin(&t, at + key->n - 1)) - from);
 		}
 	}
-	buffer_fini(&folded);
-	buffer_fini(&mapping);
+	first = snippet_origin(&t, first);
+	buffer_fini(&t.folded);
+	buffer_fini(&t.origins);
 	return first;
 }
 
@@ -129,7 +156,7 @@ static bool write_snippet(struct buffer *shown, struct snippet_keys keys, size_t
 	mime_squeeze(shown, 0);
 	text = bytes_trim(buffer_bytes(shown));
 	is_marked = must_calloc(text.n + 1, 1);
-	first = mark_matches(text, keys, is_marked);
+	first = mark_matches(text, keys, max, is_marked);
 	if (first < text.n) {
 		const size_t start = max == SIZE_MAX ? 0 : snippet_start(text, first);
 

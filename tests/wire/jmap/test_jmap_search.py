@@ -1,11 +1,14 @@
 """Email/query, Email/queryChanges and SearchSnippet/get."""
 import base64
 import concurrent.futures
+import json
 import random
 
 import pytest
 
-from jmap import Client, message, reference
+from documents import with_attachments
+from jmap import CORE, USING, Client, JmapCluster, message, reference
+from roost import is_running, status, wait_for
 
 ATTACHED = '--b\r\n\r\nSee the file.\r\n--b\r\nContent-Type: application/pdf\r\nContent-Disposition: attachment; filename="a.pdf"\r\n\r\nPDF\r\n--b--'
 OLDEST_FIRST = [{"property": "receivedAt"}]
@@ -102,7 +105,7 @@ def test_sorts(sample):
     cases = [
         (None, "edcba"), ([by("receivedAt", False)], "edcba"), ([by("size")], "acbde"), ([by("sentAt")], "cedba"),
         ([by("from")], "edcba"), ([by("from", False), by("receivedAt")], "abcde"), ([by("to")], "edcab"),
-        ([by("subject", collation="i;ascii-casemap"), by("sentAt", False)], "cabde"), ([by("subject", False), by("size")], "eabdc"),
+        ([by("subject", collation="i;unicode-casemap"), by("sentAt", False), by("subject", False)], "cabde"), ([by("subject", False), by("size")], "eabdc"),
         ([by("hasKeyword", False, keyword="Work")], "bedca"), ([by("allInThreadHaveKeyword", keyword="$seen")], "ecdba"),
         ([by("someInThreadHaveKeyword", False, keyword="$flagged"), by("receivedAt")], "abdce"),
     ]
@@ -110,6 +113,7 @@ def test_sorts(sample):
         assert sample.query(sort) == expected, sort
     account = sample.user.session()["accounts"][sample.user.account]["accountCapabilities"]["urn:ietf:params:jmap:mail"]
     assert set(account["emailQuerySortOptions"]) == {comparator["property"] for sort, _ in cases[1:] for comparator in sort}
+    assert sample.user.session()["capabilities"][CORE]["collationAlgorithms"] == ["i;unicode-casemap"]
     assert sample.query([by("from", False)], filter={"inMailbox": sample.inbox}) == "abe"
     assert sample.query(collapseThreads=True) == "ace"
     assert sample.query(None, collapseThreads=True) == "edc"
@@ -137,14 +141,15 @@ def test_bad_arguments(sample):
     """RFC 8620 section 5.5, and RFC 8621 sections 4.4.1, 4.4.2 and 5."""
     wrong = [{"inMailbox": 1}, {"inMailboxOtherThan": "a"}, {"before": "today"}, {"minSize": -1}, {"hasKeyword": "a b"}, {"hasAttachment": 1}, {"text": []},
              {"header": []}, {"header": "To"}, {"header": ["a", "b", "c"]}, {"header": ["a:"]}, {"header": ["a", 1]}, operator("XOR")]
-    unsupported = [{"colour": "red"}, {"text": "a " * 129}, {"text": "a" * 4097}, operator("OR", *({"text": "a", "minSize": i} for i in range(25)))]
+    unsupported = [{"colour": "red"}, {"text": "a " * 129}, {"text": "a" * 4097}, operator("OR", *({"text": "a", "minSize": i} for i in range(25))),
+                   operator("OR", *[{"minSize": 1, "maxSize": 2}] * 129), operator("OR", *[{"someInThreadHaveKeyword": "a"}] * 65)]
     for conditions, error in (wrong, "invalidArguments"), (unsupported, "unsupportedFilter"):
         for condition in conditions:
             assert sample.user.error("Email/query", filter=condition) == error, condition
         assert sample.user.error("SearchSnippet/get", filter=conditions[0], emailIds=[]) == error
     for arguments in {"limit": -1}, {"collapseThreads": 1}, {"sort": [by("hasKeyword")]}, {"unknown": 1}:
         assert sample.user.error("Email/query", arguments) == "invalidArguments"
-    for comparator in by("colour"), by("subject", collation="i;octet"):
+    for comparator in by("colour"), by("subject", collation="i;octet"), by("from", collation="i;ascii-casemap"):
         assert sample.user.error("Email/query", sort=[comparator]) == "unsupportedSort"
     assert sample.user.error("Email/queryChanges", sinceQueryState="unknown") == "cannotCalculateChanges"
     assert sample.user.error("SearchSnippet/get", filter=None) == "invalidArguments"
@@ -184,6 +189,50 @@ def test_a_search_is_exact_while_mail_moves(user):
     mover.close()
 
 
+def test_the_index_loses_no_hit(user, jmap_cluster):
+    """Every second message is searched, so the index also has hits outside the search."""
+    fields = {7: {"From": "=?utf-8?q?N=C3=A4del?= <a@x>"}, 8: {"Bcc": "nädel@x"}, 9: {"Bcc": "nädel@x"}, 201: {"subject": "A NÄDEL"},
+              203: {"X_Tag": "nädel"}, 419: {"body": "Nädel.", "Content_Type": "text/plain; charset=utf-8"}}
+    append_all(user, [message(**fields.get(i, {}), X_Padding="x" * 1000 * (i % 2) or None) for i in range(420)])
+    master = jmap_cluster.members["backenda1"]
+    wait_for(lambda: status(master)["search_index"] == "current" and status(master)["search_lag"] == 0, "all is indexed", 90)
+    odd = user.call("Email/query", filter={"minSize": 1000}, sort=OLDEST_FIRST)["ids"]
+    hits = [odd[i // 2] for i in (7, 9, 201, 419)]
+    for condition, expected in ({"text": "nädel"}, hits), (operator("NOT", {"text": "nädel"}), [other for other in odd if other not in hits]):
+        assert user.call("Email/query", filter=operator("AND", {"minSize": 1000}, condition), sort=OLDEST_FIRST)["ids"] == expected
+
+
+def test_a_waiting_search_blocks_nothing_and_ends_with_its_client(tmp_path):
+    converter, note = tmp_path / "converter", tmp_path / "pid"
+    converter.write_text(f"#!/bin/sh\necho $$ >{note}\nexec sleep 600\n")
+    converter.chmod(0o700)
+    cluster = JmapCluster({"backenda": ["backenda1"]})
+    cluster.members["backenda1"].values.update(search_index="no", search_converter=converter, search_converter_timeout_s=600, search_converter_wait_s=600)
+    try:
+        user = cluster.start().new_user()
+        email = user.append(with_attachments(b"PDF"))
+        searcher = Client(user.frontend, user.name)
+        body = json.dumps({"using": USING, "methodCalls": [user.invocation(0, "Email/query", {"filter": {"body": "needle"}})]})
+        searcher.connection.request("POST", "/jmap/api", body, {"Authorization": user.authorization, "Content-Type": "application/json"})
+        pid = int(wait_for(lambda: note.exists() and note.read_text(), "the converter runs"))
+        assert user.call("Email/query")["ids"] == [email] and is_running(pid)
+        searcher.close()
+        wait_for(lambda: not is_running(pid), "the search has ended")
+        user.close()
+    finally:
+        cluster.stop()
+
+
+def test_an_undated_email_is_sorted_by_its_arrival(user):
+    """RFC 8620 section 5.5: the order is stable, whichever copy is read."""
+    user.imap("CREATE Other")
+    text = message(Date=None)
+    expected = [user.append(text, date=day(1)), user.append(message(Date="5 Jan 2026 10:00:00 +0000"))]
+    assert user.call("Email/query", sort=[by("sentAt")])["ids"] == expected
+    user.append(text, "Other", date=day(9))
+    assert user.call("Email/query", sort=[by("sentAt")])["ids"] == expected
+
+
 def apply_changes(ids, changes):
     ids = [known for known in ids if known not in changes["removed"]]
     assert [item["index"] for item in changes["added"]] == sorted(item["index"] for item in changes["added"])
@@ -204,6 +253,42 @@ def test_limits_of_query_changes(user):
     assert (changes["removed"], changes["added"], changes["total"]) == ([], [{"id": newer, "index": 0}], 3)
     changes = user.call("Email/queryChanges", sinceQueryState=state, upToId=kept, filter={"notKeyword": "$seen"})
     assert apply_changes([kept], changes) == [newer, kept, older]
+
+
+def test_up_to_an_email_that_has_come_back(user):
+    """RFC 8620 section 5.6. It has a new date."""
+    text = message()
+    last = user.append(text, date=day(1))
+    user.append(date=day(5))
+    before = user.call("Email/query")
+    user.imap("SELECT INBOX")
+    user.imap(r"STORE 1 +FLAGS (\Deleted)")
+    assert last not in user.call("Email/query")["ids"]
+    user.append(text, date=day(9))
+    user.append(date=day(7))
+    changes = user.call("Email/queryChanges", sinceQueryState=before["queryState"], upToId=last)
+    assert apply_changes(before["ids"], changes) == user.call("Email/query")["ids"]
+
+
+def test_query_changes_follow_rights_and_mailboxes(new_user):
+    """RFC 8620 section 5.6. The guest never hears of the email that they could not see."""
+    owner, guest = new_user(), new_user()
+    for name in "One", "Two":
+        owner.imap(f"CREATE {name}")
+        owner.imap(f"SETACL {name} {guest.name} lr")
+    texts = [message(Message_ID=f"<{i}@x>", References="<0@x>") for i in range(4)]
+    hidden = [owner.append(texts[i], name, date=day(i + 1)) for i, name in [(0, "One"), (1, "One"), (1, "Two"), (2, "Two"), (3, "INBOX")]][-1]
+    queries = [{"accountId": owner.account, "filter": condition, "collapseThreads": collapse} for collapse in (False, True)
+               for condition in (None, {"text": "some"}, {"inMailbox": owner.mailbox_id("Two")}, {"inMailboxOtherThan": [owner.mailbox_id("One")]})]
+    history = [guest.responses(*(("Email/query", query) for query in queries))]
+    for command, count in (f"SETACL Two {guest.name} l", 2), (f"SETACL Two {guest.name} lr", 3), ("DELETE Two", 2):
+        owner.imap(command)
+        history.append(guest.responses(*(("Email/query", query) for query in queries)))
+        assert len(history[-1][0][1]["ids"]) == count
+        for earlier in history[:-1]:
+            answers = guest.responses(*(("Email/queryChanges", {**query, "sinceQueryState": old[1]["queryState"]}) for query, old in zip(queries, earlier)))
+            for query, (_, old, _), (_, changes, _), (_, fresh, _) in zip(queries, earlier, answers, history[-1]):
+                assert apply_changes(old["ids"], changes) == fresh["ids"] and hidden not in changes["removed"], (command, query)
 
 
 def test_one_change_in_a_long_thread_is_reported_briefly(user):
@@ -285,3 +370,11 @@ def test_a_preview_has_at_most_255_bytes(user):
     for body, word in ("& " * 300 + "fox" + " é" * 300, "fox"), ("a fox " * 100, "fox"), ("é" * 400, "é" * 200):
         preview = snippet(user, message(body=body, Content_Type="text/plain; charset=utf-8"), {"body": word})[1]
         assert 230 < len(preview.encode()) <= 255 and preview.count("<mark>") == preview.count("</mark>") > 0 and "\ufffd" not in preview
+
+
+def test_the_work_for_snippets_is_limited(user):
+    """RFC 8621 section 5: requestTooLarge. Only the matches that a preview shows are sought."""
+    condition = {"body": "a " * 128}
+    assert snippet(user, message(body="a" * 300_000), condition)[1] == f"<mark>{'a' * 242}</mark>"
+    large = [user.append(message(body="x" * 1_000_000, Content_Type="application/octet-stream")) for _ in range(9)]
+    assert user.error("SearchSnippet/get", filter=condition, emailIds=large) == "requestTooLarge"

@@ -111,6 +111,14 @@ static void start_body_repair(struct mail_step *s, const struct mail_user *u, ma
 	client_repair(u->client, ((const struct body_repair *)s->arg)->body, end_body_repair, s);
 }
 
+bool jmap_body_repair(struct jmap_call *c, lsn_t body)
+{
+	struct body_repair repair = { .body = body };
+	struct mail_step step = { .start = start_body_repair, .arg = &repair };
+
+	return mail_task_run(&c->task, &(struct mail_step *){ &step }, 1) && repair.is_repaired;
+}
+
 enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h, struct body_range range,
                                 struct buffer *to)
 {
@@ -124,10 +132,7 @@ enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h
 		return BLOB_FAILED;
 	result = body_read_blocking(h, range, to, &why);
 	if (result == BODY_DAMAGED) {
-		struct body_repair repair = { .body = h->id };
-		struct mail_step step = { .start = start_body_repair, .arg = &repair };
-
-		if (mail_task_run(&c->task, &(struct mail_step *){ &step }, 1) && repair.is_repaired)
+		if (jmap_body_repair(c, h->id))
 			result = body_read_blocking(h, range, to, &why);
 	}
 	return blob_result_of(c, result, &why);

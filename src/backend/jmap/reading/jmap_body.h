@@ -27,6 +27,8 @@ enum blob_result jmap_body_of(struct jmap_call *c, struct store_view *v, const s
  * archive, so no view may be open. */
 enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h, struct body_range range,
                                 struct buffer *to);
+/* Ask another member for BODY and its summary. Returns whether they are repaired. No view may be open. */
+bool jmap_body_repair(struct jmap_call *c, lsn_t body);
 /* Fail the call because of a fault of the store. Returns FAILED. */
 enum blob_result jmap_body_fail(struct jmap_call *c, const struct fault *why);
 

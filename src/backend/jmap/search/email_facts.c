@@ -11,8 +11,9 @@
 #include "message_reader.h"
 #include "radix.h"
 
-/* So few facts are looked up with the ledger open, as are all from that pass on. New mail then cannot prolong a search.
- */
+/* An open ledger delays the user's other calls, and a lookup may wait for the archive or a converter. But mail that
+ * arrives or moves while it is closed needs another pass. So it stays open for a few remaining facts, and for all from
+ * FIRST_OPEN_PASS on. */
 #define MAX_FACTS_WHILE_OPEN 16
 #define FIRST_OPEN_PASS 10
 #define MAX_SEARCH_PASSES 32
@@ -44,13 +45,14 @@ void email_facts_want(struct email_search *s, uint32_t email, uint32_t facts)
 /* ITEMS have the folder and the UID as their key. Makes a lookup for those of the first folder. */
 static struct email_lookup *new_email_lookup(struct email_search *s, const struct radix_item *items, size_t count)
 {
-	const struct mail_handle *folder = &s->ledger->folders[items[0].key >> 32].handle;
+	const struct ledger_folder *folder = &s->ledger->folders[items[0].key >> 32];
 	struct email_lookup *l = arena_zalloc(&s->arena, sizeof(*l));
 	size_t end = 1;
 
 	while (end < count && items[end].key >> 32 == items[0].key >> 32)
 		end++;
-	l->mailbox = (struct query_mailbox){ folder->id, folder->rights };
+	l->mailbox = (struct query_mailbox){ folder->handle.id, folder->handle.rights };
+	l->folder_id = arena_copy(&s->arena, bytes_of(folder->id));
 	l->uids = arena_array(&s->arena, end, sizeof(*l->uids));
 	l->values = arena_array(&s->arena, end, sizeof(*l->values));
 	for (; l->count < end; l->count++)
@@ -126,9 +128,10 @@ static void make_room_for_facts(struct email_search *s)
 
 static void record_facts(struct email_search *s, const struct email_lookup *l)
 {
-	const uint32_t folder = ledger_folder_of(s->ledger, l->mailbox.id), bit = 1u << l->fact;
+	const uint32_t folder = ledger_find_folder(s->ledger, l->folder_id), bit = 1u << l->fact;
 
-	if (folder == 0 || (l->fact < SORT_FACTS && l->column == NULL))
+	if (folder == 0 || s->ledger->folders[folder].handle.id != l->mailbox.id ||
+	    (l->fact < SORT_FACTS && l->column == NULL))
 		return;
 	for (size_t i = 0; i < l->count; i++) {
 		const uint32_t email = ledger_email_at(s->ledger, folder, l->uids[i]);
@@ -148,7 +151,7 @@ static void record_facts(struct email_search *s, const struct email_lookup *l)
 
 bool email_facts_fetch(struct email_search *s)
 {
-	const bool stays_open = s->lacking <= MAX_FACTS_WHILE_OPEN || s->pass >= FIRST_OPEN_PASS;
+	const bool stays_open = (s->pass > 1 && s->lacking <= MAX_FACTS_WHILE_OPEN) || s->pass >= FIRST_OPEN_PASS;
 	struct email_lookup *lookups = NULL;
 
 	if (s->pass == MAX_SEARCH_PASSES)

@@ -205,6 +205,9 @@ bool email_keyword_read(struct email_search *s, const char *name, const json_t *
 
 	if (keyword.n > FILTER_MAX_KEYWORD_BYTES || !is_visible_ascii(keyword))
 		return reject_condition(s, name, "a keyword of 1 to 255 visible ASCII characters");
+	if (++s->keyword_count > EMAIL_SEARCH_MAX_KEYWORDS)
+		return jmap_fail(s->call, "unsupportedFilter", "the filter and the sort test more than %d keywords",
+		                 EMAIL_SEARCH_MAX_KEYWORDS);
 	lower = arena_alloc(&s->call->task.arena, keyword.n);
 	bytes_lower(lower, keyword);
 	to->test = test;
@@ -263,6 +266,10 @@ static bool read_filter_property(struct email_search *s, const char *name, json_
 			return true;
 		if (p->test == FILTER_HAS_TEXT)
 			return read_text_condition(s, p, value, group);
+		if (++s->test_count > EMAIL_FILTER_MAX_TESTS)
+			return jmap_fail(s->call, "unsupportedFilter",
+			                 "the filter has more than %d properties other than texts",
+			                 EMAIL_FILTER_MAX_TESTS);
 		c = new_email_condition(s, p->test);
 		c->is_negated = p->is_negated;
 		add_filter_operand(s, group, c);

@@ -11,6 +11,7 @@
 #include "uid_list.h"
 
 #define STRUCTURES_PER_VIEW 1024
+#define LOOKUP_WATCH_MS 250
 
 struct lookup_work {
 	struct mail_step step;
@@ -23,15 +24,11 @@ struct lookup_work {
 	/* On the loop. */
 	struct mail_user user;
 	struct loop_step turn;
+	struct timer *watch; /* ends a wait that nobody needs any more */
 	struct query *query;
 	struct column_fill fill;
 	struct prefetcher prefetcher;
 };
-
-static bool check_still_wanted(const struct email_search *s, struct mail_error *e)
-{
-	return !atomic_load(&s->call->task.is_abandoned) || mail_fail(e, MAIL_UNAVAILABLE, "the search was cancelled");
-}
 
 static void continue_lookup(void *arg);
 
@@ -43,21 +40,37 @@ static void queue_lookup(void *arg)
 	loop_step_queue(c->task.shard->loop, &w->turn, c->head.user, continue_lookup, w);
 }
 
+static void end_lookup(struct lookup_work *w, const struct mail_error *e)
+{
+	loop_step_cancel(&w->turn);
+	timer_free(&w->watch);
+	w->release(w);
+	mail_step_end(&w->step, e);
+}
+
 static void continue_lookup(void *arg)
 {
 	struct lookup_work *w = arg;
-	enum query_state state = QUERY_FAILED;
 	struct mail_error e;
 	struct fault why;
+	const enum query_state state = w->advance(w, &why);
 
-	if (check_still_wanted(w->search, &e) && (state = w->advance(w, &why)) == QUERY_FAILED)
-		(void)mail_fail_with(&e, &why);
-	if (state == QUERY_AGAIN)
+	if (state == QUERY_AGAIN) {
 		queue_lookup(w);
-	if (state == QUERY_AGAIN || state == QUERY_WAITS)
-		return;
-	w->release(w);
-	mail_step_end(&w->step, state == QUERY_FAILED ? &e : NULL);
+	} else if (state == QUERY_FAILED) {
+		(void)mail_fail_with(&e, &why);
+		end_lookup(w, &e);
+	} else if (state != QUERY_WAITS) {
+		end_lookup(w, NULL);
+	}
+}
+
+static void end_abandoned_lookup(void *arg)
+{
+	struct lookup_work *w = arg;
+
+	if (atomic_load(&w->search->call->task.is_abandoned))
+		end_lookup(w, &email_search_cancelled);
 }
 
 /* mail_step_fn. */
@@ -66,6 +79,8 @@ static void start_lookup(struct mail_step *step, const struct mail_user *u, mail
 	struct lookup_work *w = step->arg;
 
 	w->user = *u;
+	w->watch = timer_new(u->client->shard->loop, end_abandoned_lookup, w);
+	timer_start(w->watch, LOOKUP_WATCH_MS, LOOKUP_WATCH_MS);
 	queue_lookup(w);
 }
 
@@ -227,40 +242,56 @@ static bool look_up_column(struct email_search *s, struct email_lookup *l)
 
 /* ---- attachments ---- */
 
-static bool look_up_attachments(struct email_search *s, struct email_lookup *l, size_t from)
+/* Look at some messages from *AT on, in one view, and advance *AT. *REPAIRED is the last body that was repaired. */
+static bool look_up_some_attachments(struct jmap_call *c, struct email_lookup *l, size_t *at, lsn_t *repaired)
 {
-	struct message_reader reader = { .view = jmap_view(s->call), .mailbox = l->mailbox.id };
-	bool ok = reader.view != NULL;
+	struct message_reader reader = { .view = jmap_view(c), .mailbox = l->mailbox.id };
+	const size_t end = l->count - *at < STRUCTURES_PER_VIEW ? l->count : *at + STRUCTURES_PER_VIEW;
+	enum store_result result = STORE_OK;
+	struct message m = { 0 };
+	struct fault why;
 
-	for (size_t i = from; ok && i < l->count && i - from < STRUCTURES_PER_VIEW; i++) {
-		enum store_result result = STORE_NO_MAILBOX;
+	if (reader.view == NULL)
+		return false;
+	for (; *at < end; (*at)++) {
 		struct bytes structure;
-		struct message m;
-		struct fault why;
 
-		if (message_reader_get(&reader, l->uids[i], &m))
-			result = store_view_summary(reader.view, &m, &structure, &why);
+		result = message_reader_get(&reader, l->uids[*at], &m)
+		                 ? store_view_summary(reader.view, &m, &structure, &why)
+		                 : STORE_NO_MAILBOX;
 		if (result == STORE_OK)
-			l->values[i] = email_has_attachment(structure);
+			l->values[*at] = email_has_attachment(structure);
 		else if (result != STORE_NO_MAILBOX)
-			ok = jmap_body_fail(s->call, &why) != BLOB_FAILED;
+			break;
 	}
 	message_reader_end(&reader);
 	store_view_close(&reader.view);
-	return ok;
+	if (*at == end)
+		return true;
+	if (result != STORE_DAMAGED || *repaired == m.body) {
+		(void)jmap_body_fail(c, &why);
+		return false;
+	}
+	/* The next read shows whether it has worked. */
+	*repaired = m.body;
+	(void)jmap_body_repair(c, m.body);
+	return true;
+}
+
+static bool look_up_attachments(struct jmap_call *c, struct email_lookup *l)
+{
+	lsn_t repaired = 0;
+
+	for (size_t at = 0; at < l->count;) {
+		if (!email_search_is_wanted(c) || !look_up_some_attachments(c, l, &at, &repaired))
+			return false;
+	}
+	return true;
 }
 
 bool email_lookup_run(struct email_search *s, struct email_lookup *l)
 {
-	struct mail_error e;
-
-	if (l->fact != FACT_ATTACHMENT)
-		return l->fact < SORT_FACTS ? look_up_column(s, l) : look_up_text(s, l);
-	for (size_t from = 0; from < l->count; from += STRUCTURES_PER_VIEW) {
-		if (!check_still_wanted(s, &e))
-			return jmap_fail_with(s->call, &e);
-		if (!look_up_attachments(s, l, from))
-			return false;
-	}
-	return true;
+	if (l->fact == FACT_ATTACHMENT)
+		return look_up_attachments(s->call, l);
+	return email_search_is_wanted(s->call) && (l->fact < SORT_FACTS ? look_up_column(s, l) : look_up_text(s, l));
 }

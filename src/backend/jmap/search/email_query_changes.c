@@ -34,7 +34,7 @@ static void affect_thread(struct query_diff *d, uint32_t thread)
 {
 	struct email_search *s = d->search;
 	const struct ledger *l = s->ledger;
-	bool is_ascending;
+	bool is_ascending = false;
 	const bool knows_first = !s->uses_threads && email_search_is_by_arrival(s, &is_ascending);
 	uint32_t first = 0;
 
@@ -124,6 +124,9 @@ static bool report_diff(struct query_diff *d, const struct ledger_changes *chang
 	const bool needs_all = s->query.wants_total && total == SIZE_MAX;
 
 	affect_changed(d, changes);
+	/* An email that has come back may have a new date, so it no longer marks the end of what the client has. */
+	if (d->is_affected[d->up_to])
+		d->up_to = 0;
 	if (s->lacking == 0 && json_array_size(d->removed) > (size_t)s->query.max_changes)
 		return respond_with_diff(d, total);
 	count_expected(d);

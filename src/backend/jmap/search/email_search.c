@@ -7,6 +7,8 @@
 #define FIRST_PASS_FACTS 256 /* each further pass may ask for four times as many */
 #define GROWING_PASSES 10
 
+const struct mail_error email_search_cancelled = { .code = MAIL_NOT_MASTER, .why.what = "the search was cancelled" };
+
 static void release_email_search(struct email_search *s)
 {
 	for (size_t i = 0; i < EMAIL_FACTS; i++)
@@ -18,6 +20,11 @@ static void release_email_search(struct email_search *s)
 	arena_fini(&s->arena);
 }
 
+bool email_search_is_wanted(struct jmap_call *c)
+{
+	return !atomic_load(&c->task.is_abandoned) || jmap_fail_with(c, &email_search_cancelled);
+}
+
 static bool begin_search_pass(struct email_search *s)
 {
 	arena_fini(&s->arena);
@@ -26,7 +33,7 @@ static bool begin_search_pass(struct email_search *s)
 	s->results.count = s->lacking = 0;
 	s->pass++;
 	s->ledger = jmap_ledger(s->call);
-	return s->ledger != NULL;
+	return s->ledger != NULL && email_search_is_wanted(s->call);
 }
 
 bool email_search_run(struct email_search *s, email_pass_fn *run_pass)

@@ -15,6 +15,8 @@
 
 #define EMAIL_FILTER_MAX_TERMS 128 /* words and phrases */
 #define EMAIL_FILTER_MAX_SEARCHES 24
+#define EMAIL_FILTER_MAX_TESTS 256   /* properties other than texts; each is tested for every email */
+#define EMAIL_SEARCH_MAX_KEYWORDS 64 /* in the filter and the sort; each has tables as large as the ledger's */
 
 enum email_fact {
 	FACT_FROM, /* the values to sort by */
@@ -85,7 +87,7 @@ struct email_search {
 	bool uses_threads; /* it depends on the keywords of other emails */
 
 	const struct search_key *searches[EMAIL_FILTER_MAX_SEARCHES];
-	unsigned search_count, term_count;
+	unsigned search_count, term_count, test_count, keyword_count;
 
 	/* By the index of the email; owned. The columns are held by the call's arena. */
 	struct email_facts *facts;
@@ -108,6 +110,10 @@ typedef bool email_pass_fn(struct email_search *s);
 /* Read the filter, the sort and collapseThreads, and run passes until one lacks nothing. S has its call and its query,
  * and is otherwise zeroed. */
 bool email_search_run(struct email_search *s, email_pass_fn *run_pass);
+/* The error of an abandoned call. If the daemon is stopping, it makes the frontend send the call to the next master. */
+extern const struct mail_error email_search_cancelled;
+/* Fail the call with that if it is abandoned. */
+bool email_search_is_wanted(struct jmap_call *c);
 /* Whether the results are ordered by arrival alone, and so can be listed without looking at all emails. */
 bool email_search_is_by_arrival(const struct email_search *s, bool *is_ascending_r);
 /* The number of results, if the ledger has counted them; otherwise SIZE_MAX. */
@@ -157,6 +163,7 @@ struct email_lookup {
 	struct email_lookup *next;
 	unsigned fact;
 	struct query_mailbox mailbox;
+	struct bytes folder_id;
 	uint32_t *uids; /* ascending */
 	size_t count;
 

@@ -21,6 +21,11 @@ static const struct email_sort_property {
 	{ "someInThreadHaveKeyword", { .by = ORDER_BY_CONDITION, .condition.test = FILTER_SOME_IN_THREAD } },
 };
 
+static bool compares_texts(const struct email_comparator *by)
+{
+	return by->by == ORDER_BY_FACT && by->fact != FACT_SENT;
+}
+
 static bool read_email_comparator(struct email_search *s, const struct jmap_comparator *given,
                                   struct email_comparator *to)
 {
@@ -29,9 +34,9 @@ static bool read_email_comparator(struct email_search *s, const struct jmap_comp
 			continue;
 		*to = email_sort_properties[i].model;
 		to->is_ascending = given->is_ascending;
-		if (to->by == ORDER_BY_FACT && to->fact != FACT_SENT && given->collation == JMAP_OCTET)
-			return jmap_fail(s->call, "unsupportedSort",
-			                 "emails can only be sorted without regard to case");
+		if (compares_texts(to) && given->collation != JMAP_UNICODE_CASEMAP)
+			return jmap_fail(s->call, "unsupportedSort", "emails can only be sorted with the collation %s",
+			                 jmap_collation_names[JMAP_UNICODE_CASEMAP]);
 		return to->by != ORDER_BY_CONDITION ||
 		       email_keyword_read(s, "keyword", json_object_get(given->given, "keyword"), to->condition.test,
 		                          &to->condition);
@@ -72,7 +77,7 @@ static int compare_sort_values(const void *x, const void *y, void *values)
 }
 
 /* A column has ranks, but those of several columns cannot be compared. */
-static void rank_by_fact(struct email_search *s, unsigned fact, struct radix_item *items, struct radix_item *spare)
+static void rank_by_text(struct email_search *s, unsigned fact, struct radix_item *items, struct radix_item *spare)
 {
 	struct email_sort_value *values = s->values[fact];
 	const size_t count = s->results.count;
@@ -95,13 +100,34 @@ static void rank_by_fact(struct email_search *s, unsigned fact, struct radix_ite
 	}
 }
 
+/* In place of a missing date the column has the internal date, which can differ between the copies of an email. */
+static int64_t email_sent_at(const struct email_search *s, uint32_t email)
+{
+	const struct email_sort_value *v = &s->values[FACT_SENT][email];
+
+	return v->column->marks[v->row] != 0 ? s->ledger->emails[email].received : v->column->numbers[v->row];
+}
+
+/* BY does not compare texts. */
 static uint64_t email_sort_key(struct email_search *s, struct email_comparator *by, uint32_t email)
 {
 	const struct ledger_email *e = &s->ledger->emails[email];
 
 	if (by->by == ORDER_BY_CONDITION)
 		return email_meets(s, &by->condition, email);
-	return by->by == ORDER_BY_SIZE ? e->size : (uint64_t)e->received ^ 1ull << 63;
+	if (by->by == ORDER_BY_SIZE)
+		return e->size;
+	return (uint64_t)(by->by == ORDER_BY_FACT ? email_sent_at(s, email) : e->received) ^ 1ull << 63;
+}
+
+/* Whether an earlier comparator has the same fact, so that BY can decide nothing. */
+static bool repeats_sort_fact(const struct email_search *s, const struct email_comparator *by)
+{
+	for (const struct email_comparator *earlier = s->sort; by->by == ORDER_BY_FACT && earlier < by; earlier++) {
+		if (earlier->by == ORDER_BY_FACT && earlier->fact == by->fact)
+			return true;
+	}
+	return false;
 }
 
 void email_sort(struct email_search *s)
@@ -121,11 +147,12 @@ void email_sort(struct email_search *s)
 	for (size_t left = s->query.sort_count; left > 0; left--) {
 		struct email_comparator *by = &s->sort[left - 1];
 
-		if (by->by == ORDER_BY_FACT)
-			rank_by_fact(s, by->fact, items, spare);
+		if (repeats_sort_fact(s, by))
+			continue;
+		if (compares_texts(by))
+			rank_by_text(s, by->fact, items, spare);
 		for (size_t i = 0; i < count; i++) {
-			const uint64_t key = by->by == ORDER_BY_FACT ? items[i].key
-			                                             : email_sort_key(s, by, items[i].value);
+			const uint64_t key = compares_texts(by) ? items[i].key : email_sort_key(s, by, items[i].value);
 
 			items[i].key = by->is_ascending ? key : ~key;
 		}

@@ -18,6 +18,7 @@ struct snippet_terms {
 struct snippet_source {
 	json_t *id;
 	struct body_handle body;
+	uint64_t size;
 	bool has_body;
 };
 
@@ -68,6 +69,7 @@ static bool find_snippet_sources(struct jmap_call *c, json_t *ids, struct snippe
 			continue;
 		}
 		source.has_body = body_of(finder.view, &m, &source.body, &why) == BODY_OK;
+		source.size = m.size;
 		sources[(*count_r)++] = source;
 	}
 	email_finder_end(&finder);
@@ -75,15 +77,33 @@ static bool find_snippet_sources(struct jmap_call *c, json_t *ids, struct snippe
 	return !jmap_has_failed(c);
 }
 
+static uint64_t snippet_read_bytes(const struct snippet_terms *t)
+{
+	return t->body_count > 0 ? SNIPPET_MAX_READ_BYTES : BODY_BLOCK;
+}
+
+/* Each term is sought in all that is read. */
+static bool check_snippet_work(struct jmap_call *c, const struct snippet_terms *t, const struct snippet_source *sources,
+                               size_t count)
+{
+	const size_t terms = t->body_count > t->subject_count ? t->body_count : t->subject_count;
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < count; i++)
+		bytes += sources[i].size < snippet_read_bytes(t) ? sources[i].size : snippet_read_bytes(t);
+	return bytes * terms <= JMAP_MAX_READ_BYTES ||
+	       jmap_fail(c, "requestTooLarge", "these emails are too large for so many words: ask for fewer");
+}
+
 static json_t *new_search_snippet(const struct jmap_call *c, const struct snippet_terms *t,
                                   const struct snippet_source *source)
 {
-	const struct body_range range = { 0, t->body_count > 0 ? SNIPPET_MAX_READ_BYTES : BODY_BLOCK };
+	const struct body_range range = { 0, snippet_read_bytes(t) };
 	json_t *subject = NULL, *preview = NULL;
 	struct buffer message = { 0 }, html = { 0 };
 	struct fault why;
 
-	if (source->has_body && t->subject_count + t->body_count > 0 && !atomic_load(&c->task.is_abandoned) &&
+	if (source->has_body && t->subject_count + t->body_count > 0 &&
 	    body_read_blocking(&source->body, range, &message, &why) == BODY_OK) {
 		if (mime_subject_snippet(mime_header_of(buffer_bytes(&message)), t->in_subject, t->subject_count,
 		                         &html))
@@ -125,12 +145,15 @@ bool jmap_search_snippet_get(struct jmap_call *c, const struct jmap_type *type)
 	if (ids == NULL)
 		return jmap_fail(c, "invalidArguments", "\"emailIds\" is missing");
 	sources = arena_array(&c->task.arena, json_array_size(ids) + 1, sizeof(*sources));
-	if (!find_snippet_sources(c, ids, sources, &count, not_found))
+	if (!find_snippet_sources(c, ids, sources, &count, not_found) || !check_snippet_work(c, &terms, sources, count))
 		return false;
-	list = json_array();
-	for (size_t i = 0; i < count; i++)
+	list = jmap_keep(c, json_array());
+	for (size_t i = 0; i < count; i++) {
+		if (!email_search_is_wanted(c))
+			return false;
 		(void)json_array_append_new(list, new_search_snippet(c, &terms, &sources[i]));
+	}
 	return jmap_respond(c, NULL,
-	                    json_pack("{s:o, s:O?}", "list", list, "notFound",
+	                    json_pack("{s:O, s:O?}", "list", list, "notFound",
 	                              json_array_size(not_found) > 0 ? not_found : NULL));
 }

@@ -7,8 +7,9 @@ import pytest
 
 from calendars import DAV, listed, types_of
 from cyrus_murder import available
-from mixed_cluster import mixed  # noqa: F401
-from roost import ROOST, wait_for
+from mixed_cluster import ended, mixed  # noqa: F401
+from mta import Smtp
+from roost import ROOST, reload, wait_for
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
 EVENT = ('Content-Type: text/calendar\r\nContent-Disposition: attachment; filename="e.ics"\r\n\r\nBEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:x\r\n'
@@ -55,3 +56,32 @@ def test_a_user_with_jmap_uploads_moves_to_cyrus(mixed):  # noqa: F811
     m.move("bob", "backendb")
     wait_for(lambda: m.servers_of("bob") == {"backendb"}, "Cyrus has the user")
     assert "LAST_UID 2" in m.say("cyrus", 'SYNCGET MAILBOXES ("user.bob.#jmap")', at_cyrus=True)
+
+
+def test_a_user_moves_to_cyrus_once_no_submission_waits(mixed):  # noqa: F811
+    m, mta, numbers = mixed, Smtp(), iter(range(1, 100))
+    m.make("thread")
+    reload(m.master(), smtp_backend="host", smtp_host=mta.address, smtp_helo_name="mail.example.org")
+    account = wait_for(lambda: re.search(r"\b[0-9a-f]{32}\b", ended(m.begin("show", "thread", "--json"))), "the user has an account")[0]
+
+    def call(method, **arguments):
+        head = json.dumps({"user": "thread", "userId": account, "peer": "", "accountId": "a", "root": "user.thread", "method": method,
+                           "arguments": {"accountId": "a", **arguments}, "time": 0, "attempt": 0, "number": next(numbers), "lane": "5d" * 16})
+        return m.say("murder", f"XJMAP CALL {{{len(head)}+}}\r\n{head} ~{{0+}}\r\n")
+
+    def found(name, text):
+        return re.search(f'"{name}":"([^"]+)"', text)[1]
+    identity = call("Identity/get")
+    address = found("email", identity)
+    draft = f"From: {address}\r\n\r\nText\r\n"
+    fetched = m.say("thread", f"APPEND INBOX {{{len(draft)}+}}\r\n{draft}", "EXAMINE INBOX", "FETCH * EMAILID")
+    submission = found("id", call("EmailSubmission/set", create={"k": {
+        "identityId": found("id", identity), "emailId": re.search(r"EMAILID \((.*?)\)", fetched)[1],
+        "envelope": {"mailFrom": {"email": address, "parameters": {"HOLDFOR": "3600"}}, "rcptTo": [{"email": "ann@example.net"}]}}}))
+    assert "waiting to be sent" in m.move("thread", "backendb", status=1)
+    call("EmailSubmission/set", update={submission: {"undoStatus": "canceled"}})
+    wait_for(lambda: "waiting to be sent" not in m.say("admin", "XFERCHECK user/thread"), "the job is gone")
+    m.move("thread", "backendb")
+    wait_for(lambda: m.servers_of("thread") == {"backendb"}, "Cyrus has the user")
+    assert "MBOXTYPE s" in m.say("cyrus", 'SYNCGET MAILBOXES ("user.thread.#jmapsubmission")', at_cyrus=True) and not mta.mails()
+    mta.close()

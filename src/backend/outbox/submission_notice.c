@@ -24,8 +24,8 @@ static struct bytes status_code_of_reply(const char *reply)
 	return dots == 2 && digits >= 3 && dots + digits == code.n ? code : BYTES_LIT("5.0.0");
 }
 
-void submission_notice_write(struct buffer *to, const json_t *job, const char *unique, const char *server,
-                             struct bytes message, int64_t now)
+void submission_notice_write(struct buffer *to, const json_t *job, bool is_recovered, const char *unique,
+                             const char *server, struct bytes message, int64_t now)
 {
 	const json_t *object = json_object_get(job, SUBMISSION_OBJECT), *recipient;
 	const json_t *failed = json_object_get(job, SUBMISSION_UNREPORTED);
@@ -39,14 +39,14 @@ void submission_notice_write(struct buffer *to, const json_t *job, const char *u
 	compose_date(to, now, 0);
 	buffer_addf(
 		to,
-		"\r\nFrom: Mail Delivery System <postmaster@%.*s>\r\nTo: %.*s\r\nSubject: Your message was not delivered\r\n"
+		"\r\nFrom: Mail Delivery System <postmaster@%.*s>\r\nTo: %.*s\r\nSubject: Your message was %snot delivered\r\n"
 		"Message-ID: <%s@%s>\r\nAuto-Submitted: auto-replied\r\nMIME-Version: 1.0\r\n"
 		"Content-Type: multipart/report; report-type=delivery-status;\r\n boundary=\"%s\"\r\n%s\r\n",
-		BYTES_FMT(domain), BYTES_FMT(sender), unique, server, unique, encoding);
+		BYTES_FMT(domain), BYTES_FMT(sender), is_recovered ? "perhaps " : "", unique, server, unique, encoding);
 	buffer_addf(to,
 	            "--%s\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n"
-	            "Your message could not be delivered to these recipients:\r\n",
-	            unique);
+	            "Your message %s delivered to these recipients:\r\n",
+	            unique, is_recovered ? "may not have been" : "could not be");
 	json_array_foreach (failed, i, recipient)
 		buffer_addf(to, "\r\n%s\r\n    %s\r\n", json_string_value(recipient),
 		            reply_for_recipient(object, recipient));

@@ -24,7 +24,7 @@ int64_t submission_work(struct outbox *o, mailbox_id_t mailbox, struct submissio
 
 /* submission_notice.c: append a delivery status notification (RFC 3464) about the unreported recipients of JOB. UNIQUE
  * is a token that MESSAGE does not contain. MESSAGE may be empty. */
-void submission_notice_write(struct buffer *to, const json_t *job, const char *unique, const char *server,
-                             struct bytes message, int64_t now);
+void submission_notice_write(struct buffer *to, const json_t *job, bool is_recovered, const char *unique,
+                             const char *server, struct bytes message, int64_t now);
 
 #endif

@@ -1,33 +1,40 @@
-/* submission_store.c - each value is a time as u64le, and then JSON, so that finding the next job parses nothing. */
+/* submission_store.c - each value is a time, a UIDVALIDITY and then JSON, so that finding the next job parses nothing.
+ */
 #include "submission_store.h"
 
 #include "arena_grow.h"
 #include "cursor.h"
+#include "imap_flags.h"
 #include "jmap_json.h"
 
 /* Add the attributes of the message M, or those of the mailbox itself if M is zeroed. */
-static bool add_submission_entries(struct store_view *v, mailbox_id_t mailbox, const struct message *m, struct arena *a,
-                                   struct submission_list *list, size_t *capacity)
+static bool add_submission_entries(struct store_view *v, const struct mailbox *mailbox, const struct message *m,
+                                   struct arena *a, struct submission_list *list, size_t *capacity)
 {
 	struct view_attributes it;
 	struct attribute of;
 
-	store_view_attributes(v, mailbox, m->uid, BYTES_LIT(SUBMISSION_USER), &it);
+	store_view_attributes(v, mailbox->id, m->uid, BYTES_LIT(SUBMISSION_USER), &it);
 	while (view_attributes_next(&it, &of)) {
 		struct cursor c = cursor_of(of.value);
+		struct submission_entry e = { .id = arena_copy(a, of.name), .message = *m };
 		uint64_t time;
 
-		if (!cursor_u64le(&c, &time))
+		if (!cursor_u64le(&c, &time) || !cursor_u32le(&c, &e.uidvalidity))
 			continue;
+		e.json = arena_copy(a, cursor_rest(&c));
+		/* Salvage flags its messages. */
+		e.is_recovered = m->uid != 0 &&
+		                 (e.uidvalidity != mailbox->uidvalidity || (m->flags & IMAP_FLAG_FLAGGED) != 0);
+		e.time = e.is_recovered ? 0 : (int64_t)time;
 		list->at = arena_grow(a, list->at, list->count, capacity, sizeof(*list->at));
-		list->at[list->count++] = (struct submission_entry){ arena_copy(a, of.name), (int64_t)time,
-			                                             arena_copy(a, cursor_rest(&c)), *m };
+		list->at[list->count++] = e;
 	}
 	view_attributes_end(&it);
 	return it.result == STORE_OK;
 }
 
-bool submissions_read(struct store_view *v, mailbox_id_t mailbox, struct arena *a, struct submissions *all_r,
+bool submissions_read(struct store_view *v, const struct mailbox *mailbox, struct arena *a, struct submissions *all_r,
                       struct fault *why)
 {
 	size_t record_capacity = 0, job_capacity = 0;
@@ -35,9 +42,9 @@ bool submissions_read(struct store_view *v, mailbox_id_t mailbox, struct arena *
 	struct view_messages it;
 	bool ok;
 
-	*all_r = (struct submissions){ .mailbox = mailbox };
+	*all_r = (struct submissions){ .mailbox = mailbox->id };
 	ok = add_submission_entries(v, mailbox, &m, a, &all_r->records, &record_capacity);
-	store_view_messages(v, mailbox, 1, &it);
+	store_view_messages(v, mailbox->id, 1, &it);
 	while (ok && view_messages_next(&it, &m))
 		ok = add_submission_entries(v, mailbox, &m, a, &all_r->jobs, &job_capacity);
 	view_messages_end(&it);
@@ -75,17 +82,18 @@ json_t *submission_status(const char *delivered, const char *smtp_reply)
 	return json_pack("{ssssss}", "smtpReply", smtp_reply, "delivered", delivered, "displayed", "unknown");
 }
 
-struct attribute_change *submission_attribute(struct bytes id, int64_t time, const json_t *value, struct arena *a)
+struct attribute_change *submission_attribute(struct submission_entry e, const json_t *value, struct arena *a)
 {
 	struct attribute_change *change = arena_alloc(a, sizeof(*change));
 	struct buffer text = { 0 };
 
 	if (value != NULL) {
-		buffer_add_u64le(&text, (uint64_t)time);
+		buffer_add_u64le(&text, (uint64_t)e.time);
+		buffer_add_u32le(&text, e.uidvalidity);
 		jmap_json_write(&text, value);
 	}
 	*change = (struct attribute_change){ .user = BYTES_LIT(SUBMISSION_USER),
-		                             .name = id,
+		                             .name = e.id,
 		                             .value = arena_copy(a, buffer_bytes(&text)),
 		                             .is_set = value != NULL };
 	buffer_fini(&text);
@@ -96,6 +104,7 @@ struct attribute_change *submission_attribute(struct bytes id, int64_t time, con
 struct intent *submission_job_intent(mailbox_id_t mailbox, const struct submission_entry *job, int64_t due,
                                      const json_t *value, struct arena *a)
 {
+	const struct submission_entry changed = { .id = job->id, .time = due, .uidvalidity = job->uidvalidity };
 	struct uid_range *uid = arena_alloc(a, sizeof(*uid));
 	struct intent *in = arena_alloc(a, sizeof(*in));
 
@@ -107,7 +116,7 @@ struct intent *submission_job_intent(mailbox_id_t mailbox, const struct submissi
 		                              .uid_count = 1,
 		                              .is_conditional = true,
 		                              .unchanged_since = job->message.modseq,
-		                              .changes = { submission_attribute(job->id, due, value, a), 1, 0 } } };
+		                              .changes = { submission_attribute(changed, value, a), 1, 0 } } };
 	return in;
 }
 

@@ -4,7 +4,10 @@
  * A *job* is a message there that has yet to be sent, with an attribute that is named by the submission's id. It is
  * only changed on condition that its modseq is the same, which decides between sending and cancelling. When a job is
  * over, it is replaced by a *record*: an attribute of the mailbox. If an id has both, the record is the one that
- * clients see. */
+ * clients see.
+ *
+ * A job is *recovered* if a restore or a salvage has brought it back. It may have been sent or canceled in the history
+ * that was lost, so it is never sent. */
 #ifndef ROOST_BACKEND_OUTBOX_SUBMISSION_STORE_H
 #define ROOST_BACKEND_OUTBOX_SUBMISSION_STORE_H
 
@@ -27,6 +30,8 @@ struct submission_entry {
 	int64_t time;           /* when a job is due, or when a record was written */
 	struct bytes json;      /* a record without an "id" stands for a destroyed submission */
 	struct message message; /* of a job; its internal date is the time of its release */
+	uint32_t uidvalidity;   /* of the mailbox when the job was added; a restore changes the mailbox's */
+	bool is_recovered;
 };
 
 struct submission_list {
@@ -40,7 +45,7 @@ struct submissions {
 };
 
 /* Read all of MAILBOX into A. Messages that are no jobs, such as those from Cyrus, are left out. False with WHY. */
-bool submissions_read(struct store_view *v, mailbox_id_t mailbox, struct arena *a, struct submissions *all_r,
+bool submissions_read(struct store_view *v, const struct mailbox *mailbox, struct arena *a, struct submissions *all_r,
                       struct fault *why);
 bool submission_is_job(struct store_view *v, mailbox_id_t mailbox, uint32_t uid);
 /* NULL: there is none. */
@@ -52,8 +57,8 @@ json_t *submission_status(const char *delivered, const char *smtp_reply);
 
 /* The following results live in A. */
 
-/* The attribute of a job or of a record. VALUE NULL: it is removed. */
-struct attribute_change *submission_attribute(struct bytes id, int64_t time, const json_t *value, struct arena *a);
+/* The attribute of a job or of a record, with the id, time and UIDVALIDITY of E. VALUE NULL: it is removed. */
+struct attribute_change *submission_attribute(struct submission_entry e, const json_t *value, struct arena *a);
 /* Give JOB that VALUE, unless it has changed since it was read: then the answer has no UIDs. */
 struct intent *submission_job_intent(mailbox_id_t mailbox, const struct submission_entry *job, int64_t due,
                                      const json_t *value, struct arena *a);

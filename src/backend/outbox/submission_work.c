@@ -7,9 +7,11 @@
  *  4. If no recipient is left, the record is written and the message is expunged. */
 #include <stdlib.h>
 
+#include "account_history.h"
 #include "account_login.h"
 #include "body.h"
 #include "clock.h"
+#include "hidden_names.h"
 #include "jmap_json.h"
 #include "log.h"
 #include "move_gate.h"
@@ -20,7 +22,7 @@
 
 #define SUBMISSION_MAX_PAUSE_S 256
 #define SUBMISSION_RECHECK_S 3600
-/* A job that is found this long after its expiry, as in a restored backup, is not tried any more. */
+/* A job that is found this long after its expiry, as after `roost undelete`, is not tried any more. */
 #define SUBMISSION_STALE_S 3600
 
 #define SUBMISSION_RECORD_LIFE_S (7 * 86400)
@@ -33,7 +35,7 @@ struct submission_run {
 	struct outbox *outbox;
 	struct arena arena;
 	struct submissions all;
-	struct bytes user;
+	struct bytes root, user;
 	struct fault why;
 
 	struct submission_entry *job;
@@ -103,7 +105,9 @@ static bool sender_is_enabled(struct submission_run *r)
 {
 	struct registry_txn *t = registry_read();
 	struct account account;
-	const bool ok = !account_by_exact_name(t, r->user, &account) || account_check_enabled(&account, &r->why);
+	const bool ok = history_holder(t, r->outbox->backend->cfg, r->root, &account)
+	                        ? account_check_enabled(&account, &r->why)
+	                        : fault_set(&r->why, FAULT_TRANSIENT, "the user's account cannot be found");
 
 	registry_end(&t);
 	return ok;
@@ -118,6 +122,10 @@ static int64_t submission_overdue_s(const struct submission_run *r)
 
 static enum attempt send_submission(struct submission_run *r, struct outgoing *mail)
 {
+	if (r->job->is_recovered) {
+		(void)fault_set(&r->why, FAULT_OPERATOR, "it was restored or salvaged");
+		return ATTEMPT_REFUSED;
+	}
 	if (submission_overdue_s(r) >= SUBMISSION_STALE_S) {
 		(void)fault_set(&r->why, FAULT_OPERATOR, "it was found too late");
 		return ATTEMPT_LATER;
@@ -146,6 +154,10 @@ static enum attempt note_recipient_result(struct submission_run *r, struct bytes
 		delivered = "no";
 		reply = result.attempt == ATTEMPT_REFUSED ? "554 5.0.0 The mail server has refused the message"
 		                                          : "554 5.4.7 The message could not be sent in time";
+		if (r->job->is_recovered) {
+			delivered = "unknown";
+			reply = "554 5.3.0 The message was recovered after a failure of the server, and may have been sent before";
+		}
 		if (json_object_get(r->value, SUBMISSION_UNREPORTED) == NULL)
 			(void)json_object_set_new(r->value, SUBMISSION_UNREPORTED, json_array());
 		(void)json_array_append_new(json_object_get(r->value, SUBMISSION_UNREPORTED), json_string(key));
@@ -225,7 +237,8 @@ static bool file_submission_notice(struct submission_run *r)
 	enum attempt result;
 
 	(void)load_submitted_text(r);
-	submission_notice_write(&notice, r->value, id, r->outbox->backend->server, buffer_bytes(&r->text), now);
+	submission_notice_write(&notice, r->value, r->job->is_recovered, id, r->outbox->backend->server,
+	                        buffer_bytes(&r->text), now);
 	words[XFILE_MESSAGE] = buffer_bytes(&notice);
 	result = outbox_file(r->outbox, words, &r->arena, &r->why);
 	buffer_fini(&notice);
@@ -254,7 +267,8 @@ static bool expunge_submission(struct submission_run *r)
 /* If the user has destroyed the submission, the record of that stays. */
 static bool finish_submission(struct submission_run *r)
 {
-	const struct attribute_change *record = submission_attribute(r->job->id, clock_wall_s(), r->object, &r->arena);
+	const struct submission_entry e = { .id = r->job->id, .time = clock_wall_s() };
+	const struct attribute_change *record = submission_attribute(e, r->object, &r->arena);
 	struct intent *in = submission_record_intent(untagged(r->all.mailbox), record, 1, &r->arena);
 
 	in->attribute.only_new = true;
@@ -262,13 +276,15 @@ static bool finish_submission(struct submission_run *r)
 	       expunge_submission(r);
 }
 
-/* A salvage can bring a second job for one submission. */
+/* Whether the job has a record or, after a salvage, is the second job of its submission. */
 static bool submission_is_over(const struct submission_run *r)
 {
 	json_t *record = submission_parse(submission_find(&r->all.records, r->job->id));
-	const bool is_over = json_object_get(record, "id") != NULL;
+	bool is_over = json_object_get(record, "id") != NULL;
 
 	json_decref(record);
+	for (size_t i = 0; r->job->is_recovered && !is_over && i < r->all.jobs.count; i++)
+		is_over = &r->all.jobs.at[i] != r->job && bytes_equal(r->all.jobs.at[i].id, r->job->id);
 	return is_over;
 }
 
@@ -309,11 +325,19 @@ static void remove_old_submissions(struct submission_run *r, int64_t now)
 
 		if ((i >= max || age >= SUBMISSION_RECORD_LIFE_S) &&
 		    submission_find(&r->all.jobs, records->at[i].id) == NULL)
-			removals[count++] = *submission_attribute(records->at[i].id, 0, NULL, &r->arena);
+			removals[count++] = *submission_attribute(records->at[i], NULL, &r->arena);
 	}
 	if (count > 0)
 		(void)commit_submission(r,
 		                        submission_record_intent(untagged(r->all.mailbox), removals, count, &r->arena));
+}
+
+/* A tree that has become a folder, as by `roost quarantine release --user`, keeps its hidden mailboxes. Its mail must
+ * not be sent for the new owner. */
+static bool is_users_submission_mailbox(const struct mailbox *m)
+{
+	return !names_is_moving(m->name) && !names_is_deleted(m->name, NULL, NULL) &&
+	       hidden_is_mailbox(m->name, m->acl) && names_is_user_root(names_above(m->name));
 }
 
 /* NO_MAILBOX: it is deleted, or not this server's. */
@@ -323,21 +347,19 @@ static enum attempt load_submissions(struct submission_run *r, mailbox_id_t id)
 	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
 	struct store_view *v = backend_view(b, &r->why);
 	struct buffer user = { 0 };
-	struct bytes name = BYTES_NONE;
 	struct mailbox m;
 	enum store_result result = v != NULL ? store_view_mailbox_by_id(v, id, &m, &r->why) : STORE_FAILED;
 
-	if (result == STORE_OK &&
-	    (names_is_moving(m.name) || names_is_deleted(m.name, NULL, NULL) || !names_owner(&names, m.name, &user)))
+	if (result == STORE_OK && (!is_users_submission_mailbox(&m) || !names_owner(&names, m.name, &user)))
 		result = STORE_NO_MAILBOX;
-	if (result == STORE_OK && submissions_read(v, id, &r->arena, &r->all, &r->why))
-		name = arena_copy(&r->arena, m.name);
+	if (result == STORE_OK && submissions_read(v, &m, &r->arena, &r->all, &r->why))
+		r->root = arena_copy(&r->arena, names_above(m.name));
 	store_view_close(&v);
 	r->user = arena_copy(&r->arena, buffer_bytes(&user));
 	buffer_fini(&user);
 	if (result == STORE_NO_MAILBOX)
 		return ATTEMPT_NO_MAILBOX;
-	return name.n > 0 && !move_gate_has_moved(b, name) ? ATTEMPT_DONE : ATTEMPT_LATER;
+	return r->root.n > 0 && !move_gate_has_moved(b, r->root) ? ATTEMPT_DONE : ATTEMPT_LATER;
 }
 
 static int64_t work_on_submissions(struct submission_run *r, struct submission_backlog *backlog)

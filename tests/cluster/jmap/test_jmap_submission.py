@@ -1,5 +1,6 @@
 """Submissions across outages, failovers, moves, renames and deletions, and the limits on sending."""
 import concurrent.futures
+import shutil
 
 import pytest
 
@@ -7,7 +8,7 @@ from jmap import JmapCluster, message
 from mta import Program, Smtp, SmtpSession
 from roost import reload, status, wait_for
 from sending import Sender, envelope
-from tools import tool
+from tools import run_on, tool
 
 
 @pytest.fixture(scope="module", name="m")
@@ -35,32 +36,9 @@ def command(m, *words):
     assert code == 0, output
 
 
-def test_held_mail_is_sent_once_after_a_failover_a_move_and_a_rename(m, new_sender):
-    """The MTA is down until then, so no timing matters. The users make no request that could wake the new masters."""
-    stays, moves, renamed, deleted, cancels = senders = [new_sender("backenda") for _ in range(5)]
-    m.mta.set_down(True)
-    ids = {s: s.submit(hold=3600 if s is cancels else 1) for s in senders}
-    master = wait_for(m.in_sync_master, "the pair is in sync")
-    wait_for(lambda: stays.get(ids[stays])["deliveryStatus"][stays.to]["smtpReply"] == "451 down" and status(master)["outbox_jobs"] == 4, "the MTA defers")
-    master.kill()
-    master.start()
-    wait_for(m.in_sync_master, "the pair is in sync again")
-    new_name = m.new_name()
-    for words in ["move", moves.user.name, "backendb"], ["move", cancels.user.name, "backendb"], ["delete", deleted.user.name]:
-        command(m, *words)
-    command(m, "rename", renamed.user.name, new_name + "-renamed")
-    assert cancels.cancel(ids[cancels]) is None
-    m.mta.set_down(False)
-    for s in stays, moves, renamed:
-        s.wait_for_mail()
-    wait_for(lambda: not any(status(d)["outbox_jobs"] for d in m.members.values()), "no job is left")
-    assert [len(s.sent()) for s in senders] == [1, 1, 1, 0, 0]
-    assert [s.get(ids[s])["undoStatus"] for s in (stays, moves, cancels)] == ["final", "final", "canceled"]
-
-
-def test_a_call_that_is_resent_creates_each_submission_once(m, new_sender):
-    s = new_sender("backenda")
-    draft, master = s.draft(), wait_for(m.in_sync_master, "the pair is in sync")
+def fail_over_during_a_call(master, s):
+    """The call is resent, and creates each submission once."""
+    draft = s.draft()
     arguments = {"create": {f"k{n}": s.new(draft, hold=3600) for n in range(201)}, "onSuccessDestroyEmail": ["#k0"]}
     logged = len(master.text())
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -71,7 +49,49 @@ def test_a_call_that_is_resent_creates_each_submission_once(m, new_sender):
     master.start()
     assert {key: error["type"] for key, error in result["notCreated"].items()} == {"k200": "overQuota"} and emails["destroyed"] == [draft]
     assert sorted(s.user.call("EmailSubmission/query")["ids"]) == sorted(created["id"] for created in result["created"].values())
+
+
+def test_held_mail_is_sent_once_after_a_failover_a_move_and_a_rename(m, new_sender):
+    """The MTA is down until then, so no timing matters. The users make no request that could wake the new masters."""
+    stays, moves, renamed, deleted, cancels, filed = senders = [new_sender("backenda") for _ in range(6)]
+    m.mta.set_down(True)
+    ids = {s: s.submit(hold=3600 if s is cancels else 1) for s in senders}
+    master = wait_for(m.in_sync_master, "the pair is in sync")
+    wait_for(lambda: stays.get(ids[stays])["deliveryStatus"][stays.to]["smtpReply"] == "451 down" and status(master)["outbox_jobs"] == 5, "the MTA defers")
+    fail_over_during_a_call(master, new_sender("backenda"))
     wait_for(m.in_sync_master, "the pair is in sync again")
+    new_name = m.new_name()
+    for words in ["move", moves.user.name, "backendb"], ["move", cancels.user.name, "backendb"], ["delete", deleted.user.name]:
+        command(m, *words)
+    command(m, "rename", renamed.user.name, new_name + "-renamed")
+    m.admin(f'RENAME "user/{filed.user.name}/#jmapsubmission" "user/{filed.user.name}/Recovered/#jmapsubmission"')  # as a released copy has it
+    assert cancels.cancel(ids[cancels]) is None
+    m.mta.set_down(False)
+    for s in stays, moves, renamed:
+        s.wait_for_mail()
+    wait_for(lambda: not any(status(d)["outbox_jobs"] for d in m.members.values()), "no job is left")
+    assert [len(s.sent()) for s in senders] == [1, 1, 1, 0, 0, 0]
+    assert [s.get(ids[s])["undoStatus"] for s in (stays, moves, cancels)] == ["final", "final", "canceled"]
+
+
+def test_a_restored_server_sends_nothing(m, new_sender):
+    """RFC 8621 section 7: what was canceled or sent after the backup stays so."""
+    s, backend = new_sender("backendb"), m.members["backendb1"]
+    m.mta.set_down(True)
+    due, later = s.submit(), s.submit(hold=3600)
+    run_on(backend, "backup", m.dir + "/backup")
+    assert s.cancel(later) is None
+    m.mta.set_down(False)
+    s.wait_until_final(due)
+    s.user.own_imap.close()
+    s.user.own_imap = None
+    backend.kill()
+    shutil.rmtree(backend.values["configdirectory"])
+    run_on(backend, "restore", "--from", m.dir + "/backup")
+    backend.start()
+    assert [s.wait_until_final(one)["deliveryStatus"][s.to]["delivered"] for one in (due, later)] == ["unknown"] * 2
+    wait_for(lambda: len(s.notices()) == 2, "the user has the notices")
+    assert len(s.sent()) == 1 and "perhaps" in s.notices()[0]["Subject"]
 
 
 class SpamFilter(SmtpSession):

@@ -66,7 +66,8 @@ def test_an_alias_is_an_identity_while_it_reaches_the_user(s):
 
 def test_sending(s):
     """Sections 7 and 7.5: the derived envelope, sendAt, no Bcc, and one implicit Email/set after the response."""
-    draft = s.draft(Cc=f'Team: {s.to}, "a b"@example.net;', Bcc="secret@example.net,\r\n more@example.net", Date=None, Message_ID=None)
+    draft = s.draft(From=f'"ann@work" (a@b) <{s.address}>', Resent_bcc="secret@example.com",
+                    Cc=f'Team: {s.to}, "a b"@example.net;', Bcc="secret@example.net,\r\n more@example.net", Date=None, Message_ID=None)
     s.user.imap("CREATE Sent")
     state, began = s.user.call("EmailSubmission/get")["state"], int(time.time())
     first, second = s.user.responses(("EmailSubmission/set", {
@@ -94,11 +95,21 @@ def test_refusals(s, new_user):
         "status": (s.new(draft, undoStatus="canceled"), "invalidProperties", "undoStatus"),
         "no from": (s.new(s.draft(From=None)), "invalidEmail", "from"),
         "two froms": (s.new(s.draft(FROM=other.address)), "invalidEmail", "from"),
-        "two senders": (s.new(s.draft(Sender=f"{s.address}, {s.address}")), "invalidEmail", "sender"),
+        "two senders": (s.new(s.draft(Sender=f"{s.address}, {other.address}")), "invalidEmail", "sender"),
         "single CR": (s.new(s.draft(X_Note=f"a\rFrom: {other.address}")), "invalidEmail", "headers"),
         "from": (s.new(s.draft(From=f"{s.address} <{other.address}>")), "forbiddenFrom"),
         "second author": (s.new(s.draft(From=f"{s.address}, {other.address}", Sender=s.address)), "forbiddenFrom"),
         "sender": (s.new(s.draft(Sender=other.address)), "forbiddenFrom"),
+        "resent": (s.new(s.draft(Resent_From=other.address)), "forbiddenFrom"),
+        "group": (s.new(s.draft(From=f"Us: {other.address.upper()};")), "forbiddenFrom"),
+        "unquoted name": (s.new(s.draft(From=f"{other.address} <{s.address}>")), "forbiddenFrom"),
+        "in brackets": (s.new(s.draft(From=f"<{s.address} {other.address}>")), "forbiddenFrom"),
+        "joined": (s.new(s.draft(From=f"<{s.user.name}+ {other.address}>")), "forbiddenFrom"),
+        "no domain": (s.new(s.draft(From=f'"{s.address}"')), "forbiddenFrom"),
+        "far behind": (s.new(s.draft(From=s.address + ("\r\n " + "," * 900) * 12 + other.user.name)), "forbiddenFrom"),
+        "encoded": (s.new(s.draft(From=s.address.replace("@", "+=?utf-8?q?=0Aann=40example.org=00?=@"))), "forbiddenFrom"),
+        "mbox line": (s.new(s.user.append(b"From ann@example.org 12:00\r\n" + message(From=s.address))), "invalidEmail", "headers"),
+        "long": (s.new(s.draft(To="x" * 100000)), "invalidRecipients"),
         "mail from": (s.new(draft, envelope=envelope(other.address, s.to)), "forbiddenMailFrom"),
         "null sender": (s.new(draft, envelope=envelope("", s.to)), "forbiddenMailFrom"),
         "nobody": (s.new(s.draft(To=None)), "noRecipients"),
@@ -111,29 +122,29 @@ def test_refusals(s, new_user):
     given.update({f"envelope {n}": (s.new(draft, envelope=e), "invalidProperties", "envelope") for n, e in enumerate(envelopes)})
     (_, result, _), = s.user.responses(("EmailSubmission/set", {"create": {k.replace(" ", "-"): v[0] for k, v in given.items()}, "onSuccessDestroyEmail": ["#many"]}))
     assert errors(result["notCreated"]) == {k.replace(" ", "-"): v[1:] for k, v in given.items()}
+    assert len(result["notCreated"]["long"]["invalidRecipients"][0]) < 300
     assert result["notCreated"]["many"]["maxRecipients"] == 100
     assert result["notCreated"]["invalid"]["invalidRecipients"] == ["bob", "a@b>\r\nRCPT TO:<c@d"]
     assert s.user.error("EmailSubmission/set", create={"k": s.new(draft)}, onSuccessUpdateEmail={"#k": 1}) == "invalidArguments"
+    other.user.imap(f"SETACL INBOX {s.user.name} lrswipkxtea")
+    for method in "Identity/get", "EmailSubmission/set", "VacationResponse/get", "MDN/send":
+        wait_for(lambda m=method: s.user.error(m, accountId=other.user.account) == "accountNotSupportedByMethod", "a guest cannot send")
     s.cluster.admin(f"SETQUOTA user/{s.user.name} (STORAGE 1)")
     assert s.refusal(draft)["type"] == "overQuota" and s.user.call("EmailSubmission/get")["list"] == []
 
 
-def test_a_delayed_message_outlives_its_email_and_its_submission(s):
-    """Sections 7 and 7.5: sendAt is the time of the release, and destroying does not cancel."""
+def test_delayed_messages(s):
+    """Sections 7 and 7.5: sendAt is the time of the release, and destroying the Email or the submission does not cancel. Section 1.5: the
+    release is pushed, although no request follows it."""
     draft, release = s.draft(), int(time.time()) + 2
-    first, second = s.user.responses(("EmailSubmission/set", {
-        "create": {"k": s.new(draft, envelope=envelope(s.address, s.to, holdUntil=utc(release)))}, "destroy": ["#k"], "onSuccessDestroyEmail": ["#k"]}))
-    assert len(first[1]["destroyed"]) == 1 and second[1]["destroyed"] == [draft]
-    s.wait_for_mail()
-    assert time.time() >= release and s.user.call("EmailSubmission/get")["list"] == []
-
-
-def test_changes_in_the_background_are_pushed(s):
-    """Section 1.5. No request is made between the release and its event."""
+    new = s.new(draft, envelope=envelope(s.address, s.to, holdUntil=utc(release)))
     with EventSource(s.user, types="EmailSubmission") as events:
-        s.submit(hold=2)
+        first, second = s.user.responses(("EmailSubmission/set", {"create": {"k": new, "stays": new}, "destroy": ["#k"], "onSuccessDestroyEmail": ["#k"]}))
+        assert len(first[1]["destroyed"]) == 1 and second[1]["destroyed"] == [draft]
         while "EmailSubmission" not in events.change()[s.user.account] or not s.sent():
             pass
+    s.wait_for_mail(2)
+    assert time.time() >= release and s.user.call("EmailSubmission/query")["ids"] == [first[1]["created"]["stays"]["id"]]
 
 
 def test_cancelling_and_queries(s, new_user):
@@ -211,7 +222,9 @@ def test_vacation_is_the_accounts_rule(s):
     assert (reply["Subject"], [part.get_content().strip() for part in reply.get_payload()]) == ("Away", [text, wanted["htmlBody"]])
     assert "start: 2001-02-03T04:05:06Z" in tool(s.cluster, "vacation", s.user.name, "--subject", "Gone", "--text", text)[1]
     assert wait_for(lambda: (v := shown())["subject"] == "Gone" and v, "the change arrives")["htmlBody"] == wanted["htmlBody"]
-    tool(s.cluster, "vacation", s.user.name, "--text", "Back soon")
+    with EventSource(s.user, types="VacationResponse") as events:
+        tool(s.cluster, "vacation", s.user.name, "--text", "Back soon")
+        assert "VacationResponse" in events.change()[s.user.account]
     assert wait_for(lambda: (v := shown())["textBody"] == "Back soon" and v, "the change arrives")["htmlBody"] is None
 
 
@@ -225,6 +238,9 @@ def test_an_mdn_is_sent_once_and_can_be_parsed(s):
     arguments = {"identityId": s.identity, "send": send, "onSuccessUpdateEmail": {"#" + key: {"keywords/$mdnsent": True} for key in send}}
     assert s.user.error("MDN/send", arguments, onSuccessUpdateEmail={}) == s.user.error("MDN/send", arguments, identityId="none") == "invalidArguments"
     assert s.user.responses(("MDN/send", arguments), using=[CORE, URN + "mdn"])[0][0] == "error"
+    for patch in {"keywords/a b": True}, {"mailboxIds/none": True}, {"size": 1}:
+        (_, result, _), = s.user.responses(("MDN/send", {**arguments, "send": {"k": mdn}, "onSuccessUpdateEmail": {"#k": {"keywords/$mdnsent": True, **patch}}}))
+        assert result["notSent"]["k"]["type"] == "invalidProperties"
     (_, result, _), (_, emails, _) = s.user.responses(("MDN/send", arguments))
     assert errors(result["notSent"]) == {"unknown": ("notFound",), "unasked": ("notFound",), "foreign": ("forbiddenFrom",), "again": ("mdnAlreadySent",),
                                          "bad": ("invalidProperties", "reportingUA", "disposition", "extensionFields")}

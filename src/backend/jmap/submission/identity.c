@@ -54,6 +54,7 @@ static bool is_same_mailbox(struct bytes a, struct bytes b)
 	return bytes_equal_nocase(x.local, y.local) && bytes_equal_nocase(x.domain, y.domain);
 }
 
+/* The main address can be another account's if it differs from that in its case, or has a borrowed domain. */
 static bool is_address_of_account(struct jmap_call *c, struct bytes address)
 {
 	const struct config *config = c->backend->cfg;
@@ -61,21 +62,27 @@ static bool is_address_of_account(struct jmap_call *c, struct bytes address)
 	const struct bytes own = main_address(c, t);
 	const struct bytes domain = address_split(address).domain;
 	struct account account;
-	const bool is_own = bytes_equal_nocase(address, own) ||
-	                    (address_account(t, config, address, &account) &&
-	                     bytes_equal_str(bytes_of(account.id), c->head.user_id) &&
-	                     (bytes_equal_nocase(domain, address_split(own).domain) ||
-	                      address_domain_is_ours(t, config, domain)));
+	bool is_own = bytes_equal_nocase(address, own);
 
+	if (address_account(t, config, address, &account))
+		is_own = bytes_equal_str(bytes_of(account.id), c->head.user_id) &&
+		         (bytes_equal_nocase(domain, address_split(own).domain) ||
+		          address_domain_is_ours(t, config, domain));
 	registry_end(&t);
 	return is_own;
+}
+
+/* Some readers decode an encoded word in the detail of an address, and then show another address. */
+static bool is_plain_sender(struct bytes address)
+{
+	return sieve_is_address(address) && bytes_search(address, BYTES_LIT("=?")) == address.n;
 }
 
 bool identity_is_allowed(struct jmap_call *c, struct bytes address)
 {
 	const struct bytes user = bytes_of(c->head.user);
 	struct arena a = { 0 };
-	const bool is_allowed = sieve_is_address(address) &&
+	const bool is_allowed = is_plain_sender(address) &&
 	                        (is_address_of_account(c, address) ||
 	                         own_address_alias(c->backend->cfg, user, address, &a) == ALIAS_OF_USER ||
 	                         own_address_is_listed(c->backend, user, address, &a));

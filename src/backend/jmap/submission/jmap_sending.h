@@ -32,13 +32,14 @@ json_t *envelope_from_client(struct jmap_call *c, json_t *given);
 json_t *envelope_from_addresses(struct jmap_call *c, struct bytes sender, json_t *recipients);
 /* Add the delay that the parameters of ENVELOPE ask for to *TIME. */
 bool envelope_add_delay(struct jmap_call *c, const json_t *envelope, int64_t *time);
-/* An array, which lasts as long as the call, of the addresses in those fields of HEADER whose names are among the words
- * of NAMES. */
+/* An array, which lasts as long as the call, of the distinct addresses in those fields of HEADER whose names are among
+ * the words of NAMES. It has at most one more than SUBMISSION_MAX_RECIPIENTS. */
 json_t *addresses_in_header(struct jmap_call *c, struct bytes header, const char *names);
 
 /* submission_enqueue.c: read the account's submissions into A. The mailbox is 0 if there never were any. */
 bool submissions_of_account(struct jmap_call *c, struct arena *a, struct submissions *all_r);
-/* Append the message of the ledger's EMAIL to TO, unless it is too large to be sent. */
+/* Append the message of the ledger's EMAIL to TO, unless it is too large to be sent. The call's context is a uint64_t
+ * that counts the bytes read. */
 bool submission_read_email(struct jmap_call *c, const struct ledger_email *email, struct buffer *to);
 struct new_submission {
 	json_t *object; /* an EmailSubmission with its id and envelope; the properties about its state are added */

@@ -5,6 +5,7 @@
 #include "mdn_message.h"
 #include "mime_envelope.h"
 #include "mime_syntax.h"
+#include "reading_private.h"
 #include "utf8.h"
 #include "words.h"
 
@@ -208,13 +209,14 @@ static bool find_mdn_originals(struct jmap_call *c, json_t *parsed)
 
 struct mdn_results {
 	json_t *parsed, *not_parsable, *not_found;
+	uint64_t work;
 };
 
-static void parse_mdn_blob(struct jmap_call *c, json_t *id, const struct mdn_results *to)
+static void parse_mdn_blob(struct jmap_call *c, json_t *id, struct mdn_results *to)
 {
 	struct buffer blob = { 0 };
 	struct arena a = { 0 };
-	const enum blob_result result = jmap_blob_read(c, jmap_bytes(id), &blob);
+	const enum blob_result result = blob_read_counted(c, jmap_bytes(id), &blob, &to->work);
 	json_t *mdn = result == BLOB_FOUND ? parse_mdn(buffer_bytes(&blob), &c->backend->mail.mime_limits, &a) : NULL;
 
 	if (mdn != NULL)
@@ -227,8 +229,8 @@ static void parse_mdn_blob(struct jmap_call *c, json_t *id, const struct mdn_res
 
 bool jmap_mdn_parse(struct jmap_call *c, const struct jmap_type *type)
 {
-	const struct mdn_results all = { jmap_keep(c, json_object()), jmap_keep(c, json_array()),
-		                         jmap_keep(c, json_array()) };
+	struct mdn_results all = { jmap_keep(c, json_object()), jmap_keep(c, json_array()), jmap_keep(c, json_array()),
+		                   0 };
 	json_t *ids = NULL, *response;
 
 	(void)type;
@@ -237,8 +239,8 @@ bool jmap_mdn_parse(struct jmap_call *c, const struct jmap_type *type)
 	if (ids == NULL)
 		return jmap_fail(c, "invalidArguments", "blobIds is missing");
 	for (size_t i = 0; i < json_array_size(ids) && !jmap_has_failed(c); i++) {
-		if (c->task.is_abandoned)
-			return jmap_fail(c, "serverFail", "the call was abandoned");
+		if (!reading_may_continue(c, all.work, 0))
+			return false;
 		parse_mdn_blob(c, json_array_get(ids, i), &all);
 	}
 	if (jmap_has_failed(c) || !find_mdn_originals(c, all.parsed))

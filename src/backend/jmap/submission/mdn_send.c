@@ -72,7 +72,8 @@ static bool submit_mdn(const struct mdn_call *m, unsigned object, json_t *mdn, s
 	return ok;
 }
 
-static bool check_mdn_is_due(const struct mdn_call *m, const struct ledger *l, uint32_t email, const json_t *given)
+static bool check_mdn_is_due(const struct mdn_call *m, const struct ledger *l, uint32_t email, struct bytes key,
+                             const json_t *given)
 {
 	struct jmap_call *c = m->call;
 
@@ -83,7 +84,8 @@ static bool check_mdn_is_due(const struct mdn_call *m, const struct ledger *l, u
 		return jmap_refuse(c, "mdnAlreadySent", "the Email has the keyword $mdnsent");
 	if (!identity_is_allowed(c, jmap_bytes(json_object_get(m->identity, "email"))))
 		return jmap_refuse(c, "forbiddenFrom", "the address of the Identity is no longer one of the user's");
-	return check_final_recipient(c, given);
+	return check_final_recipient(c, given) &&
+	       jmap_email_check_patch(c, email, patch_for_mdn(m, key, given), c->context);
 }
 
 /* Returns the properties that the server has set, which last as long as the call, or NULL. */
@@ -97,7 +99,7 @@ static json_t *send_mdn(const struct mdn_call *m, unsigned object, struct bytes 
 	struct buffer original = { 0 };
 	json_t *defaults = NULL, *mdn;
 
-	if (l != NULL && mdn_check(c, given) && (was_sent || check_mdn_is_due(m, l, email, given)) &&
+	if (l != NULL && mdn_check(c, given) && (was_sent || check_mdn_is_due(m, l, email, key, given)) &&
 	    (email == 0 || submission_read_email(c, &l->emails[email], &original))) {
 		defaults = jmap_keep(c, mdn_defaults(given, m->identity, mime_header_of(buffer_bytes(&original))));
 		mdn = jmap_keep(c, json_copy(given));
@@ -141,6 +143,7 @@ bool jmap_mdn_send(struct jmap_call *c, const struct jmap_type *type)
 	unsigned object = 0;
 
 	(void)type;
+	c->context = arena_zalloc(&c->task.arena, sizeof(uint64_t)); /* for submission_read_email() */
 	if (!read_mdn_arguments(&m, &send))
 		return false;
 	for (void *it = json_object_iter(send); it != NULL; it = json_object_iter_next(send, it)) {

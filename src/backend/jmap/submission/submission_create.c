@@ -1,8 +1,13 @@
 /* submission_create.c - checks a new EmailSubmission (RFC 8621 section 7.5), and prepares its message. */
 #include "clock.h"
 #include "compose_field.h"
+#include "email_header.h"
 #include "jmap_sending.h"
 #include "mime_syntax.h"
+#include "words.h"
+
+#define AUTHOR_FIELDS "From Sender Resent-From Resent-Sender"
+#define MAX_AUTHOR_BYTES 4096 /* of all these fields */
 
 struct submission_draft {
 	struct jmap_call *call;
@@ -73,6 +78,18 @@ static bool has_stray_controls(struct bytes header)
 	return false;
 }
 
+/* An MTA may end the header at such a line, or take it for the "From " line of an mbox file. */
+static bool has_invalid_field_name(struct bytes header)
+{
+	struct bytes name, body;
+
+	while (mime_next_field(&header, &name, &body)) {
+		if (!email_is_field_name(name))
+			return true;
+	}
+	return false;
+}
+
 static bool check_outgoing_header(struct jmap_call *c, struct bytes header)
 {
 	const size_t authors = json_array_size(addresses_in_header(c, header, "From"));
@@ -83,30 +100,73 @@ static bool check_outgoing_header(struct jmap_call *c, struct bytes header)
 		(void)json_array_append_new(invalid, json_string("from"));
 	if (senders > 1 || count_header_fields(header, "Sender") != senders)
 		(void)json_array_append_new(invalid, json_string("sender"));
-	if (has_stray_controls(header))
+	if (has_stray_controls(header) || has_invalid_field_name(header))
 		(void)json_array_append_new(invalid, json_string("headers"));
 	if (json_array_size(invalid) == 0)
 		return true;
 	(void)jmap_refuse(c, "invalidEmail",
-	                  "the header needs one From field, one Sender if there are several authors, and no NUL or "
-	                  "single CR");
+	                  "the header needs one From field, one Sender if there are several authors, valid field "
+	                  "names, and no NUL or single CR");
 	(void)json_object_set(c->refusal, "properties", invalid);
 	return false;
 }
 
+/* Our parser repairs or skips what is malformed, and a recipient's may do that differently. So each @ of BODY, outside
+ * quotes and comments, must be that of the next of its ADDRESSES, spelled in the same way. */
+static bool shows_only_addresses(struct bytes body, const struct email_address *addresses, size_t count,
+                                 struct arena *a)
+{
+	struct cursor c = cursor_of(body);
+	struct bytes quoted;
+	size_t next = 0;
+
+	for (mime_skip_cfws(&c); !cursor_at_end(&c); mime_skip_cfws(&c)) {
+		const size_t offset = (size_t)(c.p - body.p);
+		struct bytes address;
+		size_t at;
+
+		if (mime_take_quoted(&c, a, &quoted) || *c.p++ != '@')
+			continue;
+		if (next == count)
+			return false;
+		address = addresses[next++].email;
+		at = bytes_rfind(address, '@');
+		if (at > offset || !bytes_starts(bytes_from(body, offset - at), address))
+			return false;
+	}
+	return next == count;
+}
+
+static bool check_author_field(struct jmap_call *c, struct bytes name, struct bytes body)
+{
+	struct arena a = { 0 };
+	size_t count;
+	const struct email_address *addresses = email_addresses(body, &a, &count);
+	bool ok = shows_only_addresses(body, addresses, count, &a) ||
+	          jmap_refuse(c, "forbiddenFrom", "the %.*s field is malformed", BYTES_FMT(name));
+
+	for (size_t i = 0; ok && i < count; i++)
+		ok = identity_is_allowed(c, addresses[i].email) ||
+		     jmap_refuse(c, "forbiddenFrom", "%.*s is not one of the user's addresses",
+		                 BYTES_FMT(addresses[i].email));
+	arena_fini(&a);
+	return ok;
+}
+
 static bool check_outgoing_authors(struct jmap_call *c, struct bytes header)
 {
-	const json_t *addresses = addresses_in_header(c, header, "From Sender Resent-From Resent-Sender");
+	struct bytes name, body;
+	size_t size = 0;
 
-	if (json_array_size(addresses) > SUBMISSION_MAX_RECIPIENTS)
-		return jmap_refuse(c, "forbiddenFrom", "the message has more than %d authors",
-		                   SUBMISSION_MAX_RECIPIENTS);
-	for (size_t i = 0; i < json_array_size(addresses); i++) {
-		const struct bytes address = jmap_bytes(json_array_get(addresses, i));
-
-		if (!identity_is_allowed(c, address))
-			return jmap_refuse(c, "forbiddenFrom", "%.*s is not one of the user's addresses",
-			                   BYTES_FMT(address));
+	while (mime_next_field(&header, &name, &body)) {
+		if (!words_have(BYTES_LIT(AUTHOR_FIELDS), name))
+			continue;
+		size += body.n;
+		if (size > MAX_AUTHOR_BYTES)
+			return jmap_refuse(c, "forbiddenFrom", "the fields that name authors have more than %d bytes",
+			                   MAX_AUTHOR_BYTES);
+		if (!check_author_field(c, name, body))
+			return false;
 	}
 	return true;
 }

@@ -1,6 +1,7 @@
 /* submission_enqueue.c - adds a job to the user's submissions (submission_store.h). The message is a copy, so it does
  * not depend on its Email. */
 #include "clock.h"
+#include "email_goal.h"
 #include "hidden_mailbox.h"
 #include "jmap_blob.h"
 #include "jmap_sending.h"
@@ -34,7 +35,7 @@ bool submissions_of_account(struct jmap_call *c, struct arena *a, struct submiss
 	if (v == NULL)
 		return false;
 	result = hidden_mailbox_find(v, c->root, HIDDEN_SUBMISSIONS, &m, &why);
-	ok = result == STORE_NO_MAILBOX || (result == STORE_OK && submissions_read(v, m.id, a, all_r, &why));
+	ok = result == STORE_NO_MAILBOX || (result == STORE_OK && submissions_read(v, &m, a, all_r, &why));
 	store_view_close(&v);
 	return ok || fail_reading_submissions(c, &why);
 }
@@ -55,9 +56,9 @@ bool submission_read_email(struct jmap_call *c, const struct ledger_email *email
 	const struct bytes blob = bytes_of(arena_printf(&c->task.arena, "%c%s", BLOB_OF_EMAIL, email->id));
 	enum blob_result result;
 
-	if (!check_submission_size(c, email->size))
+	if (!email_check_work(c, *(const uint64_t *)c->context) || !check_submission_size(c, email->size))
 		return false;
-	result = jmap_blob_read(c, blob, to);
+	result = blob_read_counted(c, blob, to, c->context);
 	return result == BLOB_FOUND ||
 	       (result == BLOB_NOT_FOUND && jmap_refuse(c, "notFound", "the Email has just been destroyed"));
 }
@@ -104,30 +105,46 @@ static uint32_t add_submission_state(const struct new_submission *s)
 	return (uint32_t)json_object_size(statuses);
 }
 
-static bool append_submission(struct jmap_call *c, unsigned object, const struct new_submission *s, struct arena *a)
+/* Create the mailbox if it is missing. *M_R has no valid names. */
+static bool prepare_submission_mailbox(struct jmap_call *c, struct mailbox *m_r)
 {
-	const struct bytes id = jmap_bytes(json_object_get(s->object, "id"));
+	struct store_view *v;
+	struct mail_error e;
+	struct fault why;
+	mailbox_id_t id;
+	bool ok;
+
+	if (!hidden_mailbox_ensure(&c->task, c->root, HIDDEN_SUBMISSIONS, &id, &e))
+		return jmap_refuse_with(c, &e);
+	if ((v = jmap_view(c)) == NULL)
+		return false;
+	ok = store_view_mailbox_by_id(v, id, m_r, &why) == STORE_OK;
+	store_view_close(&v);
+	return ok || fail_reading_submissions(c, &why);
+}
+
+static bool append_submission(struct jmap_call *c, unsigned object, const struct new_submission *s,
+                              const struct mailbox *m, struct arena *a)
+{
+	const struct submission_entry entry = { .id = jmap_bytes(json_object_get(s->object, "id")),
+		                                .time = s->release,
+		                                .uidvalidity = m->uidvalidity };
 	const json_t *job = jmap_keep(c, json_pack("{sOsb}", SUBMISSION_OBJECT, s->object, SUBMISSION_UNLISTED,
 	                                           s->is_unlisted));
 	const struct new_message message = new_message_prepare(&c->backend->mail, s->message, &message_as_stored, a);
 	struct append_target target = { .mailbox = hidden_mailbox_name(c->root, HIDDEN_SUBMISSIONS, a),
 		                        .internaldate = s->release,
 		                        .quota = QUOTA_CHECK_NONE,
-		                        .attributes = { submission_attribute(id, s->release, job, a), 1, 0 } };
+		                        .attributes = { submission_attribute(entry, job, a), 1, 0 } };
 	struct intent in = { .op = INTENT_APPEND,
 		             .needs_in_sync = true,
 		             .append = { .targets = &target,
 		                         .target_count = 1,
 		                         .body = message.body,
 		                         .structure = message.structure } };
-	mailbox_id_t mailbox;
-	struct mail_error e;
-	bool ok;
+	const bool ok = jmap_change(c, (struct jmap_place){ object, 0 }, mail_step_submit, &in) != NULL;
 
-	if (!hidden_mailbox_ensure(&c->task, c->root, HIDDEN_SUBMISSIONS, &mailbox, &e))
-		return jmap_refuse_with(c, &e);
-	ok = jmap_change(c, (struct jmap_place){ object, 0 }, mail_step_submit, &in) != NULL;
-	outbox_examine_submissions(c->backend->outbox, mailbox); /* a failure may leave the outcome open */
+	outbox_examine_submissions(c->backend->outbox, m->id); /* a failure may leave the outcome open */
 	return ok;
 }
 
@@ -138,6 +155,7 @@ static bool append_within_send_limit(struct jmap_call *c, unsigned object, const
 	struct send_limit *limit = outbox_send_limit(c->backend->outbox);
 	const uint32_t count = add_submission_state(s);
 	const json_t *from = json_object_get(json_object_get(s->object, "envelope"), "mailFrom");
+	struct mailbox m = { 0 };
 
 	if (max > 0 && !send_limit_take(limit, bytes_of(c->head.user), count, max, now_ms)) {
 		atomic_fetch_add(&c->backend->counters.limits_hit, 1);
@@ -146,7 +164,7 @@ static bool append_within_send_limit(struct jmap_call *c, unsigned object, const
 		                                                       "sieve_max_sent_per_hour", max },
 		                                  a));
 	}
-	if (!append_submission(c, object, s, a)) {
+	if (!prepare_submission_mailbox(c, &m) || !append_submission(c, object, s, &m, a)) {
 		if (max > 0)
 			send_limit_refund(limit, bytes_of(c->head.user), count, now_ms);
 		return false;

@@ -9,22 +9,43 @@
 
 #define SENDER_PARAMETERS "HOLDFOR HOLDUNTIL SIZE BODY SMTPUTF8"
 #define MAX_PARAMETER_BYTES 64
+#define MAX_EXAMINED_ADDRESSES 10000 /* including repeated ones */
+#define MAX_KEPT_ADDRESS_BYTES 260   /* what is cut off is still too long to be valid */
+
+/* Local parts may differ in their case, but domains do not. */
+static bool lists_mail_address(const json_t *list, struct bytes address)
+{
+	const struct bytes local = bytes_sub(address, 0, bytes_rfind(address, '@'));
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const struct bytes other = jmap_bytes(json_array_get(list, i));
+
+		if (bytes_equal_nocase(other, address) && bytes_starts(other, local))
+			return true;
+	}
+	return false;
+}
 
 json_t *addresses_in_header(struct jmap_call *c, struct bytes header, const char *names)
 {
 	json_t *list = jmap_keep(c, json_array());
 	struct bytes name, body;
+	size_t examined = 0;
 
-	/* Addresses may be repeated, so somewhat more than the limit are needed. */
-	while (json_array_size(list) < 100 * SUBMISSION_MAX_RECIPIENTS && mime_next_field(&header, &name, &body)) {
+	while (examined < MAX_EXAMINED_ADDRESSES && mime_next_field(&header, &name, &body)) {
 		struct arena a = { 0 };
 		size_t count = 0;
 		const struct email_address *found = words_have(bytes_of(names), name)
 		                                            ? email_addresses(body, &a, &count)
 		                                            : NULL;
 
-		for (size_t i = 0; i < count; i++)
-			(void)json_array_append_new(list, jmap_string(found[i].email));
+		for (size_t i = 0; i < count && json_array_size(list) <= SUBMISSION_MAX_RECIPIENTS; i++) {
+			const struct bytes address = bytes_sub(found[i].email, 0, MAX_KEPT_ADDRESS_BYTES);
+
+			if (!lists_mail_address(list, address))
+				(void)json_array_append_new(list, jmap_string(address));
+		}
+		examined += count;
 		arena_fini(&a);
 	}
 	return list;
@@ -64,30 +85,12 @@ static bool check_envelope_recipients(struct jmap_call *c, const json_t *recipie
 	return false;
 }
 
-/* Local parts may differ in their case, but domains do not. */
-static bool has_envelope_address(const json_t *recipients, struct bytes address)
-{
-	const struct bytes local = bytes_sub(address, 0, bytes_rfind(address, '@'));
-
-	for (size_t i = 0; i < json_array_size(recipients); i++) {
-		const struct bytes other = jmap_bytes(json_object_get(json_array_get(recipients, i), "email"));
-
-		if (bytes_equal_nocase(other, address) && bytes_starts(other, local))
-			return true;
-	}
-	return false;
-}
-
 json_t *envelope_from_addresses(struct jmap_call *c, struct bytes sender, json_t *recipients)
 {
 	json_t *to = jmap_keep(c, json_array());
 
-	for (size_t i = 0; i < json_array_size(recipients) && json_array_size(to) <= SUBMISSION_MAX_RECIPIENTS; i++) {
-		const struct bytes address = jmap_bytes(json_array_get(recipients, i));
-
-		if (!has_envelope_address(to, address))
-			(void)json_array_append_new(to, envelope_address(address));
-	}
+	for (size_t i = 0; i < json_array_size(recipients); i++)
+		(void)json_array_append_new(to, envelope_address(jmap_bytes(json_array_get(recipients, i))));
 	return check_envelope_recipients(c, to)
 	               ? json_pack("{sosO}", "mailFrom", envelope_address(sender), "rcptTo", to)
 	               : NULL;

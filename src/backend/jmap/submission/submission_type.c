@@ -52,6 +52,8 @@ static json_t *list_submissions(struct jmap_call *c)
 		entries[i] = i < all.jobs.count ? all.jobs.at[i] : all.records.at[i - all.jobs.count];
 	qsort(entries, count, sizeof(*entries), compare_submission_ids);
 	for (size_t i = 0; i < count; i++) {
+		if (entries[i].is_recovered) /* a salvage does not wake the outbox */
+			outbox_examine_submissions(c->backend->outbox, all.mailbox);
 		if (i == 0 || !bytes_equal(entries[i].id, entries[i - 1].id))
 			list_submission(list, stored_submission(&all, entries[i].id));
 	}
@@ -159,8 +161,9 @@ static bool try_cancelling(struct jmap_call *c, unsigned object, struct bytes id
 	entry = submission_find(&all.records, id) == NULL ? submission_find(&all.jobs, id) : NULL;
 	job = jmap_keep(c, entry != NULL ? submission_parse(entry) : json_object());
 	submission = json_object_get(job, SUBMISSION_OBJECT);
-	if (!has_undo_status(submission, "pending") || json_is_true(json_object_get(job, SUBMISSION_CLAIMED)))
-		return jmap_refuse(c, "cannotUnsend", "the message has been passed to the mail server");
+	if (!has_undo_status(submission, "pending") || json_is_true(json_object_get(job, SUBMISSION_CLAIMED)) ||
+	    entry->is_recovered)
+		return jmap_refuse(c, "cannotUnsend", "the message may have been passed to the mail server");
 	(void)json_object_update_new(submission, json_pack("{sssn}", "undoStatus", "canceled", "deliveryStatus"));
 	(void)json_object_del(job, SUBMISSION_UNREPORTED);
 	step = jmap_change(c, (struct jmap_place){ object, 0 }, mail_step_submit,
@@ -191,15 +194,14 @@ static bool update_submission(struct jmap_call *c, unsigned object, json_t *befo
 static bool destroy_submission(struct jmap_call *c, unsigned object, json_t *before)
 {
 	const json_t *rest = jmap_keep(c, json_pack("{sO}", "emailId", json_object_get(before, "emailId")));
-	const struct bytes id = jmap_bytes(json_object_get(before, "id"));
+	const struct submission_entry e = { .id = jmap_bytes(json_object_get(before, "id")), .time = clock_wall_s() };
 	struct arena a = { 0 };
 	struct submissions all;
 	const bool ok = submissions_of_account(c, &a, &all) &&
 	                (all.mailbox != 0 || jmap_refuse(c, "notFound", "there is no such EmailSubmission")) &&
 	                jmap_change(c, (struct jmap_place){ object, 0 }, mail_step_submit,
-	                            submission_record_intent(all.mailbox,
-	                                                     submission_attribute(id, clock_wall_s(), rest, &a), 1,
-	                                                     &a)) != NULL;
+	                            submission_record_intent(all.mailbox, submission_attribute(e, rest, &a), 1, &a)) !=
+	                        NULL;
 
 	arena_fini(&a);
 	return ok;
@@ -277,6 +279,7 @@ bool submission_set(struct jmap_call *c, const struct jmap_type *type)
 {
 	json_t *patches = NULL, *ids = NULL;
 
+	c->context = arena_zalloc(&c->task.arena, sizeof(uint64_t)); /* for submission_read_email() */
 	return submission_patches_argument(c, &patches) &&
 	       jmap_ids_argument(c, "onSuccessDestroyEmail", JMAP_MAX_SET, &ids) && jmap_set(c, type);
 }

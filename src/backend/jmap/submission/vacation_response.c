@@ -182,7 +182,7 @@ static bool store_vacation(struct jmap_call *c, struct vacation_update *u)
 }
 
 /* The registry has no operation ids. A change of the INBOX before and after the update shows a repeated call how far
- * it has come, and wakes those who wait for a push. */
+ * it has come. */
 static bool mark_vacation_update(struct jmap_call *c, struct jmap_place place)
 {
 	const json_t *mark = jmap_keep(c, json_pack("{ss}", "step", jmap_new_id(c, place, 'V')));

@@ -316,3 +316,15 @@ bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count
 	}
 	return ok && check_none_is_half_done(c, edits, count);
 }
+
+bool email_edit_check(struct jmap_call *c, struct email_edit *e, uint32_t email)
+{
+	struct email_plan p = { .goal = &e->goal, .checks_limits = true };
+	struct arena a = { 0 };
+	bool ok;
+
+	prepare_goals(c, e, email);
+	ok = c->refusal == NULL && email_plan_make(c, email, &p, &a);
+	arena_fini(&a);
+	return ok;
+}

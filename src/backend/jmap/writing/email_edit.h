@@ -45,5 +45,7 @@ struct email_edit {
 /* Run COUNT edits of different emails. *PLANNED counts the changes of the whole call. The ledger is open, and is up to
  * date afterwards. False: the call has failed. */
 bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count, size_t *planned);
+/* Check the goal of E for EMAIL without changing anything. E cannot be run afterwards. False: it is refused. */
+bool email_edit_check(struct jmap_call *c, struct email_edit *e, uint32_t email);
 
 #endif

@@ -266,3 +266,12 @@ bool jmap_email_set_implicit(struct jmap_call *c, unsigned first_object, json_t 
 	return edit_emails_and_respond(&x, update, destroy,
 	                               c->head.attempt == 0 ? jmap_keep(c, jmap_state(c, LEDGER_EMAIL)) : json_null());
 }
+
+bool jmap_email_check_patch(struct jmap_call *c, uint32_t email, json_t *patch, uint64_t *work)
+{
+	struct email_edit e = { .goal = email_goal_new(c) };
+	json_t *rest = jmap_keep(c, json_object());
+
+	return email_goal_read_patch(c, patch, &e.goal, rest) && email_check_immutable(c, email, rest, work) &&
+	       email_edit_check(c, &e, email);
+}

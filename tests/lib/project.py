@@ -28,6 +28,11 @@ def read(name):
         return f.read()
 
 
+def config_table():
+    """config_keys.c, with the rows that it includes."""
+    return re.sub(r'#include "(\w+\.inc)"', lambda m: read("src/base/config/" + m[1]), read("src/base/config/config_keys.c"))
+
+
 def c_files(*where):
     return [n for n in tracked(*[w + "/*" for w in where]) if n.endswith((".c", ".h"))]
 

@@ -6,7 +6,7 @@ import os
 import re
 import subprocess
 
-from project import TOP, c_files, code_of, fail_on, includes, line_of, read, tracked
+from project import TOP, c_files, code_of, config_table, fail_on, includes, line_of, read, tracked
 
 MAX_LINES = 700
 
@@ -198,7 +198,7 @@ def test_metrics_are_documented():
 
 
 def config_keys():
-    text = code_of(read("src/base/config/config_keys.c"), keep_strings=True)
+    text = code_of(config_table(), keep_strings=True)
     return re.findall(r"\{\s*\"([\w-]+)\",\s*\"[MBFT]+\",\s*CONFIG_", text)
 
 
@@ -223,13 +223,13 @@ def test_cyrus_keys_are_documented():
 
 
 def test_keys_that_need_a_restart_are_documented():
-    listed = re.search(r"config_keys_of_start\[\] =(.*?);", read("src/base/config/config_keys.c"), re.S)[1]
+    listed = re.search(r"config_keys_of_start\[\] =(.*?);", config_table(), re.S)[1]
     keys = " ".join(re.findall(r'"([^"]*)"', listed)).split()
     assert sorted(key for key, fields in documented_keys().items() if fields[3] == "yes") == sorted(keys)
 
 
 def test_configuration_keys_have_help_and_are_unique():
-    text = read("src/base/config/config_keys.c")
+    text = config_table()
     keys = config_keys()
     found = [f"{k}: twice in the table" for k in sorted(set(k for k in keys if keys.count(k) > 1))]
     for m in re.finditer(r"\{ \"([\w-]+)\", \"[MBFT]+\", CONFIG_.*?\},\n", text, re.S):

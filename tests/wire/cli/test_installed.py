@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from project import config_table
 from roost import ROOST, ROOT
 
 TOP = Path(ROOT)
@@ -42,7 +43,7 @@ def test_each_command_and_option_is_in_a_man_page(root):
 
 def test_each_key_is_in_the_page_of_the_configuration(root):
     page = (root / "usr/share/man/man5/roost.conf.5").read_text().replace("\\-", "-")
-    keys = re.findall(r'\{ "([\w-]+)", "[MBFT]+"', (TOP / "src/base/config/config_keys.c").read_text())
+    keys = re.findall(r'\{ "([\w-]+)", "[MBFT]+"', config_table())
     assert keys == re.findall(r"\.TP\n\\&\\fB([a-z0-9_-]+)", page)
 
 

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from container import roost, variables
+from project import config_table
 from roost import ROOT, free_port
 
 
@@ -14,8 +15,7 @@ def check(**settings):
 
 
 def test_every_key_has_a_variable():
-    table = Path(ROOT, "src/base/config/config_keys.c").read_text()
-    keys = [key + "name" * key.endswith("-") for key in re.findall(r'^\t\{ "([\w-]+)", "', table, re.M)]
+    keys = [key + "name" * key.endswith("-") for key in re.findall(r'^\t\{ "([\w-]+)", "', config_table(), re.M)]
     assert len(keys) > 250
     for first in range(0, len(keys), 30):  # the number of reported problems is limited
         settings = variables({key: "two\nlines" for key in keys[first:first + 30]})

@@ -63,7 +63,7 @@ struct capabilities {
 	struct buffer inside, outside;
 	atomic_uint_fast64_t version;
 	atomic_uint features;
-	atomic_bool is_settled, has_imapsieve;
+	atomic_bool is_settled, has_imapsieve, has_jmap;
 };
 
 static void try_look(void *arg);
@@ -109,7 +109,7 @@ static void merge(struct capabilities *c)
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
-	size_t n = 0;
+	size_t n = 0, with_jmap = 0;
 	unsigned features;
 
 	while (map_next(&c->servers, &it, &key, &value)) {
@@ -117,7 +117,9 @@ static void merge(struct capabilities *c)
 
 		if (k->offered.n > 0)
 			of[n++] = buffer_bytes(&k->offered);
+		with_jmap += words_have(buffer_bytes(&k->offered), BYTES_LIT("XJMAP"));
 	}
+	atomic_store(&c->has_jmap, with_jmap > 0 && with_jmap == c->servers.n);
 	capabilities_merge(of, n, c->fe->max_message, &outside, &inside, &features);
 	atomic_store(&c->features, features);
 	atomic_store(&c->has_imapsieve, capabilities_all_have_imapsieve(of, n));
@@ -183,6 +185,7 @@ static struct known *known_of(struct capabilities *c, struct bytes server, bool 
 		(void)pthread_mutex_lock(&c->lock);
 		(void)map_put(&c->servers, bytes_of(name), k);
 		(void)pthread_mutex_unlock(&c->lock);
+		atomic_store(&c->has_jmap, false);
 	}
 	return k;
 }
@@ -532,4 +535,9 @@ void capabilities_free(struct capabilities **cp)
 bool capabilities_have_imapsieve(const struct capabilities *c)
 {
 	return atomic_load(&c->has_imapsieve);
+}
+
+bool capabilities_have_jmap(const struct capabilities *c)
+{
+	return atomic_load(&c->has_jmap);
 }

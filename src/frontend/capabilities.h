@@ -48,5 +48,7 @@ uint64_t capabilities_version(const struct capabilities *c);
 unsigned capabilities_features(const struct capabilities *c);
 /* Whether all servers offer IMAPSIEVE. Any thread. */
 bool capabilities_have_imapsieve(const struct capabilities *c);
+/* Whether all servers are known to run JMAP's methods, so not while one has never been reached. Any thread. */
+bool capabilities_have_jmap(const struct capabilities *c);
 
 #endif

@@ -136,6 +136,19 @@ class Relay:
         self.cut()
 
 
+class DirectoryRelay(Relay):
+    """Leads to the directory, and gives a frontend the addresses of RELAYS in place of those of their targets."""
+
+    def __init__(self, target, relays):
+        self.relays = relays
+        super().__init__(target)
+
+    def passed(self, data):
+        for r in self.relays:
+            data = data.replace(b"127.0.0.1:%d" % r.target, b"127.0.0.1:%d" % r.port)
+        return data
+
+
 class Gate(Relay):
     """A relay that swallows what is said while it is shut, as a network that has gone does."""
     is_shut = False

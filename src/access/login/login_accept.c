@@ -180,8 +180,9 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	id->has_token = login_uses_token(l);
 	id->is_admin = auth_is_admin(cfg, authzid);
 	id->is_proxy = auth_is_proxy(cfg, authcid);
-	id->suits_jmap = (login_uses_token(l) || l->proof.source != NULL) && !l->proof.excludes_jmap &&
-	                 !auth_is_privileged(cfg, authcid) && user_name_same(cfg, authcid, authzid);
+	id->suits_jmap = (login_uses_token(l) || (l->proof.source != NULL && auth_takes_passwords(cfg, true))) &&
+	                 !l->proof.excludes_jmap && !auth_is_privileged(cfg, authcid) &&
+	                 user_name_same(cfg, authcid, authzid);
 	if (is_daemon_in_clear(l))
 		return refuse_in_clear(l);
 	if (l->class->may != NULL && !l->class->may(l->arg, &why)) {

@@ -176,7 +176,7 @@ static bool print_app_passwords(void *arg, struct registry_txn *t, struct fault 
 {
 	static const struct table_column columns[] = {
 		{ .key = "name", .heading = "NAME", .width = -20 },
-		{ .key = "protocols", .heading = "PROTOCOLS", .width = -20 },
+		{ .key = "protocols", .heading = "PROTOCOLS", .width = -25 },
 		{ .key = "created", .heading = "CREATED" },
 		{ 0 },
 	};
@@ -267,7 +267,7 @@ const struct cli_command roost_user_app_password = {
 	.options = OPTIONS(
 		{ .name = "--protocols", .value = "LIST", .flags = OPTION_ONCE,
 		  .help = "Accept the password only for these of `imap`, `jmap`, `pop3`, `sieve` and `smtp`, separated by "
-		          "commas. The default is all four." },
+		          "commas. The default is all of them." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_app_password,

@@ -27,7 +27,7 @@ static void add_jmap_capability(struct fe_imap *s, struct buffer *out)
 {
 	struct buffer url = { 0 };
 
-	if (add_jmap_url(s, &url) && words_have(buffer_bytes(out), BYTES_LIT("OBJECTID")))
+	if (add_jmap_url(s, &url))
 		buffer_add_str(out, " JMAPACCESS");
 	buffer_fini(&url);
 }
@@ -108,7 +108,7 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 
 	s->user = bytes_to_str(user);
 	s->auth.authcid = bytes_to_str(bytes_of(s->auth.identity.authcid));
-	s->auth.suits_jmap = s->auth.identity.suits_jmap;
+	s->auth.suits_jmap = s->auth.identity.suits_jmap && fe_jmap_has_account(fe, user);
 	conn_set_user(s->conn, s->user);
 	s->is_admin = auth_is_admin(fe->config, user);
 	s->names = frontend_names(fe, bytes_of(s->user), s->is_admin);

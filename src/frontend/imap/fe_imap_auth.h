@@ -14,7 +14,7 @@ struct fe_auth {
 	char *authcid;            /* of the login in force; owned */
 	bool is_reading;          /* the client's next line is its answer to a challenge */
 	bool is_waiting;          /* the result is awaited: nothing is read meanwhile */
-	bool suits_jmap;          /* as in the identity of the login in force */
+	bool suits_jmap;          /* the login in force would also open a JMAP account */
 	uint64_t own_until_ms;    /* the user has logged in himself: backends are told until then */
 	uint64_t told_version;    /* of the capabilities that it was told */
 };

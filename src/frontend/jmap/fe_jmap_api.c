@@ -11,6 +11,7 @@
 struct jmap_post {
 	struct http_exchange *x;
 	struct fe_jmap_user user;
+	size_t bytes_at_login;           /* of the body */
 	struct fe_jmap_request *request; /* NULL while the body arrives */
 	struct timer *watch;
 };
@@ -43,7 +44,17 @@ static void answer_jmap_post(void *arg, unsigned status, struct bytes body)
 	free(p);
 }
 
-static void run_jmap_post(struct http_exchange *x, bool is_complete, void *arg)
+static void run_jmap_post(struct http_exchange *x, const struct identity *unused, void *arg)
+{
+	struct jmap_post *p = arg;
+
+	p->watch = timer_new(http_loop(x), watch_jmap_client, p);
+	timer_start(p->watch, JMAP_POST_WATCH_MS, JMAP_POST_WATCH_MS);
+	p->request = fe_jmap_run(&p->user, http_request_of(x)->body, answer_jmap_post, p);
+}
+
+/* A client can take hours to send its calls, so the credentials are checked again if they were checked before that. */
+static void check_jmap_post(struct http_exchange *x, bool is_complete, void *arg)
 {
 	const struct bytes type = http_field(x, "Content-Type");
 	struct jmap_post *p = arg;
@@ -53,13 +64,12 @@ static void run_jmap_post(struct http_exchange *x, bool is_complete, void *arg)
 		jmap_problem_write_too_large(&problem);
 	else if (!bytes_equal_nocase_str(bytes_trim(bytes_sub(type, 0, bytes_find(type, ';'))), "application/json"))
 		jmap_problem_write(&problem, 400, "notJSON", NULL, "The Content-Type must be application/json.");
-	if (problem.n > 0) {
+	if (problem.n > 0)
 		answer_jmap_post(p, 400, buffer_bytes(&problem));
-	} else {
-		p->watch = timer_new(http_loop(x), watch_jmap_client, p);
-		timer_start(p->watch, JMAP_POST_WATCH_MS, JMAP_POST_WATCH_MS);
-		p->request = fe_jmap_run(&p->user, http_request_of(x)->body, answer_jmap_post, p);
-	}
+	else if (http_request_of(x)->body.n > p->bytes_at_login)
+		http_login_for_mail(x, run_jmap_post, p);
+	else
+		run_jmap_post(x, NULL, p);
 	buffer_fini(&problem);
 }
 
@@ -67,9 +77,9 @@ static void read_jmap_post(struct http_exchange *x, const struct fe_jmap_user *u
 {
 	struct jmap_post *p = must_alloc(sizeof(*p));
 
-	*p = (struct jmap_post){ .x = x, .user = *user };
+	*p = (struct jmap_post){ .x = x, .user = *user, .bytes_at_login = http_request_of(x)->body.n };
 	http_on_abort(x, abort_jmap_post, p);
-	http_read_body(x, user->name, JMAP_MAX_REQUEST_BYTES, run_jmap_post, p);
+	http_read_body(x, user->name, JMAP_MAX_REQUEST_BYTES, check_jmap_post, p);
 }
 
 void fe_jmap_serve_api(struct frontend *fe, struct http_exchange *x)

@@ -84,6 +84,16 @@ static void autocreate_or_refuse(struct jmap_login *l, struct bytes inbox)
 
 /* ---- the user's own account ---- */
 
+bool fe_jmap_has_account(const struct frontend *fe, struct bytes user)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+	const bool has = account_by_name(t, fe->config, user, &a) && a.state != ACCOUNT_EMPTY;
+
+	registry_end(&t);
+	return has;
+}
+
 /* Returns ACCOUNT_EMPTY if there is no record. */
 static enum account_state read_own_account(struct fe_jmap_user *user)
 {

@@ -18,7 +18,7 @@ struct fe_jmap {
 
 /* ---- fe_jmap_service.c ---- */
 
-enum fe_jmap_work { FE_JMAP_REQUEST, FE_JMAP_UPLOAD, FE_JMAP_WORK_COUNT };
+enum fe_jmap_work { FE_JMAP_REQUEST, FE_JMAP_UPLOAD, FE_JMAP_DOWNLOAD, FE_JMAP_WORK_COUNT };
 
 /* Count one more piece of USER's WORK. False: they are at the limit, and a problem with the status 429 is appended to
  * PROBLEM. */

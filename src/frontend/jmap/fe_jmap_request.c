@@ -1,9 +1,14 @@
-/* fe_jmap_request.c - runs the calls of a request one after the other, each in a new turn of the loop. */
+/* fe_jmap_request.c - runs the calls of a request one after the other, each in a new turn of the loop.
+ *
+ * Between calls, advance_request() does all parsing of JSON. For a large request it runs on the pool. */
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "fe_jmap_private.h"
 #include "jmap_request.h"
+#include "pool.h"
+
+#define JMAP_MAX_BYTES_ON_LOOP (64 * 1024) /* of a request and its responses so far */
 
 struct fe_jmap_request {
 	struct fe_jmap_user user;
@@ -13,7 +18,12 @@ struct fe_jmap_request {
 	unsigned status;
 	struct buffer body; /* the problem, or the Response */
 
+	struct buffer text; /* until it is parsed */
+	bool is_parsed, has_call;
 	struct jmap_request request;
+
+	struct pool_job *job; /* has the fields from STATUS to REQUEST to itself */
+	bool is_cancelled;    /* during JOB */
 	struct inflight_share share;
 	struct fe_jmap_accounts accounts;
 	bool has_refreshed; /* ACCOUNTS */
@@ -36,6 +46,11 @@ void fe_jmap_run_cancel(struct fe_jmap_request **request)
 	if (r == NULL)
 		return;
 	*request = NULL;
+	if (r->job != NULL) {
+		r->is_cancelled = true;
+		pool_cancel(r->job);
+		return;
+	}
 	if (r->invocation.cancel != NULL)
 		r->invocation.cancel(r->invocation.cancel_arg);
 	fe_jmap_send_cancel(&r->sender);
@@ -46,6 +61,7 @@ void fe_jmap_run_cancel(struct fe_jmap_request **request)
 	(void)fe_jmap_charge(&r->user, &r->share, 0);
 	fe_jmap_accounts_fini(&r->accounts);
 	jmap_request_fini(&r->request);
+	buffer_fini(&r->text);
 	buffer_fini(&r->body);
 	free(r);
 }
@@ -182,12 +198,28 @@ static void run_current_call(struct fe_jmap_request *r)
 	}
 }
 
-static void run_next_call(void *arg)
+static void advance_request(void *arg)
+{
+	struct fe_jmap_request *r = arg;
+
+	if (!r->is_parsed && !jmap_request_parse(&r->request, buffer_bytes(&r->text), &r->body))
+		r->status = 400;
+	r->is_parsed = true;
+	buffer_fini(&r->text);
+	r->has_call = r->status == 200 && jmap_request_next(&r->request);
+}
+
+static void on_request_advanced(void *arg)
 {
 	struct fe_jmap_request *r = arg;
 	char state[FE_JMAP_STATE_SIZE];
 
-	if (r->status == 200 && jmap_request_next(&r->request)) {
+	r->job = NULL;
+	if (r->is_cancelled) {
+		fe_jmap_run_cancel(&r);
+		return;
+	}
+	if (r->has_call) {
 		atomic_fetch_add(&r->user.shard->fe->jmap->calls, 1);
 		run_current_call(r);
 		return;
@@ -197,6 +229,21 @@ static void run_next_call(void *arg)
 		jmap_request_write(&r->request, state, &r->body);
 	}
 	complete_jmap_request(r);
+}
+
+static void run_next_call(void *arg)
+{
+	struct fe_jmap_request *r = arg;
+
+	if (r->status != 200) {
+		complete_jmap_request(r);
+	} else if (r->text.n + r->request.own_bytes + r->request.result_bytes > JMAP_MAX_BYTES_ON_LOOP) {
+		r->job = pool_run(r->user.shard->loop, POOL_COMMAND, bytes_of(r->user.name), advance_request,
+		                  on_request_advanced, r);
+	} else {
+		advance_request(r);
+		on_request_advanced(r);
+	}
 }
 
 static void run_first_call(void *arg, struct fe_jmap_accounts *accounts)
@@ -222,13 +269,12 @@ struct fe_jmap_request *fe_jmap_run(const struct fe_jmap_user *user, struct byte
 		                       .pause = { .shard = user->shard, .fn = run_next_call, .arg = r } };
 	atomic_fetch_add(&user->shard->fe->jmap->requests, 1);
 	r->is_admitted = fe_jmap_admit(user, FE_JMAP_REQUEST, &r->body);
-	if (!r->is_admitted)
-		r->status = 429;
-	else if (!jmap_request_parse(&r->request, text, &r->body))
-		r->status = 400;
-	if (r->status == 200)
+	if (r->is_admitted) {
+		buffer_add(&r->text, text);
 		r->lookup = fe_jmap_look_up(user, false, run_first_call, r);
-	else
+	} else {
+		r->status = 429;
 		fe_jmap_pause_briefly(&r->pause);
+	}
 	return r;
 }

@@ -238,8 +238,8 @@ static void on_jmap_call_answered(void *arg, const struct imap_response *r)
 	} else if (bytes_equal_nocase_str(r->code, "XINDEXING")) {
 		retry_sending(s, "the account's mail is still being indexed");
 	} else if (bytes_equal_nocase_str(r->code, "TOOBIG")) {
-		fail_sending(s, "requestTooLarge", "the call is larger than maxmessagesize at the server %s",
-		             s->server);
+		fail_sending(s, "requestTooLarge", "the call is too large for the server %s: %.*s", s->server,
+		             BYTES_FMT(r->text));
 	} else if (bytes_equal_nocase_str(r->word, "BAD") && r->code.n == 0) {
 		fail_sending(s, "serverFail", "the server %s runs a release without JMAP, and must be upgraded (%.*s)",
 		             s->server, BYTES_FMT(r->text));

@@ -7,6 +7,7 @@
 #include "metric.h"
 
 #define JMAP_SMALL_BYTES (64 * 1024)
+#define JMAP_MAX_CONCURRENT_DOWNLOADS 32 /* each occupies a link until the master has answered */
 
 struct fe_jmap_load {
 	unsigned running[FE_JMAP_WORK_COUNT];
@@ -18,6 +19,7 @@ static const struct {
 } work_limits[FE_JMAP_WORK_COUNT] = {
 	[FE_JMAP_REQUEST] = { "maxConcurrentRequests", "requests", JMAP_MAX_CONCURRENT_REQUESTS },
 	[FE_JMAP_UPLOAD] = { "maxConcurrentUpload", "uploads", JMAP_MAX_CONCURRENT_UPLOADS },
+	[FE_JMAP_DOWNLOAD] = { "maxConcurrentDownload", "downloads", JMAP_MAX_CONCURRENT_DOWNLOADS },
 };
 
 struct fe_jmap *fe_jmap_new(void)
@@ -82,12 +84,17 @@ bool fe_jmap_charge(const struct fe_jmap_user *user, struct inflight_share *shar
 {
 	struct inflight *budget = &user->shard->fe->inflight;
 	struct inflight_user *account;
-	bool fits;
+	bool fits = false;
 
 	if (n <= JMAP_SMALL_BYTES)
 		return inflight_set(budget, share, 0);
 	account = inflight_user_get(budget, user->name);
-	fits = inflight_charge(budget, account, share, n);
+	/* inflight_charge() always admits one message, however many responses wait unread in connections. */
+	if (share->bytes == 0 && inflight_is_exhausted(budget, account))
+		share->refusal =
+			"too much data is in transit, try later (limit: max_inflight or max_inflight_user_percent)";
+	else
+		fits = inflight_charge(budget, account, share, n);
 	inflight_user_release(budget, &account);
 	return fits;
 }

@@ -13,8 +13,10 @@ void fe_jmap_close_idle_links(struct fe_shard *shard);
 void fe_jmap_metrics(struct fe_jmap *jmap, struct buffer *to);
 
 /* Append the URL of the Session resource for the client of another protocol on C. False, with nothing appended: JMAP is
- * not offered, or the site's name is unknown. */
+ * not offered to it or not by all servers, or the site's name is unknown. */
 bool fe_jmap_add_session_url(const struct frontend *fe, const struct conn *c, struct buffer *to);
+/* Whether USER, who has just logged in, has an account id. */
+bool fe_jmap_has_account(const struct frontend *fe, struct bytes user);
 
 /* The handlers. Those of the API and of uploads call http_read_body(). */
 void fe_jmap_serve_session(struct frontend *fe, struct http_exchange *x);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "capabilities.h"
 #include "clock.h"
 #include "fe_jmap_private.h"
 #include "fe_push.h"
@@ -11,6 +12,7 @@
 #include "jmap_query.h"
 #include "managesieve_command.h"
 #include "net_address.h"
+#include "policy.h"
 #include "public_site.h"
 #include "sieve_config.h"
 #include "version.h"
@@ -45,8 +47,10 @@ bool fe_jmap_add_session_url(const struct frontend *fe, const struct conn *c, st
 		site = (struct public_site){ .name = net_address_host(bytes_of(local)),
 			                     .ports[PUBLIC_HTTP] = fe->http_port };
 	}
-	if (!config_switch(fe->config, "jmap") || site.name.n == 0 ||
-	    (site.ports[PUBLIC_HTTPS] == 0 && site.ports[PUBLIC_HTTP] == 0))
+	if (!config_switch(fe->config, "jmap") || !capabilities_have_jmap(fe->capabilities) || site.name.n == 0)
+		return false;
+	if (site.ports[PUBLIC_HTTPS] == 0 &&
+	    (site.ports[PUBLIC_HTTP] == 0 || !auth_may_send_plain(fe->config, false, conn_is_loopback(c))))
 		return false;
 	public_site_add_origin(&site, to);
 	buffer_add_str(to, "/.well-known/jmap");

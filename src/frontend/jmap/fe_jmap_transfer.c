@@ -21,7 +21,8 @@ struct jmap_transfer {
 	const char *account_id;
 	const char *type, *file_name; /* of a download */
 	json_t *arguments;
-	bool is_admitted; /* as an upload */
+	enum fe_jmap_work work;
+	bool is_admitted;
 	struct fe_jmap_sender *sender;
 };
 
@@ -31,7 +32,7 @@ static void free_jmap_transfer(void *arg)
 
 	fe_jmap_send_cancel(&t->sender);
 	if (t->is_admitted)
-		fe_jmap_dismiss(&t->user, FE_JMAP_UPLOAD);
+		fe_jmap_dismiss(&t->user, t->work);
 	json_decref(t->arguments);
 	arena_fini(&t->arena);
 	free(t);
@@ -78,11 +79,24 @@ static void refuse_jmap_transfer(struct jmap_transfer *t, unsigned status, const
 }
 
 /* PROBLEM is freed. */
-static void refuse_at_upload_limit(struct jmap_transfer *t, unsigned status, struct buffer *problem)
+static void refuse_at_transfer_limit(struct jmap_transfer *t, unsigned status, struct buffer *problem)
 {
 	http_respond(t->x, status, "application/problem+json", buffer_bytes(problem));
 	buffer_fini(problem);
 	free_jmap_transfer(t);
+}
+
+/* False: T has ended. */
+static bool admit_jmap_transfer(struct jmap_transfer *t, enum fe_jmap_work work)
+{
+	struct buffer problem = { 0 };
+
+	t->work = work;
+	t->is_admitted = fe_jmap_admit(&t->user, work, &problem);
+	if (t->is_admitted)
+		return true;
+	refuse_at_transfer_limit(t, 429, &problem);
+	return false;
 }
 
 static unsigned status_of_jmap_error(struct bytes type)
@@ -161,13 +175,12 @@ static void send_upload(struct http_exchange *x, bool is_complete, void *arg)
 	}
 	jmap_problem_write(&problem, 413, "limit", "maxSizeUpload", "The upload has more than %llu bytes.",
 	                   (unsigned long long)t->user.shard->fe->max_message);
-	refuse_at_upload_limit(t, 413, &problem);
+	refuse_at_transfer_limit(t, 413, &problem);
 }
 
 static void begin_upload(struct http_exchange *x, const struct fe_jmap_user *user)
 {
 	const struct bytes type = http_field(x, "Content-Type");
-	struct buffer problem = { 0 };
 	struct bytes rest;
 	struct jmap_transfer *t = begin_jmap_transfer(x, user, "/jmap/upload/", &rest);
 
@@ -176,9 +189,7 @@ static void begin_upload(struct http_exchange *x, const struct fe_jmap_user *use
 		refuse_jmap_transfer(t, 404, "The path must be /jmap/upload/{accountId}.");
 	else if (type.n > JMAP_MAX_TYPE)
 		refuse_jmap_transfer(t, 400, "The Content-Type is longer than 255 bytes.");
-	else if (!(t->is_admitted = fe_jmap_admit(user, FE_JMAP_UPLOAD, &problem)))
-		refuse_at_upload_limit(t, 429, &problem);
-	else
+	else if (admit_jmap_transfer(t, FE_JMAP_UPLOAD))
 		http_read_body(x, user->name, user->shard->fe->max_message, send_upload, t);
 }
 
@@ -251,7 +262,7 @@ static void begin_download(struct http_exchange *x, const struct fe_jmap_user *u
 		refuse_jmap_transfer(t, 404, "The path must be /jmap/download/{accountId}/{blobId}/{name}.");
 	else if (!is_media_type(bytes_of(t->type)))
 		refuse_jmap_transfer(t, 400, "The parameter type is not a media type, such as text/plain.");
-	else
+	else if (admit_jmap_transfer(t, FE_JMAP_DOWNLOAD))
 		t->sender = fe_jmap_send(user,
 		                         &(struct fe_jmap_call){ .account_id = t->account_id,
 		                                                 .method = JMAP_DOWNLOAD,

@@ -11,7 +11,7 @@ import pytest
 from imap_commands import ok
 from local import Lmtp
 from pop3 import Pop3
-from relay import Relay
+from relay import DirectoryRelay, Relay
 from roost import ROOST, Murder, Raw, wait_for
 from slow_commands import SLOW_SEARCH, fill_mailboxes, wait_until_busy
 from threads import stopped, threads
@@ -32,19 +32,6 @@ class Filter(Relay):
         return b""
 
 
-class Directory(Relay):
-    """Gives the frontend the addresses of the filters in place of those of the members."""
-
-    def __init__(self, target, filters):
-        self.filters = filters
-        super().__init__(target)
-
-    def passed(self, data):
-        for f in self.filters:
-            data = data.replace(b"127.0.0.1:%d" % f.target, b"127.0.0.1:%d" % f.port)
-        return data
-
-
 class Pair:
     def __init__(self):
         self.m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]}, loops=1,
@@ -53,7 +40,7 @@ class Pair:
         self.m.create_user("bob")
         self.m.expect_event("backend.command.crashed")
         self.filters = {(d, p): Filter(getattr(d, p)) for d in self.m.members.values() for p in PROTOCOLS}
-        self.directory = Directory(self.m.mupdate_port, self.filters.values())
+        self.directory = DirectoryRelay(self.m.mupdate_port, self.filters.values())
         self.front = self.m.add_frontend({"mupdate_port": self.directory.port})
 
     def master(self):

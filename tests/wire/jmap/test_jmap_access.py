@@ -1,4 +1,5 @@
-"""Who may use JMAP, and from where: logins, origins, and IMAP's JMAPACCESS (RFC 8620 sections 1.7 and 8.2, RFC 9698)."""
+"""Who may use JMAP, and from where: logins, origins, and IMAP's JMAPACCESS (RFC 8620 sections 1.7 and 8.2, RFC 9698). Also what the
+frontend does with slow clients and with unusual answers of a backend."""
 import contextlib
 import json
 import subprocess
@@ -9,6 +10,7 @@ import issuer
 import scratch
 from http_wire import Http1, head
 from jmap import Client, JmapCluster, basic
+from relay import DirectoryRelay, Relay
 from roost import PASSWORD, ROOST, Raw, reload, wait_for
 from tools import write_admin_config
 
@@ -48,9 +50,9 @@ def get(client, authorization, **fields):
     return client.http("GET", "/jmap/session", fields={"Authorization": authorization, **fields})
 
 
-def jmap_access(m, name, password=PASSWORD):
+def jmap_access(m, name, password=PASSWORD, front=None):
     """The URL that IMAP reports, or None."""
-    with contextlib.closing(Raw(m.front.imap)) as c:
+    with contextlib.closing(Raw((front or m.front).imap)) as c:
         assert "JMAPACCESS" not in c.line()
         is_offered = "JMAPACCESS" in c.cmd(f"LOGIN {name} {password}")[1]
         lines, done = c.cmd("GETJMAPACCESS")
@@ -59,6 +61,7 @@ def jmap_access(m, name, password=PASSWORD):
 
 
 def test_every_resource_needs_a_login(m, ann):
+    """RFC 8620 sections 1.7 and 8.2."""
     for method, path in ("GET", "session"), ("POST", "api"), ("POST", f"upload/{ann.account}"), ("GET", f"download/{ann.account}/a/b"):
         r = ann.http(method, "/jmap/" + path, fields={"Authorization": None})
         assert r.status == 401 and r.fields["www-authenticate"] == 'Basic realm="Roost", charset="UTF-8", Bearer realm="Roost"'
@@ -89,6 +92,26 @@ def test_application_passwords_and_disabled_accounts(m, ann):
     wait_for(lambda: get(ann, ann.authorization).status == 401, "the open connection is refused")
 
 
+def test_old_credentials_fail_on_an_open_connection(m, ann):
+    def change_password(password):
+        subprocess.run([ROOST, "user", "passwd", ann.name, "-C", m.dir + "/admin.conf"], input=password + "\n", capture_output=True, text=True, check=True)
+        wait_for(lambda: get(ann, basic(ann.name, password)).status == 200, "the new password works")
+    change_password("the first password")
+    change_password("the second password")
+    assert get(ann, basic(ann.name, "the first password")).status == 401
+
+    phone = basic(ann.name, roost_user(m, "app-password", "add", ann.name, "phone"))
+    wait_for(lambda: get(ann, phone).status == 200, "the application password works")
+    body = json.dumps({"using": [], "methodCalls": []}).ljust(20_000)
+    with Http1(m.front.http) as late:
+        late.send(head("/jmap/api", "Authorization: " + phone, "Content-Type: application/json", "Content-Length: 20000", "Expect: 100-continue", method="POST"))
+        assert late.response().status == 100
+        roost_user(m, "app-password", "revoke", ann.name, "phone")
+        wait_for(lambda: get(ann, phone).status == 401, "it is revoked")
+        late.send(body)
+        assert late.response().status == 401
+
+
 def test_autocreate(m):
     with contextlib.closing(Client(m.front, m.new_name())) as new:
         with configured(m, autocreate="no"):
@@ -97,6 +120,8 @@ def test_autocreate(m):
 
 
 def test_urls_and_the_switch(m, ann):
+    """RFC 9698 sections 3 and 4."""
+    assert not jmap_access(m, m.new_name())
     assert jmap_access(m, ann.name) == f"http://127.0.0.1:{m.front.http}/.well-known/jmap" and not jmap_access(m, "admin")
     state = ann.session()["state"]
     with configured(m, public_name="mail.example.org", public_ports="https=443"):
@@ -144,3 +169,58 @@ def test_uploads_count_against_the_memory_budget(m, ann):
         for c in uploads:
             c.send(start)
         assert wait_for(lambda: next((c for c in uploads if not c.is_unanswered()), None), "one is refused").response().status == 503
+
+
+def test_unread_responses_count_against_the_memory_budget(m, ann):
+    def download():
+        c = stack.enter_context(Http1(m.front.http))
+        c.send(head(f"/jmap/download/{ann.account}/{blob}/name", "Authorization: " + ann.authorization))
+        return c.response(has_body=False).status
+    reload(m.first, maxmessagesize="8M")  # more than the kernel's buffers take
+    with configured(m, maxmessagesize="8M", max_inflight="1M"):
+        blob = ann.upload(b"x" * (8 << 20))
+        with contextlib.ExitStack() as stack:
+            assert download() == 200 and any(download() == 503 for _ in range(3))
+        wait_for(lambda: ann.try_download(blob).status == 200, "the closed connections no longer count")
+
+
+class Rewriter(Relay):
+    """Replaces OLD by NEW, TIMES times."""
+
+    old, new, times = b"", b"", 0
+
+    def rewrite(self, old, new, times=1):
+        self.old, self.new, self.times = old, new, times
+
+    def passed(self, data):
+        if self.times == 0 or self.old not in data:
+            return data
+        self.times -= 1
+        return data.replace(self.old, self.new)
+
+
+def test_unusual_answers_of_a_backend(m, ann):
+    """RFC 8620 section 3.6.2: only serverPartialFail may follow a change. RFC 9698 section 3: JMAPACCESS needs JMAP at the backends."""
+    def create(name):
+        return {"create": {"a": {"name": name}}}
+    link = Rewriter(m.first.imap)
+    link.rewrite(b" XRETRACT XJMAP", b" XRETRACT", 1000)
+    with contextlib.closing(link), contextlib.closing(DirectoryRelay(m.mupdate_port, [link])) as directory:
+        front = m.add_frontend({"mupdate_port": directory.port, "loops": 1}, web=True)
+        with contextlib.closing(Client(front, ann.name)) as client:
+            assert client.account and not jmap_access(m, ann.name, front=front)
+            link.rewrite(b"J XJMAP", b"J XNONE")
+            (_, error, _), = client.responses(("Mailbox/get", {}))
+            assert error["type"] == "serverFail" and "upgraded" in error["description"]
+            client.imap("EXAMINE INBOX")
+            wait_for(lambda: jmap_access(m, ann.name, front=front), "the frontend has learned that the backend has JMAP")
+
+            link.rewrite(b"J OK", b"J NO [XINDEXING]", 2)
+            (_, result, _), = client.responses(("Mailbox/set", create("Once")))
+            assert link.times == 0 and result["created"]["a"]["id"] == ann.mailbox_id("Once")
+
+            link.rewrite(b"J OK", b"* BYE [XCRASH]", 2)
+            assert client.error("Mailbox/get") == "serverFail"
+            assert client.error("Mailbox/set", create("Unconfirmed")) == "serverPartialFail" and ann.mailbox_id("Unconfirmed")
+        assert front.stop() == 0
+        m.frontends.remove(front)

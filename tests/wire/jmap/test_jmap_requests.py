@@ -2,8 +2,9 @@
 import json
 import re
 
+from http_wire import Http2
 from jmap import CORE, MAIL, URN, reference
-from roost import metric
+from roost import metric, wait_for
 
 ECHO = {"using": [CORE], "methodCalls": [["Core/echo", {"a": 1}, "x"]]}
 TREE = {"list": [{"id": "a", "ids": ["1", "2"], "deep": [{"n": 1}, {"n": 2}]}, {"id": "b", "ids": ["3"], "deep": []}],
@@ -137,8 +138,23 @@ def test_request_limits(user):
     assert problem(too_long) == ("limit", "maxSizeRequest")
 
 
-def test_a_call_is_no_larger_than_a_message(user):
-    assert [user.error("Mailbox/get", unknown="x" * size) for size in (2_000_000, 4_200_000)] == ["invalidArguments", "requestTooLarge"]
+def test_a_call_may_be_larger_than_a_message(user):
+    """Section 2: only maxSizeRequest applies."""
+    assert user.error("Mailbox/get", unknown="x" * 4_200_000) == "invalidArguments"
+
+
+def test_a_client_leaves_while_its_request_is_parsed(user):
+    body = json.dumps({**ECHO, "x": [0] * 100_000})
+    requests = metric(user.frontend, "roost_frontend_jmap_requests_total")
+    with Http2(user.frontend.http) as c:
+        stream = c.request("/jmap/api", ("authorization", user.authorization), ("content-type", "application/json"), method="POST", end=False)
+        for at in range(0, len(body), 16_000):
+            c.until(lambda: c.h2.local_flow_control_window(stream) >= 16_000)
+            c.h2.send_data(stream, body[at:at + 16_000].encode())
+        c.h2.end_stream(stream)
+        c.s.sendall(c.h2.data_to_send())
+        wait_for(lambda: metric(user.frontend, "roost_frontend_jmap_requests_total") > requests, "the request begins", pause=0.001)
+    assert user.post(body.encode()).status == 200
 
 
 def test_created_ids(user):
@@ -146,7 +162,7 @@ def test_created_ids(user):
     def create(key, parent):
         return "Mailbox/set", {"create": {key: {"name": key, "parentId": parent}}}
     given = user.call("Mailbox/set", create={"top": {"name": "top"}})["created"]["top"]["id"]
-    r = user.request(create("a", "#given"), create("b", "#a"), createdIds={"given": given})
+    r = user.request(create("a", "#given"), create("b", "#a"), createdIds={"given": given}, padding="x" * 100_000)
     made = {key: value["id"] for response in r["methodResponses"] for key, value in response[1]["created"].items()}
     assert r["createdIds"] == {"given": given, **made} and user.mailbox_id("top/a/b") == made["b"]
 

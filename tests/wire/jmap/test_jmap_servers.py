@@ -57,6 +57,17 @@ def test_concurrency_limit(m, ann):
     assert [result(c)[0] for c in running] == ["Mailbox/get"] * 8 and ann.call("Mailbox/get")
 
 
+def test_downloads_occupy_a_limited_number_of_links(m, ann):
+    request = head(f"/jmap/download/{ann.account}/{ann.upload(b'x')}/name", "Authorization: " + ann.authorization)
+    with contextlib.ExitStack() as stack:
+        downloads = [stack.enter_context(Http1(m.front.http)) for _ in range(33)]
+        with frozen(wait_for(m.in_sync_master, "a master")):
+            for c in downloads:
+                c.send(request)
+            wait_for(lambda: not all(c.is_unanswered() for c in downloads), "one is answered")
+        assert sorted(c.response().status for c in downloads) == [200] * 32 + [429]
+
+
 def test_a_replaced_frontend_finishes_its_requests(m, ann):
     old = m.front
     with frozen(wait_for(m.in_sync_master, "a master")):

@@ -159,6 +159,8 @@ enum cmd_step cmd_xjmap(struct session *s, struct command *cmd)
 	/* Not in a session that a frontend has opened for a user. */
 	if (!s->identity.is_proxy || !auth_is_proxy(s->backend->cfg, bytes_of(s->identity.user)))
 		return answer_no(cmd, "NOPERM", "only frontends run JMAP methods");
+	if (data.n > s->backend->limits->max_message)
+		return answer_no(cmd, "TOOBIG", "the data is larger than maxmessagesize");
 	x = must_calloc(1, sizeof(*x));
 	x->shard = s->client.shard;
 	x->client = s->client.id;

@@ -151,7 +151,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 		buffer_addf(to, " " IMAP_CAPABILITIES " APPENDLIMIT=%llu", (unsigned long long)b->limits->max_message);
 		add_event_script_capability(s, to);
 		if (s->identity.is_proxy)
-			buffer_add_str(to, " XCAUSE XCYRUSIDS XOWNERSEEN XRESUME XPEER XRETRACT");
+			buffer_add_str(to, " XCAUSE XCYRUSIDS XOWNERSEEN XRESUME XPEER XRETRACT XJMAP");
 		if (session_may_replicate(s))
 			buffer_add_str(to, " X-REPLICATION X-SIEVE-MAILBOX");
 		if (b->limits->message_limit > 0)

@@ -4,6 +4,9 @@
 #include "clock.h"
 #include "receiver.h"
 
+/* Of the JSON of one JMAP call, which resolved references can make larger than its request. */
+#define MAX_XJMAP_HEAD (32u << 20)
+
 static struct session *session_of(struct imap_input *i)
 {
 	return LIST_OBJECT(i, struct session, input);
@@ -55,6 +58,13 @@ static size_t lower(size_t a, size_t b)
 	return a < b ? a : b;
 }
 
+static bool begins_with_xjmap(struct bytes input)
+{
+	const struct bytes start = bytes_sub(input, 0, 80);
+
+	return bytes_starts_nocase(bytes_from(start, bytes_find(start, ' ')), BYTES_LIT(" XJMAP "));
+}
+
 /* One step of framing; false: more input is needed. */
 static bool read_command(struct session *s)
 {
@@ -66,6 +76,9 @@ static bool read_command(struct session *s)
 		limits.line = lower(limits.line, first->line);
 		limits.literal = limits.message = limits.messages = lower(limits.literal, first->literal);
 		limits.command = lower(limits.command, first->command);
+	} else if (s->identity.is_proxy && begins_with_xjmap(conn_input(s->client.conn))) {
+		limits.message = limits.message > MAX_XJMAP_HEAD ? limits.message : MAX_XJMAP_HEAD;
+		limits.messages += MAX_XJMAP_HEAD;
 	}
 	return imap_input_read(&s->input, &limits, value_max < limits.literal ? value_max : limits.literal);
 }

@@ -13,7 +13,8 @@ struct jmap_result {
 	char *name;
 	struct buffer text;
 	const json_t *call_id;
-	json_t *parsed; /* NULL: not yet */
+	json_t *parsed;      /* NULL: not yet */
+	bool has_unread_ids; /* it may have created objects that are not in created_ids yet */
 };
 
 void jmap_request_fini(struct jmap_request *r)
@@ -66,6 +67,7 @@ static void note_created_ids(struct jmap_request *r, struct jmap_result *result)
 {
 	json_t *created = json_object_get(parsed_result(result), "created");
 
+	result->has_unread_ids = false;
 	for (void *it = json_object_iter(created); it != NULL; it = json_object_iter_next(created, it)) {
 		json_t *id = json_object_get(json_object_iter_value(it), "id");
 
@@ -76,16 +78,13 @@ static void note_created_ids(struct jmap_request *r, struct jmap_result *result)
 
 void jmap_request_add(struct jmap_request *r, const char *name, struct buffer *arguments)
 {
-	struct jmap_result *result;
-
 	if (!r->method->changes && r->result_bytes + arguments->n > JMAP_MAX_RESPONSE_BYTES) {
 		buffer_fini(arguments);
 		jmap_request_fail(r, "requestTooLarge", "the responses to one request may have 64 MiB in total");
 		return;
 	}
-	result = store_result(r, name, arguments);
-	if (r->method->changes && (r->returns_created_ids || r->next_call < json_array_size(r->calls)))
-		note_created_ids(r, result);
+	store_result(r, name, arguments)->has_unread_ids =
+		r->method->changes && (r->returns_created_ids || r->next_call < json_array_size(r->calls));
 }
 
 void jmap_request_write(const struct jmap_request *r, const char *session_state, struct buffer *to)
@@ -195,6 +194,10 @@ static bool prepare_call(struct jmap_request *r, const json_t *call)
 
 bool jmap_request_next(struct jmap_request *r)
 {
+	for (size_t i = 0; i < r->result_count; i++) {
+		if (r->results[i].has_unread_ids)
+			note_created_ids(r, &r->results[i]);
+	}
 	while (r->next_call < json_array_size(r->calls)) {
 		if (prepare_call(r, json_array_get(r->calls, r->next_call++)))
 			return true;

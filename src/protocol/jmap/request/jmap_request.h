@@ -39,13 +39,13 @@ bool jmap_request_parse(struct jmap_request *r_r, struct bytes text, struct buff
 void jmap_request_fini(struct jmap_request *r);
 
 /* Make the next call the current one. Calls with an unknown method or a bad reference get their error, and are skipped.
- * False: none is left. */
+ * False: none is left. This parses responses, and is slow if they are large. */
 bool jmap_request_next(struct jmap_request *r);
 /* Add a response to the current call. *ARGUMENTS, a JSON object, is moved out. If the Response would become too large,
  * a call that changes nothing gets an error instead. */
 void jmap_request_add(struct jmap_request *r, const char *name, struct buffer *arguments);
 void jmap_request_fail(struct jmap_request *r, const char *type, const char *description);
-/* Append the Response object. */
+/* Append the Response object, after jmap_request_next() has returned false. */
 void jmap_request_write(const struct jmap_request *r, const char *session_state, struct buffer *to);
 
 /* Append a problem of TYPE, such as "notJSON" (RFC 8620 section 3.6.1). LIMIT is NULL unless TYPE is "limit". */

@@ -34,7 +34,7 @@ def config_table():
 
 
 def c_files(*where):
-    return [n for n in tracked(*[w + "/*" for w in where]) if n.endswith((".c", ".h"))]
+    return [n for n in tracked(*[w + "/*" for w in where]) if n.endswith((".c", ".h", ".inc"))]
 
 
 @functools.cache

@@ -59,7 +59,7 @@ def layer_of(name):
 def headers_by_layer(uses):
     where = {}
     for name in c_files("src"):
-        if name.endswith(".h") and layer_of(name) in uses:
+        if name.endswith((".h", ".inc")) and layer_of(name) in uses:
             where.setdefault(os.path.basename(name), set()).add(layer_of(name))
     return where
 

@@ -75,6 +75,11 @@ static bool is_in_network(const struct ip_address *a, const char *network)
 	return ip_network_parse(bytes_of(network), &n) && ip_network_has(&n, a);
 }
 
+struct ip_address ip_address_behind_nat64(const struct ip_address *a)
+{
+	return is_in_network(a, "64:ff9b::/96") ? ip_address_of(bytes_make(a->bytes + 12, 4)) : *a;
+}
+
 /* From IANA's registries of special-purpose addresses. 2001::/23 includes Teredo, and 2002::/16 is 6to4. */
 bool ip_address_is_public(const struct ip_address *a)
 {
@@ -84,8 +89,7 @@ bool ip_address_is_public(const struct ip_address *a)
 		"198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/3",    "2001::/23",
 		"2001:db8::/32", "2002::/16",       "3fff::/20",
 	};
-	const bool is_nat64 = is_in_network(a, "64:ff9b::/96");
-	const struct ip_address target = is_nat64 ? ip_address_of(bytes_make(a->bytes + 12, 4)) : *a;
+	const struct ip_address target = ip_address_behind_nat64(a);
 
 	for (size_t i = 0; i < sizeof(special) / sizeof(special[0]); i++) {
 		if (is_in_network(&target, special[i]))

@@ -27,6 +27,8 @@ bool ip_address_is_loopback(const struct ip_address *a);
 bool ip_network_parse(struct bytes text, struct ip_network *n_r);
 bool ip_network_has(const struct ip_network *n, const struct ip_address *a);
 
+/* The IPv4 address that A stands for if it has NAT64's well-known prefix (RFC 6052); otherwise A. */
+struct ip_address ip_address_behind_nat64(const struct ip_address *a);
 /* Whether A is a unicast address of the Internet. Loopback, private, shared, link-local, multicast and reserved ones
  * are not, nor are IPv6 addresses that stand for such an IPv4 address. */
 bool ip_address_is_public(const struct ip_address *a);

@@ -20,12 +20,14 @@ static bool read_push_network(struct bytes word, struct ip_network *network_r, b
 
 bool push_target_allows(struct bytes networks, const struct ip_address *address)
 {
+	const struct ip_address target = ip_address_behind_nat64(address);
 	struct ip_network network;
 	struct bytes word;
 	bool is_allowed;
 
 	while (words_next(&networks, &word)) {
-		if (read_push_network(word, &network, &is_allowed) && ip_network_has(&network, address))
+		if (read_push_network(word, &network, &is_allowed) &&
+		    (ip_network_has(&network, address) || ip_network_has(&network, &target)))
 			return is_allowed;
 	}
 	return ip_address_is_public(address);

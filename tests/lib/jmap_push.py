@@ -22,6 +22,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from certificates import certificate
 from http_wire import Http1
 from jmap import USING
+from roost import wait_for
 
 Event = collections.namedtuple("Event", "name data id")
 Post = collections.namedtuple("Post", "fields body")
@@ -147,6 +148,7 @@ class Endpoint(Follower):
 
     def create(self, client, **properties):
         """The response of PushSubscription/set for the creation id "p"."""
+        wait_for(lambda: client.responses(("PushSubscription/get", {}))[0][0] != "error", "the VAPID key has reached the master")
         return client.call("PushSubscription/set", create={"p": {"deviceClientId": "phone", "url": self.url, "keys": self.keys, **properties}})
 
     def subscribe(self, client, **properties):

@@ -242,7 +242,7 @@ static json_t *describe_session(const struct fe_jmap_user *user, const struct fe
 	                    described, "primaryAccounts", primary, "username",
 	                    jmap_string(bytes_of(accounts->at[0].name)), "state", state);
 	add_session_urls(session, origin);
-	fe_push_add_capabilities(json_object_get(session, "capabilities"), origin);
+	fe_push_add_capabilities(user->shard->fe, json_object_get(session, "capabilities"), origin);
 	return session;
 }
 

@@ -1,10 +1,14 @@
 """Streams and push subscriptions across a failover, a move, and the restart of a frontend."""
+import pathlib
+import re
+
 import pytest
 
 from http_wire import Http1, head
-from jmap import Client, JmapCluster
+from jmap import URN, Client, JmapCluster
 from jmap_push import EventSource, PushService, WebSocket, state_of
-from roost import wait_for
+from roost import PASSWORD, reload, scram_line, wait_for
+from tools import roost, write_admin_config
 
 
 @pytest.fixture
@@ -49,6 +53,52 @@ def test_push_continues_after_a_failover_and_a_move(m, service):
     assert endpoint.change() == {user.account: {"Email": state_of(user, "Email")}}
     user.close()
     reader.close()
+
+
+def test_only_a_changed_password_ends_a_subscription(service, tmp_path):
+    """RFC 8620 section 7.2. The first user's line has another salt in backendb's users_file."""
+    def set_password(name, password):
+        replacement = tmp_path / "new"
+        replacement.touch(0o600)
+        replacement.write_text(re.sub(rf"(?m)^{name}:.*\n", lambda _: scram_line(name, password), own_file.read_text()))
+        replacement.replace(own_file)
+
+    def is_listed(user):
+        return bool(user.call("PushSubscription/get")["list"])
+
+    m = JmapCluster(**service.values, jmap="no")
+    own_file, second = tmp_path / "users", m.members["backendb1"]
+    own_file.touch(0o600)
+    own_file.write_text(pathlib.Path(m.users).read_text())
+    set_password("u0", PASSWORD)
+    second.values["users_file"] = str(own_file)
+    second.write()
+    m.start()
+    try:
+        reload(m.front, jmap="yes")
+        moved, imported = m.new_user(), m.new_user()
+        wait_for(lambda: moved.session()["capabilities"][URN + "webpush-vapid"], "the key is created without a restart")
+        endpoint = service.endpoint().subscribe(moved, types=["Email"])
+        m.admin(f"XFER user/{moved.name} backendb")
+        moved.deliver()
+        endpoint.until_current(moved)
+        set_password(moved.name, "another password")
+        wait_for(lambda: not is_listed(moved), "the change is noticed")
+        moved.deliver()
+        wait_for(lambda: re.search(f"backend.push.ended .*id={endpoint.id} .*credentials", second.text()), "it is destroyed")
+        assert endpoint.posts.empty()
+
+        endpoint = service.endpoint().subscribe(imported, types=["Email"])
+        write_admin_config(tmp_path / "admin.conf", m.mupdate_port)
+        (tmp_path / "line").write_text(re.search(rf"(?m)^{imported.name}:.*\n", pathlib.Path(m.users).read_text())[0])
+        assert "1 imported" in roost("user", "import-logins", tmp_path / "line", "-C", tmp_path / "admin.conf")
+        imported.deliver()
+        endpoint.until_current(imported)
+        assert is_listed(imported)
+        moved.close()
+        imported.close()
+    finally:
+        m.stop()
 
 
 def test_a_frontend_that_stops_ends_its_streams_cleanly(m):

@@ -63,7 +63,7 @@ def test_nothing_follows_the_verification_until_its_code_is_returned(user, servi
     assert endpoint.posts.empty()
 
 
-def test_messages_are_encrypted_and_signed(user, service):
+def test_messages_are_encrypted_and_signed(jmap_cluster, user, service):
     """RFC 8620 section 7.2, RFC 9749 sections 3 and 4."""
     key = wait_for(lambda: user.session()["capabilities"][URN + "webpush-vapid"], "the cluster has a key")["applicationServerKey"]
     endpoint = service.endpoint(has_keys=True).subscribe(user)
@@ -78,6 +78,8 @@ def test_messages_are_encrypted_and_signed(user, service):
             utils.encode_dss_signature(*numbers), signed.encode(), ec.ECDSA(hashes.SHA256()))
         claims = json.loads(from_base64url(claims))
         assert 0 < claims.pop("exp") - time.time() < 86400 and claims == {"aud": service.origin, "sub": "mailto:postmaster@example.org"}
+    for daemon in (user.frontend, jmap_cluster.first, jmap_cluster.mupdate):
+        assert not [secret for secret in (key, endpoint.url, endpoint.keys["auth"]) if secret in daemon.text()]
 
 
 def test_get_hides_the_url_and_the_keys(user, new_user, service):
@@ -119,7 +121,7 @@ def test_expiry(jmap_cluster, user, service):
     endpoint = service.endpoint().subscribe(user)
     assert date_in(29 * 86400) < listed(user)[0]["expires"] <= date_in(30 * 86400)
     assert user.call("PushSubscription/set", update={endpoint.id: {"expires": date_in(99 * 86400)}})["updated"][endpoint.id]["expires"] <= date_in(30 * 86400)
-    assert user.call("PushSubscription/set", update={endpoint.id: {"expires": date_in(2)}})["updated"]
+    wait_for(lambda: user.call("PushSubscription/set", update={endpoint.id: {"expires": date_in(1)}})["updated"], "the date arrives in time")
     wait_until_ended(jmap_cluster, endpoint, "expired")
     assert listed(user) == []
 
@@ -150,6 +152,22 @@ def test_a_subscription_belongs_to_its_credentials(jmap_cluster, user, service, 
     assert len(listed(user)) == 1
     administer("disable", user.name)
     wait_until_ended(jmap_cluster, of_user, "credentials")
+
+
+def test_a_subscription_follows_a_rename(jmap_cluster, user, service, tmp_path):
+    def administer(*words):
+        return roost("user", *words, "-C", str(tmp_path / "admin.conf"))
+    write_admin_config(tmp_path / "admin.conf", jmap_cluster.mupdate_port)
+    password, name = administer("app-password", "add", user.name, "phone").split()[0], user.name + "x"
+    before, after = (Client(user.frontend, n, basic(n, password)) for n in (user.name, name))
+    wait_for(lambda: before.http("GET", "/jmap/session").status == 200, "the password is known")
+    endpoint = service.endpoint().subscribe(before, types=["Email"])
+    administer("rename", user.name, name)
+    wait_for(lambda: after.http("GET", "/jmap/session").status == 200, "the name is known")
+    after.deliver()
+    endpoint.until_current(after)
+    before.close()
+    after.close()
 
 
 def test_responses_of_the_push_service(jmap_cluster, user, service):

@@ -128,11 +128,15 @@ def test_events_over_http2_do_not_hold_up_other_requests(user):
 def test_a_client_that_reads_nothing_loses_its_stream(user):
     reload(user.frontend, http_idle_timeout_s=1)
     try:
-        with EventSource(user) as idle, Http2(user.frontend.http, settings={h2.settings.SettingCodes.INITIAL_WINDOW_SIZE: 0}) as c:
+        with (EventSource(user) as idle, WebSocket(user) as ws,
+              Http2(user.frontend.http, settings={h2.settings.SettingCodes.INITIAL_WINDOW_SIZE: 0}) as c):
             stream = c.request(PATH, ("authorization", user.authorization))
             c.until(lambda: stream in c.fields)
             user.deliver()
             idle.change()
+            with pytest.raises(ConnectionError):
+                for _ in range(1000):
+                    ws.put("Request", using=USING, methodCalls=[["Core/echo", {"text": "x" * 100000}, "0"]])
             assert c.end() == 0
             user.deliver()
             assert idle.change()

@@ -61,7 +61,7 @@ enum cmd_step cmd_xjmapwatch(struct session *s, struct command *cmd)
 
 	if (!s->identity.is_proxy || !auth_is_proxy(s->backend->cfg, bytes_of(s->identity.user)))
 		return answer_no(cmd, "NOPERM", "only frontends watch JMAP accounts");
-	if (!bytes_to_u64(words[0], UINT64_MAX, &number) || (!adds && cmd->c.word_count != 1) ||
+	if ((!adds && cmd->c.word_count != 1) || !bytes_to_u64(words[0], UINT64_MAX, &number) ||
 	    (adds && (words[2].n == 0 || words[2].n > NAMES_MAX || bytes_find(words[2], '\0') < words[2].n)))
 		return answer_bad(cmd, "expected a number, alone or with a user and a root");
 	if (s->jmap_watches == NULL)

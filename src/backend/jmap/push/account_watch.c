@@ -91,16 +91,21 @@ static void on_tree_mailbox_changed(struct watcher *w, mailbox_id_t mailbox, uin
 static void on_mailbox_named(struct watcher *w, mailbox_id_t mailbox, uint32_t what)
 {
 	struct shard_watches *s = LIST_OBJECT(w, struct shard_watches, names);
-	struct watched_tree *t;
+	enum store_result result;
+	struct map_iter it = { 0 };
 	struct store_view *v;
 	struct mailbox m;
 	struct fault why;
+	struct bytes root;
+	void *t;
 
-	if ((what & (STORE_CHANGE_CREATED | STORE_CHANGE_NAME)) == 0 ||
-	    (v = backend_view(s->all->backend, &why)) == NULL)
+	if ((what & (STORE_CHANGE_CREATED | STORE_CHANGE_NAME)) == 0)
 		return;
-	if (store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK &&
-	    (t = map_get(&s->trees, names_top(m.name))) != NULL)
+	v = backend_view(s->all->backend, &why);
+	result = v != NULL ? store_view_mailbox_by_id(v, mailbox, &m, &why) : STORE_FAILED;
+	if (result == STORE_OK && (t = map_get(&s->trees, names_top(m.name))) != NULL)
+		list_tree_soon(t);
+	while (result == STORE_FAILED && map_next(&s->trees, &it, &root, &t))
 		list_tree_soon(t);
 	store_view_close(&v);
 }
@@ -170,6 +175,7 @@ struct tree_listing {
 	struct listed_tree {
 		char *root;
 		struct buffer ids;
+		bool is_complete;
 	} trees[MAX_LISTED_TREES];
 };
 
@@ -194,6 +200,7 @@ static void list_watched_trees(void *arg)
 				buffer_add(&t->ids, bytes_make(&id, sizeof(id)));
 		}
 		view_names_end(&it);
+		t->is_complete = it.result == STORE_OK;
 		store_view_close(&v);
 	}
 }
@@ -221,7 +228,9 @@ static void adopt_tree_listing(void *arg)
 	for (struct listed_tree *listed = job->trees; listed < job->trees + job->count; listed++) {
 		struct watched_tree *t = map_get(&s->trees, bytes_of(listed->root));
 
-		if (t != NULL) {
+		if (t != NULL && !listed->is_complete) {
+			list_tree_soon(t);
+		} else if (t != NULL) {
 			watch_tree_mailboxes(t, (const void *)listed->ids.p, listed->ids.n / sizeof(mailbox_id_t));
 			t->is_listed = true;
 			report_tree_soon(t);
@@ -231,7 +240,8 @@ static void adopt_tree_listing(void *arg)
 	}
 	free(job);
 	s->is_listing = false;
-	start_tree_listing(s);
+	if (!s->is_timer_running)
+		start_tree_listing(s);
 }
 
 static void start_tree_listing(struct shard_watches *s)

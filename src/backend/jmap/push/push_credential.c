@@ -2,71 +2,127 @@
  * key that was advertised then (RFC 9749 section 5).
  *
  * Only the passwords of the registry and of users_file are known here. Any other password counts as one credential, as
- * do all OAuth tokens, and these last as long as the account is enabled. */
+ * do all OAuth tokens, and these last as long as the account is enabled. Members can have different lines in users_file
+ * for one password, so a subscription remembers the line of each member that has been its master. */
 #include <openssl/sha.h>
 #include <string.h>
 
 #include "account_login.h"
 #include "base64.h"
+#include "password_hash.h"
 #include "push_private.h"
 #include "registry.h"
 #include "users.h"
 #include "web_push.h"
 
 #define CREDENTIAL_DIGEST_SIZE 15
+#define MAX_CREDENTIAL_HOLDERS 16
+#define HELD_BY_REGISTRY "registry"
 
-/* False: it does not exist. */
-static bool add_app_password_hash(struct registry_txn *t, const struct account *a, const char *name, struct buffer *to)
+static const char *digest_of_credential(struct jmap_call *c, struct bytes facts)
+{
+	uint8_t digest[SHA256_DIGEST_LENGTH] = { 0 };
+	struct buffer text = { 0 };
+	const char *result;
+
+	(void)SHA256(facts.p, facts.n, digest);
+	base64url_encode(&text, bytes_make(digest, CREDENTIAL_DIGEST_SIZE));
+	result = arena_str(&c->task.arena, buffer_bytes(&text));
+	buffer_fini(&text);
+	return result;
+}
+
+/* NULL: it does not exist. */
+static const char *digest_of_app_password(struct jmap_call *c, struct registry_txn *t, const struct account *a,
+                                          const char *name)
 {
 	struct app_password p;
 
 	for (size_t i = 0; account_app_password(t, a, i, &p); i++) {
-		if (strcmp(p.name, name) == 0) {
-			buffer_add_str(to, p.hash);
-			return true;
-		}
+		if (strcmp(p.name, name) == 0)
+			return digest_of_credential(c, bytes_of(p.hash));
 	}
-	return false;
+	return NULL;
 }
 
-/* False: the credential is not valid. */
-static bool add_credential_facts(struct jmap_call *c, struct registry_txn *t, const char *credential, struct buffer *to)
+/* A line of users_file keeps its digest when it is imported into the registry. */
+static void read_login_secret(struct jmap_call *c, struct bytes hash, struct push_credential *to)
 {
-	const struct bytes app = BYTES_LIT(JMAP_APP_CREDENTIAL);
+	const struct config *config = c->backend->cfg;
 	struct users_key key;
+
+	if (hash.n == 0)
+		to->holder = arena_printf(&c->task.arena, "%.*s/%.*s",
+		                          BYTES_FMT(bytes_of(config_string(config, "servername"))),
+		                          BYTES_FMT(bytes_of(config_string(config, "member"))));
+	if (hash.n > 0 ? password_hash_scram_key(hash, &key)
+	               : users_lookup(c->backend->users, bytes_of(c->head.user), &key))
+		to->secret = digest_of_credential(c, bytes_make(key.stored, sizeof(key.stored)));
+	else if (hash.n > 0)
+		to->secret = digest_of_credential(c, hash);
+}
+
+static enum push_validity read_push_credential(struct jmap_call *c, struct registry_txn *t, const char *name,
+                                               struct push_credential *to)
+{
+	const char *key = registry_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), "public");
+	const struct bytes app = BYTES_LIT(JMAP_APP_CREDENTIAL);
 	struct account a;
 
-	if (!account_by_name(t, c->backend->cfg, bytes_of(c->head.user), &a) || !account_check_enabled(&a, NULL))
-		return false;
-	buffer_addf(to, "%s %s %s\n", a.id,
-	            registry_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), "public"),
-	            credential);
-	if (bytes_starts(bytes_of(credential), app))
-		return add_app_password_hash(t, &a, credential + app.n, to);
-	if (credential[0] != '\0')
-		return true;
-	if (account_login_hash(t, &a)[0] != '\0')
-		buffer_add_str(to, account_login_hash(t, &a));
-	else if (users_lookup(c->backend->users, bytes_of(c->head.user), &key))
-		buffer_add(to, bytes_make(key.stored, sizeof(key.stored)));
-	return true;
+	/* During a rename, the INBOX and the account have different names for a moment. */
+	if (key[0] == '\0' || !account_by_name(t, c->backend->cfg, bytes_of(c->head.user), &a))
+		return PUSH_DOUBTFUL;
+	/* Otherwise it was restored from a backup, and waits for an administrator. */
+	if (!account_check_enabled(&a, NULL))
+		return registry_flag(a.record, "disabled") ? PUSH_REVOKED : PUSH_DOUBTFUL;
+	to->digest = digest_of_credential(c, bytes_of(arena_printf(&c->task.arena, "%s %s %s", a.id, key, name)));
+	if (bytes_starts(bytes_of(name), app))
+		return (to->secret = digest_of_app_password(c, t, &a, name + app.n)) != NULL ? PUSH_VALID
+		                                                                             : PUSH_REVOKED;
+	if (name[0] == '\0')
+		read_login_secret(c, bytes_of(account_login_hash(t, &a)), to);
+	return PUSH_VALID;
 }
 
-const char *push_credential_digest(struct jmap_call *c, const char *credential)
+struct push_credential push_credential_read(struct jmap_call *c, const char *name)
 {
 	struct registry_txn *t = registry_read();
-	uint8_t digest[SHA256_DIGEST_LENGTH];
-	struct buffer facts = { 0 }, text = { 0 };
-	const char *result = NULL;
+	struct push_credential result = { .holder = HELD_BY_REGISTRY };
 
-	if (add_credential_facts(c, t, credential, &facts) && SHA256(facts.p, facts.n, digest) != NULL)
-		base64url_encode(&text, bytes_make(digest, CREDENTIAL_DIGEST_SIZE));
-	if (registry_is_complete() && !registry_has_failed(t, NULL))
-		result = arena_str(&c->task.arena, buffer_bytes(&text));
-	else
-		(void)jmap_fail(c, "serverUnavailable", "The server cannot read its copy of the accounts now.");
+	result.validity = read_push_credential(c, t, name, &result);
+	if (!registry_is_complete() || registry_has_failed(t, NULL))
+		result.validity = PUSH_DOUBTFUL;
 	registry_end(&t);
-	buffer_fini(&facts);
-	buffer_fini(&text);
 	return result;
+}
+
+enum push_validity push_credential_check(const struct push_credential *credential, const json_t *subscription)
+{
+	json_t *secrets = json_object_get(subscription, "secrets"), *secret;
+	const bool knows_holder = json_object_get(secrets, credential->holder) != NULL;
+	const char *holder;
+
+	if (credential->validity != PUSH_VALID)
+		return credential->validity;
+	if (strcmp(credential->digest, registry_text(subscription, "digest")) != 0)
+		return PUSH_REVOKED;
+	if (credential->secret == NULL)
+		return knows_holder ? PUSH_DOUBTFUL : PUSH_VALID;
+	json_object_foreach (secrets, holder, secret) {
+		if (bytes_equal_str(jmap_bytes(secret), credential->secret))
+			return PUSH_VALID;
+	}
+	return knows_holder || strcmp(credential->holder, HELD_BY_REGISTRY) == 0 ? PUSH_REVOKED : PUSH_VALID;
+}
+
+bool push_credential_remember(const struct push_credential *credential, json_t *subscription)
+{
+	const json_t *secrets = json_object_get(subscription, "secrets");
+
+	if (credential->secret == NULL || json_object_get(secrets, credential->holder) != NULL)
+		return false;
+	if (!json_is_object(secrets) || json_object_size(secrets) >= MAX_CREDENTIAL_HOLDERS)
+		(void)json_object_set_new(subscription, "secrets", json_object());
+	return json_object_set_new(json_object_get(subscription, "secrets"), credential->holder,
+	                           json_string(credential->secret)) == 0;
 }

@@ -25,6 +25,13 @@ static const char *credential_of_call(const struct jmap_call *c)
 	return c->head.credential != NULL ? c->head.credential : "";
 }
 
+static bool read_credential_of_call(struct jmap_call *c, struct push_credential *credential_r)
+{
+	*credential_r = push_credential_read(c, credential_of_call(c));
+	return credential_r->validity != PUSH_DOUBTFUL ||
+	       jmap_fail(c, "serverUnavailable", "The account's server does not know the user or the VAPID key yet.");
+}
+
 /* The record of KIND with ID, for as long as the call lasts. NULL if there is none, or the call has failed. */
 static json_t *find_push_record(struct jmap_call *c, const char *kind, const char *id)
 {
@@ -45,15 +52,16 @@ static bool store_subscription(struct jmap_call *c, unsigned object, const json_
 
 static json_t *list_subscriptions(struct jmap_call *c)
 {
-	const char *digest = push_credential_digest(c, credential_of_call(c));
-	json_t *records = digest != NULL ? jmap_keep(c, jmap_records(c, PUSH_SUBSCRIPTIONS)) : NULL;
+	struct push_credential credential;
+	json_t *records = read_credential_of_call(c, &credential) ? jmap_keep(c, jmap_records(c, PUSH_SUBSCRIPTIONS))
+	                                                          : NULL;
 	json_t *all = records != NULL ? json_array() : NULL;
 
 	for (size_t i = 0; i < json_array_size(records); i++) {
 		json_t *r = json_array_get(records, i);
 		const int64_t expires = (int64_t)registry_number(r, "expires");
 
-		if (strcmp(registry_text(r, "digest"), digest) != 0 || expires <= clock_wall_s())
+		if (push_credential_check(&credential, r) != PUSH_VALID || expires <= clock_wall_s())
 			continue;
 		(void)json_array_append_new(
 			all, json_pack("{s:O,s:O,s:O,s:O?,s:O?,s:o,s:O?}", "id", json_object_get(r, "id"),
@@ -143,13 +151,13 @@ static json_t *create_subscription(struct jmap_call *c, unsigned object, json_t 
 {
 	const size_t max = config_number(c->backend->cfg, "jmap_max_push_subscriptions");
 	const char *id = jmap_new_id(c, (struct jmap_place){ object, PUSH_STORE }, 'P');
-	const char *digest = push_credential_digest(c, credential_of_call(c));
+	struct push_credential credential;
 	char code[ACCOUNT_ID_LENGTH + 1];
 	json_t *record;
 
-	if (digest == NULL)
+	if (!read_credential_of_call(c, &credential))
 		return NULL;
-	if (max == 0 || digest[0] == '\0') {
+	if (max == 0 || credential.validity != PUSH_VALID) {
 		(void)jmap_refuse(c, "forbidden", "%s",
 		                  max == 0 ? "push subscriptions are turned off (jmap_max_push_subscriptions)"
 		                           : "the account's server does not know these credentials");
@@ -157,9 +165,10 @@ static json_t *create_subscription(struct jmap_call *c, unsigned object, json_t 
 	}
 	account_new_id(code);
 	record = jmap_keep(c, json_pack("{s:s,s:s,s:s,s:s,s:s,s:O?,s:O?,s:O?}", "id", id, "account", c->head.user_id,
-	                                "credential", credential_of_call(c), "digest", digest, "code", code, "device",
-	                                json_object_get(given, "deviceClientId"), "url", json_object_get(given, "url"),
-	                                "keys", json_object_get(given, "keys")));
+	                                "credential", credential_of_call(c), "digest", credential.digest, "code", code,
+	                                "device", json_object_get(given, "deviceClientId"), "url",
+	                                json_object_get(given, "url"), "keys", json_object_get(given, "keys")));
+	(void)push_credential_remember(&credential, record);
 	check_new_subscription(c, given);
 	read_subscription_settings(c, given, record);
 	if (c->refusal != NULL || !count_subscription(c, object) || !store_subscription(c, object, record, max))

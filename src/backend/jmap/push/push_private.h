@@ -15,6 +15,7 @@ struct push_service {
 	struct shard *shard;
 	struct push_sender *sender;
 	atomic_bool is_serving, is_stopping;
+	atomic_bool is_needed; /* the cluster has a VAPID key, without which no subscription is created */
 
 	/* On the shard's loop. */
 	struct map accounts;        /* by root */
@@ -33,9 +34,23 @@ void push_search_add(struct push_service *s, struct bytes root, const char *acco
 
 /* ---- push_credential.c ---- */
 
-/* A digest of the user's CREDENTIAL (jmap_wire.h) and of the cluster's VAPID key, in the call's arena. It changes when
- * either is replaced, and is empty if the credential is revoked or the account disabled. NULL: the call has failed. */
-const char *push_credential_digest(struct jmap_call *c, const char *credential);
+/* A subscription in doubt gets no messages, but is not destroyed. */
+enum push_validity { PUSH_VALID, PUSH_DOUBTFUL, PUSH_REVOKED };
+
+/* The strings last as long as the call, and count only if it is valid. */
+struct push_credential {
+	enum push_validity validity;
+	const char *digest; /* of the account's id, the credential's name and the VAPID key */
+	const char *secret; /* a digest of the password's hash; NULL: none is known */
+	const char *holder; /* of that hash: the registry, or this member */
+};
+
+/* The user's credential NAME (jmap_wire.h), as it is now. */
+struct push_credential push_credential_read(struct jmap_call *c, const char *name);
+/* Whether it is still the one that created SUBSCRIPTION. */
+enum push_validity push_credential_check(const struct push_credential *credential, const json_t *subscription);
+/* Add its secret to a new or valid SUBSCRIPTION. False: nothing was added. */
+bool push_credential_remember(const struct push_credential *credential, json_t *subscription);
 
 /* ---- push_round.c ---- */
 

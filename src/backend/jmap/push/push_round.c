@@ -65,26 +65,27 @@ static bool review_subscription(struct push_round *r, json_t *subscription, json
 	const char *id = registry_text(subscription, "id"), *end = NULL;
 	const int64_t expires = (int64_t)registry_number(subscription, "expires"), now = clock_wall_s();
 	const bool is_registry_current = registry_is_current();
-	const char *digest = push_credential_digest(c, registry_text(subscription, "credential"));
-	bool is_revoked;
+	const struct push_credential credential = push_credential_read(c, registry_text(subscription, "credential"));
+	const enum push_validity validity = push_credential_check(&credential, subscription);
 
-	if (digest == NULL)
-		return false;
-	is_revoked = strcmp(digest, registry_text(subscription, "digest")) != 0;
 	if (json_object_get(r->gone, id) != NULL)
 		end = "the push service no longer has it";
 	else if (expires <= now)
 		end = "it has expired";
-	else if (is_revoked && is_registry_current)
+	else if (validity == PUSH_REVOKED && is_registry_current)
 		end = "its credentials are no longer valid";
 	if (end != NULL) {
 		log_event(LOG_INFO, "backend.push.ended", LOG_STR("user", c->head.user), LOG_STR("id", id),
 		          LOG_STR("why", end));
 		return jmap_put_record(c, round_place, PUSH_SUBSCRIPTIONS, bytes_of(id), NULL, SIZE_MAX);
 	}
-	note_push_expiry(r, is_revoked ? now + REVOCATION_RECHECK_S : expires);
+	if (validity == PUSH_VALID && push_credential_remember(&credential, subscription) &&
+	    !jmap_put_record(c, round_place, PUSH_SUBSCRIPTIONS, bytes_of(id), subscription, SIZE_MAX))
+		return false;
+	note_push_expiry(r, validity == PUSH_VALID ? expires : now + REVOCATION_RECHECK_S);
 	(void)json_object_set_new(r->remaining, id, json_true());
-	if (!is_revoked && registry_flag(subscription, "verified") && json_object_get(r->waiting, id) == NULL)
+	if (validity == PUSH_VALID && registry_flag(subscription, "verified") &&
+	    json_object_get(r->waiting, id) == NULL)
 		(void)json_array_append(active, subscription);
 	return true;
 }

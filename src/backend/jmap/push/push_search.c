@@ -10,6 +10,7 @@
 #include "view_scripts.h"
 
 #define PUSH_SCAN_MS 10 /* in one view */
+#define PUSH_SEARCH_RETRY_MS 200
 
 /* A search of some mailboxes, or of all that have attributes. */
 struct push_search {
@@ -18,6 +19,8 @@ struct push_search {
 	bool is_scan;
 	mailbox_id_t scanned; /* a scan continues after this one; 0 at its start and at its end */
 	json_t *found;        /* [root, account id] */
+	bool has_failed;
+	struct timer *retry;
 };
 
 static void examine_for_subscriptions(struct push_search *search, struct store_view *v, mailbox_id_t id)
@@ -48,10 +51,9 @@ static void search_for_subscriptions(void *arg)
 	struct fault why;
 	struct store_view *v = backend_view(search->service->backend, &why);
 
-	if (v == NULL) {
-		search->scanned = 0;
+	search->has_failed = v == NULL;
+	if (v == NULL)
 		return;
-	}
 	for (size_t i = 0; i < search->mailboxes.n / sizeof(*ids); i++)
 		examine_for_subscriptions(search, v, ids[i]);
 	while (search->is_scan && (search->scanned = store_view_next_with_attributes(v, search->scanned)) != 0) {
@@ -60,6 +62,18 @@ static void search_for_subscriptions(void *arg)
 			break;
 	}
 	store_view_close(&v);
+}
+
+static void start_push_search(void *arg);
+
+static void retry_push_search(void *arg)
+{
+	struct push_search *search = arg;
+	struct loop *loop = search->service->shard->loop;
+
+	timer_free(&search->retry);
+	start_push_search(search);
+	loop_release(loop);
 }
 
 static void adopt_push_search(void *arg)
@@ -73,13 +87,17 @@ static void adopt_push_search(void *arg)
 		push_service_watch(s, jmap_bytes(json_array_get(pair, 0)), json_string_value(json_array_get(pair, 1)));
 	}
 	(void)json_array_clear(search->found);
-	if (search->scanned != 0 && s->is_serving && !s->is_stopping) {
+	if (!s->is_serving || s->is_stopping || (!search->has_failed && search->scanned == 0)) {
+		json_decref(search->found);
+		buffer_fini(&search->mailboxes);
+		free(search);
+	} else if (search->has_failed) {
+		loop_hold(s->shard->loop);
+		search->retry = timer_new(s->shard->loop, retry_push_search, search);
+		timer_start(search->retry, PUSH_SEARCH_RETRY_MS, 0);
+	} else {
 		loop_work(s->shard->loop, search_for_subscriptions, adopt_push_search, search);
-		return;
 	}
-	json_decref(search->found);
-	buffer_fini(&search->mailboxes);
-	free(search);
 }
 
 static void start_push_search(void *arg)
@@ -104,7 +122,7 @@ void push_service_changed(struct push_service *s, size_t partition, const struct
 {
 	struct push_search *search = NULL;
 
-	for (size_t i = 0; s->is_serving && !s->is_stopping && i < changes->n; i++) {
+	for (size_t i = 0; s->is_needed && s->is_serving && !s->is_stopping && i < changes->n; i++) {
 		const mailbox_id_t id = tagged(partition, changes->of[i].mailbox);
 
 		if ((changes->of[i].what & (STORE_CHANGE_CREATED | STORE_CHANGE_NAME)) == 0)

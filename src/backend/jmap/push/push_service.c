@@ -4,13 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account.h"
 #include "account_watch.h"
 #include "alloc.h"
 #include "clock.h"
 #include "jmap_dispatch.h"
 #include "push_private.h"
 #include "push_sender.h"
-#include "registry_txn.h"
+#include "registry.h"
+#include "web_push.h"
 
 #define MAX_PUSH_ROUNDS 8
 #define MAX_FIRST_ROUNDS 2 /* of accounts that were only found, which may have to be read from the disk */
@@ -333,14 +335,38 @@ static void forget_pushed_accounts(void *arg)
 		forget_pushed_account(a);
 }
 
+static bool has_vapid_key(void)
+{
+	struct registry_txn *t = registry_read();
+	const bool has = registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)) != NULL;
+
+	registry_end(&t);
+	return has;
+}
+
+/* True if the need is new. */
+static bool note_push_need(struct push_service *s)
+{
+	return !s->is_needed && has_vapid_key() && !atomic_exchange(&s->is_needed, true);
+}
+
+/* On the registry's thread. */
+static void search_when_push_is_needed(void *arg, struct bytes name)
+{
+	struct push_service *s = arg;
+
+	if (note_push_need(s) && s->is_serving)
+		push_search_all(s);
+}
+
 void push_service_set_serving(struct push_service *s, bool may_serve)
 {
 	if (atomic_exchange(&s->is_serving, may_serve) == may_serve)
 		return;
-	if (may_serve)
-		push_search_all(s);
-	else
+	if (!may_serve)
 		loop_post(s->shard->loop, forget_pushed_accounts, s);
+	else if (note_push_need(s) || s->is_needed)
+		push_search_all(s);
 }
 
 struct push_service *push_service_new(struct backend *b)
@@ -352,6 +378,7 @@ struct push_service *push_service_new(struct backend *b)
 	s->sender = push_sender_new(b->cfg, s->shard->loop, on_push_outcome, s);
 	list_init(&s->changed);
 	list_init(&s->found);
+	registry_watch(SITE_RECORDS, search_when_push_is_needed, s);
 	return s;
 }
 

@@ -1,5 +1,6 @@
 /* push_service.h - a master watches the accounts that have a PushSubscription, and pushes their changes. It finds them
- * in the store when its term begins, and when an INBOX arrives by a move or a rename. It runs on the first shard. */
+ * in the store when its term begins, and when an INBOX arrives by a move or a rename. It runs on the first shard.
+ * In a cluster that has never offered JMAP, it searches for nothing. */
 #ifndef ROOST_BACKEND_JMAP_PUSH_SERVICE_H
 #define ROOST_BACKEND_JMAP_PUSH_SERVICE_H
 

@@ -101,7 +101,7 @@ static bool create_vapid_key(void *arg, struct registry_txn *t, struct fault *wh
 	return true;
 }
 
-/* After a failure, this is tried again when the copy becomes current or a site record changes. */
+/* Called when the copy becomes current, when a site record changes, and for a Session without a key. */
 static void ensure_vapid_key(void *arg, struct bytes name)
 {
 	const struct frontend *fe = arg;
@@ -122,7 +122,7 @@ void fe_push_add_vapid_key(struct buffer *to)
 	registry_end(&t);
 }
 
-void fe_push_add_capabilities(json_t *capabilities, struct bytes origin)
+void fe_push_add_capabilities(struct frontend *fe, json_t *capabilities, struct bytes origin)
 {
 	const struct bytes after_http = bytes_from(origin, strlen("http"));
 	struct buffer key = { 0 };
@@ -132,7 +132,9 @@ void fe_push_add_capabilities(json_t *capabilities, struct bytes origin)
 	                                    json_sprintf("ws%.*s" FE_WEBSOCKET_PATH, BYTES_FMT(after_http)),
 	                                    "supportsPush", true));
 	fe_push_add_vapid_key(&key);
-	if (key.n > 0)
+	if (key.n == 0)
+		ensure_vapid_key(fe, BYTES_NONE);
+	else
 		(void)json_object_set_new(capabilities, JMAP_URN "webpush-vapid",
 		                          json_pack("{s:o}", "applicationServerKey", jmap_string(buffer_bytes(&key))));
 	buffer_fini(&key);

@@ -47,10 +47,8 @@ static enum websocket_event fail_websocket(struct websocket_reader *r, unsigned 
 
 static bool is_websocket_text(struct bytes text)
 {
-	for (size_t n; text.n > 0; text = bytes_from(text, n)) {
-		if (bytes_is_ascii(bytes_sub(text, 0, 64)))
-			n = 64;
-		else if ((n = text.p[0] < 0x80 ? 1 : utf8_valid(text)) == 0)
+	for (size_t i = 0, n; i < text.n; i += n) {
+		if ((n = text.p[i] < 0x80 ? 1 : utf8_valid(bytes_from(text, i))) == 0)
 			return false;
 	}
 	return true;

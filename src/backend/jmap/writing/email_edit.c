@@ -269,6 +269,18 @@ static bool take_step_result(struct jmap_call *c, struct email_edit *e)
 	return give_up_edit(c, e);
 }
 
+/* Changes that share a commit reserve its space together, so a full disk may refuse many removals and accept each. */
+static void retry_removals_singly(struct jmap_call *c, struct mail_step *const *steps, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		const struct email_change *change = steps[i]->arg;
+
+		if (steps[i]->error.code == MAIL_NO_SPACE && change->phase == PHASE_EXPUNGE &&
+		    !mail_task_run(&c->task, &steps[i], 1))
+			return;
+	}
+}
+
 /* *IS_LAST_R: all edits are finished. */
 static bool run_edit_round(struct jmap_call *c, struct email_edit *edits, size_t count, struct arena *a,
                            size_t *planned, bool *is_last_r)
@@ -287,7 +299,8 @@ static bool run_edit_round(struct jmap_call *c, struct email_edit *edits, size_t
 	*is_last_r = running == 0;
 	if (running == 0)
 		return true;
-	(void)mail_task_run(&c->task, steps, running);
+	if (!mail_task_run(&c->task, steps, running))
+		retry_removals_singly(c, steps, running);
 	for (struct email_edit *e = edits; e < edits + count; e++) {
 		if (!e->is_finished && !take_step_result(c, e))
 			return false;

@@ -2,6 +2,7 @@
  * whatever came twice, broke off or was opened again. */
 #include "store_lib.h"
 
+#include "account_records.h"
 #include "alloc.h"
 #include "entry.h"
 #include "index.h"
@@ -634,6 +635,55 @@ static void half_dropped_tree_comes_again_whole(void **state)
 	store_close(&to);
 }
 
+static void set_ledger_piece(struct store *s, const char *name, struct bytes value)
+{
+	const struct attribute_change piece = {
+		.user = BYTES_LIT(LEDGER_USER), .name = bytes_of(name), .value = value, .is_set = true
+	};
+	const struct intent in = { .op = INTENT_ATTRIBUTE,
+		                   .attribute = { .name = fred.root, .changes = { .at = &piece, .count = 1 } } };
+
+	assert_int_equal(do_one(s, in).result, STORE_OK);
+}
+
+static void owners_ledger_moves_without_those_of_many_guests(void **state)
+{
+	struct store_options large = options("crowded");
+	void *zeros = must_calloc(1, ATTRIBUTE_VALUE_MAX);
+	struct store *from, *to = open_with_delay("roomy", false);
+	struct view_attributes it;
+	struct attribute of;
+	struct store_view *v;
+	struct mailbox m;
+	struct fault why;
+
+	(void)state;
+	large.map_size = 256u << 20;
+	from = store_open(&large, &why);
+	raise_level(from, STORE_FORMAT_LEVEL);
+	raise_level(to, STORE_FORMAT_LEVEL);
+	(void)do_one(from, create("user.fred"));
+	set_ledger_piece(from, LEDGER_OWNER "/head", BYTES_LIT("x"));
+	for (int i = 0; i < 48; i++) {
+		char name[32];
+
+		(void)snprintf(name, sizeof(name), "guest%d/head", i);
+		set_ledger_piece(from, name, bytes_make(zeros, ATTRIBUTE_VALUE_MAX));
+	}
+	(void)carry(from, to, 100);
+	assert_int_equal(do_one(to, arrive(ARRIVE_SETTLE, BYTES_NONE)).result, STORE_OK);
+	v = store_view_open(to, &why);
+	assert_int_equal(store_view_mailbox(v, fred.root, &m, &why), STORE_OK);
+	store_view_attributes(v, m.id, 0, BYTES_LIT(LEDGER_USER), &it);
+	assert_true(view_attributes_next(&it, &of) && bytes_equal_str(of.name, LEDGER_OWNER "/head"));
+	assert_false(view_attributes_next(&it, &of));
+	view_attributes_end(&it);
+	store_view_close(&v);
+	store_close(&from);
+	store_close(&to);
+	free(zeros);
+}
+
 static void older_members_are_spared(void **state)
 {
 	struct store *s = open_with_delay("older", false);
@@ -657,6 +707,7 @@ int main(void)
 		cmocka_unit_test(what_is_malformed_or_out_of_order_changes_nothing),
 		cmocka_unit_test(what_a_lost_master_had_sent_goes),
 		cmocka_unit_test(half_dropped_tree_comes_again_whole),
+		cmocka_unit_test(owners_ledger_moves_without_those_of_many_guests),
 		cmocka_unit_test(older_members_are_spared),
 	};
 

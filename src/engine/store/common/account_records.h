@@ -11,6 +11,10 @@
 #define ERASURE_REQUEST "erase"           /* ACCOUNT_USER's attribute of a partition: a number that each purge raises */
 #define ERASURE_NOTE "purging" /* the same: a purge has deleted mailboxes, and has not raised that number yet */
 
+/* The names of a ledger's attributes begin with this and a slash for the tree's owner, and with a guest's account id.
+ */
+#define LEDGER_OWNER "own"
+
 /* The name of a quarantined mailbox begins like this. names_is_moving() is true of it, so views leave it out. */
 #define QUARANTINE_PREFIX "MOVING.*"
 

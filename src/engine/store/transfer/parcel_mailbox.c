@@ -19,6 +19,7 @@
 #include "index_delivery.h"
 #include "index_modseq.h"
 #include "index_seen.h"
+#include "index_usage.h"
 #include "parcel_keywords.h"
 #include "map.h"
 #include "store_archived.h"
@@ -290,31 +291,43 @@ static void add_kept(struct filling *f)
 	f->at.kept = sum;
 }
 
-static uint64_t count_ledger_bytes(struct filling *f)
+static bool is_owners_ledger(struct bytes name)
+{
+	return bytes_starts(name, BYTES_LIT(LEDGER_OWNER "/"));
+}
+
+/* Which ledgers fit into one entry. The others stay behind, and the target derives new ones. */
+static void choose_ledgers(struct filling *f, bool *takes_owners_r, bool *takes_guests_r)
 {
 	const struct attribute first = { .user = BYTES_LIT(LEDGER_USER) };
 	struct index_scan scan;
 	struct attribute of;
-	uint64_t bytes = 0;
+	uint64_t all = 0, owners = 0;
 
 	index_scan_user_attributes(f->t, f->m.id, &first, &scan);
-	while (index_next_attribute(&scan, &of))
-		bytes += of.value.n;
+	while (index_next_attribute(&scan, &of)) {
+		const uint64_t bytes = index_usage_size(of.user, of.name, of.value);
+
+		all += bytes;
+		owners += is_owners_ledger(of.name) ? bytes : 0;
+	}
 	index_scan_close(&scan);
-	return bytes;
+	*takes_owners_r = owners <= MAX_MOVED_LEDGER_BYTES;
+	*takes_guests_r = all <= MAX_MOVED_LEDGER_BYTES;
 }
 
-/* The mailbox's own attributes. Ledgers that do not fit into one entry stay behind, and the target derives new ones. */
 static void add_own_attributes(struct filling *f)
 {
-	const struct bytes keyword_rows = BYTES_LIT(KEYWORDS_USER "\0");
-	const bool omits_ledgers = count_ledger_bytes(f) > MAX_MOVED_LEDGER_BYTES;
+	const struct bytes keyword_rows = BYTES_LIT(KEYWORDS_USER "\0"), ledger_rows = BYTES_LIT(LEDGER_USER "\0");
+	bool takes_owners, takes_guests;
 	struct index_scan scan;
 	struct index_row row;
 
+	choose_ledgers(f, &takes_owners, &takes_guests);
 	index_scan_attributes(f->t, f->m.id, 0, &scan);
 	while (index_next_row(&scan, &row)) {
-		if (omits_ledgers && bytes_starts(row.key, BYTES_LIT(LEDGER_USER "\0")))
+		if (bytes_starts(row.key, ledger_rows) &&
+		    !(is_owners_ledger(bytes_from(row.key, ledger_rows.n)) ? takes_owners : takes_guests))
 			continue;
 		if (!f->old_keywords.is_needed || !bytes_starts(row.key, keyword_rows))
 			parcel_list_add_row(&f->attributes, &row);

@@ -69,6 +69,7 @@ struct ledger_folder {
 
 	/* Private. */
 	uint32_t uidvalidity;
+	bool shares_seen; /* the guest had the owner's \Seen then; switching that takes no modseq */
 	uint64_t visit, email_mark, thread_mark, unread_mark;
 	struct ledger_slot *slots;
 	size_t slot_count, slot_cap, unused_slots;

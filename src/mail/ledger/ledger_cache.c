@@ -9,8 +9,6 @@
 #include "ledger_private.h"
 #include "log.h"
 
-#define MAX_INDEXING_WAIT_MS 3000 /* after which the rest of the mail is read in the background */
-
 struct cached_ledger {
 	struct ledger_content content; /* first: cached_ledger_of() */
 	struct ledger_storage storage;
@@ -36,7 +34,7 @@ struct ledger_cache {
 
 struct background_indexing {
 	struct mail_task task;
-	struct cached_ledger *ledger;
+	struct cached_ledger *ledger; /* held; NULL: the job has ended */
 };
 
 static struct cached_ledger *cached_ledger_of(struct ledger *l)
@@ -53,10 +51,9 @@ struct ledger_cache *ledger_cache_new(void)
 	return cache;
 }
 
-static void evict_ledger(struct ledger_cache *cache)
+static void evict_ledger(struct ledger_cache *cache, struct cached_ledger *x)
 {
-	struct cached_ledger *x = LIST_OBJECT(list_shift(&cache->unused), struct cached_ledger, in_unused);
-
+	list_remove(&x->in_unused);
 	(void)map_take(&cache->ledgers, bytes_of(x->key));
 	cache->size -= x->size;
 	ledger_content_fini(&x->content);
@@ -68,12 +65,17 @@ static void evict_ledger(struct ledger_cache *cache)
 	free(x);
 }
 
+static struct cached_ledger *oldest_ledger(struct ledger_cache *cache)
+{
+	return LIST_OBJECT(cache->unused.next, struct cached_ledger, in_unused);
+}
+
 void ledger_cache_free(struct ledger_cache **cache)
 {
 	if (*cache == NULL)
 		return;
 	while (!list_is_empty(&(*cache)->unused))
-		evict_ledger(*cache);
+		evict_ledger(*cache, oldest_ledger(*cache));
 	map_fini(&(*cache)->ledgers);
 	(void)pthread_mutex_destroy(&(*cache)->lock);
 	free(*cache);
@@ -104,7 +106,7 @@ static struct cached_ledger *hold_ledger(struct ledger_cache *cache, struct byte
 	return x;
 }
 
-/* SIZE is 0 if it has not changed. The most recently used ledger always stays. */
+/* SIZE is 0 if it has not changed. The most recently used ledger stays, unless it would have to be loaded anyway. */
 static void release_ledger(struct cached_ledger *x, size_t size, const struct config *cfg)
 {
 	struct ledger_cache *cache = x->cache;
@@ -115,10 +117,14 @@ static void release_ledger(struct cached_ledger *x, size_t size, const struct co
 		cache->size += size - x->size;
 		x->size = size;
 	}
-	while (cache->size > max && !list_is_empty(&cache->unused))
-		evict_ledger(cache);
-	if (--x->users == 0)
-		list_push(&cache->unused, &x->in_unused);
+	if (--x->users == 0 && x->storage.mailbox == 0) {
+		evict_ledger(cache, x);
+	} else {
+		while (cache->size > max && !list_is_empty(&cache->unused))
+			evict_ledger(cache, oldest_ledger(cache));
+		if (x->users == 0)
+			list_push(&cache->unused, &x->in_unused);
+	}
 	(void)pthread_mutex_unlock(&cache->lock);
 }
 
@@ -168,6 +174,9 @@ static enum ledger_progress follow_and_save(struct cached_ledger *x, struct mail
 	         ledger_load(&x->content, &x->storage, v, mailbox, e))
 		progress = ledger_follow(&x->content, u, v, bytes_of(x->root), &unreadable, e);
 	store_view_close(&v);
+	/* A stranger's ledger is not worth keeping, and one with too many keywords could never shrink. */
+	if (progress == LEDGER_FAILED && (e->code == MAIL_LIMIT || (e->code == MAIL_NO_MAILBOX && x->storage.is_new)))
+		x->storage.mailbox = 0;
 	if (unreadable.kind != FAULT_NONE && !x->has_reported_damage)
 		log_event(LOG_ERROR, "jmap.message.unreadable", LOG_STR("mbox", x->root), LOG_FAULT(&unreadable));
 	x->has_reported_damage = unreadable.kind != FAULT_NONE;
@@ -175,7 +184,8 @@ static enum ledger_progress follow_and_save(struct cached_ledger *x, struct mail
 	                                                                                          : LEDGER_FAILED;
 }
 
-static void index_in_background(void *arg)
+/* Each round is a task of its own, so those who already wait for the lock learn soon that they have to come back. */
+static void index_one_round(void *arg)
 {
 	struct background_indexing *job = arg;
 	struct cached_ledger *x = job->ledger;
@@ -184,16 +194,24 @@ static void index_in_background(void *arg)
 
 	(void)pthread_mutex_lock(&x->lock);
 	x->task = &job->task;
-	while (follow_and_save(x, &e) == LEDGER_HAS_MORE && !atomic_load(&job->task.is_abandoned))
-		continue;
+	if (!atomic_load(&job->task.is_abandoned) && follow_and_save(x, &e) == LEDGER_HAS_MORE) {
+		(void)pthread_mutex_unlock(&x->lock);
+		return;
+	}
+	job->ledger = NULL;
 	atomic_store(&x->is_indexing, false);
 	ledger_close(&l);
 }
 
-static void end_background_indexing(void *arg)
+static void continue_indexing(void *arg)
 {
 	struct background_indexing *job = arg;
 
+	if (job->ledger != NULL) {
+		atomic_store(&job->task.is_abandoned, job->task.shard->is_ending);
+		mail_task_start(&job->task, index_one_round, continue_indexing, job);
+		return;
+	}
 	mail_task_fini(&job->task);
 	free(job);
 }
@@ -207,7 +225,7 @@ static void start_background_indexing(struct mail_step *s, const struct mail_use
 	job->ledger = hold_ledger(x->cache, bytes_of(x->root), x->storage.viewer);
 	atomic_store(&job->ledger->is_indexing, true);
 	mail_task_init(&job->task, u->client->shard, u->names.user, x->task->via, "");
-	mail_task_start(&job->task, index_in_background, end_background_indexing, job);
+	continue_indexing(job);
 	mail_step_end(s, NULL);
 }
 
@@ -219,17 +237,18 @@ static bool fail_as_indexing(struct mail_error *e)
 bool ledger_update(struct ledger *l, struct mail_error *e)
 {
 	struct cached_ledger *x = cached_ledger_of(l);
-	const uint64_t until_ms = clock_mono_ms() + MAX_INDEXING_WAIT_MS;
+	const uint64_t until_ms = clock_mono_ms() + config_number(x->task->user.server->cfg, "jmap_index_wait_ms");
 	struct mail_step step = { .start = start_background_indexing, .arg = x }, *steps = &step;
 	enum ledger_progress progress;
 
+	if (atomic_load(&x->is_indexing))
+		return fail_as_indexing(e);
 	do
 		progress = follow_and_save(x, e);
 	while (progress == LEDGER_HAS_MORE && clock_mono_ms() < until_ms);
 	if (progress != LEDGER_HAS_MORE)
 		return progress == LEDGER_FOLLOWED;
-	if (!atomic_load(&x->is_indexing))
-		(void)mail_task_run(x->task, &steps, 1);
+	(void)mail_task_run(x->task, &steps, 1);
 	return fail_as_indexing(e);
 }
 

@@ -7,6 +7,7 @@
 
 #include "imap_flags.h"
 #include "ledger_private.h"
+#include "view_others.h"
 
 #define MESSAGES_PER_ROUND 20000
 #define MAX_KEYWORD_TEXT (64u << 20) /* of all distinct sets */
@@ -21,6 +22,7 @@ struct follow_round {
 	struct followed_folder {
 		uint32_t folder;
 		modseq_t modseq;
+		bool shares_seen;
 	} * followed;
 	size_t followed_count;
 	struct fault *unreadable;
@@ -143,13 +145,14 @@ static bool follow_folder(struct follow_round *r)
 	const size_t removals = r->removals.count;
 	const struct ledger_folder *f;
 	enum store_result result = STORE_OK;
-	bool can_follow;
+	bool shares_seen, can_follow;
 
 	enter_folder(r);
 	f = &r->c->l.folders[r->folder];
-	if (f->modseq == m->highestmodseq)
+	shares_seen = f->handle.reader.n > 0 && store_view_shares_seen(r->view, m->id);
+	if (f->modseq == m->highestmodseq && f->shares_seen == shares_seen)
 		return true;
-	can_follow = f->modseq != 0 && f->modseq < m->highestmodseq;
+	can_follow = f->shares_seen == shares_seen && f->modseq != 0 && f->modseq < m->highestmodseq;
 	if (can_follow)
 		result = follow_changes(r);
 	/* The count also reveals messages that have come or gone without a modseq. */
@@ -161,7 +164,7 @@ static bool follow_folder(struct follow_round *r)
 	}
 	if (!r->is_incomplete) {
 		r->followed = ledger_grow(r->followed, r->followed_count, sizeof(*r->followed));
-		r->followed[r->followed_count++] = (struct followed_folder){ r->folder, m->highestmodseq };
+		r->followed[r->followed_count++] = (struct followed_folder){ r->folder, m->highestmodseq, shares_seen };
 	}
 	return mail_store_succeeded(result == STORE_OK ? STORE_OK : STORE_FAILED, r->error);
 }
@@ -220,7 +223,7 @@ static void finish_follow_round(struct follow_round *r)
 		const struct ledger_folder *f = &c->l.folders[done->folder];
 
 		ledger_emit(c, (struct ledger_op){ LEDGER_OP_FOLDER,
-		                                   { done->folder, f->uidvalidity, done->modseq },
+		                                   { done->folder, f->uidvalidity, done->modseq, done->shares_seen },
 		                                   bytes_of(f->id) });
 	}
 	for (uint32_t i = 1; i < c->l.folder_count; i++) {

@@ -126,6 +126,7 @@ static bool apply_folder_op(struct ledger_content *c, const struct ledger_op *op
 	f = &l->folders[op->n[0]];
 	f->uidvalidity = (uint32_t)op->n[1];
 	f->modseq = op->n[2];
+	f->shares_seen = op->n[3] != 0;
 	if (op->text.n > 0)
 		return f->id != NULL;
 	if (f->slot_count > f->unused_slots)
@@ -244,7 +245,7 @@ static const struct ledger_op_row {
 	bool (*apply)(struct ledger_content *c, const struct ledger_op *op); /* false: OP does not fit */
 } ledger_op_rows[LEDGER_OP_KINDS] = {
 	[LEDGER_OP_BRANCH] = { 2, false, apply_branch_op },    [LEDGER_OP_DAY] = { 2, false, apply_day_op },
-	[LEDGER_OP_TYPE] = { 3, true, apply_type_op },         [LEDGER_OP_FOLDER] = { 3, true, apply_folder_op },
+	[LEDGER_OP_TYPE] = { 3, true, apply_type_op },         [LEDGER_OP_FOLDER] = { 4, true, apply_folder_op },
 	[LEDGER_OP_KEYWORDS] = { 0, true, apply_keywords_op }, [LEDGER_OP_THREAD] = { 1, false, apply_thread_op },
 	[LEDGER_OP_KEY] = { 2, false, apply_key_op },          [LEDGER_OP_EMAIL] = { 4, true, apply_email_op },
 	[LEDGER_OP_COPY] = { 4, false, apply_copy_op },        [LEDGER_OP_ITEM] = { 5, true, apply_item_op },

@@ -6,6 +6,7 @@
 #ifndef ROOST_MAIL_LEDGER_LEDGER_PRIVATE_H
 #define ROOST_MAIL_LEDGER_LEDGER_PRIVATE_H
 
+#include "account_records.h"
 #include "alloc.h"
 #include "hash_index.h"
 #include "ledger.h"
@@ -17,7 +18,7 @@ enum ledger_op_kind {
 	LEDGER_OP_BRANCH = 1, /* first number, tag */
 	LEDGER_OP_DAY,        /* day, last number before it */
 	LEDGER_OP_TYPE,       /* type, state, floor; name */
-	LEDGER_OP_FOLDER,     /* folder, UIDVALIDITY, modseq; MAILBOXID, which is empty if it is removed */
+	LEDGER_OP_FOLDER,     /* folder, UIDVALIDITY, modseq, shared \Seen; MAILBOXID (empty: it is removed) */
 	LEDGER_OP_KEYWORDS,   /* the text of the next set */
 	LEDGER_OP_THREAD,     /* the id of the next thread */
 	LEDGER_OP_KEY,        /* key, thread */
@@ -189,8 +190,6 @@ void ledger_write_snapshot(const struct ledger_content *c, uint32_t horizon, str
 
 /* ---- ledger_store.c ---- */
 
-#define LEDGER_OWNER "own" /* the viewer of a user's own tree; others are named by the ids of their accounts */
-
 /* Where a ledger is stored, and what was last read or written there. */
 struct ledger_storage {
 	char *viewer;
@@ -201,14 +200,15 @@ struct ledger_storage {
 	uint64_t bytes, snapshot_bytes;
 	uint32_t number; /* of the last change that is stored */
 	bool is_new;     /* nothing of the content is stored */
+	bool is_refused; /* the last write was beyond jmap_guest_indexes */
 };
 
 bool ledger_is_stored(struct store_view *v, mailbox_id_t mailbox, const char *viewer);
 /* Make C what MAILBOX has in V, unless it is that already. A missing or unreadable ledger begins again. */
 bool ledger_load(struct ledger_content *c, struct ledger_storage *s, struct store_view *v, mailbox_id_t mailbox,
                  struct mail_error *e);
-/* Journal the pending operations, if anything that a user can see has changed. On a full disk they stay pending.
- * MAY_COMPACT allows it to change the indexes of C. */
+/* Journal the pending operations, if anything that a user can see has changed. On a full disk, or beyond
+ * jmap_guest_indexes, they stay pending. MAY_COMPACT allows it to change the indexes of C. */
 bool ledger_save(struct ledger_content *c, struct ledger_storage *s, bool may_compact, struct mail_task *t,
                  struct mail_error *e);
 

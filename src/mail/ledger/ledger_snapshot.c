@@ -3,7 +3,7 @@
 
 #include "ledger_private.h"
 
-#define MAX_BRANCHES 4096
+#define MAX_OLD_BRANCHES 4096 /* from before the horizon */
 
 struct ledger_snapshot {
 	const struct ledger_content *c;
@@ -32,6 +32,7 @@ static bool snapshot_keeps(struct ledger_snapshot *s, uint32_t type, const struc
 static void snapshot_times(struct ledger_snapshot *s, uint32_t horizon_day)
 {
 	const struct ledger_pairs *days = &s->c->days, *branches = &s->c->branches;
+	size_t old_branches = 0;
 
 	s->horizon = days->count > 0 ? days->at[0].value : 0;
 	for (size_t i = 0; i < days->count; i++) {
@@ -42,9 +43,11 @@ static void snapshot_times(struct ledger_snapshot *s, uint32_t horizon_day)
 			add_to_snapshot(s, (struct ledger_op){ LEDGER_OP_DAY,
 			                                       .n = { days->at[i].key, days->at[i].value } });
 	}
+	while (old_branches < branches->count && branches->at[old_branches].key <= s->horizon)
+		old_branches++;
 	for (size_t i = 0; i < branches->count; i++) {
 		const struct ledger_pair *b = &branches->at[i];
-		bool is_needed = branches->count - i <= MAX_BRANCHES;
+		bool is_needed = i + MAX_OLD_BRANCHES >= old_branches;
 
 		for (uint32_t type = 0; !is_needed && type < s->c->type_count; type++)
 			is_needed = s->c->types[type].state >= b->key && s->c->types[type].state < b[1].key;
@@ -137,8 +140,9 @@ static void snapshot_folders(struct ledger_snapshot *s)
 	for (const struct ledger_folder *f = l->folders + 1; f < l->folders + l->folder_count; f++) {
 		if (f->id == NULL)
 			continue;
-		add_to_snapshot(s, (struct ledger_op){
-					   LEDGER_OP_FOLDER, { ++count, f->uidvalidity, f->modseq }, bytes_of(f->id) });
+		add_to_snapshot(s, (struct ledger_op){ LEDGER_OP_FOLDER,
+		                                       { ++count, f->uidvalidity, f->modseq, f->shares_seen },
+		                                       bytes_of(f->id) });
 		for (size_t i = 0; i < f->slot_count; i++) {
 			const struct ledger_copy *copy = &l->copies[f->slots[i].copy];
 			const uint32_t set = snapshot_keywords(s, copy->keywords);

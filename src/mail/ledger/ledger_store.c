@@ -8,7 +8,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "account_records.h"
 #include "arena_grow.h"
 #include "clock.h"
 #include "cursor.h"
@@ -24,6 +23,7 @@
 #define LOG_SLACK_BYTES (64u << 10)
 #define MAX_CHANGE_NUMBER 0xf0000000u /* a ledger that reaches this begins again */
 #define UNUSED_LEDGER_DAYS 90         /* after which that of another user than the owner is deleted */
+#define HEAD_REFRESH_DAYS 30          /* an older head is written again, to show that its ledger is used */
 
 struct ledger_head {
 	uint64_t format, first, end, bytes, snapshot_bytes, day;
@@ -201,39 +201,99 @@ static void absorb_pieces(struct ledger_write *w, struct store_view *v)
 	}
 }
 
-static bool is_unused_ledger(struct ledger_write *w, struct store_view *v, struct bytes viewer)
+static struct bytes viewer_of_attribute(const struct attribute *of)
 {
-	const char *name = arena_printf(&w->arena, "%.*s/" LEDGER_HEAD, BYTES_FMT(viewer));
-	struct ledger_head h;
+	return bytes_sub(of->name, 0, bytes_find(of->name, '/'));
+}
+
+/* False: VIEWER is the owner, or has no head. */
+static bool read_guest_head(struct store_view *v, mailbox_id_t mailbox, struct bytes viewer, struct arena *a,
+                            struct ledger_head *h_r)
+{
+	const char *name = arena_printf(a, "%.*s/" LEDGER_HEAD, BYTES_FMT(viewer));
 	struct bytes head;
 
 	return !bytes_equal_str(viewer, LEDGER_OWNER) &&
-	       read_ledger_attribute(v, w->next.mailbox, bytes_of(name), &head) == STORE_OK &&
-	       read_ledger_head(head, &h) && h.day + UNUSED_LEDGER_DAYS < ledger_today();
+	       read_ledger_attribute(v, mailbox, bytes_of(name), &head) == STORE_OK && read_ledger_head(head, h_r);
 }
 
-/* Remove all pieces of this ledger, including those of an interrupted write, and the ledgers that nobody uses. */
+static bool is_unused_ledger(const struct ledger_head *h)
+{
+	return h->day + UNUSED_LEDGER_DAYS < ledger_today();
+}
+
+/* Remove the pieces of this ledger that W's log will not overwrite, including those of an interrupted write, and the
+ * ledgers that nobody uses. */
 static void remove_old_pieces(struct ledger_write *w, struct store_view *v)
 {
+	const struct ledger_storage *s = &w->next;
+	const uint32_t count = (uint32_t)((w->log.n + PIECE_BYTES - 1) / PIECE_BYTES);
+	const struct bytes first = piece_name(&w->arena, s, s->first), end = piece_name(&w->arena, s, s->first + count);
 	struct view_attributes it;
 	struct attribute of;
+	struct ledger_head h;
 
-	store_view_attributes(v, w->next.mailbox, 0, BYTES_LIT(LEDGER_USER), &it);
+	store_view_attributes(v, s->mailbox, 0, BYTES_LIT(LEDGER_USER), &it);
 	while (view_attributes_next(&it, &of)) {
-		const struct bytes viewer = bytes_sub(of.name, 0, bytes_find(of.name, '/'));
+		const struct bytes viewer = viewer_of_attribute(&of);
 
-		if (bytes_equal_str(viewer, w->next.viewer) || is_unused_ledger(w, v, viewer))
+		if (bytes_equal_str(viewer, s->viewer)
+		            ? bytes_compare(of.name, first) < 0 || bytes_compare(of.name, end) >= 0
+		            : read_guest_head(v, s->mailbox, viewer, &w->arena, &h) && is_unused_ledger(&h))
 			add_ledger_change(w, arena_copy(&w->arena, of.name), BYTES_NONE, false);
 	}
 	view_attributes_end(&it);
 }
 
+static uint64_t estimate_snapshot(const struct ledger_content *c, const struct ledger_storage *s)
+{
+	const uint64_t bytes = (uint64_t)c->live_emails * LOG_BYTES_PER_EMAIL;
+
+	return bytes > s->snapshot_bytes ? bytes : s->snapshot_bytes;
+}
+
 static bool needs_snapshot(const struct ledger_content *c, const struct ledger_storage *s)
 {
-	const uint64_t estimate = (uint64_t)c->live_emails * LOG_BYTES_PER_EMAIL;
+	return s->bytes + c->pending.n > 2 * estimate_snapshot(c, s) + LOG_SLACK_BYTES;
+}
 
-	return s->bytes + c->pending.n >
-	       2 * (estimate > s->snapshot_bytes ? estimate : s->snapshot_bytes) + LOG_SLACK_BYTES;
+static bool needs_saving(const struct ledger_content *c, const struct ledger_storage *s)
+{
+	struct ledger_head h;
+
+	return c->number != s->number || c->pending.n >= LOG_SLACK_BYTES ||
+	       (read_ledger_head(buffer_bytes(&s->head), &h) && h.day + HEAD_REFRESH_DAYS < ledger_today());
+}
+
+static uint64_t count_guest_bytes(struct store_view *v, mailbox_id_t mailbox)
+{
+	struct view_attributes it;
+	struct attribute of;
+	struct ledger_head h;
+	uint64_t bytes = 0;
+
+	store_view_attributes(v, mailbox, 0, BYTES_LIT(LEDGER_USER), &it);
+	while (view_attributes_next(&it, &of)) {
+		if (bytes_ends(of.name, BYTES_LIT("/" LEDGER_HEAD)) &&
+		    !bytes_equal_str(viewer_of_attribute(&of), LEDGER_OWNER) && read_ledger_head(of.value, &h) &&
+		    !is_unused_ledger(&h))
+			bytes += h.bytes;
+	}
+	view_attributes_end(&it);
+	return bytes;
+}
+
+/* Whether S may grow to BYTES. Counting costs a walk, so it is done once for each LOG_SLACK_BYTES. */
+static bool ledger_has_room(struct ledger_storage *s, uint64_t bytes, struct store_view *v, const struct config *cfg)
+{
+	const bool was_refused = s->is_refused;
+
+	s->is_refused = strcmp(s->viewer, LEDGER_OWNER) != 0 &&
+	                (s->is_new || bytes / LOG_SLACK_BYTES > s->bytes / LOG_SLACK_BYTES) &&
+	                count_guest_bytes(v, s->mailbox) + bytes > config_number(cfg, "jmap_guest_indexes") + s->bytes;
+	if (s->is_refused && !was_refused)
+		log_event(LOG_WARNING, "jmap.ledger.refused", LOG_U64("mailbox", untagged(s->mailbox)));
+	return !s->is_refused;
 }
 
 static bool submit_ledger_changes(struct mail_task *t, mailbox_id_t mailbox, const struct attribute_change *changes,
@@ -280,24 +340,6 @@ static bool write_ledger_pieces(struct ledger_write *w, const struct ledger_cont
 	return submit_ledger_changes(t, s->mailbox, w->changes, w->count, e);
 }
 
-/* The first number above all pieces that W removes. */
-static uint32_t first_free_piece(const struct ledger_write *w)
-{
-	uint32_t first = 0;
-
-	for (size_t i = 0; i < w->count; i++) {
-		const struct bytes name = w->changes[i].name;
-		uint8_t n[4];
-
-		if (bytes_read_hex(bytes_from(name, bytes_find(name, '/') + 1), n, sizeof(n))) {
-			const uint32_t piece = (uint32_t)n[0] << 24 | (uint32_t)n[1] << 16 | (uint32_t)n[2] << 8 | n[3];
-
-			first = piece >= first ? piece + 1 : first;
-		}
-	}
-	return first;
-}
-
 static void plan_ledger_write(struct ledger_write *w, const struct ledger_content *c, struct store_view *v,
                               bool is_snapshot)
 {
@@ -308,8 +350,8 @@ static void plan_ledger_write(struct ledger_write *w, const struct ledger_conten
 	else
 		buffer_add(&w->log, buffer_bytes(&c->pending));
 	if (is_snapshot || s->is_new) {
+		s->first = s->end; /* so a repeated attempt needs no further space */
 		remove_old_pieces(w, v);
-		s->first = s->end = first_free_piece(w);
 		s->bytes = s->snapshot_bytes = w->log.n;
 	} else {
 		s->bytes += w->log.n;
@@ -342,16 +384,22 @@ bool ledger_save(struct ledger_content *c, struct ledger_storage *s, bool may_co
                  struct mail_error *e)
 {
 	const bool is_snapshot = may_compact && !s->is_new && needs_snapshot(c, s);
-	struct ledger_write w = { .next = *s };
+	struct ledger_write w = { 0 };
 	struct store_view *v;
 	struct fault why;
 	bool ok;
 
-	if (c->number == s->number && c->pending.n < LOG_SLACK_BYTES && !is_snapshot)
+	if (!is_snapshot && !needs_saving(c, s))
 		return true;
 	v = mail_view(&t->user, &why);
 	if (v == NULL)
 		return mail_fail_with(e, &why);
+	if (!ledger_has_room(s, is_snapshot ? estimate_snapshot(c, s) : s->bytes + c->pending.n, v,
+	                     t->user.server->cfg)) {
+		store_view_close(&v);
+		return true;
+	}
+	w.next = *s;
 	plan_ledger_write(&w, c, v, is_snapshot);
 	store_view_close(&v);
 	ok = write_ledger_pieces(&w, c, t, e);

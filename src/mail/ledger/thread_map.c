@@ -108,7 +108,7 @@ static bool copy_tree_threads(struct thread_load *load, struct bytes root, struc
 	}
 	store_view_close(&v);
 	ledger_close(&l);
-	if (ok || e->code == MAIL_INDEXING || e->code == MAIL_NO_MAILBOX)
+	if (ok || e->code == MAIL_INDEXING || e->code == MAIL_NO_MAILBOX || e->code == MAIL_LIMIT)
 		e->code = MAIL_OK;
 	return e->code == MAIL_OK;
 }

@@ -1,4 +1,5 @@
-"""An account's ledger through restarts, compaction, renames, full disks and split accounts."""
+"""An account's ledger through restarts, compaction, renames, moves, full disks and split accounts."""
+import concurrent.futures
 import contextlib
 import subprocess
 
@@ -7,13 +8,17 @@ import pytest
 from full_disk import LARGE, Server, use_up
 from jmap import Client, JmapCluster, MethodError, message
 from jmap_model import Replica
-from roost import PASSWORD, ROOST, wait_for
+from roost import PASSWORD, ROOST, metric, wait_for
 from tools import roost, write_admin_config
+
+RESENT = "roost_frontend_jmap_resent_total"
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    cluster = JmapCluster().start()
+    cluster = JmapCluster()
+    cluster.first.values.update({"jmap_index_wait_ms": 0, "jmap_guest_indexes": "12K", "partition-second": cluster.dir + "/second", "defaultpartition": "default"})
+    cluster.start()
     write_admin_config(cluster.dir + "/cli.conf", cluster.mupdate_port)
     yield cluster
     cluster.stop()
@@ -48,18 +53,46 @@ def test_states_outlive_compaction_and_restarts(cluster):
         assert len(early.objects["Email"]) == 460
 
 
-def test_many_copies_are_indexed_in_several_rounds(cluster):
-    with contextlib.closing(cluster.new_user()) as user:
+def test_calls_wait_for_indexing_in_the_background_and_a_stop_does_not(cluster):
+    with contextlib.closing(cluster.new_user()) as user, concurrent.futures.ThreadPoolExecutor() as pool:
         append_many(user, 8)
         user.imap("SELECT INBOX")
         for _ in range(12):
             user.imap("COPY 1:* INBOX")
-        replica = Replica(user, user.account)
+        resent, account = metric(cluster.front, RESENT), user.account
+
+        def read():
+            with contextlib.closing(Client(cluster.front, user.name)) as client:
+                return Replica(client, account)
+        readers = [pool.submit(read) for _ in range(3)]
+        wait_for(lambda: metric(cluster.front, RESENT) > resent, "a call is told to come back")
+        assert cluster.first.stop() == 0
+        cluster.first.start()
+        replica, *others = (reader.result() for reader in readers)
+        assert [other.states for other in others] == [replica.states] * 2
         assert [(box["totalEmails"], box["totalThreads"]) for box in replica.objects["Mailbox"].values()] == [(8, 2)]
         user.imap("STORE 2:* +FLAGS.SILENT (\\Deleted)")
         restart(cluster)
         replica.check(user)
         assert len(replica.objects["Email"]) == 1
+
+
+def test_guests_beyond_the_limit_are_served_from_memory(cluster):
+    with contextlib.ExitStack() as stack:
+        user, *guests = (stack.enter_context(contextlib.closing(cluster.new_user())) for _ in range(3))
+        append_many(user, 110)
+        for guest in guests:
+            user.imap(f"SETACL INBOX {guest.name} lr")
+            wait_for(lambda: user.account in guest.session()["accounts"], "the account is listed")
+        replicas = {client: Replica(client, user.account) for client in (*guests, user)}
+        user.deliver()
+        for client, replica in replicas.items():
+            replica.check(client)
+        assert cluster.first.text().count("jmap.ledger.refused") == 1
+        restart(cluster)
+        assert guests[1].error("Email/changes", accountId=user.account, sinceState=replicas.pop(guests[1]).states["Email"]) == "cannotCalculateChanges"
+        for client, replica in replicas.items():
+            replica.check(client)
 
 
 def logged_in(cluster, name):
@@ -88,15 +121,27 @@ def test_states_follow_a_renamed_user_and_not_the_name(cluster):
         assert other.error("Email/query", accountId=replica.account) == "accountNotFound"
 
 
-def test_a_split_account_names_the_cure():
-    cluster = JmapCluster({"backenda": ["backenda1"]})
-    cluster.first.values["partition-second"] = cluster.dir + "/second"
-    cluster.start()
+def test_states_outlive_a_change_of_partition_and_an_undeleted_user(cluster):
+    config = "-C", cluster.dir + "/cli.conf"
+    with create(cluster, "carl") as user:
+        user.deliver()
+        replica = Replica(user, user.account)
+        roost("user", "move", "carl", "--partition", "second", *config)
+        user.deliver()
+        replica.check(user)
+    roost("user", "delete", "carl", *config)
+    roost("undelete", "user.carl", *config)
+    with logged_in(cluster, "carl") as user:
+        user.deliver()
+        replica.check(user)
+        assert len(replica.objects["Email"]) == 3
+
+
+def test_a_split_account_names_the_cure(cluster):
     with contextlib.closing(cluster.new_user()) as user:
         cluster.admin(f"CREATE user/{user.name}/Far second")
         with pytest.raises(MethodError, match="roost user gather"):
             user.call("Email/query")
-    cluster.stop()
 
 
 def test_mail_is_read_and_destroyed_on_a_full_disk(small_disk):

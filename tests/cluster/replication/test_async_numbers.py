@@ -1,7 +1,9 @@
-"""Asynchronous pairs: what clients were told by a master that is lost (UIDs, modseqs, MAILBOXIDs, UIDVALIDITYs) never means anything else."""
+"""Asynchronous pairs: what clients were told by a master that is lost (UIDs, modseqs, MAILBOXIDs, UIDVALIDITYs, JMAP states) never means anything else."""
 import re
 
 from async_pair import Pair, message
+from jmap import Client
+from jmap_model import Replica
 from roost import wait_for
 
 
@@ -31,6 +33,8 @@ def test_numbers_of_a_lost_master_are_not_given_again():
         wait_for(lambda: p.status(p.one)["format_level"] >= 1, "both are known to leave numbers out")
         one = client(p, p.one)
         validity, first = add(one, "INBOX", "both")
+        jmap = Client(p.m.add_frontend(web=True), "fred")
+        replica = Replica(jmap, jmap.account)
         p.wait_in_sync(p.one, p.two)
 
         p.cut()
@@ -41,6 +45,7 @@ def test_numbers_of_a_lost_master_are_not_given_again():
         assert one.cmd(f"UID STORE {first} +FLAGS (\\Flagged)")[1].startswith("OK")
         (_, _, seen, _), _ = selected(one, "INBOX")
         (lost_validity, _, _, lost_id), _ = selected(one, "Lost")
+        lost_state = jmap.call("Email/get", ids=[])["state"]
         p.take_over(p.two, p.one)
 
         # Who synchronized with the lost master hears that its UID is gone, and all flags as they are.
@@ -57,6 +62,10 @@ def test_numbers_of_a_lost_master_are_not_given_again():
         assert two.cmd("CREATE Lost")[1].startswith("OK")
         (new_validity, _, _, new_id), _ = selected(two, "Lost")
         assert new_id != lost_id and new_validity != lost_validity
+        for number in range(5):  # until the number of the lost state has been reached again
+            add(two, "INBOX", f"new-{number}")
+            replica.check(jmap)
+            assert jmap.error("Email/changes", sinceState=lost_state) == "cannotCalculateChanges"
 
         # What the old master had comes back under other numbers. Lost is another mailbox's name by now.
         p.one.start()
@@ -67,6 +76,10 @@ def test_numbers_of_a_lost_master_are_not_given_again():
             return [int(u) for x in lines if x.startswith("* SEARCH") for u in x.split()[2:]]
         assert two.cmd("SELECT INBOX")[1].startswith("OK")
         wait_for(lambda: uids() and min(uids()) > int(uidnext), "the message is back")
+        wait_for(lambda: p.status(p.one).get("salvage_pending") == 0, "salvage has ended")
+        replica.check(jmap)
+        assert len(replica.objects["Email"]) == 8
+        jmap.close()
         two.close()
         one.close()
 

@@ -2,6 +2,8 @@
  * own log and its snapshot, and with a client that has only been told its changes. */
 #include "mail_fixture.h"
 
+#include "cursor.h"
+#include "ledger_cache.h"
 #include "ledger_private.h"
 #include "words.h"
 
@@ -284,6 +286,28 @@ static void only_states_from_before_a_forgotten_email_expire(void **state)
 	ledger_content_fini(&c);
 }
 
+static void a_recent_state_outlives_any_number_of_loads(void **state)
+{
+	char first[LEDGER_STATE_MAX];
+	struct ledger_content c = { 0 };
+
+	(void)state;
+	follow(&c);
+	ledger_state(&c.l, LEDGER_EMAIL, first);
+	add_letter(ROOT, "one", 1, 0);
+	follow(&c);
+	for (int i = 0; i < 5000; i++) {
+		c.has_own_branch = false;
+		ledger_touch_type(&c, LEDGER_TYPE_DELIVERY);
+	}
+	c.has_own_branch = false;
+	add_letter(ROOT, "two", 2, 0);
+	follow(&c);
+	compact(&c, 0);
+	assert_true(knows_state(&c, first));
+	ledger_content_fini(&c);
+}
+
 static void a_long_thread_is_divided(void **state)
 {
 	struct ledger_content c = { 0 };
@@ -320,6 +344,169 @@ static void a_damaged_log_is_refused_or_harmless(void **state)
 	ledger_content_fini(&c);
 }
 
+/* ---- stored ledgers ---- */
+
+#define LARGE_ITEMS 1000
+#define LARGE_ID_BYTES 3000 /* together they need two entries */
+
+struct visit {
+	struct mail_task task;
+	bool tracks, is_over;
+	enum mail_code code;
+	char state[LEDGER_STATE_MAX];
+};
+
+static int entries_until_full; /* negative: the disk has room */
+
+static void submit_until_full(struct mail_server *s, struct member_request *r)
+{
+	if (entries_until_full != 0) {
+		entries_until_full--;
+		fixture_submit(s, r);
+		return;
+	}
+	r->answer = (struct intent_answer){ .result = STORE_NO_SPACE };
+	r->had_no_effect = true;
+	loop_post(fx.loop, r->done, r->arg);
+}
+
+static void run_visit(void *arg)
+{
+	struct visit *v = arg;
+	struct ledger_item *items = arena_zalloc(&v->task.arena, LARGE_ITEMS * sizeof(*items));
+	struct mail_error e;
+	struct ledger *l = ledger_open(&v->task, BYTES_LIT(ROOT), BYTES_LIT("guest"), &e);
+
+	for (int i = 0; v->tracks && i < LARGE_ITEMS; i++)
+		items[i].id = bytes_of(arena_printf(&v->task.arena, "%0*d", LARGE_ID_BYTES, i));
+	if (l != NULL && (!v->tracks || ledger_track(l, "Large", items, LARGE_ITEMS, &e)))
+		ledger_state(l, "Large", v->state);
+	else
+		v->code = e.code;
+	ledger_close(&l);
+}
+
+static void end_visit(void *arg)
+{
+	((struct visit *)arg)->is_over = true;
+}
+
+/* Open the ledger of USER, on a disk that has room for that many ENTRIES. */
+static struct visit visit_ledger(const char *user, bool tracks, int entries)
+{
+	const struct mail_driver *usual = fx.server.driver;
+	struct mail_driver driver = *usual;
+	struct visit v = { .tracks = tracks };
+
+	driver.submit = submit_until_full;
+	fx.server.driver = &driver;
+	entries_until_full = entries;
+	mail_task_init(&v.task, &fx.shard, bytes_of(user), "test", "");
+	mail_task_start(&v.task, run_visit, end_visit, &v);
+	while (!v.is_over)
+		(void)uv_run(loop_uv(fx.loop), UV_RUN_ONCE);
+	mail_task_fini(&v.task);
+	fx.server.driver = usual;
+	return v;
+}
+
+static void assert_stored_state(const char *state, int entries)
+{
+	ledger_cache_free(&fx.server.ledgers);
+	fx.server.ledgers = ledger_cache_new();
+
+	const struct visit v = visit_ledger("bob", false, entries);
+
+	assert_string_equal(v.state, state);
+}
+
+static size_t count_ledger_attributes(void)
+{
+	const mailbox_id_t mailbox = fixture_open(&fx.bob, ROOT).id;
+	struct fault why;
+	struct store_view *v = mail_view(&fx.bob, &why);
+	struct view_attributes it;
+	struct attribute of;
+	size_t count = 0;
+
+	store_view_attributes(v, mailbox, 0, BYTES_LIT(LEDGER_USER), &it);
+	while (view_attributes_next(&it, &of))
+		count++;
+	view_attributes_end(&it);
+	store_view_close(&v);
+	return count;
+}
+
+static void interrupted_writes_lose_nothing_and_do_not_add_up(void **state)
+{
+	struct visit large;
+
+	(void)state;
+	(void)visit_ledger("bob", false, -1);
+	(void)visit_ledger("bob", true, 1);
+	assert_int_equal(count_ledger_attributes(), 1 + 1 + 4);
+	assert_stored_state("00000000-0", 0);
+	large = visit_ledger("bob", true, -1);
+	assert_int_equal(count_ledger_attributes(), 1 + 1 + 6);
+	for (int attempt = 0; attempt < 2; attempt++) { /* of a snapshot */
+		assert_stored_state(large.state, 1);
+		assert_int_equal(count_ledger_attributes(), 1 + 1 + 6 + 4);
+	}
+	assert_stored_state(large.state, -1);
+	assert_int_equal(count_ledger_attributes(), 1 + 6);
+	assert_stored_state(large.state, 0);
+}
+
+static void a_stranger_gets_no_ledger(void **state)
+{
+	(void)state;
+	assert_int_equal(visit_ledger("fred", false, -1).code, MAIL_NO_MAILBOX);
+	assert_int_equal(count_ledger_attributes(), 0);
+}
+
+/* Store the owner's head as NAME, with an earlier day. */
+static void store_older_head(const char *name, uint64_t days)
+{
+	const mailbox_id_t mailbox = fixture_open(&fx.bob, ROOT).id;
+	struct attribute_change change = { .user = BYTES_LIT(LEDGER_USER), .name = bytes_of(name), .is_set = true };
+	const struct attribute own = { .user = change.user, .name = BYTES_LIT(LEDGER_OWNER "/head") };
+	struct fault why;
+	struct store_view *v = mail_view(&fx.bob, &why);
+	struct buffer older = { 0 };
+	struct arena a = { 0 };
+	struct cursor from;
+	uint64_t number;
+
+	assert_int_equal(store_view_attribute(v, mailbox, &own, &change.value, &why), STORE_OK);
+	from = cursor_of(change.value);
+	for (int i = 0; cursor_varint(&from, &number); i++)
+		buffer_add_varint(&older, i == 5 ? number - days : number);
+	store_view_close(&v);
+	change.value = buffer_bytes(&older);
+	(void)run(fx.stores.stores[0],
+	          (struct intent){ .op = INTENT_ATTRIBUTE,
+	                           .attribute = { .name = BYTES_LIT(ROOT), .changes = { .at = &change, .count = 1 } } },
+	          &a);
+	buffer_fini(&older);
+	arena_fini(&a);
+}
+
+static void only_ledgers_that_nobody_opens_expire(void **state)
+{
+	(void)state;
+	(void)visit_ledger("bob", false, -1);
+	store_older_head("recent/head", 80);
+	store_older_head("unused/head", 100);
+	store_older_head(LEDGER_OWNER "/head", 40);
+	for (int visit = 0; visit < 2; visit++) { /* the first writes a new head */
+		(void)visit_ledger("bob", false, 9);
+		assert_int_equal(entries_until_full, 8 + visit);
+	}
+	(void)visit_ledger("bob", true, -1);
+	(void)visit_ledger("bob", false, -1);
+	assert_int_equal(count_ledger_attributes(), 1 + 6 + 1);
+}
+
 #define LEDGER_TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int main(void)
@@ -328,8 +515,12 @@ int main(void)
 		LEDGER_TEST(a_ledger_equals_the_store_and_its_follower),
 		LEDGER_TEST(a_state_of_lost_changes_is_not_taken_for_a_later_one),
 		LEDGER_TEST(only_states_from_before_a_forgotten_email_expire),
+		LEDGER_TEST(a_recent_state_outlives_any_number_of_loads),
 		LEDGER_TEST(a_long_thread_is_divided),
 		LEDGER_TEST(a_damaged_log_is_refused_or_harmless),
+		LEDGER_TEST(interrupted_writes_lose_nothing_and_do_not_add_up),
+		LEDGER_TEST(a_stranger_gets_no_ledger),
+		LEDGER_TEST(only_ledgers_that_nobody_opens_expire),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

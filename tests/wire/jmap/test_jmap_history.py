@@ -93,10 +93,12 @@ def test_pages_announce_an_email_before_they_update_it(user):
 
 @pytest.mark.parametrize("arguments", [{"sinceState": None}, {"sinceState": 5}, {"maxChanges": 0}, {"maxChanges": -1}, {"maxChanges": 1.5}, {"other": 1}])
 def test_bad_arguments_of_changes(user, arguments):
+    """RFC 8620 section 5.2: maxChanges must be positive."""
     assert user.error("Email/changes", {"sinceState": state(user), **arguments}) == "invalidArguments"
 
 
 def test_a_state_that_was_never_given(user, new_user):
+    """RFC 8620 section 5.2: cannotCalculateChanges."""
     own = state(user)
     for since in "", "x", own + "0", own + "\0", state(new_user()), "9" * 5000:
         assert user.error("Thread/changes", sinceState=since) == "cannotCalculateChanges"
@@ -120,6 +122,16 @@ def test_a_thread_needs_a_common_id_and_subject(user):
     assert sorted(item["id"] for item in user.call("Thread/get", properties=["id"])["list"]) == others
     assert user.error("Thread/get", properties=["size"]) == "invalidArguments"
     assert user.error("Thread/get", ids=[f"T{i}" for i in range(5000)]) == "requestTooLarge"
+
+
+def test_threads_are_not_merged_and_have_a_stable_order(user):
+    """RFC 8621 section 3: a threadId never changes, and emails of one time have a stable order."""
+    def add(**fields):
+        return user.append(message("Plan", **fields), date="01-Jan-2026 10:00:00 +0000")
+    one, other = add(Message_ID="<a@x>"), add(Message_ID="<b@x>")
+    threads = thread_of(user, one), thread_of(user, other)
+    links = [add(References="<a@x> <b@x>") for _ in range(3)]
+    assert [item["emailIds"] for item in user.call("Thread/get", ids=threads)["list"]] == [[one], sorted([other, *links])]
 
 
 def test_imap_has_the_same_threads_once_jmap_was_used(user):
@@ -151,6 +163,19 @@ def test_a_guest_has_the_history_of_what_they_may_read(user, new_user):
     since = state(guest, **there)
     user.imap(f"DELETEACL INBOX {guest.name}")
     assert changes(guest, since, **there) == [[], [], [secret]]
+
+
+def test_a_guest_notices_when_seen_becomes_shared(user, new_user):
+    guest, email, there = new_user(), user.append(), {"accountId": user.account}
+    user.imap(f"SETACL INBOX {guest.name} lrs")
+    wait_for(lambda: user.account in guest.session()["accounts"], "the account is listed")
+    guest.imap(f'SELECT "Other Users/{user.name}"')
+    guest.imap("STORE 1 +FLAGS (\\Seen)")
+    for value, keywords in ("true", {}), ("false", {"$seen": True}):
+        since = state(guest, **there)
+        user.imap(f'SETMETADATA INBOX (/shared/vendor/cmu/cyrus-imapd/sharedseen "{value}")')
+        assert changes(guest, since, **there) == [[], [email], []]
+        assert guest.call("Email/get", there, properties=["keywords"])["list"][0]["keywords"] == keywords
 
 
 def test_renaming_the_inbox_moves_its_emails(user):

@@ -152,6 +152,12 @@ void backend_end_user(struct backend *b, struct bytes user);
  * nobody's). Frontends bring their sessions there. */
 void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *ids, size_t count);
 
+/* backend_status.c: the functions of its struct admin_source. */
+const char *backend_role_name(void *arg);
+bool backend_is_ready(void *arg);
+void backend_status_json(void *arg, struct buffer *to);
+void backend_metrics(void *arg, struct buffer *to);
+
 /* Whether a backend can run with C. */
 extern config_check_fn *const backend_checks[];
 /* Set B's limits as the configuration has them now. */

@@ -72,7 +72,7 @@ struct ledger_folder {
 	bool shares_seen; /* the guest had the owner's \Seen then; switching that takes no modseq */
 	uint64_t visit, email_mark, thread_mark, unread_mark;
 	struct ledger_slot *slots;
-	size_t slot_count, slot_cap, unused_slots;
+	size_t slot_count, slot_cap, unused_slots, last_sought;
 };
 
 /* Element 0 of each array is unused, and is included in its count. */

@@ -66,13 +66,15 @@ uint32_t ledger_folder_of(const struct ledger *l, mailbox_id_t mailbox)
 	return 0;
 }
 
-/* The position of the first slot with at least UID. */
-static size_t seek_slot(const struct ledger_folder *f, uint32_t uid)
+/* The position of the first slot with at least UID. Most callers go through a folder in order. */
+static size_t seek_slot(struct ledger_folder *f, uint32_t uid)
 {
 	size_t low = 0, high = f->slot_count;
 
 	if (high > 0 && f->slots[high - 1].uid < uid)
 		return high;
+	if (f->last_sought + 1 < high && f->slots[f->last_sought + 1].uid == uid)
+		return ++f->last_sought;
 	while (low < high) {
 		const size_t middle = low + (high - low) / 2;
 
@@ -81,12 +83,13 @@ static size_t seek_slot(const struct ledger_folder *f, uint32_t uid)
 		else
 			high = middle;
 	}
+	f->last_sought = low;
 	return low;
 }
 
 uint32_t ledger_copy_at(const struct ledger_content *c, uint32_t folder, uint32_t uid)
 {
-	const struct ledger_folder *f = &c->l.folders[folder];
+	struct ledger_folder *f = &c->l.folders[folder];
 	const size_t at = seek_slot(f, uid);
 
 	return at < f->slot_count && f->slots[at].uid == uid ? f->slots[at].copy : 0;

@@ -1,6 +1,8 @@
 /* charset.c - text of any charset to UTF-8. */
 #include <utf8proc.h>
 
+#include <string.h>
+
 #include "charset_iconv.h"
 #include "mime_private.h"
 #include "utf8.h"
@@ -21,6 +23,21 @@ void charset_add_character(struct buffer *to, uint32_t c)
 	to->n += (size_t)utf8proc_encode_char((utf8proc_int32_t)c, buffer_reserve(to, 4));
 }
 
+/* How many of the N bytes at P are ASCII, up to the first that is not. */
+static size_t count_ascii(const uint8_t *p, size_t n)
+{
+	size_t count = 0;
+
+	for (uint64_t word; n - count >= sizeof(word); count += sizeof(word)) {
+		memcpy(&word, p + count, sizeof(word));
+		if ((word & 0x8080808080808080ull) != 0)
+			break;
+	}
+	while (count < n && p[count] < 0x80)
+		count++;
+	return count;
+}
+
 /* IN is windows-1252, but for what is valid UTF-8 if it MAY_BE_UTF8. This and the functions below return false
  * if IN is malformed. */
 static bool add_western(struct buffer *to, struct bytes in, bool may_be_utf8)
@@ -32,7 +49,9 @@ static bool add_western(struct buffer *to, struct bytes in, bool may_be_utf8)
 		size_t start = i, n = 1;
 
 		while (i < in.n && n > 0) {
-			n = in.p[i] < 0x80 ? 1 : may_be_utf8 ? utf8_valid(bytes_from(in, i)) : 0;
+			n = in.p[i] < 0x80 ? count_ascii(in.p + i, in.n - i)
+			    : may_be_utf8  ? utf8_valid(bytes_from(in, i))
+			                   : 0;
 			i += n;
 		}
 		buffer_add(to, bytes_sub(in, start, i - start));

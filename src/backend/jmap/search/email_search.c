@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-#define FIRST_PASS_FACTS 256 /* each further pass may ask for four times as many */
-#define GROWING_PASSES 10
+#define FIRST_PASS_FACTS 512 /* each further pass may ask for twice as many */
+#define GROWING_PASSES 12
 
 const struct mail_error email_search_cancelled = { .code = MAIL_NOT_MASTER, .why.what = "the search was cancelled" };
 
@@ -82,7 +82,7 @@ static void list_by_arrival(struct email_search *s, bool is_ascending, bool *is_
                             void *arg)
 {
 	const bool may_stop = needs_more != NULL && s->pass <= GROWING_PASSES;
-	const size_t max_lacking = may_stop ? (size_t)FIRST_PASS_FACTS << 2 * (s->pass - 1) : SIZE_MAX;
+	const size_t max_lacking = may_stop ? (size_t)FIRST_PASS_FACTS << (s->pass - 1) : SIZE_MAX;
 	const size_t total = s->collapses_threads == (is_listed != NULL) ? email_search_known_total(s) : SIZE_MAX;
 	size_t count;
 	const uint32_t *emails = ledger_by_arrival(s->ledger, &count);

@@ -15,7 +15,7 @@
  * arrives or moves while it is closed needs another pass. So it stays open for a few remaining facts, and for all from
  * FIRST_OPEN_PASS on. */
 #define MAX_FACTS_WHILE_OPEN 16
-#define FIRST_OPEN_PASS 13
+#define FIRST_OPEN_PASS 10
 #define MAX_SEARCH_PASSES 32
 
 /* Indexes can change while the ledger is closed. Ids are hashes after their first letter. */

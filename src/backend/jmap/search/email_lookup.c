@@ -12,6 +12,8 @@
 
 #define STRUCTURES_PER_VIEW 1024
 #define LOOKUP_WATCH_MS 250
+#define MESSAGES_PER_LOOKUP_PART 4000
+#define MAX_LOOKUP_PARTS 4
 
 struct lookup_work {
 	struct mail_step step;
@@ -84,13 +86,21 @@ static void start_lookup(struct mail_step *step, const struct mail_user *u, mail
 	queue_lookup(w);
 }
 
-static bool run_lookup_on_loop(struct lookup_work *w)
+static bool run_lookups_on_loop(struct lookup_work *works, size_t count)
 {
-	struct mail_step *step = &w->step;
+	struct jmap_call *c = works->search->call;
+	struct mail_step *steps[MAX_LOOKUP_PARTS];
+	bool ok = true;
 
-	step->start = start_lookup;
-	step->arg = w;
-	return mail_task_run(&w->search->call->task, &step, 1) || jmap_fail_with(w->search->call, &step->error);
+	for (size_t i = 0; i < count; i++) {
+		steps[i] = &works[i].step;
+		steps[i]->start = start_lookup;
+		steps[i]->arg = &works[i];
+	}
+	(void)mail_task_run(&c->task, steps, count);
+	for (size_t i = 0; ok && i < count; i++)
+		ok = steps[i]->error.code == MAIL_OK || jmap_fail_with(c, &steps[i]->error);
+	return ok;
 }
 
 /* ---- texts ---- */
@@ -129,17 +139,26 @@ static void release_text_lookup(struct lookup_work *w)
 	query_free(&w->query);
 }
 
+/* Many messages are searched in parts, so that the index is read for one while the messages of another are. */
 static bool look_up_text(struct email_search *s, struct email_lookup *l)
 {
-	struct lookup_work w = {
-		.search = s,
-		.lookup = l,
-		.scope = { .uids = l->uids, .count = l->count, .to = l->count },
-		.advance = advance_text_lookup,
-		.release = release_text_lookup,
-	};
+	const size_t wanted = 1 + l->count / MESSAGES_PER_LOOKUP_PART;
+	const size_t count = wanted < MAX_LOOKUP_PARTS ? wanted : MAX_LOOKUP_PARTS;
+	struct lookup_work parts[MAX_LOOKUP_PARTS];
 
-	return run_lookup_on_loop(&w);
+	for (size_t i = 0; i < count; i++) {
+		parts[i] = (struct lookup_work){
+			.search = s,
+			.lookup = l,
+			.scope = { .uids = l->uids,
+			           .count = l->count,
+			           .from = l->count * i / count,
+			           .to = l->count * (i + 1) / count },
+			.advance = advance_text_lookup,
+			.release = release_text_lookup,
+		};
+	}
+	return run_lookups_on_loop(parts, count);
 }
 
 /* ---- values to sort by ---- */
@@ -211,7 +230,7 @@ static bool fill_sort_column(struct email_search *s, struct email_lookup *l, con
 		.reader = { .done = queue_lookup, .arg = &w },
 		.prefetcher = &w.prefetcher,
 	};
-	if (kept > 0 && !run_lookup_on_loop(&w))
+	if (kept > 0 && !run_lookups_on_loop(&w, 1))
 		return false;
 	arena_on_free(&s->call->task.arena, release_sort_column, l->column);
 	return true;

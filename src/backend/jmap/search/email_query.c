@@ -51,6 +51,7 @@ static bool run_query_pass(struct email_search *s)
 	const bool needs_all = (q->wants_total && total == SIZE_MAX) || (!has_anchor && q->position < 0);
 	struct query_page page = { s, 0, has_anchor ? INT64_MAX : q->position + (int64_t)q->limit };
 
+	s->page_end = has_anchor || needs_all ? 0 : (size_t)page.end;
 	if (has_anchor)
 		page.anchor = ledger_find_email(s->ledger, jmap_resolve_id(s->call, q->anchor));
 	if (!has_anchor || page.anchor != 0)

@@ -4,8 +4,9 @@
 
 #include <stdlib.h>
 
-#define FIRST_PASS_FACTS 512 /* each further pass may ask for twice as many */
-#define GROWING_PASSES 12
+#define FIRST_PASS_FACTS 256
+#define MAX_PASS_GROWTH 8
+#define GROWING_PASSES 9
 
 const struct mail_error email_search_cancelled = { .code = MAIL_NOT_MASTER, .why.what = "the search was cancelled" };
 
@@ -77,12 +78,22 @@ static bool *new_thread_marks(struct email_search *s)
 	return s->collapses_threads ? arena_array(&s->arena, s->ledger->thread_count, sizeof(bool)) : NULL;
 }
 
+/* How many facts a pass asks for, if the first DECIDED emails have not filled the page: as many as the share of results
+ * among those suggests. The margin grows, in case the results are spread unevenly. */
+static size_t estimate_missing_facts(const struct email_search *s, size_t decided)
+{
+	const size_t found = s->results.count, margin = (size_t)FIRST_PASS_FACTS << (s->pass - 1);
+	const bool is_predictable = s->page_end > found && s->page_end - found < MAX_PASS_GROWTH * found;
+
+	return margin + (is_predictable ? decided * (s->page_end - found) / found : decided * MAX_PASS_GROWTH);
+}
+
 /* With IS_LISTED, which is indexed by thread, only the first match of each thread is listed. */
 static void list_by_arrival(struct email_search *s, bool is_ascending, bool *is_listed, email_result_fn *needs_more,
                             void *arg)
 {
 	const bool may_stop = needs_more != NULL && s->pass <= GROWING_PASSES;
-	const size_t max_lacking = may_stop ? (size_t)FIRST_PASS_FACTS << (s->pass - 1) : SIZE_MAX;
+	size_t max_lacking = SIZE_MAX;
 	const size_t total = s->collapses_threads == (is_listed != NULL) ? email_search_known_total(s) : SIZE_MAX;
 	size_t count;
 	const uint32_t *emails = ledger_by_arrival(s->ledger, &count);
@@ -91,6 +102,8 @@ static void list_by_arrival(struct email_search *s, bool is_ascending, bool *is_
 		const uint32_t email = emails[is_ascending ? i : count - 1 - i];
 		const uint32_t thread = s->ledger->emails[email].thread;
 
+		if (may_stop && s->lacking > 0 && max_lacking == SIZE_MAX)
+			max_lacking = estimate_missing_facts(s, i);
 		if ((is_listed != NULL && is_listed[thread]) || email_match(s, email) != FILTER_PASSES)
 			continue;
 		if (is_listed != NULL)

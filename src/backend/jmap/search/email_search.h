@@ -83,6 +83,7 @@ struct email_search {
 	struct email_condition *filter;
 	struct email_comparator sort[JMAP_MAX_COMPARATORS]; /* as many as the query has */
 	bool collapses_threads;
+	size_t page_end;   /* how many results are needed; 0: not known */
 	bool is_mutable;   /* the filter or the sort depends on mailboxes or keywords */
 	bool uses_threads; /* it depends on the keywords of other emails */
 

@@ -13,6 +13,7 @@
 
 #define FE_JMAP_ID_SIZE 34
 #define FE_JMAP_PEER_SIZE 64
+#define FE_JMAP_MAX_BYTES_ON_LOOP (64 * 1024) /* more JSON is parsed on the pool */
 
 /* ---- users ---- */
 

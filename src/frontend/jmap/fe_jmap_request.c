@@ -2,13 +2,12 @@
  *
  * Between calls, advance_request() does all parsing of JSON. For a large request it runs on the pool. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "fe_jmap_private.h"
 #include "jmap_request.h"
 #include "pool.h"
-
-#define JMAP_MAX_BYTES_ON_LOOP (64 * 1024) /* of a request and its responses so far */
 
 struct fe_jmap_request {
 	struct fe_jmap_user user;
@@ -188,7 +187,11 @@ static void run_current_call(struct fe_jmap_request *r)
 	if (i->account == NULL && !r->has_refreshed) {
 		r->lookup = fe_jmap_look_up(&r->user, true, run_call_with_fresh_accounts, r);
 	} else if (i->account == NULL) {
-		fe_jmap_fail(i, "accountNotFound", "there is no such account, or it is not shared with this user");
+		/* RFC 9007 has its own error for this. */
+		fe_jmap_fail(i,
+		             strcmp(q->method->capability, JMAP_URN "mdn") == 0 ? "invalidArguments"
+		                                                                : "accountNotFound",
+		             "there is no such account, or it is not shared with this user");
 		fe_jmap_finish(i);
 	} else if (!fe_jmap_charge(&r->user, &r->share, q->own_bytes + q->result_bytes)) {
 		fe_jmap_fail(i, "serverUnavailable", "%s", r->share.refusal);
@@ -237,7 +240,7 @@ static void run_next_call(void *arg)
 
 	if (r->status != 200) {
 		complete_jmap_request(r);
-	} else if (r->text.n + r->request.own_bytes + r->request.result_bytes > JMAP_MAX_BYTES_ON_LOOP) {
+	} else if (r->text.n + r->request.own_bytes + r->request.result_bytes > FE_JMAP_MAX_BYTES_ON_LOOP) {
 		r->job = pool_run(r->user.shard->loop, POOL_COMMAND, bytes_of(r->user.name), advance_request,
 		                  on_request_advanced, r);
 	} else {

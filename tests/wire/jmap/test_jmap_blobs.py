@@ -96,7 +96,8 @@ def test_blob_upload(user):
         ("Blob/get", {"ids": ["#fox"]}), createdIds={})
     made, got = (r[1] for r in result["methodResponses"])
     ids = result["createdIds"]
-    assert made["notCreated"] is None and made["created"]["joined"] == {"id": ids["joined"], "type": "image/png", "size": 16}
+    assert made["notCreated"] is None and made["created"]["joined"] == {
+        "id": ids["joined"], "blobId": ids["joined"], "accountId": user.account, "type": "image/png", "size": 16}
     assert user.download(ids["joined"]) == b"How quick \0\xffdog." and user.download(ids["none"]) == b""
     assert got["list"] == [{"id": ids["fox"], "data:asText": FOX, "size": 45}]
 
@@ -160,7 +161,7 @@ def test_blob_lookup(user, new_user):
     types = user.session()["accounts"][user.account]["accountCapabilities"][URN + "blob"]["supportedTypeNames"]
     (email,) = user.call("Email/get", ids=[user.append()])["list"]
     other = new_user()
-    ids = [email["blobId"], email["textBody"][0]["blobId"], blob_of(other, other.append()), user.upload(b"x"), "Bx"]
+    ids = [email["blobId"], email["textBody"][0]["blobId"], blob_of(other, other.append()), user.upload(b"x"), "Bx", f"P0-999999_{email['blobId']}"]
     matched = {"Email": [email["id"]], "Mailbox": [user.mailbox_id()], "Thread": [email["threadId"]]}
     assert user.call("Blob/lookup", ids=ids, typeNames=types)["list"] == [
         {"id": blob, "matchedIds": matched if i < 2 else dict.fromkeys(types, [])} for i, blob in enumerate(ids)]
@@ -255,7 +256,7 @@ def test_damage_that_cannot_be_repaired(pair):
 
 
 def test_archived_mail(pair):
-    """It is listed without the archive."""
+    """It is listed without the archive. RFC 8621 section 5: a snippet that cannot be determined is null."""
     user, member, text = pair.new_user("backendb"), pair.members["backendb1"], message(body="old words\r\n" * 1000)
     ids = [user.append(text, date="01-Feb-2020 12:00:00 +0000")]
     wait_for(lambda: not status(member)["archive"]["checking"], "the server can archive")
@@ -263,6 +264,7 @@ def test_archived_mail(pair):
     pair.s3.fault = "down"
     (listed,) = user.call("Email/get", ids=ids, properties=["blobId", "subject", "preview", "hasAttachment"])["list"]
     assert user.error("Email/get", ids=ids) == "serverUnavailable" and user.try_download(listed["blobId"]).status == 503
+    assert user.call("SearchSnippet/get", filter={"text": "hello old"}, emailIds=ids)["list"] == [{"emailId": ids[0], "subject": None, "preview": None}]
     again = {"blobId": listed["blobId"], "mailboxIds": {user.mailbox_id(): True}}
     assert user.error("Email/import", emails={"e": again}) == "serverUnavailable", "nothing has changed, so it is no serverPartialFail"
     local = user.append()

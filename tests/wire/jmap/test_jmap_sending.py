@@ -49,7 +49,7 @@ def test_identities(s, new_user):
 
 
 def test_an_alias_is_an_identity_while_it_reaches_the_user(s):
-    """Section 7: the envelope gets the Identity's address if the From field has another."""
+    """Section 7: the envelope gets the Identity's address if the Sender or From field has another."""
     alias = f"alias-{s.user.name}"
     assert tool(s.cluster, "show", s.user.name)[0] == 0
     run("alias", "add", alias + "@example.org", s.user.name, "-C", s.cluster.dir + "/cli.conf")
@@ -57,6 +57,7 @@ def test_an_alias_is_an_identity_while_it_reaches_the_user(s):
     assert (identity["email"], identity["mayDelete"]) == (alias + "@example.org", True)
     s.submit(identityId=identity["id"])
     assert s.wait_for_mail()[0].sender == identity["email"]
+    assert s.get(s.submit(s.draft(From=identity["email"], Sender=s.address)))["envelope"] == envelope(s.address, s.to)
     assert s.user.call("Identity/set", destroy=[identity["id"]])["destroyed"] and len(s.user.call("Identity/get")["list"]) == 1
     created = s.user.call("Identity/set", create={"k": {"email": identity["email"]}})["created"]["k"]["id"]
     run("alias", "remove", identity["email"], s.user.name, "-C", s.cluster.dir + "/cli.conf")
@@ -154,6 +155,7 @@ def test_cancelling_and_queries(s, new_user):
     found = s.get(early)
     with s.cluster.imap("admin") as admin:
         assert admin.xatom("XFERCHECK", f"user/{s.user.name}")[0] == "OK" and b"waiting to be sent" in b"".join(admin.response("XFERCHECK")[1])
+    assert set(found) == set("id identityId emailId threadId envelope sendAt undoStatus deliveryStatus dsnBlobIds mdnBlobIds".split())
     assert (found["undoStatus"], found["sendAt"], found["deliveryStatus"][s.to]["delivered"]) == ("pending", utc(release), "queued")
     assert new_user().call("EmailSubmission/set", update={early: {"undoStatus": "canceled"}})["notUpdated"][early]["type"] == "notFound"
     pending = s.user.call("EmailSubmission/query", filter={"undoStatus": "pending"}, sort=[{"property": "sentAt"}])
@@ -167,6 +169,9 @@ def test_cancelling_and_queries(s, new_user):
                            ({"identityIds": []}, []), ({"before": utc(release)}, []), ({"after": utc(release)}, [early, late]),
                            ({"before": utc(release + 1), "identityIds": [s.identity]}, [early])]:
         assert s.user.call("EmailSubmission/query", filter=condition, sort=[{"property": p} for p in ("sendAt", "emailId", "threadId")])["ids"] == ids
+    for name in "emailId", "threadId":
+        values = [s.get(id)[name] for id in s.user.call("EmailSubmission/query", sort=[{"property": name, "collation": "i;octet"}])["ids"]]
+        assert values[0] < values[1]
     assert s.user.error("EmailSubmission/query", filter={"subject": "x"}) == "unsupportedFilter"
     assert s.user.error("EmailSubmission/query", filter={"before": "today"}) == "invalidArguments"
 
@@ -237,6 +242,7 @@ def test_an_mdn_is_sent_once_and_can_be_parsed(s):
             "bad": {**mdn, "reportingUA": "a\r\nb", "disposition": {}, "extensionFields": {"Disposition": "x"}}, "k": mdn, "again": mdn}
     arguments = {"identityId": s.identity, "send": send, "onSuccessUpdateEmail": {"#" + key: {"keywords/$mdnsent": True} for key in send}}
     assert s.user.error("MDN/send", arguments, onSuccessUpdateEmail={}) == s.user.error("MDN/send", arguments, identityId="none") == "invalidArguments"
+    assert s.user.error("MDN/send", arguments, accountId="none") == s.user.error("MDN/parse", blobIds=[], accountId="none") == "invalidArguments"
     assert s.user.responses(("MDN/send", arguments), using=[CORE, URN + "mdn"])[0][0] == "error"
     for patch in {"keywords/a b": True}, {"mailboxIds/none": True}, {"size": 1}:
         (_, result, _), = s.user.responses(("MDN/send", {**arguments, "send": {"k": mdn}, "onSuccessUpdateEmail": {"#k": {"keywords/$mdnsent": True, **patch}}}))

@@ -61,6 +61,8 @@ def test_the_other_types_are_pushed(jmap_cluster, user):
         events.until_current(user, "VacationResponse")
         assert user.call("SieveScript/set", create={"s": {"name": "s", "blobId": script}})["created"]
         events.until_current(user, "SieveScript")
+        assert user.call("Identity/set", update={user.call("Identity/get")["list"][0]["id"]: {"name": "Ann"}})["updated"]
+        events.until_current(user, "Identity")
 
 
 def test_a_shared_account_follows_the_rights(user, new_user):
@@ -94,9 +96,11 @@ def test_closeafter_and_the_last_event_id(user):
 
 
 def test_a_ping_has_its_interval_and_no_id(user):
-    """RFC 8620 section 7.3."""
-    with EventSource(user, ping=1) as events:
+    """RFC 8620 section 7.3. With an interval of 0 there is none."""
+    with EventSource(user, ping=0) as silent, EventSource(user, ping=1) as events:
         assert events.event() == ("ping", {"interval": 1}, None)
+        user.deliver()
+        assert silent.event().name == "state"
 
 
 def test_bad_requests_for_events(user):
@@ -220,6 +224,13 @@ def test_request_errors(user):
     with WebSocket(user) as ws:
         ws.send_frame(2, b"binary")
         assert ws.close_status() == 1003
+
+
+def test_a_client_leaves_while_its_message_is_parsed(user):
+    with WebSocket(user) as ws:
+        ws.put("Request", using=USING, methodCalls=[], padding=[0] * 100_000)
+    with WebSocket(user) as ws:
+        assert ws.echo(id="a", padding=[0] * 100_000)["requestId"] == "a"
 
 
 def test_push_over_websocket(user):

@@ -32,12 +32,15 @@ static bool read_lookup_types(struct jmap_call *c, const json_t *types, bool *is
 static uint32_t email_of_blob(const struct ledger *l, struct bytes id)
 {
 	struct email_part_id part;
+	uint64_t end = 0; /* of the outermost part */
+	uint32_t email;
 
 	if (!jmap_is_id(id))
 		return 0;
-	while (email_part_id_read(id, &part))
-		id = part.container;
-	return id.p[0] == BLOB_OF_EMAIL ? ledger_find_email(l, bytes_from(id, 1)) : 0;
+	for (; email_part_id_read(id, &part); id = part.container)
+		end = part.offset + part.size;
+	email = id.p[0] == BLOB_OF_EMAIL ? ledger_find_email(l, bytes_from(id, 1)) : 0;
+	return email != 0 && end <= l->emails[email].size ? email : 0;
 }
 
 static void add_ids_with_email(struct buffer *to, const struct ledger *l, const struct ledger_email *email,

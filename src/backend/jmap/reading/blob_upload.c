@@ -168,8 +168,9 @@ static bool create_named_blob(struct blob_uploads *u, const char *creation_id)
 	if (id != NULL) {
 		u->weight += upload_weight(size);
 		(void)json_object_set_new(u->created, creation_id,
-		                          json_pack("{s:s, s:O?, s:I}", "id", id, "type",
-		                                    json_object_get(given, "type"), "size", (json_int_t)size));
+		                          json_pack("{s:s, s:s, s:s, s:O?, s:I}", "id", id, "blobId", id, "accountId",
+		                                    c->head.account_id, "type", json_object_get(given, "type"), "size",
+		                                    (json_int_t)size));
 		(void)json_object_set_new(c->head.created_ids, creation_id, json_string(id));
 	} else if (!jmap_has_failed(c)) {
 		(void)json_object_set_new(u->not_created, creation_id, jmap_take_refusal(c));

@@ -9,6 +9,7 @@
 #include "fe_push_private.h"
 #include "http_message.h"
 #include "jmap_request.h"
+#include "pool.h"
 #include "push_state.h"
 #include "websocket.h"
 
@@ -27,6 +28,12 @@ struct jmap_socket {
 	json_t *request_id;              /* of the current message; NULL: it has none */
 	bool has_message;                /* the reader's is complete, and waits for its turn */
 	bool is_retiring;
+
+	/* From parse_socket_message(): the message's members that belong to WebSocket, or else a problem. */
+	json_t *envelope;
+	struct buffer problem;
+	struct pool_job *job; /* has these two and the reader's message to itself */
+	bool has_ended;       /* during JOB */
 };
 
 /* ---- output ---- */
@@ -103,6 +110,7 @@ static void send_socket_change(struct jmap_socket *s)
 /* ---- messages ---- */
 
 static void proceed_socket(void *arg);
+static void free_socket(void *arg);
 
 static void forget_request_id(struct jmap_socket *s)
 {
@@ -170,20 +178,51 @@ static void dispatch_socket_message(struct jmap_socket *s, json_t *message, stru
 		refuse_socket_message(s, "@type must be Request, WebSocketPushEnable or WebSocketPushDisable.");
 }
 
+static void parse_socket_message(void *arg)
+{
+	struct jmap_socket *s = arg;
+	size_t memory;
+	json_t *message = jmap_request_parse_json(buffer_bytes(&s->reader.message), &memory, &s->problem);
+
+	if (message != NULL)
+		s->envelope = json_pack("{s:O*,s:O*,s:O*,s:O*}", "@type", json_object_get(message, "@type"), "id",
+		                        json_object_get(message, "id"), "dataTypes",
+		                        json_object_get(message, "dataTypes"), "pushState",
+		                        json_object_get(message, "pushState"));
+	json_decref(message);
+}
+
+static void on_socket_message_parsed(void *arg)
+{
+	struct jmap_socket *s = arg;
+
+	s->job = NULL;
+	if (s->has_ended)
+		free_socket(s);
+	else
+		proceed_socket(s);
+}
+
+/* A large message is parsed on the pool, and then this is called again. */
 static void handle_socket_message(struct jmap_socket *s)
 {
 	const struct bytes text = buffer_bytes(&s->reader.message);
-	struct buffer problem = { 0 };
-	size_t memory;
-	json_t *message = jmap_request_parse_json(text, &memory, &problem);
 
-	if (message != NULL)
-		dispatch_socket_message(s, message, text);
+	if (text.n <= FE_JMAP_MAX_BYTES_ON_LOOP) {
+		parse_socket_message(s);
+	} else if (s->envelope == NULL && s->problem.n == 0) {
+		s->job = pool_run(s->user.shard->loop, POOL_COMMAND, bytes_of(s->user.name), parse_socket_message,
+		                  on_socket_message_parsed, s);
+		return;
+	}
+	if (s->envelope != NULL)
+		dispatch_socket_message(s, s->envelope, text);
 	else
-		send_socket_problem(s, NULL, &problem);
+		send_socket_problem(s, NULL, &s->problem);
 	if (s->request == NULL)
 		forget_request_id(s);
-	json_decref(message);
+	json_decref(s->envelope);
+	s->envelope = NULL;
 	buffer_fini(&s->reader.message);
 	(void)inflight_set(&s->user.shard->fe->inflight, &s->share, 0);
 	s->has_message = false;
@@ -220,7 +259,7 @@ static void proceed_socket(void *arg)
 	const uint64_t until_ns = clock_mono_ns() + SOCKET_SLICE_NS;
 
 	send_socket_change(s);
-	while (!s->is_retiring && !http_stream_is_full(s->client.stream)) {
+	while (s->job == NULL && !s->is_retiring && !http_stream_is_full(s->client.stream)) {
 		struct conn *c = http_stream_conn(s->client.stream);
 
 		if (s->has_message && s->request == NULL && s->listener.wait == NULL)
@@ -257,14 +296,27 @@ static void free_socket(void *arg)
 {
 	struct jmap_socket *s = arg;
 
+	(void)inflight_set(&s->user.shard->fe->inflight, &s->share, 0);
+	websocket_reader_fini(&s->reader);
+	json_decref(s->envelope);
+	buffer_fini(&s->problem);
+	free(s);
+}
+
+static void end_socket(void *arg)
+{
+	struct jmap_socket *s = arg;
+
 	fe_jmap_run_cancel(&s->request);
 	forget_request_id(s);
 	push_listener_stop(&s->listener);
 	push_client_fini(&s->client);
 	timer_free(&s->resume);
-	(void)inflight_set(&s->user.shard->fe->inflight, &s->share, 0);
-	websocket_reader_fini(&s->reader);
-	free(s);
+	s->has_ended = true;
+	if (s->job != NULL)
+		pool_cancel(s->job);
+	else
+		free_socket(s);
 }
 
 /* False: X has its response. */
@@ -289,7 +341,7 @@ static void open_socket(struct http_exchange *x, const struct fe_jmap_user *user
 {
 	static const struct http_stream_class class = { .proceed = proceed_socket,
 		                                        .retire = retire_socket,
-		                                        .ended = free_socket };
+		                                        .ended = end_socket };
 	struct jmap_socket *s = must_calloc(1, sizeof(*s));
 	struct buffer accept = { 0 };
 

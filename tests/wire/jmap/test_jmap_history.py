@@ -147,6 +147,7 @@ def test_imap_has_the_same_threads_once_jmap_was_used(user):
 
 
 def test_a_guest_has_the_history_of_what_they_may_read(user, new_user):
+    """RFC 8621 section 9.5."""
     guest = new_user("backendb")
     user.imap("CREATE Team")
     secret = user.append(message("Plan", Message_ID="<a@x>"))
@@ -154,7 +155,8 @@ def test_a_guest_has_the_history_of_what_they_may_read(user, new_user):
     user.imap(f"SETACL Team {guest.name} lrs")
     wait_for(lambda: user.account in guest.session()["accounts"], "the account is listed")
     there = {"accountId": user.account}
-    assert [item["emailIds"] for item in guest.call("Thread/get", there)["list"]] == [[shared]]
+    thread, = guest.call("Thread/get", there)["list"]
+    assert thread["emailIds"] == [shared] and guest.call("Email/get", there, ids=[secret])["notFound"] == [secret]
     since, owners = state(guest, **there), state(user)
     guest.imap(f'SELECT "Other Users/{user.name}/Team"')
     guest.imap("STORE 1 +FLAGS (\\Seen)")
@@ -163,6 +165,9 @@ def test_a_guest_has_the_history_of_what_they_may_read(user, new_user):
     since = state(guest, **there)
     user.imap(f"DELETEACL INBOX {guest.name}")
     assert changes(guest, since, **there) == [[], [], [secret]]
+    user.imap("SELECT Team")
+    user.imap("MOVE 1 INBOX")
+    assert guest.call("Thread/get", there, ids=[thread["id"]])["notFound"] == [thread["id"]]
 
 
 def test_a_guest_notices_when_seen_becomes_shared(user, new_user):

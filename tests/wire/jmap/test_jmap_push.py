@@ -49,6 +49,7 @@ def test_nothing_follows_the_verification_until_its_code_is_returned(user, servi
     verification = endpoint.message()
     code = verification.pop("verificationCode")
     assert verification == {"@type": "PushVerification", "pushSubscriptionId": id} and len(code) == 32
+    assert code != user.call("PushSubscription/get", ids=[witness.id])["list"][0]["verificationCode"]
     assert endpoint.last.fields["Content-Type"] == "application/json" and int(endpoint.last.fields["TTL"]) > 0
     assert refusal(user, id, {"verificationCode": "0" * 32}) == ("invalidProperties", ["verificationCode"])
     user.deliver()
@@ -124,6 +125,10 @@ def test_expiry(jmap_cluster, user, service):
     wait_for(lambda: user.call("PushSubscription/set", update={endpoint.id: {"expires": date_in(1)}})["updated"], "the date arrives in time")
     wait_until_ended(jmap_cluster, endpoint, "expired")
     assert listed(user) == []
+    witness = service.endpoint().subscribe(user)
+    user.deliver()
+    witness.until_current(user)
+    assert endpoint.posts.empty()
 
 
 def test_the_number_and_the_rate_are_limited(user, service):

@@ -1,5 +1,6 @@
 """Email/get and Email/parse: RFC 8621 sections 4.1, 4.2 and 4.9."""
 import base64
+import re
 import threading
 
 import pytest
@@ -80,23 +81,24 @@ def test_header_forms(reader):
 
 
 def test_header_properties(reader):
-    """Section 4.1.3: the last field, or all of them. Section 4.2: the response spells each name as the request does."""
+    """Section 4.1.3: the last field, or all of them. Sections 4.2 and 4.9: the response spells each name as the request does."""
     email_id = reader.append(b"Subject: one\r\nX-a: 1\r\nSUBJECT: two\r\nx-A:2\r\nTo: a@a\r\nTo: b@b\r\n\r\nX-a: 3\r\n")
     expected = {"subject": "two", "header:sUbJect": " two", "header:Subject:asText:all": ["one", "two"], "cc": None, "header:Cc:all": [],
                 "header:To:asAddresses:all": [[address("a@a")], [address("b@b")]]}
     assert get(reader, email_id, *expected, "subject") == {"id": email_id, **expected}
     expected |= {"header:X-A:all": [" 1", "2"], "header:all": None, "header:X-a:asRaw": "2"}
     assert get(reader, email_id, *expected) == {"id": email_id, **expected}
+    assert parse(reader, b"Subject: two\r\n\r\n", "header:sUbJect") == {"header:sUbJect": " two"}
     assert get(reader, email_id, "headers")["headers"][:4:3] == [{"name": "Subject", "value": " one"}, {"name": "x-A", "value": "2"}]
 
 
 def test_invalid_arguments(reader):
-    """Section 4.2: a forbidden form is invalidArguments."""
+    """Section 4.2: a forbidden form is invalidArguments. RFC 8620 section 1.3: the range of an UnsignedInt."""
     names = ("header:From:asDate header:subject:asAddresses header:Received:asText header:Date:asURLs header:List-Post:asText header:To:asMessageIds "
              "header: header:a: header:a:all:asText header:a:astext header:a:all:all header:\xe4 partId nothing").split() + ["header:" + "x" * 300, 5]
     cases = [{"properties": [name]} for name in names] + [
         {"bodyProperties": ["subject"]}, {"bodyProperties": ["header:Date:asText"]}, {"properties": "id"}, {"properties": ["id"] * 129},
-        {"maxBodyValueBytes": -1}, {"maxBodyValueBytes": "1"}, {"fetchAllBodyValues": 1}, {"unknown": 1}]
+        {"maxBodyValueBytes": -1}, {"maxBodyValueBytes": 2 ** 53}, {"maxBodyValueBytes": "1"}, {"fetchAllBodyValues": 1}, {"unknown": 1}]
     for method, ids in ("Email/get", "ids"), ("Email/parse", "blobIds"):
         responses = reader.responses(*((method, {ids: [], **case}) for case in cases))
         assert [r[1].get("type") for r in responses] == ["invalidArguments"] * len(cases)
@@ -105,7 +107,7 @@ def test_invalid_arguments(reader):
 
 
 def test_metadata_and_defaults(user, new_user):
-    """Sections 4.1.1 and 4.2."""
+    """Sections 4.1.1 and 4.2; RFC 8620 sections 1.2 and 1.4."""
     text = message(Cc="c@c.org", References="<a@a> <b@b>", Message_ID="<m@m>")
     user.imap("CREATE Work")
     deleted = user.append(flags=r"\Deleted")
@@ -117,6 +119,8 @@ def test_metadata_and_defaults(user, new_user):
     (found,) = result["list"]
     assert result["notFound"] == [foreign, deleted] and result["accountId"] == user.account and result["state"]
     assert list(found) == METADATA + CONTENT
+    for id in found["id"], found["blobId"], found["threadId"], found["textBody"][0]["blobId"], *found["mailboxIds"], user.upload(b""):
+        assert re.fullmatch("[A-Za-z0-9_-]{1,255}", id)
     assert found["mailboxIds"] == {user.mailbox_id(): True, user.mailbox_id("Work"): True}
     assert found["keywords"] == dict.fromkeys(["$seen", "$flagged", "$forwarded", "label"], True)
     assert (found["size"], found["receivedAt"], found["sentAt"]) == (len(text), "2026-01-02T09:00:00Z", "2026-11-23T12:00:00+01:00")
@@ -206,10 +210,12 @@ VALUES = [
 
 
 def test_body_values(reader):
-    """Sections 4.1.4 and 4.2: a truncated value is valid UTF-8, and within the limit."""
+    """Sections 4.1.4, 4.2 and 4.9: a truncated value is valid UTF-8, and within the limit."""
     for type, body, limit, *expected in VALUES:
         found = parse(reader, f"Content-Type: text/{type}\r\n\r\n".encode() + body, "bodyValues", fetchAllBodyValues=True, maxBodyValueBytes=limit)
         assert found["bodyValues"] == {"1": dict(zip(("value", "isEncodingProblem", "isTruncated"), expected))}, type
+    email_id = reader.append(leaf("text/plain; charset=utf-8", "a\u20acb").encode())
+    assert get(reader, email_id, "bodyValues", fetchAllBodyValues=True, maxBodyValueBytes=3)["bodyValues"]["1"]["value"] == "a"
     email_id = reader.append(multipart("mixed", multipart("alternative", PLAIN, HTML), IMAGE, leaf("text/csv")).encode())
     for switch, parts in ("Text", "1"), ("HTML", "2"), ("All", "124"):
         assert "".join(get(reader, email_id, "bodyValues", **{f"fetch{switch}BodyValues": True})["bodyValues"]) == parts

@@ -22,7 +22,7 @@ def problem(response, status=400):
 
 
 def test_session(user):
-    """Sections 1.2 and 2."""
+    """Sections 1.2 and 2, RFC 8621 sections 1.3 and 1.4, and RFC 9007 section 1.3."""
     r = user.http("GET", "/.well-known/jmap")
     s = json.loads(r.body)
     assert r.fields["content-type"] == "application/json" and "no-store" in r.fields["cache-control"]
@@ -35,6 +35,10 @@ def test_session(user):
     assert re.fullmatch("[0-9a-f]{32}", id) and set(s["primaryAccounts"].values()) == {id} and CORE not in s["primaryAccounts"]
     assert (s["username"], account["name"], account["isPersonal"], account["isReadOnly"]) == (user.name, user.name, True, False)
     assert set(s["primaryAccounts"]) <= set(account["accountCapabilities"]) & set(s["capabilities"])
+    assert set(s["primaryAccounts"]) >= {MAIL, URN + "submission", URN + "vacationresponse", URN + "mdn"}
+    mail = account["accountCapabilities"][MAIL]
+    assert mail.pop("emailQuerySortOptions") and 0 < mail.pop("maxSizeAttachmentsPerEmail") < core["maxSizeUpload"]
+    assert mail == {"maxMailboxesPerEmail": 100, "maxMailboxDepth": None, "maxSizeMailboxName": 255, "mayCreateTopLevelMailbox": True}
     submission = account["accountCapabilities"][URN + "submission"]
     assert submission["maxDelayedSend"] == 30 * 86400 and submission["submissionExtensions"]["FUTURERELEASE"][0] == str(30 * 86400)
     origin = f"http://127.0.0.1:{user.frontend.http}"
@@ -117,7 +121,8 @@ def test_request_errors(user):
     assert user.post(nested % (b"[" * 63 + b'"[\\"["' + b"]" * 63)).status == 200
     for type in ("text/plain", "application/jsonx", None):
         assert problem(user.http("POST", "/jmap/api", json.dumps(ECHO), {"Content-Type": type})) == ("notJSON", None)
-    assert user.http("POST", "/jmap/api", json.dumps(ECHO), {"Content-Type": "Application/JSON; charset=utf-8"}).status == 200
+    r = user.http("POST", "/jmap/api", json.dumps(ECHO), {"Content-Type": "Application/JSON; charset=utf-8"})
+    assert (r.status, r.fields["content-type"]) == (200, "application/json")
     calls = ["x", [1], [["Core/echo", {}]], [["Core/echo", [], "x"]], [["Core/echo", {}, 1]], [[1, {}, "x"]], [["Core/echo", {}, "x", 1]]]
     for body in (5, [], {}, {"using": []}, {**ECHO, "using": [1]}, {**ECHO, "using": CORE}, {**ECHO, "createdIds": []}, {**ECHO, "createdIds": {"a": 1}},
                  {**ECHO, "createdIds": {"a b": "c"}}, *({**ECHO, "methodCalls": c} for c in calls)):

@@ -106,6 +106,8 @@ def test_share_with_is_the_acl(user, other):
     assert share(user, team, {f"shareWith/{other.account}/maySetSeen": False, f"shareWith/{other.account}/mayShare": True,
                               f"shareWith/{anyone}": {"maySubmit": True}}) is None
     assert acl(user, "Team") == {other.name: "lrtan3", "-stranger": "r", "stranger": "li", "anyone": "lp"}
+    user.imap("SETACL Team anyone +a")
+    assert mailbox(user, team)["shareWith"][anyone] == {**NONE, "maySubmit": True, "mayShare": True}
     assert share(user, team, {"shareWith": None}) is None
     assert acl(user, "Team") == {"-stranger": "r"}
 

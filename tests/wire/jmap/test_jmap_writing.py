@@ -124,12 +124,12 @@ def test_the_work_of_a_sieve_script_stays(user):
 
 
 def test_bad_patches(user):
-    """RFC 8620 section 5.3; RFC 8621 section 4.1.1: an email is always in a mailbox."""
+    """RFC 8620 section 5.3; RFC 8621 section 4.1.1: an email is always in a mailbox, and keywords have a syntax."""
     inbox, email = user.mailbox_id(), user.append(flags="old")
     for patch, expected in [
             ([], "invalidPatch"), ({"keywords": {}, "keywords/a": True}, "invalidPatch"), ({"keywords/a/b": True}, "invalidPatch"),
             ({"keywords/a~2": True}, "invalidPatch"), ({"keywords/a": True, "keywords/A": None}, "invalidPatch"), ({"from/0": None}, "invalidPatch"),
-            ({"keywords/a": False}, "keywords"), ({"keywords/a]": True}, "keywords"), ({"mailboxIds": {}}, "mailboxIds"),
+            ({"keywords/a": False}, "keywords"), *(({f"keywords/a{c}": True}, "keywords") for c in '(){]%*"\\\x7f\xe4'), ({"mailboxIds": {}}, "mailboxIds"),
             ({"keywords/a": True, f"mailboxIds/{inbox}": None}, "mailboxIds"), ({"keywords/a": True, "mailboxIds/none": True}, "mailboxIds"),
             ({"keywords/a": True, "subject": "Other"}, "subject"), ({"size": 1}, "size"), ({"colour": None}, "colour"),
             ({f"keywords/k{i}": True for i in range(256)}, "tooManyKeywords")]:

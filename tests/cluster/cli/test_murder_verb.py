@@ -68,11 +68,11 @@ def test_made_up_users_and_status(tmp_path):
             lines.append(p.stdout.readline())
             assert lines[-1], lines
         tries = [x.strip() for x in lines if x.startswith("  curl")]
-        assert len(tries) == 4
+        assert len(tries) == 5
         for t in tries:
             r = subprocess.run(t, shell=True, capture_output=True, text=True)
             assert r.returncode == 0, (t, r.stderr)
-            assert t is tries[0] or t is tries[1] or "two machines had it on disk" in r.stdout, t
+            assert t is tries[0] or t is tries[1] or ('"apiUrl"' if "/jmap" in t else "two machines had it on disk") in r.stdout, t
         with open(d + "/murder.json") as f:
             info = json.load(f)
         assert set(info) == {"mupdate", "api", "frontends", "servers"} and set(info["mupdate"]) == {"address", "admin", "pid", "config"}

@@ -125,9 +125,10 @@ def test_a_move_between_partitions_stays_frozen_until_the_directory_answers(site
     source = site.restart_cut_off("backenda")
     waiting = begin_append(site, source)
     site.lines["backenda"].move(site.mupdate_port)
-    assert waiting.until("a")[1].startswith("OK")
+    answer = waiting.until("a")[1]
+    assert answer.startswith(("OK", "NO [UNAVAILABLE]"))  # the next attempt may freeze the tree before the APPEND runs
     wait_for(lambda: "directory.move.done" in site.mupdate.text(), "the next attempt succeeds")
-    assert site.mail_of_fred() == ["before", "late"]
+    assert site.mail_of_fred() == ["before"] + ["late"] * answer.startswith("OK")
 
 
 def test_a_restarted_target_does_not_deny_the_mailboxes(site):

@@ -135,7 +135,7 @@ def wait_for(condition, what, timeout=30, pause=None):
         except (OSError, imaplib.IMAP4.error, HTTPException, EOFError, KeyError) as e:
             last = e
         now = time.monotonic()
-        time.sleep(pause or max(0.01, min(0.1, (now - began) / 10), min(0.25, 3 * (now - asked))))
+        time.sleep(pause or max(0.01, min(0.2, (now - began) / 4), min(0.5, 4 * (now - asked))))
     raise AssertionError(f"{what}: not within {timeout} s ({last!r})")
 
 

@@ -32,6 +32,7 @@ def start_cluster():
 def ann(m):
     with contextlib.closing(m.new_user()) as client:
         assert client.account
+        wait_for_jmap_access(m.front, client.name)
         yield client
 
 
@@ -58,6 +59,15 @@ def jmap_access(m, name, password=PASSWORD, front=None):
         lines, done = c.cmd("GETJMAPACCESS")
         assert done.startswith("OK" if is_offered else "BAD")
         return lines[0].removeprefix("* JMAPACCESS ").strip('"') if is_offered else None
+
+
+def wait_for_jmap_access(front, name):
+    """Until then, the frontend's answer can change between LOGIN and GETJMAPACCESS."""
+    def is_offered():
+        with contextlib.closing(Raw(front.imap)) as c:
+            c.line()
+            return "JMAPACCESS" in c.cmd(f"LOGIN {name} {PASSWORD}")[1]
+    wait_for(is_offered, "the frontend has learned that the backend has JMAP")
 
 
 def test_every_resource_needs_a_login(m, ann):
@@ -213,7 +223,8 @@ def test_unusual_answers_of_a_backend(m, ann):
             (_, error, _), = client.responses(("Mailbox/get", {}))
             assert error["type"] == "serverFail" and "upgraded" in error["description"]
             client.imap("EXAMINE INBOX")
-            wait_for(lambda: jmap_access(m, ann.name, front=front), "the frontend has learned that the backend has JMAP")
+            wait_for_jmap_access(front, ann.name)
+            assert jmap_access(m, ann.name, front=front)
 
             link.rewrite(b"J OK", b"J NO [XINDEXING]", 2)
             (_, result, _), = client.responses(("Mailbox/set", create("Once")))

@@ -43,7 +43,7 @@ const struct cyrus_synonym cyrus_synonyms[] = {
 
 const struct cyrus_group cyrus_groups[] = {
 	{ CYRUS_REFUSED,
-	  "Roost serves no calendars, contacts, JMAP or news: keep a Cyrus server for them, and remove this line",
+	  "Roost serves JMAP without it, and no calendars, contacts or news: keep a Cyrus server for those, and remove this line",
 	  "httpmodules newspeer newspostuser" },
 	{ CYRUS_REFUSED,
 	  "members of a server replicate automatically: set sync_peers and sync_listen, and remove this line",
@@ -189,6 +189,7 @@ const struct cyrus_group cyrus_groups[] = {
 	  "sync_authname sync_batchsize sync_log_channels sync_log_unsuppressable_channels sync_password sync_port "
 	  "sync_realm sync_reconnect_maxwait sync_repeat_interval sync_shutdown_file sync_timeout sync_try_imap "
 	  "sync_compress sync_machineid sync_batch_size *_sync_* *_shutdown_file auth_notreplicaonly" },
+	{ CYRUS_IGNORED, "Roost's JMAP has its own keys", "jmap*" },
 	{ CYRUS_IGNORED, "it belongs to a feature that Roost does not have",
 	  "addressbookprefix afspts_* allownewnews annotation_callout_disable_append aps_* backup_compact_minsize "
 	  "backup_compact_maxsize backup_compact_work_threshold backup_staging_path backup_retention_days "
@@ -196,7 +197,7 @@ const struct cyrus_group cyrus_groups[] = {
 	  "event_content_inclusion_mode event_content_size event_exclude_flags event_exclude_specialuse "
 	  "event_extra_params event_groups httpallowcompress httpallowcors httpallowtrace httpallowedurls "
 	  "httpcontentmd5 httpdocroot httpkeepalive httplogheaders httpprettytelemetry httptimeout http_h2_altsvc "
-	  "http_jwt_key_dir http_jwt_max_age icalendar_max_size imipnotifier ischedule_* jmap* ldap_domain_filter "
+	  "http_jwt_key_dir http_jwt_max_age icalendar_max_size imipnotifier ischedule_* ldap_domain_filter "
 	  "ldap_domain_name_attribute ldap_domain_scope ldap_domain_result_attribute "
 	  "mailbox_maxmessages_addressbook mailbox_maxmessages_calendar netscapeurl newsaddheaders newsgroups "
 	  "newsmaster newsprefix newsspool nntptimeout object_storage_dummy_spool openio_* prometheus_* ptskrb5_* "

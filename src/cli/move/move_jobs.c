@@ -13,6 +13,7 @@
 #include "kept_mail.h"
 #include "location.h"
 #include "mupdate_visit.h"
+#include "names.h"
 #include "option_words.h"
 
 #define QUIET_MS 600000     /* without news of any: a source may have a very large mailbox to read */
@@ -32,6 +33,23 @@ struct move_visit {
 	struct buffer id;      /* its job's */
 };
 
+/* TEXT with the first ROOT in it decoded to UTF-8. The caller frees it. */
+static char *decode_root_in(struct bytes text, const char *root)
+{
+	const size_t at = bytes_search(text, bytes_of(root));
+	struct buffer decoded = { 0 };
+	char *result;
+
+	buffer_add(&decoded, bytes_sub(text, 0, at));
+	if (at < text.n) {
+		names_mutf7_to_utf8(bytes_of(root), &decoded);
+		buffer_add(&decoded, bytes_from(text, at + strlen(root)));
+	}
+	result = bytes_to_str(buffer_bytes(&decoded));
+	buffer_fini(&decoded);
+	return result;
+}
+
 void move_wishes_add(struct move_wishes *w, const char *root, const char *source, const char *target)
 {
 	if (w->count == w->room) {
@@ -39,6 +57,7 @@ void move_wishes_add(struct move_wishes *w, const char *root, const char *source
 		w->at = must_realloc(w->at, w->room, sizeof(*w->at));
 	}
 	w->at[w->count++] = (struct move_wish){ .root = must_strdup(root),
+		                                .label = decode_root_in(bytes_of(root), root),
 		                                .source = source == NULL ? NULL : must_strdup(source),
 		                                .target = must_strdup(target) };
 }
@@ -47,6 +66,7 @@ void move_wishes_fini(struct move_wishes *w)
 {
 	for (size_t i = 0; i < w->count; i++) {
 		free(w->at[i].root);
+		free(w->at[i].label);
 		free(w->at[i].source);
 		free(w->at[i].target);
 		free(w->at[i].failure);
@@ -127,16 +147,16 @@ static void end_wish(struct move_visit *v, struct move_wish *w, struct bytes tex
 {
 	w->state = MOVE_OVER;
 	v->running--;
-	if (text.n > 0 && v->failed++ == 0)
-		(void)fault_set(v->why, FAULT_CLIENT, "%.*s", BYTES_FMT(text));
 	if (text.n > 0)
-		w->failure = bytes_to_str(text);
+		w->failure = decode_root_in(text, w->root);
 	else
 		v->wishes->moved++;
+	if (text.n > 0 && v->failed++ == 0)
+		(void)fault_set(v->why, FAULT_CLIENT, "%s", w->failure);
 	if (text.n > 0 && v->wishes->count > 1 && !v->wishes->is_quiet)
-		printer_text(v->wishes->out, "%s stays: %.*s\n", w->root, BYTES_FMT(text));
+		printer_text(v->wishes->out, "%s stays: %s\n", w->label, w->failure);
 	else if (text.n == 0 && !v->wishes->is_quiet)
-		printer_text(v->wishes->out, "%s is on %s\n", w->root, w->target);
+		printer_text(v->wishes->out, "%s is on %s\n", w->label, w->target);
 	(void)fflush(stdout);
 	begin_more(v);
 }
@@ -222,7 +242,8 @@ static void tell(struct printer *out, struct move_wish *w, const struct user_job
 	w->told_ms = now;
 	w->is_told = waits;
 	progress = move_job_progress(job);
-	printer_text(out, "%s: %s%s%.*s\n", w->root, progress, job->down.n > 0 ? "; down: " : "", BYTES_FMT(job->down));
+	printer_text(out, "%s: %s%s%.*s\n", w->label, progress, job->down.n > 0 ? "; down: " : "",
+	             BYTES_FMT(job->down));
 	free(progress);
 	(void)fflush(stdout);
 }

@@ -18,6 +18,7 @@
  * its way already, to another. */
 struct move_wish {
 	char *root, *source, *target; /* owned; SOURCE is NULL: where ROOT is */
+	char *label;                  /* owned; ROOT in UTF-8 */
 	enum { MOVE_WAITS, MOVE_ASKED, MOVE_OPEN, MOVE_OVER } state;
 	uint64_t told_ms;       /* when its progress was printed last */
 	char *failure;          /* owned; why it was not made, if it is over */

@@ -47,7 +47,7 @@ struct fe_jmap_account {
 	bool is_shared;     /* it is a shared tree, which has no owner */
 	bool is_read_only;
 	bool may_create_at_top; /* the user may create mailboxes beside the INBOX */
-	bool is_split;          /* it has mailboxes on several servers */
+	const char *elsewhere;  /* the internal name of its first mailbox that is not on SERVER, or NULL */
 };
 
 /* The user's own account is the first. The others are those in which they can read a mailbox. */

@@ -67,8 +67,8 @@ static bool add_to_account(void *arg, struct bytes name, struct bytes location, 
 	}
 	if (a->server == NULL)
 		a->server = arena_str(&w->accounts->arena, server);
-	else if (!bytes_equal_nocase_str(server, a->server))
-		a->is_split = true;
+	else if (a->elsewhere == NULL && !bytes_equal_nocase_str(server, a->server))
+		a->elsewhere = arena_str(&w->accounts->arena, name);
 	return true;
 }
 

@@ -288,12 +288,27 @@ static void send_to_account(struct fe_jmap_sender *s, const struct fe_jmap_accou
 		retry_sending(s, "it has no master");
 }
 
+#define SPLIT_ACCOUNT "the mailboxes of %s are on several servers; an administrator must "
+
+/* The folder is named as administrators write it. It is no command line, because users choose the names. */
+static void refuse_split_tree(struct fe_jmap_sender *s, const struct fe_jmap_account *a)
+{
+	struct names names = frontend_names(s->user.shard->fe, BYTES_NONE, true);
+	struct buffer folder = { 0 };
+
+	names.is_utf8 = true;
+	names_to_external(&names, bytes_of(a->elsewhere), &folder);
+	fail_sending(s, "serverFail", SPLIT_ACCOUNT "move the folder \"%.*s\" to %s with `roost user move --shared`",
+	             a->name, BYTES_FMT(buffer_bytes(&folder)), a->server);
+	buffer_fini(&folder);
+}
+
 /* A is NULL if the user has no such account. */
 static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_account *a)
 {
 	if (a != NULL)
 		(void)snprintf(s->root, sizeof(s->root), "%s", a->root);
-	if (a != NULL && !a->is_split) {
+	if (a != NULL && a->elsewhere == NULL) {
 		send_to_account(s, a);
 	} else if (s->root[0] != '\0' && locations_is_settling(s->user.shard->fe->locations, bytes_of(s->root))) {
 		retry_sending(s, "the account is being moved");
@@ -302,11 +317,10 @@ static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_accou
 		fe_jmap_pause_for_directory(&s->pause);
 	} else if (a == NULL) {
 		fail_sending(s, "accountNotFound", "there is no such account, or it is not shared with this user");
+	} else if (a->is_shared) {
+		refuse_split_tree(s, a);
 	} else {
-		fail_sending(
-			s, "serverFail",
-			"the mailboxes of %s are on several servers; an administrator must bring them together with %s",
-			a->name, a->is_shared ? "`roost user move --shared`" : "`roost user gather`");
+		fail_sending(s, "serverFail", SPLIT_ACCOUNT "bring them together with `roost user gather`", a->name);
 	}
 }
 

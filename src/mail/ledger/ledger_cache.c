@@ -145,9 +145,10 @@ static bool find_ledger_mailbox(struct store_view *v, struct bytes root, mailbox
 	buffer_fini(&first);
 	*mailbox_r = m.id;
 	if (result == STORE_OK && __builtin_popcount(store_view_partitions_below(v, root)) > 1)
-		return mail_fail(
-			e, MAIL_CANNOT,
-			"the account is on several partitions; an administrator has to run `roost user gather`");
+		return mail_fail(e, MAIL_CANNOT, "the account is on several partitions; an administrator has to %s",
+		                 names_is_user_root(root)
+		                         ? "run `roost user gather`"
+		                         : "move its folders to one with `roost user move --shared --partition`");
 	return mail_store_succeeded(result, e);
 }
 

@@ -5,6 +5,7 @@ import re
 from http_wire import Http2
 from jmap import CORE, MAIL, URN, reference
 from roost import metric, wait_for
+from tools import roost, write_admin_config
 
 ECHO = {"using": [CORE], "methodCalls": [["Core/echo", {"a": 1}, "x"]]}
 TREE = {"list": [{"id": "a", "ids": ["1", "2"], "deep": [{"n": 1}, {"n": 2}]}, {"id": "b", "ids": ["3"], "deep": []}],
@@ -85,6 +86,21 @@ def test_split_account(jmap_cluster, user):
     jmap_cluster.admin(f"CREATE user/{user.name}/Far backendb")
     (name, error, _), = user.responses(("Mailbox/get", {}))
     assert (name, error["type"]) == ("error", "serverFail") and "roost user gather" in error["description"]
+
+
+def test_the_advice_for_a_split_tree_works(jmap_cluster, user, tmp_path):
+    config = tmp_path / "admin.conf"
+    write_admin_config(config, jmap_cluster.mupdate_port)
+    for folder, server in ("Vertr&AOQ-ge", "backenda"), ("Vertr&AOQ-ge/S&APw-d", "backendb"):
+        jmap_cluster.admin(f"CREATE {folder} {server}")
+        jmap_cluster.admin(f"SETACL {folder} {user.name} lr")
+    (account,) = set(user.session()["accounts"]) - {user.account}
+    (_, error, _), = user.responses(("Mailbox/get", {"accountId": account}))
+    assert 'move the folder "Verträge/Süd" to backenda with `roost user move --shared`' in error["description"]
+    assert "Verträge is on backenda already" in roost("user", "move", "Verträge", "backenda", "--shared", "-C", config, status=1)
+    assert "Verträge.Süd is on backenda" in roost("user", "move", "Verträge/Süd", "backenda", "--shared", "-C", config)
+    assert len(user.call("Mailbox/get", accountId=account)["list"]) == 2
+    roost("folder", "delete", "Verträge", "--recursive", "-C", config)
 
 
 def test_echo_and_order(user):

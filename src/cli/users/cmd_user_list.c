@@ -10,6 +10,7 @@
 #include "arena.h"
 #include "cluster.h"
 #include "command.h"
+#include "hidden_names.h"
 #include "imap_admin.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
@@ -87,13 +88,13 @@ static void count_mailbox(void *arg, struct bytes name, struct bytes location, b
 	struct user *u;
 
 	(void)is_active;
-	(void)acl;
 	if (names_is_user_root(name) && !user_check_owner_in_domain(l->config, name, &why))
 		(void)fprintf(stderr, "warning: %s\n", why.what);
 	if (names_owner(&n, names_decode_owner(name, &decoded), &owner)) {
 		u = user_of(l, buffer_bytes(&owner));
 		l->shows_partitions = l->shows_partitions || is_partition_shown(location);
-		if (u->mailboxes++ == 0)
+		u->mailboxes += !hidden_is_mailbox(name, acl);
+		if (u->partition == NULL)
 			u->partition = bytes_to_str(location_of(location).partition);
 		/* In the directory's order an INBOX comes before what is below it. */
 		if (u->server == NULL)
@@ -325,8 +326,9 @@ static void print_not_mail(void *arg, struct bytes name, struct bytes location, 
 	    !location_same_server(location_of(location).server, buffer_bytes(&s->server)))
 		return;
 	PRINTER_ROW(s->out, cell_text(name), cell_str(mailbox_type_name(mailbox_type_of(acl))));
-	printer_text(s->out, "not mail, but counted in the quota: %.*s (%s)\n", BYTES_FMT(name),
-	             mailbox_type_name(mailbox_type_of(acl)));
+	printer_text(s->out, "%s: %.*s (%s)\n",
+	             hidden_is_mailbox(name, acl) ? "used by JMAP" : "not mail, but counted in the quota",
+	             BYTES_FMT(name), mailbox_type_name(mailbox_type_of(acl)));
 }
 
 static void keep_first_login(void *arg, struct bytes user, struct bytes when)

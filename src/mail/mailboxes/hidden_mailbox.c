@@ -2,6 +2,7 @@
  * their account. */
 #include "hidden_mailbox.h"
 
+#include "arena_grow.h"
 #include "import.h"
 #include "mailbox_op.h"
 
@@ -64,6 +65,7 @@ static void start_hidden_deletion(struct mail_step *s, const struct mail_user *u
 {
 	struct mailbox_op *op = mailbox_op_new(u->client, end_hidden_op, s);
 
+	op->keeps_nothing = true;
 	mailbox_op_delete(op, s->arg, 1);
 	mailbox_op_start(op);
 }
@@ -124,4 +126,30 @@ bool hidden_mailbox_ensure(struct mail_task *t, struct bytes root, enum mailbox_
 bool hidden_mailbox_delete(struct mail_task *t, struct bytes name, struct mail_error *e)
 {
 	return run_hidden_step(t, start_hidden_deletion, &name, e);
+}
+
+size_t hidden_mailbox_orphans(struct store_view *v, struct bytes name, struct arena *a, struct bytes **names_r)
+{
+	const struct bytes top = names_top(name);
+	size_t count = 0, cap = 0;
+	bool are_orphans = true;
+	struct view_names it;
+	struct mailbox m;
+	struct fault why;
+	mailbox_id_t id;
+
+	*names_r = NULL;
+	if (names_is_user_root(top) || names_is_deleted(name, NULL, NULL) ||
+	    store_view_mailbox(v, top, &m, &why) != STORE_NO_MAILBOX)
+		return 0;
+	store_view_names(v, bytes_of(arena_printf(a, "%.*s.", BYTES_FMT(top))), &it);
+	while (are_orphans && view_names_next(&it, &name, &id)) {
+		if (!names_is_below(name, top))
+			continue;
+		are_orphans = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && hidden_is_mailbox(name, m.acl);
+		*names_r = arena_grow(a, *names_r, count, &cap, sizeof(**names_r));
+		(*names_r)[count++] = arena_copy(a, name);
+	}
+	view_names_end(&it);
+	return are_orphans ? count : 0;
 }

@@ -17,7 +17,10 @@ enum store_result hidden_mailbox_find(struct store_view *v, struct bytes root, e
  * open. Errors: CANNOT if a folder has its name; those of mail_create(). */
 bool hidden_mailbox_ensure(struct mail_task *t, struct bytes root, enum mailbox_type type, mailbox_id_t *id_r,
                            struct mail_error *e);
-/* Delete the hidden mailbox NAME, in the same way. */
+/* Delete the hidden mailbox NAME permanently, in the same way. */
 bool hidden_mailbox_delete(struct mail_task *t, struct bytes name, struct mail_error *e);
+
+/* If NAME is in a shared tree of which V has only hidden mailboxes, their number, and their names in A. Otherwise 0. */
+size_t hidden_mailbox_orphans(struct store_view *v, struct bytes name, struct arena *a, struct bytes **names_r);
 
 #endif

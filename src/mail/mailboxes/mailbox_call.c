@@ -1,6 +1,8 @@
 /* mailbox_call.c - the steps that changes of the mailbox list have in common. */
 #include "mailbox_call.h"
 
+#include "hidden_mailbox.h"
+
 static void free_answer(void *arg)
 {
 	struct member_directory_request *r = arg;
@@ -77,12 +79,39 @@ bool mailbox_call_has_tree(struct mailbox_call *c, struct store_view *v)
 	       mail_fail(c->error, MAIL_CANNOT, "mailboxes below it are on another partition");
 }
 
+static void orphans_deleted(const struct mailbox_op *op, void *arg)
+{
+	struct mailbox_call *c = arg;
+
+	mail_call_end(&c->call);
+}
+
+/* The hidden mailboxes of a shared tree go with its last other mailbox on this server. If that fails, the call has
+ * still succeeded, and the expiry of uploads deletes them. False: there are none. */
+static bool delete_orphans(struct mailbox_call *c, struct shard *shard)
+{
+	struct fault why;
+	struct store_view *v = store_set_view(shard->server->stores, &why);
+	struct bytes *names = NULL;
+	const size_t count = v != NULL ? hidden_mailbox_orphans(v, c->name, &c->call.arena, &names) : 0;
+	struct mailbox_op *op;
+
+	store_view_close(&v);
+	if (count == 0)
+		return false;
+	op = mailbox_op_for_server(shard, orphans_deleted, c);
+	op->keeps_nothing = true;
+	mailbox_op_delete(op, names, count);
+	mailbox_op_start(op);
+	return true;
+}
+
 static void operation_ended(const struct mailbox_op *op, void *arg)
 {
 	struct mailbox_call *c = arg;
 
-	(void)mailbox_op_succeeded(op, c->error);
-	mail_call_end(&c->call);
+	if (!mailbox_op_succeeded(op, c->error) || op->remove_count == 0 || !delete_orphans(c, op->shard))
+		mail_call_end(&c->call);
 }
 
 struct mailbox_op *mailbox_call_op(struct mailbox_call *c)

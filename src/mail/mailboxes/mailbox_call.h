@@ -39,7 +39,7 @@ bool mailbox_call_ask(struct mailbox_call *c, enum member_directory_verb verb, s
                       mailbox_step_fn *answered);
 /* A check after MEMBER_BELOW: whether all mailboxes below the call's name are on one partition of this server. */
 bool mailbox_call_has_tree(struct mailbox_call *c, struct store_view *v);
-/* A new operation whose end is the end of the call. */
+/* A new operation whose end is the end of the call. Hidden mailboxes that it leaves without a tree are deleted. */
 struct mailbox_op *mailbox_call_op(struct mailbox_call *c);
 /* For a repeated command: see mailbox_op_repeat(). */
 bool mailbox_call_repeat(struct mailbox_call *c, const struct rename_pair *pairs, size_t count);

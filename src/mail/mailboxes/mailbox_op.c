@@ -158,7 +158,7 @@ void mailbox_op_delete(struct mailbox_op *op, const struct bytes *names, size_t 
 
 	for (size_t i = 0; i < count; i++)
 		mine[i] = copy(op, names[i]);
-	if (!is_kept && mail_keeps_deleted(op->server)) {
+	if (!is_kept && !op->keeps_nothing && mail_keeps_deleted(op->server)) {
 		set_intents(op, 1, INTENT_SET_ASIDE)->set_aside = (struct intent_set_aside){ .names = mine,
 			                                                                     .count = count };
 	} else {

@@ -26,6 +26,7 @@ struct mailbox_op {
 	size_t partition;   /* of the new names; may be set before they are given, else placement.h says */
 
 	uint64_t first_quota_kb; /* of a new INBOX; may be set before it is given, else `autocreate_quota` applies */
+	bool keeps_nothing;      /* may be set before mailbox_op_delete(), which then ignores `delete_mode` */
 
 	/* inside: */
 	struct arena arena;

@@ -1,5 +1,6 @@
 /* mailbox_rename.c - the old name is checked first, then the new one as for a creation, then each mailbox of the tree.
  */
+#include "hidden_names.h"
 #include "mailbox_call.h"
 #include "placement.h"
 
@@ -37,6 +38,16 @@ static void check_renamed(struct mailbox_call *c, const struct mailbox *m, struc
 		                  &t->denial);
 }
 
+/* A shared tree with a new name is a new account, or part of another. Its hidden mailboxes stay, and are deleted. */
+static bool stays_behind(struct store_view *v, struct bytes from, struct bytes name, mailbox_id_t id)
+{
+	struct mailbox m;
+	struct fault why;
+
+	return names_above(from).n == 0 && !names_is_user_root(from) && name.n > from.n &&
+	       store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && hidden_is_mailbox(name, m.acl);
+}
+
 /* FROM and all mailboxes below it, with their new names. */
 static void collect_tree(struct mailbox_call *c, struct store_view *v, struct bytes from, struct bytes to,
                          struct renamed_tree *t)
@@ -63,7 +74,7 @@ static void collect_tree(struct mailbox_call *c, struct store_view *v, struct by
 	while (t->count < cap && view_names_next(&it, &name, &id)) {
 		struct rename_pair *p = &t->pairs[t->count];
 
-		if (!names_is_in_tree(name, from))
+		if (!names_is_in_tree(name, from) || stays_behind(v, from, name, id))
 			continue;
 		if (!names_administers(&c->user->names, name) && !mail_is_mail_name(v, name))
 			continue;

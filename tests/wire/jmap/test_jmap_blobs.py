@@ -290,7 +290,8 @@ def test_uploads_follow_their_user(pair, tmp_path):
     # Without this attribute, a master of version 0.3.0 turns the mailbox into a mail folder.
     assert re.search(rf"mailbox user\.{name}\.#jmap .*\n(?:(?!mailbox ).*\n)*attribute uid=0 user=-import name=uid value=4294967292", roost("dump", pair.members["backendb1"]))
     admin("export", name, "--maildir", tmp_path / "export")
-    assert "#jmap" in admin("user", "show", name)
+    assert f"used by JMAP: user.{name}.#jmap" in admin("user", "show", name)
+    assert [u["mailboxes"] for u in json.loads(admin("user", "list", "--json"))["users"] if u["name"] == name] == [1]
     admin("user", "delete", name)
     admin("undelete", f"user.{name}")
     wait_for(lambda: user.http("GET", "/.well-known/jmap").status == 200 and exists(user, blob), "it is undeleted")
@@ -301,15 +302,37 @@ def test_uploads_follow_their_user(pair, tmp_path):
     assert not any("csync.type" in member.text() for member in pair.members.values())
 
 
+def upload_to_new_folder(pair, user, folder, server):
+    pair.admin(f"CREATE {folder} {server}")
+    pair.admin(f"SETACL {folder} {user.name} lrixa")
+    (account,) = wait_for(lambda: [id for id, a in user.session()["accounts"].items() if a["name"].endswith("/" + folder.split("/")[0])], "the tree is shared")
+    return user.upload(b"x", account=account), account
+
+
+def test_uploads_go_with_their_shared_tree(pair):
+    def hidden():
+        return re.findall(r"\S*team\S*#jmap", roost("mailbox", "list", "-C", pair.config))
+    user = pair.new_user()
+    blob, account = upload_to_new_folder(pair, user, "team", "backenda")
+    pair.admin("CREATE team/below")
+    pair.admin("DELETE team")
+    assert exists(user, blob, account)
+    roost("folder", "delete", "team/below", "-C", pair.config)
+    assert not hidden()
+    upload_to_new_folder(pair, user, "team", "backendb")
+    pair.admin("RENAME team old/team")
+    assert not hidden()
+    upload_to_new_folder(pair, user, "team", "backenda")
+    user.imap('RENAME "Shared Folders/team" team')
+    assert not hidden()
+
+
 def test_uploads_expire(pair):
-    """The mailbox of a shared tree is deleted after the tree."""
+    """The mailbox of a shared tree is deleted if a move has left it behind."""
     user, member = pair.new_user("backendb"), pair.members["backendb1"]
-    pair.admin("CREATE board backendb")
-    pair.admin(f"SETACL board {user.name} lri")
-    (board,) = wait_for(lambda: set(user.session()["accounts"]) - {user.account}, "the tree is shared")
     blob = user.upload(b"x")
-    user.upload(b"x", account=board)
-    pair.admin("DELETE board")
+    upload_to_new_folder(pair, user, "board/below", "backendb")
+    roost("user", "move", "board/below", "backenda", "--shared", "-C", pair.config)
     member.values["jmap_upload_expiry"] = 1
     member.stop()
     member.start()

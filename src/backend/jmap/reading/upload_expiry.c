@@ -6,6 +6,7 @@
 
 #include "clock.h"
 #include "hidden_mailbox.h"
+#include "move_gate.h"
 #include "reading_private.h"
 
 #define EXPIRY_MAX_NAMES 5000   /* in one view */
@@ -23,21 +24,34 @@ struct expired_uploads {
 	mailbox_id_t mailbox; /* 0: the batch has found no mailbox for uploads */
 	struct uid_range uids[EXPIRY_MAX_UPLOADS];
 	size_t count;
-	bool is_orphan; /* the mailbox is empty, and its shared tree was deleted or renamed */
+	bool is_orphan; /* the mailbox is to be deleted */
 };
+
+/* A move can leave the mailbox behind, and so can a failover during the deletion of its tree. */
+static bool is_upload_orphan(struct store_view *v, const struct mailbox *box)
+{
+	struct arena a = { 0 };
+	struct bytes *names;
+	const bool has_lost_tree = hidden_mailbox_orphans(v, box->name, &a, &names) > 0;
+	struct mailbox parent;
+	struct fault why;
+
+	arena_fini(&a);
+	return has_lost_tree ||
+	       (box->exists == 0 && store_view_mailbox(v, names_above(box->name), &parent, &why) == STORE_NO_MAILBOX);
+}
 
 static void find_expired_uploads(struct store_view *v, const struct mailbox *box, struct expired_uploads *x)
 {
 	const int64_t before = clock_wall_s() -
 	                       (int64_t)config_number(upload_expiry.backend->cfg, "jmap_upload_expiry");
-	const struct bytes top = names_above(box->name);
 	struct view_messages it;
-	struct mailbox parent;
 	struct message m;
-	struct fault why;
 
 	x->mailbox = box->id;
-	x->is_orphan = box->exists == 0 && store_view_mailbox(v, top, &parent, &why) == STORE_NO_MAILBOX;
+	x->is_orphan = is_upload_orphan(v, box);
+	if (x->is_orphan)
+		return;
 	store_view_messages(v, box->id, 1, &it);
 	while (x->count < EXPIRY_MAX_UPLOADS && view_messages_next(&it, &m)) {
 		if (m.internaldate < before && upload_is_ours(v, &m))
@@ -80,7 +94,7 @@ static bool expire_some_uploads(struct mail_task *t, struct buffer *from)
 	const bool has_more = v != NULL && examine_upload_names(v, buffer_bytes(from), &next, &x);
 
 	store_view_close(&v);
-	if (x.is_orphan)
+	if (x.is_orphan && !move_gate_has_moved(upload_expiry.backend, buffer_bytes(&next)))
 		(void)hidden_mailbox_delete(t, buffer_bytes(&next), &e);
 	if (!upload_remove(t, x.mailbox, x.uids, x.count, &e) || x.count < EXPIRY_MAX_UPLOADS)
 		buffer_add_u8(&next, '\0'); /* continue after this name, not with it */

@@ -12,6 +12,7 @@ layer_sources += files(
   'outbox_work.c',
   'submission_notice.c',
   'submission_queue.c',
+  'submission_sender.c',
   'submission_store.c',
   'submission_work.c',
 )

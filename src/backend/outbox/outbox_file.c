@@ -84,11 +84,27 @@ enum attempt outbox_file_result(enum store_result result, struct fault *why)
 	                                                                                  : ATTEMPT_LATER;
 }
 
+static const struct intent_origin *origin_of_filing(const struct bytes *words, struct arena *a)
+{
+	struct intent_origin *origin = arena_alloc(a, sizeof(*origin));
+
+	*origin = (struct intent_origin){ .job = words[XFILE_ID],
+		                          .user = words[XFILE_USER],
+		                          .via = BYTES_LIT("outbox"),
+		                          .began_ns = clock_mono_ns() };
+	if (bytes_starts(origin->job, BYTES_LIT(XFILE_NOTICE))) {
+		const struct bytes rest = bytes_from(origin->job, sizeof(XFILE_NOTICE) - 1);
+
+		origin->job = bytes_sub(rest, 0, bytes_find(rest, '.'));
+		origin->via = BYTES_LIT("notice");
+	}
+	return origin;
+}
+
 enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFILE_WORDS], struct arena *a,
                                  struct intent *in_r, struct fault *why)
 {
 	struct append_target *t = arena_zalloc(a, sizeof(*t));
-	struct intent_origin *origin = arena_alloc(a, sizeof(*origin));
 	struct new_message message;
 	enum store_result found;
 	enum attempt result;
@@ -112,12 +128,8 @@ enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFI
 	if (result != ATTEMPT_DONE)
 		return found == STORE_NO_MAILBOX && !move_gate_has_moved(b, t->mailbox) ? ATTEMPT_NO_MAILBOX : result;
 	message = new_message_prepare(&b->mail, words[XFILE_MESSAGE], &message_as_stored, a);
-	*origin = (struct intent_origin){ .job = words[XFILE_ID],
-		                          .user = words[XFILE_USER],
-		                          .via = BYTES_LIT("outbox"),
-		                          .began_ns = clock_mono_ns() };
 	*in_r = (struct intent){ .op = INTENT_APPEND,
-		                 .origin = origin,
+		                 .origin = origin_of_filing(words, a),
 		                 .append = { .targets = t,
 		                             .target_count = 1,
 		                             .op_id = words[XFILE_ID],

@@ -6,6 +6,8 @@
 
 /* A filing, as the arguments of XFILE. An empty mailbox is the user's INBOX, whatever its rights and quota. */
 enum xfile_word { XFILE_ID, XFILE_USER, XFILE_MAILBOX, XFILE_FLAGS, XFILE_DATE, XFILE_MESSAGE, XFILE_WORDS };
+/* The id of a notice about a submission is this, the submission's id, a dot and a number. */
+#define XFILE_NOTICE "notice."
 
 /* Do it, on whichever server. A thread of the outbox. */
 enum attempt outbox_file(struct outbox *o, const struct bytes words[XFILE_WORDS], struct arena *a, struct fault *why);

@@ -29,8 +29,7 @@ void submission_notice_write(struct buffer *to, const json_t *job, bool is_recov
 {
 	const json_t *object = json_object_get(job, SUBMISSION_OBJECT), *recipient;
 	const json_t *failed = json_object_get(job, SUBMISSION_UNREPORTED);
-	const struct bytes sender = jmap_bytes(
-		json_object_get(json_object_get(json_object_get(object, "envelope"), "mailFrom"), "email"));
+	const struct bytes sender = submission_sender(object);
 	const struct bytes domain = bytes_from(sender, bytes_rfind(sender, '@') + 1);
 	const char *encoding = bytes_is_ascii(message) ? "" : "Content-Transfer-Encoding: 8bit\r\n";
 	size_t i;

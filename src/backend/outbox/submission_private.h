@@ -22,6 +22,11 @@ struct submission_backlog submission_queue_backlog(struct submission_queue *q);
  * if nothing is left. */
 int64_t submission_work(struct outbox *o, mailbox_id_t mailbox, struct submission_backlog *backlog_r);
 
+/* submission_sender.c: whether USER, whose INBOX is ROOT, may send JOB with its MESSAGE now. DONE, LATER, or REFUSED if
+ * it names a sender that is no longer theirs. It allocates in A, and may block. */
+enum attempt submission_check_sender(struct backend *b, struct bytes root, struct bytes user, const json_t *job,
+                                     struct bytes message, struct arena *a, struct fault *why);
+
 /* submission_notice.c: append a delivery status notification (RFC 3464) about the unreported recipients of JOB. UNIQUE
  * is a token that MESSAGE does not contain. MESSAGE may be empty. */
 void submission_notice_write(struct buffer *to, const json_t *job, bool is_recovered, const char *unique,

@@ -6,6 +6,7 @@
 #include "cursor.h"
 #include "imap_flags.h"
 #include "jmap_json.h"
+#include "trace_header.h"
 
 /* Add the attributes of the message M, or those of the mailbox itself if M is zeroed. */
 static bool add_submission_entries(struct store_view *v, const struct mailbox *mailbox, const struct message *m,
@@ -23,7 +24,7 @@ static bool add_submission_entries(struct store_view *v, const struct mailbox *m
 		if (!cursor_u64le(&c, &time) || !cursor_u32le(&c, &e.uidvalidity))
 			continue;
 		e.json = arena_copy(a, cursor_rest(&c));
-		/* Salvage flags its messages. */
+		/* A salvage and an undeletion flag the messages. */
 		e.is_recovered = m->uid != 0 &&
 		                 (e.uidvalidity != mailbox->uidvalidity || (m->flags & IMAP_FLAG_FLAGGED) != 0);
 		e.time = e.is_recovered ? 0 : (int64_t)time;
@@ -75,6 +76,25 @@ const struct submission_entry *submission_find(const struct submission_list *lis
 json_t *submission_parse(const struct submission_entry *e)
 {
 	return e != NULL ? json_loadb((const char *)e->json.p, e->json.n, 0, NULL) : NULL;
+}
+
+struct bytes submission_sender(const json_t *object)
+{
+	return jmap_bytes(json_object_get(json_object_get(json_object_get(object, "envelope"), "mailFrom"), "email"));
+}
+
+struct trace_line submission_trace_line(enum trace_kind kind, const json_t *object, struct bytes user,
+                                        struct bytes message)
+{
+	struct trace_line l = { .kind = kind,
+		                .text = { [TRACE_FROM] = submission_sender(object),
+		                          [TRACE_USER] = user,
+		                          [TRACE_JOB] = jmap_bytes(json_object_get(object, "id")) },
+		                .number[TRACE_SIZE] = message.n };
+
+	if (message.n > 0)
+		trace_header_read(message, &l.text[TRACE_MSGID], NULL);
+	return l;
 }
 
 json_t *submission_status(const char *delivered, const char *smtp_reply)

@@ -6,8 +6,8 @@
  * over, it is replaced by a *record*: an attribute of the mailbox. If an id has both, the record is the one that
  * clients see.
  *
- * A job is *recovered* if a restore or a salvage has brought it back. It may have been sent or canceled in the history
- * that was lost, so it is never sent. */
+ * A job is *recovered* if a restore, a salvage or an undeletion has brought it back. It may have been sent or canceled
+ * in the history that was lost, or be unwanted by now, so it is never sent. */
 #ifndef ROOST_BACKEND_OUTBOX_SUBMISSION_STORE_H
 #define ROOST_BACKEND_OUTBOX_SUBMISSION_STORE_H
 
@@ -15,11 +15,16 @@
 
 #include "intent.h"
 #include "store_view.h"
+#include "trace_line.h"
 
 #define SUBMISSION_USER "-submission" /* of all these attributes */
 
+/* The header fields that may only have addresses of the user. */
+#define SUBMISSION_AUTHOR_FIELDS "From Sender Resent-From Resent-Sender"
+
 /* The members of a job's JSON object. */
 #define SUBMISSION_OBJECT "object"         /* the EmailSubmission (RFC 8621 section 7), which becomes the record */
+#define SUBMISSION_ADDRESS "address"       /* the user's main address when they submitted it */
 #define SUBMISSION_ATTEMPTS "attempts"     /* counts the changes by the outbox */
 #define SUBMISSION_CLAIMED "claimed"       /* true: the MTA may have the message */
 #define SUBMISSION_UNREPORTED "unreported" /* the failed recipients of whom the user has had no notice */
@@ -52,8 +57,15 @@ bool submission_is_job(struct store_view *v, mailbox_id_t mailbox, uint32_t uid)
 const struct submission_entry *submission_find(const struct submission_list *list, struct bytes id);
 /* A new reference. NULL: E is NULL or malformed. */
 json_t *submission_parse(const struct submission_entry *e);
+/* The envelope sender of the EmailSubmission OBJECT, borrowed from it. */
+struct bytes submission_sender(const json_t *object);
 /* A new DeliveryStatus object. */
 json_t *submission_status(const char *delivered, const char *smtp_reply);
+
+/* What all trace lines about USER's EmailSubmission OBJECT have. It borrows from its arguments; MESSAGE may be empty.
+ */
+struct trace_line submission_trace_line(enum trace_kind kind, const json_t *object, struct bytes user,
+                                        struct bytes message);
 
 /* The following results live in A. */
 

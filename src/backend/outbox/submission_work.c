@@ -7,8 +7,6 @@
  *  4. If no recipient is left, the record is written and the message is expunged. */
 #include <stdlib.h>
 
-#include "account_history.h"
-#include "account_login.h"
 #include "body.h"
 #include "clock.h"
 #include "hidden_names.h"
@@ -22,7 +20,7 @@
 
 #define SUBMISSION_MAX_PAUSE_S 256
 #define SUBMISSION_RECHECK_S 3600
-/* A job that is found this long after its expiry, as after `roost undelete`, is not tried any more. */
+/* A job that is found this long after its expiry, as after a long outage, is not tried any more. */
 #define SUBMISSION_STALE_S 3600
 
 #define SUBMISSION_RECORD_LIFE_S (7 * 86400)
@@ -41,7 +39,8 @@ struct submission_run {
 	struct submission_entry *job;
 	json_t *value, *object;
 	struct buffer text;
-	bool is_outdated; /* a change of the job has failed */
+	bool has_lost_address; /* it names a sender that is no longer the user's */
+	bool is_outdated;      /* a change of the job has failed */
 };
 
 static struct intent_answer commit_submission(struct submission_run *r, struct intent *in)
@@ -88,9 +87,8 @@ static bool load_submitted_text(struct submission_run *r)
 static struct outbox_job remaining_envelope(struct submission_run *r)
 {
 	json_t *statuses = json_object_get(r->object, "deliveryStatus"), *status;
-	const json_t *from = json_object_get(json_object_get(r->object, "envelope"), "mailFrom");
 	struct bytes *recipients = arena_array(&r->arena, json_object_size(statuses), sizeof(*recipients));
-	struct outbox_job envelope = { .sender = jmap_bytes(json_object_get(from, "email")), .recipients = recipients };
+	struct outbox_job envelope = { .sender = submission_sender(r->object), .recipients = recipients };
 	const char *address;
 
 	json_object_foreach (statuses, address, status) {
@@ -98,19 +96,6 @@ static struct outbox_job remaining_envelope(struct submission_run *r)
 			recipients[envelope.recipient_count++] = bytes_of(address);
 	}
 	return envelope;
-}
-
-/* The mail of a disabled account waits, because it may be an intruder's. */
-static bool sender_is_enabled(struct submission_run *r)
-{
-	struct registry_txn *t = registry_read();
-	struct account account;
-	const bool ok = history_holder(t, r->outbox->backend->cfg, r->root, &account)
-	                        ? account_check_enabled(&account, &r->why)
-	                        : fault_set(&r->why, FAULT_TRANSIENT, "the user's account cannot be found");
-
-	registry_end(&t);
-	return ok;
 }
 
 /* How many seconds ago the job has expired; negative if it has not. */
@@ -122,18 +107,40 @@ static int64_t submission_overdue_s(const struct submission_run *r)
 
 static enum attempt send_submission(struct submission_run *r, struct outgoing *mail)
 {
+	enum attempt result;
+
 	if (r->job->is_recovered) {
-		(void)fault_set(&r->why, FAULT_OPERATOR, "it was restored or salvaged");
+		(void)load_submitted_text(r); /* for the trace */
+		(void)fault_set(&r->why, FAULT_OPERATOR, "it was restored, salvaged or undeleted");
 		return ATTEMPT_REFUSED;
 	}
 	if (submission_overdue_s(r) >= SUBMISSION_STALE_S) {
 		(void)fault_set(&r->why, FAULT_OPERATOR, "it was found too late");
 		return ATTEMPT_LATER;
 	}
-	if (!sender_is_enabled(r) || !load_submitted_text(r))
+	if (!load_submitted_text(r))
 		return ATTEMPT_LATER;
 	mail->message = buffer_bytes(&r->text);
-	return outbox_send(r->outbox, mail, &r->arena, &r->why);
+	result = submission_check_sender(r->outbox->backend, r->root, r->user, r->value, mail->message, &r->arena,
+	                                 &r->why);
+	r->has_lost_address = result == ATTEMPT_REFUSED;
+	return result == ATTEMPT_DONE ? outbox_send(r->outbox, mail, &r->arena, &r->why) : result;
+}
+
+/* MTA_REPLY may be NULL. Its text may hold addresses in any form. */
+static void trace_recipient_result(struct submission_run *r, enum attempt outcome, struct bytes address,
+                                   const char *mta_reply, const char *own_reply)
+{
+	struct trace_line l = submission_trace_line(outcome == ATTEMPT_DONE ? TRACE_SENT : TRACE_UNSENT, r->object,
+	                                            r->user, buffer_bytes(&r->text));
+
+	l.text[TRACE_TO] = address;
+	l.text[TRACE_VIA] = BYTES_LIT("outbox");
+	if (outcome == ATTEMPT_REFUSED)
+		l.text[TRACE_WHY] = bytes_of(mta_reply != NULL ? mta_reply : own_reply);
+	if (mta_reply != NULL && !config_switch(r->outbox->backend->cfg, "log_addresses"))
+		l.text[TRACE_WHY] = bytes_sub(l.text[TRACE_WHY], 0, 3);
+	trace_tell(&l);
 }
 
 /* Set the status of one recipient, and return DONE, REFUSED or LATER. */
@@ -154,9 +161,11 @@ static enum attempt note_recipient_result(struct submission_run *r, struct bytes
 		delivered = "no";
 		reply = result.attempt == ATTEMPT_REFUSED ? "554 5.0.0 The mail server has refused the message"
 		                                          : "554 5.4.7 The message could not be sent in time";
+		if (r->has_lost_address)
+			reply = "550 5.7.1 The message is from an address that is no longer yours";
 		if (r->job->is_recovered) {
 			delivered = "unknown";
-			reply = "554 5.3.0 The message was recovered after a failure of the server, and may have been sent before";
+			reply = "554 5.3.0 The message was withheld after a recovery or an undeletion; it may have been sent before";
 		}
 		if (json_object_get(r->value, SUBMISSION_UNREPORTED) == NULL)
 			(void)json_object_set_new(r->value, SUBMISSION_UNREPORTED, json_array());
@@ -164,6 +173,8 @@ static enum attempt note_recipient_result(struct submission_run *r, struct bytes
 	}
 	(void)json_object_set_new(json_object_get(r->object, "deliveryStatus"), key,
 	                          submission_status(delivered, result.reply != NULL ? result.reply : reply));
+	if (outcome != ATTEMPT_LATER)
+		trace_recipient_result(r, outcome, address, result.reply, reply);
 	return outcome;
 }
 
@@ -230,7 +241,7 @@ static bool file_submission_notice(struct submission_run *r)
 	const int64_t now = clock_wall_s();
 	const char *id = arena_printf(&r->arena, "%.*s.%llu", BYTES_FMT(r->job->id),
 	                              (unsigned long long)registry_number(r->value, SUBMISSION_ATTEMPTS));
-	struct bytes words[XFILE_WORDS] = { [XFILE_ID] = bytes_of(id),
+	struct bytes words[XFILE_WORDS] = { [XFILE_ID] = bytes_of(arena_printf(&r->arena, XFILE_NOTICE "%s", id)),
 		                            [XFILE_USER] = r->user,
 		                            [XFILE_DATE] = bytes_of(arena_printf(&r->arena, "%lld", (long long)now)) };
 	struct buffer notice = { 0 };

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hidden_names.h"
 #include "location.h"
 #include "restore_private.h"
 #include "restore_source.h"
@@ -75,6 +76,15 @@ static bool restore_mail_folder(struct restoring *r, const struct mailbox *box, 
 	return restore_readers(r, box, old_acl, is_new, why);
 }
 
+/* Uploads are temporary, and mail that was waiting may have been sent or canceled since. */
+static void leave_out_hidden(struct restoring *r, const struct mailbox *box, struct bytes acl)
+{
+	if (mailbox_type_of(acl) == HIDDEN_SUBMISSIONS && box->exists > 0)
+		restore_note(
+			r, r->id.to,
+			"the backup has mail that was waiting to be sent by JMAP; it is neither restored nor sent");
+}
+
 /* An earlier version may have written the backup, with calendars as mail. */
 static bool restore_mailbox(struct restoring *r, mailbox_id_t id, struct fault *why)
 {
@@ -87,6 +97,11 @@ static bool restore_mailbox(struct restoring *r, mailbox_id_t id, struct fault *
 	if (store_view_mailbox_by_id(r->v, id, &box, why) != STORE_OK)
 		return false;
 	repair = imported_type_repair(r->v, &box, &a);
+	if (hidden_is_mailbox(box.name, repair.acl) && !bytes_equal(box.name, r->id.from)) {
+		leave_out_hidden(r, &box, repair.acl);
+		arena_fini(&a);
+		return true;
+	}
 	old_acl = repair.acl;
 	ok = restore_identity_mailbox(&r->id, box.name, &box.name, why) &&
 	     restore_identity_acl(&r->id, old_acl, &repair.acl, why);

@@ -22,6 +22,7 @@ struct renaming {
 static const struct renaming event_names[] = {
 	{ "mail.message.delivered", "MessageNew" },
 	{ "mail.message.filed", "MessageNew" },
+	{ "mail.message.returned", "MessageNew" },
 	{ "mail.message.appended", "MessageAppend" },
 	{ "mail.message.copied", "MessageAppend" },
 	{ "mail.message.restored", "MessageAppend" },

@@ -4,11 +4,11 @@ import shutil
 
 import pytest
 
-from jmap import JmapCluster, message
+from jmap import Client, JmapCluster, message
 from mta import Program, Smtp, SmtpSession
 from roost import reload, status, wait_for
 from sending import Sender, envelope
-from tools import run_on, tool
+from tools import roost, run_on, tool
 
 
 @pytest.fixture(scope="module", name="m")
@@ -74,12 +74,41 @@ def test_held_mail_is_sent_once_after_a_failover_a_move_and_a_rename(m, new_send
     assert [s.get(ids[s])["undoStatus"] for s in (stays, moves, cancels)] == ["final", "final", "canceled"]
 
 
+def test_waiting_mail_is_withheld_after_an_undeletion_or_the_loss_of_its_address(m, new_sender):
+    undeleted, replaced, renamed, in_envelope, in_header = senders = [new_sender("backendb") for _ in range(5)]
+    names = {replaced: m.new_name(), renamed: renamed.user.name + "-renamed"}
+    alias = f"alias-{in_header.user.name}@example.org"
+    roost("alias", "add", alias, in_envelope.user.name, in_header.user.name, "-C", m.config)
+    wait_for(lambda: in_header.user.call("Identity/get")["list"][1:], "the alias is listed")
+    m.mta.set_down(True)
+    for s in undeleted, replaced, renamed:
+        s.submit()
+    in_envelope.submit(envelope=envelope(alias, in_envelope.to))
+    in_header.submit(in_header.draft(From=alias))
+    roost("alias", "remove", alias, in_envelope.user.name, in_header.user.name, "-C", m.config)
+    for s in undeleted, replaced:
+        roost("user", "delete", s.user.name, "-C", m.config)  # this keeps the line in users_file
+    command(m, "rename", renamed.user.name, names[renamed])
+    for s in replaced, renamed:
+        m.admin(f"CREATE user/{s.user.name} backendb")
+    roost("undelete", f"user.{undeleted.user.name}", "-C", m.config)
+    roost("undelete", f"user.{replaced.user.name}", "--as", f"user.{names[replaced]}", "-C", m.config)
+    m.mta.set_down(False)
+    for s, reason in zip(senders, ["withheld"] * 2 + ["no longer yours"] * 3):
+        s.user.close()
+        s.user = Client(m.front, names.get(s, s.user.name))
+        text, _, original = wait_for(s.notices, "the user has a notice")[0].get_payload()
+        assert reason in text.get_content() and original.get_content()["To"] == s.to and not s.sent()
+
+
 def test_a_restored_server_sends_nothing(m, new_sender):
     """RFC 8621 section 7: what was canceled or sent after the backup stays so."""
     s, backend = new_sender("backendb"), m.members["backendb1"]
     m.mta.set_down(True)
     due, later = s.submit(), s.submit(hold=3600)
     run_on(backend, "backup", m.dir + "/backup")
+    output = roost("restore", "--from", m.dir + "/backup", "--user", s.user.name, "--as", m.new_name(), "-C", m.config)
+    assert output.count("waiting to be sent") == 1 and "#jmap" not in output
     assert s.cancel(later) is None
     m.mta.set_down(False)
     s.wait_until_final(due)

@@ -12,7 +12,7 @@ from jmap import CORE, URN, Client, JmapCluster, message, send_twice
 from managesieve import ManageSieve
 from roost import metric, status, wait_for
 from s3 import S3Server
-from tools import roost, write_admin_config
+from tools import roost
 
 FOX = "The quick brown fox jumped over the lazy dog."
 
@@ -179,9 +179,8 @@ def pair(tmp_path_factory):
     key.chmod(0o600)
     with S3Server() as s3:
         cluster = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, jmap_upload_quota="256K")
-        cluster.s3, cluster.config = s3, cluster.dir + "/admin.conf"
+        cluster.s3 = s3
         cluster.members["backendb1"].values.update(s3.settings, archive_url=s3.url("site"), archive_key_file=key, max_inflight="8M")
-        write_admin_config(cluster.config, cluster.mupdate_port)
         wait_for(cluster.start().in_sync_master, "the pair is in sync")
         yield cluster
         cluster.stop()
@@ -297,8 +296,8 @@ def test_uploads_follow_their_user(pair, tmp_path):
     wait_for(lambda: user.http("GET", "/.well-known/jmap").status == 200 and exists(user, blob), "it is undeleted")
     admin("user", "delete", name, "--purge")
     assert f"user.{name}." not in admin("mailbox", "list")
-    assert "#jmap (collection) was created" in admin("restore", "--from", tmp_path / "backup", "--user", name)
-    assert re.search(rf"user\.{name}\.#jmap\t.*-type:collection", admin("mailbox", "list"))
+    output = admin("restore", "--from", tmp_path / "backup", "--user", name)
+    assert "#jmap" not in output and "waiting" not in output and f"user.{name}.#jmap" not in admin("mailbox", "list")
     assert not any("csync.type" in member.text() for member in pair.members.values())
 
 

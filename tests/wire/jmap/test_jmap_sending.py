@@ -172,6 +172,7 @@ def test_cancelling_and_queries(s, new_user):
     for name in "emailId", "threadId":
         values = [s.get(id)[name] for id in s.user.call("EmailSubmission/query", sort=[{"property": name, "collation": "i;octet"}])["ids"]]
         assert values[0] < values[1]
+    assert run("trace", "--from", s.address, "-C", s.cluster.config).count("the user has canceled it") == 1
     assert s.user.error("EmailSubmission/query", filter={"subject": "x"}) == "unsupportedFilter"
     assert s.user.error("EmailSubmission/query", filter={"before": "today"}) == "invalidArguments"
 
@@ -200,6 +201,11 @@ def test_each_recipient_has_a_result(s):
     text, report, original = notice.get_payload()
     assert never in text.get_content() and later not in text.get_content() and original.get_content()["Subject"] == "Hello"
     assert [(r["Final-Recipient"], r["Action"], r["Status"]) for r in report.get_payload()[1:]] == [("rfc822; " + never, "failed", "5.0.0")]
+    story = run("trace", original.get_content()["Message-ID"], "-C", s.cluster.config)
+    by_sender = run("trace", "--from", s.address, "-C", s.cluster.config)
+    for line in f"submitted from {s.address} by {s.user.name}", f"for {s.to}: the MTA took it", f"gave up on it for {never}: 550 nobody":
+        assert line in story and line in by_sender
+    assert f"notice of non-delivery was stored in user.{s.user.name} " in story and not any(x in story for x in ("#jmap", "Sieve", later))
 
 
 def test_vacation_is_the_accounts_rule(s):

@@ -21,57 +21,6 @@
 
 /* ---- the user's addresses ---- */
 
-static bool copy_first_domain(void *to, struct bytes name, const json_t *record)
-{
-	(void)record;
-	buffer_add(to, name);
-	return false;
-}
-
-/* A user without a domain has the default one, else the first of the cluster, else the server's name. */
-static struct bytes main_address(struct jmap_call *c, struct registry_txn *t)
-{
-	const struct bytes user = bytes_of(c->head.user);
-	struct buffer domain = { 0 };
-	const char *address;
-
-	if (bytes_find(user, '@') < user.n)
-		return user;
-	buffer_add(&domain, bytes_of(config_string(c->backend->cfg, "defaultdomain")));
-	if (domain.n == 0)
-		registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, copy_first_domain, &domain);
-	if (domain.n == 0)
-		buffer_add_str(&domain, c->backend->server);
-	address = arena_printf(&c->task.arena, "%s@%.*s", c->head.user, BYTES_FMT(buffer_bytes(&domain)));
-	buffer_fini(&domain);
-	return bytes_of(address);
-}
-
-static bool is_same_mailbox(struct bytes a, struct bytes b)
-{
-	const struct address x = address_split(a), y = address_split(b);
-
-	return bytes_equal_nocase(x.local, y.local) && bytes_equal_nocase(x.domain, y.domain);
-}
-
-/* The main address can be another account's if it differs from that in its case, or has a borrowed domain. */
-static bool is_address_of_account(struct jmap_call *c, struct bytes address)
-{
-	const struct config *config = c->backend->cfg;
-	struct registry_txn *t = registry_read();
-	const struct bytes own = main_address(c, t);
-	const struct bytes domain = address_split(address).domain;
-	struct account account;
-	bool is_own = bytes_equal_nocase(address, own);
-
-	if (address_account(t, config, address, &account))
-		is_own = bytes_equal_str(bytes_of(account.id), c->head.user_id) &&
-		         (bytes_equal_nocase(domain, address_split(own).domain) ||
-		          address_domain_is_ours(t, config, domain));
-	registry_end(&t);
-	return is_own;
-}
-
 /* Some readers decode an encoded word in the detail of an address, and then show another address. */
 static bool is_plain_sender(struct bytes address)
 {
@@ -80,20 +29,15 @@ static bool is_plain_sender(struct bytes address)
 
 bool identity_is_allowed(struct jmap_call *c, struct bytes address)
 {
-	const struct bytes user = bytes_of(c->head.user);
-	struct arena a = { 0 };
-	const bool is_allowed = is_plain_sender(address) &&
-	                        (is_address_of_account(c, address) ||
-	                         own_address_alias(c->backend->cfg, user, address, &a) == ALIAS_OF_USER ||
-	                         own_address_is_listed(c->backend, user, address, &a));
+	struct fault why;
 
-	arena_fini(&a);
-	return is_allowed;
+	return is_plain_sender(address) &&
+	       own_address_is_allowed(c->backend, bytes_of(c->head.user), c->head.user_id, address, &why);
 }
 
 bool identity_has_address(const json_t *identity, struct bytes address)
 {
-	return is_same_mailbox(jmap_bytes(json_object_get(identity, "email")), address);
+	return own_address_is_same(jmap_bytes(json_object_get(identity, "email")), address);
 }
 
 struct alias_addresses {
@@ -118,7 +62,8 @@ static bool add_alias_address(void *arg, struct bytes name)
 static json_t *default_addresses(struct jmap_call *c, json_t **name_r)
 {
 	struct registry_txn *t = registry_read();
-	const struct bytes id = bytes_of(c->head.user_id), own = main_address(c, t);
+	const struct bytes id = bytes_of(c->head.user_id),
+			   own = own_address_main(c->backend, t, bytes_of(c->head.user), &c->task.arena);
 	struct alias_addresses all = { jmap_keep(c, json_pack("[o]", jmap_string(own))), address_split(own).domain };
 	struct fault why;
 

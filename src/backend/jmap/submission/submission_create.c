@@ -6,8 +6,7 @@
 #include "mime_syntax.h"
 #include "words.h"
 
-#define AUTHOR_FIELDS "From Sender Resent-From Resent-Sender"
-#define MAX_AUTHOR_BYTES 4096 /* of all these fields */
+#define MAX_AUTHOR_BYTES 4096 /* of all SUBMISSION_AUTHOR_FIELDS */
 
 struct submission_draft {
 	struct jmap_call *call;
@@ -159,7 +158,7 @@ static bool check_outgoing_authors(struct jmap_call *c, struct bytes header)
 	size_t size = 0;
 
 	while (mime_next_field(&header, &name, &body)) {
-		if (!words_have(BYTES_LIT(AUTHOR_FIELDS), name))
+		if (!words_have(BYTES_LIT(SUBMISSION_AUTHOR_FIELDS), name))
 			continue;
 		size += body.n;
 		if (size > MAX_AUTHOR_BYTES)

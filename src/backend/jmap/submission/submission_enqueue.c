@@ -8,7 +8,9 @@
 #include "log.h"
 #include "new_message.h"
 #include "outbox.h"
+#include "own_address.h"
 #include "quota.h"
+#include "registry.h"
 #include "send_limit.h"
 #include "trace.h"
 
@@ -123,14 +125,36 @@ static bool prepare_submission_mailbox(struct jmap_call *c, struct mailbox *m_r)
 	return ok || fail_reading_submissions(c, &why);
 }
 
+static void log_new_submission(struct jmap_call *c, const struct new_submission *s)
+{
+	struct trace_line l = submission_trace_line(TRACE_SUBMITTED, s->object, bytes_of(c->head.user), s->message);
+
+	log_event(LOG_INFO, "outbox.job.submitted", LOG_BYTES("job", l.text[TRACE_JOB]), LOG_STR("user", c->head.user),
+	          LOG_STR("client", c->head.peer), LOG_BYTES("from", trace_censor(l.text[TRACE_FROM])),
+	          LOG_U64("recipients", json_object_size(json_object_get(s->object, "deliveryStatus"))));
+	l.text[TRACE_CLIENT] = bytes_of(c->head.peer);
+	l.text[TRACE_VIA] = bytes_of(c->task.via);
+	trace_tell(&l);
+}
+
+/* It lasts as long as the call. */
+static json_t *new_submission_job(struct jmap_call *c, const struct new_submission *s, struct arena *a)
+{
+	struct registry_txn *t = registry_read();
+	const struct bytes address = own_address_main(c->backend, t, bytes_of(c->head.user), a);
+
+	registry_end(&t);
+	return jmap_keep(c, json_pack("{sOsosb}", SUBMISSION_OBJECT, s->object, SUBMISSION_ADDRESS,
+	                              jmap_string(address), SUBMISSION_UNLISTED, s->is_unlisted));
+}
+
 static bool append_submission(struct jmap_call *c, unsigned object, const struct new_submission *s,
                               const struct mailbox *m, struct arena *a)
 {
 	const struct submission_entry entry = { .id = jmap_bytes(json_object_get(s->object, "id")),
 		                                .time = s->release,
 		                                .uidvalidity = m->uidvalidity };
-	const json_t *job = jmap_keep(c, json_pack("{sOsb}", SUBMISSION_OBJECT, s->object, SUBMISSION_UNLISTED,
-	                                           s->is_unlisted));
+	const json_t *job = new_submission_job(c, s, a);
 	const struct new_message message = new_message_prepare(&c->backend->mail, s->message, &message_as_stored, a);
 	struct append_target target = { .mailbox = hidden_mailbox_name(c->root, HIDDEN_SUBMISSIONS, a),
 		                        .internaldate = s->release,
@@ -144,6 +168,8 @@ static bool append_submission(struct jmap_call *c, unsigned object, const struct
 		                         .structure = message.structure } };
 	const bool ok = jmap_change(c, (struct jmap_place){ object, 0 }, mail_step_submit, &in) != NULL;
 
+	if (ok)
+		log_new_submission(c, s);
 	outbox_examine_submissions(c->backend->outbox, m->id); /* a failure may leave the outcome open */
 	return ok;
 }
@@ -154,7 +180,6 @@ static bool append_within_send_limit(struct jmap_call *c, unsigned object, const
 	const uint64_t max = config_number(c->backend->cfg, "sieve_max_sent_per_hour"), now_ms = clock_mono_ms();
 	struct send_limit *limit = outbox_send_limit(c->backend->outbox);
 	const uint32_t count = add_submission_state(s);
-	const json_t *from = json_object_get(json_object_get(s->object, "envelope"), "mailFrom");
 	struct mailbox m = { 0 };
 
 	if (max > 0 && !send_limit_take(limit, bytes_of(c->head.user), count, max, now_ms)) {
@@ -169,10 +194,6 @@ static bool append_within_send_limit(struct jmap_call *c, unsigned object, const
 			send_limit_refund(limit, bytes_of(c->head.user), count, now_ms);
 		return false;
 	}
-	log_event(LOG_INFO, "outbox.job.submitted", LOG_BYTES("job", jmap_bytes(json_object_get(s->object, "id"))),
-	          LOG_STR("user", c->head.user), LOG_STR("client", c->head.peer),
-	          LOG_BYTES("from", trace_censor(jmap_bytes(json_object_get(from, "email")))),
-	          LOG_U64("recipients", count));
 	return true;
 }
 

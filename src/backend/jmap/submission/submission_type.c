@@ -6,6 +6,7 @@
 #include "jmap_email_set.h"
 #include "jmap_sending.h"
 #include "outbox.h"
+#include "trace.h"
 
 /* A cancellation is repeated if the outbox has just changed the job. */
 #define MAX_CANCEL_ATTEMPTS 8
@@ -173,6 +174,16 @@ static bool try_cancelling(struct jmap_call *c, unsigned object, struct bytes id
 	return step != NULL;
 }
 
+static void trace_cancellation(struct jmap_call *c, const json_t *submission)
+{
+	struct trace_line l = submission_trace_line(TRACE_UNSENT, submission, bytes_of(c->head.user), BYTES_NONE);
+
+	l.text[TRACE_CLIENT] = bytes_of(c->head.peer);
+	l.text[TRACE_VIA] = bytes_of(c->task.via);
+	l.text[TRACE_WHY] = BYTES_LIT("the user has canceled it");
+	trace_tell(&l);
+}
+
 static bool update_submission(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
 {
 	bool ok = true, is_canceled = false;
@@ -187,6 +198,8 @@ static bool update_submission(struct jmap_call *c, unsigned object, json_t *befo
 		ok = try_cancelling(c, object, jmap_bytes(json_object_get(before, "id")), &a, &is_canceled);
 		arena_fini(&a);
 	}
+	if (is_canceled)
+		trace_cancellation(c, before);
 	return is_canceled || (ok && jmap_refuse(c, "cannotUnsend", "the message is being sent"));
 }
 

@@ -52,10 +52,10 @@ static struct trace_line line_about(const struct turn_tracer *t, enum trace_kind
 	return l;
 }
 
-/* The outbox and JMAP's uploads hold no mail of the user. */
+/* The outbox and JMAP's hidden mailboxes hold no mail of the user. */
 static bool has_traced_messages(struct turn_tracer *t, struct bytes name)
 {
-	if (bytes_ends(name, hidden_suffix(HIDDEN_UPLOADS)))
+	if (bytes_ends(name, hidden_suffix(HIDDEN_UPLOADS)) || bytes_ends(name, hidden_suffix(HIDDEN_SUBMISSIONS)))
 		return !hidden_is_mailbox(name, mailbox_before(t, 0, name).acl);
 	return !bytes_equal_str(name, OUTBOX_NAME);
 }
@@ -107,6 +107,8 @@ static void trace_append(struct turn_tracer *t, const struct intent_append *in)
 			trace_decision(t, to);
 		else if (to->recipient.n > 0)
 			trace_target(t, TRACE_DELIVERED, to);
+		else if (bytes_equal_str(t->common.text[TRACE_VIA], "notice"))
+			trace_target(t, TRACE_RETURNED, to);
 		else
 			trace_target(t, t->common.text[TRACE_JOB].n > 0 ? TRACE_FILED : TRACE_APPENDED, to);
 	}

@@ -5,6 +5,7 @@
 
 #include "clock.h"
 #include "hidden_names.h"
+#include "imap_flags.h"
 #include "index.h"
 #include "index_quota.h"
 #include "intent_row.h"
@@ -171,6 +172,41 @@ static enum store_result check_free(struct store_turn *turn, const struct intent
 	return result == STORE_NO_MAILBOX ? STORE_OK : result == STORE_OK ? STORE_EXISTS : result;
 }
 
+/* Bytes of journal: for the rename and the head of the other entry, and for each message in that. */
+#define UNDELETION_COST (1u << 20)
+#define FLAG_CHANGE_COST 64
+
+/* Waiting mail must not be sent after an undeletion. The outbox withholds what is flagged, as after a salvage. The
+ * flags come before the rename and are harmless without it. */
+static enum store_result flag_undeleted_submissions(struct store_turn *turn, const struct rename_pair *pair,
+                                                    struct arena *a)
+{
+	const struct uid_range all = { 1, UINT32_MAX };
+	struct intent flag = {
+		.op = INTENT_STORE,
+		.store = { .uids = &all, .uid_count = 1, .how = INTENT_FLAGS_ADD, .flags = IMAP_FLAG_FLAGGED }
+	};
+	const struct intent *operation = turn->operation;
+	struct intent_answer ignored = { 0 };
+	enum store_result result;
+	struct mailbox m;
+
+	if (!names_is_deleted(pair->from, NULL, NULL) || names_is_stale(pair->from, NULL) ||
+	    names_is_deleted(pair->to, NULL, NULL))
+		return STORE_OK;
+	result = find_mailbox(turn, pair->from, &m);
+	if (result != STORE_OK || m.exists == 0 || mailbox_type_of(m.acl) != HIDDEN_SUBMISSIONS)
+		return result;
+	result = turn_reserve(turn, UNDELETION_COST + FLAG_CHANGE_COST * (uint64_t)m.exists);
+	if (result != STORE_OK)
+		return result;
+	flag.store.mailbox = m.id;
+	turn->operation = NULL; /* only the rename completes it */
+	result = intent_run(turn, &flag, a, &ignored);
+	turn->operation = operation;
+	return result;
+}
+
 static enum store_result run_rename(struct store_turn *turn, struct intent *intent, struct arena *a,
                                     struct intent_answer *out)
 {
@@ -199,6 +235,8 @@ static enum store_result run_rename(struct store_turn *turn, struct intent *inte
 	result = intent->ignores_quota ? STORE_OK : check_quota_of_rename(turn, in, a);
 	if (result == STORE_OK)
 		result = limit_check_rename(turn, in);
+	for (size_t i = 0; result == STORE_OK && i < in->count; i++)
+		result = flag_undeleted_submissions(turn, &in->pairs[i], a);
 	return result == STORE_OK ? turn_entry(turn, &e) : result;
 }
 

@@ -189,8 +189,7 @@ static json_t *audited_input(const struct api_call *call)
 		if ((in->flags & API_SECRET) != 0 && (value = json_object_get(input, in->name)) != NULL)
 			(void)json_object_set_new(input, in->name, without_secrets(value));
 	}
-	json_object_foreach(input, name, value)
-	{
+	json_object_foreach (input, name, value) {
 		if (json_dumpb(value, NULL, 0, JSON_COMPACT | JSON_ENCODE_ANY) > MAX_STORED_INPUT)
 			(void)json_object_set_new(input, name, json_string("(too long)"));
 	}

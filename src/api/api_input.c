@@ -133,8 +133,7 @@ static bool read_body(struct api_call *call, struct bytes content_type, struct b
 		                error.line, error.column);
 	if (!json_is_object(object))
 		ok = api_fail(call, 400, "the body must be a JSON object");
-	json_object_foreach(object, name, value)
-	{
+	json_object_foreach (object, name, value) {
 		ok = ok && expected_input(call, bytes_of(name), API_IN_BODY) != NULL &&
 		     json_object_set(call->input, name, value) == 0;
 	}
@@ -152,8 +151,7 @@ static bool has_only_short_text(json_t *value)
 		if (!has_only_short_text(json_array_get(value, i)))
 			return false;
 	}
-	json_object_foreach(value, name, member)
-	{
+	json_object_foreach (value, name, member) {
 		if (!has_only_short_text(member))
 			return false;
 	}

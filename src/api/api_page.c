@@ -36,8 +36,7 @@ static bool contains_text(json_t *value, const char *folded)
 		if (contains_text(json_array_get(value, i), folded))
 			return true;
 	}
-	json_object_foreach(value, name, member)
-	{
+	json_object_foreach (value, name, member) {
 		if (contains_text(member, folded))
 			return true;
 	}

@@ -197,8 +197,7 @@ static bool check_members(const json_t *schema, const json_t *object, const char
 		if (json_object_get(object, key) == NULL)
 			return fault_set(why, FAULT_CLIENT, "%s.%s is missing", name, key);
 	}
-	json_object_foreach((json_t *)object, key, member)
-	{
+	json_object_foreach ((json_t *)object, key, member) {
 		(void)snprintf(path, sizeof(path), "%s.%s", name, key);
 		if (member_schema(schema, key) == NULL)
 			return fault_set(why, FAULT_CLIENT, "%s is not a member of this request", path);
@@ -242,8 +241,7 @@ void api_schema_trim(const json_t *schema, json_t *value)
 		return;
 	for (size_t i = 0; i < json_array_size(value); i++)
 		api_schema_trim(json_object_get(chosen, "items"), json_array_get(value, i));
-	json_object_foreach_safe(value, next, key, member)
-	{
+	json_object_foreach_safe (value, next, key, member) {
 		if (member_schema(chosen, key) != NULL)
 			api_schema_trim(member_schema(chosen, key), member);
 		else

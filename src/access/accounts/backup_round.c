@@ -41,8 +41,7 @@ static uint64_t last_arrival(json_t *arrivals)
 	const char *server;
 	json_t *number;
 
-	json_object_foreach(arrivals, server, number)
-	{
+	json_object_foreach (arrivals, server, number) {
 		if ((uint64_t)json_integer_value(number) > last)
 			last = (uint64_t)json_integer_value(number);
 	}

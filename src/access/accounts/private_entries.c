@@ -98,8 +98,7 @@ size_t private_entries_size(const json_t *entries)
 	json_t *text;
 	size_t size = 0;
 
-	json_object_foreach((json_t *)(uintptr_t)entries, name, text)
-	{
+	json_object_foreach ((json_t *)(uintptr_t)entries, name, text) {
 		size += private_entry_size(strlen(name), json_string_length(text) / 4 * 3);
 	}
 	return size;

@@ -172,8 +172,7 @@ struct jwks *jwks_parse(struct bytes text, struct fault *why)
 	json_t *keys = json_object_get(all, "keys"), *jwk;
 	size_t i;
 
-	json_array_foreach(keys, i, jwk)
-	{
+	json_array_foreach (keys, i, jwk) {
 		if (k->n < JWKS_KEYS_MAX && take_key(jwk, &k->keys[k->n]))
 			k->n++;
 	}

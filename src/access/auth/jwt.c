@@ -136,8 +136,7 @@ static bool is_for_us(const json_t *claims, const struct config *cfg)
 
 	if (json_is_string(aud))
 		return config_has_word(cfg, "oauth_audience", text_of(claims, "aud"));
-	json_array_foreach((json_t *)(uintptr_t)aud, i, one)
-	{
+	json_array_foreach ((json_t *)(uintptr_t)aud, i, one) {
 		if (json_is_string(one) &&
 		    config_has_word(cfg, "oauth_audience", bytes_make(json_string_value(one), json_string_length(one))))
 			return true;
@@ -156,8 +155,7 @@ static bool has_scope(const json_t *claims, struct bytes scope)
 
 		if (bytes_has_word(text_of(claims, names[k]), scope))
 			return true;
-		json_array_foreach((json_t *)(uintptr_t)v, i, one)
-		{
+		json_array_foreach ((json_t *)(uintptr_t)v, i, one) {
 			if (json_is_string(one) && bytes_equal_str(scope, json_string_value(one)))
 				return true;
 		}

@@ -186,8 +186,7 @@ static json_t *restore_messages(struct api_call *call, const json_t *messages)
 	const char *mailbox;
 	uint64_t count = 0;
 
-	json_object_foreach(by_mailbox, mailbox, option)
-	{
+	json_object_foreach (by_mailbox, mailbox, option) {
 		json_t *result = run_undelete(call, "undelete --internal", json_pack("[O]", option), mailbox);
 
 		if (result == NULL)

@@ -125,8 +125,7 @@ static void add_storage(struct api_call *call, json_t *account)
 		return;
 	(void)json_object_set(account, "last_login", json_object_get(shown, "last_login"));
 	(void)json_object_set(account, "used", json_object_get(shown, "bytes"));
-	json_array_foreach(json_object_get(shown, "quotas"), i, quota)
-	{
+	json_array_foreach (json_object_get(shown, "quotas"), i, quota) {
 		if (strcmp(registry_text(quota, "resource"), "STORAGE") != 0)
 			continue;
 		(void)json_object_update_new(account,
@@ -176,8 +175,9 @@ static json_t *run_on_own_sessions(struct api_call *call)
 	json_t *sessions = json_object_get(result, "sessions");
 	size_t i;
 
-	json_array_foreach(sessions, i, session)(void)
-		json_object_set_new(session, "address", address_without_port(bytes_of(registry_text(session, "from"))));
+	json_array_foreach (sessions, i, session)
+		(void)json_object_set_new(session, "address",
+		                          address_without_port(bytes_of(registry_text(session, "from"))));
 	(void)json_object_set(result, "items", sessions);
 	return result;
 }

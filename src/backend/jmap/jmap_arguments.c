@@ -6,8 +6,7 @@ bool jmap_allow_arguments(struct jmap_call *c, const char *names)
 	const char *name;
 	json_t *value;
 
-	json_object_foreach(c->head.arguments, name, value)
-	{
+	json_object_foreach (c->head.arguments, name, value) {
 		const struct bytes word = bytes_of(name);
 
 		if (!bytes_equal_str(word, "accountId") &&

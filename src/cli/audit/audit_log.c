@@ -135,8 +135,7 @@ json_t *audit_shorten(const json_t *input)
 		return copy;
 	}
 	copy = json_deep_copy(input);
-	json_object_foreach(copy, name, member)
-	{
+	json_object_foreach (copy, name, member) {
 		(void)json_object_set_new(copy, name, audit_shorten(member));
 	}
 	return copy;
@@ -164,8 +163,7 @@ static bool value_has_text(json_t *value, const char *text)
 		if (value_has_text(json_array_get(value, i), text))
 			return true;
 	}
-	json_object_foreach(value, name, member)
-	{
+	json_object_foreach (value, name, member) {
 		if (value_has_text(member, text))
 			return true;
 	}
@@ -352,8 +350,7 @@ void audit_note_key(struct registry_txn *t, enum audit_ring ring, const char *ke
 	void *next;
 
 	(void)json_object_del(bucket, key);
-	json_object_foreach_safe(bucket, next, other, noted)
-	{
+	json_object_foreach_safe (bucket, next, other, noted) {
 		if (is_key_expired(noted) || json_object_size(bucket) >= MAX_KEYS_PER_BUCKET)
 			(void)json_object_del(bucket, other);
 	}

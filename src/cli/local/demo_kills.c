@@ -40,8 +40,7 @@ void demo_kill_masters(struct demo *d)
 	d->look_ms = now + LOOK_EVERY_MS;
 	(void)http_get(daemon_address(d->m->mupdate, "admin_listen"), "/status.json", ASK_MS, &body);
 	status = json_loadb((const char *)buffer_bytes(&body).p, buffer_bytes(&body).n, 0, NULL);
-	json_object_foreach(json_object_get(status, "servers"), name, server)
-	{
+	json_object_foreach (json_object_get(status, "servers"), name, server) {
 		const char *master = json_string_value(json_object_get(server, "master"));
 		const char *in_sync = json_string_value(json_object_get(server, "in_sync"));
 

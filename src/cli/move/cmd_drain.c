@@ -83,7 +83,8 @@ static void add_waiting_work(const struct cluster_node *member, struct waiting_w
 	partitions = json_object_get(status, "partitions");
 	if (partitions == NULL)
 		w->salvaged_items += salvaged_items_in(status);
-	json_object_foreach(partitions, name, page) w->salvaged_items += salvaged_items_in(page);
+	json_object_foreach (partitions, name, page)
+		w->salvaged_items += salvaged_items_in(page);
 	json_decref(status);
 	buffer_fini(&body);
 }

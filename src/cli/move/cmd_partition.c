@@ -58,8 +58,7 @@ static void add_empty_partitions(struct location_rows *rows, const struct cluste
 
 	if (m->is_up && admin[0] != '\0' && http_get(admin, "/status.json", STATUS_PAGE_MS, &text) == 200)
 		page = json_loadb((const char *)text.p, text.n, 0, NULL);
-	json_object_foreach(json_object_get(page, "partitions"), name, partition)
-	{
+	json_object_foreach (json_object_get(page, "partitions"), name, partition) {
 		buffer_clear(&text);
 		buffer_addf(&text, "%s!%s", m->server, name);
 		(void)row_of_location(rows, buffer_bytes(&text));

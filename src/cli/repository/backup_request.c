@@ -125,10 +125,8 @@ static size_t count_hosts_with(const struct round_watch *w, const char *name)
 	const char *key, *path;
 	size_t count;
 
-	json_object_foreach(w->hosts, key, outcome)
-	{
-		json_object_foreach(json_object_get(outcome, "daemons"), path, daemon)
-		{
+	json_object_foreach (w->hosts, key, outcome) {
+		json_object_foreach (json_object_get(outcome, "daemons"), path, daemon) {
 			if (bytes_equal_str(bytes_of(json_string_value(daemon)), name))
 				(void)json_object_set_new(found, registry_text(outcome, "host"), json_true());
 		}
@@ -246,12 +244,12 @@ static bool report_hosts(struct round_watch *w, struct fault *why)
 		thread_sleep_us(ROUND_POLL_US);
 	if (ok && config_string(w->config, "backup_url") != NULL && (ok = save_own_files(w->config, w->goal, own, why)))
 		(void)json_object_set(w->hosts, "this host", own);
-	json_object_foreach(w->hosts, name, outcome)
-	{
+	json_object_foreach (w->hosts, name, outcome) {
 		if (check_outcome(w, name, outcome) && json_object_get(outcome, "daemons") != NULL)
 			(void)json_object_set(by_host, registry_text(outcome, "host"), outcome);
 	}
-	json_object_foreach(by_host, name, outcome) print_host_outcome(outcome);
+	json_object_foreach (by_host, name, outcome)
+		print_host_outcome(outcome);
 	list_unsaved_daemons(w, &unsaved);
 	if (unsaved.n > 0)
 		(void)printf(

@@ -103,8 +103,7 @@ static bool restore_bundle(struct repository *r, struct host_restore *h, const j
 	json_t *file;
 	bool ok = true;
 
-	json_object_foreach(json_object_get(bundle, "files"), path, file)
-	{
+	json_object_foreach (json_object_get(bundle, "files"), path, file) {
 		ok = ok && restore_host_file(r, h, path, file, why);
 	}
 	(void)umask(mask);

@@ -160,12 +160,10 @@ static const char *carry_forbidden_files(struct bundling *b, const json_t *previ
 	const char *forbidden, *path, *unsaved = NULL;
 	json_t *value, *file;
 
-	json_object_foreach(b->forbidden, forbidden, value)
-	{
+	json_object_foreach (b->forbidden, forbidden, value) {
 		const size_t length = strlen(forbidden);
 
-		json_object_foreach(json_object_get(previous, "files"), path, file)
-		{
+		json_object_foreach (json_object_get(previous, "files"), path, file) {
 			if (strncmp(path, forbidden, length) == 0 && (path[length] == '\0' || path[length] == '/'))
 				(void)json_object_set(b->files, path, file);
 		}

@@ -164,8 +164,7 @@ bool cluster_restore_host(const struct args *a, const struct config *c, struct f
 	                repository_choose(&r, NULL, h.until, !args_has(a, "--force"), stdout, &chosen, why) &&
 	                host_files_restore(&r, &h, why);
 
-	json_object_foreach(ok ? h.daemons : NULL, path, name)
-	{
+	json_object_foreach (ok ? h.daemons : NULL, path, name) {
 		if (restore_daemon(a, &r, &chosen, path, why)) {
 			(void)printf("%s can be started\n", json_string_value(name));
 		} else {

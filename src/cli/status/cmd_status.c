@@ -63,8 +63,7 @@ static json_t *is_served(const json_t *members)
 	size_t i;
 	json_t *m;
 
-	json_array_foreach(members, i, m)
-	{
+	json_array_foreach (members, i, m) {
 		const char *role = json_string_value(json_object_get(m, "role"));
 
 		if (strcmp(role, "master") == 0)
@@ -172,7 +171,8 @@ static void print_partitions(const json_t *s, const json_t *m, const json_t *of,
 
 	if (all == NULL)
 		print(s, m, NULL);
-	json_object_foreach(all, name, page) print(s, m, name);
+	json_object_foreach (all, name, page)
+		print(s, m, name);
 }
 
 static json_int_t page_number(const json_t *page, const char *peer, const char *key)
@@ -187,7 +187,8 @@ static json_int_t member_sum(const json_t *m, const char *peer, const char *key)
 	json_int_t sum = 0;
 	const char *name;
 
-	json_object_foreach(all, name, page) sum += page_number(page, peer, key);
+	json_object_foreach (all, name, page)
+		sum += page_number(page, peer, key);
 	return all != NULL ? sum : page_number(partition_page(m, NULL), peer, key);
 }
 
@@ -232,8 +233,7 @@ static const json_t *serving_master(const json_t *members)
 	size_t i;
 	json_t *m;
 
-	json_array_foreach(members, i, m)
-	{
+	json_array_foreach (members, i, m) {
 		if (strcmp(json_text(m, "role"), "master") == 0)
 			return m;
 	}
@@ -316,8 +316,7 @@ static int name_width(const json_t *list, int width)
 	size_t i;
 	json_t *one;
 
-	json_array_foreach(list, i, one)
-	{
+	json_array_foreach (list, i, one) {
 		if ((int)strlen(json_text(one, "name")) > width)
 			width = (int)strlen(json_text(one, "name"));
 	}
@@ -329,8 +328,7 @@ static void print_server(const json_t *s, struct printer *out)
 	json_t *members = json_object_get(s, "members"), *m;
 	size_t i;
 
-	json_array_foreach(members, i, m)
-	{
+	json_array_foreach (members, i, m) {
 		PRINTER_ROW(out, text_cell(s, "name"), number_cell(s, "epoch"), text_cell(m, "name"),
 		            text_cell(m, "role"), cell_str(state_text(m)),
 		            json_is_null(json_object_get(m, "lag")) ? cell_str(NULL) : number_cell(m, "lag"),
@@ -366,8 +364,7 @@ static void print_notes(const json_t *s)
 		(void)printf("%s is drained, and gets no new users\n", json_text(s, "name"));
 	if (is_set(s, "awaited"))
 		(void)printf("%s has not yet reported its mailboxes to the mupdate server\n", json_text(s, "name"));
-	json_array_foreach(members, i, m)
-	{
+	json_array_foreach (members, i, m) {
 		json_t *own = json_object_get(m, "status");
 
 		if (is_set(m, "named_master") && strcmp(json_text(own, "sync_mode"), "async") == 0)

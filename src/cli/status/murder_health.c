@@ -96,14 +96,12 @@ static json_t *roster_of_daemons(struct gather *g, json_t *sources)
 	size_t i;
 
 	gather_ask(g, sources, "/roster.json");
-	json_array_foreach(sources, i, j)
-	{
+	json_array_foreach (sources, i, j) {
 		if (worth_of_roster(json_object_get(j, "status")) > worth_of_roster(json_object_get(best, "status")))
 			best = j;
 	}
 	facts = json_incref(json_object_get(best, "status"));
-	json_array_foreach(json_object_get(facts, "daemons"), i, j)
-	{
+	json_array_foreach (json_object_get(facts, "daemons"), i, j) {
 		if (health_flag(j, "self") && health_string(j, "at")[0] == '\0')
 			(void)json_object_set(j, "at", json_object_get(best, "at"));
 		(void)json_object_del(j, "self");
@@ -140,8 +138,7 @@ static void await_probes(struct gather *g, const json_t *daemons)
 	json_t *probing = json_array(), *d;
 	size_t i;
 
-	json_array_foreach(daemons, i, d)
-	{
+	json_array_foreach (daemons, i, d) {
 		if (health_flag(json_object_get(d, "status"), "probing"))
 			(void)json_array_append(probing, d);
 	}

@@ -61,8 +61,8 @@ static json_t *note_purge_numbers(json_t *numbers, const struct health_server *s
 	own = json_object();
 	if (json_object_get(master, "partitions") == NULL)
 		(void)json_object_set(own, "", json_object_get(master, "purge_requested"));
-	json_object_foreach(json_object_get(master, "partitions"), partition, page)(void)
-		json_object_set(own, partition, json_object_get(page, "purge_requested"));
+	json_object_foreach (json_object_get(master, "partitions"), partition, page)
+		(void)json_object_set(own, partition, json_object_get(page, "purge_requested"));
 	(void)json_object_set_new(numbers, server->name, own);
 	return own;
 }
@@ -85,8 +85,7 @@ static void survey_member(struct purge_survey *s, const struct health_server *se
 	const char *name = health_name(h, m), *activity = NULL, *not_erased = "", *partition;
 	json_t *number;
 
-	json_object_foreach(numbers, partition, number)
-	{
+	json_object_foreach (numbers, partition, number) {
 		const json_t *page = page_of_partition(m, partition);
 
 		if (page == NULL) {
@@ -122,8 +121,7 @@ static bool may_be_erasing(const struct purge_survey *s, const struct health_ser
 	const char *partition;
 	json_t *number;
 
-	json_object_foreach(numbers, partition, number)
-	{
+	json_object_foreach (numbers, partition, number) {
 		if (s->start->is_deleted && json_integer_value(number) != 0)
 			return true;
 	}

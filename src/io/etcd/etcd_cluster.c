@@ -21,8 +21,7 @@ static enum etcd_result read_members(struct etcd *e, const json_t *array, struct
 		return ETCD_UNKNOWN;
 	}
 	all_r->at = arena_array(a, all_r->count, sizeof(*all_r->at));
-	json_array_foreach(array, i, one)
-	{
+	json_array_foreach (array, i, one) {
 		all_r->at[i] = (struct etcd_member){
 			.id = member_text(a, json_object_get(one, "ID")),
 			.name = member_text(a, json_object_get(one, "name")),

@@ -83,8 +83,7 @@ static bool give_pairs(const json_t *kvs, etcd_pair_fn *fn, void *arg)
 	const json_t *kv;
 	size_t i;
 
-	json_array_foreach(kvs, i, kv)
-	{
+	json_array_foreach (kvs, i, kv) {
 		buffer_clear(&key);
 		buffer_clear(&value);
 		ok = etcd_bytes(kv, "key", &key) && etcd_bytes(kv, "value", &value);
@@ -115,8 +114,7 @@ enum etcd_result etcd_take_txn(struct etcd *e, const json_t *answer, int64_t *re
 		return nonsense(e, why);
 	if (json_is_true(json_object_get(answer, "succeeded")))
 		return ETCD_OK;
-	json_array_foreach(responses, i, r)
-	{
+	json_array_foreach (responses, i, r) {
 		const json_t *range = json_object_get(r, "response_range");
 
 		if (range == NULL)

@@ -49,8 +49,7 @@ static enum etcd_result take_answer(struct etcd *e, const struct etcd_watch *w, 
 		etcd_forget_token(e);
 		return ETCD_REFUSED;
 	}
-	json_array_foreach(events, i, event)
-	{
+	json_array_foreach (events, i, event) {
 		if (etcd_int(json_object_get(event, "kv"), "mod_revision") < w->start)
 			continue; /* asked for only to see whether it is still there */
 		if (!give_event(w, event)) {

@@ -106,8 +106,7 @@ void server_entries_each(struct server_entries *e, bool is_private, server_entry
 	json_t *text;
 
 	if (is_private) {
-		json_object_foreach(own_entries(e), name, text)
-		{
+		json_object_foreach (own_entries(e), name, text) {
 			fn(arg, bytes_of(name), map_hash(bytes_of(json_string_value(text))));
 		}
 		if (e->extras == NULL)

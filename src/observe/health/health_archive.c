@@ -35,7 +35,8 @@ struct health_archive health_archive(const struct health_daemon *m)
 
 	if (all == NULL)
 		add_partition_archive(&sum, page);
-	json_object_foreach(all, name, page) add_partition_archive(&sum, page);
+	json_object_foreach (all, name, page)
+		add_partition_archive(&sum, page);
 	return sum;
 }
 
@@ -49,8 +50,7 @@ bool health_archive_is_applied(const struct health_daemon *master, const struct 
 	const char *name;
 	json_t *page;
 
-	json_object_foreach(json_object_get(master->page, "partitions"), name, page)
-	{
+	json_object_foreach (json_object_get(master->page, "partitions"), name, page) {
 		if (!has_applied_archive(page, json_object_get(json_object_get(m->page, "partitions"), name)))
 			return false;
 	}

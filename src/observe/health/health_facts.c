@@ -149,15 +149,13 @@ static void learn_from(struct health *h, size_t number)
 	const char *name;
 	json_t *value;
 
-	json_object_foreach(json_object_get(d.page, "reaches"), name, value)
-	{
+	json_object_foreach (json_object_get(d.page, "reaches"), name, value) {
 		if (h->server_count < NAMES_MAX)
 			(void)server_named(h, health_say(h, "%s", name));
 	}
 	if (d.role != HEALTH_MEMBER)
 		return;
-	json_object_foreach(json_object_get(d.page, "peers"), name, value)
-	{
+	json_object_foreach (json_object_get(d.page, "peers"), name, value) {
 		if (h->daemon_count < NAMES_MAX)
 			(void)daemon_named(h, HEALTH_MEMBER, d.server, health_say(h, "%s", name));
 	}
@@ -172,14 +170,14 @@ static void read_names(struct health *h)
 	size_t i;
 
 	(void)daemon_named(h, HEALTH_MUPDATE, "", "mupdate"); /* the first one, until they are sorted */
-	json_array_foreach(json_object_get(h->facts, "servers"), i, j)
-	{
+	json_array_foreach (json_object_get(h->facts, "servers"), i, j) {
 		struct health_server *s = server_named(h, clean_string(h, j, "name"));
 
 		s->is_listed = true;
 		read_term(h, s, j);
 	}
-	json_array_foreach(json_object_get(h->facts, "daemons"), i, j) read_daemon(h, j);
+	json_array_foreach (json_object_get(h->facts, "daemons"), i, j)
+		read_daemon(h, j);
 	while (words_next(&names, &name))
 		server_named(h, arena_str(&h->arena, name))->is_awaited = true;
 	for (i = 0; i < h->daemon_count; i++)

@@ -15,7 +15,8 @@ int64_t health_lag(const struct health_server *s, const struct health_daemon *m)
 
 	if (!health_flag(health_peer(master, m->name), "connected"))
 		return -1;
-	json_object_foreach(partitions, name, page) sum += (uint64_t)health_number(health_peer(page, m->name), "lag");
+	json_object_foreach (partitions, name, page)
+		sum += (uint64_t)health_number(health_peer(page, m->name), "lag");
 	return partitions != NULL ? (int64_t)sum : health_number(health_peer(master, m->name), "lag");
 }
 
@@ -46,8 +47,7 @@ const json_t *health_fullest_disk(const struct health_daemon *d)
 	json_t *fullest = NULL, *disk;
 	size_t i;
 
-	json_array_foreach(json_object_get(d->page, "disks"), i, disk)
-	{
+	json_array_foreach (json_object_get(d->page, "disks"), i, disk) {
 		if (fullest == NULL || health_free_percent(disk) < health_free_percent(fullest))
 			fullest = disk;
 	}

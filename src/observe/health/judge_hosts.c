@@ -122,8 +122,7 @@ static void judge_disks(struct health *h, struct health_daemon *d)
 
 	if (json_object_get(d->page, "no_room") != NULL)
 		return;
-	json_array_foreach(disks, i, disk)
-	{
+	json_array_foreach (disks, i, disk) {
 		if (health_free_percent(disk) >= DISK_LOW_PERCENT || health_number(disk, "free") >= DISK_PLENTY_BYTES ||
 		    is_part_of(disk, json_array_get(disks, 0)))
 			continue;
@@ -139,8 +138,7 @@ static void judge_reloads(struct health *h, struct health_daemon *d)
 	const char *list = "", *subject;
 	json_t *file;
 
-	json_object_foreach(json_object_get(d->page, "refused_reloads"), subject, file)
-	{
+	json_object_foreach (json_object_get(d->page, "refused_reloads"), subject, file) {
 		if (json_is_string(file))
 			list = health_join(h, list, health_say(h, "%s (%s)", subject, json_string_value(file)));
 	}
@@ -176,8 +174,7 @@ static void judge_ports(struct health *h, struct health_daemon *d)
 	json_t *full = json_object_get(d->page, "full"), *value;
 	const char *ports = "", *limit = "", *port;
 
-	json_object_foreach(full, port, value)
-	{
+	json_object_foreach (full, port, value) {
 		ports = health_join(h, ports, port);
 		limit = health_string(full, port);
 	}

@@ -83,8 +83,7 @@ static bool etcd_lacks_majority(const json_t *page)
 	const json_t *members = json_object_get(page, "etcd_members"), *m;
 	size_t i;
 
-	json_array_foreach(members, i, m)
-	{
+	json_array_foreach (members, i, m) {
 		if (health_flag(m, "up"))
 			return false;
 	}
@@ -97,8 +96,7 @@ static void judge_etcd_members(struct health *h)
 	const json_t *page = h->mupdate->page, *members = json_object_get(page, "etcd_members"), *m;
 	size_t i;
 
-	json_array_foreach(members, i, m)
-	{
+	json_array_foreach (members, i, m) {
 		const char *url = health_string(m, "url");
 
 		if (!health_flag(m, "up"))

@@ -121,8 +121,7 @@ static bool should_be_in_sync(struct health *h, const struct health_server *s, c
 
 	if (json_object_get(master, "remote") != NULL || json_object_get(m->page, "remote") != NULL)
 		return !m->is_remote;
-	json_array_foreach(json_object_get(master, "problems"), i, problem)
-	{
+	json_array_foreach (json_object_get(master, "problems"), i, problem) {
 		if (json_is_string(problem) && strcmp(json_string_value(problem), complaint) == 0)
 			return true;
 	}
@@ -146,8 +145,7 @@ static const char *missing_partition(const json_t *master, const json_t *page)
 	const char *name;
 	size_t seen = 0;
 
-	json_object_foreach(of_master, name, one)
-	{
+	json_object_foreach (of_master, name, one) {
 		if (page != NULL && seen++ > 0 && json_object_get(json_object_get(page, "partitions"), name) == NULL)
 			return name;
 	}
@@ -310,7 +308,8 @@ static void judge_member(struct health *h, struct health_daemon *m)
 
 	if (partitions == NULL)
 		judge_partition(h, m, m->page, "");
-	json_object_foreach(partitions, name, page) judge_partition(h, m, page, health_say(h, "!%s", name));
+	json_object_foreach (partitions, name, page)
+		judge_partition(h, m, page, health_say(h, "!%s", name));
 }
 
 static void judge_recovery(struct health *h, struct health_server *s, const json_t *page)

@@ -289,8 +289,7 @@ static void merge(json_t *to, json_t *patch)
 	const char *key;
 	json_t *value;
 
-	json_object_foreach(patch, key, value)
-	{
+	json_object_foreach (patch, key, value) {
 		if (json_is_null(value))
 			json_object_del(to, key);
 		else if (json_is_object(value) && json_is_object(json_object_get(to, key)))
@@ -323,8 +322,7 @@ static json_t *facts_of(const struct row *r)
 		change(all, *part);
 	for (size_t i = 0; r->changes[i] != NULL; i++)
 		change(all, r->changes[i]);
-	json_object_foreach(all, name, one)
-	{
+	json_object_foreach (all, name, one) {
 		json_object_set_new(one, "name", json_string(name));
 		json_array_append(json_object_get(facts, json_object_get(one, "kind") ? "daemons" : "servers"), one);
 	}

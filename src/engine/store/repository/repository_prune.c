@@ -35,10 +35,8 @@ static void note_point_chunks(const json_t *record, struct map *names)
 	size_t i, k;
 
 	chunks_note(json_object_get(record, "archived"), names);
-	json_array_foreach(json_object_get(record, "partitions"), i, part)
-	{
-		json_array_foreach(json_object_get(part, "files"), k, file)
-		{
+	json_array_foreach (json_object_get(record, "partitions"), i, part) {
+		json_array_foreach (json_object_get(part, "files"), k, file) {
 			chunks_note(json_object_get(file, "chunks"), names);
 		}
 	}

@@ -94,8 +94,7 @@ static struct pack_source *open_new_packs(struct partition_upload *u, struct fau
 	json_t *file;
 	size_t i;
 
-	json_array_foreach(json_object_get(u->part, "files"), i, file)
-	{
+	json_array_foreach (json_object_get(u->part, "files"), i, file) {
 		if (point_number(file, "pack") == 0)
 			continue;
 		(void)map_put_u64(&u->reusable, point_number(file, "pack"), json_object_get(file, "chunks"));
@@ -206,8 +205,7 @@ static json_t *inherit_partition(const struct repository_run *run, const json_t 
 	json_t *part = NULL, *each, *files;
 	size_t i;
 
-	json_array_foreach(json_object_get(parent, "partitions"), i, each)
-	{
+	json_array_foreach (json_object_get(parent, "partitions"), i, each) {
 		if (strcmp(point_text(each, "name"), name) == 0)
 			part = each;
 	}

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from api_idle import SETTINGS, private_kb  # it also finds tests/lib and the program
 
 from http_wire import Http1
-from jmap import MAX_USERS, JmapCluster, basic
+from jmap import MAX_USERS, JmapCluster, basic  # type: ignore[attr-defined]  # mypy takes bench/jmap for the module
 
 WARM_UP = 100
 
@@ -36,7 +36,8 @@ def kb_per_connection(service: str, talk: Callable[[Http1, str], None], count: i
                 if number == WARM_UP:
                     before = {role: private_kb(d) for role, d in daemons.items()}
                 talk(stack.enter_context(Http1(getattr(m.front, service))), name)
-            return {role: round((private_kb(d) - before[role]) / count, 2) for role, d in daemons.items()}
+            growth = {role: round((private_kb(d) - before[role]) / count, 2) for role, d in daemons.items()}
+        return growth
     finally:
         m.stop()
 

@@ -86,9 +86,8 @@ static void start_lookup(struct mail_step *step, const struct mail_user *u, mail
 	queue_lookup(w);
 }
 
-static bool run_lookups_on_loop(struct lookup_work *works, size_t count)
+static bool run_lookups_on_loop(struct jmap_call *c, struct lookup_work *works, size_t count)
 {
-	struct jmap_call *c = works->search->call;
 	struct mail_step *steps[MAX_LOOKUP_PARTS];
 	bool ok = true;
 
@@ -158,7 +157,7 @@ static bool look_up_text(struct email_search *s, struct email_lookup *l)
 			.release = release_text_lookup,
 		};
 	}
-	return run_lookups_on_loop(parts, count);
+	return run_lookups_on_loop(s->call, parts, count);
 }
 
 /* ---- values to sort by ---- */
@@ -230,7 +229,7 @@ static bool fill_sort_column(struct email_search *s, struct email_lookup *l, con
 		.reader = { .done = queue_lookup, .arg = &w },
 		.prefetcher = &w.prefetcher,
 	};
-	if (kept > 0 && !run_lookups_on_loop(&w, 1))
+	if (kept > 0 && !run_lookups_on_loop(s->call, &w, 1))
 		return false;
 	arena_on_free(&s->call->task.arena, release_sort_column, l->column);
 	return true;

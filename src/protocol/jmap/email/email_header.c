@@ -257,12 +257,12 @@ static const struct {
 static bool is_form_allowed(const struct email_field *field)
 {
 	uint8_t lower[32];
-	const struct bytes name = bytes_make(lower, field->name.n);
 	bool is_defined = false;
 
-	if (field->form == EMAIL_AS_RAW || name.n > sizeof(lower))
+	if (field->form == EMAIL_AS_RAW || field->name.n > sizeof(lower))
 		return true;
 	bytes_lower(lower, field->name);
+	const struct bytes name = bytes_make(lower, field->name.n);
 	for (size_t i = 0; i < EMAIL_FORM_COUNT; i++)
 		is_defined = is_defined || bytes_has_word(bytes_of(email_forms[i].fields), name);
 	return !is_defined || bytes_has_word(bytes_of(email_forms[field->form].fields), name);

@@ -1,5 +1,5 @@
 /* filter_sender.c - which sender addresses a user's scripts may use (the key sieve_senders). An address belongs to the
- * user to whom Roost would deliver it. */
+ * user that Roost would deliver it to. */
 #include "filter_private.h"
 #include "lmtp_route.h"
 #include "own_address.h"

@@ -1,4 +1,4 @@
-/* submission_notice.c - the message that a user gets about recipients whom a submission has not reached. It includes
+/* submission_notice.c - the message that a user gets about recipients that a submission has not reached. It includes
  * the original, because the user may have no other copy. Addresses and replies are free of control characters. */
 #include "compose_field.h"
 #include "jmap_json.h"

@@ -27,7 +27,7 @@
 #define SUBMISSION_ADDRESS "address"       /* the user's main address when they submitted it */
 #define SUBMISSION_ATTEMPTS "attempts"     /* counts the changes by the outbox */
 #define SUBMISSION_CLAIMED "claimed"       /* true: the MTA may have the message */
-#define SUBMISSION_UNREPORTED "unreported" /* the failed recipients of whom the user has had no notice */
+#define SUBMISSION_UNREPORTED "unreported" /* the failed recipients that no notice has reported yet */
 #define SUBMISSION_UNLISTED "unlisted"     /* true: clients do not see it, and it leaves no record and no notice */
 
 struct submission_entry {

@@ -149,6 +149,23 @@ class DirectoryRelay(Relay):
         return data
 
 
+class LaggingRegistry(Relay):
+    """Leads to the directory. While IS_LAGGING, a daemon receives changes of the registry only when a command waits for them."""
+    is_lagging = False
+
+    def pump(self, source, to, heard):
+        held = b""
+        try:
+            while data := source.recv(65536):
+                held += data
+                if not self.is_lagging or b"* XREG " not in held or b"* XREGASK " in held:
+                    to.sendall(held)
+                    held = b""
+        except OSError:
+            pass
+        self.shut(source, to)
+
+
 class Gate(Relay):
     """A relay that swallows what is said while it is shut, as a network that has gone does."""
     is_shut = False

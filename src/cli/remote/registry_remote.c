@@ -403,6 +403,16 @@ bool registry_remote_note(const struct config *config, registry_update_fn *fn, v
 	return ok;
 }
 
+void registry_remote_wait_once(const struct config *config)
+{
+	struct fault ignored;
+	struct registry_remote *r = mupdate_visit_probe(config) ? connect_remote(config, &ignored) : NULL;
+
+	if (r != NULL && mupdate_client_level(r->client) >= REGISTRY_LEVEL)
+		registry_remote_wait(r);
+	registry_remote_close(&r);
+}
+
 /* Cache what the updates read if nothing exists yet, and then what they read after finding that. */
 static bool prefetch(struct registry_remote *r, registry_update_fn *fn, void *const *args, size_t count,
                      struct fault *why)

@@ -35,6 +35,9 @@ bool registry_remote_try(const struct config *config, registry_update_fn *fn, vo
 bool registry_remote_note(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
 /* Wait up to a second until every connected daemon has the updates so far. */
 void registry_remote_wait(struct registry_remote *r);
+/* The same on a connection of its own, for updates that the directory has made on a command's behalf. It does nothing
+ * if the directory is down or has no registry. */
+void registry_remote_wait_once(const struct config *config);
 
 /* account_by_name() for a name that an operator has typed. It waits briefly for an INBOX that is about to get its
  * account. False with WHY: there is no such user. T is a transaction of registry_remote_run(). */

@@ -12,6 +12,7 @@
 #include "mupdate_visit.h"
 #include "names.h"
 #include "option_words.h"
+#include "registry_remote.h"
 #include "user_name.h"
 #include "words.h"
 #include "domain.h"
@@ -289,6 +290,9 @@ bool user_job_run(const struct config *config, const char *from, const char *to,
 	ok = ok && (keeps_name(buffer_bytes(&old), buffer_bytes(&new))
 	                    ? rename_in_two_steps(config, buffer_bytes(&old), buffer_bytes(&new), to, why)
 	                    : run_job(config, buffer_bytes(&old), buffer_bytes(&new), purges, postponed, why));
+	/* A job waits only for backends, but frontends check logins against their own copies of the accounts. */
+	if (ok)
+		registry_remote_wait_once(config);
 	buffer_fini(&old);
 	buffer_fini(&new);
 	return ok;

@@ -1,8 +1,10 @@
 """The routes for users, domains, aliases, groups, quotas, folders, rights, sessions and scripts."""
+import contextlib
 import json
 import pathlib
 import subprocess
 import time
+import types
 
 import pytest
 
@@ -11,7 +13,9 @@ from api import Api, basic, segment
 from api_site import can_log_in
 from local import Lmtp
 from registry import Registry
+from relay import LaggingRegistry
 from roost import PASSWORD, ROOST, Raw, scram_line, wait_for
+from tools import roost, write_admin_config
 
 
 @pytest.fixture(scope="module")
@@ -55,6 +59,27 @@ def test_a_users_life(site, admin):
     assert again["id"] != user["id"] and again["login"] is None and not can_log_in(site, "una", "third")
     admin.post("/users/una/purge")
     admin.refused(404, "GET", "/users/una")
+
+
+def test_a_rename_or_deletion_has_reached_a_slow_frontend_when_it_ends(site, admin):
+    config = f"{site.m.dir}/slow-admin.conf"
+    write_admin_config(config, site.m.mupdate_port)
+    admin.post("/users", {"name": "slow1", "password": PASSWORD})
+    with contextlib.closing(LaggingRegistry(site.m.mupdate_port)) as directory:
+        slow = types.SimpleNamespace(front=site.m.add_frontend({**api_site.DOMAINS, "mupdate_port": directory.port}, web=True))
+        try:
+            api = Api(f"127.0.0.1:{slow.front.api}", basic("admin", PASSWORD))
+            wait_for(lambda: api.request("PATCH", "/users/slow1", {"display_name": "Slow"}).status == 200, "the frontend's accounts are current")
+            directory.is_lagging = True
+            assert api.patch("/users/slow1", {"name": "slow2"})["name"] == "slow2"
+            roost("user", "rename", "slow2", "slow3", "-C", config)
+            assert api.get("/users/slow3")["display_name"] == "Slow" and not can_log_in(slow, "slow2", PASSWORD)
+            roost("user", "delete", "slow3", "-C", config)
+            api.refused(404, "GET", "/users/slow3")
+            assert not can_log_in(slow, "slow3", PASSWORD)
+        finally:
+            directory.is_lagging = False
+            site.m.frontends.pop().stop()
 
 
 BAD_VALUES = [

@@ -349,6 +349,7 @@ def test_a_stray_record_only_delays_a_new_user(site):
     with ThreadPoolExecutor() as pool:
         created = pool.submit(site.run, "user", "create", "patient", "backendb", "--no-password")
         site.account("patient", state="new")
+        connect(site).ask("XREGWAIT")
         assert site.deliver("patient") == 451
         admin.ok("DELETE", "user.patient.Sent")
         assert "INBOX created" in created.result()

@@ -3,6 +3,7 @@ each step; and what older members could not read begins with the last one's upgr
 
 One pair is upgraded master first, the other replica first; there is a frontend of each version all the time; and the mupdate server is
 upgraded last, or before all others."""
+import contextlib
 import imaplib
 import re
 import shutil
@@ -12,6 +13,7 @@ import subprocess
 import pytest
 
 import released
+from jmap import Client
 from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, http, status, wait_for
 
 LONG = "".join(f"X-{i}: {'x' * 900}\r\n" for i in range(12))  # so that few messages make a checkpoint
@@ -40,7 +42,7 @@ class Upgraded:
             c = self.m.imap("admin", member=self.master(s))
             assert c.create("user/" + u)[0] == "OK"
             c.logout()
-        self.frontends = [self.m.add_frontend(executable=e) for e in (old, ROOST)]
+        self.frontends = [self.m.add_frontend(executable=e, web=e == ROOST) for e in (old, ROOST)]
         self.wait_in_sync()
 
     def master(self, server):
@@ -155,6 +157,19 @@ class Upgraded:
         finally:
             c.logout()
 
+    def jmap_session(self):
+        with contextlib.closing(Client(self.frontends[1], "fred")) as c:
+            return c.http("GET", "/.well-known/jmap")
+
+    def assert_jmap_shows_all_mail(self):
+        wait_for(lambda: self.jmap_session().status == 200, "the user has an account id")
+        ids = [i.decode() for i in self.emailids()]
+        with contextlib.closing(Client(self.frontends[1], "fred")) as c:
+            assert sorted(c.call("Email/query")["ids"]) == sorted(ids)
+            emails = c.call("Email/get", ids=ids, properties=["subject", "keywords"])["list"]
+        assert {e["id"]: e["subject"] for e in emails} == {i: str(n) for n, i in enumerate(ids)}
+        assert all(e["keywords"] == {"$seen": True, "kept": True} for e in emails)
+
     def create_odd_folders(self):
         """The released version cannot open these."""
         c = self.m.imap("fred", member=self.frontends[1])
@@ -185,6 +200,8 @@ def test_murder_is_upgraded_while_it_is_used(mupdate):
             assert u.levels() == [0, 0]
             wait_for(lambda: u.status().count("at format level 0: ") == len(USERS), "the status names the old member of each server")
             assert u.create_odd_folders() == ["NO", "NO"]
+            refusal = u.jmap_session()
+            assert refusal.status == 503 and b"when all daemons are upgraded" in refusal.body
             for s in USERS.values():
                 u.replace_replica(s)
             u.fail_over()
@@ -206,6 +223,8 @@ def test_murder_is_upgraded_while_it_is_used(mupdate):
         u.fail_over()
         u.use()
         assert u.emailids()[:len(after)] == after
+        u.upgrade(u.frontends[0])
+        u.assert_jmap_shows_all_mail()
         u.dumps_equal()
     finally:
         u.m.stop()

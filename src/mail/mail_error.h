@@ -24,7 +24,7 @@ enum mail_code {
 	MAIL_DAMAGED,         /* a message is damaged, and could not be repaired */
 	MAIL_ABORTED,         /* a change of several messages could not be completed */
 	MAIL_UNAVAILABLE,     /* the directory or LDAP cannot be reached: try again */
-	MAIL_INDEXING,        /* the ledger of the account is still being built: try again */
+	MAIL_INDEXING,        /* the account or its ledger is not ready yet: try again */
 	MAIL_NOT_MASTER,      /* nothing was done: the request can be sent to the next master */
 	MAIL_OUTCOME_UNKNOWN, /* it may have taken effect, so the reply must claim neither success nor failure */
 	MAIL_STORE_FAILED,    /* the store has logged the reason */

@@ -3,8 +3,10 @@
 
 #include <string.h>
 
+#include "account.h"
 #include "jmap_handlers.h"
 #include "jmap_type.h"
+#include "registry.h"
 
 static const struct jmap_handler *const handler_tables[] = {
 	jmap_history_handlers, jmap_objects_handlers, jmap_mailboxes_handlers,  jmap_reading_handlers,
@@ -73,6 +75,22 @@ bool jmap_states(struct jmap_call *c, const struct jmap_type *unused)
 	return ok;
 }
 
+/* The frontend can receive a new account before this server does, and handlers would then refuse the user's own
+ * addresses. A copy that is cut off or cannot be written is not waited for. */
+static bool check_user_has_arrived(struct jmap_call *c)
+{
+	const bool is_receiving = registry_is_current() || !registry_is_complete();
+	struct registry_txn *t = registry_read();
+	const bool is_known = registry_version(t, ACCOUNT_RECORDS, bytes_of(c->head.user_id)) != 0;
+	struct mail_error e;
+
+	registry_end(&t);
+	if (is_known || !is_receiving || c->head.user_id[0] == '\0')
+		return true;
+	(void)mail_fail(&e, MAIL_INDEXING, "it has not received the user's account yet");
+	return jmap_fail_with(c, &e);
+}
+
 void jmap_dispatch(struct jmap_call *c)
 {
 	const struct jmap_handler *h = find_jmap_handler(c->head.method);
@@ -85,7 +103,7 @@ void jmap_dispatch(struct jmap_call *c)
 		(void)jmap_fail(c, "unknownMethod", "The account's server does not know %s.", c->head.method);
 	else if (h->is_personal && !c->is_owner)
 		(void)jmap_fail(c, "accountNotSupportedByMethod", "%s works only in your own account.", h->method);
-	else if (!h->run(c, h->type))
+	else if (!check_user_has_arrived(c) || !h->run(c, h->type))
 		(void)jmap_fail(c, "serverFail", "%s has failed.", h->method); /* unless the handler has said why */
 	jmap_close_ledger(c);
 	jmap_respond_error(c);

@@ -236,7 +236,10 @@ static void on_jmap_call_answered(void *arg, const struct imap_response *r)
 		s->deaths = (struct master_losses){ 0 };
 		retry_sending(s, "it is not the master");
 	} else if (bytes_equal_nocase_str(r->code, "XINDEXING")) {
-		retry_sending(s, "the account's mail is still being indexed");
+		char why[200];
+
+		(void)snprintf(why, sizeof(why), "%.*s", BYTES_FMT(r->text));
+		retry_sending(s, why);
 	} else if (bytes_equal_nocase_str(r->code, "TOOBIG")) {
 		fail_sending(s, "requestTooLarge", "the call is too large for the server %s: %.*s", s->server,
 		             BYTES_FMT(r->text));

@@ -8,7 +8,8 @@
  *	S: tag OK
  *
  * After NO [XNOTMASTER], a lost connection or NO [XINDEXING], the frontend sends the same call again with a higher
- * `attempt`. The last means that the account's mail is still being indexed. BAD comes from a server without JMAP. */
+ * `attempt`. The last means that the server is not ready for the account yet, and its text says why. BAD comes from a
+ * server without JMAP. */
 #ifndef ROOST_PROTOCOL_JMAP_WIRE_H
 #define ROOST_PROTOCOL_JMAP_WIRE_H
 

@@ -8,6 +8,7 @@ import pytest
 from full_disk import LARGE, Server, use_up
 from jmap import Client, JmapCluster, MethodError, message
 from jmap_model import Replica
+from registry import writes_blocked
 from roost import PASSWORD, ROOST, metric, wait_for
 from tools import roost, write_admin_config
 
@@ -51,6 +52,16 @@ def test_states_outlive_compaction_and_restarts(cluster):
                 steady.check(user)
         early.check(user)
         assert len(early.objects["Email"]) == 460
+
+
+def test_calls_wait_until_the_server_has_received_a_new_account(cluster):
+    with contextlib.closing(Client(cluster.front, cluster.new_name())) as user, concurrent.futures.ThreadPoolExecutor() as pool:
+        resent = metric(cluster.front, RESENT)
+        with writes_blocked(cluster.first.values["configdirectory"] + "/registry-backend"):
+            cluster.admin(f"CREATE user/{user.name} backenda")
+            call = pool.submit(user.call, "Identity/set", create={"work": {"email": f"{user.name}+work@backenda"}})
+            wait_for(lambda: metric(cluster.front, RESENT) > resent or call.done(), "the call is sent again")
+        assert not call.result()["notCreated"] and list(call.result()["created"]) == ["work"]
 
 
 def test_calls_wait_for_indexing_in_the_background_and_a_stop_does_not(cluster):

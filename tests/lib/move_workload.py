@@ -20,6 +20,7 @@ def start(backends=None, **more):
         d.start()
     wait_for(lambda: all(f'"format_level":{FORMAT_LEVEL}' in http(f"127.0.0.1:{d.admin}", "/status.json")[1].replace(" ", "")
                          for d in m.members.values()), "the format level is in force")
+    m.wait_until_reported()
     m.add_frontend()
     return m
 

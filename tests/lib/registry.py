@@ -66,6 +66,13 @@ def connect(m):
     return wait_for(lambda: Registry(m), "the mupdate server listens").wait_until_current()
 
 
+def wait_for_copies(m, user=None):
+    """Wait until the connected daemons have the directory's records, including the account of USER."""
+    with contextlib.closing(connect(m)) as r:
+        wait_for(lambda: user is None or r.account(user), f"{user} has an account")
+        r.ask("XREGWAIT")
+
+
 @contextlib.contextmanager
 def writes_blocked(directory):
     """Hold the write lock of a daemon's LMDB, so that its next write waits."""

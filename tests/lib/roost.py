@@ -333,11 +333,24 @@ class Murder:
             rivals = [n for n in next(iter(self.servers.values()))[1:] if n in self.members]  # one of them may be faster than the first
             wait_for(lambda: self.imap("admin", member=next((self.members[n] for n in rivals if self.is_master(n)), None)), "the backend serves").logout()
             wait_for(lambda: all(any(n in self.members and self.is_master(n) for n in names) for names in self.servers.values()), "all servers serve")
+            self.wait_until_reported()
         except AssertionError as e:
             for d in [*self.members.values(), self.mupdate]:
                 d.kill()
             raise AssertionError(f"{e}\n{self.first.tail()}\n{self.mupdate.tail()}") from None
         return self
+
+    def wait_until_reported(self):
+        """A new master serves before it has the registry and has reported its mailboxes, but refuses some commands until then."""
+        def reported():
+            return {server for d in self.directories() for server in re.findall(r"directory\.server\.told .*server=(\S+)", d.text()[d.said:])}
+        started = {d.values["servername"].lower() for d in self.members.values() if d.process}
+        is_logged = self.mupdate.values.get("log_level", "info") in ("debug", "info")
+        if is_logged and all(d.executable == ROOST for d in (self.mupdate, *self.members.values())):
+            wait_for(lambda: reported() >= started, f"{started} have reported their mailboxes")
+
+    def directories(self):
+        return [self.mupdate]
 
     def start_pair(self):
         """Start the two members there are one after the other, so that the first is master, until both are in sync; and make fred."""
@@ -347,6 +360,7 @@ class Murder:
         wait_for(lambda: self.imap("admin"), "the first serves").logout()
         two.start()
         wait_for(lambda: len(json.loads(http(f"127.0.0.1:{one.admin}", "/status.json")[1] or "{}")["in_sync"].split()) == 2, "in sync")
+        self.wait_until_reported()
         self.create_user("fred")
 
     def is_master(self, name):

@@ -30,6 +30,7 @@ class Server(Murder):
         for m in members or (self.first,):
             m.start()
         wait_for(self.master, "a member is master", 30)
+        self.wait_until_reported()
         self.front.start()
         wait_for(lambda: self.imap("admin"), "the frontend serves", 30).logout()
         for u in USERS:

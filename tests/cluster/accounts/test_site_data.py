@@ -26,6 +26,7 @@ def site():
     for member in m.members.values():
         member.start()
     wait_for(lambda: all(map(m.is_master, m.members)), "both servers serve")
+    m.wait_until_reported()
     m.add_frontend({"imap_max_literal": "1M"})
     m.place("fred", "backenda")
     m.place("mary", "backendb")

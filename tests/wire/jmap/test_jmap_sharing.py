@@ -49,11 +49,9 @@ def administer(cluster, *words):
 
 
 @pytest.fixture
-def other(new_user, user):
-    """A user on the other server, whom the server of `user` knows."""
-    other = new_user("backendb")
-    wait_for(lambda: find(user, name=other.name).count(other.account), "the account has reached the server")
-    return other
+def other(new_user):
+    """A user on the other server."""
+    return new_user("backendb")
 
 
 def test_the_session_and_principals(user, other):

@@ -30,7 +30,8 @@ def test_a_new_member_joins_at_full_speed():
         s.begin()
         fill(s)
         load = Load(s, SEED)
-        load.wait_for_more(100, "deliveries")
+        # A snapshot is sent only if the checkpoint has over half of the entries, and the load adds hundreds between two checkpoints.
+        wait_for(lambda: s.status(one)["checkpoint"] > 700, "a checkpoint has most entries", 60)
         two.start()
         wait_for(lambda: "driver.copy.taken" in two.text(), "it takes a copy")
         s.wait_in_sync(2)

@@ -7,6 +7,7 @@
 #include "jmap_handlers.h"
 #include "jmap_type.h"
 #include "registry.h"
+#include "registry_link.h"
 
 static const struct jmap_handler *const handler_tables[] = {
 	jmap_history_handlers, jmap_objects_handlers, jmap_mailboxes_handlers,  jmap_reading_handlers,
@@ -79,7 +80,7 @@ bool jmap_states(struct jmap_call *c, const struct jmap_type *unused)
  * addresses. A copy that is cut off or cannot be written is not waited for. */
 static bool check_user_has_arrived(struct jmap_call *c)
 {
-	const bool is_receiving = registry_is_current() || !registry_is_complete();
+	const bool is_receiving = registry_is_current() || registry_is_loading();
 	struct registry_txn *t = registry_read();
 	const bool is_known = registry_version(t, ACCOUNT_RECORDS, bytes_of(c->head.user_id)) != 0;
 	struct mail_error e;

@@ -8,8 +8,8 @@ import pytest
 from full_disk import LARGE, Server, use_up
 from jmap import Client, JmapCluster, MethodError, message
 from jmap_model import Replica
-from registry import writes_blocked
-from roost import PASSWORD, ROOST, metric, wait_for
+from registry import connect, writes_blocked
+from roost import PASSWORD, ROOST, metric, status, wait_for
 from tools import roost, write_admin_config
 
 RESENT = "roost_frontend_jmap_resent_total"
@@ -62,6 +62,25 @@ def test_calls_wait_until_the_server_has_received_a_new_account(cluster):
             call = pool.submit(user.call, "Identity/set", create={"work": {"email": f"{user.name}+work@backenda"}})
             wait_for(lambda: metric(cluster.front, RESENT) > resent or call.done(), "the call is sent again")
         assert not call.result()["notCreated"] and list(call.result()["created"]) == ["work"]
+
+
+def test_calls_do_not_wait_for_an_account_that_the_server_cannot_store(small_disk):
+    cluster, disk = JmapCluster({"backenda": ["backenda1"]}), small_disk("4M")
+    cluster.first.values["configdirectory"] = disk.path
+    cluster.expect_event("registry.copy.failed")
+    cluster.start()
+    try:
+        with contextlib.suppress(OSError), open(f"{disk.path}/filler", "wb", buffering=0) as filler:
+            while True:
+                filler.write(bytes(4096))
+        connect(cluster).put("alias/large@example.org", {"note": "x" * 150000})
+        wait_for(lambda: "problem" in status(cluster.first)["registry"], "the copy cannot be written")
+        with contextlib.closing(Client(cluster.front, cluster.new_name())) as user:
+            cluster.admin(f"CREATE user/{user.name}")
+            email = user.append()
+            assert user.call("Email/query")["ids"] == [email] and metric(cluster.front, RESENT) == 0
+    finally:
+        cluster.stop()
 
 
 def test_calls_wait_for_indexing_in_the_background_and_a_stop_does_not(cluster):

@@ -70,7 +70,7 @@ def wait_for_copies(m, user=None):
     """Wait until the connected daemons have the directory's records, including the account of USER."""
     with contextlib.closing(connect(m)) as r:
         wait_for(lambda: user is None or r.account(user), f"{user} has an account")
-        r.ask("XREGWAIT")
+        wait_for(lambda: r.ask("XREGWAIT") == "done", "all daemons have the records")
 
 
 @contextlib.contextmanager

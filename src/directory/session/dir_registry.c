@@ -333,13 +333,16 @@ static void free_barrier(struct barrier *b)
 	free(b);
 }
 
-static void end_barrier(void *arg)
+static void end_barrier(struct barrier *b, const char *outcome)
 {
-	struct barrier *b = arg;
-
-	dir_answer(b->session, buffer_bytes(&b->tag), "OK", "done");
+	dir_answer(b->session, buffer_bytes(&b->tag), "OK", outcome);
 	resume(b->session);
 	free_barrier(b);
+}
+
+static void expire_barrier(void *barrier)
+{
+	end_barrier(barrier, "timed out");
 }
 
 static void check_barriers(void)
@@ -358,7 +361,7 @@ static void check_barriers(void)
 		struct barrier *b = LIST_OBJECT(m, struct barrier, in_list);
 
 		if (b->number <= reached)
-			end_barrier(b);
+			end_barrier(b, "done");
 	}
 }
 
@@ -371,7 +374,7 @@ void dir_registry_wait(struct dir_session *s, const struct mupdate_line *line)
 
 	b->session = s;
 	b->number = ++server.last_barrier;
-	b->deadline = timer_new(s->dir->loop, end_barrier, b);
+	b->deadline = timer_new(s->dir->loop, expire_barrier, b);
 	buffer_add(&b->tag, line->tag);
 	timer_start(b->deadline, WAIT_MS, 0);
 	list_push(&server.barriers, &b->in_list);

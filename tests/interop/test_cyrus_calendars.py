@@ -7,8 +7,9 @@ import pytest
 
 from calendars import DAV, listed, types_of
 from cyrus_murder import available
-from mixed_cluster import ended, mixed  # noqa: F401
+from mixed_cluster import mixed  # noqa: F401
 from mta import Smtp
+from registry import connect, wait_for_copies
 from roost import ROOST, reload, wait_for
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
@@ -26,6 +27,11 @@ def described_by_cyrus(m):
     text = m.say("cyrus", f"SYNCGET MAILBOXES ({NAMES})", at_cyrus=True)
     facts = re.findall(r"(?:UNIQUEID|MBOXNAME|MBOXTYPE|UIDVALIDITY|LAST_UID|HIGHESTMODSEQ| ACL) (?:\"[^\"]*\"|\S+)|/vendor/cmu/cyrus-httpd\S+", text)
     return facts + [m.say("cyrus", 'SYNCGET FULLMAILBOX "user.native.#calendars.Default"', at_cyrus=True).split("GUID ")[1][:40]]
+
+
+def account_of(m, user):
+    wait_for_copies(m, user)
+    return connect(m).account(user)["id"]
 
 
 def test_calendars_go_to_roost_and_back(mixed):  # noqa: F811
@@ -49,8 +55,9 @@ def test_calendars_go_to_roost_and_back(mixed):  # noqa: F811
 def test_a_user_with_jmap_uploads_moves_to_cyrus(mixed):  # noqa: F811
     m = mixed
     m.make("bob")
+    account = account_of(m, "bob")
     for number, data in enumerate(("", "a\0\nb"), 1):
-        head = json.dumps({"user": "bob", "userId": "a", "peer": "", "accountId": "a", "root": "user.bob", "method": "Roost/upload",
+        head = json.dumps({"user": "bob", "userId": account, "peer": "", "accountId": "a", "root": "user.bob", "method": "Roost/upload",
                            "arguments": {}, "time": 0, "attempt": 0, "number": number, "lane": "5c" * 16})
         assert "blobId" in m.say("murder", f"XJMAP CALL {{{len(head)}+}}\r\n{head} ~{{{len(data)}+}}\r\n{data}")
     m.move("bob", "backendb")
@@ -62,7 +69,7 @@ def test_a_user_moves_to_cyrus_once_no_submission_waits(mixed):  # noqa: F811
     m, mta, numbers = mixed, Smtp(), iter(range(1, 100))
     m.make("thread")
     reload(m.master(), smtp_backend="host", smtp_host=mta.address, smtp_helo_name="mail.example.org")
-    account = wait_for(lambda: re.search(r"\b[0-9a-f]{32}\b", ended(m.begin("show", "thread", "--json"))), "the user has an account")[0]
+    account = account_of(m, "thread")
 
     def call(method, **arguments):
         head = json.dumps({"user": "thread", "userId": account, "peer": "", "accountId": "a", "root": "user.thread", "method": method,

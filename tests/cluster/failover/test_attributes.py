@@ -51,6 +51,7 @@ def test_what_is_set_survives():
         m.revive(old)
         dump = re.sub(r"\nmailbox DELETED\..*?(?=\nmailbox )", "", m.dumps_equal("backenda"), flags=re.S)  # "Gone" is kept
         assert "name=/private/specialuse value=\\Sent\n" in dump and "value=ours\n" in dump and "removed" not in dump
+        # The server's entries are attributes too if they were set before the cluster had moved them to the registry.
         assert len(re.findall(r"\nattribute .* name=/", dump.partition("\nmailbox ")[2])) == 7, dump
         # One that has nothing takes a copy.
         lost = m.replica("backenda")

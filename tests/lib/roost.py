@@ -244,7 +244,7 @@ def send_signal(pid, signo):
 def kill_together(*daemons):
     """As a loss of power does. One that lived a moment longer would take over from the other, and be alone in the in-sync set."""
     for d in daemons:
-        d.process.send_signal(signal.SIGSTOP)
+        send_signal(d.process.pid, signal.SIGSTOP)
     for d in daemons:
         d.kill()
 

@@ -13,7 +13,7 @@ from api_cluster import ApiCluster
 from imap_commands import must
 from mupdate import Mupdate
 from restoring import count_of, fill
-from roost import PASSWORD, wait_for
+from roost import PASSWORD, send_signal, wait_for
 from tools import roost
 
 
@@ -40,7 +40,7 @@ def home(m, user):
 def stalled_move(m, user):
     """Yields the job of a move to backendb, which hangs meanwhile."""
     fill(m.add_user(user), "Work", 3)
-    m.members["backendb1"].process.send_signal(signal.SIGSTOP)
+    send_signal(m.members["backendb1"].process.pid, signal.SIGSTOP)
     try:
         job = m.api.request("POST", f"/users/{user}/move", {"server": "backendb"}).json
         wait_for(lambda: [(x["user"], x["target"]) for x in m.other_api.get("/moves")["items"]] == [(user, "backendb")], "the move is listed")

@@ -5,7 +5,7 @@ from pathlib import Path
 import registry
 from imap_commands import must
 from restoring import World, count_of, fill
-from roost import status, wait_for
+from roost import send_signal, status, wait_for
 from tools import roost
 
 
@@ -25,7 +25,7 @@ def test_salvaged_mail_follows_the_account():
         new = w.m.members["backenda2" if old.name == "backenda1" else "backenda1"]
         wait_for(lambda: all(has_stamp(old, records.account(name)) for name in ("fred", "ann")), "the INBOXes are stamped")
         wait_for(lambda: status(old)["applied"] == status(new)["applied"], "the replica has everything")
-        new.process.send_signal(signal.SIGSTOP)
+        send_signal(new.process.pid, signal.SIGSTOP)
         direct = w.m.raw(old.imap).login("admin")
         for name in "fred", "fred/Work", "ann":
             must(direct, f"APPEND user/{name} (\\Flagged) {{17+}}\r\nSubject: late\r\n\r\n")

@@ -35,6 +35,11 @@ static uint64_t imap_connections(struct backend *b)
 	return role_connections(b->role, "imap_listen") + role_connections(b->role, "imaps_listen");
 }
 
+static uint64_t lmtp_connections(struct backend *b)
+{
+	return role_connections(b->role, "lmtp_listen") + role_connections(b->role, "lmtpsocket");
+}
+
 static uint64_t pop3_connections(struct backend *b)
 {
 	return role_connections(b->role, "pop3_listen") + role_connections(b->role, "pop3s_listen");
@@ -113,8 +118,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		json_key_u64(to, "sieve_event_mailboxes", event_queue_length(b->event_queue));
 	}
 	json_key_u64(to, "imap_sessions", imap_connections(b));
-	json_key_u64(to, "lmtp_sessions",
-	             role_connections(b->role, "lmtp_listen") + role_connections(b->role, "lmtpsocket"));
+	json_key_u64(to, "lmtp_sessions", lmtp_connections(b));
 	json_key_u64(to, "managesieve_sessions", role_connections(b->role, "sieve_listen"));
 	json_key_u64(to, "pop3_sessions", pop3_connections(b));
 	json_key_u64(to, "lmtp_accepted", atomic_load(&b->counters.lmtp_accepted));
@@ -137,8 +141,7 @@ void backend_metrics(void *arg, struct buffer *to)
 		metric_add(to, "roost_sieve_event_mailboxes", event_queue_length(b->event_queue));
 	}
 	metric_add(to, "roost_imap_sessions", imap_connections(b));
-	metric_add(to, "roost_lmtp_sessions",
-	           role_connections(b->role, "lmtp_listen") + role_connections(b->role, "lmtpsocket"));
+	metric_add(to, "roost_lmtp_sessions", lmtp_connections(b));
 	metric_add(to, "roost_managesieve_sessions", role_connections(b->role, "sieve_listen"));
 	metric_add(to, "roost_pop3_sessions", pop3_connections(b));
 	metric_add(to, "roost_imap_commands_total", atomic_load(&b->counters.imap_commands));

@@ -387,14 +387,20 @@ bool registry_remote_try(const struct config *config, registry_update_fn *fn, vo
 	return true;
 }
 
+/* connect_remote() retries for seconds if the directory is down. */
+static struct registry_remote *connect_if_listening(const struct config *config, struct fault *why)
+{
+	if (mupdate_visit_probe(config))
+		return connect_remote(config, why);
+	(void)fault_set(why, FAULT_TRANSIENT, "the mupdate server accepts no connection");
+	return NULL;
+}
+
 bool registry_remote_note(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why)
 {
-	struct registry_remote *r;
+	struct registry_remote *r = connect_if_listening(config, why);
 	bool ok;
 
-	if (!mupdate_visit_probe(config))
-		return fault_set(why, FAULT_TRANSIENT, "the mupdate server accepts no connection");
-	r = connect_remote(config, why);
 	if (r == NULL)
 		return false;
 	ok = mupdate_client_level(r->client) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why);
@@ -406,7 +412,7 @@ bool registry_remote_note(const struct config *config, registry_update_fn *fn, v
 void registry_remote_wait_once(const struct config *config)
 {
 	struct fault ignored;
-	struct registry_remote *r = mupdate_visit_probe(config) ? connect_remote(config, &ignored) : NULL;
+	struct registry_remote *r = connect_if_listening(config, &ignored);
 
 	if (r != NULL && mupdate_client_level(r->client) >= REGISTRY_LEVEL)
 		registry_remote_wait(r);

@@ -131,9 +131,7 @@ enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h
 	if (!jmap_charge(c, JMAP_MEMORY_BLOB, to->n + range.len))
 		return BLOB_FAILED;
 	result = body_read_blocking(h, range, to, &why);
-	if (result == BODY_DAMAGED) {
-		if (jmap_body_repair(c, h->id))
-			result = body_read_blocking(h, range, to, &why);
-	}
+	if (result == BODY_DAMAGED && jmap_body_repair(c, h->id))
+		result = body_read_blocking(h, range, to, &why);
 	return blob_result_of(c, result, &why);
 }

@@ -2,11 +2,13 @@ r"""Metadata and special uses across failovers: what was acknowledged is there a
 copy; both members' dumps are equal. And LIST while the server that knows what mailboxes are for is away."""
 import re
 import shutil
+import types
 from concurrent.futures import ThreadPoolExecutor
 
 from imap_commands import ok
-from local import LocalMurder, connect, partition_of, take_over
-from roost import NO_WAIT_FOR_MASTER_S
+from local import ADMIN, LocalMurder, connect, partition_of, take_over
+from registry import Registry
+from roost import NO_WAIT_FOR_MASTER_S, wait_for
 
 
 def value(c, mailbox, name):
@@ -24,8 +26,16 @@ def uses(c):
     return found
 
 
+def wait_until_migrated(m):
+    """Until then, the server's entries are stored as attributes."""
+    r = Registry(types.SimpleNamespace(mupdate_port=int(m.daemon("mupdate")["address"].split(":")[1])), ADMIN)
+    wait_for(lambda: (r.get("site/metadata") or {}).get("migrated") and r.ask("XREGWAIT") == "done", "the server's entries are in the registry")
+    r.close()
+
+
 def test_what_is_set_survives():
     with LocalMurder(["fred"], pairs=1, restart=False) as m:
+        wait_until_migrated(m)
         c, admin = connect(m), connect(m, "admin")
         for command in (r"CREATE Gesendet (USE (\Sent))", "CREATE Sent", "CREATE Gone", 'SETMETADATA Gone (/shared/comment "x")',
                         'SETMETADATA INBOX (/private/comment "mine" /shared/comment "ours" /private/vendor/a/b "to be removed")',
@@ -51,8 +61,7 @@ def test_what_is_set_survives():
         m.revive(old)
         dump = re.sub(r"\nmailbox DELETED\..*?(?=\nmailbox )", "", m.dumps_equal("backenda"), flags=re.S)  # "Gone" is kept
         assert "name=/private/specialuse value=\\Sent\n" in dump and "value=ours\n" in dump and "removed" not in dump
-        # The server's entries are attributes too if they were set before the cluster had moved them to the registry.
-        assert len(re.findall(r"\nattribute .* name=/", dump.partition("\nmailbox ")[2])) == 7, dump
+        assert len(re.findall(r"\nattribute .* name=/", dump)) == 7, dump
         # One that has nothing takes a copy.
         lost = m.replica("backenda")
         m.kill(lost)

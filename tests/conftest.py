@@ -1,4 +1,5 @@
 """What every test finds: tests/lib on the path, small disks, and directories that go when it has passed."""
+import contextlib
 import gc
 import imaplib
 import os
@@ -95,6 +96,12 @@ class SmallDisk:
 
     def __str__(self):
         return self.path
+
+    def fill(self):
+        """With the file "filler"."""
+        with contextlib.suppress(OSError), open(f"{self.path}/filler", "wb", buffering=0) as filler:
+            while True:
+                filler.write(bytes(1 << 16))
 
     def resize(self, size):
         subprocess.run(["mount", "-o", f"remount,size={size}", self.path], check=True)

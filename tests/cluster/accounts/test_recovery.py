@@ -1,5 +1,4 @@
 """A server that was down or restored applies the renames, deletions and moves that it has missed."""
-import contextlib
 import os
 import shutil
 import socket
@@ -377,9 +376,7 @@ def test_users_are_deleted_and_moved_while_the_registry_cannot_be_written(small_
         s.start()
         for user in "ann", "bob", "cleo":
             s.create(user, "backenda", user)
-        with contextlib.suppress(OSError), open(f"{disk.path}/filler", "wb", buffering=0) as filler:
-            while True:
-                filler.write(bytes(4096))
+        disk.fill()
         s.registry().put("alias/large@example.org", {"note": "x" * 150000})
         wait_for(lambda: "problem" in status(s.a)["registry"], "the copy cannot be written")
         s.roost("user", "delete", "ann", "--purge")
@@ -406,9 +403,7 @@ def test_a_deletion_does_not_wait_for_room(small_disk):
         ann = s.at("ann")
         for i in range(30):
             must(ann, f"CREATE Folder{i}")
-        with contextlib.suppress(OSError), open(f"{disk.path}/filler", "wb", buffering=0) as filler:
-            while True:
-                filler.write(bytes(65536))
+        disk.fill()
         for size in 100000, 100:
             message = "Subject: x\r\n\r\n" + "x" * size
             while ann.cmd(f"APPEND INBOX {{{len(message)}+}}\r\n{message}")[1].startswith("OK"):

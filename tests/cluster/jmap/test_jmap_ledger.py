@@ -10,7 +10,7 @@ from jmap import Client, JmapCluster, MethodError, message
 from jmap_model import Replica
 from registry import connect, writes_blocked
 from roost import PASSWORD, ROOST, metric, status, wait_for
-from tools import roost, write_admin_config
+from tools import roost
 
 RESENT = "roost_frontend_jmap_resent_total"
 
@@ -20,7 +20,6 @@ def cluster():
     cluster = JmapCluster()
     cluster.first.values.update({"jmap_index_wait_ms": 0, "jmap_guest_indexes": "12K", "partition-second": cluster.dir + "/second", "defaultpartition": "default"})
     cluster.start()
-    write_admin_config(cluster.dir + "/cli.conf", cluster.mupdate_port)
     yield cluster
     cluster.stop()
 
@@ -70,9 +69,7 @@ def test_calls_do_not_wait_for_an_account_that_the_server_cannot_store(small_dis
     cluster.expect_event("registry.copy.failed")
     cluster.start()
     try:
-        with contextlib.suppress(OSError), open(f"{disk.path}/filler", "wb", buffering=0) as filler:
-            while True:
-                filler.write(bytes(4096))
+        disk.fill()
         connect(cluster).put("alias/large@example.org", {"note": "x" * 150000})
         wait_for(lambda: "problem" in status(cluster.first)["registry"], "the copy cannot be written")
         with contextlib.closing(Client(cluster.front, cluster.new_name())) as user:
@@ -132,7 +129,7 @@ def logged_in(cluster, name):
 
 
 def create(cluster, name):
-    subprocess.run([ROOST, "user", "create", name, "backenda", "-C", cluster.dir + "/cli.conf"], input=PASSWORD + "\n", text=True, check=True)
+    subprocess.run([ROOST, "user", "create", name, "backenda", "-C", cluster.config], input=PASSWORD + "\n", text=True, check=True)
     return logged_in(cluster, name)
 
 
@@ -140,7 +137,7 @@ def test_states_follow_a_renamed_user_and_not_the_name(cluster):
     with create(cluster, "ann") as user:
         user.deliver()
         replica = Replica(user, user.account)
-    roost("user", "rename", "ann", "anne", "-C", cluster.dir + "/cli.conf")
+    roost("user", "rename", "ann", "anne", "-C", cluster.config)
     with logged_in(cluster, "anne") as renamed:
         renamed.deliver()
         replica.check(renamed)
@@ -152,7 +149,7 @@ def test_states_follow_a_renamed_user_and_not_the_name(cluster):
 
 
 def test_states_outlive_a_change_of_partition_and_an_undeleted_user(cluster):
-    config = "-C", cluster.dir + "/cli.conf"
+    config = "-C", cluster.config
     with create(cluster, "carl") as user:
         user.deliver()
         replica = Replica(user, user.account)

@@ -8,7 +8,7 @@ from http_wire import Http1, head
 from jmap import URN, Client, JmapCluster
 from jmap_push import EventSource, PushService, WebSocket, state_of
 from roost import PASSWORD, reload, scram_line, wait_for
-from tools import roost, write_admin_config
+from tools import roost
 
 
 @pytest.fixture
@@ -89,9 +89,8 @@ def test_only_a_changed_password_ends_a_subscription(service, tmp_path):
         assert endpoint.posts.empty()
 
         endpoint = service.endpoint().subscribe(imported, types=["Email"])
-        write_admin_config(tmp_path / "admin.conf", m.mupdate_port)
         (tmp_path / "line").write_text(re.search(rf"(?m)^{imported.name}:.*\n", pathlib.Path(m.users).read_text())[0])
-        assert "1 imported" in roost("user", "import-logins", tmp_path / "line", "-C", tmp_path / "admin.conf")
+        assert "1 imported" in roost("user", "import-logins", tmp_path / "line", "-C", m.config)
         imported.deliver()
         endpoint.until_current(imported)
         assert is_listed(imported)

@@ -50,16 +50,10 @@ def with_own_names(host):
     return ["unshare", "-m", "sh", "-c", 'mount --bind hosts /etc/hosts && mount --bind nss /etc/nsswitch.conf && exec "$@"', "sh"]
 
 
-def fill(disk):
-    with contextlib.suppress(OSError), open(f"{disk}/filler", "wb", 0) as f:
-        while True:
-            f.write(bytes(1 << 16))
-
-
 @each_role
 def test_full_disk(host_at, small_disk, role):
     disk = small_disk("1m")
-    fill(disk)
+    disk.fill()
     host = host_at("localhost", var=disk)
     line = only_line(host, role)
     assert str(disk) in line and line.endswith(FULL)
@@ -78,7 +72,7 @@ def test_disk_that_fills_up(host_at, small_disk, tmp_path, role):
     host.start_all()
     host.create_user("fred")
     disk.resize(shutil.disk_usage(disk.path).used + (1 << 20))
-    fill(disk)
+    disk.fill()
     with imaplib.IMAP4("127.0.0.1", 1143, timeout=30) as imap:
         imap.login("admin", (tmp_path / "passwords/admin").read_text().strip())
 

@@ -12,7 +12,6 @@ from http_wire import Http1, head
 from jmap import Client, JmapCluster, basic
 from relay import DirectoryRelay, Relay
 from roost import PASSWORD, ROOST, Raw, reload, wait_for
-from tools import write_admin_config
 
 KEY = issuer.Key("ES256", "one")
 BALANCER = "127.0.0.41"
@@ -24,7 +23,6 @@ def start_cluster():
         f.write(issuer.jwks(KEY))
     m = JmapCluster({"backenda": ["backenda1"]}, oauth_jwks_file=keys, oauth_issuer=issuer.ISSUER, oauth_audience=issuer.AUDIENCE, autocreate="yes",
                     proxy_protocol_networks=BALANCER, proxy_protocol_services="http").start()
-    write_admin_config(m.dir + "/admin.conf", m.mupdate_port)
     return m
 
 
@@ -44,7 +42,7 @@ def configured(m, **values):
 
 
 def roost_user(m, *words):
-    return subprocess.run([ROOST, "user", *words, "-C", m.dir + "/admin.conf"], capture_output=True, text=True, check=True).stdout.strip()
+    return subprocess.run([ROOST, "user", *words, "-C", m.config], capture_output=True, text=True, check=True).stdout.strip()
 
 
 def get(client, authorization, **fields):
@@ -104,7 +102,7 @@ def test_application_passwords_and_disabled_accounts(m, ann):
 
 def test_old_credentials_fail_on_an_open_connection(m, ann):
     def change_password(password):
-        subprocess.run([ROOST, "user", "passwd", ann.name, "-C", m.dir + "/admin.conf"], input=password + "\n", capture_output=True, text=True, check=True)
+        subprocess.run([ROOST, "user", "passwd", ann.name, "-C", m.config], input=password + "\n", capture_output=True, text=True, check=True)
         wait_for(lambda: get(ann, basic(ann.name, password)).status == 200, "the new password works")
     change_password("the first password")
     change_password("the second password")

@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, utils
 from jmap import URN, Client, basic, send_twice
 from jmap_push import PushService, base64url, from_base64url, state_of
 from roost import reload, wait_for
-from tools import roost, write_admin_config
+from tools import roost
 
 
 @pytest.fixture(scope="module")
@@ -142,11 +142,10 @@ def test_the_number_and_the_rate_are_limited(user, service):
     assert [error["type"] for error in create(14)["notCreated"].values()] == ["rateLimit"]
 
 
-def test_a_subscription_belongs_to_its_credentials(jmap_cluster, user, service, tmp_path):
+def test_a_subscription_belongs_to_its_credentials(jmap_cluster, user, service):
     """RFC 8620 sections 7.2 and 7.2.1."""
     def administer(*words):
-        return roost("user", *words, "-C", str(tmp_path / "admin.conf"))
-    write_admin_config(tmp_path / "admin.conf", jmap_cluster.mupdate_port)
+        return roost("user", *words, "-C", jmap_cluster.config)
     phone = Client(user.frontend, user.name, basic(user.name, administer("app-password", "add", user.name, "phone").split()[0]))
     wait_for(lambda: phone.http("GET", "/jmap/session").status == 200, "the password is known")
     of_phone, of_user = service.endpoint().subscribe(phone), service.endpoint().subscribe(user)
@@ -159,10 +158,9 @@ def test_a_subscription_belongs_to_its_credentials(jmap_cluster, user, service, 
     wait_until_ended(jmap_cluster, of_user, "credentials")
 
 
-def test_a_subscription_follows_a_rename(jmap_cluster, user, service, tmp_path):
+def test_a_subscription_follows_a_rename(jmap_cluster, user, service):
     def administer(*words):
-        return roost("user", *words, "-C", str(tmp_path / "admin.conf"))
-    write_admin_config(tmp_path / "admin.conf", jmap_cluster.mupdate_port)
+        return roost("user", *words, "-C", jmap_cluster.config)
     password, name = administer("app-password", "add", user.name, "phone").split()[0], user.name + "x"
     before, after = (Client(user.frontend, n, basic(n, password)) for n in (user.name, name))
     wait_for(lambda: before.http("GET", "/jmap/session").status == 200, "the password is known")

@@ -5,7 +5,7 @@ import re
 from http_wire import Http2
 from jmap import CORE, MAIL, URN, reference
 from roost import metric, wait_for
-from tools import roost, write_admin_config
+from tools import roost
 
 ECHO = {"using": [CORE], "methodCalls": [["Core/echo", {"a": 1}, "x"]]}
 TREE = {"list": [{"id": "a", "ids": ["1", "2"], "deep": [{"n": 1}, {"n": 2}]}, {"id": "b", "ids": ["3"], "deep": []}],
@@ -88,9 +88,8 @@ def test_split_account(jmap_cluster, user):
     assert (name, error["type"]) == ("error", "serverFail") and "roost user gather" in error["description"]
 
 
-def test_the_advice_for_a_split_tree_works(jmap_cluster, user, tmp_path):
-    config = tmp_path / "admin.conf"
-    write_admin_config(config, jmap_cluster.mupdate_port)
+def test_the_advice_for_a_split_tree_works(jmap_cluster, user):
+    config = jmap_cluster.config
     for folder, server in ("Vertr&AOQ-ge", "backenda"), ("Vertr&AOQ-ge/S&APw-d", "backendb"):
         jmap_cluster.admin(f"CREATE {folder} {server}")
         jmap_cluster.admin(f"SETACL {folder} {user.name} lr")

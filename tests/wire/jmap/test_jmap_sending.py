@@ -52,7 +52,7 @@ def test_an_alias_is_an_identity_while_it_reaches_the_user(s):
     """Section 7: the envelope gets the Identity's address if the Sender or From field has another."""
     alias = f"alias-{s.user.name}"
     assert tool(s.cluster, "show", s.user.name)[0] == 0
-    run("alias", "add", alias + "@example.org", s.user.name, "-C", s.cluster.dir + "/cli.conf")
+    run("alias", "add", alias + "@example.org", s.user.name, "-C", s.cluster.config)
     identity = wait_for(lambda: s.user.call("Identity/get")["list"][1:], "the alias is listed")[0]
     assert (identity["email"], identity["mayDelete"]) == (alias + "@example.org", True)
     s.submit(identityId=identity["id"])
@@ -60,7 +60,7 @@ def test_an_alias_is_an_identity_while_it_reaches_the_user(s):
     assert s.get(s.submit(s.draft(From=identity["email"], Sender=s.address)))["envelope"] == envelope(s.address, s.to)
     assert s.user.call("Identity/set", destroy=[identity["id"]])["destroyed"] and len(s.user.call("Identity/get")["list"]) == 1
     created = s.user.call("Identity/set", create={"k": {"email": identity["email"]}})["created"]["k"]["id"]
-    run("alias", "remove", identity["email"], s.user.name, "-C", s.cluster.dir + "/cli.conf")
+    run("alias", "remove", identity["email"], s.user.name, "-C", s.cluster.config)
     wait_for(lambda: s.user.call("Identity/set", create={"k": {"email": identity["email"]}})["notCreated"], "the alias is gone")
     assert s.refusal(identityId=created)["type"] == "forbiddenMailFrom"
 

@@ -3,7 +3,7 @@ import pytest
 
 from jmap import URN, USING, Client, JmapCluster, send_twice
 from roost import PASSWORD, reload, scram_line, wait_for
-from tools import roost, write_admin_config
+from tools import roost
 
 SHARE = URN + "mail:share"
 NONE = dict.fromkeys("mayReadItems mayAddItems mayRemoveItems maySetSeen maySetKeywords mayCreateChild mayRename mayDelete maySubmit mayShare".split(), False)
@@ -44,8 +44,7 @@ def notifications(user, count):
 
 
 def administer(cluster, *words):
-    write_admin_config(cluster.dir + "/admin.conf", cluster.mupdate_port)
-    roost(*words, "-C", cluster.dir + "/admin.conf")
+    roost(*words, "-C", cluster.config)
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from http_wire import Http1, Http2
 from jmap import URN, USING
 from jmap_push import CLOSE, PING, PONG, TEXT, EventSource, WebSocket, state_of
 from roost import reload, wait_for
-from tools import roost, write_admin_config
+from tools import roost
 
 PATH = "/jmap/eventsource?types=Email&closeafter=no&ping=0"
 
@@ -161,10 +161,9 @@ def test_the_streams_of_a_user_are_limited(user):
 
 
 @pytest.mark.parametrize("command", ["disable", "rename", "delete"])
-def test_streams_end_with_their_user(jmap_cluster, user, tmp_path, command):
-    write_admin_config(tmp_path / "admin.conf", jmap_cluster.mupdate_port)
+def test_streams_end_with_their_user(jmap_cluster, user, command):
     with EventSource(user) as events, WebSocket(user) as ws:
-        roost("user", command, user.name, *([user.name + "x"] if command == "rename" else []), "-C", str(tmp_path / "admin.conf"))
+        roost("user", command, user.name, *([user.name + "x"] if command == "rename" else []), "-C", jmap_cluster.config)
         assert ws.close_status() == 1008
         events.response.read()
 

@@ -1,0 +1,15 @@
+/* dav_handlers.h - the methods of DAV, and the calls that backend/dav adds to those of JMAP. */
+#ifndef ROOST_BACKEND_DAV_HANDLERS_H
+#define ROOST_BACKEND_DAV_HANDLERS_H
+
+#include "dav_request.h"
+
+dav_handler dav_get, dav_put, dav_delete, dav_copy_or_move;
+/* properties/ and reports/. dav_mkcol() is also for MKCALENDAR. */
+dav_handler dav_propfind, dav_proppatch, dav_mkcol, dav_report;
+/* sharing/. A POST to a collection is a request to share it. */
+dav_handler dav_acl, dav_post;
+
+extern const struct jmap_handler dav_calls[];
+
+#endif

@@ -1,0 +1,58 @@
+/* scheduling.h - what a change of an event means for its organizer and attendees (RFC 6638).
+ *
+ * A change yields a job (collection.h), which is journaled with it. The worker in jobs/ takes each message of a job to
+ * its recipient: to schedule_receive() at the master of a local user, and by mail to anyone else. Everything here runs
+ * on a task's thread. Tasks that receive or record run as the owner of ROOT. */
+#ifndef ROOST_BACKEND_DAV_SCHEDULING_H
+#define ROOST_BACKEND_DAV_SCHEDULING_H
+
+#include "collection.h"
+#include "schedule_job.h"
+
+struct backend;
+
+/* A PUT or DELETE in a plain calendar. The caller holds the lock of its tree. */
+struct schedule_change {
+	const struct collection *calendar;
+	const struct resource *old; /* NULL: it is new */
+	struct vcomponent *object;  /* the new data, examined; NULL: OLD is deleted. It may be changed */
+	int64_t now;
+	bool merges_replies; /* If-Schedule-Tag-Match has been given, and holds */
+	bool is_silent;      /* Schedule-Reply: F */
+
+	/* The result, in the task's arena. */
+	bool has_changed_object;
+	struct bytes schedule_tag; /* empty: it is no scheduling object */
+	struct bytes job;          /* empty: nothing has to be sent */
+	struct dav_refusal refusal;
+};
+/* It is cheap if neither version has an organizer. False: C has a refusal with its condition, or else E is set. */
+bool schedule_prepare(struct backend *b, struct mail_task *t, struct schedule_change *c, struct mail_error *e);
+
+/* An iTIP message for the user of ROOT. */
+struct schedule_delivery {
+	struct bytes id;     /* of letters and digits; the same in each attempt, so that it takes effect once */
+	struct bytes sender; /* a mail address: that of a local user as the server knows it, or From of a mail */
+	struct bytes text;
+	bool is_from_outside;
+};
+/* Apply it to the user's calendars, and put it into their inbox. A room also answers. A REPLY is accepted only if
+ * SENDER is an invited attendee, and other methods only from the organizer. *STATUS_R is a static SCHEDULE-STATUS, such
+ * as "1.2" or "3.8". False: try again later. It takes the lock of ROOT. */
+bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_delivery *d,
+                      const char **status_r, struct mail_error *e);
+
+struct schedule_outcome {
+	struct bytes recipient;
+	const char *status;
+};
+/* Write the outcomes of JOB into its event as SCHEDULE-STATUS, if it still exists. It takes the lock of ROOT. */
+bool schedule_record(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_job *job,
+                     const struct schedule_outcome *outcomes, size_t count, struct mail_error *e);
+
+/* The busy times of the owner of ROOT within RANGE, from the calendars that count and in which the task's user has
+ * COLLECTION_FREE_BUSY. Errors: LIMIT if a rule is beyond the limits. */
+bool schedule_busy_times(struct backend *b, struct mail_task *t, struct bytes root, struct ical_range range,
+                         struct ical_periods *periods_r, struct mail_error *e);
+
+#endif

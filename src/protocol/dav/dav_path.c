@@ -1,0 +1,1 @@
+#include "dav_path.h"

@@ -1,0 +1,1 @@
+#include "dav_xml.h"

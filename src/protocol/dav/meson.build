@@ -1,0 +1,8 @@
+layer_sources += files(
+  'dav_path.c',
+  'dav_wire.c',
+  'dav_xml.c',
+  'xml_tree.c',
+)
+layer_dirs = ['ical', 'itip', 'vcard', 'vobject']
+layer_deps = [dep_expat, dep_ical, dep_jansson, dep_utf8proc]

@@ -23,6 +23,11 @@ const char *account_state_name(enum account_state state)
 	return state_names[state];
 }
 
+bool account_is_room(const struct account *a)
+{
+	return registry_flag(a->record, "room");
+}
+
 bool accounts_are_kept(struct registry_txn *t)
 {
 	return registry_peek(t, SITE_RECORDS, BYTES_LIT("id")) != NULL;

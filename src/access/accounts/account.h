@@ -48,6 +48,8 @@ bool account_by_name(struct registry_txn *t, const struct config *config, struct
 /* Fill *ACCOUNT_R from a RECORD that registry_list() has found. ID must outlive it. */
 void account_from_record(const char *id, const json_t *record, struct account *account_r);
 const char *account_state_name(enum account_state state);
+/* A room accepts invitations automatically while it is free. The mark is the flag "room" in its account's record. */
+bool account_is_room(const struct account *a);
 /* A random id, also for other things than accounts. */
 void account_new_id(char id[ACCOUNT_ID_LENGTH + 1]);
 

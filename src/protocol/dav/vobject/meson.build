@@ -1,2 +1,6 @@
 layer_sources += files(
+  'text_match.c',
+  'vobject.c',
+  'vobject_read.c',
+  'vobject_write.c',
 )

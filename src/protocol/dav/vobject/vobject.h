@@ -13,7 +13,8 @@
 #define VOBJECT_MAX_DEPTH 8
 #define VOBJECT_MAX_ITEMS 200000 /* lines and parameters of one object */
 
-/* A parameter with several values appears once for each. The value has no quotes, and RFC 6868 is undone. */
+/* A parameter with several values appears once for each. The value has no quotes, and RFC 6868 is undone. A
+ * nameless parameter gets the name ENCODING or TYPE. A quoted-printable value loses only its soft line breaks. */
 struct vparameter {
 	struct bytes name, value;
 	struct vparameter *next;
@@ -25,7 +26,11 @@ struct vproperty {
 	struct vparameter *parameters;
 	struct bytes value; /* unfolded, but still escaped */
 	struct vproperty *next;
-	struct bytes source; /* private: the line as it was read; empty after a change */
+	/* Private members follow. */
+	struct bytes source; /* the line as it was read; empty after a change */
+	struct vproperty *previous;
+	struct vparameter *last_parameter;
+	size_t children_before; /* components that precede it in the text */
 };
 
 struct vcomponent {
@@ -33,6 +38,9 @@ struct vcomponent {
 	struct vproperty *properties;
 	struct vcomponent *children, *next, *parent;
 	/* Private members follow. */
+	struct bytes begin, end; /* these lines as they were read */
+	struct vproperty *last_property;
+	struct vcomponent *last_child, *previous;
 };
 
 /* Read the next top-level component from *TEXT, into A, and advance *TEXT. NULL with WHY (FAULT_CLIENT, which names the
@@ -61,10 +69,11 @@ struct bytes vobject_escape(struct bytes text, struct arena *a);
 /* Take the part of *VALUE before the next SEPARATOR that is not escaped. False: the last part has been taken. */
 bool vobject_split(struct bytes *value, uint8_t separator, struct bytes *part_r);
 
-/* ---- changing. Names and values are borrowed; a value is escaped already, and cannot add a line ---- */
+/* ---- changing. Names and values are borrowed; a value is escaped already, and cannot add a line. Change the
+ * lists only through these functions. A removed item keeps its NEXT until it is added again ---- */
 
 struct vcomponent *vcomponent_new(const char *name, struct arena *a);
-/* Deep copies, which belong to no component. */
+/* Deep copies, which belong to no component. They borrow the same names and values. */
 struct vcomponent *vcomponent_copy(const struct vcomponent *c, struct arena *a);
 struct vproperty *vproperty_copy(const struct vproperty *p, struct arena *a);
 void vobject_add_child(struct vcomponent *c, struct vcomponent *child);

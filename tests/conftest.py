@@ -15,6 +15,7 @@ import pytest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 
 import scratch  # noqa: E402
+from dav import ann, bob, dav_cluster, new_dav_user  # noqa: E402, F401
 from fixtures import backend, c, fronted, m, murder, port, session, team  # noqa: E402, F401
 from jmap import jmap_cluster, new_user, user  # noqa: E402, F401
 

@@ -225,7 +225,7 @@ class JmapCluster(Murder):
 
 @pytest.fixture(scope="session")
 def jmap_cluster():
-    cluster = JmapCluster().start()
+    cluster = JmapCluster(defaultdomain="example.org").start()
     yield cluster
     cluster.stop()
 

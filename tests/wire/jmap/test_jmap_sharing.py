@@ -61,9 +61,10 @@ def test_the_session_and_principals(user, other):
     assert session["capabilities"][URN + "principals"] == session["capabilities"][SHARE] == own[SHARE] == {}
     assert own[URN + "principals:owner"] == {"accountIdForPrincipal": user.account, "principalId": me}
     got = user.call("Principal/get", ids=[me, other.account, "0" * 32, "N6e6f626f6479", "N00"])
-    plain = {"type": "individual", "description": None, "email": None, "timeZone": None, "capabilities": {}}
+    plain = {"type": "individual", "description": None, "timeZone": None, "capabilities": {}}
     assert list(got["list"][0].pop("accounts")) == [user.account]
-    assert got["list"] == [{**plain, "id": me, "name": user.name}, {**plain, "id": other.account, "name": other.name, "accounts": None}]
+    assert got["list"] == [{**plain, "id": me, "name": user.name, "email": f"{user.name}@example.org"},
+                           {**plain, "id": other.account, "name": other.name, "email": f"{other.name}@example.org", "accounts": None}]
     assert len(got["notFound"]) == 3 and find(user, accountIds=[other.account]) == []
     other.imap(f"SETACL INBOX {user.name} lr")
     account = user.session()["accounts"][other.account]
@@ -130,7 +131,8 @@ def test_notifications_reach_another_server(user, other):
     state = other.call("ShareNotification/get")["state"]
     made = call(user, "Mailbox/set", create={key: {"name": key, "shareWith": {other.account: READ}} for key in "AB"})["created"]
     a, b = notifications(other, 2)
-    assert a == {"id": a["id"], "created": a["created"], "changedBy": {"name": user.name, "email": None, "principalId": user.account}, "objectType": "Mailbox",
+    assert a == {"id": a["id"], "created": a["created"], "changedBy": {"name": user.name, "email": f"{user.name}@example.org", "principalId": user.account},
+                 "objectType": "Mailbox",
                  "objectAccountId": user.account, "objectId": made["A"]["id"], "name": "A", "oldRights": None, "newRights": READ}
     assert sorted(other.call("ShareNotification/changes", sinceState=state)["created"]) == sorted([a["id"], b["id"]])
     for condition, count in [({"after": a["created"], "before": None}, 2), ({"before": a["created"]}, 0), ({"objectType": "Calendar"}, 0),

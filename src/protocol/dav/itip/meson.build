@@ -1,2 +1,3 @@
 layer_sources += files(
+  'schedule_job.c',
 )

@@ -9,6 +9,7 @@ struct schedule_message {
 	struct bytes text;              /* a VCALENDAR with a METHOD */
 	const struct bytes *recipients; /* mail addresses, without "mailto:" */
 	size_t recipient_count;
+	bool is_local_only; /* it only shows other attendees' answers, and is never sent by mail */
 };
 
 struct schedule_job {

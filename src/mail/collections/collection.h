@@ -126,7 +126,8 @@ struct collection_lock *collection_lock(struct mail_task *t, struct bytes root);
 void collection_unlock(struct collection_lock **lock);
 
 /* A *job* is work that a change causes, such as sending invitations. It is a message that is added in the same journal
- * entry as the change, and is no resource. It has \Deleted, so mailbox.deleted tells whether there may be any. */
+ * entry as the change, and is no resource. It has \Deleted, so mailbox.deleted shows whether there may be any, and the
+ * mark of calendar_job.h. */
 struct resource_put {
 	const struct collection *collection;
 	struct bytes name, data;

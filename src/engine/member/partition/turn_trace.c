@@ -5,6 +5,7 @@
  * message is read: the work grows with the ranges of the answer, and is a small part of what the change took. */
 #include "turn_trace.h"
 
+#include "calendar_job.h"
 #include "clock.h"
 #include "hidden_names.h"
 #include "intent_effect.h"
@@ -52,11 +53,13 @@ static struct trace_line line_about(const struct turn_tracer *t, enum trace_kind
 	return l;
 }
 
-/* The outbox and JMAP's hidden mailboxes hold no mail of the user. */
+/* The outboxes and JMAP's hidden mailboxes hold no mail of the user. */
 static bool has_traced_messages(struct turn_tracer *t, struct bytes name)
 {
 	if (bytes_ends(name, hidden_suffix(HIDDEN_UPLOADS)) || bytes_ends(name, hidden_suffix(HIDDEN_SUBMISSIONS)))
 		return !hidden_is_mailbox(name, mailbox_before(t, 0, name).acl);
+	if (bytes_ends(name, BYTES_LIT(CALENDAR_OUTBOX_SUFFIX)))
+		return mailbox_is_mail(mailbox_before(t, 0, name).acl);
 	return !bytes_equal_str(name, OUTBOX_NAME);
 }
 

@@ -198,6 +198,8 @@ struct append_target {
 	/* Not NULL: this is done instead, and MAILBOX only remembers the OP_ID. The result is that of the first filing
 	 * that cannot be; or CONFLICT: another delivery has remembered the same since, run the scripts again. */
 	const struct append_decision *decision;
+	/* Not NULL: this also gets the message if MAILBOX's recipient gets it now. Its failure changes nothing else. */
+	struct append_target *extra;
 
 	/* answered: */
 	enum store_result result; /* OK, NO_MAILBOX, LIMIT, OVER_QUOTA */

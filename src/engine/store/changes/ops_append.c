@@ -247,6 +247,18 @@ static enum store_result prepare_decision(struct store_turn *turn, const struct 
 	return result;
 }
 
+/* They come last, so that they take nobody's quota. False: the store has failed. */
+static bool prepare_extras(struct store_turn *turn, const struct intent_append *in, struct appending *p)
+{
+	for (const struct append_target *t = in->targets; t < in->targets + in->target_count; t++) {
+		if (t->extra != NULL && t->result == STORE_OK && !t->was_done &&
+		    !repeats_jobs(p, &t->extra->attributes) &&
+		    prepare_target(turn, in, t->extra, false, p) == STORE_FAILED)
+			return false;
+	}
+	return true;
+}
+
 /* The messages are there: who brought them has seen them, if he says so. Where the master dies before this is written
  * he has not. */
 static enum store_result note_seen(struct store_turn *turn, struct appending *p)
@@ -288,8 +300,8 @@ static void make_room_for_targets(const struct intent_append *in, struct appendi
 {
 	size_t deliveries = in->target_count;
 
-	for (size_t i = 0; i < in->target_count; i++)
-		deliveries += in->targets[i].decision != NULL ? in->targets[i].decision->filing_count : 0;
+	for (const struct append_target *t = in->targets; t < in->targets + in->target_count; t++)
+		deliveries += (t->decision != NULL ? t->decision->filing_count : 0) + (t->extra != NULL);
 	p->e.append.deliveries = arena_array(&p->a, deliveries, sizeof(*p->e.append.deliveries));
 	p->e.append.decisions = arena_array(&p->a, in->target_count, sizeof(*p->e.append.decisions));
 }
@@ -343,7 +355,9 @@ static enum store_result run_append(struct store_turn *turn, struct intent *inte
 		result = STORE_OK;
 	else if (in->target_count > 0)
 		result = in->targets[0].result;
-	if (p.e.count > 0 || p.e.append.decision_count > 0)
+	if (!prepare_extras(turn, in, &p))
+		result = STORE_FAILED;
+	else if (p.e.count > 0 || p.e.append.decision_count > 0)
 		result = write_appended(turn, &p);
 	arena_fini(&p.a);
 	return result;
@@ -363,6 +377,8 @@ static uint64_t cost_of_target(const struct append_target *t)
 	                (t->keyword_count > 0 ? KEYWORDS_COST + keywords_cost_of_names(t->keywords, t->keyword_count)
 	                                      : 0);
 
+	if (t->extra != NULL)
+		cost += cost_of_target(t->extra);
 	for (size_t i = 0; d != NULL && i < d->filing_count; i++)
 		cost += cost_of_target(&d->filings[i]);
 	return d == NULL ? cost : cost + d->memory_count * MEMORY_COST;

@@ -176,6 +176,13 @@ static enum store_result check_free(struct store_turn *turn, const struct intent
 #define UNDELETION_COST (1u << 20)
 #define FLAG_CHANGE_COST 64
 
+static bool add_deleted_uid(void *uids, const struct message *m)
+{
+	if ((m->flags & IMAP_FLAG_DELETED) != 0)
+		uid_list_add(uids, m->uid);
+	return true;
+}
+
 /* Waiting mail must not be sent after an undeletion. The outbox withholds what is flagged, as after a salvage. The
  * flags come before the rename and are harmless without it. */
 static enum store_result flag_undeleted_submissions(struct store_turn *turn, const struct rename_pair *pair,
@@ -186,6 +193,7 @@ static enum store_result flag_undeleted_submissions(struct store_turn *turn, con
 		.op = INTENT_STORE,
 		.store = { .uids = &all, .uid_count = 1, .how = INTENT_FLAGS_ADD, .flags = IMAP_FLAG_FLAGGED }
 	};
+	struct uid_list jobs = { .a = a };
 	const struct intent *operation = turn->operation;
 	struct intent_answer ignored = { 0 };
 	enum store_result result;
@@ -195,8 +203,16 @@ static enum store_result flag_undeleted_submissions(struct store_turn *turn, con
 	    names_is_deleted(pair->to, NULL, NULL))
 		return STORE_OK;
 	result = find_mailbox(turn, pair->from, &m);
-	if (result != STORE_OK || m.exists == 0 || mailbox_type_of(m.acl) != HIDDEN_SUBMISSIONS)
+	if (result != STORE_OK || m.exists == 0)
 		return result;
+	if (mailbox_type_of(m.acl) == MAILBOX_CALENDAR && m.deleted > 0) {
+		if (!index_each(turn->txn, m.id, NULL, 0, true, add_deleted_uid, &jobs))
+			return STORE_FAILED;
+		flag.store.uids = jobs.at;
+		flag.store.uid_count = jobs.count;
+	} else if (mailbox_type_of(m.acl) != HIDDEN_SUBMISSIONS) {
+		return STORE_OK;
+	}
 	result = turn_reserve(turn, UNDELETION_COST + FLAG_CHANGE_COST * (uint64_t)m.exists);
 	if (result != STORE_OK)
 		return result;

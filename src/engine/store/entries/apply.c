@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "calendar_job.h"
 #include "entry_event.h"
 #include "entry_row.h"
 #include "imap_flags.h"
@@ -111,7 +112,7 @@ enum kv_result apply_remove_messages(struct kv_txn *t, struct mailbox *m, const 
 	return r;
 }
 
-enum kv_result apply_given(struct kv_txn *t, const struct entry *e)
+enum kv_result apply_given(struct kv_txn *t, const struct entry *e, struct store_changes *changes)
 {
 	const struct entry_row *row = entry_row(e->type);
 	enum kv_result r = KV_OK;
@@ -122,6 +123,8 @@ enum kv_result apply_given(struct kv_txn *t, const struct entry *e)
 		mailbox_id_t mailbox;
 
 		r = row->made(e, g->at, &mailbox, &of.uid) ? index_put_attribute(t, mailbox, &of, true) : KV_FAILED;
+		if (r == KV_OK && calendar_job_is_mark(g->user, g->name))
+			changes_note(changes, mailbox, STORE_CHANGE_EVENTS);
 	}
 	return r;
 }

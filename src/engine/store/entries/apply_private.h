@@ -16,6 +16,6 @@ enum kv_result apply_add_message(struct kv_txn *t, struct mailbox *m, const stru
 enum kv_result apply_remove_messages(struct kv_txn *t, struct mailbox *m, const uint32_t *uids, size_t count,
                                      const modseq_t *modseq, const int64_t *kept, struct store_changes *changes);
 /* Set the attributes that come with what E makes. A message's modseq is that with which it comes. */
-enum kv_result apply_given(struct kv_txn *t, const struct entry *e);
+enum kv_result apply_given(struct kv_txn *t, const struct entry *e, struct store_changes *changes);
 
 #endif

@@ -154,7 +154,7 @@ static enum kv_result apply_append(struct kv_txn *t, const struct entry *e, stru
 		changes_note(changes, d->mailbox, STORE_CHANGE_MESSAGES);
 	}
 	if (r == KV_OK)
-		r = apply_given(t, e);
+		r = apply_given(t, e, changes);
 	return r == KV_OK ? expire_deliveries(t, e) : r;
 }
 

@@ -165,7 +165,7 @@ static enum kv_result apply_copy(struct kv_txn *t, const struct entry *e, struct
 	if (r == KV_OK)
 		r = index_put_mailbox(t, &m);
 	if (r == KV_OK)
-		r = apply_given(t, e);
+		r = apply_given(t, e, changes);
 	changes_note(changes, e->mailbox, STORE_CHANGE_MESSAGES);
 	return r == KV_OK && e->copy.source != 0 ? apply_leaving(t, e, a, changes) : r;
 }

@@ -56,7 +56,7 @@ static enum kv_result apply_create(struct kv_txn *t, const struct entry *e, stru
 		r = index_meta(t, "uidvalidity", &last);
 	if (r == KV_OK && e->create.uidvalidity > last)
 		r = index_put_meta(t, "uidvalidity", e->create.uidvalidity);
-	return r == KV_OK ? apply_given(t, e) : r;
+	return r == KV_OK ? apply_given(t, e, changes) : r;
 }
 
 static bool salvage_create(struct salvage *s, const struct entry *e, struct fault *why)

@@ -112,7 +112,8 @@ static bool compare_new_mail(struct salvage *s, const struct mail *m, struct fau
 		item->flags |= IMAP_FLAG_FLAGGED; /* it must stay until its jobs have come */
 		item->op_id = BYTES_NONE;         /* the master may have had it, with another recipient's jobs */
 	}
-	if (mailbox_type_of(item->acl) == MAILBOX_JMAP_SUBMISSIONS)
+	if (mailbox_type_of(item->acl) == MAILBOX_JMAP_SUBMISSIONS ||
+	    (mailbox_type_of(item->acl) == MAILBOX_CALENDAR && (m->flags & IMAP_FLAG_DELETED) != 0))
 		item->flags |= IMAP_FLAG_FLAGGED; /* it must not be sent: the master may have had it, too */
 	if (body == NULL)
 		return s->before.body(s->before.arg, m->body, item) ||

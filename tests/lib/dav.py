@@ -257,7 +257,7 @@ def grant(cluster, path, identifier, rights):
 def wire_target(path):
     """A struct dav_target as dav_head_write() has it, for a path with plain names in its owner's home."""
     kind, owner, segment, resource = re.fullmatch(r"/dav/(\w+)/user/([^/]+)/([^/]*)/?(.*)", path).groups()
-    return {"level": bool(segment) + bool(resource), "type": 1 if kind == "calendars" else 2, "href": path.removesuffix(resource),
+    return {"level": bool(segment) + bool(resource), "isCalendar": kind == "calendars", "href": path.removesuffix(resource),
             "mailbox": f"user.{owner}.#{kind}.{segment}".rstrip("."), "resource": urllib.parse.unquote(resource), "isInGuestHome": False}
 
 

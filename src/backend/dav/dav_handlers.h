@@ -10,6 +10,11 @@ dav_handler dav_propfind, dav_proppatch, dav_mkcol, dav_report;
 /* sharing/. A POST to a collection is a request to share it. */
 dav_handler dav_acl, dav_post;
 
+/* Run HANDLER, and give C its response in the form of DAV_CALL. The request has no head yet. */
+bool dav_run(struct jmap_call *c, dav_handler *handler);
+/* Respond with all of C as one file. */
+bool dav_send_collection(struct dav_request *r, const struct collection *c);
+
 extern const struct jmap_handler dav_calls[];
 
 #endif

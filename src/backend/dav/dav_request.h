@@ -4,6 +4,7 @@
 #define ROOST_BACKEND_DAV_REQUEST_H
 
 #include "collection.h"
+#include "dav_condition.h"
 #include "dav_limits.h"
 #include "dav_wire.h"
 #include "jmap_call.h"
@@ -38,8 +39,17 @@ bool dav_read_depth(struct dav_request *r, unsigned *depth);
 bool dav_read_xml(struct dav_request *r, const struct xml_node **root_r);
 /* Check that the user has all RIGHTS in C. PRIVILEGE, such as "D:read", is named in the refusal. */
 bool dav_require(struct dav_request *r, const struct collection *c, acl_rights_t rights, const char *privilege);
+/* The target, which is a resource; 404 if there is none. */
+bool dav_find_resource(struct dav_request *r, struct resource **resource_r);
+/* Check that the user may see RESOURCE completely, and so may change it. */
+bool dav_check_unmasked(struct dav_request *r, const struct collection *c, const struct resource *resource);
+/* Check the conditions of the request. RESOURCE is NULL if it does not exist. */
+bool dav_check_state(struct dav_request *r, const struct dav_state *state);
+struct dav_state dav_state_of(const struct collection *c, const struct resource *resource);
 
 void dav_set_field(struct dav_request *r, const char *name, struct bytes value);
+/* The same with TAG in quotes, unless it is empty. */
+void dav_set_tag(struct dav_request *r, const char *name, struct bytes tag);
 /* Set the status. TYPE is that of r->out, or NULL if it is empty. Returns true. */
 bool dav_respond(struct dav_request *r, unsigned status, const char *type);
 /* Replace the response with an error. CONDITION is as for dav_add_error(). All return false. */

@@ -20,7 +20,7 @@ json_t *jmap_keep(struct jmap_call *c, json_t *value)
 	return value;
 }
 
-bool jmap_charge(struct jmap_call *c, enum jmap_memory use, size_t bytes)
+bool jmap_try_charge(struct jmap_call *c, enum jmap_memory use, size_t bytes)
 {
 	struct inflight *budget = &c->backend->mail.inflight;
 	struct inflight_user *user;
@@ -34,7 +34,12 @@ bool jmap_charge(struct jmap_call *c, enum jmap_memory use, size_t bytes)
 	inflight_user_release(budget, &user);
 	if (fits)
 		c->charged[use] = bytes;
-	return fits || jmap_fail(c, "serverUnavailable", "%s", c->share.refusal);
+	return fits;
+}
+
+bool jmap_charge(struct jmap_call *c, enum jmap_memory use, size_t bytes)
+{
+	return jmap_try_charge(c, use, bytes) || jmap_fail(c, "serverUnavailable", "%s", c->share.refusal);
 }
 
 /* ---- responses ---- */

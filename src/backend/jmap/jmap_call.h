@@ -80,6 +80,8 @@ json_t *jmap_keep(struct jmap_call *c, json_t *value);
 /* Count BYTES against the user's share of max_inflight. The largest number for each USE is held until the call ends.
  * False: there is no room, and the call has failed. */
 bool jmap_charge(struct jmap_call *c, enum jmap_memory use, size_t bytes);
+/* The same, but the call does not fail. */
+bool jmap_try_charge(struct jmap_call *c, enum jmap_memory use, size_t bytes);
 
 /* ---- arguments; false: the call has failed with invalidArguments. A missing or null one leaves *VALUE unchanged ----
  */
@@ -119,6 +121,7 @@ struct jmap_place {
 	unsigned action; /* below JMAP_MAX_ACTIONS */
 };
 
+struct operation_id jmap_operation(const struct jmap_call *c, struct jmap_place place);
 /* A step (mail_task.h) in the call's arena, with the operation id of PLACE and with is_repeated set. */
 struct mail_step *jmap_step(struct jmap_call *c, struct jmap_place place, mail_step_fn *start, void *arg);
 /* Run one such step. NULL: jmap_refuse_with() has been called with its error. */

@@ -6,7 +6,7 @@
 
 #include "jmap_call.h"
 
-static struct operation_id operation_of_place(const struct jmap_call *c, struct jmap_place place)
+struct operation_id jmap_operation(const struct jmap_call *c, struct jmap_place place)
 {
 	struct operation_id id = { .number = c->head.number,
 		                   .command = (uint32_t)entry_hash(bytes_of(c->head.method)) };
@@ -20,7 +20,7 @@ static struct operation_id operation_of_place(const struct jmap_call *c, struct 
 
 static bool was_done_in(struct jmap_call *c, struct store_view *v, struct jmap_place place)
 {
-	const struct operation_id id = operation_of_place(c, place);
+	const struct operation_id id = jmap_operation(c, place);
 	enum operation_state state;
 	struct mail_error e = { .code = MAIL_FAULT };
 
@@ -56,7 +56,7 @@ bool jmap_has_begun(struct jmap_call *c, unsigned objects)
 
 void jmap_place_key(const struct jmap_call *c, struct jmap_place place, uint8_t key_r[SESSION_ID_SIZE])
 {
-	const struct operation_id id = operation_of_place(c, place);
+	const struct operation_id id = jmap_operation(c, place);
 	struct buffer source = { 0 };
 
 	buffer_add(&source, bytes_make(id.session, sizeof(id.session)));
@@ -77,7 +77,7 @@ struct mail_step *jmap_step(struct jmap_call *c, struct jmap_place place, mail_s
 
 	s->start = start;
 	s->arg = arg;
-	s->operation = operation_of_place(c, place);
+	s->operation = jmap_operation(c, place);
 	s->is_repeated = jmap_was_done(c, place);
 	return s;
 }

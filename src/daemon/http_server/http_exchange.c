@@ -251,7 +251,7 @@ static void add_standard_fields(struct http_exchange *x, unsigned status)
 {
 	char date[UTC_TEXT];
 
-	utc_text(clock_wall_s(), "%a, %d %b %Y %H:%M:%S GMT", date);
+	utc_text(clock_wall_s(), UTC_IN_HTTP, date);
 	add_default_field(x, "Date", date);
 	add_default_field(x, "Cache-Control", "no-store");
 	add_default_field(x, "X-Content-Type-Options", "nosniff");

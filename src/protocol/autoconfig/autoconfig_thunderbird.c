@@ -27,7 +27,7 @@ void autoconfig_write_thunderbird(const struct public_site *site, struct bytes d
 	const struct bytes title = domain.n > 0 ? domain : site->name;
 
 	buffer_add_str(to, XML_DECLARATION "<clientConfig version=\"1.1\">\n  <emailProvider id=\"");
-	xml_add_text(to, title);
+	xml_add_single_line(to, title);
 	buffer_add_str(to, "\">\n");
 	xml_add_element(to, 2, "domain", domain.n > 0 ? domain : BYTES_LIT("%EMAILDOMAIN%"));
 	xml_add_element(to, 2, "displayName", title);

@@ -5,7 +5,7 @@
 
 #include "utf8.h"
 
-void xml_add_text(struct buffer *to, struct bytes text)
+void xml_add_single_line(struct buffer *to, struct bytes text)
 {
 	while (text.n > 0) {
 		const size_t n = utf8_valid(text);
@@ -24,7 +24,7 @@ void xml_add_text(struct buffer *to, struct bytes text)
 void xml_add_element(struct buffer *to, int depth, const char *name, struct bytes text)
 {
 	buffer_addf(to, "%*s<%s>", 2 * depth, "", name);
-	xml_add_text(to, text);
+	xml_add_single_line(to, text);
 	buffer_addf(to, "</%s>\n", name);
 }
 

@@ -45,6 +45,8 @@ bool dav_is_collection(struct bytes name, enum mailbox_type *type_r);
 /* The last segment of the path of the collection NAME in its own home, decoded. */
 struct bytes dav_segment_of(struct bytes name, struct arena *a);
 
+/* Append TEXT as an encoded segment of a path, which needs no escapes in XML. */
+void dav_add_segment(struct buffer *to, struct bytes text);
 /* Encoded paths, in A. They end with a slash. */
 struct bytes dav_href_of(const struct names *n, struct bytes home_or_collection, struct arena *a);
 struct bytes dav_guest_href_of(const struct names *n, struct bytes collection, struct bytes guest, struct arena *a);

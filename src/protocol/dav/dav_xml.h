@@ -15,6 +15,8 @@
 
 #define DAV_XML_TYPE "application/xml; charset=utf-8"
 
+/* NULL: it is none of these. */
+const char *dav_prefix_of(const char *ns);
 /* Append the declaration and the start tag of a document, such as "D:multistatus"; and an end tag. */
 void dav_begin_document(struct buffer *to, const char *tag);
 void dav_end_tag(struct buffer *to, const char *tag);

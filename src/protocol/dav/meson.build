@@ -1,5 +1,7 @@
 layer_sources += files(
+  'dav_condition.c',
   'dav_path.c',
+  'dav_propstat.c',
   'dav_wire.c',
   'dav_xml.c',
   'xml_tree.c',

@@ -41,6 +41,9 @@ struct bytes xml_text(const struct xml_node *n);
  * cannot hold, such as controls and malformed UTF-8, becomes U+FFFD. */
 void xml_add_text(struct buffer *to, struct bytes text);
 void xml_add_value(struct buffer *to, struct bytes text);
+/* Append an element that declares its namespace. CONTENT is XML. */
+void xml_add_node(struct buffer *to, const char *ns, const char *name, const struct xml_attribute *attributes,
+                  size_t attribute_count, struct bytes content);
 /* Append the content of N, without its own tags. Each element declares its namespace. */
 void xml_add_content(struct buffer *to, const struct xml_node *n);
 

@@ -7,6 +7,7 @@
 #ifndef ROOST_MAIL_COLLECTIONS_COLLECTION_H
 #define ROOST_MAIL_COLLECTIONS_COLLECTION_H
 
+#include "collection_rights.h"
 #include "dav_path.h"
 #include "dav_xml.h"
 #include "ical.h"
@@ -27,15 +28,8 @@ struct collection {
 	struct bytes sync_token, ctag;
 };
 
-/* Cyrus's rights for scheduling. */
-#define COLLECTION_FREE_BUSY ((acl_rights_t)1 << (12 + 9))
-#define COLLECTION_INVITE ((acl_rights_t)1 << (12 + 8))
-#define COLLECTION_REPLY ((acl_rights_t)1 << (12 + 7))
-/* The rights that sharing gives. */
-#define COLLECTION_READ (ACL_LOOKUP | ACL_READ | COLLECTION_FREE_BUSY)
-#define COLLECTION_WRITE (COLLECTION_READ | ACL_WRITE | ACL_INSERT | ACL_DELETE | ACL_EXPUNGE | ACL_ANNOTATE)
-
-/* Look up a home or a collection, whatever the user's rights are. It does not load the index. Errors: NO_MAILBOX. */
+/* Look up a home or a collection, whatever the user's rights are. It does not load the index. Errors: NO_MAILBOX;
+ * GROUPS_UNKNOWN. */
 bool collection_find(struct mail_task *t, struct bytes name, struct collection *c_r, struct mail_error *e);
 /* All collections in the home of TYPE in the tree ROOT, likewise. */
 bool collection_list(struct mail_task *t, struct bytes root, enum mailbox_type type, struct collection **list_r,
@@ -48,7 +42,7 @@ bool collection_provide(struct mail_task *t, struct bytes root, enum mailbox_typ
  * those of mail_create(). */
 bool collection_create(struct mail_task *t, struct bytes name, struct attribute_changes attributes,
                        const struct operation_id *operation, struct mail_error *e);
-/* It is kept for `roost undelete`, as a folder is. */
+/* It is kept for `roost undelete`, as a folder is. Its jobs move to the outbox. It takes the lock of its tree. */
 bool collection_delete(struct mail_task *t, const struct collection *c, const struct operation_id *operation,
                        struct mail_error *e);
 /* Replace the entries of the ACL if they still are those of C, here and at the directory. Errors: IN_USE. */
@@ -121,7 +115,8 @@ bool collection_changes(struct mail_task *t, const struct collection *c, struct 
 /* ---- changing resources ---- */
 
 /* Whoever changes resources holds the lock of their tree from the first lookup to the commit, which keeps names and
- * UIDs unique. Readers do not wait for it. A task holds at most one. Sets *LOCK to NULL; NULL is allowed. */
+ * UIDs unique. Readers do not wait for it. A task holds at most one, but may take that again. Sets *LOCK to NULL; NULL
+ * is allowed. */
 struct collection_lock *collection_lock(struct mail_task *t, struct bytes root);
 void collection_unlock(struct collection_lock **lock);
 
@@ -154,5 +149,14 @@ bool collection_remove(struct mail_task *t, const struct collection *c, const st
 /* Whether OPERATION has taken effect. If it was a put, *R_R is its resource unless that has changed again. */
 bool collection_was_done(struct mail_task *t, const struct operation_id *operation, bool *was_done_r,
                          struct resource **r_r, struct mail_error *e);
+
+/* ---- jobs ---- */
+
+/* The oldest MAX jobs in C. Only their message and their size are set, and collection_read() returns their text. It
+ * does not load the index. */
+bool collection_jobs(struct mail_task *t, const struct collection *c, size_t max, struct resource_list *list_r,
+                     struct mail_error *e);
+/* Remove JOB. It succeeds also if that is no longer there, and needs no lock. */
+bool collection_end_job(struct mail_task *t, const struct resource *job, struct mail_error *e);
 
 #endif

@@ -1,6 +1,7 @@
 /* acl.c - a walk over "identifier TAB rights TAB" pairs, on which everything else is built. */
 #include "acl.h"
 
+#include "acl_match.h"
 #include "names.h"
 #include "user_name.h"
 
@@ -178,13 +179,11 @@ static bool is_for(const struct acl_user *user, struct bytes who, bool is_denial
 	return is;
 }
 
-acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool is_owner)
+acl_rights_t acl_granted(struct bytes acl, const struct acl_user *user)
 {
 	acl_rights_t has = 0, lacks = 0, rights;
 	struct bytes who;
 
-	if (!mailbox_is_mail(acl))
-		return 0;
 	while (acl_next(&acl, &who, &rights)) {
 		if (!is_for(user, without_minus(who), bytes_starts(who, BYTES_LIT("-"))))
 			continue;
@@ -193,26 +192,31 @@ acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool i
 		else
 			has |= rights;
 	}
-	has &= ~lacks & ACL_ALL;
-	if (is_owner)
-		has |= ACL_OWNER;
-	return has;
+	return has & ~lacks;
+}
+
+acl_rights_t acl_rights_of(struct bytes acl, const struct acl_user *user, bool is_owner)
+{
+	return mailbox_is_mail(acl) ? (acl_granted(acl, user) & ACL_ALL) | (is_owner ? ACL_OWNER : 0) : 0;
+}
+
+bool acl_groups_matter(struct bytes acl, acl_rights_t has, acl_rights_t mask)
+{
+	acl_rights_t rights;
+	struct bytes who;
+
+	while (acl_next(&acl, &who, &rights)) {
+		if (acl_is_group(who) && (rights & mask & (who.p[0] == '-' ? has : ~has)) != 0)
+			return true;
+	}
+	return false;
 }
 
 bool acl_depends_on_groups(struct bytes acl, const struct acl_user *user, bool is_owner)
 {
 	const struct acl_user alone = { user->name, user->config, NULL };
-	const acl_rights_t has = acl_rights_of(acl, &alone, is_owner);
-	acl_rights_t rights;
-	struct bytes who;
 
-	if (!mailbox_is_mail(acl))
-		return false;
-	while (acl_next(&acl, &who, &rights)) {
-		if (acl_is_group(who) && (rights & ACL_ALL & (who.p[0] == '-' ? has : ~has)) != 0)
-			return true;
-	}
-	return false;
+	return mailbox_is_mail(acl) && acl_groups_matter(acl, acl_rights_of(acl, &alone, is_owner), ACL_ALL);
 }
 
 acl_rights_t acl_effective(struct bytes acl, struct bytes user, bool is_owner)

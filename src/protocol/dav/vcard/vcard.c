@@ -1,0 +1,151 @@
+/* vcard.c - checks cards, and splits files of them. */
+#include "vcard.h"
+
+#include <xxhash.h>
+
+#include "dav_limits.h"
+#include "mime_syntax.h"
+#include "utf8.h"
+#include "vcard_line.h"
+
+static bool is_card_text(struct bytes text)
+{
+	for (size_t n; text.n > 0; text = bytes_from(text, n)) {
+		n = 0;
+		while (n < text.n && text.p[n] > 0 && text.p[n] < 0x80)
+			n++;
+		if (n == 0 && (text.p[0] == 0 || (n = utf8_valid(text)) == 0))
+			return false;
+	}
+	return true;
+}
+
+static bool is_card_line_valid(const struct vproperty *p)
+{
+	for (const struct vparameter *at = p->parameters; at != NULL; at = at->next) {
+		if (!is_card_text(at->value))
+			return false;
+	}
+	return is_card_text(p->value);
+}
+
+bool vcard_examine(const struct vcomponent *card, struct resource_facts *facts_r, struct dav_refusal *refusal_r)
+{
+	const struct bytes version = bytes_trim(vobject_value(card, "VERSION")), uid = vobject_value(card, "UID");
+	struct fault *why = &refusal_r->why;
+
+	*facts_r = (struct resource_facts){ .kind = RESOURCE_CARD, .first = INT64_MIN, .last = INT64_MAX };
+	if (uid.n <= DAV_MAX_UID_BYTES)
+		facts_r->uid = uid;
+	refusal_r->condition = "<A:supported-address-data/>";
+	if (!vcomponent_is(card, "VCARD"))
+		return fault_set(why, FAULT_CLIENT, "an address book holds only vCards");
+	if (version.n > 0 && !bytes_equal_str(version, "3.0") && !bytes_equal_str(version, "4.0"))
+		return fault_set(why, FAULT_CLIENT, "the VERSION of a card must be 3.0 or 4.0");
+	refusal_r->condition = "<A:valid-address-data/>";
+	if (card->children != NULL)
+		return fault_set(why, FAULT_CLIENT, "a card cannot contain another component");
+	if (uid.n > DAV_MAX_UID_BYTES)
+		return fault_set(why, FAULT_CLIENT, "the UID has %zu bytes (limit: %d)", uid.n, DAV_MAX_UID_BYTES);
+	for (const struct vproperty *p = card->properties; p != NULL; p = p->next) {
+		if (!is_card_line_valid(p))
+			return fault_set(why, FAULT_CLIENT, "the property %.*s is not text in UTF-8",
+			                 BYTES_FMT(bytes_sub(p->name, 0, 60)));
+	}
+	return true;
+}
+
+/* ---- files ---- */
+
+/* NULL: FILE is not in UTF-16. Without a byte order mark, the first character is taken to be ASCII. */
+static const char *wide_charset_of(struct bytes file)
+{
+	if (file.n < 2)
+		return NULL;
+	if (bytes_starts(file, BYTES_LIT("\xfe\xff")) || file.p[0] == 0)
+		return "UTF-16BE";
+	return bytes_starts(file, BYTES_LIT("\xff\xfe")) || file.p[1] == 0 ? "UTF-16LE" : NULL;
+}
+
+/* The UID depends on the content, so that a second import of the file adds nothing. */
+static void add_derived_uid(struct vcomponent *card, struct arena *a)
+{
+	struct buffer text = { 0 };
+	XXH128_hash_t hash;
+
+	vobject_write(&text, card);
+	hash = XXH3_128bits(text.p, text.n);
+	buffer_fini(&text);
+	(void)vobject_set(card, "UID",
+	                  bytes_of(arena_printf(a, "%016llx%016llx", (unsigned long long)hash.high64,
+	                                        (unsigned long long)hash.low64)),
+	                  a);
+}
+
+static void write_imported_card(struct vcomponent *card, struct arena *a, struct buffer *to)
+{
+	const enum vcard_version version = vcard_version_of(card);
+
+	/* In 2.1 an AGENT is a nested card, and later versions have it as text. */
+	for (struct vproperty *agent = vobject_property(card, "AGENT"); card->children != NULL;) {
+		struct vcomponent *nested = card->children;
+
+		while (agent != NULL && agent->value.n > 0)
+			agent = vproperty_next_like(agent);
+		vobject_remove_child(card, nested);
+		buffer_clear(to);
+		vobject_write(to, nested);
+		if (agent != NULL)
+			vproperty_set_value(agent, vobject_escape(vcard_clean(vcard_keep(to, a), a), a));
+	}
+	vcard_convert(card, version == VCARD_4 ? VCARD_4 : VCARD_3, a);
+	if (vobject_value(card, "UID").n == 0)
+		add_derived_uid(card, a);
+	buffer_clear(to);
+	vobject_write(to, card);
+}
+
+/* With FN NULL it only checks the text. */
+static bool each_card_of_file(struct bytes text, bool (*fn)(void *arg, struct bytes resource), void *arg,
+                              struct fault *why)
+{
+	struct buffer resource = { 0 };
+	bool continues = true;
+
+	why->kind = FAULT_NONE;
+	for (size_t count = 0; continues; count++) {
+		struct arena a = { 0 };
+		struct vcomponent *card = vobject_next(&text, &a, why);
+
+		if (card == NULL) {
+			continues = false;
+			if (why->kind != FAULT_NONE)
+				(void)fault_context(why, "card %zu", count + 1);
+			else if (count == 0)
+				(void)fault_set(why, FAULT_CLIENT, "the file has no cards");
+		} else if (!vcomponent_is(card, "VCARD")) {
+			continues = fault_set(why, FAULT_CLIENT, "item %zu of the file is not a vCard", count + 1);
+		} else if (fn != NULL) {
+			write_imported_card(card, &a, &resource);
+			continues = fn(arg, buffer_bytes(&resource));
+		}
+		arena_fini(&a);
+	}
+	buffer_fini(&resource);
+	return why->kind == FAULT_NONE;
+}
+
+bool vcard_split(struct bytes file, bool (*fn)(void *arg, struct bytes resource), void *arg, struct fault *why)
+{
+	const char *charset = wide_charset_of(file);
+	struct buffer converted = { 0 };
+	bool ok;
+
+	if (charset != NULL) {
+		(void)charset_to_utf8(bytes_of(charset), file, &converted);
+		file = buffer_bytes(&converted);
+	}
+	ok = each_card_of_file(file, NULL, NULL, why) && each_card_of_file(file, fn, arg, why);
+	buffer_fini(&converted);
+	return ok;
+}

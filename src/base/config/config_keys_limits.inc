@@ -68,6 +68,8 @@
 	  "Milliseconds after which a client receives a progress report for its command" },
 	{ "mailbox_cache", "B", CONFIG_NUMBER, "64M", 0, 1ull << 40, "B",
 	  "Bytes of memory for recently used mailboxes: lists of UIDs, and what messages are sorted and threaded by; 0: none" },
+	{ "dav_cache", "B", CONFIG_NUMBER, "128M", 0, 1ull << 40, "B",
+	  "Bytes of memory for the indexes of recently used calendars and address books; about 600 for each resource" },
 	{ "jmap_cache", "B", CONFIG_NUMBER, "256M", 0, 1ull << 40, "B",
 	  "Bytes of memory for the emails and threads of accounts that have recently used JMAP; about 250 for each message" },
 	{ "jmap_index_wait_ms", "B", CONFIG_NUMBER, "3000", 0, 20000, "ms",

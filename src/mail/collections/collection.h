@@ -152,8 +152,8 @@ bool collection_was_done(struct mail_task *t, const struct operation_id *operati
 
 /* ---- jobs ---- */
 
-/* The oldest MAX jobs in C. Only their message and their size are set, and collection_read() returns their text. It
- * does not load the index. */
+/* The oldest MAX jobs in C. Only their message, their size and, as their name, the value of their mark are set.
+ * collection_read() returns their text. It does not load the index. */
 bool collection_jobs(struct mail_task *t, const struct collection *c, size_t max, struct resource_list *list_r,
                      struct mail_error *e);
 /* Remove JOB. It succeeds also if that is no longer there, and needs no lock. */

@@ -1,2 +1,16 @@
 layer_sources += files(
+  'collection_changes.c',
+  'collection_find.c',
+  'collection_jobs.c',
+  'collection_lock.c',
+  'collection_mailbox.c',
+  'collection_properties.c',
+  'collection_step.c',
+  'index_cache.c',
+  'resource_index.c',
+  'resource_message.c',
+  'resource_read.c',
+  'resource_write.c',
+  'sync_token.c',
+  'tombstones.c',
 )

@@ -46,5 +46,8 @@ bool mailbox_call_repeat(struct mailbox_call *c, const struct rename_pair *pairs
 
 /* Run ALLOWED, now or later, if the user may create the mailbox NAME. c->target.acl is then its ACL. */
 bool create_check(struct mailbox_call *c, struct bytes name, bool is_rename, mailbox_step_fn *allowed);
+/* A creation is undone if the directory rejects it, and may then have been made again, each as a step of the command.
+ * Returns whether the last step was a creation. The client's next operation id is then that step's, else a new one. */
+bool mailbox_was_created_last(const struct mail_user *u);
 
 #endif

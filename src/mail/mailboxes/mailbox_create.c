@@ -189,9 +189,7 @@ static bool commit_creation(struct mailbox_call *c)
 	return true;
 }
 
-/* A creation is undone if the directory rejects it, and may then have been made again, each as a step of the command.
- * Returns whether the last step was a creation. The client's next operation id is then that step's, else a new one. */
-static bool was_created_last(const struct mail_user *u)
+bool mailbox_was_created_last(const struct mail_user *u)
 {
 	struct operation_id *id = &u->client->operation;
 	enum operation_state state = OPERATION_DONE;
@@ -210,7 +208,7 @@ static bool was_created_last(const struct mail_user *u)
 
 static bool begin_creation(struct mailbox_call *c)
 {
-	if (c->user->client->is_repeated && was_created_last(c->user))
+	if (c->user->client->is_repeated && mailbox_was_created_last(c->user))
 		return mailbox_call_repeat(c, &(struct rename_pair){ .to = c->name }, 1);
 	return create_check(c, c->name, false, commit_creation);
 }

@@ -3,11 +3,7 @@
 #include "jmap_body.h"
 
 #include "imap_flags.h"
-
-struct body_repair {
-	lsn_t body;
-	bool is_repaired;
-};
+#include "task_repair.h"
 
 enum blob_result jmap_body_fail(struct jmap_call *c, const struct fault *why)
 {
@@ -98,25 +94,9 @@ enum blob_result jmap_body_of(struct jmap_call *c, struct store_view *v, const s
 	return blob_result_of(c, body_of(v, m, h_r, &why), &why);
 }
 
-static void end_body_repair(struct client *c, bool is_repaired, void *step)
-{
-	struct mail_step *s = step;
-
-	((struct body_repair *)s->arg)->is_repaired = is_repaired;
-	mail_step_end(s, NULL);
-}
-
-static void start_body_repair(struct mail_step *s, const struct mail_user *u, mail_done_fn *done)
-{
-	client_repair(u->client, ((const struct body_repair *)s->arg)->body, end_body_repair, s);
-}
-
 bool jmap_body_repair(struct jmap_call *c, lsn_t body)
 {
-	struct body_repair repair = { .body = body };
-	struct mail_step step = { .start = start_body_repair, .arg = &repair };
-
-	return mail_task_run(&c->task, &(struct mail_step *){ &step }, 1) && repair.is_repaired;
+	return task_repair_body(&c->task, body);
 }
 
 enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h, struct body_range range,

@@ -1,5 +1,7 @@
 /* intent.c - finds the row of an intent. */
 #include "account_records.h"
+#include "dav_records.h"
+#include "imap_flags.h"
 #include "intent_row.h"
 #include "names.h"
 
@@ -27,6 +29,13 @@ enum intent_need intent_need(const struct intent *in)
 	                     in->attribute.changes.count > 0 &&
 	                     bytes_equal_str(in->attribute.changes.at[0].user, ACCOUNT_USER);
 
+	/* The removal of an event or a card begins with its tombstone, and may leave a job in its place. */
+	if (in->op == INTENT_ATTRIBUTE && in->attribute.changes.count > 0 &&
+	    bytes_equal_str(in->attribute.changes.at[0].user, TOMBSTONES_USER))
+		return INTENT_FREES;
+	if (in->op == INTENT_PLACE && in->ignores_quota && in->place.source != 0 &&
+	    (in->place.messages[0].flags & IMAP_FLAG_DELETED) != 0)
+		return INTENT_CHANGES;
 	if (in->op == INTENT_ARCHIVE && in->archive.action == ARCHIVE_RECALL)
 		return INTENT_GROWS;
 	return in->only_repeats || is_end || is_mark ? INTENT_FREES : rows[in->op]->need;

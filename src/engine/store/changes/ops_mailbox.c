@@ -93,7 +93,7 @@ static enum store_result make_mailbox(struct store_turn *turn, const struct inte
 	result = find_mailbox(turn, in->name, &m);
 	if (result != STORE_NO_MAILBOX)
 		return result == STORE_OK ? STORE_EXISTS : result;
-	result = is_hidden ? STORE_OK : check_quota(turn, in->name, one);
+	result = is_hidden || turn->intent->ignores_quota ? STORE_OK : check_quota(turn, in->name, one);
 	if (result == STORE_OK && !is_hidden && !names_is_user_root(in->name))
 		result = limit_check(turn, USAGE_FOLDERS, index_usage_owner(in->name), 1);
 	if (result == STORE_OK)

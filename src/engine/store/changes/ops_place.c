@@ -96,7 +96,7 @@ static enum store_result check_place(struct store_turn *turn, const struct inten
 		if (result == STORE_NO_MAILBOX)
 			result = STORE_CONFLICT;
 	}
-	return result == STORE_OK ? check_room(turn, in, from, &old) : result;
+	return result == STORE_OK && !turn->intent->ignores_quota ? check_room(turn, in, from, &old) : result;
 }
 
 /* Find the value of each message's keywords, before any other entry is made. */

@@ -1,0 +1,262 @@
+/* resource_message.c - a resource as a message in Cyrus's form, and the record of its facts. */
+#include <string.h>
+
+#include <openssl/evp.h>
+
+#include "collection_private.h"
+#include "cursor.h"
+#include "dav_limits.h"
+#include "imported_resource.h"
+#include "mime.h"
+#include "mime_encode.h"
+#include "mime_syntax.h"
+#include "utc.h"
+#include "utf8.h"
+#include "vcard.h"
+
+#define RESOURCE_RECORD_VERSION 1
+#define SHA1_SIZE 20
+
+static void write_sha1_digits(const uint8_t *hash, char text[RESOURCE_ETAG_SIZE])
+{
+	static const char digits[] = "0123456789abcdef";
+
+	for (size_t i = 0; i < SHA1_SIZE; i++) {
+		text[2 * i] = digits[hash[i] >> 4];
+		text[2 * i + 1] = digits[hash[i] & 15];
+	}
+	text[2 * SHA1_SIZE] = '\0';
+}
+
+static void write_sha1_of(struct bytes data, char text[RESOURCE_ETAG_SIZE])
+{
+	uint8_t hash[EVP_MAX_MD_SIZE] = { 0 };
+
+	(void)EVP_Digest(data.p, data.n, hash, NULL, EVP_sha1(), NULL);
+	write_sha1_digits(hash, text);
+}
+
+/* ---- writing ---- */
+
+/* Cyrus reads only the quoted form, with raw UTF-8. The form of RFC 2231 is added where that would be read wrongly. */
+static void add_disposition_parameter(struct buffer *to, const char *name, struct bytes value)
+{
+	bool is_exact = !bytes_starts(value, BYTES_LIT("=?"));
+
+	buffer_addf(to, ";\r\n\t%s=\"", name);
+	for (size_t i = 0; i < value.n; i++) {
+		const bool is_control = value.p[i] < ' ' || value.p[i] == 0x7f;
+
+		if (value.p[i] == '"' || value.p[i] == '\\')
+			buffer_add_u8(to, '\\');
+		buffer_add_u8(to, is_control ? '_' : value.p[i]);
+		is_exact = is_exact && !is_control;
+	}
+	buffer_add_u8(to, '"');
+	if (!is_exact)
+		mime_encode_parameter(to, bytes_of(name), value);
+}
+
+static const char *content_type_of_kind(enum resource_kind kind)
+{
+	return kind == RESOURCE_CARD      ? "text/vcard; charset=utf-8"
+	       : kind == RESOURCE_EVENT   ? ICAL_TYPE "; component=VEVENT"
+	       : kind == RESOURCE_TASK    ? ICAL_TYPE "; component=VTODO"
+	       : kind == RESOURCE_JOURNAL ? ICAL_TYPE "; component=VJOURNAL"
+	                                  : ICAL_TYPE;
+}
+
+struct bytes resource_message_write(const struct resource_put *put, const char *server, int64_t now,
+                                    struct resource *r_r, struct arena *a)
+{
+	char date[UTC_TEXT], id[RESOURCE_ETAG_SIZE];
+	struct buffer header = { 0 };
+	uint8_t *message;
+	size_t size;
+
+	utc_text(now, "%a, %d %b %Y %H:%M:%S +0000", date);
+	write_sha1_of(put->facts.uid.n > 0 ? put->facts.uid : put->name, id);
+	buffer_addf(&header, "From: <dav@%s>\r\nDate: %s\r\nMessage-ID: <%s@%s>\r\n", server, date, id, server);
+	buffer_addf(&header, "Content-Type: %s\r\n", content_type_of_kind(put->facts.kind));
+	buffer_add_str(&header, "Content-Transfer-Encoding: 8bit\r\nContent-Disposition: attachment");
+	add_disposition_parameter(&header, "filename", put->name);
+	if (put->schedule_tag.n > 0)
+		add_disposition_parameter(&header, "schedule-tag", put->schedule_tag);
+	buffer_addf(&header, "\r\nContent-Length: %zu\r\nMIME-Version: 1.0\r\n\r\n", put->data.n);
+	*r_r = (struct resource){ .name = put->name,
+		                  .schedule_tag = put->schedule_tag,
+		                  .facts = put->facts,
+		                  .size = (uint32_t)put->data.n,
+		                  .request = put->request,
+		                  .data_offset = (uint32_t)header.n };
+	size = header.n + put->data.n;
+	message = memcpy(arena_alloc(a, size), header.p, header.n);
+	if (put->data.n > 0)
+		memcpy(message + header.n, put->data.p, put->data.n);
+	buffer_fini(&header);
+	write_sha1_of(bytes_make(message, size), r_r->etag);
+	return bytes_make(message, size);
+}
+
+/* ---- reading messages that came without a record ---- */
+
+static struct mime_params disposition_of(struct bytes header, struct arena *a)
+{
+	struct cursor c = cursor_of(mime_field(header, "Content-Disposition"));
+	struct mime_params params = { 0 };
+
+	mime_skip_cfws(&c);
+	(void)mime_take_token(&c);
+	mime_take_params(&c, a, &params);
+	return params;
+}
+
+static struct bytes resource_name_in(const struct mime_params *disposition, struct arena *a)
+{
+	struct bytes name = mime_param(disposition, "filename", a);
+	struct buffer text = { 0 };
+
+	if (!disposition->has_rfc2231 && bytes_starts(name, BYTES_LIT("=?")))
+		charset_decode_header(name, &text);
+	else
+		(void)charset_to_utf8(BYTES_NONE, name, &text);
+	name = arena_copy(a, buffer_bytes(&text));
+	buffer_fini(&text);
+	return name.n <= DAV_MAX_NAME_BYTES && bytes_find(name, '\0') == name.n ? name : BYTES_NONE;
+}
+
+/* Append the data if it differs from the body of MESSAGE, and return whether it does. */
+static bool convert_resource_body(struct bytes message, struct buffer *to)
+{
+	const struct bytes header = mime_header_of(message);
+	const struct bytes encoding = mime_encoding_of(mime_field(header, "Content-Transfer-Encoding"));
+
+	return mime_decode_transfer(encoding, bytes_from(message, header.n), to);
+}
+
+void resource_message_data(struct bytes message, struct buffer *to)
+{
+	if (!convert_resource_body(message, to))
+		buffer_add(to, bytes_from(message, mime_header_of(message).n));
+}
+
+static struct resource_facts facts_of_data(struct bytes data, enum mailbox_type type, struct arena *a)
+{
+	const struct resource_facts unknown = { .kind = type == MAILBOX_CALENDAR ? RESOURCE_OTHER : RESOURCE_CARD,
+		                                .first = INT64_MIN,
+		                                .last = INT64_MAX };
+	struct resource_facts facts = unknown;
+	struct dav_refusal refusal;
+	const struct vcomponent *object = vobject_next(&data, a, &refusal.why);
+
+	if (object == NULL) /* it cannot be known that others may see it */
+		facts.flags = type == MAILBOX_CALENDAR ? RESOURCE_IS_PRIVATE : 0;
+	else if (type == MAILBOX_ADDRESSBOOK)
+		(void)vcard_examine(object, &facts, &refusal);
+	else
+		(void)ical_examine(ical_context_new(BYTES_NONE, a), object, vobject_property(object, "METHOD") != NULL,
+		                   &facts, &refusal);
+	if (facts.kind == 0)
+		facts.kind = unknown.kind;
+	if (facts.uid.n > DAV_MAX_UID_BYTES)
+		facts.uid = BYTES_NONE;
+	return facts;
+}
+
+bool resource_message_read(struct bytes message, enum mailbox_type type, struct resource *r_r, struct arena *a)
+{
+	const struct bytes header = mime_header_of(message);
+	struct arena scratch = { 0 };
+	struct buffer converted = { 0 };
+	struct mime_params disposition;
+	struct bytes data = bytes_from(message, header.n);
+	struct resource r = { .data_offset = (uint32_t)header.n };
+
+	if (bytes_starts(message, BYTES_LIT(JOB_PREFIX)))
+		return false;
+	disposition = disposition_of(header, &scratch);
+	if (convert_resource_body(message, &converted)) {
+		data = buffer_bytes(&converted);
+		r.data_offset = 0;
+	}
+	r.name = resource_name_in(&disposition, &scratch);
+	r.schedule_tag = bytes_sub(mime_param(&disposition, "schedule-tag", &scratch), 0, DAV_MAX_NAME_BYTES);
+	r.facts = facts_of_data(data, type, &scratch);
+	r.size = (uint32_t)data.n;
+	write_sha1_of(message, r.etag);
+	*r_r = resource_copy(&r, a);
+	buffer_fini(&converted);
+	arena_fini(&scratch);
+	return true;
+}
+
+bool imported_resource_facts(struct bytes message, enum mailbox_type type, struct attribute_change *change_r,
+                             struct arena *a)
+{
+	struct resource r;
+
+	if (type != MAILBOX_ADDRESSBOOK && (type != MAILBOX_CALENDAR || !ical_is_built()))
+		return false;
+	if (message.n > DAV_MAX_RESOURCE_BYTES || !resource_message_read(message, type, &r, a))
+		return false;
+	*change_r = resource_record_write(&r, a);
+	return true;
+}
+
+/* ---- the record ---- */
+
+static void add_record_text(struct buffer *to, struct bytes text)
+{
+	buffer_add_varint(to, text.n);
+	buffer_add(to, text);
+}
+
+struct attribute_change resource_record_write(const struct resource *r, struct arena *a)
+{
+	struct buffer to = { 0 };
+	uint8_t hash[SHA1_SIZE];
+	struct bytes record;
+
+	(void)bytes_read_hex(bytes_of(r->etag), hash, sizeof(hash));
+	buffer_add_u8(&to, RESOURCE_RECORD_VERSION);
+	buffer_add_u8(&to, (uint8_t)r->facts.kind);
+	buffer_add_u8(&to, (uint8_t)r->facts.flags);
+	buffer_add(&to, bytes_make(hash, sizeof(hash)));
+	buffer_add_u64le(&to, (uint64_t)r->facts.first);
+	buffer_add_u64le(&to, (uint64_t)r->facts.last);
+	buffer_add_u64le(&to, r->request);
+	buffer_add_u32le(&to, r->data_offset);
+	buffer_add_u32le(&to, r->size);
+	add_record_text(&to, r->name);
+	add_record_text(&to, r->facts.uid);
+	add_record_text(&to, r->schedule_tag);
+	record = arena_copy(a, buffer_bytes(&to));
+	buffer_fini(&to);
+	return collection_own_attribute(COLLECTION_FACTS, record);
+}
+
+static bool take_record_text(struct cursor *c, struct bytes *text_r)
+{
+	uint64_t n;
+
+	return cursor_varint(c, &n) && n <= cursor_left(c) && cursor_bytes(c, (size_t)n, text_r);
+}
+
+bool resource_record_read(struct bytes record, struct resource *r_r)
+{
+	struct cursor c = cursor_of(record);
+	uint8_t kind, flags;
+	uint64_t first, last;
+	struct bytes hash;
+
+	if (!cursor_take(&c, RESOURCE_RECORD_VERSION) || !cursor_u8(&c, &kind) || !cursor_u8(&c, &flags) ||
+	    !cursor_bytes(&c, SHA1_SIZE, &hash) || !cursor_u64le(&c, &first) || !cursor_u64le(&c, &last) ||
+	    !cursor_u64le(&c, &r_r->request) || !cursor_u32le(&c, &r_r->data_offset) || !cursor_u32le(&c, &r_r->size))
+		return false;
+	r_r->facts = (struct resource_facts){
+		.kind = (enum resource_kind)kind, .flags = flags, .first = (int64_t)first, .last = (int64_t)last
+	};
+	write_sha1_digits(hash.p, r_r->etag);
+	return take_record_text(&c, &r_r->name) && take_record_text(&c, &r_r->facts.uid) &&
+	       take_record_text(&c, &r_r->schedule_tag);
+}

@@ -1,0 +1,173 @@
+/* tombstones.c - the store remembers only the UID of an expunged message, so an attribute of the mailbox keeps the name
+ * of a removed resource. When old ones are dropped, a floor is raised, and tokens below it are refused. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "arena_grow.h"
+#include "clock.h"
+#include "collection_private.h"
+#include "cursor.h"
+#include "dav_records.h"
+
+#define TOMBSTONES_MAX 2000
+#define TOMBSTONES_AFTER_TRIM 1500
+#define TOMBSTONE_MAX_AGE_S (90 * 86400)
+#define TOMBSTONE_KEY ATTRIBUTE_SECRET "4294967295"
+
+struct tombstone {
+	uint32_t uid;
+	modseq_t modseq; /* of the mailbox before the removal */
+	uint64_t time;
+	struct bytes name;
+};
+
+struct tombstone_key {
+	char text[sizeof(TOMBSTONE_KEY)];
+};
+
+static struct tombstone_key key_of_tombstone(uint32_t uid)
+{
+	struct tombstone_key key;
+
+	(void)snprintf(key.text, sizeof(key.text), ATTRIBUTE_SECRET "%u", uid);
+	return key;
+}
+
+static bool read_tombstone(struct bytes value, struct tombstone *t)
+{
+	struct cursor c = cursor_of(value);
+
+	if (!cursor_varint(&c, &t->modseq) || !cursor_varint(&c, &t->time))
+		return false;
+	t->name = cursor_rest(&c);
+	return true;
+}
+
+struct bytes tombstone_name(struct store_view *v, mailbox_id_t mailbox, uint32_t uid)
+{
+	const struct tombstone_key key = key_of_tombstone(uid);
+	struct tombstone t;
+
+	return read_tombstone(collection_value(v, mailbox, 0, TOMBSTONES_USER, bytes_of(key.text)), &t) ? t.name
+	                                                                                                : BYTES_NONE;
+}
+
+/* An empty VALUE removes it. */
+static struct attribute_change tombstone_change(uint32_t uid, struct bytes value, struct arena *a)
+{
+	const struct tombstone_key key = key_of_tombstone(uid);
+
+	return (struct attribute_change){ .user = BYTES_LIT(TOMBSTONES_USER),
+		                          .name = arena_copy(a, bytes_of(key.text)),
+		                          .value = arena_copy(a, value),
+		                          .is_set = value.n > 0 };
+}
+
+static int compare_tombstones(const void *a, const void *b)
+{
+	const struct tombstone *x = a, *y = b;
+
+	return (x->modseq > y->modseq) - (x->modseq < y->modseq);
+}
+
+/* All of MAILBOX, oldest first, in A. */
+static struct tombstone *list_tombstones(struct store_view *v, mailbox_id_t mailbox, size_t *count_r, struct arena *a)
+{
+	struct tombstone *all = NULL, t;
+	struct view_attributes it;
+	struct attribute of;
+	size_t cap = 0;
+	uint64_t uid;
+
+	*count_r = 0;
+	store_view_attributes(v, mailbox, 0, BYTES_LIT(TOMBSTONES_USER), &it);
+	while (view_attributes_next(&it, &of)) {
+		if (!read_tombstone(of.value, &t) ||
+		    !bytes_to_u64(bytes_from(of.name, sizeof(ATTRIBUTE_SECRET) - 1), UINT32_MAX, &uid))
+			continue;
+		t.uid = (uint32_t)uid;
+		all = arena_grow(a, all, *count_r, &cap, sizeof(*all));
+		all[(*count_r)++] = t;
+	}
+	view_attributes_end(&it);
+	if (*count_r > 1)
+		qsort(all, *count_r, sizeof(*all), compare_tombstones);
+	return all;
+}
+
+/* The modseq of the expunge that has followed T; 0 if that has failed. */
+static modseq_t modseq_of_removal(struct store_view *v, mailbox_id_t mailbox, const struct tombstone *t)
+{
+	struct view_changes it;
+	struct view_change change;
+	modseq_t modseq = 0;
+
+	store_view_changes(v, mailbox, t->modseq, &it);
+	while (modseq == 0 && view_changes_next(&it, &change)) {
+		if (change.is_gone && change.uid == t->uid)
+			modseq = change.modseq;
+	}
+	view_changes_end(&it);
+	return modseq;
+}
+
+/* Fill CHANGES with the removal of COUNT tombstones, and then the new floor. */
+static void drop_tombstones(struct store_view *v, mailbox_id_t mailbox, const struct tombstone *dropped, size_t count,
+                            struct attribute_change *changes, struct arena *a)
+{
+	uint64_t floor;
+
+	if (!bytes_to_u64(collection_value(v, mailbox, 0, COLLECTION_USER, BYTES_LIT(COLLECTION_FLOOR)), UINT64_MAX,
+	                  &floor))
+		floor = 0;
+	for (size_t i = 0; i < count; i++) {
+		const modseq_t modseq = modseq_of_removal(v, mailbox, &dropped[i]);
+
+		floor = modseq > floor ? modseq : floor;
+		changes[i] = tombstone_change(dropped[i].uid, BYTES_NONE, a);
+	}
+	changes[count] = collection_own_attribute(COLLECTION_FLOOR,
+	                                          bytes_of(arena_printf(a, "%llu", (unsigned long long)floor)));
+}
+
+static struct attribute_change new_tombstone(const struct resource *r, modseq_t modseq, uint64_t now, struct arena *a)
+{
+	struct buffer value = { 0 };
+	struct attribute_change change;
+
+	buffer_add_varint(&value, modseq);
+	buffer_add_varint(&value, now);
+	buffer_add(&value, r->name);
+	change = tombstone_change(r->message.uid, buffer_bytes(&value), a);
+	buffer_fini(&value);
+	return change;
+}
+
+bool tombstones_prepare(struct mail_task *t, const struct collection *c, const struct resource *resources, size_t count,
+                        struct intent *intent_r, struct mail_error *e)
+{
+	const uint64_t now = (uint64_t)clock_wall_s();
+	struct arena scratch = { 0 };
+	struct mailbox m;
+	struct store_view *v = collection_view(t, c, &m, e);
+	const struct tombstone *old;
+	struct attribute_change *changes;
+	size_t old_count, dropped, used = 0;
+
+	if (v == NULL)
+		return false;
+	old = list_tombstones(v, m.id, &old_count, &scratch);
+	dropped = old_count >= TOMBSTONES_MAX ? old_count - TOMBSTONES_AFTER_TRIM : 0;
+	while (dropped < old_count && old[dropped].time + TOMBSTONE_MAX_AGE_S < now)
+		dropped++;
+	changes = arena_array(&t->arena, dropped + 1 + count, sizeof(*changes));
+	if (dropped > 0) {
+		drop_tombstones(v, m.id, old, dropped, changes, &t->arena);
+		used = dropped + 1;
+	}
+	for (size_t i = 0; i < count; i++)
+		changes[used++] = new_tombstone(&resources[i], m.highestmodseq, now, &t->arena);
+	*intent_r = collection_attribute_intent(m.id, (struct attribute_changes){ .at = changes, .count = used });
+	arena_fini(&scratch);
+	return collection_close_view(&v, e);
+}

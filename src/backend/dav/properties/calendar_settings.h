@@ -18,6 +18,8 @@ bool calendar_accepts(struct mail_task *t, const struct collection *c, enum reso
 bool calendar_is_transparent(struct mail_task *t, const struct collection *c);
 /* The zone of floating times in C, for ical_context_new(). */
 struct bytes calendar_time_zone(struct mail_task *t, const struct collection *c);
+/* Whether TEXT can be such a zone: a VCALENDAR with one VTIMEZONE. */
+bool calendar_is_time_zone(struct bytes text);
 /* The calendar in the tree ROOT that receives invitations of KIND: the one that its owner has chosen, or else
  * DAV_DEFAULT, or else the oldest, among those that exist and accept KIND. Errors: NO_MAILBOX if there is none. */
 bool calendar_default(struct mail_task *t, struct bytes root, enum resource_kind kind, struct collection *c_r,

@@ -1,2 +1,3 @@
 layer_sources += files(
+  'calendar_settings.c',
 )

@@ -5,6 +5,7 @@ layer_sources += files(
   'backoff.c',
   'buffer.c',
   'bytes.c',
+  'civil_date.c',
   'clock.c',
   'cursor.c',
   'cyrus_ids.c',

@@ -1,35 +1,16 @@
-/* imap_date.c - days by Howard Hinnant's algorithms, and the two forms that IMAP writes dates in. */
+/* imap_date.c - the two forms that IMAP writes dates in. */
 #include "imap_date.h"
 
+#include "civil_date.h"
 #include "cursor.h"
 
 static const char *const months[] = {
 	"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"
 };
 
-/* Howard Hinnant's "days from civil": eras of 400 years, years begin in March. */
 int64_t imap_days(int year, int month, int day)
 {
-	int64_t y = month <= 2 ? year - 1 : year;
-	int64_t era = (y >= 0 ? y : y - 399) / 400;
-	int64_t of_era = y - era * 400;
-	int64_t of_year = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1;
-
-	return era * 146097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719468;
-}
-
-static void civil(int64_t days, int *year, int *month, int *day)
-{
-	int64_t z = days + 719468;
-	int64_t era = (z >= 0 ? z : z - 146096) / 146097;
-	int64_t of_era = z - era * 146097;
-	int64_t y = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
-	int64_t of_year = of_era - (365 * y + y / 4 - y / 100);
-	int64_t m = (5 * of_year + 2) / 153;
-
-	*day = (int)(of_year - (153 * m + 2) / 5 + 1);
-	*month = (int)(m < 10 ? m + 3 : m - 9);
-	*year = (int)(y + era * 400 + (*month <= 2));
+	return civil_days(year, month, day);
 }
 
 static bool take_int(struct cursor *c, size_t min, size_t max, int *v_r)
@@ -100,9 +81,9 @@ void imap_datetime_write(struct buffer *to, int64_t seconds)
 	int64_t rest = seconds - days * 86400;
 	int year, month, day;
 
-	civil(days, &year, &month, &day);
+	civil_date(days, &year, &month, &day);
 	if (year < 1 || year > 9999) {
-		civil(0, &year, &month, &day);
+		civil_date(0, &year, &month, &day);
 		rest = 0;
 	}
 	buffer_add_str(to, "\"");

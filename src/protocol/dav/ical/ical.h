@@ -1,6 +1,6 @@
-/* ical.h - calendar objects: checks, instances and busy times. Recurrence rules and time zones come from libical, and
- * all work on them is bounded. Pure, and safe on any thread. Times are seconds since 1970, and a range excludes its
- * end. */
+/* ical.h - calendar objects: checks, instances and busy times. All work on recurrence rules and time zones is bounded.
+ * Safe on any thread. The first use of a zone that an object does not define reads the system's database, through
+ * libical. Times are seconds since 1970, and a range excludes its end. */
 #ifndef ROOST_PROTOCOL_DAV_ICAL_H
 #define ROOST_PROTOCOL_DAV_ICAL_H
 

@@ -22,22 +22,13 @@ struct vcard_shape {
 	} wanted[DAV_MAX_PROPERTIES];
 };
 
-static size_t count_filter_elements(const struct xml_node *n)
-{
-	size_t count = 1;
-
-	for (n = n != NULL ? n->first : NULL; n != NULL; n = n->next)
-		count += count_filter_elements(n);
-	return count;
-}
-
 struct vcard_filter *vcard_filter_read(const struct xml_node *filter, struct arena *a, struct dav_refusal *refusal_r)
 {
 	struct vcard_filter *f = arena_zalloc(a, sizeof(*f));
 	const char *test = xml_attribute(filter, "test");
 
 	refusal_r->condition = "<A:supported-filter/>";
-	if (count_filter_elements(filter) > DAV_MAX_FILTER_NODES) {
+	if (dav_filter_size(filter) > DAV_MAX_FILTER_NODES) {
 		(void)fault_set(&refusal_r->why, FAULT_CLIENT, "the filter has more than %d elements",
 		                DAV_MAX_FILTER_NODES);
 		return NULL;

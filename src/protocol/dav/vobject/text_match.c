@@ -28,6 +28,15 @@ struct property_filter {
 	struct value_test *tests;
 };
 
+size_t dav_filter_size(const struct xml_node *element)
+{
+	size_t count = 1;
+
+	for (const struct xml_node *n = element->first; n != NULL; n = n->next)
+		count += dav_filter_size(n);
+	return count;
+}
+
 static bool is_carddav_element(const struct xml_node *n)
 {
 	return strcmp(n->ns, NS_CARDDAV) == 0;

@@ -1,0 +1,31 @@
+/* ical_zone.h - time zones as tables of their transitions, in a cache that all threads share. */
+#ifndef ROOST_PROTOCOL_DAV_ICAL_ZONE_H
+#define ROOST_PROTOCOL_DAV_ICAL_ZONE_H
+
+#include "ical_time.h"
+#include "vobject.h"
+
+/* It never changes. In the conversions, NULL is UTC. */
+struct ical_zone;
+
+/* The zone that a VTIMEZONE defines, or that the system knows by an IANA name, also behind a prefix, or by a name of
+ * Windows. It is valid until A is freed. The work reduces *STEPS. NULL: it is unknown, malformed or beyond the limits,
+ * or no steps were left. */
+const struct ical_zone *ical_zone_defined(const struct vcomponent *vtimezone, int64_t *steps, struct arena *a);
+const struct ical_zone *ical_zone_named(struct bytes name, int64_t *steps, struct arena *a);
+
+/* A time that is skipped or repeated has the offset from before the transition (RFC 5545 section 3.3.5). */
+int64_t ical_zone_to_utc(const struct ical_zone *zone, int64_t local);
+int64_t ical_zone_to_local(const struct ical_zone *zone, int64_t utc);
+/* The bounds of local time minus UTC, which are within one day. */
+int64_t ical_zone_min_offset(const struct ical_zone *zone);
+int64_t ical_zone_max_offset(const struct ical_zone *zone);
+
+/* ---- the sources of named zones ---- */
+
+/* The IANA name for a name that Windows or Outlook uses, or NULL. */
+const char *ical_windows_zone(struct bytes name);
+/* Append the VTIMEZONE of the system's database for NAME, or nothing. */
+void ical_system_zone(const char *name, struct buffer *to);
+
+#endif

@@ -9,6 +9,7 @@ dav_handler dav_get, dav_put, dav_delete, dav_copy_or_move;
 dav_handler dav_propfind, dav_proppatch, dav_mkcol, dav_report;
 /* sharing/. A POST to a collection is a request to share it. */
 dav_handler dav_acl, dav_post;
+bool dav_serve_feed(struct jmap_call *c, const struct jmap_type *unused);
 
 /* Run HANDLER, and give C its response in the form of DAV_CALL. The request has no head yet. */
 bool dav_run(struct jmap_call *c, dav_handler *handler);

@@ -1,2 +1,8 @@
 layer_sources += files(
+  'dav_data.c',
+  'dav_delete.c',
+  'dav_dispatch.c',
+  'dav_get.c',
+  'dav_put.c',
+  'dav_request.c',
 )

@@ -4,14 +4,16 @@
 #include <string.h>
 
 #include "account.h"
+#include "dav_handlers.h"
 #include "jmap_handlers.h"
 #include "jmap_type.h"
 #include "registry.h"
 #include "registry_link.h"
 
 static const struct jmap_handler *const handler_tables[] = {
-	jmap_history_handlers, jmap_objects_handlers, jmap_mailboxes_handlers,  jmap_reading_handlers,
-	jmap_writing_handlers, jmap_search_handlers,  jmap_submission_handlers, jmap_push_handlers,
+	jmap_history_handlers,    jmap_objects_handlers, jmap_mailboxes_handlers,
+	jmap_reading_handlers,    jmap_writing_handlers, jmap_search_handlers,
+	jmap_submission_handlers, jmap_push_handlers,    dav_calls,
 };
 #define HANDLER_TABLE_COUNT (sizeof(handler_tables) / sizeof(handler_tables[0]))
 

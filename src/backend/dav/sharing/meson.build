@@ -1,2 +1,4 @@
 layer_sources += files(
+  'calendar_feed.c',
+  'sharing.c',
 )

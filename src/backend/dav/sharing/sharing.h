@@ -23,6 +23,15 @@ bool collection_find_sharee(struct mail_task *t, struct bytes name, struct bytes
  * be removed. Errors: DENIED, CANNOT, LIMIT, IN_USE. */
 bool collection_share(struct mail_task *t, const struct collection *c, const struct collection_share *changes,
                       size_t count, const struct operation_id *operation, struct mail_error *e);
+/* Replace all ENTRIES of the ACL, within the limit. It checks neither rights nor identifiers. */
+bool collection_replace_shares(struct mail_task *t, const struct collection *c, struct bytes entries,
+                               const struct operation_id *operation, struct mail_error *e);
+
+/* A guest removes C from their home. That needs no right. Their own share ends; one through a group is hidden until the
+ * owner changes the shares. */
+bool collection_leave(struct mail_task *t, const struct collection *c, const struct operation_id *operation,
+                      struct mail_error *e);
+bool collection_was_left(struct mail_task *t, const struct collection *c);
 
 /* The path of the feed of the calendar C; empty if it has none. */
 bool collection_feed_path(struct mail_task *t, const struct collection *c, struct bytes *path_r, struct mail_error *e);

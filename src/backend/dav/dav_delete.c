@@ -1,0 +1,46 @@
+/* dav_delete.c - DELETE of a resource or a collection. */
+#include "dav_handlers.h"
+#include "sharing.h"
+
+static const struct jmap_place deletion_place = { 0, 0 };
+
+static bool delete_resource(struct dav_request *r)
+{
+	const struct operation_id operation = jmap_operation(r->call, deletion_place);
+	const struct collection *c = &r->collection;
+	struct resource *resource;
+	struct dav_state state;
+	struct mail_error e;
+
+	if (!dav_require(r, c, ACL_READ | ACL_DELETE, "D:unbind") || !dav_find_resource(r, &resource) ||
+	    !dav_check_unmasked(r, c, resource))
+		return false;
+	state = dav_state_of(c, resource);
+	return dav_check_state(r, &state) &&
+	       (collection_remove(r->task, c, resource, BYTES_NONE, &operation, &e) || dav_fail_with(r, &e));
+}
+
+static bool delete_collection(struct dav_request *r)
+{
+	const struct operation_id operation = jmap_operation(r->call, deletion_place);
+	const struct collection *c = &r->collection;
+	struct mail_error e;
+
+	if (r->head.target.is_in_guest_home)
+		return collection_leave(r->task, c, &operation, &e) || dav_fail_with(r, &e);
+	if (c->role != COLLECTION_PLAIN)
+		return dav_fail(r, 403, NULL, "this collection cannot be deleted");
+	return dav_require(r, c, ACL_DELETE_MAILBOX, "D:unbind") &&
+	       dav_check_state(r, &(struct dav_state){ .exists = true, .sync_token = c->sync_token }) &&
+	       (collection_delete(r->task, c, &operation, &e) || dav_fail_with(r, &e));
+}
+
+bool dav_delete(struct dav_request *r)
+{
+	struct collection_lock *lock = collection_lock(r->task, r->call->root);
+	const bool ok = jmap_was_done(r->call, deletion_place) ||
+	                (r->head.target.level == DAV_RESOURCE ? delete_resource(r) : delete_collection(r));
+
+	collection_unlock(&lock);
+	return ok && dav_respond(r, 204, NULL);
+}

@@ -1,0 +1,100 @@
+/* dav_dispatch.c - finds the collection and the handler of a request. */
+#include <string.h>
+
+#include "dav_handlers.h"
+#include "sharing.h"
+
+static const struct dav_method {
+	const char *name;
+	dav_handler *run;
+} dav_methods[] = {
+	{ "COPY", dav_copy_or_move }, { "DELETE", dav_delete },     { "GET", dav_get },
+	{ "HEAD", dav_get },          { "MOVE", dav_copy_or_move }, { "PUT", dav_put },
+};
+
+static bool is_method(const struct dav_request *r, const char *names)
+{
+	return bytes_has_word(bytes_of(names), bytes_of(r->head.method));
+}
+
+/* The first request of a user to their own tree creates what every user has. */
+static bool find_provided(struct dav_request *r, struct mail_error *e)
+{
+	const struct dav_target *t = &r->head.target;
+	const bool is_found = t->level != DAV_HOME && collection_find(r->task, t->mailbox, &r->collection, e);
+
+	if (is_found || (t->level != DAV_HOME && e->code != MAIL_NO_MAILBOX))
+		return is_found;
+	return (!r->call->is_owner || collection_provide(r->task, r->call->root, t->type, e)) &&
+	       collection_find(r->task, t->mailbox, &r->collection, e);
+}
+
+static bool find_target(struct dav_request *r)
+{
+	const struct dav_target *t = &r->head.target;
+	struct mail_error e;
+
+	if (!find_provided(r, &e)) {
+		if (e.code != MAIL_NO_MAILBOX)
+			return dav_fail_with(r, &e);
+	} else {
+		/* Anyone may ask for busy times, which must not reveal the names of collections. */
+		r->has_collection = r->collection.type == t->type &&
+		                    (t->level == DAV_HOME || (r->collection.rights & (ACL_LOOKUP | ACL_READ)) != 0 ||
+		                     (r->collection.rights != 0 && is_method(r, "REPORT")));
+	}
+	if (r->has_collection && t->is_in_guest_home &&
+	    (r->collection.is_own || collection_was_left(r->task, &r->collection)))
+		r->has_collection = false;
+	if (t->is_in_guest_home && is_method(r, "MKCOL MKCALENDAR"))
+		return dav_fail(r, 403, NULL, "the name of a collection cannot contain a dot");
+	if (r->has_collection || is_method(r, "MKCOL MKCALENDAR"))
+		return true;
+	if (is_method(r, "DELETE") && jmap_has_begun(r->call, 1)) /* an earlier attempt has removed it */
+		return !dav_respond(r, 204, NULL);
+	return dav_fail(r, is_method(r, "PUT") && r->call->is_owner ? 409 : 404, NULL, "there is no such collection");
+}
+
+static bool run_dav_method(struct dav_request *r)
+{
+	if (!dav_head_read(r->call->head.arguments, &r->head) ||
+	    !names_is_in_tree(r->head.target.mailbox, r->call->root))
+		return jmap_fail(r->call, "invalidArguments", "The request is malformed.");
+	if (r->head.target.type == MAILBOX_CALENDAR && !ical_is_built())
+		return dav_fail(r, 501, NULL, "the server of this calendar was built without libical");
+	for (size_t i = 0; i < sizeof(dav_methods) / sizeof(dav_methods[0]); i++) {
+		if (strcmp(dav_methods[i].name, r->head.method) == 0)
+			return find_target(r) && dav_methods[i].run(r);
+	}
+	return dav_fail(r, 405, NULL, "the method %s is not supported", r->head.method);
+}
+
+bool dav_run(struct jmap_call *c, dav_handler *handler)
+{
+	struct dav_request r = { .call = c,
+		                 .task = &c->task,
+		                 .arena = &c->task.arena,
+		                 .body = c->data,
+		                 .status = 500,
+		                 .fields = jmap_keep(c, json_object()),
+		                 .out = &c->data_out };
+
+	(void)handler(&r);
+	if (jmap_has_failed(c)) {
+		buffer_clear(r.out);
+		return false;
+	}
+	return jmap_respond(c, NULL, json_pack("{s:i, s:O}", "status", (int)r.status, "fields", r.fields));
+}
+
+static bool serve_dav_call(struct jmap_call *c, const struct jmap_type *unused)
+{
+	(void)unused;
+	return dav_run(c, run_dav_method);
+}
+
+const struct jmap_handler dav_calls[] = {
+	{ DAV_CALL, serve_dav_call, NULL, false },
+	{ DAV_FEED_CALL, dav_serve_feed, NULL, true },
+	{ NULL, NULL, NULL, false },
+};

@@ -1,0 +1,64 @@
+/* dav_get.c - GET and HEAD of a resource, and of a collection as one file. */
+#include "dav_handlers.h"
+#include "utc.h"
+#include "vcard.h"
+
+static const char *data_type_of(const struct collection *c)
+{
+	return c->type == MAILBOX_CALENDAR ? ICAL_TYPE : VCARD_TYPE;
+}
+
+static bool charge_data(struct dav_request *r, uint64_t size)
+{
+	return jmap_try_charge(r->call, JMAP_MEMORY_RESPONSE,
+	                       size < DAV_MAX_RESPONSE_BYTES ? size : DAV_MAX_RESPONSE_BYTES) ||
+	       dav_fail(r, 503, NULL, "%s", r->call->share.refusal);
+}
+
+bool dav_send_collection(struct dav_request *r, const struct collection *c)
+{
+	const struct bytes etag = bytes_of(arena_printf(r->arena, "%016llx", (unsigned long long)entry_hash(c->ctag)));
+	struct mail_error e;
+
+	dav_set_tag(r, "ETag", etag);
+	if (!dav_check_state(r, &(struct dav_state){ .exists = true, .etag = etag, .sync_token = c->sync_token }) ||
+	    !charge_data(r, c->mailbox.bytes))
+		return false;
+	return dav_export(r->task, c, r->out, &e) ? dav_respond(r, 200, data_type_of(c)) : dav_fail_with(r, &e);
+}
+
+bool dav_find_resource(struct dav_request *r, struct resource **resource_r)
+{
+	struct mail_error e;
+
+	if (!collection_resource(r->task, &r->collection, r->head.target.resource, resource_r, &e))
+		return dav_fail_with(r, &e);
+	return *resource_r != NULL || dav_fail(r, 404, NULL, "there is no such resource");
+}
+
+bool dav_get(struct dav_request *r)
+{
+	const struct collection *c = &r->collection;
+	char modified[UTC_TEXT];
+	struct resource *resource;
+	struct dav_state state;
+	struct mail_error e;
+
+	if (r->head.target.level == DAV_HOME || (r->head.target.level == DAV_COLLECTION && c->role != COLLECTION_PLAIN))
+		return dav_fail(r, 405, NULL, "this address is for a calendar or contacts program");
+	if (!dav_require(r, c, ACL_READ, "D:read"))
+		return false;
+	if (r->head.target.level == DAV_COLLECTION)
+		return dav_send_collection(r, c);
+	if (!dav_find_resource(r, &resource))
+		return false;
+	state = dav_state_of(c, resource);
+	utc_text(state.modified, UTC_IN_HTTP, modified);
+	dav_set_field(r, "Last-Modified", bytes_of(modified));
+	dav_set_tag(r, "ETag", state.etag);
+	dav_set_tag(r, "Schedule-Tag", state.schedule_tag);
+	if (!dav_check_state(r, &state) || !charge_data(r, resource->size))
+		return false;
+	return dav_read_resource(r->task, c, resource, r->out, &e) ? dav_respond(r, 200, data_type_of(c))
+	                                                           : dav_fail_with(r, &e);
+}

@@ -1,0 +1,90 @@
+/* calendar_feed.c - the secret address at which a calendar can be read without a login. */
+#include <openssl/crypto.h>
+
+#include "account.h"
+#include "dav_handlers.h"
+#include "registry.h"
+#include "sharing.h"
+
+#define FEED_ATTRIBUTE ATTRIBUTE_SECRET "feed"
+
+static bool read_feed_secret(struct mail_task *t, const struct collection *c, struct bytes *secret_r,
+                             struct mail_error *e)
+{
+	return collection_attribute(t, c, BYTES_LIT(COLLECTION_USER), BYTES_LIT(FEED_ATTRIBUTE), secret_r, e);
+}
+
+/* The path has the id of the owner's account, so it survives a rename, and does not reveal the name. */
+static bool make_feed_path(struct mail_task *t, const struct collection *c, struct bytes secret, struct bytes *path_r,
+                           struct mail_error *e)
+{
+	struct registry_txn *txn = registry_read();
+	struct buffer owner = { 0 };
+	struct account account;
+	const bool is_found = names_owner(&t->user.names, c->mailbox.name, &owner) &&
+	                      account_by_name(txn, t->user.server->cfg, buffer_bytes(&owner), &account);
+
+	if (is_found)
+		*path_r = bytes_of(arena_printf(&t->arena, DAV_FEEDS "%s/%.*s.ics", account.id, BYTES_FMT(secret)));
+	registry_end(&txn);
+	buffer_fini(&owner);
+	return is_found || mail_fail(e, MAIL_UNAVAILABLE, "this server has not received the owner's account yet");
+}
+
+bool collection_feed_path(struct mail_task *t, const struct collection *c, struct bytes *path_r, struct mail_error *e)
+{
+	struct bytes secret;
+
+	*path_r = BYTES_NONE;
+	return (c->rights & ACL_ADMIN) == 0 ||
+	       (read_feed_secret(t, c, &secret, e) && (secret.n == 0 || make_feed_path(t, c, secret, path_r, e)));
+}
+
+bool collection_set_feed(struct mail_task *t, const struct collection *c, bool has_feed,
+                         const struct operation_id *operation, struct mail_error *e)
+{
+	struct attribute_change change = { .user = BYTES_LIT(COLLECTION_USER),
+		                           .name = BYTES_LIT(FEED_ATTRIBUTE),
+		                           .is_set = has_feed };
+	char secret[ACCOUNT_ID_LENGTH + 1];
+
+	if ((c->rights & ACL_ADMIN) == 0)
+		return mail_fail(e, MAIL_DENIED, "only its owner can publish a calendar");
+	if (c->type != MAILBOX_CALENDAR || c->role != COLLECTION_PLAIN ||
+	    !names_is_user_root(names_top(c->mailbox.name)))
+		return mail_fail(e, MAIL_CANNOT, "only a user's calendar can have a feed");
+	account_new_id(secret);
+	change.value = has_feed ? bytes_of(secret) : BYTES_NONE;
+	return collection_set_attributes(t, c, (struct attribute_changes){ .at = &change, .count = 1 }, operation, e);
+}
+
+static bool send_feed(struct dav_request *r)
+{
+	const struct bytes given = jmap_bytes(json_object_get(r->call->head.arguments, "secret"));
+	struct collection *all;
+	struct mail_error e;
+	size_t count = 0;
+
+	r->head = (struct dav_head){ .method = "GET", .fields = json_object_get(r->call->head.arguments, "fields") };
+	if (!collection_list(r->task, r->call->root, MAILBOX_CALENDAR, &all, &count, &e))
+		return dav_fail_with(r, &e);
+	for (struct collection *c = all; c < all + count && given.n == ACCOUNT_ID_LENGTH && ical_is_built(); c++) {
+		struct bytes secret;
+
+		if (!read_feed_secret(r->task, c, &secret, &e))
+			return dav_fail_with(r, &e);
+		if (secret.n != given.n || CRYPTO_memcmp(secret.p, given.p, given.n) != 0)
+			continue;
+		/* A subscriber sees what a guest does. */
+		c->is_own = false;
+		c->rights = COLLECTION_READ;
+		return dav_send_collection(r, c);
+	}
+	return dav_fail(r, 404, NULL, "there is no such feed");
+}
+
+bool dav_serve_feed(struct jmap_call *c, const struct jmap_type *unused)
+{
+	(void)unused;
+	return dav_run(c, send_feed);
+}

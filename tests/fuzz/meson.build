@@ -4,6 +4,7 @@ fuzz_targets = {
   'checkpoint': ['base', 'mime', 'imap', 'kv', 'store'],
   'attachment_text': ['base', 'mime', 'converter'],
   'config': ['base'],
+  'dav_request': ['base', 'dav'],
   'entry': ['base', 'mime', 'imap', 'kv', 'store'],
   'etcd_answer': ['base', 'mupdate', 'net', 'auth', 'kv', 'admin', 'etcd', 'peer', 'directory'],
   'http_head': ['base', 'http'],

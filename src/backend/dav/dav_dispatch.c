@@ -9,7 +9,9 @@ static const struct dav_method {
 	dav_handler *run;
 } dav_methods[] = {
 	{ "COPY", dav_copy_or_move }, { "DELETE", dav_delete },     { "GET", dav_get },
-	{ "HEAD", dav_get },          { "MOVE", dav_copy_or_move }, { "PUT", dav_put },
+	{ "HEAD", dav_get },          { "MKCALENDAR", dav_mkcol },  { "MKCOL", dav_mkcol },
+	{ "MOVE", dav_copy_or_move }, { "PROPFIND", dav_propfind }, { "PROPPATCH", dav_proppatch },
+	{ "PUT", dav_put },           { "REPORT", dav_report },
 };
 
 static bool is_method(const struct dav_request *r, const char *names)

@@ -1,0 +1,177 @@
+/* report_resources.c - lists resources in a report. A resource is read only if its data or a filter requires that, and
+ * parsed only if a filter or the shape of the data does. */
+#include "calendar_settings.h"
+#include "dav_report.h"
+
+#define REPORT_MAX_REREADS 5
+#define REPORT_MAX_EXPANDED_BYTES (16u << 20) /* of one resource */
+#define REPORT_MAX_FAILED_EXPANSIONS 10
+
+bool report_read(struct dav_request *r, const struct resource **resource, struct buffer *to, struct mail_error *e)
+{
+	for (unsigned i = 0; i < REPORT_MAX_REREADS; i++) {
+		struct resource *newer;
+
+		buffer_clear(to);
+		if (dav_read_resource(r->task, &r->collection, *resource, to, e))
+			return true;
+		if (e->code != MAIL_EXPUNGED ||
+		    !collection_resource(r->task, &r->collection, (*resource)->name, &newer, e))
+			return false;
+		if (newer == NULL)
+			return mail_fail_expunged(e);
+		*resource = newer;
+	}
+	return mail_fail(e, MAIL_IN_USE, "a resource is changing continually; try again");
+}
+
+static void free_report_buffers(void *report)
+{
+	struct report *p = report;
+
+	buffer_fini(&p->stored);
+	buffer_fini(&p->shaped);
+	buffer_fini(&p->repaired);
+}
+
+struct report *report_begin(struct dav_request *r, const struct xml_node *root)
+{
+	const bool is_calendar = r->collection.type == MAILBOX_CALENDAR;
+	struct report *p = arena_zalloc(r->arena, sizeof(*p));
+	const struct xml_node *data;
+	struct dav_refusal refusal;
+
+	arena_on_free(r->arena, free_report_buffers, p);
+	if (!dav_listing_begin(&p->listing, r, root))
+		return NULL;
+	data = is_calendar ? xml_child(p->listing.selection.named, NS_CALDAV, "calendar-data")
+	                   : xml_child(p->listing.selection.named, NS_CARDDAV, "address-data");
+	p->wants_data = data != NULL;
+	if (data != NULL && !(is_calendar ? ical_shape_read(data, r->arena, &p->event_shape, &refusal)
+	                                  : vcard_shape_read(data, r->arena, &p->card_shape, &refusal))) {
+		dav_refuse(r, &refusal);
+		return NULL;
+	}
+	p->zone = xml_text(xml_child(root, NS_CALDAV, "timezone"));
+	if (p->zone.n > 0 && !calendar_is_time_zone(p->zone)) {
+		dav_fail(r, 403, "<C:valid-calendar-data/>", "the time zone must be a VCALENDAR with one VTIMEZONE");
+		return NULL;
+	}
+	return p;
+}
+
+static struct ical_context *report_context(struct report *p)
+{
+	struct dav_request *r = p->listing.request;
+
+	if (p->context == NULL)
+		p->context = ical_context_new(p->zone.n > 0 ? p->zone : calendar_time_zone(r->task, &r->collection),
+		                              r->arena);
+	return p->context;
+}
+
+/* The facts of a masked event describe more than the user may see. */
+static enum ical_verdict judge_by_facts(const struct report *p, const struct resource *resource)
+{
+	if (p->card_filter != NULL)
+		return vcard_filter_is_empty(p->card_filter) ? ICAL_YES : ICAL_MUST_READ;
+	if (p->event_filter == NULL)
+		return ICAL_YES;
+	if (dav_is_masked(&p->listing.request->collection, resource))
+		return ICAL_MUST_READ;
+	return ical_filter_judge(p->event_filter, &resource->facts);
+}
+
+static bool report_matches(struct report *p, const struct vcomponent *object)
+{
+	return p->card_filter != NULL ? vcard_filter_matches(p->card_filter, object)
+	                              : ical_filter_matches(report_context(p), p->event_filter, object);
+}
+
+static bool report_has_shape(const struct report *p)
+{
+	return p->event_shape != NULL || p->card_shape != NULL;
+}
+
+/* Set the data of S, from p->stored or else from its tree OBJECT. */
+static void prepare_report_data(struct report *p, const struct vcomponent *object, struct dav_subject *s)
+{
+	buffer_clear(&p->shaped);
+	buffer_clear(&p->repaired);
+	if (p->card_shape != NULL) {
+		vcard_shape_write(p->card_shape, object, &p->shaped);
+	} else if (p->event_shape != NULL && !ical_shape_write(report_context(p), p->event_shape, object,
+	                                                       REPORT_MAX_EXPANDED_BYTES, &p->shaped)) {
+		s->data_status = 507;
+		p->failed_expansions++;
+		return;
+	}
+	s->data = buffer_bytes(report_has_shape(p) ? &p->shaped : &p->stored);
+	s->data_status = DAV_FOUND;
+	if (!bytes_is_ascii(s->data)) {
+		vobject_mend_folds(&p->repaired, s->data);
+		s->data = buffer_bytes(&p->repaired);
+	}
+}
+
+/* Read S's resource, decide *VERDICT if that is open, and set S's data. Errors: those of report_read(), and DAMAGED if
+ * it cannot be parsed. */
+static bool examine_for_report(struct report *p, struct dav_subject *s, enum ical_verdict *verdict,
+                               struct mail_error *e)
+{
+	const struct resource *listed = s->resource;
+	const struct vcomponent *object = NULL;
+	struct arena scratch = { 0 };
+
+	if (!report_read(s->request, &s->resource, &p->stored, e))
+		return false;
+	if (s->resource != listed)
+		*verdict = judge_by_facts(p, s->resource);
+	if (*verdict == ICAL_MUST_READ || report_has_shape(p)) {
+		object = vobject_parse(buffer_bytes(&p->stored), &scratch, &e->why);
+		if (object == NULL) {
+			arena_fini(&scratch);
+			e->code = MAIL_DAMAGED;
+			return false;
+		}
+	}
+	if (*verdict == ICAL_MUST_READ)
+		*verdict = report_matches(p, object) ? ICAL_YES : ICAL_NO;
+	if (*verdict == ICAL_YES && p->wants_data)
+		prepare_report_data(p, object, s);
+	arena_fini(&scratch);
+	return true;
+}
+
+enum report_outcome report_add(struct report *p, const struct resource *resource, struct bytes href)
+{
+	struct dav_request *r = p->listing.request;
+	const struct bytes base = href.n > 0 ? href : r->head.target.href,
+			   name = href.n > 0 ? BYTES_NONE : resource->name;
+	struct dav_subject s = { .request = r, .collection = &r->collection, .resource = resource };
+	enum ical_verdict verdict = judge_by_facts(p, resource);
+	struct mail_error e;
+
+	if ((verdict == ICAL_MUST_READ || (verdict == ICAL_YES && p->wants_data)) &&
+	    !examine_for_report(p, &s, &verdict, &e)) {
+		if (e.code == MAIL_EXPUNGED)
+			return REPORT_GONE;
+		/* After a temporary error the client must ask again, so it gets no token and no partial list. */
+		if (e.code != MAIL_DAMAGED && e.code != MAIL_DENIED) {
+			dav_fail_with(r, &e);
+			return REPORT_FAILED;
+		}
+		s.data_status = 500;
+	}
+	if (p->failed_expansions > REPORT_MAX_FAILED_EXPANSIONS) {
+		dav_fail(r, 507, "<C:max-instances/>", "there are too many instances; ask for a shorter time range");
+		return REPORT_FAILED;
+	}
+	if (verdict == ICAL_NO)
+		return REPORT_UNMATCHED;
+	if (verdict == ICAL_MUST_READ)
+		dav_add_status_response(r->out, base, name, 500);
+	else
+		dav_listing_add_resource(&p->listing, &s, base, name);
+	return REPORT_ADDED;
+}

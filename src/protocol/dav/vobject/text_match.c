@@ -32,7 +32,7 @@ size_t dav_filter_size(const struct xml_node *element)
 {
 	size_t count = 1;
 
-	for (const struct xml_node *n = element->first; n != NULL; n = n->next)
+	for (const struct xml_node *n = element != NULL ? element->first : NULL; n != NULL; n = n->next)
 		count += dav_filter_size(n);
 	return count;
 }

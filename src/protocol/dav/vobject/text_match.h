@@ -7,7 +7,7 @@
 
 #define DAV_MAX_FILTER_NODES 100 /* elements of one filter */
 
-/* The number of elements in ELEMENT, including itself. */
+/* The number of elements in ELEMENT, including itself. NULL counts as one. */
 size_t dav_filter_size(const struct xml_node *element);
 
 /* Compile a prop-filter of either namespace, into A. A C:time-range in it is left to the caller. NULL: it is refused.

@@ -96,8 +96,8 @@ bool restore_readers(struct restoring *r, const struct mailbox *box, struct byte
 /* ---- restore_typed.c ---- */
 
 /* Create BOX, which is not for mail, at the master TO, with the ACL and annotation names of REPAIR. It gets a new
- * unique id and UIDVALIDITY, so that no client mistakes it for a later state. If a mailbox of that name exists, it is
- * not changed. Prints the outcome. */
+ * unique id and UIDVALIDITY, so that no client mistakes it for a later state. An existing calendar or address book gets
+ * the resources that it lacks, and another existing mailbox is not changed. Prints the outcome. */
 bool restore_typed(struct restoring *r, struct imap_client *to, const struct mailbox *box,
                    const struct type_repair *repair, struct fault *why);
 

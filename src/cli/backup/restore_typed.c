@@ -7,6 +7,9 @@
 #include "body.h"
 #include "clock.h"
 #include "csync_write.h"
+#include "dav_path.h"
+#include "dav_records.h"
+#include "imap_flags.h"
 #include "imap_writer.h"
 #include "restore_private.h"
 #include "view_keywords.h"
@@ -22,6 +25,8 @@ struct typed_restore {
 	const struct type_repair *repair;
 	struct buffer command; /* that describes the mailbox */
 	struct csync_writer w;
+	bool is_present; /* the collection exists, so only missing resources are added */
+	uint32_t offered, added;
 };
 
 static void put_restored_annotation(struct typed_restore *t, bool is_of_mailbox, struct bytes user, struct bytes name,
@@ -116,6 +121,29 @@ static void put_restored_record(struct typed_restore *t, const struct message *m
 	csync_close(&t->w);
 }
 
+static void count_added_resource(void *arg, struct bytes line)
+{
+	((struct typed_restore *)arg)->added += bytes_equal_str(line, "* XRESOURCE ADDED");
+}
+
+/* The server adds the uploaded message unless the collection has its name or UID. */
+static bool offer_resource(struct typed_restore *t, const struct message *m, struct bytes guid, struct fault *why)
+{
+	struct buffer command = { 0 };
+	struct csync_writer w = { .out = &command };
+	bool ok;
+
+	csync_put_words(&w, "SYNCAPPLY XRESOURCE");
+	csync_open_map(&w, NULL);
+	csync_put_text(&w, "MBOXNAME", t->box->name);
+	csync_put_text(&w, "GUID", guid);
+	csync_put_number(&w, "INTERNALDATE", m->internaldate < 0 ? 0 : (uint64_t)m->internaldate);
+	csync_close(&w);
+	ok = imap_client_run(t->to, buffer_bytes(&command), count_added_resource, t, why);
+	buffer_fini(&command);
+	return ok;
+}
+
 static bool upload_restored(struct typed_restore *t, const struct message *m, struct fault *why)
 {
 	struct buffer body = { 0 }, guid = { 0 }, command = { 0 };
@@ -133,8 +161,13 @@ static bool upload_restored(struct typed_restore *t, const struct message *m, st
 		csync_put_file(&w, BYTES_LIT("default"), buffer_bytes(&guid), body.n);
 		buffer_add(&command, buffer_bytes(&body));
 		csync_close(&w);
-		put_restored_record(t, m, buffer_bytes(&guid));
 		ok = imap_client_run(t->to, buffer_bytes(&command), NULL, NULL, why);
+	}
+	if (ok && t->is_present) {
+		ok = offer_resource(t, m, buffer_bytes(&guid), why);
+	} else if (ok) {
+		put_restored_record(t, m, buffer_bytes(&guid));
+		t->added++;
 	}
 	buffer_fini(&body);
 	buffer_fini(&guid);
@@ -142,21 +175,35 @@ static bool upload_restored(struct typed_restore *t, const struct message *m, st
 	return ok;
 }
 
-static bool push_restored(struct typed_restore *t, struct fault *why)
+/* In a collection, a message with \Deleted is no resource, and may be an invitation that has been sent since. */
+static bool upload_all_restored(struct typed_restore *t, struct fault *why)
 {
+	const uint32_t left_out = dav_holds_resources(t->repair->acl) ? IMAP_FLAG_DELETED : 0;
 	struct view_messages it;
 	struct message m;
 	bool ok = true;
 
-	put_restored_head(t);
-	csync_open_list(&t->w, "RECORD");
-	for (store_view_messages(t->v, t->box->id, 1, &it); ok && view_messages_next(&it, &m);)
+	for (store_view_messages(t->v, t->box->id, 1, &it); ok && view_messages_next(&it, &m);) {
+		if ((m.flags & left_out) != 0)
+			continue;
+		t->offered++;
 		ok = upload_restored(t, &m, why);
+	}
 	view_messages_end(&it);
-	csync_close(&t->w);
-	csync_close(&t->w);
 	if (ok && (it.result != STORE_OK || store_view_has_failed(t->v)))
 		return fault_set(why, FAULT_OPERATOR, "the backup's messages cannot be read");
+	return ok;
+}
+
+static bool push_restored(struct typed_restore *t, struct fault *why)
+{
+	bool ok;
+
+	put_restored_head(t);
+	csync_open_list(&t->w, "RECORD");
+	ok = upload_all_restored(t, why);
+	csync_close(&t->w);
+	csync_close(&t->w);
 	if (t->has_failed)
 		*why = t->failure;
 	return ok && !t->has_failed && imap_client_run(t->to, buffer_bytes(&t->command), NULL, NULL, why);
@@ -174,6 +221,28 @@ static bool ask_about_name(struct imap_client *to, const char *words, struct byt
 	return ok;
 }
 
+static bool restore_into_present(struct restoring *r, struct typed_restore *t, const char *type, struct fault *why)
+{
+	const struct mailbox *box = t->box;
+	bool is_merged = dav_holds_resources(t->repair->acl) && dav_is_collection(box->name, NULL);
+
+	t->is_present = true;
+	if (is_merged && !upload_all_restored(t, why)) {
+		/* An earlier release lacks the command. */
+		if (strstr(why->what, "unknown command") == NULL)
+			return false;
+		is_merged = false;
+	}
+	restore_report_mailbox(r, box, false, t->added);
+	if (is_merged || box->exists == 0)
+		printer_text(r->out, "%.*s (%s): %u of %u messages added\n", BYTES_FMT(box->name), type, t->added,
+		             t->offered);
+	else
+		printer_text(r->out, "%.*s (%s) exists and is left unchanged; delete it first to restore it\n",
+		             BYTES_FMT(box->name), type);
+	return true;
+}
+
 bool restore_typed(struct restoring *r, struct imap_client *to, const struct mailbox *box,
                    const struct type_repair *repair, struct fault *why)
 {
@@ -184,12 +253,8 @@ bool restore_typed(struct restoring *r, struct imap_client *to, const struct mai
 	const char *type = mailbox_type_name(mailbox_type_of(repair->acl));
 	bool ok;
 
-	if (ask_about_name(to, "GETACL", external, why)) {
-		restore_report_mailbox(r, box, false, 0);
-		printer_text(r->out, "%.*s (%s) exists and is left unchanged; delete it first to restore it\n",
-		             BYTES_FMT(box->name), type);
-		return true;
-	}
+	if (ask_about_name(to, "GETACL", external, why))
+		return restore_into_present(r, &t, type, why);
 	if (strstr(why->what, "[NONEXISTENT]") == NULL)
 		return false;
 	ok = push_restored(&t, why) && imap_client_run(to, BYTES_LIT("SYNCRESTART"), NULL, NULL, why);
@@ -198,8 +263,8 @@ bool restore_typed(struct restoring *r, struct imap_client *to, const struct mai
 	if (!ok ||
 	    !(ask_about_name(to, "GETACL", external, why) || ask_about_name(to, "SYNCAPPLY XADOPT", box->name, why)))
 		return false;
-	restore_report_mailbox(r, box, true, box->exists);
-	printer_text(r->out, "%.*s (%s) was created: %u of %u messages added\n", BYTES_FMT(box->name), type,
-	             box->exists, box->exists);
+	restore_report_mailbox(r, box, true, t.added);
+	printer_text(r->out, "%.*s (%s) was created: %u of %u messages added\n", BYTES_FMT(box->name), type, t.added,
+	             t.offered);
 	return true;
 }

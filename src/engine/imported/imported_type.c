@@ -3,6 +3,7 @@
 
 #include "arena_grow.h"
 #include "body.h"
+#include "calendar_job.h"
 #include "csync_read.h"
 #include "hidden_names.h"
 #include "import.h"
@@ -107,6 +108,15 @@ static enum mailbox_type type_in_head(struct repairing *r)
 	return type;
 }
 
+static bool is_scheduling_job(const struct repairing *r, uint32_t uid)
+{
+	const struct attribute mark = { uid, BYTES_LIT(CALENDAR_JOB_USER), BYTES_LIT(CALENDAR_JOB_MARK), BYTES_NONE };
+	struct bytes value;
+	struct fault why;
+
+	return store_view_attribute(r->view, r->mailbox->id, &mark, &value, &why) == STORE_OK;
+}
+
 /* Whether a mailbox that has a type, or would get one, is in use as a mail folder. A master of an earlier version lets
  * mail into one that has a type, and copies the prefix to folders created below it. Salvage adds messages as well, but
  * those are DAV resources. */
@@ -125,6 +135,9 @@ static bool is_used_for_mail(struct repairing *r)
 		return true;
 	if (!first_message_from(r, (uint32_t)last + 1, &m))
 		return !is_imported;
+	/* A scheduling job can be a received mail. */
+	if (!mailbox_is_mail(r->mailbox->acl) && is_scheduling_job(r, m.uid))
+		return false;
 	is = mailbox_is_mail(r->mailbox->acl) || (read_start(r, &m, &first) && !is_dav_resource(buffer_bytes(&first)));
 	buffer_fini(&first);
 	return is;

@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 
 #include "alloc.h"
+#include "dav_records.h"
 #include "indexer_private.h"
 
 /* A batch is committed when it has read so much mail, changed so much of the index, or made so many steps. */
@@ -213,7 +214,7 @@ static bool read_messages(struct indexer *ix, bool *is_over)
 /* What a step has learned of a mailbox. */
 struct mailbox_step {
 	struct fulltext_mailbox indexed;
-	uint32_t exists; /* 0 if the mailbox is gone */
+	uint32_t exists; /* 0 if the mailbox is gone, or is one that nobody can search */
 	bool is_over;    /* all of its messages are indexed */
 };
 
@@ -228,7 +229,7 @@ static bool take_messages(struct indexer *ix, mailbox_id_t id, struct mailbox_st
 
 	b->count = 0;
 	s->is_over = true;
-	s->exists = result == STORE_OK ? box.exists : 0;
+	s->exists = result == STORE_OK && !dav_holds_resources(box.acl) ? box.exists : 0;
 	if (s->exists > 0 && box.uidnext > s->indexed.next)
 		ok = list_messages(b, v, id, s->indexed.next, &s->is_over);
 	ok = ok && (b->count == 0 || (check_room(ix) && begin_step(ix, v)));

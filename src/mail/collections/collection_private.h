@@ -3,13 +3,11 @@
 #define ROOST_MAIL_COLLECTIONS_COLLECTION_PRIVATE_H
 
 #include "collection.h"
+#include "dav_records.h"
 #include "map.h"
 
-/* Attributes of COLLECTION_USER (docs/internals/formats.md): of a mailbox, */
-#define COLLECTION_FLOOR "floor"
+/* The attribute of COLLECTION_USER that changes with the properties. The others are in dav_records.h. */
 #define COLLECTION_STAMP "stamp"
-/* and of a message. Dumps show no content of messages, so the facts are secret. */
-#define COLLECTION_FACTS ATTRIBUTE_SECRET "facts"
 
 /* ---- collection_find.c ---- */
 
@@ -79,7 +77,7 @@ struct bytes resource_message_write(const struct resource_put *put, const char *
 void resource_message_data(struct bytes message, struct buffer *to);
 /* Fill *R_R as above from any MESSAGE. The name is empty if it has none. False: it is a job. */
 bool resource_message_read(struct bytes message, enum mailbox_type type, struct resource *r_r, struct arena *a);
-/* The attribute COLLECTION_FACTS. *R_R borrows from RECORD. */
+/* The attribute DAV_FACTS. *R_R borrows from RECORD. */
 struct attribute_change resource_record_write(const struct resource *r, struct arena *a);
 bool resource_record_read(struct bytes record, struct resource *r_r);
 
@@ -104,7 +102,8 @@ struct resource resource_copy(const struct resource *r, struct arena *a);
 struct indexed_resource {
 	struct resource r; /* its texts are in TEXT */
 	struct list in_index;
-	bool is_hidden; /* a newer one has its name or its UID */
+	bool was_parsed; /* it has no record, as after an undeletion */
+	bool is_hidden;  /* a newer one has its name or its UID */
 	uint8_t text[];
 };
 

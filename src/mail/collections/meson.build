@@ -6,6 +6,7 @@ layer_sources += files(
   'collection_mailbox.c',
   'collection_properties.c',
   'collection_step.c',
+  'imported_resource.c',
   'index_cache.c',
   'resource_index.c',
   'resource_message.c',

@@ -68,20 +68,24 @@ static void hide_indexed(struct resource_index *index, struct indexed_resource *
 	list_push(&index->hidden, &x->in_index);
 }
 
+/* Dates have only seconds, and an undeleted message has a new UID. */
 static bool is_newer_version(const struct indexed_resource *x, const struct indexed_resource *than)
 {
-	const struct message *a = &x->r.message, *b = than != NULL ? &than->r.message : NULL;
-
-	return b == NULL || (a->internaldate != b->internaldate ? a->internaldate > b->internaldate : a->uid > b->uid);
+	if (than == NULL)
+		return true;
+	if (x->r.message.internaldate != than->r.message.internaldate)
+		return x->r.message.internaldate > than->r.message.internaldate;
+	return x->was_parsed != than->was_parsed ? than->was_parsed : x->r.message.uid > than->r.message.uid;
 }
 
-static void add_indexed(struct resource_index *index, const struct resource *r)
+static void add_indexed(struct resource_index *index, const struct resource *r, bool was_parsed)
 {
 	struct indexed_resource *x = new_indexed(r), *same_name = map_get(&index->by_name, r->name);
 	struct indexed_resource *same_uid = index->has_unique_uids ? map_get(&index->by_uid, r->facts.uid) : NULL;
 
 	index->size += size_of_indexed(r);
 	(void)map_put_u64(&index->by_number, r->message.uid, x);
+	x->was_parsed = was_parsed;
 	x->is_hidden = !is_newer_version(x, same_name) || !is_newer_version(x, same_uid);
 	list_push(x->is_hidden ? &index->hidden : &index->visible, &x->in_index);
 	if (x->is_hidden)
@@ -136,8 +140,7 @@ static void note_message(struct resource_index *index, struct store_view *v, con
 		known->r.message = *m;
 		return;
 	}
-	if (!resource_record_read(collection_value(v, m->mailbox, m->uid, COLLECTION_USER, BYTES_LIT(COLLECTION_FACTS)),
-	                          &r)) {
+	if (!resource_record_read(collection_value(v, m->mailbox, m->uid, COLLECTION_USER, BYTES_LIT(DAV_FACTS)), &r)) {
 		r = (struct resource){ .message = *m };
 		arrivals->unparsed++;
 	}
@@ -198,14 +201,15 @@ static bool add_arrivals(struct resource_index *index, struct mail_task *t, enum
 {
 	for (size_t i = 0; i < arrivals->count; i++) {
 		struct resource *r = &arrivals->at[i];
+		const bool is_parsed = r->etag[0] == '\0';
 
-		if (r->etag[0] == '\0' && !parse_arrival(t, type, r, &arrivals->arena, e))
+		if (is_parsed && !parse_arrival(t, type, r, &arrivals->arena, e))
 			return false;
 		if (r->name.n == 0)
 			r->name = bytes_of(arena_printf(&arrivals->arena, "unnamed-%u.%s", r->message.uid,
 			                                type == MAILBOX_CALENDAR ? "ics" : "vcf"));
 		if (r->etag[0] != '\0')
-			add_indexed(index, r);
+			add_indexed(index, r, is_parsed);
 	}
 	return true;
 }

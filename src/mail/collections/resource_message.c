@@ -6,15 +6,13 @@
 #include "collection_private.h"
 #include "cursor.h"
 #include "dav_limits.h"
-#include "imported_resource.h"
 #include "mime.h"
 #include "mime_encode.h"
 #include "mime_syntax.h"
 #include "utc.h"
-#include "utf8.h"
 #include "vcard.h"
 
-#define RESOURCE_RECORD_VERSION 1
+#define SUBJECT_MAX 200
 #define SHA1_SIZE 20
 
 static void write_sha1_digits(const uint8_t *hash, char text[RESOURCE_ETAG_SIZE])
@@ -66,6 +64,25 @@ static const char *content_type_of_kind(enum resource_kind kind)
 	                                  : ICAL_TYPE;
 }
 
+/* `roost undelete` shows it. */
+static void add_resource_subject(struct buffer *to, struct bytes data)
+{
+	struct arena a = { 0 };
+	struct fault why;
+	const struct vcomponent *object = vobject_next(&data, &a, &why);
+	struct bytes subject = vobject_value(object, "FN");
+
+	for (const struct vcomponent *c = object != NULL ? object->children : NULL; c != NULL && subject.n == 0;
+	     c = c->next)
+		subject = vobject_value(c, "SUMMARY");
+	if (subject.n > 0) {
+		buffer_add_str(to, "Subject:");
+		mime_encode_words(to, mime_cut(vobject_unescape(subject, &a), SUBJECT_MAX), "\r\n");
+		buffer_add_str(to, "\r\n");
+	}
+	arena_fini(&a);
+}
+
 struct bytes resource_message_write(const struct resource_put *put, const char *server, int64_t now,
                                     struct resource *r_r, struct arena *a)
 {
@@ -77,6 +94,7 @@ struct bytes resource_message_write(const struct resource_put *put, const char *
 	utc_text(now, "%a, %d %b %Y %H:%M:%S +0000", date);
 	write_sha1_of(put->facts.uid.n > 0 ? put->facts.uid : put->name, id);
 	buffer_addf(&header, "From: <dav@%s>\r\nDate: %s\r\nMessage-ID: <%s@%s>\r\n", server, date, id, server);
+	add_resource_subject(&header, put->data);
 	buffer_addf(&header, "Content-Type: %s\r\n", content_type_of_kind(put->facts.kind));
 	buffer_add_str(&header, "Content-Transfer-Encoding: 8bit\r\nContent-Disposition: attachment");
 	add_disposition_parameter(&header, "filename", put->name);
@@ -190,19 +208,6 @@ bool resource_message_read(struct bytes message, enum mailbox_type type, struct 
 	return true;
 }
 
-bool imported_resource_facts(struct bytes message, enum mailbox_type type, struct attribute_change *change_r,
-                             struct arena *a)
-{
-	struct resource r;
-
-	if (type != MAILBOX_ADDRESSBOOK && (type != MAILBOX_CALENDAR || !ical_is_built()))
-		return false;
-	if (message.n > DAV_MAX_RESOURCE_BYTES || !resource_message_read(message, type, &r, a))
-		return false;
-	*change_r = resource_record_write(&r, a);
-	return true;
-}
-
 /* ---- the record ---- */
 
 static void add_record_text(struct buffer *to, struct bytes text)
@@ -218,7 +223,8 @@ struct attribute_change resource_record_write(const struct resource *r, struct a
 	struct bytes record;
 
 	(void)bytes_read_hex(bytes_of(r->etag), hash, sizeof(hash));
-	buffer_add_u8(&to, RESOURCE_RECORD_VERSION);
+	buffer_add_u8(&to, DAV_FACTS_VERSION);
+	add_record_text(&to, r->name);
 	buffer_add_u8(&to, (uint8_t)r->facts.kind);
 	buffer_add_u8(&to, (uint8_t)r->facts.flags);
 	buffer_add(&to, bytes_make(hash, sizeof(hash)));
@@ -227,19 +233,11 @@ struct attribute_change resource_record_write(const struct resource *r, struct a
 	buffer_add_u64le(&to, r->request);
 	buffer_add_u32le(&to, r->data_offset);
 	buffer_add_u32le(&to, r->size);
-	add_record_text(&to, r->name);
 	add_record_text(&to, r->facts.uid);
 	add_record_text(&to, r->schedule_tag);
 	record = arena_copy(a, buffer_bytes(&to));
 	buffer_fini(&to);
-	return collection_own_attribute(COLLECTION_FACTS, record);
-}
-
-static bool take_record_text(struct cursor *c, struct bytes *text_r)
-{
-	uint64_t n;
-
-	return cursor_varint(c, &n) && n <= cursor_left(c) && cursor_bytes(c, (size_t)n, text_r);
+	return collection_own_attribute(DAV_FACTS, record);
 }
 
 bool resource_record_read(struct bytes record, struct resource *r_r)
@@ -249,7 +247,7 @@ bool resource_record_read(struct bytes record, struct resource *r_r)
 	uint64_t first, last;
 	struct bytes hash;
 
-	if (!cursor_take(&c, RESOURCE_RECORD_VERSION) || !cursor_u8(&c, &kind) || !cursor_u8(&c, &flags) ||
+	if (!dav_take_resource_name(&c, &r_r->name) || !cursor_u8(&c, &kind) || !cursor_u8(&c, &flags) ||
 	    !cursor_bytes(&c, SHA1_SIZE, &hash) || !cursor_u64le(&c, &first) || !cursor_u64le(&c, &last) ||
 	    !cursor_u64le(&c, &r_r->request) || !cursor_u32le(&c, &r_r->data_offset) || !cursor_u32le(&c, &r_r->size))
 		return false;
@@ -257,6 +255,5 @@ bool resource_record_read(struct bytes record, struct resource *r_r)
 		.kind = (enum resource_kind)kind, .flags = flags, .first = (int64_t)first, .last = (int64_t)last
 	};
 	write_sha1_digits(hash.p, r_r->etag);
-	return take_record_text(&c, &r_r->name) && take_record_text(&c, &r_r->facts.uid) &&
-	       take_record_text(&c, &r_r->schedule_tag);
+	return dav_take_text(&c, &r_r->facts.uid) && dav_take_text(&c, &r_r->schedule_tag);
 }

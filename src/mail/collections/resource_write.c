@@ -155,8 +155,7 @@ static bool find_added_resource(struct mail_task *t, const struct collection_ste
 	if (v == NULL)
 		return mail_fail_with(e, &why);
 	if (s->first_uid != 0 && store_view_message(v, mailbox, s->first_uid, &r.message, &why) == STORE_OK &&
-	    resource_record_read(collection_value(v, mailbox, s->first_uid, COLLECTION_USER,
-	                                          BYTES_LIT(COLLECTION_FACTS)),
+	    resource_record_read(collection_value(v, mailbox, s->first_uid, COLLECTION_USER, BYTES_LIT(DAV_FACTS)),
 	                         &r)) {
 		*r_r = arena_alloc(&t->arena, sizeof(**r_r));
 		**r_r = resource_copy(&r, &t->arena);

@@ -1,61 +1,28 @@
 /* tombstones.c - the store remembers only the UID of an expunged message, so an attribute of the mailbox keeps the name
  * of a removed resource. When old ones are dropped, a floor is raised, and tokens below it are refused. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "arena_grow.h"
 #include "clock.h"
 #include "collection_private.h"
-#include "cursor.h"
-#include "dav_records.h"
 
 #define TOMBSTONES_MAX 2000
 #define TOMBSTONES_AFTER_TRIM 1500
 #define TOMBSTONE_MAX_AGE_S (90 * 86400)
-#define TOMBSTONE_KEY ATTRIBUTE_SECRET "4294967295"
-
-struct tombstone {
-	uint32_t uid;
-	modseq_t modseq; /* of the mailbox before the removal */
-	uint64_t time;
-	struct bytes name;
-};
-
-struct tombstone_key {
-	char text[sizeof(TOMBSTONE_KEY)];
-};
-
-static struct tombstone_key key_of_tombstone(uint32_t uid)
-{
-	struct tombstone_key key;
-
-	(void)snprintf(key.text, sizeof(key.text), ATTRIBUTE_SECRET "%u", uid);
-	return key;
-}
-
-static bool read_tombstone(struct bytes value, struct tombstone *t)
-{
-	struct cursor c = cursor_of(value);
-
-	if (!cursor_varint(&c, &t->modseq) || !cursor_varint(&c, &t->time))
-		return false;
-	t->name = cursor_rest(&c);
-	return true;
-}
 
 struct bytes tombstone_name(struct store_view *v, mailbox_id_t mailbox, uint32_t uid)
 {
-	const struct tombstone_key key = key_of_tombstone(uid);
+	const struct tombstone_key key = tombstone_key_of(uid);
 	struct tombstone t;
 
-	return read_tombstone(collection_value(v, mailbox, 0, TOMBSTONES_USER, bytes_of(key.text)), &t) ? t.name
+	return tombstone_read(collection_value(v, mailbox, 0, TOMBSTONES_USER, bytes_of(key.text)), &t) ? t.name
 	                                                                                                : BYTES_NONE;
 }
 
 /* An empty VALUE removes it. */
 static struct attribute_change tombstone_change(uint32_t uid, struct bytes value, struct arena *a)
 {
-	const struct tombstone_key key = key_of_tombstone(uid);
+	const struct tombstone_key key = tombstone_key_of(uid);
 
 	return (struct attribute_change){ .user = BYTES_LIT(TOMBSTONES_USER),
 		                          .name = arena_copy(a, bytes_of(key.text)),
@@ -82,7 +49,7 @@ static struct tombstone *list_tombstones(struct store_view *v, mailbox_id_t mail
 	*count_r = 0;
 	store_view_attributes(v, mailbox, 0, BYTES_LIT(TOMBSTONES_USER), &it);
 	while (view_attributes_next(&it, &of)) {
-		if (!read_tombstone(of.value, &t) ||
+		if (!tombstone_read(of.value, &t) ||
 		    !bytes_to_u64(bytes_from(of.name, sizeof(ATTRIBUTE_SECRET) - 1), UINT32_MAX, &uid))
 			continue;
 		t.uid = (uint32_t)uid;
@@ -117,8 +84,7 @@ static void drop_tombstones(struct store_view *v, mailbox_id_t mailbox, const st
 {
 	uint64_t floor;
 
-	if (!bytes_to_u64(collection_value(v, mailbox, 0, COLLECTION_USER, BYTES_LIT(COLLECTION_FLOOR)), UINT64_MAX,
-	                  &floor))
+	if (!bytes_to_u64(collection_value(v, mailbox, 0, COLLECTION_USER, BYTES_LIT(DAV_FLOOR)), UINT64_MAX, &floor))
 		floor = 0;
 	for (size_t i = 0; i < count; i++) {
 		const modseq_t modseq = modseq_of_removal(v, mailbox, &dropped[i]);
@@ -126,7 +92,7 @@ static void drop_tombstones(struct store_view *v, mailbox_id_t mailbox, const st
 		floor = modseq > floor ? modseq : floor;
 		changes[i] = tombstone_change(dropped[i].uid, BYTES_NONE, a);
 	}
-	changes[count] = collection_own_attribute(COLLECTION_FLOOR,
+	changes[count] = collection_own_attribute(DAV_FLOOR,
 	                                          bytes_of(arena_printf(a, "%llu", (unsigned long long)floor)));
 }
 

@@ -10,6 +10,7 @@ layer_sources += files(
   'receive_names.c',
   'receive_record.c',
   'receive_remove.c',
+  'receive_resource.c',
   'receive_seen.c',
   'receive_settings.c',
   'receive_sieve.c',

@@ -78,6 +78,7 @@ static const struct receive_row {
 	{ "APPLY", "UNACTIVATE_SIEVE", receive_unactivate, false },
 	{ "APPLY", "XADOPT", receive_adopt, false },
 	{ "APPLY", "XDROP", receive_drop, false },
+	{ "APPLY", "XRESOURCE", receive_resource, false },
 };
 
 static bool is_receive_word(struct bytes text, const char *optional_prefix, const char *word)

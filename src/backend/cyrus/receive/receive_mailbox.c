@@ -2,6 +2,7 @@
  * head is stored last, so a push that is cut short is sent again. */
 #include "receiver_private.h"
 
+#include "imported_resource.h"
 #include "log.h"
 #include "placement.h"
 #include "recent_record.h"
@@ -202,6 +203,19 @@ static bool is_pushed_by_cyrus(const struct push *p)
 	return is_at_csync_port || is_dump || csync_get(p->head, "SYNC_CRC") != NULL;
 }
 
+static void add_resource_facts(const struct push *p, struct import_message *m, struct arena *a)
+{
+	struct change_list all = { .arena = a };
+	struct attribute_change facts;
+
+	if (!m->has_body || m->is_expunged || !imported_resource_facts(m->body, p->type, &facts, a))
+		return;
+	for (size_t i = 0; i < m->attributes.count; i++)
+		change_list_add(&all, m->attributes.at[i].user, m->attributes.at[i].name, m->attributes.at[i].value);
+	change_list_add(&all, facts.user, facts.name, facts.value);
+	m->attributes = change_all(&all);
+}
+
 static bool fill_batch(struct push *p, struct arena *a)
 {
 	struct import_message *messages = arena_array(a, BATCH_RECORDS, sizeof(*messages));
@@ -225,6 +239,7 @@ static bool fill_batch(struct push *p, struct arena *a)
 		if (r->lacks_files && !m->has_body && !m->is_expunged && m->of.uid >= p->copy.uidnext)
 			return receiver_refuse(r, NO_FAILED, "%.*s: UID %u was not sent" DAMAGED_AT_SOURCE,
 			                       BYTES_FMT(p->copy.name), m->of.uid);
+		add_resource_facts(p, m, a);
 		b->last_uid = m->of.uid;
 		bytes += m->body.n + m->structure.n;
 		p->with_nul += bytes_find(m->body, '\0') < m->body.n;

@@ -209,6 +209,9 @@ bool receive_metadata(struct receiver *r, const struct csync_value *map, enum ma
 /* receive_mailbox.c */
 receive_fn receive_message, receive_reserve, receive_mailbox;
 
+/* receive_resource.c */
+receive_fn receive_resource;
+
 /* receive_remove.c */
 bool receive_unsubscribe_all(struct receiver *r, const struct copy *inbox);
 /* Remove a standby copy; the second refuses in the middle of an XFER. */

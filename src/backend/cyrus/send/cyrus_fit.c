@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 
+#include "calendar_job.h"
 #include "cyrus_files.h"
+#include "imap_flags.h"
 #include "jmap_records.h"
 #include "sieve.h"
 #include "sieve_records.h"
@@ -85,6 +87,17 @@ static bool is_open_to_many(struct bytes acl)
 	return false;
 }
 
+static bool is_scheduling_job(struct fitting *f, const struct message *msg)
+{
+	const struct attribute mark = { msg->uid, BYTES_LIT(CALENDAR_JOB_USER), BYTES_LIT(CALENDAR_JOB_MARK),
+		                        BYTES_NONE };
+	struct bytes value;
+	struct fault why;
+
+	return (msg->flags & IMAP_FLAG_DELETED) != 0 &&
+	       store_view_attribute(f->view, msg->mailbox, &mark, &value, &why) == STORE_OK;
+}
+
 static void fit_mailbox(struct fitting *f, const struct mailbox *m)
 {
 	struct keyword_set keywords = { 0 }, more;
@@ -112,6 +125,8 @@ static void fit_mailbox(struct fitting *f, const struct mailbox *m)
 		if (mailbox_type_of(m->acl) == MAILBOX_JMAP_SUBMISSIONS && submission_is_job(f->view, m->id, msg.uid))
 			f->fn(f->arg, true,
 			      "a message is waiting to be sent, which Cyrus would not do: wait, or cancel it");
+		if (mailbox_type_of(m->acl) == MAILBOX_CALENDAR && is_scheduling_job(f, &msg))
+			f->fn(f->arg, true, "an invitation is waiting to be delivered, which Cyrus would not do: wait");
 		if (msg.size == 0)
 			f->fn(f->arg, true,
 			      arena_printf(&f->arena, "Cyrus takes no empty message: expunge UID %u of %.*s", msg.uid,

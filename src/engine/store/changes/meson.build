@@ -1,6 +1,7 @@
 layer_sources += files(
   'intent.c',
   'intent_answer.c',
+  'kept_resources.c',
   'ops_append.c',
   'ops_archive.c',
   'ops_arrive.c',

@@ -4,6 +4,7 @@
 #include "imap_flags.h"
 #include "index.h"
 #include "intent_row.h"
+#include "kept_resources.h"
 #include "names.h"
 #include "ops_limit.h"
 #include "ops_mailbox.h"
@@ -79,13 +80,15 @@ static bool is_wanted(const struct intent_undelete *in, uint32_t uid, int64_t ti
 static bool pick_expunged(struct store_turn *turn, const struct intent_undelete *in, const struct mailbox *m,
                           struct entry *e)
 {
+	struct kept_resources resources;
 	struct index_scan scan;
 	struct message msg;
 	int64_t time;
 
+	kept_resources_begin(turn->txn, m->id, &resources);
 	index_scan_kept(turn->txn, m->id, 0, &scan);
 	while (e->count < UNDELETE_MOST && index_next_kept(&scan, &msg, &time) && !scan.is_damaged) {
-		if (is_wanted(in, msg.uid, time)) {
+		if (is_wanted(in, msg.uid, time) && kept_resources_offer(&resources, &msg)) {
 			e->copy.copies[e->count] = (struct entry_copy){
 				msg.uid,          m->uidnext + (uint32_t)e->count,
 				msg.body,         msg.size,
@@ -95,6 +98,7 @@ static bool pick_expunged(struct store_turn *turn, const struct intent_undelete 
 			e->count++;
 		}
 	}
+	kept_resources_end(&resources);
 	return index_scan_end(&scan);
 }
 

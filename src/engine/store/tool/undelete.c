@@ -12,6 +12,7 @@
 #include "entry_event.h"
 #include "file.h"
 #include "index.h"
+#include "kept_resources.h"
 #include "store_view.h"
 
 #define MAGIC "roost-undelete 1\n"
@@ -163,6 +164,7 @@ enum store_result undelete_list_view(struct store_view *v, struct bytes name, ui
                                      undelete_list_fn *fn, void *arg)
 {
 	struct kv_txn *t = store_view_txn(v);
+	struct kept_resources resources;
 	struct index_scan scan;
 	struct message m;
 	mailbox_id_t id = 0;
@@ -170,14 +172,16 @@ enum store_result undelete_list_view(struct store_view *v, struct bytes name, ui
 
 	if (index_name(t, name, &id) != KV_OK)
 		return kv_has_failed(t) ? STORE_FAILED : STORE_NO_MAILBOX;
+	kept_resources_begin(t, id, &resources);
 	index_scan_kept(t, id, first, &scan);
 	while (max > 0 && index_next_kept(&scan, &m, &time) && !scan.is_damaged) {
-		if (time != KEPT_FOR_EVENTS) {
+		if (time != KEPT_FOR_EVENTS && kept_resources_offer(&resources, &m)) {
 			m.mailbox = id;
 			fn(arg, &m, time);
 			max--;
 		}
 	}
 	index_scan_close(&scan);
+	kept_resources_end(&resources);
 	return kv_has_failed(t) ? STORE_FAILED : STORE_OK;
 }

@@ -196,7 +196,8 @@ def test_they_follow_their_user(murder, tmp_path):
 
     murder.verb("user", "delete", "cat", "--purge")
     assert murder.verb("restore", "--from", tmp_path / "backup", "--user", "cat").count(") was created: 1 of 1") == len(TYPES)
-    assert murder.verb("restore", "--from", tmp_path / "backup", "--user", "cat").count("is left unchanged") == len(TYPES)
+    again = murder.verb("restore", "--from", tmp_path / "backup", "--user", "cat")
+    assert (again.count("): 0 of 1 messages added"), again.count("is left unchanged")) == (2, len(TYPES) - 2)
     murder.verb("failover", "roost")
     murder.wait_receiving()
     check("cat")

@@ -1,5 +1,6 @@
 layer_sources += files(
   'account.c',
+  'account_address.c',
   'account_history.c',
   'account_login.c',
   'account_rules.c',
@@ -17,6 +18,7 @@ layer_sources += files(
   'missing.c',
   'naming.c',
   'new_accounts.c',
+  'principal_list.c',
   'private_entries.c',
   'site_table.c',
 )

@@ -13,21 +13,7 @@
 #include "registry.h"
 #include "user_name.h"
 
-#define GROUP_PREFIX "group:"
-#define MAX_NAMED_IDENTIFIER 127 /* an id has at most 255 bytes */
 #define CACHED_DOMAIN_HASHES 256
-
-bool principals_are_listed(const struct config *config)
-{
-	return config_switch(config, "jmap_list_users");
-}
-
-static void add_named_id(struct buffer *to, struct bytes identifier)
-{
-	buffer_add_u8(to, 'N');
-	for (size_t i = 0; i < identifier.n; i++)
-		buffer_addf(to, "%02x", identifier.p[i]);
-}
 
 struct bytes principal_id_of(struct registry_txn *t, const struct config *config, struct bytes identifier)
 {
@@ -38,10 +24,10 @@ struct bytes principal_id_of(struct registry_txn *t, const struct config *config
 	if (!user_name_is_acl_keyword(identifier) &&
 	    account_by_name(t, config, names_decode_user(identifier, &scratch), &account)) {
 		buffer_add_str(&id, account.id);
-	} else if (identifier.n <= MAX_NAMED_IDENTIFIER) {
+	} else if (identifier.n <= PRINCIPAL_MAX_NAMED_IDENTIFIER) {
 		buffer_clear(&scratch);
 		user_name_canonical(config, user_name_short(config, identifier), &scratch);
-		add_named_id(&id, buffer_bytes(&scratch));
+		principal_add_named_id(&id, buffer_bytes(&scratch));
 	}
 	kept = registry_copy(t, buffer_bytes(&id));
 	buffer_fini(&id);
@@ -54,32 +40,17 @@ bool principal_is_user(struct bytes id)
 	return id.n == ACCOUNT_ID_LENGTH && id.p[0] != 'N';
 }
 
-static bool is_in_domain_of(const struct mail_user *u, struct bytes name)
-{
-	const struct config *config = u->server->cfg;
-
-	return bytes_equal_nocase(user_name_domain(config, name), user_name_domain(config, u->names.user));
-}
-
 static bool find_user_principal(struct registry_txn *t, const struct mail_user *u, struct principal *p)
 {
 	struct account account;
 
-	if (!account_by_id(t, p->id, &account) || account.state == ACCOUNT_DELETED)
-		return false;
-	p->identifier = bytes_of(account.name);
-	p->name = bytes_of(registry_text(account.record, "display_name"));
-	/* Somebody who only knows a user's name must not learn more. */
-	if (p->name.n == 0 ||
-	    (!principals_are_listed(u->server->cfg) && !names_same_user(u->server->cfg, p->identifier, u->names.user)))
-		p->name = p->identifier;
-	return is_in_domain_of(u, p->identifier);
+	return account_by_id(t, p->id, &account) && principal_of_account(u->server->cfg, u->names.user, &account, p);
 }
 
 static bool find_group_principal(struct registry_txn *t, const struct mail_user *u, struct principal *p)
 {
 	const struct bytes hex = bytes_from(p->id, 1);
-	uint8_t identifier[MAX_NAMED_IDENTIFIER];
+	uint8_t identifier[PRINCIPAL_MAX_NAMED_IDENTIFIER];
 
 	if (hex.n / 2 > sizeof(identifier) || !bytes_read_hex(hex, identifier, hex.n / 2) ||
 	    !mail_acl_is_identifier(bytes_make(identifier, hex.n / 2)))
@@ -88,10 +59,10 @@ static bool find_group_principal(struct registry_txn *t, const struct mail_user 
 	p->is_group = true;
 	if (!bytes_equal(principal_id_of(t, u->server->cfg, p->identifier), p->id))
 		return false;
-	if (!bytes_starts(p->identifier, BYTES_LIT(GROUP_PREFIX)))
+	if (!bytes_starts(p->identifier, BYTES_LIT(PRINCIPAL_GROUP_PREFIX)))
 		return bytes_equal_str(p->identifier, "anyone");
-	p->name = bytes_from(p->identifier, strlen(GROUP_PREFIX));
-	return p->name.n > 0 && is_in_domain_of(u, p->name) &&
+	p->name = bytes_from(p->identifier, strlen(PRINCIPAL_GROUP_PREFIX));
+	return p->name.n > 0 && principal_is_in_domain_of(u->server->cfg, u->names.user, p->name) &&
 	       !acl_is_unknown_group(u->server->names.groups, p->identifier);
 }
 
@@ -126,55 +97,6 @@ bool principal_email(const struct config *config, const struct principal *p, str
 	if (!has_domain)
 		buffer_addf(to, "@%s", domain);
 	return true;
-}
-
-struct principal_walk {
-	const struct mail_user *user;
-	principal_fn *fn;
-	void *arg;
-	struct buffer id, identifier, name;
-};
-
-static bool report_user_principal(void *arg, struct bytes id, struct bytes record)
-{
-	struct principal_walk *w = arg;
-	struct principal p = { .id = id, .identifier = REGISTRY_RAW_TEXT(record, "name", &w->identifier) };
-
-	if (!is_in_domain_of(w->user, p.identifier) ||
-	    !(REGISTRY_RAW_HAS(record, "state", "\"active\"") || REGISTRY_RAW_HAS(record, "state", "\"new\"")))
-		return true;
-	p.name = REGISTRY_RAW_TEXT(record, "display_name", &w->name);
-	if (p.name.n == 0)
-		p.name = p.identifier;
-	w->fn(w->arg, &p);
-	return true;
-}
-
-static bool report_group_principal(void *arg, struct bytes name, struct bytes record)
-{
-	struct principal_walk *w = arg;
-
-	(void)record;
-	buffer_clear(&w->identifier);
-	buffer_add_str(&w->identifier, GROUP_PREFIX);
-	buffer_add(&w->identifier, name);
-	if (w->identifier.n > MAX_NAMED_IDENTIFIER || !is_in_domain_of(w->user, name))
-		return true;
-	buffer_clear(&w->id);
-	add_named_id(&w->id, buffer_bytes(&w->identifier));
-	w->fn(w->arg, &(struct principal){ buffer_bytes(&w->id), buffer_bytes(&w->identifier), name, true });
-	return true;
-}
-
-void principals_each(struct registry_txn *t, const struct mail_user *u, principal_fn *fn, void *arg)
-{
-	struct principal_walk w = { .user = u, .fn = fn, .arg = arg };
-
-	registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, report_user_principal, &w);
-	registry_list_raw(t, GROUP_RECORDS, BYTES_NONE, BYTES_NONE, report_group_principal, &w);
-	buffer_fini(&w.id);
-	buffer_fini(&w.identifier);
-	buffer_fini(&w.name);
 }
 
 /* ---- the hash of a domain's principals; like the registry, its cache belongs to the process ---- */
@@ -212,7 +134,7 @@ static bool compute_principals_hash(const struct mail_user *u, uint64_t *hash_r)
 	bool ok;
 
 	*hash_r = 0;
-	principals_each(t, u, hash_principal, hash_r);
+	principals_each(t, u->server->cfg, u->names.user, hash_principal, hash_r);
 	ok = !registry_has_failed(t, NULL);
 	registry_end(&t);
 	return ok;

@@ -5,16 +5,8 @@
 #ifndef ROOST_BACKEND_JMAP_MAILBOXES_PRINCIPAL_H
 #define ROOST_BACKEND_JMAP_MAILBOXES_PRINCIPAL_H
 
-#include "account.h"
 #include "mail_user.h"
-
-/* The bytes belong to the transaction, unless noted. */
-struct principal {
-	struct bytes id;
-	struct bytes identifier; /* as in an ACL */
-	struct bytes name;       /* for people */
-	bool is_group;
-};
+#include "principal_list.h"
 
 /* Empty if IDENTIFIER is too long to have one. */
 struct bytes principal_id_of(struct registry_txn *t, const struct config *config, struct bytes identifier);
@@ -24,14 +16,8 @@ bool principal_find(struct registry_txn *t, const struct mail_user *u, struct by
 /* Append P's address. False, and nothing is appended: it has none. */
 bool principal_email(const struct config *config, const struct principal *p, struct buffer *to);
 
-/* Whether users may list each other (`jmap_list_users`). */
-bool principals_are_listed(const struct config *config);
-/* P's bytes are lent for the call. */
-typedef void principal_fn(void *arg, const struct principal *p);
-/* Call FN for the users with an INBOX and the groups of U's domain, whether or not they are listed. It reads all
- * accounts of the site. */
-void principals_each(struct registry_txn *t, const struct mail_user *u, principal_fn *fn, void *arg);
-/* A hash of those principals. It is kept until an account or a group changes. False: they cannot be read. */
+/* A hash of what principals_each() finds for U. It is kept until an account or a group changes. False: they cannot be
+ * read. */
 bool principals_hash(const struct mail_user *u, uint64_t *hash_r);
 
 #endif

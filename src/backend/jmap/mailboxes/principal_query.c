@@ -74,7 +74,7 @@ void principal_candidates(struct jmap_call *c, json_t *filter, principal_fn *fn,
 	for (void *it = json_object_iter(owners); it != NULL; it = json_object_iter_next(owners, it))
 		report_candidate(&w, jmap_iter_key(it));
 	if (principals_are_listed(c->task.user.server->cfg))
-		principals_each(w.txn, &c->task.user, report_listed_candidate, &w);
+		principals_each(w.txn, c->task.user.server->cfg, c->task.user.names.user, report_listed_candidate, &w);
 	else
 		(void)jmap_filter_each(filter, report_named_candidates, &w);
 	registry_end(&w.txn);

@@ -1,0 +1,26 @@
+/* account_address.h - the mail addresses of an account, and the account of an address. Results are in A, or are
+ * borrowed from the arguments. Any thread. */
+#ifndef ROOST_ACCOUNTS_ACCOUNT_ADDRESS_H
+#define ROOST_ACCOUNTS_ACCOUNT_ADDRESS_H
+
+#include "address.h"
+
+#define ACCOUNT_MAX_LISTED_ADDRESSES 100
+
+enum alias_owner { NOT_AN_ALIAS, ALIAS_OF_USER, ALIAS_OF_OTHERS };
+
+/* Whether ADDRESS is an alias, and whether that reaches USER. */
+enum alias_owner account_alias_owner(struct registry_txn *t, const struct config *config, struct bytes user,
+                                     struct bytes address, struct arena *a);
+/* The address of USER. A user without a domain has the default one, else the first of the cluster, else the name of
+ * their SERVER. */
+struct bytes account_main_address(struct registry_txn *t, const struct config *config, struct bytes user,
+                                  const char *server, struct arena *a);
+/* That, and then the aliases that name ACCOUNT directly and reach it. Returns their number. */
+size_t account_addresses(struct registry_txn *t, const struct config *config, const struct account *account,
+                         struct arena *a, struct bytes **list_r);
+/* The account whose own address in one of the cluster's domains is ADDRESS, or the only target of that alias. */
+bool account_at_address(struct registry_txn *t, const struct config *config, struct bytes address, struct arena *a,
+                        struct account *account_r);
+
+#endif

@@ -1,5 +1,6 @@
 /* frontend_status.c - what a frontend tells of itself on admin_listen. Any thread. */
 #include "capabilities.h"
+#include "fe_dav.h"
 #include "fe_jmap_service.h"
 #include "fe_web.h"
 #include "frontend_private.h"
@@ -36,7 +37,7 @@ void frontend_probe(void *arg)
 void frontend_status_json(void *arg, struct buffer *to)
 {
 	struct frontend *fe = arg;
-	const struct public_site site = public_site_of(fe->config);
+	const struct public_site site = fe_dav_public_site(fe);
 
 	buffer_add_u8(to, '{');
 	json_key_string(to, "role", BYTES_LIT("frontend"));

@@ -240,6 +240,20 @@ class Client:
         return re.sub(r"/user/([^/]+)/", lambda m: f"/user/{quote(self.name)}/{m[1]}.", path, count=1)
 
 
+def busy_request(organizer, *attendees, method="REQUEST", **properties):
+    return calendar(component("VFREEBUSY", [f"ATTENDEE:{address}" for address in attendees], {
+        "uid": "question", "dtstamp": "20261201T080000Z", "dtstart": "20270104T000000Z", "dtend": "20270105T000000Z", "organizer": organizer, **properties}),
+        method=method)
+
+
+def busy_times(user, *attendees, organizer=None):
+    """The status and the busy periods of each attendee."""
+    r = user.request("POST", user.outbox, busy_request(organizer or user.mailto, *attendees))
+    assert r.status == 200 and [href.text for href in r.xml.iterfind("C:response/C:recipient/D:href", NAMESPACES)] == list(attendees), r
+    return [(answer.findtext("C:request-status", "", NAMESPACES)[:3],
+             [line.rpartition(":")[2] for line in unfold(answer.findtext("C:calendar-data", "", NAMESPACES)) if line.startswith("FREEBUSY")]) for answer in r.xml]
+
+
 def administer(cluster, *words):
     """The output of `roost WORDS`. All daemons have its changes of the registry afterwards."""
     output = run(*words, "-C", cluster.config)

@@ -9,7 +9,7 @@
 
 #define MAX_APP_PASSWORDS 50     /* of one account */
 #define APP_PASSWORD_NAME_MAX 64 /* bytes */
-#define APP_PASSWORD_PROTOCOLS "imap jmap pop3 sieve smtp"
+#define APP_PASSWORD_PROTOCOLS "dav imap jmap pop3 sieve smtp"
 
 /* The password hash, which belongs to T; empty if the cluster has no password for A. */
 const char *account_login_hash(struct registry_txn *t, const struct account *a);

@@ -96,7 +96,7 @@ static json_t *get_source_entry(struct api_call *call)
 }
 
 /* clang-format off */
-#define PROTOCOL_LIST "['imap'|'jmap'|'pop3'|'sieve'|'smtp']"
+#define PROTOCOL_LIST "['dav'|'imap'|'jmap'|'pop3'|'sieve'|'smtp']"
 
 const struct api_route logins_routes[] = {
 	{ "GET", "/users/{user}/app-passwords", "listAppPasswords", "List a user's application passwords",

@@ -43,8 +43,12 @@ const struct cyrus_synonym cyrus_synonyms[] = {
 
 const struct cyrus_group cyrus_groups[] = {
 	{ CYRUS_REFUSED,
-	  "Roost serves JMAP without it, and no calendars, contacts or news: keep a Cyrus server for those, and remove this line",
-	  "httpmodules newspeer newspostuser" },
+	  "Roost serves JMAP, CalDAV and CardDAV at https_listen, and no other module: set that key, and remove this line",
+	  "httpmodules" },
+	{ CYRUS_REFUSED, "Roost serves no news: keep a Cyrus server for that, and remove this line",
+	  "newspeer newspostuser" },
+	{ CYRUS_DOUBTFUL, "Roost serves only the collections below #calendars and #addressbooks",
+	  "calendarprefix=#calendars addressbookprefix=#addressbooks" },
 	{ CYRUS_REFUSED,
 	  "members of a server replicate automatically: set sync_peers and sync_listen, and remove this line",
 	  "sync_host *_sync_host sync_rightnow_channel replicaonly" },
@@ -190,18 +194,21 @@ const struct cyrus_group cyrus_groups[] = {
 	  "sync_realm sync_reconnect_maxwait sync_repeat_interval sync_shutdown_file sync_timeout sync_try_imap "
 	  "sync_compress sync_machineid sync_batch_size *_sync_* *_shutdown_file auth_notreplicaonly" },
 	{ CYRUS_IGNORED, "Roost's JMAP has its own keys", "jmap*" },
+	{ CYRUS_IGNORED, "Roost's CalDAV and CardDAV have no such setting",
+	  "caldav_* calendar_* carddav_* dav* icalendar_max_size imipnotifier mailbox_maxmessages_addressbook "
+	  "mailbox_maxmessages_calendar vcard_max_size zoneinfo_dir" },
 	{ CYRUS_IGNORED, "it belongs to a feature that Roost does not have",
-	  "addressbookprefix afspts_* allownewnews annotation_callout_disable_append aps_* backup_compact_minsize "
+	  "afspts_* allownewnews annotation_callout_disable_append aps_* backup_compact_minsize "
 	  "backup_compact_maxsize backup_compact_work_threshold backup_staging_path backup_retention_days "
-	  "backup_retention backup_keep_previous caldav_* calendar* carddav_* caringo_* conversations_* dav* "
+	  "backup_retention backup_keep_previous caringo_* conversations_* "
 	  "event_content_inclusion_mode event_content_size event_exclude_flags event_exclude_specialuse "
 	  "event_extra_params event_groups httpallowcompress httpallowcors httpallowtrace httpallowedurls "
 	  "httpcontentmd5 httpdocroot httpkeepalive httplogheaders httpprettytelemetry httptimeout http_h2_altsvc "
-	  "http_jwt_key_dir http_jwt_max_age icalendar_max_size imipnotifier ischedule_* ldap_domain_filter "
+	  "http_jwt_key_dir http_jwt_max_age ischedule_* ldap_domain_filter "
 	  "ldap_domain_name_attribute ldap_domain_scope ldap_domain_result_attribute "
-	  "mailbox_maxmessages_addressbook mailbox_maxmessages_calendar netscapeurl newsaddheaders newsgroups "
+	  "netscapeurl newsaddheaders newsgroups "
 	  "newsmaster newsprefix newsspool nntptimeout object_storage_dummy_spool openio_* prometheus_* ptskrb5_* "
 	  "restore_authname restore_password restore_realm rss_* srs_alwaysrewrite srs_hashlength srs_secrets "
-	  "srs_separator srvtab vcard_max_size virusscan_* webdav_* websocket_timeout zoneinfo_dir" },
+	  "srs_separator srvtab virusscan_* webdav_* websocket_timeout" },
 	{ CYRUS_IGNORED, NULL, NULL },
 };

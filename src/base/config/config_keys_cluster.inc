@@ -73,7 +73,7 @@
 	{ "serverlist", "F", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Servers that get new users and new shared names, unless CREATE names a server; empty: all" },
 	{ "autocreate", "BF", CONFIG_SWITCH, "no", 0, 0, NULL,
-	  "Create an INBOX, and the folders below, when a user without one logs in by IMAP or JMAP" },
+	  "Create an INBOX, and the folders below, when a user without one logs in by IMAP, JMAP or DAV" },
 	{ "autocreate_post", "BF", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "Do the same when mail arrives for a user who is in users_file or autocreate_users" },
 	{ "autocreate_users", "BF", CONFIG_WORDS, NULL, 0, 0, NULL,

@@ -5,6 +5,7 @@
 #include "cluster.h"
 #include "command.h"
 #include "dns_records.h"
+#include "ical.h"
 #include "domain_edit.h"
 #include "file.h"
 #include "http_get.h"
@@ -41,6 +42,8 @@ static bool ask_frontend(struct dns_command *c, const struct cluster_node *front
 	public = json_object_get(page, "public");
 	c->site.name = copy_member(c, public, "name");
 	c->site.submission_server = copy_member(c, public, "submission_server");
+	c->site.has_caldav = json_is_true(json_object_get(public, "caldav"));
+	c->site.has_carddav = json_is_true(json_object_get(public, "carddav"));
 	for (enum public_service s = 0; s < PUBLIC_SERVICE_COUNT; s++)
 		c->site.ports[s] = (unsigned)json_integer_value(json_object_get(public, public_service_name(s)));
 	json_decref(page);
@@ -56,6 +59,7 @@ static bool find_public_site(struct dns_command *c, struct fault *why)
 	/* Only a frontend's configuration has the public ports. A backend may have the proxy's account, too. */
 	if (config_is_set(c->config, "proxy_authname") && !config_is_set(c->config, "servername")) {
 		c->site = public_site_of(c->config);
+		c->site.has_caldav = c->site.has_caldav && ical_is_built();
 		return public_site_check_config(c->config, why);
 	}
 	if (!cluster_read(c->config, &cluster, why))

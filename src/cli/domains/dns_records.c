@@ -58,6 +58,18 @@ static void add_service_records(struct zone *z)
 		           "The servers for mail clients");
 }
 
+/* RFC 6764. */
+static void add_dav_records(struct zone *z, const char *prefix)
+{
+	const char *purpose = "The server for calendars and contacts";
+
+	if (z->site->ports[PUBLIC_HTTPS] == 0)
+		return;
+	add_record(z, prefix, "SRV", arena_printf(&z->arena, "0 1 %u %s", z->site->ports[PUBLIC_HTTPS], z->host),
+	           purpose);
+	add_record(z, prefix, "TXT", "path=" PUBLIC_DAV_PATH, purpose);
+}
+
 static void add_alias_record(struct zone *z, const char *prefix, const char *purpose)
 {
 	if (!bytes_equal_nocase_str(bytes_of(z->host), arena_printf(&z->arena, "%s%s", prefix, z->domain)))
@@ -87,6 +99,10 @@ void dns_records_list(const struct public_site *site, struct bytes domain, struc
 	z.host = arena_printf(&z.arena, "%.*s.", BYTES_FMT(site->name));
 	add_mail_records(&z, dkim);
 	add_service_records(&z);
+	if (site->has_caldav)
+		add_dav_records(&z, "_caldavs._tcp.");
+	if (site->has_carddav)
+		add_dav_records(&z, "_carddavs._tcp.");
 	add_autoconfig_records(&z);
 	arena_fini(&z.arena);
 }

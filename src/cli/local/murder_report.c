@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "ical.h"
 #include "murder_private.h"
 #include "node_line.h"
 
@@ -109,6 +110,12 @@ static void print_pages(const struct daemon *front)
 		(void)printf("  For the console, add api_listen to %s.\n", front->path);
 	if (config_is_set(front->config, "http_listen"))
 		(void)printf("  Account page: http://%s/account/\n", daemon_address(front, "http_listen"));
+	if (config_is_set(front->config, "http_listen") && config_switch(front->config, "dav")) {
+		if (ical_is_built())
+			(void)printf("  CalDAV:       http://%s/dav/calendars/\n",
+			             daemon_address(front, "http_listen"));
+		(void)printf("  CardDAV:      http://%s/dav/addressbooks/\n", daemon_address(front, "http_listen"));
+	}
 	(void)printf("\n");
 }
 

@@ -266,8 +266,8 @@ const struct cli_command roost_user_app_password = {
 	           "roost user app-password revoke fred phone",
 	.options = OPTIONS(
 		{ .name = "--protocols", .value = "LIST", .flags = OPTION_ONCE,
-		  .help = "Accept the password only for these of `imap`, `jmap`, `pop3`, `sieve` and `smtp`, separated by "
-		          "commas. The default is all of them." },
+		  .help = "Accept the password only for these of `dav`, `imap`, `jmap`, `pop3`, `sieve` and `smtp`, "
+		          "separated by commas. The default is all of them." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_app_password,

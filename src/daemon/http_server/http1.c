@@ -1,6 +1,7 @@
 /* http1.c - HTTP/1.1 on a connection. The next request is read only when the previous one has its response and the
  * output has room, so a client that pipelines and never reads holds little memory. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "clock.h"
 #include "http_private.h"
@@ -97,7 +98,12 @@ static void http1_send(struct http_exchange *x, unsigned status, struct bytes bo
 	                     (h->has_eof && conn_input(h->conn).n == 0);
 
 	write_response_head(x, status, is_last);
-	conn_write(h->conn, body);
+	if (body.n > 0 && x->body.n > 0) {
+		conn_write_lent(h->conn, body, free, x->body.p);
+		x->body = (struct buffer){ 0 };
+	} else {
+		conn_write(h->conn, body);
+	}
 	finish_response(h, is_last);
 }
 

@@ -278,7 +278,12 @@ static void http2_send(struct http_exchange *x, unsigned status, struct bytes bo
 	s->exchange = NULL;
 	if (h->is_closing)
 		return;
-	buffer_add(&s->body, body);
+	if (body.n > 0 && x->body.n > 0) {
+		s->body = x->body;
+		x->body = (struct buffer){ 0 };
+	} else {
+		buffer_add(&s->body, body);
+	}
 	h->http2->queued_bytes += body.n;
 	if (body.n > INPUT_STEP && !conn_charge(h->conn, &s->share, body.n))
 		h->http2->is_short = true;

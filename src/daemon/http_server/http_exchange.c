@@ -14,6 +14,7 @@
 #define SMALL_REQUEST (16 * 1024)
 /* A body that its handler has accepted must grow by this much in each http_request_timeout_s. */
 #define BODY_STEP (16 * 1024)
+#define MAX_COPIED_BODY (64 * 1024)
 
 static void on_request_late(void *arg)
 {
@@ -59,6 +60,7 @@ void http_exchange_free(struct http_exchange *x)
 	http_parser_fini(&x->parser);
 	arena_fini(&x->joined);
 	buffer_fini(&x->fields);
+	buffer_fini(&x->body);
 	free(x);
 }
 
@@ -236,6 +238,11 @@ void http_on_abort(struct http_exchange *x, loop_fn *fn, void *arg)
 	x->abort_arg = arg;
 }
 
+void http_hide_path(struct http_exchange *x)
+{
+	x->hides_path = true;
+}
+
 void http_add_field(struct http_exchange *x, const char *name, struct bytes value)
 {
 	http_fields_add(&x->fields, bytes_of(name), value);
@@ -267,8 +274,9 @@ void http_exchange_note_response(struct http_exchange *x, unsigned status)
 	add_standard_fields(x, status);
 	atomic_fetch_add(&h->service->responses, 1);
 	log_event(LOG_DEBUG, "http.request.answered", LOG_U64("conn", conn_id(h->conn)),
-	          LOG_STR("version", h->version->name), LOG_BYTES("method", method), LOG_BYTES("path", x->request.path),
-	          LOG_U64("status", status), LOG_NS("dur", clock_mono_ns() - x->began_ns));
+	          LOG_STR("version", h->version->name), LOG_BYTES("method", method),
+	          LOG_BYTES("path", x->hides_path ? BYTES_LIT("(secret)") : x->request.path), LOG_U64("status", status),
+	          LOG_NS("dur", clock_mono_ns() - x->began_ns));
 	list_remove(&x->in_connection);
 }
 
@@ -285,6 +293,17 @@ void http_respond(struct http_exchange *x, unsigned status, const char *type, st
 	http_exchange_note_response(x, status);
 	h->version->send(x, status, has_content && !bytes_equal_str(method, "HEAD") ? body : BYTES_NONE);
 	http_exchange_free(x);
+}
+
+void http_respond_buffer(struct http_exchange *x, unsigned status, const char *type, struct buffer *body)
+{
+	const struct bytes content = buffer_bytes(body);
+
+	if (body->n > MAX_COPIED_BODY) {
+		x->body = *body;
+		*body = (struct buffer){ 0 };
+	}
+	http_respond(x, status, type, content);
 }
 
 void http_respond_problem(struct http_exchange *x, unsigned status, const char *format, ...)

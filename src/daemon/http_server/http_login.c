@@ -18,7 +18,8 @@ struct http_attempt {
 	struct buffer secret;           /* the name, then the password */
 	size_t name_length;
 	bool wants_challenge, is_for_mail;
-	bool is_token; /* SECRET is an OAuth token */
+	enum http_mail_protocol protocol; /* with IS_FOR_MAIL */
+	bool is_token;                    /* SECRET is an OAuth token */
 	http_login_fn *fn;
 	void *arg;
 };
@@ -109,11 +110,11 @@ static void on_attempt_done(void *arg, enum login_result result);
 /* An application password is valid for the protocols that it names, and it cannot name "http". */
 static const struct login_class http_login_class = { .protocol = "http",
 	                                             .done = on_attempt_done,
-	                                             .has_mailboxes = true },
-				mail_login_class = { .protocol = "jmap",
-	                                             .done = on_attempt_done,
-	                                             .takes_tokens = true,
 	                                             .has_mailboxes = true };
+static const struct login_class mail_login_classes[HTTP_MAIL_PROTOCOLS] = {
+	[HTTP_JMAP] = { .protocol = "jmap", .done = on_attempt_done, .takes_tokens = true, .has_mailboxes = true },
+	[HTTP_DAV] = { .protocol = "dav", .done = on_attempt_done, .takes_tokens = true, .has_mailboxes = true },
+};
 
 /* After a bad token, OAUTHBEARER sends a challenge and fails with the client's next line. */
 static enum login_result end_exchange(struct http_logins *l, enum login_result result)
@@ -127,7 +128,7 @@ static enum login_result check_attempt(struct http_logins *l, const struct http_
 
 	if (login_is_spent(&l->login))
 		return LOGIN_UNAVAILABLE;
-	login_set_class(&l->login, a->is_for_mail ? &mail_login_class : &http_login_class);
+	login_set_class(&l->login, a->is_for_mail ? &mail_login_classes[a->protocol] : &http_login_class);
 	if (a->is_token)
 		return end_exchange(l, login_token_of_request(&l->login, secret));
 	return login_password_of_request(&l->login, bytes_sub(secret, 0, a->name_length),
@@ -200,10 +201,12 @@ void http_login(struct http_exchange *x, struct bytes name, struct bytes passwor
 }
 
 /* An OAuth token cannot contain a colon. */
-void http_login_for_mail(struct http_exchange *x, http_login_fn *fn, void *arg)
+void http_login_for_mail(struct http_exchange *x, enum http_mail_protocol protocol, http_login_fn *fn, void *arg)
 {
 	const struct bytes value = http_field(x, "Authorization"), bearer = BYTES_LIT("Bearer ");
-	struct http_attempt attempt = { .exchange = x, .is_for_mail = true, .fn = fn, .arg = arg };
+	struct http_attempt attempt = {
+		.exchange = x, .is_for_mail = true, .protocol = protocol, .fn = fn, .arg = arg
+	};
 	struct buffer secret = { 0 };
 	struct bytes name, password;
 

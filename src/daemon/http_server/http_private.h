@@ -67,8 +67,10 @@ struct http_exchange {
 	struct timer *deadline; /* while the request arrives */
 	uint64_t began_ns;
 	struct http_request request;
+	bool hides_path;
 	struct arena joined;  /* the values of repeated fields */
 	struct buffer fields; /* of the response, for http_fields_next() */
+	struct buffer body;   /* of the response, if the version may move it out */
 	loop_fn *on_abort;
 	void *abort_arg;
 	http_body_fn *on_body; /* of http_read_body(), until it is called */

@@ -26,11 +26,16 @@ struct bytes http_field(struct http_exchange *x, const char *name);
 struct loop *http_loop(const struct http_exchange *x);
 struct conn *http_conn(const struct http_exchange *x);
 
+/* Leave the path out of the log, because it contains a secret. */
+void http_hide_path(struct http_exchange *x);
+
 /* Add a field to the response. VALUE is copied; control characters in it are replaced. The server adds
  * Date, "Cache-Control: no-store" and nosniff, and Retry-After to 429 and 503, unless the handler has. */
 void http_add_field(struct http_exchange *x, const char *name, struct bytes value);
 /* Send the response and end X, from the handler or later. BODY is copied. TYPE is NULL if there is no body. */
 void http_respond(struct http_exchange *x, unsigned status, const char *type, struct bytes body);
+/* The same, but a large *BODY is moved out instead of copied. The caller still frees it. */
+void http_respond_buffer(struct http_exchange *x, unsigned status, const char *type, struct buffer *body);
 /* The same with an RFC 9457 problem: { "type": "about:blank", "title", "status", "detail" }. The server uses this form
  * for its own errors too. */
 void http_respond_problem(struct http_exchange *x, unsigned status, const char *format, ...)
@@ -56,9 +61,10 @@ typedef void http_login_fn(struct http_exchange *x, const struct identity *who, 
  * Application passwords are not accepted. */
 void http_login(struct http_exchange *x, struct bytes name, struct bytes password, bool wants_challenge,
                 http_login_fn *fn, void *arg);
-/* The same for JMAP, with the credentials in the field Authorization, which must be present. It accepts application
- * passwords for "jmap", OAuth tokens, and "NAME:PASSWORD" as a bearer token. */
-void http_login_for_mail(struct http_exchange *x, http_login_fn *fn, void *arg);
+enum http_mail_protocol { HTTP_JMAP, HTTP_DAV, HTTP_MAIL_PROTOCOLS };
+/* The same with the credentials in the field Authorization, which must be present. It accepts application passwords
+ * for PROTOCOL, OAuth tokens, and "NAME:PASSWORD" as a bearer token. */
+void http_login_for_mail(struct http_exchange *x, enum http_mail_protocol protocol, http_login_fn *fn, void *arg);
 /* Add the challenges of a 401 for those credentials. */
 void http_add_mail_challenges(struct http_exchange *x, bool has_bad_token);
 

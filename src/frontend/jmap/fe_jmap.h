@@ -1,5 +1,7 @@
 /* fe_jmap.h - JMAP at a frontend: users and their accounts, requests, and calls to the masters of accounts.
  *
+ * DAV shares the logins and the calls.
+ *
  * Everything runs on the loop of the user's shard. A function that starts something returns a handle, and never calls
  * its callback from within. The handle is valid until the callback is called or it is cancelled, and whoever holds one
  * must cancel it when the shard ends. Cancelling sets the pointer to NULL, and allows NULL. */
@@ -20,6 +22,7 @@
 /* It owns nothing, and is copied by assignment. */
 struct fe_jmap_user {
 	struct fe_shard *shard;
+	enum http_mail_protocol protocol;
 	char name[NAMES_MAX + 1];    /* as the owner of an INBOX is spelled */
 	char authcid[NAMES_MAX + 1]; /* whose password or token was given */
 	char id[FE_JMAP_ID_SIZE];    /* of the user's own account */
@@ -33,6 +36,9 @@ typedef void fe_jmap_handler(struct http_exchange *x, const struct fe_jmap_user 
  * request has one of METHODS (as in "GET, HEAD"), log the user in, and create their INBOX if that is due. Then HANDLER
  * is called, perhaps from within this call. After a failure X has its response instead. */
 void fe_jmap_authenticate(struct frontend *fe, struct http_exchange *x, const char *methods, fe_jmap_handler *handler);
+/* Only the last two steps, for any PROTOCOL. */
+void fe_jmap_log_in(struct frontend *fe, struct http_exchange *x, enum http_mail_protocol protocol,
+                    fe_jmap_handler *handler);
 /* Append the scheme, host and port by which the client of X reaches the site, as in "https://mail.example.org". */
 void fe_jmap_add_origin(const struct frontend *fe, struct http_exchange *x, struct buffer *to);
 
@@ -80,6 +86,9 @@ struct fe_jmap_call {
 	struct bytes data;
 	bool changes;                            /* it gets an operation id */
 	const struct fe_jmap_accounts *accounts; /* if they have just been read; may be NULL */
+	/* If it is not empty, the call goes to the server of this mailbox, or else of the top of its tree. The user's
+	 * accounts are not read, so only that server checks their rights. A server without JMAP gives unknownMethod. */
+	struct bytes mailbox;
 };
 
 struct fe_jmap_response {

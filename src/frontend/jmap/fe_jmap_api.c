@@ -67,7 +67,7 @@ static void check_jmap_post(struct http_exchange *x, bool is_complete, void *arg
 	if (problem.n > 0)
 		answer_jmap_post(p, 400, buffer_bytes(&problem));
 	else if (http_request_of(x)->body.n > p->bytes_at_login)
-		http_login_for_mail(x, run_jmap_post, p);
+		http_login_for_mail(x, HTTP_JMAP, run_jmap_post, p);
 	else
 		run_jmap_post(x, NULL, p);
 	buffer_fini(&problem);

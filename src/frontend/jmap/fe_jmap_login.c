@@ -162,16 +162,32 @@ static void on_jmap_user_known(struct http_exchange *x, const struct identity *w
 	find_own_account(l);
 }
 
-static void start_jmap_login(struct frontend *fe, struct http_exchange *x, fe_jmap_handler *handler)
+static void start_jmap_login(struct frontend *fe, struct http_exchange *x, enum http_mail_protocol protocol,
+                             fe_jmap_handler *handler)
 {
 	struct jmap_login *l = must_calloc(1, sizeof(*l));
 
 	l->x = x;
 	l->handler = handler;
+	l->user.protocol = protocol;
 	l->user.shard = fe_shard_of(fe, http_loop(x));
 	l->pause = (struct fe_jmap_pause){ .shard = l->user.shard, .fn = find_own_account, .arg = l };
 	http_on_abort(x, free_jmap_login, l);
-	http_login_for_mail(x, on_jmap_user_known, l);
+	http_login_for_mail(x, protocol, on_jmap_user_known, l);
+}
+
+void fe_jmap_log_in(struct frontend *fe, struct http_exchange *x, enum http_mail_protocol protocol,
+                    fe_jmap_handler *handler)
+{
+	if (!http_accepts_secrets(x)) {
+		http_respond_problem(x, 403, "%s needs HTTPS, except from this host or with allowplaintext.",
+		                     protocol == HTTP_DAV ? "DAV" : "JMAP");
+	} else if (http_field(x, "Authorization").n == 0) {
+		http_add_mail_challenges(x, false);
+		http_respond_problem(x, 401, "Send a password or a token in the field Authorization.");
+	} else {
+		start_jmap_login(fe, x, protocol, handler);
+	}
 }
 
 /* ---- origins ---- */
@@ -224,12 +240,7 @@ void fe_jmap_authenticate(struct frontend *fe, struct http_exchange *x, const ch
 	} else if (!http_list_has(bytes_of(methods), method)) {
 		http_add_field(x, "Allow", bytes_of(methods));
 		http_respond_problem(x, 405, "Use %s here.", methods);
-	} else if (!http_accepts_secrets(x)) {
-		http_respond_problem(x, 403, "JMAP needs HTTPS, except from this host or with allowplaintext.");
-	} else if (http_field(x, "Authorization").n == 0) {
-		http_add_mail_challenges(x, false);
-		http_respond_problem(x, 401, "Send a password or a token in the field Authorization.");
 	} else {
-		start_jmap_login(fe, x, handler);
+		fe_jmap_log_in(fe, x, HTTP_JMAP, handler);
 	}
 }

@@ -1,4 +1,4 @@
-/* fe_jmap_private.h - between the files of this folder. */
+/* fe_jmap_private.h - between the files of this folder, and for frontend/dav. */
 #ifndef ROOST_FRONTEND_JMAP_FE_JMAP_PRIVATE_H
 #define ROOST_FRONTEND_JMAP_FE_JMAP_PRIVATE_H
 
@@ -13,15 +13,16 @@
 struct fe_jmap {
 	pthread_mutex_t lock;
 	struct map loads; /* struct fe_jmap_load by user; under the lock */
-	atomic_uint_fast64_t requests, calls, errors, resent;
+	atomic_uint_fast64_t calls;
+	atomic_uint_fast64_t requests[HTTP_MAIL_PROTOCOLS], errors[HTTP_MAIL_PROTOCOLS], resent[HTTP_MAIL_PROTOCOLS];
 };
 
 /* ---- fe_jmap_service.c ---- */
 
-enum fe_jmap_work { FE_JMAP_REQUEST, FE_JMAP_UPLOAD, FE_JMAP_DOWNLOAD, FE_JMAP_WORK_COUNT };
+enum fe_jmap_work { FE_JMAP_REQUEST, FE_JMAP_UPLOAD, FE_JMAP_DOWNLOAD, FE_JMAP_DAV, FE_JMAP_FEED, FE_JMAP_WORK_COUNT };
 
 /* Count one more piece of USER's WORK. False: they are at the limit, and a problem with the status 429 is appended to
- * PROBLEM. */
+ * PROBLEM unless that is NULL. */
 bool fe_jmap_admit(const struct fe_jmap_user *user, enum fe_jmap_work work, struct buffer *problem);
 void fe_jmap_dismiss(const struct fe_jmap_user *user, enum fe_jmap_work work);
 /* inflight_charge() for USER. Small amounts are never refused. */
@@ -38,6 +39,8 @@ struct fe_jmap_pause {
 	uint64_t deadline_ms; /* 0 before the first retry */
 };
 
+/* Call it after MS milliseconds. */
+void fe_jmap_pause_for(struct fe_jmap_pause *p, uint64_t ms);
 /* Call it in the loop's next turn. */
 void fe_jmap_pause_briefly(struct fe_jmap_pause *p);
 /* Call it after a growing delay. False, without a call: PATIENCE_MS have passed since the first of these. */
@@ -58,6 +61,11 @@ void fe_jmap_session_state(const struct fe_jmap_user *user, const struct fe_jmap
 
 /* Write the first SIZE - 1 hexadecimal digits of the SHA-256 of TEXT, and a NUL. */
 void fe_jmap_digest(struct bytes text, char *to, size_t size);
+
+/* ---- fe_jmap_transfer.c ---- */
+
+/* The HTTP status for a method error of TYPE. */
+unsigned fe_jmap_status_of_error(struct bytes type);
 
 /* ---- fe_jmap_send.c ---- */
 

@@ -270,7 +270,7 @@ struct fe_jmap_request *fe_jmap_run(const struct fe_jmap_user *user, struct byte
 		                       .arg = arg,
 		                       .status = 200,
 		                       .pause = { .shard = user->shard, .fn = run_next_call, .arg = r } };
-	atomic_fetch_add(&user->shard->fe->jmap->requests, 1);
+	atomic_fetch_add(&user->shard->fe->jmap->requests[HTTP_JMAP], 1);
 	r->is_admitted = fe_jmap_admit(user, FE_JMAP_REQUEST, &r->body);
 	if (r->is_admitted) {
 		buffer_add(&r->text, text);

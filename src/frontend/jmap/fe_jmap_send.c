@@ -126,6 +126,18 @@ static void deliver_reply(struct fe_jmap_sender *s)
 	fe_jmap_send_cancel(&s);
 }
 
+static void report_failed_call(const struct fe_jmap_sender *s, const char *type, const char *why)
+{
+	atomic_fetch_add(&s->user.shard->fe->jmap->errors[s->user.protocol], 1);
+	if (s->user.protocol == HTTP_DAV)
+		log_event(LOG_WARNING, "frontend.dav.call_failed", LOG_STR("user", s->user.name),
+		          LOG_STR("mailbox", s->root), LOG_STR("server", s->server), LOG_STR("why", why));
+	else
+		log_event(LOG_WARNING, "frontend.jmap.call_failed", LOG_STR("user", s->user.name),
+		          LOG_STR("method", s->call.method), LOG_STR("server", s->server), LOG_STR("type", type),
+		          LOG_STR("why", why));
+}
+
 static void fail_sending(struct fe_jmap_sender *s, const char *type, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
@@ -141,12 +153,8 @@ static void fail_sending(struct fe_jmap_sender *s, const char *type, const char 
 	buffer_add_u8(&text, '\0');
 	if (s->may_have_changed)
 		type = "serverPartialFail";
-	if (bytes_starts(bytes_of(type), BYTES_LIT("server"))) {
-		atomic_fetch_add(&s->user.shard->fe->jmap->errors, 1);
-		log_event(LOG_WARNING, "frontend.jmap.call_failed", LOG_STR("user", s->user.name),
-		          LOG_STR("method", s->call.method), LOG_STR("server", s->server), LOG_STR("type", type),
-		          LOG_STR("why", (const char *)text.p));
-	}
+	if (bytes_starts(bytes_of(type), BYTES_LIT("server")) || strcmp(type, "unknownMethod") == 0)
+		report_failed_call(s, type, (const char *)text.p);
 	error = jmap_error(type, (const char *)text.p);
 	buffer_clear(&text);
 	jmap_json_write(&text, error);
@@ -187,7 +195,7 @@ static void write_jmap_call(void *arg, struct conn *c)
 		head.number = s->lane->number;
 	}
 	if (head.attempt > 0)
-		atomic_fetch_add(&s->user.shard->fe->jmap->resent, 1);
+		atomic_fetch_add(&s->user.shard->fe->jmap->resent[s->user.protocol], 1);
 	s->is_sent = true;
 	jmap_head_write(&text, &head);
 	buffer_addf(&line, JMAP_LINK_TAG " XJMAP CALL {%zu+}\r\n", text.n);
@@ -244,8 +252,9 @@ static void on_jmap_call_answered(void *arg, const struct imap_response *r)
 		fail_sending(s, "requestTooLarge", "the call is too large for the server %s: %.*s", s->server,
 		             BYTES_FMT(r->text));
 	} else if (bytes_equal_nocase_str(r->word, "BAD") && r->code.n == 0) {
-		fail_sending(s, "serverFail", "the server %s runs a release without JMAP, and must be upgraded (%.*s)",
-		             s->server, BYTES_FMT(r->text));
+		fail_sending(s, s->call.mailbox.n > 0 ? "unknownMethod" : "serverFail",
+		             "the server %s runs a release without JMAP, and must be upgraded (%.*s)", s->server,
+		             BYTES_FMT(r->text));
 	} else {
 		fail_sending(s,
 		             bytes_has_word(BYTES_LIT("UNAVAILABLE LIMIT"), r->code) ? "serverUnavailable"
@@ -272,7 +281,7 @@ static void on_jmap_call_lost(void *arg, const char *why, enum master_end end, u
 		retry_sending(s, why);
 }
 
-static void send_to_account(struct fe_jmap_sender *s, const struct fe_jmap_account *a)
+static void send_to_jmap_server(struct fe_jmap_sender *s, const char *server)
 {
 	static const struct jmap_link_events events = { .write = write_jmap_call,
 		                                        .grown = charge_jmap_reply,
@@ -280,7 +289,7 @@ static void send_to_account(struct fe_jmap_sender *s, const struct fe_jmap_accou
 		                                        .answered = on_jmap_call_answered,
 		                                        .lost = on_jmap_call_lost };
 
-	(void)snprintf(s->server, sizeof(s->server), "%s", a->server);
+	(void)snprintf(s->server, sizeof(s->server), "%s", server);
 	s->is_sent = false;
 	s->link = jmap_link_start(s->user.shard, s->server, "", &events, s);
 	if (s->link != NULL)
@@ -312,7 +321,7 @@ static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_accou
 	if (a != NULL)
 		(void)snprintf(s->root, sizeof(s->root), "%s", a->root);
 	if (a != NULL && a->elsewhere == NULL) {
-		send_to_account(s, a);
+		send_to_jmap_server(s, a->server);
 	} else if (s->root[0] != '\0' && locations_is_settling(s->user.shard->fe->locations, bytes_of(s->root))) {
 		retry_sending(s, "the account is being moved");
 	} else if (!s->has_refreshed) {
@@ -324,6 +333,34 @@ static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_accou
 		refuse_split_tree(s, a);
 	} else {
 		fail_sending(s, "serverFail", SPLIT_ACCOUNT "bring them together with `roost user gather`", a->name);
+	}
+}
+
+static void attempt_call_by_mailbox(void *arg)
+{
+	struct fe_jmap_sender *s = arg;
+	struct locations *list = s->user.shard->fe->locations;
+	const struct bytes root = names_top(s->call.mailbox);
+	const uint64_t mark = on_demand_mark();
+	struct arena arena = { 0 };
+	struct place place;
+	enum locations_result found = locations_find(list, s->call.mailbox, &arena, &place);
+
+	if (found != LOCATIONS_FOUND)
+		found = locations_find(list, root, &arena, &place);
+	arena_fini(&arena);
+	(void)snprintf(s->root, sizeof(s->root), "%.*s", BYTES_FMT(root));
+	if (on_demand_mark() != mark || found == LOCATIONS_UNKNOWN || found == LOCATIONS_FAILED) {
+		retry_sending(s, "the list of mailboxes is incomplete");
+	} else if (locations_is_settling(list, root)) {
+		retry_sending(s, "the account is being moved");
+	} else if (found == LOCATIONS_FOUND) {
+		send_to_jmap_server(s, place.server);
+	} else if (!s->has_refreshed) {
+		s->has_refreshed = true;
+		fe_jmap_pause_for_directory(&s->pause);
+	} else {
+		fail_sending(s, "accountNotFound", "there is no such user");
 	}
 }
 
@@ -350,7 +387,10 @@ struct fe_jmap_sender *fe_jmap_send(const struct fe_jmap_user *user, const struc
 		                      .call = *call,
 		                      .fn = fn,
 		                      .arg = arg,
-		                      .pause = { .shard = user->shard, .fn = attempt_jmap_call, .arg = s },
+		                      .pause = { .shard = user->shard,
+		                                 .fn = call->mailbox.n > 0 ? attempt_call_by_mailbox
+		                                                           : attempt_jmap_call,
+		                                 .arg = s },
 		                      .lane = call->changes ? take_jmap_lane(user->shard) : NULL,
 		                      .time = clock_wall_s() };
 	fe_jmap_pause_briefly(&s->pause);

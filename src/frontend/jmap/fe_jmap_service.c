@@ -8,6 +8,8 @@
 
 #define JMAP_SMALL_BYTES (64 * 1024)
 #define JMAP_MAX_CONCURRENT_DOWNLOADS 32 /* each occupies a link until the master has answered */
+#define DAV_MAX_CONCURRENT_REQUESTS 16
+#define DAV_MAX_CONCURRENT_FEEDS 2
 
 struct fe_jmap_load {
 	unsigned running[FE_JMAP_WORK_COUNT];
@@ -20,6 +22,8 @@ static const struct {
 	[FE_JMAP_REQUEST] = { "maxConcurrentRequests", "requests", JMAP_MAX_CONCURRENT_REQUESTS },
 	[FE_JMAP_UPLOAD] = { "maxConcurrentUpload", "uploads", JMAP_MAX_CONCURRENT_UPLOADS },
 	[FE_JMAP_DOWNLOAD] = { "maxConcurrentDownload", "downloads", JMAP_MAX_CONCURRENT_DOWNLOADS },
+	[FE_JMAP_DAV] = { .max = DAV_MAX_CONCURRENT_REQUESTS },
+	[FE_JMAP_FEED] = { .max = DAV_MAX_CONCURRENT_FEEDS },
 };
 
 struct fe_jmap *fe_jmap_new(void)
@@ -40,10 +44,13 @@ void fe_jmap_free(struct fe_jmap **jmap)
 
 void fe_jmap_metrics(struct fe_jmap *jmap, struct buffer *to)
 {
-	metric_add(to, "roost_frontend_jmap_requests_total", atomic_load(&jmap->requests));
+	metric_add(to, "roost_frontend_jmap_requests_total", atomic_load(&jmap->requests[HTTP_JMAP]));
 	metric_add(to, "roost_frontend_jmap_calls_total", atomic_load(&jmap->calls));
-	metric_add(to, "roost_frontend_jmap_failures_total", atomic_load(&jmap->errors));
-	metric_add(to, "roost_frontend_jmap_resent_total", atomic_load(&jmap->resent));
+	metric_add(to, "roost_frontend_jmap_failures_total", atomic_load(&jmap->errors[HTTP_JMAP]));
+	metric_add(to, "roost_frontend_jmap_resent_total", atomic_load(&jmap->resent[HTTP_JMAP]));
+	metric_add(to, "roost_frontend_dav_requests_total", atomic_load(&jmap->requests[HTTP_DAV]));
+	metric_add(to, "roost_frontend_dav_failures_total", atomic_load(&jmap->errors[HTTP_DAV]));
+	metric_add(to, "roost_frontend_dav_resent_total", atomic_load(&jmap->resent[HTTP_DAV]));
 }
 
 bool fe_jmap_admit(const struct fe_jmap_user *user, enum fe_jmap_work work, struct buffer *problem)
@@ -60,7 +67,7 @@ bool fe_jmap_admit(const struct fe_jmap_user *user, enum fe_jmap_work work, stru
 	has_room = load->running[work] < work_limits[work].max;
 	load->running[work] += has_room;
 	pthread_mutex_unlock(&jmap->lock);
-	if (!has_room)
+	if (!has_room && problem != NULL)
 		jmap_problem_write(problem, 429, "limit", work_limits[work].name,
 		                   "This user already has %u running %s.", work_limits[work].max,
 		                   work_limits[work].noun);
@@ -99,7 +106,7 @@ bool fe_jmap_charge(const struct fe_jmap_user *user, struct inflight_share *shar
 	return fits;
 }
 
-static void start_pause_timer(struct fe_jmap_pause *p, uint64_t ms)
+void fe_jmap_pause_for(struct fe_jmap_pause *p, uint64_t ms)
 {
 	if (p->timer == NULL)
 		p->timer = timer_new(p->shard->loop, p->fn, p->arg);
@@ -108,7 +115,7 @@ static void start_pause_timer(struct fe_jmap_pause *p, uint64_t ms)
 
 void fe_jmap_pause_briefly(struct fe_jmap_pause *p)
 {
-	start_pause_timer(p, 0);
+	fe_jmap_pause_for(p, 0);
 }
 
 bool fe_jmap_pause_to_retry(struct fe_jmap_pause *p, uint64_t patience_ms)
@@ -119,7 +126,7 @@ bool fe_jmap_pause_to_retry(struct fe_jmap_pause *p, uint64_t patience_ms)
 		p->deadline_ms = now_ms + patience_ms;
 	if (now_ms >= p->deadline_ms)
 		return false;
-	start_pause_timer(p, fe_wait_ms(&p->wait, p->deadline_ms, now_ms));
+	fe_jmap_pause_for(p, fe_wait_ms(&p->wait, p->deadline_ms, now_ms));
 	return true;
 }
 

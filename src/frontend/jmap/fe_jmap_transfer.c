@@ -99,7 +99,7 @@ static bool admit_jmap_transfer(struct jmap_transfer *t, enum fe_jmap_work work)
 	return false;
 }
 
-static unsigned status_of_jmap_error(struct bytes type)
+unsigned fe_jmap_status_of_error(struct bytes type)
 {
 	static const struct {
 		unsigned status;
@@ -132,7 +132,7 @@ static json_t *take_transfer_result(struct jmap_transfer *t, const struct fe_jma
 	t->sender = NULL;
 	if (!fe_jmap_is_error(last))
 		return result;
-	refuse_jmap_transfer(t, status_of_jmap_error(type),
+	refuse_jmap_transfer(t, fe_jmap_status_of_error(type),
 	                     arena_str(&t->arena, description.n > 0 ? description : type));
 	json_decref(result);
 	return NULL;

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "dav_path.h"
 #include "fe_api.h"
+#include "fe_dav.h"
 #include "fe_jmap_service.h"
 #include "fe_push.h"
 #include "role.h"
@@ -15,6 +17,7 @@ enum web_ports {
 	WEB_BOTH = WEB_USERS | WEB_ADMINS,
 	WEB_ANY_CASE = 4,
 	WEB_READS_BODY = 8, /* the handler calls http_read_body() */
+	WEB_SECRET_PATH = 16,
 };
 
 /* The first row that matches wins. A path that ends with an asterisk is a prefix. WEB_ANY_CASE is about the path. */
@@ -28,7 +31,7 @@ static const struct web_mount {
 	{ WEB_ADMINS, "/", fe_web_serve_console },
 	{ WEB_ADMINS, "/console/*", fe_web_serve_console },
 	{ WEB_ADMINS, "/shared/*", fe_web_serve_console },
-	{ WEB_USERS, "/", fe_web_serve_account },
+	{ WEB_USERS, "/", fe_web_serve_root },
 	{ WEB_USERS, "/account", fe_web_serve_account },
 	{ WEB_USERS, "/account/*", fe_web_serve_account },
 	{ WEB_USERS, "/shared/*", fe_web_serve_account },
@@ -39,6 +42,11 @@ static const struct web_mount {
 	{ WEB_USERS, "/jmap/download/*", fe_jmap_serve_download },
 	{ WEB_USERS, "/jmap/eventsource", fe_push_serve_event_source },
 	{ WEB_USERS, FE_WEBSOCKET_PATH, fe_push_serve_websocket },
+	{ WEB_USERS, "/.well-known/caldav*", fe_web_redirect_to_dav },
+	{ WEB_USERS, "/.well-known/carddav*", fe_web_redirect_to_dav },
+	{ WEB_USERS | WEB_SECRET_PATH, DAV_FEEDS "*", fe_dav_serve_feed },
+	{ WEB_USERS | WEB_READS_BODY, DAV_PREFIX, fe_dav_serve },
+	{ WEB_USERS | WEB_READS_BODY, DAV_PREFIX "/*", fe_dav_serve },
 	{ WEB_USERS, "/.well-known/acme-challenge/*", fe_web_serve_acme_challenge },
 	{ WEB_USERS, "/.well-known/autoconfig/mail/config-v1.1.xml", fe_web_serve_autoconfig },
 	{ WEB_USERS, "/mail/config-v1.1.xml", fe_web_serve_autoconfig },
@@ -86,6 +94,8 @@ static void route_web_request(void *arg, struct http_exchange *x)
 	for (size_t i = 0; i < sizeof(mounts) / sizeof(mounts[0]); i++) {
 		if (!is_mounted_at(&mounts[i], http_request_of(x)->path))
 			continue;
+		if ((mounts[i].ports & WEB_SECRET_PATH) != 0)
+			http_hide_path(x);
 		if ((mounts[i].ports & s->port) != 0) {
 			mounts[i].handler(fe, x);
 			return;

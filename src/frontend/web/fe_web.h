@@ -17,6 +17,9 @@ uint64_t fe_web_connections(struct frontend *fe);
 /* fe_web_pages.c: the handlers for the files of src/web/. */
 void fe_web_serve_console(struct frontend *fe, struct http_exchange *x);
 void fe_web_serve_account(struct frontend *fe, struct http_exchange *x);
+/* The root leads browsers to the account page, and is a collection for DAV's methods. */
+void fe_web_serve_root(struct frontend *fe, struct http_exchange *x);
+void fe_web_redirect_to_dav(struct frontend *fe, struct http_exchange *x);
 
 /* fe_acme.c */
 void fe_web_serve_acme_challenge(struct frontend *fe, struct http_exchange *x);

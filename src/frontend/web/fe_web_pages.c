@@ -1,5 +1,7 @@
 /* fe_web_pages.c - serves the console and the account page from the files that are embedded in the executable. */
+#include "dav_path.h"
 #include "embedded.h"
+#include "fe_dav.h"
 #include "fe_web.h"
 
 #define PAGE_POLICY \
@@ -116,4 +118,25 @@ void fe_web_serve_account(struct frontend *fe, struct http_exchange *x)
 		serve_web_file(x, BYTES_LIT("account/index.html"));
 	else
 		serve_web_file(x, bytes_from(path, 1));
+}
+
+void fe_web_serve_root(struct frontend *fe, struct http_exchange *x)
+{
+	if (config_switch(fe->config, "dav") &&
+	    bytes_has_word(BYTES_LIT("OPTIONS PROPFIND REPORT"), http_request_of(x)->method) &&
+	    (fe->https_port == 0 || !is_exposed(x)))
+		fe_dav_serve(fe, x);
+	else
+		fe_web_serve_account(fe, x);
+}
+
+/* RFC 6764 section 5. With 307 a client keeps its method and body, and without a host it keeps its credentials. */
+void fe_web_redirect_to_dav(struct frontend *fe, struct http_exchange *x)
+{
+	if (!fe_dav_check_offered(fe, x, bytes_starts(http_request_of(x)->path, BYTES_LIT("/.well-known/caldav"))))
+		return;
+	if (fe->https_port != 0 && is_exposed(x))
+		redirect_to_https_port(fe, x);
+	else
+		redirect_page(x, BYTES_LIT(DAV_PREFIX "/"));
 }

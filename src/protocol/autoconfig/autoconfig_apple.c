@@ -1,4 +1,4 @@
-/* autoconfig_apple.c - a property list with one payload of the type com.apple.mail.managed. It has no password, so the
+/* autoconfig_apple.c - a property list with payloads for mail, calendars and contacts. It has no password, so the
  * device asks for one. Its identifiers depend only on the address, so that a newer profile replaces an older one. */
 #include "autoconfig.h"
 
@@ -64,6 +64,23 @@ static void add_apple_server(struct buffer *to, const char *direction, const str
 	xml_add_element(to, 3, "string", login);
 }
 
+/* PROTOCOL is "CalDAV" or "CardDAV". */
+static void add_apple_dav(struct buffer *to, const char *type, const char *protocol, const struct public_site *site,
+                          const struct autoconfig_user *user)
+{
+	buffer_add_str(to, "    <dict>\n");
+	add_payload_keys(to, 3, type, user->address);
+	buffer_addf(to, "      <key>%sAccountDescription</key>\n", protocol);
+	xml_add_element(to, 3, "string", user->address);
+	buffer_addf(to, "      <key>%sHostName</key>\n", protocol);
+	xml_add_element(to, 3, "string", site->name);
+	buffer_addf(to, "      <key>%sPort</key>\n", protocol);
+	xml_add_number(to, 3, "integer", site->ports[PUBLIC_HTTPS]);
+	buffer_addf(to, "      <key>%sUseSSL</key>\n      <true/>\n      <key>%sUsername</key>\n", protocol, protocol);
+	xml_add_element(to, 3, "string", user->login);
+	buffer_add_str(to, "    </dict>\n");
+}
+
 /* Returns LAST if the site offers none. */
 static enum public_service first_offered(const struct public_site *site, enum public_service first,
                                          enum public_service last)
@@ -93,7 +110,11 @@ bool autoconfig_write_apple(const struct public_site *site, const struct autocon
 	add_plist_string(to, 3, "EmailAddress", user->address);
 	add_apple_server(to, "Incoming", site, incoming, user->login);
 	add_apple_server(to, "Outgoing", site, outgoing, user->login);
-	buffer_add_str(to, "      <key>OutgoingPasswordSameAsIncomingPassword</key>\n      <true/>\n"
-	                   "    </dict>\n  </array>\n</dict>\n</plist>\n");
+	buffer_add_str(to, "      <key>OutgoingPasswordSameAsIncomingPassword</key>\n      <true/>\n    </dict>\n");
+	if (site->has_caldav && site->ports[PUBLIC_HTTPS] != 0)
+		add_apple_dav(to, "com.apple.caldav.account", "CalDAV", site, user);
+	if (site->has_carddav && site->ports[PUBLIC_HTTPS] != 0)
+		add_apple_dav(to, "com.apple.carddav.account", "CardDAV", site, user);
+	buffer_add_str(to, "  </array>\n</dict>\n</plist>\n");
 	return true;
 }

@@ -4,6 +4,11 @@
 
 #include "xml_text.h"
 
+static struct bytes login_placeholder(const struct public_site *site)
+{
+	return bytes_of(site->logins_have_domains ? "%EMAILADDRESS%" : "%EMAILLOCALPART%");
+}
+
 static void add_thunderbird_server(const struct public_site *site, enum public_service service, const char *element,
                                    const char *type, struct buffer *to)
 {
@@ -18,8 +23,23 @@ static void add_thunderbird_server(const struct public_site *site, enum public_s
 	xml_add_number(to, 3, "port", site->ports[service]);
 	xml_add_element(to, 3, "socketType", bytes_of(socket_types[public_site_security(site, service)]));
 	xml_add_element(to, 3, "authentication", BYTES_LIT("password-cleartext"));
-	xml_add_element(to, 3, "username", bytes_of(site->logins_have_domains ? "%EMAILADDRESS%" : "%EMAILLOCALPART%"));
+	xml_add_element(to, 3, "username", login_placeholder(site));
 	buffer_addf(to, "    </%s>\n", element);
+}
+
+static void add_thunderbird_dav(const struct public_site *site, const char *element, const char *type,
+                                struct buffer *to)
+{
+	struct buffer url = { 0 };
+
+	public_site_add_origin(site, &url);
+	buffer_add_str(&url, PUBLIC_DAV_PATH);
+	buffer_addf(to, "  <%s type=\"%s\">\n", element, type);
+	xml_add_element(to, 2, "username", login_placeholder(site));
+	xml_add_element(to, 2, "authentication", BYTES_LIT("http-basic"));
+	xml_add_element(to, 2, "serverURL", buffer_bytes(&url));
+	buffer_addf(to, "  </%s>\n", element);
+	buffer_fini(&url);
 }
 
 void autoconfig_write_thunderbird(const struct public_site *site, struct bytes domain, struct buffer *to)
@@ -38,5 +58,10 @@ void autoconfig_write_thunderbird(const struct public_site *site, struct bytes d
 	add_thunderbird_server(site, PUBLIC_POP3, "incomingServer", "pop3", to);
 	add_thunderbird_server(site, PUBLIC_SUBMISSIONS, "outgoingServer", "smtp", to);
 	add_thunderbird_server(site, PUBLIC_SUBMISSION, "outgoingServer", "smtp", to);
-	buffer_add_str(to, "  </emailProvider>\n</clientConfig>\n");
+	buffer_add_str(to, "  </emailProvider>\n");
+	if (site->has_carddav && site->ports[PUBLIC_HTTPS] != 0)
+		add_thunderbird_dav(site, "addressBook", "carddav", to);
+	if (site->has_caldav && site->ports[PUBLIC_HTTPS] != 0)
+		add_thunderbird_dav(site, "calendar", "caldav", to);
+	buffer_add_str(to, "</clientConfig>\n");
 }

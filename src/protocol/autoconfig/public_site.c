@@ -63,7 +63,9 @@ struct public_site public_site_of(const struct config *c)
 	struct public_site site = { .name = bytes_of(config_string(c, "public_name")),
 		                    .submission_server = bytes_of(config_string(c, "submission_server")),
 		                    .has_certificate = config_is_set(c, "tls_server_cert"),
-		                    .logins_have_domains = user_names_have_domains(c) };
+		                    .logins_have_domains = user_names_have_domains(c),
+		                    .has_carddav = config_switch(c, "dav"),
+		                    .has_caldav = config_switch(c, "dav") };
 	struct bytes word;
 
 	for (size_t i = 0; i < PUBLIC_SERVICE_COUNT; i++) {
@@ -135,6 +137,8 @@ void public_site_json(const struct public_site *site, struct buffer *to)
 	json_key_string(to, "submission_server", site->submission_server);
 	for (size_t i = 0; i < PUBLIC_SERVICE_COUNT; i++)
 		json_key_u64(to, public_services[i].name, site->ports[i]);
+	json_key_bool(to, "caldav", site->has_caldav);
+	json_key_bool(to, "carddav", site->has_carddav);
 	buffer_add_u8(to, '}');
 }
 

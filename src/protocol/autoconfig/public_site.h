@@ -19,6 +19,8 @@ enum public_service {
 	PUBLIC_SERVICE_COUNT,
 };
 
+#define PUBLIC_DAV_PATH "/dav/"
+
 enum public_security { PUBLIC_PLAIN, PUBLIC_STARTTLS, PUBLIC_TLS };
 
 /* The names are borrowed. */
@@ -28,6 +30,7 @@ struct public_site {
 	unsigned ports[PUBLIC_SERVICE_COUNT]; /* 0: not offered */
 	bool has_certificate;
 	bool logins_have_domains;
+	bool has_carddav, has_caldav; /* the caller clears the latter in a build without calendars */
 };
 
 /* As in `public_ports` and in SRV records, such as "imaps". */

@@ -7,7 +7,7 @@ import { count, time } from "../shared/format.js";
 import { loaded } from "../shared/load.js";
 import { button, card, empty, heading, quiet, table } from "../shared/widgets.js";
 
-const KINDS = { imap: "Mail app", jmap: "Mail app", pop3: "Mail app", sieve: "Filter editor" };
+const KINDS = { dav: "Calendar or contacts app", imap: "Mail app", jmap: "Mail app", pop3: "Mail app", sieve: "Filter editor" };
 
 // A mail app opens several connections. They are shown as one row, with the time of the oldest.
 function devicesOf(sessions) {

@@ -8,7 +8,7 @@ import { button, card } from "../shared/widgets.js";
 import { change, rowButton } from "./parts.js";
 import { userTabs } from "./user-tabs.js";
 
-const PROTOCOLS = { imap: "IMAP", jmap: "JMAP", pop3: "POP3", sieve: "ManageSieve", smtp: "SMTP" };
+const PROTOCOLS = { dav: "CalDAV and CardDAV", imap: "IMAP", jmap: "JMAP", pop3: "POP3", sieve: "ManageSieve", smtp: "SMTP" };
 
 const protocolName = protocol => PROTOCOLS[protocol] ?? protocol;
 

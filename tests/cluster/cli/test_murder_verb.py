@@ -79,6 +79,8 @@ def test_made_up_users_and_status(tmp_path):
         assert set(info["frontends"][0]) == {"name", "imap", "lmtp", "pop3", "sieve", "http", "api", "admin", "pid", "config"}
         assert info["api"] == info["frontends"][0]["api"] and f"  Console:      http://{info['api']}/\n" in lines
         assert f"  Account page: http://{info['frontends'][0]['http']}/account/\n" in lines
+        assert [line.split() for line in lines if "DAV:" in line] == [
+            [name, f"http://{info['frontends'][0]['http']}/dav/{path}/"] for name, path in (("CalDAV:", "calendars"), ("CardDAV:", "addressbooks"))]
         assert set(info["servers"]["backenda"]["members"]["backenda1"]) == {"imap", "lmtp", "pop3", "sieve", "csync", "sync", "admin", "pid", "config"}
         with urllib.request.urlopen(f"http://{info['mupdate']['admin']}/") as r:
             assert b"<html" in r.read().lower()

@@ -52,7 +52,7 @@ def fetch(front, path, body=None, **headers):
 def thunderbird(front, path=AUTOCONFIG):
     code, body = fetch(front, path)
     assert code == 200
-    return [(s.get("type"), *(s.findtext(k) for k in ("hostname", "port", "socketType", "username"))) for s in ElementTree.fromstring(body).iterfind(".//*[@type]")]
+    return [(s.get("type"), *(s.findtext(k) for k in ("hostname", "port", "socketType", "username"))) for s in ElementTree.fromstring(body).iterfind("*/*[@type]")]
 
 
 def discover(front, address="fred@example.org", path="/autodiscover/autodiscover.xml", doctype="", schema="outlook", encoding="utf-8"):
@@ -77,6 +77,8 @@ def test_thunderbird(m):
         ("imap", host, str(m.imaps), "SSL", user), ("imap", host, str(m.front.imap), "STARTTLS", user), ("pop3", host, str(m.front.pop3), "STARTTLS", user),
         ("smtp", host, "465", "SSL", user), ("smtp", host, "587", "STARTTLS", user)]
     assert b"<domain>xn--bcher-kva.example</domain>" in fetch(m.front, AUTOCONFIG + "?emailaddress=x@B%C3%BCcher.example")[1]
+    assert [[(s.tag, s.get("type"), s.findtext("serverURL"), s.findtext("username")) for s in ElementTree.fromstring(fetch(front, AUTOCONFIG)[1])[1:]]
+            for front in (m.front, m.bare)] == [[(*kind, f"https://{host}:{m.front.https}/dav/", user) for kind in (("addressBook", "carddav"), ("calendar", "caldav"))], []]
 
 
 def test_outlook(m):
@@ -91,11 +93,14 @@ def test_outlook(m):
 
 def test_apple(m):
     profile = apple(m.front)
-    account, = profile["PayloadContent"]
+    account, *others = profile["PayloadContent"]
+    for payload, name in zip(others, ("CalDAV", "CardDAV"), strict=True):
+        assert payload["PayloadType"] == f"com.apple.{name.lower()}.account"
+        assert [payload[name + k] for k in ("HostName", "Port", "UseSSL", "Username")] == ["mail.example.org", m.front.https, True, "fred"]
     assert [account["IncomingMailServer" + k] for k in ("HostName", "PortNumber", "UseSSL", "Username")] == ["mail.example.org", m.imaps, True, "fred"]
     assert account["OutgoingMailServerPortNumber"] == 465 and not {"IncomingPassword", "OutgoingPassword"} & set(account)
     assert profile["PayloadUUID"] == apple(m.bare, "Fred@example.org")["PayloadUUID"]
-    assert len({uuid.UUID(p["PayloadUUID"]) for p in (profile, account, apple(m.front, "bob@example.org"))}) == 3
+    assert len({uuid.UUID(p["PayloadUUID"]) for p in (profile, account, *others, apple(m.front, "bob@example.org"))}) == 5
 
 
 def test_without_a_public_name_the_requests_host_is_used(m):
@@ -185,6 +190,7 @@ def test_dns_records(m, tmp_path):
         ("", "MX", "10 @"), ("", "TXT", "v=spf1 mx ~all"), ("roost._domainkey.", "TXT", key), ("_dmarc.", "TXT", "v=DMARC1; p=none; rua=mailto:postmaster@example.org"),
         ("_imaps._tcp.", "SRV", f"0 1 {m.imaps} @"), ("_imap._tcp.", "SRV", f"10 1 {m.front.imap} @"), ("_pop3._tcp.", "SRV", f"30 1 {m.front.pop3} @"),
         ("_submissions._tcp.", "SRV", "0 1 465 @"), ("_submission._tcp.", "SRV", "10 1 587 @"), ("_jmap._tcp.", "SRV", f"0 1 {m.front.https} @"),
+        *((f"_{name}._tcp.", *record) for name in ("caldavs", "carddavs") for record in (("SRV", f"0 1 {m.front.https} @"), ("TXT", "path=/dav/"))),
         ("autoconfig.", "CNAME", "@"), ("autodiscover.", "CNAME", "@"), ("_autodiscover._tcp.", "SRV", f"0 1 {m.front.https} @")]
     lines = [line for line in dns("example.org").splitlines() if line and line[0] != ";"]
     assert [line.split()[:3] for line in lines] == [[r["name"], "IN", r["type"]] for r in records]

@@ -1,0 +1,129 @@
+/* fe_dav_feed.c - the secret addresses of calendars, which need no login. A wrong one counts as a failed login. */
+#include <stdio.h>
+#include <string.h>
+
+#include "account_login.h"
+#include "clock.h"
+#include "fe_dav.h"
+#include "fe_dav_request.h"
+#include "login_service.h"
+#include "login_throttle.h"
+
+#define FEED_SUFFIX ".ics"
+#define MAX_FEED_SECRET 200
+#define NO_SUCH_FEED "There is no calendar at this address."
+
+struct feed_attempt {
+	struct throttle *throttle;
+	struct throttle_address address;
+	struct bytes account_id, secret;
+};
+
+static void leave_feed_throttle(void *arg)
+{
+	struct feed_attempt *f = arg;
+
+	throttle_leave(f->throttle, &f->address);
+}
+
+/* The answer is the same for every cause, so that it reveals nothing about an account. */
+static void deny_feed(struct fe_dav_request *r)
+{
+	struct feed_attempt *f = r->context;
+
+	(void)throttle_failed(f->throttle, &f->address, clock_mono_ms(), map_hash(r->path) | 1);
+	fe_dav_refuse(r, 404, NULL, NO_SUCH_FEED);
+}
+
+static void answer_feed(struct fe_dav_request *r)
+{
+	if (fe_dav_status_of(&r->calls[0]) == 404) {
+		deny_feed(r);
+		return;
+	}
+	conn_set_user(http_conn(r->x), r->user.name);
+	fe_dav_pass_on_first(r);
+}
+
+static void send_feed_call(struct fe_dav_request *r)
+{
+	const struct feed_attempt *f = r->context;
+	struct buffer inbox = { 0 };
+
+	names_inbox(&r->names, r->names.user, &inbox);
+	(void)fe_dav_add_call(r, arena_copy(&r->arena, buffer_bytes(&inbox)), DAV_FEED_CALL,
+	                      json_pack("{s:o, s:O}", "secret", jmap_string(f->secret), "fields", r->head.fields));
+	buffer_fini(&inbox);
+	fe_dav_send_calls(r, answer_feed);
+}
+
+/* The request acts as the owner from here on. */
+static void find_feed_owner(struct fe_dav_request *r)
+{
+	const struct feed_attempt *f = r->context;
+	const uint64_t mark = on_demand_mark();
+	struct registry_txn *t = registry_read();
+	struct account owner;
+	struct fault why;
+	const bool is_served = account_by_id(t, f->account_id, &owner) && owner.state == ACCOUNT_ACTIVE &&
+	                       account_check_enabled(&owner, &why);
+	const bool is_certain = registry_is_complete() && !registry_has_failed(t, NULL) && on_demand_mark() == mark;
+
+	if (is_served) {
+		(void)snprintf(r->user.name, sizeof(r->user.name), "%s", owner.name);
+		(void)snprintf(r->user.id, sizeof(r->user.id), "%s", owner.id);
+		r->names.user = bytes_of(r->user.name);
+	}
+	registry_end(&t);
+	if (!is_certain)
+		fe_dav_retry(r, find_feed_owner);
+	else if (is_served)
+		fe_dav_wait_for_turn(r, FE_JMAP_FEED, send_feed_call);
+	else
+		deny_feed(r);
+}
+
+static bool parse_feed_path(struct bytes path, struct feed_attempt *f)
+{
+	const struct bytes rest = bytes_from(path, strlen(DAV_FEEDS));
+	const struct bytes file = bytes_from(rest, bytes_find(rest, '/') + 1);
+
+	f->account_id = bytes_sub(rest, 0, bytes_find(rest, '/'));
+	f->secret = bytes_sub(file, 0, bytes_rfind(file, '.'));
+	return f->account_id.n == ACCOUNT_ID_LENGTH && jmap_is_id(f->account_id) && f->secret.n > 0 &&
+	       f->secret.n <= MAX_FEED_SECRET && bytes_ends(file, BYTES_LIT(FEED_SUFFIX));
+}
+
+static void begin_feed_request(struct frontend *fe, struct http_exchange *x)
+{
+	struct fe_jmap_user nobody = { .shard = fe_shard_of(fe, http_loop(x)), .protocol = HTTP_DAV };
+	struct fe_dav_request *r = fe_dav_request_new(x, &nobody);
+	struct feed_attempt *f = arena_zalloc(&r->arena, sizeof(*f));
+	const char *peer = http_request_of(x)->peer;
+	uint64_t wait_ms;
+
+	(void)snprintf(r->user.peer, sizeof(r->user.peer), "%s", peer);
+	r->context = f;
+	f->throttle = login_service_throttle(fe->login_service);
+	f->address = (conn_is_proxied(http_conn(x)) ? throttle_address_told : throttle_address_of)(f->throttle, peer);
+	if (!parse_feed_path(r->path, f)) {
+		fe_dav_refuse(r, 404, NULL, NO_SUCH_FEED);
+	} else if (!throttle_enter(f->throttle, &f->address, clock_mono_ms(), &wait_ms)) {
+		fe_dav_refuse(r, 429, NULL, "Too many attempts from this address have failed. Try again later.");
+	} else {
+		arena_on_free(&r->arena, leave_feed_throttle, f);
+		fe_jmap_pause_for(fe_dav_pause(r, find_feed_owner), wait_ms);
+	}
+}
+
+void fe_dav_serve_feed(struct frontend *fe, struct http_exchange *x)
+{
+	if (!fe_dav_check_offered(fe, x, true))
+		return;
+	if (bytes_has_word(BYTES_LIT("GET HEAD"), http_request_of(x)->method)) {
+		begin_feed_request(fe, x);
+		return;
+	}
+	http_add_field(x, "Allow", BYTES_LIT("GET, HEAD"));
+	http_respond_problem(x, 405, "A feed can only be read.");
+}

@@ -17,6 +17,7 @@ fuzz_targets = {
   'imap_threads': ['base', 'imap'],
   'imap_url': ['base', 'imap'],
   'inflate': ['base', 'net'],
+  'itip': ['base', 'dav'],
   'jmap_patch': ['base', 'jmap'],
   'jmap_request': ['base', 'jmap'],
   'journal_open': ['base', 'mime', 'imap', 'kv', 'store'],

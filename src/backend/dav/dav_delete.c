@@ -1,5 +1,6 @@
 /* dav_delete.c - DELETE of a resource or a collection. */
 #include "dav_handlers.h"
+#include "scheduling.h"
 #include "sharing.h"
 
 static const struct jmap_place deletion_place = { 0, 0 };
@@ -8,6 +9,7 @@ static bool delete_resource(struct dav_request *r)
 {
 	const struct operation_id operation = jmap_operation(r->call, deletion_place);
 	const struct collection *c = &r->collection;
+	struct schedule_change change = { 0 };
 	struct resource *resource;
 	struct dav_state state;
 	struct mail_error e;
@@ -16,8 +18,9 @@ static bool delete_resource(struct dav_request *r)
 	    !dav_check_unmasked(r, c, resource))
 		return false;
 	state = dav_state_of(c, resource);
-	return dav_check_state(r, &state) &&
-	       (collection_remove(r->task, c, resource, BYTES_NONE, &operation, &e) || dav_fail_with(r, &e));
+	change.old = resource;
+	return dav_check_state(r, &state) && dav_schedule(r, &change) &&
+	       (collection_remove(r->task, c, resource, change.job, &operation, &e) || dav_fail_with(r, &e));
 }
 
 static bool delete_collection(struct dav_request *r)
@@ -32,7 +35,7 @@ static bool delete_collection(struct dav_request *r)
 		return dav_fail(r, 403, NULL, "this collection cannot be deleted");
 	return dav_require(r, c, ACL_DELETE_MAILBOX, "D:unbind") &&
 	       dav_check_state(r, &(struct dav_state){ .exists = true, .sync_token = c->sync_token }) &&
-	       (collection_delete(r->task, c, &operation, &e) || dav_fail_with(r, &e));
+	       dav_schedule_all(r) && (collection_delete(r->task, c, &operation, &e) || dav_fail_with(r, &e));
 }
 
 bool dav_delete(struct dav_request *r)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "dav_handlers.h"
+#include "scheduling.h"
 #include "sharing.h"
 
 static const struct dav_method {
@@ -98,5 +99,6 @@ static bool serve_dav_call(struct jmap_call *c, const struct jmap_type *unused)
 const struct jmap_handler dav_calls[] = {
 	{ DAV_CALL, serve_dav_call, NULL, false },
 	{ DAV_FEED_CALL, dav_serve_feed, NULL, true },
+	{ DAV_FREE_BUSY_CALL, schedule_free_busy_call, NULL, false },
 	{ NULL, NULL, NULL, false },
 };

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "dav_handlers.h"
+#include "scheduling.h"
 
 /* For this long, a request that has stored the current version of its resource gets the same answer again. */
 #define PUT_REPEAT_SECONDS 3600
@@ -120,6 +121,25 @@ static bool commit_put(struct dav_request *r, struct resource_put *put, bool rep
 	                                       : dav_fail_with(r, &put->error);
 }
 
+/* Scheduling may change the data. */
+static bool schedule_put(struct dav_request *r, struct resource_put *put, struct vcomponent *object)
+{
+	struct schedule_change change = { .old = put->replaced, .object = object, .facts = put->facts };
+	struct buffer text = { 0 };
+
+	if (!dav_schedule(r, &change))
+		return false;
+	put->schedule_tag = change.schedule_tag;
+	put->job = change.job;
+	if (!change.has_changed_object)
+		return true;
+	vobject_write(&text, object);
+	put->data = arena_copy(r->arena, buffer_bytes(&text));
+	buffer_fini(&text);
+	return dav_examine(r->task, put->collection, put->data, &put->facts, &change.refusal) != NULL ||
+	       dav_refuse(r, &change.refusal);
+}
+
 static bool put_resource(struct dav_request *r)
 {
 	const struct collection *c = &r->collection;
@@ -147,7 +167,7 @@ static bool put_resource(struct dav_request *r)
 	if (object == NULL)
 		return dav_refuse(r, &refusal);
 	if (!check_same_uid(r, &put) || !check_unique_uid(r, &put, r->head.target.href, old, NULL) ||
-	    !commit_put(r, &put, old != NULL))
+	    !schedule_put(r, &put, object) || !commit_put(r, &put, old != NULL))
 		return false;
 	dav_set_tag(r, "Schedule-Tag", put.schedule_tag);
 	if (bytes_equal(put.data, r->body))

@@ -9,6 +9,7 @@ unit_tests = {
   'imap_reader': ['imap'],
   'imap_threads': ['imap'],
   'imap_url': ['imap'],
+  'itip': ['base', 'dav'],
   'jmap_objects': ['jmap'],
   'jmap_push': ['jmap', 'net'],
   'lmtp': ['lmtp'],

@@ -7,15 +7,19 @@
 #define ROOST_BACKEND_DAV_SCHEDULING_H
 
 #include "collection.h"
-#include "schedule_job.h"
+#include "itip.h"
 
 struct backend;
+struct dav_request;
+struct jmap_call;
+struct jmap_type;
 
 /* A PUT or DELETE in a plain calendar. The caller holds the lock of its tree. */
 struct schedule_change {
 	const struct collection *calendar;
-	const struct resource *old; /* NULL: it is new */
-	struct vcomponent *object;  /* the new data, examined; NULL: OLD is deleted. It may be changed */
+	const struct resource *old;  /* NULL: it is new */
+	struct vcomponent *object;   /* the new data, examined; NULL: OLD is deleted. It may be changed */
+	struct resource_facts facts; /* of OBJECT */
 	int64_t now;
 	bool merges_replies; /* If-Schedule-Tag-Match has been given, and holds */
 	bool is_silent;      /* Schedule-Reply: F */
@@ -28,6 +32,10 @@ struct schedule_change {
 };
 /* It is cheap if neither version has an organizer. False: C has a refusal with its condition, or else E is set. */
 bool schedule_prepare(struct backend *b, struct mail_task *t, struct schedule_change *c, struct mail_error *e);
+/* The same for a request, which provides the calendar, the time and the fields. False: the response is set. */
+bool dav_schedule(struct dav_request *r, struct schedule_change *c);
+/* Before the request's collection is deleted: remove its coming meetings one by one, with their jobs. */
+bool dav_schedule_all(struct dav_request *r);
 
 /* An iTIP message for the user of ROOT. */
 struct schedule_delivery {
@@ -42,17 +50,16 @@ struct schedule_delivery {
 bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_delivery *d,
                       const char **status_r, struct mail_error *e);
 
-struct schedule_outcome {
-	struct bytes recipient;
-	const char *status;
-};
 /* Write the outcomes of JOB into its event as SCHEDULE-STATUS, if it still exists. It takes the lock of ROOT. */
 bool schedule_record(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_job *job,
                      const struct schedule_outcome *outcomes, size_t count, struct mail_error *e);
 
 /* The busy times of the owner of ROOT within RANGE, from the calendars that count and in which the task's user has
- * COLLECTION_FREE_BUSY. Errors: LIMIT if a rule is beyond the limits. */
+ * COLLECTION_FREE_BUSY. Errors: LIMIT if a rule is beyond the limits; DENIED if there are calendars, but none with that
+ * right. */
 bool schedule_busy_times(struct backend *b, struct mail_task *t, struct bytes root, struct ical_range range,
                          struct ical_periods *periods_r, struct mail_error *e);
+/* The handler of DAV_FREE_BUSY_CALL. */
+bool schedule_free_busy_call(struct jmap_call *c, const struct jmap_type *type);
 
 #endif

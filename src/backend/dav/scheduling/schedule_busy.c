@@ -1,0 +1,212 @@
+/* schedule_busy.c - the busy times of a user, and whether a room is free. */
+#include "scheduler.h"
+
+#include <stdlib.h>
+
+#include "arena_grow.h"
+#include "calendar_settings.h"
+#include "jmap_call.h"
+
+/* Two series are compared for this long. Single events are compared however far ahead they are. */
+#define ROOM_HORIZON_SECONDS (2 * 366 * 86400)
+#define BUSY_MAX_PERIODS 100000
+
+struct busy_search {
+	struct scheduler *s;
+	struct ical_range range;
+	int64_t series_end;       /* of the range, for events that recur */
+	struct bytes skipped_uid; /* may be empty */
+	struct ical_periods periods;
+};
+
+/* The values of the ATTENDEE lines that name the owner, each once. */
+static size_t own_attendee_values(struct scheduler *s, const struct vcomponent *calendar, struct arena *a,
+                                  struct bytes **values_r)
+{
+	size_t count = 0, cap = 0;
+
+	*values_r = NULL;
+	for (const struct vcomponent *c = calendar->children; c != NULL; c = c->next) {
+		for (const struct vproperty *p = vobject_property(c, "ATTENDEE"); p; p = vproperty_next_like(p)) {
+			bool is_wanted = bytes_equal_nocase_str(vproperty_parameter(p, "PARTSTAT"), "DECLINED");
+
+			for (size_t i = 0; is_wanted && i < count; i++)
+				is_wanted = !bytes_equal_nocase((*values_r)[i], p->value);
+			if (!is_wanted || !itip_is_user(&s->itip.owner, itip_address(p, a)))
+				continue;
+			*values_r = arena_grow(a, *values_r, count, &cap, sizeof(**values_r));
+			(*values_r)[count++] = p->value;
+		}
+	}
+	return count;
+}
+
+static bool add_busy_event(struct busy_search *q, struct ical_context *x, const struct resource *r,
+                           struct mail_error *e)
+{
+	const struct ical_range range = { q->range.start,
+		                          r->facts.flags & RESOURCE_RECURS ? q->series_end : q->range.end };
+	struct arena scratch = { 0 };
+	struct vcomponent *calendar;
+	struct bytes *own;
+	bool ok;
+
+	if (r->facts.kind == RESOURCE_TASK || r->facts.kind == RESOURCE_JOURNAL ||
+	    (q->skipped_uid.n > 0 && bytes_equal(r->facts.uid, q->skipped_uid)))
+		return true;
+	ok = scheduler_read(q->s, r, &scratch, &calendar, e) || e->code == MAIL_EXPUNGED;
+	if (calendar != NULL) {
+		const size_t count = own_attendee_values(q->s, calendar, &scratch, &own);
+
+		if (!ical_add_busy(x, calendar, range, own, count, &q->periods, q->s->arena) ||
+		    q->periods.count > BUSY_MAX_PERIODS)
+			ok = mail_fail(e, MAIL_LIMIT, "there are too many instances; ask for a shorter time range");
+	}
+	arena_fini(&scratch);
+	return ok;
+}
+
+static bool add_busy_calendar(struct busy_search *q, const struct collection *c, struct mail_error *e)
+{
+	struct ical_context *x = ical_context_new(calendar_time_zone(q->s->task, c), q->s->arena);
+	struct resource_list events;
+	bool ok = collection_resources(q->s->task, c, &q->range, &events, e);
+
+	for (size_t i = 0; ok && i < events.count; i++)
+		ok = add_busy_event(q, x, &events.at[i], e);
+	return ok;
+}
+
+/* ALWAYS, which may be NULL, counts even if it is transparent. */
+static bool add_busy_calendars(struct busy_search *q, const struct collection *always, struct mail_error *e)
+{
+	size_t count, allowed = 0, denied = 0;
+	struct collection *calendars;
+
+	if (!collection_list(q->s->task, q->s->root, MAILBOX_CALENDAR, &calendars, &count, e))
+		return e->code == MAIL_NO_MAILBOX;
+	for (size_t i = 0; i < count; i++) {
+		const struct collection *c = &calendars[i];
+
+		if (c->role != COLLECTION_PLAIN)
+			continue;
+		if ((c->rights & (COLLECTION_FREE_BUSY | ACL_READ)) == 0) {
+			denied++;
+			continue;
+		}
+		allowed++;
+		if (((always != NULL && always->mailbox.id == c->mailbox.id) ||
+		     !calendar_is_transparent(q->s->task, c)) &&
+		    !add_busy_calendar(q, c, e))
+			return false;
+	}
+	return allowed > 0 || denied == 0 || mail_fail(e, MAIL_DENIED, "this user does not share their busy times");
+}
+
+bool schedule_busy_times(struct backend *b, struct mail_task *t, struct bytes root, struct ical_range range,
+                         struct ical_periods *periods_r, struct mail_error *e)
+{
+	struct scheduler s;
+	struct busy_search q = { .s = &s, .range = range, .series_end = range.end };
+	bool ok;
+
+	scheduler_init(&s, b, t, root);
+	ok = add_busy_calendars(&q, NULL, e);
+	*periods_r = q.periods;
+	return ok;
+}
+
+bool schedule_free_busy_call(struct jmap_call *c, const struct jmap_type *type)
+{
+	struct ical_range range = { 0, 0 };
+	struct ical_periods periods;
+	struct mail_error e;
+	json_t *list;
+
+	if (!jmap_int_argument(c, "start", INT64_MIN, &range.start) ||
+	    !jmap_int_argument(c, "end", INT64_MIN, &range.end))
+		return false;
+	if (range.start >= range.end)
+		return jmap_fail(c, "invalidArguments", "the time range must end after its start");
+	if (!schedule_busy_times(c->backend, &c->task, c->root, range, &periods, &e))
+		return e.code == MAIL_DENIED ? jmap_fail(c, "forbidden", "%s", e.why.what) : jmap_fail_with(c, &e);
+	list = json_array();
+	for (size_t i = 0; i < periods.count; i++) {
+		const struct ical_period *p = &periods.at[i];
+
+		json_array_append_new(list, json_pack("[IIs]", (json_int_t)p->start, (json_int_t)p->end, p->type));
+	}
+	return jmap_respond(c, NULL, json_pack("{so}", "periods", list));
+}
+
+/* ---- rooms ---- */
+
+static int compare_period_starts(const void *a, const void *b)
+{
+	const struct ical_period *first = a, *second = b;
+
+	return (first->start > second->start) - (first->start < second->start);
+}
+
+struct overlap_search {
+	struct ical_periods busy; /* sorted by start; each end is the latest so far */
+	bool is_found;
+};
+
+static bool check_booked_instance(void *arg, const struct ical_instance *instance)
+{
+	struct overlap_search *o = arg;
+	size_t low = 0, high = o->busy.count;
+
+	if (bytes_equal_nocase_str(vobject_value(instance->component, "STATUS"), "CANCELLED"))
+		return true;
+	while (low < high) {
+		const size_t middle = (low + high) / 2;
+
+		if (o->busy.at[middle].start < instance->end)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	o->is_found = low > 0 && o->busy.at[low - 1].end > instance->start;
+	return !o->is_found;
+}
+
+static bool avoids_periods(struct ical_context *x, const struct vcomponent *booking, struct ical_periods busy,
+                           int64_t start)
+{
+	struct overlap_search o = { .busy = busy };
+
+	if (busy.count == 0)
+		return true;
+	qsort(busy.at, busy.count, sizeof(*busy.at), compare_period_starts);
+	for (size_t i = 1; i < busy.count; i++)
+		busy.at[i].end = busy.at[i].end > busy.at[i - 1].end ? busy.at[i].end : busy.at[i - 1].end;
+	return ical_each_instance(x, booking, (struct ical_range){ start, busy.at[busy.count - 1].end },
+	                          check_booked_instance, &o) &&
+	       !o.is_found;
+}
+
+bool schedule_room_is_free(struct scheduler *s, const struct collection *calendar, const struct vcomponent *booking,
+                           bool *is_free_r, struct mail_error *e)
+{
+	struct ical_context *x = ical_context_new(calendar_time_zone(s->task, calendar), s->arena);
+	const int64_t now = s->itip.stamp / 1000000;
+	struct busy_search q = { .s = s };
+	struct resource_facts facts;
+	struct dav_refusal refusal;
+
+	*is_free_r = false;
+	if (!ical_examine(x, booking, false, &facts, &refusal) || facts.kind != RESOURCE_EVENT)
+		return true;
+	q.skipped_uid = facts.uid;
+	q.range = (struct ical_range){ facts.first > now || facts.last <= now ? facts.first : now, facts.last };
+	q.series_end = facts.last;
+	if ((facts.flags & RESOURCE_RECURS) && q.range.start + ROOM_HORIZON_SECONDS < facts.last)
+		q.series_end = q.range.start + ROOM_HORIZON_SECONDS;
+	/* A booking that cannot be checked within the limits is declined. */
+	if (!add_busy_calendars(&q, calendar, e))
+		return e->code == MAIL_LIMIT;
+	*is_free_r = avoids_periods(x, booking, q.periods, q.range.start);
+	return true;
+}

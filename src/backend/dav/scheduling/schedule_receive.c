@@ -1,0 +1,254 @@
+/* schedule_receive.c - delivers a message to a user's calendars, and records the outcomes of their own messages.
+ *
+ * The history is saved last. So a delivery that is interrupted is applied again, which changes nothing twice. */
+#include "scheduler.h"
+
+#include <string.h>
+
+#include "account.h"
+#include "calendar_settings.h"
+#include "clock.h"
+
+/* A full account still gets replies and cancellations, unless they add more than this to an event. */
+#define RECEIVE_FREE_BYTES 4096
+
+struct receipt {
+	struct scheduler s;
+	const struct schedule_delivery *delivery;
+	struct vcomponent *message;
+	struct resource_facts facts;
+	struct itip_user sender;
+	struct schedule_history history;
+	bool is_news;
+	const char *status;
+	struct mail_error *error;
+};
+
+static bool has_method(const struct receipt *r, const char *method)
+{
+	return bytes_equal_nocase_str(vobject_value(r->message, "METHOD"), method);
+}
+
+static bool has_succeeded(const struct receipt *r)
+{
+	return strcmp(r->status, ITIP_DELIVERED) == 0;
+}
+
+/* Store CALENDAR as PUT describes it. Errors: TOO_BIG if it is no acceptable resource. */
+static bool store_event(struct scheduler *s, struct resource_put *put, const struct vcomponent *calendar,
+                        bool is_invitation, struct mail_error *e)
+{
+	struct dav_refusal refusal;
+	struct buffer text = { 0 };
+	bool ok;
+
+	vobject_write(&text, calendar);
+	put->data = buffer_bytes(&text);
+	put->ignores_quota = !is_invitation && put->replaced && text.n <= put->replaced->size + RECEIVE_FREE_BYTES;
+	if (text.n > DAV_MAX_RESOURCE_BYTES ||
+	    !ical_examine(ical_context_new(BYTES_NONE, s->arena), calendar, false, &put->facts, &refusal))
+		ok = mail_fail(e, MAIL_TOO_BIG, "the event would be beyond the limits");
+	else if (!(ok = collection_put(s->task, put, 1)))
+		*e = put->error;
+	buffer_fini(&text);
+	return ok;
+}
+
+/* The client's request stays recognizable, since it may still be repeated. */
+static struct resource_put replacement_of(const struct schedule_copy *copy)
+{
+	const struct resource *old = copy->resource;
+
+	return (struct resource_put){ .collection = copy->calendar,
+		                      .name = old->name,
+		                      .schedule_tag = old->schedule_tag,
+		                      .request = old->request,
+		                      .replaced = old };
+}
+
+static bool place_new_event(struct receipt *r, struct collection *calendar_r, struct resource_put *put)
+{
+	char id[ACCOUNT_ID_LENGTH + 1];
+
+	account_new_id(id);
+	*put = (struct resource_put){ .collection = calendar_r,
+		                      .name = bytes_of(arena_printf(r->s.arena, "%s.ics", id)) };
+	return calendar_default(r->s.task, r->s.root, r->facts.kind, calendar_r, r->error);
+}
+
+static bool decide_booking(struct receipt *r, const struct collection *calendar, struct vcomponent *booking)
+{
+	bool is_free;
+
+	if (!schedule_room_is_free(&r->s, calendar, booking, &is_free, r->error))
+		return false;
+	if (!itip_answer_as_room(&r->s.itip, booking, is_free))
+		r->status = ITIP_BAD_USER;
+	return true;
+}
+
+/* COPY is NULL if the user does not have the event. */
+static bool apply_to_copy(struct receipt *r, const struct schedule_copy *copy, struct itip_history *history)
+{
+	struct itip_delivery d = { .message = r->message,
+		                   .sender = r->sender,
+		                   .is_from_outside = r->delivery->is_from_outside,
+		                   .history = history };
+	struct collection calendar;
+	struct resource_put put;
+	bool is_invitation;
+
+	if (copy != NULL && !scheduler_read(&r->s, copy->resource, r->s.arena, &d.copy, r->error))
+		return false;
+	scheduler_follow(&r->s, copy == NULL ? NULL : copy->resource);
+	r->status = copy != NULL && d.copy == NULL ? ITIP_NO_AUTHORITY : itip_receive(&r->s.itip, &d);
+	r->is_news = d.is_news;
+	if (!has_succeeded(r) || d.result == NULL)
+		return true;
+	if (copy != NULL)
+		put = replacement_of(copy);
+	else if (!place_new_event(r, &calendar, &put))
+		return false;
+	is_invitation = has_method(r, "REQUEST") && d.is_news;
+	if (r->s.is_room && is_invitation && !decide_booking(r, put.collection, d.result))
+		return false;
+	if (!d.keeps_tag || put.schedule_tag.n == 0) {
+		put.schedule_tag = scheduler_tag(&r->s);
+		put.request = 0;
+	}
+	put.job = scheduler_take_job(&r->s, r->facts.uid);
+	return !has_succeeded(r) || store_event(&r->s, &put, d.result, is_invitation, r->error);
+}
+
+static bool apply_to_copies(struct receipt *r)
+{
+	struct schedule_copies copies;
+
+	if (!scheduler_find_copies(&r->s, r->facts.uid, NULL, &copies, r->error))
+		return false;
+	if (copies.count == 0 && copies.has_plain) {
+		r->status = ITIP_NO_AUTHORITY;
+		return true;
+	}
+	for (size_t i = 1; i < copies.count; i++) {
+		struct itip_history unsaved = itip_history_read(r->history.page, r->history.key, r->s.arena);
+
+		if (!apply_to_copy(r, &copies.at[i], &unsaved))
+			return false;
+	}
+	return apply_to_copy(r, copies.count > 0 ? &copies.at[0] : NULL, &r->history.entries);
+}
+
+static bool deliver_locked(struct receipt *r)
+{
+	const struct schedule_delivery *d = r->delivery;
+	const struct itip_entry seen = { .kind = ITIP_SEEN, .instance = (int64_t)(entry_hash(d->id) >> 1) };
+	const bool is_reply = has_method(r, "REPLY"),
+		   is_applied = is_reply || has_method(r, "REQUEST") || has_method(r, "CANCEL");
+	const struct bytes party = is_reply ? d->sender : itip_organizer(r->message, r->s.arena);
+
+	if (!schedule_history_load(&r->s, r->facts.uid, party, &r->history, r->error))
+		return false;
+	if (itip_history_find(&r->history.entries, seen.kind, seen.instance) != NULL)
+		return true;
+	if (!apply_to_copies(r))
+		return false;
+	if (!has_succeeded(r))
+		return true;
+	if (r->is_news && !schedule_inbox_add(&r->s, d, &r->facts, r->error) &&
+	    !(is_applied && r->error->code == MAIL_OVER_QUOTA))
+		return false;
+	/* The stamps of mail have only seconds, so they cannot distinguish a repetition from the next message. */
+	if (d->is_from_outside && r->is_news)
+		itip_history_add(&r->history.entries, seen, r->s.arena);
+	return schedule_history_save(&r->s, &r->history, r->error);
+}
+
+/* NULL: another attempt may succeed. */
+static const char *status_of_error(const struct mail_error *e)
+{
+	switch (e->code) {
+	case MAIL_OVER_QUOTA:
+	case MAIL_LIMIT:
+	case MAIL_DAMAGED:
+		return ITIP_NOT_STORED;
+	case MAIL_NO_MAILBOX:
+	case MAIL_CANNOT:
+		return ITIP_NO_CALENDAR;
+	case MAIL_TOO_BIG:
+		return ITIP_TOO_LARGE;
+	default:
+		return NULL;
+	}
+}
+
+static const char *examine_message(struct receipt *r)
+{
+	struct dav_refusal refusal;
+
+	if (!ical_is_built())
+		return ITIP_NO_CALENDAR;
+	if (r->s.is_room && r->delivery->is_from_outside)
+		return ITIP_NO_AUTHORITY;
+	if (r->delivery->text.n > DAV_MAX_RESOURCE_BYTES)
+		return ITIP_TOO_LARGE;
+	r->message = vobject_parse(r->delivery->text, r->s.arena, &refusal.why);
+	if (r->message == NULL ||
+	    !ical_examine(ical_context_new(BYTES_NONE, r->s.arena), r->message, true, &r->facts, &refusal))
+		return ITIP_MALFORMED;
+	return ITIP_DELIVERED;
+}
+
+bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_delivery *d,
+                      const char **status_r, struct mail_error *e)
+{
+	struct receipt r = { .delivery = d, .error = e };
+	struct collection_lock *lock;
+	bool ok;
+
+	scheduler_init(&r.s, b, t, root);
+	*status_r = r.status = examine_message(&r);
+	if (!has_succeeded(&r))
+		return true;
+	r.sender = scheduler_sender(&r.s, d->sender, d->is_from_outside);
+	ok = collection_provide(t, root, MAILBOX_CALENDAR, e);
+	if (ok) {
+		lock = collection_lock(t, root);
+		r.s.itip.stamp = clock_wall_us();
+		ok = deliver_locked(&r);
+		collection_unlock(&lock);
+	}
+	*status_r = ok ? r.status : status_of_error(e);
+	return *status_r != NULL;
+}
+
+static bool record_in_copy(struct scheduler *s, const struct schedule_copy *copy,
+                           const struct schedule_outcome *outcomes, size_t count, struct mail_error *e)
+{
+	struct resource_put put = replacement_of(copy);
+	struct vcomponent *calendar;
+
+	if (!scheduler_read(s, copy->resource, s->arena, &calendar, e))
+		return false;
+	return calendar == NULL || !itip_record(&s->itip, calendar, outcomes, count) ||
+	       store_event(s, &put, calendar, false, e);
+}
+
+bool schedule_record(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_job *job,
+                     const struct schedule_outcome *outcomes, size_t count, struct mail_error *e)
+{
+	struct schedule_copies copies;
+	struct collection_lock *lock;
+	struct scheduler s;
+	bool ok;
+
+	if (count == 0 || job->message_count == 0 || job->messages[0].is_local_only)
+		return true;
+	scheduler_init(&s, b, t, root);
+	lock = collection_lock(t, root);
+	ok = scheduler_find_copies(&s, job->uid, NULL, &copies, e);
+	for (size_t i = 0; ok && i < copies.count; i++)
+		ok = record_in_copy(&s, &copies.at[i], outcomes, count, e);
+	collection_unlock(&lock);
+	return ok || status_of_error(e) != NULL;
+}

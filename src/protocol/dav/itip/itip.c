@@ -1,0 +1,177 @@
+/* itip.c - finds the role of the calendar's owner, and checks the authority of senders. */
+#include "itip_event.h"
+
+#include "map.h"
+#include "words.h"
+
+enum itip_role { ITIP_NO_ROLE, ITIP_ORGANIZER, ITIP_ATTENDEE };
+
+static bool has_as_attendee(const struct itip_event *e, const struct itip_user *user)
+{
+	for (size_t i = 0; i < e->count; i++) {
+		if (itip_attendee_for(&e->parts[i], user) != NULL)
+			return true;
+	}
+	return false;
+}
+
+static enum itip_role role_in(const struct itip_context *x, const struct itip_event *e)
+{
+	if (e->count == 0 || e->organizer.n == 0)
+		return ITIP_NO_ROLE;
+	if (itip_is_user(&x->owner, e->organizer))
+		return ITIP_ORGANIZER;
+	return has_as_attendee(e, &x->owner) ? ITIP_ATTENDEE : ITIP_NO_ROLE;
+}
+
+bool itip_refuse(struct itip_change *c, const char *condition, const char *text)
+{
+	c->refusal.condition = condition;
+	return fault_set(&c->refusal.why, FAULT_CLIENT, "%s", text);
+}
+
+bool itip_refuse_size(struct itip_change *c)
+{
+	return itip_refuse(c, "<C:max-resource-size/>", "the messages about this change would be too large to send");
+}
+
+bool itip_change(struct itip_context *x, struct itip_change *c)
+{
+	struct itip_event old, new, none = { 0 };
+	enum itip_role was, is;
+
+	itip_read(x, c->old, &old);
+	if (!itip_read(x, c->new, &new) && new.organizer.n > 0)
+		return itip_refuse(c, "<C:max-instances/>", "an event with an organizer has too many exceptions");
+	was = role_in(x, &old);
+	is = role_in(x, &new);
+	c->is_scheduling_object = is != ITIP_NO_ROLE;
+	if (c->is_scheduling_object && new.has_two_organizers)
+		return itip_refuse(c, "<C:same-organizer-in-all-components/>", "the event has more than one organizer");
+	if (was == ITIP_ORGANIZER)
+		return itip_organizer_change(x, c, &old, is == ITIP_ORGANIZER ? &new : &none);
+	if (was == ITIP_ATTENDEE && bytes_equal_nocase(old.organizer, new.organizer))
+		return itip_attendee_change(x, c, &old, &new);
+	if (was == ITIP_ATTENDEE && !itip_attendee_change(x, c, &old, &none))
+		return false;
+	if (is == ITIP_ORGANIZER)
+		return itip_organizer_change(x, c, &none, &new);
+	return is != ITIP_ATTENDEE || itip_attendee_change(x, c, &none, &new);
+}
+
+struct itip_entry itip_entry_of(const struct itip_delivery *d, enum itip_entry_kind kind, const struct itip_part *p)
+{
+	uint64_t microseconds;
+	int64_t seconds;
+
+	if (!ical_read_utc(vobject_value(p->component, "DTSTAMP"), &seconds))
+		seconds = 0;
+	if (!bytes_to_u64(vobject_value(d->message, ITIP_MICROSECONDS), ITIP_SECOND - 1, &microseconds))
+		microseconds = 0;
+	return (struct itip_entry){ kind, p->id, p->sequence, seconds * ITIP_SECOND + (int64_t)microseconds };
+}
+
+bool itip_outdates(const struct itip_delivery *d, const struct itip_entry *known, const struct itip_entry *e)
+{
+	if (known == NULL)
+		return false;
+	/* A local sender's stamps always rise, even when an event is deleted and created again. */
+	if (!d->is_from_outside)
+		return known->stamp >= e->stamp;
+	/* Each instance has a SEQUENCE of its own. */
+	if (known->instance == e->instance && known->sequence != e->sequence)
+		return known->sequence > e->sequence;
+	if (known->kind == ITIP_CANCELLED)
+		return known->stamp >= e->stamp;
+	return known->stamp > e->stamp && known->sequence >= e->sequence;
+}
+
+static const char *receive_as_organizer(struct itip_context *x, struct itip_delivery *d, struct bytes method,
+                                        const struct itip_event *message, const struct itip_event *copy)
+{
+	if (role_in(x, copy) != ITIP_ORGANIZER || !has_as_attendee(copy, &d->sender))
+		return ITIP_NO_AUTHORITY;
+	if (bytes_equal_nocase_str(method, "REPLY"))
+		return itip_receive_reply(x, d, message, copy);
+	d->is_news = true;
+	return ITIP_DELIVERED;
+}
+
+static bool names_range(const struct itip_event *e)
+{
+	for (size_t i = 0; i < e->count; i++) {
+		if (vproperty_parameter(e->parts[i].id_line, "RANGE").n > 0)
+			return true;
+	}
+	return false;
+}
+
+static const char *receive_as_attendee(struct itip_context *x, struct itip_delivery *d, struct bytes method,
+                                       const struct itip_event *message, const struct itip_event *copy)
+{
+	if (!itip_is_user(&d->sender, message->organizer) || message->has_two_organizers ||
+	    (d->copy != NULL && !itip_is_user(&d->sender, copy->organizer)))
+		return ITIP_NO_AUTHORITY;
+	/* Anyone can write a local user's address into a mail. */
+	if (d->is_from_outside && itip_relation(&x->owner, message->organizer) != ITIP_OUTSIDER)
+		return ITIP_NO_AUTHORITY;
+	/* The organizer has invited a group that they are in. */
+	if (itip_is_user(&x->owner, message->organizer) || itip_is_user(&x->owner, copy->organizer))
+		return ITIP_DELIVERED;
+	if (bytes_equal_nocase_str(method, "REQUEST"))
+		return itip_receive_request(x, d, message, copy);
+	if (bytes_equal_nocase_str(method, "CANCEL"))
+		return names_range(message) ? ITIP_UNSUPPORTED : itip_receive_cancel(x, d, message, copy);
+	d->is_news = d->copy != NULL;
+	return d->is_news ? ITIP_DELIVERED : ITIP_NO_AUTHORITY;
+}
+
+const char *itip_receive(struct itip_context *x, struct itip_delivery *d)
+{
+	const struct bytes method = vobject_value(d->message, "METHOD");
+	struct itip_event message, copy;
+
+	if (!itip_read(x, d->message, &message) || !itip_read(x, d->copy, &copy))
+		return ITIP_TOO_LARGE;
+	if (message.count == 0)
+		return ITIP_UNSUPPORTED;
+	if (d->copy != NULL &&
+	    (copy.count == 0 || !bytes_equal_nocase(copy.parts[0].component->name, message.parts[0].component->name)))
+		return ITIP_NO_AUTHORITY;
+	if (words_have(BYTES_LIT("REPLY COUNTER REFRESH"), method))
+		return receive_as_organizer(x, d, method, &message, &copy);
+	if (words_have(BYTES_LIT("REQUEST CANCEL ADD DECLINECOUNTER"), method))
+		return receive_as_attendee(x, d, method, &message, &copy);
+	return ITIP_UNSUPPORTED;
+}
+
+static bool record_outcome(struct itip_context *x, struct vproperty *line, const struct map *statuses)
+{
+	const struct bytes *status = map_get_u64(statuses, itip_key(itip_address(line, x->arena)));
+	const struct bytes old = vproperty_parameter(line, "SCHEDULE-STATUS");
+
+	if (status == NULL || !itip_is_served(line) || bytes_equal(old, *status) || bytes_equal_str(old, ITIP_ANSWERED))
+		return false;
+	vproperty_set_parameter(line, "SCHEDULE-STATUS", *status, x->arena);
+	return true;
+}
+
+bool itip_record(struct itip_context *x, struct vcomponent *calendar, const struct schedule_outcome *outcomes,
+                 size_t count)
+{
+	const char *name = itip_is_user(&x->owner, itip_organizer(calendar, x->arena)) ? "ATTENDEE" : "ORGANIZER";
+	struct bytes *values = arena_array(x->arena, count, sizeof(*values));
+	struct map statuses = { 0 };
+	bool has_changed = false;
+
+	for (size_t i = 0; i < count; i++) {
+		values[i] = bytes_of(outcomes[i].status);
+		map_put_u64(&statuses, itip_key(outcomes[i].recipient), &values[i]);
+	}
+	for (const struct vcomponent *c = calendar->children; c != NULL; c = c->next) {
+		for (struct vproperty *line = vobject_property(c, name); line != NULL; line = vproperty_next_like(line))
+			has_changed |= record_outcome(x, line, &statuses);
+	}
+	map_fini(&statuses);
+	return has_changed;
+}

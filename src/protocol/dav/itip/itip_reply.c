@@ -1,0 +1,102 @@
+/* itip_reply.c - applies an attendee's REPLY to the organizer's event. */
+#include "itip_event.h"
+
+#include "words.h"
+
+#define ITIP_ANSWERS "NEEDS-ACTION ACCEPTED DECLINED TENTATIVE DELEGATED COMPLETED IN-PROCESS"
+
+struct reply_reading {
+	struct itip_context *x;
+	struct itip_delivery *d;
+	const struct itip_event *message, *event;
+	size_t part_count;
+	bool is_invited, has_changed_answer, lacks_room;
+};
+
+/* A local user may reply under another of their addresses than the one that was invited. */
+static const struct itip_attendee *invited_as(const struct reply_reading *r, const struct itip_part *p,
+                                              const struct itip_attendee *replier)
+{
+	const struct itip_attendee *a = itip_attendee(p, replier->key);
+
+	return a != NULL ? a : itip_attendee_for(p, &r->d->sender);
+}
+
+/* SEQUENCE also rises for changes that ask nobody again, so an older reply counts if it names the current times. */
+static bool answers_other_times(const struct itip_part *reply, const struct itip_part *p)
+{
+	return reply->sequence < p->sequence && itip_is_rescheduled(reply, p);
+}
+
+static void enter_answer(struct reply_reading *r, const struct itip_attendee *to, const struct itip_attendee *replier)
+{
+	r->has_changed_answer |= !itip_has_answer(to, itip_answer(replier));
+	itip_set_answer(r->x, to->line, itip_answer(replier));
+	itip_copy_parameter(r->x, to->line, replier->line, "DELEGATED-TO");
+	vproperty_set_parameter(to->line, "SCHEDULE-STATUS", BYTES_LIT(ITIP_ANSWERED), r->x->arena);
+}
+
+/* The attendee may not know of overrides, since the replies of others add them. */
+static void spread_answer(struct reply_reading *r, const struct itip_attendee *in_master,
+                          const struct itip_attendee *replier)
+{
+	for (size_t i = 1; i < r->event->count; i++) {
+		const struct itip_part *p = &r->event->parts[i], plain = itip_derive(r->event, p->id);
+		const struct itip_attendee *a = itip_attendee(p, in_master->key);
+
+		if (a != NULL && itip_has_answer(a, itip_answer(in_master)) && !itip_is_rescheduled(&plain, p) &&
+		    itip_find(r->message, p->id) == NULL && !itip_history_find(r->d->history, ITIP_UPDATED, p->id))
+			enter_answer(r, a, replier);
+	}
+}
+
+static void read_reply_part(struct reply_reading *r, const struct itip_part *reply)
+{
+	const struct itip_attendee *replier = itip_attendee_for(reply, &r->d->sender), *a;
+	struct itip_part p = itip_part_at(r->event, reply->id);
+	struct itip_entry version;
+
+	if (replier == NULL || !words_have(BYTES_LIT(ITIP_ANSWERS), itip_answer(replier)) ||
+	    (a = invited_as(r, &p, replier)) == NULL)
+		return;
+	r->is_invited = true;
+	version = itip_entry_of(r->d, ITIP_UPDATED, reply);
+	if (answers_other_times(reply, &p) ||
+	    itip_outdates(r->d, itip_history_find(r->d->history, ITIP_UPDATED, p.id), &version))
+		return;
+	if (p.is_derived && !itip_has_answer(a, itip_answer(replier))) {
+		r->lacks_room |= r->part_count++ > ITIP_MAX_EXCEPTIONS || r->x->derived_bytes > DAV_MAX_RESOURCE_BYTES;
+		if (r->lacks_room)
+			return;
+		p = itip_add_override(r->x, r->event, p.id);
+		if ((a = invited_as(r, &p, replier)) == NULL)
+			return;
+	}
+	if (p.id == ITIP_MASTER)
+		spread_answer(r, a, replier);
+	if (!p.is_derived)
+		enter_answer(r, a, replier);
+	/* The attendee must not be able to put their own later replies out of date. */
+	version.sequence = version.sequence < p.sequence ? version.sequence : p.sequence;
+	itip_history_add(r->d->history, version, r->x->arena);
+	r->d->is_news = true;
+}
+
+const char *itip_receive_reply(struct itip_context *x, struct itip_delivery *d, const struct itip_event *message,
+                               const struct itip_event *copy)
+{
+	struct reply_reading r = { .x = x, .d = d, .message = message, .event = copy, .part_count = copy->count };
+	struct itip_event result;
+
+	for (size_t i = 0; i < message->count; i++)
+		read_reply_part(&r, &message->parts[i]);
+	if (!r.is_invited)
+		return ITIP_NO_AUTHORITY;
+	if (r.lacks_room || !itip_read(x, copy->calendar, &result))
+		return ITIP_TOO_LARGE;
+	d->result = d->is_news ? copy->calendar : NULL;
+	d->keeps_tag = true;
+	if (r.has_changed_answer)
+		itip_pass_on_answers(x, &result, &d->sender);
+	return ITIP_DELIVERED;
+}

@@ -1,0 +1,72 @@
+/* fuzz_itip.c - the input is a job; or two calendars, which are an old and a new version, and a copy and a message. */
+#include "fuzz.h"
+#include "itip.h"
+
+static enum itip_relation relation_by_letter(void *own, struct bytes address)
+{
+	return address.p[0] == *(const char *)own ? ITIP_OWN : address.p[0] < 'd' ? ITIP_LOCAL : ITIP_OUTSIDER;
+}
+
+static void check_job(struct bytes text, struct arena *a)
+{
+	struct schedule_job job, again;
+	struct buffer written = { 0 };
+
+	if (!schedule_job_read(text, a, &job))
+		return;
+	schedule_job_write(&written, &job);
+	FUZZ_CHECK(schedule_job_read(buffer_bytes(&written), a, &again) && again.message_count == job.message_count);
+	buffer_fini(&written);
+}
+
+/* NULL: it is neither a resource nor a message. */
+static struct vcomponent *next_calendar(struct bytes *text, struct arena *a)
+{
+	struct ical_context *x = ical_context_new(BYTES_NONE, a);
+	struct dav_refusal refusal;
+	struct resource_facts facts;
+	struct vcomponent *c = vobject_next(text, a, &refusal.why);
+
+	return c != NULL && ical_examine(x, c, vobject_value(c, "METHOD").n > 0, &facts, &refusal) ? c : NULL;
+}
+
+static void check_rules(struct bytes text, char owner, bool receives, bool is_from_outside)
+{
+	struct arena a = { 0 };
+	struct vcomponent *first = next_calendar(&text, &a), *second = next_calendar(&text, &a);
+	char sender = owner == 'a' ? 'b' : is_from_outside ? 'x' : 'a';
+	struct itip_context x = { .arena = &a,
+		                  .ical = ical_context_new(BYTES_NONE, &a),
+		                  .owner = { relation_by_letter, &owner },
+		                  .stamp = 1800000000000000 };
+	struct itip_history history = { 0 };
+	struct itip_delivery d = { .message = second,
+		                   .sender = { relation_by_letter, &sender },
+		                   .is_from_outside = is_from_outside,
+		                   .copy = first,
+		                   .history = &history };
+	struct buffer written = { 0 };
+	struct fault why;
+
+	if (!receives)
+		(void)itip_change(&x, &(struct itip_change){
+					      .old = first, .new = second, .merges_replies = is_from_outside });
+	else if (second != NULL && itip_receive(&x, &d)[0] == '1' && d.result != NULL)
+		vobject_write(&written, d.result);
+	FUZZ_CHECK(written.n == 0 || vobject_parse(buffer_bytes(&written), &a, &why) != NULL);
+	for (size_t i = 0; i < x.message_count; i++)
+		FUZZ_CHECK(vobject_parse(x.messages[i].text, &a, &why) != NULL && x.sender.n > 0);
+	buffer_fini(&written);
+	arena_fini(&a);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct arena a = { 0 };
+
+	check_job(bytes_make(data, size), &a);
+	arena_fini(&a);
+	for (unsigned mode = 0; mode < 8; mode++)
+		check_rules(bytes_make(data, size), mode & 1 ? 'a' : 'b', mode & 2, mode & 4);
+	return 0;
+}

@@ -9,10 +9,19 @@ static const struct dav_method {
 	const char *name;
 	dav_handler *run;
 } dav_methods[] = {
-	{ "COPY", dav_copy_or_move }, { "DELETE", dav_delete },     { "GET", dav_get },
-	{ "HEAD", dav_get },          { "MKCALENDAR", dav_mkcol },  { "MKCOL", dav_mkcol },
-	{ "MOVE", dav_copy_or_move }, { "PROPFIND", dav_propfind }, { "PROPPATCH", dav_proppatch },
-	{ "PUT", dav_put },           { "REPORT", dav_report },
+	{ "ACL", dav_acl },
+	{ "POST", dav_post },
+	{ "COPY", dav_copy_or_move },
+	{ "DELETE", dav_delete },
+	{ "GET", dav_get },
+	{ "HEAD", dav_get },
+	{ "MKCALENDAR", dav_mkcol },
+	{ "MKCOL", dav_mkcol },
+	{ "MOVE", dav_copy_or_move },
+	{ "PROPFIND", dav_propfind },
+	{ "PROPPATCH", dav_proppatch },
+	{ "PUT", dav_put },
+	{ "REPORT", dav_report },
 };
 
 static bool is_method(const struct dav_request *r, const char *names)
@@ -49,8 +58,6 @@ static bool find_target(struct dav_request *r)
 	if (r->has_collection && t->is_in_guest_home &&
 	    (r->collection.is_own || collection_was_left(r->task, &r->collection)))
 		r->has_collection = false;
-	if (t->is_in_guest_home && is_method(r, "MKCOL MKCALENDAR"))
-		return dav_fail(r, 403, NULL, "the name of a collection cannot contain a dot");
 	if (r->has_collection || is_method(r, "MKCOL MKCALENDAR"))
 		return true;
 	if (is_method(r, "DELETE") && jmap_has_begun(r->call, 1)) /* an earlier attempt has removed it */

@@ -10,7 +10,7 @@
 #define COLLECTION_REPLY ((acl_rights_t)1 << (12 + 7))
 /* The rights that sharing gives. */
 #define COLLECTION_READ (ACL_LOOKUP | ACL_READ | COLLECTION_FREE_BUSY)
-#define COLLECTION_WRITE (COLLECTION_READ | ACL_WRITE | ACL_INSERT | ACL_DELETE | ACL_EXPUNGE | ACL_ANNOTATE)
+#define COLLECTION_WRITE (COLLECTION_READ | ACL_WRITE | ACL_INSERT | ACL_POST | ACL_DELETE | ACL_EXPUNGE | ACL_ANNOTATE)
 #define COLLECTION_ALL ((acl_rights_t)ACL_ALL | COLLECTION_FREE_BUSY | COLLECTION_INVITE | COLLECTION_REPLY)
 
 /* The rights of N's user in the mailbox NAME with the stored ACL. The owner has all, administrators have no more than

@@ -6,7 +6,8 @@
 #include "calendar_settings.h"
 #include "dav_handlers.h"
 
-const struct dav_property *const dav_collection_tables[] = { dav_collection_properties, dav_access_properties, NULL };
+const struct dav_property *const dav_collection_tables[] = { dav_collection_properties, dav_access_properties,
+	                                                     dav_sharing_properties, NULL };
 const struct dav_property *const dav_resource_tables[] = { dav_resource_properties, dav_access_properties, NULL };
 
 static bool tables_have_property(const struct dav_property *const *tables, const char *ns, const char *name)
@@ -33,17 +34,8 @@ bool dav_may_read(const struct collection *c)
 struct resource *dav_target_resource(struct dav_request *r)
 {
 	struct resource *resource;
-	struct mail_error e;
 
-	if (!dav_require(r, &r->collection, ACL_READ, "D:read"))
-		return NULL;
-	if (!collection_resource(r->task, &r->collection, r->head.target.resource, &resource, &e)) {
-		dav_fail_with(r, &e);
-		return NULL;
-	}
-	if (resource == NULL)
-		dav_fail(r, 404, NULL, "there is no such resource");
-	return resource;
+	return dav_require(r, &r->collection, ACL_READ, "D:read") && dav_find_resource(r, &resource) ? resource : NULL;
 }
 
 /* ---- listings ---- */

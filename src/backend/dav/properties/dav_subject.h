@@ -25,6 +25,12 @@ struct dav_subject {
 extern const struct dav_property *const dav_collection_tables[], *const dav_resource_tables[];
 extern const struct dav_property dav_collection_properties[], dav_resource_properties[], dav_access_properties[];
 bool dav_is_live_property(const char *ns, const char *name);
+/* The rights that the element of a privilege stands for; 0: it is not supported. */
+acl_rights_t dav_rights_of_privilege(const struct xml_node *privilege);
+
+/* In sharing/. The function appends what D:resourcetype says about sharing. */
+extern const struct dav_property dav_sharing_properties[];
+void dav_add_sharing_type(const struct dav_subject *s, struct buffer *to);
 
 /* Whether the user may read C. A home is visible without that, but reveals little. */
 bool dav_may_read(const struct collection *c);

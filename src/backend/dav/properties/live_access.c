@@ -44,6 +44,21 @@ static bool privilege_applies(const struct privilege *p, const struct collection
 	       (p->scope == SCOPE_OUTBOX && c->role == COLLECTION_OUTBOX);
 }
 
+acl_rights_t dav_rights_of_privilege(const struct xml_node *privilege)
+{
+	const char *prefix = privilege != NULL ? dav_prefix_of(privilege->ns) : NULL;
+
+	for (const struct privilege *p = dav_privileges; prefix != NULL && p->tag != NULL; p++) {
+		const struct bytes tag = bytes_of(p->tag);
+		const size_t colon = bytes_find(tag, ':');
+
+		if (bytes_equal_str(bytes_sub(tag, 0, colon), prefix) &&
+		    bytes_equal_str(bytes_from(tag, colon + 1), privilege->name))
+			return p->rights;
+	}
+	return 0;
+}
+
 static void add_privileges(struct buffer *to, const struct collection *c, acl_rights_t rights)
 {
 	for (const struct privilege *p = dav_privileges; p->tag != NULL; p++)

@@ -55,6 +55,7 @@ static unsigned get_collection_type(void *subject, const struct xml_node *asked,
 		buffer_add_str(to, "<C:schedule-outbox/>");
 	else if (s->collection->role == COLLECTION_PLAIN)
 		buffer_add_str(to, is_among_calendars(s) ? "<C:calendar/>" : "<A:addressbook/>");
+	dav_add_sharing_type(s, to);
 	return DAV_FOUND;
 }
 

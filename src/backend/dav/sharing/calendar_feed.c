@@ -68,7 +68,8 @@ static bool send_feed(struct dav_request *r)
 	r->head = (struct dav_head){ .method = "GET", .fields = json_object_get(r->call->head.arguments, "fields") };
 	if (!collection_list(r->task, r->call->root, MAILBOX_CALENDAR, &all, &count, &e))
 		return dav_fail_with(r, &e);
-	for (struct collection *c = all; c < all + count && given.n == ACCOUNT_ID_LENGTH && ical_is_built(); c++) {
+	for (size_t i = 0; i < count && given.n == ACCOUNT_ID_LENGTH && ical_is_built(); i++) {
+		struct collection *c = &all[i];
 		struct bytes secret;
 
 		if (!read_feed_secret(r->task, c, &secret, &e))

@@ -65,7 +65,8 @@ static void find_feed_owner(struct fe_dav_request *r)
 	struct registry_txn *t = registry_read();
 	struct account owner;
 	struct fault why;
-	const bool is_served = account_by_id(t, f->account_id, &owner) && owner.state == ACCOUNT_ACTIVE &&
+	const bool is_served = account_by_id(t, f->account_id, &owner) &&
+	                       (owner.state == ACCOUNT_ACTIVE || owner.state == ACCOUNT_NEW) &&
 	                       account_check_enabled(&owner, &why);
 	const bool is_certain = registry_is_complete() && !registry_has_failed(t, NULL) && on_demand_mark() == mark;
 

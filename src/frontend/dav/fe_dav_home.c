@@ -99,7 +99,7 @@ static void add_shared_request(struct fe_dav_request *r, struct bytes name, json
 	(void)fe_dav_add_request(r, &head);
 }
 
-/* The user's own server has the first word, and the others can only deny that a collection is theirs to see. */
+/* A shared collection is only left out if its server denies that the user can see it. */
 static struct fe_dav_call *first_failed_listing(struct fe_dav_request *r)
 {
 	for (size_t i = 0; i < r->call_count; i++) {

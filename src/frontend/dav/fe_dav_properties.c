@@ -221,7 +221,7 @@ static size_t addresses_of_node(const struct dav_node *n, struct bytes **list_r)
 	return 1;
 }
 
-/* Apple's clients use the preferred address as the organizer. Others use the first one. */
+/* Apple's clients use the preferred address as the organizer. */
 static unsigned get_user_addresses(void *subject, const struct xml_node *asked, struct buffer *to)
 {
 	const struct dav_node *n = subject;

@@ -1,0 +1,70 @@
+"""DAV in a cluster of its own: domains, listed principals, switches, and a slow server."""
+import contextlib
+import signal
+
+import pytest
+
+from dav import Client, Multistatus, administer, busy_times, document, event, prop
+from http_wire import Http1, head
+from jmap import JmapCluster
+from registry import wait_for_copies
+from roost import PASSWORD, metric, reload, scram_line, send_signal, wait_for
+
+NAMES = {"ann@a.example": "backenda", "bob.b@a.example": "backendb", "bob@b.example": "backenda"}
+
+
+@pytest.fixture(scope="module")
+def site():
+    cluster = JmapCluster(virtdomains="userid", defaultdomain="example.org", jmap_list_users="yes")
+    with open(cluster.users, "a") as f:
+        f.writelines(scram_line(name, PASSWORD) for name in NAMES)
+    cluster.start()
+    for name, server in NAMES.items():
+        cluster.admin(f"CREATE user/{name} {server}")
+        wait_for_copies(cluster, name)
+    cluster.ann, cluster.bob, cluster.stranger = clients = [Client(cluster.front, name) for name in NAMES]
+    yield cluster
+    for client in clients:
+        client.close()
+    cluster.stop()
+
+
+def test_a_listed_domain(site):
+    def search(token, attributes="", more=""):
+        body = document("CS:calendarserver-principal-search", f"<CS:search-token>{token}</CS:search-token>{more}{prop('D:displayname')}", attributes)
+        return Multistatus(site.ann.request("REPORT", "/dav/principals/", body, depth=0))
+    ann, bob, stranger, staff = site.ann, site.bob, site.stranger, "/dav/principals/group/staff@a.example/"
+    for group, member in ("staff@a.example", bob), ("staff@b.example", stranger):
+        administer(site, "group", "create", group)
+        administer(site, "group", "add", group, member.name)
+    assert list(search("BO")) == [bob.principal] and list(search(stranger.address)) == []
+    assert set(search("example")) == {ann.principal, bob.principal, staff} and list(search("example", 'context="group"')) == [staff]
+    assert [entry.status for entry in search("example", more="<CS:limit><CS:nresults>1</CS:nresults></CS:limit>").values()] == [None, 507]
+    assert ann.propfind(staff, "D:group-member-set").only.hrefs("D:group-member-set") == [bob.principal]
+    assert bob.propfind(bob.principal, "C:calendar-home-set").only.hrefs("C:calendar-home-set") == [bob.calendars]
+    for path in stranger.principal, "/dav/principals/group/staff@b.example/", stranger.calendars:
+        assert ann.request("PROPFIND", path, depth=0).status == 404
+    assert busy_times(ann, stranger.mailto, bob.mailto) == [("3.7", []), ("2.0", [])]
+
+
+def test_switches(site):
+    reload(site.front, jmap="no")
+    assert site.ann.add(event())
+    reload(site.front, jmap=None, dav="no")
+    assert [site.ann.request("PROPFIND", path).status for path in ("/dav/", site.ann.calendar, "/.well-known/carddav", "/")] == [404, 404, 404, 307]
+    reload(site.front, dav=None)
+
+
+def test_a_burst_waits_for_its_turn(site):
+    request = head(site.ann.add(event()), "Authorization: " + site.ann.mail.authorization)
+    requests, master = metric(site.front, "roost_frontend_dav_requests_total"), site.members["backenda1"].process.pid
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(Http1(site.front.http)) for _ in range(24)]
+        send_signal(master, signal.SIGSTOP)
+        try:
+            for c in connections:
+                c.send(request)
+            wait_for(lambda: metric(site.front, "roost_frontend_dav_requests_total") == requests + 24, "all requests have begun")
+        finally:
+            send_signal(master, signal.SIGCONT)
+        assert [c.response().status for c in connections] == [200] * 24

@@ -9,6 +9,7 @@ fuzz_targets = {
   'etcd_answer': ['base', 'mupdate', 'net', 'auth', 'kv', 'admin', 'etcd', 'peer', 'directory'],
   'http_head': ['base', 'http'],
   'http_request': ['base', 'http'],
+  'ical': ['base', 'dav'],
   'imap_acl': ['base', 'mime', 'imap'],
   'imap_command': ['base', 'imap'],
   'imap_names': ['base', 'imap'],
@@ -52,6 +53,7 @@ fuzz_targets = {
   'sieve_run': ['base', 'mime', 'sieve'],
   'token': ['base', 'auth'],
   'users_line': ['base', 'auth'],
+  'vobject': ['base', 'dav'],
   'websocket': ['base', 'jmap'],
 }
 fuzz_main = get_option('fuzz') ? [] : static_library('replay_main', 'replay_main.c', include_directories: layer_visible_dirs_of['base'])

@@ -4,6 +4,8 @@ unit_tests = {
   'csync': ['csync'],
   'cyrus_files': ['csync'],
   'http': ['http'],
+  'ical': ['dav'],
+  'ical_rules': ['dav'],
   'imap_command': ['imap'],
   'imap_names': ['imap'],
   'imap_reader': ['imap'],
@@ -23,4 +25,5 @@ unit_tests = {
   'sieve_check': ['sieve'],
   'sieve_language': ['sieve'],
   'user_names': ['imap'],
+  'vobject': ['dav'],
 }

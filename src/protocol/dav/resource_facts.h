@@ -10,7 +10,7 @@ enum resource_kind { RESOURCE_EVENT = 1, RESOURCE_TASK, RESOURCE_JOURNAL, RESOUR
 enum resource_flag {
 	RESOURCE_RECURS = 1 << 0,
 	RESOURCE_FLOATS = 1 << 1,     /* it has a date or a time without a zone */
-	RESOURCE_IS_PRIVATE = 1 << 2, /* a component has CLASS:PRIVATE or CONFIDENTIAL */
+	RESOURCE_IS_PRIVATE = 1 << 2, /* a component has a CLASS other than PUBLIC */
 	RESOURCE_HAS_ORGANIZER = 1 << 3,
 };
 

@@ -399,8 +399,12 @@ static bool note_resource(void *arg, struct bytes resource)
 static void test_files(void **state)
 {
 #define NO_UID "BEGIN:VTODO\n" NOON "END:VTODO\n"
-	static const char *const malformed[] = { "", "text", "BEGIN:VCALENDAR\n" MOVED,
-		                                 CALENDAR(MOVED "BEGIN:VEVENT\n"), CALENDAR(MOVED) "text" };
+	static const char *const malformed[] = { "",
+		                                 "text",
+		                                 CALENDAR(CALENDAR(MOVED)),
+		                                 "BEGIN:VCALENDAR\n" MOVED,
+		                                 CALENDAR(MOVED "BEGIN:VEVENT\n"),
+		                                 CALENDAR(MOVED) "text" };
 	struct buffer found = { 0 }, joined = { 0 };
 	const struct vcomponent *c;
 	struct fault why;

@@ -30,7 +30,8 @@ struct ical_context *ical_context_new(struct bytes floating_zone, struct arena *
  */
 bool ical_examine(struct ical_context *x, const struct vcomponent *calendar, bool is_message,
                   struct resource_facts *facts_r, struct dav_refusal *refusal_r);
-/* The time of a DATE or DATE-TIME property of a component in CALENDAR. False: P is NULL or malformed. */
+/* The time of a DATE or DATE-TIME property of a component in CALENDAR. False: P is NULL or malformed, or its zone is
+ * beyond the budget. */
 bool ical_time_of(struct ical_context *x, const struct vcomponent *calendar, const struct vproperty *p,
                   int64_t *time_r);
 

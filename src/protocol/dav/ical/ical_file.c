@@ -83,11 +83,15 @@ static bool read_file_piece(struct file_splitter *f, struct bytes *rest, struct 
 	struct arena scratch = { 0 };
 	struct bytes start = *rest;
 	const struct vcomponent *c = vobject_next(rest, &scratch, why);
+	bool is_valid = c != NULL && (!vcomponent_is(c, "VCALENDAR") ||
+	                              fault_set(why, FAULT_CLIENT, "a VCALENDAR is inside another"));
 
-	if (c != NULL)
+	if (is_valid)
 		add_file_piece(f, c, bytes_sub(start, 0, start.n - rest->n), &scratch);
+	else
+		*rest = start;
 	arena_fini(&scratch);
-	return c != NULL;
+	return is_valid;
 }
 
 static size_t file_line_number(struct bytes file, struct bytes rest)

@@ -54,15 +54,28 @@ bool ical_spend(struct ical_series *s, int64_t steps)
 
 static const struct vcomponent *find_vtimezone(struct ical_series *s, struct bytes id)
 {
-	for (const struct vcomponent *c = vobject_child(s->calendar, "VTIMEZONE"); c != NULL && ical_spend(s, 1);
+	for (const struct vcomponent *c = vobject_child(s->calendar, "VTIMEZONE"); c != NULL;
 	     c = vcomponent_next_like(c)) {
 		struct bytes own = bytes_trim(vobject_value(c, "TZID"));
 
-		if (bytes_equal_nocase(own, id) || (own.n > id.n && own.n <= 2 * id.n && own.n < 1000 &&
-		                                    bytes_equal_nocase(vobject_unescape(own, &s->arena), id)))
+		if (!ical_spend(s, 1 + (int64_t)own.n / 4))
+			break;
+		if (bytes_equal_nocase(own, id) || bytes_equal_nocase(vobject_unescape(own, &s->arena), id))
 			return c;
 	}
 	return NULL;
+}
+
+/* After the budget of the request is used up, only zones in the cache are available. */
+static const struct ical_zone *load_series_zone(struct ical_series *s, struct bytes id)
+{
+	const struct vcomponent *vtimezone = find_vtimezone(s, id);
+	int64_t granted = s->x->steps > 0 ? s->steps : 0, steps = granted;
+	const struct ical_zone *zone = resolve_zone(vtimezone, id, &steps, &s->arena);
+
+	ical_spend(s, granted - steps);
+	s->is_incomplete |= zone == NULL && granted <= 0;
+	return zone;
 }
 
 static const struct ical_zone *series_zone(struct ical_series *s, struct bytes id)
@@ -78,10 +91,8 @@ static const struct ical_zone *series_zone(struct ical_series *s, struct bytes i
 		return NULL;
 	}
 	known = arena_alloc(&s->arena, sizeof(*known));
-	*known = (struct ical_known_zone){ id, resolve_zone(find_vtimezone(s, id), id, &s->steps, &s->arena),
-		                           s->zones };
+	*known = (struct ical_known_zone){ id, load_series_zone(s, id), s->zones };
 	s->zones = known;
-	ical_spend(s, 1);
 	return known->zone;
 }
 
@@ -96,7 +107,7 @@ bool ical_read_moment(struct ical_series *s, const struct vproperty *p, struct b
 	for (const struct vparameter *q = p->parameters; q != NULL && id.n == 0; q = q->next, parameters++)
 		if (bytes_equal_nocase(q->name, BYTES_LIT("TZID")))
 			id = bytes_trim(q->value);
-	ical_spend(s, ICAL_TIME_STEPS + parameters + (int64_t)id.n / 32);
+	ical_spend(s, ICAL_TIME_STEPS + parameters + (int64_t)(text.n + id.n) / 32);
 	if (m_r->form == ICAL_LOCAL && id.n > 0)
 		m_r->zone = series_zone(s, id);
 	m_r->floats = m_r->form != ICAL_UTC && m_r->zone == NULL;
@@ -152,6 +163,5 @@ bool ical_time_of(struct ical_context *x, const struct vcomponent *calendar, con
 
 	ical_series_open(&s, x, calendar);
 	is_valid = ical_utc_of(&s, p, time_r);
-	ical_series_close(&s);
-	return is_valid;
+	return ical_series_close(&s) && is_valid;
 }

@@ -7,7 +7,7 @@
 #include "ical_zone.h"
 
 /* A step is about the work of testing one day against a rule. */
-#define ICAL_REQUEST_STEPS 100000000
+#define ICAL_REQUEST_STEPS 40000000
 #define ICAL_OBJECT_STEPS 4000000
 #define ICAL_TIME_STEPS 8 /* for reading or converting a time */
 

@@ -166,13 +166,26 @@ struct shape_writer {
 	size_t count, cap;
 };
 
+static int64_t count_shaped_items(const struct vcomponent *c)
+{
+	int64_t count = 1;
+
+	for (const struct vproperty *p = c->properties; p != NULL; p = p->next) {
+		count++;
+		for (const struct vparameter *q = p->parameters; q != NULL; q = q->next)
+			count++;
+	}
+	for (const struct vcomponent *child = c->children; child != NULL; child = child->next)
+		count += count_shaped_items(child);
+	return count;
+}
+
 /* Write the child C of the calendar, or its instance O. False: the text is too long. */
 static bool write_shaped_child(struct shape_writer *w, const struct vcomponent *c, const struct ical_occurrence *o)
 {
 	const struct ical_choice *top = w->shape->choice, *choice = NULL;
 	struct arena a = { 0 };
 	struct vcomponent *copy;
-	int64_t lines = 0;
 
 	if (top != NULL && !top->has_all_children && (choice = shape_choice_named(top->children, c->name)) == NULL)
 		return true;
@@ -181,14 +194,11 @@ static bool write_shaped_child(struct shape_writer *w, const struct vcomponent *
 		convert_zoned_properties(&w->s, copy, &a);
 	if (w->shape->busy.is_given)
 		limit_busy_periods(&w->s, copy, w->shape->busy.range, &a);
-	/* The copy is work even if little of it is selected. */
-	for (const struct vcomponent *d = c; d != NULL; d = d == c ? c->children : d->next)
-		for (const struct vproperty *p = d->properties; p != NULL; p = p->next)
-			lines++;
 	prune_to_choice(copy, choice);
 	vobject_write(w->to, copy);
 	arena_fini(&a);
-	return w->to->n - w->start <= w->max && (o == NULL || ical_spend(&w->s, lines));
+	/* The copy is work even if little of it is selected. */
+	return w->to->n - w->start <= w->max && (o == NULL || ical_spend(&w->s, count_shaped_items(c)));
 }
 
 static bool collect_occurrence(void *arg, const struct ical_occurrence *o)

@@ -3,6 +3,8 @@
 
 #include "text_match.h"
 
+#define BYTEWISE "i;octet"
+
 static const char *described(const struct vproperty *p)
 {
 	struct buffer b = { 0 };
@@ -145,7 +147,7 @@ static void test_filters(void **state)
 		{ NS_CALDAV, "name='FN'", "<text-match>LE, z</text-match>", YES },
 		{ NS_CALDAV, "name='FN'", "<text-match>\xc3\xa9mile</text-match>", NO },
 		{ NS_CARDDAV, "name='FN'", "<text-match>\xc3\xa9mile</text-match>", YES },
-		{ NS_CALDAV, "name='FN'", "<text-match collation='i;octet'>zola</text-match>", NO },
+		{ NS_CALDAV, "name='FN'", "<text-match collation='" BYTEWISE "'>zola</text-match>", NO },
 		{ NS_CALDAV, "name='FN'", "<text-match negate-condition='yes'>hugo</text-match>", YES },
 		{ NS_CARDDAV, "name='FN'", "<text-match match-type='equals'>zola</text-match>", NO },
 		{ NS_CARDDAV, "name='FN'", "<text-match match-type='starts-with'>zola</text-match>", NO },

@@ -54,7 +54,7 @@ static void read_part_length(struct ical_series *s, struct ical_part *part)
 		part->length = (struct ical_length){ 0 };
 }
 
-static void read_part_times(struct ical_series *s, struct ical_part *part)
+static void read_part_start(struct ical_series *s, struct ical_part *part)
 {
 	if (read_part_moment(s, part->component, "DTSTART", &part->start)) {
 		part->anchor = ICAL_FROM_START;
@@ -252,7 +252,7 @@ static void load_series_parts(struct ical_series *s, const struct vcomponent *on
 		s->parts[s->part_count++] = (struct ical_part){ c, .kind = kind };
 	}
 	for (struct ical_part *part = s->parts; part < s->parts + s->part_count; part++) {
-		read_part_times(s, part);
+		read_part_start(s, part);
 		if (s->master == NULL && vobject_value(part->component, "RECURRENCE-ID").n == 0)
 			s->master = part;
 	}

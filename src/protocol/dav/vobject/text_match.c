@@ -90,8 +90,8 @@ static bool read_text_match(const struct xml_node *n, struct value_test *t, stru
 	                           TEXT_CONTAINS);
 	if (t->collation == COLLATE_COUNT) {
 		refusal_r->condition = is_carddav_element(n) ? "<A:supported-collation/>" : "<C:supported-collation/>";
-		return fault_set(&refusal_r->why, FAULT_CLIENT,
-		                 "the collation must be i;octet, i;ascii-casemap or i;unicode-casemap");
+		return fault_set(&refusal_r->why, FAULT_CLIENT, "the collation must be %s, %s or %s",
+		                 dav_collation_names[0], dav_collation_names[1], dav_collation_names[2]);
 	}
 	if (t->type == TEXT_MATCH_COUNT)
 		return refuse_property_filter(n, "has an unknown match-type", refusal_r);

@@ -49,7 +49,18 @@ bool calendar_is_transparent(struct mail_task *t, const struct collection *c)
 
 struct bytes calendar_time_zone(struct mail_task *t, const struct collection *c)
 {
-	return bytes_trim(collection_property(t, c, NS_CALDAV, "calendar-timezone"));
+	const struct bytes text = bytes_trim(collection_property(t, c, NS_CALDAV, "calendar-timezone"));
+	struct bytes id;
+
+	if (text.n > 0)
+		return text;
+	/* A zone without rules is looked up by its name. */
+	id = vobject_escape(bytes_trim(collection_property(t, c, NS_CALDAV, "calendar-timezone-id")), &t->arena);
+	if (id.n == 0)
+		return BYTES_NONE;
+	return bytes_of(arena_printf(&t->arena,
+	                             "BEGIN:VCALENDAR\nBEGIN:VTIMEZONE\nTZID:%.*s\nEND:VTIMEZONE\nEND:VCALENDAR\n",
+	                             BYTES_FMT(id)));
 }
 
 bool calendar_is_time_zone(struct bytes text)

@@ -42,6 +42,13 @@ static bool is_plain_calendar(const struct dav_subject *s)
 	return is_among_calendars(s) && s->collection->role == COLLECTION_PLAIN;
 }
 
+static uint64_t largest_resource(const struct dav_subject *s)
+{
+	const uint64_t max_message = config_number(s->request->task->user.server->cfg, "maxmessagesize");
+
+	return max_message < DAV_MAX_RESOURCE_BYTES ? max_message : DAV_MAX_RESOURCE_BYTES;
+}
+
 /* ---- all collections ---- */
 
 static unsigned get_collection_type(void *subject, const struct xml_node *asked, struct buffer *to)
@@ -235,7 +242,7 @@ static unsigned get_calendar_collations(void *subject, const struct xml_node *as
 
 static unsigned get_max_event_size(void *subject, const struct xml_node *asked, struct buffer *to)
 {
-	return add_limit_if(is_among_calendars(subject), to, DAV_MAX_RESOURCE_BYTES);
+	return add_limit_if(is_among_calendars(subject), to, largest_resource(subject));
 }
 
 static unsigned get_max_instances(void *subject, const struct xml_node *asked, struct buffer *to)
@@ -272,13 +279,13 @@ static unsigned get_card_collations(void *subject, const struct xml_node *asked,
 
 static unsigned get_max_card_size(void *subject, const struct xml_node *asked, struct buffer *to)
 {
-	return add_limit_if(!is_among_calendars(subject), to, DAV_MAX_RESOURCE_BYTES);
+	return add_limit_if(!is_among_calendars(subject), to, largest_resource(subject));
 }
 
 /* A photo grows by base64 and folding, and has to fit into its card. */
 static unsigned get_max_image_size(void *subject, const struct xml_node *asked, struct buffer *to)
 {
-	return add_limit_if(!is_among_calendars(subject), to, DAV_MAX_RESOURCE_BYTES / 2);
+	return add_limit_if(!is_among_calendars(subject), to, largest_resource(subject) / 2);
 }
 
 const struct dav_property dav_collection_properties[] = {

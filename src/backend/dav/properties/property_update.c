@@ -196,7 +196,7 @@ static bool is_updated_from(const struct property_update *u, size_t first, const
 	return false;
 }
 
-static bool is_superseded(const struct property_update *u, size_t k)
+static bool is_updated_again(const struct property_update *u, size_t k)
 {
 	return is_updated_from(u, k + 1, u->instructions[k].element->ns, u->instructions[k].element->name);
 }
@@ -220,7 +220,7 @@ static bool check_stored_totals(struct property_update *u)
 	for (size_t k = 0; k < u->count; k++) {
 		struct property_instruction *i = &u->instructions[k];
 
-		if (i->is_removal || i->status != 0 || i->place != STORED_IN_TARGET || is_superseded(u, k))
+		if (i->is_removal || i->status != 0 || i->place != STORED_IN_TARGET || is_updated_again(u, k))
 			continue;
 		count++;
 		bytes += i->content.n;
@@ -239,13 +239,15 @@ static void collect_attribute_changes(struct property_update *u)
 	                                                                         : u->request->task->user.names.user;
 	struct attribute_change *changes = arena_array(a, u->count + 1, sizeof(*changes));
 	struct attribute_change *in_home = arena_alloc(a, sizeof(*in_home));
+	const bool has_rules = is_updated_from(u, 0, NS_CALDAV, "calendar-timezone");
+	const bool has_name = is_updated_from(u, 0, NS_CALDAV, "calendar-timezone-id");
 	size_t count = 0;
 
 	for (size_t k = 0; k < u->count; k++) {
 		const struct property_instruction *i = &u->instructions[k];
 		const struct bytes *content = i->is_removal ? NULL : &i->content;
 
-		if (is_superseded(u, k))
+		if (is_updated_again(u, k))
 			continue;
 		if (i->place == STORED_IN_TARGET) {
 			changes[count++] = collection_property_change(user, i->element->ns, i->element->name, content,
@@ -255,10 +257,11 @@ static void collect_attribute_changes(struct property_update *u)
 			u->home_changes = (struct attribute_changes){ .at = in_home, .count = 1 };
 		}
 	}
-	/* Clients prefer the zone's name (RFC 7809), so that of the previous zone must not remain. */
-	if (u->collection != NULL && is_updated_from(u, 0, NS_CALDAV, "calendar-timezone") &&
-	    !is_updated_from(u, 0, NS_CALDAV, "calendar-timezone-id"))
-		changes[count++] = collection_property_change(user, NS_CALDAV, "calendar-timezone-id", NULL, a);
+	/* A zone is given by its rules or by its name (RFC 7809), so the other form of the previous one is removed. */
+	if (u->collection != NULL && has_rules != has_name)
+		changes[count++] = collection_property_change(user, NS_CALDAV,
+		                                              has_rules ? "calendar-timezone-id" : "calendar-timezone",
+		                                              NULL, a);
 	u->changes = (struct attribute_changes){ .at = changes, .count = count };
 }
 

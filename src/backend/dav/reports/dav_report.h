@@ -48,8 +48,4 @@ enum report_outcome {
 /* Add RESOURCE if it matches the filter. HREF is encoded, and empty for the usual one. */
 enum report_outcome report_add(struct report *p, const struct resource *resource, struct bytes href);
 
-/* Set TO to the data of *RESOURCE as the user may see it. If that has been replaced meanwhile, *RESOURCE becomes the
- * new version. Errors: EXPUNGED if it has been deleted; those of dav_read_resource(). */
-bool report_read(struct dav_request *r, const struct resource **resource, struct buffer *to, struct mail_error *e);
-
 #endif

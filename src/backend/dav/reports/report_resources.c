@@ -7,7 +7,10 @@
 #define REPORT_MAX_EXPANDED_BYTES (16u << 20) /* of one resource */
 #define REPORT_MAX_FAILED_EXPANSIONS 10
 
-bool report_read(struct dav_request *r, const struct resource **resource, struct buffer *to, struct mail_error *e)
+/* Set TO to the data of *RESOURCE as the user may see it. If that has been replaced meanwhile, *RESOURCE becomes the
+ * new version. Errors: EXPUNGED if it has been deleted; those of dav_read_resource(). */
+static bool report_read(struct dav_request *r, const struct resource **resource, struct buffer *to,
+                        struct mail_error *e)
 {
 	for (unsigned i = 0; i < REPORT_MAX_REREADS; i++) {
 		struct resource *newer;

@@ -116,6 +116,19 @@ bool schedule_busy_times(struct backend *b, struct mail_task *t, struct bytes ro
 	return ok;
 }
 
+bool schedule_busy_times_in(struct backend *b, struct mail_task *t, const struct collection *c, struct ical_range range,
+                            struct ical_periods *periods_r, struct mail_error *e)
+{
+	struct scheduler s;
+	struct busy_search q = { .s = &s, .range = range, .series_end = range.end };
+	bool ok;
+
+	scheduler_init(&s, b, t, names_top(c->mailbox.name));
+	ok = add_busy_calendar(&q, c, e);
+	*periods_r = q.periods;
+	return ok;
+}
+
 bool schedule_free_busy_call(struct jmap_call *c, const struct jmap_type *type)
 {
 	struct ical_range range = { 0, 0 };

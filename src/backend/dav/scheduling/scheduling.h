@@ -59,6 +59,9 @@ bool schedule_record(struct backend *b, struct mail_task *t, struct bytes root, 
  * right. */
 bool schedule_busy_times(struct backend *b, struct mail_task *t, struct bytes root, struct ical_range range,
                          struct ical_periods *periods_r, struct mail_error *e);
+/* The same from the calendar C alone, whether or not it counts. Rights are not checked. */
+bool schedule_busy_times_in(struct backend *b, struct mail_task *t, const struct collection *c, struct ical_range range,
+                            struct ical_periods *periods_r, struct mail_error *e);
 /* The handler of DAV_FREE_BUSY_CALL. */
 bool schedule_free_busy_call(struct jmap_call *c, const struct jmap_type *type);
 

@@ -103,6 +103,7 @@ bench: deps-test all
 	@bench/accounts
 	@bench/api
 	@bench/jmap
+	@bench/dav
 
 clean:
 	rm -rf build build-*

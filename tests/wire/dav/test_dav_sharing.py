@@ -16,8 +16,8 @@ def share(owner, path, href, access="read"):
     assert r.status == 200, r
 
 
-def ace(principal, *privileges, verb="grant"):
-    return f"<D:ace><D:principal>{principal}</D:principal><D:{verb}>{''.join(f'<D:privilege><{p}/></D:privilege>' for p in privileges)}</D:{verb}></D:ace>"
+def ace(principal, *privileges, effect="grant"):
+    return f"<D:ace><D:principal>{principal}</D:principal><D:{effect}>{''.join(f'<D:privilege><{p}/></D:privilege>' for p in privileges)}</D:{effect}></D:ace>"
 
 
 def test_a_stranger_learns_nothing(ann, bob):
@@ -88,11 +88,11 @@ def test_the_acl_method(ann, bob):
         return ann.request("ACL", ann.calendar, document("D:acl", "".join(entries))).refusal
     assert set_acl(ace(guest, "D:read", "D:write")) == (200, None) and bob.put(ann.calendar + "b.ics", event()).status == 201
     assert set_acl(ace(everyone, "D:read")) == (200, None) and (bob.get(path).status, bob.delete(path).status) == (200, 403)
-    assert set_acl(ace(guest, "D:read", verb="deny"), ace(everyone, "D:read")) == (200, None) and bob.get(path).status == 404
+    assert set_acl(ace(guest, "D:read", effect="deny"), ace(everyone, "D:read")) == (200, None) and bob.get(path).status == 404
     assert set_acl(ace("<D:unauthenticated/>", "D:read")) == (403, "D:allowed-principal")
     assert set_acl(ace("<D:href>/dav/principals/user/nobody/</D:href>", "D:read")) == (403, "D:recognized-principal")
     assert set_acl(ace(guest, "D:unlock")) == (403, "D:not-supported-privilege")
-    assert set_acl(ace(f"<D:href>{ann.principal}</D:href>", "D:read", verb="deny")) == (403, "D:no-protected-ace-conflict")
+    assert set_acl(ace(f"<D:href>{ann.principal}</D:href>", "D:read", effect="deny")) == (403, "D:no-protected-ace-conflict")
     assert set_acl() == (200, None) and ann.get(path).status == 200
 
 

@@ -68,3 +68,18 @@ def test_a_burst_waits_for_its_turn(site):
         finally:
             send_signal(master, signal.SIGCONT)
         assert [c.response().status for c in connections] == [200] * 24
+
+
+def test_a_client_that_never_reads_holds_only_its_share_of_memory(site):
+    ann, bob = site.ann, site.bob
+    path = ann.add(event(description="x" * 3_000_000))
+    reload(site.front, max_inflight="64M", max_inflight_user_percent=10)
+    with contextlib.ExitStack() as stack:
+        def is_refused():
+            c = stack.enter_context(Http1(site.front.http))
+            c.send(head(path, "Authorization: " + ann.mail.authorization) * 4)
+            return c.line().split()[1] == "503"
+        wait_for(is_refused, "further large responses are refused")
+        assert ann.propfind(path, "D:getetag") and bob.get(bob.add(event(description="x" * 100_000))).status == 200
+    wait_for(lambda: ann.get(path).status == 200, "the memory is released")
+    reload(site.front, max_inflight=None, max_inflight_user_percent=None)

@@ -167,8 +167,8 @@ class Client:
     """One user at one frontend, with their .name, .address and .mailto. The paths .principal, .calendars and .addressbooks (the homes), .calendar
     and .addressbook (the defaults), .inbox and .outbox end with a slash. .mail is their jmap.Client, which also has IMAP and LMTP."""
 
-    def __init__(self, frontend, name, authorization=None):
-        self.name, self.mail = name, jmap.Client(frontend, name, authorization)
+    def __init__(self, frontend, name, authorization=None, timeout=45):
+        self.name, self.mail = name, jmap.Client(frontend, name, authorization, timeout)
         self.address = name if "@" in name else f"{name}@example.org"
         self.mailto = f"mailto:{self.address}"
         self.principal, self.calendars, self.addressbooks = (f"/dav/{top}/user/{quote(name)}/" for top in ("principals", "calendars", "addressbooks"))

@@ -5,7 +5,10 @@ import re
 import shutil
 import signal
 import subprocess
+import types
 
+import dav
+from jmap import basic
 from jmap_model import connect
 from local import ADMIN, LocalMurder
 from managesieve import ManageSieve
@@ -90,6 +93,10 @@ class Site(LocalMurder):
             if (response := client.http("GET", "/jmap/session")).status != 200:
                 raise Refused(response)
             yield client
+
+    def dav(self, account):
+        frontend = types.SimpleNamespace(http=int(self.rng.choice(self.info["frontends"])["http"].rsplit(":", 1)[1]))
+        return contextlib.closing(dav.Client(frontend, account.name, basic(account.name, account.password), PATIENCE))
 
     def admin(self):
         return contextlib.closing(Session(self.port("imap"), "admin", ADMIN))

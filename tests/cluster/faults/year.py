@@ -6,12 +6,14 @@ clients deliver, append and read. Daemons are killed, commands are interrupted, 
 After every step no acknowledged message is lost unless a restore explains it, none is doubled, and nobody has read another account's mail.
 Mail moves to the archive after a second. Its bucket fails in several ways, its key is rotated, and the mail is recalled.
 For each account, a JMAP client that follows only /changes must have what IMAP shows. Only a restore or a deletion may invalidate its state.
+Likewise, a device writes events and cards and follows only sync tokens. Its copy must equal a fresh listing, and have every acknowledged change.
 
 A new feature joins with a method of Year that @step marks, and its part of check_account(). The seed repeats the choices, but not their timing.
 """
 import argparse
 import collections
 import contextlib
+import http.client
 import os
 import random
 import re
@@ -21,6 +23,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
+from dav_model import Device  # noqa: E402
 from jmap import MethodError  # noqa: E402
 from jmap_model import Replica  # noqa: E402
 from local import Lmtp, Refused as LmtpRefused  # noqa: E402
@@ -32,7 +35,7 @@ from year_site import PATIENCE, SERVERS, Refused, Site, text_of  # noqa: E402
 ACCIDENT_RATE = 0.4
 CLIENT_OPERATIONS = 8  # of each client in one step, at most
 COVERAGE_STEPS = 200  # a run of this length must have deleted objects, and have found mail unavailable
-FAILURES = (OSError, EOFError, LmtpRefused)
+FAILURES = (OSError, EOFError, LmtpRefused, http.client.HTTPException)
 STEPS = []
 
 
@@ -57,6 +60,8 @@ class Clients:
         for method in (self.append, self.browse) if self.model.live else ():
             account = year.rng.choice(self.model.live)
             work.append((method, self.sessions.enter_context(year.site.session(account)), account))
+        if account := year.somebody():
+            work.append((self.write_resource, self.sessions.enter_context(year.site.dav(account)), year.devices[account]))
         self.threads = [threading.Thread(target=self.repeat, args=(*row, random.Random(year.rng.random())), daemon=True) for row in work]
         for thread in self.threads:
             thread.start()
@@ -92,6 +97,9 @@ class Clients:
         folder = rng.choice(["INBOX", *(f"Other Users/{name}{below}" for name in NAMES for below in ("", "/Team"))])
         self.read += [(account, subject) for subject in session.subjects(folder) or ()]
 
+    def write_resource(self, client, device, rng):
+        device.write(client, rng)
+
     def finish(self):
         self.is_over.set()
         for thread in self.threads:
@@ -111,6 +119,7 @@ class Year:
         self.archive = self.site.archive
         self.clients, self.steps = None, collections.Counter()
         self.replicas, self.may_forget = {}, set()  # by account: its JMAP client's copy; the accounts whose states may be invalid
+        self.devices = collections.defaultdict(Device)  # by account
 
     def number(self):
         return next(self.model.numbers)
@@ -304,6 +313,7 @@ class Year:
         self.command("user", "delete", account.name, *["--purge"] * is_purged, is_done=lambda: self.site.lacks(account.name))
         self.model.delete(account, is_purged)
         self.may_forget.add(account)
+        self.devices[account].may_forget = True
 
     @step(3)
     def undelete(self):
@@ -416,6 +426,8 @@ class Year:
         if not backup:
             return False
         self.command("restore", "--from", backup.path, "--user", account.name)
+        self.pause_clients()
+        self.devices[account].allow_old_versions(of_all=False)
         for subject in backup.subjects:
             self.model.messages[subject].is_due |= self.model.messages[subject].owners == {account}
         self.set_everything(account)
@@ -433,7 +445,9 @@ class Year:
         self.report(f"  of {server}")
         self.site.lose_and_restore(server, self.model.backups[server].path)
         self.site.heal()
-        self.may_forget |= {account for account in self.model.accounts if account.server == server}
+        for account in (account for account in self.model.accounts if account.server == server):
+            self.may_forget.add(account)
+            self.devices[account].allow_old_versions(of_all=True)
         for account in self.model.restore(server):
             self.replace_if_missing(account)
         assert self.site.ask("user", "missing")["missing"] == []
@@ -502,6 +516,8 @@ class Year:
                 found[subject] = account
             self.check_account(account)
             self.check_jmap(account, subjects)
+            with self.site.dav(account) as client:
+                self.devices[account].check(client)
         if lost := self.model.due() - set(found):
             raise Refused(f"lost: { {subject: self.model.messages[subject].owners for subject in lost} }")
         if (listed := {row["name"] for row in self.site.ask("user", "list")["users"]} & set(NAMES)) != {a.name for a in self.model.live}:

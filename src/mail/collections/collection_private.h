@@ -73,10 +73,18 @@ struct bytes resource_message_write(const struct resource_put *put, const char *
 /* This precedes the text of a job. A master keeps the type of a mailbox only while its messages have file names. */
 #define JOB_PREFIX "Content-Disposition: inline; filename=job; roost-job=true\r\n"
 #define JOB_PREFIX_SIZE (sizeof(JOB_PREFIX) - 1)
-/* Append the data of MESSAGE. This is needed if data_offset is 0. */
-void resource_message_data(struct bytes message, struct buffer *to);
-/* Fill *R_R as above from any MESSAGE. The name is empty if it has none. False: it is a job. */
-bool resource_message_read(struct bytes message, enum mailbox_type type, struct resource *r_r, struct arena *a);
+/* A message from elsewhere. PERSONAL is the owner's annotation CYRUS_PERSONAL_DATA, and may be empty. */
+#define CYRUS_PERSONAL_DATA "/vendor/cmu/cyrus-httpd/<http://cyrusimap.org/ns/>per-user-calendar-data"
+struct stored_resource {
+	struct bytes message, personal;
+};
+/* Append its data. This is needed if data_offset is 0. */
+void resource_message_data(struct stored_resource stored, struct buffer *to);
+/* Fill *R_R as above. The name is empty if it has none. False: it is a job. */
+bool resource_message_read(struct stored_resource stored, enum mailbox_type type, struct resource *r_r,
+                           struct arena *a);
+/* Whether the result depends on its annotations, so that it cannot have a record. */
+bool resource_message_is_personal(struct bytes message);
 /* The attribute DAV_FACTS. *R_R borrows from RECORD. */
 struct attribute_change resource_record_write(const struct resource *r, struct arena *a);
 bool resource_record_read(struct bytes record, struct resource *r_r);
@@ -92,8 +100,9 @@ bool collection_move_jobs(struct mail_task *t, const struct collection *c, struc
 
 /* ---- resource_read.c ---- */
 
-/* Append the complete message M. Errors: as for collection_read(). */
-bool resource_read_message(struct mail_task *t, const struct message *m, struct buffer *to, struct mail_error *e);
+/* Read the complete message M into A. Errors: as for collection_read(). */
+bool resource_read_stored(struct mail_task *t, const struct message *m, struct stored_resource *stored_r,
+                          struct arena *a, struct mail_error *e);
 /* A copy of R with its texts in A. */
 struct resource resource_copy(const struct resource *r, struct arena *a);
 

@@ -14,7 +14,8 @@ bool imported_resource_facts(struct bytes message, enum mailbox_type type, struc
 
 	if (type != MAILBOX_ADDRESSBOOK && (type != MAILBOX_CALENDAR || !ical_is_built()))
 		return false;
-	if (message.n > DAV_MAX_RESOURCE_BYTES || !resource_message_read(message, type, &r, a))
+	if (message.n > DAV_MAX_RESOURCE_BYTES || resource_message_is_personal(message) ||
+	    !resource_message_read((struct stored_resource){ .message = message }, type, &r, a))
 		return false;
 	*change_r = resource_record_write(&r, a);
 	return true;
@@ -70,7 +71,7 @@ bool imported_resource_add(struct mail_task *t, struct bytes name, struct bytes 
 	bool ok = collection_find(t, name, &c, e);
 
 	*is_added_r = false;
-	if (ok && resource_message_read(message, c.type, &r, &t->arena))
+	if (ok && resource_message_read((struct stored_resource){ .message = message }, c.type, &r, &t->arena))
 		ok = is_resource_missing(t, &c, &r, is_added_r, e) &&
 		     (!*is_added_r || place_imported(t, &c, message, internaldate, &r, e));
 	collection_unlock(&lock);

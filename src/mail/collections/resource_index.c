@@ -129,17 +129,11 @@ void resource_index_clear(struct resource_index *index)
 static void note_message(struct resource_index *index, struct store_view *v, const struct message *m,
                          struct arrivals *arrivals)
 {
-	struct indexed_resource *known = map_get_u64(&index->by_number, m->uid);
 	struct resource r = { .message = *m };
 
-	if ((m->flags & IMAP_FLAG_DELETED) != 0) {
-		remove_indexed(index, m->uid);
+	remove_indexed(index, m->uid); /* an import may have changed its flags or annotations */
+	if ((m->flags & IMAP_FLAG_DELETED) != 0)
 		return;
-	}
-	if (known != NULL) {
-		known->r.message = *m;
-		return;
-	}
 	if (!resource_record_read(collection_value(v, m->mailbox, m->uid, COLLECTION_USER, BYTES_LIT(DAV_FACTS)), &r)) {
 		r = (struct resource){ .message = *m };
 		arrivals->unparsed++;
@@ -187,12 +181,13 @@ static bool parse_arrival(struct mail_task *t, enum mailbox_type type, struct re
                           struct mail_error *e)
 {
 	const struct message m = r->message;
-	struct buffer message = { 0 };
-	const bool is_read = resource_read_message(t, &m, &message, e);
+	struct stored_resource stored;
+	struct arena scratch = { 0 };
+	const bool is_read = resource_read_stored(t, &m, &stored, &scratch, e);
 
-	if (is_read && resource_message_read(buffer_bytes(&message), type, r, a))
+	if (is_read && resource_message_read(stored, type, r, a))
 		r->message = m;
-	buffer_fini(&message);
+	arena_fini(&scratch);
 	return is_read || e->code == MAIL_EXPUNGED;
 }
 

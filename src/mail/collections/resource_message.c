@@ -6,6 +6,7 @@
 #include "collection_private.h"
 #include "cursor.h"
 #include "dav_limits.h"
+#include "ical_cyrus.h"
 #include "mime.h"
 #include "mime_encode.h"
 #include "mime_syntax.h"
@@ -143,19 +144,63 @@ static struct bytes resource_name_in(const struct mime_params *disposition, stru
 	return name.n <= DAV_MAX_NAME_BYTES && bytes_find(name, '\0') == name.n ? name : BYTES_NONE;
 }
 
-/* Append the data if it differs from the body of MESSAGE, and return whether it does. */
-static bool convert_resource_body(struct bytes message, struct buffer *to)
+static bool has_true_parameter(const struct mime_params *disposition, const char *name, struct arena *a)
 {
-	const struct bytes header = mime_header_of(message);
-	const struct bytes encoding = mime_encoding_of(mime_field(header, "Content-Transfer-Encoding"));
-
-	return mime_decode_transfer(encoding, bytes_from(message, header.n), to);
+	return bytes_equal_nocase_str(mime_param(disposition, name, a), "true");
 }
 
-void resource_message_data(struct bytes message, struct buffer *to)
+bool resource_message_is_personal(struct bytes message)
 {
-	if (!convert_resource_body(message, to))
-		buffer_add(to, bytes_from(message, mime_header_of(message).n));
+	struct arena a = { 0 };
+	const struct mime_params disposition = disposition_of(mime_header_of(message), &a);
+	const bool is = has_true_parameter(&disposition, "per-user-data", &a);
+
+	arena_fini(&a);
+	return is;
+}
+
+/* Append the data as Cyrus serves it if that differs from the message's body, and return whether it does. */
+static bool convert_resource_body(struct stored_resource stored, struct buffer *to)
+{
+	struct arena a = { 0 };
+	const struct bytes header = mime_header_of(stored.message), body = bytes_from(stored.message, header.n);
+	const struct mime_params disposition = disposition_of(header, &a);
+	const bool lacks_zones = has_true_parameter(&disposition, "tz-by-ref", &a);
+	struct buffer decoded = { 0 };
+	const bool is_encoded = mime_decode_transfer(mime_encoding_of(mime_field(header, "Content-Transfer-Encoding")),
+	                                             body, &decoded);
+	struct vcomponent *calendar = lacks_zones || stored.personal.n > 0
+	                                      ? vobject_parse(is_encoded ? buffer_bytes(&decoded) : body, &a, NULL)
+	                                      : NULL;
+
+	if (calendar != NULL) {
+		ical_add_personal_data(calendar, stored.personal, &a);
+		if (lacks_zones)
+			ical_add_missing_zones(calendar, &a);
+		vobject_write(to, calendar);
+	} else {
+		buffer_add(to, buffer_bytes(&decoded));
+	}
+	buffer_fini(&decoded);
+	arena_fini(&a);
+	return is_encoded || calendar != NULL;
+}
+
+void resource_message_data(struct stored_resource stored, struct buffer *to)
+{
+	if (!convert_resource_body(stored, to))
+		buffer_add(to, bytes_from(stored.message, mime_header_of(stored.message).n));
+}
+
+/* Cyrus's ETag for a user with personal data is the SHA-1 of two hashes: the message's, and the GUID in PERSONAL. */
+static void personalize_etag(struct bytes personal, char etag[RESOURCE_ETAG_SIZE])
+{
+	const struct bytes key = BYTES_LIT(" GUID ");
+	const struct bytes guid = bytes_sub(personal, bytes_search(personal, key) + key.n, 2 * SHA1_SIZE);
+	uint8_t hashes[2 * SHA1_SIZE];
+
+	if (bytes_read_hex(bytes_of(etag), hashes, SHA1_SIZE) && bytes_read_hex(guid, hashes + SHA1_SIZE, SHA1_SIZE))
+		write_sha1_of(bytes_make(hashes, sizeof(hashes)), etag);
 }
 
 static struct resource_facts facts_of_data(struct bytes data, enum mailbox_type type, struct arena *a)
@@ -181,9 +226,9 @@ static struct resource_facts facts_of_data(struct bytes data, enum mailbox_type 
 	return facts;
 }
 
-bool resource_message_read(struct bytes message, enum mailbox_type type, struct resource *r_r, struct arena *a)
+bool resource_message_read(struct stored_resource stored, enum mailbox_type type, struct resource *r_r, struct arena *a)
 {
-	const struct bytes header = mime_header_of(message);
+	const struct bytes message = stored.message, header = mime_header_of(message);
 	struct arena scratch = { 0 };
 	struct buffer converted = { 0 };
 	struct mime_params disposition;
@@ -193,7 +238,7 @@ bool resource_message_read(struct bytes message, enum mailbox_type type, struct 
 	if (bytes_starts(message, BYTES_LIT(JOB_PREFIX)))
 		return false;
 	disposition = disposition_of(header, &scratch);
-	if (convert_resource_body(message, &converted)) {
+	if (convert_resource_body(stored, &converted)) {
 		data = buffer_bytes(&converted);
 		r.data_offset = 0;
 	}
@@ -202,6 +247,7 @@ bool resource_message_read(struct bytes message, enum mailbox_type type, struct 
 	r.facts = facts_of_data(data, type, &scratch);
 	r.size = (uint32_t)data.n;
 	write_sha1_of(message, r.etag);
+	personalize_etag(stored.personal, r.etag);
 	*r_r = resource_copy(&r, a);
 	buffer_fini(&converted);
 	arena_fini(&scratch);

@@ -126,21 +126,47 @@ static bool read_resource_range(struct mail_task *t, const struct message *m, st
 	}
 }
 
-bool resource_read_message(struct mail_task *t, const struct message *m, struct buffer *to, struct mail_error *e)
+static bool read_personal_data(struct mail_task *t, const struct message *m, struct bytes *personal_r, struct arena *a,
+                               struct mail_error *e)
 {
-	return read_resource_range(t, m, BODY_ALL, to, e);
+	struct buffer owner = { 0 };
+	struct mailbox box;
+	struct fault why;
+	struct store_view *v = store_set_view(t->user.server->stores, &why);
+
+	if (v == NULL)
+		return mail_fail_with(e, &why);
+	if (store_view_mailbox_by_id(v, m->mailbox, &box, &why) == STORE_OK &&
+	    names_owner(&t->user.names, box.name, &owner))
+		*personal_r = arena_copy(a, collection_value(v, m->mailbox, m->uid, arena_str(a, buffer_bytes(&owner)),
+		                                             BYTES_LIT(CYRUS_PERSONAL_DATA)));
+	buffer_fini(&owner);
+	return collection_close_view(&v, e);
+}
+
+bool resource_read_stored(struct mail_task *t, const struct message *m, struct stored_resource *stored_r,
+                          struct arena *a, struct mail_error *e)
+{
+	struct buffer message = { 0 };
+	const bool ok = read_resource_range(t, m, BODY_ALL, &message, e);
+
+	*stored_r = (struct stored_resource){ .message = arena_copy(a, buffer_bytes(&message)) };
+	buffer_fini(&message);
+	return ok && (!resource_message_is_personal(stored_r->message) ||
+	              read_personal_data(t, m, &stored_r->personal, a, e));
 }
 
 bool collection_read(struct mail_task *t, const struct resource *r, struct buffer *to, struct mail_error *e)
 {
-	struct buffer message = { 0 };
+	struct stored_resource stored;
+	struct arena a = { 0 };
 	bool ok;
 
 	if (r->data_offset > 0 || (r->message.flags & IMAP_FLAG_DELETED) != 0) /* a job is never converted */
 		return read_resource_range(t, &r->message, (struct body_range){ r->data_offset, r->size }, to, e);
-	ok = resource_read_message(t, &r->message, &message, e);
+	ok = resource_read_stored(t, &r->message, &stored, &a, e);
 	if (ok)
-		resource_message_data(buffer_bytes(&message), to);
-	buffer_fini(&message);
+		resource_message_data(stored, to);
+	arena_fini(&a);
 	return ok;
 }

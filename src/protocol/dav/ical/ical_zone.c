@@ -230,7 +230,7 @@ const struct ical_zone *ical_zone_defined(const struct vcomponent *vtimezone, in
 }
 
 /* The name becomes a path below the system's database, so each of its parts must start with an upper-case letter. */
-static bool is_iana_zone_name(struct bytes name)
+bool ical_is_iana_name(struct bytes name)
 {
 	for (size_t i = 0; i < name.n; i++) {
 		uint8_t c = name.p[i];
@@ -246,7 +246,7 @@ static const struct ical_zone *iana_zone(struct bytes name, int64_t *steps, stru
 {
 	struct ical_zone *z = NULL;
 
-	if (is_iana_zone_name(name) && (z = cached_zone(name)) == NULL && *steps > 0) {
+	if (ical_is_iana_name(name) && (z = cached_zone(name)) == NULL && *steps > 0) {
 		struct arena scratch = { 0 };
 		struct buffer text = { 0 };
 

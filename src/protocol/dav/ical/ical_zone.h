@@ -25,6 +25,8 @@ int64_t ical_zone_max_offset(const struct ical_zone *zone);
 
 /* The IANA name for a name that Windows or Outlook uses, or NULL. */
 const char *ical_windows_zone(struct bytes name);
+/* Whether NAME may be passed to ical_system_zone(). */
+bool ical_is_iana_name(struct bytes name);
 /* Append the VTIMEZONE of the system's database for NAME, or nothing. */
 void ical_system_zone(const char *name, struct buffer *to);
 

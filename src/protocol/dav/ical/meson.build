@@ -1,5 +1,6 @@
 layer_sources += files(
   'ical_busy.c',
+  'ical_cyrus.c',
   'ical_examine.c',
   'ical_file.c',
   'ical_filter.c',

@@ -1,6 +1,5 @@
 /* collection_mailbox.c - creates and deletes collections, and sets their ACLs, here and at the directory. */
 #include "collection_private.h"
-#include "import.h"
 #include "mailbox_call.h"
 
 #define PROVIDED_MAX 4
@@ -13,6 +12,8 @@ struct new_collection {
 struct provision {
 	struct new_collection missing[PROVIDED_MAX]; /* the home is first */
 	size_t count;
+	struct attribute_change label; /* of the default collection */
+	struct bytes last;             /* the name that was examined last */
 };
 
 /* A change of one collection. The call of the mail layer borrows it from the task. */
@@ -54,21 +55,6 @@ static struct bytes first_collection_acl(struct mail_task *t, struct bytes name,
 	return acl;
 }
 
-/* A master turns an empty mailbox with a type into a mail folder unless it has IMPORT_LAST_UID (imported_type.c). The
- * value 0 means that no message came from Cyrus, so an import can still fill the mailbox. */
-static struct attribute_changes with_type_mark(struct attribute_changes given, struct arena *a)
-{
-	struct attribute_change *all = arena_array(a, given.count + 1, sizeof(*all));
-
-	for (size_t i = 0; i < given.count; i++)
-		all[i] = given.at[i];
-	all[given.count] = (struct attribute_change){ .user = BYTES_LIT(IMPORT_USER),
-		                                      .name = BYTES_LIT(IMPORT_LAST_UID),
-		                                      .value = BYTES_LIT("0"),
-		                                      .is_set = true };
-	return (struct attribute_changes){ .at = all, .count = given.count + 1, .most = given.most };
-}
-
 /* ---- the collections that every user has ---- */
 
 /* Add NAME to P if it is missing. False: a mail folder has the name. */
@@ -78,10 +64,11 @@ static bool plan_collection(struct mail_task *t, struct store_view *v, struct by
 	struct mailbox m;
 	struct fault why;
 
+	p->last = name;
 	if (store_view_mailbox(v, name, &m, &why) == STORE_OK)
 		return mailbox_type_of(m.acl) == type;
 	p->missing[p->count++] = (struct new_collection){ name, first_collection_acl(t, name, type, of_anyone),
-		                                          with_type_mark(attributes, &t->arena) };
+		                                          attributes };
 	return true;
 }
 
@@ -96,11 +83,10 @@ static bool plan_home(struct mail_task *t, struct store_view *v, struct bytes ro
 		return false;
 	if (p->count > 0) {
 		const struct bytes label = bytes_of(type == MAILBOX_CALENDAR ? "Calendar" : "Contacts");
-		const struct attribute_change name = collection_property_change(BYTES_NONE, NS_DAV, "displayname",
-		                                                                &label, a);
 
+		p->label = collection_property_change(BYTES_NONE, NS_DAV, "displayname", &label, a);
 		(void)plan_collection(t, v, dav_collection_name(root, type, DAV_DEFAULT, a), type, COLLECTION_FREE_BUSY,
-		                      (struct attribute_changes){ .at = &name, .count = 1 }, p);
+		                      (struct attribute_changes){ .at = &p->label, .count = 1 }, p);
 	}
 	return type != MAILBOX_CALENDAR ||
 	       (plan_collection(t, v, dav_collection_name(root, type, DAV_INBOX, a), type, scheduling, none, p) &&
@@ -122,8 +108,8 @@ static bool plan_provision(struct mail_task *t, struct bytes root, enum mailbox_
 		ok = mail_fail(e, MAIL_NO_MAILBOX, "the user has no INBOX");
 	else
 		ok = plan_home(t, v, root, type, p) ||
-		     mail_fail(e, MAIL_CANNOT, "DAV needs the name of the mail folder \"%s\": rename that folder",
-		               type == MAILBOX_CALENDAR ? "#calendars" : "#addressbooks");
+		     mail_fail(e, MAIL_CANNOT, "DAV needs the name of the mail folder \"%.*s\": rename that folder",
+		               BYTES_FMT(bytes_from(p->last, root.n + 1)));
 	return collection_close_view(&v, e) && ok;
 }
 
@@ -225,7 +211,7 @@ bool collection_create(struct mail_task *t, struct bytes name, struct attribute_
 	if (!dav_is_collection(name, &type))
 		return mail_fail(e, MAIL_CANNOT, "a collection can only be created directly in a home");
 	change.to = (struct new_collection){ name, first_collection_acl(t, name, type, COLLECTION_FREE_BUSY),
-		                             with_type_mark(attributes, &t->arena) };
+		                             attributes };
 	return change_collection(t, &change, operation, e);
 }
 

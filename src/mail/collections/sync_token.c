@@ -84,7 +84,7 @@ bool sync_token_read(struct store_view *v, const struct mailbox *m, struct bytes
 		return mail_fail(e, MAIL_CANNOT, "the sync token is older than the import from Cyrus");
 	complete = at_r->uid != 0 && at_r->modseq > at_r->base ? known - 1 : known;
 	if (bytes_to_u64(collection_value(v, m->id, 0, COLLECTION_USER, BYTES_LIT(DAV_FLOOR)), UINT64_MAX, &floor) &&
-	    complete < floor)
+	    complete < floor && complete < m->highestmodseq)
 		return mail_fail(e, MAIL_CANNOT, "the sync token is too old");
 	return true;
 }

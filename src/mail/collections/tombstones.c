@@ -37,7 +37,7 @@ static int compare_tombstones(const void *a, const void *b)
 	return (x->modseq > y->modseq) - (x->modseq < y->modseq);
 }
 
-/* All of MAILBOX, oldest first, in A. */
+/* All of MAILBOX, in A. */
 static struct tombstone *list_tombstones(struct store_view *v, mailbox_id_t mailbox, size_t *count_r, struct arena *a)
 {
 	struct tombstone *all = NULL, t;
@@ -57,9 +57,21 @@ static struct tombstone *list_tombstones(struct store_view *v, mailbox_id_t mail
 		all[(*count_r)++] = t;
 	}
 	view_attributes_end(&it);
-	if (*count_r > 1)
-		qsort(all, *count_r, sizeof(*all), compare_tombstones);
 	return all;
+}
+
+/* Returns how many of ALL are to be dropped, and moves those to the front. */
+static size_t choose_old_tombstones(struct tombstone *all, size_t count, uint64_t now)
+{
+	size_t dropped = 0;
+
+	for (size_t i = 0; i < count; i++)
+		dropped += all[i].time + TOMBSTONE_MAX_AGE_S < now;
+	if (count >= TOMBSTONES_MAX && count - dropped > TOMBSTONES_AFTER_TRIM)
+		dropped = count - TOMBSTONES_AFTER_TRIM;
+	if (dropped > 0)
+		qsort(all, count, sizeof(*all), compare_tombstones);
+	return dropped;
 }
 
 /* The modseq of the expunge that has followed T; 0 if that has failed. */
@@ -116,16 +128,14 @@ bool tombstones_prepare(struct mail_task *t, const struct collection *c, const s
 	struct arena scratch = { 0 };
 	struct mailbox m;
 	struct store_view *v = collection_view(t, c, &m, e);
-	const struct tombstone *old;
+	struct tombstone *old;
 	struct attribute_change *changes;
 	size_t old_count, dropped, used = 0;
 
 	if (v == NULL)
 		return false;
 	old = list_tombstones(v, m.id, &old_count, &scratch);
-	dropped = old_count >= TOMBSTONES_MAX ? old_count - TOMBSTONES_AFTER_TRIM : 0;
-	while (dropped < old_count && old[dropped].time + TOMBSTONE_MAX_AGE_S < now)
-		dropped++;
+	dropped = choose_old_tombstones(old, old_count, now);
 	changes = arena_array(&t->arena, dropped + 1 + count, sizeof(*changes));
 	if (dropped > 0) {
 		drop_tombstones(v, m.id, old, dropped, changes, &t->arena);

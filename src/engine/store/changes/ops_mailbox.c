@@ -6,6 +6,8 @@
 #include "clock.h"
 #include "hidden_names.h"
 #include "imap_flags.h"
+#include "dav_records.h"
+#include "import.h"
 #include "index.h"
 #include "index_quota.h"
 #include "intent_row.h"
@@ -73,6 +75,15 @@ static enum store_result next_uidvalidity(struct store_turn *turn, uint64_t ahea
 	return STORE_OK;
 }
 
+/* A master turns an empty mailbox with a type into a mail folder unless it has IMPORT_LAST_UID (imported_type.c). The
+ * value 0 means that no message came from Cyrus, so an import can still fill the mailbox. */
+static struct entry_given collection_mark(void)
+{
+	return (struct entry_given){ .user = BYTES_LIT(IMPORT_USER),
+		                     .name = BYTES_LIT(IMPORT_LAST_UID),
+		                     .value = BYTES_LIT("0") };
+}
+
 /* FROM, not 0: a mailbox whose own attributes it has from the beginning. */
 static enum store_result make_mailbox(struct store_turn *turn, const struct intent_create *in, mailbox_id_t from,
                                       struct arena *a, struct intent_answer *out)
@@ -111,9 +122,11 @@ static enum store_result make_mailbox(struct store_turn *turn, const struct inte
 	e.mailbox = last + 1;
 	out->mailbox = e.mailbox;
 	out->uidvalidity = e.create.uidvalidity;
-	if (in->attributes.count > 0) {
-		e.given = arena_array(a, in->attributes.count, sizeof(*e.given));
+	if (in->attributes.count > 0 || dav_holds_resources(in->acl)) {
+		e.given = arena_array(a, in->attributes.count + 1, sizeof(*e.given));
 		attributes_add_new(&e, 0, &in->attributes);
+		if (dav_holds_resources(in->acl))
+			e.given[e.given_count++] = collection_mark();
 	} else if (from != 0) {
 		result = attributes_gather_own(turn, from, a, &e);
 		if (result == STORE_OK)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "imap_flags.h"
+#include "dav_records.h"
 #include "index.h"
 #include "index_attribute.h"
 #include "index_keywords.h"
@@ -205,6 +206,23 @@ static enum store_result do_flags(struct store_turn *turn, const struct intent_s
 	return result;
 }
 
+/* The next removal from the collection M may lack a tombstone, so all earlier sync tokens become invalid. */
+static enum store_result raise_token_floor(struct store_turn *turn, const struct mailbox *m, struct arena *a)
+{
+	const char *next = arena_printf(a, "%llu", (unsigned long long)m->highestmodseq + 1);
+	const struct attribute_change floor = { .user = BYTES_LIT(DAV_RECORDS_USER),
+		                                .name = BYTES_LIT(DAV_FLOOR),
+		                                .value = bytes_of(next),
+		                                .is_set = true };
+	struct intent set = {
+		.op = INTENT_ATTRIBUTE,
+		.attribute = { .mailbox = m->id, .is_of_mailbox = true, .changes = { .at = &floor, .count = 1 } }
+	};
+	struct intent_answer ignored = { 0 };
+
+	return intent_run(turn, &set, a, &ignored);
+}
+
 static enum store_result do_expunge(struct store_turn *turn, const struct intent_salvage *in, struct arena *a,
                                     struct intent_answer *out)
 {
@@ -223,6 +241,8 @@ static enum store_result do_expunge(struct store_turn *turn, const struct intent
 		return result == STORE_NO_MAILBOX ? end(out, SALVAGE_MERGED) : result;
 	if (!in->is_forced)
 		return end(out, SALVAGE_IS_REMOVAL);
+	if (dav_holds_resources(m.acl) && (result = raise_token_floor(turn, &m, a)) != STORE_OK)
+		return result;
 	out->mailbox = want.mailbox = m.id;
 	out->salvage = SALVAGE_MERGED;
 	result = intent_run(turn, &(struct intent){ .op = INTENT_EXPUNGE, .expunge = want }, a, &gone);

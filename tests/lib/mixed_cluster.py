@@ -10,7 +10,7 @@ import pytest
 from cyrus_murder import TRIES, CyrusMurder, is_unavailable, message, ok, records
 from local import Lmtp
 from relay import Relay
-from roost import ROOST, Murder, Raw, wait_for
+from roost import ROOST, Murder, Raw, free_port, wait_for
 from tools import write_admin_config
 
 USERS = ["fred", "bob", "busy", "odd", "twin", "late", "native", "wiped", "frozen", "cut", "orphan", "undecided", "torn", "thread"]
@@ -20,12 +20,18 @@ SCRIPT = 'require "fileinto"; if header :contains "subject" "filed" { fileinto "
 class Mixed(Murder):
     """backenda is Roost's, backendb Cyrus's. Relays can hold what backenda says to Cyrus and to the directory."""
 
-    def __init__(self):
+    def __init__(self, web=False):
+        """WEB: the frontend serves HTTP, and Cyrus serves CalDAV and CardDAV at .b.ports["http"]."""
         both = {"proxy_authname": "murder", "proxy_password": "secret", "altnamespace": "no"}
         super().__init__([*USERS, "murder", "backendb"], {"backenda": ["backenda1", "backenda2"]}, {**both, "proxyservers": "murder"})
         self.mupdate.values["members-backendb"] = "backendb=backendb"
-        self.cyrus = CyrusMurder(self.mupdate_port, users=USERS, extra="sievedir: {dir}/sieve\n").write()
+        self.cyrus = CyrusMurder(self.mupdate_port, users=USERS, extra="sievedir: {dir}/sieve\n")
         self.b = self.cyrus.b
+        if web:
+            self.b.extra += "httpmodules: caldav carddav\n"
+            self.b.more_services = ' http cmd="httpd {c}" listen="here:http" prefork=1\n'
+            self.b.ports["http"] = free_port()
+        self.cyrus.write()
         self.to_cyrus, self.to_directory = Relay(self.b.ports["imap"]), Relay(self.mupdate_port)
         self.to_cyrus.acks_at_once = True
         for member in self.members.values():
@@ -35,7 +41,7 @@ class Mixed(Murder):
         write_admin_config(self.dir + "/cli.conf", self.mupdate_port)
         with self.names():
             self.start_pair()
-            self.front = self.add_frontend(both)
+            self.front = self.add_frontend({**both, "proxyservers": "murder"} if web else both, web=web)
         self.start_cyrus()
 
     def names(self):

@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+import dav
 from full_disk import LARGE, Server, use_up
 from jmap import Client, JmapCluster, MethodError, message
 from jmap_model import Replica
@@ -171,13 +172,18 @@ def test_a_split_account_names_the_cure(cluster):
             user.call("Email/query")
 
 
-def test_mail_is_read_and_destroyed_on_a_full_disk(small_disk):
+def test_mail_and_events_are_read_and_destroyed_on_a_full_disk(small_disk):
     with Server(1, [small_disk("32m")]) as s, contextlib.closing(Client(s.m.add_frontend(web=True), "fred")) as user:
         for number in range(60):
             assert s.takes(b"X-Number: %d\r\n" % number + LARGE)
         replica = Replica(user, user.account)
+        device = dav.Client(user.frontend, "fred")
+        path, token = device.add(dav.event()), device.sync(device.calendar).token
         use_up(s, LARGE, 900)
         wait_for(lambda: not s.takes(LARGE), "the disk is full")
+        device.close()  # its connection may have been idle for too long
+        assert device.delete(path).status == 204 and device.sync(device.calendar, token)[path].status == 404
+        device.close()
         replica.check(user)
         ids = list(replica.objects["Email"])
         assert len(ids) > 60 and sorted(user.call("Email/set", destroy=ids[:60])["destroyed"]) == sorted(ids[:60])

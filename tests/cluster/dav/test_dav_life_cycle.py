@@ -1,0 +1,112 @@
+"""Collections through failovers, moves, renames and restores. A full disk is in test_jmap_ledger.py."""
+import concurrent.futures
+import contextlib
+import shutil
+import subprocess
+
+import pytest
+
+from dav import Client, administer, card, create_user, event
+from dav_sync import changes, etags, is_refused
+from jmap import JmapCluster
+from registry import wait_for_copies
+from roost import PASSWORD, ROOST, wait_for
+from tools import run_on
+
+
+@pytest.fixture(scope="module", name="m")
+def cluster():
+    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]})
+    m.members["backendb1"].values["dav_cache"] = 0
+    yield m.start()
+    m.stop()
+
+
+class Device:
+    """A client that has synchronized a calendar with history."""
+
+    def __init__(self, user):
+        self.user = user
+        paths = [user.add(event()) for _ in range(4)]
+        user.delete(paths[0])
+        self.token, self.known = user.sync(user.calendar).token, self.listed()
+
+    def listed(self):
+        return {href.rsplit("/", 1)[1]: etag for href, etag in etags(self.user, self.user.calendar).items()}
+
+    def edit(self):
+        """Changes that the device has not seen yet."""
+        removed = min(self.known)
+        assert self.user.delete(self.user.calendar + removed).status == 204
+        del self.known[removed]
+        added = self.user.add(event())
+        self.known[added.rsplit("/", 1)[1]] = self.user.get(added).etag
+        self.expected = [added.rsplit("/", 1)[1]], [removed]
+
+    def check(self):
+        *found, self.token = changes(self.user, self.user.calendar, self.token)
+        assert tuple([href.rsplit("/", 1)[1] for href in hrefs] for hrefs in found) == self.expected
+        assert self.listed() == self.known
+
+
+def test_tokens_and_empty_collections_outlive_a_failover_and_moves(m):
+    with contextlib.closing(create_user(m)) as user:
+        device = Device(user)
+        empty = user.make_addressbook("Empty")
+        device.edit()
+        master = wait_for(m.in_sync_master, "the pair is in sync")
+        with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.closing(Client(m.front, user.name)) as other:
+            cards = [other.add(card())]
+            more = pool.submit(lambda: [other.add(card()) for _ in range(20)])
+            master.kill()
+            cards += more.result()
+        master.start()
+        device.check()
+        wait_for(m.in_sync_master, "the pair is in sync again")
+        for server in "backendb", "backenda":
+            device.edit()
+            administer(m, "user", "move", user.name, server)
+            device.check()
+        assert user.members(user.addressbook) == cards and user.members(empty) == []
+        assert not any("csync.type.left" in member.text() for member in m.members.values())
+
+
+def create(m, name):
+    subprocess.run([ROOST, "user", "create", name, "backendb", "-C", m.config], input=PASSWORD + "\n", text=True, check=True)
+    wait_for_copies(m, name)
+    return contextlib.closing(Client(m.front, name))
+
+
+def test_collections_follow_their_user_and_not_the_name(m):
+    with create(m, "ann") as ann:
+        device = Device(ann)
+        device.edit()
+    administer(m, "user", "rename", "ann", "anne")
+    with create(m, "ann") as other, contextlib.closing(Client(m.front, "anne")) as device.user:
+        device.check()
+        assert other.members(other.calendar) == [] and is_refused(other, other.calendar, device.token)
+        assert other.get(device.user.calendar + min(device.known)).status == 404
+        device.edit()
+        administer(m, "user", "delete", "anne")
+        administer(m, "undelete", "user.anne")
+        wait_for(lambda: device.user.get(device.user.calendar + min(device.known)).status == 200, "the user is back")
+        device.check()
+
+
+def test_a_restored_server_refuses_tokens_of_what_it_has_lost(m):
+    backend = m.members["backendb1"]
+    with contextlib.closing(create_user(m, "backendb")) as user:
+        device = Device(user)
+        run_on(backend, "backup", m.dir + "/backup")
+        user.add(event())
+        lost = user.sync(user.calendar).token
+        backend.kill()
+        shutil.rmtree(backend.values["configdirectory"])
+        run_on(backend, "restore", "--from", m.dir + "/backup")
+        backend.start()
+        wait_for(lambda: m.is_master("backendb1"), "the backend serves")
+        assert device.listed() == device.known
+        device.token = changes(user, user.calendar, "", limit=1)[2]
+        device.edit()
+        device.check()
+        assert is_refused(user, user.calendar, lost)

@@ -18,6 +18,7 @@
 
 #include <jansson.h>
 
+#include "api_message.h"
 #include "api_token.h"
 #include "config.h"
 #include "registry_txn.h"
@@ -105,6 +106,10 @@ struct api_route {
 	bool needs_password; /* a session or token is not enough */
 	bool is_unaudited;   /* it changes nothing in the cluster, although its method is not GET */
 	bool has_secret_result; /* the result is not stored for a retry */
+
+	/* Media types. With UPLOAD the request's body is a file, which commands get as standard input; the path must
+	 * end with API_UPLOAD_SUFFIX. With DOWNLOAD the response's body is the output of the last command. */
+	const char *upload, *download;
 
 	/* The command, with any fixed options, such as "user move --check". */
 	const char *command;

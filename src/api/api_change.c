@@ -96,6 +96,7 @@ static void digest_request(struct api_change *c, struct bytes key)
 	const struct api_caller *caller = &r->call.caller;
 	char *input = json_dumps(r->call.input, JSON_COMPACT | JSON_SORT_KEYS);
 	struct account account = { .id = "" };
+	const char *file = "";
 	struct bytes salt;
 
 	(void)account_by_name(r->call.registry, r->config, bytes_of(caller->name), &account);
@@ -103,8 +104,10 @@ static void digest_request(struct api_change *c, struct bytes key)
 	                             caller->role != API_CLUSTER_ADMIN ? account.id : "",
 	                             caller->token != NULL ? caller->token : "", BYTES_FMT(key)));
 	c->key = digest_of(&r->arena, BYTES_LIT("key"), salt, 1);
-	c->digest = digest_of(&r->arena, bytes_of(arena_printf(&r->arena, "%s %s", r->call.route->id, input)), salt,
-	                      DIGEST_ROUNDS);
+	if (r->call.route->upload != NULL)
+		file = digest_of(&r->arena, r->in.at[API_FIELD_BODY], salt, 1);
+	c->digest = digest_of(&r->arena, bytes_of(arena_printf(&r->arena, "%s %s%s", r->call.route->id, input, file)),
+	                      salt, DIGEST_ROUNDS);
 	free(input);
 }
 
@@ -404,7 +407,8 @@ static bool begin_change(struct api_change *c)
 		return api_fail(
 			call, 503,
 			"nothing was changed, because this frontend's accounts are not current: the mupdate server is down or has just started");
-	if (key.n > 0) {
+	/* A download changes nothing, so it is simply repeated. */
+	if (key.n > 0 && call->route->download == NULL) {
 		digest_request(c, key);
 		if (!run_at_directory(c, read_earlier_attempt, &why))
 			return fail_unrecorded(c, &why);

@@ -14,6 +14,7 @@
 struct command_capture {
 	struct command_embedding embedding;
 	struct buffer output;
+	bool is_download;
 };
 
 static ssize_t capture_errors(void *arg, const char *text, size_t size)
@@ -27,7 +28,7 @@ static ssize_t capture_output(void *arg, const char *text, size_t size)
 	struct command_capture *c = arg;
 
 	buffer_add(&c->output, bytes_make(text, size));
-	return c->embedding.is_json ? (ssize_t)size : capture_errors(arg, text, size);
+	return c->embedding.is_json || c->is_download ? (ssize_t)size : capture_errors(arg, text, size);
 }
 
 static FILE *open_capture(struct command_capture *c, cookie_write_function_t *write)
@@ -40,11 +41,10 @@ static FILE *open_capture(struct command_capture *c, cookie_write_function_t *wr
 	return stream;
 }
 
-static bool replace_stdin(const char *text)
+static bool replace_stdin(struct bytes text)
 {
-	const size_t size = bytes_of(text).n;
 	const int fd = memfd_create("stdin", MFD_CLOEXEC);
-	const bool ok = fd >= 0 && (size == 0 || pwrite(fd, text, size, 0) == (ssize_t)size) &&
+	const bool ok = fd >= 0 && (text.n == 0 || pwrite(fd, text.p, text.n, 0) == (ssize_t)text.n) &&
 	                dup2(fd, STDIN_FILENO) == STDIN_FILENO;
 
 	if (fd >= 0)
@@ -93,6 +93,8 @@ json_t *api_lines(struct bytes text)
 
 static json_t *parse_output(const struct command_capture *c)
 {
+	if (c->is_download)
+		return json_object();
 	if (!c->embedding.is_json)
 		return json_pack("{s:o}", "output", api_lines(buffer_bytes(&c->output)));
 	return c->output.n > 0 ? json_loadb((const char *)c->output.p, c->output.n, JSON_ALLOW_NUL, NULL)
@@ -103,7 +105,8 @@ json_t *api_run_with(struct api_call *call, const char *command, json_t *options
                      const char *stdin_text)
 {
 	struct api_request *r = api_request_of(call);
-	struct command_capture c = { .embedding = { .config = r->config, .on_progress = api_change_progress } };
+	struct command_capture c = { .embedding = { .config = r->config, .on_progress = api_change_progress },
+		                     .is_download = call->route->download != NULL };
 	json_t *words = json_array(), *result;
 	struct bytes rest = bytes_of(command), word;
 	int status = -1;
@@ -114,10 +117,12 @@ json_t *api_run_with(struct api_call *call, const char *command, json_t *options
 	(void)json_array_append_new(words, json_string("--"));
 	(void)json_array_extend(words, operands);
 	api_renew_registry(call);
-	if (replace_stdin(stdin_text))
+	if (replace_stdin(call->route->upload != NULL ? r->in.at[API_FIELD_BODY] : bytes_of(stdin_text)))
 		status = run_captured(&c, &r->arena, words);
 	result = parse_output(&c);
-	buffer_fini(&c.output);
+	buffer_fini(c.is_download ? &r->download : &c.output);
+	if (c.is_download)
+		r->download = c.output;
 	json_decref(words);
 	json_decref(options);
 	json_decref(operands);

@@ -184,7 +184,8 @@ bool api_input_read(struct api_request *r)
 	const struct api_input *in;
 
 	if (!read_query(call, r->in.at[API_FIELD_QUERY]) ||
-	    !read_body(call, r->in.at[API_FIELD_CONTENT_TYPE], r->in.at[API_FIELD_BODY]))
+	    (call->route->upload == NULL &&
+	     !read_body(call, r->in.at[API_FIELD_CONTENT_TYPE], r->in.at[API_FIELD_BODY])))
 		return false;
 	for (size_t i = 0; (in = api_route_input(call->route, i)) != NULL; i++) {
 		if (!check_input(call, in))

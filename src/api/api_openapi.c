@@ -52,19 +52,24 @@ static void describe_inputs(const struct api_route *route, json_t *operation)
 		(void)json_object_set_new(operation, "requestBody",
 		                          json_pack("{s:b s:o}", "required", json_array_size(required) > 0, "content",
 		                                    content_of("application/json", json_incref(body))));
+	if (route->upload != NULL)
+		(void)json_object_set_new(operation, "requestBody",
+		                          json_pack("{s:b s:o}", "required", true, "content",
+		                                    content_of(route->upload, api_schema("string", false))));
 	json_decref(body);
 }
 
 static json_t *describe_responses(const struct api_route *route)
 {
 	json_t *schema = route->is_job ? schema_reference("Job") : api_result_schema(route);
+	json_t *content = route->download != NULL ? content_of(route->download, api_schema("string", false))
+	                                          : content_of("application/json", schema);
 	char status[16];
 
 	(void)snprintf(status, sizeof(status), "%u", api_success_status(route));
 	return json_pack("{s:{s:s s:o*} s:{s:s}}", status, "description",
 	                 route->is_job ? "The job has started. Follow it at the path in Location." : "Success.",
-	                 "content", content_of("application/json", schema), "default", "$ref",
-	                 "#/components/responses/Problem");
+	                 "content", content, "default", "$ref", "#/components/responses/Problem");
 }
 
 static json_t *describe_security(const struct api_route *route)

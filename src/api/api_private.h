@@ -24,6 +24,7 @@ struct api_request {
 	struct config *config;
 	struct arena arena;
 	json_t *failed_output;
+	struct buffer download; /* the body of the response, if the route has DOWNLOAD */
 	int socket;
 	bool is_answered;
 	struct api_message out; /* fields for the response; api_respond() adds the status and the body */

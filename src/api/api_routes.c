@@ -10,6 +10,7 @@ extern const struct api_route access_routes[];
 extern const struct api_route account_routes[];
 extern const struct api_route archive_routes[];
 extern const struct api_route audit_routes[];
+extern const struct api_route collections_routes[];
 extern const struct api_route dns_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
 	trace_routes[];
@@ -40,6 +41,7 @@ static const struct {
 	{ "Trace", trace_routes },
 	{ "Jobs and the audit log", audit_routes },
 	{ "Replies and forwarding", rules_routes },
+	{ "Calendars and contacts", collections_routes },
 	{ "Your own account", account_routes },
 };
 /* clang-format on */

@@ -78,9 +78,11 @@ void api_respond_failure(struct api_request *r)
 void api_respond(struct api_request *r, unsigned status, const json_t *body)
 {
 	char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
+	const struct bytes content = r->call.route->download != NULL ? buffer_bytes(&r->download) : bytes_of(text);
 
-	if (bytes_of(text).n < API_MAX_RESPONSE) {
-		r->out.at[API_FIELD_BODY] = bytes_of(text);
+	if (content.n <= API_MAX_RESPONSE) {
+		r->out.at[API_FIELD_CONTENT_TYPE] = bytes_of(r->call.route->download);
+		r->out.at[API_FIELD_BODY] = content;
 		send_response(r, status);
 	} else {
 		(void)api_fail(&r->call, 500, "the response is larger than %u MiB", API_MAX_RESPONSE >> 20);

@@ -1,6 +1,7 @@
 # The pages, which frontends serve from the executable (frontend/web/fe_web_pages.c).
 web_files = files(
   'account/account.css',
+  'account/calendars.js',
   'account/deleted.js',
   'account/devices.js',
   'account/index.html',
@@ -23,8 +24,10 @@ web_files = files(
   'console/main.js',
   'console/parts.js',
   'console/restore.js',
+  'console/rooms.js',
   'console/tokens.js',
   'console/trace.js',
+  'console/user-calendars.js',
   'console/user-deleted.js',
   'console/user-logins.js',
   'console/user-scripts.js',
@@ -33,6 +36,7 @@ web_files = files(
   'console/user.js',
   'console/users.js',
   'shared/api.js',
+  'shared/collections.js',
   'shared/dialog.js',
   'shared/dom.js',
   'shared/form.js',

@@ -31,7 +31,7 @@ def segment(text):
 class Response:
     def __init__(self, answer):
         self.status, self.headers, self.body = answer.status, answer.headers, answer.read()
-        self.json = json.loads(self.body) if self.body else None
+        self.json = json.loads(self.body) if self.body and "Content-Disposition" not in self.headers else None
 
     def __repr__(self):
         return f"{self.status} {self.body.decode(errors='replace')[:2000]}"
@@ -77,6 +77,9 @@ class Api:
         responses = self.operation(method, path)["responses"]
         assert str(r.status) in responses, r
         content = responses[str(r.status)].get("content")
+        if "Content-Disposition" in r.headers:
+            assert r.headers.get_content_type() in content, r
+            return
         assert bool(content) == bool(r.body), r
         if content:
             self.validate(r.json, content[r.headers.get_content_type()]["schema"])

@@ -68,6 +68,8 @@ static json_t *post_user(struct api_call *call)
 	options = json_array();
 	route_add_option(options, "--display-name", api_text(call, "display_name"));
 	route_add_option(options, "--quota", quota != NULL && strcasecmp(quota, "none") != 0 ? quota : NULL);
+	if (route_is_true(call, "room"))
+		(void)json_array_append_new(options, json_string("--room"));
 	result = api_run_with(call, hash != NULL ? "user create --password-stdin --hash" : "user create --no-password",
 	                      options, json_pack("[s s*]", name, api_text(call, "server")), hash);
 	ok = check_user_was_created(call, result != NULL ? result : api_failed_output(call), hash != NULL);
@@ -112,13 +114,15 @@ static json_t *get_user_usage(struct api_call *call)
 #define INPUTS_OF_LOGIN \
 	{ "password", .help = "The password.", .flags = API_SECRET }, \
 	{ "password_hash", .help = "A hash of the password, in a scheme of Dovecot or crypt(3).", .flags = API_SECRET }
+#define INPUT_ROOM { "room", "boolean", .help = "Whether the account is a room, which accepts invitations while it is free." }
 
 const struct api_route users_routes[] = {
 	{ "GET", "/users", "listUsers", "List or search the users",
 	  .description = "`q` finds a part of the name or the display name, in any case.",
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_DOMAIN_FILTER,
-		{ "blocked", "boolean", .help = "List only the users who are disabled, or whose logins are held." }),
+		{ "blocked", "boolean", .help = "List only the users who are disabled, or whose logins are held." },
+		{ "rooms", "boolean", .help = "List only rooms." }),
 	  .result = "{" USER_MEMBERS "}", .page_key = "name",
 	  .command = "user search", .handle = user_view_page },
 	{ "POST", "/users", "createUser", "Create a user",
@@ -129,6 +133,7 @@ const struct api_route users_routes[] = {
 		{ "name", .help = "The user's name.", .flags = API_REQUIRED, .resolve = api_any_user },
 		INPUTS_OF_LOGIN,
 		{ "display_name", "string|null", .help = "The user's full name." },
+		INPUT_ROOM,
 		{ "quota", SIZE_TYPE, .help = "The limit for the user's mail. " SIZE_HELP ". The default is the domain's." },
 		{ "server", .help = "The server for the user's mail.", .flags = API_CLUSTER_ONLY }),
 	  .result = USER_DETAIL, .status = 201,
@@ -145,6 +150,7 @@ const struct api_route users_routes[] = {
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_USER(user_unless_retried), INPUTS_OF_LOGIN,
 		{ "display_name", "string|null", .help = "The user's full name. Null removes it." },
+		INPUT_ROOM,
 		{ "disabled", "boolean", .help = "Refuse the user's logins, and end their sessions." },
 		{ "held", "boolean", .help = "False accepts a login that was restored from a backup." },
 		{ "quota", SIZE_TYPE, .help = "The limit for the user's mail. " SIZE_HELP ". Null removes it." },

@@ -103,6 +103,12 @@ static json_t *update_display_name(const struct user_update *u)
 	return api_run_with(u->call, "user set", options, json_pack("[s]", u->user), NULL);
 }
 
+static json_t *update_room(const struct user_update *u)
+{
+	return api_run(u->call, route_is_true(u->call, "room") ? "user set --room" : "user set --no-room", u->user,
+	               NULL);
+}
+
 static json_t *update_password(const struct user_update *u)
 {
 	return api_run_with(u->call, "user passwd --hash", NULL, json_pack("[s]", u->user), u->hash);
@@ -133,6 +139,7 @@ static bool apply_update(const struct user_update *u)
 		{ "disabled", disables, update_disabled },
 		{ "quota", u->quota != NULL, update_quota },
 		{ "display_name", route_has(call, "display_name"), update_display_name },
+		{ "room", route_has(call, "room"), update_room },
 		{ "password", u->hash != NULL, update_password },
 		{ "held", route_has(call, "held"), update_held },
 		{ "disabled", route_has(call, "disabled") && !disables, update_disabled },

@@ -15,7 +15,7 @@ static json_t *summarize_account(struct api_call *call, const struct account *a)
 
 	utc_text((int64_t)(a->created_us / 1000000), UTC_READABLE, created);
 	/* clang-format off */
-	return json_pack("{s:s s:s s:o s:o s:s s:o s:b s:b s:s?}",
+	return json_pack("{s:s s:s s:o s:o s:s s:o s:b s:b s:b s:s?}",
 		"name", a->name,
 		"id", a->id,
 		"display_name", route_text_or_null(bytes_of(registry_text(a->record, "display_name"))),
@@ -24,6 +24,7 @@ static json_t *summarize_account(struct api_call *call, const struct account *a)
 		"server", route_text_or_null(bytes_of(a->server)),
 		"disabled", registry_flag(a->record, "disabled"),
 		"held", registry_flag(a->record, "held"),
+		"room", account_is_room(a),
 		"created", a->created_us > 0 ? created : NULL);
 	/* clang-format on */
 }
@@ -35,6 +36,7 @@ json_t *user_view_page(struct api_call *call)
 		                          .domain = bytes_of(route_listed_domain(call)),
 		                          .after = bytes_of(api_text(call, "after")),
 		                          .only_blocked = route_is_true(call, "blocked"),
+		                          .only_rooms = route_is_true(call, "rooms"),
 		                          .limit = limit + 1 };
 	struct arena arena = { 0 };
 	struct found_user *users;

@@ -3,6 +3,7 @@
 
 #include "dav_handlers.h"
 #include "scheduling.h"
+#include "dav_manage.h"
 #include "sharing.h"
 
 static const struct dav_method {
@@ -107,5 +108,6 @@ const struct jmap_handler dav_calls[] = {
 	{ DAV_CALL, serve_dav_call, NULL, false },
 	{ DAV_FEED_CALL, dav_serve_feed, NULL, true },
 	{ DAV_FREE_BUSY_CALL, schedule_free_busy_call, NULL, false },
+	{ DAV_MANAGE_CALL, dav_manage, NULL, true },
 	{ NULL, NULL, NULL, false },
 };

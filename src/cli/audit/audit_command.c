@@ -64,9 +64,14 @@ static bool only_shows(const struct args *a)
 
 static bool is_audited(const struct args *a)
 {
+	const struct bytes name = bytes_of(a->command->name);
+
 	if (only_shows(a) || args_find(a, "--list") != NULL || args_find(a, "--check") != NULL ||
 	    (strcmp(a->command->name, "user app-password") == 0 && strcmp(a->operands[0], "list") == 0))
 		return false;
+	/* An export changes nothing, but it reads a user's private data. */
+	if (bytes_starts(name, BYTES_LIT("calendar ")) || bytes_starts(name, BYTES_LIT("addressbook ")))
+		return !bytes_ends(name, BYTES_LIT(" list"));
 	for (size_t i = 0; i < sizeof(audited_commands) / sizeof(audited_commands[0]); i++) {
 		if (strcmp(audited_commands[i], a->command->name) == 0)
 			return true;

@@ -78,6 +78,20 @@ static const struct cli_command *const sharing_commands[] = {
 };
 
 extern const struct cli_command
+	roost_calendar, roost_calendar_list, roost_calendar_create, roost_calendar_set, roost_calendar_delete,
+	roost_calendar_share, roost_calendar_unshare, roost_calendar_import, roost_calendar_export,
+	roost_calendar_feed, roost_addressbook, roost_addressbook_list, roost_addressbook_create,
+	roost_addressbook_set, roost_addressbook_delete, roost_addressbook_share, roost_addressbook_unshare,
+	roost_addressbook_import, roost_addressbook_export;
+static const struct cli_command *const collection_commands[] = {
+	&roost_calendar, &roost_calendar_list, &roost_calendar_create, &roost_calendar_set, &roost_calendar_delete,
+	&roost_calendar_share, &roost_calendar_unshare, &roost_calendar_import, &roost_calendar_export,
+	&roost_calendar_feed, &roost_addressbook, &roost_addressbook_list, &roost_addressbook_create,
+	&roost_addressbook_set, &roost_addressbook_delete, &roost_addressbook_share, &roost_addressbook_unshare,
+	&roost_addressbook_import, &roost_addressbook_export, NULL
+};
+
+extern const struct cli_command
 	roost_backup, roost_restore, roost_undelete,
 	roost_quarantine, roost_quarantine_list, roost_quarantine_release, roost_quarantine_delete;
 static const struct cli_command *const backup_commands[] = {
@@ -138,6 +152,7 @@ static const struct {
 	{ "Get started", start_commands },          { "Monitor the cluster", monitor_commands },
 	{ "Manage users", user_commands },          { "Manage addresses", address_commands },
 	{ "Share folders", sharing_commands },      { "Manage domains and quotas", domain_commands },
+	{ "Manage calendars and contacts", collection_commands },
 	{ "Back up and restore", backup_commands }, { "Migrate from and to other mail servers", migration_commands },
 	{ "Manage servers", server_commands },      { "Check and repair a member", repair_commands },
 	{ "Control access to the API", api_commands }, { "Run the daemons", daemon_commands },

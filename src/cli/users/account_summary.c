@@ -55,6 +55,9 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	printer_text(s->out, "account: %s\n", a.id);
 	if (display_name[0] != '\0')
 		printer_text(s->out, "display name: %s\n", display_name);
+	printer_field(s->out, "room", cell_bool(account_is_room(&a)));
+	if (account_is_room(&a))
+		printer_text(s->out, "room: accepts invitations while it is free\n");
 	print_login(s, t, &a);
 	printer_list(s->out, "aliases", alias_columns);
 	aliases_of_account(t, bytes_of(a.id), print_alias, s);

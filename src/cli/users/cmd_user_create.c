@@ -277,7 +277,7 @@ static bool prepare_login(const struct args *a, struct new_users *users, struct 
 
 	if (r != NULL && !registry_remote_run(r, search_login, &search, why))
 		return false;
-	if (args_has(a, "--no-password"))
+	if (args_has(a, "--no-password") || (args_has(a, "--room") && !args_has(a, "--password-stdin")))
 		return true;
 	ok = find_in_file(a->config, users->at->name == users->at->given ? a->operands[0] : users->at->name, &name,
 	                  &is_in_file, why);
@@ -302,6 +302,7 @@ static bool read_operands(const struct args *a, struct new_users *users, struct 
 	if (u == NULL)
 		return false;
 	u->where = a->count > 1 ? a->operands[1] : "";
+	u->is_room = args_has(a, "--room");
 	return new_user_set_display_name(users, u, bytes_of(args_text(a, "--display-name")), why) &&
 	       new_user_set_quota(u, bytes_of(args_text(a, "--quota")), why);
 }
@@ -351,7 +352,7 @@ static bool create_users(const struct args *a, struct new_users *users, struct f
 		return false;
 	r = registry_remote_open(a->config, &is_old, why);
 	if (r == NULL && (!is_old || csv != NULL || args_has(a, "--quota") || args_has(a, "--display-name") ||
-	                  args_has(a, "--hash")))
+	                  args_has(a, "--hash") || args_has(a, "--room")))
 		return false;
 	if (r == NULL)
 		users->at->outcome = NEW_USER_NEEDS_CREATE;
@@ -389,8 +390,8 @@ const struct cli_command roost_user_create = {
 	.name = "user create",
 	.summary = "Create a user with a login, an INBOX and the default folders",
 	.operands = "[NAME] [SERVER]",
-	.usage = "NAME [SERVER] [--display-name TEXT] [--quota SIZE] [--password-stdin [--hash] | --no-password] "
-	         "[--json] [-C FILE | --murder DIR]\n"
+	.usage = "NAME [SERVER] [--display-name TEXT] [--quota SIZE] [--room] "
+	         "[--password-stdin [--hash] | --no-password] [--json] [-C FILE | --murder DIR]\n"
 	         "--csv FILE [--json] [-C FILE | --murder DIR]",
 	.description = "Reads the password from standard input, and creates the account and its mailboxes, on SERVER if "
 	               "you name one. An existing login or INBOX is kept, so you can repeat the command after a "
@@ -404,6 +405,9 @@ const struct cli_command roost_user_create = {
 		          "password, hash, display_name, quota and server." },
 		{ .name = "--display-name", .value = "TEXT", .excludes = "--csv", .help = "The user's full name." },
 		{ .name = "--quota", .value = "SIZE", .excludes = "--csv", .help = "Limit the user's mail, as in 2G." },
+		{ .name = "--room", .excludes = "--csv",
+		  .help = "Create a room, which accepts invitations while it is free. It gets no login without "
+		          "--password-stdin." },
 		{ .name = "--password-stdin", .excludes = "--csv",
 		  .help = "Read the password even if the configuration has no `users_file` and the input is "
 		          "shared with the calling program, as with sudo." },

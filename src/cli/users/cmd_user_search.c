@@ -43,7 +43,9 @@ static bool print_found_users(void *arg, struct registry_txn *t, struct fault *w
 
 static int run_user_search(const struct args *a)
 {
-	struct search_command c = { .args = a, .query.text = bytes_of(a->operands[0]) };
+	struct search_command c = { .args = a,
+		                    .query.text = bytes_of(a->operands[0]),
+		                    .query.only_rooms = args_has(a, "--rooms") };
 	const char *domain = args_text(a, "--domain");
 	struct fault why;
 	const bool ok = (domain == NULL || domain_operand(domain, &c.arena, &c.query.domain, &why)) &&
@@ -64,6 +66,7 @@ const struct cli_command roost_user_search = {
 	.options = OPTIONS(
 		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "List only the users of this domain." },
+		{ .name = "--rooms", .help = "List only rooms." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_user_search,

@@ -1,21 +1,31 @@
-/* cmd_user_set.c - `roost user set`: changes an account's display name. */
+/* cmd_user_set.c - `roost user set`: changes an account's display name, and whether it is a room. */
 #include "command.h"
 #include "new_users.h"
 #include "registry_remote.h"
 
-static bool check_display_name(const struct args *a, struct fault *why)
+static bool sets_room(const struct args *a)
 {
+	return args_has(a, "--room") || args_has(a, "--no-room");
+}
+
+static bool check_user_settings(const struct args *a, struct fault *why)
+{
+	if (!args_has(a, "--display-name") && !sets_room(a))
+		return fault_set(why, FAULT_CLIENT, "give --display-name, --room or --no-room");
 	return display_name_check(bytes_of(args_text(a, "--display-name")), why);
 }
 
-static bool set_display_name(void *arg, struct registry_txn *t, struct fault *why)
+static bool store_user_settings(void *arg, struct registry_txn *t, struct fault *why)
 {
 	const struct args *a = *(const struct args **)arg;
 	struct account user;
 
 	if (!registry_remote_account(t, a->config, a->operands[0], &user, why))
 		return false;
-	registry_set_text(account_edit(t, &user), "display_name", bytes_of(args_text(a, "--display-name")));
+	if (args_has(a, "--display-name"))
+		registry_set_text(account_edit(t, &user), "display_name", bytes_of(args_text(a, "--display-name")));
+	if (sets_room(a))
+		registry_set_flag(account_edit(t, &user), "room", args_has(a, "--room"));
 	return true;
 }
 
@@ -24,28 +34,37 @@ static int run_user_set(const struct args *a)
 	const char *name = args_text(a, "--display-name");
 	struct fault why;
 
-	if (!registry_remote_once(a->config, set_display_name, &a, &why))
+	if (!registry_remote_once(a->config, store_user_settings, &a, &why))
 		return command_failed(&why);
 	printer_field(a->out, "user", cell_str(a->operands[0]));
-	printer_field(a->out, "display_name", cell_str(name[0] != '\0' ? name : NULL));
-	printer_text(a->out, "%s the display name of %s\n", name[0] != '\0' ? "set" : "removed", a->operands[0]);
+	if (name != NULL) {
+		printer_field(a->out, "display_name", cell_str(name[0] != '\0' ? name : NULL));
+		printer_text(a->out, "%s the display name of %s\n", name[0] != '\0' ? "set" : "removed",
+		             a->operands[0]);
+	}
+	if (sets_room(a)) {
+		printer_field(a->out, "room", cell_bool(args_has(a, "--room")));
+		printer_text(a->out, "%s is %s\n", a->operands[0], args_has(a, "--room") ? "a room" : "not a room");
+	}
 	return 0;
 }
 
 /* clang-format off */
 const struct cli_command roost_user_set = {
 	.name = "user set",
-	.summary = "Set a user's display name",
+	.summary = "Set a user's display name, or make the account a room",
 	.operands = "NAME",
 	.description = "Changes the account of the user NAME. A display name in LDAP or SQL replaces the one that is "
 	               "set here.",
 	.example = "roost user set fred --display-name 'Fred Flintstone'",
 	.options = OPTIONS(
-		{ .name = "--display-name", .value = "TEXT", .flags = OPTION_REQUIRED | OPTION_ONCE,
+		{ .name = "--display-name", .value = "TEXT", .flags = OPTION_ONCE,
 		  .help = "The user's full name. An empty TEXT removes it." },
+		{ .name = "--room", .help = "Accept invitations automatically while the account's calendars are free." },
+		{ .name = "--no-room", .excludes = "--room", .help = "Stop that. Existing bookings are kept." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.check = check_display_name,
+	.check = check_user_settings,
 	.run = run_user_set,
 };
 /* clang-format on */

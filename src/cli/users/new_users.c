@@ -165,6 +165,10 @@ static bool check_user(const struct new_users *users, const struct new_user *u, 
 
 	if (a == NULL && (!user_check_address(name, why) || !account_check_name_free(t, users->config, name, why)))
 		return false;
+	if (u->is_room && a != NULL && a->state != ACCOUNT_EMPTY && !account_is_room(a))
+		return fault_set(why, FAULT_CLIENT,
+		                 "the user %s exists already, and is not a room; `roost user set --room` changes that",
+		                 a->name);
 	return (a != NULL && a->state == ACCOUNT_ACTIVE) ||
 	       (check_server(users->cluster, server, why) && server_check_not_drained(t, server, why));
 }
@@ -194,6 +198,8 @@ static void write_user(struct new_users *users, struct new_user *u, struct regis
 	if (a.state == ACCOUNT_EMPTY) {
 		if (u->display_name[0] != '\0')
 			registry_set_text(account_edit(t, &a), "display_name", bytes_of(u->display_name));
+		if (u->is_room)
+			registry_set_flag(account_edit(t, &a), "room", true);
 		order_mailboxes(users, u, t, &a);
 	}
 	/* An existing user may log in through a file or LDAP, which a login in the cluster would override. */

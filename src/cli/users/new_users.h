@@ -25,6 +25,7 @@ struct new_user {
 	const char *hash, *display_name;
 	const char *where; /* SERVER or SERVER!PARTITION */
 	uint64_t quota_kb;
+	bool is_room;
 	bool adds_login; /* an existing user without a login in the cluster gets HASH, too */
 
 	enum new_user_outcome outcome;

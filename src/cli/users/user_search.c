@@ -54,6 +54,8 @@ static bool is_wanted_account(struct user_scan *s, struct bytes name, struct byt
 	if (s->query->only_blocked && !REGISTRY_RAW_HAS(record, "disabled", "true") &&
 	    !REGISTRY_RAW_HAS(record, "held", "true"))
 		return false;
+	if (s->query->only_rooms && !REGISTRY_RAW_HAS(record, "room", "true"))
+		return false;
 	return (text_pattern_is_in(&s->pattern, name) ||
 	        text_pattern_is_in(&s->pattern, REGISTRY_RAW_TEXT(record, "display_name", &s->display_name))) &&
 	       !REGISTRY_RAW_HAS(record, "state", "\"deleted\"");
@@ -96,7 +98,7 @@ size_t user_search(struct registry_txn *t, const struct config *config, const st
 
 	s.wants_short_names = domain_normalize(bytes_of(config_string(config, "defaultdomain")), &domain, NULL) &&
 	                      bytes_equal(buffer_bytes(&domain), query->domain);
-	if (query->limit > 0 && query->text.n == 0 && !query->only_blocked)
+	if (query->limit > 0 && query->text.n == 0 && !query->only_blocked && !query->only_rooms)
 		registry_list_raw(t, NAME_RECORDS, BYTES_NONE, query->after, consider_claim, &s);
 	else
 		registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, consider_account, &s);

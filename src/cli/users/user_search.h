@@ -11,6 +11,7 @@ struct user_query {
 	struct bytes domain; /* normalized */
 	struct bytes after;  /* only greater names */
 	bool only_blocked;   /* disabled or held */
+	bool only_rooms;
 	size_t limit;
 };
 

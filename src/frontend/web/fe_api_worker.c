@@ -93,6 +93,15 @@ static void add_field_if_set(struct http_exchange *x, const char *name, struct b
 		http_add_field(x, name, value);
 }
 
+static void respond_with_download(struct http_exchange *x, const struct api_message *m)
+{
+	char *type = must_printf("%.*s; charset=utf-8", BYTES_FMT(m->at[API_FIELD_CONTENT_TYPE]));
+
+	http_add_field(x, "Content-Disposition", BYTES_LIT("attachment"));
+	http_respond(x, 200, type, m->at[API_FIELD_BODY]);
+	free(type);
+}
+
 static void relay_worker_response(const struct worker_link *l, const struct api_message *m)
 {
 	const struct bytes body = m->at[API_FIELD_BODY];
@@ -107,7 +116,10 @@ static void relay_worker_response(const struct worker_link *l, const struct api_
 		return;
 	}
 	add_field_if_set(l->x, "Set-Cookie", buffer_bytes(&l->set_cookie));
-	http_respond(l->x, (unsigned)status, body.n > 0 ? "application/json" : NULL, body);
+	if (m->at[API_FIELD_CONTENT_TYPE].n > 0)
+		respond_with_download(l->x, m);
+	else
+		http_respond(l->x, (unsigned)status, body.n > 0 ? "application/json" : NULL, body);
 }
 
 /* A change that has begun continues without its client. */
@@ -199,8 +211,8 @@ static void charge_caller(struct frontend *fe, struct http_exchange *x, struct c
 	free(user);
 }
 
-void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
-                    struct bytes set_cookie)
+static void start_api_worker(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
+                             struct bytes set_cookie)
 {
 	static const struct conn_events events = { .on_input = on_worker_input, .on_closed = on_worker_closed };
 	struct buffer request = { 0 };
@@ -224,4 +236,52 @@ void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct a
 	charge_caller(fe, x, c, who->at[API_FIELD_CALLER]);
 	conn_set_events(c, &events, l);
 	http_on_abort(x, end_worker_link, l);
+}
+
+struct api_upload {
+	struct frontend *fe;
+	struct buffer who; /* an api_message */
+};
+
+static void free_api_upload(void *arg)
+{
+	struct api_upload *u = arg;
+
+	buffer_fini(&u->who);
+	free(u);
+}
+
+static void forward_api_upload(struct http_exchange *x, bool is_complete, void *arg)
+{
+	struct api_upload *u = arg;
+	struct api_message who;
+
+	http_on_abort(x, NULL, NULL);
+	if (is_complete && api_message_read(buffer_bytes(&u->who), &who))
+		start_api_worker(u->fe, x, &who, BYTES_NONE);
+	else
+		http_respond_problem(x, 413, "the body is too large (limit: %u MiB for a file)", API_MAX_UPLOAD >> 20);
+	free_api_upload(u);
+}
+
+void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
+                    struct bytes set_cookie)
+{
+	const struct http_request *r = http_request_of(x);
+	struct api_upload *u;
+	char *user;
+
+	if (!bytes_ends(r->path, BYTES_LIT(API_UPLOAD_SUFFIX))) {
+		start_api_worker(fe, x, who, set_cookie);
+		return;
+	}
+	u = must_alloc(sizeof(*u));
+	*u = (struct api_upload){ .fe = fe };
+	api_message_write(who, &u->who);
+	user = bytes_to_str(who->at[API_FIELD_CALLER]);
+	http_on_abort(x, free_api_upload, u);
+	http_read_body(x, user,
+	               bytes_equal_str(r->method, "POST") ? API_MAX_UPLOAD : config_number(fe->config, "http_max_body"),
+	               forward_api_upload, u);
+	free(user);
 }

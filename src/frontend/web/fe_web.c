@@ -20,12 +20,14 @@ enum web_ports {
 	WEB_SECRET_PATH = 16,
 };
 
-/* The first row that matches wins. A path that ends with an asterisk is a prefix. WEB_ANY_CASE is about the path. */
+/* The first row that matches wins. An asterisk in a path stands for any text. WEB_ANY_CASE is about the path. */
 static const struct web_mount {
 	enum web_ports ports;
 	const char *path;
 	void (*handler)(struct frontend *fe, struct http_exchange *x);
 } mounts[] = {
+	{ WEB_ADMINS | WEB_READS_BODY, API_PREFIX "/*" API_UPLOAD_SUFFIX, fe_api_serve_admin },
+	{ WEB_USERS | WEB_READS_BODY, API_PREFIX "/*" API_UPLOAD_SUFFIX, fe_api_serve_user },
 	{ WEB_ADMINS, API_PREFIX "/*", fe_api_serve_admin },
 	{ WEB_USERS, API_PREFIX "/*", fe_api_serve_user },
 	{ WEB_ADMINS, "/", fe_web_serve_console },
@@ -64,9 +66,12 @@ struct fe_web {
 static bool is_mounted_at(const struct web_mount *mount, struct bytes path)
 {
 	struct bytes pattern = bytes_of(mount->path);
+	const size_t asterisk = bytes_find(pattern, '*');
 
-	if (bytes_ends(pattern, BYTES_LIT("*"))) {
-		pattern.n--;
+	if (asterisk < pattern.n) {
+		if (!bytes_ends(bytes_from(path, asterisk), bytes_from(pattern, asterisk + 1)))
+			return false;
+		pattern.n = asterisk;
 		path = bytes_sub(path, 0, pattern.n);
 	}
 	return (mount->ports & WEB_ANY_CASE) != 0 ? bytes_equal_nocase(path, pattern) : bytes_equal(path, pattern);

@@ -7,6 +7,9 @@
 
 #define API_PREFIX "/api/v1"
 #define API_MAX_RESPONSE (64u << 20)
+/* The body of a POST to a path with this end may be a file, which is read only after the caller is known. */
+#define API_UPLOAD_SUFFIX "/import"
+#define API_MAX_UPLOAD (64u << 20)
 
 /* The frontend starts `roost api-workers` with a datagram socket as its standard input. For each request it sends one
  * socket, with a text that is one of these letters followed by the caller's name. */
@@ -27,13 +30,13 @@ enum api_field {
 	API_FIELD_PATH, /* after API_PREFIX, and still encoded */
 	API_FIELD_QUERY,
 	API_FIELD_IDEMPOTENCY_KEY,
-	API_FIELD_CONTENT_TYPE,
 	API_FIELD_STATUS,  /* from here on, of the response */
 	API_FIELD_PROBLEM, /* the detail of an error, which then has no body */
 	API_FIELD_LOCATION,
 	API_FIELD_ALLOW,
 	API_FIELD_REPLAYED,
-	API_FIELD_BODY, /* of both */
+	API_FIELD_CONTENT_TYPE, /* from here on, of both; in a response, only for a file */
+	API_FIELD_BODY,
 	API_FIELD_COUNT
 };
 

@@ -1,6 +1,7 @@
 // The views of the users' page, and their order in the navigation.
 
 import { start } from "../shared/shell.js";
+import { showCalendars } from "./calendars.js";
 import { showDeleted } from "./deleted.js";
 import { showDevices } from "./devices.js";
 import { showOverview } from "./overview.js";
@@ -13,6 +14,7 @@ start({
 	nameLabel: "Address or user name",
 	pages: () => [
 		{ path: "/overview", title: "Overview", symbol: "user", show: showOverview },
+		{ path: "/calendars", title: "Calendars and contacts", symbol: "calendar", show: showCalendars },
 		{ path: "/out-of-office", title: "Out of office", symbol: "clock", group: "Mail", show: showVacation },
 		{ path: "/forwarding", title: "Forwarding", symbol: "forward", group: "Mail", show: showForwarding },
 		{ path: "/deleted", title: "Deleted mail", symbol: "restore", group: "Mail", show: showDeleted },

@@ -41,6 +41,7 @@ export function showOverview() {
 		tile("/forwarding", "forward", "Forwarding", stateOf("/account/forwarding", forwardingSummary)),
 		tile("/deleted", "restore", "Deleted mail", quiet("Get messages and folders back")),
 		tile("/setup", "mail", "Set up a mail app", quiet("On a phone or computer")),
+		tile("/calendars", "calendar", "Calendars and contacts", quiet("Set up, share and import")),
 		tile("/password", "key", "Password", quiet("Change your password")),
 		tile("/app-passwords", "list", "App passwords", quiet("One password for each device")),
 		tile("/devices", "device", "Devices", quiet("See what is connected")))];

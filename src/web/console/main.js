@@ -11,9 +11,11 @@ import { folderPage, foldersPage } from "./folders.js";
 import { groupPage, groupsPage } from "./groups.js";
 import { jobPage, jobsPage } from "./jobs.js";
 import { restorePage } from "./restore.js";
+import { roomsPage } from "./rooms.js";
 import { tokensPage } from "./tokens.js";
 import { tracePage } from "./trace.js";
 import { userPage } from "./user.js";
+import { userCalendarsPage } from "./user-calendars.js";
 import { userDeletedPage } from "./user-deleted.js";
 import { userLoginsPage } from "./user-logins.js";
 import { userFiltersPage } from "./user-scripts.js";
@@ -32,6 +34,7 @@ function pages(caller) {
 		{ path: "/domains", show: domainsPage, title: "Domains", symbol: "globe", group: "Accounts" },
 		{ path: "/aliases", show: aliasesPage, title: "Aliases", symbol: "forward", group: "Accounts" },
 		{ path: "/groups", show: groupsPage, title: "Groups", symbol: "group", group: "Accounts" },
+		{ path: "/rooms", show: roomsPage, title: "Rooms", symbol: "calendar", group: "Accounts" },
 
 		{ path: "/folders", show: foldersPage, title: "Shared folders", symbol: "folder", group: "Mail" },
 		isAdmin && { path: "/trace", show: tracePage, title: "Find a message", symbol: "search", group: "Mail" },
@@ -45,6 +48,7 @@ function pages(caller) {
 		{ path: "/users/*/storage", show: userStoragePage },
 		{ path: "/users/*/logins", show: userLoginsPage },
 		{ path: "/users/*/filters", show: userFiltersPage },
+		{ path: "/users/*/calendars", show: userCalendarsPage },
 		{ path: "/users/*/deleted", show: userDeletedPage },
 		{ path: "/domains/*", show: domainPage },
 		{ path: "/aliases/*", show: aliasPage },

@@ -11,7 +11,8 @@ import { addButton, change, rowButton, withoutEmpty } from "./parts.js";
 
 const SCOPES = {
 	users: "Users", domains: "Domains", aliases: "Aliases", groups: "Groups", quotas: "Quotas", rights: "Folders and rights",
-	scripts: "Scripts", sessions: "Sessions", mail: "Deleted mail", audit: "Audit log", trace: "Trace", cluster: "Cluster",
+	scripts: "Scripts", sessions: "Sessions", mail: "Deleted mail", calendars: "Calendars and contacts",
+	audit: "Audit log", trace: "Trace", cluster: "Cluster",
 };
 const CLUSTER_SCOPES = ["trace", "cluster"];
 const ACCESS = [["", "No access"], ["read", "Read"], ["write", "Read and write"]];

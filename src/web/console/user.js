@@ -8,6 +8,7 @@ import { loaded } from "../shared/load.js";
 import { badge, banner, button, card, facts, quiet, usage } from "../shared/widgets.js";
 import { createAlias } from "./aliases.js";
 import { change, commas, go, link, newPasswordField, parseSize, qualified, rowButton, serverField, showJob, sizeField } from "./parts.js";
+import { toggleRoom } from "./rooms.js";
 import { userTabs } from "./user-tabs.js";
 import { userBadges } from "./users.js";
 
@@ -127,6 +128,7 @@ function loginCard(user, caller, reload) {
 		["Password", LOGINS[user.login] ?? user.login ?? quiet("Not stored in the cluster"), rowButton("Change", "the password", () => setPassword(user, reload))],
 		["State", badges.length ? badges : badge("ok", "Active"), [user.held && rowButton("Release", "the user", () => release(user, reload)),
 			rowButton(user.disabled ? "Enable" : "Disable", "the user", () => setDisabled(user, reload))]],
+		["Room", user.room ? "Accepts invitations while it is free" : quiet("No"), rowButton("Change", "the use as a room", () => toggleRoom(user, reload))],
 		["Created", time(user.created)],
 	]));
 }

@@ -1,6 +1,7 @@
 // The client of the REST API. Each function returns the JSON of the response, or throws an ApiError.
 
 const TIMEOUT_MS = 60000;
+const FILE_TIMEOUT_MS = 900000;
 
 export class ApiError extends Error {
 	// STATUS is 0 if there was no response.
@@ -42,17 +43,19 @@ function basic({ name, password }) {
 	return "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(`${name}:${password}`)));
 }
 
+export function randomHex(bytes) {
+	return Array.from(crypto.getRandomValues(new Uint8Array(bytes)), byte => byte.toString(16).padStart(2, "0")).join("");
+}
+
 function idempotencyKey(change) {
-	if (unsettled?.change !== change) {
-		const bytes = crypto.getRandomValues(new Uint8Array(16));
-		unsettled = { change, key: Array.from(bytes, byte => byte.toString(16).padStart(2, "0")).join("") };
-	}
+	if (unsettled?.change !== change)
+		unsettled = { change, key: randomHex(16) };
 	return unsettled.key;
 }
 
 // The API's messages are in lower case. Many begin with a name, which must keep its spelling.
 function sentence(text) {
-	const ordinaryWord = /^(an?|cannot|line|no|only|requests|send|that|the|there|this|too|unknown|you|your) /;
+	const ordinaryWord = /^(an?|cannot|line|no|nothing|only|requests|send|that|the|there|this|too|unknown|you|your) /;
 	return text.replace(ordinaryWord, word => word[0].toUpperCase() + word.slice(1)) + (/[.?!]$/.test(text) ? "" : ".");
 }
 
@@ -60,6 +63,8 @@ async function exchange(url, init, timeoutMs) {
 	let response, text;
 	try {
 		response = await fetch(url, { ...init, cache: "no-store", signal: AbortSignal.timeout(timeoutMs) });
+		if (response.ok && response.headers.has("Content-Disposition"))
+			return await response.blob();
 		text = await response.text();
 	} catch {
 		const doubt = init.method === "GET" || url.endsWith("/login") ? "" : " The change may have been made. It is safe to try again.";
@@ -71,17 +76,18 @@ async function exchange(url, init, timeoutMs) {
 	return answer;
 }
 
-// CREDENTIALS, {name, password}, are for routes that need the password again.
-export async function request(method, route, { query, body, credentials, timeoutMs = TIMEOUT_MS } = {}) {
+// CREDENTIALS, {name, password}, are for routes that need the password again. FILE, a Blob, is sent instead of BODY.
+export async function request(method, route, { query, body, file, credentials, timeoutMs = TIMEOUT_MS } = {}) {
 	const url = urlOf(route, query);
-	const init = { method, headers: { "X-Requested-With": "fetch" }, body: JSON.stringify(body) };
+	const init = { method, headers: { "X-Requested-With": "fetch" }, body: file ?? JSON.stringify(body) };
 	const isLogin = route === "/login";
 
 	if (body !== undefined)
 		init.headers["Content-Type"] = "application/json";
 	if (credentials)
 		init.headers.Authorization = basic(credentials);
-	if (method !== "GET" && !isLogin)
+	// An upload can safely be repeated, so it needs no key.
+	if (method !== "GET" && !isLogin && !file)
 		init.headers["Idempotency-Key"] = idempotencyKey(`${method} ${url} ${init.body}`);
 	for (;;) {
 		try {
@@ -102,6 +108,15 @@ export const post = (route, body = {}, options) => request("POST", route, { body
 export const put = (route, body = {}, options) => request("PUT", route, { body, ...options });
 export const patch = (route, body, options) => request("PATCH", route, { body, ...options });
 export const remove = (route, query, options) => request("DELETE", route, { query, ...options });
+export const upload = (route, file, type) => request("POST", route, { file: file.slice(0, file.size, type), timeoutMs: FILE_TIMEOUT_MS });
+
+// Saves the response in the browser's downloads.
+export async function download(route, name) {
+	const href = URL.createObjectURL(await request("POST", route, { timeoutMs: FILE_TIMEOUT_MS }));
+
+	Object.assign(document.createElement("a"), { href, download: name }).click();
+	setTimeout(() => URL.revokeObjectURL(href), TIMEOUT_MS);
+}
 
 // All items of a list that is known to be short.
 export async function getAll(route, query) {

@@ -21,6 +21,7 @@ const PATHS = {
 	key: "M3.5 16a4.5 4.5 0 1 0 9 0a4.5 4.5 0 1 0 -9 0M11.3 12.7l8.7 -8.7M16.5 7.5l3 3",
 	folder: "M3 5.5h6.5l2 2.5h9.5v11h-18z",
 	mail: "M3 5.5h18v13h-18zM3 7l9 6.5l9 -6.5",
+	calendar: "M4 5.5h16v15h-16zM4 10h16M8 3v4M16 3v4",
 	device: "M7 3h10v18h-10zM11 17.5h2",
 	plus: "M12 5v14M5 12h14",
 	close: "M6 6l12 12M18 6l-12 12",

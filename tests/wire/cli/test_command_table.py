@@ -49,6 +49,7 @@ def test_the_overview_lists_every_command_under_its_task(commands):
 def test_every_command_in_the_source_is_listed(commands):
     source = "".join(path.read_text() for path in TOP.glob("src/cli/**/*.c"))
     defined = re.findall(r'^const struct cli_command \w+ = \{\n\t\.name = "(.+)"', source, re.M)
+    defined += [word + rest for word in re.findall(r"^COLLECTION_COMMANDS\((\w+),", source, re.M) for rest in re.findall(r'\.name = #word "(.+)"', source)]
     assert sorted(defined) == sorted(c["name"] for c in commands)
 
 

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+import dav
 import recovering
 from managesieve import install
 from mupdate import Mupdate
@@ -275,6 +276,24 @@ def test_differences(site, tmp_path):
     found = result(site, "user", "compare", "ann", tmp_path / "ann", "--no-sieve", status=1)
     text = run(site, "user", "compare", "ann", tmp_path / "ann", "--no-sieve").stdout.decode()
     assert [f"{d['subject']}: {d['problem']}" for d in found["differences"]] == text.splitlines()[:-1] != [] and found["messages"] == 1
+
+
+def test_calendars_and_address_books(site):
+    result(site, "user", "create", "cal", "roost", "--no-password")
+    work = {"user": "cal", "id": "work"}
+    assert result(site, "calendar", "create", "cal", "work") == result(site, "addressbook", "create", "cal", "work") == work
+    assert result(site, "calendar", "set", "cal", "work", "--name", "A") == result(site, "addressbook", "set", "cal", "work", "--name", "B") == work
+    assert result(site, "calendar", "share", "cal", "work", "anyone") == result(site, "addressbook", "share", "cal", "work", "anyone") == work
+    feed = result(site, "calendar", "feed", "cal", "work")["feed"]
+    assert ("work", "A", feed) in pick(result(site, "calendar", "list", "cal")["collections"], "id", "name", "feed")
+    assert result(site, "addressbook", "list", "cal")["shares"] == [{"id": "work", "with": "anyone", "access": "read"}]
+    assert result(site, "calendar", "unshare", "cal", "work", "anyone") == result(site, "addressbook", "unshare", "cal", "work", "anyone") == work
+    file = pathlib.Path(site.dir, "items")
+    file.write_text(dav.event())
+    assert result(site, "calendar", "import", "cal", "work", file)["added"] == 1
+    file.write_text(dav.card())
+    assert result(site, "addressbook", "import", "cal", "work", file)["added"] == 1
+    assert result(site, "calendar", "delete", "cal", "work") == result(site, "addressbook", "delete", "cal", "work") == work
 
 
 def test_any_bytes_give_valid_json(site):

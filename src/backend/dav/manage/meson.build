@@ -1,2 +1,5 @@
 layer_sources += files(
+  'dav_manage.c',
+  'manage_import.c',
+  'manage_list.c',
 )

@@ -1,8 +1,10 @@
 /* XJMAP, by which a frontend runs a JMAP method for one of its users (jmap_wire.h). */
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "answer.h"
+#include "dav_manage_wire.h"
 #include "dispatch.h"
 #include "holds.h"
 #include "imap_writer.h"
@@ -113,11 +115,21 @@ static void parse_xjmap_head(void *arg)
 	buffer_fini(&x->head_text);
 }
 
+/* Not a session that a frontend has opened for a user. */
+static bool is_frontend_session(const struct session *s)
+{
+	return s->identity.is_proxy && auth_is_proxy(s->backend->cfg, bytes_of(s->identity.user));
+}
+
 static enum cmd_step start_xjmap(struct session *s, struct xjmap *x)
 {
 	struct jmap_call *c = &x->call;
 	struct xjmap **in_command;
 
+	if (!is_frontend_session(s) && (x->head == NULL || strcmp(c->head.method, DAV_MANAGE_CALL) != 0)) {
+		free_xjmap(x);
+		return answer_no(s->cmd, "NOPERM", "only frontends run JMAP methods");
+	}
 	if (x->head == NULL || !serves_account(c)) {
 		const bool is_malformed = x->head == NULL;
 
@@ -156,8 +168,7 @@ enum cmd_step cmd_xjmap(struct session *s, struct command *cmd)
 	struct mail_error e;
 	struct xjmap *x;
 
-	/* Not in a session that a frontend has opened for a user. */
-	if (!s->identity.is_proxy || !auth_is_proxy(s->backend->cfg, bytes_of(s->identity.user)))
+	if (!is_frontend_session(s) && !s->identity.is_admin)
 		return answer_no(cmd, "NOPERM", "only frontends run JMAP methods");
 	if (data.n > s->backend->limits->max_message)
 		return answer_no(cmd, "TOOBIG", "the data is larger than maxmessagesize");

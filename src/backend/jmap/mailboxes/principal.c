@@ -74,6 +74,11 @@ bool principal_find(struct registry_txn *t, const struct mail_user *u, struct by
 	return principal_is_user(id) ? find_user_principal(t, u, p) : find_group_principal(t, u, p);
 }
 
+const char *principal_type(const struct principal *p)
+{
+	return p->is_group ? "group" : p->is_room ? "location" : "individual";
+}
+
 /* Whether TEXT can stand in an addr-spec without quotes. */
 static bool is_plain_address(struct bytes text)
 {
@@ -124,6 +129,7 @@ static void hash_principal(void *arg, const struct principal *p)
 	const struct bytes parts[] = { p->id, p->identifier, p->name };
 	uint64_t *hash = arg;
 
+	*hash += p->is_room;
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
 		*hash = XXH3_64bits_withSeed(parts[i].p, parts[i].n, *hash);
 }

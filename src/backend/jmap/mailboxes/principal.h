@@ -13,6 +13,8 @@ struct bytes principal_id_of(struct registry_txn *t, const struct config *config
 bool principal_is_user(struct bytes id);
 /* False: there is none that U may see. */
 bool principal_find(struct registry_txn *t, const struct mail_user *u, struct bytes id, struct principal *p_r);
+/* Its `type` in JMAP. */
+const char *principal_type(const struct principal *p);
 /* Append P's address. False, and nothing is appended: it has none. */
 bool principal_email(const struct config *config, const struct principal *p, struct buffer *to);
 

@@ -63,7 +63,7 @@ static void add_principal_object(void *arg, const struct principal *p)
 	if (++l->count > JMAP_MAX_GET)
 		return;
 	object = json_pack("{s:o, s:s, s:o, s:n, s:o, s:n, s:{}, s:O?}", "id", jmap_string(p->id), "type",
-	                   p->is_group ? "group" : "individual", "name", jmap_string(p->name), "description", "email",
+	                   principal_type(p), "name", jmap_string(p->name), "description", "email",
 	                   principal_email(l->call->task.user.server->cfg, p, &email)
 	                           ? jmap_string(buffer_bytes(&email))
 	                           : json_null(),

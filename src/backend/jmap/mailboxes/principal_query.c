@@ -144,7 +144,7 @@ static bool matches_principal_member(const struct principal_search *s, const cha
 	if (strcmp(key, "accountIds") == 0)
 		return owns_any_account(principal_accounts(s->call, p), value);
 	if (strcmp(key, "type") == 0)
-		return bytes_equal_str(text, p->is_group ? "group" : "individual");
+		return bytes_equal_str(text, principal_type(p));
 	return ((is_text || strcmp(key, "name") == 0) && mime_casemap_contains(p->name, text)) ||
 	       ((is_text || strcmp(key, "email") == 0) && s->email.n > 0 &&
 	        mime_casemap_contains(buffer_bytes(&s->email), text));

@@ -1,0 +1,210 @@
+/* collection_files.c - imports and exports .ics and .vcf files. The command splits a file and sends it in batches, so
+ * the server never holds all of it, and the user's clients can write in between. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "arena_grow.h"
+#include "collection_actions.h"
+#include "command.h"
+#include "dav_limits.h"
+#include "dav_manage_wire.h"
+#include "file.h"
+#include "ical.h"
+#include "vcard.h"
+
+#define IMPORT_BATCH_BYTES (1u << 20)
+#define MAX_SPLIT_BYTES (256u << 20) /* each event gets a copy of its time zones */
+#define MAX_LISTED_REFUSALS 1000
+#define MAX_ITEM_LABEL 200 /* bytes */
+
+struct file_item {
+	struct bytes data, uid, title;
+	const char *refusal; /* NULL unless it was refused */
+};
+
+struct file_import {
+	struct collection_remote *remote;
+	struct arena arena;
+	struct map uids;
+	struct file_item *items;
+	size_t count, capacity;
+	size_t bytes; /* of all items */
+	size_t done;  /* the items before it have an outcome */
+	uint64_t added, replaced, unchanged, refused;
+};
+
+/* The event, task or card that gives a resource its UID. */
+static const struct vcomponent *main_component_of(const struct vcomponent *root)
+{
+	const struct vcomponent *c = vcomponent_is(root, "VCALENDAR") ? root->children : root;
+
+	while (vcomponent_is(c, "VTIMEZONE"))
+		c = c->next;
+	return c;
+}
+
+static void label_file_item(struct file_import *f, struct file_item *item)
+{
+	struct arena scratch = { 0 };
+	struct fault why;
+	const struct vcomponent *c = main_component_of(vobject_parse(item->data, &scratch, &why));
+	const struct bytes title = vobject_unescape(vobject_value(c, f->remote->is_calendar ? "SUMMARY" : "FN"),
+	                                            &scratch);
+
+	item->uid = arena_copy(&f->arena, vobject_value(c, "UID"));
+	item->title = arena_copy(&f->arena, bytes_sub(title, 0, MAX_ITEM_LABEL));
+	arena_fini(&scratch);
+}
+
+static bool add_file_item(void *arg, struct bytes resource)
+{
+	struct file_import *f = arg;
+	struct file_item *item;
+
+	f->items = arena_grow(&f->arena, f->items, f->count, &f->capacity, sizeof(*f->items));
+	item = &f->items[f->count++];
+	*item = (struct file_item){ .data = arena_copy(&f->arena, resource) };
+	label_file_item(f, item);
+	if (resource.n > DAV_MAX_RESOURCE_BYTES)
+		item->refusal = arena_printf(&f->arena, "it is larger than %u MiB", DAV_MAX_RESOURCE_BYTES >> 20);
+	else if (item->uid.n > 0 && map_put(&f->uids, item->uid, f) != NULL)
+		item->refusal = "an earlier item of the file has the same UID";
+	if (item->refusal != NULL)
+		item->data = BYTES_NONE;
+	f->bytes += resource.n;
+	return f->count <= DAV_MAX_IMPORT_ITEMS && f->bytes <= MAX_SPLIT_BYTES;
+}
+
+static bool split_import_file(struct file_import *f, struct bytes file, struct fault *why)
+{
+	const char *format = f->remote->is_calendar ? "an iCalendar" : "a vCard";
+
+	why->kind = FAULT_NONE;
+	if (!(f->remote->is_calendar ? ical_split : vcard_split)(file, add_file_item, f, why) &&
+	    why->kind != FAULT_NONE)
+		return fault_context(why, "nothing was imported, because this is not %s file", format);
+	if (f->count > DAV_MAX_IMPORT_ITEMS || f->bytes > MAX_SPLIT_BYTES)
+		return fault_set(
+			why, FAULT_CLIENT,
+			"nothing was imported, because the file has more than %d items, or they need more than "
+			"%u MiB with their time zones; split it",
+			DAV_MAX_IMPORT_ITEMS, MAX_SPLIT_BYTES >> 20);
+	return true;
+}
+
+static bool read_import_file(struct file_import *f, const char *path, struct fault *why)
+{
+	struct buffer file = { 0 };
+	const bool ok = file_read_all(strcmp(path, "-") == 0 ? "/dev/stdin" : path, DAV_MAX_IMPORT_BYTES, &file, NULL,
+	                              why) &&
+	                split_import_file(f, buffer_bytes(&file), why);
+
+	buffer_fini(&file);
+	return ok;
+}
+
+/* Returns the end of the items that were added to BATCH. */
+static size_t fill_import_batch(const struct file_import *f, struct buffer *batch)
+{
+	size_t end = f->done;
+
+	for (; end < f->count && end - f->done < DAV_MAX_IMPORT_BATCH; end++) {
+		const struct file_item *item = &f->items[end];
+
+		if (batch->n > 0 && batch->n + item->data.n > IMPORT_BATCH_BYTES)
+			break;
+		if (item->refusal == NULL)
+			buffer_add_bytes32(batch, item->data);
+	}
+	return end;
+}
+
+static void count_import_results(struct file_import *f, size_t end, const json_t *results)
+{
+	for (size_t sent = 0; f->done < end; f->done++) {
+		struct file_item *item = &f->items[f->done];
+		const json_t *result = item->refusal == NULL ? json_array_get(results, sent++) : NULL;
+		const struct bytes outcome = bytes_of(json_string_value(result));
+
+		if (item->refusal == NULL && outcome.n == 0)
+			item->refusal = arena_str(&f->arena, bytes_of(registry_text(result, "refused")));
+		f->added += bytes_equal_str(outcome, "added");
+		f->replaced += bytes_equal_str(outcome, "replaced");
+		f->unchanged += bytes_equal_str(outcome, "unchanged");
+		f->refused += item->refusal != NULL;
+	}
+}
+
+static bool send_import_batch(struct file_import *f, struct fault *why)
+{
+	struct buffer batch = { 0 };
+	const size_t end = fill_import_batch(f, &batch);
+	json_t *response = collection_remote_call(f->remote, "import", NULL, buffer_bytes(&batch), why);
+
+	buffer_fini(&batch);
+	if (response == NULL)
+		return f->done > 0 && fault_context(why,
+		                                    "the import stopped after %zu of %zu items, and can be repeated "
+		                                    "without making duplicates",
+		                                    f->done, f->count);
+	count_import_results(f, end, json_object_get(response, "results"));
+	json_decref(response);
+	return true;
+}
+
+static void print_import_report(const struct file_import *f)
+{
+	static const struct table_column columns[] = {
+		{ .key = "uid" }, { .key = "title" }, { .key = "reason" }, { 0 }
+	};
+	struct printer *out = f->remote->args->out;
+	size_t listed = 0;
+
+	printer_list(out, "refusals", columns);
+	for (size_t i = 0; i < f->count && listed < MAX_LISTED_REFUSALS; i++) {
+		const struct file_item *item = &f->items[i];
+		const struct bytes uid = bytes_sub(item->uid, 0, MAX_ITEM_LABEL);
+
+		if (item->refusal == NULL)
+			continue;
+		listed++;
+		PRINTER_ROW(out, cell_text(uid), cell_text(item->title), cell_str(item->refusal));
+		printer_text(out, "refused: \"%.*s\" (UID %.*s): %s\n", BYTES_FMT(item->title), BYTES_FMT(uid),
+		             item->refusal);
+	}
+	printer_field(out, "added", cell_number(f->added));
+	printer_field(out, "replaced", cell_number(f->replaced));
+	printer_field(out, "unchanged", cell_number(f->unchanged));
+	printer_field(out, "refused", cell_number(f->refused));
+	printer_text(out, "%" PRIu64 " added, %" PRIu64 " replaced, %" PRIu64 " unchanged, %" PRIu64 " refused\n",
+	             f->added, f->replaced, f->unchanged, f->refused);
+}
+
+bool collection_action_import(struct collection_remote *r, struct fault *why)
+{
+	struct file_import f = { .remote = r };
+	bool ok = read_import_file(&f, r->args->operands[2], why) && send_import_batch(&f, why);
+
+	while (ok && f.done < f.count)
+		ok = send_import_batch(&f, why);
+	if (ok)
+		print_import_report(&f);
+	if (ok && f.refused > 0)
+		ok = fault_set(why, FAULT_CLIENT, "%" PRIu64 " of %zu items were not imported", f.refused, f.count);
+	map_fini(&f.uids);
+	arena_fini(&f.arena);
+	return ok;
+}
+
+bool collection_action_export(struct collection_remote *r, struct fault *why)
+{
+	json_t *response = collection_remote_call(r, "export", NULL, BYTES_NONE, why);
+
+	if (response == NULL)
+		return false;
+	json_decref(response);
+	return ((r->reply.n == 0 || fwrite(r->reply.p, r->reply.n, 1, stdout) == 1) && fflush(stdout) == 0) ||
+	       fault_errno(why, FAULT_OPERATOR, errno, "cannot write the file");
+}

@@ -54,6 +54,7 @@ fuzz_targets = {
   'token': ['base', 'auth'],
   'users_line': ['base', 'auth'],
   'vobject': ['base', 'dav'],
+  'vcard': ['base', 'dav', 'jmap'],
   'websocket': ['base', 'jmap'],
 }
 fuzz_main = get_option('fuzz') ? [] : static_library('replay_main', 'replay_main.c', include_directories: layer_visible_dirs_of['base'])

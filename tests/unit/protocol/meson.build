@@ -26,4 +26,5 @@ unit_tests = {
   'sieve_language': ['sieve'],
   'user_names': ['imap'],
   'vobject': ['dav'],
+  'vcard': ['base', 'dav', 'jmap'],
 }

@@ -82,6 +82,18 @@ static void add_derived_uid(struct vcomponent *card, struct arena *a)
 	                  a);
 }
 
+/* A byte order mark and the empty lines around a card belong to its file. */
+static void trim_imported_card(struct buffer *text)
+{
+	size_t start = 0;
+
+	while (!ascii_is_alpha(text->p[start]))
+		start++;
+	buffer_drop_front(text, start);
+	text->n = bytes_trim(buffer_bytes(text)).n;
+	buffer_add_str(text, bytes_find(buffer_bytes(text), '\r') < text->n ? "\r\n" : "\n");
+}
+
 static void write_imported_card(struct vcomponent *card, struct arena *a, struct buffer *to)
 {
 	const enum vcard_version version = vcard_version_of(card);
@@ -103,6 +115,7 @@ static void write_imported_card(struct vcomponent *card, struct arena *a, struct
 		add_derived_uid(card, a);
 	buffer_clear(to);
 	vobject_write(to, card);
+	trim_imported_card(to);
 }
 
 /* With FN NULL it only checks the text. */

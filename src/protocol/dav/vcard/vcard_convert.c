@@ -224,13 +224,22 @@ static const struct {
 	{ "TEL", phone_to_3, NULL },
 };
 
-static void rename_card_line(struct vproperty *p, enum vcard_version to)
+struct bytes vcard_name_in(enum vcard_version version, struct bytes name)
 {
 	for (size_t i = 0; i < sizeof(vcard_renamed) / sizeof(*vcard_renamed); i++) {
-		if (bytes_equal_nocase_str(p->name, to == VCARD_4 ? vcard_renamed[i].in_3 : vcard_renamed[i].in_4)) {
-			p->name = bytes_of(to == VCARD_4 ? vcard_renamed[i].in_4 : vcard_renamed[i].in_3);
-			vproperty_set_value(p, p->value);
-		}
+		if (bytes_equal_nocase_str(name, version == VCARD_4 ? vcard_renamed[i].in_3 : vcard_renamed[i].in_4))
+			return bytes_of(version == VCARD_4 ? vcard_renamed[i].in_4 : vcard_renamed[i].in_3);
+	}
+	return name;
+}
+
+static void rename_card_line(struct vproperty *p, enum vcard_version to)
+{
+	const struct bytes name = vcard_name_in(to, p->name);
+
+	if (name.p != p->name.p) {
+		p->name = name;
+		vproperty_set_value(p, p->value);
 	}
 }
 
@@ -260,13 +269,13 @@ void vcard_line_convert(struct vproperty *p, enum vcard_version to, struct arena
 struct bytes vcard_derive_name(const struct vcomponent *card, struct arena *a)
 {
 	static const char *const others[] = { "ORG", "NICKNAME", "EMAIL", "TEL" };
-	static const size_t spoken_order[] = { 3, 1, 2, 0, 5, 4 };
-	struct bytes rest = vobject_value(card, "N"), fields[6] = { 0 }, part;
+	static const size_t spoken_order[] = { 3, 1, 2, 0, 4 };
+	struct bytes rest = vobject_value(card, "N"), fields[5] = { 0 }, part;
 	struct buffer name = { 0 };
 
-	for (size_t i = 0; i < 6 && vobject_split(&rest, ';', &part); i++)
+	for (size_t i = 0; i < 5 && vobject_split(&rest, ';', &part); i++)
 		fields[i] = part;
-	for (size_t i = 0; i < 6; i++) {
+	for (size_t i = 0; i < 5; i++) {
 		for (rest = fields[spoken_order[i]]; vobject_split(&rest, ',', &part);) {
 			if (part.n > 0 && name.n > 0)
 				buffer_add_u8(&name, ' ');

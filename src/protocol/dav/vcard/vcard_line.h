@@ -28,6 +28,8 @@ bool vcard_read_data_uri(struct bytes uri, struct bytes *type_r, struct bytes *b
 
 /* Replace what only vCard 2.1 has: quoted-printable, charsets, and its escapes. */
 void vcard_line_decode(struct vproperty *p, enum vcard_version from, struct arena *a);
+/* The name that the property NAME of the other version has in VERSION. */
+struct bytes vcard_name_in(enum vcard_version version, struct bytes name);
 /* Give P the form of version 3.0 or 4.0. A line that has it already does not change. */
 void vcard_line_convert(struct vproperty *p, enum vcard_version to, struct arena *a);
 /* Both for all lines of CARD, and add the properties that the version requires. */

@@ -130,7 +130,14 @@ static bool host_list(void *arg, struct bytes name, struct bytes *members_r, str
 	struct filter *f = arg;
 
 	f->wants_pool = !f->may_block;
-	return f->may_block && lists_members(f->backend, f->user, name, &f->scratch, members_r, why);
+	if (!f->may_block)
+		return false;
+	/* A configured list hides an address book of the same name. */
+	if (lists_members(f->backend, f->user, name, &f->scratch, members_r, why))
+		return true;
+	return why->kind == FAULT_NONE &&
+	       lists_book_members(f->backend, f->view, folder_of_user(f->user).n > 0 ? BYTES_NONE : f->decision.inbox,
+	                          name, &f->scratch, members_r, why);
 }
 
 static bool host_environment(void *arg, struct bytes name, struct bytes *value_r)

@@ -4,19 +4,23 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "address_books.h"
 #include "alloc.h"
 #include "clock.h"
 #include "file.h"
 #include "groups.h"
 #include "groups_problems.h"
 #include "log.h"
+#include "mime_syntax.h"
 #include "typed_text.h"
+#include "view_others.h"
 #include "words.h"
 
 #define LIST_BYTES_MAX GROUPS_MAX_RESULT_BYTES
 #define LISTS_CACHE_BYTES (32u << 20)
 #define LISTS_LDAP_REST_MS 30000 /* after a search has hung: deliveries must not each wait for the timeout */
 #define LISTS_URN BYTES_LIT("urn:ietf:params:sieve:")
+#define LISTS_BOOK BYTES_LIT(":addrbook:")
 #define LISTS_LDAP BYTES_LIT("ldap:")
 #define LISTS_SOURCE "LDAP (Sieve lists)"
 
@@ -29,6 +33,7 @@ struct cached_list {
 };
 
 struct lists {
+	struct address_cache *books;
 	pthread_mutex_t lock; /* guards all below */
 	struct map cached;    /* search and user -> struct cached_list, owned */
 	struct list by_age;
@@ -315,7 +320,33 @@ bool lists_members(struct backend *b, struct bytes user, struct bytes name, stru
 		buffer_fini(&members);
 		return why->kind == FAULT_NONE;
 	}
-	return bytes_equal_nocase_str(short_list_name(name), ":addrbook:default"); /* everybody has that one */
+	return false;
+}
+
+bool lists_book_members(struct backend *b, struct store_view *v, struct bytes root, struct bytes name, struct arena *a,
+                        struct bytes *members_r, struct fault *why)
+{
+	const struct bytes given = bytes_from(short_list_name(name), LISTS_BOOK.n);
+	const bool is_default = bytes_equal_nocase_str(given, "default");
+	struct buffer decoded = { 0 }, members = { 0 };
+	struct mailbox book;
+	bool ok;
+
+	if (!bytes_starts_nocase(short_list_name(name), LISTS_BOOK))
+		return false;
+	mime_decode_escapes(given, '%', false, &decoded);
+	ok = root.n > 0 && (is_default ? address_book_default(v, root, &book)
+	                               : address_book_named(v, root, buffer_bytes(&decoded), &book));
+	if (store_view_has_failed(v))
+		ok = fault_set(why, FAULT_TRANSIENT, "the address books cannot be read");
+	else if (ok)
+		ok = address_book_addresses(b->lists->books, v, &book, &members, why);
+	else
+		ok = is_default; /* everybody has that one */
+	*members_r = arena_copy(a, buffer_bytes(&members));
+	buffer_fini(&decoded);
+	buffer_fini(&members);
+	return ok;
 }
 
 struct lists *lists_new(const struct config *c)
@@ -327,6 +358,7 @@ struct lists *lists_new(const struct config *c)
 		log_event(LOG_WARNING, "groups.config.wrong", LOG_FAULT(&why));
 	(void)pthread_mutex_init(&l->lock, NULL);
 	list_init(&l->by_age);
+	l->books = address_cache_new();
 	return l;
 }
 
@@ -334,6 +366,7 @@ void lists_free(struct lists **l)
 {
 	if (*l == NULL)
 		return;
+	address_cache_free(&(*l)->books);
 	shrink_lists(*l, 0);
 	map_fini(&(*l)->cached);
 	(void)pthread_mutex_destroy(&(*l)->lock);

@@ -1,4 +1,6 @@
 layer_sources += files(
+  'address_books.c',
+  'address_cache.c',
   'collection_changes.c',
   'collection_find.c',
   'collection_jobs.c',

@@ -22,15 +22,16 @@ enum jmap_memory { JMAP_MEMORY_BLOB, JMAP_MEMORY_RESPONSE, JMAP_MEMORY_USES };
 struct jmap_call {
 	struct mail_task task; /* has the user, and an arena that lasts as long as the call */
 	struct backend *backend;
-	struct jmap_head head;  /* created_ids is not NULL; a /set adds to it */
-	struct bytes root;      /* head.root */
-	struct bytes data;      /* of an upload */
-	bool is_owner;          /* the account is the user's own */
-	struct buffer data_out; /* of a download */
-	uint64_t blob_bytes;    /* that jmap_blob_read() has examined */
-	json_t *error;          /* owned; NULL: the call has not failed */
-	json_t *refusal;        /* owned; a SetError that nobody has taken yet */
-	void *context;          /* for the handler, and the functions of its type */
+	struct jmap_head head;     /* created_ids is not NULL; a /set adds to it */
+	struct bytes root;         /* head.root */
+	struct bytes data;         /* of an upload */
+	bool is_owner;             /* the account is the user's own */
+	struct buffer data_out;    /* of a download */
+	uint64_t blob_bytes;       /* that jmap_blob_read() has examined */
+	json_t *error;             /* owned; NULL: the call has not failed */
+	json_t *refusal;           /* owned; a SetError that nobody has taken yet */
+	void *context;             /* for the handler, and the functions of its type */
+	struct contacts *contacts; /* the address books, once they have been read */
 
 	/* Private. */
 	struct ledger *ledger;

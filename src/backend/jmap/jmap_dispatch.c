@@ -11,9 +11,11 @@
 #include "registry_link.h"
 
 static const struct jmap_handler *const handler_tables[] = {
-	jmap_history_handlers,    jmap_objects_handlers, jmap_mailboxes_handlers,
-	jmap_reading_handlers,    jmap_writing_handlers, jmap_search_handlers,
-	jmap_submission_handlers, jmap_push_handlers,    dav_calls,
+	jmap_history_handlers,    jmap_objects_handlers,
+	jmap_mailboxes_handlers,  jmap_reading_handlers,
+	jmap_writing_handlers,    jmap_search_handlers,
+	jmap_submission_handlers, jmap_push_handlers,
+	jmap_contacts_handlers,   dav_calls,
 };
 #define HANDLER_TABLE_COUNT (sizeof(handler_tables) / sizeof(handler_tables[0]))
 
@@ -51,7 +53,9 @@ json_t *jmap_read_states(struct jmap_call *c, const json_t *types)
 		for (const struct jmap_handler *h = handler_tables[i]; h->method != NULL; h++) {
 			if (!has_listed_state(c, h) || !is_state_wanted(types, h->type->name))
 				continue;
-			if (jmap_list(c, h->type) == NULL)
+			if (h->type->is_unused != NULL && h->type->is_unused(c, h->type))
+				continue;
+			if (!jmap_track(c, h->type))
 				return NULL;
 			(void)json_object_set_new(states, h->type->name, jmap_state(c, h->type->name));
 		}

@@ -52,11 +52,12 @@ struct fe_jmap_account {
 	bool is_personal;   /* it is the user's own */
 	bool is_shared;     /* it is a shared tree, which has no owner */
 	bool is_read_only;
-	bool may_create_at_top; /* the user may create mailboxes beside the INBOX */
-	const char *elsewhere;  /* the internal name of its first mailbox that is not on SERVER, or NULL */
+	bool has_mail, has_contacts; /* the user can read a mailbox for mail, or an address book */
+	bool may_create_at_top;      /* the user may create mailboxes beside the INBOX */
+	const char *elsewhere;       /* the internal name of its first mailbox that is not on SERVER, or NULL */
 };
 
-/* The user's own account is the first. The others are those in which they can read a mailbox. */
+/* The user's own account is the first. The others are those in which they can read a mailbox or an address book. */
 struct fe_jmap_accounts {
 	struct arena arena;
 	struct fe_jmap_account *at;

@@ -5,6 +5,8 @@
 
 #include "account.h"
 #include "alloc.h"
+#include "collection_rights.h"
+#include "dav_path.h"
 #include "fe_jmap_private.h"
 #include "location.h"
 #include "registry.h"
@@ -17,6 +19,7 @@
 struct account_walk {
 	struct names names;
 	struct fe_jmap_accounts *accounts;
+	bool serves_contacts;
 	struct map places; /* by root: the index in ACCOUNTS, plus one */
 };
 
@@ -43,6 +46,8 @@ static struct fe_jmap_account *account_at_root(struct account_walk *w, struct by
 	all->at = must_realloc(all->at, all->count + 1, sizeof(*all->at));
 	all->at[all->count] = (struct fe_jmap_account){ .root = arena_str(&all->arena, root),
 		                                        .is_personal = all->count == 0,
+		                                        .has_mail = all->count == 0,
+		                                        .has_contacts = all->count == 0 && w->serves_contacts,
 		                                        .may_create_at_top = all->count == 0,
 		                                        .is_shared = !names_is_user_root(root),
 		                                        .is_read_only = all->count > 0 };
@@ -57,10 +62,15 @@ static bool add_to_account(void *arg, struct bytes name, struct bytes location, 
 	struct fe_jmap_account *a = &w->accounts->at[0];
 
 	if (!bytes_equal_str(root, a->root)) {
-		const acl_rights_t rights = names_is_visible(&w->names, name) ? names_rights(&w->names, name, acl) : 0;
+		const bool is_book = w->serves_contacts && mailbox_type_of(acl) == MAILBOX_ADDRESSBOOK &&
+		                     dav_is_collection(name, NULL);
+		const acl_rights_t rights = is_book ? collection_rights(&w->names, name, acl)
+		                            : names_is_visible(&w->names, name) ? names_rights(&w->names, name, acl)
+		                                                                : 0;
 
 		if ((rights & JMAP_RIGHTS_TO_SEE) != JMAP_RIGHTS_TO_SEE || (a = account_at_root(w, root)) == NULL)
 			return true;
+		*(is_book ? &a->has_contacts : &a->has_mail) = true;
 		a->is_read_only = a->is_read_only && (rights & JMAP_RIGHTS_TO_CHANGE) == 0;
 		if (names_is_user_root(name))
 			a->may_create_at_top = (rights & ACL_CREATE) != 0;
@@ -132,6 +142,7 @@ bool fe_jmap_accounts_read(const struct fe_jmap_user *user, struct fe_jmap_accou
 
 	*accounts = (struct fe_jmap_accounts){ 0 };
 	w.names.is_utf8 = true;
+	w.serves_contacts = config_switch(fe->config, "dav");
 	names_inbox(&w.names, bytes_of(user->name), &inbox);
 	(void)account_at_root(&w, buffer_bytes(&inbox));
 	scope = locations_scope_of(fe->locations, &w.names, &accounts->arena);

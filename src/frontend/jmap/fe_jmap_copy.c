@@ -248,8 +248,11 @@ static void finish_blob_copy(struct account_copy *x)
 
 void fe_jmap_copy_blobs(struct fe_jmap_invocation *i)
 {
-	static const struct copy_kind kind = { "copied", "notCopied", blob_of_blob_item, store_copied_blob,
-		                               finish_blob_copy };
+	static const struct copy_kind kind = { .done_list = "copied",
+		                               .refused_list = "notCopied",
+		                               .blob_of = blob_of_blob_item,
+		                               .store = store_copied_blob,
+		                               .finish = finish_blob_copy };
 	static const struct copy_parameter parameters[] = {
 		{ "fromAccountId", JSON_STRING, true },
 		{ "blobIds", JSON_ARRAY, true },

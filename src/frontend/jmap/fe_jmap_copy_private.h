@@ -1,4 +1,4 @@
-/* fe_jmap_copy_private.h - the state of an Email/copy or a Blob/copy. Functions that continue or fail it may free it.
+/* fe_jmap_copy_private.h - the state of a /copy. Functions that continue or fail it may free it.
  */
 #ifndef ROOST_FRONTEND_JMAP_FE_JMAP_COPY_PRIVATE_H
 #define ROOST_FRONTEND_JMAP_FE_JMAP_COPY_PRIVATE_H
@@ -7,13 +7,15 @@
 
 struct account_copy;
 
-/* What differs between emails and blobs. */
+/* What differs between emails, cards and blobs. */
 struct copy_kind {
 	const char *done_list, *refused_list;
 	/* The id of the current item's blob. NULL: the item has been refused. */
 	json_t *(*blob_of)(struct account_copy *x);
 	void (*store)(struct account_copy *x);
 	void (*finish)(struct account_copy *x);
+	/* Of emails and cards: their methods, and the one that stores a copy, with the argument that lists it. */
+	const char *get, *set, *import, *import_list;
 };
 
 struct account_copy {
@@ -28,7 +30,7 @@ struct account_copy {
 	void *item;                  /* an iterator over ITEMS; NULL: all are finished */
 	json_t *done, *refused;
 
-	/* Of emails. */
+	/* Of emails and cards. */
 	json_t *originals;  /* by id */
 	json_t *copied_ids; /* of the originals */
 	json_t *old_state, *new_state;

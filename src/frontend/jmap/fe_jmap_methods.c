@@ -31,6 +31,7 @@ static const struct {
 	fe_jmap_method_fn *run;
 } own_methods[] = {
 	{ "Blob/copy", fe_jmap_copy_blobs },
+	{ "ContactCard/copy", fe_jmap_copy_cards },
 	{ "Core/echo", echo_arguments },
 	{ "Email/copy", fe_jmap_copy_emails },
 	{ "Principal/get", forward_with_owned_accounts },

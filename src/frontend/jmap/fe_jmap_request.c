@@ -169,6 +169,13 @@ static void run_call_with_fresh_accounts(void *arg, struct fe_jmap_accounts *acc
 	run_current_call(r);
 }
 
+static bool has_data_for(const struct fe_jmap_account *a, const struct jmap_method *method)
+{
+	if (strcmp(method->capability, JMAP_URN "contacts") == 0)
+		return a->has_contacts;
+	return a->has_mail || bytes_starts(bytes_of(method->name), BYTES_LIT("Blob/"));
+}
+
 static void run_current_call(struct fe_jmap_request *r)
 {
 	const struct jmap_request *q = &r->request;
@@ -184,7 +191,7 @@ static void run_current_call(struct fe_jmap_request *r)
 		                          .arguments = q->arguments,
 		                          .using = q->using,
 		                          .created_ids = q->created_ids };
-	if (i->account == NULL && !r->has_refreshed) {
+	if ((i->account == NULL || !has_data_for(i->account, q->method)) && !r->has_refreshed) {
 		r->lookup = fe_jmap_look_up(&r->user, true, run_call_with_fresh_accounts, r);
 	} else if (i->account == NULL) {
 		/* RFC 9007 has its own error for this. */
@@ -192,6 +199,10 @@ static void run_current_call(struct fe_jmap_request *r)
 		             strcmp(q->method->capability, JMAP_URN "mdn") == 0 ? "invalidArguments"
 		                                                                : "accountNotFound",
 		             "there is no such account, or it is not shared with this user");
+		fe_jmap_finish(i);
+	} else if (!has_data_for(i->account, q->method)) {
+		fe_jmap_fail(i, "accountNotSupportedByMethod", "the account does not have the capability %s",
+		             q->method->capability);
 		fe_jmap_finish(i);
 	} else if (!fe_jmap_charge(&r->user, &r->share, q->own_bytes + q->result_bytes)) {
 		fe_jmap_fail(i, "serverUnavailable", "%s", r->share.refusal);

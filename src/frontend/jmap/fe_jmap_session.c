@@ -74,6 +74,8 @@ static json_t *describe_mail(const struct fe_jmap_user *user, const struct fe_jm
 	/* Base64 with its line ends takes 78 bytes for 57. */
 	const json_int_t max_attachments = (json_int_t)(user->shard->fe->max_message / 78 * 57);
 
+	if (!a->has_mail)
+		return NULL;
 	return json_pack("{s:i,s:n,s:i,s:I,s:o,s:b}", "maxMailboxesPerEmail", JMAP_MAX_MAILBOXES_PER_EMAIL,
 	                 "maxMailboxDepth", "maxSizeMailboxName", JMAP_MAX_MAILBOX_NAME, "maxSizeAttachmentsPerEmail",
 	                 max_attachments, "emailQuerySortOptions",
@@ -132,9 +134,16 @@ static json_t *describe_personal(const struct fe_jmap_user *user, const struct f
 	return a->is_personal ? json_object() : NULL;
 }
 
-static json_t *describe_universal(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+static json_t *describe_with_mail(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
 {
-	return json_object();
+	return a->has_mail ? json_object() : NULL;
+}
+
+static json_t *describe_contacts(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+{
+	return a->has_contacts
+	               ? json_pack("{s:i,s:b}", "maxAddressBooksPerCard", 1, "mayCreateAddressBook", a->is_personal)
+	               : NULL;
 }
 
 static const struct {
@@ -142,14 +151,15 @@ static const struct {
 	json_t *(*describe)(const struct fe_jmap_user *user, const struct fe_jmap_account *a);
 } account_capabilities[] = {
 	{ JMAP_URN "mail", describe_mail },
-	{ JMAP_URN "mail:share", describe_universal },
+	{ JMAP_URN "mail:share", describe_with_mail },
 	{ JMAP_URN "submission", describe_submission },
 	{ JMAP_URN "vacationresponse", describe_personal },
-	{ JMAP_URN "quota", describe_universal },
+	{ JMAP_URN "quota", describe_with_mail },
 	{ JMAP_URN "sieve", describe_sieve },
 	{ JMAP_URN "blob", describe_blobs },
 	{ JMAP_URN "mdn", describe_personal },
 	{ JMAP_URN "principals", describe_principals },
+	{ JMAP_URN "contacts", describe_contacts },
 };
 
 #define ACCOUNT_CAPABILITY_COUNT (sizeof(account_capabilities) / sizeof(account_capabilities[0]))
@@ -174,6 +184,12 @@ json_t *fe_jmap_describe_account(const struct fe_jmap_user *user, const struct f
 
 /* ---- the resource ---- */
 
+static void remove_unserved_capabilities(const struct frontend *fe, json_t *capabilities)
+{
+	if (!config_switch(fe->config, "dav"))
+		(void)json_object_del(capabilities, JMAP_URN "contacts");
+}
+
 static json_t *describe_site(const struct frontend *fe)
 {
 	json_t *capabilities = json_pack("{s:{s:I,s:i,s:i,s:i,s:i,s:i,s:i,s:o}}", JMAP_URN "core", "maxSizeUpload",
@@ -188,6 +204,7 @@ static json_t *describe_site(const struct frontend *fe)
 		(void)json_object_set_new(capabilities, account_capabilities[i].uri, json_object());
 	(void)json_object_set_new(json_object_get(capabilities, JMAP_URN "sieve"), "implementation",
 	                          json_string("Roost"));
+	remove_unserved_capabilities(fe, capabilities);
 	return capabilities;
 }
 
@@ -207,7 +224,8 @@ void fe_jmap_session_state(const struct fe_jmap_user *user, const struct fe_jmap
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
 		buffer_add_u64le(&facts, config_number(config, numbers[i]));
 	for (const struct fe_jmap_account *a = accounts->at; a < accounts->at + accounts->count; a++)
-		buffer_addf(&facts, "%s %d%d %s\n", a->id, a->is_read_only, a->may_create_at_top, a->name);
+		buffer_addf(&facts, "%s %d%d%d%d %s\n", a->id, a->is_read_only, a->may_create_at_top, a->has_mail,
+		            a->has_contacts, a->name);
 	fe_push_add_vapid_key(&facts);
 	fe_jmap_digest(buffer_bytes(&facts), state_r, FE_JMAP_STATE_SIZE);
 	buffer_fini(&facts);
@@ -237,6 +255,7 @@ static json_t *describe_session(const struct fe_jmap_user *user, const struct fe
 		                          fe_jmap_describe_account(user, &accounts->at[i]));
 	for (size_t i = 0; i < ACCOUNT_CAPABILITY_COUNT; i++)
 		(void)json_object_set_new(primary, account_capabilities[i].uri, json_string(user->id));
+	remove_unserved_capabilities(user->shard->fe, primary);
 	fe_jmap_session_state(user, accounts, state);
 	session = json_pack("{s:o,s:o,s:o,s:o,s:s}", "capabilities", describe_site(user->shard->fe), "accounts",
 	                    described, "primaryAccounts", primary, "username",

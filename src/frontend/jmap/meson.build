@@ -2,7 +2,7 @@ layer_sources += files(
   'fe_jmap_accounts.c',
   'fe_jmap_api.c',
   'fe_jmap_copy.c',
-  'fe_jmap_copy_email.c',
+  'fe_jmap_copy_objects.c',
   'fe_jmap_link.c',
   'fe_jmap_login.c',
   'fe_jmap_methods.c',

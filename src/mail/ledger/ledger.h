@@ -126,6 +126,8 @@ struct ledger_item {
 /* Record that TYPE has exactly these objects now. After a failure the ledger can only be closed. */
 bool ledger_track(struct ledger *l, const char *type, const struct ledger_item *items, size_t count,
                   struct mail_error *e);
+/* Whether ledger_track() has been called for TYPE; and unless ITEM is NULL, whether its last list had ITEM. */
+bool ledger_has_tracked(const struct ledger *l, const char *type, const struct ledger_item *item);
 
 /* The state of TYPE. It changes when an object of that type does. */
 void ledger_state(const struct ledger *l, const char *type, char state_r[LEDGER_STATE_MAX]);

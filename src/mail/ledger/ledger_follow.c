@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "collection_rights.h"
 #include "imap_flags.h"
 #include "ledger_private.h"
 #include "view_others.h"
@@ -178,6 +179,8 @@ static bool follow_mailbox(struct follow_round *r, mailbox_id_t id, bool *is_vis
 
 	if (store_view_mailbox_by_id(r->view, id, &r->mailbox, &why) != STORE_OK)
 		return mail_store_succeeded(STORE_FAILED, r->error);
+	if (mailbox_type_of(m->acl) == MAILBOX_ADDRESSBOOK)
+		*is_visible |= access_grants(MAY_LIST_AND_READ, collection_rights(&r->user->names, m->name, m->acl));
 	if (!mailbox_is_mail(m->acl))
 		return true;
 	if (mail_check(r->user, MAY_LIST_AND_READ, m->name, m->acl, &rights, r->error)) {

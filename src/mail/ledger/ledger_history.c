@@ -135,6 +135,18 @@ void ledger_track_items(struct ledger_content *c, const char *name, const struct
 	}
 }
 
+bool ledger_has_tracked(const struct ledger *l, const char *name, const struct ledger_item *item)
+{
+	const struct ledger_content *c = ledger_content(l);
+	const uint32_t type = find_ledger_type(c, name);
+	const struct tracked_item *known;
+
+	if (type == c->type_count || item == NULL)
+		return type < c->type_count;
+	known = &c->types[type].items[find_tracked_item(&c->types[type], item->id)];
+	return known->stamp.is_live && known->hash == item->hash && known->minor_hash == item->minor_hash;
+}
+
 bool ledger_was_destroyed(const struct ledger *l, const char *name, struct bytes id)
 {
 	const struct ledger_content *c = ledger_content(l);

@@ -57,6 +57,11 @@ json_t *jmap_head_read(struct bytes text, struct jmap_head *h_r);
 #define JMAP_IMPORT "Roost/import"
 #define JMAP_STATES "Roost/states"
 
+/* This letter and the id of a ContactCard are the blob id of its vCard. A ContactCard/set with such data creates a
+ * copy.
+ */
+#define JMAP_BLOB_OF_CARD 'C'
+
 /* An argument that the frontend adds to the methods of Principal: { PRINCIPAL-ID: { ACCOUNT-ID: Account } }. */
 #define JMAP_OWNED_ACCOUNTS "roost:accounts"
 

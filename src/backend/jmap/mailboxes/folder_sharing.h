@@ -3,6 +3,7 @@
 #define ROOST_BACKEND_JMAP_MAILBOXES_FOLDER_SHARING_H
 
 #include "folder_tree.h"
+#include "share_with.h"
 
 #define JMAP_MAIL_SHARE "urn:ietf:params:jmap:mail:share"
 
@@ -11,14 +12,7 @@ json_t *folder_rights_json(acl_rights_t rights);
 /* A new value of shareWith for a mailbox of T with that ACL. */
 json_t *folder_sharees(const struct folder_tree *t, struct bytes acl);
 
-/* In the tree's scratch arena. */
-struct sharing_plan {
-	struct bytes acl;
-	struct sharee_change *changes;
-	size_t count;
-};
-
-/* Plan F's ACL for a change of shareWith from BEFORE to AFTER, either of which may be NULL. False: it is refused. */
+/* share_with_plan() for F, in the tree's scratch arena. */
 bool sharing_plan_make(struct jmap_call *c, struct folder_tree *t, const struct folder *f, json_t *before,
                        json_t *after, struct sharing_plan *p_r);
 /* Set the ACL of F, whose internal name is NAME by now, and notify the users. False: see jmap_change(). */

@@ -13,4 +13,5 @@ layer_sources += files(
   'principal_methods.c',
   'principal_query.c',
   'share_notices.c',
+  'share_with.c',
 )

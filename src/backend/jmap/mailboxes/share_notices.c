@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "clock.h"
-#include "folder_sharing.h"
 #include "log.h"
 #include "principal.h"
 #include "registry.h"
 #include "share_records.h"
+#include "share_with.h"
 #include "site_call.h"
 
 #define MAX_SHARE_NOTICES 32 /* of one user; the oldest is dropped */
@@ -129,13 +129,15 @@ static json_t *new_notice_entry(struct jmap_call *c, const char *id, const char 
 	return jmap_keep(c, entry);
 }
 
-void share_notices_send(struct jmap_call *c, struct jmap_place place, const char *mailbox_id, struct bytes name,
-                        const struct share_notice *notices, size_t count)
+void share_notices_send(struct jmap_call *c, struct jmap_place place, enum shared_type type, const char *mailbox_id,
+                        struct bytes name, const struct share_notice *notices, size_t count)
 {
 	struct notice_change x = { .id = jmap_new_id(c, place, 'S') };
 	struct mail_error e;
 
 	x.entry = count > 0 ? new_notice_entry(c, x.id, mailbox_id, name) : NULL;
+	if (x.entry != NULL && type == SHARED_ADDRESS_BOOK)
+		registry_set_flag(x.entry, "is_address_book", true);
 	for (size_t at = 0; at < count; at += x.count) {
 		x.notices = notices + at;
 		x.count = count - at < NOTICE_RECORDS_PER_UPDATE ? count - at : NOTICE_RECORDS_PER_UPDATE;
@@ -153,7 +155,11 @@ static json_t *notified_rights(const json_t *entry, const char *field)
 {
 	const acl_rights_t rights = (acl_rights_t)registry_number(entry, field);
 
-	return rights != 0 ? folder_rights_json(rights) : json_null();
+	if (rights == 0)
+		return json_null();
+	return share_rights_json(registry_flag(entry, "is_address_book") ? address_book_share_rights
+	                                                                 : mailbox_share_rights,
+	                         rights);
 }
 
 static json_t *notice_object(const json_t *entry)
@@ -162,7 +168,8 @@ static json_t *notice_object(const json_t *entry)
 	                 registry_text(entry, "id"), "created", jmap_date((int64_t)registry_number(entry, "time"), 0),
 	                 "changedBy", "name", registry_text(entry, "by_name"), "email",
 	                 json_string_value(json_object_get(entry, "by_email")), "principalId",
-	                 json_string_value(json_object_get(entry, "by")), "objectType", "Mailbox", "objectAccountId",
+	                 json_string_value(json_object_get(entry, "by")), "objectType",
+	                 registry_flag(entry, "is_address_book") ? "AddressBook" : "Mailbox", "objectAccountId",
 	                 registry_text(entry, "account"), "objectId", registry_text(entry, "mailbox"), "name",
 	                 registry_text(entry, "name"), "oldRights", notified_rights(entry, "old"), "newRights",
 	                 notified_rights(entry, "new"));

@@ -12,9 +12,11 @@ struct share_notice {
 	acl_rights_t old_rights, new_rights;
 };
 
+enum shared_type { SHARED_MAILBOX, SHARED_ADDRESS_BOOK };
+
 /* Notify users that the call's user has changed their rights in a mailbox of the call's account, as the change of
  * PLACE. A failure is only logged, because the rights have changed anyway. */
-void share_notices_send(struct jmap_call *c, struct jmap_place place, const char *mailbox_id, struct bytes name,
-                        const struct share_notice *notices, size_t count);
+void share_notices_send(struct jmap_call *c, struct jmap_place place, enum shared_type type, const char *mailbox_id,
+                        struct bytes name, const struct share_notice *notices, size_t count);
 
 #endif

@@ -93,6 +93,11 @@ json_t *jmap_list(struct jmap_call *c, const struct jmap_type *type)
 	return all;
 }
 
+bool jmap_track(struct jmap_call *c, const struct jmap_type *type)
+{
+	return type->track != NULL ? jmap_ledger(c) != NULL && type->track(c) : jmap_list(c, type) != NULL;
+}
+
 /* ---- /get ---- */
 
 static bool check_wanted_properties(struct jmap_call *c, const struct jmap_type *type, const json_t *wanted)
@@ -175,6 +180,5 @@ bool jmap_changes(struct jmap_call *c, const struct jmap_type *type)
 		if ((p->flags & JMAP_MINOR) != 0 && type_shows(c, p))
 			(void)json_array_append_new(minor, json_string(p->name));
 	}
-	return jmap_list(c, type) != NULL &&
-	       jmap_respond_changes(c, type->name, json_array_size(minor) > 0 ? minor : NULL);
+	return jmap_track(c, type) && jmap_respond_changes(c, type->name, json_array_size(minor) > 0 ? minor : NULL);
 }

@@ -1,5 +1,6 @@
 /* jmap_type.h - the standard methods (RFC 8620 section 5) for a type whose objects are few enough to be listed for each
- * call. The ledger compares each list with the one before, so a type needs no code for states and /changes. */
+ * call. The ledger compares each list with the one before, so a type needs no code for states and /changes. A
+ * *large* type records its hashes itself, is read one object at a time, and has its own /get. */
 #ifndef ROOST_BACKEND_JMAP_OBJECTS_TYPE_H
 #define ROOST_BACKEND_JMAP_OBJECTS_TYPE_H
 
@@ -14,14 +15,17 @@ enum jmap_property_flag {
 	JMAP_NULL_IS_EMPTY = 1 << 5, /* a map that is null when it is empty; a patch can add to it even then */
 };
 
+struct jmap_query;
+
 struct jmap_property {
 	const char *name;
 	unsigned flags;
 	const char *capability; /* it exists only in requests that use this; NULL: in all */
 };
 
-/* All functions but LIST are optional. Their JSON arguments are borrowed, and they report errors as jmap_call.h
- * describes. OBJECT is the number for jmap_place. During a /set the ledger is open. */
+/* A type has LIST or the functions of a large type. The others are optional. Their JSON arguments are borrowed, and
+ * they report errors as jmap_call.h describes. OBJECT is the number for jmap_place. During a /set the ledger is open.
+ */
 struct jmap_type {
 	const char *name;
 	const struct jmap_property *properties; /* including "id"; the last has a NULL name */
@@ -31,6 +35,16 @@ struct jmap_type {
 	json_t *(*list)(struct jmap_call *c);
 	/* Change the array ALL for the capabilities of this request. States do not depend on that. */
 	void (*adapt)(struct jmap_call *c, json_t *all);
+
+	/* Of a large type. Its objects may lack properties, and may have others than PROPERTIES. TRACK calls
+	 * ledger_track(). FIND returns a new object; NULL: there is none, or the call has failed. SELECT returns a new
+	 * array of the objects that match the checked filter of Q, with their ids and the properties to sort by. */
+	bool (*track)(struct jmap_call *c);
+	json_t *(*find)(struct jmap_call *c, struct bytes id);
+	json_t *(*select)(struct jmap_call *c, const struct jmap_query *q);
+
+	/* Whether the account has never had such objects, so that its state is neither recorded nor pushed. */
+	bool (*is_unused)(struct jmap_call *c, const struct jmap_type *type);
 
 	/* Further arguments of /set and of /query, separated by spaces. The functions below read them. */
 	const char *set_arguments, *query_arguments;
@@ -68,6 +82,8 @@ bool jmap_query_changes(struct jmap_call *c, const struct jmap_type *type);
 
 /* List TYPE, and record the list in the ledger, which stays open. The array lasts as long as the call. */
 json_t *jmap_list(struct jmap_call *c, const struct jmap_type *type);
+/* Only bring the state of TYPE up to date. It may be large. */
+bool jmap_track(struct jmap_call *c, const struct jmap_type *type);
 
 /* ---- records: small JSON objects that are stored with the account's INBOX, and move with it ---- */
 

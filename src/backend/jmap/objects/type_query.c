@@ -151,10 +151,17 @@ static bool run_listed_query(struct listed_query *x)
 	struct jmap_call *c = x->call;
 	const json_t *all;
 
-	if (!check_listed_sort(x) || !jmap_filter_each(x->q.filter, check_listed_condition, x) ||
-	    (all = jmap_list(c, x->type)) == NULL)
+	if (!check_listed_sort(x) || !jmap_filter_each(x->q.filter, check_listed_condition, x))
 		return false;
-	x->all = jmap_keep(c, sort_listed_objects(&x->q, all));
+	if (x->type->select == NULL)
+		all = jmap_list(c, x->type);
+	else
+		all = jmap_track(c, x->type) ? jmap_keep(c, x->type->select(c, &x->q)) : NULL;
+	if (all == NULL)
+		return false;
+	x->all = x->result = jmap_keep(c, sort_listed_objects(&x->q, all));
+	if (x->type->select != NULL)
+		return true;
 	x->result = jmap_keep(c, json_array());
 	for (size_t i = 0; i < json_array_size(x->all); i++) {
 		if (atomic_load(&c->task.is_abandoned))

@@ -10,7 +10,7 @@ struct listed_set {
 	const struct jmap_type *type;
 	json_t *create, *update, *destroy; /* the arguments; each may be NULL */
 	unsigned count;                    /* of their objects */
-	json_t *objects;                   /* by id, as last listed */
+	json_t *objects;                   /* by id, as last listed; of a large type, those that were needed since */
 	bool is_stale;                     /* something has changed since */
 	bool has_changed;
 	json_t *waiting;  /* creation id -> its number, until its creation begins */
@@ -31,15 +31,26 @@ static json_t *listed_answers(const struct listed_set *s, const char *member)
 
 static bool list_for_set(struct listed_set *s)
 {
-	json_t *all;
+	json_t *all = NULL;
 
 	if (!s->is_stale)
 		return true;
-	if ((s->objects != NULL && jmap_updated_ledger(s->call) == NULL) || (all = jmap_list(s->call, s->type)) == NULL)
+	if (s->objects != NULL && jmap_updated_ledger(s->call) == NULL)
+		return false;
+	if (s->type->find != NULL ? !jmap_track(s->call, s->type) : (all = jmap_list(s->call, s->type)) == NULL)
 		return false;
 	s->objects = type_index(s->call, all);
 	s->is_stale = false;
 	return true;
+}
+
+/* NULL: there is none, or the call has failed. */
+static json_t *listed_object(const struct listed_set *s, struct bytes id)
+{
+	if (s->type->find != NULL && jmap_get_member(s->objects, id) == NULL && jmap_is_id(id) &&
+	    !jmap_has_failed(s->call))
+		jmap_set_member(s->objects, id, s->type->find(s->call, id));
+	return jmap_get_member(s->objects, id);
 }
 
 /* Put the refusal of the object KEY into MEMBER. False: the call has failed instead. */
@@ -67,6 +78,8 @@ static void refuse_unknown_properties(struct listed_set *s, json_t *object)
 {
 	unsigned count = 0;
 
+	if (s->type->find != NULL)
+		return;
 	for (void *it = json_object_iter(object); it != NULL && count < 32; it = json_object_iter_next(object, it)) {
 		const struct bytes name = jmap_iter_key(it);
 
@@ -222,7 +235,7 @@ static bool was_destroyed_before(struct listed_set *s, struct bytes id)
 static bool try_listed_update(struct listed_set *s, unsigned object, struct bytes id, json_t *patch)
 {
 	struct jmap_call *c = s->call;
-	json_t *before = jmap_get_member(s->objects, id), *after;
+	json_t *before = listed_object(s, id), *after;
 
 	if (before == NULL && !was_destroyed_before(s, id))
 		return jmap_refuse(c, "notFound", "there is no such %s", s->type->name);
@@ -307,10 +320,12 @@ static bool destroy_listed_objects(struct listed_set *s)
 
 		d->id = jmap_iter_key(it);
 		d->object = (unsigned)json_integer_value(json_object_iter_value(it));
-		d->before = jmap_get_member(s->objects, d->id);
+		d->before = listed_object(s, d->id);
 		if (d->before != NULL && s->type->destroy_rank != NULL)
 			d->rank = s->type->destroy_rank(s->call, d->before);
 	}
+	if (jmap_has_failed(s->call))
+		return false;
 	qsort(rows, count, sizeof(*rows), compare_doomed_objects);
 	for (size_t i = 0; i < count; i++) {
 		if (try_listed_destruction(s, &rows[i])) {
@@ -325,11 +340,27 @@ static bool destroy_listed_objects(struct listed_set *s)
 
 /* ---- the response ---- */
 
-/* Add to the object TO the properties of the object ID that are not as in KNOWN. */
-static void add_unexpected_properties(const struct listed_set *s, struct bytes id, const json_t *known, json_t *to)
+/* Add to TO the value in OBJECT of each key of NAMES that is not as in KNOWN. */
+static void add_different_members(json_t *names, const json_t *object, const json_t *known, json_t *to)
 {
-	const json_t *object = jmap_get_member(s->objects, id);
+	for (void *it = json_object_iter(names); it != NULL; it = json_object_iter_next(names, it)) {
+		const char *name = json_object_iter_key(it);
 
+		if (!json_equal(type_value(object, name), type_value(known, name)))
+			(void)json_object_set(to, name, type_value(object, name));
+	}
+}
+
+/* Add to the object TO the properties of the object ID that are not as in KNOWN. */
+static void add_unexpected_properties(const struct listed_set *s, struct bytes id, json_t *known, json_t *to)
+{
+	json_t *object = listed_object(s, id);
+
+	if (object != NULL && s->type->find != NULL) {
+		add_different_members(object, object, known, to);
+		add_different_members(known, object, known, to);
+		return;
+	}
 	for (const struct jmap_property *p = s->type->properties; object != NULL && p->name != NULL; p++) {
 		if (type_shows(s->call, p) && !json_equal(type_value(object, p->name), json_object_get(known, p->name)))
 			(void)json_object_set(to, p->name, type_value(object, p->name));
@@ -367,6 +398,8 @@ static bool respond_to_listed_set(struct listed_set *s, json_t *old_state)
 {
 	const json_t *own_ids = complete_listed_answers(s);
 
+	if (jmap_has_failed(s->call))
+		return false;
 	if (!s->type->hides_states)
 		jmap_add_states(s->call, s->type->name, old_state, own_ids, s->response);
 	for (size_t i = 0; i < LISTED_SET_MEMBERS; i++) {

@@ -3,6 +3,7 @@
 
 #include <openssl/sha.h>
 
+#include "contact_blob.h"
 #include "email_text.h"
 #include "json.h"
 #include "reading_private.h"
@@ -89,6 +90,17 @@ static enum blob_result read_part_blob(struct jmap_call *c, const struct email_p
 	return result;
 }
 
+static enum blob_result read_card_blob(struct jmap_call *c, struct bytes id, struct blob_slice *s)
+{
+	struct buffer content = { 0 };
+	const enum blob_result result = contact_blob_read(c, id, &content, s->work);
+
+	buffer_add(s->to, bytes_sub(buffer_bytes(&content), s->range.off, s->range.len));
+	s->size = content.n;
+	buffer_fini(&content);
+	return result;
+}
+
 enum blob_result blob_read_slice(struct jmap_call *c, struct bytes id, struct blob_slice *s)
 {
 	const size_t before = s->to->n;
@@ -104,6 +116,8 @@ enum blob_result blob_read_slice(struct jmap_call *c, struct bytes id, struct bl
 		result = upload_read(c, id, s);
 	else if (id.p[0] == BLOB_OF_SCRIPT)
 		result = read_script_blob(c, bytes_from(id, 1), s);
+	else if (id.p[0] == BLOB_OF_CARD)
+		result = read_card_blob(c, bytes_from(id, 1), s);
 	else if (email_part_id_read(id, &part))
 		result = read_part_blob(c, &part, s);
 	*s->work += s->to->n - before;

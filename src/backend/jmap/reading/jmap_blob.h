@@ -1,4 +1,4 @@
-/* jmap_blob.h - the blobs of an account: messages, their parts, uploads and Sieve scripts. */
+/* jmap_blob.h - the blobs of an account: messages, their parts, uploads, Sieve scripts and cards. */
 #ifndef ROOST_BACKEND_JMAP_READING_BLOB_H
 #define ROOST_BACKEND_JMAP_READING_BLOB_H
 
@@ -8,6 +8,7 @@
 
 /* The first letter of a blob's id. */
 #define BLOB_OF_EMAIL 'B' /* followed by the email's id */
+#define BLOB_OF_CARD JMAP_BLOB_OF_CARD
 #define BLOB_OF_UPLOAD 'U'
 #define BLOB_OF_SCRIPT 'V' /* followed by the SHA-256 of a stored script's text, in hexadecimal digits */
 

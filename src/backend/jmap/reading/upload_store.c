@@ -6,6 +6,7 @@
 
 #include "arena_grow.h"
 #include "clock.h"
+#include "collection_rights.h"
 #include "hidden_mailbox.h"
 #include "new_message.h"
 #include "reading_private.h"
@@ -174,7 +175,7 @@ static bool remove_surplus_uploads(struct jmap_call *c, mailbox_id_t mailbox, ui
 
 /* ---- storing ---- */
 
-/* An upload is of use only to a user who can add mail to the account. */
+/* An upload is of use only to a user who can add mail or cards to the account. */
 static bool may_upload(struct jmap_call *c)
 {
 	struct store_view *v = jmap_view(c);
@@ -189,7 +190,9 @@ static bool may_upload(struct jmap_call *c)
 	store_view_names(v, c->root, &it);
 	while (!may && view_names_next(&it, &name, &id))
 		may = names_is_in_tree(name, c->root) && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK &&
-		      (c->is_owner || mail_may(&c->task.user, MAY_INSERT, name, m.acl));
+		      (c->is_owner || mail_may(&c->task.user, MAY_INSERT, name, m.acl) ||
+		       (mailbox_type_of(m.acl) == MAILBOX_ADDRESSBOOK &&
+		        (collection_rights(&c->task.user.names, name, m.acl) & ACL_INSERT) != 0));
 	view_names_end(&it);
 	store_view_close(&v);
 	return may || jmap_fail(c, "accountReadOnly", "the user may not add mail to any mailbox of this account");

@@ -1,8 +1,9 @@
-/* jmap_method.c - RFC 8620, 8621, 9425 (quota), 9661 (sieve), 9404 (blob), 9007 (mdn) and 9670 (principals). */
+/* jmap_method.c - RFC 8620, 8621, 9425 (quota), 9661 (sieve), 9404 (blob), 9007 (mdn), 9670 (principals) and 9610
+ * (contacts). */
 #include "jmap_method.h"
 
 #define CAPABILITY_NAMES \
-	"core mail mail:share submission vacationresponse quota sieve blob mdn principals principals:owner websocket webpush-vapid"
+	"core mail mail:share submission vacationresponse quota sieve blob mdn principals principals:owner contacts websocket webpush-vapid"
 
 static const struct jmap_method known_methods[] = {
 	{ "Core/echo", JMAP_URN "core", false, true },
@@ -60,6 +61,15 @@ static const struct jmap_method known_methods[] = {
 	{ "ShareNotification/query", JMAP_URN "principals", false, false },
 	{ "ShareNotification/queryChanges", JMAP_URN "principals", false, false },
 	{ "ShareNotification/set", JMAP_URN "principals", true, false },
+	{ "AddressBook/get", JMAP_URN "contacts", false, false },
+	{ "AddressBook/changes", JMAP_URN "contacts", false, false },
+	{ "AddressBook/set", JMAP_URN "contacts", true, false },
+	{ "ContactCard/get", JMAP_URN "contacts", false, false },
+	{ "ContactCard/changes", JMAP_URN "contacts", false, false },
+	{ "ContactCard/query", JMAP_URN "contacts", false, false },
+	{ "ContactCard/queryChanges", JMAP_URN "contacts", false, false },
+	{ "ContactCard/set", JMAP_URN "contacts", true, false },
+	{ "ContactCard/copy", JMAP_URN "contacts", true, false },
 };
 
 const struct jmap_method *jmap_method_find(struct bytes name)

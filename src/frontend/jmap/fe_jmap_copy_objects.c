@@ -1,4 +1,4 @@
-/* fe_jmap_copy_email.c - Email/copy (RFC 8620 section 5.4, RFC 8621 section 4.7). */
+/* fe_jmap_copy_objects.c - Email/copy and ContactCard/copy (RFC 8620 section 5.4, RFC 8621 section 4.7). */
 #include <string.h>
 
 #include "fe_jmap_copy_private.h"
@@ -70,7 +70,7 @@ static void take_import_result(struct account_copy *x, const json_t *result)
 	finish_copy_item(x, x->done, json_incref(created));
 }
 
-static void copied_email_stored(void *arg, struct fe_jmap_reply *reply)
+static void copied_object_stored(void *arg, struct fe_jmap_reply *reply)
 {
 	struct account_copy *x = arg;
 	const char *error;
@@ -92,16 +92,16 @@ static void copied_email_stored(void *arg, struct fe_jmap_reply *reply)
 	json_decref(result);
 }
 
-/* EMAILS is given. ifInState applies until the first email has been created. A refused one can change the state, if it
+/* OBJECTS is given. ifInState applies until the first one has been created. A refused one can change the state, if it
  * was stored and taken back. */
-static void import_copied_emails(struct account_copy *x, json_t *emails)
+static void import_copied_objects(struct account_copy *x, json_t *objects)
 {
 	json_t *state = json_object_size(x->done) == 0 ? copy_argument(x, "ifInState") : NULL;
 
-	send_for_copy(x, x->invocation->account->id, JMAP_IMPORT,
-	              json_pack("{s:o, s:O?}", "emails", emails, "ifInState",
+	send_for_copy(x, x->invocation->account->id, x->kind->import,
+	              json_pack("{s:o, s:O?}", x->kind->import_list, objects, "ifInState",
 	                        state != NULL && x->new_state != NULL ? x->new_state : state),
-	              true, copied_email_stored);
+	              true, copied_object_stored);
 }
 
 static void store_copied_email(struct account_copy *x)
@@ -109,7 +109,7 @@ static void store_copied_email(struct account_copy *x)
 	json_t *email = json_copy(original_of_item(x)), *given = json_object_iter_value(x->item);
 
 	json_object_update(email, given);
-	import_copied_emails(x, json_pack("{s:o}", "copy", email));
+	import_copied_objects(x, json_pack("{s:o}", "copy", email));
 }
 
 static void originals_destroyed(void *arg, struct fe_jmap_reply *reply)
@@ -122,12 +122,12 @@ static void originals_destroyed(void *arg, struct fe_jmap_reply *reply)
 	end_account_copy(x);
 }
 
-static void finish_email_copy(struct account_copy *x)
+static void finish_object_copy(struct account_copy *x)
 {
 	json_t *response;
 
 	if (x->new_state == NULL) { /* an empty import checks and reports the state */
-		import_copied_emails(x, json_object());
+		import_copied_objects(x, json_object());
 		return;
 	}
 	response = copy_response(x);
@@ -135,7 +135,7 @@ static void finish_email_copy(struct account_copy *x)
 	json_object_set(response, "newState", x->new_state);
 	fe_jmap_respond(x->invocation, NULL, response);
 	if (json_is_true(copy_argument(x, "onSuccessDestroyOriginal")))
-		send_for_copy(x, x->from, "Email/set",
+		send_for_copy(x, x->from, x->kind->set,
 		              json_pack("{s:O, s:O?}", "destroy", x->copied_ids, "ifInState",
 		                        copy_argument(x, "destroyFromIfInState")),
 		              true, originals_destroyed);
@@ -147,7 +147,7 @@ static void originals_listed(void *arg, struct fe_jmap_reply *reply)
 {
 	struct account_copy *x = arg;
 	const char *error;
-	json_t *result = receive_for_copy(x, reply, &error), *state = copy_argument(x, "ifFromInState"), *email;
+	json_t *result = receive_for_copy(x, reply, &error), *state = copy_argument(x, "ifFromInState"), *object;
 	size_t i;
 
 	if (error != NULL) {
@@ -156,17 +156,16 @@ static void originals_listed(void *arg, struct fe_jmap_reply *reply)
 		fe_jmap_fail(x->invocation, "stateMismatch", "ifFromInState is not the state of that account");
 		end_account_copy(x);
 	} else {
-		json_array_foreach (json_object_get(result, "list"), i, email)
-			json_object_set(x->originals, json_string_value(json_object_get(email, "id")), email);
+		json_array_foreach (json_object_get(result, "list"), i, object)
+			json_object_set(x->originals, json_string_value(json_object_get(object, "id")), object);
 		copy_next_item(x);
 	}
 	json_decref(result);
 }
 
-void fe_jmap_copy_emails(struct fe_jmap_invocation *i)
+/* PROPERTIES, which is given, are those to get of the originals. */
+static void begin_object_copy(struct fe_jmap_invocation *i, const struct copy_kind *kind, json_t *properties)
 {
-	static const struct copy_kind kind = { "created", "notCreated", blob_of_email_item, store_copied_email,
-		                               finish_email_copy };
 	static const struct copy_parameter parameters[] = {
 		{ "fromAccountId", JSON_STRING, true },
 		{ "create", JSON_OBJECT, true },
@@ -176,13 +175,15 @@ void fe_jmap_copy_emails(struct fe_jmap_invocation *i)
 		{ "destroyFromIfInState", JSON_STRING, false },
 		{ NULL, JSON_NULL, false },
 	};
-	struct account_copy *x = begin_account_copy(i, &kind, parameters,
+	struct account_copy *x = begin_account_copy(i, kind, parameters,
 	                                            json_incref(json_object_get(i->arguments, "create")));
 	json_t *ids, *given;
 	const char *key;
 
-	if (x == NULL)
+	if (x == NULL) {
+		json_decref(properties);
 		return;
+	}
 	x->originals = json_object();
 	x->copied_ids = json_array();
 	ids = json_array();
@@ -190,7 +191,51 @@ void fe_jmap_copy_emails(struct fe_jmap_invocation *i)
 		if (jmap_is_id(jmap_bytes(id_of_original(x, given))))
 			json_array_append(ids, id_of_original(x, given));
 	}
-	send_for_copy(x, x->from, "Email/get",
-	              json_pack("{s:o, s:[s, s, s]}", "ids", ids, "properties", "blobId", "keywords", "receivedAt"),
-	              false, originals_listed);
+	send_for_copy(x, x->from, kind->get, json_pack("{s:o, s:o}", "ids", ids, "properties", properties), false,
+	              originals_listed);
+}
+
+void fe_jmap_copy_emails(struct fe_jmap_invocation *i)
+{
+	static const struct copy_kind kind = { "created",          "notCreated",       blob_of_email_item,
+		                               store_copied_email, finish_object_copy, "Email/get",
+		                               "Email/set",        JMAP_IMPORT,        "emails" };
+
+	begin_object_copy(i, &kind, json_pack("[s, s, s]", "blobId", "keywords", "receivedAt"));
+}
+
+/* ---- cards: the vCard is the data of a ContactCard/set, so nothing is lost in a conversion ---- */
+
+static json_t *blob_of_card_item(struct account_copy *x)
+{
+	json_t *original = original_of_item(x);
+
+	if (id_of_original(x, json_object_iter_value(x->item)) == NULL)
+		finish_copy_item(x, x->refused,
+		                 json_pack("{s:s, s:s, s:[s]}", "type", "invalidProperties", "description",
+		                           "a copy needs an id", "properties", "id"));
+	else if (original == NULL)
+		refuse_missing_copy_item(x);
+	else
+		json_object_set_new(original, "blobId",
+		                    json_sprintf("%c%s", JMAP_BLOB_OF_CARD,
+		                                 json_string_value(json_object_get(original, "id"))));
+	return json_object_get(original, "blobId");
+}
+
+static void store_copied_card(struct account_copy *x)
+{
+	json_t *changes = json_copy(json_object_iter_value(x->item));
+
+	json_object_del(changes, "id");
+	import_copied_objects(x, json_pack("{s:o}", "copy", changes));
+}
+
+void fe_jmap_copy_cards(struct fe_jmap_invocation *i)
+{
+	static const struct copy_kind kind = { "created",         "notCreated",       blob_of_card_item,
+		                               store_copied_card, finish_object_copy, "ContactCard/get",
+		                               "ContactCard/set", "ContactCard/set",  "create" };
+
+	begin_object_copy(i, &kind, json_pack("[s]", "id"));
 }

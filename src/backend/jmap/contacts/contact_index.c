@@ -1,0 +1,197 @@
+/* contact_index.c - the address books of an account and the ids of their cards, without reading any card. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "contacts_private.h"
+
+/* A type in the ledger whose only object has the stamp for which the cards were last recorded. */
+#define CONTACTS_STAMP_TYPE "ContactCard.stamp"
+
+struct contacts *contacts_refresh(struct jmap_call *c)
+{
+	struct buffer tokens = { 0 };
+	struct collection *books;
+	struct mail_error e;
+	struct contacts *all;
+	size_t count, kept = 0;
+	uint64_t stamp;
+
+	if (!collection_list(&c->task, c->root, MAILBOX_ADDRESSBOOK, &books, &count, &e)) {
+		(void)jmap_fail_with(c, &e);
+		return NULL;
+	}
+	for (size_t i = 0; i < count; i++) {
+		if (!access_grants(MAY_LIST_AND_READ, books[i].rights))
+			continue;
+		buffer_add_bytes32(&tokens, books[i].id);
+		buffer_add_bytes32(&tokens, books[i].sync_token);
+		books[kept++] = books[i];
+	}
+	stamp = entry_hash(buffer_bytes(&tokens));
+	buffer_fini(&tokens);
+	if (c->contacts == NULL)
+		c->contacts = arena_zalloc(&c->task.arena, sizeof(*c->contacts));
+	all = c->contacts;
+	if (all->stamp != stamp)
+		all->cards = NULL;
+	all->books = books;
+	all->book_count = kept;
+	all->stamp = stamp;
+	return all;
+}
+
+struct contacts *contacts_of(struct jmap_call *c)
+{
+	return c->contacts != NULL ? c->contacts : contacts_refresh(c);
+}
+
+const struct collection *contacts_book(struct jmap_call *c, struct bytes id)
+{
+	const struct contacts *all = contacts_of(c);
+
+	id = jmap_resolve_id(c, id);
+	for (size_t i = 0; all != NULL && i < all->book_count; i++) {
+		if (bytes_equal(all->books[i].id, id))
+			return &all->books[i];
+	}
+	return NULL;
+}
+
+/* ---- cards ---- */
+
+void contact_id_of(struct bytes uid, char id_r[CONTACT_ID_LENGTH + 1])
+{
+	uint64_t hash = entry_hash(uid);
+
+	id_r[0] = 'K';
+	for (size_t i = CONTACT_ID_LENGTH - 1; i > 0; i--, hash >>= 4)
+		id_r[i] = "0123456789abcdef"[hash & 15];
+	id_r[CONTACT_ID_LENGTH] = '\0';
+}
+
+static struct bytes uid_of_place(const struct contact *x, struct arena *a)
+{
+	return bytes_of(arena_printf(a, "%016llx-%016llx", (unsigned long long)entry_hash(x->book->id),
+	                             (unsigned long long)entry_hash(x->resource->name)));
+}
+
+static int compare_contact_ids(const void *left, const void *right)
+{
+	return memcmp(((const struct contact *)left)->id, ((const struct contact *)right)->id, CONTACT_ID_LENGTH);
+}
+
+static int compare_contacts(const void *left, const void *right)
+{
+	const struct contact *a = left, *b = right;
+	const int order = compare_contact_ids(a, b);
+
+	if (order != 0)
+		return order;
+	if (a->book->mailbox.uidvalidity != b->book->mailbox.uidvalidity)
+		return a->book->mailbox.uidvalidity < b->book->mailbox.uidvalidity ? -1 : 1;
+	return a->book != b->book ? bytes_compare(a->book->id, b->book->id)
+	                          : bytes_compare(a->resource->name, b->resource->name);
+}
+
+/* CardDAV allows one UID in several address books. Each id changes until it is unique. */
+static void separate_duplicate_contacts(struct contact *cards, size_t count, struct arena *a)
+{
+	for (unsigned round = 0, changed = 1; changed > 0 && round < 8; round++) {
+		qsort(cards, count, sizeof(*cards), compare_contacts);
+		changed = 0;
+		for (size_t i = count; i-- > 1;) {
+			if (compare_contact_ids(&cards[i], &cards[i - 1]) != 0)
+				continue;
+			cards[i].is_duplicate = cards[i - 1].is_duplicate = true;
+			contact_id_of(bytes_of(arena_printf(a, "%u\n%.*s", round,
+			                                    BYTES_FMT(uid_of_place(&cards[i], a)))),
+			              cards[i].id);
+			changed++;
+		}
+	}
+}
+
+struct contacts *contacts_with_cards(struct jmap_call *c)
+{
+	struct contacts *all = contacts_of(c);
+	struct arena *a = &c->task.arena;
+	struct resource_list *lists;
+	struct mail_error e;
+	size_t count = 0;
+
+	if (all == NULL || all->cards != NULL)
+		return all;
+	lists = arena_array(a, all->book_count + 1, sizeof(*lists));
+	for (size_t i = 0; i < all->book_count; i++) {
+		if (!collection_resources(&c->task, &all->books[i], NULL, &lists[i], &e) && e.code != MAIL_NO_MAILBOX) {
+			(void)jmap_fail_with(c, &e);
+			return NULL;
+		}
+		count += lists[i].count;
+	}
+	all->cards = arena_array(a, count + 1, sizeof(*all->cards));
+	all->card_count = 0;
+	for (size_t i = 0; i < all->book_count; i++) {
+		for (size_t k = 0; k < lists[i].count; k++) {
+			struct contact *x = &all->cards[all->card_count++];
+			const struct bytes uid = lists[i].at[k].facts.uid;
+
+			*x = (struct contact){ .book = &all->books[i], .resource = &lists[i].at[k] };
+			x->uid = uid.n > 0 ? vobject_unescape(uid, a) : uid_of_place(x, a);
+			contact_id_of(x->uid, x->id);
+		}
+	}
+	separate_duplicate_contacts(all->cards, count, a);
+	return all;
+}
+
+const struct contact *contacts_card(struct jmap_call *c, struct bytes id)
+{
+	const struct contacts *all = id.n == CONTACT_ID_LENGTH ? contacts_with_cards(c) : NULL;
+	struct contact key;
+
+	if (all == NULL)
+		return NULL;
+	memcpy(key.id, id.p, id.n);
+	return bsearch(&key, all->cards, all->card_count, sizeof(key), compare_contact_ids);
+}
+
+/* ---- states ---- */
+
+bool contacts_track(struct jmap_call *c)
+{
+	const struct contacts *all = contacts_refresh(c);
+	struct ledger *l = jmap_ledger(c);
+	struct ledger_item stamp = { .id = BYTES_LIT("all") }, *items;
+	struct arena a = { 0 };
+	struct mail_error e;
+	bool ok;
+
+	if (all == NULL || l == NULL)
+		return false;
+	stamp.hash = all->stamp;
+	if (ledger_has_tracked(l, CONTACTS_STAMP_TYPE, &stamp))
+		return true;
+	if (contacts_with_cards(c) == NULL)
+		return false;
+	items = arena_array(&a, all->card_count + 1, sizeof(*items));
+	for (size_t i = 0; i < all->card_count; i++) {
+		const struct contact *x = &all->cards[i];
+
+		items[i].id = bytes_make(x->id, CONTACT_ID_LENGTH);
+		items[i].hash = entry_hash(bytes_of(x->resource->etag)) ^ entry_hash(x->book->id);
+	}
+	ok = (ledger_track(l, "ContactCard", items, all->card_count, &e) &&
+	      ledger_track(l, CONTACTS_STAMP_TYPE, &stamp, 1, &e)) ||
+	     jmap_fail_with(c, &e);
+	arena_fini(&a);
+	return ok;
+}
+
+bool contacts_are_unused(struct jmap_call *c, const struct jmap_type *type)
+{
+	const struct ledger *l = jmap_ledger(c);
+	const struct contacts *all = l != NULL && !ledger_has_tracked(l, type->name, NULL) ? contacts_refresh(c) : NULL;
+
+	return all != NULL && all->book_count == 0;
+}

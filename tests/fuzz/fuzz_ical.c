@@ -98,8 +98,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct fault why;
 	struct vcomponent *calendar = vobject_parse(r.floating_zone, &r.arena, &why);
 
-	if (calendar != NULL)
+	if (calendar != NULL) {
 		check_object(&r, calendar);
+		ical_add_personal_data(calendar, r.floating_zone, &r.arena);
+		ical_add_missing_zones(calendar, &r.arena);
+	}
 	ical_split(r.floating_zone, check_resource, NULL, &why);
 	arena_fini(&r.arena);
 	return 0;

@@ -1,6 +1,7 @@
 /* fuzz_ical.c - the input is an iCalendar file, which is also the zone of floating times. */
 #include "dav_xml.h"
 #include "fuzz.h"
+#include "ical_cyrus.h"
 #include "ical_series.h"
 
 #define RANGE " start='20260301T000000Z' end='20260401T000000Z'/>"

@@ -7,6 +7,7 @@ fuzz_targets = {
   'dav_request': ['base', 'dav'],
   'entry': ['base', 'mime', 'imap', 'kv', 'store'],
   'etcd_answer': ['base', 'mupdate', 'net', 'auth', 'kv', 'admin', 'etcd', 'peer', 'directory'],
+  'imip': ['base', 'mime', 'dav'],
   'http_head': ['base', 'http'],
   'http_request': ['base', 'http'],
   'ical': ['base', 'dav'],

@@ -1,4 +1,4 @@
-/* server_addresses.c - two maps: the master of each server, and the address of each member that is up. */
+/* server_addresses.c - the master of each server, and the address of each member that is up. */
 #include "server_addresses.h"
 
 #include <pthread.h>
@@ -10,6 +10,7 @@
 
 struct server_addresses {
 	pthread_mutex_t lock; /* guards the maps */
+	struct map servers;   /* server in lower case -> its name, owned */
 	struct map masters;   /* server in lower case -> member's name, owned */
 	struct map members;   /* member's name -> its IMAP address, owned */
 };
@@ -40,6 +41,7 @@ void server_addresses_free(struct server_addresses **ap)
 	if (a == NULL)
 		return;
 	*ap = NULL;
+	free_values(&a->servers);
 	free_values(&a->masters);
 	free_values(&a->members);
 	(void)pthread_mutex_destroy(&a->lock);
@@ -61,6 +63,7 @@ static void set(struct server_addresses *a, struct map *m, struct bytes key, str
 
 void server_addresses_note_master(struct server_addresses *a, struct bytes server, struct bytes master)
 {
+	set(a, &a->servers, server, server);
 	set(a, &a->masters, server, master);
 }
 
@@ -94,6 +97,16 @@ bool server_addresses_find(struct server_addresses *a, const char *server, char 
 		(void)snprintf(address_r, SERVICE_ADDRESS_MAX + 1, "%s", address);
 	(void)pthread_mutex_unlock(&a->lock);
 	return address != NULL;
+}
+
+bool server_addresses_is_known(struct server_addresses *a, const char *server)
+{
+	bool is_known;
+
+	(void)pthread_mutex_lock(&a->lock);
+	is_known = value_of(&a->servers, server) != NULL;
+	(void)pthread_mutex_unlock(&a->lock);
+	return is_known;
 }
 
 const char *const *server_addresses_list(struct server_addresses *a, struct arena *arena)

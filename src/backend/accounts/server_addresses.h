@@ -17,6 +17,8 @@ void server_addresses_note_member(struct server_addresses *a, const struct node_
 
 /* False: SERVER has no master that is connected. */
 bool server_addresses_find(struct server_addresses *a, const char *server, char address_r[SERVICE_ADDRESS_MAX + 1]);
+/* Whether SERVER runs Roost, even if it has no master now. */
+bool server_addresses_is_known(struct server_addresses *a, const char *server);
 /* The servers that have a master, in lower case, in ARENA. The list ends with NULL. */
 const char *const *server_addresses_list(struct server_addresses *a, struct arena *arena);
 

@@ -1,6 +1,7 @@
 /* dav_dispatch.c - finds the collection and the handler of a request. */
 #include <string.h>
 
+#include "calendar_jobs.h"
 #include "dav_handlers.h"
 #include "scheduling.h"
 #include "dav_manage.h"
@@ -109,5 +110,6 @@ const struct jmap_handler dav_calls[] = {
 	{ DAV_FEED_CALL, dav_serve_feed, NULL, true },
 	{ DAV_FREE_BUSY_CALL, schedule_free_busy_call, NULL, false },
 	{ DAV_MANAGE_CALL, dav_manage, NULL, true },
+	{ DAV_SCHEDULE_CALL, calendar_jobs_receive_call, NULL, true },
 	{ NULL, NULL, NULL, false },
 };

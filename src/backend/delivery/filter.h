@@ -50,6 +50,7 @@ struct filter {
 	struct bytes keeps_in;            /* the internal name of the mailbox that `keep` means */
 	struct bytes target; /* the address to which the envelope's recipient has led; empty at an IMAP event */
 	enum quota_check quota;
+	bool may_be_invitation;   /* is_wanted has to be set */
 	struct sieve_input input; /* message, envelope and time */
 
 	struct absent_mailbox *absent;
@@ -63,6 +64,7 @@ struct filter {
 	struct bytes *suppressed; /* addresses that have had this message already */
 	size_t suppressed_count;
 	struct append_decision decision;
+	bool is_wanted;                       /* the user gets the message, and not as spam */
 	struct bytes marked;                  /* the mailbox of the decision's target */
 	struct bytes header;                  /* with which the message is journaled; empty: its own */
 	struct bytes rejection;               /* the reason */
@@ -101,6 +103,8 @@ enum filter_outcome filter_run(struct filter *f, bool may_block);
 bool filter_leave_out(struct filter *f, size_t script);
 /* The name of the global script that the shared FOLDER runs, lent by V. False: it has none. */
 bool filter_folder_script(struct backend *b, struct store_view *v, mailbox_id_t folder, struct bytes *name_r);
+/* Whether the mailbox INTERNAL of the user of NAMES is for spam or trash. */
+bool filter_is_for_spam(const struct names *names, struct store_view *v, struct bytes internal);
 /* The key, in A, of the memory that MESSAGE, as it goes out, was redirected to RECIPIENT. */
 struct bytes filter_redirect_key(struct arena *a, struct bytes recipient, struct bytes message);
 /* The next one whose state has to be changed before another run; NULL: none. */

@@ -320,6 +320,7 @@ bool filter_plan(struct filter *f)
 		ok = false;
 		f->failed_script = action.kind == SIEVE_KEEP ? SCRIPT_UNKNOWN : action.script;
 	}
+	f->is_wanted = ok && f->may_be_invitation && filter_stores_as_wanted(f);
 	if (p.job_count > 0)
 		plan_outbox(&p);
 	if (!f->decision.is_rejected)

@@ -25,6 +25,8 @@ bool filter_may_exist(struct filter *f, struct bytes internal);
 /* For struct sieve_host. */
 bool filter_forbids_sender(void *filter, struct bytes address);
 bool filter_wants_rules(void *filter, const struct sieve_action *actions, size_t count);
+/* Whether the actions of the last run store the message for the user, and not as spam or trash. */
+bool filter_stores_as_wanted(struct filter *f);
 /* False: searches by id or special use were cut short, so the run does not count. */
 bool filter_may_search(const struct filter *f);
 

@@ -15,15 +15,15 @@ static bool has_name_for_spam(struct bytes name)
 	return words_have(BYTES_LIT("Junk Spam Trash"), bytes_from(name, start));
 }
 
-static bool is_for_spam(struct filter *f, struct bytes internal)
+bool filter_is_for_spam(const struct names *names, struct store_view *v, struct bytes internal)
 {
 	struct special_uses all = { 0 };
 	unsigned uses;
 
-	if (bytes_equal(internal, f->decision.inbox))
+	if (names_is_inbox(names, internal, names->user))
 		return false;
-	mail_special_uses(&f->as.names, f->view, &all);
-	uses = special_use_of(&all, &f->as.names, internal);
+	mail_special_uses(names, v, &all);
+	uses = special_use_of(&all, names, internal);
 	special_uses_fini(&all);
 	return (uses & (SPECIAL_USE_JUNK | SPECIAL_USE_TRASH)) != 0 || has_name_for_spam(internal);
 }
@@ -41,7 +41,8 @@ static enum verdict judge_action(struct filter *f, const struct sieve_action *ac
 	if (action->kind != SIEVE_KEEP &&
 	    (action->kind != SIEVE_FILE || action->text.n > 0 || !filter_find_existing(f, &action->mailbox, &m)))
 		return VERDICT_NONE;
-	if (words_have(action->flags, BYTES_LIT("$Junk")) || is_for_spam(f, m.name))
+	if (words_have(action->flags, BYTES_LIT("$Junk")) ||
+	    (!bytes_equal(m.name, f->decision.inbox) && filter_is_for_spam(&f->as.names, f->view, m.name)))
 		return VERDICT_SPAM;
 	return action->kind == SIEVE_KEEP || action->script == SCRIPT_OWN ||
 	                       (action->script == SCRIPT_AFTER && names_same_owner(m.name, f->decision.inbox))
@@ -61,4 +62,19 @@ bool filter_wants_rules(void *filter, const struct sieve_action *actions, size_t
 		is_wanted |= verdict == VERDICT_WANTED;
 	}
 	return is_wanted;
+}
+
+bool filter_stores_as_wanted(struct filter *f)
+{
+	bool is_stored = false;
+
+	for (size_t i = 0; i < f->result.action_count; i++) {
+		const struct sieve_action *a = &f->result.actions[i];
+		const enum verdict verdict = judge_action(f, a);
+
+		if (verdict == VERDICT_SPAM || a->kind == SIEVE_REJECT)
+			return false;
+		is_stored |= verdict == VERDICT_WANTED && a->kind != SIEVE_REDIRECT;
+	}
+	return is_stored;
 }

@@ -494,6 +494,8 @@ static void journal_group(struct filtering *x, struct bytes header)
 		if (t->filter != NULL && x->recipients[i].folder.n == 0)
 			t->sent->mailbox = t->filter->marked;
 		t->sent->decision = t->state == TO_DECIDED ? &t->filter->decision : NULL;
+		if (t->state == TO_DECIDED && !t->filter->is_wanted)
+			t->sent->extra = NULL;
 		t->sent->keywords = &failed;
 		t->sent->keyword_count = t->state == TO_FAILED;
 	}
@@ -555,6 +557,7 @@ void filtered_delivery_submit(struct client *c, struct submission *sub, struct b
 			.keeps_in = recipients[i].folder.n > 0 ? recipients[i].folder : in->targets[i].mailbox,
 			.target = recipients[i].address,
 			.quota = in->targets[i].quota,
+			.may_be_invitation = in->targets[i].extra != NULL,
 			.input = { .message = in->body,
 			           .sender = sender,
 			           .recipient = recipients[i].alias.n > 0 ? recipients[i].alias : recipients[i].address,

@@ -182,7 +182,7 @@ static void examine_folders_later(struct script_watch *w, struct store_view *v, 
 /* WHAT has changed; 0: it is not known. */
 static void examine_for_scripts(struct script_watch *w, struct store_view *v, mailbox_id_t id, uint32_t what)
 {
-	struct mailbox m;
+	struct mailbox m, home;
 	struct fault why;
 	const bool exists = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK;
 	const bool is_served = exists && !names_is_moving(m.name) && !names_is_deleted(m.name, NULL, NULL);
@@ -190,6 +190,9 @@ static void examine_for_scripts(struct script_watch *w, struct store_view *v, ma
 
 	if (exists && mailbox_type_of(m.acl) == MAILBOX_JMAP_SUBMISSIONS)
 		outbox_examine_submissions(w->backend->outbox, id);
+	if (is_served && m.deleted > 0 && mailbox_type_of(m.acl) == MAILBOX_CALENDAR &&
+	    store_view_mailbox(v, names_above(m.name), &home, &why) == STORE_OK)
+		outbox_examine_calendars(w->backend->outbox, home.id);
 	if (is_served && store_view_has_events(v, id))
 		event_queue_add(w->backend->event_queue, id, m.name);
 	if (what == STORE_CHANGE_EVENTS)

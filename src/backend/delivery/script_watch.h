@@ -1,6 +1,6 @@
 /* script_watch.h - a master's thread that finds the scripts in use that cannot run, and the mailboxes whose IMAP
- * events or submissions wait. It reads all scripts when a term begins, or when the extensions or a global script
- * change. Otherwise it reads only the mailboxes that commits have changed. */
+ * events, submissions or scheduling jobs wait. It reads all scripts when a term begins, or when the extensions or a
+ * global script change. Otherwise it reads only the mailboxes that commits have changed. */
 #ifndef ROOST_BACKEND_SIEVE_SCRIPT_WATCH_H
 #define ROOST_BACKEND_SIEVE_SCRIPT_WATCH_H
 

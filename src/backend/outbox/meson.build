@@ -1,4 +1,5 @@
 layer_sources += files(
+  'mailbox_queue.c',
   'outbox.c',
   'outbox_calls.c',
   'outbox_file.c',
@@ -11,7 +12,6 @@ layer_sources += files(
   'outbox_turns.c',
   'outbox_work.c',
   'submission_notice.c',
-  'submission_queue.c',
   'submission_sender.c',
   'submission_store.c',
   'submission_work.c',

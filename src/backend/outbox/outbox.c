@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "calendar_jobs.h"
 #include "clock.h"
 #include "json.h"
 #include "metric.h"
@@ -50,6 +51,17 @@ void outbox_changed(struct outbox *o, size_t partition, const struct store_chang
 			return;
 		}
 	}
+}
+
+void outbox_examine_submissions(struct outbox *o, mailbox_id_t mailbox)
+{
+	mailbox_queue_add(o->queues[QUEUE_SUBMISSIONS], mailbox);
+}
+
+void outbox_examine_calendars(struct outbox *o, mailbox_id_t home)
+{
+	mailbox_queue_add(o->queues[QUEUE_CALENDAR_LOCAL], home);
+	mailbox_queue_add(o->queues[QUEUE_CALENDAR_MAIL], home);
 }
 
 struct store_view *outbox_view(struct outbox *o, size_t partition, struct mailbox *m_r)
@@ -112,7 +124,9 @@ struct outbox *outbox_new(struct backend *b, struct fault *why)
 	(void)pthread_condattr_destroy(&monotonic);
 	for (size_t i = 0; i < LANE_KINDS; i++)
 		lane_init(&o->lanes[i], o, (enum lane_kind)i);
-	o->submissions = submission_queue_new(o);
+	o->queues[QUEUE_SUBMISSIONS] = mailbox_queue_new(o, "submission", submission_work);
+	o->queues[QUEUE_CALENDAR_LOCAL] = mailbox_queue_new(o, "itip", calendar_jobs_deliver);
+	o->queues[QUEUE_CALENDAR_MAIL] = mailbox_queue_new(o, "imip", calendar_jobs_mail);
 	o->send_limit = send_limit_new();
 	if (!thread_start(&o->thread, "outbox", watch_outboxes, o, why))
 		outbox_free(&o);
@@ -137,7 +151,8 @@ void outbox_join(struct outbox *o)
 	if (o == NULL)
 		return;
 	(void)pthread_join(o->thread, NULL);
-	submission_queue_join(o->submissions);
+	for (size_t i = 0; i < QUEUE_KINDS; i++)
+		mailbox_queue_join(o->queues[i]);
 	for (size_t i = 0; i < LANE_KINDS; i++) {
 		for (size_t k = 0; k < o->lanes[i].worker_count; k++)
 			(void)pthread_join(o->lanes[i].workers[k].thread, NULL);
@@ -152,7 +167,9 @@ void outbox_free(struct outbox **o)
 		;
 	for (size_t i = 0; i < LANE_KINDS; i++)
 		lane_fini(&(*o)->lanes[i]);
-	submission_queue_free(&(*o)->submissions);
+	for (size_t i = 0; i < QUEUE_KINDS; i++)
+		mailbox_queue_free(&(*o)->queues[i]);
+	map_fini(&(*o)->silent_masters);
 	send_limit_free(&(*o)->send_limit);
 	(void)pthread_cond_destroy(&(*o)->woken);
 	(void)pthread_mutex_destroy(&(*o)->lock);
@@ -165,9 +182,18 @@ struct send_limit *outbox_send_limit(struct outbox *o)
 	return o->send_limit;
 }
 
+static struct outbox_backlog backlog_of_queues(const struct outbox *o)
+{
+	struct outbox_backlog sum = { 0 };
+
+	for (size_t i = 0; i < QUEUE_KINDS; i++)
+		mailbox_queue_add_backlog(o->queues[i], &sum);
+	return sum;
+}
+
 static uint64_t waiting_jobs(const struct outbox *o)
 {
-	uint64_t jobs = submission_queue_backlog(o->submissions).jobs;
+	uint64_t jobs = backlog_of_queues(o).jobs;
 
 	for (size_t i = 0; i < PARTITIONS_MAX; i++)
 		jobs += o->counts[i].jobs;
@@ -177,7 +203,7 @@ static uint64_t waiting_jobs(const struct outbox *o)
 static uint64_t oldest_job_s(const struct outbox *o)
 {
 	const int64_t now = clock_wall_s();
-	const int64_t submitted = submission_queue_backlog(o->submissions).oldest;
+	const int64_t submitted = backlog_of_queues(o).oldest;
 	int64_t oldest = submitted != 0 && submitted < now ? submitted : now;
 
 	for (size_t i = 0; i < PARTITIONS_MAX; i++) {

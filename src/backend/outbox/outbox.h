@@ -22,6 +22,8 @@ void outbox_free(struct outbox **o);
 void outbox_changed(struct outbox *o, size_t partition, const struct store_changes *changes);
 /* MAILBOX, whose id is tagged, may have new or changed submissions (submission_store.h). */
 void outbox_examine_submissions(struct outbox *o, mailbox_id_t mailbox);
+/* The calendars in HOME may have jobs (calendar_jobs.h). */
+void outbox_examine_calendars(struct outbox *o, mailbox_id_t home);
 
 /* Lent for the life of O. */
 struct send_limit *outbox_send_limit(struct outbox *o);

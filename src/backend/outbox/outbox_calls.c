@@ -1,11 +1,15 @@
 /* outbox_calls.c - a thread of the outbox has a loop ask the writer, the directory or another server, and waits. */
+#include "clock.h"
 #include "imap_peer.h"
 #include "outbox_private.h"
 #include "role.h"
 #include "server_addresses.h"
 #include "user_jobs.h"
 
-#define XFILE_LOOK_MS 100
+#define PEER_CALL_LOOK_MS 100
+#define PEER_CALL_MAX_LITERAL 4096
+#define PEER_CALL_SLOW_MS 2000
+#define PEER_CALL_PAUSE_FACTOR 3 /* times the duration of a slow failure */
 #define NO_SPACE_PAUSE_MS 1000
 
 void call_on_loop(struct outbox *o, loop_fn *begin, struct loop_call *c)
@@ -111,90 +115,150 @@ bool outbox_name_is_stable(struct outbox *o, struct bytes mailbox, struct arena 
 	return !c.is_changing || fault_set(why, FAULT_TRANSIENT, "the user is being renamed or deleted");
 }
 
-struct xfile_call {
+struct peer_call {
 	struct loop_call call;
-	const char *server;
+	struct server_call *request;
 	char address[SERVICE_ADDRESS_MAX + 1];
-	const struct bytes *words;
-	size_t count;
+	uint64_t began_ms;
 	struct imap_peer *link;
 	struct timer *timer;
 	enum attempt result;
-	struct buffer *answer;
+	struct arena *arena;
 	struct fault *why;
 };
 
-static void end_xfile_call(struct xfile_call *c, enum attempt result, struct bytes text)
+static void end_peer_call(struct peer_call *c, enum attempt result, struct bytes text)
 {
 	c->result = result;
-	(void)fault_set(c->why, FAULT_TRANSIENT, "%s: %.*s", c->server, BYTES_FMT(text));
+	(void)fault_set(c->why, FAULT_TRANSIENT, "%s: %.*s", c->request->server, BYTES_FMT(text));
 	imap_peer_free(&c->link);
 	timer_free(&c->timer);
 	end_loop_call(c);
 }
 
-static void xfile_link_ready(void *arg)
+static void peer_call_ready(void *arg)
 {
-	struct xfile_call *c = arg;
+	struct peer_call *c = arg;
 
-	imap_peer_command(c->link, "XFILE", c->words, c->count);
+	imap_peer_command(c->link, c->request->command, c->request->words, c->request->count);
 }
 
-/* Whether a mailbox is gone, or has only moved, the directory tells the next attempt. An older server, which does not
- * know the command, may be upgraded by then. */
-static void xfile_link_answered(void *arg, bool is_ok, struct bytes code, struct bytes text)
+static void peer_call_untagged(void *arg, const struct imap_response *r)
 {
-	struct xfile_call *c = arg;
-	enum attempt result = is_ok ? ATTEMPT_DONE : ATTEMPT_LATER;
+	struct peer_call *c = arg;
+	struct buffer literal = imap_peer_detach_literal(c->link);
 
-	if (bytes_equal_str(code, "CANNOT") || bytes_equal_str(code, "TOOBIG"))
-		result = ATTEMPT_REFUSED;
-	else if (bytes_equal_str(code, "NONEXISTENT"))
-		result = ATTEMPT_NO_MAILBOX;
-	if (c->answer != NULL)
-		buffer_add(c->answer, text);
-	end_xfile_call(c, result, text);
+	(void)r;
+	if (literal.n > 0)
+		c->request->literal = arena_copy(c->arena, buffer_bytes(&literal));
+	buffer_fini(&literal);
 }
 
-static void xfile_link_lost(void *arg, const char *why)
+static void peer_call_answered(void *arg, bool is_ok, struct bytes code, struct bytes text)
 {
-	struct xfile_call *c = arg;
+	struct peer_call *c = arg;
+
+	c->request->is_ok = is_ok;
+	c->request->code = arena_copy(c->arena, code);
+	c->request->text = arena_copy(c->arena, text);
+	end_peer_call(c, ATTEMPT_DONE, text);
+}
+
+static void peer_call_lost(void *arg, const char *why)
+{
+	struct peer_call *c = arg;
 
 	c->link = NULL;
-	end_xfile_call(c, ATTEMPT_UNKNOWN, bytes_of(why));
+	end_peer_call(c, ATTEMPT_UNKNOWN, bytes_of(why));
 }
 
-static void look_at_xfile_call(void *arg)
+static void look_at_peer_call(void *arg)
 {
-	struct xfile_call *c = arg;
+	struct peer_call *c = arg;
 
 	if (c->call.outbox->is_broken_off)
-		end_xfile_call(c, ATTEMPT_UNKNOWN, BYTES_LIT("this member stops"));
+		end_peer_call(c, ATTEMPT_UNKNOWN, BYTES_LIT("this member stops"));
+	else if (c->request->timeout_ms > 0 && clock_mono_ms() - c->began_ms >= c->request->timeout_ms)
+		end_peer_call(c, ATTEMPT_UNKNOWN, BYTES_LIT("it did not answer in time"));
 }
 
-static void begin_xfile_call(void *arg)
+static void begin_peer_call(void *arg)
 {
-	static const struct imap_peer_class xfile_class = { .ready = xfile_link_ready,
-		                                            .answered = xfile_link_answered,
-		                                            .lost = xfile_link_lost };
-	struct xfile_call *c = arg;
+	static const struct imap_peer_class peer_call_class = { .max_literal = PEER_CALL_MAX_LITERAL,
+		                                                .ready = peer_call_ready,
+		                                                .untagged = peer_call_untagged,
+		                                                .answered = peer_call_answered,
+		                                                .lost = peer_call_lost };
+	struct peer_call *c = arg;
 	const struct backend *b = c->call.outbox->backend;
 
-	c->link = imap_peer_new(&xfile_class, b->cfg, b->role->tls_client, c->address, c);
-	c->timer = timer_new(loop_current(), look_at_xfile_call, c);
-	timer_start(c->timer, XFILE_LOOK_MS, XFILE_LOOK_MS);
+	c->link = imap_peer_new(&peer_call_class, b->cfg, b->role->tls_client, c->address, c);
+	c->timer = timer_new(loop_current(), look_at_peer_call, c);
+	timer_start(c->timer, PEER_CALL_LOOK_MS, PEER_CALL_LOOK_MS);
+}
+
+static bool is_silent_master(struct outbox *o, const char *address)
+{
+	uint64_t until_ms;
+
+	(void)pthread_mutex_lock(&o->lock);
+	until_ms = (uintptr_t)map_get(&o->silent_masters, bytes_of(address));
+	(void)pthread_mutex_unlock(&o->lock);
+	return clock_mono_ms() < until_ms;
+}
+
+/* A master that hangs would otherwise occupy all workers. */
+static void note_silent_master(struct outbox *o, const struct peer_call *c)
+{
+	const uint64_t now = clock_mono_ms(), duration = now - c->began_ms;
+
+	if (duration < PEER_CALL_SLOW_MS)
+		return;
+	(void)pthread_mutex_lock(&o->lock);
+	(void)map_put(&o->silent_masters, bytes_of(c->address),
+	              (void *)(uintptr_t)(now + PEER_CALL_PAUSE_FACTOR * duration));
+	(void)pthread_mutex_unlock(&o->lock);
+}
+
+enum attempt outbox_call_server(struct outbox *o, struct server_call *call, struct arena *a, struct fault *why)
+{
+	struct peer_call c = {
+		.request = call, .began_ms = clock_mono_ms(), .result = ATTEMPT_LATER, .arena = a, .why = why
+	};
+
+	if (!server_addresses_find(o->backend->server_addresses, call->server, c.address))
+		(void)fault_set(why, FAULT_TRANSIENT, "%s has no master", call->server);
+	else if (call->timeout_ms > 0 && is_silent_master(o, c.address))
+		(void)fault_set(why, FAULT_TRANSIENT, "%s has not answered an earlier call", call->server);
+	else
+		call_on_loop(o, begin_peer_call, &c.call);
+	if (call->timeout_ms > 0 && c.result == ATTEMPT_UNKNOWN)
+		note_silent_master(o, &c);
+	return c.result;
+}
+
+/* The directory shows the next attempt whether a mailbox is gone or has only moved. An older server, which does not
+ * know the command, may be upgraded by then. */
+static enum attempt result_of_xfile(const struct server_call *call)
+{
+	if (bytes_equal_str(call->code, "CANNOT") || bytes_equal_str(call->code, "TOOBIG"))
+		return ATTEMPT_REFUSED;
+	if (bytes_equal_str(call->code, "NONEXISTENT"))
+		return ATTEMPT_NO_MAILBOX;
+	return call->is_ok ? ATTEMPT_DONE : ATTEMPT_LATER;
 }
 
 enum attempt outbox_xfile(struct outbox *o, const char *server, const struct bytes *words, size_t count,
                           struct buffer *answer, struct fault *why)
 {
-	struct xfile_call c = {
-		.server = server, .words = words, .count = count, .result = ATTEMPT_LATER, .answer = answer, .why = why
-	};
+	struct server_call call = { .server = server, .command = "XFILE", .words = words, .count = count };
+	struct arena a = { 0 };
+	enum attempt result = outbox_call_server(o, &call, &a, why);
 
-	if (server_addresses_find(o->backend->server_addresses, server, c.address))
-		call_on_loop(o, begin_xfile_call, &c.call);
-	else
-		(void)fault_set(why, FAULT_TRANSIENT, "%s has no master", server);
-	return c.result;
+	if (result == ATTEMPT_DONE)
+		result = result_of_xfile(&call);
+	if (answer != NULL)
+		buffer_add(answer, call.text);
+	arena_fini(&a);
+	return result;
 }

@@ -5,6 +5,7 @@
 
 #include <semaphore.h>
 
+#include "mailbox_queue.h"
 #include "outbox.h"
 #include "outbox_job.h"
 #include "outbox_turns.h"
@@ -15,6 +16,9 @@
 
 /* Each has its own workers, so that an MTA that hangs holds up no filing. */
 enum lane_kind { LANE_MTA, LANE_FILE, LANE_LEARN, LANE_KINDS };
+
+/* For the jobs that are stored in users' own mailboxes. */
+enum queue_kind { QUEUE_SUBMISSIONS, QUEUE_CALENDAR_LOCAL, QUEUE_CALENDAR_MAIL, QUEUE_KINDS };
 
 /* What came of an attempt. All but the first come with a fault. */
 enum attempt {
@@ -68,7 +72,7 @@ struct outbox {
 	struct backend *backend;
 	pthread_t thread;
 	struct lane lanes[LANE_KINDS];
-	struct submission_queue *submissions;
+	struct mailbox_queue *queues[QUEUE_KINDS];
 	struct send_limit *send_limit;
 	atomic_bool is_stopping, is_broken_off;
 	atomic_uint busy;
@@ -85,7 +89,8 @@ struct outbox {
 	pthread_cond_t woken;
 	atomic_uint wakes;
 	struct fault last_deferral;
-	struct list arrivals; /* learner.c's; owned */
+	struct map silent_masters; /* by address: when to call it again, in monotonic ms */
+	struct list arrivals;      /* learner.c's; owned */
 	size_t arrival_bytes;
 	uint64_t archive_retry_ms; /* until then, the learner skips archived messages. Only its thread uses it */
 };
@@ -126,6 +131,20 @@ enum attempt outbox_locate(struct outbox *o, struct bytes mailbox, struct arena 
                            struct fault *why);
 /* False with WHY: the owner of MAILBOX is being renamed or deleted, or the directory cannot be asked. */
 bool outbox_name_is_stable(struct outbox *o, struct bytes mailbox, struct arena *a, struct fault *why);
+struct server_call {
+	const char *server, *command;
+	const struct bytes *words; /* the command's arguments */
+	size_t count;
+	/* Not 0: the call ends after that time, and such calls then leave this master alone for a while. */
+	uint64_t timeout_ms;
+
+	/* The answer, and the last literal of an untagged response. */
+	bool is_ok;
+	struct bytes code, text, literal;
+};
+/* Send a command to the master of another server. DONE: it has answered, and that is in A. LATER or UNKNOWN otherwise.
+ */
+enum attempt outbox_call_server(struct outbox *o, struct server_call *call, struct arena *a, struct fault *why);
 /* Send XFILE with COUNT words to SERVER's master. The text of its answer is appended to ANSWER, which may be NULL. */
 enum attempt outbox_xfile(struct outbox *o, const char *server, const struct bytes *words, size_t count,
                           struct buffer *answer, struct fault *why);

@@ -5,27 +5,14 @@
 #include "outbox_private.h"
 #include "submission_store.h"
 
-/* The jobs whose time of release has passed. */
-struct submission_backlog {
-	uint64_t jobs;
-	int64_t oldest; /* seconds since 1970; 0: there is none */
-};
+/* submission_work.c: try the job of the mailbox that is due first, and remove old records. */
+mailbox_work_fn submission_work;
 
-/* submission_queue.c. Joining follows outbox_stop(). */
-struct submission_queue *submission_queue_new(struct outbox *o);
-void submission_queue_join(struct submission_queue *q);
-void submission_queue_free(struct submission_queue **q);
-/* Of all mailboxes; empty at a replica. Any thread. */
-struct submission_backlog submission_queue_backlog(struct submission_queue *q);
-
-/* submission_work.c: try the job of MAILBOX that is due first, and remove old records. Returns when to call again, or 0
- * if nothing is left. */
-int64_t submission_work(struct outbox *o, mailbox_id_t mailbox, struct submission_backlog *backlog_r);
-
-/* submission_sender.c: whether USER, whose INBOX is ROOT, may send JOB with its MESSAGE now. DONE, LATER, or REFUSED if
- * it names a sender that is no longer theirs. It allocates in A, and may block. */
-enum attempt submission_check_sender(struct backend *b, struct bytes root, struct bytes user, const json_t *job,
-                                     struct bytes message, struct arena *a, struct fault *why);
+/* submission_sender.c: whether USER, whose INBOX is ROOT, may send MESSAGE with the envelope's SENDER now. FORMER was
+ * their main address when they submitted it, or is empty. DONE, LATER, or REFUSED if it names a sender that is no
+ * longer theirs. It allocates in A, and may block. */
+enum attempt submission_check_sender(struct backend *b, struct bytes root, struct bytes user, struct bytes sender,
+                                     struct bytes former, struct bytes message, struct arena *a, struct fault *why);
 
 /* submission_notice.c: append a delivery status notification (RFC 3464) about the unreported recipients of JOB. UNIQUE
  * is a token that MESSAGE does not contain. MESSAGE may be empty. */

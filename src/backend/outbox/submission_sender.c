@@ -77,13 +77,10 @@ static enum attempt check_sender_fields(const struct job_sender *s, struct bytes
 	return result;
 }
 
-enum attempt submission_check_sender(struct backend *b, struct bytes root, struct bytes user, const json_t *job,
-                                     struct bytes message, struct arena *a, struct fault *why)
+enum attempt submission_check_sender(struct backend *b, struct bytes root, struct bytes user, struct bytes sender,
+                                     struct bytes former, struct bytes message, struct arena *a, struct fault *why)
 {
-	const struct bytes sender = submission_sender(json_object_get(job, SUBMISSION_OBJECT));
-	struct job_sender s = {
-		.backend = b, .arena = a, .user = user, .former = bytes_of(registry_text(job, SUBMISSION_ADDRESS))
-	};
+	struct job_sender s = { .backend = b, .arena = a, .user = user, .former = former };
 	enum attempt result;
 
 	if (!find_enabled_sender(&s, root, why))

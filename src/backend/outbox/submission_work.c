@@ -18,7 +18,6 @@
 #include "submission_private.h"
 #include "trace.h"
 
-#define SUBMISSION_MAX_PAUSE_S 256
 #define SUBMISSION_RECHECK_S 3600
 /* A job that is found this long after its expiry, as after a long outage, is not tried any more. */
 #define SUBMISSION_STALE_S 3600
@@ -121,8 +120,9 @@ static enum attempt send_submission(struct submission_run *r, struct outgoing *m
 	if (!load_submitted_text(r))
 		return ATTEMPT_LATER;
 	mail->message = buffer_bytes(&r->text);
-	result = submission_check_sender(r->outbox->backend, r->root, r->user, r->value, mail->message, &r->arena,
-	                                 &r->why);
+	result = submission_check_sender(r->outbox->backend, r->root, r->user, submission_sender(r->object),
+	                                 bytes_of(registry_text(r->value, SUBMISSION_ADDRESS)), mail->message,
+	                                 &r->arena, &r->why);
 	r->has_lost_address = result == ATTEMPT_REFUSED;
 	return result == ATTEMPT_DONE ? outbox_send(r->outbox, mail, &r->arena, &r->why) : result;
 }
@@ -201,14 +201,6 @@ static void log_submission(struct submission_run *r, const struct bytes examples
 	}
 }
 
-/* The pause is a quarter of the job's age. */
-static int64_t next_submission_attempt(const struct submission_run *r)
-{
-	const int64_t now = clock_wall_s(), pause = (now - r->job->message.internaldate) / 4;
-
-	return now + (pause < 1 ? 1 : pause > SUBMISSION_MAX_PAUSE_S ? SUBMISSION_MAX_PAUSE_S : pause);
-}
-
 /* False: the result is not journaled. */
 static bool attempt_submission(struct submission_run *r, const struct outbox_job *envelope)
 {
@@ -230,7 +222,7 @@ static bool attempt_submission(struct submission_run *r, const struct outbox_job
 	log_submission(r, examples);
 	registry_set_flag(r->value, SUBMISSION_CLAIMED, was_claimed || result == ATTEMPT_UNKNOWN);
 	if (examples[ATTEMPT_LATER].n > 0)
-		return store_submission(r, next_submission_attempt(r));
+		return store_submission(r, mailbox_queue_retry_time(r->job->message.internaldate));
 	(void)json_object_set_new(r->object, "undoStatus", json_string("final"));
 	return store_submission(r, r->job->time);
 }
@@ -373,7 +365,7 @@ static enum attempt load_submissions(struct submission_run *r, mailbox_id_t id)
 	return r->root.n > 0 && !move_gate_has_moved(b, r->root) ? ATTEMPT_DONE : ATTEMPT_LATER;
 }
 
-static int64_t work_on_submissions(struct submission_run *r, struct submission_backlog *backlog)
+static int64_t work_on_submissions(struct submission_run *r, struct outbox_backlog *backlog)
 {
 	const int64_t now = clock_wall_s();
 	const int64_t recheck = now + (r->all.records.count > SUBMISSION_MAX_RECORDS ? SUBMISSION_RECENT_S
@@ -396,7 +388,7 @@ static int64_t work_on_submissions(struct submission_run *r, struct submission_b
 	return advance_submission(r) ? now : clock_wall_s() + 1;
 }
 
-int64_t submission_work(struct outbox *o, mailbox_id_t mailbox, struct submission_backlog *backlog_r)
+int64_t submission_work(struct outbox *o, mailbox_id_t mailbox, struct outbox_backlog *backlog_r)
 {
 	struct submission_run r = { .outbox = o };
 	const enum attempt found = load_submissions(&r, mailbox);

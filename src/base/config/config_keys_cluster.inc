@@ -165,6 +165,8 @@
 	  "Seconds that the MTA or a learner may take for one message" },
 	{ "outbox_expire_s", "B", CONFIG_NUMBER, "432000", 1, 1u << 30, NULL,
 	  "Seconds after which a job of the outbox is given up" },
+	{ "dav_imip", "B", CONFIG_CHOICE, "invitations", 0, 0, "none updates invitations",
+	  "What received mail may do in calendars: nothing, only reply to and update known events, or also add new ones" },
 	{ "outbox_warn_s", "B", CONFIG_NUMBER, "900", 1, 1u << 30, NULL,
 	  "Seconds after which a waiting job is a problem in the status" },
 	{ "sieve_learn_spam", "B", CONFIG_STRING, NULL, 0, 0, NULL,

@@ -40,6 +40,18 @@ static struct resource job_as_resource(const struct message *m, struct bytes mar
 	};
 }
 
+/* A UID from which on M has all its messages with \Deleted. Jobs are usually among the newest messages. */
+static uint32_t start_of_jobs(struct store_view *v, const struct mailbox *m)
+{
+	for (uint64_t span = 16; span < m->uidnext; span *= 16) {
+		struct view_deleted found = { .uid = m->uidnext - (uint32_t)span };
+
+		if (store_view_deleted(v, m, span, &found, NULL) == STORE_OK && found.count >= m->deleted)
+			return m->uidnext - (uint32_t)span;
+	}
+	return 1;
+}
+
 bool collection_jobs(struct mail_task *t, const struct collection *c, size_t max, struct resource_list *list_r,
                      struct mail_error *e)
 {
@@ -53,7 +65,7 @@ bool collection_jobs(struct mail_task *t, const struct collection *c, size_t max
 	*list_r = (struct resource_list){ 0 };
 	if (v == NULL)
 		return false;
-	store_view_messages(v, mailbox.id, 1, &it);
+	store_view_messages(v, mailbox.id, start_of_jobs(v, &mailbox), &it);
 	for (uint32_t left = mailbox.deleted; left > 0 && list_r->count < max && view_messages_next(&it, &m);) {
 		if ((m.flags & IMAP_FLAG_DELETED) == 0)
 			continue;
@@ -100,6 +112,34 @@ bool collection_job_replaces(struct mail_task *t, const struct collection *c, ui
 	return true;
 }
 
+/* The copy keeps the age and the progress of JOB, so that nothing is sent twice or out of order. */
+static bool carry_job_over(struct mail_task *t, const struct collection *c, const struct resource *job,
+                           struct intent_place *place, struct mail_error *e)
+{
+	static const char *const names[] = { CALENDAR_JOB_LOCAL, CALENDAR_JOB_MAIL };
+	struct attribute_change *changes = arena_array(&t->arena, 3, sizeof(*changes));
+	struct place_message *copy = arena_alloc(&t->arena, sizeof(*copy));
+	struct mailbox mailbox;
+	struct store_view *v = collection_view(t, c, &mailbox, e);
+
+	if (v == NULL)
+		return false;
+	*copy = place->messages[0];
+	changes[0] = copy->attributes.at[0];
+	for (size_t i = 0; i < 2; i++) {
+		const struct bytes value = collection_value(v, mailbox.id, job->message.uid, CALENDAR_JOB_USER,
+		                                            bytes_of(names[i]));
+
+		if (value.n > 0)
+			changes[copy->attributes.count++] = collection_own_attribute(names[i],
+			                                                             arena_copy(&t->arena, value));
+	}
+	copy->attributes.at = changes;
+	copy->internaldate = job->message.internaldate;
+	place->messages = copy;
+	return collection_close_view(&v, e);
+}
+
 static bool move_job_to_outbox(struct mail_task *t, const struct collection *c, const struct resource *job,
                                struct mail_error *e)
 {
@@ -107,7 +147,7 @@ static bool move_job_to_outbox(struct mail_task *t, const struct collection *c, 
 	struct intent in;
 	const bool ok = collection_read(t, job, &text, e) &&
 	                collection_job_replaces(t, c, job->message.uid, buffer_bytes(&text), &in, e) &&
-	                collection_submit(t, &in, NULL, e);
+	                carry_job_over(t, c, job, &in.place, e) && collection_submit(t, &in, NULL, e);
 
 	buffer_fini(&text);
 	return ok || e->code == MAIL_EXPUNGED || e->code == MAIL_IN_USE; /* it has ended meanwhile */

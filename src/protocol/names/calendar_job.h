@@ -10,6 +10,9 @@
 #define CALENDAR_JOB_USER "-dav"
 #define CALENDAR_JOB_MARK "job"
 #define CALENDAR_JOB_IS_MAIL " mail"
+/* Further attributes of that user: the progress for local users, and for the recipients of mail. */
+#define CALENDAR_JOB_LOCAL "local"
+#define CALENDAR_JOB_MAIL "mail"
 
 /* The end of the name of the collection that holds the jobs without a calendar. */
 #define CALENDAR_OUTBOX_SUFFIX ".#calendars.Outbox"

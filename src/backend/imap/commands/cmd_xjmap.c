@@ -4,6 +4,7 @@
 
 #include "alloc.h"
 #include "answer.h"
+#include "calendar_jobs.h"
 #include "dav_manage_wire.h"
 #include "dispatch.h"
 #include "holds.h"
@@ -11,6 +12,7 @@
 #include "jmap_dispatch.h"
 #include "move_gate.h"
 #include "policy.h"
+#include "server_addresses.h"
 
 #define MAX_HEAD_ON_LOOP (16u << 10) /* a longer head takes too long to parse there */
 #define XJMAP_WATCH_MS 250
@@ -121,12 +123,29 @@ static bool is_frontend_session(const struct session *s)
 	return s->identity.is_proxy && auth_is_proxy(s->backend->cfg, bytes_of(s->identity.user));
 }
 
+static bool is_server_session(const struct session *s)
+{
+	const struct backend *b = s->backend;
+	const char *user = s->identity.user;
+
+	return strcmp(user, s->identity.authcid) == 0 &&
+	       (auth_is_daemon(b->cfg, bytes_of(user)) || server_addresses_is_known(b->server_addresses, user) ||
+	        bytes_equal_str(bytes_of(config_string(b->cfg, "mupdate_authname")), user));
+}
+
+/* Administrators and other servers have one method each. */
+static bool session_may_call(const struct session *s, const char *method)
+{
+	return is_frontend_session(s) || (s->identity.is_admin && strcmp(method, DAV_MANAGE_CALL) == 0) ||
+	       (strcmp(method, DAV_SCHEDULE_CALL) == 0 && is_server_session(s));
+}
+
 static enum cmd_step start_xjmap(struct session *s, struct xjmap *x)
 {
 	struct jmap_call *c = &x->call;
 	struct xjmap **in_command;
 
-	if (!is_frontend_session(s) && (x->head == NULL || strcmp(c->head.method, DAV_MANAGE_CALL) != 0)) {
+	if (!session_may_call(s, x->head != NULL ? c->head.method : "")) {
 		free_xjmap(x);
 		return answer_no(s->cmd, "NOPERM", "only frontends run JMAP methods");
 	}
@@ -168,7 +187,7 @@ enum cmd_step cmd_xjmap(struct session *s, struct command *cmd)
 	struct mail_error e;
 	struct xjmap *x;
 
-	if (!is_frontend_session(s) && !s->identity.is_admin)
+	if (!is_frontend_session(s) && !s->identity.is_admin && !is_server_session(s))
 		return answer_no(cmd, "NOPERM", "only frontends run JMAP methods");
 	if (data.n > s->backend->limits->max_message)
 		return answer_no(cmd, "TOOBIG", "the data is larger than maxmessagesize");

@@ -125,7 +125,8 @@ static void trace_added(struct turn_tracer *t, const struct intent_effect *e)
 
 	l.number[TRACE_UID] = e->uid;
 	describe_body(&l, e->body);
-	trace_add(&t->lines, &l);
+	if (has_traced_messages(t, l.text[TRACE_MBOX]))
+		trace_add(&t->lines, &l);
 }
 
 /* ---- messages that are there ---- */

@@ -188,7 +188,8 @@ static enum store_result run_expunge(struct store_turn *turn, struct intent *int
 
 	if (result != STORE_OK)
 		return result;
-	if (bytes_equal_str(m.name, OUTBOX_NAME) || hidden_is_mailbox(m.name, m.acl))
+	if (bytes_equal_str(m.name, OUTBOX_NAME) || hidden_is_mailbox(m.name, m.acl) ||
+	    (in->only_deleted && mailbox_type_of(m.acl) == MAILBOX_CALENDAR)) /* a finished job */
 		e.type = ENTRY_EXPUNGE;
 	out->mailbox = in->mailbox;
 	out->uidvalidity = m.uidvalidity;

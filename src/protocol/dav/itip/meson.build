@@ -9,5 +9,7 @@ layer_sources += files(
   'itip_organizer.c',
   'itip_reply.c',
   'itip_request.c',
+  'imip_read.c',
+  'imip_write.c',
   'schedule_job.c',
 )

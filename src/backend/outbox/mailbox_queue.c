@@ -1,24 +1,28 @@
-/* submission_queue.c - the mailboxes that have submissions, and when each needs a worker. Users take turns, one job at
- * a time. The queue is in memory: script_watch.h fills it when a term begins or a user arrives. */
+/* mailbox_queue.c - a mailbox is ready, is with a worker, or waits until it is due. */
+#include "mailbox_queue.h"
+
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "clock.h"
-#include "submission_private.h"
+#include "outbox_private.h"
 #include "thread.h"
 
-#define SUBMISSION_IDLE_MS 250
+#define MAILBOX_QUEUE_IDLE_MS 250
+#define MAILBOX_QUEUE_MAX_PAUSE_S 256
 
 struct sender_mailbox {
 	struct list in_ready;
 	mailbox_id_t id;
 	int64_t due;     /* seconds since 1970; 0: it is ready, or a worker has it */
 	bool is_changed; /* since a worker took it */
-	struct submission_backlog backlog;
+	struct outbox_backlog backlog;
 };
 
-struct submission_queue {
+struct mailbox_queue {
 	struct outbox *outbox;
+	const char *name;
+	mailbox_work_fn *work;
 
 	pthread_mutex_t lock; /* guards all below */
 	pthread_t workers[LANE_WORKERS];
@@ -28,7 +32,7 @@ struct submission_queue {
 	int64_t next_due; /* no mailbox is due earlier */
 };
 
-static void schedule_sender(struct submission_queue *q, struct sender_mailbox *m, int64_t due, int64_t now)
+static void schedule_sender(struct mailbox_queue *q, struct sender_mailbox *m, int64_t due, int64_t now)
 {
 	m->due = due > now ? due : 0;
 	if (m->due == 0)
@@ -37,7 +41,7 @@ static void schedule_sender(struct submission_queue *q, struct sender_mailbox *m
 		q->next_due = due;
 }
 
-static struct sender_mailbox *take_due_sender(struct submission_queue *q)
+static struct sender_mailbox *take_due_sender(struct mailbox_queue *q)
 {
 	const int64_t now = clock_wall_s();
 	struct map_iter it = { 0 };
@@ -59,9 +63,9 @@ static struct sender_mailbox *take_due_sender(struct submission_queue *q)
 }
 
 /* False: no mailbox is due. */
-static bool serve_next_sender(struct submission_queue *q)
+static bool serve_next_sender(struct mailbox_queue *q)
 {
-	struct submission_backlog backlog = { 0 };
+	struct outbox_backlog backlog = { 0 };
 	struct sender_mailbox *m;
 	int64_t due;
 
@@ -73,7 +77,7 @@ static bool serve_next_sender(struct submission_queue *q)
 	if (m == NULL)
 		return false;
 	q->outbox->busy++;
-	due = submission_work(q->outbox, m->id, &backlog);
+	due = q->work(q->outbox, m->id, &backlog);
 	q->outbox->busy--;
 	(void)pthread_mutex_lock(&q->lock);
 	m->backlog = backlog;
@@ -87,25 +91,25 @@ static bool serve_next_sender(struct submission_queue *q)
 
 static void *serve_senders(void *arg)
 {
-	struct submission_queue *q = arg;
+	struct mailbox_queue *q = arg;
 	struct outbox *o = q->outbox;
 
 	for (unsigned seen = o->wakes; !o->is_stopping; seen = o->wakes) {
 		if (!backend_may_serve(o->backend) || !serve_next_sender(q))
-			outbox_sleep(o, seen, SUBMISSION_IDLE_MS);
+			outbox_sleep(o, seen, MAILBOX_QUEUE_IDLE_MS);
 	}
 	return NULL;
 }
 
-void outbox_examine_submissions(struct outbox *o, mailbox_id_t mailbox)
+void mailbox_queue_add(struct mailbox_queue *q, mailbox_id_t mailbox)
 {
-	struct submission_queue *q = o->submissions;
+	struct outbox *o = q->outbox;
 	struct sender_mailbox *m;
 
 	(void)pthread_mutex_lock(&q->lock);
 	/* If a thread cannot be started, the next call tries again. */
 	while (!o->is_stopping && q->worker_count < LANE_WORKERS &&
-	       thread_start(&q->workers[q->worker_count], "submission", serve_senders, q, NULL))
+	       thread_start(&q->workers[q->worker_count], q->name, serve_senders, q, NULL))
 		q->worker_count++;
 	m = map_get_u64(&q->mailboxes, mailbox);
 	if (m == NULL) {
@@ -120,38 +124,45 @@ void outbox_examine_submissions(struct outbox *o, mailbox_id_t mailbox)
 	outbox_wake(o);
 }
 
-struct submission_backlog submission_queue_backlog(struct submission_queue *q)
+void mailbox_queue_add_backlog(struct mailbox_queue *q, struct outbox_backlog *sum)
 {
-	struct submission_backlog sum = { 0 };
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
 
 	if (!backend_may_serve(q->outbox->backend))
-		return sum;
+		return;
 	(void)pthread_mutex_lock(&q->lock);
 	while (map_next(&q->mailboxes, &it, &key, &value)) {
-		const struct submission_backlog *one = &((const struct sender_mailbox *)value)->backlog;
+		const struct outbox_backlog *one = &((const struct sender_mailbox *)value)->backlog;
 
-		sum.jobs += one->jobs;
-		if (one->jobs > 0 && (sum.oldest == 0 || one->oldest < sum.oldest))
-			sum.oldest = one->oldest;
+		sum->jobs += one->jobs;
+		if (one->jobs > 0 && (sum->oldest == 0 || one->oldest < sum->oldest))
+			sum->oldest = one->oldest;
 	}
 	(void)pthread_mutex_unlock(&q->lock);
-	return sum;
 }
 
-struct submission_queue *submission_queue_new(struct outbox *o)
+int64_t mailbox_queue_retry_time(int64_t created)
 {
-	struct submission_queue *q = must_calloc(1, sizeof(*q));
+	const int64_t now = clock_wall_s(), pause = (now - created) / 4;
+
+	return now + (pause < 1 ? 1 : pause > MAILBOX_QUEUE_MAX_PAUSE_S ? MAILBOX_QUEUE_MAX_PAUSE_S : pause);
+}
+
+struct mailbox_queue *mailbox_queue_new(struct outbox *o, const char *name, mailbox_work_fn *work)
+{
+	struct mailbox_queue *q = must_calloc(1, sizeof(*q));
 
 	q->outbox = o;
+	q->name = name;
+	q->work = work;
 	list_init(&q->ready);
 	(void)pthread_mutex_init(&q->lock, NULL);
 	return q;
 }
 
-void submission_queue_join(struct submission_queue *q)
+void mailbox_queue_join(struct mailbox_queue *q)
 {
 	size_t count;
 
@@ -162,7 +173,7 @@ void submission_queue_join(struct submission_queue *q)
 		(void)pthread_join(q->workers[i], NULL);
 }
 
-void submission_queue_free(struct submission_queue **q)
+void mailbox_queue_free(struct mailbox_queue **q)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;

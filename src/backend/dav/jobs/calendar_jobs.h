@@ -1,0 +1,22 @@
+/* calendar_jobs.h - moves the scheduling messages that wait in calendars (calendar_job.h), and creates the jobs for
+ * those that arrive by mail. */
+#ifndef ROOST_BACKEND_DAV_CALENDAR_JOBS_H
+#define ROOST_BACKEND_DAV_CALENDAR_JOBS_H
+
+#include "jmap_call.h"
+#include "mailbox_queue.h"
+
+/* The work for the two queues of the outbox, whose mailboxes are calendar homes. The first reaches local users, and
+ * passes all other recipients to the second. So an MTA that hangs delays no local user. */
+mailbox_work_fn calendar_jobs_deliver, calendar_jobs_mail;
+
+/* A call between servers, which runs as the recipient. Its arguments are { id, sender }, and its data is the iTIP
+ * message. The response is { status }. */
+#define DAV_SCHEDULE_CALL "Roost/schedule"
+bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unused);
+
+/* If the delivery IN may have an iTIP message, give an extra target to each recipient who has calendars. The targets
+ * live in A. Any thread. */
+void calendar_jobs_add_to_delivery(struct backend *b, struct intent_append *in, struct arena *a);
+
+#endif

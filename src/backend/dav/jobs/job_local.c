@@ -1,0 +1,190 @@
+/* job_local.c - takes scheduling messages to the masters of local users. Each attempt looks the server up again, and so
+ * follows moves and failovers. */
+#include "job_pass.h"
+
+#include <string.h>
+
+#include "clock.h"
+#include "holds.h"
+#include "move_gate.h"
+#include "server_addresses.h"
+
+#define SCHEDULE_CALL_TIMEOUT_MS 20000
+
+static bool serves_recipient(struct backend *b, struct bytes inbox, struct bytes user)
+{
+	struct mailbox m;
+	struct fault why;
+	struct store_view *v = backend_view(b, &why);
+	const bool exists = v != NULL && store_view_mailbox(v, inbox, &m, &why) == STORE_OK;
+
+	store_view_close(&v);
+	return exists && !move_gate_has_moved(b, inbox) && !holds_user(b, user);
+}
+
+bool job_serves_calendars(const struct backend *b)
+{
+	return ical_is_built() && config_switch(b->cfg, "dav");
+}
+
+bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unused)
+{
+	const struct schedule_delivery d = { .id = jmap_bytes(json_object_get(c->head.arguments, "id")),
+		                             .sender = jmap_bytes(json_object_get(c->head.arguments, "sender")),
+		                             .text = c->data };
+	const char *status = JOB_BY_MAIL;
+	struct mail_error e;
+
+	(void)unused;
+	if (!jmap_is_id(d.id) || d.sender.n == 0)
+		return jmap_fail(c, "invalidArguments", "A scheduling message needs an id and a sender.");
+	if (!serves_recipient(c->backend, c->root, c->task.user.names.user))
+		return jmap_fail(c, "serverUnavailable", "The recipient is not on this server.");
+	if (job_serves_calendars(c->backend) && !schedule_receive(c->backend, &c->task, c->root, &d, &status, &e))
+		return jmap_fail_with(c, &e);
+	return jmap_respond(c, NULL, json_pack("{ss}", "status", status));
+}
+
+static const char *receive_on_this_server(struct job_run *r, struct bytes inbox, struct bytes user,
+                                          const struct schedule_delivery *d)
+{
+	struct job_pass *p = r->pass;
+	const char *status = JOB_BY_MAIL;
+	struct mail_task t = { 0 };
+	struct mail_error e;
+
+	mail_task_init(&t, p->task.shard, user, p->task.via, "");
+	if (job_serves_calendars(p->backend) && !schedule_receive(p->backend, &t, inbox, d, &status, &e)) {
+		r->why = e.why;
+		status = JOB_WAITS;
+	}
+	mail_task_fini(&t);
+	return status;
+}
+
+static struct bytes head_of_schedule_call(struct arena *a, struct bytes inbox, struct bytes user,
+                                          const struct schedule_delivery *d)
+{
+	const struct jmap_head head = { .user = arena_str(a, user),
+		                        .user_id = "",
+		                        .peer = "",
+		                        .account_id = "",
+		                        .root = arena_str(a, inbox),
+		                        .method = DAV_SCHEDULE_CALL,
+		                        .arguments = json_pack("{soso}", "id", jmap_string(d->id), "sender",
+		                                               jmap_string(d->sender)),
+		                        .time = clock_wall_s() };
+	struct buffer text = { 0 };
+	struct bytes result;
+
+	jmap_head_write(&text, &head);
+	json_decref(head.arguments);
+	result = arena_copy(a, buffer_bytes(&text));
+	buffer_fini(&text);
+	return result;
+}
+
+/* Released servers answer BAD or NOPERM. */
+static const char *state_of_schedule_reply(struct job_run *r, const struct server_call *call)
+{
+	const char *state = JOB_WAITS, *status, *description;
+	json_t *response;
+
+	if (!call->is_ok && (call->code.n == 0 || bytes_equal_str(call->code, "NOPERM")))
+		return JOB_BY_MAIL;
+	if (!call->is_ok)
+		return bytes_equal_str(call->code, "TOOBIG") ? JOB_REJECTED : JOB_WAITS;
+	response = json_loadb((const char *)call->literal.p, call->literal.n, 0, NULL);
+	status = json_string_value(json_object_get(response, "status"));
+	description = json_string_value(json_object_get(response, "description"));
+	if (status != NULL && status[0] != '\0' && strchr(status, ' ') == NULL)
+		state = arena_str(&r->arena, bytes_of(status));
+	else if (bytes_equal_str(jmap_bytes(json_object_get(response, "type")), "unknownMethod"))
+		state = JOB_BY_MAIL;
+	(void)fault_set(&r->why, FAULT_TRANSIENT, "%s: %s", call->server,
+	                description != NULL ? description : "the recipient's calendar has refused it");
+	json_decref(response);
+	return state;
+}
+
+static const char *receive_on_other_server(struct job_run *r, struct bytes inbox, struct bytes user,
+                                           const struct schedule_delivery *d)
+{
+	const struct bytes words[] = { head_of_schedule_call(&r->arena, inbox, user, d), d->text };
+	struct server_call call = {
+		.command = "XJMAP CALL", .words = words, .count = 2, .timeout_ms = SCHEDULE_CALL_TIMEOUT_MS
+	};
+	struct job_pass *p = r->pass;
+	const enum attempt found = outbox_locate(p->outbox, inbox, &r->arena, &call.server, &r->why);
+
+	if (found == ATTEMPT_NO_MAILBOX)
+		(void)fault_set(&r->why, FAULT_TRANSIENT, "the recipient's INBOX is not ready");
+	if (found != ATTEMPT_DONE)
+		return JOB_WAITS;
+	if (!server_addresses_is_known(p->backend->server_addresses, call.server))
+		return JOB_BY_MAIL; /* it runs Cyrus */
+	if (outbox_call_server(p->outbox, &call, &r->arena, &r->why) != ATTEMPT_DONE)
+		return JOB_WAITS;
+	return state_of_schedule_reply(r, &call);
+}
+
+static const char *deliver_to_inbox_owner(struct job_run *r, struct bytes inbox, const struct schedule_delivery *d)
+{
+	const struct names names = mail_names(&r->pass->backend->mail, BYTES_NONE, false);
+	struct buffer owner = { 0 };
+	struct bytes user;
+
+	(void)names_owner(&names, inbox, &owner);
+	user = arena_copy(&r->arena, buffer_bytes(&owner));
+	buffer_fini(&owner);
+	(void)fault_set(&r->why, FAULT_CLIENT, "the recipient's calendar has refused it");
+	return serves_recipient(r->pass->backend, inbox, user) ? receive_on_this_server(r, inbox, user, d)
+	                                                       : receive_on_other_server(r, inbox, user, d);
+}
+
+/* The state of an alias is the highest of its users'. */
+static int rank_of_job_state(const char *state)
+{
+	if (strcmp(state, JOB_WAITS) == 0)
+		return 3;
+	return strcmp(state, JOB_BY_MAIL) == 0 ? 2 : state[0] == '1' || state[0] == '2';
+}
+
+/* All addresses of a user share the id, so the user gets the message once. The sender gets nothing through an alias. */
+static const char *deliver_to_address(struct job_run *r, const struct job_slot *s)
+{
+	const struct schedule_delivery d = { .id = bytes_of(arena_printf(&r->arena, "%.*sm%zu", BYTES_FMT(r->job.id),
+		                                                         s->message)),
+		                             .sender = r->job.sender,
+		                             .text = r->job.messages[s->message].text };
+	struct bytes *inboxes = NULL;
+	size_t count;
+	const char *state = job_resolve(r, s->recipient, &inboxes, &count);
+	struct fault why = r->why;
+
+	for (size_t i = 0; i < count; i++) {
+		const char *one = bytes_equal(inboxes[i], r->pass->root) ? ITIP_DELIVERED
+		                                                         : deliver_to_inbox_owner(r, inboxes[i], &d);
+
+		if (state == NULL || rank_of_job_state(one) > rank_of_job_state(state)) {
+			state = one;
+			why = r->why;
+		}
+	}
+	r->why = why;
+	return state != NULL ? state : ITIP_BAD_USER;
+}
+
+void job_deliver_locally(struct job_run *r)
+{
+	for (struct job_slot *s = r->slots; s < r->slots + r->slot_count && !job_turn_is_over(r->pass); s++) {
+		const char *state;
+
+		if (!job_slot_waits(r, s) || job_is_blocked(r->pass, s->recipient))
+			continue;
+		state = deliver_to_address(r, s);
+		if (strcmp(state, JOB_BY_MAIL) == 0 && r->job.messages[s->message].is_local_only)
+			state = JOB_SKIPPED;
+		job_settle(r, s, state);
+	}
+}

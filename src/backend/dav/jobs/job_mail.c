@@ -1,0 +1,155 @@
+/* job_mail.c - sends scheduling messages through the MTA. A repetition has the same Message-ID. */
+#include "job_pass.h"
+
+#include <string.h>
+
+#include "clock.h"
+#include "imip.h"
+#include "move_gate.h"
+#include "send_limit.h"
+#include "submission_private.h"
+#include "trace.h"
+#include "trace_header.h"
+
+#define JOB_MAIL_MAX_RECIPIENTS 50
+
+/* Recipients of the same message. */
+struct job_mailing {
+	struct job_run *run;
+	struct job_slot *slots[JOB_MAIL_MAX_RECIPIENTS];
+	struct bytes recipients[JOB_MAIL_MAX_RECIPIENTS];
+	struct recipient_result results[JOB_MAIL_MAX_RECIPIENTS];
+	size_t count;
+	struct buffer text;
+};
+
+/* Another master may have the job by now. */
+static bool still_owns_mailing(void *arg)
+{
+	const struct job_pass *p = arg;
+
+	return backend_may_serve(p->backend) && !move_gate_has_moved(p->backend, p->root);
+}
+
+static const char *state_of_mail_attempt(enum attempt result)
+{
+	return result == ATTEMPT_DONE ? JOB_SENT : result == ATTEMPT_REFUSED ? JOB_REJECTED : JOB_WAITS;
+}
+
+/* Only recipients that the MTA has accepted count against the hourly limit. */
+static enum attempt send_within_limit(struct job_mailing *m, uint64_t max)
+{
+	struct job_run *r = m->run;
+	struct job_pass *p = r->pass;
+	const struct outbox_job envelope = { .sender = r->job.sender,
+		                             .recipients = m->recipients,
+		                             .recipient_count = m->count };
+	const struct outgoing mail = { &envelope, buffer_bytes(&m->text), still_owns_mailing, p, m->results };
+	const struct bytes user = p->task.user.names.user;
+	const uint64_t now_ms = clock_mono_ms();
+	enum attempt result;
+	uint32_t unsent = 0;
+
+	if (max > 0 && !send_limit_take(p->outbox->send_limit, user, (uint32_t)m->count, max, now_ms)) {
+		atomic_fetch_add(&p->backend->counters.limits_hit, 1);
+		(void)fault_set(&r->why, FAULT_LIMIT, "%s",
+		                limit_hit_text(&(struct limit_hit){ "the user has sent too much mail",
+		                                                    "sieve_max_sent_per_hour", max },
+		                               &r->arena));
+		return ATTEMPT_LATER;
+	}
+	result = outbox_send(p->outbox, &mail, &r->arena, &r->why);
+	for (size_t i = 0; i < m->count; i++)
+		unsent += (m->results[i].reply != NULL ? m->results[i].attempt : result) != ATTEMPT_DONE;
+	if (max > 0 && unsent > 0)
+		send_limit_refund(p->outbox->send_limit, user, unsent, now_ms);
+	return result;
+}
+
+/* Returns the state of the recipients for whom the MTA has no reply of their own. */
+static const char *attempt_mailing(struct job_mailing *m, uint64_t max)
+{
+	struct job_run *r = m->run;
+	struct job_pass *p = r->pass;
+	const struct imip_letter letter = { .id = arena_printf(&r->arena, "%.*s.%td", BYTES_FMT(r->job.id),
+		                                               m->slots[0] - r->slots),
+		                            .date = r->created,
+		                            .sender = r->job.sender,
+		                            .recipients = m->recipients,
+		                            .recipient_count = m->count,
+		                            .text = r->job.messages[m->slots[0]->message].text };
+	enum attempt allowed;
+
+	if (!outbox_has_mta(p->backend->cfg)) {
+		(void)fault_set(&r->why, FAULT_OPERATOR, "there is no MTA; set sendmail or smtp_host");
+		return JOB_NO_ROUTE;
+	}
+	if (!imip_write(&m->text, &letter)) {
+		(void)fault_set(&r->why, FAULT_CLIENT, "the event or its sender's address cannot be put into a mail");
+		return JOB_NO_ROUTE;
+	}
+	allowed = submission_check_sender(p->backend, p->root, p->task.user.names.user, r->job.sender, BYTES_NONE,
+	                                  BYTES_NONE, &r->arena, &r->why);
+	if (allowed != ATTEMPT_DONE)
+		return allowed == ATTEMPT_REFUSED ? ITIP_NO_AUTHORITY : JOB_WAITS;
+	return state_of_mail_attempt(send_within_limit(m, max));
+}
+
+static void trace_mailing(const struct job_mailing *m, struct bytes recipient, bool is_sent)
+{
+	const struct job_run *r = m->run;
+	struct trace_line l = { .kind = is_sent ? TRACE_SENT : TRACE_UNSENT,
+		                .text = { [TRACE_FROM] = r->job.sender,
+		                          [TRACE_TO] = recipient,
+		                          [TRACE_USER] = r->pass->task.user.names.user,
+		                          [TRACE_JOB] = r->job.id,
+		                          [TRACE_VIA] = bytes_of(r->pass->task.via),
+		                          [TRACE_WHY] = is_sent ? BYTES_NONE : trace_censor(bytes_of(r->why.what)) },
+		                .number[TRACE_SIZE] = m->text.n };
+
+	trace_header_read(buffer_bytes(&m->text), &l.text[TRACE_MSGID], NULL);
+	trace_tell(&l);
+}
+
+static void settle_mailing(struct job_mailing *m, const char *common)
+{
+	struct job_run *r = m->run;
+	const struct fault common_why = r->why;
+	/* The text of a reply may hold addresses in any form. */
+	const int reply_length = config_switch(r->pass->backend->cfg, "log_addresses") ? FAULT_WHAT_MAX : 3;
+
+	for (size_t i = 0; i < m->count; i++) {
+		const char *reply = m->results[i].reply;
+		const char *state = reply != NULL ? state_of_mail_attempt(m->results[i].attempt) : common;
+
+		r->why = common_why;
+		if (reply != NULL)
+			(void)fault_set(&r->why, FAULT_TRANSIENT, "%.*s", reply_length, reply);
+		if (strcmp(state, JOB_WAITS) != 0)
+			trace_mailing(m, m->recipients[i], strcmp(state, JOB_SENT) == 0);
+		else if (reply == NULL)
+			r->pass->has_mta_failed = true;
+		job_settle(r, m->slots[i], state);
+	}
+}
+
+void job_send_mail(struct job_run *r)
+{
+	const uint64_t max = config_number(r->pass->backend->cfg, "sieve_max_sent_per_hour");
+	const size_t room = max > 0 && max < JOB_MAIL_MAX_RECIPIENTS ? (size_t)max : JOB_MAIL_MAX_RECIPIENTS;
+	struct job_slot *s = r->slots, *const end = s + r->slot_count;
+
+	while (s < end && !r->pass->has_mta_failed && !job_turn_is_over(r->pass)) {
+		struct job_mailing m = { .run = r };
+
+		for (const size_t message = s->message; s < end && s->message == message && m.count < room; s++) {
+			if (job_slot_waits(r, s) && !job_is_blocked(r->pass, s->recipient)) {
+				m.slots[m.count] = s;
+				m.recipients[m.count++] = s->recipient;
+			}
+		}
+		if (m.count > 0)
+			settle_mailing(&m, attempt_mailing(&m, max));
+		buffer_fini(&m.text);
+	}
+}

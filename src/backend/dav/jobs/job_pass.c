@@ -1,0 +1,381 @@
+/* job_pass.c - each route journals its progress in an attribute of the job, as one word for each recipient. The worker
+ * that finds nothing left for either route removes the job. */
+#include "job_pass.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "arena_grow.h"
+#include "calendar_job.h"
+#include "clock.h"
+#include "imap_flags.h"
+#include "log.h"
+#include "move_gate.h"
+#include "words.h"
+
+#define JOB_TURN_MS 1000
+#define JOB_MAX_LISTED 10000 /* of one calendar in one pass */
+
+static const char *const route_attributes[JOB_ROUTES] = { CALENDAR_JOB_LOCAL, CALENDAR_JOB_MAIL };
+
+struct listed_job {
+	struct resource resource;
+	mailbox_id_t mailbox;
+	bool is_mail, is_recovered, is_over;
+	struct bytes progress[JOB_ROUTES]; /* empty: the route has not begun */
+};
+
+struct job_list {
+	struct listed_job *at;
+	size_t count, cap;
+};
+
+bool job_turn_is_over(const struct job_pass *p)
+{
+	return p->outbox->is_stopping || (p->has_progress && clock_mono_ms() >= p->until_ms);
+}
+
+bool job_is_blocked(const struct job_pass *p, struct bytes key)
+{
+	return map_get(&p->blocked, key) != NULL;
+}
+
+void job_block(struct job_pass *p, struct bytes key)
+{
+	(void)map_put(&p->blocked, key, p);
+}
+
+/* ---- finding the jobs ---- */
+
+static bool read_job_attributes(struct store_view *v, const struct mailbox *m, struct arena *a, struct listed_job *j)
+{
+	struct view_attributes it;
+	struct attribute of;
+	uint64_t uidvalidity;
+
+	j->is_recovered = (j->resource.message.flags & IMAP_FLAG_FLAGGED) != 0;
+	store_view_attributes(v, m->id, j->resource.message.uid, BYTES_LIT(CALENDAR_JOB_USER), &it);
+	while (view_attributes_next(&it, &of)) {
+		for (size_t i = 0; i < JOB_ROUTES; i++) {
+			if (bytes_equal_str(of.name, route_attributes[i]))
+				j->progress[i] = arena_copy(a, of.value);
+		}
+		if (!calendar_job_is_mark(of.user, of.name))
+			continue;
+		j->is_mail = bytes_ends(of.value, BYTES_LIT(CALENDAR_JOB_IS_MAIL));
+		j->is_recovered |= !bytes_to_u64(bytes_sub(of.value, 0, bytes_find(of.value, ' ')), UINT32_MAX,
+		                                 &uidvalidity) ||
+		                   uidvalidity != m->uidvalidity;
+	}
+	view_attributes_end(&it);
+	return it.result == STORE_OK;
+}
+
+static bool list_jobs_of_calendar(struct job_pass *p, const struct collection *c, struct job_list *jobs)
+{
+	struct resource_list found;
+	struct store_view *v;
+	struct mail_error e;
+	bool ok = true;
+
+	if (!collection_jobs(&p->task, c, JOB_MAX_LISTED, &found, &e) || (v = backend_view(p->backend, &e.why)) == NULL)
+		return false;
+	for (size_t i = 0; ok && i < found.count; i++) {
+		jobs->at = arena_grow(&p->task.arena, jobs->at, jobs->count, &jobs->cap, sizeof(*jobs->at));
+		jobs->at[jobs->count] = (struct listed_job){ .resource = found.at[i], .mailbox = c->mailbox.id };
+		ok = read_job_attributes(v, &c->mailbox, &p->task.arena, &jobs->at[jobs->count++]);
+	}
+	store_view_close(&v);
+	return ok;
+}
+
+/* Within a second, the bodies' positions in the journal give the order. */
+static int compare_job_ages(const void *a, const void *b)
+{
+	const struct message *x = &((const struct listed_job *)a)->resource.message;
+	const struct message *y = &((const struct listed_job *)b)->resource.message;
+
+	if (x->internaldate != y->internaldate)
+		return x->internaldate < y->internaldate ? -1 : 1;
+	return (x->body > y->body) - (x->body < y->body);
+}
+
+static bool list_users_jobs(struct job_pass *p, struct job_list *jobs)
+{
+	struct collection *calendars;
+	struct mail_error e;
+	size_t count;
+
+	if (!collection_list(&p->task, p->root, MAILBOX_CALENDAR, &calendars, &count, &e))
+		return false;
+	for (size_t i = 0; i < count; i++) {
+		if (calendars[i].mailbox.deleted > 0 && !list_jobs_of_calendar(p, &calendars[i], jobs))
+			return false;
+	}
+	if (jobs->count > 1)
+		qsort(jobs->at, jobs->count, sizeof(*jobs->at), compare_job_ages);
+	return true;
+}
+
+/* ---- progress ---- */
+
+static struct bytes take_job_state(struct bytes *progress)
+{
+	struct bytes word;
+
+	return words_next(progress, &word) ? word : BYTES_LIT(JOB_WAITS);
+}
+
+static bool job_waits_for(const struct listed_job *j, enum job_route route)
+{
+	struct bytes local = j->progress[JOB_LOCAL], mail = j->progress[JOB_MAIL];
+
+	if (route == JOB_LOCAL)
+		return !j->is_over && (local.n == 0 || bytes_has_word(local, BYTES_LIT(JOB_WAITS)));
+	while (!j->is_over && local.n > 0) {
+		const bool is_open = bytes_equal_str(take_job_state(&mail), JOB_WAITS);
+
+		if (bytes_equal_str(take_job_state(&local), JOB_BY_MAIL) && is_open)
+			return true;
+	}
+	return false;
+}
+
+static bool job_is_complete(const struct listed_job *j)
+{
+	return !job_waits_for(j, JOB_LOCAL) && !job_waits_for(j, JOB_MAIL);
+}
+
+static void make_job_slots(struct job_run *r, const struct listed_job *j)
+{
+	struct bytes progress[JOB_ROUTES] = { j->progress[JOB_LOCAL], j->progress[JOB_MAIL] };
+	size_t cap = 0;
+
+	for (size_t m = 0; m < r->job.message_count; m++) {
+		for (size_t i = 0; i < r->job.messages[m].recipient_count; i++) {
+			struct job_slot s = { .message = m, .recipient = r->job.messages[m].recipients[i] };
+
+			for (size_t route = 0; route < JOB_ROUTES; route++)
+				s.states[route] = arena_str(&r->arena, take_job_state(&progress[route]));
+			r->slots = arena_grow(&r->arena, r->slots, r->slot_count, &cap, sizeof(*r->slots));
+			r->slots[r->slot_count++] = s;
+		}
+	}
+}
+
+/* A message that only shows other attendees' answers has no status of its own. */
+static void record_new_outcomes(struct job_run *r)
+{
+	struct schedule_outcome *outcomes = arena_array(&r->arena, r->slot_count, sizeof(*outcomes));
+	struct job_pass *p = r->pass;
+	struct mail_task t = { 0 };
+	struct mail_error e;
+	size_t count = 0;
+
+	for (const struct job_slot *s = r->slots; s < r->slots + r->slot_count; s++) {
+		if (s->is_new && strcmp(s->states[p->route], JOB_BY_MAIL) != 0 &&
+		    !r->job.messages[s->message].is_local_only)
+			outcomes[count++] = (struct schedule_outcome){ s->recipient, s->states[p->route] };
+	}
+	mail_task_init(&t, p->task.shard, p->task.user.names.user, p->task.via, "");
+	if (count > 0 && !schedule_record(p->backend, &t, p->root, &r->job, outcomes, count, &e))
+		log_event(LOG_WARNING, "dav.schedule.unrecorded", LOG_BYTES("job", r->job.id),
+		          LOG_BYTES("user", t.user.names.user), LOG_STR("why", e.why.what));
+	mail_task_fini(&t);
+}
+
+static bool journal_job_progress(struct job_pass *p, const struct listed_job *j)
+{
+	const struct attribute_change change = { .user = BYTES_LIT(CALENDAR_JOB_USER),
+		                                 .name = bytes_of(route_attributes[p->route]),
+		                                 .value = j->progress[p->route],
+		                                 .is_set = true };
+	const struct uid_range uid = { j->resource.message.uid, j->resource.message.uid };
+	struct intent in = { .op = INTENT_ATTRIBUTE,
+		             .attribute = { .mailbox = untagged(j->mailbox),
+		                            .uids = &uid,
+		                            .uid_count = 1,
+		                            .changes = { &change, 1, 0 } } };
+
+	return outbox_commit_with_space(p->outbox, partition_of(j->mailbox), &in, &p->task.arena).result == STORE_OK;
+}
+
+/* False: the journal has refused it. */
+static bool save_job_progress(struct job_run *r, struct listed_job *j)
+{
+	struct job_pass *p = r->pass;
+	struct buffer words = { 0 };
+	bool has_changed = false;
+
+	for (size_t i = 0; i < r->slot_count; i++) {
+		has_changed |= r->slots[i].is_new;
+		buffer_addf(&words, "%s%s", i > 0 ? " " : "", r->slots[i].states[p->route]);
+	}
+	if (has_changed) {
+		j->progress[p->route] = arena_copy(&p->task.arena, buffer_bytes(&words));
+		record_new_outcomes(r);
+	}
+	buffer_fini(&words);
+	return !has_changed || job_is_complete(j) || journal_job_progress(p, j);
+}
+
+/* ---- one job ---- */
+
+/* False with r->why: the job must not be tried any more. */
+static bool job_may_be_tried(struct job_run *r, const struct listed_job *j)
+{
+	if (j->is_recovered)
+		return fault_set(&r->why, FAULT_OPERATOR, "it was restored, salvaged or undeleted");
+	return clock_wall_s() - r->created <= (int64_t)config_number(r->pass->backend->cfg, "outbox_expire_s") ||
+	       fault_set(&r->why, FAULT_OPERATOR, "expired");
+}
+
+static bool work_on_messages(struct job_run *r, struct listed_job *j)
+{
+	make_job_slots(r, j);
+	j->is_over = r->slot_count == 0;
+	if (j->is_over)
+		return true;
+	if (job_may_be_tried(r, j)) {
+		(r->pass->route == JOB_LOCAL ? job_deliver_locally : job_send_mail)(r);
+	} else {
+		for (struct job_slot *s = r->slots; s < r->slots + r->slot_count; s++) {
+			if (job_slot_waits(r, s))
+				job_settle(r, s, JOB_GIVEN_UP);
+		}
+	}
+	return save_job_progress(r, j);
+}
+
+/* For a job as a whole, which has no recipients to report. */
+static void settle_entire_job(struct job_run *r, struct listed_job *j, bool is_dropped)
+{
+	struct job_slot s = { .recipient = r->pass->task.user.names.user };
+
+	j->is_over = is_dropped;
+	job_settle(r, &s, is_dropped ? JOB_GIVEN_UP : JOB_WAITS);
+}
+
+/* False: its progress is not journaled. */
+static bool work_on_calendar_job(struct job_pass *p, struct listed_job *j)
+{
+	struct job_run r = { .pass = p, .created = j->resource.message.internaldate };
+	struct buffer text = { 0 };
+	struct mail_error e;
+	bool ok = true;
+
+	if (!collection_read(&p->task, &j->resource, &text, &e)) {
+		r.why = e.why;
+		settle_entire_job(&r, j, !job_may_be_tried(&r, j));
+	} else if (j->is_mail) {
+		j->is_over = job_may_be_tried(&r, j) && job_apply_mail(&r, buffer_bytes(&text));
+		if (!j->is_over)
+			settle_entire_job(&r, j, !job_may_be_tried(&r, j));
+	} else if (schedule_job_read(buffer_bytes(&text), &r.arena, &r.job)) {
+		ok = work_on_messages(&r, j);
+	} else {
+		(void)fault_set(&r.why, FAULT_OPERATOR, "the job cannot be read");
+		settle_entire_job(&r, j, !job_may_be_tried(&r, j));
+	}
+	buffer_fini(&text);
+	arena_fini(&r.arena);
+	return ok;
+}
+
+/* ---- the pass ---- */
+
+/* False: the journal has refused a change. */
+static bool work_through_jobs(struct job_pass *p, const struct job_list *jobs)
+{
+	struct mail_error e;
+
+	for (size_t i = 0; i < jobs->count && !job_turn_is_over(p); i++) {
+		struct listed_job *j = &jobs->at[i];
+
+		if (job_waits_for(j, p->route) && !work_on_calendar_job(p, j))
+			return false;
+		if (!job_is_complete(j))
+			continue;
+		if (!collection_end_job(&p->task, &j->resource, &e))
+			return false;
+		p->has_progress = true;
+	}
+	return true;
+}
+
+/* Returns when the jobs that still wait are due, or 0. A job that waits for both routes counts once. */
+static int64_t survey_waiting_jobs(const struct job_pass *p, const struct job_list *jobs,
+                                   struct outbox_backlog *backlog)
+{
+	int64_t newest = 0;
+
+	for (size_t i = 0; i < jobs->count; i++) {
+		const struct listed_job *j = &jobs->at[i];
+
+		if (!job_waits_for(j, p->route))
+			continue;
+		newest = j->resource.message.internaldate;
+		if ((p->route == JOB_LOCAL || !job_waits_for(j, JOB_LOCAL)) && backlog->jobs++ == 0)
+			backlog->oldest = newest;
+	}
+	return newest != 0 ? mailbox_queue_retry_time(newest) : 0;
+}
+
+/* NO_MAILBOX: HOME is deleted, or is no user's on this server. */
+static enum attempt begin_job_pass(struct job_pass *p, mailbox_id_t home)
+{
+	struct backend *b = p->backend;
+	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
+	struct buffer user = { 0 };
+	struct mailbox m;
+	struct fault why;
+	struct store_view *v = backend_view(b, &why);
+	enum store_result result = v != NULL ? store_view_mailbox_by_id(v, home, &m, &why) : STORE_FAILED;
+
+	if (result == STORE_OK && (names_is_moving(m.name) || names_is_deleted(m.name, NULL, NULL) ||
+	                           !names_is_user_root(names_above(m.name)) || !names_owner(&names, m.name, &user)))
+		result = STORE_NO_MAILBOX;
+	if (result == STORE_OK) {
+		mail_task_init(&p->task, &b->shards[0], buffer_bytes(&user), "scheduling", "");
+		p->root = arena_copy(&p->task.arena, names_above(m.name));
+	}
+	store_view_close(&v);
+	buffer_fini(&user);
+	if (result == STORE_NO_MAILBOX)
+		return ATTEMPT_NO_MAILBOX;
+	return result == STORE_OK && !move_gate_has_moved(b, p->root) ? ATTEMPT_DONE : ATTEMPT_LATER;
+}
+
+/* Progress is followed by another pass, since the other route may have finished the same job concurrently. */
+static int64_t run_job_pass(struct outbox *o, mailbox_id_t home, enum job_route route, struct outbox_backlog *backlog)
+{
+	struct job_pass p = {
+		.outbox = o, .backend = o->backend, .route = route, .until_ms = clock_mono_ms() + JOB_TURN_MS
+	};
+	const enum attempt found = begin_job_pass(&p, home);
+	struct job_list jobs = { 0 };
+	const bool ok = found == ATTEMPT_DONE && list_users_jobs(&p, &jobs) && work_through_jobs(&p, &jobs);
+	int64_t due = survey_waiting_jobs(&p, &jobs, backlog);
+
+	if (found != ATTEMPT_NO_MAILBOX && (!ok || p.has_progress))
+		due = clock_wall_s() + !ok;
+	for (size_t i = 0; route == JOB_LOCAL && p.has_progress && i < jobs.count; i++) {
+		if (job_waits_for(&jobs.at[i], JOB_MAIL)) {
+			mailbox_queue_add(o->queues[QUEUE_CALENDAR_MAIL], home);
+			break;
+		}
+	}
+	map_fini(&p.blocked);
+	mail_task_fini(&p.task);
+	return due;
+}
+
+int64_t calendar_jobs_deliver(struct outbox *o, mailbox_id_t home, struct outbox_backlog *backlog_r)
+{
+	return run_job_pass(o, home, JOB_LOCAL, backlog_r);
+}
+
+int64_t calendar_jobs_mail(struct outbox *o, mailbox_id_t home, struct outbox_backlog *backlog_r)
+{
+	return run_job_pass(o, home, JOB_MAIL, backlog_r);
+}

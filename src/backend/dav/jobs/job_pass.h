@@ -1,0 +1,75 @@
+/* job_pass.h - one pass of a worker over the jobs of a user, oldest first. Private to this folder. */
+#ifndef ROOST_BACKEND_DAV_JOB_PASS_H
+#define ROOST_BACKEND_DAV_JOB_PASS_H
+
+#include "calendar_jobs.h"
+#include "itip.h"
+#include "outbox_private.h"
+#include "scheduling.h"
+
+/* What a worker has achieved for a recipient: one of the first three, or a SCHEDULE-STATUS (RFC 6638 section 3.2.9). */
+#define JOB_WAITS "-"
+#define JOB_BY_MAIL "mail"
+#define JOB_SKIPPED "skipped" /* the message is only for local users */
+#define JOB_SENT "1.1"
+#define JOB_GIVEN_UP "5.1"
+#define JOB_NO_ROUTE "5.2"
+#define JOB_REJECTED "5.3"
+
+enum job_route { JOB_LOCAL, JOB_MAIL, JOB_ROUTES };
+
+struct job_pass {
+	struct outbox *outbox;
+	struct backend *backend;
+	enum job_route route;
+	struct mail_task task; /* of the owner */
+	struct bytes root;
+	struct map blocked; /* the recipients for whom an earlier message waits */
+	bool has_progress, has_mta_failed;
+	uint64_t until_ms; /* the end of the user's turn */
+};
+
+/* One recipient of one message. */
+struct job_slot {
+	size_t message;
+	struct bytes recipient;
+	const char *states[JOB_ROUTES];
+	bool is_new; /* the state of this route is not journaled yet */
+};
+
+struct job_run {
+	struct job_pass *pass;
+	struct arena arena;
+	struct schedule_job job; /* of a received mail, only the id is set */
+	int64_t created;
+	struct job_slot *slots; /* in the order of the job */
+	size_t slot_count;
+	struct fault why; /* of the last failure */
+};
+
+/* job_pass.c */
+/* Whether the worker should stop, and journal what it has achieved. */
+bool job_turn_is_over(const struct job_pass *p);
+bool job_is_blocked(const struct job_pass *p, struct bytes key);
+void job_block(struct job_pass *p, struct bytes key);
+
+/* job_outcome.c */
+/* Whether S waits for the route of R. */
+bool job_slot_waits(const struct job_run *r, const struct job_slot *s);
+/* Set the state of S, and log it. With JOB_WAITS, later messages for its recipient wait as well. */
+void job_settle(struct job_run *r, struct job_slot *s, const char *state);
+
+/* job_local.c and job_mail.c: try the recipients that wait. */
+void job_deliver_locally(struct job_run *r);
+void job_send_mail(struct job_run *r);
+/* If this is false, other servers send mail to this one instead. */
+bool job_serves_calendars(const struct backend *b);
+
+/* job_address.c: the INBOXes of the local users behind ADDRESS, in R's arena. Returns NULL if there are some, and they
+ * are all that it means. Otherwise it returns the state for the rest. */
+const char *job_resolve(struct job_run *r, struct bytes address, struct bytes **inboxes_r, size_t *count_r);
+
+/* job_incoming.c: apply a received MAIL. False: try again later. */
+bool job_apply_mail(struct job_run *r, struct bytes mail);
+
+#endif

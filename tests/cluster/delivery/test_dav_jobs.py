@@ -1,0 +1,110 @@
+"""Scheduling messages across outages, failovers, moves and recoveries, and their limits."""
+import contextlib
+import shutil
+import uuid
+
+import pytest
+
+from dav import administer, create_user
+from invitations import CAROL, attendees, calendar_mail, invite, meeting, sent_mail, wait_for_attendees
+from jmap import JmapCluster
+from roost import reload, status, wait_for
+from tools import run_on, tool
+
+STATUS, DEFERRED = "SCHEDULE-STATUS", "later@example.net"
+
+
+@pytest.fixture(scope="module", name="m")
+def cluster():
+    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, defaultdomain="example.org").start()
+    yield m
+    m.stop()
+
+
+@pytest.fixture(name="new_user")
+def users(m):
+    with contextlib.ExitStack() as clients:
+        yield lambda server: clients.enter_context(contextlib.closing(create_user(m, server)))
+    m.mta.set_down(False)
+
+
+def wait_until_idle(m):
+    wait_for(lambda: not any(status(d)["outbox_jobs"] for d in m.members.values()), "no job is left")
+
+
+def test_waiting_messages_survive_a_failover_and_a_move(m, new_user):
+    """The MTA is down until then, which delays no local user. No request wakes the new masters."""
+    stays, moves, bob = new_user("backenda"), new_user("backenda"), new_user("backendb")
+    m.mta.set_down(True)
+    paths = {user: invite(user, bob.address, CAROL) for user in (stays, moves)}
+    for user, path in paths.items():
+        wait_for(lambda user=user, path=path: attendees(user, path, STATUS)[bob.address] == "1.2", "the local user has it")
+    assert stays.delete(paths[stays]).status == 204
+    master = wait_for(m.in_sync_master, "the pair is in sync")
+    wait_for(lambda: status(master)["outbox_jobs"] == 3, "the backlog is reported")
+    master.kill()
+    wait_for(lambda: any(d is not master and m.is_master(d.name) for d in map(m.members.get, m.servers["backenda"])), "the replica has taken over")
+    master.start()
+    wait_for(m.in_sync_master, "the pair is in sync again")
+    code, output = tool(m, "move", moves.name, "backendb")
+    assert code == 0, output
+    m.mta.set_down(False)
+    wait_for(lambda: len(sent_mail(m, stays)) >= 2 and sent_mail(m, moves), "the mail is sent")
+    wait_for_attendees(moves, paths[moves], STATUS, {bob.address: "1.2", CAROL: "1.1"})
+    wait_until_idle(m)
+    assert [[mail["Subject"].split(":")[0] for _, mail in sent_mail(m, user)] for user in (stays, moves)] == [["Invitation", "Canceled"], ["Invitation"]]
+
+
+def test_a_dead_server_delays_only_its_users_and_a_restored_one_sends_nothing(m, new_user):
+    ann, neighbor, bob, backend = new_user("backenda"), new_user("backenda"), new_user("backendb"), m.members["backendb1"]
+    withheld = invite(bob, DEFERRED)
+    run_on(backend, "backup", m.dir + "/backup")
+    backend.kill()
+    path = invite(ann, bob.address, neighbor.address, CAROL)
+    wait_for(lambda: {(a := attendees(ann, path, STATUS))[neighbor.address], a[CAROL]} == {"1.2", "1.1"}, "the others have it")
+    shutil.rmtree(backend.values["configdirectory"])
+    run_on(backend, "restore", "--from", m.dir + "/backup")
+    backend.start()
+    wait_for_attendees(ann, path, STATUS, {bob.address: "1.2", neighbor.address: "1.2", CAROL: "1.1"})
+    wait_for_attendees(bob, withheld, STATUS, {DEFERRED: "5.1"})
+    assert len(sent_mail(m, ann)) == 1
+
+
+def test_an_undeleted_user_sends_nothing(m, new_user):
+    bob = new_user("backendb")
+    path = invite(bob, DEFERRED)
+    administer(m, "user", "delete", bob.name)
+    administer(m, "undelete", f"user.{bob.name}")
+    wait_for(lambda: bob.get(path).status == 200, "the user is back")
+    wait_for_attendees(bob, path, STATUS, {DEFERRED: "5.1"})
+
+
+def test_mail_needs_an_mta_and_is_limited(m, new_user):
+    bob, backend = new_user("backendb"), m.members["backendb1"]
+    reload(backend, smtp_backend="sendmail", sendmail=m.dir + "/missing")
+    wait_for_attendees(bob, invite(bob, CAROL), STATUS, {CAROL: "5.2"})
+    reload(backend, smtp_backend="host", sendmail=None, sieve_max_sent_per_hour=1)
+    path = invite(bob, CAROL, "dave@example.net")
+    wait_for(lambda: "sent too much mail" in backend.text(), "the second recipient waits")
+    reload(backend, outbox_expire_s=1)
+    wait_for(lambda: set(attendees(bob, path, STATUS).values()) == {"1.1", "5.1"}, "that message has expired")
+    reload(backend, outbox_expire_s=None, sieve_max_sent_per_hour=None)
+    assert "there is no MTA" in backend.text() and len(sent_mail(m, bob)) == 1
+
+
+def test_a_site_can_limit_what_mail_does(m, new_user):
+    bob, backend, uid = new_user("backendb"), m.members["backendb1"], str(uuid.uuid4())
+
+    def send(**properties):
+        bob.mail.deliver(calendar_mail(meeting(CAROL, bob.address, method="REQUEST", **properties)))
+    bob.members(bob.calendar)
+    send(uid=uid)
+    (path,) = wait_for(lambda: bob.members(bob.calendar), "the invitation has arrived")
+    reload(backend, dav_imip="none")
+    send(uid=uid, sequence="9", summary="Ignored")
+    reload(backend, dav_imip="updates")
+    send(summary="Unknown")
+    send(uid=uid, sequence="1", summary="Changed")
+    wait_for(lambda: "SUMMARY:Changed" in bob.get(path).text, "the update has arrived")
+    reload(backend, dav_imip=None)
+    assert bob.members(bob.calendar) == [path]

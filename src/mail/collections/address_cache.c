@@ -143,7 +143,7 @@ static bool read_addresses_of_card(struct store_view *v, const struct message *m
 	if (result == BODY_OK)
 		result = body_read_blocking(&h, BODY_ALL, &message, why);
 	if (result == BODY_OK) {
-		resource_message_data(buffer_bytes(&message), &text);
+		resource_message_data((struct stored_resource){ .message = buffer_bytes(&message) }, &text);
 		add_addresses_of_card(buffer_bytes(&text), to);
 	}
 	buffer_fini(&message);

@@ -170,6 +170,18 @@ static bool follow_folder(struct follow_round *r)
 	return mail_store_succeeded(result == STORE_OK ? STORE_OK : STORE_FAILED, r->error);
 }
 
+/* A guest who can read only an address book needs a ledger for its states. */
+static bool note_address_book(struct follow_round *r, bool *is_visible)
+{
+	const struct names *n = &r->user->names;
+	const struct mailbox *m = &r->mailbox;
+
+	if (collection_rights_depend_on_groups(n, m->name, m->acl) && !mail_knows_groups(r->user))
+		return mail_fail(r->error, MAIL_GROUPS_UNKNOWN, "the user's groups are not known yet");
+	*is_visible = access_grants(MAY_LIST_AND_READ, collection_rights(n, m->name, m->acl));
+	return true;
+}
+
 /* *IS_VISIBLE is set if the user may know of it. */
 static bool follow_mailbox(struct follow_round *r, mailbox_id_t id, bool *is_visible)
 {
@@ -179,10 +191,9 @@ static bool follow_mailbox(struct follow_round *r, mailbox_id_t id, bool *is_vis
 
 	if (store_view_mailbox_by_id(r->view, id, &r->mailbox, &why) != STORE_OK)
 		return mail_store_succeeded(STORE_FAILED, r->error);
-	if (mailbox_type_of(m->acl) == MAILBOX_ADDRESSBOOK)
-		*is_visible |= access_grants(MAY_LIST_AND_READ, collection_rights(&r->user->names, m->name, m->acl));
 	if (!mailbox_is_mail(m->acl))
-		return true;
+		return *is_visible || mailbox_type_of(m->acl) != MAILBOX_ADDRESSBOOK ||
+		       note_address_book(r, is_visible);
 	if (mail_check(r->user, MAY_LIST_AND_READ, m->name, m->acl, &rights, r->error)) {
 		*is_visible = true;
 		return follow_folder(r);

@@ -42,7 +42,8 @@ bool itip_change(struct itip_context *x, struct itip_change *c)
 
 	itip_read(x, c->old, &old);
 	if (!itip_read(x, c->new, &new) && new.organizer.n > 0)
-		return itip_refuse(c, "<C:max-instances/>", "an event with an organizer has too many exceptions");
+		return itip_refuse(c, "<C:max-instances/>",
+		                   "an event with an organizer has too many exceptions or lines");
 	was = role_in(x, &old);
 	is = role_in(x, &new);
 	c->is_scheduling_object = is != ITIP_NO_ROLE;

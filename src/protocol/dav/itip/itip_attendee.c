@@ -3,12 +3,9 @@
 
 #define ATTENDEE_CONDITION "<C:allowed-attendee-scheduling-object-change/>"
 
-static bool has_other_text(struct itip_context *x, const struct itip_pair *p, const char *name)
+static bool is_other_text(uint64_t old, uint64_t new)
 {
-	const struct bytes old = bytes_trim(vobject_unescape(vobject_value(p->old.component, name), x->arena));
-	const struct bytes new = bytes_trim(vobject_unescape(vobject_value(p->new.component, name), x->arena));
-
-	return old.n > 0 && new.n > 0 && !bytes_equal(old, new);
+	return old != 0 && new != 0 && old != new;
 }
 
 static bool adds_attendee(struct itip_context *x, const struct itip_event *old, const struct itip_pair *p)
@@ -33,7 +30,7 @@ static const char *forbidden_change(struct itip_context *x, const struct itip_ev
 		p.old = itip_derive(old, p.old.id);
 	if (p.old.component == NULL || itip_is_rescheduled(&p.old, &p.new) || itip_is_rescheduled(&p.new, &p.old))
 		return "only the organizer can change the times of this event";
-	if (has_other_text(x, &p, "SUMMARY") || has_other_text(x, &p, "LOCATION"))
+	if (is_other_text(p.old.title, p.new.title) || is_other_text(p.old.location, p.new.location))
 		return "only the organizer can change the title or the location of this event";
 	return adds_attendee(x, old, &p) ? "only the organizer can invite others to this event" : NULL;
 }

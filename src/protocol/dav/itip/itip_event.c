@@ -225,6 +225,12 @@ static bool is_content_line(const struct vproperty *line)
 	return !words_have(BYTES_LIT(ITIP_NOT_CONTENT), line->name);
 }
 
+static uint64_t hash_of_text(struct itip_context *x, struct bytes value)
+{
+	value = bytes_trim(vobject_unescape(value, x->arena));
+	return value.n == 0 ? 0 : map_hash(value);
+}
+
 bool itip_read_part(struct itip_context *x, const struct vcomponent *calendar, struct vcomponent *c,
                     struct itip_part *p)
 {
@@ -236,6 +242,8 @@ bool itip_read_part(struct itip_context *x, const struct vcomponent *calendar, s
 	if (bytes_to_u64(bytes_trim(vobject_value(c, "SEQUENCE")), INT32_MAX, &sequence))
 		p->sequence = (uint32_t)sequence;
 	p->is_cancelled = bytes_equal_nocase_str(vobject_value(c, "STATUS"), "CANCELLED");
+	p->title = hash_of_text(x, vobject_value(c, "SUMMARY"));
+	p->location = hash_of_text(x, vobject_value(c, "LOCATION"));
 	read_part_times(x, calendar, p);
 	read_part_attendees(x, p);
 	for (const struct vproperty *line = c->properties; line != NULL; line = line->next) {
@@ -255,11 +263,23 @@ bool itip_read_part(struct itip_context *x, const struct vcomponent *calendar, s
 	return true;
 }
 
+static bool has_too_many_lines(const struct vcomponent *c)
+{
+	size_t count = 0;
+
+	for (const struct vproperty *line = c == NULL ? NULL : c->properties; line != NULL; line = line->next)
+		count++;
+	for (const struct vcomponent *child = c == NULL ? NULL : c->children; child != NULL; child = child->next)
+		count++;
+	return count > ITIP_MAX_LINES;
+}
+
 static bool add_event_part(struct itip_context *x, struct itip_event *e, size_t *cap, const struct itip_part *p)
 {
 	e->parts = arena_grow(x->arena, e->parts, e->count, cap, sizeof(*e->parts));
 	e->parts[e->count++] = *p;
-	return e->count <= ITIP_MAX_EXCEPTIONS + 1;
+	return e->count <= ITIP_MAX_EXCEPTIONS + 1 && p->attendee_count <= 2 * DAV_MAX_ATTENDEES &&
+	       !has_too_many_lines(p->component);
 }
 
 static bool read_excluded_dates(struct itip_context *x, struct itip_event *e, size_t *cap, const struct vcomponent *c)

@@ -37,6 +37,7 @@ struct itip_part {
 	struct bytes rule_end; /* such as "COUNT=3"; may be empty */
 	uint64_t content;      /* what else attendees have to know */
 	uint64_t alarms;
+	uint64_t title, location;        /* 0: it has none */
 	struct itip_attendee *attendees; /* sorted by key */
 	size_t attendee_count;
 };
@@ -57,7 +58,7 @@ struct itip_pair {
 	struct itip_part old, new;
 };
 
-/* CALENDAR may be NULL. False: it has more than ITIP_MAX_EXCEPTIONS, and *E_R has only the organizer. */
+/* CALENDAR may be NULL. False: it is beyond the limits, and *E_R has only the organizer. */
 bool itip_read(struct itip_context *x, struct vcomponent *calendar, struct itip_event *e_r);
 /* The override or excluded date ID, or the master. NULL: there is none. */
 struct itip_part *itip_find(const struct itip_event *e, int64_t id);
@@ -113,7 +114,7 @@ struct itip_draft {
 	struct vcomponent *calendar;
 	int64_t stamp;
 	bool is_local_only;
-	size_t size; /* an estimate */
+	size_t size; /* an estimate, in which skipped lines count too, to bound the work */
 };
 /* PURPOSE may be NULL. It gets the zones of both events. */
 void itip_draft_begin(struct itip_draft *m, const char *method, const char *purpose, int64_t stamp,

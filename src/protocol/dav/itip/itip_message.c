@@ -102,6 +102,7 @@ struct vcomponent *itip_draft_add_outline(struct itip_draft *m, const struct iti
 	struct vcomponent *c = add_draft_component(m, p);
 
 	for (const struct vproperty *line = p->component->properties; line != NULL; line = line->next) {
+		m->size++;
 		if (words_have(BYTES_LIT(ITIP_OUTLINE), line->name) ||
 		    (!p->is_derived && words_have(BYTES_LIT(ITIP_OUTLINE_TIMES), line->name)))
 			itip_draft_add_line(m, c, line);
@@ -143,6 +144,6 @@ bool itip_draft_send(struct itip_context *x, struct itip_draft *m, const struct 
 		return false;
 	x->messages = arena_grow(x->arena, x->messages, x->message_count, &x->message_cap, sizeof(*x->messages));
 	x->messages[x->message_count++] = (struct schedule_message){ text, recipients, count, m->is_local_only };
-	x->job_bytes += text.n;
+	x->job_bytes += text.n > m->size ? text.n : m->size;
 	return x->job_bytes <= ITIP_MAX_JOB_BYTES;
 }

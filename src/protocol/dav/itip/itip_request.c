@@ -240,6 +240,8 @@ static const char *personalize(struct itip_context *x, struct itip_delivery *d, 
 	struct itip_event e;
 
 	itip_add_zones(result, d->message, x->arena);
+	for (struct vcomponent *c = result->children; c != NULL; c = c->next)
+		itip_strip(c, x->arena);
 	if (!itip_read(x, result, &e))
 		return ITIP_TOO_LARGE;
 	for (const struct itip_part *p = e.parts; p < e.parts + e.count; p++) {
@@ -247,7 +249,6 @@ static const char *personalize(struct itip_context *x, struct itip_delivery *d, 
 
 		if (p->component == NULL)
 			continue;
-		itip_strip(p->component, x->arena);
 		if (was.component != NULL)
 			keep_settings(x, &was, p);
 		size += itip_size(p->component);

@@ -5,19 +5,22 @@ import uuid
 
 import pytest
 
-from dav import administer, create_user
+from dav import Client, administer, create_user
 from invitations import CAROL, attendees, calendar_mail, invite, meeting, sent_mail, wait_for_attendees
 from jmap import JmapCluster
-from roost import reload, status, wait_for
+from registry import wait_for_copies
+from roost import PASSWORD, reload, scram_line, status, wait_for
 from tools import run_on, tool
 
-STATUS, DEFERRED = "SCHEDULE-STATUS", "later@example.net"
+STATUS, DEFERRED, FOREIGNER = "SCHEDULE-STATUS", "later@example.net", "eve@b.example"
 
 
 @pytest.fixture(scope="module", name="m")
 def cluster():
-    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, defaultdomain="example.org").start()
-    yield m
+    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, defaultdomain="example.org", virtdomains="userid")
+    with open(m.users, "a") as f:
+        f.write(scram_line(FOREIGNER, PASSWORD))
+    yield m.start()
     m.stop()
 
 
@@ -68,6 +71,16 @@ def test_a_dead_server_delays_only_its_users_and_a_restored_one_sends_nothing(m,
     wait_for_attendees(ann, path, STATUS, {bob.address: "1.2", neighbor.address: "1.2", CAROL: "1.1"})
     wait_for_attendees(bob, withheld, STATUS, {DEFERRED: "5.1"})
     assert len(sent_mail(m, ann)) == 1
+
+
+def test_invitations_cross_the_walls_between_domains(m, new_user):
+    ann = new_user("backenda")
+    m.admin(f"CREATE user/{FOREIGNER} backendb")
+    wait_for_copies(m, FOREIGNER)
+    wait_for_attendees(ann, invite(ann, FOREIGNER.upper()), STATUS, {FOREIGNER.upper(): "1.2"})
+    with contextlib.closing(Client(m.front, FOREIGNER)) as eve:
+        wait_for_attendees(eve, invite(eve, ann.address), STATUS, {ann.address: "1.2"})
+        assert [len(user.members(user.calendar)) for user in (ann, eve)] == [2, 2]
 
 
 def test_an_undeleted_user_sends_nothing(m, new_user):

@@ -3,6 +3,8 @@
 #include "dav_request.h"
 #include "vcard.h"
 
+#define DAV_MAX_REREADS 5
+
 bool dav_is_masked(const struct collection *c, const struct resource *resource)
 {
 	return !c->is_own && (c->rights & ACL_ADMIN) == 0 && (resource->facts.flags & RESOURCE_IS_PRIVATE) != 0;
@@ -29,6 +31,26 @@ bool dav_read_resource(struct mail_task *t, const struct collection *c, const st
 	arena_fini(&a);
 	buffer_fini(&data);
 	return ok;
+}
+
+bool dav_read_current(struct mail_task *t, const struct collection *c, const struct resource **resource,
+                      struct buffer *to, struct mail_error *e)
+{
+	const size_t start = to->n;
+
+	for (unsigned i = 0; i < DAV_MAX_REREADS; i++) {
+		struct resource *newer;
+
+		if (dav_read_resource(t, c, *resource, to, e))
+			return true;
+		to->n = start;
+		if (e->code != MAIL_EXPUNGED || !collection_resource(t, c, (*resource)->name, &newer, e))
+			return false;
+		if (newer == NULL)
+			return mail_fail_expunged(e);
+		*resource = newer;
+	}
+	return mail_fail(e, MAIL_IN_USE, "a resource is changing continually; try again");
 }
 
 static struct vcomponent *refuse_resource(struct dav_refusal *refusal, const char *condition)
@@ -69,7 +91,7 @@ static bool add_to_export(struct mail_task *t, const struct collection *c, const
 	struct arena a = { 0 };
 	const struct vcomponent *calendar;
 	struct fault why;
-	bool ok = dav_read_resource(t, c, resource, joiner != NULL ? &data : to, e);
+	bool ok = dav_read_current(t, c, &resource, joiner != NULL ? &data : to, e);
 
 	if (ok && joiner == NULL && !bytes_ends(buffer_bytes(to), BYTES_LIT("\n")))
 		buffer_add_str(to, "\r\n");
@@ -103,7 +125,7 @@ bool dav_export(struct mail_task *t, const struct collection *c, struct buffer *
 		joiner = ical_join_begin(to, collection_property(t, c, NS_DAV, "displayname"),
 		                         collection_property(t, c, NS_APPLE, "calendar-color"), &t->arena);
 	for (size_t i = 0; i < all.count; i++) {
-		if (!add_to_export(t, c, &all.at[i], joiner, to, e))
+		if (!add_to_export(t, c, &all.at[i], joiner, to, e) && e->code != MAIL_EXPUNGED)
 			return false;
 	}
 	if (joiner != NULL)

@@ -1,4 +1,5 @@
 /* dav_delete.c - DELETE of a resource or a collection. */
+#include "calendar_settings.h"
 #include "dav_handlers.h"
 #include "scheduling.h"
 #include "sharing.h"
@@ -23,6 +24,29 @@ static bool delete_resource(struct dav_request *r)
 	       (collection_remove(r->task, c, resource, change.job, &operation, &e) || dav_fail_with(r, &e));
 }
 
+static bool can_receive_invitations(struct dav_request *r, const struct collection *c)
+{
+	return c->type == MAILBOX_CALENDAR && c->role == COLLECTION_PLAIN &&
+	       calendar_accepts(r->task, c, RESOURCE_EVENT);
+}
+
+static bool check_calendar_remains(struct dav_request *r)
+{
+	struct collection *all;
+	struct mail_error e;
+	size_t count;
+
+	if (!names_is_user_root(r->call->root) || !can_receive_invitations(r, &r->collection))
+		return true;
+	if (!collection_list(r->task, r->call->root, MAILBOX_CALENDAR, &all, &count, &e))
+		return dav_fail_with(r, &e);
+	for (size_t i = 0; i < count; i++) {
+		if (all[i].mailbox.id != r->collection.mailbox.id && can_receive_invitations(r, &all[i]))
+			return true;
+	}
+	return dav_fail(r, 403, "<C:default-calendar-needed/>", "invitations need a calendar; create another first");
+}
+
 static bool delete_collection(struct dav_request *r)
 {
 	const struct operation_id operation = jmap_operation(r->call, deletion_place);
@@ -33,17 +57,18 @@ static bool delete_collection(struct dav_request *r)
 		return collection_leave(r->task, c, &operation, &e) || dav_fail_with(r, &e);
 	if (c->role != COLLECTION_PLAIN)
 		return dav_fail(r, 403, NULL, "this collection cannot be deleted");
-	return dav_require(r, c, ACL_DELETE_MAILBOX, "D:unbind") &&
+	return dav_require(r, c, ACL_DELETE_MAILBOX, "D:unbind") && check_calendar_remains(r) &&
 	       dav_check_state(r, &(struct dav_state){ .exists = true, .sync_token = c->sync_token }) &&
 	       dav_schedule_all(r) && (collection_delete(r->task, c, &operation, &e) || dav_fail_with(r, &e));
 }
 
+static bool delete_target(struct dav_request *r)
+{
+	return jmap_was_done(r->call, deletion_place) ||
+	       (r->head.target.level == DAV_RESOURCE ? delete_resource(r) : delete_collection(r));
+}
+
 bool dav_delete(struct dav_request *r)
 {
-	struct collection_lock *lock = collection_lock(r->task, r->call->root);
-	const bool ok = jmap_was_done(r->call, deletion_place) ||
-	                (r->head.target.level == DAV_RESOURCE ? delete_resource(r) : delete_collection(r));
-
-	collection_unlock(&lock);
-	return ok && dav_respond(r, 204, NULL);
+	return dav_run_locked(r, delete_target) && dav_respond(r, 204, NULL);
 }

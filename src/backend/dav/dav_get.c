@@ -8,22 +8,16 @@ static const char *data_type_of(const struct collection *c)
 	return c->type == MAILBOX_CALENDAR ? ICAL_TYPE : VCARD_TYPE;
 }
 
-static bool charge_data(struct dav_request *r, uint64_t size)
-{
-	return jmap_try_charge(r->call, JMAP_MEMORY_RESPONSE,
-	                       size < DAV_MAX_RESPONSE_BYTES ? size : DAV_MAX_RESPONSE_BYTES) ||
-	       dav_fail(r, 503, NULL, "%s", r->call->share.refusal);
-}
-
 bool dav_send_collection(struct dav_request *r, const struct collection *c)
 {
 	const struct bytes etag = bytes_of(arena_printf(r->arena, "%016llx", (unsigned long long)entry_hash(c->ctag)));
 	struct mail_error e;
 
 	dav_set_tag(r, "ETag", etag);
-	if (!dav_check_state(r, &(struct dav_state){ .exists = true, .etag = etag, .sync_token = c->sync_token }) ||
-	    !charge_data(r, c->mailbox.bytes))
+	if (!dav_check_state(r, &(struct dav_state){ .exists = true, .etag = etag, .sync_token = c->sync_token }))
 		return false;
+	if (!dav_reserve(r, c->mailbox.bytes))
+		return dav_fail_for_room(r, c->mailbox.bytes);
 	return dav_export(r->task, c, r->out, &e) ? dav_respond(r, 200, data_type_of(c)) : dav_fail_with(r, &e);
 }
 
@@ -36,13 +30,39 @@ bool dav_find_resource(struct dav_request *r, struct resource **resource_r)
 	return *resource_r != NULL || dav_fail(r, 404, NULL, "there is no such resource");
 }
 
+/* Set the fields for RESOURCE. False: the conditions of the request have decided on another response. */
+static bool begin_resource_response(struct dav_request *r, const struct resource *resource)
+{
+	const struct dav_state state = dav_state_of(&r->collection, resource);
+	char modified[UTC_TEXT];
+
+	(void)json_object_clear(r->fields);
+	utc_text(state.modified, UTC_IN_HTTP, modified);
+	dav_set_field(r, "Last-Modified", bytes_of(modified));
+	dav_set_tag(r, "ETag", state.etag);
+	dav_set_tag(r, "Schedule-Tag", state.schedule_tag);
+	return dav_check_state(r, &state);
+}
+
+static bool send_resource(struct dav_request *r, const struct resource *found)
+{
+	const struct resource *current = found;
+	struct mail_error e;
+
+	if (!begin_resource_response(r, found))
+		return false;
+	if (!dav_reserve(r, found->size))
+		return dav_fail(r, 503, NULL, "%s", r->call->share.refusal);
+	if (!dav_read_current(r->task, &r->collection, &current, r->out, &e))
+		return e.code == MAIL_EXPUNGED ? dav_fail(r, 404, NULL, "%s", e.why.what) : dav_fail_with(r, &e);
+	return (current == found || begin_resource_response(r, current)) &&
+	       dav_respond(r, 200, data_type_of(&r->collection));
+}
+
 bool dav_get(struct dav_request *r)
 {
 	const struct collection *c = &r->collection;
-	char modified[UTC_TEXT];
 	struct resource *resource;
-	struct dav_state state;
-	struct mail_error e;
 
 	if (r->head.target.level == DAV_HOME || (r->head.target.level == DAV_COLLECTION && c->role != COLLECTION_PLAIN))
 		return dav_fail(r, 405, NULL, "this address is for a calendar or contacts program");
@@ -50,15 +70,5 @@ bool dav_get(struct dav_request *r)
 		return false;
 	if (r->head.target.level == DAV_COLLECTION)
 		return dav_send_collection(r, c);
-	if (!dav_find_resource(r, &resource))
-		return false;
-	state = dav_state_of(c, resource);
-	utc_text(state.modified, UTC_IN_HTTP, modified);
-	dav_set_field(r, "Last-Modified", bytes_of(modified));
-	dav_set_tag(r, "ETag", state.etag);
-	dav_set_tag(r, "Schedule-Tag", state.schedule_tag);
-	if (!dav_check_state(r, &state) || !charge_data(r, resource->size))
-		return false;
-	return dav_read_resource(r->task, c, resource, r->out, &e) ? dav_respond(r, 200, data_type_of(c))
-	                                                           : dav_fail_with(r, &e);
+	return dav_find_resource(r, &resource) && send_resource(r, resource);
 }

@@ -78,40 +78,36 @@ bool dav_check_unmasked(struct dav_request *r, const struct collection *c, const
 	       dav_fail(r, 403, NULL, "the event is private, so only its owner can change it");
 }
 
-/* No resource of PUT's collection but OLD and MOVED, which may be NULL, may have its UID. HREF is that of the
- * collection. */
-static bool check_unique_uid(struct dav_request *r, const struct resource_put *put, struct bytes href,
-                             const struct resource *old, const struct resource *moved)
+/* HREF is that of the collection of OTHER. */
+static bool refuse_uid(struct dav_request *r, struct bytes href, const struct resource *other, const char *reason)
 {
-	const char *tag = put->collection->type == MAILBOX_CALENDAR ? "C:no-uid-conflict" : "A:no-uid-conflict";
+	const char *tag = r->collection.type == MAILBOX_CALENDAR ? "C:no-uid-conflict" : "A:no-uid-conflict";
 	struct buffer condition = { 0 };
-	struct resource *other = NULL;
-	struct mail_error e;
 
-	if (put->facts.uid.n > 0 && !collection_resource_with_uid(r->task, put->collection, put->facts.uid, &other, &e))
-		return dav_fail_with(r, &e);
-	if (other == NULL || (old != NULL && bytes_equal(other->name, old->name)) ||
-	    (moved != NULL && bytes_equal(other->name, moved->name)))
-		return true;
 	buffer_addf(&condition, "<%s>", tag);
 	dav_add_href(&condition, href, other->name);
 	dav_end_tag(&condition, tag);
-	(void)dav_fail(r, 409, arena_str(r->arena, buffer_bytes(&condition)), "another resource has the same UID");
+	(void)dav_fail(r, 409, arena_str(r->arena, buffer_bytes(&condition)), "%s", reason);
 	buffer_fini(&condition);
 	return false;
 }
 
-/* RFC 4791 section 5.3.2.1. Scheduling relies on this; a card may get another UID, as some clients expect. */
-static bool check_same_uid(struct dav_request *r, const struct resource_put *put)
+/* RFC 4791 section 5.3.2.1. No resource of PUT's collection but OLD and MOVED, which may be NULL, may have its UID.
+ * Scheduling relies on an event keeping its UID; a card may get another, as some clients expect. */
+static bool check_uid(struct dav_request *r, const struct resource_put *put, struct bytes href,
+                      const struct resource *old, const struct resource *moved)
 {
-	const struct resource *old = put->replaced;
+	struct resource *other = NULL;
+	struct mail_error e;
 
-	return put->collection->type != MAILBOX_CALENDAR || old == NULL || old->facts.uid.n == 0 ||
-	       bytes_equal(old->facts.uid, put->facts.uid) ||
-	       dav_fail(r, 409,
-	                arena_printf(r->arena, "<C:no-uid-conflict><D:href>%.*s</D:href></C:no-uid-conflict>",
-	                             BYTES_FMT(r->head.target.href)),
-	                "the resource has another UID");
+	if (put->collection->type == MAILBOX_CALENDAR && old != NULL && old->facts.uid.n > 0 &&
+	    !bytes_equal(old->facts.uid, put->facts.uid))
+		return refuse_uid(r, href, old, "the resource has another UID");
+	if (put->facts.uid.n > 0 && !collection_resource_with_uid(r->task, put->collection, put->facts.uid, &other, &e))
+		return dav_fail_with(r, &e);
+	return other == NULL || (old != NULL && bytes_equal(other->name, old->name)) ||
+	       (moved != NULL && bytes_equal(other->name, moved->name)) ||
+	       refuse_uid(r, href, other, "another resource has the same UID");
 }
 
 static bool commit_put(struct dav_request *r, struct resource_put *put, bool replaces)
@@ -152,22 +148,23 @@ static bool put_resource(struct dav_request *r)
 	struct resource *old;
 	struct mail_error e;
 
+	if (!is_still_to_do(r))
+		return false;
 	if (!collection_resource(r->task, c, put.name, &old, &e))
 		return dav_fail_with(r, &e);
-	if (!check_writable(r, c, old))
-		return false;
+	/* This comes before the rights, because a guest who has stored a private event cannot change it again. */
 	if (old != NULL && old->request == put.request &&
 	    r->call->head.time - old->message.internaldate < PUT_REPEAT_SECONDS)
 		return answer_repeated_put(r, dav_field(r, "if-none-match").n > 0 ? 201 : 204, old);
 	state = dav_state_of(c, old);
-	if (!dav_check_state(r, &state))
+	if (!check_writable(r, c, old) || !dav_check_state(r, &state))
 		return false;
 	put.replaced = old;
 	object = dav_examine(r->task, c, r->body, &put.facts, &refusal);
 	if (object == NULL)
 		return dav_refuse(r, &refusal);
-	if (!check_same_uid(r, &put) || !check_unique_uid(r, &put, r->head.target.href, old, NULL) ||
-	    !schedule_put(r, &put, object) || !commit_put(r, &put, old != NULL))
+	if (!check_uid(r, &put, r->head.target.href, old, NULL) || !schedule_put(r, &put, object) ||
+	    !commit_put(r, &put, old != NULL))
 		return false;
 	dav_set_tag(r, "Schedule-Tag", put.schedule_tag);
 	if (bytes_equal(put.data, r->body))
@@ -209,9 +206,9 @@ static bool transfer_resource(struct dav_request *r, struct resource_put *put, c
 	if (!is_move && source->schedule_tag.n > 0)
 		return dav_fail(r, 403, "<C:unique-scheduling-object-resource/>",
 		                "a meeting can be moved, but not copied");
-	if (old != NULL && old->schedule_tag.n > 0 && !bytes_equal(old->facts.uid, put->facts.uid))
+	if (old != NULL && old->schedule_tag.n > 0 && source->schedule_tag.n == 0)
 		return dav_fail(r, 403, NULL, "a meeting must be deleted before its name is used again");
-	if (!check_unique_uid(r, put, r->head.destination.href, old, is_renamed ? source : NULL))
+	if (!check_uid(r, put, r->head.destination.href, old, is_renamed ? source : NULL))
 		return false;
 	put->schedule_tag = source->schedule_tag;
 	put->replaced = is_move ? source : old;
@@ -234,7 +231,7 @@ static bool copy_or_move_resource(struct dav_request *r)
 	struct mail_error e;
 	bool ok;
 
-	if (!dav_require(r, &r->collection, ACL_READ, "D:read") ||
+	if (!is_still_to_do(r) || !dav_require(r, &r->collection, ACL_READ, "D:read") ||
 	    (is_move && !dav_require(r, &r->collection, ACL_DELETE, "D:unbind")) || !dav_find_resource(r, &source) ||
 	    !dav_check_unmasked(r, &r->collection, source) || !find_destination(r, &to))
 		return false;
@@ -254,15 +251,9 @@ static bool copy_or_move_resource(struct dav_request *r)
 
 static bool change_resource(struct dav_request *r, dav_handler *change)
 {
-	struct collection_lock *lock;
-	bool ok;
-
 	if (r->head.target.level != DAV_RESOURCE)
 		return dav_fail(r, 405, NULL, "%s is not possible for a collection", r->head.method);
-	lock = collection_lock(r->task, r->call->root);
-	ok = is_still_to_do(r) && change(r);
-	collection_unlock(&lock);
-	return ok;
+	return dav_run_locked(r, change);
 }
 
 bool dav_put(struct dav_request *r)

@@ -64,8 +64,10 @@ bool dav_check_state(struct dav_request *r, const struct dav_state *state)
 	const char *field;
 	const unsigned status = dav_check_conditions(r->head.fields, is_read, state, &field);
 
-	if (status == 304)
+	if (status == 304) {
+		buffer_clear(r->out);
 		return !dav_respond(r, status, NULL);
+	}
 	return status == 0 ||
 	       dav_fail(r, status, NULL, "the field %s %s", field, status == 400 ? "is malformed" : "does not hold");
 }
@@ -79,6 +81,29 @@ struct dav_state dav_state_of(const struct collection *c, const struct resource 
 		                   .schedule_tag = resource->schedule_tag,
 		                   .sync_token = c->sync_token,
 		                   .modified = resource->message.internaldate };
+}
+
+/* The If field can name the sync token, which may have changed while the request waited for the lock. */
+static bool refresh_sync_token(struct dav_request *r)
+{
+	struct collection now;
+	struct mail_error e;
+
+	if (dav_field(r, "if").n == 0)
+		return true;
+	if (!collection_find(r->task, r->head.target.mailbox, &now, &e))
+		return dav_fail_with(r, &e);
+	r->collection.sync_token = now.sync_token;
+	return true;
+}
+
+bool dav_run_locked(struct dav_request *r, dav_handler *change)
+{
+	struct collection_lock *lock = collection_lock(r->task, r->call->root);
+	const bool ok = refresh_sync_token(r) && change(r);
+
+	collection_unlock(&lock);
+	return ok;
 }
 
 void dav_set_field(struct dav_request *r, const char *name, struct bytes value)
@@ -172,4 +197,28 @@ bool dav_has_room(struct dav_request *r)
 {
 	return r->out->n < DAV_MAX_RESPONSE_BYTES && !atomic_load(&r->task->is_abandoned) &&
 	       jmap_try_charge(r->call, JMAP_MEMORY_RESPONSE, r->out->n);
+}
+
+bool dav_reserve(struct dav_request *r, uint64_t bytes)
+{
+	return jmap_try_charge(r->call, JMAP_MEMORY_RESPONSE,
+	                       bytes < DAV_MAX_RESPONSE_BYTES ? bytes : DAV_MAX_RESPONSE_BYTES);
+}
+
+/* The user's connections and the request itself also take some of the share, so only half of it is relied on. */
+bool dav_may_fit_later(const struct dav_request *r, uint64_t bytes)
+{
+	const struct inflight *budget = &r->call->backend->mail.inflight;
+
+	return bytes < DAV_MAX_RESPONSE_BYTES &&
+	       (bytes <= atomic_load(&budget->user_max) / 2 || bytes <= atomic_load(&budget->message_max) / 2);
+}
+
+bool dav_fail_for_room(struct dav_request *r, uint64_t bytes)
+{
+	if (r->call->share.refusal != NULL && dav_may_fit_later(r, bytes))
+		return dav_fail(r, 503, NULL, "%s", r->call->share.refusal);
+	return dav_fail(r, 507, "<D:number-of-matches-within-limits/>",
+	                "the response exceeds %u MiB or your share of memory; ask for less, or use sync-collection",
+	                DAV_MAX_RESPONSE_BYTES >> 20);
 }

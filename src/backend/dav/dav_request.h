@@ -46,6 +46,8 @@ bool dav_check_unmasked(struct dav_request *r, const struct collection *c, const
 /* Check the conditions of the request. RESOURCE is NULL if it does not exist. */
 bool dav_check_state(struct dav_request *r, const struct dav_state *state);
 struct dav_state dav_state_of(const struct collection *c, const struct resource *resource);
+/* Run CHANGE under the lock of the target's tree. */
+bool dav_run_locked(struct dav_request *r, dav_handler *change);
 
 void dav_set_field(struct dav_request *r, const char *name, struct bytes value);
 /* The same with TAG in quotes, unless it is empty. */
@@ -60,6 +62,12 @@ bool dav_refuse(struct dav_request *r, const struct dav_refusal *refusal); /* 40
 /* Whether r->out may grow further: it is within DAV_MAX_RESPONSE_BYTES and the user's share of memory, and the client
  * still waits. It sets no response. Call it for each item of a list. */
 bool dav_has_room(struct dav_request *r);
+/* Count BYTES of a response against that share, before they are allocated. */
+bool dav_reserve(struct dav_request *r, uint64_t bytes);
+/* Whether a response of BYTES, which has found no room, will probably fit when other requests have ended. */
+bool dav_may_fit_later(const struct dav_request *r, uint64_t bytes);
+/* Refuse such a response, with 503 if it may fit later, and otherwise with 507. */
+bool dav_fail_for_room(struct dav_request *r, uint64_t bytes);
 
 /* ---- for every protocol that serves resources ---- */
 
@@ -68,6 +76,10 @@ bool dav_is_masked(const struct collection *c, const struct resource *resource);
 /* Append the data of RESOURCE as the user may see it. */
 bool dav_read_resource(struct mail_task *t, const struct collection *c, const struct resource *resource,
                        struct buffer *to, struct mail_error *e);
+/* The same, but if *RESOURCE has been replaced and is no longer kept, it becomes the new version. Errors: EXPUNGED if
+ * it has been deleted. */
+bool dav_read_current(struct mail_task *t, const struct collection *c, const struct resource **resource,
+                      struct buffer *to, struct mail_error *e);
 /* Parse and check DATA for C, including the collection's component set. The result lives in the task's arena. */
 struct vcomponent *dav_examine(struct mail_task *t, const struct collection *c, struct bytes data,
                                struct resource_facts *facts_r, struct dav_refusal *refusal_r);

@@ -4,6 +4,8 @@
 #include "dav_xml.h"
 
 #define MAX_GETTERS 4 /* tables that have the same property */
+/* Getters read the content of their element again for each response. */
+#define MAX_SELECTION_ELEMENTS 1000
 
 /* A property that each response is asked for. */
 struct wanted_property {
@@ -21,6 +23,15 @@ struct dav_writer {
 	size_t count;
 };
 
+static size_t count_descendants(const struct xml_node *parent)
+{
+	size_t count = 0;
+
+	for (const struct xml_node *n = parent->first; n != NULL; n = n->next)
+		count += 1 + count_descendants(n);
+	return count;
+}
+
 bool dav_selection_read(const struct xml_node *parent, struct dav_selection *s, struct fault *why)
 {
 	size_t count = 0;
@@ -32,6 +43,9 @@ bool dav_selection_read(const struct xml_node *parent, struct dav_selection *s, 
 		*s = (struct dav_selection){ .mode = DAV_SELECT_ALL, .named = xml_child(parent, NS_DAV, "include") };
 	for (const struct xml_node *n = s->named != NULL ? s->named->first : NULL; n != NULL; n = n->next)
 		count++;
+	if (s->named != NULL && count_descendants(s->named) > MAX_SELECTION_ELEMENTS)
+		return fault_set(why, FAULT_CLIENT, "a list of properties can have at most %d elements",
+		                 MAX_SELECTION_ELEMENTS);
 	return count <= DAV_MAX_PROPERTIES ||
 	       fault_set(why, FAULT_CLIENT, "a request can name at most %d properties", DAV_MAX_PROPERTIES);
 }

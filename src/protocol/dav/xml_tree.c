@@ -247,34 +247,61 @@ static void add_xml_attribute(struct buffer *to, const struct xml_attribute *a, 
 	buffer_add_u8(to, '"');
 }
 
+/* This namespace may only be named by its own prefix. */
+static const char *xml_prefix_of(const char *ns)
+{
+	return strcmp(ns, XML_OWN_NAMESPACE) == 0 ? "xml:" : "";
+}
+
+/* Append the start tag of N without its ">". OUTER is the default namespace around it, or NULL if that is not known.
+ * Returns the one within it. */
+static const char *open_xml_tag(struct buffer *to, const struct xml_node *n, const char *outer)
+{
+	const char *prefix = xml_prefix_of(n->ns), *inner = prefix[0] == '\0' ? n->ns : "";
+
+	buffer_addf(to, "<%s%s", prefix, n->name);
+	if (outer == NULL || strcmp(outer, inner) != 0) {
+		buffer_add_str(to, " xmlns=\"");
+		xml_add_value(to, bytes_of(inner));
+		buffer_add_u8(to, '"');
+	}
+	for (size_t i = 0; i < n->attribute_count; i++)
+		add_xml_attribute(to, &n->attributes[i], i);
+	return inner;
+}
+
 void xml_add_node(struct buffer *to, const char *ns, const char *name, const struct xml_attribute *attributes,
                   size_t attribute_count, struct bytes content)
 {
-	/* This namespace may only be named by its own prefix. */
-	const char *prefix = strcmp(ns, XML_OWN_NAMESPACE) == 0 ? "xml:" : "";
+	const struct xml_node n = {
+		.ns = ns, .name = name, .attributes = attributes, .attribute_count = attribute_count
+	};
 
-	buffer_addf(to, "<%s%s xmlns=\"", prefix, name);
-	xml_add_value(to, bytes_of(prefix[0] == '\0' ? ns : ""));
-	buffer_add_u8(to, '"');
-	for (size_t i = 0; i < attribute_count; i++)
-		add_xml_attribute(to, &attributes[i], i);
+	(void)open_xml_tag(to, &n, NULL);
 	buffer_add_str(to, content.n == 0 ? "/>" : ">");
 	buffer_add(to, content);
 	if (content.n > 0)
-		buffer_addf(to, "</%s%s>", prefix, name);
+		buffer_addf(to, "</%s%s>", xml_prefix_of(ns), name);
+}
+
+static void add_xml_content_in(struct buffer *to, const struct xml_node *n, const char *outer)
+{
+	xml_add_text(to, n->text);
+	for (const struct xml_node *child = n->first; child != NULL; child = child->next) {
+		const char *inner = open_xml_tag(to, child, outer);
+
+		if (child->text.n == 0 && child->first == NULL) {
+			buffer_add_str(to, "/>");
+		} else {
+			buffer_add_u8(to, '>');
+			add_xml_content_in(to, child, inner);
+			buffer_addf(to, "</%s%s>", xml_prefix_of(child->ns), child->name);
+		}
+		xml_add_text(to, child->tail);
+	}
 }
 
 void xml_add_content(struct buffer *to, const struct xml_node *n)
 {
-	struct buffer content = { 0 };
-
-	xml_add_text(to, n->text);
-	for (const struct xml_node *child = n->first; child != NULL; child = child->next) {
-		buffer_clear(&content);
-		xml_add_content(&content, child);
-		xml_add_node(to, child->ns, child->name, child->attributes, child->attribute_count,
-		             buffer_bytes(&content));
-		xml_add_text(to, child->tail);
-	}
-	buffer_fini(&content);
+	add_xml_content_in(to, n, NULL);
 }

@@ -44,7 +44,7 @@ void xml_add_value(struct buffer *to, struct bytes text);
 /* Append an element that declares its namespace. CONTENT is XML. */
 void xml_add_node(struct buffer *to, const char *ns, const char *name, const struct xml_attribute *attributes,
                   size_t attribute_count, struct bytes content);
-/* Append the content of N, without its own tags. Each element declares its namespace. */
+/* Append the content of N, without its own tags. It means the same within any element. */
 void xml_add_content(struct buffer *to, const struct xml_node *n);
 
 #endif

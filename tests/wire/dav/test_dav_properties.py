@@ -57,7 +57,8 @@ def test_forms_of_propfind(ann):
     assert ann.propfind(path, "D:displayname", "IC:none", prefer="return=minimal").only.statuses == {"D:displayname": 200}
     assert path in (members := ann.propfind(ann.calendars, "D:displayname", depth=1, prefer="depth-noroot")) and ann.calendars not in members
     assert ann.request("PROPFIND", ann.calendars, depth="infinity").refusal == (403, "D:propfind-finite-depth")
-    for body in ("<a", document("D:other"), document("D:propfind", dav.prop(*(f"IC:p{n}" for n in range(201))))):
+    for body in ("<a", document("D:other"), document("D:propfind", dav.prop(*(f"IC:p{n}" for n in range(201)))),
+                 document("D:propfind", dav.prop(f"<D:owner>{'<D:x/>' * 1000}</D:owner>"))):
         assert ann.request("PROPFIND", path, body, depth=0).status == 400
     assert ann.request("PROPFIND", path, depth=2).status == 400
 
@@ -74,6 +75,9 @@ def test_proppatch_stores_text_and_xml(ann):
     ann.proppatch(ann.calendar, "<IC:brief>1</IC:brief>", remove=["{urn:x}x", "IC:brief", "IC:never", "C:schedule-calendar-transp"])
     entry = ann.propfind(ann.calendar, "{urn:x}x", "IC:brief", "C:schedule-calendar-transp").only
     assert list(entry.found) == ["C:schedule-calendar-transp"] and entry.names("C:schedule-calendar-transp") == ["C:opaque"]
+    ann.proppatch(ann.calendar, f'<IC:list><all xmlns="urn:{"x" * 200}">{"<i/>" * 1000}<j xmlns=""/></all></IC:list>')
+    (stored,) = ann.propfind(ann.calendar, "IC:list").only.found["IC:list"]
+    assert [child.tag for child in stored] == [f"{{urn:{'x' * 200}}}i"] * 1000 + ["j"]
     ann.proppatch(ann.calendars, "<C:default-alarm-vevent-date>BEGIN:VALARM</C:default-alarm-vevent-date>")
     assert ann.propfind(ann.calendars, "C:default-alarm-vevent-date").only["C:default-alarm-vevent-date"] == "BEGIN:VALARM"
 
@@ -144,7 +148,7 @@ def test_collections_are_created_with_their_properties(ann):
     book = ann.make_addressbook("Club", "<A:addressbook-description>Members</A:addressbook-description>")
     assert ann.propfind(book, "A:addressbook-description").only["A:addressbook-description"] == "Members"
     for home, kind in ((ann.calendars, "C:calendar"), (ann.addressbooks, "A:addressbook")):
-        assert ann.request("MKCOL", home + "Plain").status == 201
+        assert (r := ann.request("MKCOL", home + "Plain")).status == 201 and r.fields["cache-control"] == "no-cache"
         assert kind in ann.propfind(home + "Plain/", "D:resourcetype").only.names("D:resourcetype")
 
 

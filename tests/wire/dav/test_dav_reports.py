@@ -7,7 +7,7 @@ import damage
 import dav
 from dav import NAMESPACES, card, document, event, prop, task, unfold
 from jmap import JmapCluster
-from roost import wait_for
+from roost import Raw, wait_for
 
 JANUARY = '<C:time-range start="20270101T000000Z" end="20270201T000000Z"/>'
 
@@ -120,18 +120,43 @@ def test_answers_that_are_too_large_are_truncated_or_refused(carl):
     book = carl.addressbook
     paths = [carl.add(card(note="x" * 200_000)) for _ in range(6)]
 
-    def read_page(token):
+    def ask(root, content):
         """The previous response may still count against the user's memory."""
-        body = document("D:sync-collection", f"<D:sync-token>{token}</D:sync-token>{prop('A:address-data')}")
-        return dav.Multistatus(wait_for(lambda: (r := carl.request("REPORT", book, body)).status != 507 and r, "a page fits"))
+        body = document(root, prop("A:address-data") + content)
+        return wait_for(lambda: (r := carl.request("REPORT", book, body)).status != 503 and r, "there is room")
+
+    def read_page(token):
+        return dav.Multistatus(ask("D:sync-collection", f"<D:sync-token>{token}</D:sync-token>"))
     pages = [read_page("")]
     while pages[-1].pop(book, None):
         pages.append(read_page(pages[-1].token))
     assert len(pages) > 1 and [href for page in pages for href in page] == paths
-    found = carl.report(book, "A:addressbook-query", prop("A:address-data"))
+    found = dav.Multistatus(ask("A:addressbook-query", ""))
     assert found.pop(book).status == 507 and len(found) < len(paths)
-    r = carl.request("REPORT", book, document("A:addressbook-multiget", prop("A:address-data") + f"<D:href>{paths[0]}</D:href>" * 50))
-    assert r.refusal == (507, "D:number-of-matches-within-limits")
+    assert ask("A:addressbook-multiget", f"<D:href>{paths[0]}</D:href>" * 50).refusal == (507, "D:number-of-matches-within-limits")
+    assert carl.get(book).status == 507
+    names = prop('<A:address-data><A:prop name="FN"/></A:address-data>')
+    assert "too often" in carl.request("REPORT", book, document("A:addressbook-multiget", names + f"<D:href>{paths[0]}</D:href>" * 400)).text
+
+
+def test_a_passing_shortage_of_memory_is_a_temporary_error(small_cluster, carl):
+    carl.add(card(note="x" * 200_000))
+
+    def status():
+        return carl.request("REPORT", carl.addressbook, document("A:addressbook-query", prop("A:address-data"))).status
+    with contextlib.ExitStack() as uploads:
+        def is_refused():
+            link = uploads.enter_context(contextlib.closing(Raw(small_cluster.members["backenda1"].imap).login(carl.name)))
+            link.send(b"A APPEND INBOX {200000+}\r\n" + b"x" * 190_000)
+            return status() == 503
+        wait_for(is_refused, "unfinished uploads fill the user's share")
+    wait_for(lambda: status() == 207, "the memory is released")
+
+
+def test_a_resource_can_have_the_advertised_size(carl):
+    limit = int(carl.propfind(carl.addressbook, "A:max-resource-size").only["A:max-resource-size"])
+    note = "x" * (limit - len(card(note="")))
+    assert carl.put(carl.addressbook + "a.vcf", card(note=note)).status == 201
 
 
 def test_a_damaged_resource_is_listed_as_an_error(small_cluster, carl):

@@ -53,6 +53,8 @@ def test_one_of_concurrent_writers_wins(ann, dav_cluster):
     etag = ann.get(ann.calendar + "a.ics").etag
     assert race(lambda i: put(i, ann.calendar + "a.ics", "a", if_match=etag)) == [204, 412, 412, 412]
     assert race(lambda i: put(i, f"{ann.calendar}b{i}.ics", "b")) == [201, 409, 409, 409]
+    unchanged = {"if": f"<{ann.calendar}> (<{ann.sync(ann.calendar).token}>)"}
+    assert race(lambda i: put(i, f"{ann.calendar}c{i}.ics", f"c{i}", **unchanged)) == [201, 412, 412, 412]
 
 
 def test_a_client_that_repeats_a_conditional_put_gets_its_answer_again(ann):
@@ -93,7 +95,7 @@ def test_bad_resources_are_refused_with_their_cause(ann):
             (ann.calendars + "Missing/a", event(), (409, None)), (ann.calendar, event(), (405, None))]:
         r = ann.put(path, data)
         assert r.refusal == refusal and r.xml.findtext("{DAV:}responsedescription"), r
-    assert taken in ann.put(ann.calendar + "a", event(uid="taken")).text
+    assert taken in ann.put(ann.calendar + "a", event(uid="taken")).text and taken in ann.put(taken, event()).text
     for name in "x" * 256, "a%00b", "%FF", "..", "a/b":
         assert ann.put(ann.calendar + name, event()).status in (400, 403, 404, 409), name
     assert ann.members(ann.calendar) == [taken]
@@ -115,6 +117,7 @@ def test_copy_and_move(ann):
     assert transfer("MOVE", ann.calendar + "renamed.ics", other + "a.ics", overwrite="F") == 412
     assert transfer("MOVE", ann.calendar + "renamed.ics", other + "a.ics") == 204
     assert (ann.members(ann.calendar), ann.members(other), ann.get(other + "a.ics").text) == ([], [other + "a.ics"], data)
+    assert transfer("COPY", ann.add(event()), other + "a.ics") == 409
 
 
 def test_a_collection_is_one_file(ann):
@@ -140,3 +143,7 @@ def test_names_of_collections(ann, segment):
 
 def test_what_every_user_needs_cannot_be_deleted(ann):
     assert [ann.delete(path).status for path in (ann.calendars, ann.inbox, ann.outbox)] == [403] * 3
+    ann.make_calendar("Tasks", '<C:supported-calendar-component-set><C:comp name="VTODO"/></C:supported-calendar-component-set>')
+    assert ann.delete(ann.calendar).refusal == (403, "C:default-calendar-needed")
+    ann.make_calendar("Other")
+    assert ann.delete(ann.calendar).status == 204

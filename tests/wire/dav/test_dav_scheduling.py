@@ -291,3 +291,13 @@ def test_busy_times_omit_declined_invitations(ann, bob):
     answer(bob, copy, "DECLINED")
     text = ann.request("POST", ann.outbox, query).text
     assert "BEGIN:VFREEBUSY" in text and START not in text
+
+
+def test_a_repeated_put_succeeds_after_a_status_and_a_reply_were_written(ann, bob):
+    path, data = ann.calendar + "a.ics", meeting(ann, bob)
+    first = ann.put(path, data, if_none_match="*")
+    answer(bob, invitation_of(bob), "ACCEPTED")
+    wait_for_parameter(ann, path, bob, "PARTSTAT", "ACCEPTED")
+    again = ann.put(path, data, if_none_match="*")
+    assert (again.status, again.etag, again.fields["schedule-tag"]) == (201, None, first.fields["schedule-tag"])
+    assert parameters(ann, path, bob, "PARTSTAT") == ["ACCEPTED"]

@@ -54,9 +54,10 @@ def test_private_events_show_only_their_times(ann, bob):
         assert "DTSTART:20270104T090000Z" in text and "Doctor" not in text and "Clinic" not in text
     assert bob.put(path, event(uid="a")).status == bob.delete(path).status == 403
     assert bob.request("MOVE", path, destination=ann.calendar + "b.ics").status == 403 and ann.get(path).text == data
+    assert [bob.put(ann.calendar + "c.ics", event("CLASS:PRIVATE", uid="c"), if_none_match="*").status for _ in range(2)] == [201, 201]
 
 
-def test_a_guest_who_deletes_a_collection_only_leaves_it(ann, bob, dav_cluster):
+def test_a_guest_who_deletes_a_collection_only_leaves_it(ann, bob, dav_cluster, new_dav_user):
     group, path, shared = f"team-{ann.name}", ann.add(card()), bob.guest_path(ann.addressbook)
     share(ann, ann.addressbook, bob.mailto, "read-write")
     assert bob.delete(shared).status == 204 and shared not in bob.members(bob.addressbooks)
@@ -67,8 +68,12 @@ def test_a_guest_who_deletes_a_collection_only_leaves_it(ann, bob, dav_cluster):
     share(ann, ann.addressbook, f"/dav/principals/group/{group}/")
     wait_for(lambda: shared in bob.members(bob.addressbooks), "the group's share appears")
     assert bob.delete(shared).status == 204 and shared not in bob.members(bob.addressbooks)
+    share(ann, ann.addressbook, new_dav_user().mailto)
+    assert shared not in bob.members(bob.addressbooks)
     share(ann, ann.addressbook, f"/dav/principals/group/{group}/", "read-write")
     assert shared in bob.members(bob.addressbooks) and ann.get(path).status == 200
+    share(ann, ann.addressbook, bob.mailto)
+    assert bob.delete(shared).status == 204 and shared not in bob.members(bob.addressbooks)
 
 
 def test_bad_shares_change_nothing(ann, bob):
@@ -91,7 +96,9 @@ def test_the_acl_method(ann, bob):
     assert set_acl(ace(guest, "D:read", effect="deny"), ace(everyone, "D:read")) == (200, None) and bob.get(path).status == 404
     assert set_acl(ace("<D:unauthenticated/>", "D:read")) == (403, "D:allowed-principal")
     assert set_acl(ace("<D:href>/dav/principals/user/nobody/</D:href>", "D:read")) == (403, "D:recognized-principal")
-    assert set_acl(ace(guest, "D:unlock")) == (403, "D:not-supported-privilege")
+    assert set_acl(ace(guest, "D:unlock")) == set_acl(ace(guest, "D:read", "D:read-acl")) == (403, "D:not-supported-privilege")
+    assert set_acl(ace(guest, "D:read"), ace(everyone, "D:read", effect="deny")) == (403, "D:deny-before-grant")
+    assert set_acl(ace(guest, "D:read", "D:read-current-user-privilege-set", "D:read-acl", "D:write-acl")) == (200, None)
     assert set_acl(ace(f"<D:href>{ann.principal}</D:href>", "D:read", effect="deny")) == (403, "D:no-protected-ace-conflict")
     assert set_acl() == (200, None) and ann.get(path).status == 200
 

@@ -66,5 +66,6 @@ bool dav_mkcol(struct dav_request *r)
 	/* An existing collection may be the work of an earlier attempt, which only the operation id shows. */
 	if (!collection_create(r->task, r->head.target.mailbox, u.changes, &operation, &e))
 		return e.code == MAIL_EXISTS ? refuse_existing_collection(r) : dav_fail_with(r, &e);
+	dav_set_field(r, "Cache-Control", BYTES_LIT("no-cache"));
 	return dav_respond(r, 201, NULL);
 }

@@ -38,6 +38,22 @@ struct resource *dav_target_resource(struct dav_request *r)
 	return dav_require(r, &r->collection, ACL_READ, "D:read") && dav_find_resource(r, &resource) ? resource : NULL;
 }
 
+uint64_t dav_list_bytes(const struct collection *c, size_t max)
+{
+	return (uint64_t)(c->mailbox.exists < max ? c->mailbox.exists : max) * sizeof(struct resource);
+}
+
+/* The number within a range is not known beforehand, and is usually small. */
+bool dav_find_members(struct dav_request *r, const struct ical_range *range, struct resource_list *list_r)
+{
+	const uint64_t bytes = range == NULL ? dav_list_bytes(&r->collection, SIZE_MAX) : 0;
+	struct mail_error e;
+
+	if (!dav_reserve(r, bytes))
+		return dav_fail_for_room(r, bytes);
+	return collection_resources(r->task, &r->collection, range, list_r, &e) || dav_fail_with(r, &e);
+}
+
 /* ---- listings ---- */
 
 void dav_listing_begin_with(struct dav_listing *l, struct dav_request *r, struct dav_selection selection)
@@ -57,16 +73,9 @@ bool dav_listing_begin(struct dav_listing *l, struct dav_request *r, const struc
 	return is_valid || dav_fail(r, 400, NULL, "%s", why.what);
 }
 
-bool dav_listing_refuse(struct dav_listing *l)
-{
-	return dav_fail(l->request, 507, "<D:number-of-matches-within-limits/>",
-	                "the response exceeds %u MiB or your share of memory; ask for less, or use sync-collection",
-	                DAV_MAX_RESPONSE_BYTES >> 20);
-}
-
 bool dav_listing_fits(struct dav_listing *l)
 {
-	return dav_has_room(l->request) || dav_listing_refuse(l);
+	return dav_has_room(l->request) || dav_fail_for_room(l->request, l->request->out->n);
 }
 
 bool dav_listing_end(struct dav_listing *l)
@@ -138,8 +147,7 @@ bool dav_listing_add_target(struct dav_listing *l, unsigned depth)
 {
 	struct dav_request *r = l->request;
 	const struct dav_target *target = &r->head.target;
-	struct resource_list resources;
-	struct mail_error e;
+	struct resource_list resources = { 0 };
 
 	if (target->level == DAV_RESOURCE) {
 		resources = (struct resource_list){ dav_target_resource(r), 1 };
@@ -156,9 +164,7 @@ bool dav_listing_add_target(struct dav_listing *l, unsigned depth)
 		return true;
 	if (target->level == DAV_HOME)
 		return list_home_members(l);
-	if (!collection_resources(r->task, &r->collection, NULL, &resources, &e))
-		return dav_fail_with(r, &e);
-	return list_resources(l, resources);
+	return dav_find_members(r, NULL, &resources) && list_resources(l, resources);
 }
 
 bool dav_propfind(struct dav_request *r)

@@ -36,6 +36,10 @@ void dav_add_sharing_type(const struct dav_subject *s, struct buffer *to);
 bool dav_may_read(const struct collection *c);
 /* The resource that R names, which the user may read. NULL: R has its response. */
 struct resource *dav_target_resource(struct dav_request *r);
+/* About the memory that a list of at most MAX resources of C takes, and also a response with their ETags. */
+uint64_t dav_list_bytes(const struct collection *c, size_t max);
+/* collection_resources() of the request's collection, within the user's share of memory. */
+bool dav_find_members(struct dav_request *r, const struct ical_range *range, struct resource_list *list_r);
 /* The user who owns S, in the request's arena. It is empty outside of users' trees. */
 struct bytes dav_owner_of(const struct dav_subject *s);
 
@@ -53,8 +57,7 @@ void dav_listing_begin_with(struct dav_listing *l, struct dav_request *r, struct
 void dav_listing_add_resource(struct dav_listing *l, struct dav_subject *s, struct bytes base, struct bytes name);
 /* Add the target of the request, and its members if DEPTH is not 0. It checks the user's rights. */
 bool dav_listing_add_target(struct dav_listing *l, unsigned depth);
-/* Refuse the request, because the listing is too large; and do so unless dav_has_room(). */
-bool dav_listing_refuse(struct dav_listing *l);
+/* Refuse the request unless dav_has_room(). */
 bool dav_listing_fits(struct dav_listing *l);
 bool dav_listing_end(struct dav_listing *l);
 

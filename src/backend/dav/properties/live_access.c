@@ -171,7 +171,7 @@ static unsigned get_access_list(void *subject, const struct xml_node *asked, str
 
 static unsigned get_acl_restrictions(void *subject, const struct xml_node *asked, struct buffer *to)
 {
-	buffer_add_str(to, "<D:no-invert/>");
+	buffer_add_str(to, "<D:no-invert/><D:deny-before-grant/>");
 	return DAV_FOUND;
 }
 

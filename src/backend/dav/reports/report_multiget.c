@@ -25,6 +25,17 @@ static struct bytes multiget_name(struct dav_request *r, struct bytes href)
 	return name;
 }
 
+/* The size of the response does not bound the work, because a client can ask for a small part of each resource. */
+static bool check_multiget_size(struct dav_request *r, struct resource_list found)
+{
+	uint64_t size = 0;
+
+	for (size_t i = 0; i < found.count; i++)
+		size += found.at[i].size;
+	return size <= r->collection.mailbox.bytes + DAV_MAX_RESPONSE_BYTES ||
+	       dav_fail(r, 507, "<D:number-of-matches-within-limits/>", "the same resources are named too often");
+}
+
 bool report_multiget(struct dav_request *r, const struct xml_node *root)
 {
 	const struct xml_node *first = xml_child(root, NS_DAV, "href"), *n;
@@ -43,6 +54,8 @@ bool report_multiget(struct dav_request *r, const struct xml_node *root)
 		names[i] = multiget_name(r, xml_text(n));
 	if (!collection_named_resources(r->task, &r->collection, names, count, &found, &e))
 		return dav_fail_with(r, &e);
+	if (!check_multiget_size(r, found))
+		return false;
 	for (n = first, i = 0; n != NULL; n = xml_next_like(n), i++) {
 		const enum report_outcome outcome = found.at[i].name.n > 0 ? report_add(p, &found.at[i], xml_text(n))
 		                                                           : REPORT_GONE;

@@ -25,7 +25,6 @@ static bool find_query_candidates(struct report *p, struct resource_list *list_r
 {
 	struct dav_request *r = p->listing.request;
 	struct ical_range range = { INT64_MIN, INT64_MAX };
-	struct mail_error e;
 	unsigned depth = 1;
 
 	*list_r = (struct resource_list){ 0 };
@@ -38,9 +37,7 @@ static bool find_query_candidates(struct report *p, struct resource_list *list_r
 	if (p->event_filter != NULL)
 		range = ical_filter_range(p->event_filter);
 	return depth == 0 ||
-	       collection_resources(r->task, &r->collection,
-	                            range.start > INT64_MIN || range.end < INT64_MAX ? &range : NULL, list_r, &e) ||
-	       dav_fail_with(r, &e);
+	       dav_find_members(r, range.start > INT64_MIN || range.end < INT64_MAX ? &range : NULL, list_r);
 }
 
 bool report_query(struct dav_request *r, const struct xml_node *root)
@@ -60,7 +57,8 @@ bool report_query(struct dav_request *r, const struct xml_node *root)
 		if (outcome == REPORT_FAILED)
 			return false;
 		matches += outcome == REPORT_ADDED;
-		if (may_truncate && (matches > limit || !dav_has_room(r))) {
+		/* A client may take the missing cards for deleted, so a passing shortage truncates nothing. */
+		if (may_truncate && (matches > limit || (!dav_may_fit_later(r, r->out->n) && !dav_has_room(r)))) {
 			r->out->n = start;
 			report_add_truncation(r);
 			break;

@@ -3,30 +3,8 @@
 #include "calendar_settings.h"
 #include "dav_report.h"
 
-#define REPORT_MAX_REREADS 5
 #define REPORT_MAX_EXPANDED_BYTES (16u << 20) /* of one resource */
 #define REPORT_MAX_FAILED_EXPANSIONS 10
-
-/* Set TO to the data of *RESOURCE as the user may see it. If that has been replaced meanwhile, *RESOURCE becomes the
- * new version. Errors: EXPUNGED if it has been deleted; those of dav_read_resource(). */
-static bool report_read(struct dav_request *r, const struct resource **resource, struct buffer *to,
-                        struct mail_error *e)
-{
-	for (unsigned i = 0; i < REPORT_MAX_REREADS; i++) {
-		struct resource *newer;
-
-		buffer_clear(to);
-		if (dav_read_resource(r->task, &r->collection, *resource, to, e))
-			return true;
-		if (e->code != MAIL_EXPUNGED ||
-		    !collection_resource(r->task, &r->collection, (*resource)->name, &newer, e))
-			return false;
-		if (newer == NULL)
-			return mail_fail_expunged(e);
-		*resource = newer;
-	}
-	return mail_fail(e, MAIL_IN_USE, "a resource is changing continually; try again");
-}
 
 static void free_report_buffers(void *report)
 {
@@ -117,8 +95,8 @@ static void prepare_report_data(struct report *p, const struct vcomponent *objec
 	}
 }
 
-/* Read S's resource, decide *VERDICT if that is open, and set S's data. Errors: those of report_read(), and DAMAGED if
- * it cannot be parsed. */
+/* Read S's resource, decide *VERDICT if that is open, and set S's data. Errors: those of dav_read_current(), and
+ * DAMAGED if it cannot be parsed. */
 static bool examine_for_report(struct report *p, struct dav_subject *s, enum ical_verdict *verdict,
                                struct mail_error *e)
 {
@@ -126,7 +104,8 @@ static bool examine_for_report(struct report *p, struct dav_subject *s, enum ica
 	const struct vcomponent *object = NULL;
 	struct arena scratch = { 0 };
 
-	if (!report_read(s->request, &s->resource, &p->stored, e))
+	buffer_clear(&p->stored);
+	if (!dav_read_current(s->request->task, s->collection, &s->resource, &p->stored, e))
 		return false;
 	if (s->resource != listed)
 		*verdict = judge_by_facts(p, s->resource);

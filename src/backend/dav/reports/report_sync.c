@@ -20,7 +20,7 @@ static bool list_sync_changes(struct report *p, const struct collection_changes 
 			return false;
 		if (!dav_has_room(r)) {
 			*limit = !is_removal ? i : (i < *limit ? i : *limit) / 2;
-			return *limit > 0 || dav_listing_refuse(&p->listing);
+			return *limit > 0 || dav_fail_for_room(r, r->out->n);
 		}
 	}
 	return true;
@@ -41,6 +41,8 @@ bool report_sync(struct dav_request *r, const struct xml_node *root)
 		return false;
 	if (level.n > 0 && !bytes_equal_str(level, "1") && !bytes_equal_str(level, "infinite"))
 		return dav_fail(r, 400, NULL, "the sync-level must be 1 or infinite");
+	while (token.n == 0 && limit > 1 && !dav_reserve(r, dav_list_bytes(&r->collection, limit)))
+		limit /= 2;
 	/* A token stands for a complete list of changes. If that is too large, ask again for as many as have fitted. */
 	do {
 		tried = limit;

@@ -35,14 +35,21 @@ static bool read_ace_principal(struct dav_request *r, const struct xml_node *ace
 	                             : dav_fail_with(r, &e);
 }
 
-static bool add_ace_entry(struct dav_request *r, const struct xml_node *ace, struct bytes *entries)
+/* These have no right of their own, so granting one alone would give much more than it says. */
+static bool is_implied_privilege(const struct xml_node *n)
+{
+	return xml_is(n, NS_DAV, "read-acl") || xml_is(n, NS_DAV, "read-current-user-privilege-set");
+}
+
+/* A denial always wins here, so an ACL in which a grant precedes it would mean something else. */
+static bool add_ace_entry(struct dav_request *r, const struct xml_node *ace, bool *has_granted, struct bytes *entries)
 {
 	const struct xml_node *denial = xml_child(ace, NS_DAV, "deny");
 	const struct xml_node *p = xml_child(denial != NULL ? denial : xml_child(ace, NS_DAV, "grant"), NS_DAV,
 	                                     "privilege");
 	struct buffer changed = { 0 };
 	struct bytes identifier;
-	acl_rights_t rights = 0;
+	acl_rights_t rights = 0, implied = 0;
 
 	if (p == NULL)
 		return dav_fail(r, 400, NULL, "each D:ace must grant or deny a privilege");
@@ -51,11 +58,18 @@ static bool add_ace_entry(struct dav_request *r, const struct xml_node *ace, str
 	for (; p != NULL; p = xml_next_like(p)) {
 		if (dav_rights_of_privilege(p->first) == 0)
 			return dav_fail(r, 403, "<D:not-supported-privilege/>", "a privilege is not supported");
-		rights |= dav_rights_of_privilege(p->first);
+		*(denial == NULL && is_implied_privilege(p->first) ? &implied
+		                                                   : &rights) |= dav_rights_of_privilege(p->first);
 	}
 	if (names_is_owner(&r->task->user.names, r->collection.mailbox.name, identifier))
 		return denial == NULL ||
 		       dav_fail(r, 403, "<D:no-protected-ace-conflict/>", "the owner has all privileges");
+	if ((implied & ~rights) != 0)
+		return dav_fail(r, 403, "<D:not-supported-privilege/>",
+		                "read-acl needs write-acl, and read-current-user-privilege-set needs read");
+	if (denial != NULL && *has_granted)
+		return dav_fail(r, 403, "<D:deny-before-grant/>", "denials must come before grants");
+	*has_granted = denial == NULL;
 	if ((rights & ACL_READ) != 0)
 		rights |= COLLECTION_READ;
 	if (denial != NULL)
@@ -74,6 +88,7 @@ bool dav_acl(struct dav_request *r)
 	struct bytes entries = BYTES_NONE;
 	const struct xml_node *root;
 	struct buffer first = { 0 };
+	bool has_granted = false;
 	struct mail_error e;
 	size_t count = 0;
 
@@ -92,7 +107,7 @@ bool dav_acl(struct dav_request *r)
 		if (++count > COLLECTION_MAX_SHARES)
 			return dav_fail(r, 403, "<D:limited-number-of-aces/>", "an ACL has at most %d entries",
 			                COLLECTION_MAX_SHARES);
-		if (!add_ace_entry(r, ace, &entries))
+		if (!add_ace_entry(r, ace, &has_granted, &entries))
 			return false;
 	}
 	return collection_replace_shares(r->task, c, entries, &operation, &e) ? dav_respond(r, 200, NULL)

@@ -8,7 +8,7 @@
 #include "registry.h"
 #include "user_name.h"
 
-/* A guest's attribute with the hash of the ACL at which they have left. The collection returns when that changes. */
+/* An attribute of a guest who has left, with the rights that their groups had. */
 #define LEFT_ATTRIBUTE "dav-left"
 
 static bool is_owner_entry(const struct mail_task *t, const struct collection *c, struct bytes identifier)
@@ -150,9 +150,24 @@ bool collection_share(struct mail_task *t, const struct collection *c, const str
 	return collection_replace_shares(t, c, acl, operation, e);
 }
 
-static struct bytes mark_of_acl(struct mail_task *t, const struct collection *c)
+/* The rights that the task's user has only through their groups. */
+static acl_rights_t rights_of_groups(struct mail_task *t, const struct collection *c)
 {
-	return bytes_of(arena_printf(&t->arena, "%016llx", (unsigned long long)entry_hash(c->mailbox.acl)));
+	struct bytes acl = c->mailbox.acl;
+
+	replace_entry(t, &acl, t->user.names.user, 0);
+	replace_entry(t, &acl, BYTES_LIT("anyone"), 0);
+	return collection_rights(&t->user.names, c->mailbox.name, acl);
+}
+
+static struct bytes mark_of_leaving(struct mail_task *t, const struct collection *c)
+{
+	return bytes_of(arena_printf(&t->arena, "%llx", (unsigned long long)rights_of_groups(t, c)));
+}
+
+static bool has_own_share(const struct mail_task *t, const struct collection *c)
+{
+	return acl_get_for(c->mailbox.acl, t->user.server->cfg, t->user.names.user) != 0;
 }
 
 bool collection_leave(struct mail_task *t, const struct collection *c, const struct operation_id *operation,
@@ -160,13 +175,16 @@ bool collection_leave(struct mail_task *t, const struct collection *c, const str
 {
 	const struct bytes user = t->user.names.user;
 	const struct attribute_change mark = {
-		.user = user, .name = BYTES_LIT(LEFT_ATTRIBUTE), .value = mark_of_acl(t, c), .is_set = true
+		.user = user, .name = BYTES_LIT(LEFT_ATTRIBUTE), .value = mark_of_leaving(t, c), .is_set = true
 	};
+	const struct attribute_changes hiding = { .at = &mark, .count = 1 };
 	struct bytes acl = acl_entries(c->mailbox.acl);
 
-	if (acl_get_for(acl, t->user.server->cfg, user) == 0)
-		return collection_set_attributes(t, c, (struct attribute_changes){ .at = &mark, .count = 1 }, operation,
-		                                 e);
+	if (!has_own_share(t, c))
+		return collection_set_attributes(t, c, hiding, operation, e);
+	/* The mark has no effect until their own share has ended, so it comes first. */
+	if (rights_of_groups(t, c) != 0 && !collection_set_attributes(t, c, hiding, NULL, e))
+		return false;
 	replace_entry(t, &acl, user, 0);
 	return collection_set_acl(t, c, acl, operation, e);
 }
@@ -176,6 +194,7 @@ bool collection_was_left(struct mail_task *t, const struct collection *c)
 	struct mail_error e;
 	struct bytes mark;
 
-	return collection_attribute(t, c, t->user.names.user, BYTES_LIT(LEFT_ATTRIBUTE), &mark, &e) &&
-	       bytes_equal(mark, mark_of_acl(t, c));
+	return !has_own_share(t, c) &&
+	       collection_attribute(t, c, t->user.names.user, BYTES_LIT(LEFT_ATTRIBUTE), &mark, &e) && mark.n > 0 &&
+	       bytes_equal(mark, mark_of_leaving(t, c));
 }

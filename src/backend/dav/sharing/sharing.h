@@ -27,8 +27,8 @@ bool collection_share(struct mail_task *t, const struct collection *c, const str
 bool collection_replace_shares(struct mail_task *t, const struct collection *c, struct bytes entries,
                                const struct operation_id *operation, struct mail_error *e);
 
-/* A guest removes C from their home. That needs no right. Their own share ends; one through a group is hidden until the
- * owner changes the shares. */
+/* A guest removes C from their home. That needs no right. Their own share ends; one through a group is hidden until
+ * they get a share of their own, or their groups get other rights. */
 bool collection_leave(struct mail_task *t, const struct collection *c, const struct operation_id *operation,
                       struct mail_error *e);
 bool collection_was_left(struct mail_task *t, const struct collection *c);

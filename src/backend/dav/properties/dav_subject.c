@@ -113,6 +113,20 @@ static bool list_collection(struct dav_listing *l, const struct collection *c, s
 	return dav_listing_fits(l);
 }
 
+/* macOS shows only the first address book of a home. */
+static void put_default_first(struct collection *all, size_t count, struct arena *a)
+{
+	for (size_t i = 1; i < count; i++) {
+		if (bytes_equal_str(dav_segment_of(all[i].mailbox.name, a), DAV_DEFAULT)) {
+			const struct collection first = all[0];
+
+			all[0] = all[i];
+			all[i] = first;
+			return;
+		}
+	}
+}
+
 static bool list_home_members(struct dav_listing *l)
 {
 	struct dav_request *r = l->request;
@@ -122,6 +136,7 @@ static bool list_home_members(struct dav_listing *l)
 
 	if (!collection_list(r->task, r->call->root, r->head.target.type, &all, &count, &e))
 		return dav_fail_with(r, &e);
+	put_default_first(all, count, r->arena);
 	for (const struct collection *c = all; c < all + count; c++)
 		if (dav_may_read(c) &&
 		    !list_collection(l, c, dav_href_of(&r->task->user.names, c->mailbox.name, r->arena), false))

@@ -5,6 +5,7 @@
 #include "clock.h"
 #include "fe_dav_nodes.h"
 #include "ical.h"
+#include "jmap_json.h"
 
 struct busy_attendee {
 	const struct vproperty *property;
@@ -163,6 +164,13 @@ static void answer_busy_lookup(struct fe_dav_request *r)
 	fe_dav_compute(r, write_schedule_response, fe_dav_finish);
 }
 
+static json_t *busy_call_arguments(const struct busy_lookup *l)
+{
+	return json_pack("{s:I, s:I, s:o, s:o}", "start", (json_int_t)l->range.start, "end", (json_int_t)l->range.end,
+	                 "maskedUid", jmap_string(vobject_value(l->question, "X-CALENDARSERVER-MASK-UID")), "organizer",
+	                 jmap_string(vobject_value(l->question, "ORGANIZER")));
+}
+
 static void ask_for_busy_times(struct fe_dav_request *r)
 {
 	const struct busy_lookup *l = r->context;
@@ -173,9 +181,7 @@ static void ask_for_busy_times(struct fe_dav_request *r)
 	}
 	for (size_t i = 0; i < l->count; i++) {
 		if (l->attendees[i].root.n > 0)
-			(void)fe_dav_add_call(r, l->attendees[i].root, DAV_FREE_BUSY_CALL,
-			                      json_pack("{s:I, s:I}", "start", (json_int_t)l->range.start, "end",
-			                                (json_int_t)l->range.end));
+			(void)fe_dav_add_call(r, l->attendees[i].root, DAV_FREE_BUSY_CALL, busy_call_arguments(l));
 	}
 	fe_dav_send_calls(r, answer_busy_lookup);
 }

@@ -41,8 +41,9 @@ bool dav_head_read(json_t *arguments, struct dav_head *h_r);
  *   feed       For a request without a login below DAV_FEEDS, whose path continues with ACCOUNT-ID/SECRET.ics. It runs
  *              as the owner of that account. Arguments { secret, fields }; the response is as for DAV_CALL.
  *   freeBusy   The times at which the owner of the root is busy, as far as the call's user may know them. Arguments
- *              { start, end } in seconds since 1970. The response is { periods: [[start, end, FBTYPE]] }, or the error
- *              "forbidden". */
+ *              { start, end } in seconds since 1970, and { maskedUid, organizer } as in the request's text: that event
+ *              does not count if it has this organizer or is the user's own. The response is
+ *              { periods: [[start, end, FBTYPE]] }, or the error "forbidden". */
 #define DAV_FEED_CALL "Roost/feed"
 #define DAV_FREE_BUSY_CALL "Roost/freeBusy"
 

@@ -14,8 +14,9 @@
 struct busy_search {
 	struct scheduler *s;
 	struct ical_range range;
-	int64_t series_end;       /* of the range, for events that recur */
-	struct bytes skipped_uid; /* may be empty */
+	int64_t series_end;                 /* of the range, for events that recur */
+	struct bytes skipped_uid;           /* may be empty */
+	struct bytes masked_uid, organizer; /* see DAV_FREE_BUSY_CALL */
 	struct ical_periods periods;
 };
 
@@ -41,8 +42,17 @@ static size_t own_attendee_values(struct scheduler *s, const struct vcomponent *
 	return count;
 }
 
-static bool add_busy_event(struct busy_search *q, struct ical_context *x, const struct resource *r,
-                           struct mail_error *e)
+/* Apple's clients name the event that is being edited, so that it does not conflict with itself. */
+static bool is_masked_event(const struct busy_search *q, const struct collection *c, const struct vcomponent *calendar)
+{
+	const struct vcomponent *event = vobject_child(calendar, "VEVENT");
+
+	return q->masked_uid.n > 0 && bytes_equal(vobject_value(event, "UID"), q->masked_uid) &&
+	       (c->is_own || bytes_equal_nocase(vobject_value(event, "ORGANIZER"), q->organizer));
+}
+
+static bool add_busy_event(struct busy_search *q, const struct collection *c, struct ical_context *x,
+                           const struct resource *r, struct mail_error *e)
 {
 	const struct ical_range range = { q->range.start,
 		                          r->facts.flags & RESOURCE_RECURS ? q->series_end : q->range.end };
@@ -55,7 +65,7 @@ static bool add_busy_event(struct busy_search *q, struct ical_context *x, const 
 	    (q->skipped_uid.n > 0 && bytes_equal(r->facts.uid, q->skipped_uid)))
 		return true;
 	ok = scheduler_read(q->s, r, &scratch, &calendar, e) || e->code == MAIL_EXPUNGED;
-	if (calendar != NULL) {
+	if (calendar != NULL && !is_masked_event(q, c, calendar)) {
 		const size_t count = own_attendee_values(q->s, calendar, &scratch, &own);
 
 		if (!ical_add_busy(x, calendar, range, own, count, &q->periods, q->s->arena) ||
@@ -73,7 +83,7 @@ static bool add_busy_calendar(struct busy_search *q, const struct collection *c,
 	bool ok = collection_resources(q->s->task, c, &q->range, &events, e);
 
 	for (size_t i = 0; ok && i < events.count; i++)
-		ok = add_busy_event(q, x, &events.at[i], e);
+		ok = add_busy_event(q, c, x, &events.at[i], e);
 	return ok;
 }
 
@@ -103,19 +113,6 @@ static bool add_busy_calendars(struct busy_search *q, const struct collection *a
 	return allowed > 0 || denied == 0 || mail_fail(e, MAIL_DENIED, "this user does not share their busy times");
 }
 
-bool schedule_busy_times(struct backend *b, struct mail_task *t, struct bytes root, struct ical_range range,
-                         struct ical_periods *periods_r, struct mail_error *e)
-{
-	struct scheduler s;
-	struct busy_search q = { .s = &s, .range = range, .series_end = range.end };
-	bool ok;
-
-	scheduler_init(&s, b, t, root);
-	ok = add_busy_calendars(&q, NULL, e);
-	*periods_r = q.periods;
-	return ok;
-}
-
 bool schedule_busy_times_in(struct backend *b, struct mail_task *t, const struct collection *c, struct ical_range range,
                             struct ical_periods *periods_r, struct mail_error *e)
 {
@@ -131,21 +128,25 @@ bool schedule_busy_times_in(struct backend *b, struct mail_task *t, const struct
 
 bool schedule_free_busy_call(struct jmap_call *c, const struct jmap_type *type)
 {
-	struct ical_range range = { 0, 0 };
-	struct ical_periods periods;
+	struct scheduler s;
+	struct busy_search q = { .s = &s,
+		                 .masked_uid = jmap_bytes(json_object_get(c->head.arguments, "maskedUid")),
+		                 .organizer = jmap_bytes(json_object_get(c->head.arguments, "organizer")) };
 	struct mail_error e;
 	json_t *list;
 
-	if (!jmap_int_argument(c, "start", INT64_MIN, &range.start) ||
-	    !jmap_int_argument(c, "end", INT64_MIN, &range.end))
+	if (!jmap_int_argument(c, "start", INT64_MIN, &q.range.start) ||
+	    !jmap_int_argument(c, "end", INT64_MIN, &q.range.end))
 		return false;
-	if (range.start >= range.end)
+	if (q.range.start >= q.range.end)
 		return jmap_fail(c, "invalidArguments", "the time range must end after its start");
-	if (!schedule_busy_times(c->backend, &c->task, c->root, range, &periods, &e))
+	q.series_end = q.range.end;
+	scheduler_init(&s, c->backend, &c->task, c->root);
+	if (!add_busy_calendars(&q, NULL, &e))
 		return e.code == MAIL_DENIED ? jmap_fail(c, "forbidden", "%s", e.why.what) : jmap_fail_with(c, &e);
 	list = json_array();
-	for (size_t i = 0; i < periods.count; i++) {
-		const struct ical_period *p = &periods.at[i];
+	for (size_t i = 0; i < q.periods.count; i++) {
+		const struct ical_period *p = &q.periods.at[i];
 
 		json_array_append_new(list, json_pack("[IIs]", (json_int_t)p->start, (json_int_t)p->end, p->type));
 	}

@@ -54,15 +54,12 @@ bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root,
 bool schedule_record(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_job *job,
                      const struct schedule_outcome *outcomes, size_t count, struct mail_error *e);
 
-/* The busy times of the owner of ROOT within RANGE, from the calendars that count and in which the task's user has
- * COLLECTION_FREE_BUSY. Errors: LIMIT if a rule is beyond the limits; DENIED if there are calendars, but none with that
- * right. */
-bool schedule_busy_times(struct backend *b, struct mail_task *t, struct bytes root, struct ical_range range,
-                         struct ical_periods *periods_r, struct mail_error *e);
-/* The same from the calendar C alone, whether or not it counts. Rights are not checked. */
+/* The busy times in the calendar C within RANGE, whether or not it counts. Rights are not checked. Errors: LIMIT if a
+ * rule is beyond the limits. */
 bool schedule_busy_times_in(struct backend *b, struct mail_task *t, const struct collection *c, struct ical_range range,
                             struct ical_periods *periods_r, struct mail_error *e);
-/* The handler of DAV_FREE_BUSY_CALL. */
+/* The handler of DAV_FREE_BUSY_CALL. It uses the calendars that count and in which the user has COLLECTION_FREE_BUSY,
+ * and is forbidden if there are calendars, but none with that right. */
 bool schedule_free_busy_call(struct jmap_call *c, const struct jmap_type *type);
 
 #endif

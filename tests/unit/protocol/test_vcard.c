@@ -100,7 +100,7 @@ static const char *shaped(const char *card, const char *attributes, const char *
 	struct vcard_shape *shape;
 	struct buffer text = { 0 };
 
-	if (!vcard_shape_read(element_of("address-data", attributes, content), &arena, &shape, &refusal))
+	if (!vcard_shape_read(element_of("address-data", attributes, content), NULL, &arena, &shape, &refusal))
 		return refusal.condition;
 	if (shape == NULL)
 		return "stored";

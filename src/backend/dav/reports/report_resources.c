@@ -15,6 +15,18 @@ static void free_report_buffers(void *report)
 	buffer_fini(&p->repaired);
 }
 
+/* Apple's clients ask for no version and need 3.0. Others that ask for none, such as Thunderbird, write 4.0 and expect
+ * to get it back. */
+static const char *default_card_version(const struct dav_request *r)
+{
+	const struct bytes agent = dav_field(r, "user-agent");
+
+	return bytes_search(agent, BYTES_LIT(" dataaccessd/")) < agent.n ||
+	                       bytes_search(agent, BYTES_LIT(" AddressBook")) < agent.n
+	               ? "3.0"
+	               : NULL;
+}
+
 struct report *report_begin(struct dav_request *r, const struct xml_node *root)
 {
 	const bool is_calendar = r->collection.type == MAILBOX_CALENDAR;
@@ -28,8 +40,9 @@ struct report *report_begin(struct dav_request *r, const struct xml_node *root)
 	data = is_calendar ? xml_child(p->listing.selection.named, NS_CALDAV, "calendar-data")
 	                   : xml_child(p->listing.selection.named, NS_CARDDAV, "address-data");
 	p->wants_data = data != NULL;
-	if (data != NULL && !(is_calendar ? ical_shape_read(data, r->arena, &p->event_shape, &refusal)
-	                                  : vcard_shape_read(data, r->arena, &p->card_shape, &refusal))) {
+	if (data != NULL &&
+	    !(is_calendar ? ical_shape_read(data, r->arena, &p->event_shape, &refusal)
+	                  : vcard_shape_read(data, default_card_version(r), r->arena, &p->card_shape, &refusal))) {
 		dav_refuse(r, &refusal);
 		return NULL;
 	}

@@ -16,10 +16,11 @@ struct vcard_filter *vcard_filter_read(const struct xml_node *filter, struct are
 bool vcard_filter_is_empty(const struct vcard_filter *f);
 bool vcard_filter_matches(const struct vcard_filter *f, const struct vcomponent *card);
 
-/* Compile A:address-data with its properties and its version. *SHAPE_R is NULL if it asks for the stored bytes. */
+/* Compile A:address-data with its properties and its version. DEFAULT_VERSION, which may be NULL, applies if it names
+ * none. *SHAPE_R is NULL if it asks for the stored bytes. */
 struct vcard_shape;
-bool vcard_shape_read(const struct xml_node *address_data, struct arena *a, struct vcard_shape **shape_r,
-                      struct dav_refusal *refusal_r);
+bool vcard_shape_read(const struct xml_node *address_data, const char *default_version, struct arena *a,
+                      struct vcard_shape **shape_r, struct dav_refusal *refusal_r);
 void vcard_shape_write(const struct vcard_shape *shape, const struct vcomponent *card, struct buffer *to);
 
 /* As ical_split(). A card gets a UID and an FN if it has none, and version 2.1 and other charsets become 3.0 in UTF-8.

@@ -82,14 +82,16 @@ static bool read_wanted_card_properties(const struct xml_node *address_data, str
 	return true;
 }
 
-bool vcard_shape_read(const struct xml_node *address_data, struct arena *a, struct vcard_shape **shape_r,
-                      struct dav_refusal *refusal_r)
+bool vcard_shape_read(const struct xml_node *address_data, const char *default_version, struct arena *a,
+                      struct vcard_shape **shape_r, struct dav_refusal *refusal_r)
 {
 	const char *type = xml_attribute(address_data, "content-type");
 	const char *version = xml_attribute(address_data, "version");
 	struct vcard_shape *shape = arena_zalloc(a, sizeof(*shape));
 
 	*shape_r = NULL;
+	if (version == NULL)
+		version = default_version;
 	refusal_r->condition = "<A:supported-address-data/>";
 	if (type != NULL && !bytes_starts_nocase(bytes_of(type), BYTES_LIT("text/vcard")) &&
 	    strcasecmp(type, "text/x-vcard") != 0)

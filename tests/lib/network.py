@@ -36,6 +36,21 @@ def has_namespaces():
     return subprocess.run([switch(), NETWORK, "a"], stdin=subprocess.DEVNULL, capture_output=True).returncode == 0
 
 
+@contextlib.contextmanager
+def loopback_only():
+    """This thread, and the threads and processes that it starts, have a network of their own with nothing but loopback. It needs root."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    with open("/proc/thread-self/ns/net", "rb") as home:
+        if libc.unshare(CLONE_NEWNET) != 0:
+            raise OSError(ctypes.get_errno(), "unshare")
+        try:
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            yield
+        finally:
+            if libc.setns(home.fileno(), CLONE_NEWNET) != 0:
+                raise OSError(ctypes.get_errno(), "setns")
+
+
 def has_ipv6():
     try:
         with socket.create_server(("::1", 0), family=socket.AF_INET6):

@@ -141,7 +141,7 @@ const struct cli_command roost_calendar = {
 	.description = "A calendar is named by its owner and its ID, which `roost calendar list` shows. Every user starts with "
 	               "the calendar `Default`. For rooms, see `--room` of `roost user create`.",
 	.example = "roost calendar import fred Default holidays.ics",
-	.manual = "reference/dav.md",
+	.manual = "calendars.md",
 };
 
 COLLECTION_COMMANDS(calendar, "a calendar", "calendars", "events and tasks", "an .ics", OPTION_COLLECTION_NAME,
@@ -167,7 +167,7 @@ const struct cli_command roost_addressbook = {
 	.description = "An address book is named by its owner and its ID, which `roost addressbook list` shows. Every "
 	               "user starts with the address book `Default`.",
 	.example = "roost addressbook import fred Default contacts.vcf",
-	.manual = "reference/dav.md",
+	.manual = "calendars.md",
 };
 
 COLLECTION_COMMANDS(addressbook, "an address book", "address books", "contacts", "a .vcf", OPTION_COLLECTION_NAME);

@@ -4,12 +4,16 @@
  * Its arguments are { action, kind: "calendar" or "addressbook" }. All actions but "list" also have the `id` of a
  * collection, which is the last segment of its URL.
  *
- *   list     The response is { collections: [{ id, name, color, items, bytes, path, feed, shares: [{ with, access }] }]
- * } create   { name, color }, which may be missing set      The same; an empty one is removed delete share    { with,
- * access: "none", "read" or "write" } feed     { change: "create", "renew" or "revoke" }. The response is { feed }, a
- * path or null import   The data are resources, each after its size in 32 bits. The response is { results }, with
- * "added", "replaced", "unchanged" or { refused: REASON } for each. A resource replaces the one with its UID export The
- * response has the file as its data
+ *   list     The response is { collections: [{ id, name, color, items, bytes, path, feed, shares }] }.
+ *            A share is { with, access }.
+ *   create   { name, color }, which may be missing.
+ *   set      The same; an empty one is removed.
+ *   delete   It has no further arguments.
+ *   share    { with, access: "none", "read" or "write" }.
+ *   feed     { change: "create", "renew" or "revoke" }. The response is { feed }, a path or null.
+ *   import   The data are resources, each after its size in 32 bits. Each replaces the one with its UID.
+ *            The response is { results }, each "added", "replaced", "unchanged" or { refused: REASON }.
+ *   export   The response has the file as its data.
  *
  * Errors are "notFound", "alreadyExists", "invalidArguments", "overQuota", and those of JMAP. */
 #ifndef ROOST_PROTOCOL_DAV_MANAGE_WIRE_H

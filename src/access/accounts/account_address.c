@@ -56,37 +56,72 @@ struct bytes account_main_address(struct registry_txn *t, const struct config *c
 	return bytes_of(address);
 }
 
-struct address_collection {
-	struct registry_txn *txn;
-	const struct config *config;
+/* Each text is in it once, and further ones are dropped when it is full. */
+struct address_set {
 	struct arena *arena;
-	struct bytes user, *at;
+	struct bytes at[ACCOUNT_MAX_LISTED_ADDRESSES];
 	size_t count;
 };
 
-/* An alias for every domain is listed in that of the main address. A catch-all is no address. */
-static bool collect_alias_address(void *arg, struct bytes name)
+static bool add_to_address_set(void *arg, struct bytes text)
 {
-	struct address_collection *c = arg;
-	const size_t at = bytes_rfind(name, '@');
-	const struct bytes address = at < name.n ? arena_copy(c->arena, name)
-	                                         : bytes_of(arena_printf(c->arena, "%.*s@%.*s", BYTES_FMT(name),
-	                                                                 BYTES_FMT(address_split(c->at[0]).domain)));
+	struct address_set *s = arg;
+	size_t i = 0;
 
-	if (at > 0 && account_alias_owner(c->txn, c->config, c->user, address, c->arena) == ALIAS_OF_USER)
-		c->at[c->count++] = address;
-	return c->count < ACCOUNT_MAX_LISTED_ADDRESSES;
+	while (i < s->count && !bytes_equal_nocase(s->at[i], text))
+		i++;
+	if (i == s->count && i < ACCOUNT_MAX_LISTED_ADDRESSES)
+		s->at[s->count++] = arena_copy(s->arena, text);
+	return s->count < ACCOUNT_MAX_LISTED_ADDRESSES;
+}
+
+static bool add_domain_to_set(void *set, struct bytes name, const json_t *record)
+{
+	(void)record;
+	return add_to_address_set(set, name);
+}
+
+/* Add NAME if it reaches ACCOUNT. A name without a domain gets DOMAIN. A catch-all is no address. */
+static void offer_account_address(struct registry_txn *t, const struct config *config, const struct account *account,
+                                  struct bytes name, struct bytes domain, struct address_set *found)
+{
+	const size_t at = bytes_rfind(name, '@');
+	struct arena a = { 0 };
+	struct account owner;
+
+	if (at == name.n)
+		name = bytes_of(arena_printf(&a, "%.*s@%.*s", BYTES_FMT(name), BYTES_FMT(domain)));
+	if (at > 0 && (account_at_address(t, config, name, &a, &owner)
+	                       ? bytes_equal_str(bytes_of(owner.id), account->id)
+	                       : account_alias_owner(t, config, bytes_of(account->name), name, &a) == ALIAS_OF_USER))
+		(void)add_to_address_set(found, name);
+	arena_fini(&a);
 }
 
 size_t account_addresses(struct registry_txn *t, const struct config *config, const struct account *account,
                          struct arena *a, struct bytes **list_r)
 {
-	struct address_collection c = { t, config, a, arena_copy(a, bytes_of(account->name)), .count = 1 };
+	struct address_set names = { .arena = a }, domains = { .arena = a }, *found = arena_zalloc(a, sizeof(*found));
+	const struct bytes user = bytes_of(account->name);
 
-	c.at = *list_r = arena_array(a, ACCOUNT_MAX_LISTED_ADDRESSES, sizeof(*c.at));
-	c.at[0] = account_main_address(t, config, c.user, account->server, a);
-	aliases_of_account(t, bytes_of(account->id), collect_alias_address, &c);
-	return c.count;
+	found->arena = a;
+	(void)add_to_address_set(found, account_main_address(t, config, user, account->server, a));
+	(void)add_to_address_set(&domains, address_split(found->at[0]).domain);
+	if (config_is_set(config, "defaultdomain"))
+		(void)add_to_address_set(&domains, bytes_of(config_string(config, "defaultdomain")));
+	registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, add_domain_to_set, &domains);
+	aliases_of_account(t, bytes_of(account->id), add_to_address_set, &names);
+	for (size_t i = 0; i < names.count; i++)
+		aliases_of_alias(t, names.at[i], add_to_address_set, &names);
+	(void)add_to_address_set(&names, user);
+	for (size_t d = 0; d < domains.count && found->count < ACCOUNT_MAX_LISTED_ADDRESSES; d++) {
+		for (size_t i = 0; i < names.count; i++) {
+			if (d == 0 || bytes_find(names.at[i], '@') == names.at[i].n)
+				offer_account_address(t, config, account, names.at[i], domains.at[d], found);
+		}
+	}
+	*list_r = found->at;
+	return found->count;
 }
 
 bool account_at_address(struct registry_txn *t, const struct config *config, struct bytes address, struct arena *a,

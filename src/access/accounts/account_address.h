@@ -16,7 +16,8 @@ enum alias_owner account_alias_owner(struct registry_txn *t, const struct config
  * their SERVER. */
 struct bytes account_main_address(struct registry_txn *t, const struct config *config, struct bytes user,
                                   const char *server, struct arena *a);
-/* That, and then the aliases that name ACCOUNT directly and reach it. Returns their number. */
+/* That, and then the other addresses that reach ACCOUNT: its aliases, also through other aliases, and the names that
+ * are valid in every domain. Returns their number. */
 size_t account_addresses(struct registry_txn *t, const struct config *config, const struct account *account,
                          struct arena *a, struct bytes **list_r);
 /* The account whose own address in one of the cluster's domains is ADDRESS, or the only target of that alias. */

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "names.h"
 #include "user_name.h"
@@ -247,13 +248,32 @@ static bool report_indexed(void *arg, struct bytes name, const json_t *record)
 	return w->fn(w->arg, bytes_from(name, bytes_find(name, '/') + 1));
 }
 
+/* Two names would not fit into one key, hence the hash. */
+void alias_add_index_prefix(struct buffer *key, enum target_kind kind, struct bytes value)
+{
+	if (kind == TARGET_ACCOUNT)
+		buffer_addf(key, "%.*s/", BYTES_FMT(value));
+	else
+		buffer_addf(key, "%s-%016llx/", target_field(kind), (unsigned long long)XXH3_64bits(value.p, value.n));
+}
+
+static void walk_alias_index(struct registry_txn *t, enum target_kind kind, struct bytes value, struct index_walk w)
+{
+	struct buffer prefix = { 0 };
+
+	alias_add_index_prefix(&prefix, kind, value);
+	registry_list(t, ALIAS_INDEX_RECORDS, buffer_bytes(&prefix), BYTES_NONE, report_indexed, &w);
+	buffer_fini(&prefix);
+}
+
 void aliases_of_account(struct registry_txn *t, struct bytes id, alias_name_fn *fn, void *arg)
 {
-	struct index_walk w = { fn, arg };
-	char prefix[ACCOUNT_ID_LENGTH + 2];
+	walk_alias_index(t, TARGET_ACCOUNT, id, (struct index_walk){ fn, arg });
+}
 
-	(void)snprintf(prefix, sizeof(prefix), "%.*s/", BYTES_FMT(id));
-	registry_list(t, ALIAS_INDEX_RECORDS, bytes_of(prefix), BYTES_NONE, report_indexed, &w);
+void aliases_of_alias(struct registry_txn *t, struct bytes name, alias_name_fn *fn, void *arg)
+{
+	walk_alias_index(t, TARGET_ALIAS, name, (struct index_walk){ fn, arg });
 }
 
 bool alias_has_local_part(struct registry_txn *t, struct bytes local)

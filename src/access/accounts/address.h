@@ -83,6 +83,10 @@ bool address_has_postmaster(struct registry_txn *t, const struct config *config,
 typedef bool alias_name_fn(void *arg, struct bytes name);
 /* Call FN, in order, for each alias that has the account ID as a direct target. It reads only those. */
 void aliases_of_account(struct registry_txn *t, struct bytes id, alias_name_fn *fn, void *arg);
+/* The same for the alias NAME as a target. */
+void aliases_of_alias(struct registry_txn *t, struct bytes name, alias_name_fn *fn, void *arg);
+/* Append the start of the names of the ALIAS_INDEX_RECORDS of a target. */
+void alias_add_index_prefix(struct buffer *key, enum target_kind kind, struct bytes value);
 /* Whether an alias "LOCAL@..." exists in any domain. An update is repeated if an alias is added meanwhile. */
 bool alias_has_local_part(struct registry_txn *t, struct bytes local);
 /* The record of SITE_RECORDS that each addition changes. */

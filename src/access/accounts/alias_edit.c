@@ -3,7 +3,6 @@
 #include "alias_edit.h"
 
 #include <string.h>
-#include <xxhash.h>
 
 #include "names.h"
 #include "utf8.h"
@@ -72,15 +71,6 @@ static size_t count_targets(const json_t *record)
 	return count;
 }
 
-/* Two names would not fit into one key, hence the hash. */
-static void add_index_prefix(struct buffer *key, enum target_kind kind, struct bytes value)
-{
-	if (kind == TARGET_ACCOUNT)
-		buffer_addf(key, "%.*s/", BYTES_FMT(value));
-	else
-		buffer_addf(key, "%s-%016llx/", target_field(kind), (unsigned long long)XXH3_64bits(value.p, value.n));
-}
-
 static void set_indexed(struct registry_txn *t, enum target_kind kind, const char *value, struct bytes name,
                         bool is_target)
 {
@@ -88,7 +78,7 @@ static void set_indexed(struct registry_txn *t, enum target_kind kind, const cha
 
 	if (kind == TARGET_FORWARD || value == NULL)
 		return;
-	add_index_prefix(&key, kind, bytes_of(value));
+	alias_add_index_prefix(&key, kind, bytes_of(value));
 	buffer_add(&key, name);
 	if (is_target)
 		registry_set_text(registry_edit(t, ALIAS_INDEX_RECORDS, buffer_bytes(&key)), "target", bytes_of(value));
@@ -187,13 +177,11 @@ struct alias_ancestors {
 	size_t count;
 };
 
-static bool note_ancestor(void *arg, struct bytes key, const json_t *record)
+static bool note_ancestor(void *arg, struct bytes name)
 {
 	struct alias_ancestors *a = arg;
-	const struct bytes name = alias_of_index_key(key);
 	size_t i = 0;
 
-	(void)record;
 	while (i < a->count && !bytes_equal(a->names[i], name))
 		i++;
 	if (i == a->count && a->count < MAX_CHECKED_ALIASES)
@@ -205,7 +193,6 @@ static bool note_ancestor(void *arg, struct bytes key, const json_t *record)
 static bool check_expansions(struct registry_txn *t, struct bytes name, struct fault *why)
 {
 	struct alias_ancestors a = { .names = { name }, .count = 1 };
-	struct buffer prefix = { 0 };
 	bool ok = true;
 
 	for (size_t i = 0; ok && i < a.count; i++) {
@@ -216,11 +203,8 @@ static bool check_expansions(struct registry_txn *t, struct bytes name, struct f
 		if (!alias_expand(t, a.names[i], &all, &failure))
 			ok = fault_set(why, failure.kind, "%.*s: %s", BYTES_FMT(a.names[i]), failure.what);
 		arena_fini(&scratch);
-		buffer_clear(&prefix);
-		add_index_prefix(&prefix, TARGET_ALIAS, a.names[i]);
-		registry_list(t, ALIAS_INDEX_RECORDS, buffer_bytes(&prefix), BYTES_NONE, note_ancestor, &a);
+		aliases_of_alias(t, a.names[i], note_ancestor, &a);
 	}
-	buffer_fini(&prefix);
 	arena_fini(&a.arena);
 	return ok;
 }

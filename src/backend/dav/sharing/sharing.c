@@ -1,7 +1,7 @@
 /* sharing.c - shares are entries of the collection's ACL. */
 #include "sharing.h"
 
-#include "address.h"
+#include "account_address.h"
 #include "arena_grow.h"
 #include "mail_mailbox.h"
 #include "principal.h"
@@ -48,27 +48,16 @@ size_t collection_shares(struct mail_task *t, const struct collection *c, struct
 static struct bytes principal_id_for(struct mail_task *t, struct registry_txn *txn, struct bytes name)
 {
 	const struct config *config = t->user.server->cfg;
-	const struct bytes key = address_key(config, name, &t->arena), domain = address_split(key).domain;
-	struct address_targets targets = { .arena = &t->arena };
 	const struct bytes own_domain = user_name_domain(config, t->user.names.user);
 	struct account account;
-	struct bytes alias;
 
 	if (user_name_is_acl_keyword(name) || account_by_exact_name(txn, name, &account))
 		return principal_id_of(txn, config, name);
-	if (domain.n == 0)
+	if (address_split(name).domain.n == 0)
 		return principal_id_of(txn, config,
 		                       bytes_of(arena_printf(&t->arena, "%.*s%.*s", BYTES_FMT(name),
 		                                             BYTES_FMT(own_domain))));
-	if (!address_domain_is_ours(txn, config, domain) && !user_names_have_domains(config))
-		return BYTES_NONE;
-	if (address_account(txn, config, name, &account))
-		return bytes_of(account.id);
-	alias = alias_find(txn, key);
-	if (alias.n > 0 && alias_expand(txn, alias, &targets, NULL) && targets.count == 1 &&
-	    targets.at[0].kind == TARGET_ACCOUNT)
-		return bytes_of(targets.at[0].value);
-	return BYTES_NONE;
+	return account_at_address(txn, config, name, &t->arena, &account) ? bytes_of(account.id) : BYTES_NONE;
 }
 
 bool collection_find_sharee(struct mail_task *t, struct bytes name, struct bytes *identifier_r, struct mail_error *e)

@@ -123,11 +123,6 @@ struct login_service *login_service_open(const struct config *c, struct users *u
 	return s;
 }
 
-struct throttle *login_service_throttle(const struct login_service *s)
-{
-	return s->throttle;
-}
-
 const struct acl_groups *login_service_groups(const struct login_service *s)
 {
 	return groups_for_rights(s->groups);

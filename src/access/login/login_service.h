@@ -13,7 +13,6 @@ struct login_check;
 struct login_service;
 struct acl_groups;
 struct names_source;
-struct throttle;
 
 /* Whether logins can go by CONFIG. */
 bool login_service_check(const struct config *config, struct fault *why);
@@ -29,8 +28,6 @@ void login_service_know_mailboxes(struct login_service *s, const struct names_so
 void login_service_know_servers(struct login_service *s, bool (*is_server)(void *arg, const char *name), void *arg);
 /* Who is in which group. Lent for the life of S. */
 const struct acl_groups *login_service_groups(const struct login_service *s);
-/* For other guesses of secrets than logins. Lent for the life of S. */
-struct throttle *login_service_throttle(const struct login_service *s);
 /* Ask nobody any more; logins that wait are told. Before the loops are stopped. NULL is allowed. */
 void login_service_stop(struct login_service *s);
 /* When there are no logins any more. */

@@ -5,10 +5,10 @@
 #include "cluster.h"
 #include "command.h"
 #include "dns_records.h"
-#include "ical.h"
 #include "domain_edit.h"
 #include "file.h"
 #include "http_get.h"
+#include "ical.h"
 #include "registry_remote.h"
 
 #define FRONTEND_TIMEOUT_MS 3000

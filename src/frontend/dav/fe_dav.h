@@ -7,7 +7,8 @@
 
 /* public_site_of(), without calendars if this build has none. */
 struct public_site fe_dav_public_site(const struct frontend *fe);
-/* Whether this frontend serves DAV, and calendars if NEEDS_CALENDARS is set. If not, X has its response. */
+/* Whether this frontend serves DAV, and calendars if NEEDS_CALENDARS is set. If not, X has its response.
+ * Otherwise it has the fields that keep browsers from running its content. */
 bool fe_dav_check_offered(const struct frontend *fe, struct http_exchange *x, bool needs_calendars);
 /* For the root and for DAV_PREFIX. It calls http_read_body(). */
 void fe_dav_serve(struct frontend *fe, struct http_exchange *x);

@@ -81,20 +81,21 @@ static void read_method_error(struct fe_dav_call *c)
 /* A single response is handed to the connection immediately, which counts it. */
 static void charge_dav_reply(struct fe_dav_request *r, struct fe_dav_call *c, size_t bytes)
 {
-	r->reply_bytes += bytes;
 	if (r->call_count == 1)
 		return;
-	if (r->reply_bytes > DAV_MAX_RESPONSE_BYTES)
+	if (!c->is_essential && r->reply_bytes + bytes > DAV_MAX_RESPONSE_BYTES)
 		fail_dav_call(c, 507, "The response would be too large.");
-	else if (!fe_jmap_charge(&r->user, &r->share, r->reply_bytes))
+	else if (!fe_jmap_charge(&r->user, &r->share, r->reply_bytes + bytes))
 		fail_dav_call(c, 503, r->share.refusal);
+	else
+		r->reply_bytes += bytes;
 }
 
 static void start_dav_calls(struct fe_dav_request *r);
 
 static void receive_dav_reply(void *arg, struct fe_jmap_reply *reply)
 {
-	const struct fe_jmap_response *last = &reply->responses[reply->count - 1];
+	struct fe_jmap_response *last = &reply->responses[reply->count - 1];
 	struct fe_dav_call *c = arg;
 	struct fe_dav_request *r = c->request;
 
@@ -103,7 +104,11 @@ static void receive_dav_reply(void *arg, struct fe_jmap_reply *reply)
 	c->data = reply->data;
 	reply->data = (struct buffer){ 0 };
 	charge_dav_reply(r, c, last->arguments.n + c->data.n);
-	if (c->failure == 0) {
+	if (c->failure == 0 && c->wants_text && !fe_jmap_is_error(last)) {
+		buffer_fini(&c->data);
+		c->data = last->arguments;
+		last->arguments = (struct buffer){ 0 };
+	} else if (c->failure == 0) {
 		c->result = fe_dav_keep(r, fe_jmap_response_parse(last));
 		if (fe_jmap_is_error(last))
 			read_method_error(c);
@@ -149,8 +154,9 @@ unsigned fe_dav_status_of(const struct fe_dav_call *c)
 	                                                                                         : 500;
 }
 
-void fe_dav_pass_on(struct fe_dav_request *r, struct fe_dav_call *c)
+void fe_dav_pass_on_first(struct fe_dav_request *r)
 {
+	struct fe_dav_call *c = &r->calls[0];
 	const char *name;
 	json_t *value;
 
@@ -168,9 +174,4 @@ void fe_dav_pass_on(struct fe_dav_request *r, struct fe_dav_call *c)
 	r->status = fe_dav_status_of(c);
 	r->type = NULL;
 	fe_dav_finish(r);
-}
-
-void fe_dav_pass_on_first(struct fe_dav_request *r)
-{
-	fe_dav_pass_on(r, &r->calls[0]);
 }

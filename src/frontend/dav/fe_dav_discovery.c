@@ -55,7 +55,7 @@ static void match_own_principals(const struct dav_node *node, const struct xml_n
 	if ((property == NULL || xml_child(property, NS_DAV, "principal-URL") != NULL) &&
 	    fe_dav_principal_named(r, r->names.user, &self)) {
 		list_principal_below(&m, &self);
-		fe_dav_each_group_of(r, &self, list_principal_below, &m);
+		fe_dav_each_own_group(r, list_principal_below, &m);
 	}
 	fe_dav_end_listing(&m.listing, node->href);
 }
@@ -235,15 +235,7 @@ static void run_node_method(struct fe_dav_request *r)
 	}
 }
 
-/* A client that does not read must not collect large responses. */
-static void finish_discovery(struct fe_dav_request *r)
-{
-	if (!fe_jmap_charge(&r->user, &r->share, r->out.n))
-		(void)fe_dav_fail(r, 503, NULL, "%s", r->share.refusal);
-	fe_dav_finish(r);
-}
-
 void fe_dav_discover(struct fe_dav_request *r)
 {
-	fe_dav_compute(r, run_node_method, finish_discovery);
+	fe_dav_compute(r, run_node_method, fe_dav_finish_own);
 }

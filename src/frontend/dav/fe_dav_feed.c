@@ -1,38 +1,21 @@
-/* fe_dav_feed.c - the secret addresses of calendars, which need no login. A wrong one counts as a failed login. */
+/* fe_dav_feed.c - the secret addresses of calendars, which need no login.
+ *
+ * A wrong address is no failed login. A secret has 128 random bits, and subscribers poll a revoked one for years. */
 #include <stdio.h>
 #include <string.h>
 
 #include "account_login.h"
-#include "clock.h"
 #include "fe_dav.h"
 #include "fe_dav_request.h"
-#include "login_service.h"
-#include "login_throttle.h"
 
-#define FEED_SUFFIX ".ics"
-#define MAX_FEED_SECRET 200
-#define NO_SUCH_FEED "There is no calendar at this address."
-
-struct feed_attempt {
-	struct throttle *throttle;
-	struct throttle_address address;
+struct feed_address {
 	struct bytes account_id, secret;
 };
-
-static void leave_feed_throttle(void *arg)
-{
-	struct feed_attempt *f = arg;
-
-	throttle_leave(f->throttle, &f->address);
-}
 
 /* The answer is the same for every cause, so that it reveals nothing about an account. */
 static void deny_feed(struct fe_dav_request *r)
 {
-	struct feed_attempt *f = r->context;
-
-	(void)throttle_failed(f->throttle, &f->address, clock_mono_ms(), map_hash(r->path) | 1);
-	fe_dav_refuse(r, 404, NULL, NO_SUCH_FEED);
+	fe_dav_refuse(r, 404, NULL, "There is no calendar at this address.");
 }
 
 static void answer_feed(struct fe_dav_request *r)
@@ -47,7 +30,7 @@ static void answer_feed(struct fe_dav_request *r)
 
 static void send_feed_call(struct fe_dav_request *r)
 {
-	const struct feed_attempt *f = r->context;
+	const struct feed_address *f = r->context;
 	struct buffer inbox = { 0 };
 
 	names_inbox(&r->names, r->names.user, &inbox);
@@ -60,7 +43,7 @@ static void send_feed_call(struct fe_dav_request *r)
 /* The request acts as the owner from here on. */
 static void find_feed_owner(struct fe_dav_request *r)
 {
-	const struct feed_attempt *f = r->context;
+	const struct feed_address *f = r->context;
 	const uint64_t mark = on_demand_mark();
 	struct registry_txn *t = registry_read();
 	struct account owner;
@@ -84,37 +67,28 @@ static void find_feed_owner(struct fe_dav_request *r)
 		deny_feed(r);
 }
 
-static bool parse_feed_path(struct bytes path, struct feed_attempt *f)
+static bool parse_feed_path(struct bytes path, struct feed_address *f)
 {
 	const struct bytes rest = bytes_from(path, strlen(DAV_FEEDS));
 	const struct bytes file = bytes_from(rest, bytes_find(rest, '/') + 1);
 
 	f->account_id = bytes_sub(rest, 0, bytes_find(rest, '/'));
-	f->secret = bytes_sub(file, 0, bytes_rfind(file, '.'));
-	return f->account_id.n == ACCOUNT_ID_LENGTH && jmap_is_id(f->account_id) && f->secret.n > 0 &&
-	       f->secret.n <= MAX_FEED_SECRET && bytes_ends(file, BYTES_LIT(FEED_SUFFIX));
+	f->secret = bytes_sub(file, 0, ACCOUNT_ID_LENGTH);
+	return f->account_id.n == ACCOUNT_ID_LENGTH && jmap_is_id(f->account_id) && jmap_is_id(f->secret) &&
+	       bytes_equal_str(bytes_from(file, ACCOUNT_ID_LENGTH), ".ics");
 }
 
 static void begin_feed_request(struct frontend *fe, struct http_exchange *x)
 {
 	struct fe_jmap_user nobody = { .shard = fe_shard_of(fe, http_loop(x)), .protocol = HTTP_DAV };
 	struct fe_dav_request *r = fe_dav_request_new(x, &nobody);
-	struct feed_attempt *f = arena_zalloc(&r->arena, sizeof(*f));
-	const char *peer = http_request_of(x)->peer;
-	uint64_t wait_ms;
 
-	(void)snprintf(r->user.peer, sizeof(r->user.peer), "%s", peer);
-	r->context = f;
-	f->throttle = login_service_throttle(fe->login_service);
-	f->address = (conn_is_proxied(http_conn(x)) ? throttle_address_told : throttle_address_of)(f->throttle, peer);
-	if (!parse_feed_path(r->path, f)) {
-		fe_dav_refuse(r, 404, NULL, NO_SUCH_FEED);
-	} else if (!throttle_enter(f->throttle, &f->address, clock_mono_ms(), &wait_ms)) {
-		fe_dav_refuse(r, 429, NULL, "Too many attempts from this address have failed. Try again later.");
-	} else {
-		arena_on_free(&r->arena, leave_feed_throttle, f);
-		fe_jmap_pause_for(fe_dav_pause(r, find_feed_owner), wait_ms);
-	}
+	(void)snprintf(r->user.peer, sizeof(r->user.peer), "%s", http_request_of(x)->peer);
+	r->context = arena_alloc(&r->arena, sizeof(struct feed_address));
+	if (parse_feed_path(r->path, r->context))
+		find_feed_owner(r);
+	else
+		deny_feed(r);
 }
 
 void fe_dav_serve_feed(struct frontend *fe, struct http_exchange *x)

@@ -106,8 +106,9 @@ static struct ical_periods read_busy_periods(const json_t *list, struct arena *a
 }
 
 static void add_busy_reply(struct buffer *to, const struct busy_lookup *l, const struct busy_attendee *attendee,
-                           const json_t *result)
+                           struct bytes result_text)
 {
+	json_t *result = json_loadb((const char *)result_text.p, result_text.n, 0, NULL);
 	struct arena a = { 0 };
 	struct buffer text = { 0 };
 	struct ical_periods periods = read_busy_periods(json_object_get(result, "periods"), &a);
@@ -123,6 +124,7 @@ static void add_busy_reply(struct buffer *to, const struct busy_lookup *l, const
 	dav_add_element(to, "C:calendar-data", buffer_bytes(&text));
 	buffer_fini(&text);
 	arena_fini(&a);
+	json_decref(result);
 }
 
 /* RFC 5546 section 3.6. C is NULL for an attendee who is no user here. */
@@ -151,7 +153,7 @@ static void write_schedule_response(struct fe_dav_request *r)
 		buffer_add_str(&r->out, "</C:recipient>");
 		dav_add_element(&r->out, "C:request-status", bytes_of(request_status_of(c)));
 		if (c != NULL && c->failure == 0)
-			add_busy_reply(&r->out, l, &l->attendees[i], c->result);
+			add_busy_reply(&r->out, l, &l->attendees[i], buffer_bytes(&c->data));
 		buffer_add_str(&r->out, "</C:response>");
 	}
 	dav_end_tag(&r->out, "C:schedule-response");
@@ -161,7 +163,7 @@ static void write_schedule_response(struct fe_dav_request *r)
 
 static void answer_busy_lookup(struct fe_dav_request *r)
 {
-	fe_dav_compute(r, write_schedule_response, fe_dav_finish);
+	fe_dav_compute(r, write_schedule_response, fe_dav_finish_own);
 }
 
 static json_t *busy_call_arguments(const struct busy_lookup *l)
@@ -174,14 +176,17 @@ static json_t *busy_call_arguments(const struct busy_lookup *l)
 static void ask_for_busy_times(struct fe_dav_request *r)
 {
 	const struct busy_lookup *l = r->context;
+	json_t *arguments;
 
 	if (r->status != 0) {
 		fe_dav_finish(r);
 		return;
 	}
+	arguments = fe_dav_keep(r, busy_call_arguments(l));
 	for (size_t i = 0; i < l->count; i++) {
 		if (l->attendees[i].root.n > 0)
-			(void)fe_dav_add_call(r, l->attendees[i].root, DAV_FREE_BUSY_CALL, busy_call_arguments(l));
+			fe_dav_add_call(r, l->attendees[i].root, DAV_FREE_BUSY_CALL, json_incref(arguments))
+				->wants_text = true;
 	}
 	fe_dav_send_calls(r, answer_busy_lookup);
 }

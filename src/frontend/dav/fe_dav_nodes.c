@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "arena_grow.h"
 #include "group.h"
 #include "http_message.h"
 #include "ical.h"
@@ -97,32 +98,57 @@ struct bytes fe_dav_home_of(struct fe_dav_request *r, const struct principal *p,
 	return href;
 }
 
-struct membership_walk {
-	struct fe_dav_request *request;
-	const char *account_id;
-	principal_fn *fn;
-	void *arg;
+/* ---- the request's user ---- */
+
+/* These are costly to find, and a report can ask for them thousands of times. */
+struct fe_dav_self {
+	bool has_groups;
+	struct principal *groups;
+	size_t group_count, group_cap;
+	struct bytes *addresses;
+	size_t address_count;
 };
 
-static bool report_membership(void *arg, struct bytes name, const json_t *group)
+static struct fe_dav_self *dav_self_of(struct fe_dav_request *r)
 {
-	const struct membership_walk *w = arg;
-	struct fe_dav_request *r = w->request;
+	if (r->self == NULL)
+		r->self = arena_zalloc(&r->arena, sizeof(*r->self));
+	return r->self;
+}
+
+static bool note_own_group(void *arg, struct bytes name, const json_t *group)
+{
+	struct fe_dav_request *r = arg;
+	struct fe_dav_self *s = r->self;
 
 	if (principal_is_in_domain_of(r->fe->config, r->names.user, name) &&
-	    registry_peek(r->txn, MEMBER_RECORDS, group_member_name(r->txn, group, w->account_id)) != NULL) {
-		const struct principal p = group_principal_named(r, name);
-
-		w->fn(w->arg, &p);
+	    registry_peek(r->txn, MEMBER_RECORDS, group_member_name(r->txn, group, r->user.id)) != NULL) {
+		s->groups = arena_grow(&r->arena, s->groups, s->group_count, &s->group_cap, sizeof(*s->groups));
+		s->groups[s->group_count++] = group_principal_named(r, name);
 	}
 	return true;
 }
 
-void fe_dav_each_group_of(struct fe_dav_request *r, const struct principal *p, principal_fn *fn, void *arg)
+void fe_dav_each_own_group(struct fe_dav_request *r, principal_fn *fn, void *arg)
 {
-	struct membership_walk w = { r, arena_str(&r->arena, p->id), fn, arg };
+	struct fe_dav_self *s = dav_self_of(r);
 
-	registry_list(r->txn, GROUP_RECORDS, BYTES_NONE, BYTES_NONE, report_membership, &w);
+	if (!s->has_groups)
+		registry_list(r->txn, GROUP_RECORDS, BYTES_NONE, BYTES_NONE, note_own_group, r);
+	s->has_groups = true;
+	for (size_t i = 0; i < s->group_count; i++)
+		fn(arg, &s->groups[i]);
+}
+
+size_t fe_dav_own_addresses(struct fe_dav_request *r, struct bytes **list_r)
+{
+	struct fe_dav_self *s = dav_self_of(r);
+	struct account account;
+
+	if (s->addresses == NULL && account_by_id(r->txn, bytes_of(r->user.id), &account))
+		s->address_count = account_addresses(r->txn, r->fe->config, &account, &r->arena, &s->addresses);
+	*list_r = s->addresses;
+	return s->address_count;
 }
 
 /* ---- nodes ---- */
@@ -180,16 +206,27 @@ bool fe_dav_find_node(struct fe_dav_request *r, struct bytes path, struct dav_no
 
 /* ---- listings ---- */
 
-bool fe_dav_begin_listing(struct fe_dav_request *r, const struct xml_node *parent, struct dav_listing *l)
+const struct dav_selection *fe_dav_read_selection(struct fe_dav_request *r, const struct xml_node *parent)
 {
-	static const struct dav_property *const tables[] = { fe_dav_node_properties, NULL };
 	struct dav_selection *selection = arena_alloc(&r->arena, sizeof(*selection));
 	struct fault why;
 
-	if (!dav_selection_read(parent, selection, &why))
-		return fe_dav_fail(r, 400, NULL, "%s", why.what);
+	if (!dav_selection_read(parent, selection, &why)) {
+		(void)fe_dav_fail(r, 400, NULL, "%s", why.what);
+		return NULL;
+	}
 	selection->omits_absent = http_list_has(fe_dav_field(r, "prefer"), BYTES_LIT("return=minimal")) ||
 	                          bytes_equal_nocase_str(fe_dav_field(r, "brief"), "t");
+	return selection;
+}
+
+bool fe_dav_begin_listing(struct fe_dav_request *r, const struct xml_node *parent, struct dav_listing *l)
+{
+	static const struct dav_property *const tables[] = { fe_dav_node_properties, NULL };
+	const struct dav_selection *selection = fe_dav_read_selection(r, parent);
+
+	if (selection == NULL)
+		return false;
 	*l = (struct dav_listing){ .request = r,
 		                   .writer = dav_writer_new(selection, tables, &r->arena),
 		                   .max = DAV_MAX_PRINCIPALS };
@@ -259,7 +296,7 @@ static void list_own_members(struct dav_listing *l, struct bytes directory)
 	if (bytes_equal_str(directory, USER_PRINCIPALS))
 		fe_dav_list_principal(l, &self);
 	else if (bytes_equal_str(directory, GROUP_PRINCIPALS))
-		fe_dav_each_group_of(r, &self, fe_dav_list_principal, l);
+		fe_dav_each_own_group(r, fe_dav_list_principal, l);
 	else if (bytes_equal_str(directory, CALENDAR_HOMES))
 		list_directory(l, fe_dav_home_of(r, &self, MAILBOX_CALENDAR));
 	else if (bytes_equal_str(directory, ADDRESSBOOK_HOMES))

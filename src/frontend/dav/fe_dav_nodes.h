@@ -35,8 +35,10 @@ bool fe_dav_principal_at(struct fe_dav_request *r, struct bytes address, struct 
 struct bytes fe_dav_address_of(struct fe_dav_request *r, const struct principal *p);
 /* The path of the home of TYPE of the user P. */
 struct bytes fe_dav_home_of(struct fe_dav_request *r, const struct principal *p, enum mailbox_type type);
-/* Call FN for the groups of `roost group` in which the user P is. */
-void fe_dav_each_group_of(struct fe_dav_request *r, const struct principal *p, principal_fn *fn, void *arg);
+/* Call FN for the groups of `roost group` in which the request's user is. */
+void fe_dav_each_own_group(struct fe_dav_request *r, principal_fn *fn, void *arg);
+/* account_addresses() for that user. */
+size_t fe_dav_own_addresses(struct fe_dav_request *r, struct bytes **list_r);
 
 struct dav_node fe_dav_node_of(struct fe_dav_request *r, const struct principal *p);
 bool fe_dav_find_node(struct fe_dav_request *r, struct bytes path, struct dav_node *node_r);
@@ -47,6 +49,8 @@ struct dav_listing {
 	struct dav_writer *writer;
 	size_t count, max; /* COUNT includes those that were omitted */
 };
+/* Read which properties the children of PARENT and the request's fields select. NULL: the request has failed. */
+const struct dav_selection *fe_dav_read_selection(struct fe_dav_request *r, const struct xml_node *parent);
 /* The properties are those that PARENT selects. False: the request has failed. */
 bool fe_dav_begin_listing(struct fe_dav_request *r, const struct xml_node *parent, struct dav_listing *l_r);
 void fe_dav_list_node(struct dav_listing *l, struct dav_node *node);

@@ -126,7 +126,7 @@ static unsigned get_group_membership(void *subject, const struct xml_node *asked
 		return DAV_FOUND;
 	if (!fe_dav_is_self(n->request, &n->principal))
 		return 403;
-	fe_dav_each_group_of(n->request, &n->principal, add_principal_to_list, &l);
+	fe_dav_each_own_group(n->request, add_principal_to_list, &l);
 	return l.count <= DAV_MAX_PRINCIPALS ? DAV_FOUND : 507;
 }
 
@@ -212,10 +212,9 @@ static unsigned get_delegations(void *subject, const struct xml_node *asked, str
 static size_t addresses_of_node(const struct dav_node *n, struct bytes **list_r)
 {
 	struct fe_dav_request *r = n->request;
-	struct account account;
 
-	if (fe_dav_is_self(r, &n->principal) && account_by_id(r->txn, n->principal.id, &account))
-		return account_addresses(r->txn, r->fe->config, &account, &r->arena, list_r);
+	if (fe_dav_is_self(r, &n->principal))
+		return fe_dav_own_addresses(r, list_r);
 	*list_r = arena_alloc(&r->arena, sizeof(**list_r));
 	**list_r = fe_dav_address_of(r, &n->principal);
 	return 1;

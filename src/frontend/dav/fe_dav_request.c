@@ -117,6 +117,15 @@ void fe_dav_finish(struct fe_dav_request *r)
 	free_dav_request(r);
 }
 
+/* A client that does not read must not collect large responses. */
+void fe_dav_finish_own(struct fe_dav_request *r)
+{
+	(void)fe_jmap_charge(&r->user, &r->share, 0);
+	if (!fe_jmap_charge(&r->user, &r->share, r->out.n))
+		(void)fe_dav_fail(r, 503, NULL, "%s", r->share.refusal);
+	fe_dav_finish(r);
+}
+
 void fe_dav_refuse(struct fe_dav_request *r, unsigned status, const char *condition, const char *text)
 {
 	(void)fe_dav_fail(r, status, condition, "%s", text);
@@ -152,6 +161,7 @@ void fe_dav_wait_for_turn(struct fe_dav_request *r, enum fe_jmap_work load, fe_d
 {
 	r->load = load;
 	r->work = next;
+	r->pause.deadline_ms = 0;
 	ask_for_dav_turn(r);
 }
 
@@ -165,6 +175,7 @@ static void run_dav_work(void *arg)
 	r->status = 0;
 	buffer_clear(&r->out);
 	r->txn = registry_read();
+	r->self = NULL;
 	r->work(r);
 	r->is_complete = registry_is_complete() && !registry_has_failed(r->txn, NULL) && on_demand_mark() == mark;
 	registry_end(&r->txn);

@@ -23,10 +23,13 @@ struct fe_dav_request {
 	struct fe_jmap_user user;
 	struct names names;
 	struct arena arena;
-	struct bytes path, body;  /* BODY is in the arena unless it is forwarded */
-	struct dav_head head;     /* the target's mailbox is empty outside of homes */
-	void *context;            /* of the stages */
-	struct registry_txn *txn; /* during fe_dav_compute() */
+	struct bytes path, body; /* BODY is in the arena unless it is forwarded */
+	struct dav_head head;    /* the target's mailbox is empty outside of homes */
+	void *context;           /* of the stages */
+
+	/* During the work of fe_dav_compute(). */
+	struct registry_txn *txn;
+	struct fe_dav_self *self; /* NULL until fe_dav_nodes.c needs it */
 
 	struct fe_dav_call *calls;
 	size_t call_count, call_cap;
@@ -63,7 +66,9 @@ bool fe_dav_fail(struct fe_dav_request *r, unsigned status, const char *conditio
 	__attribute__((format(printf, 4, 5)));
 /* Send the response, and free R. */
 void fe_dav_finish(struct fe_dav_request *r);
-/* Both, with a fixed TEXT. */
+/* The same for a response that the frontend has written, which must fit the user's share of memory. */
+void fe_dav_finish_own(struct fe_dav_request *r);
+/* Fail with a fixed TEXT, and finish. */
 void fe_dav_refuse(struct fe_dav_request *r, unsigned status, const char *condition, const char *text);
 
 /* Prepare r->pause to continue with NEXT. */
@@ -80,7 +85,8 @@ void fe_dav_compute(struct fe_dav_request *r, fe_dav_stage *work, fe_dav_stage *
 
 struct fe_dav_call {
 	struct fe_jmap_call call;
-	bool is_essential; /* if it fails with 503, no further calls are started */
+	bool is_essential; /* the request fails with it, so no further calls are started then */
+	bool wants_text;   /* a successful result is left in DATA as JSON, since it is too large for the loop */
 
 	/* The result. FAILURE is an HTTP status, or 0 if the master has answered without a method error. */
 	unsigned failure;
@@ -96,15 +102,14 @@ struct fe_dav_call {
 /* Add a call to the server of MAILBOX. ARGUMENTS is given. The result is valid until the next one is added. */
 struct fe_dav_call *fe_dav_add_call(struct fe_dav_request *r, struct bytes mailbox, const char *method,
                                     json_t *arguments);
-/* The same for a DAV_CALL with HEAD and the request's body. */
+/* The same for an essential DAV_CALL with HEAD and the request's body. */
 struct fe_dav_call *fe_dav_add_request(struct fe_dav_request *r, const struct dav_head *head);
 /* Send the calls, a few at a time, and continue with NEXT when each has its result. */
 void fe_dav_send_calls(struct fe_dav_request *r, fe_dav_stage *next);
 void fe_dav_free_calls(struct fe_dav_request *r);
 /* The HTTP status of a DAV_CALL or a DAV_FEED_CALL, including its failure. */
 unsigned fe_dav_status_of(const struct fe_dav_call *c);
-/* Finish R with the response to such a call; or to the first one. */
-void fe_dav_pass_on(struct fe_dav_request *r, struct fe_dav_call *c);
+/* Finish R with the response to its first call, which is of that kind. */
 void fe_dav_pass_on_first(struct fe_dav_request *r);
 
 /* ---- the stages that begin when the body has arrived ---- */

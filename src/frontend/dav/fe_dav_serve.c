@@ -27,6 +27,8 @@ bool fe_dav_check_offered(const struct frontend *fe, struct http_exchange *x, bo
 
 	if (problem != NULL)
 		http_respond_problem(x, 404, "%s", problem);
+	else /* users write what is served here, at the origin of the account page */
+		http_add_field(x, "Content-Security-Policy", BYTES_LIT("sandbox; default-src 'none'"));
 	return problem == NULL;
 }
 
@@ -132,10 +134,9 @@ static bool may_be_forged(const struct fe_dav_request *r)
 {
 	const struct bytes type = fe_dav_media_type(r);
 
-	return has_method(r, "POST") && http_field(r->x, "Origin").n > 0 &&
-	       (type.n == 0 || bytes_equal_nocase_str(type, "text/plain") ||
-	        bytes_equal_nocase_str(type, "multipart/form-data") ||
-	        bytes_equal_nocase_str(type, "application/x-www-form-urlencoded"));
+	return has_method(r, "POST") && (type.n == 0 || bytes_equal_nocase_str(type, "text/plain") ||
+	                                 bytes_equal_nocase_str(type, "multipart/form-data") ||
+	                                 bytes_equal_nocase_str(type, "application/x-www-form-urlencoded"));
 }
 
 /* The spelling of an owner's name comes from the list of mailboxes, which may have to be fetched. */

@@ -39,8 +39,6 @@ struct fe_jmap_pause {
 	uint64_t deadline_ms; /* 0 before the first retry */
 };
 
-/* Call it after MS milliseconds. */
-void fe_jmap_pause_for(struct fe_jmap_pause *p, uint64_t ms);
 /* Call it in the loop's next turn. */
 void fe_jmap_pause_briefly(struct fe_jmap_pause *p);
 /* Call it after a growing delay. False, without a call: PATIENCE_MS have passed since the first of these. */

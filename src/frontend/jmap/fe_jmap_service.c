@@ -106,7 +106,7 @@ bool fe_jmap_charge(const struct fe_jmap_user *user, struct inflight_share *shar
 	return fits;
 }
 
-void fe_jmap_pause_for(struct fe_jmap_pause *p, uint64_t ms)
+static void start_pause_timer(struct fe_jmap_pause *p, uint64_t ms)
 {
 	if (p->timer == NULL)
 		p->timer = timer_new(p->shard->loop, p->fn, p->arg);
@@ -115,7 +115,7 @@ void fe_jmap_pause_for(struct fe_jmap_pause *p, uint64_t ms)
 
 void fe_jmap_pause_briefly(struct fe_jmap_pause *p)
 {
-	fe_jmap_pause_for(p, 0);
+	start_pause_timer(p, 0);
 }
 
 bool fe_jmap_pause_to_retry(struct fe_jmap_pause *p, uint64_t patience_ms)
@@ -126,7 +126,7 @@ bool fe_jmap_pause_to_retry(struct fe_jmap_pause *p, uint64_t patience_ms)
 		p->deadline_ms = now_ms + patience_ms;
 	if (now_ms >= p->deadline_ms)
 		return false;
-	fe_jmap_pause_for(p, fe_wait_ms(&p->wait, p->deadline_ms, now_ms));
+	start_pause_timer(p, fe_wait_ms(&p->wait, p->deadline_ms, now_ms));
 	return true;
 }
 

@@ -71,6 +71,17 @@ def test_tokens_and_empty_collections_outlive_a_failover_and_moves(m):
         assert not any("csync.type.left" in member.text() for member in m.members.values())
 
 
+def test_requests_follow_a_move(m):
+    with contextlib.closing(create_user(m)) as user, concurrent.futures.ThreadPoolExecutor() as pool:
+        cards = [user.add(card())]
+        move = pool.submit(administer, m, "user", "move", user.name, "backendb")
+        while not move.done():
+            cards.append(user.add(card()))
+            assert user.delete(cards.pop(0)).status == 204 and user.members(user.addressbooks) == [user.addressbook]
+        move.result()
+        assert user.members(user.addressbook) == cards
+
+
 def create(m, name):
     subprocess.run([ROOST, "user", "create", name, "backendb", "-C", m.config], input=PASSWORD + "\n", text=True, check=True)
     wait_for_copies(m, name)

@@ -1,7 +1,7 @@
 """Requests on their way through the frontend: HTTP, limits, the members of a home, busy times and feeds."""
 import pytest
 
-from dav import administer, busy_request, busy_times, event, grant
+from dav import administer, busy_request, busy_times, document, event, grant
 from http_wire import Http1, Http2, head
 from roost import metric
 
@@ -47,8 +47,19 @@ def test_destinations(dav_cluster, ann, bob):
     assert ann.request("MOVE", path, destination=f"https://127.0.0.1{ann.calendar}x.ics").status == 201
 
 
-def test_a_form_of_another_site_cannot_post(ann):
-    assert ann.request("POST", ann.calendar, "<a/>", origin="https://other.example", content_type="text/plain").status == 415
+def test_other_sites_cannot_use_a_browsers_password(ann):
+    for path, body in (ann.calendar, document("CS:publish-calendar")), (ann.outbox, busy_request(ann.mailto, ann.mailto)):
+        for type in None, "text/plain", "Text/Plain; application/xml", "multipart/form-data", "application/x-www-form-urlencoded":
+            assert ann.request("POST", path, body, content_type=type).status == 415
+    preflight = ann.request("OPTIONS", ann.calendar, authorization=None, origin="https://other.example", access_control_request_method="DELETE")
+    assert not any(name.startswith("access-control") for name in preflight.fields)
+
+
+def test_resources_are_no_active_content(ann):
+    path = ann.add(event(summary="<script>alert(1)</script>"))
+    for target, type in (path, "text/calendar"), (ann.calendar + "absent.html", "application/xml"):
+        fields = ann.get(target, accept="text/html, */*").fields
+        assert fields["content-type"].startswith(type) and fields["x-content-type-options"] == "nosniff" and "sandbox" in fields["content-security-policy"]
 
 
 def test_a_home_has_the_collections_that_are_shared_with_its_user(dav_cluster, ann, bob, new_dav_user):
@@ -94,7 +105,7 @@ def test_bad_requests_for_busy_times(ann, bob):
 
 @pytest.mark.parametrize("path", ["{account}/{secret}.ics", "0" * 32 + "/{secret}.ics", "{secret}", "{account}/{secret}"])
 def test_a_wrong_feed_reveals_nothing(dav_cluster, ann, path):
-    secret = f"secret-of-{ann.name}"
+    secret = f"secret-of-{ann.name}".ljust(32, "x")
     path = "/dav/feeds/" + path.format(account=ann.mail.account, secret=secret)
     r = ann.get(path, authorization=None)
     assert r.status == 404 and "no calendar at this address" in r.text and ann.put(path, "x").status == 405

@@ -4,10 +4,10 @@ import signal
 
 import pytest
 
-from dav import Client, Multistatus, administer, busy_times, document, event, prop
+from dav import Client, Multistatus, administer, busy_request, busy_times, document, event, prop
 from http_wire import Http1, head
 from jmap import JmapCluster
-from registry import wait_for_copies
+from registry import connect, wait_for_copies
 from roost import PASSWORD, metric, reload, scram_line, send_signal, wait_for
 
 NAMES = {"ann@a.example": "backenda", "bob.b@a.example": "backendb", "bob@b.example": "backenda"}
@@ -55,6 +55,27 @@ def test_switches(site):
     reload(site.front, dav=None)
 
 
+def test_revoked_feeds_do_not_delay_logins(site):
+    reload(site.front, login_trusted_networks="192.0.2.0/24")
+    assert {site.ann.get(f"/dav/feeds/{site.ann.mail.account}/{number:032}.ics", authorization=None).status for number in range(6)} == {404}
+    assert metric(site.front, "roost_login_slowed_addresses") == 0
+    reload(site.front, login_trusted_networks=None)
+
+
+def test_a_principal_has_every_address_that_scheduling_accepts(site):
+    def addresses(user):
+        return user.propfind(user.principal, "C:calendar-user-address-set").only.hrefs("C:calendar-user-address-set")
+    with contextlib.closing(connect(site)) as registry:
+        wait_for(lambda: registry.get("domain/a.example") and registry.get("domain/b.example"), "the backends have recorded the domains")
+    for alias, target in (("chief@a.example", site.bob.name), ("board@a.example", "chief@a.example"), ("help", site.bob.name), ("help@b.example", site.stranger.name),
+                          ("@a.example", site.bob.name)):
+        administer(site, "alias", "add", alias, target)
+    found = addresses(site.bob)
+    assert found == [f"mailto:{address}" for address in (site.bob.name, "chief@a.example", "help@a.example", "board@a.example", "help@example.org")]
+    assert all(busy_times(site.bob, site.bob.mailto, organizer=address) for address in found)
+    assert addresses(site.stranger) == [site.stranger.mailto, "mailto:help@b.example"]
+
+
 def test_a_burst_waits_for_its_turn(site):
     request = head(site.ann.add(event()), "Authorization: " + site.ann.mail.authorization)
     requests, master = metric(site.front, "roost_frontend_dav_requests_total"), site.members["backenda1"].process.pid
@@ -80,6 +101,8 @@ def test_a_client_that_never_reads_holds_only_its_share_of_memory(site):
             c.send(head(path, "Authorization: " + ann.mail.authorization) * 4)
             return c.line().split()[1] == "503"
         wait_for(is_refused, "further large responses are refused")
+        question = busy_request(ann.mailto, ann.mailto, ann.mailto, uid="x" * 50_000)
+        wait_for(lambda: is_refused() and ann.request("POST", ann.outbox, question).status == 503, "large busy times are refused, too")
         assert ann.propfind(path, "D:getetag") and bob.get(bob.add(event(description="x" * 100_000))).status == 200
     wait_for(lambda: ann.get(path).status == 200, "the memory is released")
     reload(site.front, max_inflight=None, max_inflight_user_percent=None)

@@ -3,8 +3,10 @@ backendb) are available in all tests. The cluster is that of jmap.py, whose user
 
 XML names are written with the prefixes of NAMESPACES, as in "D:getetag", or as "{namespace}name"."""
 import contextlib
+import functools
 import itertools
 import json
+import mmap
 import os
 import re
 import time
@@ -16,7 +18,7 @@ import pytest
 
 import jmap
 from registry import wait_for_copies
-from roost import Raw
+from roost import ROOST, Raw
 from tools import run
 
 NAMESPACES = {"D": "DAV:", "C": "urn:ietf:params:xml:ns:caldav", "A": "urn:ietf:params:xml:ns:carddav", "CS": "http://calendarserver.org/ns/",
@@ -168,6 +170,7 @@ class Client:
     and .addressbook (the defaults), .inbox and .outbox end with a slash. .mail is their jmap.Client, which also has IMAP and LMTP."""
 
     def __init__(self, frontend, name, authorization=None, timeout=45):
+        require_calendars()
         self.name, self.mail = name, jmap.Client(frontend, name, authorization, timeout)
         self.address = name if "@" in name else f"{name}@example.org"
         self.mailto = f"mailto:{self.address}"
@@ -305,9 +308,21 @@ def send_twice(member, user, *request, **fields):
         return send(*request, **fields), send(*request, **fields)
 
 
+@functools.cache
+def has_libical():
+    with open(ROOST, "rb") as f, mmap.mmap(f.fileno(), 0, access=mmap.ACCESS_READ) as program:
+        return program.find(b"icalrecur_iterator_new") >= 0
+
+
+def require_calendars():
+    if not has_libical():
+        pytest.skip("needs a build with libical")
+
+
 @pytest.fixture(scope="session")
 def dav_cluster(jmap_cluster):
     """A jmap.JmapCluster: .front, .members["backenda1"] and ["backendb1"], .mta.mails(), .admin(IMAP command), and .config for `roost`."""
+    require_calendars()
     return jmap_cluster
 
 

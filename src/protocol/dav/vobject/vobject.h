@@ -12,6 +12,7 @@
 
 #define VOBJECT_MAX_DEPTH 8
 #define VOBJECT_MAX_ITEMS 200000 /* lines and parameters of one object */
+#define VOBJECT_MAX_PARAMETER_NAME 200
 
 /* A parameter with several values appears once for each. The value has no quotes, and RFC 6868 is undone. A
  * nameless parameter gets the name ENCODING or TYPE. A quoted-printable value loses only its soft line breaks. */

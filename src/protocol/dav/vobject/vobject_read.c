@@ -165,6 +165,8 @@ static bool read_vparameter(struct vreader *r, struct cursor *c, struct vpropert
 			return true;
 		name = is_encoding ? BYTES_LIT("ENCODING") : BYTES_LIT("TYPE");
 	}
+	if (name.n > VOBJECT_MAX_PARAMETER_NAME) /* each value repeats it */
+		return vreader_fail(r, "the name of a parameter is too long");
 	do {
 		if (!read_vparameter_value(c, &value))
 			return vreader_fail(r, "a parameter does not end");

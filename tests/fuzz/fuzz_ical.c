@@ -1,4 +1,4 @@
-/* fuzz_ical.c - the input is an iCalendar file, which is also the zone of floating times. */
+/* fuzz_ical.c - the input is an iCalendar file, which is also the zone of floating times; or a TZif file. */
 #include "dav_xml.h"
 #include "fuzz.h"
 #include "ical_cyrus.h"
@@ -93,6 +93,11 @@ static bool check_resource(void *arg, struct bytes resource)
 	return true;
 }
 
+static bool accept_offset(void *arg, int64_t utc, int64_t offset)
+{
+	return true;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct run r = { .floating_zone = bytes_make(data, size) };
@@ -104,6 +109,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		ical_add_personal_data(calendar, r.floating_zone, &r.arena);
 		ical_add_missing_zones(calendar, &r.arena);
 	}
+	ical_read_tzif(r.floating_zone, accept_offset, NULL);
 	ical_split(r.floating_zone, check_resource, NULL, &why);
 	arena_fini(&r.arena);
 	return 0;

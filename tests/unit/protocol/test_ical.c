@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "dav_limits.h"
-#include "ical.h"
+#include "ical_series.h"
 
 /* Summer time lasts from 29 March to 25 October 2026. */
 #define ZONE \
@@ -63,6 +63,8 @@ static void test_checks(void **state)
 		{ EVENT(NOON "RRULE:FREQ=HOURLY\n"), "" },
 		{ EVENT(NOON "RRULE:FREQ=SECONDLY;BYMONTH=2;BYMONTHDAY=30\n"), "" },
 		{ EVENT(NOON "RRULE:FREQ=SECONDLY\n"), "<C:max-instances/>" },
+		{ EVENT(NOON "RRULE:FREQ=SECONDLY;INTERVAL=2;BYSECOND=1\n"), "<C:max-instances/>" },
+		{ EVENT(THREE_DAYS "EXRULE:FREQ=SECONDLY;COUNT=99999999\n"), "<C:max-instances/>" },
 		{ "VERSION:1.0\n" EVENT(NOON), "<C:supported-calendar-data/>" },
 		{ EVENT("SUMMARY:\xe9\n"), data },
 		{ EVENT(ALARM("A;B=\xff:c\n")), data },
@@ -262,7 +264,7 @@ static void test_filters(void **state)
 	                            "<prop-filter name='DTEND'><time-range end='20260101T000000Z'/></prop-filter>"),
 	                     c));
 	assert_true(matches(context(), filter("VEVENT", "<time-range start='20300101T000000Z'/>"),
-	                    calendar(EVENT(NOON "RRULE:RSCALE=HEBREW;FREQ=YEARLY\n"))));
+	                    calendar(EVENT(NOON "RRULE:RSCALE=UNKNOWN;FREQ=YEARLY\n"))));
 	assert_null(filter("VEVENT", "<time-range/>"));
 	assert_null(filter("VEVENT", "<time-range start='20260101'/>"));
 	assert_null(filter("VEVENT", "<comp-filter name='VTODO'/>"));
@@ -380,6 +382,38 @@ static void test_busy_times(void **state)
 		"FREEBUSY;FBTYPE=BUSY:20260328T110000Z/20260328T130000Z\r\nEND:VFREEBUSY\r\n");
 }
 
+static void test_an_odd_event_does_not_fail_busy_times(void **state)
+{
+	const struct vcomponent *unknown = calendar(EVENT(NOON "DURATION:PT1H\nRRULE:RSCALE=UNKNOWN;FREQ=YEARLY\n"));
+	const struct vcomponent *dense = calendar(EVENT(NOON "DURATION:PT1S\nRRULE:FREQ=SECONDLY;INTERVAL=2\n"));
+	struct ical_range day = { hour("0328T00"), hour("0329T00") };
+	struct ical_periods periods = { 0 };
+
+	assert_true(ical_add_busy(context(), unknown, ALWAYS, NULL, 0, &periods, &arena));
+	assert_int_equal(periods.count, 1);
+	assert_true(ical_add_busy(context(), dense, day, NULL, 0, &periods, &arena));
+	assert_int_equal(periods.count, 1 + DAV_MAX_INSTANCES);
+	assert_int_equal(periods.at[DAV_MAX_INSTANCES].end, day.end - 1);
+	day.start -= ICAL_BUSY_SURE_RANGE;
+	assert_false(ical_add_busy(context(), dense, day, NULL, 0, &periods, &arena));
+}
+
+static void test_large_objects_cost_steps(void **state)
+{
+	struct ical_context *x = context();
+	struct buffer b = { 0 };
+	struct vcomponent *c;
+	int64_t time;
+
+	for (int i = 0; i < 8000; i++)
+		buffer_add_str(&b, "X:\n");
+	c = calendar(arena_printf(&arena, EVENT(NOON) "BEGIN:VTIMEZONE\n%sEND:VTIMEZONE\n", finish(&b)));
+	assert_true(ical_time_of(context(), c, c->children->properties->next, &time));
+	assert_true(ical_time_of(x, c, c->children->properties->next, &time));
+	assert_true(x->steps < ICAL_REQUEST_STEPS - 1000);
+	assert_null(vobject_parse(bytes_of(arena_printf(&arena, EVENT("A;%0300d=a,b:c\n"), 0)), &arena, NULL));
+}
+
 static struct ical_joiner *joiner;
 
 static bool note_resource(void *arg, struct bytes resource)
@@ -436,6 +470,8 @@ int main(void)
 		cmocka_unit_test(test_facts_agree_with_the_instances),
 		cmocka_unit_test(test_shapes),
 		cmocka_unit_test(test_busy_times),
+		cmocka_unit_test(test_an_odd_event_does_not_fail_busy_times),
+		cmocka_unit_test(test_large_objects_cost_steps),
 		cmocka_unit_test(test_files),
 	};
 

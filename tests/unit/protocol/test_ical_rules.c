@@ -1,6 +1,8 @@
 /* test_ical_rules.c - recurrence rules and time zones. */
 #include "dav_text.h"
 
+#include <pthread.h>
+
 #include "ical.h"
 #include "ical_rule.h"
 #include "ical_zone.h"
@@ -53,12 +55,24 @@ static void test_rules(void **state)
 		{ "20260101T000000", "FREQ=SECONDLY;INTERVAL=2;BYSECOND=1", "..." },
 		{ "20260101T000000", "FREQ=MONTHLY;BYMONTHDAY=1;BYSETPOS=2", "..." },
 		{ "20260101", "FREQ=YEARLY;INTERVAL=2000000000", "" },
-		{ "20260101", "RSCALE=CHINESE;FREQ=YEARLY;BYMONTH=5L", "..." },
+		{ "20260101", "RSCALE=CHINESE;FREQ=YEARLY;BYDAY=MO", "..." },
+		{ "20260101", "RSCALE=UNKNOWN;FREQ=YEARLY", "..." },
+		{ "20260101", "RSCALE=HEBREW;FREQ=WEEKLY;COUNT=2", "20260108" },
+		{ "20260101", "RSCALE=GREGORIAN;FREQ=MONTHLY;BYDAY=1TH;SKIP=FORWARD;COUNT=2", "20260205" },
+		{ "20260101", "FREQ=YEARLY;BYMONTH=5L", NULL },
 		{ "20260101", "COUNT=2", NULL },
 		{ "20260101", "FREQ=DAILY;BYMONTH=13", NULL },
 		{ "20260101", "FREQ=DAILY;BYMONTHDAY=0", NULL },
 		{ "20260101", "FREQ=DAILY;BYDAY=XX", NULL },
 		{ "20260101", "FREQ=DAILY;UNTIL=20260230", NULL },
+		/* These need libical. */
+		{ "20240229", "RSCALE=GREGORIAN;FREQ=YEARLY;SKIP=FORWARD", "20250301 20260301 20270301 20280229" },
+		{ "20260131T093000", "RSCALE=GREGORIAN;FREQ=MONTHLY;SKIP=BACKWARD;COUNT=3",
+		  "20260228T093000 20260331T093000" },
+		{ "20220201", "RSCALE=CHINESE;FREQ=YEARLY;UNTIL=20260101", "20230122 20240210 20250129" },
+		{ "20140208", "RSCALE=HEBREW;FREQ=YEARLY;BYMONTH=5L;BYMONTHDAY=8;SKIP=FORWARD",
+		  "20150227 20160217 20170306 20180223" },
+		{ "20140208", "RSCALE=HEBREW;FREQ=YEARLY", "20160217 20190213 20220209 20240217" },
 	};
 
 	for (size_t i = 0; i < ROWS(rows); i++) {
@@ -66,11 +80,11 @@ static void test_rules(void **state)
 		struct times times = { .max = 4 };
 		struct buffer b = { 0 };
 		struct ical_rule rule;
-		int64_t steps = 20000;
+		int64_t steps = 100000;
 
 		assert_int_equal(ical_rule_read(bytes_of(rows[i][1]), local(rows[i][0]), form == ICAL_DATE, &rule),
 		                 rows[i][2] != NULL);
-		if (rows[i][2] == NULL)
+		if (rows[i][2] == NULL || (rule.method == ICAL_SCALED && !ical_is_built()))
 			continue;
 		if (!ical_rule_expand(&rule, INT64_MIN, INT64_MAX, &steps, note_time, &times))
 			buffer_add_str(&b, "...");
@@ -148,6 +162,9 @@ static void test_zones(void **state)
 		{ "", "Europe", "20260701T120000", "20260701T123000Z" },
 		{ "", "../zoneinfo/zone.tab", "20260701T120000", "20260701T123000Z" },
 		/* These need the system's database. */
+		{ "", "Asia/Jerusalem", "20140328T120000", "20140328T090000Z" },
+		{ "", "America/St_Johns", "20400701T120000", "20400701T143000Z" },
+		{ "", "America/Nuuk", "20400325T003000", "20400325T013000Z" },
 		{ "", "UTC", "20260701T120000", "20260701T120000Z" },
 		{ "", "Etc/GMT+5", "20260701T120000", "20260701T170000Z" },
 		{ "", "America/New_York", "20060320T120000", "20060320T170000Z" },
@@ -163,7 +180,7 @@ static void test_zones(void **state)
 	                  "TZOFFSETFROM:-0030\nTZOFFSETTO:-0030\nEND:STANDARD\nEND:VTIMEZONE\nEND:VCALENDAR\n"),
 		&arena);
 
-	for (size_t i = 0; i < ROWS(rows) && (ical_is_built() || strcmp(rows[i][1], "UTC") != 0); i++) {
+	for (size_t i = 0; i < ROWS(rows); i++) {
 		const struct vcomponent *c = parsed(arena_printf(&arena,
 		                                                 "BEGIN:VCALENDAR\nT;TZID=%s:%s\n%sEND:VCALENDAR",
 		                                                 rows[i][1], rows[i][2], rows[i][0]));
@@ -187,6 +204,40 @@ static void test_a_zone_is_expanded_once(void **state)
 	assert_ptr_equal(ical_zone_defined(c, &steps, &arena), zone);
 }
 
+/* Each large zone is new, so that the cache is emptied while others use it. Returns NULL if a time was wrong. */
+static void *use_many_zones(void *arg)
+{
+	bool is_right = true;
+
+	for (int i = 0; i < 150 && is_right; i++) {
+		struct arena a = { 0 };
+		int64_t steps = 1000000;
+		const struct ical_zone *named = ical_zone_named(BYTES_LIT("Asia/Tokyo"), &steps, &a);
+		const char *text = arena_printf(&a,
+		                                "BEGIN:VTIMEZONE\nBEGIN:STANDARD\nDTSTART:19700101T000000\n"
+		                                "TZOFFSETTO:+0100\nX:%p %60000d\nEND:STANDARD\nEND:VTIMEZONE\n",
+		                                arg, i);
+		const struct ical_zone *own = ical_zone_defined(vobject_parse(bytes_of(text), &a, NULL), &steps, &a);
+
+		is_right = ical_zone_to_local(named, 0) == 9 * 3600 && ical_zone_to_local(own, 0) == 3600;
+		arena_fini(&a);
+	}
+	return is_right ? arg : NULL;
+}
+
+static void test_threads_share_the_zones(void **state)
+{
+	pthread_t threads[4];
+	void *result;
+
+	for (size_t i = 0; i < ROWS(threads); i++)
+		assert_int_equal(pthread_create(&threads[i], NULL, use_many_zones, &threads[i]), 0);
+	for (size_t i = 0; i < ROWS(threads); i++) {
+		assert_int_equal(pthread_join(threads[i], &result), 0);
+		assert_non_null(result);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -195,6 +246,7 @@ int main(void)
 		cmocka_unit_test(test_durations),
 		cmocka_unit_test(test_zones),
 		cmocka_unit_test(test_a_zone_is_expanded_once),
+		cmocka_unit_test(test_threads_share_the_zones),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, free_arena);

@@ -262,6 +262,13 @@ def test_a_room_accepts_while_it_is_free(ann, bob, room):
     assert verdict(bob, bob.add(meeting(bob, room)), room) == "ACCEPTED"
 
 
+def test_an_odd_event_does_not_block_a_room(ann, room):
+    odd = "RSCALE=UNKNOWN;FREQ=YEARLY"
+    assert verdict(ann, ann.add(meeting(ann, room, rrule=odd)), room) == "DECLINED"
+    room.add(event(rrule=odd))
+    assert verdict(ann, ann.add(meeting(ann, room)), room) == "ACCEPTED"
+
+
 def test_of_concurrent_bookings_one_wins_until_it_is_cancelled(ann, bob, room):
     users = [ann, bob]
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

@@ -186,19 +186,19 @@ static bool check_booked_instance(void *arg, const struct ical_instance *instanc
 	return !o->is_found;
 }
 
+/* Even a free room needs all instances in RANGE, because it could not defend those that it cannot find. */
 static bool avoids_periods(struct ical_context *x, const struct vcomponent *booking, struct ical_periods busy,
-                           int64_t start)
+                           struct ical_range range)
 {
 	struct overlap_search o = { .busy = busy };
 
-	if (busy.count == 0)
-		return true;
-	qsort(busy.at, busy.count, sizeof(*busy.at), compare_period_starts);
+	if (busy.count > 0)
+		qsort(busy.at, busy.count, sizeof(*busy.at), compare_period_starts);
 	for (size_t i = 1; i < busy.count; i++)
 		busy.at[i].end = busy.at[i].end > busy.at[i - 1].end ? busy.at[i].end : busy.at[i - 1].end;
-	return ical_each_instance(x, booking, (struct ical_range){ start, busy.at[busy.count - 1].end },
-	                          check_booked_instance, &o) &&
-	       !o.is_found;
+	if (busy.count > 0 && busy.at[busy.count - 1].end > range.end)
+		range.end = busy.at[busy.count - 1].end;
+	return ical_each_instance(x, booking, range, check_booked_instance, &o) && !o.is_found;
 }
 
 bool schedule_room_is_free(struct scheduler *s, const struct collection *calendar, const struct vcomponent *booking,
@@ -221,6 +221,6 @@ bool schedule_room_is_free(struct scheduler *s, const struct collection *calenda
 	/* A booking that cannot be checked within the limits is declined. */
 	if (!add_busy_calendars(&q, calendar, e))
 		return e->code == MAIL_LIMIT;
-	*is_free_r = avoids_periods(x, booking, q.periods, q.range.start);
+	*is_free_r = avoids_periods(x, booking, q.periods, (struct ical_range){ q.range.start, q.series_end });
 	return true;
 }

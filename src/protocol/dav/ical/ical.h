@@ -1,6 +1,6 @@
 /* ical.h - calendar objects: checks, instances and busy times. All work on recurrence rules and time zones is bounded.
- * Safe on any thread. The first use of a zone that an object does not define reads the system's database, through
- * libical. Times are seconds since 1970, and a range excludes its end. */
+ * Safe on any thread. The first use of a zone that an object does not define reads the system's database. Times
+ * are seconds since 1970, and a range excludes its end. */
 #ifndef ROOST_PROTOCOL_DAV_ICAL_H
 #define ROOST_PROTOCOL_DAV_ICAL_H
 
@@ -52,6 +52,8 @@ struct vcomponent *ical_override(struct ical_context *x, const struct vcomponent
 
 /* ---- busy times (RFC 4791 section 7.10) ---- */
 
+#define ICAL_BUSY_SURE_RANGE (INT64_C(3) * 366 * 86400)
+
 struct ical_periods {
 	struct ical_period {
 		int64_t start, end;
@@ -60,7 +62,9 @@ struct ical_periods {
 	size_t count, cap;
 };
 /* Add the busy times of CALENDAR within RANGE, in A. An instance in which one of the COUNT calendar user addresses OWN
- * has declined is free. False as for ical_each_instance(). */
+ * has declined is free. A rule that cannot be expanded adds only the instances that were found, and instances beyond
+ * the limit are joined into one period. False: RANGE is longer than ICAL_BUSY_SURE_RANGE and a limit was reached, or
+ * other objects have used up the budget or the room in PERIODS. */
 bool ical_add_busy(struct ical_context *x, const struct vcomponent *calendar, struct ical_range range,
                    const struct bytes *own, size_t count, struct ical_periods *periods, struct arena *a);
 /* A new VCALENDAR with a VFREEBUSY for PERIODS, which are sorted and merged. The caller may add properties. */

@@ -13,31 +13,36 @@ struct busy_collector {
 	struct ical_series *s;
 	struct ical_range range;
 	struct ical_periods *periods;
-	size_t max_count;
+	size_t max_count; /* further periods of the object are joined to its last one */
+	bool is_joined;
 	const char *type;
 	struct arena *a;
 };
 
-static bool add_busy_period(struct busy_collector *b, struct ical_range period)
+static void add_busy_period(struct busy_collector *b, struct ical_range period)
 {
 	struct ical_period clipped = { ical_max(period.start, b->range.start), ical_min(period.end, b->range.end),
 		                       b->type };
 	struct ical_periods *all = b->periods;
 
 	if (clipped.start >= clipped.end)
-		return true;
+		return;
 	if (all->count >= b->max_count) {
-		b->s->is_incomplete = true;
-		return false;
+		struct ical_period *last = &all->at[all->count - 1];
+
+		*last = (struct ical_period){ ical_min(last->start, clipped.start), ical_max(last->end, clipped.end),
+			                      strcmp(last->type, b->type) == 0 ? b->type : "BUSY" };
+		b->is_joined = true;
+		return;
 	}
 	all->at = arena_grow(b->a, all->at, all->count, &all->cap, sizeof(clipped));
 	all->at[all->count++] = clipped;
-	return true;
 }
 
 static bool add_busy_occurrence(void *arg, const struct ical_occurrence *o)
 {
-	return add_busy_period(arg, (struct ical_range){ o->instance.start, o->instance.end });
+	add_busy_period(arg, (struct ical_range){ o->instance.start, o->instance.end });
+	return true;
 }
 
 static bool has_declined_event(const struct vcomponent *c, const struct bytes *own, size_t count)
@@ -97,13 +102,19 @@ bool ical_add_busy(struct ical_context *x, const struct vcomponent *calendar, st
 {
 	struct ical_series s;
 	struct busy_collector b = {
-		.s = &s, .range = range, .periods = periods, .max_count = ICAL_MAX_PERIODS, .a = a
+		.s = &s, .range = range, .periods = periods, .max_count = periods->count + DAV_MAX_INSTANCES, .a = a
 	};
+	/* Within this range, only an odd object reaches a limit, and it must not hide all the others. */
+	bool is_tolerant = x->steps >= ICAL_OBJECT_STEPS &&
+	                   ical_finite(range.end) - ical_finite(range.start) <= ICAL_BUSY_SURE_RANGE;
 
-	if (periods->count + DAV_MAX_INSTANCES < b.max_count)
-		b.max_count = periods->count + DAV_MAX_INSTANCES;
+	if (periods->count >= ICAL_MAX_PERIODS)
+		return false;
 	ical_series_open(&s, x, calendar);
 	ical_series_load(&s);
+	for (size_t i = 0; i < s.rule_count; i++)
+		if (s.rules[i]->method == ICAL_UNSUPPORTED)
+			s.rules[i]->until = INT64_MIN;
 	for (const struct ical_part *part = s.parts; part < s.parts + s.part_count; part++) {
 		if (vcomponent_is(part->component, "VFREEBUSY"))
 			add_stored_busy_periods(&b, part->component);
@@ -111,7 +122,7 @@ bool ical_add_busy(struct ical_context *x, const struct vcomponent *calendar, st
 		         (b.type = event_busy_type(part->component, own, count)) != NULL)
 			ical_part_each(&s, part, range, add_busy_occurrence, &b);
 	}
-	return ical_series_close(&s);
+	return (ical_series_close(&s) && !b.is_joined) || is_tolerant;
 }
 
 static int compare_period_starts(const void *a, const void *b)

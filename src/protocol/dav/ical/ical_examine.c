@@ -8,6 +8,7 @@
 #define ICAL_BAD_DATA "<C:valid-calendar-data/>"
 #define ICAL_BAD_RESOURCE "<C:valid-calendar-object-resource/>"
 #define ICAL_TOO_MANY "<C:max-instances/>"
+#define ICAL_FIRST_YEAR_STEPS 200000 /* of one rule */
 
 /* Returns false. */
 #define REFUSE_ICAL(refusal, element, ...) \
@@ -150,13 +151,19 @@ static bool is_sparse_rule(const struct ical_rule *rule)
 
 static bool check_ical_density(struct ical_series *s, struct dav_refusal *refusal_r)
 {
-	for (size_t i = 0; i < s->adding_rule_count; i++) {
+	for (size_t i = 0; i < s->rule_count; i++) {
 		const struct ical_rule *rule = s->rules[i];
 		struct rule_tally tally = { 0 };
+		int64_t steps = ICAL_FIRST_YEAR_STEPS;
+		bool is_expanded;
 
-		if (!is_sparse_rule(rule))
-			ical_rule_expand(rule, rule->start, rule->start + 366 * ICAL_DAY, &s->steps, tally_rule_time,
-			                 &tally);
+		if (rule->method != ICAL_PLAIN || is_sparse_rule(rule))
+			continue;
+		is_expanded = ical_rule_expand(rule, rule->start, rule->start + 366 * ICAL_DAY, &steps, tally_rule_time,
+		                               &tally);
+		ical_spend(s, ICAL_FIRST_YEAR_STEPS - steps);
+		if (!is_expanded)
+			return REFUSE_ICAL(refusal_r, ICAL_TOO_MANY, "the instances of the rule take too long to find");
 		if (tally.count >= DAV_MAX_INSTANCES)
 			return REFUSE_ICAL(refusal_r, ICAL_TOO_MANY,
 			                   "the rule has more than %d instances in its first year", DAV_MAX_INSTANCES);

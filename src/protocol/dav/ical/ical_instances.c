@@ -235,17 +235,12 @@ static void set_property_time(struct vproperty *p, int64_t utc, const struct ica
 	vproperty_set_parameter(p, "TZID", zone, a);
 }
 
-static const char *anchor_property(const struct ical_part *part)
-{
-	return part->anchor == ICAL_FROM_DUE ? "DUE" : "DTSTART";
-}
-
 static void set_occurrence_times(struct ical_series *s, struct vcomponent *c, const struct ical_occurrence *o,
                                  bool in_utc, struct arena *a)
 {
 	const struct ical_part *part = o->part;
 	const char *end_name = part->kind == RESOURCE_TASK ? "DUE" : "DTEND";
-	const struct vproperty *model = vobject_property(part->component, anchor_property(part));
+	const struct vproperty *model = vobject_property(part->component, ical_anchor_name(part));
 	const struct vproperty *end_model = vobject_property(part->component, end_name);
 	struct ical_moment end;
 	/* In UTC, a day is always 24 hours. */
@@ -254,7 +249,7 @@ static void set_occurrence_times(struct ical_series *s, struct vcomponent *c, co
 
 	if (model == NULL)
 		model = vobject_property(part->component, "RECURRENCE-ID");
-	set_property_time(vobject_set(c, anchor_property(part), BYTES_NONE, a), o->instance.start, &part->start, model,
+	set_property_time(vobject_set(c, ical_anchor_name(part), BYTES_NONE, a), o->instance.start, &part->start, model,
 	                  in_utc, a);
 	if (part->anchor == ICAL_FROM_DUE || (part->ending != ICAL_BY_END && !o->is_period && !is_stretched))
 		return;
@@ -270,9 +265,8 @@ struct vcomponent *ical_occurrence_component(struct ical_series *s, const struct
                                              struct arena *a)
 {
 	static const char *const rule_properties[] = { "RRULE", "RDATE", "EXRULE", "EXDATE" };
-	const struct ical_part *master = s->added.count > 0 ? s->master : NULL;
-	const struct vproperty *model = master != NULL ? vobject_property(master->component, anchor_property(master))
-	                                               : vobject_property(o->part->component, "RECURRENCE-ID");
+	const struct vproperty *model = s->master_start != NULL ? s->master_start
+	                                                        : vobject_property(o->part->component, "RECURRENCE-ID");
 	struct vcomponent *c = vcomponent_copy(o->part->component, a);
 	struct ical_moment like;
 

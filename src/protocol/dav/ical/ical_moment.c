@@ -52,14 +52,28 @@ bool ical_spend(struct ical_series *s, int64_t steps)
 	return s->steps > 0;
 }
 
+/* Spend a step on every eighth item of a search. */
+static bool pass_search_item(struct ical_series *s, size_t *count)
+{
+	return ++*count % 8 != 0 || ical_spend(s, 1);
+}
+
 static const struct vcomponent *find_vtimezone(struct ical_series *s, struct bytes id)
 {
-	for (const struct vcomponent *c = vobject_child(s->calendar, "VTIMEZONE"); c != NULL;
-	     c = vcomponent_next_like(c)) {
-		struct bytes own = bytes_trim(vobject_value(c, "TZID"));
+	size_t count = 0;
 
-		if (!ical_spend(s, 1 + (int64_t)own.n / 4))
+	for (const struct vcomponent *c = s->calendar->children; c != NULL && pass_search_item(s, &count);
+	     c = c->next) {
+		const struct vproperty *p = vcomponent_is(c, "VTIMEZONE") ? c->properties : NULL;
+		struct bytes own;
+
+		while (p != NULL && !bytes_equal_nocase(p->name, BYTES_LIT("TZID")) && pass_search_item(s, &count))
+			p = p->next;
+		if (p == NULL)
+			continue;
+		if (!ical_spend(s, 1 + (int64_t)p->value.n / 4))
 			break;
+		own = bytes_trim(p->value);
 		if (bytes_equal_nocase(own, id) || bytes_equal_nocase(vobject_unescape(own, &s->arena), id))
 			return c;
 	}

@@ -199,8 +199,8 @@ static void list_rule_times(struct rule_run *run)
 	}
 }
 
-bool ical_rule_expand(const struct ical_rule *rule, int64_t from, int64_t to, int64_t *steps,
-                      bool (*fn)(void *arg, int64_t local), void *arg)
+bool ical_rule_expand(const struct ical_rule *rule, int64_t from, int64_t to, int64_t *steps, ical_time_fn *fn,
+                      void *arg)
 {
 	/* The start counts as the first instance. */
 	int64_t left = rule->count > 0 ? rule->count - 1 : INT64_MAX, period, last_period;
@@ -210,8 +210,8 @@ bool ical_rule_expand(const struct ical_rule *rule, int64_t from, int64_t to, in
 	to = ical_min(ical_min(to, rule->until), ICAL_MAX_TIME);
 	if (from > to)
 		return true;
-	if (rule->is_foreign)
-		return false;
+	if (rule->method != ICAL_PLAIN)
+		return rule->method == ICAL_SCALED && ical_scaled_rule_expand(rule, from, to, steps, fn, arg);
 	run.rule = rule;
 	run.steps = steps;
 	*steps -= RULE_SETUP_STEPS;

@@ -21,9 +21,25 @@ static const struct {
 	[ICAL_BY_MONTH_DAY] = { "BYMONTHDAY", -31, 31 },
 	[ICAL_BY_YEAR_DAY] = { "BYYEARDAY", -366, 366 },
 	[ICAL_BY_WEEK] = { "BYWEEKNO", -53, 53 },
-	[ICAL_BY_MONTH] = { "BYMONTH", 1, 12 },
+	[ICAL_BY_MONTH] = { "BYMONTH", 1, 13 },
 	[ICAL_BY_POSITION] = { "BYSETPOS", -366, 366 },
 };
+
+/* The first is the default. */
+static const struct ical_scale rule_scales[] = {
+	{ "GREGORIAN", 12, 0, 0, 200 },    { "CHINESE", 12, 1, 12, 3000 }, { "DANGI", 12, 1, 12, 3000 },
+	{ "HEBREW", 12, 5, 5, 200 },       { "ISLAMIC", 12, 0, 0, 3000 },  { "ISLAMIC-CIVIL", 12, 0, 0, 200 },
+	{ "ISLAMIC-TBLA", 12, 0, 0, 200 }, { "PERSIAN", 12, 0, 0, 200 },   { "INDIAN", 12, 0, 0, 200 },
+	{ "ETHIOPIC", 13, 0, 0, 200 },     { "COPTIC", 13, 0, 0, 200 },    { "ISLAMIC-UMALQURA", 12, 0, 0, 3000 },
+};
+
+static const struct ical_scale *rule_scale_named(struct bytes name)
+{
+	for (size_t i = 0; i < sizeof(rule_scales) / sizeof(rule_scales[0]); i++)
+		if (bytes_equal_nocase_str(name, rule_scales[i].name))
+			return &rule_scales[i];
+	return NULL;
+}
 
 /* The index of WORD among seven NAMES, or -1. */
 static int rule_word_index(struct bytes word, const char *const names[7])
@@ -58,21 +74,23 @@ static bool read_rule_list(struct bytes list, enum ical_by by, struct ical_rule 
 {
 	int64_t number;
 
-	for (struct bytes item; vobject_split(&list, ',', &item);) {
-		if (by == ICAL_BY_MONTH && bytes_ends(item, BYTES_LIT("L"))) /* a leap month */
-			rule->is_foreign = true;
-		else if (read_rule_number(item, rule_lists[by].min, rule_lists[by].max + (by == ICAL_BY_MONTH),
-		                          &number))
-			add_rule_number(&rule->by[by], number);
-		else
+	for (struct bytes item; vobject_split(&list, ',', &item); rule->item_count++) {
+		bool is_leap = by == ICAL_BY_MONTH && item.n > 0 && ascii_upper(item.p[item.n - 1]) == 'L';
+
+		item.n -= is_leap;
+		if (!read_rule_number(item, rule_lists[by].min, rule_lists[by].max, &number))
 			return false;
+		add_rule_number(&rule->by[by], number);
+		rule->scaled.is_leap_month |= is_leap;
+		if (by == ICAL_BY_MONTH || by == ICAL_BY_MONTH_DAY)
+			*(by == ICAL_BY_MONTH ? &rule->scaled.month : &rule->scaled.day) = (int)number;
 	}
 	return true;
 }
 
 static bool read_rule_weekdays(struct bytes list, struct ical_rule *rule)
 {
-	for (struct bytes item; vobject_split(&list, ',', &item);) {
+	for (struct bytes item; vobject_split(&list, ',', &item); rule->item_count++) {
 		int64_t number = 0;
 		int day;
 
@@ -105,9 +123,11 @@ static bool read_rule_part(struct bytes name, struct bytes value, struct ical_ru
 		if (bytes_equal_nocase_str(name, rule_lists[by].name))
 			return read_rule_list(value, by, rule);
 	if (bytes_equal_nocase_str(name, "RSCALE"))
-		rule->is_foreign |= !bytes_equal_nocase_str(value, "GREGORIAN");
+		rule->scaled.scale = rule_scale_named(value);
 	else if (bytes_equal_nocase_str(name, "SKIP"))
-		rule->is_foreign |= !bytes_equal_nocase_str(value, "OMIT");
+		rule->scaled.skip = bytes_equal_nocase_str(value, "OMIT")      ? ICAL_OMIT
+		                    : bytes_equal_nocase_str(value, "FORWARD") ? ICAL_FORWARD
+		                                                               : ICAL_BACKWARD;
 	else
 		return bytes_starts_nocase(name, BYTES_LIT("X-"));
 	return true;
@@ -145,11 +165,40 @@ static void complete_rule_times(struct ical_rule *rule, bool is_date)
 	}
 }
 
+static bool needs_rule_scale(const struct ical_rule *rule)
+{
+	const struct ical_numbers *days = &rule->by[ICAL_BY_MONTH_DAY];
+	bool can_miss = false;
+
+	if (rule->scaled.scale != rule_scales)
+		return rule->frequency >= ICAL_MONTHLY || days->is_given || rule->by[ICAL_BY_MONTH].is_given ||
+		       rule->by[ICAL_BY_YEAR_DAY].is_given;
+	for (int day = 29; day <= 31; day++)
+		can_miss |= ical_has_number(days, day) || ical_has_number(days, -day);
+	return can_miss && rule->frequency >= ICAL_MONTHLY && rule->scaled.skip != ICAL_OMIT;
+}
+
+/* libical 3.0 miscounts the intervals of such rules. */
+static bool names_one_rule_day(const struct ical_rule *rule)
+{
+	const struct ical_scaled_rule *r = &rule->scaled;
+
+	if (r->scale == NULL || rule->interval > 1 || r->day < -1 ||
+	    rule->item_count != (r->month != 0) + (r->day != 0))
+		return false;
+	if (r->month == 0)
+		return rule->frequency == ICAL_MONTHLY || (rule->frequency == ICAL_YEARLY && r->day == 0);
+	return rule->frequency == ICAL_YEARLY && r->month <= r->scale->months &&
+	       (!r->is_leap_month || (r->month >= r->scale->first_leap_month && r->month <= r->scale->last_leap_month));
+}
+
 bool ical_rule_read(struct bytes text, int64_t start, bool is_date, struct ical_rule *rule_r)
 {
 	int frequency = -1;
 
-	*rule_r = (struct ical_rule){ .start = start, .until = INT64_MAX, .until_form = ICAL_LOCAL };
+	*rule_r = (struct ical_rule){
+		.start = start, .until = INT64_MAX, .until_form = ICAL_LOCAL, .scaled.scale = rule_scales
+	};
 	if (text.n > ICAL_MAX_RULE_BYTES)
 		return false;
 	for (struct bytes part; vobject_split(&text, ';', &part);) {
@@ -167,5 +216,8 @@ bool ical_rule_read(struct bytes text, int64_t start, bool is_date, struct ical_
 		rule_r->until += ICAL_DAY - 1;
 	complete_rule_days(rule_r);
 	complete_rule_times(rule_r, is_date);
-	return rule_r->is_foreign || !ical_has_number(&rule_r->by[ICAL_BY_MONTH], 13);
+	if (needs_rule_scale(rule_r))
+		rule_r->method = names_one_rule_day(rule_r) ? ICAL_SCALED : ICAL_UNSUPPORTED;
+	return rule_r->scaled.scale != rule_scales ||
+	       !(rule_r->scaled.is_leap_month || ical_has_number(&rule_r->by[ICAL_BY_MONTH], 13));
 }

@@ -175,6 +175,7 @@ static void read_series_recurrence(struct ical_series *s)
 {
 	if (s->master == NULL || s->master->anchor == ICAL_UNDATED)
 		return;
+	s->master_start = vobject_property(s->master->component, ical_anchor_name(s->master));
 	add_series_date(s, &s->added, as_master_date(s, &s->master->start));
 	read_series_dates(s, "RDATE", &s->added);
 	read_series_dates(s, "EXDATE", &s->excluded);

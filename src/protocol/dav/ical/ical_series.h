@@ -67,7 +67,8 @@ struct ical_series {
 
 	struct ical_part *parts; /* in the order of the text */
 	size_t part_count;
-	struct ical_part *master; /* may be NULL */
+	struct ical_part *master;             /* may be NULL */
+	const struct vproperty *master_start; /* NULL: there is no master with a start */
 	bool recurs;
 	struct ical_dates added, excluded, overridden; /* ADDED includes the master's start */
 	struct ical_rule *rules[ICAL_MAX_RULES];       /* first the RRULEs, then the EXRULEs */
@@ -107,6 +108,12 @@ static inline int64_t ical_moment_utc(const struct ical_moment *m)
 
 /* 0 for a VTIMEZONE, and for a component that is not known. */
 enum resource_kind ical_kind_named(struct bytes name);
+
+static inline const char *ical_anchor_name(const struct ical_part *part)
+{
+	return part->anchor == ICAL_FROM_DUE ? "DUE" : "DTSTART";
+}
+
 /* Read all parts; or only MASTER and the overrides that change its future. */
 void ical_series_load(struct ical_series *s);
 void ical_series_load_master(struct ical_series *s, const struct vcomponent *master);

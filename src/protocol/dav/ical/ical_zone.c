@@ -1,12 +1,15 @@
 /* ical_zone.c - expands a VTIMEZONE once, and keeps the result under the text that determines it. */
 #include "ical_zone.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "civil_date.h"
+#include "file.h"
 #include "ical_rule.h"
 #include "map.h"
 
@@ -17,9 +20,8 @@
 #define ZONE_LOAD_STEPS 5000 /* the cost of asking the system */
 #define ZONE_MAX_NAME 64
 #define ZONE_CACHE_BYTES (16u << 20)
-/* Rules are expanded for these years. A later year is treated as the last one that has the same calendar. */
-#define ZONE_FIRST_YEAR 1900
-#define ZONE_LAST_YEAR 2130
+#define ZONE_DIRECTORY "/usr/share/zoneinfo"
+#define ZONE_MAX_FILE_BYTES (256u << 10)
 
 struct zone_transition {
 	int64_t utc;
@@ -77,8 +79,9 @@ static bool add_zone_rule(struct zone_builder *b, struct bytes text, int64_t sta
 		return false;
 	if (rule.until_form == ICAL_UTC) /* Some clients write local time with a Z. */
 		rule.until += ical_max(b->before, 0);
-	return ical_rule_expand(&rule, civil_days(ZONE_FIRST_YEAR, 1, 1) * ICAL_DAY,
-	                        civil_days(ZONE_LAST_YEAR + 1, 2, 1) * ICAL_DAY, &b->steps, add_zone_transition, b);
+	return ical_rule_expand(&rule, civil_days(ICAL_ZONE_FIRST_YEAR, 1, 1) * ICAL_DAY,
+	                        civil_days(ICAL_ZONE_LAST_YEAR + 1, 2, 1) * ICAL_DAY, &b->steps, add_zone_transition,
+	                        b);
 }
 
 static bool add_zone_observance(struct zone_builder *b, const struct vcomponent *c)
@@ -119,21 +122,23 @@ static size_t zone_size(size_t count)
 	return sizeof(struct ical_zone) + count * sizeof(struct zone_transition);
 }
 
-/* VTIMEZONE may be NULL. The result has one reference. */
-static struct ical_zone *build_zone(const struct vcomponent *vtimezone, int64_t *steps)
+static struct zone_builder begin_zone(void)
 {
 	struct ical_zone *z = must_alloc(zone_size(ZONE_MAX_TRANSITIONS));
-	struct zone_builder b = { .zone = z, .steps = ZONE_MAX_STEPS };
 
 	atomic_init(&z->references, 1);
 	z->count = 0;
-	for (const struct vcomponent *c = vtimezone == NULL ? NULL : vtimezone->children; c != NULL; c = c->next) {
-		if (is_zone_observance(c) && !add_zone_observance(&b, c)) {
-			z->count = 0;
-			break;
-		}
-	}
-	*steps -= ZONE_MAX_STEPS - b.steps + 10 * (int64_t)z->count;
+	return (struct zone_builder){ .zone = z, .steps = ZONE_MAX_STEPS };
+}
+
+/* The result has one reference. */
+static struct ical_zone *finish_zone(struct zone_builder *b, bool is_usable, int64_t *steps)
+{
+	struct ical_zone *z = b->zone;
+
+	*steps -= ZONE_MAX_STEPS - b->steps + 10 * (int64_t)z->count;
+	if (!is_usable)
+		z->count = 0;
 	qsort(z->transitions, z->count, sizeof(z->transitions[0]), compare_zone_transitions);
 	z->min_offset = z->max_offset = z->count == 0 ? 0 : z->transitions[0].before;
 	for (size_t i = 0; i < z->count; i++) {
@@ -143,6 +148,16 @@ static struct ical_zone *build_zone(const struct vcomponent *vtimezone, int64_t 
 		z->max_offset = ical_max(z->max_offset, z->transitions[i].after);
 	}
 	return must_realloc(z, 1, zone_size(z->count));
+}
+
+static struct ical_zone *build_zone(const struct vcomponent *vtimezone, int64_t *steps)
+{
+	struct zone_builder b = begin_zone();
+	bool is_usable = true;
+
+	for (const struct vcomponent *c = vtimezone->children; c != NULL && is_usable; c = c->next)
+		is_usable = !is_zone_observance(c) || add_zone_observance(&b, c);
+	return finish_zone(&b, is_usable, steps);
 }
 
 static void release_zone(void *zone)
@@ -242,20 +257,47 @@ bool ical_is_iana_name(struct bytes name)
 	return name.n > 0 && name.n <= ZONE_MAX_NAME;
 }
 
+static bool add_zone_offset(void *arg, int64_t utc, int64_t offset)
+{
+	struct zone_builder *b = arg;
+
+	if (offset <= -ICAL_DAY || offset >= ICAL_DAY)
+		return false;
+	b->before = b->after = (int32_t)offset;
+	return add_zone_transition(b, utc + offset);
+}
+
+/* A temporary error must not make the zone unknown, so it uses up the steps and is not cached. */
+static struct ical_zone *load_system_zone(struct bytes name, int64_t *steps)
+{
+	char path[sizeof(ZONE_DIRECTORY "/") + ZONE_MAX_NAME];
+	struct buffer file = { 0 };
+	struct ical_zone *z = NULL;
+	struct fault why;
+	int error = 0;
+	bool is_read;
+
+	snprintf(path, sizeof(path), ZONE_DIRECTORY "/%.*s", BYTES_FMT(name));
+	is_read = file_read_all(path, ZONE_MAX_FILE_BYTES, &file, &error, &why);
+	if (!is_read && (error == EMFILE || error == ENFILE || error == ENOMEM || error == EIO)) {
+		*steps = 0;
+	} else {
+		struct zone_builder b = begin_zone();
+		bool is_usable = is_read && ical_read_tzif(buffer_bytes(&file), add_zone_offset, &b);
+
+		*steps -= ZONE_LOAD_STEPS;
+		z = cache_zone(name, finish_zone(&b, is_usable, steps));
+	}
+	buffer_fini(&file);
+	return z;
+}
+
 static const struct ical_zone *iana_zone(struct bytes name, int64_t *steps, struct arena *a)
 {
 	struct ical_zone *z = NULL;
 
-	if (ical_is_iana_name(name) && (z = cached_zone(name)) == NULL && *steps > 0) {
-		struct arena scratch = { 0 };
-		struct buffer text = { 0 };
-
-		*steps -= ZONE_LOAD_STEPS;
-		ical_system_zone(arena_str(&scratch, name), &text);
-		z = cache_zone(name, build_zone(vobject_parse(buffer_bytes(&text), &scratch, NULL), steps));
-		buffer_fini(&text);
-		arena_fini(&scratch);
-	}
+	if (ical_is_iana_name(name) && (z = cached_zone(name)) == NULL && *steps > 0)
+		z = load_system_zone(name, steps);
 	return usable_zone(z, a);
 }
 
@@ -273,10 +315,10 @@ const struct ical_zone *ical_zone_named(struct bytes name, int64_t *steps, struc
 
 static int64_t time_within_zone_years(int64_t time)
 {
-	int year, month, day, like = ZONE_LAST_YEAR;
+	int year, month, day, like = ICAL_ZONE_LAST_YEAR;
 	int64_t first, length;
 
-	if (time < civil_days(ZONE_LAST_YEAR + 1, 1, 1) * ICAL_DAY)
+	if (time < civil_days(ICAL_ZONE_LAST_YEAR + 1, 1, 1) * ICAL_DAY)
 		return time;
 	civil_date(ical_min(time, ICAL_MAX_TIME) / ICAL_DAY, &year, &month, &day);
 	first = civil_days(year, 1, 1);

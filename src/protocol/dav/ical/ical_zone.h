@@ -5,6 +5,10 @@
 #include "ical_time.h"
 #include "vobject.h"
 
+/* Rules are expanded for these years. A later year is treated as the last one that has the same calendar. */
+#define ICAL_ZONE_FIRST_YEAR 1900
+#define ICAL_ZONE_LAST_YEAR 2130
+
 /* It never changes. In the conversions, NULL is UTC. */
 struct ical_zone;
 
@@ -27,7 +31,11 @@ int64_t ical_zone_max_offset(const struct ical_zone *zone);
 const char *ical_windows_zone(struct bytes name);
 /* Whether NAME may be passed to ical_system_zone(). */
 bool ical_is_iana_name(struct bytes name);
-/* Append the VTIMEZONE of the system's database for NAME, or nothing. */
+/* Append libical's VTIMEZONE for NAME, or nothing. It is wrong in some past years, so it is only for clients. */
 void ical_system_zone(const char *name, struct buffer *to);
+/* From UTC on, local time is OFFSET ahead. Return false to fail. */
+typedef bool ical_offset_fn(void *arg, int64_t utc, int64_t offset);
+/* Call FN for the offsets in FILE, which is from the system's database. False: it is malformed. */
+bool ical_read_tzif(struct bytes file, ical_offset_fn *fn, void *arg);
 
 #endif

@@ -11,6 +11,7 @@ layer_sources += files(
   'ical_series.c',
   'ical_shape.c',
   'ical_time.c',
+  'ical_tzif.c',
   'ical_windows_zones.c',
   'ical_zone.c',
 )

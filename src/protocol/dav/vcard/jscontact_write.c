@@ -313,7 +313,7 @@ static bool write_card_rows(struct card_writer *w)
 		if (is_row_unchanged(w, row))
 			continue;
 		if (container != NULL && !json_is_object(container))
-			return refuse_card_member(w, row->path, BYTES_NONE);
+			return refuse_card_member(w, row->path, BYTES_LIT(""));
 		if (row->placement == CARD_MERGED ? !write_merged_row(w, row) : is_first && !write_card_map(w, row))
 			return false;
 	}
@@ -337,11 +337,11 @@ static bool check_card_header(struct card_writer *w)
 	const json_t *localizations = card_member_at(w->after, "localizations");
 
 	if (type != NULL && !bytes_equal_str(jmap_bytes(type), "Card"))
-		return refuse_card_member(w, "@type", BYTES_NONE);
+		return refuse_card_member(w, "@type", BYTES_LIT(""));
 	if (version != NULL && !bytes_has_word(BYTES_LIT("1.0 2.0"), jmap_bytes(version)))
-		return refuse_card_member(w, "version", BYTES_NONE);
+		return refuse_card_member(w, "version", BYTES_LIT(""));
 	return localizations == NULL || json_is_object(localizations) ||
-	       refuse_card_member(w, "localizations", BYTES_NONE);
+	       refuse_card_member(w, "localizations", BYTES_LIT(""));
 }
 
 static bool write_other_properties(struct card_writer *w)
@@ -350,7 +350,7 @@ static bool write_other_properties(struct card_writer *w)
 
 	return are_equal_members(card_member_at(w->before, "vCardProps"), after) ||
 	       card_others_write(w->card, &w->lines, after, w->arena) ||
-	       refuse_card_member(w, "vCardProps", BYTES_NONE);
+	       refuse_card_member(w, "vCardProps", BYTES_LIT(""));
 }
 
 /* A key that depends on other lines is written down first. */

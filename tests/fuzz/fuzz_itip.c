@@ -30,10 +30,12 @@ static struct vcomponent *next_calendar(struct bytes *text, struct arena *a)
 	return c != NULL && ical_examine(x, c, vobject_value(c, "METHOD").n > 0, &facts, &refusal) ? c : NULL;
 }
 
-static void check_rules(struct bytes text, char owner, bool receives, bool is_from_outside)
+/* The rules change their calendars, so they get copies. Either may be NULL. */
+static void check_rules(struct vcomponent *const calendars[2], char owner, bool receives, bool is_from_outside)
 {
 	struct arena a = { 0 };
-	struct vcomponent *first = next_calendar(&text, &a), *second = next_calendar(&text, &a);
+	struct vcomponent *first = calendars[0] != NULL ? vcomponent_copy(calendars[0], &a) : NULL;
+	struct vcomponent *second = calendars[1] != NULL ? vcomponent_copy(calendars[1], &a) : NULL;
 	char sender = owner == 'a' ? 'b' : is_from_outside ? 'x' : 'a';
 	struct itip_context x = { .arena = &a,
 		                  .ical = ical_context_new(BYTES_NONE, &a),
@@ -62,11 +64,15 @@ static void check_rules(struct bytes text, char owner, bool receives, bool is_fr
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	struct bytes text = bytes_make(data, size);
+	struct vcomponent *calendars[2];
 	struct arena a = { 0 };
 
-	check_job(bytes_make(data, size), &a);
+	check_job(text, &a);
+	for (size_t i = 0; i < 2; i++)
+		calendars[i] = next_calendar(&text, &a);
+	for (unsigned mode = 0; (calendars[0] != NULL || calendars[1] != NULL) && mode < 8; mode++)
+		check_rules(calendars, mode & 1 ? 'a' : 'b', mode & 2, mode & 4);
 	arena_fini(&a);
-	for (unsigned mode = 0; mode < 8; mode++)
-		check_rules(bytes_make(data, size), mode & 1 ? 'a' : 'b', mode & 2, mode & 4);
 	return 0;
 }

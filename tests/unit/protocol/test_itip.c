@@ -27,6 +27,11 @@
 #define BOB_NO SAYS("bob", "DECLINED")
 #define ALARM "BEGIN:VALARM\nTRIGGER:-PT5M\nEND:VALARM\n"
 #define AT(second) "DTSTAMP:20300101T00000" #second "Z\n"
+#define FROM(day) "RECURRENCE-ID;RANGE=THISANDFUTURE:203001" #day "T090000Z\n"
+#define DAYS "DTSTART;VALUE=DATE:20300107\nRRULE:FREQ=DAILY\n"
+#define SECOND_DAY "RECURRENCE-ID;VALUE=DATE:20300108\nDTSTART;VALUE=DATE:20300108\n"
+#define OUTLOOK_ID(time) "RECURRENCE-ID;TZID=W. Europe Standard Time:20300108T" #time "\n"
+#define TENFOLD(text) text text text text text text text text text text
 
 static struct arena arena;
 static int64_t now = 1893456000000000;
@@ -307,6 +312,7 @@ static void check_deliveries(const char *owner, const struct delivery_row *rows,
 				copy = NULL;
 				continue;
 			}
+			x.stamp += 60000000;
 			status = itip_receive(&x, &d);
 			copy = d.result != NULL ? parse(bytes_of(text_of(d.result))) : copy;
 		}
@@ -466,6 +472,63 @@ static void invitations_are_applied_in_any_order(void **state)
 		  "3.8",
 		  NULL,
 		  NULL },
+		{ "kept private",
+		  "xia",
+		  FOREIGN(NINE BOB "CLASS:PRIVATE\n"),
+		  { REQUEST FOREIGN(TEN BOB "CLASS:PUBLIC\n") },
+		  "1.2",
+		  TEN "|PRIVATE|!PUBLIC",
+		  NULL },
+		{ "dated in the future",
+		  "xia",
+		  NULL,
+		  { REQUEST FOREIGN(NINE BOB "DTSTAMP:99990101T000000Z\n"), REQUEST FOREIGN(TEN BOB) },
+		  "1.2",
+		  TEN,
+		  NULL },
+		{ "empty id",
+		  "xia",
+		  NULL,
+		  { REQUEST FOREIGN(DAILY BOB_YES "RECURRENCE-ID:\n") FOREIGN(MOVED BOB) },
+		  "1.2",
+		  "RRULE|!ACCEPTED",
+		  NULL },
+		{ "day cancelled by Outlook",
+		  "xia",
+		  FOREIGN(DAYS BOB) FOREIGN(SECOND_DAY BOB),
+		  { CANCEL FOREIGN(OUTLOOK_ID(000000)) },
+		  "1.2",
+		  "EXDATE;VALUE=DATE:20300108\n|!RECURRENCE-ID",
+		  NULL },
+		{ "range",
+		  "xia",
+		  FOREIGN(DAILY BOB) FOREIGN(MOVED BOB),
+		  { CANCEL FOREIGN(FROM(08) AT(2)), REQUEST FOREIGN(DAILY BOB AT(1)) },
+		  "1.2",
+		  "RRULE:FREQ=DAILY;UNTIL=20300108T085959Z\n|!RECURRENCE-ID|!CANCELLED",
+		  NULL },
+		{ "range of days",
+		  "xia",
+		  FOREIGN(DAYS BOB),
+		  { CANCEL FOREIGN("RECURRENCE-ID;RANGE=THISANDFUTURE;VALUE=DATE:20300109\n") },
+		  "1.2",
+		  "UNTIL=20300108\n",
+		  NULL },
+		{ "range from the start",
+		  "xia",
+		  FOREIGN(DAILY BOB),
+		  { CANCEL FOREIGN(FROM(07)) },
+		  "1.2",
+		  "COUNT=10|CANCELLED",
+		  NULL },
+		{ "range after the end", "xia", FOREIGN(DAILY BOB), { CANCEL FOREIGN(FROM(30)) }, "1.2", NULL, NULL },
+		{ "range with dates",
+		  "xia",
+		  FOREIGN(DAILY BOB "RDATE:20300201T090000Z\n"),
+		  { CANCEL FOREIGN(FROM(08)) },
+		  "3.14",
+		  NULL,
+		  NULL },
 		{ "added", "xia", FOREIGN(DAILY BOB), { "METHOD:ADD\n" FOREIGN(TEN BOB) }, "1.2", NULL, NULL },
 		{ "published", "xia", NULL, { "METHOD:PUBLISH\n" FOREIGN(NINE) }, "3.14", "!UID", NULL },
 	};
@@ -550,6 +613,51 @@ static void replies_count_only_for_their_sender(void **state)
 		  "1.2",
 		  "!" BOB,
 		  NULL },
+		{ "replayed with a raised sequence",
+		  "xia",
+		  EVENT(NINE WHO("xia")),
+		  { REPLY EVENT(SAYS("xia", "ACCEPTED") "SEQUENCE:1\n" AT(1)),
+		    REPLY EVENT(SAYS("xia", "DECLINED") "SEQUENCE:1\n" AT(2)),
+		    REPLY EVENT(SAYS("xia", "ACCEPTED") "SEQUENCE:1\n" AT(1)) },
+		  "1.2",
+		  "DECLINED",
+		  NULL },
+		{ "without a sequence",
+		  "xia",
+		  EVENT(NINE WHO("xia") "SEQUENCE:2\n"),
+		  { REPLY EVENT(SAYS("xia", "DECLINED") "SEQUENCE:2\n" AT(1)),
+		    REPLY EVENT(NINE AT(2) "ATTENDEE;PARTSTAT=TENTATIVE;CN=Xia:MAILTO:Xia@E\n") },
+		  "1.2",
+		  "TENTATIVE",
+		  NULL },
+		{ "instance from Outlook",
+		  "xia",
+		  EVENT(DAILY WHO("xia")) EVENT(SECOND WHO("xia")),
+		  { REPLY EVENT(OUTLOOK_ID(100000) SAYS("xia", "DECLINED")) },
+		  "1.2",
+		  "DECLINED|!Europe",
+		  NULL },
+		{ "day from Outlook",
+		  "xia",
+		  EVENT(DAYS WHO("xia")),
+		  { REPLY EVENT(OUTLOOK_ID(000000) SAYS("xia", "DECLINED")) },
+		  "1.2",
+		  "RECURRENCE-ID;VALUE=DATE:20300108\n|DECLINED",
+		  NULL },
+		{ "instance as a date",
+		  "xia",
+		  EVENT(DAILY WHO("xia")),
+		  { REPLY EVENT(SECOND_DAY SAYS("xia", "DECLINED")) },
+		  "1.2",
+		  "RECURRENCE-ID:20300108T090000Z|DECLINED",
+		  NULL },
+		{ "long delegate",
+		  "xia",
+		  EVENT(NINE WHO("xia")),
+		  { REPLY EVENT(SAYS("xia", "DELEGATED;DELEGATED-TO=" TENFOLD(TENFOLD("long")))) },
+		  "3.10",
+		  NULL,
+		  NULL },
 		{ "counter", "bob", EVENT(NINE BOB), { "METHOD:COUNTER\n" EVENT(TEN BOB) }, "1.2", NULL, NULL },
 	};
 
@@ -585,6 +693,26 @@ static void a_job_has_a_limited_size(void **state)
 	}
 	assert_false(itip_change(&x, &change));
 	assert_string_equal(change.refusal.condition, "<C:max-resource-size/>");
+}
+
+static void a_message_cannot_multiply_the_work_on_its_zone(void **state)
+{
+	struct itip_context x = context_of("bob");
+	struct itip_history history = { 0 };
+	struct itip_delivery d = { .sender = user_named("xia"), .is_from_outside = true, .history = &history };
+	struct buffer text = { 0 };
+
+	buffer_add_str(&text, REQUEST "BEGIN:VTIMEZONE\nTZID:");
+	for (int i = 0; i < 10000; i++)
+		buffer_add_str(&text, TENFOLD("long"));
+	buffer_add_str(&text,
+	               "\nEND:VTIMEZONE\nBEGIN:VEVENT\nUID:u\nORGANIZER:mailto:xia@e\n" NINE BOB "RDATE;TZID=Z:");
+	for (int i = 0; i < 1000; i++)
+		buffer_add_str(&text, "20300108T090000,");
+	buffer_add_str(&text, "\nEND:VEVENT\n");
+	d.message = calendar_of(arena_str(&arena, buffer_bytes(&text)));
+	buffer_fini(&text);
+	assert_string_equal(itip_receive(&x, &d), ITIP_TOO_LARGE);
 }
 
 static void a_page_forgets_its_oldest_entries(void **state)
@@ -629,6 +757,7 @@ int main(void)
 		cmocka_unit_test(replies_count_only_for_their_sender),
 		cmocka_unit_test(outcomes_do_not_replace_replies),
 		cmocka_unit_test(a_job_has_a_limited_size),
+		cmocka_unit_test(a_message_cannot_multiply_the_work_on_its_zone),
 		cmocka_unit_test(a_page_forgets_its_oldest_entries),
 		cmocka_unit_test(a_job_is_read_back_or_rejected),
 	};

@@ -24,6 +24,8 @@ struct bytes ical_utc(int64_t time, struct arena *a);
 /* What the work of one request shares: its time zones, and a budget of steps for all rules. It lives in A, and is for
  * one thread. FLOATING_ZONE is a VCALENDAR with the zone of floating times and dates, or empty for UTC. */
 struct ical_context *ical_context_new(struct bytes floating_zone, struct arena *a);
+/* Whether the budget is used up. Each call still gets a few steps, so a loop over many times must ask. */
+bool ical_is_exhausted(const struct ical_context *x);
 
 /* Check that CALENDAR is a calendar object resource (RFC 4791 section 4.1) within the limits. With IS_MESSAGE it is an
  * iTIP message instead, which has a METHOD. *FACTS_R borrows from CALENDAR, and is as good as possible even on failure.
@@ -34,6 +36,10 @@ bool ical_examine(struct ical_context *x, const struct vcomponent *calendar, boo
  * beyond the budget. */
 bool ical_time_of(struct ical_context *x, const struct vcomponent *calendar, const struct vproperty *p,
                   int64_t *time_r);
+/* The same for a RECURRENCE-ID or an EXDATE: the start of the instance of MASTER that P names, even in another form.
+ * MASTER may be NULL, or belong to another calendar. */
+bool ical_instance_id(struct ical_context *x, const struct vcomponent *calendar, const struct vproperty *p,
+                      const struct vcomponent *master, int64_t *id_r);
 
 struct ical_instance {
 	const struct vcomponent *component; /* the master, or the override */

@@ -29,6 +29,11 @@ struct ical_context *ical_context_new(struct bytes floating_zone, struct arena *
 	return x;
 }
 
+bool ical_is_exhausted(const struct ical_context *x)
+{
+	return x->steps <= 0;
+}
+
 /* An ordinary object can still be read after others have used up the budget of the request. */
 #define ICAL_MIN_OBJECT_STEPS 2000
 

@@ -86,6 +86,25 @@ static struct ical_date as_master_date(const struct ical_series *s, const struct
 	return (struct ical_date){ ical_zone_to_utc(start->zone, local), local, INT64_MIN };
 }
 
+bool ical_instance_id(struct ical_context *x, const struct vcomponent *calendar, const struct vproperty *p,
+                      const struct vcomponent *master, int64_t *id_r)
+{
+	struct ical_part first = { .anchor = ICAL_FROM_START };
+	struct ical_series own, series;
+	struct ical_moment m;
+	bool is_valid;
+
+	ical_series_open(&own, x, calendar);
+	ical_series_open(&series, x, master != NULL ? master->parent : calendar);
+	if (ical_moment_of(&series, vobject_property(master, "DTSTART"), &first.start))
+		series.master = &first;
+	is_valid = ical_moment_of(&own, p, &m);
+	if (is_valid)
+		*id_r = as_master_date(&series, &m).utc;
+	is_valid &= ical_series_close(&series);
+	return ical_series_close(&own) && is_valid;
+}
+
 static void add_series_date(struct ical_series *s, struct ical_dates *dates, struct ical_date d)
 {
 	dates->at = arena_grow(&s->arena, dates->at, dates->count, &dates->cap, sizeof(d));

@@ -43,7 +43,7 @@ bool itip_change(struct itip_context *x, struct itip_change *c)
 	itip_read(x, c->old, &old);
 	if (!itip_read(x, c->new, &new) && new.organizer.n > 0)
 		return itip_refuse(c, "<C:max-instances/>",
-		                   "an event with an organizer has too many exceptions or lines");
+		                   "an event with an organizer has too many exceptions, lines or parameters");
 	was = role_in(x, &old);
 	is = role_in(x, &new);
 	c->is_scheduling_object = is != ITIP_NO_ROLE;
@@ -60,16 +60,20 @@ bool itip_change(struct itip_context *x, struct itip_change *c)
 	return is != ITIP_ATTENDEE || itip_attendee_change(x, c, &none, &new);
 }
 
-struct itip_entry itip_entry_of(const struct itip_delivery *d, enum itip_entry_kind kind, const struct itip_part *p)
+struct itip_entry itip_entry_of(const struct itip_context *x, const struct itip_delivery *d, enum itip_entry_kind kind,
+                                const struct itip_part *p)
 {
 	uint64_t microseconds;
-	int64_t seconds;
+	int64_t seconds, stamp;
 
 	if (!ical_read_utc(vobject_value(p->component, "DTSTAMP"), &seconds))
-		seconds = 0;
+		return (struct itip_entry){ kind, p->id, p->sequence, x->stamp };
 	if (!bytes_to_u64(vobject_value(d->message, ITIP_MICROSECONDS), ITIP_SECOND - 1, &microseconds))
 		microseconds = 0;
-	return (struct itip_entry){ kind, p->id, p->sequence, seconds * ITIP_SECOND + (int64_t)microseconds };
+	stamp = seconds * ITIP_SECOND + (int64_t)microseconds;
+	/* A mail that is dated in the future would put all later messages out of date. */
+	return (struct itip_entry){ kind, p->id, p->sequence,
+		                    d->is_from_outside && stamp > x->stamp ? x->stamp : stamp };
 }
 
 bool itip_outdates(const struct itip_delivery *d, const struct itip_entry *known, const struct itip_entry *e)
@@ -98,15 +102,6 @@ static const char *receive_as_organizer(struct itip_context *x, struct itip_deli
 	return ITIP_DELIVERED;
 }
 
-static bool names_range(const struct itip_event *e)
-{
-	for (size_t i = 0; i < e->count; i++) {
-		if (vproperty_parameter(e->parts[i].id_line, "RANGE").n > 0)
-			return true;
-	}
-	return false;
-}
-
 static const char *receive_as_attendee(struct itip_context *x, struct itip_delivery *d, struct bytes method,
                                        const struct itip_event *message, const struct itip_event *copy)
 {
@@ -122,7 +117,7 @@ static const char *receive_as_attendee(struct itip_context *x, struct itip_deliv
 	if (bytes_equal_nocase_str(method, "REQUEST"))
 		return itip_receive_request(x, d, message, copy);
 	if (bytes_equal_nocase_str(method, "CANCEL"))
-		return names_range(message) ? ITIP_UNSUPPORTED : itip_receive_cancel(x, d, message, copy);
+		return itip_receive_cancel(x, d, message, copy);
 	d->is_news = d->copy != NULL;
 	return d->is_news ? ITIP_DELIVERED : ITIP_NO_AUTHORITY;
 }
@@ -132,7 +127,7 @@ const char *itip_receive(struct itip_context *x, struct itip_delivery *d)
 	const struct bytes method = vobject_value(d->message, "METHOD");
 	struct itip_event message, copy;
 
-	if (!itip_read(x, d->message, &message) || !itip_read(x, d->copy, &copy))
+	if (!itip_read(x, d->copy, &copy) || !itip_read_message(x, d->message, &copy, &message))
 		return ITIP_TOO_LARGE;
 	if (message.count == 0)
 		return ITIP_UNSUPPORTED;

@@ -13,6 +13,7 @@
 #define ITIP_MAX_EXCEPTIONS 5000 /* overrides and excluded dates of one event */
 /* Lines and alarms of one component. Those of the master are read again for each exception. */
 #define ITIP_MAX_LINES 10000
+#define ITIP_MAX_PARAMETERS 200 /* of one line */
 #define ITIP_MAX_JOB_BYTES (2 * DAV_MAX_RESOURCE_BYTES)
 /* With more local attendees than this, an answer is not passed on to them. */
 #define ITIP_MAX_OBSERVERS 50

@@ -64,9 +64,51 @@ struct itip_part itip_add_override(struct itip_context *x, const struct itip_eve
 
 	if (e->master != NULL && x->derived_bytes <= DAV_MAX_RESOURCE_BYTES)
 		c = ical_override(x->ical, e->calendar, e->master->component, id, x->arena);
-	if (c == NULL || !itip_read_part(x, e->calendar, c, &p))
+	if (c == NULL || !itip_read_part(x, e, c, &p))
 		return (struct itip_part){ .id = id };
 	x->derived_bytes += itip_size(c);
 	vobject_add_child(e->calendar, c);
 	return p;
+}
+
+void itip_mark_cancelled(struct itip_context *x, struct vcomponent *c)
+{
+	if (c != NULL)
+		vobject_set(c, "STATUS", BYTES_LIT("CANCELLED"), x->arena);
+}
+
+/* Dates and floating times are shorter than times in UTC, and have been read as such. */
+struct bytes itip_series_time(struct itip_context *x, const struct itip_event *e, int64_t time)
+{
+	const struct vproperty *start = vobject_property(e->master->component, "DTSTART");
+	const struct bytes utc = ical_utc(time, x->arena);
+
+	if (start == NULL || (start->value.n > 8 && vproperty_parameter(start, "TZID").n > 0))
+		return utc;
+	return bytes_sub(utc, 0, start->value.n);
+}
+
+void itip_exclude(struct itip_context *x, const struct itip_event *e, int64_t id, const struct vproperty *id_line)
+{
+	struct itip_part *p = itip_find(e, id);
+	struct vproperty *line;
+	struct bytes time;
+
+	if (e->master == NULL || (p != NULL && p->component == NULL)) {
+		itip_mark_cancelled(x, p == NULL ? NULL : p->component);
+		return;
+	}
+	if (p != NULL) {
+		vobject_remove_child(e->calendar, p->component);
+		p->component = NULL;
+	}
+	time = itip_series_time(x, e, id);
+	/* Outlook names a day by its midnight, which other clients do not match with a date. */
+	if (id_line != NULL && (id_line->value.n == 8) == (time.n == 8)) {
+		itip_add_renamed(e->master->component, "EXDATE", id_line, x->arena);
+		return;
+	}
+	line = vobject_add(e->master->component, "EXDATE", time, x->arena);
+	if (time.n == 8)
+		vproperty_set_parameter(line, "VALUE", BYTES_LIT("DATE"), x->arena);
 }

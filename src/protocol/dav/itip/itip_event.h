@@ -8,6 +8,7 @@
 
 #define ITIP_NO_TIME INT64_MIN
 #define ITIP_SECOND 1000000 /* in stamps */
+#define ITIP_MAX_ADDRESS 320
 
 #define ITIP_NEEDS_ACTION BYTES_LIT("NEEDS-ACTION")
 #define ITIP_DECLINED BYTES_LIT("DECLINED")
@@ -47,7 +48,8 @@ struct itip_event {
 	struct vcomponent *calendar; /* NULL: it has no parts */
 	struct itip_part *parts;     /* the master, overrides and excluded dates, sorted by id */
 	size_t count;
-	struct itip_part *master; /* may be NULL */
+	struct itip_part *master;        /* may be NULL */
+	const struct vcomponent *series; /* the master by which ids are read, perhaps another event's; may be NULL */
 	struct vproperty *organizer_line;
 	struct bytes organizer;
 	bool has_two_organizers;
@@ -60,6 +62,11 @@ struct itip_pair {
 
 /* CALENDAR may be NULL. False: it is beyond the limits, and *E_R has only the organizer. */
 bool itip_read(struct itip_context *x, struct vcomponent *calendar, struct itip_event *e_r);
+/* The same for a MESSAGE, which may name instances of COPY without having a master. */
+bool itip_read_message(struct itip_context *x, struct vcomponent *message, const struct itip_event *copy,
+                       struct itip_event *e_r);
+/* Read a component C for E. False: its times cannot be read within the limits. */
+bool itip_read_part(struct itip_context *x, const struct itip_event *e, struct vcomponent *c, struct itip_part *p_r);
 /* The override or excluded date ID, or the master. NULL: there is none. */
 struct itip_part *itip_find(const struct itip_event *e, int64_t id);
 /* The instance ID as the master gives it; and as the event has it. Neither checks that the rule has that instance. */
@@ -103,9 +110,12 @@ size_t itip_size(const struct vcomponent *c);
 /* Add an override for the instance ID to E's calendar. Its component is NULL if there is no such instance or no room.
  */
 struct itip_part itip_add_override(struct itip_context *x, const struct itip_event *e, int64_t id);
-/* Read the component C of CALENDAR. False: its RECURRENCE-ID is malformed. (itip_event.c) */
-bool itip_read_part(struct itip_context *x, const struct vcomponent *calendar, struct vcomponent *c,
-                    struct itip_part *p_r);
+/* C may be NULL. */
+void itip_mark_cancelled(struct itip_context *x, struct vcomponent *c);
+/* Remove the instance ID, or cancel it if E has no master. ID_LINE may be NULL. */
+void itip_exclude(struct itip_context *x, const struct itip_event *e, int64_t id, const struct vproperty *id_line);
+/* TIME as E's master writes a UNTIL or an EXDATE without a zone: as a date, a floating time, or in UTC. */
+struct bytes itip_series_time(struct itip_context *x, const struct itip_event *e, int64_t time);
 
 /* ---- itip_message.c ---- */
 
@@ -158,8 +168,12 @@ const char *itip_receive_cancel(struct itip_context *x, struct itip_delivery *d,
 const char *itip_receive_reply(struct itip_context *x, struct itip_delivery *d, const struct itip_event *message,
                                const struct itip_event *copy);
 /* The entry for the part P of D's message. */
-struct itip_entry itip_entry_of(const struct itip_delivery *d, enum itip_entry_kind kind, const struct itip_part *p);
+struct itip_entry itip_entry_of(const struct itip_context *x, const struct itip_delivery *d, enum itip_entry_kind kind,
+                                const struct itip_part *p);
 /* Whether KNOWN, which may be NULL, makes the entry E of D outdated. */
 bool itip_outdates(const struct itip_delivery *d, const struct itip_entry *known, const struct itip_entry *e);
+/* The same for the organizer's message, judged by the history and COPY; and entering it into the history. */
+bool itip_is_outdated(const struct itip_delivery *d, const struct itip_event *copy, const struct itip_entry *e);
+void itip_note_received(struct itip_context *x, struct itip_delivery *d, struct itip_entry e);
 
 #endif

@@ -60,7 +60,9 @@ static void read_reply_part(struct reply_reading *r, const struct itip_part *rep
 	    (a = invited_as(r, &p, replier)) == NULL)
 		return;
 	r->is_invited = true;
-	version = itip_entry_of(r->d, ITIP_UPDATED, reply);
+	/* Clients raise or omit SEQUENCE in replies, so only their stamps order them. */
+	version = itip_entry_of(r->x, r->d, ITIP_UPDATED, reply);
+	version.sequence = 0;
 	if (answers_other_times(reply, &p) ||
 	    itip_outdates(r->d, itip_history_find(r->d->history, ITIP_UPDATED, p.id), &version))
 		return;
@@ -76,8 +78,6 @@ static void read_reply_part(struct reply_reading *r, const struct itip_part *rep
 		spread_answer(r, a, replier);
 	if (!p.is_derived)
 		enter_answer(r, a, replier);
-	/* The attendee must not be able to put their own later replies out of date. */
-	version.sequence = version.sequence < p.sequence ? version.sequence : p.sequence;
 	itip_history_add(r->d->history, version, r->x->arena);
 	r->d->is_news = true;
 }

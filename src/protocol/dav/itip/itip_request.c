@@ -1,4 +1,4 @@
-/* itip_request.c - applies the organizer's REQUEST and CANCEL to an attendee's copy.
+/* itip_request.c - applies the organizer's REQUEST to an attendee's copy.
  *
  * A local REQUEST is always the attendee's complete view. One from outside may have single instances instead. */
 #include "itip_event.h"
@@ -20,7 +20,7 @@ static bool is_outdated_by(const struct itip_delivery *d, int64_t instance, cons
 	       itip_outdates(d, itip_history_find(d->history, ITIP_CANCELLED, instance), e);
 }
 
-static bool is_outdated(const struct itip_delivery *d, const struct itip_event *copy, const struct itip_entry *e)
+bool itip_is_outdated(const struct itip_delivery *d, const struct itip_event *copy, const struct itip_entry *e)
 {
 	const struct itip_part *stored = itip_find(copy, e->instance);
 
@@ -28,7 +28,7 @@ static bool is_outdated(const struct itip_delivery *d, const struct itip_event *
 	       (d->is_from_outside && stored != NULL && stored->sequence > e->sequence);
 }
 
-static void note_received(struct itip_context *x, struct itip_delivery *d, struct itip_entry e)
+void itip_note_received(struct itip_context *x, struct itip_delivery *d, struct itip_entry e)
 {
 	itip_history_remove(d->history, e.kind == ITIP_UPDATED ? ITIP_CANCELLED : ITIP_UPDATED, e.instance);
 	if (e.kind == ITIP_CANCELLED)
@@ -37,44 +37,6 @@ static void note_received(struct itip_context *x, struct itip_delivery *d, struc
 }
 
 /* ---- changing single instances. E is read again afterwards ---- */
-
-static void mark_cancelled(struct itip_context *x, struct vcomponent *c)
-{
-	if (c != NULL)
-		vobject_set(c, "STATUS", BYTES_LIT("CANCELLED"), x->arena);
-}
-
-/* ID_LINE may be NULL. */
-static void exclude_instance(struct itip_context *x, const struct itip_event *e, int64_t id,
-                             const struct vproperty *id_line)
-{
-	struct itip_part *p = itip_find(e, id);
-	struct vproperty *line;
-	struct bytes start;
-
-	if (p != NULL && (p->component == NULL || e->master == NULL)) {
-		mark_cancelled(x, p->component);
-		return;
-	}
-	if (e->master == NULL)
-		return;
-	if (p != NULL) {
-		vobject_remove_child(e->calendar, p->component);
-		p->component = NULL;
-	}
-	if (id_line != NULL) {
-		itip_add_renamed(e->master->component, "EXDATE", id_line, x->arena);
-		return;
-	}
-	/* Dates and floating times are shorter than times in UTC, and have been read as such. */
-	line = vobject_property(e->master->component, "DTSTART");
-	start = ical_utc(id, x->arena);
-	if (line != NULL && vproperty_parameter(line, "TZID").n == 0)
-		start = bytes_sub(start, 0, line->value.n);
-	line = vobject_add(e->master->component, "EXDATE", start, x->arena);
-	if (start.n == 8)
-		vproperty_set_parameter(line, "VALUE", BYTES_LIT("DATE"), x->arena);
-}
 
 /* Returns whether the instance was excluded, so that rewrite_exclusions() must follow. */
 static bool replace_instance(struct itip_context *x, const struct itip_event *e, const struct itip_part *with)
@@ -157,7 +119,7 @@ static void keep_instances(struct itip_context *x, const struct itip_delivery *d
 		offered.sequence = p.sequence;
 		if (!itip_is_live(was)) {
 			if (has_same_times && !copy->master->is_cancelled && instance_stays_deleted(x, d, &p))
-				exclude_instance(x, e, was->id, was->id_line);
+				itip_exclude(x, e, was->id, was->id_line);
 		} else if (itip_outdates(d, update, &offered) || (update != NULL && p.is_derived && has_same_times)) {
 			replace_instance(x, e, was);
 		} else if (p.is_derived && has_same_times && is_personalized(x, copy, was)) {
@@ -173,7 +135,7 @@ static void repeat_later_cancellations(struct itip_context *x, const struct itip
 		const struct itip_entry *known = &d->history->at[i];
 
 		if (known->kind == ITIP_CANCELLED && known->instance != ITIP_MASTER && known->stamp >= version->stamp)
-			exclude_instance(x, e, known->instance, NULL);
+			itip_exclude(x, e, known->instance, NULL);
 	}
 }
 
@@ -181,6 +143,9 @@ static bool is_kept_line(const struct vproperty *line, const struct itip_part *p
 {
 	if (bytes_equal_nocase_str(line->name, "STATUS"))
 		return !p->is_cancelled && bytes_equal_nocase_str(line->value, "COMPLETED");
+	/* The organizer must not show the event to the user's guests. */
+	if (bytes_equal_nocase_str(line->name, "CLASS"))
+		return line->value.n > 0 && !bytes_equal_nocase_str(bytes_trim(line->value), "PUBLIC");
 	return words_have(BYTES_LIT(ATTENDEE_SETTINGS), line->name);
 }
 
@@ -279,12 +244,12 @@ static struct vcomponent *resource_of_message(struct itip_context *x, const stru
 static const char *receive_view(struct itip_context *x, struct itip_delivery *d, const struct itip_event *message,
                                 const struct itip_event *copy)
 {
-	struct itip_entry version = itip_entry_of(d, ITIP_UPDATED, &message->parts[0]);
+	struct itip_entry version = itip_entry_of(x, d, ITIP_UPDATED, &message->parts[0]);
 	struct vcomponent *result = resource_of_message(x, d);
 	struct itip_event e;
 
 	version.instance = ITIP_MASTER;
-	if (is_outdated(d, copy, &version))
+	if (itip_is_outdated(d, copy, &version))
 		return ITIP_DELIVERED;
 	itip_add_zones(result, copy->calendar, x->arena);
 	itip_read(x, result, &e);
@@ -292,7 +257,7 @@ static const char *receive_view(struct itip_context *x, struct itip_delivery *d,
 	if (!itip_read(x, result, &e))
 		return ITIP_TOO_LARGE;
 	repeat_later_cancellations(x, d, &e, &version);
-	note_received(x, d, version);
+	itip_note_received(x, d, version);
 	return personalize(x, d, copy, result);
 }
 
@@ -310,14 +275,15 @@ static const char *receive_instances(struct itip_context *x, struct itip_deliver
 	}
 	itip_read(x, result, &e);
 	for (const struct itip_part *p = message->parts; p < message->parts + message->count; p++) {
-		const struct itip_entry version = itip_entry_of(d, ITIP_UPDATED, p);
+		const struct itip_entry version = itip_entry_of(x, d, ITIP_UPDATED, p);
 		const struct itip_part *was = itip_find(copy, p->id);
 
-		if (is_outdated(d, copy, &version) || (was && !itip_is_live(was) && instance_stays_deleted(x, d, p)))
+		if (itip_is_outdated(d, copy, &version) ||
+		    (was && !itip_is_live(was) && instance_stays_deleted(x, d, p)))
 			continue;
 		has_reinstated |= replace_instance(x, &e, p);
 		has_changed = true;
-		note_received(x, d, version);
+		itip_note_received(x, d, version);
 	}
 	if (has_reinstated)
 		rewrite_exclusions(x, &e);
@@ -327,50 +293,11 @@ static const char *receive_instances(struct itip_context *x, struct itip_deliver
 const char *itip_receive_request(struct itip_context *x, struct itip_delivery *d, const struct itip_event *message,
                                  const struct itip_event *copy)
 {
-	const int64_t stamp = itip_entry_of(d, ITIP_UPDATED, &message->parts[0]).stamp;
+	const int64_t stamp = itip_entry_of(x, d, ITIP_UPDATED, &message->parts[0]).stamp;
 
 	if (copy->count == 0 && (has_purpose(d, ITIP_FOR_ANSWERS) || stays_deleted(x, d, message, stamp)))
 		return ITIP_DELIVERED;
 	if (message->master == NULL && d->is_from_outside)
 		return receive_instances(x, d, message, copy);
 	return receive_view(x, d, message, copy);
-}
-
-/* ---- CANCEL ---- */
-
-static bool removes_only_others(struct itip_context *x, const struct itip_event *copy, const struct itip_part *p)
-{
-	const struct itip_part was = itip_part_at(copy, p->id);
-
-	return !p->is_cancelled && p->attendee_count > 0 && itip_attendee_for(p, &x->owner) == NULL &&
-	       itip_attendee_for(&was, &x->owner) != NULL;
-}
-
-const char *itip_receive_cancel(struct itip_context *x, struct itip_delivery *d, const struct itip_event *message,
-                                const struct itip_event *copy)
-{
-	for (const struct itip_part *p = message->parts; p < message->parts + message->count; p++) {
-		struct itip_entry version;
-
-		if (p->component == NULL)
-			continue;
-		version = itip_entry_of(d, ITIP_CANCELLED, p);
-		if (is_outdated(d, copy, &version) || removes_only_others(x, copy, p))
-			continue;
-		note_received(x, d, version);
-		d->result = copy->calendar;
-		if (p->id != ITIP_MASTER) {
-			exclude_instance(x, copy, p->id, p->id_line);
-			continue;
-		}
-		for (size_t i = 0; i < copy->count; i++)
-			mark_cancelled(x, copy->parts[i].component);
-		if (copy->master != NULL && p->sequence > copy->master->sequence)
-			itip_set_sequence(x, copy->master, p->sequence);
-		break;
-	}
-	d->is_news = d->result != NULL;
-	if (d->is_news && message->master == NULL)
-		itip_add_zones(d->result, d->message, x->arena);
-	return ITIP_DELIVERED;
 }

@@ -1,6 +1,9 @@
 layer_sources += files(
   'itip.c',
+  'itip_address.c',
   'itip_attendee.c',
+  'itip_cancel.c',
+  'itip_compare.c',
   'itip_edit.c',
   'itip_event.c',
   'itip_history.c',

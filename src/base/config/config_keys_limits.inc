@@ -141,7 +141,7 @@
 	  "Apply the forwarding of the account page and `roost user forward`; `redirect` in scripts is not affected" },
 	{ "sieve_max_notifications", "BT", CONFIG_NUMBER, "4", 0, 1000, NULL, "Most notifications among them" },
 	{ "sieve_max_sent_per_hour", "B", CONFIG_NUMBER, "2000", 0, UINT32_MAX, NULL,
-	  "Most recipients of one user's redirects, notifications, vacation replies, JMAP submissions and mailed invitations in an hour; 0: no limit" },
+	  "Most recipients of one user's redirects, notifications, vacation replies, JMAP submissions and mailed invitations in an hour, and most scheduling messages to each local user; 0: no limit" },
 	{ "sieve_redirect_memory_s", "B", CONFIG_NUMBER, "43200", 0, 1u << 24, NULL,
 	  "Seconds for which a user's scripts do not redirect an identical message to the same address again; 0: they always do" },
 	{ "sieve_senders", "B", CONFIG_CHOICE, "not_others", 0, 0, "not_others own any",

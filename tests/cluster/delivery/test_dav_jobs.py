@@ -105,6 +105,18 @@ def test_mail_needs_an_mta_and_is_limited(m, new_user):
     assert "there is no MTA" in backend.text() and len(sent_mail(m, bob)) == 1
 
 
+def test_a_user_cannot_flood_another(m, new_user):
+    (ann, bob, cy), backend = [new_user("backendb") for _ in range(3)], m.members["backendb1"]
+    reload(backend, sieve_max_sent_per_hour=1)
+    wait_for_attendees(ann, invite(ann, bob.address), STATUS, {bob.address: "1.2"})
+    path = invite(ann, bob.address, cy.address)
+    wait_for(lambda: "sent this recipient too much" in backend.text(), "the second invitation waits")
+    wait_for_attendees(ann, path, STATUS, {bob.address: "1.0", cy.address: "1.2"})
+    reload(backend, sieve_max_sent_per_hour=None)
+    invite(ann, cy.address)
+    wait_for_attendees(ann, path, STATUS, {bob.address: "1.2", cy.address: "1.2"})
+
+
 def test_a_site_can_limit_what_mail_does(m, new_user):
     bob, backend, uid = new_user("backendb"), m.members["backendb1"], str(uuid.uuid4())
 

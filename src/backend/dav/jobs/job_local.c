@@ -7,6 +7,7 @@
 #include "clock.h"
 #include "holds.h"
 #include "move_gate.h"
+#include "send_limit.h"
 #include "server_addresses.h"
 
 #define SCHEDULE_CALL_TIMEOUT_MS 20000
@@ -142,6 +143,32 @@ static const char *deliver_to_inbox_owner(struct job_run *r, struct bytes inbox,
 	                                                       : receive_on_other_server(r, inbox, user, d);
 }
 
+/* Each pair of users has a count of its own, so that a large meeting does not use up the organizer's mail. Answers that
+ * are passed on do not count, since attendees cause them, and have been counted there. */
+static const char *deliver_within_limit(struct job_run *r, const struct job_slot *s, struct bytes inbox,
+                                        const struct schedule_delivery *d)
+{
+	struct job_pass *p = r->pass;
+	const uint64_t max = config_number(p->backend->cfg, "sieve_max_sent_per_hour"), now_ms = clock_mono_ms();
+	const struct bytes pair = bytes_of(arena_printf(&r->arena, "%.*s\n%.*s", BYTES_FMT(p->root), BYTES_FMT(inbox)));
+	const char *state;
+
+	if (max == 0 || r->job.messages[s->message].is_local_only)
+		return deliver_to_inbox_owner(r, inbox, d);
+	if (!send_limit_take(p->outbox->send_limit, pair, 1, max, now_ms)) {
+		const struct limit_hit hit = { "the user has sent this recipient too much", "sieve_max_sent_per_hour",
+			                       max };
+
+		atomic_fetch_add(&p->backend->counters.limits_hit, 1);
+		(void)fault_set(&r->why, FAULT_LIMIT, "%s", limit_hit_text(&hit, &r->arena));
+		return JOB_WAITS;
+	}
+	state = deliver_to_inbox_owner(r, inbox, d);
+	if (strcmp(state, JOB_WAITS) == 0)
+		send_limit_refund(p->outbox->send_limit, pair, 1, now_ms);
+	return state;
+}
+
 /* The state of an alias is the highest of its users'. */
 static int rank_of_job_state(const char *state)
 {
@@ -164,7 +191,7 @@ static const char *deliver_to_address(struct job_run *r, const struct job_slot *
 
 	for (size_t i = 0; i < count; i++) {
 		const char *one = bytes_equal(inboxes[i], r->pass->root) ? ITIP_DELIVERED
-		                                                         : deliver_to_inbox_owner(r, inboxes[i], &d);
+		                                                         : deliver_within_limit(r, s, inboxes[i], &d);
 
 		if (state == NULL || rank_of_job_state(one) > rank_of_job_state(state)) {
 			state = one;

@@ -156,6 +156,9 @@ bool collection_was_done(struct mail_task *t, const struct operation_id *operati
  * collection_read() returns their text. It does not load the index. */
 bool collection_jobs(struct mail_task *t, const struct collection *c, size_t max, struct resource_list *list_r,
                      struct mail_error *e);
+/* Add a job with TEXT to the outbox in the tree of C. No quota prevents it. */
+bool collection_add_job(struct mail_task *t, const struct collection *c, struct bytes text,
+                        const struct operation_id *operation, struct mail_error *e);
 /* Remove JOB. It succeeds also if that is no longer there, and needs no lock. */
 bool collection_end_job(struct mail_task *t, const struct resource *job, struct mail_error *e);
 

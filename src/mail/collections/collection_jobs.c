@@ -107,9 +107,17 @@ bool collection_job_replaces(struct mail_task *t, const struct collection *c, ui
 		                     .place = { .target = outbox.mailbox.name,
 		                                .messages = message,
 		                                .count = 1,
-		                                .source = c->mailbox.id,
+		                                .source = uid != 0 ? c->mailbox.id : 0,
 		                                .replaced = uid } };
 	return true;
+}
+
+bool collection_add_job(struct mail_task *t, const struct collection *c, struct bytes text,
+                        const struct operation_id *operation, struct mail_error *e)
+{
+	struct intent in;
+
+	return collection_job_replaces(t, c, 0, text, &in, e) && collection_submit(t, &in, operation, e);
 }
 
 /* The copy keeps the age and the progress of JOB, so that nothing is sent twice or out of order. */

@@ -93,7 +93,7 @@ bool resource_record_read(struct bytes record, struct resource *r_r);
 
 struct place_message collection_job_message(struct mail_task *t, const struct collection *in, struct bytes text,
                                             int64_t now);
-/* Fill an intent that adds JOB to the outbox in the tree of C, and removes the message UID of C. */
+/* Fill an intent that adds JOB to the outbox in the tree of C, and removes the message UID of C unless that is 0. */
 bool collection_job_replaces(struct mail_task *t, const struct collection *c, uint32_t uid, struct bytes job,
                              struct intent *intent_r, struct mail_error *e);
 bool collection_move_jobs(struct mail_task *t, const struct collection *c, struct mail_error *e);

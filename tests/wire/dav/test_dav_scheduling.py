@@ -159,7 +159,7 @@ def test_nobody_takes_over_a_meeting(ann, bob, new_dav_user):
     assert read(bob, copy) == text and cy.mailto not in read(ann, path)
 
 
-def test_moving_a_meeting_keeps_it_and_deleting_its_calendar_cancels_it(ann, bob):
+def test_moving_a_meeting_keeps_it_and_deleting_its_calendar_cancels_it(dav_cluster, ann, bob):
     path, work = ann.add(meeting(ann, bob)), ann.make_calendar("Work")
     copy = invitation_of(bob)
     moved_copy = bob.add(read(bob, copy), bob.make_calendar("Work"))
@@ -169,9 +169,14 @@ def test_moving_a_meeting_keeps_it_and_deleting_its_calendar_cancels_it(ann, bob
     wait_for(lambda: inbox_methods(ann) == ["REPLY"], "the reply has arrived")
     assert parameters(ann, moved, bob, "PARTSTAT") == ["ACCEPTED"] and "CANCELLED" not in read(bob, moved_copy)
 
-    assert ann.delete(work).status == 204
+    assert [r.status for r in send_twice(dav_cluster.members["backenda1"], ann, "DELETE", work)] == [204, 204]
     wait_for(lambda: inbox_methods(bob) == ["CANCEL", "REQUEST"], "the meeting is cancelled")
     assert "STATUS:CANCELLED" in read(bob, moved_copy)
+
+    administer(dav_cluster, "undelete", f"user.{ann.name}.#calendars.Work")
+    wait_for(lambda: ann.get(moved).status == 200, "the meeting is back")
+    edit(ann, moved, "Meeting", "Lunch")
+    assert "CANCELLED" not in wait_for_text(bob, moved_copy, "Lunch")
 
 
 def test_a_past_meeting_is_only_stored(ann, bob):
@@ -186,7 +191,18 @@ def test_a_guest_acts_for_the_owner(dav_cluster, ann, bob, new_dav_user):
     wait_for_parameter(ann, path, bob, "SCHEDULE-STATUS", "1.2")
     hidden = meeting(ann, bob)
     ann.add(hidden)
-    assert guest.put(shared + "h.ics", hidden).refusal == (403, "C:unique-scheduling-object-resource")
+    # A copy with other people could get the owner as its organizer later, or receive the updates of an invitation.
+    for copy in hidden, hidden.replace(ann.mailto, "mailto:xia@outside.test"):
+        assert guest.put(shared + "h.ics", copy).refusal == (403, "C:unique-scheduling-object-resource")
+
+
+def test_a_repeated_put_succeeds_after_a_reply(ann, bob):
+    path, text = ann.calendar + "m.ics", meeting(ann, bob)
+    assert ann.put(path, text, if_none_match="*").status == 201
+    answer(bob, invitation_of(bob), "ACCEPTED")
+    wait_for_parameter(ann, path, bob, "PARTSTAT", "ACCEPTED")
+    again = ann.put(path, text, if_none_match="*")
+    assert (again.status, again.etag, parameters(ann, path, bob, "PARTSTAT")) == (201, None, ["ACCEPTED"])
 
 
 def test_a_resent_put_invites_once(dav_cluster, ann, bob):
@@ -211,6 +227,14 @@ def test_the_inbox_drops_old_messages(ann, bob):
         path = ann.add(meeting(ann, bob, description="x" * (1100 << 10)))
         wait_for_parameter(ann, path, bob, "SCHEDULE-STATUS", "1.2")
     assert len(bob.members(bob.inbox)) == 1 and len(bob.members(bob.calendar)) == 2
+
+
+def test_the_inbox_has_at_most_100_messages(ann, new_dav_user):
+    cy = new_dav_user()
+    for n in range(100):
+        assert ann.put(ann.calendar + "m.ics", meeting(ann, cy, uid="m", summary=str(n))).status in (201, 204)
+    wait_for_parameter(ann, ann.add(meeting(ann, cy)), cy, "SCHEDULE-STATUS", "1.2")
+    assert len(cy.members(cy.inbox)) == 100
 
 
 def mail(user, text, method="REQUEST"):

@@ -66,6 +66,12 @@ static bool may_move(const struct schedule_copies *copies)
 	       !dav_is_masked(from, copies->at[0].resource);
 }
 
+static bool refuse_second_copy(struct schedule_change *c)
+{
+	c->refusal.condition = "<C:unique-scheduling-object-resource/>";
+	return fault_set(&c->refusal.why, FAULT_CLIENT, "another calendar has a meeting with the same UID");
+}
+
 static bool apply_rules(struct scheduler *s, struct schedule_change *c, struct itip_change *change, struct bytes uid,
                         bool has_rival)
 {
@@ -75,10 +81,8 @@ static bool apply_rules(struct scheduler *s, struct schedule_change *c, struct i
 		c->refusal = change->refusal;
 		return false;
 	}
-	if (has_rival && change->is_scheduling_object) {
-		c->refusal.condition = "<C:unique-scheduling-object-resource/>";
-		return fault_set(&c->refusal.why, FAULT_CLIENT, "another calendar has a meeting with the same UID");
-	}
+	if (has_rival && change->is_scheduling_object)
+		return refuse_second_copy(c);
 	remember_deletions(s, uid, change);
 	c->has_changed_object = hash_of_tree(c->object) != before;
 	c->schedule_tag = change->is_scheduling_object ? scheduler_tag(s) : BYTES_NONE;
@@ -103,12 +107,15 @@ bool schedule_prepare(struct backend *b, struct mail_task *t, struct schedule_ch
 	/* A damaged event must not be impossible to replace. */
 	if (old != NULL && !scheduler_read(&s, old, s.arena, &change.old, e) && e->code != MAIL_DAMAGED)
 		return false;
-	if ((old == NULL || c->object == NULL) && (!scheduler_find_copies(&s, uid, c->calendar, &others, e) ||
-	                                           !find_twin(&s, &others, old ? change.old : c->object, &twin, e)))
+	if (!scheduler_find_copies(&s, uid, c->calendar, &others, e) ||
+	    !find_twin(&s, &others, c->object != NULL ? c->object : change.old, &twin, e))
 		return false;
 	if (twin != NULL && c->object == NULL)
 		return true;
-	if (twin != NULL && may_move(&others)) {
+	/* Any copy gets the meeting's messages and can send its own, even if it names other people at first. */
+	if (others.count > 0 && c->object != NULL && !c->calendar->is_own && !may_move(&others))
+		return refuse_second_copy(c);
+	if (twin != NULL && old == NULL && may_move(&others)) {
 		change.old = twin;
 		old = others.at[0].resource;
 	}
@@ -135,9 +142,10 @@ bool dav_schedule(struct dav_request *r, struct schedule_change *c)
 	return c->refusal.condition != NULL ? dav_refuse(r, &c->refusal) : dav_fail_with(r, &e);
 }
 
-/* It has an arena of its own, because a calendar can have very many. */
-static bool remove_meeting(struct dav_request *r, const struct resource *meeting)
+/* It has an arena of its own, because a calendar can have very many. The deletion itself has the place 0. */
+static bool call_off_meeting(struct dav_request *r, const struct resource *meeting)
 {
+	const struct operation_id operation = jmap_operation(r->call, (struct jmap_place){ meeting->message.uid, 0 });
 	struct schedule_change c = { .calendar = &r->collection, .old = meeting, .now = r->call->head.time };
 	const struct arena kept = r->task->arena;
 	struct mail_error e;
@@ -145,7 +153,7 @@ static bool remove_meeting(struct dav_request *r, const struct resource *meeting
 
 	r->task->arena = (struct arena){ 0 };
 	ok = schedule_prepare(r->call->backend, r->task, &c, &e) &&
-	     (c.job.n == 0 || collection_remove(r->task, c.calendar, meeting, c.job, NULL, &e));
+	     (c.job.n == 0 || collection_add_job(r->task, c.calendar, c.job, &operation, &e));
 	arena_fini(&r->task->arena);
 	r->task->arena = kept;
 	return ok || (c.refusal.condition != NULL ? dav_refuse(r, &c.refusal) : dav_fail_with(r, &e));
@@ -162,7 +170,7 @@ bool dav_schedule_all(struct dav_request *r)
 	if (!collection_resources(r->task, &r->collection, &future, &coming, &e))
 		return dav_fail_with(r, &e);
 	for (size_t i = 0; i < coming.count; i++) {
-		if (!remove_meeting(r, &coming.at[i]))
+		if (!call_off_meeting(r, &coming.at[i]))
 			return false;
 	}
 	return true;

@@ -48,8 +48,8 @@ def may_write(entry):
 def invitation(organizer, attendee, *lines, answer="NEEDS-ACTION", **properties):
     return calendar(ZONE, vevent(f"ATTENDEE;CUTYPE=INDIVIDUAL;EMAIL={organizer.address};PARTSTAT=ACCEPTED;ROLE=CHAIR:{organizer.mailto}",
                                  f'ATTENDEE;CN="Guest, A";CUTYPE=INDIVIDUAL;PARTSTAT={answer};ROLE=REQ-PARTICIPANT;RSVP=TRUE:{attendee.mailto}', *lines,
-                                 uid="lunch", organizer=f";CN=Host:{organizer.mailto}", dtstart=";TZID=Asia/Tokyo:20270104T180000",
-                                 dtend=";TZID=Asia/Tokyo:20270104T190000", **properties))
+                                 uid="lunch", organizer=f";CN=Host:{organizer.mailto}", dtstart=";TZID=Asia/Tokyo:20900104T180000",
+                                 dtend=";TZID=Asia/Tokyo:20900104T190000", **properties))
 
 
 def line_of(attendee, text):
@@ -155,11 +155,11 @@ def test_apple_calendar(ann, bob):
     assert "VALARM" not in ann.get(path).text
 
     # While an event is edited, its own time must not count as a conflict.
-    bob.add(event(uid="private", dtstart="20270104T150000Z", dtend="20270104T160000Z"))
+    bob.add(event(uid="private", dtstart="20900104T150000Z", dtend="20900104T160000Z"))
     for user, mask, hours in (ann, None, ["09", "15"]), (ann, "lunch", ["15"]), (ann, "private", ["09", "15"]), (bob, "private", ["09"]):
-        r = user.request("POST", user.outbox, busy_request(user.mailto, bob.mailto, x_calendarserver_mask_uid=mask), content_type=CALENDAR,
-                         originator=user.mailto, recipient=bob.mailto)
-        assert r.status == 200 and re.findall(r"20270104T(\d\d)0000Z/", r.text) == hours
+        question = busy_request(user.mailto, bob.mailto, dtstart="20900104T000000Z", dtend="20900105T000000Z", x_calendarserver_mask_uid=mask)
+        r = user.request("POST", user.outbox, question, content_type=CALENDAR, originator=user.mailto, recipient=bob.mailto)
+        assert r.status == 200 and re.findall(r"20900104T(\d\d)0000Z/", r.text) == hours
 
     moved = bob.make_calendar("A1B2") + "lunch.ics"
     assert bob.request("MOVE", copy.href, destination=f"http://127.0.0.1:{bob.mail.connection.port}{moved}").status == 201

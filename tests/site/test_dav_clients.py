@@ -148,17 +148,28 @@ def test_thunderbird_schedules(site, new_thunderbird):
         lines = unfold(bird.items(user.calendar).get("lunch", ""))
         return next((re.search(r"PARTSTAT=([\w-]+)", line)[1] for line in lines if line.startswith("ATTENDEE") and line.endswith(bob.mailto)), None)
 
+    def wait_for_delivery():
+        wait_for(lambda: "SCHEDULE-STATUS=1.2" in "".join(unfold(ann.get(ann.calendar + "lunch.ics").text)), "the delivery is recorded", timeout=90)
+
+    # The delivery is delayed, so that the server records it after Thunderbird has fetched the event.
+    bobs_server = site.cluster.members["backendb1"].process
+    bobs_server.send_signal(signal.SIGSTOP)
+    anns.add(ann.calendar, event(uid="lunch", dtstart="20900104T090000Z", dtend="20900104T100000Z", organizer=ann.mailto,
+                                 attendee=f";RSVP=TRUE;PARTSTAT=NEEDS-ACTION;ROLE=REQ-PARTICIPANT:{bob.mailto}"))
+    bobs_server.send_signal(signal.SIGCONT)
+    wait_for_delivery()
     with site.failover_during("PUT"):
-        anns.add(ann.calendar, event(uid="lunch", organizer=ann.mailto, attendee=f";RSVP=TRUE;PARTSTAT=NEEDS-ACTION;ROLE=REQ-PARTICIPANT:{bob.mailto}"))
-    wait_for(lambda: answer(bobs, bob) == "NEEDS-ACTION", "Bob is invited", timeout=90)
+        anns.edit(ann.calendar, "lunch", "item.title = 'Corrected'")
+    wait_for(lambda: "Corrected" in bobs.items(bob.calendar)["lunch"], "Bob is invited", timeout=90)
+    assert answer(bobs, bob) == "NEEDS-ACTION"
     bobs.edit(bob.calendar, "lunch", """const me = calendar.getSchedulingSupport().getInvitedAttendee(item).clone();
         item.removeAttendee(me); me.participationStatus = "ACCEPTED"; item.addAttendee(me)""")
     wait_for(lambda: answer(anns, ann) == "ACCEPTED", "Ann has the answer", timeout=90)
-    assert anns.busy_times(bob.mailto, "20270104T000000Z", "20270105T000000Z") == ["20270104T090000Z/20270104T100000Z"]
+    assert anns.busy_times(bob.mailto, "20900104T000000Z", "20900105T000000Z") == ["20900104T090000Z/20900104T100000Z"]
 
-    anns.edit(ann.calendar, "lunch", "item.endDate = cal.createDateTime('20270104T110000Z')")
+    anns.edit(ann.calendar, "lunch", "item.endDate = cal.createDateTime('20900104T110000Z')")
     wait_for(lambda: answer(bobs, bob) == "NEEDS-ACTION", "Bob is asked again", timeout=90)
-    wait_for(lambda: "SCHEDULE-STATUS=1.2" in "".join(unfold(anns.items(ann.calendar)["lunch"])), "Ann sees the delivery")
+    wait_for_delivery()
     anns.delete(ann.calendar, "lunch")
     wait_for(lambda: "STATUS:CANCELLED" in bobs.items(bob.calendar)["lunch"], "Bob has the cancellation", timeout=90)
     assert not site.errors() and not site.cluster.mta.mails()

@@ -72,7 +72,7 @@ bool collection_attribute(struct mail_task *t, const struct collection *c, struc
 
 struct resource {
 	struct bytes name;
-	char etag[RESOURCE_ETAG_SIZE]; /* the SHA-1 of the message in hexadecimal, without quotes */
+	char etag[RESOURCE_ETAG_SIZE]; /* usually the message's SHA-1 in hexadecimal; no quotes */
 	struct bytes schedule_tag;     /* without quotes; may be empty */
 	struct resource_facts facts;
 	uint32_t size;          /* of the data */
@@ -134,6 +134,7 @@ struct resource_put {
 		*replaced_in; /* NULL: COLLECTION. Its removal is recorded if its place or name differs */
 	struct bytes job;     /* the text of a job's message; may be empty */
 	bool ignores_quota;
+	bool keeps_etag_stem; /* of REPLACED; see dav_condition.h */
 	struct operation_id operation;
 
 	/* The result. Errors: OVER_QUOTA, NO_SPACE, LIMIT, NO_MAILBOX; EXPUNGED if REPLACED is gone. */

@@ -5,6 +5,7 @@
 
 #include "collection_private.h"
 #include "cursor.h"
+#include "dav_condition.h"
 #include "dav_limits.h"
 #include "ical_cyrus.h"
 #include "mime.h"
@@ -114,6 +115,8 @@ struct bytes resource_message_write(const struct resource_put *put, const char *
 		memcpy(message + header.n, put->data.p, put->data.n);
 	buffer_fini(&header);
 	write_sha1_of(bytes_make(message, size), r_r->etag);
+	if (put->keeps_etag_stem)
+		memcpy(r_r->etag, put->replaced->etag, DAV_ETAG_STEM_DIGITS);
 	return bytes_make(message, size);
 }
 

@@ -5,22 +5,35 @@
 #include "mime.h"
 
 /* A proxy that compresses responses makes their tags weak, and some clients drop the quotes. Both are accepted. */
-static bool is_same_tag(struct bytes given, struct bytes tag)
+static struct bytes bare_tag(struct bytes given)
 {
 	given = bytes_trim(given);
 	if (bytes_starts(given, BYTES_LIT("W/")))
 		given = bytes_from(given, 2);
 	if (given.n >= 2 && given.p[0] == '"' && given.p[given.n - 1] == '"')
 		given = bytes_sub(given, 1, given.n - 2);
-	return tag.n > 0 && bytes_equal(given, tag);
+	return given;
 }
 
-static bool matches_tag_list(struct bytes list, const struct dav_state *s)
+static bool is_same_tag(struct bytes given, struct bytes tag)
+{
+	return tag.n > 0 && bytes_equal(bare_tag(given), tag);
+}
+
+static bool has_same_stem(struct bytes given, struct bytes etag)
+{
+	given = bare_tag(given);
+	return etag.n > 0 && given.n == etag.n && bytes_starts(given, bytes_sub(etag, 0, DAV_ETAG_STEM_DIGITS));
+}
+
+static bool matches_tag_list(struct bytes list, const struct dav_state *s, bool is_stem_enough)
 {
 	if (bytes_equal_str(list, "*"))
 		return s->exists;
 	for (; list.n > 0; list = bytes_from(list, bytes_find(list, ',') + 1)) {
-		if (is_same_tag(bytes_sub(list, 0, bytes_find(list, ',')), s->etag))
+		const struct bytes given = bytes_sub(list, 0, bytes_find(list, ','));
+
+		if (is_stem_enough ? has_same_stem(given, s->etag) : is_same_tag(given, s->etag))
 			return true;
 	}
 	return false;
@@ -97,14 +110,14 @@ unsigned dav_check_conditions(const json_t *fields, bool is_read, const struct d
 	if (has_condition(fields, "if-schedule-tag-match", &value, field_r) && !is_same_tag(value, s->schedule_tag))
 		return 412;
 	if (has_condition(fields, "if-match", &value, field_r)) {
-		if (!matches_tag_list(value, s))
+		if (!matches_tag_list(value, s, !is_read && s->schedule_tag.n > 0))
 			return 412;
 	} else if (has_condition(fields, "if-unmodified-since", &value, field_r) && mime_date(value, &time, &days) &&
 	           s->modified > time) {
 		return 412;
 	}
 	if (has_condition(fields, "if-none-match", &value, field_r))
-		return !matches_tag_list(value, s) ? 0 : is_read ? 304 : 412;
+		return !matches_tag_list(value, s, false) ? 0 : is_read ? 304 : 412;
 	if (is_read && s->modified != 0 && has_condition(fields, "if-modified-since", &value, field_r) &&
 	    mime_date(value, &time, &days) && s->modified <= time)
 		return 304;

@@ -6,6 +6,10 @@
 
 #include "bytes.h"
 
+/* Versions of an event that differ only in the server's SCHEDULE-STATUS share this many first digits of their ETags.
+ * If-Match lets a client replace one with the ETag of another, because it cannot lose anything. */
+#define DAV_ETAG_STEM_DIGITS 20
+
 /* Tags have no quotes. What the target does not have is empty or 0. */
 struct dav_state {
 	bool exists;

@@ -64,6 +64,22 @@ def inbox_methods(user):
     return sorted(re.search(r"METHOD:(\w+)", entry["C:calendar-data"])[1] for entry in reply.values())
 
 
+def test_only_an_answer_conflicts_with_the_organizers_next_change(ann, bob):
+    """Thunderbird fetches its event directly after the PUT, usually before the delivery, and uses no schedule tag."""
+    path = ann.add(meeting(ann, bob))
+    early = ann.get(path)
+    wait_for_parameter(ann, path, bob, "SCHEDULE-STATUS", "1.2")
+    assert ann.get(path, if_none_match=early.etag).status == (304 if "STATUS=1.2" in "".join(unfold(early.text)) else 200)
+    assert ann.put(path, early.text.replace("Meeting", "Lunch"), if_match=early.etag).status == 204
+    assert ann.put(path, early.text, if_match=early.etag).status == 412
+    wait_for_parameter(ann, path, bob, "SCHEDULE-STATUS", "1.2")
+    unanswered = ann.get(path)
+    wait_for_text(bob, invitation_of(bob), "Lunch")
+    answer(bob, invitation_of(bob), "ACCEPTED")
+    wait_for_parameter(ann, path, bob, "PARTSTAT", "ACCEPTED")
+    assert ann.put(path, unanswered.text, if_match=unanswered.etag).status == 412
+
+
 def test_a_meeting_from_invitation_to_cancellation(ann, bob):
     path, text = ann.calendar + "m.ics", meeting(ann, bob, lines=["X-Odd;a=b:kept\n  as it is", ALARM])
     created = ann.put(path, text)

@@ -228,6 +228,7 @@ static bool record_in_copy(struct scheduler *s, const struct schedule_copy *copy
 	struct resource_put put = replacement_of(copy);
 	struct vcomponent *calendar;
 
+	put.keeps_etag_stem = true;
 	if (!scheduler_read(s, copy->resource, s->arena, &calendar, e))
 		return false;
 	return calendar == NULL || !itip_record(&s->itip, calendar, outcomes, count) ||

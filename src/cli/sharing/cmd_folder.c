@@ -142,8 +142,8 @@ static int run_folder_rename(const struct args *a)
 
 static bool is_shared(void *arg, struct bytes name, struct bytes acl)
 {
-	(void)arg, (void)acl;
-	return inbox_above(name).n == 0;
+	(void)arg;
+	return mailbox_is_mail(acl) && inbox_above(name).n == 0;
 }
 
 static bool list_folders(struct folder_admin *f, struct fault *why)

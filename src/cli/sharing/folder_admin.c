@@ -97,7 +97,7 @@ static void note_folder(void *arg, struct bytes name, struct bytes location, boo
 	const struct folder_search *s = arg;
 	struct folder_list *l = s->list;
 
-	if (!is_active || !mailbox_is_mail(acl) || !s->filter(s->arg, name, acl))
+	if (!is_active || !s->filter(s->arg, name, acl))
 		return;
 	l->at = arena_grow(s->arena, l->at, l->count, &l->cap, sizeof(*l->at));
 	l->at[l->count++] = (struct folder){ arena_copy(s->arena, name),
@@ -131,8 +131,7 @@ bool folder_find(struct folder_admin *f, folder_filter_fn *filter, void *arg, st
 
 static bool is_in_tree(void *root, struct bytes name, struct bytes acl)
 {
-	(void)acl;
-	return names_is_in_tree(name, *(struct bytes *)root);
+	return mailbox_is_mail(acl) && names_is_in_tree(name, *(struct bytes *)root);
 }
 
 bool folder_find_tree(struct folder_admin *f, struct bytes root, struct folder_list *list_r, struct fault *why)

@@ -40,7 +40,7 @@ bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_
 /* The complete name of the folder NAME, in UTF-8. */
 const char *folder_display(struct folder_admin *f, struct bytes name);
 
-/* The folders for which FILTER returns true. */
+/* The mailboxes for which FILTER returns true. It also gets those that are not for mail. */
 typedef bool folder_filter_fn(void *arg, struct bytes name, struct bytes acl);
 bool folder_find(struct folder_admin *f, folder_filter_fn *filter, void *arg, struct folder_list *list_r,
                  struct fault *why);

@@ -50,6 +50,9 @@ function deleteGroup({ name }) {
 	});
 }
 
+// Calendars and address books have no page of their own.
+const folderLink = name => /[/.]#(calendars|addressbooks)[/.]/.test(name) ? name : link(path`/folders/${name}`, name);
+
 function memberCard(group, caller) {
 	const route = path`/groups/${group.name}/members`;
 	const add = () => change({
@@ -77,7 +80,7 @@ function memberCard(group, caller) {
 			{ kind: "actions", cell: member => rowButton("Remove", member.name, () => removeMember(member)) },
 		],
 	});
-	const about = group.folders.length > 0 && ["They have rights in ", commas(group.folders.map(name => link(path`/folders/${name}`, name))), "."];
+	const about = group.folders.length > 0 && ["They have rights in ", commas(group.folders.map(folderLink)), "."];
 	return card("Members", { about, actions: rowButton("Add", "members", add) }, list);
 }
 

@@ -135,8 +135,8 @@ static bool is_used_for_mail(struct repairing *r)
 		return true;
 	if (!first_message_from(r, (uint32_t)last + 1, &m))
 		return !is_imported;
-	/* A scheduling job can be a received mail. */
-	if (!mailbox_is_mail(r->mailbox->acl) && is_scheduling_job(r, m.uid))
+	/* A job can be a received mail, for which an earlier version takes the type from an imported outbox. */
+	if (is_scheduling_job(r, m.uid))
 		return false;
 	is = mailbox_is_mail(r->mailbox->acl) || (read_start(r, &m, &first) && !is_dav_resource(buffer_bytes(&first)));
 	buffer_fini(&first);

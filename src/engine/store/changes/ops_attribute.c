@@ -59,7 +59,7 @@ enum store_result attributes_check_size(struct store_turn *turn, const struct at
 {
 	const size_t max = c->most == 0 ? ATTRIBUTES_MOST : c->most;
 
-	/* Clients give a new mailbox one attribute at most, so these belong to a message. */
+	/* IMAP gives a new mailbox one attribute at most, so the limit is named as that of a message. */
 	if (c->count > max)
 		return refuse_count(turn, true, max);
 	return attributes_cost(c) <= ROWS_BYTES_MAX ? STORE_OK : refuse_rows(turn);

@@ -3,10 +3,11 @@
 
 #include <string.h>
 
+#include "calendar_job.h"
 #include "clock.h"
+#include "dav_records.h"
 #include "hidden_names.h"
 #include "imap_flags.h"
-#include "dav_records.h"
 #include "import.h"
 #include "index.h"
 #include "index_quota.h"
@@ -75,13 +76,16 @@ static enum store_result next_uidvalidity(struct store_turn *turn, uint64_t ahea
 	return STORE_OK;
 }
 
-/* A master turns an empty mailbox with a type into a mail folder unless it has IMPORT_LAST_UID (imported_type.c). The
- * value 0 means that no message came from Cyrus, so an import can still fill the mailbox. */
-static struct entry_given collection_mark(void)
+/* A master turns a mailbox with a type into a mail folder if it is empty and lacks IMPORT_LAST_UID, or if the first
+ * message above that UID looks like mail (imported_type.c). An outbox holds received mail, so no UID is above its own.
+ */
+static struct entry_given collection_mark(struct bytes name, struct arena *a)
 {
+	const uint32_t uid = bytes_ends(name, BYTES_LIT(CALENDAR_OUTBOX_SUFFIX)) ? IMPORT_UID_MAX : 0;
+
 	return (struct entry_given){ .user = BYTES_LIT(IMPORT_USER),
 		                     .name = BYTES_LIT(IMPORT_LAST_UID),
-		                     .value = BYTES_LIT("0") };
+		                     .value = bytes_of(arena_printf(a, "%u", uid)) };
 }
 
 /* FROM, not 0: a mailbox whose own attributes it has from the beginning. */
@@ -125,8 +129,11 @@ static enum store_result make_mailbox(struct store_turn *turn, const struct inte
 	if (in->attributes.count > 0 || dav_holds_resources(in->acl)) {
 		e.given = arena_array(a, in->attributes.count + 1, sizeof(*e.given));
 		attributes_add_new(&e, 0, &in->attributes);
-		if (dav_holds_resources(in->acl))
-			e.given[e.given_count++] = collection_mark();
+		if (dav_holds_resources(in->acl)) {
+			e.given[e.given_count++] = collection_mark(in->name, a);
+			if (!turn->intent->ignores_quota)
+				result = limit_check_given(turn, BYTES_NONE, in->name, &e);
+		}
 	} else if (from != 0) {
 		result = attributes_gather_own(turn, from, a, &e);
 		if (result == STORE_OK)

@@ -20,3 +20,11 @@ def test_tokens_below_the_floor_are_refused_and_everything_can_be_undeleted(dav_
     assert changes(ann, ann.calendar, "", limit=1)[:2] == (paths[-2:], [])
     administer(dav_cluster, "undelete", internal(ann, ann.calendar), "--messages")
     assert etags(ann, ann.calendar) == before
+
+
+def test_a_change_removes_any_number_of_hidden_versions(dav_cluster, ann):
+    etags(ann, ann.calendar)
+    bodies = [stored(f'filename="{i}.ics"', event(uid="u")) for i in range(3100)]
+    push(dav_cluster, ann, ann.calendar, bodies, [record(i + 1, body) for i, body in enumerate(bodies)], len(bodies))
+    (path,) = etags(ann, ann.calendar)
+    assert ann.delete(path).status == 204 and etags(ann, ann.calendar) == {}

@@ -214,9 +214,11 @@ static void check_index_history(struct resource_index *index, struct store_view 
 {
 	const epoch_t epoch = store_view_epoch(view_numbered(v, partition_of(m->id)));
 	const bool has_unique_uids = c->role == COLLECTION_PLAIN;
+	/* An import or a salvage may have removed the version that hides another. */
+	const bool may_reveal = index->modseq != m->highestmodseq && !list_is_empty(&index->hidden);
 
 	if (index->epoch != epoch || index->uidvalidity != m->uidvalidity || index->modseq > m->highestmodseq ||
-	    index->has_unique_uids != has_unique_uids)
+	    index->has_unique_uids != has_unique_uids || may_reveal)
 		resource_index_clear(index);
 	index->epoch = epoch;
 	index->uidvalidity = m->uidvalidity;

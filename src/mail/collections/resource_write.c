@@ -9,6 +9,8 @@
 #include "dav_limits.h"
 #include "new_message.h"
 
+#define HIDDEN_VERSIONS_PER_STEP 500 /* so that their tombstones fit */
+
 /* Check the results of S, which has run. */
 static bool removal_is_recorded(struct mail_task *t, const struct collection_step *s, struct mail_error *e)
 {
@@ -53,28 +55,39 @@ static int compare_message_uids(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+/* The COUNT VERSIONS are in the order of their UIDs. */
+static bool expunge_versions(struct mail_task *t, const struct collection *c, const struct resource *versions,
+                             size_t count, struct mail_error *e)
+{
+	struct uid_range *uids = arena_array(&t->arena, count, sizeof(*uids));
+	struct collection_step s;
+
+	for (size_t i = 0; i < count; i++)
+		uids[i] = (struct uid_range){ versions[i].message.uid, versions[i].message.uid };
+	collection_step_init(&s, NULL);
+	s.second = (struct intent){ .op = INTENT_EXPUNGE,
+		                    .expunge = { .mailbox = c->mailbox.id, .uids = uids, .uid_count = count } };
+	s.has_first = true;
+	if (!tombstones_prepare(t, c, versions, count, &s.first, e) || !run_removal(t, &s, e))
+		return false;
+	return s.step.answer.message_count == count || mail_store_succeeded(STORE_NO_SPACE, e);
+}
+
 /* Hidden versions would appear when the ones that hide them are removed. */
 static bool remove_hidden_versions(struct mail_task *t, const struct collection *c, struct mail_error *e)
 {
 	struct resource_list hidden;
-	struct collection_step s;
-	struct uid_range *uids;
+	bool ok = list_hidden_versions(t, c, &hidden, e);
 
-	if (!list_hidden_versions(t, c, &hidden, e))
-		return false;
-	if (hidden.count == 0)
-		return true;
-	qsort(hidden.at, hidden.count, sizeof(*hidden.at), compare_message_uids);
-	uids = arena_array(&t->arena, hidden.count, sizeof(*uids));
-	for (size_t i = 0; i < hidden.count; i++)
-		uids[i] = (struct uid_range){ hidden.at[i].message.uid, hidden.at[i].message.uid };
-	collection_step_init(&s, NULL);
-	s.second = (struct intent){ .op = INTENT_EXPUNGE,
-		                    .expunge = { .mailbox = c->mailbox.id, .uids = uids, .uid_count = hidden.count } };
-	s.has_first = true;
-	if (!tombstones_prepare(t, c, hidden.at, hidden.count, &s.first, e) || !run_removal(t, &s, e))
-		return false;
-	return s.step.answer.message_count == hidden.count || mail_store_succeeded(STORE_NO_SPACE, e);
+	if (hidden.count > 0)
+		qsort(hidden.at, hidden.count, sizeof(*hidden.at), compare_message_uids);
+	for (size_t done = 0; ok && done < hidden.count; done += HIDDEN_VERSIONS_PER_STEP) {
+		const size_t left = hidden.count - done;
+
+		ok = expunge_versions(t, c, hidden.at + done,
+		                      left < HIDDEN_VERSIONS_PER_STEP ? left : HIDDEN_VERSIONS_PER_STEP, e);
+	}
+	return ok;
 }
 
 bool collection_remove(struct mail_task *t, const struct collection *c, const struct resource *r, struct bytes job,

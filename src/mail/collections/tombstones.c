@@ -74,19 +74,23 @@ static size_t choose_old_tombstones(struct tombstone *all, size_t count, uint64_
 	return dropped;
 }
 
-/* The modseq of the expunge that has followed T; 0 if that has failed. */
-static modseq_t modseq_of_removal(struct store_view *v, mailbox_id_t mailbox, const struct tombstone *t)
+/* The modseq of the last expunge that has followed one of COUNT tombstones, of which the oldest is first. */
+static modseq_t last_removal(struct store_view *v, mailbox_id_t mailbox, const struct tombstone *list, size_t count)
 {
+	struct map awaited = { 0 };
 	struct view_changes it;
 	struct view_change change;
 	modseq_t modseq = 0;
 
-	store_view_changes(v, mailbox, t->modseq, &it);
-	while (modseq == 0 && view_changes_next(&it, &change)) {
-		if (change.is_gone && change.uid == t->uid)
+	for (size_t i = 0; i < count; i++)
+		(void)map_put_u64(&awaited, list[i].uid, &awaited);
+	store_view_changes(v, mailbox, list[0].modseq, &it);
+	while (awaited.n > 0 && view_changes_next(&it, &change)) {
+		if (change.is_gone && map_take_u64(&awaited, change.uid) != NULL)
 			modseq = change.modseq;
 	}
 	view_changes_end(&it);
+	map_fini(&awaited);
 	return modseq;
 }
 
@@ -94,16 +98,14 @@ static modseq_t modseq_of_removal(struct store_view *v, mailbox_id_t mailbox, co
 static void drop_tombstones(struct store_view *v, mailbox_id_t mailbox, const struct tombstone *dropped, size_t count,
                             struct attribute_change *changes, struct arena *a)
 {
+	const modseq_t removal = last_removal(v, mailbox, dropped, count);
 	uint64_t floor;
 
-	if (!bytes_to_u64(collection_value(v, mailbox, 0, COLLECTION_USER, BYTES_LIT(DAV_FLOOR)), UINT64_MAX, &floor))
-		floor = 0;
-	for (size_t i = 0; i < count; i++) {
-		const modseq_t modseq = modseq_of_removal(v, mailbox, &dropped[i]);
-
-		floor = modseq > floor ? modseq : floor;
+	if (!bytes_to_u64(collection_value(v, mailbox, 0, COLLECTION_USER, BYTES_LIT(DAV_FLOOR)), UINT64_MAX, &floor) ||
+	    floor < removal)
+		floor = removal;
+	for (size_t i = 0; i < count; i++)
 		changes[i] = tombstone_change(dropped[i].uid, BYTES_NONE, a);
-	}
 	changes[count] = collection_own_attribute(DAV_FLOOR,
 	                                          bytes_of(arena_printf(a, "%llu", (unsigned long long)floor)));
 }

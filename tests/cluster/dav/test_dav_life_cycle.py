@@ -6,18 +6,20 @@ import subprocess
 
 import pytest
 
-from dav import Client, administer, card, create_user, event
+from dav import Client, administer, card, create_user, document, event
 from dav_sync import changes, etags, is_refused
+from invitations import CAROL, invite
 from jmap import JmapCluster
 from registry import wait_for_copies
 from roost import PASSWORD, ROOST, wait_for
 from tools import run_on
+from traces import traces
 
 
 @pytest.fixture(scope="module", name="m")
 def cluster():
-    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]})
-    m.members["backendb1"].values["dav_cache"] = 0
+    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, defaultdomain="example.org")
+    m.members["backendb1"].values.update(dav_cache=0, max_user_metadata=3000)
     yield m.start()
     m.stop()
 
@@ -102,6 +104,38 @@ def test_collections_follow_their_user_and_not_the_name(m):
         administer(m, "undelete", "user.anne")
         wait_for(lambda: device.user.get(device.user.calendar + min(device.known)).status == 200, "the user is back")
         device.check()
+
+
+def test_a_purge_erases_the_names_of_resources(m):
+    backend, needles = m.members["backendb1"], {word: [f"confidential-{word}".encode()] for word in ("kept", "gone")}
+    with create(m, "eve") as eve:
+        for word in needles:
+            assert eve.put(f"{eve.calendar}confidential-{word}.ics", event(uid=f"confidential-{word}")).status == 201
+        assert eve.delete(eve.calendar + "confidential-gone.ics").status == 204
+    assert {word for word, _ in traces(backend, needles)} == set(needles)
+    administer(m, "user", "delete", "eve", "--purge", "--wait")
+    assert not traces(backend, needles)
+
+
+def test_properties_of_new_collections_count_as_metadata(m):
+    body = document("C:mkcalendar", f'<D:set><D:prop><note xmlns="urn:x">{"x" * 2000}</note></D:prop></D:set>')
+    with contextlib.closing(create_user(m, "backendb")) as user:
+        first, second = (user.request("MKCALENDAR", f"{user.calendars}{name}/", body) for name in "ab")
+        assert (first.status, second.status) == (201, 507) and "max_user_metadata" in second.text
+
+
+def test_a_move_to_cyrus_waits_for_invitations(m):
+    def obstacles():
+        with m.imap("admin", member=m.members["backendb1"]) as admin:
+            assert admin.xatom("XFERCHECK", f"user/{user.name}")[0] == "OK"
+            return str(admin.response("XFERCHECK")[1])
+    with contextlib.closing(create_user(m, "backendb")) as user:
+        user.add(event())
+        assert "invitation" not in obstacles()
+        m.mta.set_down(True)
+        invite(user, CAROL)
+        assert "an invitation is waiting" in obstacles()
+        m.mta.set_down(False)
 
 
 def test_a_restored_server_refuses_tokens_of_what_it_has_lost(m):

@@ -86,6 +86,15 @@ def test_the_newest_of_two_versions_wins_for_good(dav_cluster, ann):
     assert etags(ann, ann.calendar) == {}
 
 
+def test_a_hidden_version_appears_when_cyrus_removes_the_other(dav_cluster, ann):
+    etags(ann, ann.calendar)
+    a, b = (stored(f'filename="{name}.ics"', event(uid="u")) for name in "ab")
+    push(dav_cluster, ann, ann.calendar, [a, b], [record(1, a, modseq=5), record(2, b, modseq=5)], 2, HIGHESTMODSEQ=5)
+    assert list(etags(ann, ann.calendar)) == [ann.calendar + "b.ics"]
+    push(dav_cluster, ann, ann.calendar, [], [record(2, b, flags="\\Expunged", modseq=6)], 2, HIGHESTMODSEQ=6)
+    assert list(etags(ann, ann.calendar)) == [ann.calendar + "a.ics"]
+
+
 def test_a_user_over_quota_gets_collections_and_can_delete(dav_cluster, ann):
     path = ann.add(event())
     dav_cluster.admin(f"SETQUOTA user/{ann.name} (MESSAGE 0 MAILBOX 1)")

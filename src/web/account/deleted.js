@@ -11,7 +11,8 @@ import { button, card, heading, quiet, table } from "../shared/widgets.js";
 const MESSAGES = "/account/deleted-messages", FOLDERS = "/account/deleted-folders";
 const PAGE_SIZE = 50;
 
-const folderName = folder => folder.replace(/^INBOX(?=\/|$)/, "Inbox");
+const folderName = folder => folder.replace(/^INBOX(?=\/|$)/, "Inbox")
+	.replace(/^#calendars\/(.+)/, "Calendar ($1)").replace(/^#addressbooks\/(.+)/, "Address book ($1)");
 const subjectOf = ({ subject }) => subject || "(no subject)";
 
 function messageCard() {
@@ -57,6 +58,6 @@ function folderCard(folders, reload) {
 }
 
 export function showDeleted() {
-	return [heading("Deleted mail", { about: "Deleted mail is kept here for a while. Look in the trash of your mail app first." }),
+	return [heading("Deleted mail", { about: "Deleted mail, events and contacts are kept here for a while. Look in the trash of your mail app first." }),
 		loaded(() => getAll(FOLDERS), folderCard), messageCard()];
 }

@@ -3,6 +3,7 @@
 fuzz_targets = {
   'checkpoint': ['base', 'mime', 'imap', 'kv', 'store'],
   'attachment_text': ['base', 'mime', 'converter'],
+  'collection': ['base', 'dav', 'mail'],
   'config': ['base'],
   'dav_request': ['base', 'dav'],
   'entry': ['base', 'mime', 'imap', 'kv', 'store'],

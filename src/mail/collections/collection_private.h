@@ -53,6 +53,8 @@ struct sync_position {
 /* The token without its prefix, in A. */
 struct bytes sync_token_text(struct store_view *v, const struct mailbox *m, struct sync_position at, struct arena *a);
 struct bytes sync_token_of(struct store_view *v, const struct mailbox *m, struct sync_position at, struct arena *a);
+/* *IMPORTED_R is 0 if the token has no such part. */
+bool sync_token_parse(struct bytes token, uint64_t *uidvalidity_r, struct sync_position *at, modseq_t *imported_r);
 /* Errors: CANNOT. */
 bool sync_token_read(struct store_view *v, const struct mailbox *m, struct bytes token, struct sync_position *at_r,
                      struct mail_error *e);

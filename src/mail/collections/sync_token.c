@@ -47,9 +47,7 @@ struct bytes sync_token_of(struct store_view *v, const struct mailbox *m, struct
 	return bytes_of(arena_printf(a, TOKEN_PREFIX "%.*s", BYTES_FMT(text)));
 }
 
-/* *IMPORTED_R is 0 if the token has no such part. */
-static bool parse_sync_token(struct bytes token, uint64_t *uidvalidity_r, struct sync_position *at,
-                             modseq_t *imported_r)
+bool sync_token_parse(struct bytes token, uint64_t *uidvalidity_r, struct sync_position *at, modseq_t *imported_r)
 {
 	struct cursor c = cursor_of(token);
 	uint64_t uid = 0;
@@ -73,7 +71,7 @@ bool sync_token_read(struct store_view *v, const struct mailbox *m, struct bytes
 	uint64_t uidvalidity, floor;
 	modseq_t imported, known, complete;
 
-	if (!parse_sync_token(token, &uidvalidity, at_r, &imported))
+	if (!sync_token_parse(token, &uidvalidity, at_r, &imported))
 		return mail_fail(e, MAIL_CANNOT, "the sync token is malformed");
 	if (uidvalidity != m->uidvalidity)
 		return mail_fail(e, MAIL_CANNOT, "the sync token is of another collection");

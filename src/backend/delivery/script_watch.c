@@ -195,7 +195,7 @@ static void examine_for_scripts(struct script_watch *w, struct store_view *v, ma
 		outbox_examine_calendars(w->backend->outbox, home.id);
 	if (is_served && store_view_has_events(v, id))
 		event_queue_add(w->backend->event_queue, id, m.name);
-	if (what == STORE_CHANGE_EVENTS)
+	if (what != 0 && (what & ~(uint32_t)(STORE_CHANGE_EVENTS | STORE_CHANGE_ACL)) == 0)
 		return;
 	set_failing(w, id,
 	            (is_inbox && !script_watch_check(w->backend, v, id, &why)) ||
@@ -393,8 +393,9 @@ void script_watch_examine(struct script_watch *w, mailbox_id_t mailbox)
 
 void script_watch_changed(struct script_watch *w, size_t partition, const struct store_changes *changes)
 {
+	/* A mailbox with jobs can get its type back, which is part of its ACL (type_conversion.h). */
 	const uint32_t relevant = STORE_CHANGE_CREATED | STORE_CHANGE_DELETED | STORE_CHANGE_NAME |
-	                          STORE_CHANGE_SCRIPTS | STORE_CHANGE_EVENTS;
+	                          STORE_CHANGE_SCRIPTS | STORE_CHANGE_EVENTS | STORE_CHANGE_ACL;
 
 	for (const struct store_change *c = changes->of; c != NULL && c < changes->of + changes->n; c++) {
 		if ((c->what & relevant) == 0)

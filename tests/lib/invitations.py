@@ -13,7 +13,8 @@ CAROL = "carol@example.net"
 
 def meeting(organizer, *invited, method=None, answer="NEEDS-ACTION", **properties):
     lines = [f"ATTENDEE;PARTSTAT={answer}:mailto:{address}" for address in invited]
-    return calendar(vevent(f"ORGANIZER:mailto:{organizer}", *lines, **properties), method=method)
+    times = {"dtstart": "20900104T090000Z", "dtend": "20900104T100000Z"}  # Past events send nothing.
+    return calendar(vevent(f"ORGANIZER:mailto:{organizer}", *lines, **{**times, **properties}), method=method)
 
 
 def invite(user, *invited, **properties):

@@ -24,7 +24,7 @@ def test_an_invitation_reaches_both_servers_and_an_outside_address(dav_cluster, 
     assert envelope.recipients == [CAROL] and (mail["From"], mail["To"], mail["Subject"]) == (ann.address, CAROL, "Invitation: Meeting")
     assert [part.get_content_type() for part in mail.walk()] == ["multipart/mixed", "multipart/alternative", "text/plain", "text/calendar", "application/ics"]
     _, _, text, calendar, attachment = mail.walk()
-    assert all(words in text.get_content() for words in ("Start: 2027-01-04 09:00 (UTC)", "Place: Room 7", f"Organizer: {ann.address}"))
+    assert all(words in text.get_content() for words in ("Start: 2090-01-04 09:00 (UTC)", "Place: Room 7", f"Organizer: {ann.address}"))
     assert calendar.get_param("method") == "REQUEST" and {"METHOD:REQUEST", f"UID:{uid}"} <= set(unfold(calendar.get_content()))
     assert attachment.get_content() == calendar.get_payload(decode=True) and not any(part.defects for part in mail.walk())
 

@@ -87,9 +87,12 @@ static void begin_absent_call(void *arg)
 static enum event_outcome decide_event(struct filter *f)
 {
 	for (unsigned runs = 0; runs < EVENT_RUNS_MAX; runs++) {
-		const enum filter_outcome outcome = filter_run(f, true);
 		struct absent_call c = { .filter = f };
+		enum filter_outcome outcome;
 
+		do
+			outcome = filter_run(f, true);
+		while (outcome == FILTER_WANTS_POOL);
 		if (outcome != FILTER_WANTS_MAILBOX)
 			return f->lacks_groups ? EVENT_RETRY : outcome == FILTER_DECIDED ? EVENT_DECIDED : EVENT_FAILED;
 		while ((c.absent = filter_wanted(f)) != NULL) {

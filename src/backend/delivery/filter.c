@@ -4,10 +4,12 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "clock.h"
 #include "filter_event.h"
 #include "filter_private.h"
 #include "lists.h"
 #include "outbox_file.h"
+#include "pool.h"
 #include "scripts.h"
 #include "server_entries.h"
 #include "sieve_records.h"
@@ -125,19 +127,31 @@ static bool host_remembers(void *arg, const uint8_t key[SIEVE_KEY_SIZE])
 	return filter_remembers(f, filter_hex(&f->scratch, bytes_make(key, SIEVE_KEY_SIZE)));
 }
 
-static bool host_list(void *arg, struct bytes name, struct bytes *members_r, struct fault *why)
+/* A large book is read in turns, between which other users get the thread. Each turn is twice as long as the last, so
+ * the script comes to an end even if the cache loses its progress. */
+static bool list_address_book(struct filter *f, struct bytes name, struct sieve_members *members_r, struct fault *why)
+{
+	struct book_list_request q = { .view = f->view,
+		                       .root = folder_of_user(f->user).n > 0 ? BYTES_NONE : f->decision.inbox,
+		                       .arena = &f->scratch,
+		                       .until_ns = clock_mono_ns() + ((uint64_t)POOL_SLICE_NS << f->book_turns) };
+	const bool is_found = lists_book_members(f->backend, &q, name, members_r, why);
+
+	f->book_turns += q.is_unfinished;
+	f->wants_pool = q.is_unfinished;
+	return is_found;
+}
+
+static bool host_list(void *arg, struct bytes name, struct sieve_members *members_r, struct fault *why)
 {
 	struct filter *f = arg;
 
-	f->wants_pool = !f->may_block;
-	if (!f->may_block)
+	f->wants_pool = f->wants_pool || !f->may_block;
+	if (f->wants_pool)
 		return false;
 	/* A configured list hides an address book of the same name. */
-	if (lists_members(f->backend, f->user, name, &f->scratch, members_r, why))
-		return true;
-	return why->kind == FAULT_NONE &&
-	       lists_book_members(f->backend, f->view, folder_of_user(f->user).n > 0 ? BYTES_NONE : f->decision.inbox,
-	                          name, &f->scratch, members_r, why);
+	return lists_members(f->backend, f->user, name, &f->scratch, &members_r->text, why) ||
+	       (why->kind == FAULT_NONE && list_address_book(f, name, members_r, why));
 }
 
 static bool host_environment(void *arg, struct bytes name, struct bytes *value_r)

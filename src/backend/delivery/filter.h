@@ -88,13 +88,14 @@ struct filter {
 	mailbox_id_t inbox;
 	uint32_t uidvalidity; /* of INBOX */
 	bool may_block, wants_pool;
+	unsigned book_turns; /* of all runs: those that have ended before an address book was read */
 };
 
 enum filter_outcome {
 	FILTER_DECIDED,
 	FILTER_FAILED,        /* f->why says why */
 	FILTER_WANTS_MAILBOX, /* filter_wanted() */
-	FILTER_WANTS_POOL,    /* it is too much for a loop's thread */
+	FILTER_WANTS_POOL,    /* it is too much for a loop's thread, or for one turn on the pool */
 };
 /* MAY_BLOCK: this is a pool thread. */
 enum filter_outcome filter_run(struct filter *f, bool may_block);

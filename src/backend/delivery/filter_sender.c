@@ -43,7 +43,7 @@ static struct bytes inbox_of_address(struct filter *f, struct bytes address, boo
 
 static bool is_listed_sender(struct filter *f, struct bytes address)
 {
-	f->wants_pool = !f->may_block;
+	f->wants_pool = f->wants_pool || !f->may_block;
 	return f->may_block && own_address_is_listed(f->backend, f->user, address, &f->scratch);
 }
 

@@ -80,6 +80,7 @@ static bool run_for(struct delivered_to *t, bool may_block)
 	else
 		(void)fault_set(&t->filter->why, FAULT_CLIENT, "the script has not come to a decision in %d runs",
 		                RUNS_MOST);
+	t->runs -= may_block && outcome == FILTER_WANTS_POOL; /* the next turn continues this one */
 	t->state = outcome == FILTER_DECIDED ? TO_DECIDED : outcome == FILTER_FAILED ? TO_FAILED : TO_RUN;
 	if (t->state != TO_RUN && t->filter->lacks_groups && t->runs <= RUNS_MOST)
 		t->state = TO_AWAIT_GROUPS;

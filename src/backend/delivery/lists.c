@@ -12,6 +12,7 @@
 #include "groups_problems.h"
 #include "log.h"
 #include "mime_syntax.h"
+#include "sieve.h"
 #include "typed_text.h"
 #include "view_others.h"
 #include "words.h"
@@ -323,30 +324,36 @@ bool lists_members(struct backend *b, struct bytes user, struct bytes name, stru
 	return false;
 }
 
-bool lists_book_members(struct backend *b, struct store_view *v, struct bytes root, struct bytes name, struct arena *a,
-                        struct bytes *members_r, struct fault *why)
+static struct bytes find_book_member(const void *addresses, struct bytes value)
+{
+	return book_addresses_find(addresses, value);
+}
+
+bool lists_book_members(struct backend *b, struct book_list_request *q, struct bytes name,
+                        struct sieve_members *members_r, struct fault *why)
 {
 	const struct bytes given = bytes_from(short_list_name(name), LISTS_BOOK.n);
 	const bool is_default = bytes_equal_nocase_str(given, "default");
-	struct buffer decoded = { 0 }, members = { 0 };
+	const struct book_addresses *addresses;
+	struct buffer decoded = { 0 };
 	struct mailbox book;
-	bool ok;
+	bool is_found;
 
 	if (!bytes_starts_nocase(short_list_name(name), LISTS_BOOK))
 		return false;
 	mime_decode_escapes(given, '%', false, &decoded);
-	ok = root.n > 0 && (is_default ? address_book_default(v, root, &book)
-	                               : address_book_named(v, root, buffer_bytes(&decoded), &book));
-	if (store_view_has_failed(v))
-		ok = fault_set(why, FAULT_TRANSIENT, "the address books cannot be read");
-	else if (ok)
-		ok = address_book_addresses(b->lists->books, v, &book, &members, why);
-	else
-		ok = is_default; /* everybody has that one */
-	*members_r = arena_copy(a, buffer_bytes(&members));
+	is_found = q->root.n > 0 && (is_default ? address_book_default(q->view, q->root, &book)
+	                                        : address_book_named(q->view, q->root, buffer_bytes(&decoded), &book));
 	buffer_fini(&decoded);
-	buffer_fini(&members);
-	return ok;
+	if (store_view_has_failed(q->view))
+		return fault_set(why, FAULT_TRANSIENT, "the address books cannot be read");
+	if (!is_found)
+		return is_default; /* everybody has that one */
+	addresses = address_book_addresses(b->lists->books, q->view, &book, q->until_ns, q->arena, why);
+	q->is_unfinished = addresses == NULL && why->kind == FAULT_NONE;
+	if (addresses != NULL)
+		*members_r = (struct sieve_members){ book_addresses_text(addresses), find_book_member, addresses };
+	return addresses != NULL;
 }
 
 struct lists *lists_new(const struct config *c)

@@ -16,8 +16,18 @@ void lists_free(struct lists **l);
  * bounded time: a pool thread. */
 bool lists_members(struct backend *b, struct bytes user, struct bytes name, struct arena *a, struct bytes *members_r,
                    struct fault *why);
-/* The same for the address books in the tree ROOT, which is empty if the script has no user. */
-bool lists_book_members(struct backend *b, struct store_view *v, struct bytes root, struct bytes name, struct arena *a,
-                        struct bytes *members_r, struct fault *why);
+
+struct sieve_members;
+
+struct book_list_request {
+	struct store_view *view;
+	struct bytes root;   /* of the user's tree; empty if the script has no user */
+	struct arena *arena; /* the members live as long as it does */
+	uint64_t until_ns;   /* of the monotonic clock; no card is read later */
+	bool is_unfinished;  /* the result is false because the time is up, and the next request continues */
+};
+/* As `list` of struct sieve_host, for an address book. On a pool thread. */
+bool lists_book_members(struct backend *b, struct book_list_request *q, struct bytes name,
+                        struct sieve_members *members_r, struct fault *why);
 
 #endif

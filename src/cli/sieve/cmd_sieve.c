@@ -124,9 +124,8 @@ static struct bytes envelope_address(const char *given, struct bytes message, co
 }
 
 /* Every user has this one (RFC 6134 section 2.5). */
-static bool empty_address_book(void *arg, struct bytes name, struct bytes *members_r, struct fault *why)
+static bool empty_address_book(void *arg, struct bytes name, struct sieve_members *members_r, struct fault *why)
 {
-	*members_r = BYTES_NONE;
 	return bytes_equal_nocase_str(name, ":addrbook:default") ||
 	       bytes_equal_nocase_str(name, "urn:ietf:params:sieve:addrbook:default");
 }

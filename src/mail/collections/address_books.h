@@ -18,9 +18,15 @@ bool address_book_named(struct store_view *v, struct bytes root, struct bytes na
 /* The addresses of recently used books. Any thread. Freeing sets *CACHE to NULL. */
 struct address_cache *address_cache_new(void);
 void address_cache_free(struct address_cache **cache);
-/* Append the mail addresses of BOOK's cards, each followed by a line feed. Only the cards that are new since the last
- * call are read, which blocks. False with WHY. */
-bool address_book_addresses(struct address_cache *cache, struct store_view *v, const struct mailbox *book,
-                            struct buffer *to, struct fault *why);
+/* The mail addresses of BOOK's cards, for as long as A lives. Cards that are new since the last call are read, which
+ * blocks, until the monotonic time UNTIL_NS. NULL with WHY; or with its kind FAULT_NONE if the time is up, and then the
+ * next call continues. */
+const struct book_addresses *address_book_addresses(struct address_cache *cache, struct store_view *v,
+                                                    const struct mailbox *book, uint64_t until_ns, struct arena *a,
+                                                    struct fault *why);
+/* All addresses, each followed by a line feed. */
+struct bytes book_addresses_text(const struct book_addresses *l);
+/* The one that equals ADDRESS in any ASCII case; empty if there is none. */
+struct bytes book_addresses_find(const struct book_addresses *l, struct bytes address);
 
 #endif

@@ -50,6 +50,13 @@ struct sieve_mailbox {
 
 struct sieve_action;
 
+struct sieve_members {
+	struct bytes text; /* each member, ended by '\n' */
+	/* The member that equals VALUE in any ASCII case, or an empty one. NULL: TEXT is searched instead. */
+	struct bytes (*find)(const void *index, struct bytes value);
+	const void *index;
+};
+
 /* Each function may be NULL, which answers no. What they hand out lives until the run ends. */
 struct sieve_host {
 	/* Whether the user may file into a mailbox that has all that is given of M. */
@@ -60,8 +67,8 @@ struct sieve_host {
 	const struct sieve_script *(*script)(void *arg, struct bytes name, bool is_global, struct fault *why);
 	/* Whether KEY was remembered, and its time is not over. */
 	bool (*remembers)(void *arg, const uint8_t key[SIEVE_KEY_SIZE]);
-	/* The members of the external list NAME, each ended by '\n'. False: as for SCRIPT. */
-	bool (*list)(void *arg, struct bytes name, struct bytes *members_r, struct fault *why);
+	/* The external list NAME; *MEMBERS_R is zeroed before. False: as for SCRIPT. */
+	bool (*list)(void *arg, struct bytes name, struct sieve_members *members_r, struct fault *why);
 	/* An item of the environment (RFC 5183). False: there is none. */
 	bool (*environment)(void *arg, struct bytes name, struct bytes *value_r);
 	/* Whether the user may not send mail from ADDRESS, which is valid. */

@@ -217,10 +217,14 @@ static bool match_wildcards(struct sieve_state *r, uint8_t comparator, struct by
 
 static bool is_member(struct sieve_state *r, struct bytes value, struct bytes list, struct bytes *member_r)
 {
-	struct bytes members = sieve_list_members(r, list);
+	struct sieve_members members = sieve_list_members(r, list);
 
-	while (members.n > 0) {
-		*member_r = mime_take_line(&members, NULL);
+	if (members.find != NULL) {
+		*member_r = members.find(members.index, value);
+		return sieve_spend(r, 50) && member_r->n > 0;
+	}
+	while (members.text.n > 0) {
+		*member_r = mime_take_line(&members.text, NULL);
 		if (!sieve_spend(r, 1 + member_r->n / 16))
 			break;
 		if (value.n > 0 && bytes_equal_nocase(*member_r, value))

@@ -91,9 +91,9 @@ static bool run_environment(struct sieve_state *r, const struct sieve_node *n)
 }
 
 /* The host hands each list out once. NULL: there is none. */
-static const struct bytes *find_list(struct sieve_state *r, struct bytes name)
+static const struct sieve_members *find_list(struct sieve_state *r, struct bytes name)
 {
-	struct bytes *known = map_get(&r->lists, name), members;
+	struct sieve_members *known = map_get(&r->lists, name), members = { 0 };
 	struct fault why = { 0 };
 
 	if (!sieve_spend(r, 4 + name.n / 8) || known != NULL || r->in->host->list == NULL || !may_ask(r, name))
@@ -108,14 +108,14 @@ static const struct bytes *find_list(struct sieve_state *r, struct bytes name)
 	return known;
 }
 
-struct bytes sieve_list_members(struct sieve_state *r, struct bytes name)
+struct sieve_members sieve_list_members(struct sieve_state *r, struct bytes name)
 {
-	const struct bytes *members = find_list(r, name);
+	const struct sieve_members *members = find_list(r, name);
 
 	if (members != NULL)
 		return *members;
 	sieve_fail(r, FAULT_CLIENT, "the list \"%.*s\" does not exist", SIEVE_SHOWN(name));
-	return BYTES_NONE;
+	return (struct sieve_members){ 0 };
 }
 
 static bool run_valid_ext_list(struct sieve_state *r, const struct sieve_node *n)

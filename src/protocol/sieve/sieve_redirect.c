@@ -94,7 +94,7 @@ static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
 	if (!HAS_TAG(n, LIST))
 		return redirect_to(r, n, target, header);
 	/* An empty list leaves the implicit keep, so that no mail is lost. */
-	for (struct bytes members = sieve_list_members(r, target); members.n > 0 && sieve_spend(r, 50);)
+	for (struct bytes members = sieve_list_members(r, target).text; members.n > 0 && sieve_spend(r, 50);)
 		redirect_to(r, n, mime_take_line(&members, NULL), header);
 	return true;
 }

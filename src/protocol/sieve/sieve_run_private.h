@@ -60,7 +60,7 @@ struct sieve_state {
 	size_t longest_constant;       /* that was given to set */
 	struct map globals;            /* as a frame's variables */
 	struct map included, notified; /* sets */
-	struct map lists;              /* name -> struct bytes */
+	struct map lists;              /* name -> struct sieve_members */
 	struct sieve_regex_memory *regex_memory;
 	struct sieve_old_notice *old_notices; /* of the draft "notify", the newest first */
 
@@ -177,7 +177,7 @@ bool sieve_log(struct sieve_state *r, struct bytes text);
 bool sieve_act_with_copy(struct sieve_state *r, const struct sieve_node *n, struct sieve_action action);
 
 /* sieve_questions.c: the members of the list NAME. It is an error if there is none. */
-struct bytes sieve_list_members(struct sieve_state *r, struct bytes name);
+struct sieve_members sieve_list_members(struct sieve_state *r, struct bytes name);
 /* A memory whose key is the hash of PIECES. */
 struct sieve_memory sieve_memory_of(struct sieve_state *r, const struct bytes *pieces, size_t count);
 /* Ask the host, and set M's was_known. */

@@ -89,11 +89,11 @@ static inline bool world_remembers(void *arg, const uint8_t key[SIEVE_KEY_SIZE])
 	return false;
 }
 
-static inline bool world_list(void *arg, struct bytes name, struct bytes *members_r, struct fault *why)
+static inline bool world_list(void *arg, struct bytes name, struct sieve_members *members_r, struct fault *why)
 {
 	if (bytes_equal_str(name, "tag:down"))
 		return fault_set(why, FAULT_TRANSIENT, "no answer");
-	*members_r = bytes_of(bytes_equal_str(name, "tag:empty") ? "" : "ann@a.test\ncy@c.test\n");
+	members_r->text = bytes_of(bytes_equal_str(name, "tag:empty") ? "" : "ann@a.test\ncy@c.test\n");
 	return bytes_starts(name, BYTES_LIT("tag:"));
 }
 

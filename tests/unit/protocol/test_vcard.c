@@ -279,8 +279,11 @@ static void lines_and_members_correspond(void **state)
 		{ "NOTE;AUTHOR-NAME=Jo;PROP-ID=n:a\\nb", "'notes':{'n':{'note':'a\\nb','author':{'name':'Jo'}}}" },
 		{ "EXPERTISE;INDEX=2;LEVEL=expert;PROP-ID=x:knots",
 		  "'personalInfo':{'x':{'kind':'expertise','value':'knots','level':'high','listAs':2}}" },
-		{ "MEMBER:urn:uuid:2\nRELATED;VALUE=text;TYPE=friend:Jo",
-		  "'members':{'urn:uuid:2':true},'relatedTo':{'Jo':{'relation':{'friend':true}}}" },
+		{ "RELATED;VALUE=text;TYPE=friend:Jo", "'relatedTo':{'Jo':{'relation':{'friend':true}}}" },
+		{ "UID:g\nMEMBER:urn:uuid:1\nMEMBER;X-UID=urn:urn:uuid:2\nMEMBER:mailto:a@e",
+		  "'uid':'g','members':{'1':true,'urn:uuid:2':true,'mailto:a@e':true}" },
+		{ "UID:urn:uuid:g\nMEMBER;X-UID=bare:urn:uuid:1\nMEMBER:urn:uuid:2",
+		  "'uid':'urn:uuid:g','members':{'1':true,'urn:uuid:2':true}" },
 		{ "g.X-PET;X-KIND=cat:Tom\\, Jr.",
 		  "'vCardProps':[['x-pet',{'x-kind':'cat','group':'g'},'unknown','Tom\\\\, Jr.']]" },
 		{ "JSPROP;JSPTR=\"e.org:a~1b\":[1\\,2]", "'e.org:a/b':[1,2]" },
@@ -334,6 +337,11 @@ static void an_update_changes_only_its_lines(void **state)
 		  "{'name':{'components':[{'kind':'given','value':'Jo'},{'kind':'surname2','value':'C'},{'kind':'surname','value':'B'}]}}",
 		  CARD("4.0", "N:B,C;Jo;;;;C;\nFN;DERIVED=TRUE:Jo B C\n") },
 		{ V4("JSPROP;JSPTR=a:1\nJSPROP;JSPTR=b:2\n"), "{'a':null}", V4("JSPROP;JSPTR=b:2\n") },
+		{ V4("UID:\n"), "{'uid':'u'}", V4("UID:u\n") },
+		{ CARD("4.0", "FN;DERIVED=TRUE:Edited\nN:A\n"), "{'kind':'org'}",
+		  CARD("4.0", "FN:Edited\nN:A\nKIND:org\n") },
+		{ CARD("4.0", "FN;DERIVED=TRUE:A\nN:A\n"), "{'name/components':[{'kind':'surname','value':'B'}]}",
+		  CARD("4.0", "FN;DERIVED=TRUE:B\nN:B;;;;\n") },
 		{ V4(""), "{'name/full':'B\\r\\nEND:VCARD'}", NULL },
 		{ V4(""), "{'emails':{'e':{'address':1}}}", "emails/e" },
 		{ V4(""), "{'emails':{'no id':{'address':'a'}}}", "emails/no id" },
@@ -383,8 +391,45 @@ static void a_jsprop_does_not_hide_a_later_edit(void **state)
 
 	assert_json(json_object_get(members_of(card), "name"), json_of(SPOKEN));
 	(void)vobject_set(card, "N", BYTES_LIT("C"), &arena);
+	(void)vobject_set(card, "FN", BYTES_LIT("C"), &arena);
 	assert_json(json_object_get(members_of(card), "name"),
 	            json_of("{'components':[{'kind':'surname','value':'C'}]}"));
+}
+
+static void a_derived_name_does_not_hide_a_later_edit(void **state)
+{
+	assert_json(members_of(card_of(CARD("3.0", "FN;DERIVED=TRUE:a@e\nN:;;;;\n"))),
+	            json_of("{'name':{'full':'a@e'}}"));
+}
+
+static void a_card_cannot_name_a_blob(void **state)
+{
+	assert_json(members_of(card_of(CARD("4.0", "JSPROP;JSPTR=media:{\"m\":{\"blobId\":\"B1\"}}\n"))),
+	            json_of("{'media':{'m':{}}}"));
+}
+
+static void lines_with_too_many_values_are_not_read(void **state)
+{
+	static const char *const rows[][3] = {
+		{ "CATEGORIES:", "a,", "a" },
+		{ "CATEGORIES;ENCODING=QUOTED-PRINTABLE:", "a=2C", "a" },
+		{ "JSPROP;JSPTR=a:[", "[],", "[]]" },
+		{ "NICKNAME;X=", "xx", ":a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q,r,s,t,u,v,w,x,y,z,0,1,2,3,4,5,6,7,8,9" },
+	};
+
+	assert_true(jscontact_is_complete(card_of(V3(""))));
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		struct buffer text = { 0 };
+		const struct vcomponent *card;
+
+		buffer_addf(&text, "BEGIN:VCARD\n%s", rows[i][0]);
+		for (size_t k = 0; k < JSCONTACT_MAX_ITEMS; k++)
+			buffer_add_str(&text, rows[i][1]);
+		buffer_addf(&text, "%s\nFN:A\nEND:VCARD\n", rows[i][2]);
+		card = card_of(plain_text(&text));
+		assert_false(jscontact_is_complete(card));
+		assert_json(members_of(card), json_of("{'name':{'full':'A'}}"));
+	}
 }
 
 int main(void)
@@ -399,6 +444,9 @@ int main(void)
 		cmocka_unit_test(an_update_changes_only_its_lines),
 		cmocka_unit_test(keys_survive_the_removal_of_other_entries),
 		cmocka_unit_test(a_jsprop_does_not_hide_a_later_edit),
+		cmocka_unit_test(a_derived_name_does_not_hide_a_later_edit),
+		cmocka_unit_test(a_card_cannot_name_a_blob),
+		cmocka_unit_test(lines_with_too_many_values_are_not_read),
 	};
 	const int failures = cmocka_run_group_tests(tests, NULL, NULL);
 

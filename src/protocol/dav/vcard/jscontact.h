@@ -8,6 +8,10 @@
 #include "jmap_json.h"
 #include "vobject.h"
 
+/* An item takes far more memory in JSON than in a card, so the lines beyond this many are not read. */
+#define JSCONTACT_MAX_ITEMS 100000
+bool jscontact_is_complete(const struct vcomponent *card);
+
 /* A new Card. It may lack the properties that are not in WANTED, a list separated by spaces; NULL: all. A JSPROP can
  * give any member any type. */
 json_t *jscontact_read(const struct vcomponent *card, const char *wanted);

@@ -99,18 +99,26 @@ static void apply_card_extra(json_t *object, const struct vproperty *p, json_t *
 	buffer_fini(&key);
 }
 
+/* RFC 9610 reserves blobId. One from a card's text would be read with the rights of whoever updates the card next. */
+static void remove_blob_ids(json_t *media)
+{
+	for (void *it = json_object_iter(media); it != NULL; it = json_object_iter_next(media, it))
+		(void)json_object_del(json_object_iter_value(it), "blobId");
+}
+
 void card_extras_read(const struct vcomponent *card, json_t *object, struct arena *a)
 {
-	size_t budget = 50;
+	size_t budget = 50, items = JSCONTACT_MAX_ITEMS;
 
 	for (const struct vproperty *p = vobject_property(card, "JSPROP"); p != NULL; p = vproperty_next_like(p)) {
-		const struct bytes text = vobject_unescape(p->value, a);
+		const struct bytes text = card_line_fits(p, &items) ? vobject_unescape(p->value, a) : BYTES_LIT("null");
 		json_t *value = json_loadb((const char *)text.p, text.n, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 
 		if (!jmap_is_null(value))
 			apply_card_extra(object, p, value, &budget, a);
 		json_decref(value);
 	}
+	remove_blob_ids(json_object_get(object, "media"));
 }
 
 /* ---- writing ---- */

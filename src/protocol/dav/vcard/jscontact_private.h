@@ -82,6 +82,15 @@ struct card_lines {
 	size_t count, cap;
 };
 
+/* Take the items of P from *BUDGET, which begins as JSCONTACT_MAX_ITEMS. False: there are too few, and it stays. */
+bool card_line_fits(const struct vproperty *p, size_t *budget);
+/* Whether FN has DERIVED, but no longer the derived value, because a CardDAV client has changed it. */
+bool card_name_is_edited(const struct vcomponent *card, struct arena *a);
+/* The key of the MEMBER line P, and the reverse. HAS_URN is card_uid_is_urn() of its card. */
+bool card_uid_is_urn(const struct vcomponent *card);
+struct bytes card_member_read(const struct vproperty *p, bool has_urn, struct arena *a);
+void card_member_write(struct vproperty *p, bool has_urn, struct arena *a);
+
 /* Convert each line of CARD. WANTED is as for jscontact_read(). The entries live as long as A. */
 struct card_lines card_lines_read(const struct vcomponent *card, const char *wanted, struct arena *a);
 /* A new Card with their entries, before any JSPROP is applied. */

@@ -10,6 +10,7 @@ struct card_reader {
 	struct arena *arena;
 	enum vcard_version version;
 	const char *wanted;
+	bool has_urn, has_edited_name;
 	struct card_lines lines;
 	struct map taken; /* the keys and ALTIDs of each path, and the rows that are merged */
 	json_t *entries;
@@ -18,6 +19,65 @@ struct card_reader {
 static void release_card_entries(void *entries)
 {
 	json_decref(entries);
+}
+
+/* ---- the limit ---- */
+
+static size_t count_card_separators(struct bytes text, const char *separators)
+{
+	size_t count = 0;
+
+	for (; *separators != '\0'; separators++) {
+		for (size_t at = 0; (at += bytes_find(bytes_from(text, at), (uint8_t)*separators)) < text.n; at++)
+			count++;
+	}
+	return count;
+}
+
+/* At least the number of JSON values that P becomes, up to a small factor. */
+static size_t count_card_items(const struct vproperty *p)
+{
+	size_t values = 1 + count_card_separators(p->value, ",;[{"), parameters = 0, size = p->group.n;
+
+	for (const struct vparameter *q = p->parameters; q != NULL; q = q->next) {
+		parameters += 1 + count_card_separators(q->value, ",");
+		size += q->name.n + q->value.n;
+		/* Decoding can turn any byte into a separator. */
+		if (bytes_equal_nocase_str(q->value, "QUOTED-PRINTABLE") ||
+		    (bytes_equal_nocase_str(q->name, "CHARSET") && !bytes_equal_nocase_str(q->value, "UTF-8")))
+			values = 1 + p->value.n;
+	}
+	/* Each nickname gets a copy of the parameters. */
+	return vcard_line_is(p, "NICKNAME") ? values * (1 + parameters + size / 64) : values + parameters;
+}
+
+bool card_line_fits(const struct vproperty *p, size_t *budget)
+{
+	const size_t count = count_card_items(p);
+
+	if (count > *budget)
+		return false;
+	*budget -= count;
+	return true;
+}
+
+bool jscontact_is_complete(const struct vcomponent *card)
+{
+	const struct vproperty *p = card->properties;
+
+	for (size_t budget = JSCONTACT_MAX_ITEMS; p != NULL && card_line_fits(p, &budget);)
+		p = p->next;
+	return p == NULL;
+}
+
+/* ---- lines ---- */
+
+bool card_name_is_edited(const struct vcomponent *card, struct arena *a)
+{
+	const struct vproperty *p = vobject_property(card, "FN");
+
+	return vproperty_parameter(p, "DERIVED").n > 0 &&
+	       !bytes_equal(vobject_unescape(p->value, a), vobject_unescape(vcard_derive_name(card, a), a));
 }
 
 struct vproperty *card_line_in_4(const struct vproperty *p, enum vcard_version version, struct arena *a)
@@ -99,7 +159,8 @@ static bool add_converted_line(struct card_reader *r, struct card_line line, str
 	if (row->placement == CARD_BY_ID) {
 		choose_card_key(r, &line, id, hash);
 	} else if (row->placement == CARD_BY_VALUE) {
-		line.key = vobject_unescape(p->value, r->arena);
+		line.key = row->member == NULL ? card_member_read(p, r->has_urn, r->arena)
+		                               : vobject_unescape(p->value, r->arena);
 	} else if (row->form != &card_keywords_form && !claim_card_name(r, "", bytes_of(row->name))) {
 		json_decref(line.entry);
 		return false;
@@ -136,6 +197,8 @@ static bool convert_card_line(struct card_reader *r, struct card_line line)
 
 	if (alternative.n > 0 && !claim_card_name(r, line.row->name, alternative))
 		return false;
+	if (r->has_edited_name && line.row->form == &card_full_name_form)
+		vproperty_set_parameter(p, "DERIVED", BYTES_NONE, r->arena);
 	return strcmp(line.row->name, "NICKNAME") == 0 ? add_nickname_lines(r, line, p)
 	                                               : add_converted_line(r, line, p);
 }
@@ -153,7 +216,8 @@ static void read_card_line(struct card_reader *r, struct vproperty *p)
 {
 	const struct card_row *row = row_of_line(p);
 
-	if (vcard_line_is(p, "VERSION JSPROP") || !card_is_name(p->name) || !has_few_parameters(p))
+	if (vcard_line_is(p, "VERSION JSPROP") || !card_is_name(p->name) || !has_few_parameters(p) ||
+	    (p->value.n == 0 && vcard_line_is(p, "UID")))
 		return;
 	if (row != NULL && (is_row_wanted(r, row) || is_row_wanted(r, NULL)) &&
 	    convert_card_line(r, (struct card_line){ .stored = p, .row = row }))
@@ -198,13 +262,19 @@ static void attach_card_labels(const struct card_lines *lines, struct arena *a)
 
 struct card_lines card_lines_read(const struct vcomponent *card, const char *wanted, struct arena *a)
 {
-	struct card_reader r = {
-		.arena = a, .version = vcard_version_of(card), .wanted = wanted, .entries = json_array()
-	};
+	struct card_reader r = { .arena = a,
+		                 .version = vcard_version_of(card),
+		                 .wanted = wanted,
+		                 .has_urn = card_uid_is_urn(card),
+		                 .has_edited_name = card_name_is_edited(card, a),
+		                 .entries = json_array() };
+	size_t budget = JSCONTACT_MAX_ITEMS;
 
 	arena_on_free(a, release_card_entries, r.entries);
-	for (struct vproperty *p = card->properties; p != NULL; p = p->next)
-		read_card_line(&r, p);
+	for (struct vproperty *p = card->properties; p != NULL; p = p->next) {
+		if (card_line_fits(p, &budget))
+			read_card_line(&r, p);
+	}
 	attach_card_labels(&r.lines, a);
 	map_fini(&r.taken);
 	return r.lines;

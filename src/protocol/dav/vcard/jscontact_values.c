@@ -102,11 +102,13 @@ static bool read_media_value(const struct card_row *row, struct vproperty *p, js
 	return read_text_value(row, p, entry, a);
 }
 
+static const struct card_row service_user_row = { .member = "user" };
+
 static bool read_service_value(const struct card_row *row, struct vproperty *p, json_t *entry, struct arena *a)
 {
 	const bool is_text = bytes_equal_nocase_str(vproperty_parameter(p, "VALUE"), "text");
 
-	return read_text_value(is_text ? &(struct card_row){ .member = "user" } : row, p, entry, a);
+	return read_text_value(is_text ? &service_user_row : row, p, entry, a);
 }
 
 static bool write_service_value(const struct card_row *row, json_t *entry, struct vproperty *p, struct arena *a)
@@ -114,7 +116,7 @@ static bool write_service_value(const struct card_row *row, json_t *entry, struc
 	if (card_member_at(entry, row->member) != NULL)
 		return write_uri_value(row, entry, p, a);
 	vproperty_add_parameter(p, "VALUE", BYTES_LIT("text"), a);
-	return write_text_value(&(struct card_row){ .member = "user" }, entry, p, a);
+	return write_text_value(&service_user_row, entry, p, a);
 }
 
 /* A name that was only derived, because vCard requires one, is not part of the Card. */
@@ -149,6 +151,39 @@ static bool write_keywords_value(const struct card_row *row, json_t *entry, stru
 	}
 	p->value = vcard_keep(&text, a);
 	return is_valid;
+}
+
+/* ---- members of groups ---- */
+
+/* JSContact names a member by its exact UID. Apple and DAVx5 put this prefix before it, and store UIDs without one. So
+ * the group's own UID shows which form is meant, unless the line says so. */
+#define MEMBER_PREFIX "urn:uuid:"
+#define MEMBER_FORM "X-UID"
+
+bool card_uid_is_urn(const struct vcomponent *card)
+{
+	return bytes_starts(vobject_value(card, "UID"), BYTES_LIT(MEMBER_PREFIX));
+}
+
+struct bytes card_member_read(const struct vproperty *p, bool has_urn, struct arena *a)
+{
+	const struct bytes form = vproperty_parameter(p, MEMBER_FORM), uri = vobject_unescape(p->value, a);
+	const struct bytes bare = bytes_from(uri, sizeof(MEMBER_PREFIX) - 1);
+
+	if (form.n > 0)
+		has_urn = bytes_equal_nocase_str(form, "urn");
+	return !has_urn && bare.n > 0 && bytes_starts(uri, BYTES_LIT(MEMBER_PREFIX)) ? bare : uri;
+}
+
+void card_member_write(struct vproperty *p, bool has_urn, struct arena *a)
+{
+	if (bytes_find(p->value, ':') == p->value.n) {
+		p->value = bytes_of(arena_printf(a, MEMBER_PREFIX "%.*s", BYTES_FMT(p->value)));
+		if (has_urn)
+			vproperty_add_parameter(p, MEMBER_FORM, BYTES_LIT("bare"), a);
+	} else if (!has_urn && bytes_starts(p->value, BYTES_LIT(MEMBER_PREFIX))) {
+		vproperty_add_parameter(p, MEMBER_FORM, BYTES_LIT("urn"), a);
+	}
 }
 
 /* ---- dates and times ---- */

@@ -15,12 +15,14 @@ struct card_writer {
 	json_t *before, *after;
 	struct map groups; /* in lower case */
 	size_t next_group;
+	bool has_urn;
 	const char *invalid;
 };
 
 static bool refuse_card_member(struct card_writer *w, const char *path, struct bytes key)
 {
-	w->invalid = arena_printf(w->arena, "%s%s%.*s", path, path[0] != '\0' && key.n > 0 ? "/" : "", BYTES_FMT(key));
+	w->invalid = arena_printf(w->arena, "%s%s%s", path, path[0] != '\0' && key.n > 0 ? "/" : "",
+	                          arena_str(w->arena, key));
 	return false;
 }
 
@@ -270,6 +272,8 @@ static bool write_card_entry(struct card_writer *w, const struct card_row *first
 			remove_card_line(w, &line);
 		return true;
 	}
+	if (row->member == NULL)
+		card_member_write(next, w->has_urn, w->arena);
 	if (line.stored != NULL)
 		change_card_line(w, &line, next);
 	else
@@ -283,6 +287,7 @@ static bool write_card_map(struct card_writer *w, const struct card_row *first)
 	struct map stored = { 0 };
 	bool ok = true;
 
+	w->has_urn = card_uid_is_urn(w->card);
 	separate_card_parts(w, first);
 	for (size_t i = 0; ok && i < w->lines.count; i++) {
 		struct card_line *line = &w->lines.at[i];
@@ -370,6 +375,10 @@ const char *jscontact_write(struct vcomponent *card, json_t *object, struct aren
 
 	if (vcard_version_of(card) == VCARD_2)
 		vcard_convert(card, VCARD_3, a);
+	if (card_name_is_edited(card, a))
+		vproperty_set_parameter(vobject_property(card, "FN"), "DERIVED", BYTES_NONE, a);
+	if (vobject_value(card, "UID").n == 0)
+		vobject_remove(card, "UID");
 	w.version = vcard_version_of(card);
 	w.lines = card_lines_read(card, NULL, a);
 	w.before = jscontact_read(card, NULL);

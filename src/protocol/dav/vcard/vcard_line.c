@@ -5,7 +5,7 @@
 #include "mime_syntax.h"
 #include "words.h"
 
-#define MAX_TYPE_LIST_BYTES 100
+#define MAX_SPLIT_TYPES 16 /* of one line; further ones stay together */
 
 enum vcard_version vcard_version_of(const struct vcomponent *card)
 {
@@ -41,17 +41,17 @@ const struct vparameter *vcard_detach_parameters(struct vproperty *p)
 void vcard_split_types(struct vproperty *p, struct arena *a)
 {
 	const struct vparameter *q = p->parameters;
+	size_t count = 0;
 
 	while (q != NULL && !has_several_types(q))
 		q = q->next;
 	for (q = q != NULL ? vcard_detach_parameters(p) : NULL; q != NULL; q = q->next) {
 		struct bytes rest = q->value, type;
 
-		if (!has_several_types(q) || q->value.n > MAX_TYPE_LIST_BYTES)
-			vproperty_add_parameter(p, arena_str(a, q->name), q->value, a);
-		else
-			while (vobject_split(&rest, ',', &type))
-				vproperty_add_parameter(p, "TYPE", type, a);
+		for (; has_several_types(q) && count < MAX_SPLIT_TYPES && vobject_split(&rest, ',', &type); count++)
+			vproperty_add_parameter(p, "TYPE", type, a);
+		if (!has_several_types(q) || rest.n > 0)
+			vproperty_add_parameter(p, arena_str(a, q->name), rest, a);
 	}
 }
 

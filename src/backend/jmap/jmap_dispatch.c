@@ -53,7 +53,7 @@ json_t *jmap_read_states(struct jmap_call *c, const json_t *types)
 		for (const struct jmap_handler *h = handler_tables[i]; h->method != NULL; h++) {
 			if (!has_listed_state(c, h) || !is_state_wanted(types, h->type->name))
 				continue;
-			if (h->type->is_unused != NULL && h->type->is_unused(c, h->type))
+			if (h->type->is_pushed_after_use && !ledger_has_tracked(jmap_ledger(c), h->type->name, NULL))
 				continue;
 			if (!jmap_track(c, h->type))
 				return NULL;

@@ -109,6 +109,22 @@ static void name_user_account(struct account_walk *w, struct registry_txn *t, st
 	buffer_fini(&decoded);
 }
 
+/* Push follows only the first accounts, so address books must not displace those with mail. */
+static void put_mail_accounts_first(struct fe_jmap_accounts *all)
+{
+	struct fe_jmap_account *sorted = must_calloc(all->count, sizeof(*sorted));
+	size_t count = 0;
+
+	for (int round = 0; round < 2; round++) {
+		for (size_t i = 0; i < all->count; i++) {
+			if (all->at[i].has_mail == (round == 0))
+				sorted[count++] = all->at[i];
+		}
+	}
+	free(all->at);
+	all->at = sorted;
+}
+
 /* A user who has no record in the registry yet has no id, and is omitted. Returns false if the registry has failed. */
 static bool name_accounts(struct account_walk *w)
 {
@@ -147,6 +163,7 @@ bool fe_jmap_accounts_read(const struct fe_jmap_user *user, struct fe_jmap_accou
 	(void)account_at_root(&w, buffer_bytes(&inbox));
 	scope = locations_scope_of(fe->locations, &w.names, &accounts->arena);
 	locations_each_within(fe->locations, scope, BYTES_NONE, BYTES_NONE, add_to_account, &w);
+	put_mail_accounts_first(accounts);
 	ok = locations_has_scope(fe->locations, scope) && accounts->at[0].server != NULL && name_accounts(&w) &&
 	     accounts->count > 0 && strcmp(accounts->at[0].id, user->id) == 0 && on_demand_mark() == mark;
 	buffer_fini(&inbox);

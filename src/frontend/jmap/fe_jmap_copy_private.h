@@ -1,5 +1,4 @@
-/* fe_jmap_copy_private.h - the state of a /copy. Functions that continue or fail it may free it.
- */
+/* fe_jmap_copy_private.h - the state of a /copy. Functions that continue or fail it may free it. */
 #ifndef ROOST_FRONTEND_JMAP_FE_JMAP_COPY_PRIVATE_H
 #define ROOST_FRONTEND_JMAP_FE_JMAP_COPY_PRIVATE_H
 

@@ -4,7 +4,7 @@ import base64
 import pytest
 
 import jmap
-from dav import administer, card, unfold
+from dav import administer, card, grant, unfold
 from jmap_push import EventSource
 from roost import wait_for
 
@@ -184,6 +184,11 @@ def test_address_books(ann):
     assert books(ann) == {"Contacts": first} and changes(ann, state) == ([], [], [added["created"]["c"]["id"]])
 
 
+def test_a_long_name_from_carddav_is_shortened(ann):
+    ann.make_addressbook("Long", f"<D:displayname>{'é' * 200}</D:displayname>")
+    assert "é" * 127 in books(ann)
+
+
 def test_sharing_and_copying(ann, bob):
     at_ann = {"accountId": ann.mail.account}
     secret = create(ann, "ContactCard", {"addressBookIds": default_book(ann)})
@@ -239,14 +244,39 @@ def test_a_resent_call_takes_effect_once(ann, dav_cluster):
     assert set(books(ann)) == {"New", "Old"}
 
 
-def test_push_creates_no_address_book_and_reports_cards(ann, dav_cluster):
-    with jmap.attempts(dav_cluster.members["backenda1"], ann.name, ann.mail.account) as send:
-        assert not {"AddressBook", "ContactCard"} & set(send("Roost/states", {}))
-    assert "#addressbooks" not in administer(dav_cluster, "user", "show", ann.name)
+def test_push_reports_contacts_only_after_their_first_use(ann, dav_cluster):
+    def pushed_types():
+        with jmap.attempts(dav_cluster.members["backenda1"], ann.name, ann.mail.account) as send:
+            return {"AddressBook", "ContactCard"} & set(send("Roost/states", {}))
+    assert not pushed_types() and "#addressbooks" not in administer(dav_cluster, "user", "show", ann.name)
+    ann.add(card())
+    assert not pushed_types()
+    state_of(ann)
     with EventSource(ann.mail, types="ContactCard") as source:
         ann.add(card())
         wanted = state_of(ann)
         wait_for(lambda: source.change()[ann.mail.account]["ContactCard"] == wanted, "the new state is pushed")
+
+
+def test_a_share_through_a_group_pushes_no_mail_types(ann, bob, dav_cluster):
+    at_ann, group = {"accountId": ann.mail.account}, "club-" + bob.name
+    ann.add(card(uid="first"))
+    administer(dav_cluster, "group", "create", group)
+    administer(dav_cluster, "group", "add", group, bob.name)
+    grant(dav_cluster, ann.addressbook, "group:" + group, "lr9")
+    wait_for(lambda: ann.mail.account in bob.mail.session()["accounts"], "the frontend knows the share")
+    wait_for(lambda: attempt(bob, "ContactCard/get", **at_ann) != "accountNotFound", "Ann's server knows the group")
+    assert list(cards(bob, **at_ann)) == ["first"]
+    with EventSource(bob.mail, last_id="unknown") as source:
+        assert set(wait_for(lambda: source.change().get(ann.mail.account), "the account's states are pushed")) == {"ContactCard"}
+
+
+def test_a_card_with_too_many_values_can_only_be_read_and_destroyed(ann):
+    ann.add(card("CATEGORIES:" + "a," * 100_000, uid="large"))
+    large = cards(ann)["large"]
+    assert large["name"]["full"] == "Carol Clark" and "keywords" not in large
+    assert refusal(ann, "ContactCard", update={large["id"]: {"kind": "org"}}) == "tooLarge"
+    assert refusal(ann, "ContactCard", destroy=[large["id"]]) is None
 
 
 @pytest.fixture
@@ -280,3 +310,9 @@ def test_sieve_reads_the_address_books(ann, bob, is_listed):
     assert not is_listed("w@example.net", ":addrbook:default")
     call(ann, "AddressBook/set", onSuccessSetIsDefault=books(ann)["My Team"]["id"])
     assert is_listed("w@example.net", ":addrbook:default")
+
+
+def test_a_sender_cannot_use_up_the_steps_of_a_script(ann, is_listed):
+    """Comparing each address with each member would take more than sieve_max_steps."""
+    ann.add(card(*(f"EMAIL:{i}{'x' * 200}@example.net" for i in range(3000)), "EMAIL:Last@example.net"))
+    assert is_listed("".join(f"a{i}@example.net,\r\n " for i in range(1500)) + "last@example.net", ":addrbook:default")

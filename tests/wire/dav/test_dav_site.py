@@ -6,7 +6,7 @@ import pytest
 
 from dav import Client, Multistatus, administer, busy_request, busy_times, document, event, prop
 from http_wire import Http1, head
-from jmap import JmapCluster
+from jmap import URN, JmapCluster
 from registry import connect, wait_for_copies
 from roost import PASSWORD, metric, reload, scram_line, send_signal, wait_for
 
@@ -52,7 +52,11 @@ def test_switches(site):
     assert site.ann.add(event())
     reload(site.front, jmap=None, dav="no")
     assert [site.ann.request("PROPFIND", path).status for path in ("/dav/", site.ann.calendar, "/.well-known/carddav", "/")] == [404, 404, 404, 307]
+    session = site.ann.mail.session()
+    assert "contacts" not in str(session) and "urn:ietf:params:jmap:mail" in session["primaryAccounts"]
+    assert site.ann.mail.responses(("AddressBook/get", {}), using=[URN + "core", URN + "contacts"])[0][1]["type"] == "accountNotSupportedByMethod"
     reload(site.front, dav=None)
+    assert site.ann.mail.session()["state"] != session["state"]
 
 
 def test_revoked_feeds_do_not_delay_logins(site):

@@ -55,6 +55,16 @@ static struct bytes own_book_entry(struct jmap_call *c, const struct collection 
 	return value;
 }
 
+/* CardDAV allows longer names than RFC 9610 does. */
+static json_t *short_book_name(struct bytes name)
+{
+	size_t n = name.n < BOOK_MAX_NAME ? name.n : BOOK_MAX_NAME;
+
+	while (n > 0 && n < name.n && (name.p[n] & 0xc0) == 0x80)
+		n--;
+	return jmap_string(bytes_sub(name, 0, n));
+}
+
 static json_t *book_object(struct jmap_call *c, const struct collection *book, mailbox_id_t default_book)
 {
 	const struct bytes name = collection_property(&c->task, book, NS_DAV, "displayname");
@@ -66,7 +76,7 @@ static json_t *book_object(struct jmap_call *c, const struct collection *book, m
 	if (!bytes_to_u64(own_book_entry(c, book, METADATA_SORT_ORDER), INT32_MAX, &order))
 		order = 0;
 	return json_pack("{s:o, s:o, s:o, s:I, s:b, s:b, s:o, s:o}", "id", jmap_string(book->id), "name",
-	                 jmap_string(name.n > 0 ? name : dav_segment_of(book->mailbox.name, &c->task.arena)),
+	                 short_book_name(name.n > 0 ? name : dav_segment_of(book->mailbox.name, &c->task.arena)),
 	                 "description", description.n > 0 ? jmap_string(description) : json_null(), "sortOrder",
 	                 (json_int_t)order, "isDefault", book->mailbox.id == default_book, "isSubscribed",
 	                 subscribed.n > 0 ? bytes_equal_str(subscribed, "true") : book->is_own, "shareWith",
@@ -318,7 +328,7 @@ const struct jmap_type jmap_address_book_type = {
 	.name = "AddressBook",
 	.properties = address_book_properties,
 	.list = list_address_books,
-	.is_unused = contacts_are_unused,
+	.is_pushed_after_use = true,
 	.set_arguments = "onDestroyRemoveContents onSuccessSetIsDefault",
 	.create = create_address_book,
 	.update = update_address_book,

@@ -148,7 +148,7 @@ struct contacts *contacts_with_cards(struct jmap_call *c)
 const struct contact *contacts_card(struct jmap_call *c, struct bytes id)
 {
 	const struct contacts *all = id.n == CONTACT_ID_LENGTH ? contacts_with_cards(c) : NULL;
-	struct contact key;
+	struct contact key = { 0 };
 
 	if (all == NULL)
 		return NULL;
@@ -186,12 +186,4 @@ bool contacts_track(struct jmap_call *c)
 	     jmap_fail_with(c, &e);
 	arena_fini(&a);
 	return ok;
-}
-
-bool contacts_are_unused(struct jmap_call *c, const struct jmap_type *type)
-{
-	const struct ledger *l = jmap_ledger(c);
-	const struct contacts *all = l != NULL && !ledger_has_tracked(l, type->name, NULL) ? contacts_refresh(c) : NULL;
-
-	return all != NULL && all->book_count == 0;
 }

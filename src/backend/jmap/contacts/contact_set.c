@@ -8,6 +8,8 @@
 #include "utf8.h"
 #include "vcard.h"
 
+#define CONTACTS_MAX_STORED_BYTES (64u << 20) /* by one call */
+
 struct contact_change {
 	struct jmap_call *call;
 	struct arena arena;
@@ -74,6 +76,24 @@ static void set_missing_date(struct jmap_call *c, json_t *object, const char *na
 		(void)json_object_set_new(object, name, jmap_date(c->head.time, 0));
 }
 
+static bool check_contact_is_small(struct jmap_call *c, const struct vcomponent *card)
+{
+	return jscontact_is_complete(card) ||
+	       jmap_refuse(c, "tooLarge", "a card can have %d lines, parameters and values", JSCONTACT_MAX_ITEMS);
+}
+
+/* A small patch or a blob id can stand for a large card. */
+static bool count_stored_contact(struct jmap_call *c, size_t size)
+{
+	const size_t total = c->contacts->stored_bytes + size;
+
+	if (total > CONTACTS_MAX_STORED_BYTES || !jmap_try_charge(c, JMAP_MEMORY_BLOB, total))
+		return jmap_refuse(c, "rateLimit",
+		                   "the cards of this call are too large together: send this one again");
+	c->contacts->stored_bytes = total;
+	return true;
+}
+
 /* Apply x->object to x->card, and store that as x->put describes. */
 static bool store_contact(struct contact_change *x, unsigned object)
 {
@@ -100,6 +120,8 @@ static bool store_contact(struct contact_change *x, unsigned object)
 	written = vobject_parse(x->put.data, &x->arena, &refusal.why);
 	if (written == NULL || !vcard_examine(written, &x->put.facts, &refusal))
 		return jmap_refuse(c, written == NULL ? "tooLarge" : "invalidProperties", "%s", refusal.why.what);
+	if (!check_contact_is_small(c, written) || !count_stored_contact(c, x->text.n))
+		return false;
 	x->put.operation = jmap_operation(c, place_of_contact(object));
 	return collection_put(&c->task, &x->put, 1) || jmap_refuse_with(c, &x->put.error);
 }
@@ -109,7 +131,9 @@ static bool parse_contact_to_change(struct contact_change *x, struct bytes text)
 	struct fault why;
 
 	x->card = vobject_parse(text, &x->arena, &why);
-	return x->card != NULL || jmap_refuse(x->call, "forbidden", "the stored card is malformed: %s", why.what);
+	if (x->card == NULL)
+		return jmap_refuse(x->call, "forbidden", "the stored card is malformed: %s", why.what);
+	return check_contact_is_small(x->call, x->card);
 }
 
 /* A name that no resource has. It is also the UID of a card that was given none. */

@@ -32,6 +32,7 @@ struct contacts {
 	size_t card_count;
 
 	size_t held_bytes;   /* of the objects that a /set has read */
+	size_t stored_bytes; /* of the cards that it has stored, which stay in the arena */
 	json_t *created_ids; /* of the cards that a /set has created, as keys */
 };
 
@@ -46,7 +47,6 @@ const struct contact *contacts_card(struct jmap_call *c, struct bytes id);
 void contact_id_of(struct bytes uid, char id_r[CONTACT_ID_LENGTH + 1]);
 /* For struct jmap_type. */
 bool contacts_track(struct jmap_call *c);
-bool contacts_are_unused(struct jmap_call *c, const struct jmap_type *type);
 
 /* ---- contact_get.c ---- */
 

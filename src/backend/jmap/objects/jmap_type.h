@@ -43,8 +43,8 @@ struct jmap_type {
 	json_t *(*find)(struct jmap_call *c, struct bytes id);
 	json_t *(*select)(struct jmap_call *c, const struct jmap_query *q);
 
-	/* Whether the account has never had such objects, so that its state is neither recorded nor pushed. */
-	bool (*is_unused)(struct jmap_call *c, const struct jmap_type *type);
+	/* Its state is pushed only once the user has called one of its methods, so that other clients pay nothing. */
+	bool is_pushed_after_use;
 
 	/* Further arguments of /set and of /query, separated by spaces. The functions below read them. */
 	const char *set_arguments, *query_arguments;

@@ -12,7 +12,8 @@ struct listed_query {
 	const struct jmap_type *type;
 	struct jmap_query q;
 	json_t *all, *result; /* sorted */
-	json_t *tested;       /* the object that the filter is applied to */
+	json_t *state;
+	json_t *tested; /* the object that the filter is applied to */
 };
 
 struct sorted_object {
@@ -146,22 +147,37 @@ static json_t *sort_listed_objects(const struct jmap_query *q, const json_t *all
 	return sorted;
 }
 
+/* Check the query, and note the state that its result belongs to. The ledger stays open. */
+static bool begin_listed_query(struct listed_query *x)
+{
+	struct jmap_call *c = x->call;
+
+	if (!check_listed_sort(x) || !jmap_filter_each(x->q.filter, check_listed_condition, x) ||
+	    (x->type->select != NULL ? !jmap_track(c, x->type) : (x->all = jmap_list(c, x->type)) == NULL))
+		return false;
+	x->state = jmap_keep(c, jmap_state(c, x->type->name));
+	return true;
+}
+
+/* This may read every object, for which the user's other calls must not wait. */
+static bool select_large_objects(struct listed_query *x)
+{
+	const json_t *found;
+
+	jmap_close_ledger(x->call);
+	found = jmap_keep(x->call, x->type->select(x->call, &x->q));
+	if (found != NULL)
+		x->all = x->result = jmap_keep(x->call, sort_listed_objects(&x->q, found));
+	return found != NULL;
+}
+
 static bool run_listed_query(struct listed_query *x)
 {
 	struct jmap_call *c = x->call;
-	const json_t *all;
 
-	if (!check_listed_sort(x) || !jmap_filter_each(x->q.filter, check_listed_condition, x))
-		return false;
-	if (x->type->select == NULL)
-		all = jmap_list(c, x->type);
-	else
-		all = jmap_track(c, x->type) ? jmap_keep(c, x->type->select(c, &x->q)) : NULL;
-	if (all == NULL)
-		return false;
-	x->all = x->result = jmap_keep(c, sort_listed_objects(&x->q, all));
 	if (x->type->select != NULL)
-		return true;
+		return select_large_objects(x);
+	x->all = jmap_keep(c, sort_listed_objects(&x->q, x->all));
 	x->result = jmap_keep(c, json_array());
 	for (size_t i = 0; i < json_array_size(x->all); i++) {
 		if (atomic_load(&c->task.is_abandoned))
@@ -194,7 +210,7 @@ bool jmap_query(struct jmap_call *c, const struct jmap_type *type)
 		return false;
 	if (!jmap_query_read(c->head.arguments, &x.q, &e))
 		return fail_listed_query(c, &e);
-	if (!run_listed_query(&x))
+	if (!begin_listed_query(&x) || !run_listed_query(&x))
 		return false;
 	if (!jmap_query_window(&x.q, json_array_size(x.result), index_of_listed_anchor(&x), &w, &e))
 		return fail_listed_query(c, &e);
@@ -202,7 +218,7 @@ bool jmap_query(struct jmap_call *c, const struct jmap_type *type)
 	for (size_t i = 0; i < w.count; i++)
 		(void)json_array_append(ids, json_object_get(json_array_get(x.result, w.position + i), "id"));
 	return jmap_respond(c, NULL,
-	                    jmap_query_response(&x.q, jmap_state(c, type->name), true, w.position, ids,
+	                    jmap_query_response(&x.q, json_incref(x.state), true, w.position, ids,
 	                                        json_array_size(x.result)));
 }
 
@@ -256,8 +272,8 @@ static bool respond_with_moved(const struct listed_query *x, json_t *moved)
 		if (jmap_get_member(moved, jmap_bytes(id)) != NULL)
 			(void)json_array_append_new(added, json_pack("{s:O, s:I}", "id", id, "index", (json_int_t)i));
 	}
-	response = jmap_query_changes_response(&x->q, jmap_state(x->call, x->type->name), removed, added,
-	                                       json_array_size(x->result), &e);
+	response = jmap_query_changes_response(&x->q, json_incref(x->state), removed, added, json_array_size(x->result),
+	                                       &e);
 	return response != NULL ? jmap_respond(x->call, NULL, response) : fail_listed_query(x->call, &e);
 }
 
@@ -267,16 +283,18 @@ bool jmap_query_changes(struct jmap_call *c, const struct jmap_type *type)
 	struct ledger_changes changes;
 	struct jmap_query_error e;
 	const struct ledger *l;
+	json_t *moved;
 
 	if (!type_allow_arguments(c, JMAP_QUERY_CHANGES_ARGUMENTS, type->query_arguments))
 		return false;
 	if (!jmap_query_read_changes(c->head.arguments, &x.q, &e))
 		return fail_listed_query(c, &e);
-	if (!run_listed_query(&x) || (l = jmap_ledger(c)) == NULL)
+	if (!begin_listed_query(&x) || (l = jmap_ledger(c)) == NULL)
 		return false;
 	if (!ledger_changes(l, type->name, x.q.since, JMAP_MAX_QUERY_IDS, &c->task.arena, &changes))
 		return jmap_fail(c, "cannotCalculateChanges", "the state is unknown or too old");
 	if (changes.has_more)
 		return jmap_fail(c, "cannotCalculateChanges", "more than %d objects have changed", JMAP_MAX_QUERY_IDS);
-	return respond_with_moved(&x, ids_that_may_have_moved(&x, &changes));
+	moved = ids_that_may_have_moved(&x, &changes);
+	return run_listed_query(&x) && respond_with_moved(&x, moved);
 }

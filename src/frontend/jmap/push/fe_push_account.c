@@ -51,12 +51,25 @@ static void end_fetch_pause(void *arg)
 		push_account_note_change(a);
 }
 
+/* The master does not know which capabilities the Session gives the account. */
+static void remove_unserved_states(const struct push_account *a, json_t *states)
+{
+	for (void *it = json_object_iter(states), *next; it != NULL; it = next) {
+		const bool is_of_contacts = bytes_has_word(BYTES_LIT("AddressBook ContactCard"), jmap_iter_key(it));
+
+		next = json_object_iter_next(states, it);
+		if (!(is_of_contacts ? a->has_contacts : a->has_mail))
+			(void)json_object_del(states, json_object_iter_key(it));
+	}
+}
+
 static void store_states(struct push_account *a, const struct fe_jmap_response *r)
 {
 	json_t *states = fe_jmap_response_parse(r);
 	char *text;
 
 	(void)json_object_del(states, "accountId");
+	remove_unserved_states(a, states);
 	text = json_dumps(states, JSON_COMPACT);
 	if (text != NULL && (a->states == NULL || strcmp(text, a->states) != 0)) {
 		free(a->states);
@@ -116,6 +129,8 @@ struct push_account *push_account_new(struct push_user *u, const struct fe_jmap_
 	struct push_account *a = must_calloc(1, sizeof(*a) + strlen(account->root) + 1);
 
 	a->user = u;
+	a->has_mail = account->has_mail;
+	a->has_contacts = account->has_contacts;
 	(void)snprintf(a->id, sizeof(a->id), "%s", account->id);
 	memcpy(a->root, account->root, strlen(account->root));
 	list_init(&a->in_queue);

@@ -118,6 +118,7 @@ struct push_account {
 	bool is_stale;       /* it may have changed since the last fetch began */
 	bool awaits_retry;   /* PAUSE is the long one after a failure */
 	bool was_fetched;    /* with or without success */
+	bool has_mail, has_contacts;
 	char id[FE_JMAP_ID_SIZE];
 	char root[];
 };

@@ -42,7 +42,8 @@ static void follow_accounts(struct push_user *u, const struct fe_jmap_accounts *
 		struct push_account *a = push_account_at(m);
 		const struct fe_jmap_account *now = fe_jmap_account_of(accounts, bytes_of(a->id));
 
-		if (now == NULL || now >= accounts->at + count || strcmp(now->root, a->root) != 0) {
+		if (now == NULL || now >= accounts->at + count || strcmp(now->root, a->root) != 0 ||
+		    now->has_mail != a->has_mail || now->has_contacts != a->has_contacts) {
 			push_account_free(a);
 			continue;
 		}

@@ -484,6 +484,41 @@ static void new_messages_have_theirs_from_the_beginning(void **state)
 	assert_int_equal(verify("new"), 0);
 }
 
+static void extras_with_equal_attributes_reach_each_mailbox_once(void **state)
+{
+	struct store *s = must_open("extra");
+	struct arena a = { 0 };
+	const struct attribute_change c = { BYTES_LIT("-dav"), BYTES_LIT("job"), BYTES_LIT("1"), true, BYTES_NONE };
+	const struct attribute_changes mark = { .at = &c, .count = 1 };
+	struct append_target extras[] = { { .mailbox = BYTES_LIT("user.fred.jobs"), .attributes = mark },
+		                          { .mailbox = BYTES_LIT("user.mary.jobs"), .attributes = mark },
+		                          { .mailbox = BYTES_LIT("user.fred.jobs"), .attributes = mark },
+		                          { .mailbox = BYTES_LIT("user.mary.gone"), .attributes = mark } };
+	struct append_target t[] = { { .mailbox = BYTES_LIT("user.fred"), .extra = &extras[0] },
+		                     { .mailbox = BYTES_LIT("user.mary"), .extra = &extras[1] },
+		                     { .mailbox = BYTES_LIT("user.fred"), .extra = &extras[2] },
+		                     { .mailbox = BYTES_LIT("user.mary"), .extra = &extras[3] } };
+	const struct intent in = { .op = INTENT_APPEND,
+		                   .append = { t, 4, BYTES_LIT("op"), BYTES_LIT("body"), BYTES_LIT("structure"),
+		                               BYTES_NONE } };
+
+	(void)state;
+	(void)make(s, "user.fred", 0);
+	(void)make(s, "user.fred.jobs", 0);
+	(void)make(s, "user.mary", 0);
+	(void)make(s, "user.mary.jobs", 0);
+	for (int attempt = 0; attempt < 2; attempt++) {
+		assert_int_equal(run(s, in, &a).result, STORE_OK);
+		assert_int_equal(t[3].result, STORE_OK);
+		assert_string_equal(value_of(s, "user.fred.jobs", 1, "-dav", "job"), "1");
+		assert_string_equal(value_of(s, "user.mary.jobs", 1, "-dav", "job"), "1");
+		assert_string_equal(value_of(s, "user.fred.jobs", 2, "-dav", "job"), VALUE_NONE);
+	}
+	arena_fini(&a);
+	store_close(&s);
+	assert_int_equal(verify("extra"), 0);
+}
+
 /* What is there and what is said of it come or are lost together: they are one entry. */
 static void it_and_its_attributes_are_one_entry(void **state)
 {
@@ -881,6 +916,7 @@ int main(void)
 		cmocka_unit_test(conditional_changes_leave_newer_messages_alone),
 		cmocka_unit_test(too_much_to_copy_is_refused_before_anything_is_done),
 		cmocka_unit_test(new_messages_have_theirs_from_the_beginning),
+		cmocka_unit_test(extras_with_equal_attributes_reach_each_mailbox_once),
 		cmocka_unit_test(it_and_its_attributes_are_one_entry),
 		cmocka_unit_test(what_is_given_has_one_form),
 		cmocka_unit_test(large_values_are_not_applied_all_at_once),

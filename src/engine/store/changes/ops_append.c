@@ -247,12 +247,21 @@ static enum store_result prepare_decision(struct store_turn *turn, const struct 
 	return result;
 }
 
+static bool has_made_delivery(const struct appending *p, struct bytes mailbox)
+{
+	for (size_t i = 0; i < p->made_count; i++) {
+		if (bytes_equal(p->made[i]->mailbox, mailbox))
+			return true;
+	}
+	return false;
+}
+
 /* They come last, so that they take nobody's quota. False: the store has failed. */
 static bool prepare_extras(struct store_turn *turn, const struct intent_append *in, struct appending *p)
 {
 	for (const struct append_target *t = in->targets; t < in->targets + in->target_count; t++) {
 		if (t->extra != NULL && t->result == STORE_OK && !t->was_done &&
-		    !repeats_jobs(p, &t->extra->attributes) &&
+		    !has_made_delivery(p, t->extra->mailbox) &&
 		    prepare_target(turn, in, t->extra, false, p) == STORE_FAILED)
 			return false;
 	}

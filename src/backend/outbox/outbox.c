@@ -169,7 +169,8 @@ void outbox_free(struct outbox **o)
 		lane_fini(&(*o)->lanes[i]);
 	for (size_t i = 0; i < QUEUE_KINDS; i++)
 		mailbox_queue_free(&(*o)->queues[i]);
-	map_fini(&(*o)->silent_masters);
+	map_fini(&(*o)->called_masters);
+	arena_fini(&(*o)->arena);
 	send_limit_free(&(*o)->send_limit);
 	(void)pthread_cond_destroy(&(*o)->woken);
 	(void)pthread_mutex_destroy(&(*o)->lock);

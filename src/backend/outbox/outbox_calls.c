@@ -9,6 +9,8 @@
 #define PEER_CALL_LOOK_MS 100
 #define PEER_CALL_MAX_LITERAL 4096
 #define PEER_CALL_SLOW_MS 2000
+#define PEER_CALL_MAX_AT_ONCE (LANE_WORKERS / 2)
+#define PEER_CALL_WAIT_MS 5
 #define PEER_CALL_PAUSE_FACTOR 3 /* times the duration of a slow failure */
 #define NO_SPACE_PAUSE_MS 1000
 
@@ -197,43 +199,67 @@ static void begin_peer_call(void *arg)
 	timer_start(c->timer, PEER_CALL_LOOK_MS, PEER_CALL_LOOK_MS);
 }
 
-static bool is_silent_master(struct outbox *o, const char *address)
-{
-	uint64_t until_ms;
+/* The calls with a timeout to one address. Without a limit, a master that hangs would occupy all workers. */
+struct called_master {
+	unsigned calls;
+	uint64_t last_began_ms, paused_until_ms;
+};
 
-	(void)pthread_mutex_lock(&o->lock);
-	until_ms = (uintptr_t)map_get(&o->silent_masters, bytes_of(address));
-	(void)pthread_mutex_unlock(&o->lock);
-	return clock_mono_ms() < until_ms;
+/* Wait until a further call may begin. NULL: the master is slow or silent. */
+static struct called_master *take_turn_at_master(struct outbox *o, const char *address)
+{
+	for (;; outbox_sleep(o, o->wakes, PEER_CALL_WAIT_MS)) {
+		struct called_master *m;
+		bool is_free, is_slow;
+		uint64_t now;
+
+		(void)pthread_mutex_lock(&o->lock);
+		now = clock_mono_ms();
+		m = map_get(&o->called_masters, bytes_of(address));
+		if (m == NULL) {
+			m = arena_zalloc(&o->arena, sizeof(*m));
+			(void)map_put(&o->called_masters, bytes_of(address), m);
+		}
+		is_free = now >= m->paused_until_ms && m->calls < PEER_CALL_MAX_AT_ONCE;
+		is_slow = now < m->paused_until_ms || now - m->last_began_ms >= PEER_CALL_SLOW_MS;
+		if (is_free) {
+			m->calls++;
+			m->last_began_ms = now;
+		}
+		(void)pthread_mutex_unlock(&o->lock);
+		if (is_free || is_slow || o->is_stopping)
+			return is_free ? m : NULL;
+	}
 }
 
-/* A master that hangs would otherwise occupy all workers. */
-static void note_silent_master(struct outbox *o, const struct peer_call *c)
+static void end_turn_at_master(struct outbox *o, struct called_master *m, const struct peer_call *c)
 {
 	const uint64_t now = clock_mono_ms(), duration = now - c->began_ms;
 
-	if (duration < PEER_CALL_SLOW_MS)
-		return;
 	(void)pthread_mutex_lock(&o->lock);
-	(void)map_put(&o->silent_masters, bytes_of(c->address),
-	              (void *)(uintptr_t)(now + PEER_CALL_PAUSE_FACTOR * duration));
+	m->calls--;
+	if (c->result == ATTEMPT_UNKNOWN && duration >= PEER_CALL_SLOW_MS)
+		m->paused_until_ms = now + PEER_CALL_PAUSE_FACTOR * duration;
 	(void)pthread_mutex_unlock(&o->lock);
 }
 
 enum attempt outbox_call_server(struct outbox *o, struct server_call *call, struct arena *a, struct fault *why)
 {
-	struct peer_call c = {
-		.request = call, .began_ms = clock_mono_ms(), .result = ATTEMPT_LATER, .arena = a, .why = why
-	};
+	struct peer_call c = { .request = call, .result = ATTEMPT_LATER, .arena = a, .why = why };
+	struct called_master *master = NULL;
 
-	if (!server_addresses_find(o->backend->server_addresses, call->server, c.address))
+	if (!server_addresses_find(o->backend->server_addresses, call->server, c.address)) {
 		(void)fault_set(why, FAULT_TRANSIENT, "%s has no master", call->server);
-	else if (call->timeout_ms > 0 && is_silent_master(o, c.address))
+		return ATTEMPT_LATER;
+	}
+	if (call->timeout_ms > 0 && (master = take_turn_at_master(o, c.address)) == NULL) {
 		(void)fault_set(why, FAULT_TRANSIENT, "%s has not answered an earlier call", call->server);
-	else
-		call_on_loop(o, begin_peer_call, &c.call);
-	if (call->timeout_ms > 0 && c.result == ATTEMPT_UNKNOWN)
-		note_silent_master(o, &c);
+		return ATTEMPT_LATER;
+	}
+	c.began_ms = clock_mono_ms();
+	call_on_loop(o, begin_peer_call, &c.call);
+	if (master != NULL)
+		end_turn_at_master(o, master, &c);
 	return c.result;
 }
 

@@ -89,8 +89,9 @@ struct outbox {
 	pthread_cond_t woken;
 	atomic_uint wakes;
 	struct fault last_deferral;
-	struct map silent_masters; /* by address: when to call it again, in monotonic ms */
-	struct list arrivals;      /* learner.c's; owned */
+	struct map called_masters; /* outbox_calls.c's, by address, in ARENA */
+	struct arena arena;
+	struct list arrivals; /* learner.c's; owned */
 	size_t arrival_bytes;
 	uint64_t archive_retry_ms; /* until then, the learner skips archived messages. Only its thread uses it */
 };
@@ -135,7 +136,8 @@ struct server_call {
 	const char *server, *command;
 	const struct bytes *words; /* the command's arguments */
 	size_t count;
-	/* Not 0: the call ends after that time, and such calls then leave this master alone for a while. */
+	/* Not 0: the call ends after that time. Few such calls go to a master at once, and none for a while after that.
+	 */
 	uint64_t timeout_ms;
 
 	/* The answer, and the last literal of an untagged response. */

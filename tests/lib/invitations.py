@@ -11,6 +11,12 @@ from roost import wait_for
 CAROL = "carol@example.net"
 
 
+def with_calendars(user):
+    """Until a user's first request, their invitations are sent by mail."""
+    user.members(user.calendar)
+    return user
+
+
 def meeting(organizer, *invited, method=None, answer="NEEDS-ACTION", **properties):
     lines = [f"ATTENDEE;PARTSTAT={answer}:mailto:{address}" for address in invited]
     times = {"dtstart": "20900104T090000Z", "dtend": "20900104T100000Z"}  # Past events send nothing.

@@ -6,7 +6,7 @@ import uuid
 import pytest
 
 from dav import Client, administer, create_user
-from invitations import CAROL, attendees, calendar_mail, invite, meeting, sent_mail, wait_for_attendees
+from invitations import CAROL, attendees, calendar_mail, invite, meeting, sent_mail, wait_for_attendees, with_calendars
 from jmap import JmapCluster
 from registry import wait_for_copies
 from roost import PASSWORD, reload, scram_line, status, wait_for
@@ -27,7 +27,7 @@ def cluster():
 @pytest.fixture(name="new_user")
 def users(m):
     with contextlib.ExitStack() as clients:
-        yield lambda server: clients.enter_context(contextlib.closing(create_user(m, server)))
+        yield lambda server: with_calendars(clients.enter_context(contextlib.closing(create_user(m, server))))
     m.mta.set_down(False)
 
 
@@ -77,8 +77,8 @@ def test_invitations_cross_the_walls_between_domains(m, new_user):
     ann = new_user("backenda")
     m.admin(f"CREATE user/{FOREIGNER} backendb")
     wait_for_copies(m, FOREIGNER)
-    wait_for_attendees(ann, invite(ann, FOREIGNER.upper()), STATUS, {FOREIGNER.upper(): "1.2"})
-    with contextlib.closing(Client(m.front, FOREIGNER)) as eve:
+    with contextlib.closing(with_calendars(Client(m.front, FOREIGNER))) as eve:
+        wait_for_attendees(ann, invite(ann, FOREIGNER.upper()), STATUS, {FOREIGNER.upper(): "1.2"})
         wait_for_attendees(eve, invite(eve, ann.address), STATUS, {ann.address: "1.2"})
         assert [len(user.members(user.calendar)) for user in (ann, eve)] == [2, 2]
 
@@ -95,7 +95,9 @@ def test_an_undeleted_user_sends_nothing(m, new_user):
 def test_mail_needs_an_mta_and_is_limited(m, new_user):
     bob, backend = new_user("backendb"), m.members["backendb1"]
     reload(backend, smtp_backend="sendmail", sendmail=m.dir + "/missing")
-    wait_for_attendees(bob, invite(bob, CAROL), STATUS, {CAROL: "5.2"})
+    with contextlib.closing(create_user(m, "backenda")) as newcomer:
+        wait_for_attendees(bob, invite(bob, CAROL, newcomer.address), STATUS, {CAROL: "5.2", newcomer.address: "1.2"})
+        assert len(newcomer.members(newcomer.calendar)) == 1
     reload(backend, smtp_backend="host", sendmail=None, sieve_max_sent_per_hour=1)
     path = invite(bob, CAROL, "dave@example.net")
     wait_for(lambda: "sent too much mail" in backend.text(), "the second recipient waits")
@@ -122,7 +124,6 @@ def test_a_site_can_limit_what_mail_does(m, new_user):
 
     def send(**properties):
         bob.mail.deliver(calendar_mail(meeting(CAROL, bob.address, method="REQUEST", **properties)))
-    bob.members(bob.calendar)
     send(uid=uid)
     (path,) = wait_for(lambda: bob.members(bob.calendar), "the invitation has arrived")
     reload(backend, dav_imip="none")

@@ -3,6 +3,7 @@ Apple's follow the load simulator of Apple's CalendarServer and published logs."
 import re
 
 from dav import CALENDAR, NAMESPACES, Multistatus, busy_request, calendar, card, content_lines, document, event, grant, prop, task, unfold, vevent
+from invitations import with_calendars
 from roost import wait_for
 
 ZONE = content_lines("BEGIN:VTIMEZONE", "TZID:Asia/Tokyo", "BEGIN:STANDARD", "TZOFFSETFROM:+0900", "TZOFFSETTO:+0900", "DTSTART:19510909T010000",
@@ -141,7 +142,7 @@ def test_apple_calendar(ann, bob):
                        f"<CS:search-token>{bob.address}</CS:search-token>{prop('C:calendar-user-address-set', 'CS:first-name')}", depth=None)
     assert found.only.hrefs("C:calendar-user-address-set") == [bob.mailto]
     path = ann.calendar + "LUNCH.ics"
-    assert ann.put(path, invitation(ann, bob, sequence="0", transp="OPAQUE"), if_none_match="*", content_type="text/calendar").status == 201
+    assert ann.put(path, invitation(ann, with_calendars(bob), sequence="0", transp="OPAQUE"), if_none_match="*", content_type="text/calendar").status == 201
     assert query(ann, ann.calendar, "VEVENT", '<C:time-range start="20261201T000000Z"/>')[path]["D:getcontenttype"].startswith("text/calendar")
 
     # The invitation is announced because of the message in the inbox, which the client deletes after the answer.

@@ -8,25 +8,30 @@ import uuid
 
 import pytest
 
-from dav import administer, unfold
-from invitations import CAROL, attendees, calendar_mail, invite, meeting, reply, sent_mail, settle, wait_for_attendees
+from dav import administer, calendar, unfold, vevent
+from invitations import CAROL, attendees, calendar_mail, invite, meeting, reply, sent_mail, settle, wait_for_attendees, with_calendars
 from jmap import message
 from roost import Raw, wait_for
 from tools import dump
 
 
+@pytest.fixture
+def bob(bob):
+    return with_calendars(bob)
+
+
 def test_an_invitation_reaches_both_servers_and_an_outside_address(dav_cluster, ann, bob, new_dav_user):
     """Both replies then change the organizer's event."""
-    neighbor, uid = new_dav_user("backenda"), str(uuid.uuid4())
+    neighbor, uid = with_calendars(new_dav_user("backenda")), str(uuid.uuid4())
     path = invite(ann, bob.address, neighbor.address, CAROL, uid=uid, location="Room 7")
     wait_for_attendees(ann, path, "SCHEDULE-STATUS", {bob.address: "1.2", neighbor.address: "1.2", CAROL: "1.1"})
     (envelope, mail), = sent_mail(dav_cluster, ann)
     assert envelope.recipients == [CAROL] and (mail["From"], mail["To"], mail["Subject"]) == (ann.address, CAROL, "Invitation: Meeting")
     assert [part.get_content_type() for part in mail.walk()] == ["multipart/mixed", "multipart/alternative", "text/plain", "text/calendar", "application/ics"]
-    _, _, text, calendar, attachment = mail.walk()
+    _, _, text, request, attachment = mail.walk()
     assert all(words in text.get_content() for words in ("Start: 2090-01-04 09:00 (UTC)", "Place: Room 7", f"Organizer: {ann.address}"))
-    assert calendar.get_param("method") == "REQUEST" and {"METHOD:REQUEST", f"UID:{uid}"} <= set(unfold(calendar.get_content()))
-    assert attachment.get_content() == calendar.get_payload(decode=True) and not any(part.defects for part in mail.walk())
+    assert request.get_param("method") == "REQUEST" and {"METHOD:REQUEST", f"UID:{uid}"} <= set(unfold(request.get_content()))
+    assert attachment.get_content() == request.get_payload(decode=True) and not any(part.defects for part in mail.walk())
 
     (copy,) = bob.members(bob.calendar)
     accepted = [line.replace("NEEDS-ACTION", "ACCEPTED") if line.endswith(bob.mailto) else line for line in unfold(bob.get(copy).text)]
@@ -36,6 +41,41 @@ def test_an_invitation_reaches_both_servers_and_an_outside_address(dav_cluster, 
     assert ann.delete(path).status == 204
     wait_for(lambda: len(sent_mail(dav_cluster, ann)) > 1, "the cancellation is sent")
     assert [mail["Subject"] for _, mail in sent_mail(dav_cluster, ann)] == ["Invitation: Meeting", "Canceled: Meeting"]
+
+
+@pytest.mark.parametrize("server", ["backenda", "backendb"])
+def test_a_user_without_calendars_takes_part_by_mail(dav_cluster, ann, bob, new_dav_user, server):
+    """They are invited through an alias, and answer with their own address. Rooms need no mail."""
+    cy, room, uid = new_dav_user(server), new_dav_user(server), str(uuid.uuid4())
+    alias = f"alias-{cy.address}"
+    administer(dav_cluster, "alias", "add", alias, cy.name)
+    administer(dav_cluster, "user", "set", room.name, "--room")
+    path = invite(ann, alias, bob.address, room.address, uid=uid)
+    wait_for_attendees(ann, path, "SCHEDULE-STATUS", {alias: "1.1", bob.address: "1.2", room.address: "2.0"})
+    cy.mail.deliver(sent_mail(dav_cluster, ann)[0][0].text)
+    ann.mail.deliver(calendar_mail(reply(ann, cy.address, uid, "ACCEPTED"), From=cy.address))
+    wait_for(lambda: attendees(bob, bob.members(bob.calendar)[0], "PARTSTAT")[alias] == "ACCEPTED", "the answer is passed on")
+    assert ann.put(path, ann.get(path).text.replace("Meeting", "Lunch")).status == 204
+    wait_for(lambda: len(sent_mail(dav_cluster, ann)) > 1, "the update is sent")
+    assert "#calendars" not in administer(dav_cluster, "user", "show", cy.name)
+
+    # A first calendar gets only the new meetings.
+    with_calendars(cy)
+    assert ann.delete(path).status == 204
+    wait_for_attendees(ann, invite(ann, alias, summary="Later"), "SCHEDULE-STATUS", {alias: "1.2"})
+    wait_for(lambda: len(sent_mail(dav_cluster, ann)) > 2, "the cancellation is sent")
+    assert [(envelope.recipients, mail["Subject"].split()[-1]) for envelope, mail in sent_mail(dav_cluster, ann)] == [
+        ([alias], "Meeting"), ([alias], "Lunch"), ([alias], "Lunch")]
+    assert summaries(cy) == ["Later"]
+
+
+def test_a_mailed_meeting_is_updated_in_the_calendar_that_has_imported_it(ann, new_dav_user):
+    cy = new_dav_user()
+    path = invite(ann, cy.address)
+    wait_for_attendees(ann, path, "SCHEDULE-STATUS", {cy.address: "1.1"})
+    copy = cy.add(ann.get(path).text)
+    assert ann.delete(path).status == 204
+    wait_for(lambda: "STATUS:CANCELLED" in cy.get(copy).text, "the meeting is cancelled")
 
 
 def test_only_an_invited_sender_can_reply(ann):
@@ -48,7 +88,7 @@ def test_only_an_invited_sender_can_reply(ann):
 
 
 def test_addresses_are_resolved(dav_cluster, ann, bob, new_dav_user):
-    second, third = new_dav_user("backenda"), new_dav_user("backendb")
+    second, third = with_calendars(new_dav_user("backenda")), with_calendars(new_dav_user("backendb"))
     team, press = f"team-{ann.address}", f"press-{ann.address}"
     administer(dav_cluster, "alias", "add", team, second.name, third.name)
     administer(dav_cluster, "alias", "add", press, bob.name, "office@example.net")
@@ -98,6 +138,88 @@ def test_invitations_are_found_in_all_forms_of_mail(ann):
         ann.mail.deliver(mail_of(entity))
     settle(ann)
     assert summaries(ann) == ["Grüße", "attached", "nested"] and "MESSAGES 7" in ann.mail.imap("STATUS INBOX (MESSAGES)")[0]
+
+
+WINDOWS_ZONE = """BEGIN:VTIMEZONE\nTZID:W. Europe Standard Time
+BEGIN:STANDARD\nDTSTART:16010101T030000\nTZOFFSETFROM:+0200\nTZOFFSETTO:+0100\nRRULE:FREQ=YEARLY;INTERVAL=1;BYDAY=-1SU;BYMONTH=10\nEND:STANDARD
+BEGIN:DAYLIGHT\nDTSTART:16010101T020000\nTZOFFSETFROM:+0100\nTZOFFSETTO:+0200\nRRULE:FREQ=YEARLY;INTERVAL=1;BYDAY=-1SU;BYMONTH=3\nEND:DAYLIGHT
+END:VTIMEZONE"""
+
+
+def part_of(content_type, encoding, text):
+    body = {"base64": base64.encodebytes, "quoted-printable": quopri.encodestring, "8bit": bytes}[encoding](text.encode()).decode()
+    return f"Content-Type: {content_type}\r\nContent-Transfer-Encoding: {encoding}\r\n\r\n{body}"
+
+
+def as_outlook(method, organizer, attendee, answer, uid):
+    """Its replies have no organizer, and its cancellations a new title."""
+    people = [f'ATTENDEE;PARTSTAT={answer};CN="Clark, C":MAILTO:{attendee.title()}']
+    people += [f"ORGANIZER;CN=Someone:MAILTO:{organizer.title()}"] * (method != "REPLY")
+    text = calendar(WINDOWS_ZONE, vevent(
+        *people, "BEGIN:VALARM\nDESCRIPTION:REMINDER\nTRIGGER;RELATED=START:-PT15M\nACTION:DISPLAY\nEND:VALARM", uid=uid, comment=";LANGUAGE=de-DE:\\n",
+        summary=";LANGUAGE=de-DE:" + ("Abgesagt: Plan" if method == "CANCEL" else "Plan"), location=";LANGUAGE=de-DE:", sequence=str(int(method == "CANCEL")),
+        dtstart=";TZID=W. Europe Standard Time:20900104T100000", dtend=";TZID=W. Europe Standard Time:20900104T110000", x_microsoft_cdo_appt_sequence="0",
+        status="CANCELLED" if method == "CANCEL" else "CONFIRMED"), method=method)
+    return multipart("alternative", part_of("text/html", "quoted-printable", "<p>Plan</p>"),
+                     part_of(f'text/calendar; charset="utf-8"; method={method}', "base64", text))
+
+
+def as_gmail(method, organizer, attendee, answer, uid):
+    text = calendar(vevent(
+        f"ORGANIZER;CN={organizer}:mailto:{organizer}", "DESCRIPTION:", "LOCATION:",
+        f"ATTENDEE;CUTYPE=INDIVIDUAL;ROLE=REQ-PARTICIPANT;PARTSTAT={answer};CN={attendee};X-NUM-GUESTS=0:mai\n lto:{attendee}", uid=uid,
+        sequence=str(int(method == "CANCEL")), status="CANCELLED" if method == "CANCEL" else "CONFIRMED"), method=method)
+    alternatives = multipart("alternative", part_of('text/plain; charset="UTF-8"; format=flowed', "base64", "Plan"),
+                             part_of(f'text/calendar; charset="UTF-8"; method={method}', "quoted-printable", text))
+    return "Sender: Calendar <notices@example.com>\r\n" + multipart("mixed", alternatives, part_of('application/ics; name="invite.ics"', "base64", text))
+
+
+def as_thunderbird(method, organizer, attendee, answer, uid):
+    text = calendar(vevent(
+        f"ORGANIZER;RSVP=TRUE;CN=Jörg;PARTSTAT=ACCEPTED;ROLE=CHAIR:mailto:{organizer}", f"ATTENDEE;PARTSTAT={answer};ROLE=REQ-PARTICIPANT:mailto:{attendee}",
+        uid=uid, dtstart=";TZID=Europe/Berlin:20900104T100000", dtend=";TZID=Europe/Berlin:20900104T110000", x_moz_generation="2",
+        description=';ALTREP="data:text/html,Gr%C3%BC%C3%9Fe":Grüße', sequence="1" if method == "CANCEL" else None), method=method)
+    alternatives = multipart("alternative", part_of("text/plain; charset=UTF-8", "8bit", "Grüße"),
+                             part_of(f"text/calendar; method={method}; charset=UTF-8", "8bit", text))
+    return multipart("mixed", alternatives, part_of("application/ics; name=invite.ics", "8bit", text))
+
+
+@pytest.mark.parametrize("write", [as_outlook, as_gmail, as_thunderbird])
+def test_mail_in_the_style_of_common_programs(ann, write):
+    own, foreign = str(uuid.uuid4()), "040000008200E00074C5B7101A82E008" + uuid.uuid4().hex * 3
+    path = invite(ann, CAROL, uid=own)
+    ann.mail.deliver(mail_of(write("REPLY", ann.address, CAROL, "TENTATIVE", own)))
+    wait_for_attendees(ann, path, "PARTSTAT", {CAROL: "TENTATIVE"})
+    ann.mail.deliver(mail_of(write("REQUEST", CAROL, ann.address, "NEEDS-ACTION", foreign)))
+    (copy,) = wait_for(lambda: set(ann.members(ann.calendar)) - {path}, "the invitation has arrived")
+    ann.mail.deliver(mail_of(write("CANCEL", CAROL, ann.address, "NEEDS-ACTION", foreign)))
+    wait_for(lambda: "STATUS:CANCELLED" in ann.get(copy).text, "the meeting is cancelled")
+
+
+def test_strangers_get_a_tenth_of_the_quota(dav_cluster, bob):
+    def send(name, size=40_000, **properties):
+        bob.mail.deliver(calendar_mail(meeting(CAROL, bob.address, method="REQUEST", uid=name, summary=name, description="x" * size, **properties)))
+    dav_cluster.admin(f"SETQUOTA user/{bob.name} (STORAGE 1000)")
+    for name in "abc":
+        send(name)
+    send("a", 170_000, sequence="1")
+    settle(bob)
+    paths = bob.members(bob.calendar)
+    assert summaries(bob) == ["a", "b"] and all(len(bob.get(path).body) < 50_000 for path in paths)
+    assert bob.put(paths[0], bob.get(paths[0]).text.replace("END:VEVENT", "TRANSP:TRANSPARENT\r\nEND:VEVENT")).status == 204
+    send("d")
+    settle(bob)
+    assert summaries(bob) == ["a", "b", "d"]
+
+
+def test_a_job_does_not_exceed_the_quota(dav_cluster, bob):
+    """The next delivery would fail while it waits."""
+    dav_cluster.admin(f"SETQUOTA user/{bob.name} (STORAGE 100)")
+    text = "Content-Type: text/calendar\r\n\r\n" + meeting(CAROL, bob.address, method="REQUEST")
+    bob.mail.deliver(mail_of(multipart("mixed", part_of("text/plain", "base64", "x" * 50_000), text)))
+    bob.mail.deliver()
+    settle(bob)
+    assert summaries(bob) == []
 
 
 def test_suspect_and_filtered_mail_changes_nothing(ann):

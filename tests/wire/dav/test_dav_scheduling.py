@@ -7,10 +7,16 @@ import uuid
 import pytest
 
 from dav import administer, calendar, event, grant, send_twice, task, unfold, vevent
+from invitations import with_calendars
 from roost import wait_for
 
 START, END = "20400102T090000Z", "20400102T100000Z"
 ALARM = "BEGIN:VALARM\nACTION:DISPLAY\nDESCRIPTION:Soon\nTRIGGER:-PT5M\nEND:VALARM"
+
+
+@pytest.fixture
+def new_dav_user(new_dav_user):
+    return lambda *server: with_calendars(new_dav_user(*server))
 
 
 def people(organizer, *attendees):

@@ -20,7 +20,8 @@ static bool imip_policy_is(const struct backend *b, const char *value)
 	return strcmp(config_string(b->cfg, "dav_imip"), value) == 0;
 }
 
-/* NULL: the recipient has no calendars on the partition of TARGET, or gets the mail as spam. */
+/* NULL: the recipient has no calendars on the partition of TARGET, or gets the mail as spam. The job is left out
+ * if it does not fit the quota, since it would make the next delivery fail. */
 static struct append_target *job_for_recipient(struct backend *b, struct store_view *v,
                                                const struct append_target *target, struct arena *a)
 {
@@ -46,7 +47,7 @@ static struct append_target *job_for_recipient(struct backend *b, struct store_v
 	*job = (struct append_target){ .mailbox = name,
 		                       .flags = IMAP_FLAG_DELETED,
 		                       .internaldate = target->internaldate,
-		                       .quota = QUOTA_CHECK_NONE,
+		                       .quota = QUOTA_CHECK,
 		                       .attributes = { mark, 1, 0 } };
 	return job;
 }
@@ -94,24 +95,6 @@ static bool is_from_recipient(struct job_run *r, struct bytes sender)
 	return own_address_is_same(sender, own);
 }
 
-static bool find_known_event(struct mail_task *t, struct bytes root, struct bytes uid, bool *is_known_r,
-                             struct mail_error *e)
-{
-	struct resource *found = NULL;
-	struct collection *calendars;
-	size_t count;
-
-	if (!collection_list(t, root, MAILBOX_CALENDAR, &calendars, &count, e))
-		return false;
-	for (size_t i = 0; found == NULL && i < count; i++) {
-		if (calendars[i].role == COLLECTION_PLAIN &&
-		    !collection_resource_with_uid(t, &calendars[i], uid, &found, e))
-			return false;
-	}
-	*is_known_r = found != NULL;
-	return true;
-}
-
 /* *STATUS_R stays NULL if dav_imip forbids it. */
 static bool receive_as_allowed(struct job_run *r, const struct imip_received *m, const char **status_r)
 {
@@ -122,7 +105,7 @@ static bool receive_as_allowed(struct job_run *r, const struct imip_received *m,
 	struct mail_error e;
 
 	mail_task_init(&t, p->task.shard, p->task.user.names.user, p->task.via, "");
-	ok = (!imip_policy_is(p->backend, "updates") || find_known_event(&t, p->root, m->uid, &is_allowed, &e)) &&
+	ok = (!imip_policy_is(p->backend, "updates") || job_find_event(&t, p->root, m->uid, &is_allowed, &e)) &&
 	     (!is_allowed || schedule_receive(p->backend, &t, p->root, &d, status_r, &e));
 	if (!ok)
 		r->why = e.why;

@@ -5,57 +5,21 @@
 #include <string.h>
 
 #include "clock.h"
-#include "holds.h"
-#include "move_gate.h"
 #include "send_limit.h"
 #include "server_addresses.h"
 
 #define SCHEDULE_CALL_TIMEOUT_MS 20000
 
-static bool serves_recipient(struct backend *b, struct bytes inbox, struct bytes user)
-{
-	struct mailbox m;
-	struct fault why;
-	struct store_view *v = backend_view(b, &why);
-	const bool exists = v != NULL && store_view_mailbox(v, inbox, &m, &why) == STORE_OK;
-
-	store_view_close(&v);
-	return exists && !move_gate_has_moved(b, inbox) && !holds_user(b, user);
-}
-
-bool job_serves_calendars(const struct backend *b)
-{
-	return ical_is_built() && config_switch(b->cfg, "dav");
-}
-
-bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unused)
-{
-	const struct schedule_delivery d = { .id = jmap_bytes(json_object_get(c->head.arguments, "id")),
-		                             .sender = jmap_bytes(json_object_get(c->head.arguments, "sender")),
-		                             .text = c->data };
-	const char *status = JOB_BY_MAIL;
-	struct mail_error e;
-
-	(void)unused;
-	if (!jmap_is_id(d.id) || d.sender.n == 0)
-		return jmap_fail(c, "invalidArguments", "A scheduling message needs an id and a sender.");
-	if (!serves_recipient(c->backend, c->root, c->task.user.names.user))
-		return jmap_fail(c, "serverUnavailable", "The recipient is not on this server.");
-	if (job_serves_calendars(c->backend) && !schedule_receive(c->backend, &c->task, c->root, &d, &status, &e))
-		return jmap_fail_with(c, &e);
-	return jmap_respond(c, NULL, json_pack("{ss}", "status", status));
-}
-
 static const char *receive_on_this_server(struct job_run *r, struct bytes inbox, struct bytes user,
-                                          const struct schedule_delivery *d)
+                                          const struct job_offer *offer)
 {
 	struct job_pass *p = r->pass;
-	const char *status = JOB_BY_MAIL;
+	const char *status;
 	struct mail_task t = { 0 };
 	struct mail_error e;
 
 	mail_task_init(&t, p->task.shard, user, p->task.via, "");
-	if (job_serves_calendars(p->backend) && !schedule_receive(p->backend, &t, inbox, d, &status, &e)) {
+	if (!job_take_offer(p->backend, &t, inbox, offer, &status, &e)) {
 		r->why = e.why;
 		status = JOB_WAITS;
 	}
@@ -64,22 +28,24 @@ static const char *receive_on_this_server(struct job_run *r, struct bytes inbox,
 }
 
 static struct bytes head_of_schedule_call(struct arena *a, struct bytes inbox, struct bytes user,
-                                          const struct schedule_delivery *d)
+                                          const struct job_offer *offer)
 {
+	json_t *arguments = json_pack("{sososbso}", "id", jmap_string(offer->delivery.id), "sender",
+	                              jmap_string(offer->delivery.sender), "hasMta", offer->has_mta, "mailedUid",
+	                              jmap_string(offer->mailed_uid));
 	const struct jmap_head head = { .user = arena_str(a, user),
 		                        .user_id = "",
 		                        .peer = "",
 		                        .account_id = "",
 		                        .root = arena_str(a, inbox),
 		                        .method = DAV_SCHEDULE_CALL,
-		                        .arguments = json_pack("{soso}", "id", jmap_string(d->id), "sender",
-		                                               jmap_string(d->sender)),
+		                        .arguments = arguments,
 		                        .time = clock_wall_s() };
 	struct buffer text = { 0 };
 	struct bytes result;
 
 	jmap_head_write(&text, &head);
-	json_decref(head.arguments);
+	json_decref(arguments);
 	result = arena_copy(a, buffer_bytes(&text));
 	buffer_fini(&text);
 	return result;
@@ -109,9 +75,9 @@ static const char *state_of_schedule_reply(struct job_run *r, const struct serve
 }
 
 static const char *receive_on_other_server(struct job_run *r, struct bytes inbox, struct bytes user,
-                                           const struct schedule_delivery *d)
+                                           const struct job_offer *offer)
 {
-	const struct bytes words[] = { head_of_schedule_call(&r->arena, inbox, user, d), d->text };
+	const struct bytes words[] = { head_of_schedule_call(&r->arena, inbox, user, offer), offer->delivery.text };
 	struct server_call call = {
 		.command = "XJMAP CALL", .words = words, .count = 2, .timeout_ms = SCHEDULE_CALL_TIMEOUT_MS
 	};
@@ -129,24 +95,35 @@ static const char *receive_on_other_server(struct job_run *r, struct bytes inbox
 	return state_of_schedule_reply(r, &call);
 }
 
-static const char *deliver_to_inbox_owner(struct job_run *r, struct bytes inbox, const struct schedule_delivery *d)
+static const char *deliver_to_inbox_owner(struct job_run *r, const struct job_slot *s, struct bytes inbox)
 {
-	const struct names names = mail_names(&r->pass->backend->mail, BYTES_NONE, false);
+	struct backend *b = r->pass->backend;
+	const struct schedule_message *message = &r->job.messages[s->message];
+	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
+	const bool was_mailed = job_mailed_has(r, inbox);
+	/* All addresses of a user share the id, so the user gets the message once. */
+	const struct bytes id = bytes_of(arena_printf(&r->arena, "%.*sm%zu", BYTES_FMT(r->job.id), s->message));
+	const struct job_offer offer = { .delivery = { .id = id, .sender = r->job.sender, .text = message->text },
+		                         .has_mta = outbox_has_mta(b->cfg),
+		                         .mailed_uid = was_mailed ? r->job.uid : BYTES_LIT("") };
 	struct buffer owner = { 0 };
+	const char *state;
 	struct bytes user;
 
 	(void)names_owner(&names, inbox, &owner);
 	user = arena_copy(&r->arena, buffer_bytes(&owner));
 	buffer_fini(&owner);
 	(void)fault_set(&r->why, FAULT_CLIENT, "the recipient's calendar has refused it");
-	return serves_recipient(r->pass->backend, inbox, user) ? receive_on_this_server(r, inbox, user, d)
-	                                                       : receive_on_other_server(r, inbox, user, d);
+	state = job_serves_recipient(b, inbox, user) ? receive_on_this_server(r, inbox, user, &offer)
+	                                             : receive_on_other_server(r, inbox, user, &offer);
+	if (strcmp(state, JOB_BY_MAIL) == 0 && !was_mailed && !message->is_local_only)
+		job_mailed_add(r, inbox);
+	return state;
 }
 
 /* Each pair of users has a count of its own, so that a large meeting does not use up the organizer's mail. Answers that
  * are passed on do not count, since attendees cause them, and have been counted there. */
-static const char *deliver_within_limit(struct job_run *r, const struct job_slot *s, struct bytes inbox,
-                                        const struct schedule_delivery *d)
+static const char *deliver_within_limit(struct job_run *r, const struct job_slot *s, struct bytes inbox)
 {
 	struct job_pass *p = r->pass;
 	const uint64_t max = config_number(p->backend->cfg, "sieve_max_sent_per_hour"), now_ms = clock_mono_ms();
@@ -154,7 +131,7 @@ static const char *deliver_within_limit(struct job_run *r, const struct job_slot
 	const char *state;
 
 	if (max == 0 || r->job.messages[s->message].is_local_only)
-		return deliver_to_inbox_owner(r, inbox, d);
+		return deliver_to_inbox_owner(r, s, inbox);
 	if (!send_limit_take(p->outbox->send_limit, pair, 1, max, now_ms)) {
 		const struct limit_hit hit = { "the user has sent this recipient too much", "sieve_max_sent_per_hour",
 			                       max };
@@ -163,7 +140,7 @@ static const char *deliver_within_limit(struct job_run *r, const struct job_slot
 		(void)fault_set(&r->why, FAULT_LIMIT, "%s", limit_hit_text(&hit, &r->arena));
 		return JOB_WAITS;
 	}
-	state = deliver_to_inbox_owner(r, inbox, d);
+	state = deliver_to_inbox_owner(r, s, inbox);
 	if (strcmp(state, JOB_WAITS) == 0)
 		send_limit_refund(p->outbox->send_limit, pair, 1, now_ms);
 	return state;
@@ -177,13 +154,9 @@ static int rank_of_job_state(const char *state)
 	return strcmp(state, JOB_BY_MAIL) == 0 ? 2 : state[0] == '1' || state[0] == '2';
 }
 
-/* All addresses of a user share the id, so the user gets the message once. The sender gets nothing through an alias. */
+/* The sender gets nothing through an alias. */
 static const char *deliver_to_address(struct job_run *r, const struct job_slot *s)
 {
-	const struct schedule_delivery d = { .id = bytes_of(arena_printf(&r->arena, "%.*sm%zu", BYTES_FMT(r->job.id),
-		                                                         s->message)),
-		                             .sender = r->job.sender,
-		                             .text = r->job.messages[s->message].text };
 	struct bytes *inboxes = NULL;
 	size_t count;
 	const char *state = job_resolve(r, s->recipient, &inboxes, &count);
@@ -191,7 +164,7 @@ static const char *deliver_to_address(struct job_run *r, const struct job_slot *
 
 	for (size_t i = 0; i < count; i++) {
 		const char *one = bytes_equal(inboxes[i], r->pass->root) ? ITIP_DELIVERED
-		                                                         : deliver_within_limit(r, s, inboxes[i], &d);
+		                                                         : deliver_within_limit(r, s, inboxes[i]);
 
 		if (state == NULL || rank_of_job_state(one) > rank_of_job_state(state)) {
 			state = one;
@@ -209,9 +182,10 @@ void job_deliver_locally(struct job_run *r)
 
 		if (!job_slot_waits(r, s) || job_is_blocked(r->pass, s->recipient))
 			continue;
-		state = deliver_to_address(r, s);
+		state = job_mailed_load(r) ? deliver_to_address(r, s) : JOB_WAITS;
 		if (strcmp(state, JOB_BY_MAIL) == 0 && r->job.messages[s->message].is_local_only)
 			state = JOB_SKIPPED;
 		job_settle(r, s, state);
 	}
+	job_mailed_save(r->pass);
 }

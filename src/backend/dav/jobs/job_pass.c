@@ -15,6 +15,8 @@
 
 #define JOB_TURN_MS 1000
 #define JOB_MAX_LISTED 10000 /* of one calendar in one pass */
+#define JOB_BEGUN "begun"
+#define JOB_BEGUN_TOO_OFTEN JOB_BEGUN " " JOB_BEGUN " " JOB_BEGUN
 
 static const char *const route_attributes[JOB_ROUTES] = { CALENDAR_JOB_LOCAL, CALENDAR_JOB_MAIL };
 
@@ -226,6 +228,8 @@ static bool job_may_be_tried(struct job_run *r, const struct listed_job *j)
 {
 	if (j->is_recovered)
 		return fault_set(&r->why, FAULT_OPERATOR, "it was restored, salvaged or undeleted");
+	if (bytes_ends(j->progress[JOB_LOCAL], BYTES_LIT(JOB_BEGUN_TOO_OFTEN)))
+		return fault_set(&r->why, FAULT_OPERATOR, "three attempts were interrupted");
 	return clock_wall_s() - r->created <= (int64_t)config_number(r->pass->backend->cfg, "outbox_expire_s") ||
 	       fault_set(&r->why, FAULT_OPERATOR, "expired");
 }
@@ -256,6 +260,27 @@ static void settle_entire_job(struct job_run *r, struct listed_job *j, bool is_d
 	job_settle(r, &s, is_dropped ? JOB_GIVEN_UP : JOB_WAITS);
 }
 
+/* Each attempt is journaled first, so that a stranger's mail that crashes the server cannot do so at every start. */
+static bool work_on_received_mail(struct job_run *r, struct listed_job *j, struct bytes mail)
+{
+	struct bytes *progress = &j->progress[JOB_LOCAL];
+	const struct bytes before = progress->n > 0 ? *progress : BYTES_LIT(JOB_WAITS);
+
+	if (!job_may_be_tried(r, j)) {
+		settle_entire_job(r, j, true);
+		return true;
+	}
+	*progress = bytes_of(arena_printf(&r->pass->task.arena, "%.*s " JOB_BEGUN, BYTES_FMT(before)));
+	if (!journal_job_progress(r->pass, j))
+		return false;
+	j->is_over = job_apply_mail(r, mail);
+	if (j->is_over)
+		return true;
+	*progress = before;
+	settle_entire_job(r, j, false);
+	return journal_job_progress(r->pass, j);
+}
+
 /* False: its progress is not journaled. */
 static bool work_on_calendar_job(struct job_pass *p, struct listed_job *j)
 {
@@ -268,9 +293,7 @@ static bool work_on_calendar_job(struct job_pass *p, struct listed_job *j)
 		r.why = e.why;
 		settle_entire_job(&r, j, !job_may_be_tried(&r, j));
 	} else if (j->is_mail) {
-		j->is_over = job_may_be_tried(&r, j) && job_apply_mail(&r, buffer_bytes(&text));
-		if (!j->is_over)
-			settle_entire_job(&r, j, !job_may_be_tried(&r, j));
+		ok = work_on_received_mail(&r, j, buffer_bytes(&text));
 	} else if (schedule_job_read(buffer_bytes(&text), &r.arena, &r.job)) {
 		ok = work_on_messages(&r, j);
 	} else {
@@ -366,6 +389,7 @@ static int64_t run_job_pass(struct outbox *o, mailbox_id_t home, enum job_route 
 		}
 	}
 	map_fini(&p.blocked);
+	buffer_fini(&p.mailed.hashes);
 	mail_task_fini(&p.task);
 	return due;
 }

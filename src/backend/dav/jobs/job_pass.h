@@ -18,6 +18,12 @@
 
 enum job_route { JOB_LOCAL, JOB_MAIL, JOB_ROUTES };
 
+struct job_mailed {
+	struct collection outbox;
+	struct buffer hashes;
+	bool is_loaded, has_changed;
+};
+
 struct job_pass {
 	struct outbox *outbox;
 	struct backend *backend;
@@ -25,6 +31,7 @@ struct job_pass {
 	struct mail_task task; /* of the owner */
 	struct bytes root;
 	struct map blocked; /* the recipients for whom an earlier message waits */
+	struct job_mailed mailed;
 	bool has_progress, has_mta_failed;
 	uint64_t until_ms; /* the end of the user's turn */
 };
@@ -62,8 +69,29 @@ void job_settle(struct job_run *r, struct job_slot *s, const char *state);
 /* job_local.c and job_mail.c: try the recipients that wait. */
 void job_deliver_locally(struct job_run *r);
 void job_send_mail(struct job_run *r);
-/* If this is false, other servers send mail to this one instead. */
+
+/* job_mailed.c: whether the owner of INBOX has had mail about the meeting of R. Loading comes first. False: try again
+ * later. */
+bool job_mailed_load(struct job_run *r);
+bool job_mailed_has(const struct job_run *r, struct bytes inbox);
+void job_mailed_add(struct job_run *r, struct bytes inbox);
+void job_mailed_save(struct job_pass *p);
+
+/* job_recipient.c */
+/* If this is false, the users of this server get scheduling messages as mail. */
 bool job_serves_calendars(const struct backend *b);
+bool job_serves_recipient(struct backend *b, struct bytes inbox, struct bytes user);
+/* Whether a calendar in the tree ROOT has a resource with UID. */
+bool job_find_event(struct mail_task *t, struct bytes root, struct bytes uid, bool *is_known_r, struct mail_error *e);
+
+struct job_offer {
+	struct schedule_delivery delivery;
+	bool has_mta;            /* the sender's server can send it as mail instead */
+	struct bytes mailed_uid; /* the meeting's, if the recipient has had mail about it; otherwise empty */
+};
+/* Like schedule_receive(), but the status can also be JOB_BY_MAIL. */
+bool job_take_offer(struct backend *b, struct mail_task *t, struct bytes root, const struct job_offer *offer,
+                    const char **status_r, struct mail_error *e);
 
 /* job_address.c: the INBOXes of the local users behind ADDRESS, in R's arena. Returns NULL if there are some, and they
  * are all that it means. Otherwise it returns the state for the rest. */

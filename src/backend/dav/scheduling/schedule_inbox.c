@@ -1,7 +1,8 @@
-/* schedule_inbox.c - what is kept of received messages: copies in the inbox, and histories as attributes of the outbox.
- */
+/* schedule_inbox.c - what is kept of received messages: copies in the inbox, histories as attributes of the outbox,
+ * and a limited amount of events from mail. */
 #include "scheduler.h"
 
+#include "backend_private.h"
 #include "clock.h"
 
 #define SCHEDULE_HISTORY_PAGES 64
@@ -11,6 +12,11 @@
 #define INBOX_MAX_SECONDS (30 * 86400)
 /* Each removal is a commit, so an inbox that was imported shrinks gradually. */
 #define INBOX_MAX_REMOVALS 20
+
+/* For the events of a calendar that mail has written and the user has not changed since. */
+#define UNANSWERED_MAX_CURRENT 1000 /* those that are recent or still to come */
+#define UNANSWERED_MAX_BYTES (64u << 20)
+#define UNANSWERED_QUOTA_DIVISOR 10
 
 static uint64_t hash_of_both(struct bytes first, struct bytes second)
 {
@@ -98,4 +104,58 @@ bool schedule_inbox_add(struct scheduler *s, const struct schedule_delivery *d, 
 		return true;
 	*e = put.error;
 	return false;
+}
+
+/* ---- the limits for strangers ---- */
+
+/* Only a client's change has a REQUEST. */
+static bool is_unanswered(struct bytes name, uint64_t request)
+{
+	return request == 0 && bytes_starts(name, BYTES_LIT(SCHEDULE_MAIL_PREFIX));
+}
+
+static void lower_to_share_of_quota(struct scheduler *s, const struct collection *c, uint64_t max[QUOTA_RESOURCES])
+{
+	struct fault why;
+	struct store_view *v = backend_view(s->backend, &why);
+	struct quota q;
+
+	if (v != NULL && store_view_quota_of(v, c->mailbox.name, &q, &why) == STORE_OK) {
+		for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
+			const uint64_t unit = i == QUOTA_STORAGE ? 1024 : 1;
+
+			if (q.limits.is_limited[i] && q.limits.limit[i] / UNANSWERED_QUOTA_DIVISOR < max[i] / unit)
+				max[i] = q.limits.limit[i] * unit / UNANSWERED_QUOTA_DIVISOR;
+		}
+	}
+	store_view_close(&v);
+}
+
+bool schedule_check_room_for_mail(struct scheduler *s, const struct resource_put *put, struct mail_error *e)
+{
+	const int64_t now = clock_wall_s();
+	uint64_t max[QUOTA_RESOURCES] = { [QUOTA_STORAGE] = UNANSWERED_MAX_BYTES, [QUOTA_MESSAGE] = UINT32_MAX };
+	uint64_t bytes = put->data.n, count = 0, current = 0;
+	struct resource_list all;
+
+	if (!is_unanswered(put->name, put->request) || (put->replaced != NULL && put->data.n <= put->replaced->size))
+		return true;
+	if (!collection_resources(s->task, put->collection, NULL, &all, e))
+		return false;
+	for (size_t i = 0; i < all.count; i++) {
+		const struct resource *r = &all.at[i];
+
+		if (!is_unanswered(r->name, r->request) || bytes_equal(r->name, put->name))
+			continue;
+		bytes += r->message.size;
+		count++;
+		current += r->facts.last >= now || r->message.internaldate >= now - INBOX_MAX_SECONDS;
+	}
+	lower_to_share_of_quota(s, put->collection, max);
+	/* The reserve lets known meetings be moved and cancelled. */
+	if (put->replaced != NULL
+	            ? bytes <= 2 * max[QUOTA_STORAGE]
+	            : bytes <= max[QUOTA_STORAGE] && count < max[QUOTA_MESSAGE] && current < UNANSWERED_MAX_CURRENT)
+		return true;
+	return mail_fail(e, MAIL_LIMIT, "the calendar has too many unanswered invitations from mail");
 }

@@ -48,7 +48,7 @@ static bool store_event(struct scheduler *s, struct resource_put *put, const str
 	if (text.n > DAV_MAX_RESOURCE_BYTES ||
 	    !ical_examine(ical_context_new(BYTES_NONE, s->arena), calendar, false, &put->facts, &refusal))
 		ok = mail_fail(e, MAIL_TOO_BIG, "the event would be beyond the limits");
-	else if (!(ok = collection_put(s->task, put, 1)))
+	else if ((ok = schedule_check_room_for_mail(s, put, e)) && !(ok = collection_put(s->task, put, 1)))
 		*e = put->error;
 	buffer_fini(&text);
 	return ok;
@@ -68,11 +68,12 @@ static struct resource_put replacement_of(const struct schedule_copy *copy)
 
 static bool place_new_event(struct receipt *r, struct collection *calendar_r, struct resource_put *put)
 {
+	const char *prefix = r->delivery->is_from_outside ? SCHEDULE_MAIL_PREFIX : "";
 	char id[ACCOUNT_ID_LENGTH + 1];
 
 	account_new_id(id);
 	*put = (struct resource_put){ .collection = calendar_r,
-		                      .name = bytes_of(arena_printf(r->s.arena, "%s.ics", id)) };
+		                      .name = bytes_of(arena_printf(r->s.arena, "%s%s.ics", prefix, id)) };
 	return calendar_default(r->s.task, r->s.root, r->facts.kind, calendar_r, r->error);
 }
 
@@ -210,7 +211,8 @@ bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root,
 	*status_r = r.status = examine_message(&r);
 	if (!has_succeeded(&r))
 		return true;
-	r.sender = scheduler_sender(&r.s, d->sender, d->is_from_outside);
+	/* Local users without calendars reply by mail. */
+	r.sender = scheduler_sender(&r.s, d->sender, !d->is_from_outside || has_method(&r, "REPLY"));
 	ok = collection_provide(t, root, MAILBOX_CALENDAR, e);
 	if (ok) {
 		lock = collection_lock(t, root);

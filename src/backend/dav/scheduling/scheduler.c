@@ -101,14 +101,14 @@ void scheduler_init(struct scheduler *s, struct backend *b, struct mail_task *t,
 		                         .stamp = clock_wall_us() };
 }
 
-struct itip_user scheduler_sender(struct scheduler *s, struct bytes address, bool is_from_outside)
+struct itip_user scheduler_sender(struct scheduler *s, struct bytes address, bool may_be_local)
 {
 	struct calendar_user *u = new_calendar_user(s);
 	struct registry_txn *t = registry_read();
 	struct account account;
 
 	u->address = address;
-	if (!is_from_outside && find_local_account(u, t, address, &account))
+	if (may_be_local && find_local_account(u, t, address, &account))
 		u->name = arena_copy(s->arena, bytes_of(account.name));
 	registry_end(&t);
 	return (struct itip_user){ cached_relation, u };

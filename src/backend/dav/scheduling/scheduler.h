@@ -19,8 +19,8 @@ struct scheduler {
 
 /* For the owner of the tree ROOT. */
 void scheduler_init(struct scheduler *s, struct backend *b, struct mail_task *t, struct bytes root);
-/* The sender with ADDRESS. A local one also has their other addresses. */
-struct itip_user scheduler_sender(struct scheduler *s, struct bytes address, bool is_from_outside);
+/* The sender with ADDRESS. With MAY_BE_LOCAL, a local one also has their other addresses. */
+struct itip_user scheduler_sender(struct scheduler *s, struct bytes address, bool may_be_local);
 
 /* The schedule tag is the stamp of the change. Keep stamps rising after OLD, even if the clock has been set back. */
 void scheduler_follow(struct scheduler *s, const struct resource *old);
@@ -61,6 +61,11 @@ bool schedule_history_save(struct scheduler *s, const struct schedule_history *h
 /* Add D to the inbox unless it is there, and remove old messages. */
 bool schedule_inbox_add(struct scheduler *s, const struct schedule_delivery *d, const struct resource_facts *facts,
                         struct mail_error *e);
+
+/* The start of the name of an event that mail has added. */
+#define SCHEDULE_MAIL_PREFIX "mail-"
+/* Whether PUT, whose data is set, keeps the events from mail within their limits. Errors: LIMIT. */
+bool schedule_check_room_for_mail(struct scheduler *s, const struct resource_put *put, struct mail_error *e);
 
 /* ---- schedule_busy.c ---- */
 

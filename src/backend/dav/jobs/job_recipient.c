@@ -1,0 +1,102 @@
+/* job_recipient.c - at the master of a local recipient: a message goes into their calendars, unless they would not see
+ * it there. */
+#include "job_pass.h"
+
+#include "account.h"
+#include "holds.h"
+#include "move_gate.h"
+#include "registry.h"
+
+bool job_serves_calendars(const struct backend *b)
+{
+	return ical_is_built() && config_switch(b->cfg, "dav");
+}
+
+bool job_serves_recipient(struct backend *b, struct bytes inbox, struct bytes user)
+{
+	struct mailbox m;
+	struct fault why;
+	struct store_view *v = backend_view(b, &why);
+	const bool exists = v != NULL && store_view_mailbox(v, inbox, &m, &why) == STORE_OK;
+
+	store_view_close(&v);
+	return exists && !move_gate_has_moved(b, inbox) && !holds_user(b, user);
+}
+
+bool job_find_event(struct mail_task *t, struct bytes root, struct bytes uid, bool *is_known_r, struct mail_error *e)
+{
+	struct resource *found = NULL;
+	struct collection *calendars;
+	size_t count;
+
+	if (!collection_list(t, root, MAILBOX_CALENDAR, &calendars, &count, e))
+		return false;
+	for (size_t i = 0; found == NULL && i < count; i++) {
+		if (calendars[i].role == COLLECTION_PLAIN &&
+		    !collection_resource_with_uid(t, &calendars[i], uid, &found, e))
+			return false;
+	}
+	*is_known_r = found != NULL;
+	return true;
+}
+
+static bool is_room_account(const struct backend *b, struct bytes user)
+{
+	struct registry_txn *t = registry_read();
+	struct account account;
+	const bool is_room = account_by_name(t, b->cfg, user, &account) && account_is_room(&account);
+
+	registry_end(&t);
+	return is_room;
+}
+
+/* A meeting that has begun by mail continues by mail, unless the user has put it into a calendar. */
+static bool choose_calendar_or_mail(struct backend *b, struct mail_task *t, struct bytes root,
+                                    const struct job_offer *offer, bool *uses_calendar_r, struct mail_error *e)
+{
+	struct collection home;
+
+	*uses_calendar_r = job_serves_calendars(b);
+	if (!*uses_calendar_r || !offer->has_mta || is_room_account(b, t->user.names.user))
+		return true;
+	*uses_calendar_r = collection_find(t, dav_home_name(root, MAILBOX_CALENDAR, &t->arena), &home, e);
+	if (!*uses_calendar_r)
+		return e->code == MAIL_NO_MAILBOX;
+	return offer->mailed_uid.n == 0 || job_find_event(t, root, offer->mailed_uid, uses_calendar_r, e);
+}
+
+bool job_take_offer(struct backend *b, struct mail_task *t, struct bytes root, const struct job_offer *offer,
+                    const char **status_r, struct mail_error *e)
+{
+	bool uses_calendar;
+
+	*status_r = JOB_BY_MAIL;
+	if (!choose_calendar_or_mail(b, t, root, offer, &uses_calendar, e))
+		return false;
+	if (uses_calendar)
+		return schedule_receive(b, t, root, &offer->delivery, status_r, e);
+	/* The calendars of a user who is just leaving may be gone already. */
+	return job_serves_recipient(b, root, t->user.names.user) ||
+	       mail_fail(e, MAIL_UNAVAILABLE, "the recipient has left this server");
+}
+
+bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unused)
+{
+	const json_t *arguments = c->head.arguments;
+	const struct job_offer offer = { .delivery = { .id = jmap_bytes(json_object_get(arguments, "id")),
+		                                       .sender = jmap_bytes(json_object_get(arguments, "sender")),
+		                                       .text = c->data },
+		                         .has_mta = json_is_true(json_object_get(arguments, "hasMta")),
+		                         .mailed_uid = jmap_bytes(json_object_get(arguments, "mailedUid")) };
+	const char *status;
+	struct mail_error e;
+
+	(void)unused;
+	if (!jmap_is_id(offer.delivery.id) || offer.delivery.sender.n == 0)
+		return jmap_fail(c, "invalidArguments", "A scheduling message needs an id and a sender.");
+	if (!job_serves_recipient(c->backend, c->root, c->task.user.names.user))
+		return jmap_fail(c, "serverUnavailable", "The recipient is not on this server.");
+	if (!job_take_offer(c->backend, &c->task, c->root, &offer, &status, &e))
+		return jmap_fail_with(c, &e);
+	return jmap_respond(c, NULL, json_pack("{ss}", "status", status));
+}

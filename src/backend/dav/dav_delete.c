@@ -24,27 +24,14 @@ static bool delete_resource(struct dav_request *r)
 	       (collection_remove(r->task, c, resource, change.job, &operation, &e) || dav_fail_with(r, &e));
 }
 
-static bool can_receive_invitations(struct dav_request *r, const struct collection *c)
-{
-	return c->type == MAILBOX_CALENDAR && c->role == COLLECTION_PLAIN &&
-	       calendar_accepts(r->task, c, RESOURCE_EVENT);
-}
-
 static bool check_calendar_remains(struct dav_request *r)
 {
-	struct collection *all;
 	struct mail_error e;
-	size_t count;
 
-	if (!names_is_user_root(r->call->root) || !can_receive_invitations(r, &r->collection))
+	if (calendar_check_dispensable(r->task, r->call->root, &r->collection, &e))
 		return true;
-	if (!collection_list(r->task, r->call->root, MAILBOX_CALENDAR, &all, &count, &e))
-		return dav_fail_with(r, &e);
-	for (size_t i = 0; i < count; i++) {
-		if (all[i].mailbox.id != r->collection.mailbox.id && can_receive_invitations(r, &all[i]))
-			return true;
-	}
-	return dav_fail(r, 403, "<C:default-calendar-needed/>", "invitations need a calendar; create another first");
+	return e.code == MAIL_CANNOT ? dav_fail(r, 403, "<C:default-calendar-needed/>", "%s", e.why.what)
+	                             : dav_fail_with(r, &e);
 }
 
 static bool delete_collection(struct dav_request *r)

@@ -92,8 +92,7 @@ const struct cli_command roost_##word##_list = { \
 	.name = #word " delete", \
 	.summary = "Delete " a_noun " with all its " items, \
 	.operands = "USER ID", \
-	.description = "Nobody is notified. It is kept like a deleted folder, for `roost undelete`. `Default` cannot " \
-	               "be deleted.", \
+	.description = "Nobody is notified. It is kept like a deleted folder, for `roost undelete`.", \
 	.example = "roost " #word " delete fred work", \
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER), \
 	COLLECTION_COMMAND, \

@@ -149,7 +149,7 @@ function entry(c) {
 		h("div.actions", smallButton(c, "Edit", edit), smallButton(c, "Share", share), c.kind.isCalendar && smallButton(c, "Publish", showFeed),
 			smallButton(c, "Import", importFile), smallButton(c, "Export", exportFile),
 			button("Address", () => showAddress(c), { kind: "small", label: `Address of ${c.name}` }),
-			c.id !== "Default" && smallButton(c, "Delete", destroy, "danger")));
+			smallButton(c, "Delete", destroy, "danger")));
 }
 
 function kindCard(kind, base, urlOf) {

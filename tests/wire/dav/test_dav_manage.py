@@ -60,6 +60,17 @@ def test_refusals(command, ann):
     assert "give a setting" in command("addressbook", "set", ann.name, "Default", status=2)
 
 
+def test_only_the_last_calendar_for_events_must_stay(command, ann):
+    ann.make_calendar("Tasks", '<C:supported-calendar-component-set><C:comp name="VTODO"/></C:supported-calendar-component-set>')
+    work = ann.make_calendar("work")
+    command("calendar", "delete", ann.name, "Default")
+    assert "last calendar for events" in command("calendar", "delete", ann.name, "work", status=1)
+    command("calendar", "delete", ann.name, "Tasks")
+    assert [c["url"] for c in command("calendar", "list", ann.name, "--json")["collections"]] == [work]
+    command("addressbook", "delete", ann.name, "Default")
+    assert command("addressbook", "list", ann.name, "--json")["collections"] == []
+
+
 def test_an_import_updates_by_uid_and_invites_nobody(dav_cluster, command, ann, bob):
     def load(*events):
         return command("calendar", "import", ann.name, "Default", "-", "--json", text=dav.calendar(*events, method="REQUEST"), status=1)

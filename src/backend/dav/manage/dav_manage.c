@@ -2,6 +2,7 @@
  * change with an operation id. */
 #include "dav_manage.h"
 
+#include "calendar_settings.h"
 #include "sharing.h"
 
 #define MAX_MANAGED_ID 100 /* bytes */
@@ -111,11 +112,13 @@ static bool manage_set(struct manage_call *m)
 static bool manage_delete(struct manage_call *m)
 {
 	const struct operation_id operation = jmap_operation(m->call, manage_place);
+	struct collection_lock *lock = collection_lock(m->task, m->call->root);
 	struct mail_error e;
+	const bool ok = calendar_check_dispensable(m->task, m->call->root, &m->collection, &e) &&
+	                collection_delete(m->task, &m->collection, &operation, &e);
 
-	if (bytes_equal_str(m->id, DAV_DEFAULT))
-		return jmap_fail(m->call, "invalidArguments", "the default %s cannot be deleted", m->noun);
-	return collection_delete(m->task, &m->collection, &operation, &e) || manage_fail_with(m, &e);
+	collection_unlock(&lock);
+	return ok || manage_fail_with(m, &e);
 }
 
 static bool manage_share(struct manage_call *m)

@@ -76,6 +76,11 @@ bool calendar_is_time_zone(struct bytes text)
 	return is_valid;
 }
 
+static bool can_receive_invitations(struct mail_task *t, const struct collection *c, enum resource_kind kind)
+{
+	return c->type == MAILBOX_CALENDAR && c->role == COLLECTION_PLAIN && calendar_accepts(t, c, kind);
+}
+
 bool calendar_default(struct mail_task *t, struct bytes root, enum resource_kind kind, struct collection *c_r,
                       struct mail_error *e)
 {
@@ -95,7 +100,7 @@ bool calendar_default(struct mail_task *t, struct bytes root, enum resource_kind
 		const bool is_better = rank > best_rank ||
 		                       (rank == best_rank && c->mailbox.uidvalidity < best->mailbox.uidvalidity);
 
-		if (is_better && c->role == COLLECTION_PLAIN && calendar_accepts(t, c, kind)) {
+		if (is_better && can_receive_invitations(t, c, kind)) {
 			best = c;
 			best_rank = rank;
 		}
@@ -104,4 +109,21 @@ bool calendar_default(struct mail_task *t, struct bytes root, enum resource_kind
 		return mail_fail(e, MAIL_NO_MAILBOX, "the user has no calendar that accepts this kind of object");
 	*c_r = *best;
 	return true;
+}
+
+bool calendar_check_dispensable(struct mail_task *t, struct bytes root, const struct collection *c,
+                                struct mail_error *e)
+{
+	struct collection *all;
+	size_t count;
+
+	if (!names_is_user_root(root) || !can_receive_invitations(t, c, RESOURCE_EVENT))
+		return true;
+	if (!collection_list(t, root, MAILBOX_CALENDAR, &all, &count, e))
+		return false;
+	for (size_t i = 0; i < count; i++) {
+		if (all[i].mailbox.id != c->mailbox.id && can_receive_invitations(t, &all[i], RESOURCE_EVENT))
+			return true;
+	}
+	return mail_fail(e, MAIL_CANNOT, "the last calendar for events cannot be deleted; create another first");
 }

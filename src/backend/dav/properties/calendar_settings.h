@@ -24,5 +24,9 @@ bool calendar_is_time_zone(struct bytes text);
  * DAV_DEFAULT, or else the oldest, among those that exist and accept KIND. Errors: NO_MAILBOX if there is none. */
 bool calendar_default(struct mail_task *t, struct bytes root, enum resource_kind kind, struct collection *c_r,
                       struct mail_error *e);
+/* Check that the user of ROOT can still receive invitations without C, which may be any collection. The caller holds
+ * the lock of ROOT until C is deleted. Errors: CANNOT if it is their last calendar for events. */
+bool calendar_check_dispensable(struct mail_task *t, struct bytes root, const struct collection *c,
+                                struct mail_error *e);
 
 #endif

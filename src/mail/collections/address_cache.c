@@ -224,6 +224,11 @@ static bool has_too_many_addresses(const struct book_addresses *l)
 	return l->text.n + l->cards.n > ADDRESS_LIST_MAX_BYTES;
 }
 
+static bool is_passing_read_error(enum body_result result)
+{
+	return result == BODY_FAILED || result == BODY_UNAVAILABLE;
+}
+
 /* Fill L, and leave the unknown cards for later once the time is up. A damaged card is omitted, so that it cannot delay
  * all of the user's mail; the next list tries it again. False: the store has failed. */
 static bool read_new_cards(struct store_view *v, struct known_cards known, uint64_t until_ns, struct book_addresses *l)
@@ -233,7 +238,7 @@ static bool read_new_cards(struct store_view *v, struct known_cards known, uint6
 	struct message m;
 
 	store_view_messages(v, l->id, 1, &it);
-	while (result != BODY_FAILED && !has_too_many_addresses(l) && view_messages_next(&it, &m)) {
+	while (!is_passing_read_error(result) && !has_too_many_addresses(l) && view_messages_next(&it, &m)) {
 		const size_t start = l->text.n;
 
 		if ((m.flags & IMAP_FLAG_DELETED) != 0)
@@ -247,7 +252,7 @@ static bool read_new_cards(struct store_view *v, struct known_cards known, uint6
 		buffer_add_u32le(&l->cards, (uint32_t)(l->text.n - start));
 	}
 	view_messages_end(&it);
-	return result != BODY_FAILED && it.result == STORE_OK;
+	return !is_passing_read_error(result) && it.result == STORE_OK;
 }
 
 /* The caller releases it. NULL: the store has failed. */

@@ -19,8 +19,10 @@ def test_many_collections_of_one_owner_are_all_listed(site):
     with contextlib.closing(create_user(site)) as ann, contextlib.closing(create_user(site)) as bob:
         books = [bob.make_addressbook(f"{number:03}") for number in range(102)]
         for path in books:
-            grant(site, path, ann.name, "lr")
-        listed = ann.propfind(ann.addressbooks, "D:resourcetype", "CS:getctag", depth=1)
+            grant(site, path, ann.name, "lri")
+        listed = ann.propfind(ann.addressbooks, "D:resourcetype", "D:current-user-privilege-set", "CS:getctag", depth=1)
+        real, stand_in = (set(listed[ann.guest_path(path)].names("D:current-user-privilege-set")) for path in (books[0], books[-1]))
+        assert "D:bind" in stand_in and stand_in <= real
         assert all("A:addressbook" in listed[ann.guest_path(path)].names("D:resourcetype") for path in books)
         assert [listed[ann.guest_path(path)].statuses["CS:getctag"] for path in books] == [200] * 100 + [503] * 2
         assert "CS:getctag" in ann.propfind(ann.guest_path(books[-1]), "CS:getctag").only

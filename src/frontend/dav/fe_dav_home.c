@@ -135,12 +135,20 @@ static unsigned get_stand_in_name(void *subject, const struct xml_node *asked, s
 /* Without this, clients let a reader edit. */
 static unsigned get_stand_in_privileges(void *subject, const struct xml_node *asked, struct buffer *to)
 {
+	static const struct {
+		const char *tag;
+		acl_rights_t rights;
+	} rows[] = { { "D:read", ACL_READ },
+		     { "D:write", RIGHTS_OF_WRITE },
+		     { "D:write-content", ACL_INSERT },
+		     { "D:bind", ACL_INSERT },
+		     { "D:unbind", RIGHTS_OF_UNBIND } };
 	const struct shared_member *m = subject;
 
-	buffer_add_str(to, "<D:privilege><D:read/></D:privilege>");
-	if ((m->rights & ACL_INSERT) != 0)
-		buffer_add_str(to, "<D:privilege><D:write/></D:privilege><D:privilege><D:write-content/></D:privilege>"
-		                   "<D:privilege><D:bind/></D:privilege><D:privilege><D:unbind/></D:privilege>");
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		if ((m->rights & rows[i].rights) == rows[i].rights)
+			buffer_addf(to, "<D:privilege><%s/></D:privilege>", rows[i].tag);
+	}
 	return DAV_FOUND;
 }
 

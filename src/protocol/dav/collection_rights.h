@@ -12,6 +12,9 @@
 #define COLLECTION_READ (ACL_LOOKUP | ACL_READ | COLLECTION_FREE_BUSY)
 #define COLLECTION_WRITE (COLLECTION_READ | ACL_WRITE | ACL_INSERT | ACL_POST | ACL_DELETE | ACL_EXPUNGE | ACL_ANNOTATE)
 #define COLLECTION_ALL ((acl_rights_t)ACL_ALL | COLLECTION_FREE_BUSY | COLLECTION_INVITE | COLLECTION_REPLY)
+/* The rights that the privileges D:unbind and D:write stand for. */
+#define RIGHTS_OF_UNBIND (ACL_DELETE | ACL_EXPUNGE)
+#define RIGHTS_OF_WRITE (ACL_INSERT | ACL_WRITE | RIGHTS_OF_UNBIND)
 
 /* The rights of N's user in the mailbox NAME with the stored ACL. The owner has all, administrators have no more than
  * others, and ACL_READ includes COLLECTION_FREE_BUSY. Nobody has any in another domain, in a deleted mailbox, or in one

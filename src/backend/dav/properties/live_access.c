@@ -1,8 +1,6 @@
 /* live_access.c - the properties of access control (RFC 3744, 5397), which show IMAP's rights as privileges. */
 #include "dav_report.h"
 
-#define RIGHTS_OF_UNBIND (ACL_DELETE | ACL_EXPUNGE)
-#define RIGHTS_OF_WRITE (ACL_INSERT | ACL_WRITE | RIGHTS_OF_UNBIND)
 #define RIGHTS_OF_SCHEDULING (COLLECTION_INVITE | COLLECTION_REPLY | COLLECTION_FREE_BUSY)
 
 enum privilege_scope { SCOPE_ALL, SCOPE_CALENDARS, SCOPE_INBOX, SCOPE_OUTBOX };

@@ -5,10 +5,22 @@
 #include "fuzz.h"
 #include "jmap_json.h"
 
+static const struct config *config_with(bool has_domains)
+{
+	static const char *const texts[] = { "virtdomains: off\n",
+		                             "virtdomains: userid\ndefaultdomain: example.org\n" };
+	static struct config *configs[2];
+
+	if (configs[has_domains] == NULL)
+		configs[has_domains] = config_parse(bytes_of(texts[has_domains]), "file", NULL);
+	return configs[has_domains];
+}
+
 static void check_path(const struct names *n, struct bytes path, struct arena *a)
 {
 	struct dav_target first, second;
 	struct bytes identifier, rest;
+	size_t offset;
 
 	if (dav_principal_parse(path, a, &identifier, &rest)) {
 		struct bytes again;
@@ -20,6 +32,9 @@ static void check_path(const struct names *n, struct bytes path, struct arena *a
 		return;
 	FUZZ_CHECK(first.level == DAV_HOME ? dav_is_home(first.mailbox, NULL) : dav_is_collection(first.mailbox, NULL));
 	FUZZ_CHECK(dav_path_parse(n, first.href, a, &second, NULL) && bytes_equal(first.mailbox, second.mailbox));
+	/* An owner who is stored in modified UTF-7 can only be found again among existing mailboxes. */
+	if (names_is_encoded(names_owner_level(first.mailbox, &offset)))
+		return;
 	FUZZ_CHECK(dav_path_parse(n, dav_href_of(n, first.mailbox, a), a, &second, NULL));
 	FUZZ_CHECK(bytes_equal(first.mailbox, second.mailbox));
 }
@@ -78,7 +93,7 @@ static void check_xml(struct bytes text, struct arena *a)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	const struct names n = { .unix_sep = true, .virt = size % 2 == 0, .sep = '/', .user = BYTES_LIT("ann") };
+	const struct names n = names_of(config_with(size % 2 == 0), BYTES_LIT("ann"), false);
 	struct bytes in = bytes_make(data, size);
 	struct arena a = { 0 };
 

@@ -242,8 +242,8 @@ static struct bytes owner_of_dav_name(const struct names *n, struct bytes name, 
 	struct buffer owner = { 0 }, decoded = { 0 };
 	struct bytes kept;
 
-	(void)names_owner(n, name, &owner);
-	kept = arena_copy(a, names_decode_user(buffer_bytes(&owner), &decoded));
+	(void)names_owner(n, names_decode_owner(name, &decoded), &owner);
+	kept = arena_copy(a, buffer_bytes(&owner));
 	buffer_fini(&owner);
 	buffer_fini(&decoded);
 	return kept;

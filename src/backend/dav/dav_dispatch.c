@@ -91,6 +91,7 @@ bool dav_run(struct jmap_call *c, dav_handler *handler)
 		                 .fields = jmap_keep(c, json_object()),
 		                 .out = &c->data_out };
 
+	c->task.via = "dav";
 	(void)handler(&r);
 	if (jmap_has_failed(c)) {
 		buffer_clear(r.out);

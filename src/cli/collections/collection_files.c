@@ -52,9 +52,10 @@ static void label_file_item(struct file_import *f, struct file_item *item)
 	const struct vcomponent *c = main_component_of(vobject_parse(item->data, &scratch, &why));
 	const struct bytes title = vobject_unescape(vobject_value(c, f->remote->is_calendar ? "SUMMARY" : "FN"),
 	                                            &scratch);
+	const struct bytes first_line = bytes_sub(title, 0, bytes_find(title, '\n'));
 
 	item->uid = arena_copy(&f->arena, vobject_value(c, "UID"));
-	item->title = arena_copy(&f->arena, bytes_sub(title, 0, MAX_ITEM_LABEL));
+	item->title = arena_copy(&f->arena, bytes_sub(first_line, 0, MAX_ITEM_LABEL));
 	arena_fini(&scratch);
 }
 

@@ -68,6 +68,8 @@ static void print_table_line(struct printer *p, const struct cell *cells)
 			continue;
 		buffer_clear(&text);
 		add_cell(&text, cells != NULL ? cells[i] : cell_str(c->heading), false);
+		for (size_t k = 0; k < text.n; k++) /* a user's text must not begin another row */
+			text.p[k] = text.p[k] == '\n' || text.p[k] == '\r' ? ' ' : text.p[k];
 		padding = text.n < (size_t)abs(c->width) ? abs(c->width) - (int)text.n : 0;
 		buffer_addf(&p->pending, "%*s", spaces + 1 + c->has_gap + (c->width > 0 ? padding : 0), "");
 		buffer_add(&p->pending, buffer_bytes(&text));

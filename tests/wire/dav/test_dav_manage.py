@@ -89,6 +89,19 @@ def test_an_import_updates_by_uid_and_invites_nobody(dav_cluster, command, ann, 
     assert exported.count("BEGIN:VEVENT") == 2 and "SCHEDULE-STATUS" not in exported and bob.members(bob.inbox) == []
 
 
+def test_files_in_other_encodings(command, ann, tmp_path):
+    for word, path, text in ("calendar", ann.calendar, dav.event(summary="Café €")), ("addressbook", ann.addressbook, dav.card(fn="Café €")):
+        for number, data in enumerate([text.encode("utf-16"), text.encode("cp1252"), text.replace("\n", "").encode()]):
+            (tmp_path / "file").write_bytes(data)
+            assert command(word, "import", ann.name, "Default", tmp_path / "file", "--json")["refused"] == 0, (word, number)
+            assert "Café €" in ann.get(path).text
+
+
+def test_a_name_cannot_add_a_row(command, ann):
+    ann.proppatch(ann.calendar, "<D:displayname>a&#10;forged</D:displayname>")
+    assert len(command("calendar", "list", ann.name).splitlines()) == 2
+
+
 def test_an_import_in_batches_with_a_repeated_uid(command, ann):
     cards = [dav.card(uid=f"c{i}") for i in range(260)]
     report = command("addressbook", "import", ann.name, "Default", "-", "--json", text="".join(cards) + dav.card(uid="c0", fn="Twin"), status=1)

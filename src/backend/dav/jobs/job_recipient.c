@@ -91,6 +91,7 @@ bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unu
 	const char *status;
 	struct mail_error e;
 
+	c->task.via = "scheduling";
 	(void)unused;
 	if (!jmap_is_id(offer.delivery.id) || offer.delivery.sender.n == 0)
 		return jmap_fail(c, "invalidArguments", "A scheduling message needs an id and a sender.");

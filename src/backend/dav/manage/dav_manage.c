@@ -215,6 +215,7 @@ bool dav_manage(struct jmap_call *c, const struct jmap_type *unused)
 	const bool is_calendar = bytes_equal_str(manage_argument(&m, "kind"), "calendar");
 
 	(void)unused;
+	c->task.via = "dav";
 	m.type = is_calendar ? MAILBOX_CALENDAR : MAILBOX_ADDRESSBOOK;
 	m.noun = is_calendar ? "calendar" : "address book";
 	m.id = manage_argument(&m, "id");

@@ -4,7 +4,6 @@
 #include <xxhash.h>
 
 #include "dav_limits.h"
-#include "mime_syntax.h"
 #include "utf8.h"
 #include "vcard_line.h"
 
@@ -56,16 +55,6 @@ bool vcard_examine(const struct vcomponent *card, struct resource_facts *facts_r
 }
 
 /* ---- files ---- */
-
-/* NULL: FILE is not in UTF-16. Without a byte order mark, the first character is taken to be ASCII. */
-static const char *wide_charset_of(struct bytes file)
-{
-	if (file.n < 2)
-		return NULL;
-	if (bytes_starts(file, BYTES_LIT("\xfe\xff")) || file.p[0] == 0)
-		return "UTF-16BE";
-	return bytes_starts(file, BYTES_LIT("\xff\xfe")) || file.p[1] == 0 ? "UTF-16LE" : NULL;
-}
 
 /* The UID depends on the content, so that a second import of the file adds nothing. */
 static void add_derived_uid(struct vcomponent *card, struct arena *a)
@@ -150,14 +139,10 @@ static bool each_card_of_file(struct bytes text, bool (*fn)(void *arg, struct by
 
 bool vcard_split(struct bytes file, bool (*fn)(void *arg, struct bytes resource), void *arg, struct fault *why)
 {
-	const char *charset = wide_charset_of(file);
 	struct buffer converted = { 0 };
 	bool ok;
 
-	if (charset != NULL) {
-		(void)charset_to_utf8(bytes_of(charset), file, &converted);
-		file = buffer_bytes(&converted);
-	}
+	file = vobject_decode_file(file, &converted);
 	ok = each_card_of_file(file, NULL, NULL, why) && each_card_of_file(file, fn, arg, why);
 	buffer_fini(&converted);
 	return ok;

@@ -49,6 +49,9 @@ struct vcomponent {
 struct vcomponent *vobject_next(struct bytes *text, struct arena *a, struct fault *why);
 /* The same for a text that must be exactly one component. NULL always has a WHY. */
 struct vcomponent *vobject_parse(struct bytes text, struct arena *a, struct fault *why);
+/* An imported FILE in a form that can be read: UTF-16 becomes UTF-8, and CR becomes LF if it is the only line end. The
+ * result is FILE, or is in SCRATCH, which starts empty. */
+struct bytes vobject_decode_file(struct bytes file, struct buffer *scratch);
 /* Append C. New lines are folded, and end as the lines of its text do. */
 void vobject_write(struct buffer *to, const struct vcomponent *c);
 /* Append TEXT with each fold that is inside a character moved behind it, so that it is valid UTF-8 for XML and JSON. */

@@ -92,6 +92,14 @@ static void write_vproperty(struct vwriter *w, const struct vproperty *p)
 	flush_vline(w);
 }
 
+/* The source of a line includes the empty lines and stray CRs behind it. */
+static bool ends_with_line_end(struct bytes text)
+{
+	while (bytes_ends(text, BYTES_LIT("\r")))
+		text.n--;
+	return bytes_ends(text, BYTES_LIT("\n"));
+}
+
 static void write_vcomponent(struct vwriter *w, const struct vcomponent *c)
 {
 	const struct vproperty *late = c->properties;
@@ -103,7 +111,7 @@ static void write_vcomponent(struct vwriter *w, const struct vcomponent *c)
 			write_vproperty(w, p);
 	for (const struct vcomponent *child = c->children; child != NULL; child = child->next) {
 		write_vcomponent(w, child);
-		if (w->to->p[w->to->n - 1] != '\n') /* it was the end of a text */
+		if (!ends_with_line_end(buffer_bytes(w->to))) /* it was the end of a text */
 			buffer_add(w->to, w->line_end);
 		children++;
 		for (; late != NULL && (late->children_before <= children || child->next == NULL); late = late->next)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "account_history.h"
 #include "address.h"
 #include "clock.h"
 #include "user_name.h"
@@ -124,8 +125,22 @@ bool account_check_name_free(struct registry_txn *t, const struct config *config
 	                              BYTES_FMT(name));
 }
 
+/* ID is NULL if nobody is. */
+static void set_former_holder(struct registry_txn *t, const char *name, const char *id)
+{
+	struct buffer lower = { 0 };
+
+	user_name_lower(bytes_of(name), &lower);
+	if (id != NULL)
+		registry_set_text(registry_edit(t, FORMER_NAME_RECORDS, buffer_bytes(&lower)), "account", bytes_of(id));
+	else if (registry_peek(t, FORMER_NAME_RECORDS, buffer_bytes(&lower)) != NULL)
+		registry_remove(t, FORMER_NAME_RECORDS, buffer_bytes(&lower));
+	buffer_fini(&lower);
+}
+
 static void claim_name(struct registry_txn *t, const struct account *a)
 {
+	set_former_holder(t, a->name, NULL);
 	registry_set_text(registry_edit(t, NAME_RECORDS, bytes_of(a->name)), "account", bytes_of(a->id));
 }
 
@@ -190,6 +205,8 @@ void account_set_name(struct registry_txn *t, struct account *a, struct bytes na
 	json_t *record = account_edit(t, a);
 
 	release_name(t, a);
+	if (a->state != ACCOUNT_DELETED)
+		set_former_holder(t, a->name, a->id);
 	registry_set_text(record, "name", name);
 	account_from_record(a->id, record, a);
 	claim_name(t, a);

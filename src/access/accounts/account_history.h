@@ -5,6 +5,10 @@
 #define ROOST_ACCOUNTS_ACCOUNT_HISTORY_H
 
 #include "account.h"
+#include "arena.h"
+
+/* By user name in lower case, from a rename until the name is claimed again: { "account": id }. */
+#define FORMER_NAME_RECORDS "former-name/"
 
 /* The account that has INBOX now. */
 bool history_holder(struct registry_txn *t, const struct config *config, struct bytes inbox, struct account *account_r);
@@ -12,6 +16,9 @@ bool history_holder(struct registry_txn *t, const struct config *config, struct 
  * have been deleted, or created later than AFTER. */
 bool history_owner(struct registry_txn *t, const struct config *config, struct bytes inbox, uint64_t after,
                    struct account *account_r);
+/* The account whose own address was ADDRESS until a rename, unless a user or an alias has that now. */
+bool history_former_holder(struct registry_txn *t, const struct config *config, struct bytes address, struct arena *a,
+                           struct account *account_r);
 /* The last account that was deleted after AFTER as the owner of INBOX. It may have been revived or purged. */
 bool history_last_deleted(struct registry_txn *t, struct bytes inbox, uint64_t after, struct account *account_r);
 /* The same for the whole log, if that account has not been revived. */

@@ -21,7 +21,7 @@
 #include "utf8.h"
 #include "user_domain.h"
 
-#define GROUP_SIZE 15     /* a user involves up to 8 records */
+#define GROUP_SIZE 13     /* a user involves up to 9 records */
 #define PATIENCE_MS 15000 /* without any progress */
 #define SHORT_PAUSE_MS 2  /* between two looks at the accounts; it doubles */
 #define LONG_PAUSE_MS 100

@@ -1,15 +1,16 @@
 """Scheduling messages across outages, failovers, moves and recoveries, and their limits."""
 import contextlib
 import shutil
+import subprocess
 import uuid
 
 import pytest
 
-from dav import Client, administer, create_user
+from dav import Client, administer, create_user, unfold
 from invitations import CAROL, attendees, calendar_mail, invite, meeting, sent_mail, wait_for_attendees, with_calendars
 from jmap import JmapCluster
 from registry import wait_for_copies
-from roost import PASSWORD, reload, scram_line, status, wait_for
+from roost import PASSWORD, ROOST, reload, scram_line, status, wait_for
 from tools import run_on, tool
 
 STATUS, DEFERRED, FOREIGNER = "SCHEDULE-STATUS", "later@example.net", "eve@b.example"
@@ -81,6 +82,58 @@ def test_invitations_cross_the_walls_between_domains(m, new_user):
         wait_for_attendees(ann, invite(ann, FOREIGNER.upper()), STATUS, {FOREIGNER.upper(): "1.2"})
         wait_for_attendees(eve, invite(eve, ann.address), STATUS, {ann.address: "1.2"})
         assert [len(user.members(user.calendar)) for user in (ann, eve)] == [2, 2]
+        room = new_user("backenda")
+        administer(m, "user", "set", room.name, "--room")
+        wait_for_attendees(eve, invite(eve, room.address), STATUS, {room.address: "3.8"})
+        assert room.members(room.calendar) == []
+
+
+def rename(m, user):
+    """The Client of the new name."""
+    administer(m, "user", "rename", user.name, user.name + "x")
+    return contextlib.closing(Client(m.front, user.name + "x"))
+
+
+def create(m, name):
+    subprocess.run([ROOST, "user", "create", name, "backendb", "-C", m.config], input=PASSWORD + "\n", text=True, check=True)
+    wait_for_copies(m, name)
+    return contextlib.closing(with_calendars(Client(m.front, name)))
+
+
+def change(user, path, old, new):
+    return user.put(path, "\r\n".join(unfold(user.get(path).text)).replace(old, new) + "\r\n")
+
+
+def test_meetings_follow_their_user_and_not_the_name(m, new_user):
+    bob, name = new_user("backenda"), "kim"
+    m.mta.set_down(True)
+    with create(m, name) as kim:
+        invite(kim, bob.address, CAROL, uid=name)
+        (copy,) = wait_for(lambda: bob.members(bob.calendar), "the invitation has arrived")
+        theirs = invite(bob, kim.address)
+        wait_for_attendees(bob, theirs, STATUS, {kim.address: "1.2"})
+    with rename(m, kim) as kimi:
+        m.mta.set_down(False)
+        own, invited = sorted(kimi.members(kimi.calendar), key=lambda path: CAROL not in attendees(kimi, path, STATUS))
+        assert change(kimi, own, "SUMMARY:Meeting", "SUMMARY:Lunch").status == 204
+        wait_for(lambda: "Lunch" in bob.get(copy).text and len(sent_mail(m, kim)) == 2, "both attendees have the update")
+        wait_for_attendees(kimi, own, STATUS, {bob.address: "1.2", CAROL: "1.1"})
+        assert [mail["Subject"] for _, mail in sent_mail(m, kim)] == ["Invitation: Meeting", "Updated invitation: Lunch"]
+        assert change(kimi, invited, "NEEDS-ACTION", "ACCEPTED").status == change(bob, copy, "NEEDS-ACTION", "TENTATIVE").status == 204
+        wait_for_attendees(bob, theirs, "PARTSTAT", {kim.address: "ACCEPTED"})
+        wait_for_attendees(kimi, own, "PARTSTAT", {bob.address: "TENTATIVE", CAROL: "NEEDS-ACTION"})
+
+        m.mta.set_down(True)
+        assert change(kimi, own, "SUMMARY:Lunch", "SUMMARY:Dinner").status == 204
+        wait_for(lambda: "Dinner" in bob.get(copy).text, "the update has arrived")
+        with create(m, name) as newcomer:
+            wait_for_attendees(kimi, own, STATUS, {bob.address: "1.2", CAROL: "3.8"})
+            wait_for_attendees(newcomer, invite(newcomer, bob.address, uid=name), STATUS, {bob.address: "3.8"})
+        assert "Dinner" in bob.get(copy).text
+        for path, old, new in (own, "Dinner", "Tea"), (invited, "ACCEPTED", "DECLINED"):
+            assert change(kimi, path, "END:VEVENT", "COLOR:red\r\nEND:VEVENT").status == 204
+            assert change(kimi, path, old, new).refusal == (403, "C:valid-organizer")
+            assert kimi.delete(path).status == 204
 
 
 def test_an_undeleted_user_sends_nothing(m, new_user):

@@ -735,8 +735,10 @@ static void a_page_forgets_its_oldest_entries(void **state)
 static void a_job_is_read_back_or_rejected(void **state)
 {
 	const struct bytes to[] = { BYTES_LIT("bob@e"), BYTES_LIT("cy@e") };
-	const struct schedule_message messages[] = { { BYTES_LIT("a\r\nto 1\r\nx"), to, 2, false },
-		                                     { BYTES_LIT("b"), to, 1, true } };
+	const struct schedule_message messages[] = {
+		{ BYTES_LIT("a\r\nto 1\r\nx"), to, 2, false, { true, BYTES_LIT("1 2") } },
+		{ BYTES_LIT("b"), to, 1, true, { 0 } }
+	};
 	struct schedule_job job = { BYTES_LIT("1"), BYTES_LIT("ann@e"), BYTES_LIT("u"), messages, 2 };
 	struct buffer text = { 0 };
 
@@ -744,6 +746,7 @@ static void a_job_is_read_back_or_rejected(void **state)
 	assert_true(schedule_job_read(buffer_bytes(&text), &arena, &job));
 	assert_true(job.message_count == 2 && job.messages[0].recipient_count == 2 && job.messages[1].is_local_only);
 	assert_true(bytes_equal(job.messages[0].text, messages[0].text));
+	assert_true(bytes_equal_str(job.messages[0].news.instances, "1 2") && !job.messages[1].news.is_update);
 	assert_false(schedule_job_read(bytes_make(text.p, text.n - 1), &arena, &job));
 	buffer_fini(&text);
 }

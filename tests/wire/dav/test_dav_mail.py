@@ -78,6 +78,19 @@ def test_a_mailed_meeting_is_updated_in_the_calendar_that_has_imported_it(ann, n
     wait_for(lambda: "STATUS:CANCELLED" in cy.get(copy).text, "the meeting is cancelled")
 
 
+def test_a_mail_shows_what_is_new_for_its_recipient(dav_cluster, ann):
+    uid, newcomer = str(uuid.uuid4()), "dan@example.net"
+    series = meeting(ann.address, CAROL, uid=uid, rrule="FREQ=DAILY")
+    path = ann.add(series)
+    moved = meeting(ann.address, CAROL, newcomer, uid=uid, recurrence_id="20900105T090000Z", dtstart="20900105T140000Z", dtend="20900105T150000Z")
+    assert ann.put(path, series[:series.index("END:VCALENDAR")] + moved[moved.index("BEGIN:VEVENT"):]).status == 204
+    wait_for(lambda: len(sent_mail(dav_cluster, ann)) == 3, "all mail is sent")
+    mails = {(mail["To"], mail["Subject"]): mail.get_body(["plain"]).get_content() for _, mail in sent_mail(dav_cluster, ann)}
+    assert "Repeats: FREQ=DAILY" in mails[CAROL, "Invitation: Meeting"]
+    for text in mails[CAROL, "Updated invitation: Meeting"], mails[newcomer, "Invitation: Meeting"]:
+        assert "Start: 2090-01-05 14:00" in text and "Only the occurrence of: 2090-01-05 09:00" in text and "Repeats" not in text
+
+
 def test_only_an_invited_sender_can_reply(ann):
     uid = str(uuid.uuid4())
     path = invite(ann, CAROL, uid=uid)

@@ -308,6 +308,18 @@ def test_a_room_accepts_while_it_is_free(ann, bob, room):
     assert verdict(bob, bob.add(meeting(bob, room)), room) == "ACCEPTED"
 
 
+def test_a_disabled_room_declines(dav_cluster, ann, room):
+    administer(dav_cluster, "user", "disable", room.name)
+    assert verdict(ann, ann.add(meeting(ann, room)), room) == "DECLINED"
+
+
+def test_a_guest_of_a_room_removes_a_booking(dav_cluster, ann, bob, room):
+    assert verdict(ann, ann.add(meeting(ann, room)), room) == "ACCEPTED"
+    administer(dav_cluster, "calendar", "share", room.name, "Default", bob.name, "--write")
+    assert bob.delete(invitation_of(room)).status == 204
+    assert verdict(bob, bob.add(meeting(bob, room)), room) == "ACCEPTED"
+
+
 def test_an_odd_event_does_not_block_a_room(ann, room):
     odd = "RSCALE=UNKNOWN;FREQ=YEARLY"
     assert verdict(ann, ann.add(meeting(ann, room, rrule=odd)), room) == "DECLINED"

@@ -10,8 +10,8 @@
  * passes all other recipients to the second. So an MTA that hangs delays no local user. */
 mailbox_work_fn calendar_jobs_deliver, calendar_jobs_mail;
 
-/* A call between servers, which runs as the recipient. Its arguments are { id, sender, hasMta, mailedUid }, as in
- * struct job_offer, and its data is the iTIP message. The response is { status }. */
+/* A call between servers, which runs as the recipient. Its arguments are { id, sender, senderName, senderId, hasMta,
+ * mailedUid }, as in struct job_offer, and its data is the iTIP message. The response is { status }. */
 #define DAV_SCHEDULE_CALL "Roost/schedule"
 bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unused);
 

@@ -79,6 +79,8 @@ static const char *look_up_in_registry(struct job_lookup *l, struct registry_txn
 		return account.state == ACCOUNT_EMPTY ? JOB_BY_MAIL : add_single_recipient(l, bytes_of(account.name));
 	if (alias.n > 0 && (is_ours || alias.n == key.n))
 		return add_alias_recipients(l, t, alias);
+	if (history_former_holder(t, l->config, address, &r->arena, &account) && account.state != ACCOUNT_EMPTY)
+		return add_single_recipient(l, bytes_of(account.name));
 	if (!is_ours || may_be_known_elsewhere(l, t, key))
 		return JOB_BY_MAIL;
 	l->needs_directory = true;

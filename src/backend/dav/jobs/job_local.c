@@ -30,9 +30,11 @@ static const char *receive_on_this_server(struct job_run *r, struct bytes inbox,
 static struct bytes head_of_schedule_call(struct arena *a, struct bytes inbox, struct bytes user,
                                           const struct job_offer *offer)
 {
-	json_t *arguments = json_pack("{sososbso}", "id", jmap_string(offer->delivery.id), "sender",
+	json_t *arguments = json_pack("{sososbsososo}", "id", jmap_string(offer->delivery.id), "sender",
 	                              jmap_string(offer->delivery.sender), "hasMta", offer->has_mta, "mailedUid",
-	                              jmap_string(offer->mailed_uid));
+	                              jmap_string(offer->mailed_uid), "senderName",
+	                              jmap_string(offer->delivery.sender_name), "senderId",
+	                              jmap_string(offer->delivery.sender_id));
 	const struct jmap_head head = { .user = arena_str(a, user),
 		                        .user_id = "",
 		                        .peer = "",
@@ -103,7 +105,11 @@ static const char *deliver_to_inbox_owner(struct job_run *r, const struct job_sl
 	const bool was_mailed = job_mailed_has(r, inbox);
 	/* All addresses of a user share the id, so the user gets the message once. */
 	const struct bytes id = bytes_of(arena_printf(&r->arena, "%.*sm%zu", BYTES_FMT(r->job.id), s->message));
-	const struct job_offer offer = { .delivery = { .id = id, .sender = r->job.sender, .text = message->text },
+	const struct job_offer offer = { .delivery = { .id = id,
+		                                       .sender = r->job.sender,
+		                                       .text = message->text,
+		                                       .sender_name = r->pass->task.user.names.user,
+		                                       .sender_id = r->pass->account_id },
 		                         .has_mta = outbox_has_mta(b->cfg),
 		                         .mailed_uid = was_mailed ? r->job.uid : BYTES_LIT("") };
 	struct buffer owner = { 0 };
@@ -151,7 +157,7 @@ static int rank_of_job_state(const char *state)
 {
 	if (strcmp(state, JOB_WAITS) == 0)
 		return 3;
-	return strcmp(state, JOB_BY_MAIL) == 0 ? 2 : state[0] == '1' || state[0] == '2';
+	return strcmp(state, JOB_BY_MAIL) == 0 ? 2 : job_is_success(state);
 }
 
 /* The sender gets nothing through an alias. */

@@ -77,7 +77,8 @@ static const char *attempt_mailing(struct job_mailing *m, uint64_t max)
 		                            .sender = r->job.sender,
 		                            .recipients = m->recipients,
 		                            .recipient_count = m->count,
-		                            .text = r->job.messages[m->slots[0]->message].text };
+		                            .text = r->job.messages[m->slots[0]->message].text,
+		                            .news = r->job.messages[m->slots[0]->message].news };
 	enum attempt allowed;
 
 	if (!outbox_has_mta(p->backend->cfg)) {
@@ -88,16 +89,16 @@ static const char *attempt_mailing(struct job_mailing *m, uint64_t max)
 		(void)fault_set(&r->why, FAULT_CLIENT, "the event or its sender's address cannot be put into a mail");
 		return JOB_NO_ROUTE;
 	}
-	allowed = submission_check_sender(p->backend, p->root, p->task.user.names.user, r->job.sender, BYTES_NONE,
+	/* The address was the user's when the job was made, so it is good until somebody else has it. */
+	allowed = submission_check_sender(p->backend, p->root, p->task.user.names.user, r->job.sender, r->job.sender,
 	                                  BYTES_NONE, &r->arena, &r->why);
 	if (allowed != ATTEMPT_DONE)
 		return allowed == ATTEMPT_REFUSED ? ITIP_NO_AUTHORITY : JOB_WAITS;
 	return state_of_mail_attempt(send_within_limit(m, max));
 }
 
-static void trace_mailing(const struct job_mailing *m, struct bytes recipient, bool is_sent)
+void job_trace_mail(const struct job_run *r, struct bytes recipient, struct bytes mail, bool is_sent)
 {
-	const struct job_run *r = m->run;
 	struct trace_line l = { .kind = is_sent ? TRACE_SENT : TRACE_UNSENT,
 		                .text = { [TRACE_FROM] = r->job.sender,
 		                          [TRACE_TO] = recipient,
@@ -105,9 +106,9 @@ static void trace_mailing(const struct job_mailing *m, struct bytes recipient, b
 		                          [TRACE_JOB] = r->job.id,
 		                          [TRACE_VIA] = bytes_of(r->pass->task.via),
 		                          [TRACE_WHY] = is_sent ? BYTES_NONE : trace_censor(bytes_of(r->why.what)) },
-		                .number[TRACE_SIZE] = m->text.n };
+		                .number[TRACE_SIZE] = mail.n };
 
-	trace_header_read(buffer_bytes(&m->text), &l.text[TRACE_MSGID], NULL);
+	trace_header_read(mail, &l.text[TRACE_MSGID], NULL);
 	trace_tell(&l);
 }
 
@@ -126,7 +127,7 @@ static void settle_mailing(struct job_mailing *m, const char *common)
 		if (reply != NULL)
 			(void)fault_set(&r->why, FAULT_TRANSIENT, "%.*s", reply_length, reply);
 		if (strcmp(state, JOB_WAITS) != 0)
-			trace_mailing(m, m->recipients[i], strcmp(state, JOB_SENT) == 0);
+			job_trace_mail(r, m->recipients[i], buffer_bytes(&m->text), strcmp(state, JOB_SENT) == 0);
 		else if (reply == NULL)
 			r->pass->has_mta_failed = true;
 		job_settle(r, m->slots[i], state);

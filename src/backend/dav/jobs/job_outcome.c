@@ -6,6 +6,11 @@
 #include "log.h"
 #include "trace.h"
 
+bool job_is_success(const char *state)
+{
+	return state[0] == '1' || state[0] == '2';
+}
+
 bool job_slot_waits(const struct job_run *r, const struct job_slot *s)
 {
 	return strcmp(s->states[r->pass->route], JOB_WAITS) == 0 &&
@@ -29,7 +34,7 @@ void job_settle(struct job_run *r, struct job_slot *s, const char *state)
 	}
 	s->states[p->route] = state;
 	s->is_new = p->has_progress = true;
-	if (state[0] == '1' || state[0] == '2') {
+	if (job_is_success(state)) {
 		log_event(LOG_INFO, "outbox.job.done", LOG_JOB_SLOT(r, s));
 		p->outbox->sent++;
 	} else if (strcmp(state, JOB_BY_MAIL) != 0 && strcmp(state, JOB_SKIPPED) != 0) {

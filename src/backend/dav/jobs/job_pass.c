@@ -5,12 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account_history.h"
 #include "arena_grow.h"
 #include "calendar_job.h"
 #include "clock.h"
 #include "imap_flags.h"
 #include "log.h"
 #include "move_gate.h"
+#include "registry.h"
 #include "words.h"
 
 #define JOB_TURN_MS 1000
@@ -166,24 +168,52 @@ static void make_job_slots(struct job_run *r, const struct listed_job *j)
 }
 
 /* A message that only shows other attendees' answers has no status of its own. */
-static void record_new_outcomes(struct job_run *r)
+static bool has_new_status(const struct job_run *r, const struct job_slot *s)
+{
+	return s->is_new && strcmp(s->states[r->pass->route], JOB_BY_MAIL) != 0 &&
+	       !r->job.messages[s->message].is_local_only;
+}
+
+/* False with r->why: the event does not show them. */
+static bool record_new_outcomes(struct job_run *r)
 {
 	struct schedule_outcome *outcomes = arena_array(&r->arena, r->slot_count, sizeof(*outcomes));
 	struct job_pass *p = r->pass;
 	struct mail_task t = { 0 };
 	struct mail_error e;
 	size_t count = 0;
+	bool ok;
 
 	for (const struct job_slot *s = r->slots; s < r->slots + r->slot_count; s++) {
-		if (s->is_new && strcmp(s->states[p->route], JOB_BY_MAIL) != 0 &&
-		    !r->job.messages[s->message].is_local_only)
+		if (has_new_status(r, s))
 			outcomes[count++] = (struct schedule_outcome){ s->recipient, s->states[p->route] };
 	}
+	if (count == 0)
+		return true;
 	mail_task_init(&t, p->task.shard, p->task.user.names.user, p->task.via, "");
-	if (count > 0 && !schedule_record(p->backend, &t, p->root, &r->job, outcomes, count, &e))
+	/* After a rename the event would only seem to be gone. */
+	ok = schedule_record(p->backend, &t, p->root, &r->job, outcomes, count, &e) &&
+	     (job_serves_recipient(p->backend, p->root, t.user.names.user) ||
+	      mail_fail(&e, MAIL_UNAVAILABLE, "the user is being renamed or moved"));
+	if (!ok) {
+		r->why = e.why;
 		log_event(LOG_WARNING, "dav.schedule.unrecorded", LOG_BYTES("job", r->job.id),
 		          LOG_BYTES("user", t.user.names.user), LOG_STR("why", e.why.what));
+	}
 	mail_task_fini(&t);
+	return ok;
+}
+
+/* A failure is final only once the event shows it. A success is kept, so that nothing is sent again. */
+static void reopen_failed_slots(struct job_run *r)
+{
+	for (struct job_slot *s = r->slots; s < r->slots + r->slot_count; s++) {
+		if (!has_new_status(r, s) || job_is_success(s->states[r->pass->route]))
+			continue;
+		s->states[r->pass->route] = JOB_WAITS;
+		s->is_new = false;
+		job_settle(r, s, JOB_WAITS);
+	}
 }
 
 static bool journal_job_progress(struct job_pass *p, const struct listed_job *j)
@@ -203,20 +233,21 @@ static bool journal_job_progress(struct job_pass *p, const struct listed_job *j)
 }
 
 /* False: the journal has refused it. */
-static bool save_job_progress(struct job_run *r, struct listed_job *j)
+static bool save_job_progress(struct job_run *r, struct listed_job *j, bool had_progress)
 {
 	struct job_pass *p = r->pass;
 	struct buffer words = { 0 };
 	bool has_changed = false;
 
+	if (!record_new_outcomes(r))
+		reopen_failed_slots(r);
 	for (size_t i = 0; i < r->slot_count; i++) {
 		has_changed |= r->slots[i].is_new;
 		buffer_addf(&words, "%s%s", i > 0 ? " " : "", r->slots[i].states[p->route]);
 	}
-	if (has_changed) {
+	if (has_changed)
 		j->progress[p->route] = arena_copy(&p->task.arena, buffer_bytes(&words));
-		record_new_outcomes(r);
-	}
+	p->has_progress = had_progress || has_changed;
 	buffer_fini(&words);
 	return !has_changed || job_is_complete(j) || journal_job_progress(p, j);
 }
@@ -236,6 +267,8 @@ static bool job_may_be_tried(struct job_run *r, const struct listed_job *j)
 
 static bool work_on_messages(struct job_run *r, struct listed_job *j)
 {
+	const bool had_progress = r->pass->has_progress;
+
 	make_job_slots(r, j);
 	j->is_over = r->slot_count == 0;
 	if (j->is_over)
@@ -244,11 +277,14 @@ static bool work_on_messages(struct job_run *r, struct listed_job *j)
 		(r->pass->route == JOB_LOCAL ? job_deliver_locally : job_send_mail)(r);
 	} else {
 		for (struct job_slot *s = r->slots; s < r->slots + r->slot_count; s++) {
-			if (job_slot_waits(r, s))
-				job_settle(r, s, JOB_GIVEN_UP);
+			if (!job_slot_waits(r, s))
+				continue;
+			if (r->pass->route == JOB_MAIL)
+				job_trace_mail(r, s->recipient, BYTES_LIT(""), false);
+			job_settle(r, s, JOB_GIVEN_UP);
 		}
 	}
-	return save_job_progress(r, j);
+	return save_job_progress(r, j, had_progress);
 }
 
 /* For a job as a whole, which has no recipients to report. */
@@ -344,6 +380,18 @@ static int64_t survey_waiting_jobs(const struct job_pass *p, const struct job_li
 	return newest != 0 ? mailbox_queue_retry_time(newest) : 0;
 }
 
+static struct bytes account_id_of_pass(struct job_pass *p)
+{
+	struct registry_txn *t = registry_read();
+	struct bytes id = BYTES_LIT("");
+	struct account account;
+
+	if (history_holder(t, p->backend->cfg, p->root, &account))
+		id = arena_copy(&p->task.arena, bytes_of(account.id));
+	registry_end(&t);
+	return id;
+}
+
 /* NO_MAILBOX: HOME is deleted, or is no user's on this server. */
 static enum attempt begin_job_pass(struct job_pass *p, mailbox_id_t home)
 {
@@ -364,6 +412,8 @@ static enum attempt begin_job_pass(struct job_pass *p, mailbox_id_t home)
 	}
 	store_view_close(&v);
 	buffer_fini(&user);
+	if (result == STORE_OK)
+		p->account_id = account_id_of_pass(p);
 	if (result == STORE_NO_MAILBOX)
 		return ATTEMPT_NO_MAILBOX;
 	return result == STORE_OK && !move_gate_has_moved(b, p->root) ? ATTEMPT_DONE : ATTEMPT_LATER;

@@ -28,9 +28,9 @@ struct job_pass {
 	struct outbox *outbox;
 	struct backend *backend;
 	enum job_route route;
-	struct mail_task task; /* of the owner */
-	struct bytes root;
-	struct map blocked; /* the recipients for whom an earlier message waits */
+	struct mail_task task;         /* of the owner */
+	struct bytes root, account_id; /* the id is empty if the account is not known */
+	struct map blocked;            /* the recipients for whom an earlier message waits */
 	struct job_mailed mailed;
 	bool has_progress, has_mta_failed;
 	uint64_t until_ms; /* the end of the user's turn */
@@ -61,6 +61,7 @@ bool job_is_blocked(const struct job_pass *p, struct bytes key);
 void job_block(struct job_pass *p, struct bytes key);
 
 /* job_outcome.c */
+bool job_is_success(const char *state);
 /* Whether S waits for the route of R. */
 bool job_slot_waits(const struct job_run *r, const struct job_slot *s);
 /* Set the state of S, and log it. With JOB_WAITS, later messages for its recipient wait as well. */
@@ -69,6 +70,8 @@ void job_settle(struct job_run *r, struct job_slot *s, const char *state);
 /* job_local.c and job_mail.c: try the recipients that wait. */
 void job_deliver_locally(struct job_run *r);
 void job_send_mail(struct job_run *r);
+/* MAIL is empty if it was never written. */
+void job_trace_mail(const struct job_run *r, struct bytes recipient, struct bytes mail, bool is_sent);
 
 /* job_mailed.c: whether the owner of INBOX has had mail about the meeting of R. Loading comes first. False: try again
  * later. */

@@ -83,17 +83,22 @@ bool job_take_offer(struct backend *b, struct mail_task *t, struct bytes root, c
 bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unused)
 {
 	const json_t *arguments = c->head.arguments;
-	const struct job_offer offer = { .delivery = { .id = jmap_bytes(json_object_get(arguments, "id")),
-		                                       .sender = jmap_bytes(json_object_get(arguments, "sender")),
-		                                       .text = c->data },
-		                         .has_mta = json_is_true(json_object_get(arguments, "hasMta")),
-		                         .mailed_uid = jmap_bytes(json_object_get(arguments, "mailedUid")) };
+	const struct job_offer offer = {
+		.delivery = { .id = jmap_bytes(json_object_get(arguments, "id")),
+		              .sender = jmap_bytes(json_object_get(arguments, "sender")),
+		              .text = c->data,
+		              .sender_name = jmap_bytes(json_object_get(arguments, "senderName")),
+		              .sender_id = jmap_bytes(json_object_get(arguments, "senderId")) },
+		.has_mta = json_is_true(json_object_get(arguments, "hasMta")),
+		.mailed_uid = jmap_bytes(json_object_get(arguments, "mailedUid"))
+	};
 	const char *status;
 	struct mail_error e;
 
 	c->task.via = "scheduling";
 	(void)unused;
-	if (!jmap_is_id(offer.delivery.id) || offer.delivery.sender.n == 0)
+	if (!jmap_is_id(offer.delivery.id) || offer.delivery.sender.n == 0 ||
+	    (offer.delivery.sender_id.n > 0 && !jmap_is_id(offer.delivery.sender_id)))
 		return jmap_fail(c, "invalidArguments", "A scheduling message needs an id and a sender.");
 	if (!job_serves_recipient(c->backend, c->root, c->task.user.names.user))
 		return jmap_fail(c, "serverUnavailable", "The recipient is not on this server.");

@@ -120,6 +120,7 @@ bool schedule_prepare(struct backend *b, struct mail_task *t, struct schedule_ch
 		old = others.at[0].resource;
 	}
 	scheduler_follow(&s, old);
+	change.was_scheduled = old != NULL && old->schedule_tag.n > 0;
 	change.is_past = lies_in_past(old, c->object == NULL ? NULL : &c->facts, c->now);
 	return apply_rules(&s, c, &change, uid, old == NULL && others.count > 0);
 }

@@ -8,6 +8,7 @@
 #include "account.h"
 #include "calendar_settings.h"
 #include "clock.h"
+#include "own_address.h"
 
 /* A full account still gets replies and cancellations, unless they add more than this to an event. */
 #define RECEIVE_FREE_BYTES 4096
@@ -79,12 +80,29 @@ static bool place_new_event(struct receipt *r, struct collection *calendar_r, st
 
 static bool decide_booking(struct receipt *r, const struct collection *calendar, struct vcomponent *booking)
 {
-	bool is_free;
+	bool is_free = false;
 
-	if (!schedule_room_is_free(&r->s, calendar, booking, &is_free, r->error))
+	if (!r->s.is_closed && !schedule_room_is_free(&r->s, calendar, booking, &is_free, r->error))
 		return false;
 	if (!itip_answer_as_room(&r->s.itip, booking, is_free))
 		r->status = ITIP_BAD_USER;
+	return true;
+}
+
+/* A later user of the organizer's name has no say in the meeting, but whoever is given the address as an alias has. */
+static bool bind_to_organizer(struct receipt *r)
+{
+	const struct schedule_delivery *d = r->delivery;
+	struct scheduler *s = &r->s;
+
+	if (d->is_from_outside || has_method(r, "REPLY"))
+		return true;
+	if (s->organizer_id.n > 0 && d->sender_id.n == 0)
+		return mail_fail(r->error, MAIL_UNAVAILABLE, "the sender's account cannot be found");
+	if (s->organizer_id.n > 0 && !bytes_equal(s->organizer_id, d->sender_id) &&
+	    own_address_alias(s->backend->cfg, d->sender_name, d->sender, s->arena) != ALIAS_OF_USER)
+		return mail_fail(r->error, MAIL_DENIED, "the meeting belongs to an earlier user of this address");
+	s->organizer_id = d->sender_id;
 	return true;
 }
 
@@ -102,6 +120,8 @@ static bool apply_to_copy(struct receipt *r, const struct schedule_copy *copy, s
 	if (copy != NULL && !scheduler_read(&r->s, copy->resource, r->s.arena, &d.copy, r->error))
 		return false;
 	scheduler_follow(&r->s, copy == NULL ? NULL : copy->resource);
+	if (!bind_to_organizer(r))
+		return false;
 	r->status = copy != NULL && d.copy == NULL ? ITIP_NO_AUTHORITY : itip_receive(&r->s.itip, &d);
 	r->is_news = d.is_news;
 	if (!has_succeeded(r) || d.result == NULL)
@@ -176,11 +196,20 @@ static const char *status_of_error(const struct mail_error *e)
 	case MAIL_NO_MAILBOX:
 	case MAIL_CANNOT:
 		return ITIP_NO_CALENDAR;
+	case MAIL_DENIED:
+		return ITIP_NO_AUTHORITY;
 	case MAIL_TOO_BIG:
 		return ITIP_TOO_LARGE;
 	default:
 		return NULL;
 	}
+}
+
+static bool is_from_own_domain(const struct receipt *r)
+{
+	const struct names sender = mail_names(&r->s.backend->mail, r->delivery->sender_name, false);
+
+	return names_is_visible(&sender, r->s.root);
 }
 
 static const char *examine_message(struct receipt *r)
@@ -197,7 +226,7 @@ static const char *examine_message(struct receipt *r)
 	if (r->message == NULL ||
 	    !ical_examine(ical_context_new(BYTES_NONE, r->s.arena), r->message, true, &r->facts, &refusal))
 		return ITIP_MALFORMED;
-	return ITIP_DELIVERED;
+	return r->s.is_room && has_method(r, "REQUEST") && !is_from_own_domain(r) ? ITIP_NO_AUTHORITY : ITIP_DELIVERED;
 }
 
 bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_delivery *d,
@@ -248,6 +277,7 @@ bool schedule_record(struct backend *b, struct mail_task *t, struct bytes root, 
 	if (count == 0 || job->message_count == 0 || job->messages[0].is_local_only)
 		return true;
 	scheduler_init(&s, b, t, root);
+	s.itip.sender = job->sender;
 	lock = collection_lock(t, root);
 	ok = scheduler_find_copies(&s, job->uid, NULL, &copies, e);
 	for (size_t i = 0; ok && i < copies.count; i++)

@@ -1,6 +1,7 @@
 /* scheduler.c - users' addresses, stamps, jobs and copies of events. */
 #include "scheduler.h"
 
+#include "account_history.h"
 #include "address.h"
 #include "clock.h"
 #include "own_address.h"
@@ -21,9 +22,10 @@ static bool find_local_account(const struct calendar_user *u, struct registry_tx
 {
 	const struct bytes domain = address_split(address).domain;
 
-	return address_account(t, u->backend->cfg, address, account_r) &&
-	       (address_domain_is_ours(t, u->backend->cfg, domain) ||
-	        own_address_is_same(address, own_address_main(u->backend, t, bytes_of(account_r->name), u->arena)));
+	if (!address_account(t, u->backend->cfg, address, account_r))
+		return history_former_holder(t, u->backend->cfg, address, u->arena, account_r);
+	return address_domain_is_ours(t, u->backend->cfg, domain) ||
+	       own_address_is_same(address, own_address_main(u->backend, t, bytes_of(account_r->name), u->arena));
 }
 
 static enum itip_relation look_up_relation(const struct calendar_user *u, struct bytes address)
@@ -92,6 +94,7 @@ void scheduler_init(struct scheduler *s, struct backend *b, struct mail_task *t,
 		txn = registry_read();
 		owner->address = own_address_main(b, txn, owner->name, s->arena);
 		s->is_room = account_by_name(txn, b->cfg, owner->name, &account) && account_is_room(&account);
+		s->is_closed = s->is_room && registry_flag(account.record, "disabled");
 		registry_end(&txn);
 	}
 	buffer_fini(&name);
@@ -116,17 +119,23 @@ struct itip_user scheduler_sender(struct scheduler *s, struct bytes address, boo
 
 void scheduler_follow(struct scheduler *s, const struct resource *old)
 {
+	const struct bytes tag = old != NULL ? old->schedule_tag : BYTES_NONE;
+	const size_t dash = bytes_find(tag, '-');
 	uint64_t stamp;
 
+	s->organizer_id = BYTES_NONE;
 	/* A change also uses the stamp before its own. Tags from Cyrus are too long to be read as stamps. */
-	if (old != NULL && bytes_to_u64(old->schedule_tag, (uint64_t)1 << 56, &stamp) &&
-	    s->itip.stamp < (int64_t)stamp + 2)
+	if (!bytes_to_u64(bytes_sub(tag, 0, dash), (uint64_t)1 << 56, &stamp))
+		return;
+	s->organizer_id = bytes_from(tag, dash + 1);
+	if (s->itip.stamp < (int64_t)stamp + 2)
 		s->itip.stamp = (int64_t)stamp + 2;
 }
 
 struct bytes scheduler_tag(const struct scheduler *s)
 {
-	return bytes_of(arena_printf(s->arena, "%lld", (long long)s->itip.stamp));
+	return bytes_of(arena_printf(s->arena, "%lld%s%.*s", (long long)s->itip.stamp, s->organizer_id.n > 0 ? "-" : "",
+	                             BYTES_FMT(s->organizer_id)));
 }
 
 struct bytes scheduler_take_job(struct scheduler *s, struct bytes uid)

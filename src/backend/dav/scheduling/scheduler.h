@@ -14,7 +14,8 @@ struct scheduler {
 	struct arena *arena;
 	struct bytes root;
 	struct itip_context itip;
-	bool is_room;
+	struct bytes organizer_id; /* the account that has sent the owner's copy; empty: unknown */
+	bool is_room, is_closed;   /* a room is closed while its account is disabled */
 };
 
 /* For the owner of the tree ROOT. */
@@ -22,7 +23,8 @@ void scheduler_init(struct scheduler *s, struct backend *b, struct mail_task *t,
 /* The sender with ADDRESS. With MAY_BE_LOCAL, a local one also has their other addresses. */
 struct itip_user scheduler_sender(struct scheduler *s, struct bytes address, bool may_be_local);
 
-/* The schedule tag is the stamp of the change. Keep stamps rising after OLD, even if the clock has been set back. */
+/* The schedule tag has the stamp of the change, and the organizer's id. Take that id from OLD, which may be NULL, and
+ * keep stamps rising after it, even if the clock has been set back. */
 void scheduler_follow(struct scheduler *s, const struct resource *old);
 struct bytes scheduler_tag(const struct scheduler *s);
 /* The job for the messages of s->itip, which are removed there; empty if there are none. */

@@ -44,6 +44,7 @@ struct schedule_delivery {
 	struct bytes sender; /* a mail address: that of a local user as the server knows it, or From of a mail */
 	struct bytes text;
 	bool is_from_outside;
+	struct bytes sender_name, sender_id; /* of a local user; the id is empty if their account is not known */
 };
 /* Apply it to the user's calendars, and put it into their inbox. A room also answers. A REPLY is accepted only if
  * SENDER is an invited attendee, and other methods only from the organizer. *STATUS_R is a static SCHEDULE-STATUS, such

@@ -3,6 +3,7 @@
 #define ROOST_PROTOCOL_DAV_IMIP_H
 
 #include "mime.h"
+#include "schedule_job.h"
 
 /* Whether ADDRESS can be used in a header and an envelope as it is. */
 bool imip_is_address(struct bytes address);
@@ -14,6 +15,7 @@ struct imip_letter {
 	const struct bytes *recipients;
 	size_t recipient_count;
 	struct bytes text; /* a VCALENDAR with a METHOD */
+	struct schedule_news news;
 };
 /* Append the mail. False: the text or an address is malformed, and TO may have a part of the mail. */
 bool imip_write(struct buffer *to, const struct imip_letter *letter);

@@ -7,6 +7,7 @@
 #include "mime_syntax.h"
 #include "utf8.h"
 #include "vobject.h"
+#include "words.h"
 
 #define IMIP_MAX_ADDRESS 254
 #define IMIP_MAX_TITLE 200 /* bytes of a summary or a name in the header */
@@ -16,7 +17,7 @@ struct imip_writer {
 	const struct imip_letter *letter;
 	struct arena arena;
 	struct bytes method;
-	const struct vcomponent *event; /* the master, or else the first instance */
+	const struct vcomponent *event; /* the first changed instance, the master, or else the first instance */
 	const struct vproperty *author; /* the ORGANIZER, or the ATTENDEE who replies */
 };
 
@@ -42,6 +43,18 @@ static const struct vcomponent *main_component_of(const struct vcomponent *calen
 	return first;
 }
 
+/* The first changed instance from C on, or NULL. */
+static const struct vcomponent *next_changed_instance(const struct imip_writer *w, const struct vcomponent *c)
+{
+	for (; c != NULL; c = c->next) {
+		const struct bytes id = bytes_trim(vobject_value(c, "RECURRENCE-ID"));
+
+		if (id.n > 0 && bytes_has_word(w->letter->news.instances, id))
+			break;
+	}
+	return c;
+}
+
 static const char *news_of_letter(const struct imip_writer *w)
 {
 	static const char *const answers[][2] = { { "ACCEPTED", "Accepted" },
@@ -49,14 +62,11 @@ static const char *news_of_letter(const struct imip_writer *w)
 		                                  { "TENTATIVE", "Tentatively accepted" },
 		                                  { "DELEGATED", "Delegated" },
 		                                  { "COMPLETED", "Completed" } };
-	uint64_t sequence = 0;
 
 	if (bytes_equal_nocase_str(w->method, "CANCEL"))
 		return "Canceled";
-	if (!bytes_equal_nocase_str(w->method, "REPLY")) {
-		(void)bytes_to_u64(vobject_value(w->event, "SEQUENCE"), UINT32_MAX, &sequence);
-		return sequence > 0 ? "Updated invitation" : "Invitation";
-	}
+	if (!bytes_equal_nocase_str(w->method, "REPLY"))
+		return w->letter->news.is_update ? "Updated invitation" : "Invitation";
 	for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++) {
 		if (bytes_equal_nocase_str(vproperty_parameter(w->author, "PARTSTAT"), answers[i][0]))
 			return answers[i][1];
@@ -119,10 +129,10 @@ static bool add_letter_header(struct imip_writer *w)
 /* ---- the text for people ---- */
 
 /* As in "2027-01-04 09:00 (Europe/Paris)". Empty: there is no such property. */
-static struct bytes readable_time(struct imip_writer *w, const char *property)
+static struct bytes readable_time(struct imip_writer *w, const struct vcomponent *c, const char *property)
 {
-	const struct vproperty *p = vobject_property(w->event, property);
-	const struct bytes v = vobject_value(w->event, property);
+	const struct vproperty *p = vobject_property(c, property);
+	const struct bytes v = vobject_value(c, property);
 	const struct bytes zone = bytes_ends(v, BYTES_LIT("Z")) ? BYTES_LIT("UTC") : vproperty_parameter(p, "TZID");
 	const char *digits = arena_str(&w->arena, v), *text;
 
@@ -154,20 +164,27 @@ static void add_labeled_line(struct buffer *to, const char *label, struct bytes 
 	buffer_add_u8(to, '\n');
 }
 
+static void add_readable_times(struct imip_writer *w, struct buffer *to, const struct vcomponent *c)
+{
+	const bool is_all_day = vobject_value(c, "DTSTART").n == 8; /* its end is the following day */
+
+	buffer_add_u8(to, '\n');
+	add_labeled_line(to, "Start: ", readable_time(w, c, "DTSTART"));
+	add_labeled_line(to, is_all_day ? "Ends before: " : "End: ", readable_time(w, c, "DTEND"));
+	add_labeled_line(to, "Due: ", readable_time(w, c, "DUE"));
+	add_labeled_line(to, "Repeats: ", vobject_value(c, "RRULE"));
+	add_labeled_line(to, "Only the occurrence of: ", readable_time(w, c, "RECURRENCE-ID"));
+	add_labeled_line(to, "Place: ", vobject_unescape(vobject_value(c, "LOCATION"), &w->arena));
+}
+
 static void add_readable_text(struct imip_writer *w)
 {
-	const bool is_all_day = vobject_value(w->event, "DTSTART").n == 8; /* its end is the following day */
 	const struct vproperty *organizer = vobject_property(w->event, "ORGANIZER");
 	struct buffer text = { 0 };
 
 	add_labeled_line(&text, "", headline_of_letter(w));
-	buffer_add_u8(&text, '\n');
-	add_labeled_line(&text, "Start: ", readable_time(w, "DTSTART"));
-	add_labeled_line(&text, is_all_day ? "Ends before: " : "End: ", readable_time(w, "DTEND"));
-	add_labeled_line(&text, "Due: ", readable_time(w, "DUE"));
-	add_labeled_line(&text, "Repeats: ", vobject_value(w->event, "RRULE"));
-	add_labeled_line(&text, "Only the occurrence of: ", readable_time(w, "RECURRENCE-ID"));
-	add_labeled_line(&text, "Place: ", event_text(w, "LOCATION"));
+	for (const struct vcomponent *c = w->event; c != NULL; c = next_changed_instance(w, c->next))
+		add_readable_times(w, &text, c);
 	add_labeled_line(&text, "Organizer: ", readable_person(w, organizer));
 	add_labeled_line(&text, "Attendee: ", readable_person(w, w->author != organizer ? w->author : NULL));
 	add_labeled_line(&text, "Comment: ", event_text(w, "COMMENT"));
@@ -218,7 +235,8 @@ bool imip_write(struct buffer *to, const struct imip_letter *letter)
 	bool ok;
 
 	w.method = vobject_value(calendar, "METHOD");
-	w.event = calendar != NULL ? main_component_of(calendar) : NULL;
+	if (calendar != NULL && (w.event = next_changed_instance(&w, calendar->children)) == NULL)
+		w.event = main_component_of(calendar);
 	w.author = vobject_property(w.event, bytes_equal_nocase_str(w.method, "REPLY") ? "ATTENDEE" : "ORGANIZER");
 	ok = w.event != NULL && is_method_name(w.method) && add_letter_header(&w);
 	if (ok)

@@ -35,6 +35,39 @@ bool itip_refuse_size(struct itip_change *c)
 	return itip_refuse(c, "<C:max-resource-size/>", "the messages about this change would be too large to send");
 }
 
+/* Only the organizer's copy has the SCHEDULE-STATUS of attendees. */
+static bool concerns_others(const struct itip_pair *p)
+{
+	for (size_t i = 0; i < p->old.attendee_count; i++) {
+		const struct itip_attendee *before = &p->old.attendees[i], *now = itip_attendee(&p->new, before->key);
+
+		if (vproperty_parameter(before->line, "SCHEDULE-STATUS").n > 0
+		            ? itip_has_changed(p)
+		            : now != NULL && !itip_has_answer(now, itip_answer(before)))
+			return true;
+	}
+	return p->new.attendee_count > p->old.attendee_count;
+}
+
+/* The owner has lost the address under which they took part, so nobody could be told of a change. */
+static bool change_without_address(struct itip_context *x, struct itip_change *c, const struct itip_event *old,
+                                   const struct itip_event *new)
+{
+	size_t count;
+	const struct itip_pair *pairs = itip_pairs(x, old, new, &count);
+
+	c->is_scheduling_object = true;
+	for (size_t i = 0; i < count && !c->is_past && !c->is_silent; i++) {
+		if (concerns_others(&pairs[i]))
+			return itip_refuse(
+				c, "<C:valid-organizer/>",
+				"this meeting names none of your current addresses, so nobody can be told of the "
+				"change; have the old address added as an alias, or delete the meeting and "
+				"arrange a new one");
+	}
+	return true;
+}
+
 bool itip_change(struct itip_context *x, struct itip_change *c)
 {
 	struct itip_event old, new, none = { 0 };
@@ -49,6 +82,8 @@ bool itip_change(struct itip_context *x, struct itip_change *c)
 	c->is_scheduling_object = is != ITIP_NO_ROLE;
 	if (c->is_scheduling_object && new.has_two_organizers)
 		return itip_refuse(c, "<C:same-organizer-in-all-components/>", "the event has more than one organizer");
+	if (c->was_scheduled && was == ITIP_NO_ROLE && is == ITIP_NO_ROLE && new.organizer.n > 0)
+		return change_without_address(x, c, &old, &new);
 	if (was == ITIP_ORGANIZER)
 		return itip_organizer_change(x, c, &old, is == ITIP_ORGANIZER ? &new : &none);
 	if (was == ITIP_ATTENDEE && bytes_equal_nocase(old.organizer, new.organizer))
@@ -155,7 +190,9 @@ static bool record_outcome(struct itip_context *x, struct vproperty *line, const
 bool itip_record(struct itip_context *x, struct vcomponent *calendar, const struct schedule_outcome *outcomes,
                  size_t count)
 {
-	const char *name = itip_is_user(&x->owner, itip_organizer(calendar, x->arena)) ? "ATTENDEE" : "ORGANIZER";
+	const struct bytes organizer = itip_organizer(calendar, x->arena);
+	const bool is_organizer = bytes_equal_nocase(organizer, x->sender) || itip_is_user(&x->owner, organizer);
+	const char *name = is_organizer ? "ATTENDEE" : "ORGANIZER";
 	struct bytes *values = arena_array(x->arena, count, sizeof(*values));
 	struct map statuses = { 0 };
 	bool has_changed = false;

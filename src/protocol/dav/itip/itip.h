@@ -66,6 +66,7 @@ struct itip_change {
 	struct vcomponent *old; /* NULL: it is new */
 	struct vcomponent *new; /* NULL: it is deleted. It is changed as scheduling requires */
 	bool is_past;           /* no version has an instance that is still to come */
+	bool was_scheduled;     /* OLD was a scheduling object when it was stored */
 	bool merges_replies, is_silent;
 
 	/* The result. */
@@ -100,7 +101,8 @@ struct schedule_outcome {
 	struct bytes recipient;
 	const char *status;
 };
-/* Set SCHEDULE-STATUS in CALENDAR, except for attendees who have replied meanwhile. Returns whether it has changed. */
+/* Set SCHEDULE-STATUS in CALENDAR, except for attendees who have replied meanwhile. The sender of X is that of the
+ * messages. Returns whether it has changed. */
 bool itip_record(struct itip_context *x, struct vcomponent *calendar, const struct schedule_outcome *outcomes,
                  size_t count);
 

@@ -63,6 +63,18 @@ bool itip_is_rescheduled(const struct itip_part *old, const struct itip_part *ne
 	       rule_ends_later(old->rule_end, new->rule_end);
 }
 
+static struct bytes zone_of_series(const struct itip_part *p)
+{
+	return p->rule == 0 ? BYTES_NONE : vproperty_parameter(vobject_property(p->component, "DTSTART"), "TZID");
+}
+
+bool itip_has_changed(const struct itip_pair *p)
+{
+	return p->old.content != p->new.content || itip_is_rescheduled(&p->old, &p->new) ||
+	       !bytes_equal(p->old.rule_end, p->new.rule_end) ||
+	       !bytes_equal(zone_of_series(&p->old), zone_of_series(&p->new));
+}
+
 bool itip_reinstates(const struct itip_event *old, const struct itip_event *new)
 {
 	for (size_t i = 0; i < old->count; i++) {

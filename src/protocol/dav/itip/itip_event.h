@@ -80,6 +80,8 @@ struct itip_pair *itip_pairs(struct itip_context *x, const struct itip_event *ol
 bool itip_is_live(const struct itip_part *p);
 /* Whether NEW has times that OLD does not. A series that only ends earlier has none. */
 bool itip_is_rescheduled(const struct itip_part *old, const struct itip_part *new);
+/* Whether P has changed in a way that its attendees have to know. */
+bool itip_has_changed(const struct itip_pair *p);
 /* Whether NEW has an instance again that OLD excludes. */
 bool itip_reinstates(const struct itip_event *old, const struct itip_event *new);
 
@@ -124,6 +126,7 @@ struct itip_draft {
 	struct vcomponent *calendar;
 	int64_t stamp;
 	bool is_local_only;
+	struct schedule_news news;
 	size_t size; /* an estimate, in which skipped lines count too, to bound the work */
 };
 /* PURPOSE may be NULL. It gets the zones of both events. */

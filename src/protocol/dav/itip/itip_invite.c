@@ -87,31 +87,42 @@ static bool gather_audiences(struct invitation *v, const struct itip_event *e, s
 	return true;
 }
 
-static struct bytes zone_of_series(const struct itip_part *p)
-{
-	return p->rule == 0 ? BYTES_NONE : vproperty_parameter(vobject_property(p->component, "DTSTART"), "TZID");
-}
-
-static bool pair_has_changed(const struct itip_pair *p)
-{
-	return p->old.content != p->new.content || itip_is_rescheduled(&p->old, &p->new) ||
-	       !bytes_equal(p->old.rule_end, p->new.rule_end) ||
-	       !bytes_equal(zone_of_series(&p->old), zone_of_series(&p->new));
-}
-
 static bool loses_series(const struct invitation *v, const struct audience *to)
 {
 	return v->pairs[0].old.id == ITIP_MASTER && to->view[0] == VIEW_WAS_IN;
 }
 
+static bool is_news_for(const struct invitation *v, const struct audience *to, size_t i)
+{
+	return (to->view[i] & VIEW_IS_IN) &&
+	       (!(to->view[i] & VIEW_WAS_IN) || loses_series(v, to) || itip_has_changed(&v->pairs[i]));
+}
+
 static bool needs_request(const struct invitation *v, const struct audience *to)
 {
 	for (size_t i = 0; i < v->count; i++) {
-		if ((to->view[i] & VIEW_IS_IN) &&
-		    (!(to->view[i] & VIEW_WAS_IN) || loses_series(v, to) || pair_has_changed(&v->pairs[i])))
+		if (is_news_for(v, to, i))
 			return true;
 	}
 	return false;
+}
+
+static struct schedule_news news_for_audience(const struct invitation *v, const struct audience *to)
+{
+	const bool has_new_series = v->pairs[0].new.id == ITIP_MASTER &&is_news_for(v, to, 0);
+	struct schedule_news news = { 0 };
+	const char *ids = "";
+
+	for (size_t i = 0, listed = 0; i < v->count; i++) {
+		const struct itip_part *p = &v->pairs[i].new;
+
+		news.is_update |= (to->view[i] & VIEW_WAS_IN) != 0;
+		if (!has_new_series && !p->is_derived && is_news_for(v, to, i) && listed++ < SCHEDULE_MAX_NEWS)
+			ids = arena_printf(v->x->arena, "%s %.*s", ids,
+			                   BYTES_FMT(bytes_trim(vobject_value(p->component, "RECURRENCE-ID"))));
+	}
+	news.instances = bytes_trim(bytes_of(ids));
+	return news;
 }
 
 static bool send_request(struct invitation *v, const struct audience *to)
@@ -122,6 +133,7 @@ static bool send_request(struct invitation *v, const struct audience *to)
 
 	itip_draft_begin(&m, "REQUEST", purpose, v->x->stamp, v->new, v->new);
 	m.is_local_only = v->replier != NULL;
+	m.news = news_for_audience(v, to);
 	for (size_t i = 0; i < v->count; i++) {
 		const struct itip_part *p = &v->pairs[i].new;
 		struct vcomponent *c;

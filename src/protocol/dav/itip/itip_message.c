@@ -143,7 +143,8 @@ bool itip_draft_send(struct itip_context *x, struct itip_draft *m, const struct 
 	if (text.n == 0)
 		return false;
 	x->messages = arena_grow(x->arena, x->messages, x->message_count, &x->message_cap, sizeof(*x->messages));
-	x->messages[x->message_count++] = (struct schedule_message){ text, recipients, count, m->is_local_only };
+	x->messages[x->message_count++] = (struct schedule_message){ text, recipients, count, m->is_local_only,
+		                                                     m->news };
 	x->job_bytes += text.n > m->size ? text.n : m->size;
 	return x->job_bytes <= ITIP_MAX_JOB_BYTES;
 }

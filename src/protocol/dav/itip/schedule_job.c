@@ -23,6 +23,8 @@ void schedule_job_write(struct buffer *to, const struct schedule_job *job)
 		const struct schedule_message *m = &job->messages[i];
 
 		add_job_field(to, m->is_local_only ? "local" : "message", m->text);
+		if (m->news.is_update)
+			add_job_field(to, "update", m->news.instances);
 		for (size_t k = 0; k < m->recipient_count; k++)
 			add_job_field(to, "to", m->recipients[k]);
 	}
@@ -54,6 +56,7 @@ static bool take_job_message(struct bytes *text, struct arena *a, struct schedul
 	m->is_local_only = take_job_field(text, "local", &m->text);
 	if (!m->is_local_only && !take_job_field(text, "message", &m->text))
 		return false;
+	m->news.is_update = take_job_field(text, "update", &m->news.instances);
 	while (take_job_field(text, "to", &recipient)) {
 		recipients = arena_grow(a, recipients, m->recipient_count, &cap, sizeof(*recipients));
 		recipients[m->recipient_count++] = recipient;

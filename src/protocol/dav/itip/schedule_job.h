@@ -5,11 +5,21 @@
 #include "arena.h"
 #include "buffer.h"
 
+#define SCHEDULE_MAX_NEWS 20
+
+/* What a REQUEST means for its recipients, since it has the complete event either way. */
+struct schedule_news {
+	bool is_update; /* they were invited before */
+	/* Of an update that leaves the series as it is: the RECURRENCE-IDs of the first changed instances, as words. */
+	struct bytes instances;
+};
+
 struct schedule_message {
 	struct bytes text;              /* a VCALENDAR with a METHOD */
 	const struct bytes *recipients; /* mail addresses, without "mailto:" */
 	size_t recipient_count;
 	bool is_local_only; /* it only shows other attendees' answers, and is never sent by mail */
+	struct schedule_news news;
 };
 
 struct schedule_job {

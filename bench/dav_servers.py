@@ -107,7 +107,7 @@ class RadicaleServer:
             f.write(f"[server]\nhosts = 127.0.0.1:{self.port}\ntimeout = 1800\n[auth]\ntype = none\n[logging]\nlevel = error\n"
                     f"[storage]\nfilesystem_folder = {self.dir}/data\n")
         self.process = subprocess.Popen(["radicale", "--config", self.dir + "/config"], stdin=subprocess.DEVNULL, env={"PATH": os.defpath})
-        wait_for(lambda: [socket.create_connection(("127.0.0.1", self.port)).close()], "Radicale listens", 60)
+        wait_for(lambda: socket.create_connection(("127.0.0.1", self.port)), "Radicale listens", 60).close()
 
     def client(self) -> Dav:
         return Dav(self.port, USER, "pw", f"/{USER}/calendar/", f"/{USER}/contacts/")

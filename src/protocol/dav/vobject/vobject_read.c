@@ -196,7 +196,7 @@ static bool read_vline(struct vreader *r, struct vproperty *p)
 	*p = (struct vproperty){ .name = name };
 	if (dot < name.n) {
 		p->group = bytes_sub(name, 0, dot);
-		p->name = bytes_from(name, dot + 1);
+		p->name = bytes_trim(bytes_from(name, dot + 1));
 	}
 	while (cursor_take(&c, ';'))
 		if (!read_vparameter(r, &c, p))

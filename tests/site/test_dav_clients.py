@@ -197,24 +197,24 @@ password = "{PASSWORD}"
     def vdirsyncer(command):
         return run(tmp_path, "vdirsyncer", "-c", "config", command, script="y\ny\n")
 
-    for name in "caldav/Default", "caldav/work", "carddav/Default", "carddav/work":
+    for name in "caldav/Default", "caldav/office", "carddav/Default", "carddav/office":
         (tmp_path / name).mkdir(parents=True)
     old_event, _ = ann.add(event(summary="Old")), ann.add(card(fn="Old"))
     vdirsyncer("discover")
-    files = {"caldav/work/event.ics": event(summary="Café"), "caldav/work/task.ics": task(), "carddav/work/card.vcf": card(fn="Zoë")}
+    files = {"caldav/office/event.ics": event(summary="Café"), "caldav/office/task.ics": task(), "carddav/office/card.vcf": card(fn="Zoë")}
     for name, text in files.items():
         (tmp_path / name).write_bytes(text.encode())
     with site.failover_during("PUT"):
         vdirsyncer("sync")
-    assert titles(ann, ann.calendars + "work/") == ["Café", "Chore"] and titles(ann, ann.addressbooks + "work/") == ["Zoë"]
+    assert titles(ann, ann.calendars + "office/") == ["Café", "Chore"] and titles(ann, ann.addressbooks + "office/") == ["Zoë"]
 
     fetched, = (tmp_path / "carddav/Default").glob("*.vcf")
     fetched.write_bytes(fetched.read_bytes().replace(b"FN:Old", b"FN:Older"))
-    (tmp_path / "caldav/work/task.ics").unlink()
+    (tmp_path / "caldav/office/task.ics").unlink()
     assert ann.put(old_event, ann.get(old_event).text.replace("Old", "Changed")).status == 204
     with site.failover_during("DELETE"):
         vdirsyncer("sync")
-    assert titles(ann, ann.calendars + "work/") == ["Café"] and titles(ann, ann.addressbook) == ["Older"]
+    assert titles(ann, ann.calendars + "office/") == ["Café"] and titles(ann, ann.addressbook) == ["Older"]
     assert ["SUMMARY:Changed" in path.read_text() for path in (tmp_path / "caldav/Default").glob("*.ics")] == [True]
     assert not re.search("Copying|Deleting", vdirsyncer("sync")) and not site.errors()
 

@@ -138,7 +138,7 @@ static bool name_dav_target(const struct names *n, struct bytes user, struct byt
 	const size_t dot = bytes_rfind(collection, '.');
 
 	t->is_in_guest_home = user.n > 0 && dot < collection.n;
-	if (t->is_in_guest_home && (dot == 0 || dot + 1 == collection.n))
+	if (t->is_in_guest_home && (collection.p[0] == '.' || dot + 1 == collection.n))
 		return fault_set(why, FAULT_CLIENT, "the name of a collection cannot contain a dot");
 	if (t->is_in_guest_home) {
 		user = bytes_sub(collection, 0, dot);

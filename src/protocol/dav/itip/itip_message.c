@@ -1,4 +1,4 @@
-/* itip_message.c - composes messages. */
+/* itip_message.c - composes iTIP messages from the parts of an event. */
 #include "itip_event.h"
 
 #include "arena_grow.h"

@@ -3,7 +3,6 @@
 
 #include "dav_limits.h"
 #include "map.h"
-#include "utf8.h"
 
 #define ICAL_BAD_DATA "<C:valid-calendar-data/>"
 #define ICAL_BAD_RESOURCE "<C:valid-calendar-object-resource/>"
@@ -14,31 +13,19 @@
 #define REFUSE_ICAL(refusal, element, ...) \
 	((refusal)->condition = (element), fault_set(&(refusal)->why, FAULT_CLIENT, __VA_ARGS__))
 
-static bool is_ical_text(struct bytes text)
-{
-	if (bytes_find(text, 0) < text.n)
-		return false;
-	if (bytes_is_ascii(text))
-		return true;
-	for (size_t n; text.n > 0; text = bytes_from(text, n))
-		if ((n = utf8_valid(text)) == 0)
-			return false;
-	return true;
-}
-
 static bool is_ical_property_text(const struct vproperty *p)
 {
-	if (p->source.n > 0 && is_ical_text(p->source))
+	if (p->source.n > 0 && vobject_is_text(p->source))
 		return true;
 	for (const struct vparameter *q = p->parameters; q != NULL; q = q->next)
-		if (!is_ical_text(q->name) || !is_ical_text(q->value))
+		if (!vobject_is_text(q->name) || !vobject_is_text(q->value))
 			return false;
-	return is_ical_text(p->group) && is_ical_text(p->name) && is_ical_text(p->value);
+	return vobject_is_text(p->group) && vobject_is_text(p->name) && vobject_is_text(p->value);
 }
 
 static bool check_ical_text(const struct vcomponent *c, struct dav_refusal *refusal_r)
 {
-	if (!is_ical_text(c->name) || bytes_find(c->begin, 0) < c->begin.n || bytes_find(c->end, 0) < c->end.n)
+	if (!vobject_is_text(c->name) || bytes_find(c->begin, 0) < c->begin.n || bytes_find(c->end, 0) < c->end.n)
 		return REFUSE_ICAL(refusal_r, ICAL_BAD_DATA, "the name of a component is not UTF-8, or contains NUL");
 	for (const struct vproperty *p = c->properties; p != NULL; p = p->next)
 		if (!is_ical_property_text(p))

@@ -4,28 +4,15 @@
 #include <xxhash.h>
 
 #include "dav_limits.h"
-#include "utf8.h"
 #include "vcard_line.h"
-
-static bool is_card_text(struct bytes text)
-{
-	for (size_t n; text.n > 0; text = bytes_from(text, n)) {
-		n = 0;
-		while (n < text.n && text.p[n] > 0 && text.p[n] < 0x80)
-			n++;
-		if (n == 0 && (text.p[0] == 0 || (n = utf8_valid(text)) == 0))
-			return false;
-	}
-	return true;
-}
 
 static bool is_card_line_valid(const struct vproperty *p)
 {
 	for (const struct vparameter *at = p->parameters; at != NULL; at = at->next) {
-		if (!is_card_text(at->value))
+		if (!vobject_is_text(at->value))
 			return false;
 	}
-	return is_card_text(p->value);
+	return vobject_is_text(p->value);
 }
 
 bool vcard_examine(const struct vcomponent *card, struct resource_facts *facts_r, struct dav_refusal *refusal_r)

@@ -1,6 +1,20 @@
 /* vobject.c - looks up and changes the items of a tree. */
 #include "vobject.h"
 
+#include "utf8.h"
+
+bool vobject_is_text(struct bytes text)
+{
+	if (bytes_find(text, 0) < text.n)
+		return false;
+	if (bytes_is_ascii(text))
+		return true;
+	for (size_t n; text.n > 0; text = bytes_from(text, n))
+		if ((n = utf8_valid(text)) == 0)
+			return false;
+	return true;
+}
+
 bool vcomponent_is(const struct vcomponent *c, const char *name)
 {
 	return c != NULL && bytes_equal_nocase_str(c->name, name);

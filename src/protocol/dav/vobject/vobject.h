@@ -67,6 +67,8 @@ struct vcomponent *vcomponent_next_like(const struct vcomponent *c);
 struct vproperty *vproperty_next_like(const struct vproperty *p);
 struct bytes vobject_value(const struct vcomponent *c, const char *property);
 struct bytes vproperty_parameter(const struct vproperty *p, const char *name);
+/* Whether TEXT is UTF-8 without NUL, as all stored data must be. */
+bool vobject_is_text(struct bytes text);
 /* A TEXT value without its escapes, and the reverse. The result is the argument, or is in A. */
 struct bytes vobject_unescape(struct bytes value, struct arena *a);
 struct bytes vobject_escape(struct bytes text, struct arena *a);

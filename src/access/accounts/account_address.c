@@ -56,6 +56,17 @@ struct bytes account_main_address(struct registry_txn *t, const struct config *c
 	return bytes_of(address);
 }
 
+bool account_has_domain(struct registry_txn *t, const struct config *config, const struct account *account,
+                        struct bytes domain, struct arena *a)
+{
+	struct bytes own;
+
+	if (address_domain_is_ours(t, config, domain))
+		return true;
+	own = account_main_address(t, config, bytes_of(account->name), account->server, a);
+	return bytes_equal_nocase(domain, address_split(own).domain);
+}
+
 /* Each text is in it once, and further ones are dropped when it is full. */
 struct address_set {
 	struct arena *arena;
@@ -133,10 +144,7 @@ bool account_at_address(struct registry_txn *t, const struct config *config, str
 	if (domain.n == 0 || address.n > ADDRESS_MAX_LENGTH)
 		return false;
 	if (address_account(t, config, address, account))
-		return address_domain_is_ours(t, config, domain) ||
-		       bytes_equal_nocase(domain, address_split(account_main_address(t, config, bytes_of(account->name),
-		                                                                     account->server, a))
-		                                          .domain);
+		return account_has_domain(t, config, account, domain, a);
 	return expand_alias_address(t, config, address, &targets) && targets.count == 1 &&
 	       targets.at[0].kind == TARGET_ACCOUNT && account_by_id(t, bytes_of(targets.at[0].value), account);
 }

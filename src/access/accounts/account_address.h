@@ -16,8 +16,11 @@ enum alias_owner account_alias_owner(struct registry_txn *t, const struct config
  * their SERVER. */
 struct bytes account_main_address(struct registry_txn *t, const struct config *config, struct bytes user,
                                   const char *server, struct arena *a);
-/* That, and then the other addresses that reach ACCOUNT: its aliases, also through other aliases, and the names that
- * are valid in every domain. Returns their number. */
+/* Whether ACCOUNT can have an address in DOMAIN: it is one of the cluster's, or that of its main address. */
+bool account_has_domain(struct registry_txn *t, const struct config *config, const struct account *account,
+                        struct bytes domain, struct arena *a);
+/* The main address, and then the other addresses that reach ACCOUNT: its aliases, also through other aliases, and the
+ * names that are valid in every domain. Returns their number. */
 size_t account_addresses(struct registry_txn *t, const struct config *config, const struct account *account,
                          struct arena *a, struct bytes **list_r);
 /* The account whose own address in one of the cluster's domains is ADDRESS, or the only target of that alias. */

@@ -24,15 +24,12 @@ bool history_former_holder(struct registry_txn *t, const struct config *config, 
 	const struct address parts = address_split(key);
 	const struct bytes name = user_names_have_domains(config) ? user_name_short(config, key) : parts.local;
 	const json_t *record = registry_get(t, FORMER_NAME_RECORDS, name);
-	struct bytes current;
 
 	if (record == NULL || alias_find(t, key).n > 0 || address_account(t, config, address, account_r) ||
 	    !account_by_id(t, bytes_of(registry_text(record, "account")), account_r) ||
 	    account_r->state == ACCOUNT_DELETED)
 		return false;
-	current = account_main_address(t, config, bytes_of(account_r->name), account_r->server, a);
-	return address_domain_is_ours(t, config, parts.domain) ||
-	       bytes_equal_nocase(parts.domain, address_split(current).domain);
+	return account_has_domain(t, config, account_r, parts.domain, a);
 }
 
 struct release_search {

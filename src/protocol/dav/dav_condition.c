@@ -104,9 +104,10 @@ unsigned dav_check_conditions(const json_t *fields, bool is_read, const struct d
 {
 	struct bytes value;
 	int64_t time, days;
+	unsigned status;
 
-	if (has_condition(fields, "if", &value, field_r) && check_if_field(value, s) != 0)
-		return check_if_field(value, s);
+	if (has_condition(fields, "if", &value, field_r) && (status = check_if_field(value, s)) != 0)
+		return status;
 	if (has_condition(fields, "if-schedule-tag-match", &value, field_r) && !is_same_tag(value, s->schedule_tag))
 		return 412;
 	if (has_condition(fields, "if-match", &value, field_r)) {

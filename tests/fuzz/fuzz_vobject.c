@@ -37,7 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct fault why;
 	struct vcomponent *c = vobject_parse(in, &a, &why), *again;
 
-	vobject_mend_folds(&out, in);
+	vobject_repair_folds(&out, in);
 	FUZZ_CHECK(out.n <= in.n && (!bytes_is_ascii(in) || bytes_equal(buffer_bytes(&out), in)));
 	FUZZ_CHECK(c != NULL || why.kind == FAULT_CLIENT);
 	if (c != NULL) {

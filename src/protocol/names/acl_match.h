@@ -1,4 +1,4 @@
-/* acl_match.h - whom an entry of an ACL names, for those who give rights their own meaning. Pure. */
+/* acl_match.h - matches ACL entries to users, for code that interprets the rights itself. Pure. */
 #ifndef ROOST_PROTOCOL_NAMES_ACL_MATCH_H
 #define ROOST_PROTOCOL_NAMES_ACL_MATCH_H
 

@@ -64,7 +64,7 @@ function edit(c) {
 function destroy(c) {
 	return changeAndReload(c.reload, `The ${c.kind.noun} was deleted.`, {
 		title: `Delete “${c.name}”?`,
-		text: `It has ${count(c.items, c.kind.item, c.kind.items)}. It disappears from all devices, and for everyone with whom it is shared.`,
+		text: `It has ${count(c.items, c.kind.item, c.kind.items)}. It disappears from all devices, and for everyone it is shared with.`,
 		action: "Delete",
 		danger: true,
 		submit: () => remove(c.route),

@@ -129,7 +129,7 @@ static void test_values(void **state)
 		buffer_addf(&b, "[%.*s]", BYTES_FMT(vobject_unescape(part, &arena)));
 	assert_string_equal(finish(&b), "[a;b][][c\\][]");
 	assert_true(bytes_equal_str(vobject_escape(BYTES_LIT("a,b;\\\r\n"), &arena), "a\\,b\\;\\\\\\n"));
-	vobject_mend_folds(&b, BYTES_LIT("A:b\r\n c\xe2\r\n \x82\n \xacz\r\n\r\nB:\xc3\n\t\xa9\n"));
+	vobject_repair_folds(&b, BYTES_LIT("A:b\r\n c\xe2\r\n \x82\n \xacz\r\n\r\nB:\xc3\n\t\xa9\n"));
 	assert_string_equal(finish(&b), "A:b\r\n c\xe2\x82\xac\r\n z\r\n\r\nB:\xc3\xa9\n\t\n");
 }
 

@@ -66,7 +66,7 @@ static enum attempt send_within_limit(struct job_mailing *m, uint64_t max)
 	return result;
 }
 
-/* Returns the state of the recipients for whom the MTA has no reply of their own. */
+/* Returns the state of the recipients that got no individual reply from the MTA. */
 static const char *attempt_mailing(struct job_mailing *m, uint64_t max)
 {
 	struct job_run *r = m->run;

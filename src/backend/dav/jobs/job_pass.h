@@ -30,7 +30,7 @@ struct job_pass {
 	enum job_route route;
 	struct mail_task task;         /* of the owner */
 	struct bytes root, account_id; /* the id is empty if the account is not known */
-	struct map blocked;            /* the recipients for whom an earlier message waits */
+	struct map blocked;            /* the recipients that have an earlier message waiting */
 	struct job_mailed mailed;
 	bool has_progress, has_mta_failed;
 	uint64_t until_ms; /* the end of the user's turn */

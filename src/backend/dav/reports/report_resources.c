@@ -103,7 +103,7 @@ static void prepare_report_data(struct report *p, const struct vcomponent *objec
 	s->data = buffer_bytes(report_has_shape(p) ? &p->shaped : &p->stored);
 	s->data_status = DAV_FOUND;
 	if (!bytes_is_ascii(s->data)) {
-		vobject_mend_folds(&p->repaired, s->data);
+		vobject_repair_folds(&p->repaired, s->data);
 		s->data = buffer_bytes(&p->repaired);
 	}
 }

@@ -176,21 +176,21 @@ static void write_file_resource(struct file_splitter *f, const struct file_piece
 bool ical_split(struct bytes file, bool (*fn)(void *arg, struct bytes resource), void *arg, struct fault *why)
 {
 	struct file_splitter f = { .tail = &f.first };
-	struct buffer decoded = { 0 }, text = { 0 }, mended = { 0 };
+	struct buffer decoded = { 0 }, text = { 0 }, repaired = { 0 };
 	bool is_valid = read_file_pieces(&f, vobject_decode_file(file, &decoded), why);
 
 	for (const struct file_piece *r = is_valid ? f.first : NULL; r != NULL; r = r->next_resource) {
 		buffer_clear(&text);
 		write_file_resource(&f, r, &text);
-		buffer_clear(&mended);
-		vobject_mend_folds(&mended, buffer_bytes(&text));
+		buffer_clear(&repaired);
+		vobject_repair_folds(&repaired, buffer_bytes(&text));
 		buffer_clear(&text);
-		(void)charset_to_utf8(BYTES_NONE, buffer_bytes(&mended), &text);
+		(void)charset_to_utf8(BYTES_NONE, buffer_bytes(&repaired), &text);
 		if (!fn(arg, buffer_bytes(&text)))
 			break;
 	}
 	buffer_fini(&decoded);
-	buffer_fini(&mended);
+	buffer_fini(&repaired);
 	buffer_fini(&text);
 	map_fini(&f.by_uid);
 	map_fini(&f.zones);

@@ -55,7 +55,7 @@ struct bytes vobject_decode_file(struct bytes file, struct buffer *scratch);
 /* Append C. New lines are folded, and end as the lines of its text do. */
 void vobject_write(struct buffer *to, const struct vcomponent *c);
 /* Append TEXT with each fold that is inside a character moved behind it, so that it is valid UTF-8 for XML and JSON. */
-void vobject_mend_folds(struct buffer *to, struct bytes text);
+void vobject_repair_folds(struct buffer *to, struct bytes text);
 
 /* ---- reading. A NULL component or property has nothing. NULL or empty: there is none ---- */
 

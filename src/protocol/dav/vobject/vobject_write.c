@@ -140,7 +140,7 @@ static size_t vline_fold_length(struct bytes text)
 	return n > 0 && n < text.n && (text.p[n] == ' ' || text.p[n] == '\t') ? n + 1 : 0;
 }
 
-void vobject_mend_folds(struct buffer *to, struct bytes text)
+void vobject_repair_folds(struct buffer *to, struct bytes text)
 {
 	size_t copied = 0;
 

@@ -1,6 +1,7 @@
 unit_tests = {
   'backoff': ['base'],
   'base_bytes': ['base'],
+  'clock_history': ['base'],
   'config': ['base'],
   'log': ['base'],
   'mailbox_type': ['imap'],

@@ -144,27 +144,25 @@ def test_each_kind_of_failure_as_the_daemon_starts(alone, op):
     assert seen(alone) == before
 
 
-def test_nothing_is_written_before_a_new_segment_that_could_not_be_opened(alone):
-    """It has its name already: what came into the one before it the next start would not find."""
+def test_nothing_is_written_before_a_new_segment_whose_name_could_not_be_synced(alone):
+    """The name may survive a crash, and the next start would then not find later entries in the segment before it."""
     alone.expected |= {"driver.journal.failed", "driver.turn.refused", "imap.command.failed"}
     m = alone.members[0]
     before = seen(alone)
-    m.disk.rule("open", errno.ENOSPC, per_million=1000000, match=".seg")
-    c, big, acked = m.imap("fred"), MESSAGE + "x" * 200000 + "\r\n", 0
-    try:
-        while c.cmd(f"APPEND INBOX {{{len(big)}+}}\r\n{big}")[1].startswith("OK"):
-            acked += 1
-            assert acked < 100, "the segment is never full"
-        while append(c).startswith("OK"):
-            acked += 1
-            assert acked < 100, "it goes on"
-    except (EOFError, ConnectionResetError):
-        pass
-    m.disk.heal()
-    assert m.process.wait(20) == 1
+    segments = f"{m.values['partition-default']}/journal/*.seg"
+    count = len(glob.glob(segments))
+    m.disk.rule("sync", errno.EIO, countdown=2, match="/journal")  # the first is that of the file
+    c, big = m.imap("fred"), MESSAGE + ("x" * 998 + "\r\n") * 4500
+    with pytest.raises((EOFError, ConnectionResetError)):
+        c.cmd(f"APPEND INBOX {{{len(big)}+}}\r\n{big}")
+    assert m.process.wait(20) == 1 and len(glob.glob(segments)) == count + 1
     m.process = None
     m.start()
-    assert len(seen(alone)[1]) - len(before[1]) in (acked, acked + 1)
+    assert seen(alone) == before
+    assert append(m.imap("fred")).startswith("OK")
+    m.lose_power()
+    m.start()
+    assert len(seen(alone)[1]) == len(before[1]) + 1
 
 
 def calls_of(path):
@@ -186,6 +184,25 @@ def test_a_large_message_on_a_slow_disk_costs_no_master():
         answers = c.lmtp().deliver("s@example.org", ["fred"], message)
         assert time.monotonic() - began >= delay_s, "the sync was not delayed"
         assert answers[0][0] == 250 and c.master() is master and "driver.journal.hangs" not in master.text()
+    finally:
+        problems = c.stop()
+    assert not problems, "\n".join(problems)
+    c.remove()
+
+
+def test_a_new_segment_on_a_slow_disk_costs_no_master():
+    """Its file and its name need several syncs, and each of them takes longer than a lease."""
+    lease_ms = 1000
+    c = Cluster(["fred"], lease_ms=lease_ms, journal_segment_size="1M")
+    c.start()
+    try:
+        master = c.wait_in_sync()
+        segments = f"{master.values['partition-default']}/journal/*.seg"
+        before = len(glob.glob(segments))
+        master.disk.rule("sync", delay_us=lease_ms * 1100, match="journal/new")
+        answers = c.lmtp().deliver("s@example.org", ["fred"], b"Subject: x\r\n\r\n" + (b"x" * 78 + b"\r\n") * 15_000)
+        assert answers[0][0] == 250 and len(glob.glob(segments)) > before
+        assert c.master() is master and "driver.serving.ended" not in master.text()
     finally:
         problems = c.stop()
     assert not problems, "\n".join(problems)

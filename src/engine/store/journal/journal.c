@@ -224,7 +224,7 @@ void journal_flush_run(struct journal *j)
 	struct fault why;
 
 	/* Only the flusher looks at these until journal_flush_done(). */
-	if (!write_batch(j, &why)) {
+	if ((j->is_unnamed && !journal_name_segment(j, j->flush_to, &why)) || !write_batch(j, &why)) {
 		j->failure = why;
 		j->is_failed = true;
 	}
@@ -240,6 +240,8 @@ bool journal_flush_done(struct journal *j, struct fault *why)
 		*why = j->failure;
 		return false;
 	}
+	if (j->is_unnamed)
+		journal_segment_named(j);
 	s->used += BATCH_HEADER + j->flushing.bytes;
 	j->durable = j->flushing.entries[j->flushing.count - 1].lsn;
 	j->flushes++;

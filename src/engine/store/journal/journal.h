@@ -65,6 +65,8 @@ struct journal {
 	struct pace *pace;   /* for journal_verify_segment(); lent; NULL: at full speed */
 	bool has_spare;      /* there is a file "spare" (journal_room.c) */
 	bool is_in_spare;    /* the last segment was it */
+	bool is_unnamed;     /* the last segment is still the file "new"; constant during a flush */
+	lsn_t closed_first;  /* the first LSN of the segment that was the last before it */
 	bool is_flushing, is_failed;
 	struct fault failure;
 	uint64_t flushes, flushed_bytes, flush_ns, entries;

@@ -151,6 +151,8 @@ enum store_result journal_truncate_after(struct journal *j, lsn_t lsn, struct fa
 	}
 	if (lsn >= j->last)
 		return STORE_OK;
+	if (!journal_name_segment_now(j, why))
+		return STORE_FAILED;
 	journal_clear_batch(&j->pending);
 	if (j->segments[j->count - 1]->first > lsn && !journal_forget_newest(j, why))
 		return STORE_FAILED;

@@ -315,6 +315,8 @@ bool journal_open(struct journal *j, const char *dir, uint64_t segment_size, boo
 	(void)pthread_mutex_init(&j->pin_lock, NULL);
 	if (!is_reader && !file_make_dirs(dir, 0700, why))
 		return false;
+	if (!is_reader)
+		journal_remove_unnamed(j);
 	ok = open_segments(j, why);
 	for (int i = 0; (!ok || journal_gap(j) != NULL) && is_reader && i < READER_TRIES; i++) {
 		close_segments(j);

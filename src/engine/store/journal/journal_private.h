@@ -7,6 +7,13 @@
 void journal_add_segment(struct journal *j, struct segment *s);
 /* Begin one that has room for NEED bytes. False with WHY; the journal has failed, or there is no room. */
 bool journal_new_segment(struct journal *j, uint64_t need, bool may_use_spare, struct fault *why);
+/* A new segment is the file "new" until it is named. The flusher names it before it writes the first batch, and the
+ * writer then calls journal_segment_named(). False with WHY. */
+bool journal_name_segment(const struct journal *j, const struct segment *s, struct fault *why);
+void journal_segment_named(struct journal *j);
+/* Both steps on the writer's thread, if the last segment has no name. False with WHY: the journal has failed. */
+bool journal_name_segment_now(struct journal *j, struct fault *why);
+void journal_remove_unnamed(const struct journal *j);
 /* Note where the entries of a segment that is not the last begin. The journal's lock is held. */
 void segment_scan(struct journal *j, struct segment *s);
 void journal_note_epoch(struct journal *j, epoch_t epoch, lsn_t lsn);

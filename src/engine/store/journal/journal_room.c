@@ -32,13 +32,10 @@ static bool has_index_room(const struct journal *j, uint64_t size, struct fault 
 	                   (unsigned long long)size, (unsigned long long)want);
 }
 
-/* Nothing more is written to the last segment: what it has not used is the disk's again. A hint, and no file system
- * must have it. */
-static void give_back_rest(const struct journal *j)
+/* Release the unused end of S, to which nothing more is written. File systems need not support this. */
+static void give_back_rest(const struct segment *s)
 {
-	const struct segment *s = j->count > 0 ? j->segments[j->count - 1] : NULL;
-
-	if (s != NULL && !s->is_sparse && s->size > s->used)
+	if (!s->is_sparse && s->size > s->used)
 		(void)fallocate(s->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)s->used,
 		                (off_t)(s->size - s->used));
 }
@@ -158,17 +155,66 @@ lsn_t journal_first_before(const struct journal *j, lsn_t first)
 	return 0;
 }
 
-static bool begin_segment(struct journal *j, uint64_t size, uint64_t need, bool may_use_spare, struct fault *why)
+static char *unnamed_path(const struct journal *j)
 {
-	lsn_t first = j->last + 1;
-	char *path = segment_path(j->dir, first);
-	char *fresh = must_printf("%s/new", j->dir);
+	return must_printf("%s/new", j->dir);
+}
+
+bool journal_name_segment(const struct journal *j, const struct segment *s, struct fault *why)
+{
+	char *fresh = unnamed_path(j);
+	/* The header is synced first, so that every file with a segment's name is a segment. */
+	const bool ok = (fsync(s->fd) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: sync", fresh)) &&
+	                (rename(fresh, s->path) == 0 ||
+	                 fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot make", s->path)) &&
+	                file_sync_dir(j->dir, why);
+
+	if (ok)
+		note_newest(j, s->first);
+	free(fresh);
+	return ok;
+}
+
+void journal_segment_named(struct journal *j)
+{
+	j->is_unnamed = false;
+	if (j->count > 1 && j->segments[j->count - 2]->first == j->closed_first)
+		give_back_rest(j->segments[j->count - 2]);
+}
+
+bool journal_name_segment_now(struct journal *j, struct fault *why)
+{
+	if (!j->is_unnamed)
+		return true;
+	if (!journal_name_segment(j, j->segments[j->count - 1], why)) {
+		/* The segment may exist after a crash, so nothing may be written to the one before it any more. */
+		j->is_failed = true;
+		j->failure = *why;
+		return false;
+	}
+	journal_segment_named(j);
+	return true;
+}
+
+void journal_remove_unnamed(const struct journal *j)
+{
+	char *fresh = unnamed_path(j);
+
+	(void)unlink(fresh);
+	free(fresh);
+}
+
+/* Create the file FRESH with a header. It is the spare if there is no other room and MAY_USE_SPARE. NULL with WHY. */
+static struct segment *create_segment(struct journal *j, const char *fresh, uint64_t size, uint64_t need,
+                                      bool may_use_spare, struct fault *why)
+{
+	const lsn_t first = j->last + 1;
 	struct buffer header = { 0 };
+	struct segment *s = NULL;
 	struct iovec v;
 	size_t written;
-	struct segment *s = NULL;
 	int fd = take_room(j, fresh, size, why);
-	bool ok = fd >= 0 && has_index_room(j, size, why), is_spare = false, is_named;
+	bool ok = fd >= 0 && has_index_room(j, size, why), is_spare = false;
 
 	if (!ok && may_use_spare) {
 		file_close(&fd);
@@ -178,41 +224,43 @@ static bool begin_segment(struct journal *j, uint64_t size, uint64_t need, bool 
 	}
 	segment_header_write(&header, j->epochs, j->epoch_count, first, journal_first_before(j, first), 0, 0, 0);
 	v = (struct iovec){ header.p, header.n };
-	/* Whole and synced under another name first: a segment that is there is a segment. */
-	ok = ok && file_pwritev(fd, &v, 1, 0, fresh, &written, why) &&
-	     (fsync(fd) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: sync", fresh));
-	if (ok && rename(fresh, path) != 0)
-		ok = fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot make", path);
-	is_named = ok;
-	ok = ok && file_sync_dir(j->dir, why);
-	if (!ok)
+	if (ok && file_pwritev(fd, &v, 1, 0, fresh, &written, why))
+		s = segment_open(fresh, false, why);
+	if (s != NULL)
+		j->is_in_spare = is_spare;
+	else
 		(void)unlink(fresh);
 	file_close(&fd);
-	/* One without entries that is too small: the new one has taken its name. */
-	if (ok && j->count > 0 && j->segments[j->count - 1]->first == first) {
+	buffer_fini(&header);
+	return s;
+}
+
+/* Continue in a new segment, which gets its name with the next flush. Naming takes four syncs. On a busy disk they can
+ * take longer than a lease, and the writer would lose its term if it waited for them. */
+static bool begin_segment(struct journal *j, uint64_t size, uint64_t need, bool may_use_spare, struct fault *why)
+{
+	char *fresh = unnamed_path(j);
+	struct segment *s = journal_name_segment_now(j, why) ? create_segment(j, fresh, size, need, may_use_spare, why)
+	                                                     : NULL;
+
+	free(fresh);
+	if (s == NULL)
+		return false;
+	free(s->path);
+	s->path = segment_path(j->dir, s->first);
+	s->used = SEGMENT_HEADER;
+	s->is_scanned = true;
+	j->closed_first = j->count > 0 ? j->segments[j->count - 1]->first : 0;
+	/* The last segment has no entries, and is too small. The new one replaces it. */
+	if (j->closed_first == s->first) {
 		(void)pthread_mutex_lock(&j->lock);
 		segment_free(j->segments[--j->count]);
 		(void)pthread_mutex_unlock(&j->lock);
 	}
-	if (ok)
-		s = segment_open(path, false, why);
-	if (s != NULL) {
-		give_back_rest(j);
-		s->used = SEGMENT_HEADER;
-		s->is_scanned = true;
-		journal_add_segment(j, s);
-		j->is_in_spare = is_spare;
-		note_newest(j, first);
-	} else if (is_named) {
-		/* It is there, or may be after a crash: nothing may be written any more to the one before it, or whose
-		 * name it took. */
-		j->is_failed = true;
-		j->failure = *why;
-	}
-	buffer_fini(&header);
-	free(path);
-	free(fresh);
-	return s != NULL;
+	journal_add_segment(j, s);
+	j->is_unnamed = true;
+	/* A full disk needs the rest of the old segment immediately, and a restart must not remove the spare. */
+	return !j->is_in_spare || journal_name_segment_now(j, why);
 }
 
 bool journal_new_segment(struct journal *j, uint64_t need, bool may_use_spare, struct fault *why)
@@ -227,9 +275,10 @@ bool journal_close_segment(struct journal *j, struct fault *why)
 	const struct segment *last = j->count > 0 ? j->segments[j->count - 1] : NULL;
 
 	if (last == NULL || (last->first > j->last && last->size <= SPARE_MIN))
-		return true;
+		return journal_name_segment_now(j, why);
 	/* The rest of the old segment is given up, so the spare must be there for deletions on a full disk. */
-	return journal_keep_spare(j, why) && begin_segment(j, SPARE_MIN, 0, false, why);
+	return journal_keep_spare(j, why) && begin_segment(j, SPARE_MIN, 0, false, why) &&
+	       journal_name_segment_now(j, why);
 }
 
 void journal_drop_spare(struct journal *j)

@@ -27,7 +27,8 @@ bool backend_is_ready(void *arg)
 	struct backend *b = arg;
 	const struct local_member *d = atomic_load(&b->local_member);
 
-	return d != NULL && !role_is_draining(b->role) && member_is_ready(d);
+	/* A script may start the next member of a new server only when this one is ready. */
+	return d != NULL && !role_is_draining(b->role) && (member_is_ready(d) || member_awaits_first_members(d));
 }
 
 static uint64_t imap_connections(struct backend *b)

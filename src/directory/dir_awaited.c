@@ -6,7 +6,7 @@
  *
  *  - A store without any record: all servers that the configuration names are awaited, and that is on record, so that a
  *    restart does not forget it. Where SETTLE_MS after the first has joined nobody who has had a configuration, the
- * murder is taken for new.
+ * murder is taken for new. With new_servers_wait, a server that has not started is still awaited, as it may have mail.
  *  - A member that joins with a newer configuration than the one on record shows that the store is older than its
  * members: the same, and all members are made to join again, since what they told before may have been undone.
  *  - Any other start: Roost's servers are awaited for SETTLE_MS at most, and nothing is on record.
@@ -133,13 +133,14 @@ static void settled(void *arg)
 	struct bytes name;
 	void *value;
 	bool is_new = d->began_empty && is_new_murder(d), has_changed = false;
+	const bool awaits_absent = config_switch(d->config, "new_servers_wait");
 
 	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		struct server *s = value;
 
 		has_changed = has_changed || s->is_unheard;
 		s->is_unheard = s->is_unheard && s->held_epoch != 0; /* a held record may lack mailboxes, too */
-		if (is_new && s->is_awaited)
+		if (is_new && s->is_awaited && (s->epoch > 0 || !awaits_absent))
 			submit_told(d, s, "");
 	}
 	if (has_changed)

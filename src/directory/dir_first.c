@@ -74,6 +74,14 @@ static struct dir_change *first_term_change(const struct server *s, const struct
 	return c;
 }
 
+bool dir_awaits_first_members(const struct directory *d, const struct server *s)
+{
+	struct term_claim claims[SERVER_MEMBERS_MAX];
+
+	return s->epoch == 0 && config_switch(d->config, "new_servers_wait") &&
+	       term_may_hide_data(claims, server_claims(s, claims));
+}
+
 void dir_try_first(struct directory *d, struct server *s)
 {
 	struct term_claim claims[SERVER_MEMBERS_MAX];
@@ -81,7 +89,7 @@ void dir_try_first(struct directory *d, struct server *s)
 	size_t count = server_claims(s, claims);
 	bool has_deadline = s->epoch == 0 && has_only_released_members(s);
 
-	if (count == 0 || (s->epoch > 0 && s->held_epoch == 0))
+	if (count == 0 || (s->epoch > 0 && s->held_epoch == 0) || dir_awaits_first_members(d, s))
 		return;
 	for (size_t i = 0; has_deadline && i < count; i++)
 		claims[i].members = 0;
@@ -97,6 +105,8 @@ static const char *force_refusal(const struct dir_session *s, struct server *ser
 		return "no such server";
 	if (!dir_may_promote(s, server))
 		return "only an administrator or the server's own account may do that";
+	if (dir_awaits_first_members(s->dir, server))
+		return m == NULL || m->node.session == 0 ? "that member is not connected" : NULL;
 	if (!server_awaits_members(server) && !server_has_lost_in_sync_set(server))
 		return "a member that has all mail is connected, so there is nothing to override: leave out --yes";
 	if (m == NULL || m->node.session == 0)
@@ -123,6 +133,9 @@ void dir_force(struct dir_session *s, const struct mupdate_line *line)
 	}
 	now = server_term(server);
 	next = term_forced(&now, claims, server_claims(server, claims), line->args[1]);
+	/* An empty member may serve only in the first term, which also loses against any history that returns. */
+	if (dir_awaits_first_members(s->dir, server))
+		next.epoch = 1;
 	log_event(LOG_WARNING, "directory.reign.forced", LOG_STR("server", server->name),
 	          LOG_BYTES("master", next.master), LOG_STR("account", s->account));
 	c = first_term_change(server, &next);

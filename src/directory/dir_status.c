@@ -130,7 +130,11 @@ static void problems_of_server(struct directory *d, struct buffer *b, const stru
 {
 	struct bytes names = bytes_of(server->in_sync), name;
 
-	if (dir_is_awaited(d, server) && !has_refused_member(server))
+	if (dir_awaits_first_members(d, server))
+		problem(b,
+		        "%s waits for all its members before its first start: start them, or, if it has never had mail, run \"roost promote %s MEMBER --yes\"",
+		        server->name, server->name);
+	else if (dir_is_awaited(d, server) && !has_refused_member(server))
 		problem(b,
 		        "%s has yet to tell which mailboxes it has: start it, or give it up by \"roost mailbox give-up %s\"",
 		        server->name, server->name);
@@ -173,8 +177,10 @@ static void status_problems(struct directory *d, struct buffer *b)
 	buffer_add_u8(b, ']');
 }
 
-static void status_server(struct buffer *b, const struct server *server)
+static void status_server(struct directory *d, struct buffer *b, const struct server *server)
 {
+	const bool seems_new = dir_awaits_first_members(d, server);
+
 	json_key(b, server->name);
 	buffer_add_u8(b, '{');
 	json_key_u64(b, "epoch", server->epoch);
@@ -185,7 +191,9 @@ static void status_server(struct buffer *b, const struct server *server)
 		const struct member *master = find_member(server, bytes_of(server->master));
 
 		json_key_bool(b, "master_up", master != NULL && master->node.session != 0);
-		json_key_bool(b, "awaits_members", server_awaits_members(server));
+		json_key_bool(b, "awaits_members", seems_new || server_awaits_members(server));
+		if (seems_new)
+			json_key_bool(b, "seems_new", true);
 	}
 	json_key(b, "members");
 	buffer_add_u8(b, '{');
@@ -251,7 +259,7 @@ static void status_servers(struct directory *d, struct buffer *status, struct bu
 	while (map_next(&d->nodes.servers, &it, &name, &value)) {
 		const struct server *server = value;
 
-		status_server(status, server);
+		status_server(d, status, server);
 		LIST_EACH(at, &server->members)
 		{
 			struct member *m = LIST_OBJECT(at, struct member, in_server);

@@ -179,6 +179,8 @@ class Daemon:
         with open(self.config, "w") as f:
             for key, value in self.values.items():
                 f.write(f"{key}: {value}\n")
+            if self.role == "mupdate" and self.executable == ROOST and "new_servers_wait" not in self.values:
+                f.write("new_servers_wait: no\n")  # tests choose the first master by starting it alone
 
     def start(self):
         self.write()

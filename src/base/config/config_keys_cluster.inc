@@ -13,6 +13,8 @@
 	/* The mupdate server itself */
 	{ "servers", "M", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Accounts whose members may join as the server of the same name" },
+	{ "new_servers_wait", "M", CONFIG_SWITCH, "yes", 0, 0, NULL,
+	  "A server without a record starts only when all its members have joined, and an empty directory waits for all servers. With no, a reinstalled host can start a second cluster" },
 	{ "members-", "M", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Members of SERVER that do not join (Cyrus), each MEMBER=AUTHNAME, MEMBER=ADDRESS or MEMBER=AUTHNAME@ADDRESS; the first one starts as master" },
 	{ "directory_store", "M", CONFIG_CHOICE, "lmdb", 0, 0, "lmdb etcd",

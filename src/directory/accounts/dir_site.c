@@ -122,11 +122,12 @@ static void survey_begin(struct directory *d, struct survey *v)
 	}
 	/* A directory that was lost knows nothing about the members of these. Their journals may have the site, which
 	 * their masters offer before they report. */
-	for (struct map_iter it = { 0 };
-	     (v->has_history || !v->has_members) && map_next(&d->nodes.servers, &it, &name, &value);) {
+	for (struct map_iter it = { 0 }; map_next(&d->nodes.servers, &it, &name, &value);) {
 		const struct server *server = value;
+		const bool may_have_site = v->has_history || !v->has_members ||
+		                           (server->epoch == 0 && config_switch(d->config, "new_servers_wait"));
 
-		if (!server->is_foreign && dir_is_awaited(d, server) &&
+		if (may_have_site && !server->is_foreign && dir_is_awaited(d, server) &&
 		    (server->is_awaited || (server->epoch == 0 && list_is_empty(&server->members))))
 			add_name(&v->awaited, name);
 	}

@@ -178,6 +178,13 @@ struct term server_term(const struct server *s)
 		              .held_epoch = s->held_epoch };
 }
 
+static size_t reported_count(struct bytes options, const char *name)
+{
+	uint64_t count;
+
+	return bytes_to_u64(option_words_find(options, name), SERVER_MEMBERS_MAX, &count) ? (size_t)count : 0;
+}
+
 size_t server_claims(const struct server *s, struct term_claim claims_r[SERVER_MEMBERS_MAX])
 {
 	size_t count = 0;
@@ -186,12 +193,9 @@ size_t server_claims(const struct server *s, struct term_claim claims_r[SERVER_M
 	{
 		const struct member *m = LIST_OBJECT(at, struct member, in_server);
 		struct bytes options = m->node.options == NULL ? BYTES_NONE : bytes_of(m->node.options);
-		uint64_t members;
 
 		if (m->node.session == 0 || m->claim_master == NULL)
 			continue;
-		if (!bytes_to_u64(option_words_find(options, "members"), SERVER_MEMBERS_MAX, &members))
-			members = 0;
 		claims_r[count++] = (struct term_claim){
 			.member = bytes_of(m->node.name),
 			.last = { .epoch = m->claim_epoch,
@@ -200,7 +204,8 @@ size_t server_claims(const struct server *s, struct term_claim claims_r[SERVER_M
 			.is_serving = option_words_find(options, "serving").n > 0 &&
 			              strcmp(m->claim_master, m->node.name) == 0,
 			.is_remote = member_is_remote(m),
-			.members = (size_t)members,
+			.members = reported_count(options, "members"),
+			.remotes = reported_count(options, "remotes"),
 		};
 	}
 	return count;

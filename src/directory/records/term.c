@@ -109,6 +109,18 @@ bool term_have_all_joined(const struct term_claim *claims, size_t count, struct 
 	return joined >= expected;
 }
 
+bool term_may_hide_data(const struct term_claim *claims, size_t count)
+{
+	bool lacks_member = false;
+
+	for (size_t i = 0; i < count; i++) {
+		if (claims[i].last.epoch > 0)
+			return false;
+		lacks_member = lacks_member || claims[i].members + claims[i].remotes > count;
+	}
+	return lacks_member;
+}
+
 static bool has_rival(const struct term_claim *claims, size_t count, struct bytes master)
 {
 	for (size_t i = 0; i < count; i++) {

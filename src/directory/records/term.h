@@ -46,10 +46,14 @@ struct term_claim {
 	bool is_serving;  /* it was acting as the master of LAST, so no later term had begun */
 	bool is_remote;
 	size_t members; /* how many members of the server can be master; 0: not reported */
+	size_t remotes; /* how many others it has; 0: none, or not reported */
 };
 
 /* Whether CLAIMS include all of IN_SYNC, and as many members as the server is reported to have. */
 bool term_have_all_joined(const struct term_claim *claims, size_t count, struct bytes in_sync);
+
+/* Whether CLAIMS are all of empty members, and lack another member, remote or not, which may have the server's mail. */
+bool term_may_hide_data(const struct term_claim *claims, size_t count);
 
 /* The next configuration of a server whose record NOW is missing (epoch 0) or held. True with *NEXT_R, which borrows
  * from the arguments, if there can be one now.

@@ -195,7 +195,7 @@ static void join(struct dir_session *s, const struct mupdate_line *line, const s
 	dir_tell_node(d, &m->node);
 	dir_presence_tell(d, &m->node);
 	begin_watching(s);
-	dir_answer(s, line->tag, "OK", "joined");
+	dir_answer(s, line->tag, "OK", dir_awaits_first_members(d, server) ? MUPDATE_NEW_SERVER "joined" : "joined");
 	dir_awaited_joined(d);
 	if (epoch > server->epoch && epoch > s->epoch_on_record && !server->is_awaited)
 		dir_awaited_again(d, "a member has a newer configuration than the one on record");

@@ -240,6 +240,8 @@ void dir_refused(struct dir_session *s);
  * and see whether SERVER can have one now. */
 void dir_first_begin(struct directory *d);
 void dir_try_first(struct directory *d, struct server *server);
+/* Whether SERVER has no record and only empty members, and gets its first term only when the others have joined. */
+bool dir_awaits_first_members(const struct directory *d, const struct server *server);
 /* XFORCE server member */
 void dir_force(struct dir_session *s, const struct mupdate_line *line);
 /* Whether S may order a change of SERVER's master. */

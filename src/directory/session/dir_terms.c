@@ -246,6 +246,8 @@ static const char *promote_refusal(struct dir_session *s, struct server *server,
 {
 	const struct member *m = server == NULL ? NULL : server_member(server, member, false);
 
+	if (server != NULL && dir_awaits_first_members(s->dir, server))
+		return "the server waits for all its members before its first start: start them, or override that with \"roost promote SERVER MEMBER --yes\"";
 	if (server == NULL || (server->epoch == 0 && !server_awaits_members(server)))
 		return "no such server";
 	if (!dir_may_promote(s, server))

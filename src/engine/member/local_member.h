@@ -98,6 +98,8 @@ const char *member_role(const struct local_member *m);
 bool member_has_successor(const struct local_member *m);
 /* Connected to the directory, and either serving or following a master. Any thread. */
 bool member_is_ready(const struct local_member *m);
+/* Whether this empty member has joined a new server, which starts when its other members have joined. Any thread. */
+bool member_awaits_first_members(const struct local_member *m);
 
 struct member_request {
 	struct intent *intent; /* with what it points to: borrowed until DONE */

@@ -26,6 +26,7 @@
 #define AGAIN_MS 1000
 #define ALONE_MS 10000 /* dir_claim.c names it in its answer */
 #define OUTDATED_MS 2000
+#define NEW_SERVER_MS 1000 /* members that start together have all joined by then */
 
 struct join {
 	bool is_joined;
@@ -39,6 +40,8 @@ struct join {
 	uint64_t again_ms, waits_since_ms; /* 0: not */
 	bool was_incomplete;               /* when it joined */
 	uint64_t outdated_since_ms;        /* correct_claim(); 0: not */
+	uint64_t new_server_since_ms;      /* it waits for the other members of a new server; 0: not */
+	atomic_bool awaits_first_members;  /* that has lasted for NEW_SERVER_MS */
 	struct journal_claim received; /* the newest configuration from the directory, which no journal may have yet */
 };
 
@@ -61,8 +64,20 @@ bool member_has_joined(const struct local_member *m)
 	return m->join->is_joined;
 }
 
+bool member_awaits_first_members(const struct local_member *m)
+{
+	return atomic_load(&m->join->awaits_first_members);
+}
+
+static void end_wait_for_first_members(struct join *j)
+{
+	j->new_server_since_ms = 0;
+	atomic_store(&j->awaits_first_members, false);
+}
+
 void member_join_lost(struct local_member *m)
 {
+	end_wait_for_first_members(m->join);
 	m->join->is_joined = false;
 	m->join->again_ms = 0;
 }
@@ -191,6 +206,8 @@ static void join_answered(void *arg, enum mupdate_outcome outcome, struct bytes 
 		j->replaces = j->identity.replaces = false;
 	}
 	j->is_joined = true;
+	if (bytes_starts(text, BYTES_LIT(MUPDATE_NEW_SERVER)))
+		j->new_server_since_ms = now;
 	member_roll_call_joined(m);
 	member_term_directory(m, true);
 	mailbox_list_compare(m);
@@ -200,6 +217,8 @@ void member_join_note_term(struct local_member *m, uint64_t epoch, struct bytes 
 {
 	struct journal_claim *c = &m->join->received;
 
+	if (epoch > 0)
+		end_wait_for_first_members(m->join);
 	if (epoch <= c->epoch)
 		return;
 	c->epoch = epoch;
@@ -279,6 +298,9 @@ static void add_options(struct local_member *m, const struct journal_claim *jour
 	instance_words(to);
 	buffer_add_u64(&number, w->able_count);
 	option_words_add(to, "members", buffer_bytes(&number));
+	buffer_clear(&number);
+	buffer_add_u64(&number, w->count - w->able_count);
+	option_words_add(to, "remotes", buffer_bytes(&number));
 	buffer_clear(&number);
 	buffer_add_u64(&number, journal->epoch);
 	option_words_add(to, "journal", buffer_bytes(&number));
@@ -378,6 +400,10 @@ void member_join_tick(struct local_member *m)
 
 	if (j->again_ms != 0 && clock_mono_ms() >= j->again_ms)
 		member_join(m);
+	if (j->new_server_since_ms != 0 && clock_mono_ms() >= j->new_server_since_ms + NEW_SERVER_MS &&
+	    !atomic_exchange(&j->awaits_first_members, true))
+		log_event(LOG_WARNING, "driver.join.waits",
+		          LOG_STR("why", "this member is empty, and waits for the other members, which may have mail"));
 	correct_claim(m);
 	list_used_partition(m);
 }

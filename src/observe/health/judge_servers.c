@@ -71,11 +71,36 @@ static bool awaits_members(const struct health *h, const struct health_server *s
 	return health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "awaits_members");
 }
 
+static bool judge_first_start(struct health *h, struct health_server *s)
+{
+	const char *missing = "", *candidate = "MEMBER";
+
+	if (!health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "seems_new"))
+		return false;
+	HEALTH_EACH (m, s->members, s->count) {
+		if (!m->is_joined)
+			missing = health_join(h, missing, m->name);
+		else if (!m->is_remote)
+			candidate = m->name;
+	}
+	health_blame_server(
+		h, s, HEALTH_CRITICAL, "members_awaited",
+		health_say(h, "%s waits for %s before its first start, because the members that are up are empty",
+	                   s->name, missing[0] != '\0' ? missing : "all its members"),
+		health_say(
+			h,
+			"Start all its members: a missing one may have mail. Only if none has, continue with: roost promote %s %s --yes",
+			s->name, candidate));
+	return true;
+}
+
 static void judge_waiting(struct health *h, struct health_server *s)
 {
 	const char *missing = "", *candidate = s->serving != NULL ? s->serving->name : NULL, *remote = NULL;
 	size_t joined = 0;
 
+	if (judge_first_start(h, s))
+		return;
 	HEALTH_EACH (m, s->members, s->count) {
 		if (m->is_remote)
 			remote = m->is_joined ? m->name : remote;

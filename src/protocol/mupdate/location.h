@@ -9,6 +9,8 @@
 #define MUPDATE_NOT_MASTER "another member is the master, or none is on record yet"
 /* The beginning of the refusal of a term while the server waits for its members. */
 #define MUPDATE_HELD "[XHELD] "
+/* The beginning of the OK for a member that joins a new server, if other members must join before its first term. */
+#define MUPDATE_NEW_SERVER "[XNEW] "
 /* The beginning of the refusal to join before the registry is synchronized. */
 #define MUPDATE_SYNCING "[XSYNC] "
 /* The refusal of a name that daemons of the last release would show wrongly. */

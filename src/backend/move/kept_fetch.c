@@ -28,7 +28,7 @@ static void submit_step(struct kept_fetch *f, struct intent_arrive arrive, struc
 {
 	struct fetch_step *s = must_alloc(sizeof(*s));
 
-	arrive.root = f->name;
+	arrive.root = f->root;
 	arrive.parcel = buffer_bytes(&parcel);
 	arrive.partition = bytes_of(f->backend->stores->names[f->partition]);
 	arrive.holder = move_archive_holder(f->backend, f->partition);
@@ -69,7 +69,7 @@ static void settle_if_complete(struct kept_fetch *f)
 	if (f->has_failed)
 		drop_remains(f);
 	else
-		move_archive_await(f->backend, f->partition, f->name, settle_if_claimed, f);
+		move_archive_await(f->backend, f->partition, f->root, settle_if_claimed, f);
 }
 
 static void request_batches(void *arg)

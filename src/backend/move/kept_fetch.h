@@ -1,5 +1,6 @@
-/* kept_fetch.h - copies one deleted mailbox from another server or partition, under the same name. A deleted mailbox
- * does not change and is not in the directory, so this needs neither a job nor a freeze. On a shard's loop. */
+/* kept_fetch.h - copies one deleted mailbox, or all of a tree, from another server or partition. The names stay. A
+ * deleted mailbox does not change and is not in the directory, so this needs neither a job nor a freeze. On a shard's
+ * loop. */
 #ifndef ROOST_BACKEND_MOVE_KEPT_FETCH_H
 #define ROOST_BACKEND_MOVE_KEPT_FETCH_H
 
@@ -8,6 +9,7 @@
 struct kept_fetch {
 	struct backend *backend;
 	struct bytes name, source_partition;   /* borrowed until DONE */
+	struct bytes root;                     /* of the batches: NAME, without the final dot of a tree */
 	char address[SERVICE_ADDRESS_MAX + 1]; /* of the source's master */
 	size_t partition;                      /* that gets the copy */
 	loop_fn *done;                         /* called exactly once, never from within */

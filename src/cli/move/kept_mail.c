@@ -1,5 +1,5 @@
 /* kept_mail.c - the target fetches a copy (XKEPT), and the original is removed only after the copy has been compared
- * with it. */
+ * with it. The mailboxes of a tree move together where that is possible, and the rest one by one. */
 #include "kept_mail.h"
 
 #include <stdio.h>
@@ -11,8 +11,10 @@
 #include "location.h"
 #include "names.h"
 
-#define FETCH_MS (3600 * 1000) /* for one mailbox */
-#define FETCH_ATTEMPTS 3       /* the cleanup after a move can drop a copy that is incomplete */
+#define FETCH_MS (3600 * 1000) /* for one mailbox or tree */
+#define LIST_MS (60 * 1000)
+#define MAX_REMOVED 100  /* mailboxes in one command */
+#define FETCH_ATTEMPTS 3 /* the cleanup after a move can drop a copy that is incomplete */
 
 /* "* XKEPT name partition uidvalidity messages account owner" */
 static void read_kept_row(void *arg, struct bytes line)
@@ -176,6 +178,160 @@ static bool find_parent(struct masters *m, const struct kept_row *row, struct by
 	return true;
 }
 
+static void note_live_mailbox(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	if (is_active)
+		masters_note_location(arg, name, location);
+}
+
+/* Look up the parents of all ROWS below ROOT with one request. Many of them are deleted, too. */
+static void locate_parents(struct masters *m, struct bytes root, const struct kept_rows *rows)
+{
+	struct fault ignored;
+
+	if (!cluster_list_tree(m->config, root, LIST_MS, note_live_mailbox, m, &ignored))
+		return;
+	for (size_t i = 0; i < rows->count; i++) {
+		struct bytes name = BYTES_NONE;
+
+		(void)names_is_deleted(rows->at[i].name, &name, NULL);
+		while ((name = names_above(name)).n > root.n && map_get(&m->locations, name) == NULL)
+			masters_note_location(m, name, BYTES_NONE);
+	}
+}
+
+/* Put the mailboxes below PREFIX at WHERE into BY_NAME. */
+static bool index_kept_rows(struct masters *m, struct location where, struct bytes prefix, struct map *by_name,
+                            struct fault *why)
+{
+	struct kept_rows rows;
+	const bool ok = list_kept_rows(m, where.server, prefix, &rows, why);
+
+	map_fini(by_name);
+	for (size_t i = 0; i < rows.count; i++) {
+		if (is_at(&rows.at[i], where))
+			(void)map_put(by_name, rows.at[i].name, &rows.at[i]);
+	}
+	return ok;
+}
+
+/* Remove those of ROWS that have a complete copy in COPIES. They are on one partition. */
+static bool remove_copied(struct masters *m, const struct kept_rows *rows, const struct map *copies, struct fault *why)
+{
+	struct bytes words[2 + MAX_REMOVED] = { BYTES_LIT("REMOVE"), BYTES_NONE, rows->at[0].partition };
+	size_t count = 0;
+
+	for (size_t i = 0; i < rows->count; i++) {
+		const struct kept_row *row = &rows->at[i], *copy = map_get(copies, row->name);
+
+		if (copy != NULL && copy->uidvalidity == row->uidvalidity && copy->messages >= row->messages) {
+			words[count == 0 ? 1 : 2 + count] = row->name;
+			count++;
+		}
+		if (count == MAX_REMOVED || (count > 0 && i + 1 == rows->count)) {
+			if (!masters_run(m, row->server, "XKEPT", words, 2 + count, NULL, NULL, why))
+				return false;
+			count = 0;
+		}
+	}
+	return true;
+}
+
+/* Move ROWS, which are all mailboxes below PREFIX on one partition, in one copy. Those that have gone are dropped from
+ * ROWS. A failure is no error, because the rest move one by one: earlier releases can only do that. */
+static void move_together(struct masters *m, struct bytes prefix, struct kept_rows *rows, struct location to)
+{
+	const struct kept_row tree = { .name = prefix,
+		                       .server = rows->at[0].server,
+		                       .partition = rows->at[0].partition };
+	const struct location from = { .server = tree.server, .partition = tree.partition };
+	struct map found = { 0 };
+	struct fault why;
+	size_t left = 0;
+	/* The prefix of a shared folder can also be that of a domain, whose mailboxes must stay. */
+	bool ok = index_kept_rows(m, from, prefix, &found, &why) && found.n == rows->count &&
+	          index_kept_rows(m, to, prefix, &found, &why);
+	bool has_copy = false;
+
+	for (size_t i = 0; i < rows->count; i++)
+		has_copy = has_copy || map_get(&found, rows->at[i].name) != NULL;
+	if (ok && !has_copy)
+		ok = fetch_kept(m, &tree, to, &why) && index_kept_rows(m, to, prefix, &found, &why);
+	if (ok && remove_copied(m, rows, &found, &why) && index_kept_rows(m, from, prefix, &found, &why)) {
+		for (size_t i = 0; i < rows->count; i++) {
+			if (map_get(&found, rows->at[i].name) != NULL)
+				rows->at[left++] = rows->at[i];
+		}
+		rows->count = left;
+	}
+	map_fini(&found);
+}
+
+/* Where mailboxes must not stay, and where they go if they have no parent elsewhere. */
+struct evacuation {
+	const char *from, *spare; /* SPARE may be NULL */
+};
+
+/* *TO_R is empty if ROW stays. E is NULL if it only follows its parent. */
+static bool find_destination(struct masters *m, const struct kept_row *row, const struct evacuation *e,
+                             struct bytes *to_r, struct fault *why)
+{
+	if (!find_parent(m, row, to_r, why))
+		return false;
+	if (e == NULL) {
+		if (to_r->n > 0 && is_at(row, location_of(*to_r)))
+			*to_r = BYTES_NONE;
+		return true;
+	}
+	if (to_r->n == 0 || location_equal(*to_r, bytes_of(e->from)))
+		*to_r = bytes_of(e->spare);
+	return masters_address(m, location_of(*to_r).server) != NULL ||
+	       fault_set(why, FAULT_CLIENT, "no Roost server is available for %.*s", BYTES_FMT(row->name));
+}
+
+/* Move ROWS, which are all deleted mailboxes of the tree ROOT on one partition. */
+static bool move_kept_tree(struct masters *m, struct bytes root, struct kept_rows rows, const struct evacuation *e,
+                           struct fault *why)
+{
+	struct bytes first = BYTES_NONE, to;
+	bool ok = true, is_together = rows.count > 1;
+
+	if (is_together)
+		locate_parents(m, root, &rows);
+	for (size_t i = 0; is_together && i < rows.count; i++)
+		is_together = find_destination(m, &rows.at[i], e, i == 0 ? &first : &to, why) && first.n > 0 &&
+		              (i == 0 || bytes_equal(to, first));
+	if (is_together)
+		move_together(m, bytes_of(arena_printf(&m->arena, "DELETED.%.*s.", BYTES_FMT(root))), &rows,
+		              location_of(first));
+	for (size_t i = 0; ok && i < rows.count; i++)
+		ok = find_destination(m, &rows.at[i], e, &to, why) &&
+		     (to.n == 0 || move_kept_row(m, &rows.at[i], location_of(to), why));
+	return ok;
+}
+
+/* The top mailbox of the tree to which ROW belonged. */
+static struct bytes former_top(const struct kept_row *row)
+{
+	struct bytes was = row->name;
+
+	(void)names_is_deleted(row->name, &was, NULL);
+	return names_top(was);
+}
+
+/* Take the first of ROWS, and those behind it that are of the same partition and top mailbox. */
+static struct kept_rows take_tree(struct kept_rows *rows)
+{
+	struct kept_rows tree = { .at = rows->at, .count = 1 };
+
+	while (tree.count < rows->count && bytes_equal(tree.at[tree.count].partition, tree.at[0].partition) &&
+	       bytes_equal(former_top(&tree.at[tree.count]), former_top(tree.at)))
+		tree.count++;
+	rows->at += tree.count;
+	rows->count -= tree.count;
+	return tree;
+}
+
 /* A server that cannot be asked keeps what it has. */
 static bool follow_from_server(struct masters *m, struct bytes server, const struct move_wishes *moved,
                                struct fault *why)
@@ -185,14 +341,11 @@ static bool follow_from_server(struct masters *m, struct bytes server, const str
 	for (size_t tree = 0; ok && tree < moved->count; tree++) {
 		const char *prefix = arena_printf(&m->arena, "DELETED.%s.", moved->at[tree].root);
 		struct kept_rows rows;
-		struct bytes to;
 
 		if (!list_kept_rows(m, server, bytes_of(prefix), &rows, why))
 			break;
-		for (size_t i = 0; ok && i < rows.count; i++)
-			ok = find_parent(m, &rows.at[i], &to, why) &&
-			     (to.n == 0 || is_at(&rows.at[i], location_of(to)) ||
-			      move_kept_row(m, &rows.at[i], location_of(to), why));
+		while (ok && rows.count > 0)
+			ok = move_kept_tree(m, bytes_of(moved->at[tree].root), take_tree(&rows), NULL, why);
 	}
 	return ok || masters_is_too_old(why);
 }
@@ -212,20 +365,6 @@ void kept_mail_follow(const struct config *config, const struct move_wishes *mov
 	masters_close(&m);
 }
 
-static bool evacuate_row(struct masters *m, const struct kept_row *row, const char *from, const char *spare,
-                         struct fault *why)
-{
-	struct bytes to;
-
-	if (!find_parent(m, row, &to, why))
-		return false;
-	if (to.n == 0 || location_equal(to, bytes_of(from)))
-		to = bytes_of(spare);
-	if (masters_address(m, location_of(to).server) == NULL)
-		return fault_set(why, FAULT_CLIENT, "no Roost server is available for %.*s", BYTES_FMT(row->name));
-	return move_kept_row(m, row, location_of(to), why);
-}
-
 bool kept_mail_evacuate(const struct config *config, const char *from, const char *spare, struct printer *out,
                         struct fault *why)
 {
@@ -238,9 +377,12 @@ bool kept_mail_evacuate(const struct config *config, const char *from, const cha
 	if (ok && !list_kept_rows(&m, source.server, BYTES_LIT("DELETED."), &rows, why))
 		(void)fprintf(stderr, "cannot check whether %s keeps deleted folders: %s\n", from,
 		              masters_is_too_old(why) ? "it is of an earlier release" : why->what);
-	for (size_t i = 0; ok && i < rows.count; i++) {
-		if (is_at(&rows.at[i], source) && (ok = evacuate_row(&m, &rows.at[i], from, spare, why)))
-			count++;
+	while (ok && rows.count > 0) {
+		const struct kept_rows tree = take_tree(&rows);
+
+		if (is_at(tree.at, source) &&
+		    (ok = move_kept_tree(&m, former_top(tree.at), tree, &(struct evacuation){ from, spare }, why)))
+			count += tree.count;
 	}
 	if (count > 0)
 		printer_text(out, "%s: %zu deleted folders were moved\n", from, count);

@@ -36,13 +36,6 @@ class Worker(threading.Thread):
         super().__init__(daemon=True)
         self.murder, self.rng, self.is_over = run.murder, random.Random(run.rng.random()), run.is_over
         self.steps, self.failure = 0, None
-        self.faults, self.deletions = run.counts, 0
-
-    def may_delete_mailboxes(self):
-        """Once for each fault. A move carries all deleted mailboxes, so without a limit each move would give time for a longer one."""
-        is_allowed = self.deletions <= sum(self.faults.copy().values())
-        self.deletions += is_allowed
-        return is_allowed
 
     def client(self, name):
         return connect(self.rng.choice(self.murder.info["frontends"])["http"], name, password_of(name))
@@ -92,7 +85,7 @@ class ImapWriter(Worker):
         elif rng.random() < 0.7:
             old, self.extra = self.extra, f"Extra{next(self.numbers)}"
             session.ok(f"RENAME {old} {self.extra}")
-        elif self.may_delete_mailboxes():
+        else:
             session.ok(f"DELETE {self.extra}")
             self.extra = None
 
@@ -136,8 +129,6 @@ class JmapWriter(Worker):
             del self.emails[email]
 
     def change_mailboxes(self):
-        if not self.may_delete_mailboxes():
-            return
         names = [f"Box{next(self.numbers)}" for _ in range(3)]
         made = self.set("Mailbox", create={"top": {"name": names[0]}, "below": {"name": names[1], "parentId": "#top"}})["created"]
         self.set("Mailbox", update={made["top"]["id"]: {"name": names[2], "sortOrder": 5}})

@@ -89,6 +89,28 @@ def test_deleted_folders_and_expunged_messages_follow_a_move(w):
     assert "no matching expunged message" in w.undelete("user.fred.Work", "--messages", rc=1)
 
 
+def test_many_deleted_folders_move_in_one_copy(w):
+    must(w.admin, "CREATE user/many backenda!default")
+    names = [f"user/many/f{i // 2}" + "/below" * (i % 2) for i in range(250)]
+    for name in names:
+        must(w.admin, f"CREATE {name}")
+    must(w.admin, "APPEND user/many/f7/below {14+}\r\nSubject: a\r\n\r\n")
+    for name in reversed(names):
+        must(w.admin, f"DELETE {name}")
+
+    def requests():
+        return sum(len(re.findall(r"imap\.command\.done|directory\.session\.authenticated", d.text())) for d in (w.m.mupdate, *w.m.members.values()))
+    for place_now, server in ("backendb!two", "backendb"), ("backenda!three", "backenda"):
+        before = requests()
+        assert "have not moved" not in tool(w, "user", "move", "many", place_now)
+        assert 0 < requests() - before < len(names) // 3, "the work does not grow with the folders"
+        moved = {name: partition for name, partition in kept(w, server).items() if name.startswith("user.many.")}
+        assert moved == {name.replace("/", "."): place_now.partition("!")[2] for name in names}
+    assert not any(name.startswith("user.many.") for name in kept(w, "backendb"))
+    assert "user.many.f7.below is back, with 1 message" in w.undelete("user.many.f7")
+    tool(w, "user", "delete", "many", "--purge")
+
+
 def test_drained_server_keeps_nothing_and_gets_nothing(w):
     must(w.admin, "CREATE user/bob/Spread backendb!two")
     must(w.admin, "CREATE user/gone backendb")

@@ -6,6 +6,7 @@
 #include "answer.h"
 #include "dispatch.h"
 #include "imap_writer.h"
+#include "intent_batch.h"
 #include "kept_fetch.h"
 #include "log.h"
 #include "mime_headline.h"
@@ -14,7 +15,8 @@
 #include "server_addresses.h"
 #include "undelete.h"
 
-#define KEPT_PAGE 1000 /* rows in one response */
+#define KEPT_PAGE 1000  /* rows in one response */
+#define MAX_REMOVED 100 /* mailboxes in one command */
 
 /* The arguments that follow the subcommand. */
 enum { ARG_NAME = 1, ARG_SECOND, ARG_THIRD, ARG_FOURTH };
@@ -86,14 +88,29 @@ static enum cmd_step list_kept_mailboxes(struct session *s, struct command *cmd)
 	return has_failed ? answer_store_result(s, cmd, STORE_FAILED) : answer_ok(cmd, "listed");
 }
 
+/* Whether NAME has the form "DELETED.root.", which stands for all deleted mailboxes of that tree. */
+static bool is_kept_tree(struct bytes name)
+{
+	return name.n > sizeof("DELETED.") && bytes_starts(name, BYTES_LIT("DELETED.")) && name.p[name.n - 1] == '.';
+}
+
+/* The root of the batches for NAME, which is a mailbox or a tree. */
+static struct bytes kept_root(struct bytes name)
+{
+	return bytes_sub(name, 0, name.n - is_kept_tree(name));
+}
+
 /* The partition that the command names, else that for a new mailbox of the former name. False: the command has been
  * answered. */
 static bool find_kept_partition(struct session *s, struct command *cmd, size_t *partition_r)
 {
 	const struct bytes partition = cmd->c.words[ARG_SECOND];
+	const struct bytes name = cmd->c.words[ARG_NAME];
 	struct bytes was;
 
-	if (!names_is_deleted(cmd->c.words[ARG_NAME], &was, NULL)) {
+	if (is_kept_tree(name)) {
+		was = bytes_from(kept_root(name), sizeof("DELETED.") - 1);
+	} else if (!names_is_deleted(name, &was, NULL)) {
 		(void)answer_no(cmd, "CANNOT", "that is not the name of a deleted mailbox");
 		return false;
 	}
@@ -112,6 +129,9 @@ static bool is_still_kept(struct session *s, struct command *cmd)
 	struct fault why;
 	size_t partition;
 
+	/* A mailbox that leaves a tree meanwhile is found out when the copies are compared. */
+	if (is_kept_tree(cmd->c.words[ARG_NAME]))
+		return true;
 	if (!find_kept_partition(s, cmd, &partition))
 		return false;
 	v = store_view_open(s->backend->stores->stores[partition], &why);
@@ -122,11 +142,31 @@ static bool is_still_kept(struct session *s, struct command *cmd)
 	return result == STORE_OK;
 }
 
+/* Whether all names that begin with PREFIX are those of deleted mailboxes. Quarantined copies must stay here. */
+static bool has_only_kept(struct store *store, struct bytes prefix)
+{
+	struct view_names it;
+	struct bytes name;
+	struct fault why;
+	mailbox_id_t id;
+	struct store_view *v = store_view_open(store, &why);
+	bool ok = true;
+
+	if (v == NULL)
+		return false;
+	store_view_names_from(v, prefix, BYTES_NONE, &it);
+	while (ok && view_names_next(&it, &name, &id))
+		ok = names_is_deleted(name, NULL, NULL) && !names_is_stale(name, NULL);
+	view_names_end(&it);
+	store_view_close(&v);
+	return ok && it.result == STORE_OK;
+}
+
 /* READ name partition [level [archive]]: earlier sources refuse the last two, so the target sends them only if it needs
  * to. */
 static enum cmd_step read_kept_mailbox(struct session *s, struct command *cmd)
 {
-	struct parcel_tree tree = { .root = cmd->c.words[ARG_NAME] };
+	struct parcel_tree tree = { .root = kept_root(cmd->c.words[ARG_NAME]) };
 	struct parcel_source *source;
 	struct buffer origin = { 0 };
 	struct fault why;
@@ -139,6 +179,9 @@ static enum cmd_step read_kept_mailbox(struct session *s, struct command *cmd)
 	if (!find_kept_partition(s, cmd, &partition) ||
 	    !parcel_stream_check_target(s, cmd, s->backend->stores->stores[partition], &tree))
 		return CMD_DONE;
+	if (is_kept_tree(cmd->c.words[ARG_NAME]) &&
+	    !has_only_kept(s->backend->stores->stores[partition], cmd->c.words[ARG_NAME]))
+		return answer_no(cmd, "CANNOT", "the mailboxes of this tree must be read separately");
 	mail_partition_origin(s->user.server, partition, &origin);
 	tree.source = buffer_bytes(&origin);
 	source = parcel_source_new(&tree, BYTES_NONE, false, &why);
@@ -182,6 +225,7 @@ static enum cmd_step fetch_kept_mailbox(struct session *s, struct command *cmd)
 		return answer_no(cmd, "UNAVAILABLE", "that server has no master");
 	f.arg = sub = new_own_submission(s, kept_mailbox_fetched);
 	f.name = arena_copy(&sub->arena, cmd->c.words[ARG_NAME]);
+	f.root = kept_root(f.name);
 	f.source_partition = arena_copy(&sub->arena, cmd->c.words[ARG_FOURTH]);
 	sub->state = arena_alloc(&sub->arena, sizeof(f));
 	*(struct kept_fetch *)sub->state = f;
@@ -211,6 +255,47 @@ static enum cmd_step remove_kept_mailbox(struct session *s, struct command *cmd)
 	sub->intent = (struct intent){ .op = INTENT_DELETE,
 		                       .delete.name = arena_copy(&sub->arena, cmd->c.words[ARG_NAME]) };
 	backend_submit_to(s->backend, partition, &sub->request);
+	return CMD_WANT_COMMIT;
+}
+
+static void kept_mailboxes_removed(struct client *c, struct submission *sub)
+{
+	struct session *s = (struct session *)c;
+
+	session_resume(s, answer_store_result(s, s->cmd, sub->request.answer.result));
+}
+
+static void finish_removals(void *arg)
+{
+	struct submission *sub = arg;
+	struct intent_batch *batch = sub->state;
+
+	sub->request.answer.result = batch->result;
+	intent_batch_fini(batch);
+	submission_answer(sub);
+}
+
+/* REMOVE name partition name...: in one turn. Large mailboxes may be left with some of their messages. */
+static enum cmd_step remove_kept_mailboxes(struct session *s, struct command *cmd)
+{
+	struct submission *sub;
+	size_t partition;
+
+	for (size_t i = ARG_NAME; i < cmd->c.word_count; i++) {
+		if (i != ARG_SECOND &&
+		    (cmd->c.words[i].n > MAILBOX_NAME_MAX || !names_is_deleted(cmd->c.words[i], NULL, NULL)))
+			return answer_no(cmd, "CANNOT", "that is not the name of a deleted mailbox");
+	}
+	if (!find_kept_partition(s, cmd, &partition))
+		return CMD_DONE;
+	sub = new_own_submission(s, kept_mailboxes_removed);
+	sub->state = arena_zalloc(&sub->arena, sizeof(struct intent_batch));
+	for (size_t i = ARG_NAME; i < cmd->c.word_count; i++) {
+		if (i != ARG_SECOND)
+			intent_batch_add(sub->state, partition, INTENT_DELETE)->delete.name =
+				arena_copy(&sub->arena, cmd->c.words[i]);
+	}
+	intent_batch_submit(sub->state, s->backend, finish_removals, sub);
 	return CMD_WANT_COMMIT;
 }
 
@@ -363,14 +448,17 @@ static enum cmd_step undelete_expunged(struct session *s, struct command *cmd)
 
 static const struct kept_subcommand {
 	const char *name;
-	size_t arguments;
+	size_t min_arguments, max_arguments;
 	enum cmd_step (*run)(struct session *s, struct command *cmd);
 } kept_subcommands[] = {
-	{ "LIST", 3, list_kept_mailboxes },        { "READ", 2, read_kept_mailbox },
-	{ "READ", 3, read_kept_mailbox },          { "READ", 4, read_kept_mailbox },
-	{ "FETCH", 4, fetch_kept_mailbox },        { "REMOVE", 2, remove_kept_mailbox },
-	{ "EXPUNGED", 2, list_expunged_messages }, { "UNDELETE", 3, undelete_expunged },
-	{ "DESCRIBE", 2, describe_expunged },
+	{ "LIST", 3, 3, list_kept_mailboxes },
+	{ "READ", 2, 4, read_kept_mailbox },
+	{ "FETCH", 4, 4, fetch_kept_mailbox },
+	{ "REMOVE", 2, 2, remove_kept_mailbox },
+	{ "REMOVE", 3, 1 + MAX_REMOVED, remove_kept_mailboxes },
+	{ "EXPUNGED", 2, 2, list_expunged_messages },
+	{ "UNDELETE", 3, 3, undelete_expunged },
+	{ "DESCRIBE", 2, 2, describe_expunged },
 };
 
 enum cmd_step cmd_xkept(struct session *s, struct command *cmd)
@@ -384,7 +472,8 @@ enum cmd_step cmd_xkept(struct session *s, struct command *cmd)
 	for (size_t i = 0; i < sizeof(kept_subcommands) / sizeof(kept_subcommands[0]); i++) {
 		const struct kept_subcommand *sub = &kept_subcommands[i];
 
-		if (!bytes_equal_nocase_str(cmd->c.words[0], sub->name) || cmd->c.word_count != 1 + sub->arguments)
+		if (!bytes_equal_nocase_str(cmd->c.words[0], sub->name) || cmd->c.word_count <= sub->min_arguments ||
+		    cmd->c.word_count > 1 + sub->max_arguments)
 			continue;
 		if (cmd->c.words[ARG_NAME].n == 0 || cmd->c.words[ARG_NAME].n > MAILBOX_NAME_MAX ||
 		    bytes_find(cmd->c.words[ARG_NAME], '\0') < cmd->c.words[ARG_NAME].n)

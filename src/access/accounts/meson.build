@@ -9,6 +9,7 @@ layer_sources += files(
   'backup_record.c',
   'backup_round.c',
   'change.c',
+  'confirmed_time.c',
   'domain.c',
   'domain_admin.c',
   'domain_usage.c',

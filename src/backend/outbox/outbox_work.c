@@ -11,6 +11,7 @@
 #include "log.h"
 #include "outbox_file.h"
 #include "outbox_inbox.h"
+#include "time_trust.h"
 #include "trace.h"
 #include "trace_header.h"
 
@@ -32,7 +33,7 @@ struct job_work {
 /* Salvage flags a message, and brings its jobs later, one by one. */
 bool outbox_may_expunge(const struct message *m)
 {
-	return (m->flags & IMAP_FLAG_FLAGGED) == 0 || clock_wall_s() - m->savedate > SALVAGED_KEEP_S;
+	return (m->flags & IMAP_FLAG_FLAGGED) == 0 || m->savedate < time_trust_cutoff(SALVAGED_KEEP_S);
 }
 
 /* Whether IN has changed the message. */
@@ -277,8 +278,8 @@ static bool turn_job_to_inbox(struct job_work *w, struct bytes flags)
 
 static bool job_has_outlived(const struct job_work *w, int64_t lifetimes)
 {
-	return clock_wall_s() - w->message.savedate >=
-	       lifetimes * (int64_t)config_number(w->outbox->backend->cfg, "outbox_expire_s");
+	return w->message.savedate <=
+	       time_trust_cutoff(lifetimes * (int64_t)config_number(w->outbox->backend->cfg, "outbox_expire_s"));
 }
 
 /* The INBOX is the last resort: it is given up only if it stays away. False: the job waits. */

@@ -16,6 +16,7 @@
 #include "outbox_file.h"
 #include "registry.h"
 #include "submission_private.h"
+#include "time_trust.h"
 #include "trace.h"
 
 #define SUBMISSION_RECHECK_S 3600
@@ -100,8 +101,8 @@ static struct outbox_job remaining_envelope(struct submission_run *r)
 /* How many seconds ago the job has expired; negative if it has not. */
 static int64_t submission_overdue_s(const struct submission_run *r)
 {
-	return clock_wall_s() - r->job->message.internaldate -
-	       (int64_t)config_number(r->outbox->backend->cfg, "outbox_expire_s");
+	return time_trust_cutoff((int64_t)config_number(r->outbox->backend->cfg, "outbox_expire_s")) -
+	       r->job->message.internaldate;
 }
 
 static enum attempt send_submission(struct submission_run *r, struct outgoing *mail)
@@ -314,8 +315,10 @@ static int compare_newest_first(const void *a, const void *b)
 	return (x->time < y->time) - (x->time > y->time);
 }
 
-static void remove_old_submissions(struct submission_run *r, int64_t now)
+static void remove_old_submissions(struct submission_run *r)
 {
+	const int64_t recent = time_trust_cutoff(SUBMISSION_RECENT_S),
+		      expired = time_trust_cutoff(SUBMISSION_RECORD_LIFE_S);
 	const struct submission_list *records = &r->all.records;
 	struct attribute_change *removals = arena_array(&r->arena, records->count, sizeof(*removals));
 	size_t count = 0;
@@ -323,11 +326,10 @@ static void remove_old_submissions(struct submission_run *r, int64_t now)
 	if (records->count > 1)
 		qsort(records->at, records->count, sizeof(*records->at), compare_newest_first);
 	for (size_t i = 0; i < records->count; i++) {
-		const int64_t age = now - records->at[i].time;
-		const size_t max = age < SUBMISSION_RECENT_S ? SUBMISSION_MAX_RECENT_RECORDS : SUBMISSION_MAX_RECORDS;
+		const int64_t time = records->at[i].time;
+		const size_t max = time > recent ? SUBMISSION_MAX_RECENT_RECORDS : SUBMISSION_MAX_RECORDS;
 
-		if ((i >= max || age >= SUBMISSION_RECORD_LIFE_S) &&
-		    submission_find(&r->all.jobs, records->at[i].id) == NULL)
+		if ((i >= max || time <= expired) && submission_find(&r->all.jobs, records->at[i].id) == NULL)
 			removals[count++] = *submission_attribute(records->at[i], NULL, &r->arena);
 	}
 	if (count > 0)
@@ -380,7 +382,7 @@ static int64_t work_on_submissions(struct submission_run *r, struct outbox_backl
 		    (backlog->jobs++ == 0 || job->message.internaldate < backlog->oldest))
 			backlog->oldest = job->message.internaldate;
 	}
-	remove_old_submissions(r, now);
+	remove_old_submissions(r);
 	if (r->job == NULL)
 		return r->all.records.count > 0 ? recheck : 0;
 	if (r->job->time > now)

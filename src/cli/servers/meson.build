@@ -1,4 +1,5 @@
 layer_sources += files(
+  'cmd_clock.c',
   'cmd_daemons.c',
   'cmd_failover.c',
   'cmd_frontend.c',

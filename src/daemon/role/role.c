@@ -12,6 +12,7 @@
 
 #include "backup_agent.h"
 #include "config_lines.h"
+#include "confirmed_time.h"
 #include "events.h"
 #include "inherited.h"
 #include "log.h"
@@ -20,6 +21,7 @@
 #include "registry_offline.h"
 #include "reload.h"
 #include "role_naming.h"
+#include "time_trust.h"
 #include "trace.h"
 #include "trace_port.h"
 
@@ -188,6 +190,7 @@ void role_begin_serving(struct role *r)
 	r->class->started(r->arg);
 	role_naming_start(r);
 	backup_agent_start(r);
+	confirmed_time_watch();
 	if (r->class->has_successors)
 		successor_await(r);
 	supervisor_tell("READY=1");
@@ -262,6 +265,13 @@ static bool open_registry(const struct role *r, struct fault *why)
 	return ok;
 }
 
+/* A frontend destroys nothing, and is nobody's witness. */
+static bool start_time_trust(const struct role *r, struct fault *why)
+{
+	return r->class->kind == ROSTER_FRONTEND ||
+	       time_trust_start(config_string(r->config, "configdirectory"), r->class->name, why);
+}
+
 /* BEGIN comes after the signals: it may find at once that this process has to end (ending.h). */
 static bool open_all(struct role *r, struct fault *why)
 {
@@ -274,7 +284,8 @@ static bool open_all(struct role *r, struct fault *why)
 	if (config_switch(c, "username_tolower"))
 		users_ignore_case(r->users);
 	/* Ask the old process first: one that hangs can hold the lock of the registry, which both share. */
-	if ((r->class->has_successors && !takeover_begin(r, why)) || !open_registry(r, why))
+	if ((r->class->has_successors && !takeover_begin(r, why)) || !open_registry(r, why) ||
+	    !start_time_trust(r, why))
 		return false;
 	r->login_service = login_service_open(c, r->users, r->class->serves_people, why);
 	return r->login_service != NULL && r->class->open(r->arg, r, why) && start_loops(r, why) &&
@@ -301,6 +312,7 @@ static bool close_all(struct role *r, struct fault *why)
 	login_service_close(&r->login_service);
 	users_close(&r->users);
 	registry_close();
+	time_trust_stop();
 	roster_free(&r->roster);
 	trace_stop();
 	events_stop();

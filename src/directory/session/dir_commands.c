@@ -13,6 +13,7 @@
 #include "location.h"
 #include "log.h"
 #include "record_store.h"
+#include "time_trust.h"
 
 enum trait {
 	T_STREAMING = 1, /* legal while updates are streamed */
@@ -311,6 +312,18 @@ static bool cmd_changes(struct dir_session *s, const struct mupdate_line *line)
 	return cmd_update(s, line);
 }
 
+static bool cmd_clock(struct dir_session *s, const struct mupdate_line *line)
+{
+	struct buffer reading = { 0 };
+
+	time_trust_compare("", CLOCK_WITNESS, line->args[0]);
+	time_trust_reading(&reading);
+	buffer_add_u8(&reading, '\0');
+	dir_answer(s, line->tag, "OK", (const char *)reading.p);
+	buffer_fini(&reading);
+	return true;
+}
+
 static const struct command_row rows[] = {
 	{ "ACTIVATE", 3, 3, T_WRITES | T_MASTER, cmd_activate, NULL },
 	{ "AUTHENTICATE", 0, MUPDATE_ARGS_MAX, 0, cmd_again, NULL },
@@ -325,6 +338,7 @@ static const struct command_row rows[] = {
 	{ "UPDATE", 0, DIR_FILTERS_MAX, 0, cmd_update, NULL },
 	{ "XBELOW", 2, 2, 0, cmd_below, NULL },
 	{ "XCHANGES", 0, 0, 0, cmd_changes, NULL },
+	{ "XCLOCK", 1, 1, T_STREAMING, cmd_clock, NULL },
 	{ "XDIGEST", 1, 2, 0, NULL, dir_digests_send },
 	{ "XFORCE", 2, 2, T_MASTER, NULL, dir_force },
 	{ "XFORGET", 1, 1, T_MASTER, NULL, dir_frontends_forget },

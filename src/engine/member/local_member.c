@@ -188,6 +188,7 @@ void member_tick(struct local_member *m)
 	member_join_tick(m);
 	member_roll_call_tick(m);
 	mailbox_list_tick(m);
+	clock_exchange_tick(m);
 	if (m->is_stopping && !m->is_closed)
 		stop_tick(m);
 }

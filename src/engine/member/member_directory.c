@@ -47,6 +47,7 @@ static void on_up(void *arg, bool is_roost)
 		          LOG_STR("why", "this mupdate server cannot appoint masters: a backend needs roost mupdate"));
 		return;
 	}
+	clock_exchange_ask_directory(m);
 	mailbox_list_expect_jobs(m);
 	if (!m->is_closed && m->o.events->expect_user_jobs != NULL)
 		m->o.events->expect_user_jobs(m->o.arg);

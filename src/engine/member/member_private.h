@@ -4,6 +4,7 @@
 #define ROOST_MEMBER_MEMBER_PRIVATE_H
 
 #include "ballot.h"
+#include "clock_exchange.h"
 #include "conversion.h"
 #include "last_failover.h"
 #include "member_leave.h"
@@ -23,6 +24,7 @@ struct local_member {
 	struct mailbox_list *mailboxes;
 	struct last_failover last_failover;
 	struct ballot ballot;
+	struct clock_exchange clocks;
 	bool is_answer_lost; /* to the ballot's question */
 	bool is_held;        /* the last answer was that the server waits for its members: repetitions are not logged */
 

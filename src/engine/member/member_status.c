@@ -23,6 +23,7 @@
 #include "scrub.h"
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
+#include "time_trust.h"
 #include "turn.h"
 
 struct status {
@@ -207,6 +208,7 @@ static void write_status(struct writer *w, struct buffer *to)
 		const struct local_member *m = w->member;
 
 		last_failover_json(&m->last_failover, to);
+		time_trust_json(to);
 		member_names(w, w->remote, words, sizeof(words));
 		json_key_string(to, "remote", bytes_of(words));
 		json_key_u64(to, "contested", mailbox_list_contested(w->member));

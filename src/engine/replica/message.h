@@ -42,11 +42,13 @@ enum message_type {
 	MESSAGE_ARCHIVE,       /* either: RAW reports how far the sender has followed the archive (archive_peers.c) */
 	MESSAGE_WANTED_OBJECT, /* either: send the object RAW from the offset COMMITTED; LSN numbers the request */
 	MESSAGE_OBJECT,        /* the answer: RAW is a piece of it, or is empty */
+	MESSAGE_CLOCK,         /* master, then either: RAW is a reading of the sender's clock (time_trust.h) */
 };
 
 /* Bits in COMMITTED of an ACK. Earlier releases send 0, and ignore the field. */
 #define MESSAGE_ACK_LEAVES 1 /* the sender is stopping */
 #define MESSAGE_ACK_READS_IDENTITY 2
+#define MESSAGE_ACK_READS_CLOCK 4
 
 /* LSNs in a WANTED_BATCH. */
 #define MESSAGE_BATCH_MAX 1024

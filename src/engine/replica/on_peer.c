@@ -347,6 +347,7 @@ void replica_on_message(struct replica *r, const struct replica_event *ev)
 	case MESSAGE_ARCHIVE:
 	case MESSAGE_WANTED_OBJECT:
 	case MESSAGE_OBJECT:
+	case MESSAGE_CLOCK:
 		break; /* the drivers' */
 	}
 }

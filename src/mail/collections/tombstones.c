@@ -5,6 +5,7 @@
 #include "arena_grow.h"
 #include "clock.h"
 #include "collection_private.h"
+#include "time_trust.h"
 
 #define TOMBSTONES_MAX 2000
 #define TOMBSTONES_AFTER_TRIM 1500
@@ -61,12 +62,13 @@ static struct tombstone *list_tombstones(struct store_view *v, mailbox_id_t mail
 }
 
 /* Returns how many of ALL are to be dropped, and moves those to the front. */
-static size_t choose_old_tombstones(struct tombstone *all, size_t count, uint64_t now)
+static size_t choose_old_tombstones(struct tombstone *all, size_t count)
 {
+	const uint64_t cutoff = (uint64_t)time_trust_cutoff(TOMBSTONE_MAX_AGE_S);
 	size_t dropped = 0;
 
 	for (size_t i = 0; i < count; i++)
-		dropped += all[i].time + TOMBSTONE_MAX_AGE_S < now;
+		dropped += all[i].time < cutoff;
 	if (count >= TOMBSTONES_MAX && count - dropped > TOMBSTONES_AFTER_TRIM)
 		dropped = count - TOMBSTONES_AFTER_TRIM;
 	if (dropped > 0)
@@ -137,7 +139,7 @@ bool tombstones_prepare(struct mail_task *t, const struct collection *c, const s
 	if (v == NULL)
 		return false;
 	old = list_tombstones(v, m.id, &old_count, &scratch);
-	dropped = choose_old_tombstones(old, old_count, now);
+	dropped = choose_old_tombstones(old, old_count);
 	changes = arena_array(&t->arena, dropped + 1 + count, sizeof(*changes));
 	if (dropped > 0) {
 		drop_tombstones(v, m.id, old, dropped, changes, &t->arena);

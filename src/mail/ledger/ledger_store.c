@@ -13,6 +13,7 @@
 #include "cursor.h"
 #include "ledger_private.h"
 #include "log.h"
+#include "time_trust.h"
 
 #define LEDGER_FORMAT 1
 #define LEDGER_HEAD "head"
@@ -42,6 +43,12 @@ static bool read_ledger_head(struct bytes value, struct ledger_head *h_r)
 static uint32_t ledger_today(void)
 {
 	return (uint32_t)(clock_wall_s() / LEDGER_DAY_S);
+}
+
+/* The days before the result are more than DAYS ago. */
+static uint32_t ledger_cutoff_day(int64_t days)
+{
+	return (uint32_t)(time_trust_cutoff(days * LEDGER_DAY_S) / LEDGER_DAY_S);
 }
 
 static struct bytes piece_name(struct arena *a, const struct ledger_storage *s, uint32_t piece)
@@ -219,7 +226,7 @@ static bool read_guest_head(struct store_view *v, mailbox_id_t mailbox, struct b
 
 static bool is_unused_ledger(const struct ledger_head *h)
 {
-	return h->day + UNUSED_LEDGER_DAYS < ledger_today();
+	return h->day < ledger_cutoff_day(UNUSED_LEDGER_DAYS);
 }
 
 /* Remove the pieces of this ledger that W's log will not overwrite, including those of an interrupted write, and the
@@ -346,7 +353,7 @@ static void plan_ledger_write(struct ledger_write *w, const struct ledger_conten
 	struct ledger_storage *s = &w->next;
 
 	if (is_snapshot)
-		ledger_write_snapshot(c, ledger_today() - LEDGER_HISTORY_DAYS, &w->log);
+		ledger_write_snapshot(c, ledger_cutoff_day(LEDGER_HISTORY_DAYS), &w->log);
 	else
 		buffer_add(&w->log, buffer_bytes(&c->pending));
 	if (is_snapshot || s->is_new) {

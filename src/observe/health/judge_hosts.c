@@ -199,6 +199,11 @@ static void judge_host(struct health *h, struct health_daemon *d)
 			health_say(h, "The clock of %s is %s %s the others", name, health_duration(h, d->ahead_s),
 		                   d->ahead_s > 0 ? "ahead of" : "behind"),
 			"Turn on NTP there: timedatectl set-ntp true. Dates of mail, tokens and certificates need it.");
+	if (health_string(d->page, "clock_doubt")[0] != '\0')
+		health_blame(h, d, HEALTH_WARNING, "expiry_waits",
+		             health_say(h, "Expiry, erasure and pruning wait on %s, because its clock %s", name,
+		                        health_string(d->page, "clock_doubt")),
+		             "Correct the wrong clock. If the time is right already, run roost clock confirm.");
 	if (d->is_stopping)
 		health_blame(h, d, HEALTH_NOTICE, "draining",
 		             health_say(h, "%s is stopping, and waits for its sessions to end", name),

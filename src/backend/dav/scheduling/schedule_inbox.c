@@ -4,6 +4,7 @@
 
 #include "backend_private.h"
 #include "clock.h"
+#include "time_trust.h"
 
 #define SCHEDULE_HISTORY_PAGES 64
 
@@ -67,7 +68,7 @@ bool schedule_history_save(struct scheduler *s, const struct schedule_history *h
 /* Make room for a message of SIZE bytes. */
 static bool prune_inbox(struct scheduler *s, const struct collection *inbox, size_t size, struct mail_error *e)
 {
-	const int64_t oldest = clock_wall_s() - INBOX_MAX_SECONDS;
+	const int64_t oldest = time_trust_cutoff(INBOX_MAX_SECONDS);
 	struct resource_list all;
 
 	if (!collection_resources(s->task, inbox, NULL, &all, e))

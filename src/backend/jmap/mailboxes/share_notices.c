@@ -3,13 +3,13 @@
 
 #include <string.h>
 
-#include "clock.h"
 #include "log.h"
 #include "principal.h"
 #include "registry.h"
 #include "share_records.h"
 #include "share_with.h"
 #include "site_call.h"
+#include "time_trust.h"
 
 #define MAX_SHARE_NOTICES 32 /* of one user; the oldest is dropped */
 #define SHARE_NOTICE_SECONDS (30 * 24 * 3600)
@@ -32,7 +32,7 @@ struct notice_call {
 
 static bool is_notice_current(const json_t *entry)
 {
-	return (int64_t)registry_number(entry, "time") > clock_wall_us() / 1000000 - SHARE_NOTICE_SECONDS;
+	return (int64_t)registry_number(entry, "time") > time_trust_cutoff(SHARE_NOTICE_SECONDS);
 }
 
 /* The index in LIST of the entry whose FIELD is VALUE; its size if there is none. */

@@ -13,6 +13,7 @@
 #include "push_private.h"
 #include "push_state.h"
 #include "registry.h"
+#include "time_trust.h"
 
 #define REVOCATION_RECHECK_S 60
 
@@ -70,7 +71,7 @@ static bool review_subscription(struct push_round *r, json_t *subscription, json
 
 	if (json_object_get(r->gone, id) != NULL)
 		end = "the push service no longer has it";
-	else if (expires <= now)
+	else if (expires <= now && time_is_trusted())
 		end = "it has expired";
 	else if (validity == PUSH_REVOKED && is_registry_current)
 		end = "its credentials are no longer valid";
@@ -82,9 +83,9 @@ static bool review_subscription(struct push_round *r, json_t *subscription, json
 	if (validity == PUSH_VALID && push_credential_remember(&credential, subscription) &&
 	    !jmap_put_record(c, round_place, PUSH_SUBSCRIPTIONS, bytes_of(id), subscription, SIZE_MAX))
 		return false;
-	note_push_expiry(r, validity == PUSH_VALID ? expires : now + REVOCATION_RECHECK_S);
+	note_push_expiry(r, validity == PUSH_VALID && expires > now ? expires : now + REVOCATION_RECHECK_S);
 	(void)json_object_set_new(r->remaining, id, json_true());
-	if (validity == PUSH_VALID && registry_flag(subscription, "verified") &&
+	if (validity == PUSH_VALID && expires > now && registry_flag(subscription, "verified") &&
 	    json_object_get(r->waiting, id) == NULL)
 		(void)json_array_append(active, subscription);
 	return true;

@@ -4,10 +4,10 @@
 
 #include <string.h>
 
-#include "clock.h"
 #include "hidden_mailbox.h"
 #include "move_gate.h"
 #include "reading_private.h"
+#include "time_trust.h"
 
 #define EXPIRY_MAX_NAMES 5000   /* in one view */
 #define EXPIRY_MAX_UPLOADS 1024 /* in one change */
@@ -43,8 +43,8 @@ static bool is_upload_orphan(struct store_view *v, const struct mailbox *box)
 
 static void find_expired_uploads(struct store_view *v, const struct mailbox *box, struct expired_uploads *x)
 {
-	const int64_t before = clock_wall_s() -
-	                       (int64_t)config_number(upload_expiry.backend->cfg, "jmap_upload_expiry");
+	const int64_t before = time_trust_cutoff(
+		(int64_t)config_number(upload_expiry.backend->cfg, "jmap_upload_expiry"));
 	struct view_messages it;
 	struct message m;
 

@@ -10,18 +10,20 @@
 #include "log.h"
 #include "names.h"
 #include "store_view.h"
+#include "time_trust.h"
 #include "writer.h"
 #include "writer_loads.h"
 
 #define LOOK_MS 500
-#define PURGE_REST_MS 100 /* between two, while there are more */
+#define PURGE_REST_MS 100  /* between two, while there are more */
+#define STALE_BEFORE 86400 /* such copies (names_is_stale()) are due whatever the time is */
 #define PURGE_MAILBOXES 100
 #define PURGE_MESSAGES 200 /* at once, as of those that were expunged (expunged_mail.c) */
 
 struct deleted_mailboxes {
 	struct member_partition *partition;
 	uint64_t look_ms; /* not before */
-	int64_t due_s;    /* nor before that, unless the disk is full */
+	int64_t oldest;   /* no mailbox was deleted before this time; 0: unknown */
 	bool is_purging;
 
 	mailbox_id_t ids[PURGE_MAILBOXES];
@@ -39,7 +41,7 @@ static void purged(void *arg)
 	d->is_purging = false;
 	if (a->result == STORE_OK) {
 		d->look_ms = clock_mono_ms() + PURGE_REST_MS;
-		d->due_s = 0; /* there may be more */
+		d->oldest = 0; /* there may be more */
 		if (a->at > 0)
 			log_event(LOG_INFO, "driver.deleted.purged", LOG_U64("mailboxes", a->at));
 	}
@@ -66,18 +68,19 @@ static void find_due(struct deleted_mailboxes *d, struct store_view *v, int64_t 
 		oldest = time < oldest ? time : oldest;
 	}
 	view_names_end(&it);
-	d->due_s = oldest;
+	d->oldest = oldest;
 }
 
 void deleted_mailboxes_tick(struct deleted_mailboxes *d)
 {
 	struct writer *w = d->partition->writer;
-	const int64_t now = clock_wall_s(), delay = (int64_t)config_number(w->o->config, "expunge_delay");
+	const int64_t cutoff = time_trust_cutoff((int64_t)config_number(w->o->config, "expunge_delay"));
+	const int64_t before = cutoff > STALE_BEFORE ? cutoff : STALE_BEFORE;
 	bool is_early = disk_space_needs_early_drop(d->partition);
 	struct store_view *v;
 	struct fault why;
 
-	if (d->is_purging || clock_mono_ms() < d->look_ms || (!is_early && now < d->due_s))
+	if (d->is_purging || clock_mono_ms() < d->look_ms || (!is_early && before <= d->oldest))
 		return;
 	if (!writer_loads_tree(d->partition, BYTES_LIT("DELETED.")))
 		return;
@@ -85,10 +88,11 @@ void deleted_mailboxes_tick(struct deleted_mailboxes *d)
 	v = store_view_open(d->partition->store, &why);
 	if (v == NULL)
 		return;
-	find_due(d, v, now - delay, is_early);
+	find_due(d, v, before, is_early);
 	store_view_close(&v);
-	/* What is deleted from now on is due after the delay. */
-	d->due_s = (d->due_s > now ? now : d->due_s) + delay + 1;
+	/* Later deletions have later times, unless the clock is wrong now. */
+	if (d->oldest > clock_wall_s())
+		d->oldest = time_is_trusted() ? clock_wall_s() : before;
 	if (d->count == 0)
 		return;
 	d->is_purging = true;

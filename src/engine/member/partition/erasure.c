@@ -16,6 +16,7 @@
 #include "maintenance.h"
 #include "metric.h"
 #include "store_erase.h"
+#include "time_trust.h"
 #include "words.h"
 #include "writer.h"
 
@@ -114,13 +115,15 @@ static uint64_t erase_within_s(const struct member_partition *p)
 	return config_number(p->writer->o->config, "erase_within");
 }
 
-/* For how many seconds removed mail may have been on the disk. */
+/* For how many seconds removed mail may have been on the disk; 0 while the clock is in doubt. */
 static uint64_t unerased_age_s(const struct member_partition *p)
 {
 	const struct erased *done = &p->erasure->done;
 	const uint64_t now = (uint64_t)clock_wall_s();
 
-	return store_applied_lsn(p->store) != done->lsn && now > done->time ? now - done->time : 0;
+	if (store_applied_lsn(p->store) == done->lsn || now <= done->time || !time_is_trusted())
+		return 0;
+	return now - done->time;
 }
 
 static uint64_t overdue_s(const struct member_partition *p)
@@ -235,10 +238,12 @@ void erasure_tick(struct member_partition *p)
 		if (is_member_present(p->writer, i))
 			e->present_ms[i] = clock_mono_ms();
 	}
-	if (conversion_is_member_current(p))
-		e->current_s = now;
-	if (e->done.time > now || (applied == e->done.lsn && e->current_s == now))
-		e->done.time = now;
+	if (time_is_trusted()) {
+		if (conversion_is_member_current(p))
+			e->current_s = now;
+		if (e->done.time > now || (applied == e->done.lsn && e->current_s == now))
+			e->done.time = now;
+	}
 	if (applied != e->request_lsn && clock_mono_ms() >= e->request_ms)
 		read_request(p);
 	if (clock_mono_ms() >= e->unerased_ms)

@@ -10,6 +10,7 @@
 #include "deleted_mailboxes.h"
 #include "disk_space.h"
 #include "log.h"
+#include "time_trust.h"
 #include "undelete.h"
 #include "writer.h"
 
@@ -52,7 +53,7 @@ static void reclaim(struct member_partition *p, struct expunged_mail *x)
 	/* On a full disk before their time, the oldest first, as many as it takes. */
 	bool is_early = disk_space_needs_early_drop(p);
 	int64_t before = is_early ? clock_wall_s() + 1
-	                          : clock_wall_s() - (int64_t)config_number(w->o->config, "expunge_delay");
+	                          : time_trust_cutoff((int64_t)config_number(w->o->config, "expunge_delay"));
 
 	if (x->is_reclaiming || clock_mono_ms() < x->reclaim_ms)
 		return;

@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "archiver.h"
+#include "clock_exchange.h"
 #include "conversion.h"
 #include "core_events.h"
 #include "cursor.h"
@@ -83,7 +84,7 @@ static void write_head(struct link *l, struct buffer *to, const struct peer_mess
 	head.needs = (uint32_t)store_format_level(l->writer->partition->store);
 	if (msg->type == MESSAGE_ACK) {
 		head.time_ms = ACK_READS_WITNESSED;
-		head.committed |= MESSAGE_ACK_READS_IDENTITY;
+		head.committed |= MESSAGE_ACK_READS_IDENTITY | MESSAGE_ACK_READS_CLOCK;
 	}
 	message_write(to, &head);
 }
@@ -146,6 +147,8 @@ static void take_message(struct link *l, struct bytes frame)
 		process_end_note(l, &msg);
 	} else if (msg.type == MESSAGE_IDENTITY) {
 		member_roll_call_identify(l, &msg);
+	} else if (msg.type == MESSAGE_CLOCK) {
+		clock_exchange_message(l, &msg);
 	} else if (!entry_repair_message(p, l->peer, &msg) && !archiver_message(p, l->peer, &msg)) {
 		ev.message = &msg;
 		ev.history = history;
@@ -156,6 +159,7 @@ static void take_message(struct link *l, struct bytes frame)
 		if (msg.type == MESSAGE_ACK && replica_role(w->core) == REPLICA_MASTER) {
 			process_end_offer(l, &msg);
 			member_roll_call_identify(l, &msg);
+			clock_exchange_message(l, &msg);
 		}
 		core_event(w, &ev);
 		if (msg.type == MESSAGE_WELCOME)

@@ -19,17 +19,18 @@ struct link {
 	struct writer *writer;
 	struct conn *conn;
 	bool is_incoming, has_magic, is_authed, is_streaming, is_dead;
-	uint64_t kept_pace;  /* entry_stream.c: store_flushed_bytes() up to which as much was sent */
-	bool is_over;        /* what still comes is not looked at */
-	bool is_proven;      /* dialler: the other side has shown that it knows the password */
-	struct timer *login; /* until it is authenticated */
-	struct list calling; /* incoming and not authenticated: in the callers of links.c */
-	size_t peer;         /* known once authenticated, or dialled */
-	bool is_witnessed;   /* it was told which process this is */
-	bool is_identified;  /* it was told which disk this member has */
-	bool is_roll_call;   /* it ends with the login, and carries nothing else */
-	struct buffer call;  /* of an incoming roll call */
-	size_t had;          /* links_note_arriving(): of a frame that is not complete */
+	uint64_t kept_pace;    /* entry_stream.c: store_flushed_bytes() up to which as much was sent */
+	bool is_over;          /* what still comes is not looked at */
+	bool is_proven;        /* dialler: the other side has shown that it knows the password */
+	struct timer *login;   /* until it is authenticated */
+	struct list calling;   /* incoming and not authenticated: in the callers of links.c */
+	size_t peer;           /* known once authenticated, or dialled */
+	bool is_witnessed;     /* it was told which process this is */
+	bool is_identified;    /* it was told which disk this member has */
+	bool is_roll_call;     /* it ends with the login, and carries nothing else */
+	struct buffer call;    /* of an incoming roll call */
+	size_t had;            /* links_note_arriving(): of a frame that is not complete */
+	uint64_t clock_due_ms; /* clock_exchange.c: of the next reading; 0: the peer may not read one */
 	struct sasl_server *server;
 	struct sasl_client *client;
 

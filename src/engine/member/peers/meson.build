@@ -1,4 +1,5 @@
 layer_sources += files(
+  'clock_exchange.c',
   'copy_rate.c',
   'entry_stream.c',
   'format_level.c',

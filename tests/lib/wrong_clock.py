@@ -1,0 +1,52 @@
+"""Wall clocks that a test can set while daemons run. Their monotonic clocks and the times of files stay real."""
+import glob
+import os
+
+import pytest
+
+from roost import status, wait_for
+
+DAY = 86400
+YEAR = 365 * DAY
+
+
+class Clock:
+    """The clock of one host. DAEMONS use it from their next start on."""
+
+    def __init__(self, *daemons):
+        libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + glob.glob("/usr/lib*/faketime/libfaketimeMT.so.1")
+        if not libraries:
+            pytest.skip("libfaketime is not installed")
+        self.path = os.path.join(daemons[0].directory, daemons[0].name + ".clock")
+        self.environment = {"LD_PRELOAD": libraries[0], "FAKETIME_TIMESTAMP_FILE": self.path, "FAKETIME_CACHE_DURATION": "1",
+                            "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
+        self.set(0)
+        for d in daemons:
+            d.executable = self.wrap(d.executable, f"{self.path}.{d.name}")
+
+    def wrap(self, program, path):
+        """Writes a script to PATH that runs PROGRAM with this clock."""
+        with open(path, "w") as f:
+            f.write("#!/bin/sh\n" + "".join(f"export {key}='{value}'\n" for key, value in self.environment.items()))
+            f.write(f'export ASAN_OPTIONS="$ASAN_OPTIONS:verify_asan_link_order=0"\nexec \'{program}\' "$@"\n')
+        os.chmod(path, 0o755)
+        return path
+
+    def set(self, seconds):
+        """Sets the clock SECONDS ahead of the real one. Running daemons follow within two seconds."""
+        with open(self.path + ".new", "w") as f:
+            f.write(f"{seconds:+d}\n")
+        os.rename(self.path + ".new", self.path)
+
+
+def doubt(member):
+    """Why MEMBER destroys nothing by age; "" if it trusts its clock."""
+    return status(member).get("clock_doubt", "")
+
+
+def wait_for_doubt(member, words):
+    wait_for(lambda: words in doubt(member), f"the clock of {member.name} {words}")
+
+
+def wait_for_trust(member):
+    wait_for(lambda: status(member)["ready"] and not doubt(member), f"{member.name} trusts its clock")

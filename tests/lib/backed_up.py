@@ -25,7 +25,8 @@ class Site(LocalMurder):
     def __init__(self, folder, s3=None, settings=(), **more):
         """Without S3, the backups are in a directory."""
         self.s3, self.key, self.archive, self.safe = s3, folder / "key", folder / "archive", folder / "safe.conf"
-        self.key.write_text(os.urandom(32).hex() + "\n")
+        if not self.key.exists():
+            self.key.write_text(os.urandom(32).hex() + "\n")
         self.storage = {"backup_url": s3.url() if s3 else folder / "backups", "archive_key_file": self.key}
         self.storage.update((f"backup_{k}", v) for k, v in (s3.settings if s3 else {}).items())
         self.safe.write_text("".join(f"{k}: {v}\n" for k, v in self.storage.items()))

@@ -10,8 +10,10 @@
 #include "account_records.h"
 #include "alloc.h"
 #include "api_token.h"
+#include "clock.h"
 #include "log.h"
 #include "registry.h"
+#include "storage_adoption.h"
 #include "view_others.h"
 
 #define BUCKETS 1024
@@ -153,6 +155,40 @@ static bool has_restored_login(struct store_view *v, struct registry_txn *t, con
 	return registry_backup_find(v, bytes_of(key), &login) && login.value.n > 0 && is_newer(t, &login);
 }
 
+/* Whether LINE is the site's id, and the registry does not know it. No daemon of the cluster that wrote the partition
+ * is then part of this one, and that cluster may be running elsewhere. */
+static bool is_of_another_incarnation(const struct offering *o, struct registry_txn *t,
+                                      const struct registry_line *line)
+{
+	const json_t *known;
+	json_t *stored;
+	bool differs;
+
+	if (!bytes_equal_str(line->key, SITE_RECORDS "id") || line->value.n == 0)
+		return false;
+	known = registry_peek(t, "", line->key);
+	stored = json_loadb((const char *)line->value.p, line->value.n, 0, NULL);
+	differs = !json_equal(stored, known);
+	json_decref(stored);
+	return differs && (o->is_restored || is_newer(t, line));
+}
+
+/* This precedes the site's id, without which nothing is deleted from the archive or the backups. */
+static void add_pending_adoption(struct offering *o, struct registry_txn *t)
+{
+	struct registry_line line = { .key = BYTES_LIT(ADOPTION_KEY) };
+	json_t *record = json_object();
+	char *text;
+
+	adoption_set_pending(record, (uint64_t)clock_wall_s());
+	text = json_dumps(record, JSON_COMPACT);
+	line.version = registry_version(t, "", line.key) + 1;
+	line.value = bytes_of(text);
+	registry_batch_add(&o->lines, &line);
+	free(text);
+	json_decref(record);
+}
+
 /* Accounts precede logins in a bucket, so an account is held before its login is known. Returns the records read. */
 static size_t read_bucket(struct offering *o, struct store_view *v, struct registry_txn *t)
 {
@@ -170,6 +206,8 @@ static size_t read_bucket(struct offering *o, struct store_view *v, struct regis
 			continue;
 		is_new = is_newer(t, &line);
 		o->records += is_new;
+		if (is_of_another_incarnation(o, t, &line))
+			add_pending_adoption(o, t);
 		if (o->is_restored && has_restored_login(v, t, &line))
 			add_held_account(o, t, &line);
 		else if (is_new && o->is_restored && bytes_starts(line.key, BYTES_LIT(TOKEN_RECORDS)) &&

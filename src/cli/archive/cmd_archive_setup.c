@@ -12,6 +12,7 @@
 #include "keyring.h"
 #include "object_store.h"
 #include "registry_remote.h"
+#include "storage_guard.h"
 #include "time_option.h"
 
 static bool add_new_key_line(struct buffer *to, struct fault *why)
@@ -134,7 +135,7 @@ static bool drop_old_holds(const struct args *a, struct archive *archive, struct
 		return fault_set(
 			why, FAULT_CLIENT,
 			"--before is within backup_keep_s, so the backups at backup_url could lose archived mail");
-	if (!archive_drop_holds(archive, before, &count, why))
+	if (!storage_guard_ask(a->config, &archive->standing, why) || !archive_drop_holds(archive, before, &count, why))
 		return false;
 	printer_text(a->out, "dropped %zu hold%s\n", count, count == 1 ? "" : "s");
 	return true;

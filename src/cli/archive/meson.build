@@ -1,6 +1,8 @@
 layer_sources += files(
   'archive_relabel.c',
+  'cmd_adopt_storage.c',
   'cmd_archive.c',
   'cmd_archive_recall.c',
   'cmd_archive_setup.c',
+  'storage_guard.c',
 )

@@ -46,7 +46,7 @@ static const char *const audited_commands[] = {
 	"sieve put",          "user forward",
 	"user vacation",      "archive recall",
 	"archive resume",     "archive init",
-	"archive drop-holds",
+	"archive drop-holds", "adopt-storage",
 };
 
 /* These commands show a setting unless they are given a change. */

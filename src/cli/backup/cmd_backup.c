@@ -17,6 +17,7 @@
 #include "file.h"
 #include "murder_health.h"
 #include "time_option.h"
+#include "storage_guard.h"
 
 static bool make_writable_dir(const char *dir, struct fault *why)
 {
@@ -47,6 +48,8 @@ static bool hold_archive_for(const struct config *c, const struct partition_opti
 	real = realpath(dir, NULL);
 	/* The same path may be another directory on another member's host. */
 	name = must_printf("%s:%s", config_string(c, "member"), real != NULL ? real : dir);
+	/* Without the directory, the earlier hold stays until a later run. */
+	(void)storage_guard_ask(c, &archive->standing, why);
 	ok = archive_hold(archive, config_string(c, "servername"), name, time > 0 ? (int64_t)time : 1, why);
 	archive_close(&archive);
 	free(real);

@@ -92,10 +92,10 @@ static const struct cli_command *const collection_commands[] = {
 };
 
 extern const struct cli_command
-	roost_backup, roost_restore, roost_undelete,
+	roost_backup, roost_restore, roost_adopt_storage, roost_undelete,
 	roost_quarantine, roost_quarantine_list, roost_quarantine_release, roost_quarantine_delete;
 static const struct cli_command *const backup_commands[] = {
-	&roost_backup, &roost_restore, &roost_undelete,
+	&roost_backup, &roost_restore, &roost_adopt_storage, &roost_undelete,
 	&roost_quarantine, &roost_quarantine_list, &roost_quarantine_release, &roost_quarantine_delete, NULL
 };
 

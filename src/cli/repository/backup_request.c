@@ -9,6 +9,7 @@
 #include "cluster_backup.h"
 #include "host_files.h"
 #include "registry_remote.h"
+#include "storage_guard.h"
 #include "thread.h"
 #include "utc.h"
 
@@ -211,9 +212,11 @@ static bool save_own_files(const struct config *c, uint64_t round, json_t *outco
 {
 	struct arena arena = { 0 };
 	struct backup_cluster_ids id = { .config = c, .arena = &arena };
+	struct storage_standing standing;
 	struct repository r = { 0 };
 	const bool ok = registry_remote_once(c, backup_cluster_identify, &id, why) &&
 	                repository_open_known(&r, c, id.site, id.repository, why) &&
+	                storage_guard_ask(c, &standing, why) && storage_guard_admit(&r, standing, why) &&
 	                host_files_save(&r, round, outcome, why);
 
 	registry_set_text(outcome, "repository", bytes_of(r.id));

@@ -14,6 +14,7 @@
 #include "host_files.h"
 #include "log.h"
 #include "registry_remote.h"
+#include "storage_guard.h"
 #include "thread.h"
 
 #define JOB_PIECE 4096
@@ -48,6 +49,11 @@ static bool check_still_in_sync(const struct repository_run *run, struct fault *
 	return state.state != BACKUP_STALE;
 }
 
+static struct storage_standing standing_of_job(const json_t *job)
+{
+	return storage_guard_standing(json_object_get(job, "adoption"));
+}
+
 static bool back_up_server(struct repository *r, const json_t *job, json_t *outcome, struct fault *why)
 {
 	struct chosen_partitions p;
@@ -56,10 +62,14 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 		                      .server = repository_name(registry_text(job, "server"), &r->arena),
 		                      .is_full = registry_flag(job, "is_full") };
 	struct run_review review = { job, repository_keep(r, json_object()) };
+	const struct storage_standing standing = standing_of_job(job);
 
 	if (!chosen_partitions_read(r->config, NULL, &p, why) ||
-	    !backup_settings_open_archive(r->config, NULL, &r->arena, &run.archive, why) ||
-	    !check_still_in_sync(&run, why) || !repository_upload(&run, why) ||
+	    !backup_settings_open_archive(r->config, NULL, &r->arena, &run.archive, why))
+		return false;
+	if (run.archive != NULL)
+		run.archive->standing = standing;
+	if (!check_still_in_sync(&run, why) || !repository_upload(&run, why) ||
 	    json_object_set_new(run.point.record, "servers", backup_cluster_servers(r->config, why)) != 0 ||
 	    !registry_remote_once(r->config, review_run, &review, why))
 		return false;
@@ -67,6 +77,7 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 	registry_set_number(run.point.record, "settled", registry_number(job, "settled"));
 	(void)json_object_set(run.point.record, "arrivals", review.arrivals);
 	(void)json_object_set(outcome, "arrivals", review.arrivals);
+	storage_guard_mark(&run.point, standing);
 	if (!repository_commit(&run, why))
 		return false;
 	registry_set_flag(outcome, "is_stored", true);
@@ -74,7 +85,7 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 	if (run.damage.kind != FAULT_NONE)
 		return fault_set(why, FAULT_OPERATOR, "%s; all other mail was backed up, and earlier backups are kept",
 		                 run.damage.what);
-	return backup_run_needs_repeat(job, review.arrivals) || repository_prune(&run, why) ||
+	return !r->may_delete || backup_run_needs_repeat(job, review.arrivals) || repository_prune(&run, why) ||
 	       fault_context(why, "the backup was made, but old ones cannot be deleted");
 }
 
@@ -87,6 +98,7 @@ static int do_backup_job(const json_t *job, struct bytes settings)
 	int status;
 
 	if (!repository_open_known(&r, c, registry_text(job, "site"), registry_text(job, "repository"), &why) ||
+	    !storage_guard_admit(&r, standing_of_job(job), &why) ||
 	    !(json_object_get(job, "server") != NULL
 	              ? back_up_server(&r, job, outcome, &why)
 	              : host_files_save(&r, registry_number(job, "round"), outcome, &why)))

@@ -194,8 +194,8 @@ static bool store_bundle(struct repository *r, const char *folder, const struct 
 	                                             is_complete, time),
 	                                bundle, why);
 
-	for (size_t i = 0;
-	     ok && i + MIN_KEPT_BUNDLES <= earlier->count && host_files_time(earlier->at[i + 1].name) + keep < time;
+	for (size_t i = 0; ok && r->may_delete && i + MIN_KEPT_BUNDLES <= earlier->count &&
+	                   host_files_time(earlier->at[i + 1].name) + keep < time;
 	     i++)
 		ok = repository_delete(r, earlier->at[i].name, why);
 	return ok;

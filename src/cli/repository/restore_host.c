@@ -8,6 +8,7 @@
 #include "config_places.h"
 #include "host_files.h"
 #include "restored_mail.h"
+#include "storage_guard.h"
 #include "store_tool.h"
 #include "utc.h"
 
@@ -44,6 +45,7 @@ static bool restore_one_member(const struct args *a, struct repository *r, const
 		return false;
 	utc_text((int64_t)point->time, UTC_READABLE, time);
 	(void)printf("%s: restoring the backup of %s at %s\n", config_path(member), point->server, time);
+	storage_guard_warn(point);
 	return repository_restore(r, point, &p.all, args_text(a, "--partition"), &request, why) &&
 	       complete_archive(r, point->has_archive, args_has(a, "--drill"), member, &p, why);
 }

@@ -13,6 +13,7 @@
 #include "clock.h"
 #include "registry.h"
 #include "roster_query.h"
+#include "storage_adoption.h"
 #include "user_name.h"
 
 #define AGENT_BUSY_MS 50
@@ -127,6 +128,7 @@ static void start_agent_job(struct backup_process *p, struct registry_txn *t, js
 {
 	registry_set_text(job, "site", bytes_of(archive_site_id(t)));
 	registry_set_text(job, "repository", bytes_of(backup_round_repository(t, agent.role->config)));
+	(void)json_object_set_new(job, "adoption", json_deep_copy(adoption_record(t)));
 	backup_process_start(p, agent.role->config, job);
 }
 
@@ -202,7 +204,8 @@ static bool needs_assignment(const json_t *run, uint64_t now)
 
 static agent_update_fn *step_as_master(struct registry_txn *t, const struct role_backup_state *state, uint64_t now)
 {
-	const uint64_t interval = config_number(agent.role->config, "backup_interval_s");
+	const bool has_schedule = adoption_pending_since(adoption_record(t)) == 0;
+	const uint64_t interval = has_schedule ? config_number(agent.role->config, "backup_interval_s") : 0;
 	const json_t *run = own_run(t);
 
 	if (!needs_assignment(run, now)) {

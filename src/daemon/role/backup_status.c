@@ -10,6 +10,7 @@
 #include "metric.h"
 #include "object_store.h"
 #include "registry.h"
+#include "storage_adoption.h"
 #include "user_name.h"
 
 #define OVERDUE_MARGIN_S 10
@@ -93,6 +94,8 @@ void backup_agent_json(const struct role *r, struct buffer *to)
 	f = read_backup_facts(r->config, t);
 	if (config_string(r->config, "backup_url") != NULL)
 		json_key_bool(to, "has_backup_url", true);
+	if (adoption_pending_since(adoption_record(t)) != 0)
+		json_key_bool(to, "storage_not_adopted", true);
 	if (f.has_succeeded)
 		json_key_u64(to, "backup_age_s", f.age_s);
 	if (f.is_overdue)

@@ -119,8 +119,28 @@ static void judge_recall(struct health *h, struct health_server *s)
 			"Run roost archive resume, or remove archive_url once roost archive recall has succeeded.");
 }
 
+static void judge_adoption(struct health *h)
+{
+	HEALTH_EACH (m, h->daemons, h->daemon_count) {
+		if (!health_flag(m->page, "storage_not_adopted") ||
+		    !(health_flag(m->page, "has_backup_url") || health_archive(m).url[0] != '\0'))
+			continue;
+		health_add(
+			h,
+			(struct health_problem){
+				.severity = HEALTH_WARNING,
+				.kind = "storage_not_adopted",
+				.subject = "murder",
+				.text = "This cluster was restored from backups, so it makes no scheduled backups, and deletes nothing from the archive or the backups",
+				.advice =
+					"If no other cluster uses the same archive_url and backup_url, run: roost adopt-storage --yes" });
+		return;
+	}
+}
+
 void judge_archive(struct health *h)
 {
+	judge_adoption(h);
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		const char *configured = NULL;
 

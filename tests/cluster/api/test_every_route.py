@@ -237,6 +237,7 @@ LOCAL = {
     "It waits for this host's daemon": "wait spare, wait in-sync, wait ready",
     "It reads or writes the operator's files": "export, import, mupdate export, mupdate import",
     "It connects to a server that the operator names": "sieve audit, user compare",
+    "It completes a restore, which has made all tokens expire": "adopt-storage",
     "It draws on a terminal": "top",
 }
 

@@ -125,7 +125,7 @@ static void check_stored_objects(struct archiver *a, struct archive_duty *duties
 
 /* ---- expired objects ---- */
 
-/* The master knows only the holds in its own archive. */
+/* The master knows only the holds and the owner of its own archive. */
 static void defer_held_objects(struct archiver *a, struct archive_duty *duties, size_t count)
 {
 	struct fault why;
@@ -135,8 +135,14 @@ static void defer_held_objects(struct archiver *a, struct archive_duty *duties, 
 	for (struct archive_duty *d = duties; d < duties + count; d++) {
 		if (!is_duty_of(d, ARCHIVE_EXPIRED))
 			continue;
+		if (a->keeper.standing.restored != 0) {
+			d->outcome = DUTY_DEFERRED;
+			continue;
+		}
 		ok = has_asked ? ok
 		               : is_archive_present(a, &why) &&
+		                         storage_owner_check(a->archive->objects, a->keeper.standing, &why) ==
+		                                 STORAGE_OWNED &&
 		                         archive_oldest_hold(a->archive, a->writer->server, &hold, &why);
 		has_asked = true;
 		if (!ok)

@@ -189,6 +189,9 @@ static bool follow_label(struct archiver *a, struct fault *why)
 		k->progress = k->saved = (struct archive_progress){ label.identity, 0 };
 		number_set_fini(&k->verified);
 	}
+	/* This records a new adoption, so that the previous owner stops deleting. */
+	if (k->standing.adoption != 0 && storage_owner_check(a->archive->objects, k->standing, why) == STORAGE_UNKNOWN)
+		return false;
 	/* The master's round does not reach a replica's own directory. */
 	if (k->renews_label && label.key != keyring_newest(a->archive->keys) &&
 	    !archive_write_label(a->archive, &label, why))
@@ -333,6 +336,7 @@ void archive_keeper_advance(struct archiver *a)
 		k->checks_label = true;
 	k->renews_label = a->peers[a->writer->self].heard.asked != 0 && has_separate_archive(a);
 	k->site = a->site;
+	k->standing = a->standing;
 	k->generation = a->generation;
 	k->safe = a->totals.changed < replicated ? a->totals.changed : replicated;
 	a->label_ms = k->checks_label ? now : a->label_ms;

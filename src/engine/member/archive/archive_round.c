@@ -65,6 +65,7 @@ void archive_round_advance(struct archiver *a)
 	a->plan = (struct archive_plan){ .archives = !a->is_recalling && (is_asked || is_scan_due(a, now)),
 		                         .is_thorough = is_asked,
 		                         .recalls = a->is_recalling,
+		                         .expires = a->standing.restored == 0,
 		                         .site = a->site,
 		                         .purge = store_erasure_request(a->store) };
 	a->plan.erases = is_asked || a->plan.purge != a->erased_purge || is_erasure_due(a, now);

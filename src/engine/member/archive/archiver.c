@@ -11,6 +11,7 @@
 #include "metric.h"
 #include "object_store.h"
 #include "registry.h"
+#include "storage_adoption.h"
 #include "store_copy.h"
 
 #define SITE_CHECK_MS 200
@@ -76,12 +77,14 @@ static void read_site(struct archiver *a)
 {
 	struct registry_txn *t = registry_read();
 	const struct bytes id = bytes_of(archive_site_id(t));
+	const json_t *adoption = adoption_record(t);
 
 	a->site = id.n > 0 ? entry_hash(id) : 0;
+	a->standing = (struct storage_standing){ adoption_pending_since(adoption), adoption_id(adoption) };
 	a->is_recalling = archive_site_is_recalling(t);
 	if (a->site_requests != archive_site_requests(t)) {
 		a->site_requests = archive_site_requests(t);
-		a->label_ms = a->round_job.not_before_ms = a->keeper_job.not_before_ms = 0;
+		a->label_ms = a->retry_ms = a->round_job.not_before_ms = a->keeper_job.not_before_ms = 0;
 		backoff_reset(&a->round_job.backoff);
 	}
 	a->site_ms = clock_mono_ms();

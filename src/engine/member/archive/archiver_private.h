@@ -62,6 +62,7 @@ struct archive_keeper {
 
 	/* Set by the loop for each run. */
 	uint64_t site, generation;
+	struct storage_standing standing;
 	lsn_t safe; /* no entry up to here can be taken back */
 	bool checks_label;
 	bool renews_label; /* with the newest key, for `roost compact` */
@@ -73,6 +74,7 @@ struct archive_plan {
 	bool erases;      /* it rewrites all objects that have dead mail */
 	bool is_thorough; /* it also rewrites those with older keys, leaves no mail for later, and has no rate */
 	bool recalls;
+	bool expires; /* false until a restored cluster has adopted the archive */
 	uint64_t site;
 	uint64_t purge; /* store_erasure_request() at its beginning */
 };
@@ -89,6 +91,7 @@ struct archiver {
 	struct archive_totals totals;
 	uint64_t generation; /* counts archiver_restart() */
 	uint64_t site, site_ms;
+	struct storage_standing standing;
 	bool is_recalling;
 	uint64_t site_requests;
 	uint64_t checked_ms; /* when the keeper last had nothing left to check */

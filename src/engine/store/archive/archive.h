@@ -7,6 +7,7 @@
 
 #include "archive_types.h"
 #include "config.h"
+#include "storage_owner.h"
 
 struct archive {
 	const struct config *config;
@@ -15,6 +16,7 @@ struct archive {
 	struct archive_cache *cache;
 	/* From the label, and the same for all members that share the archive; 0: it is not usable at present. */
 	atomic_uint_fast64_t identity;
+	struct storage_standing standing; /* a command sets it before it changes holds */
 };
 
 /* *A_R is NULL without archive_url. C outlives it. It only reads the key file. False with WHY: a setting is wrong. */
@@ -58,11 +60,11 @@ bool archive_renew_label(struct archive *a, uint64_t site, struct fault *why);
 /* ---- archive_holds.c: backups that depend on the archive ---- */
 
 /* Keep all objects that SERVER has used at or after TIME, for the backup at the URL or path BACKUP. It replaces that
- * backup's earlier hold. A TIME of 0 only removes that. */
+ * backup's earlier hold, if the cluster owns the archive. A TIME of 0 only removes that. */
 bool archive_hold(struct archive *a, const char *server, const char *backup, int64_t time, struct fault *why);
 /* The earliest time among SERVER's holds; INT64_MAX: it has none. */
 bool archive_oldest_hold(struct archive *a, const char *server, int64_t *time_r, struct fault *why);
-/* Remove the holds of all servers that are earlier than TIME, and count them. */
+/* Remove the holds of all servers that are earlier than TIME, and count them. The cluster must own the archive. */
 bool archive_drop_holds(struct archive *a, int64_t time, size_t *count_r, struct fault *why);
 
 #endif

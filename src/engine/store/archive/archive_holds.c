@@ -40,6 +40,14 @@ static const char *holds_of_server(struct arena *arena, const char *server)
 	return arena_printf(arena, ARCHIVE_HOLDS "%016llx/", (unsigned long long)entry_hash(bytes_of(server)));
 }
 
+/* Another cluster's backups may have the same name, and need an earlier time. */
+static bool delete_earlier_hold(struct archive *a, const char *name, struct fault *why)
+{
+	const enum storage_right right = storage_owner_check(a->objects, a->standing, why);
+
+	return right == STORAGE_OWNED ? send_hold_request(a, OBJECT_DELETE, name, NULL, why) : right != STORAGE_UNKNOWN;
+}
+
 /* The list is read first, so that two concurrent calls do not remove each other's hold. */
 bool archive_hold(struct archive *a, const char *server, const char *backup, int64_t time, struct fault *why)
 {
@@ -51,7 +59,7 @@ bool archive_hold(struct archive *a, const char *server, const char *backup, int
 	          (time == 0 || send_hold_request(a, OBJECT_PUT, name, NULL, why));
 
 	for (size_t i = 0; ok && i < l.count; i++)
-		ok = l.at[i].time == time || send_hold_request(a, OBJECT_DELETE, l.at[i].name, NULL, why);
+		ok = l.at[i].time == time || delete_earlier_hold(a, l.at[i].name, why);
 	arena_fini(&l.arena);
 	return ok;
 }
@@ -71,7 +79,8 @@ bool archive_oldest_hold(struct archive *a, const char *server, int64_t *time_r,
 bool archive_drop_holds(struct archive *a, int64_t time, size_t *count_r, struct fault *why)
 {
 	struct hold_list l = { 0 };
-	bool ok = send_hold_request(a, OBJECT_LIST, ARCHIVE_HOLDS, &l, why);
+	bool ok = storage_owner_check(a->objects, a->standing, why) == STORAGE_OWNED &&
+	          send_hold_request(a, OBJECT_LIST, ARCHIVE_HOLDS, &l, why);
 
 	*count_r = 0;
 	for (size_t i = 0; ok && i < l.count; i++) {

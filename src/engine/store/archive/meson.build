@@ -6,4 +6,5 @@ layer_sources += files(
   'archive_label.c',
   'archive_read.c',
   'archive_verify.c',
+  'storage_owner.c',
 )

@@ -21,6 +21,7 @@ struct repository {
 	struct keyring *keys;
 	const char *site, *id; /* from the label */
 	uint64_t uploaded;     /* bytes */
+	bool may_delete;       /* the cluster owns it (storage_owner.h); set by the caller */
 	struct arena arena;    /* owns all that the functions return */
 };
 

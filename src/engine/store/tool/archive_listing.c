@@ -32,7 +32,7 @@ static void add_archive_item(void *arg, const struct object_info *info)
 		                     .is_recent = info->modified > clock_wall_s() - ORPHAN_MIN_AGE_S };
 
 	if (!archive_parse_name(info->name, item.id, &item.claim)) {
-		if (strcmp(info->name, ARCHIVE_LABEL) != 0 &&
+		if (strcmp(info->name, ARCHIVE_LABEL) != 0 && strcmp(info->name, STORAGE_OWNERS) != 0 &&
 		    !bytes_starts(bytes_of(info->name), BYTES_LIT(ARCHIVE_HOLDS)))
 			add_foreign_name(l, info->name);
 		return;

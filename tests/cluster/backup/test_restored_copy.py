@@ -1,0 +1,94 @@
+"""A second cluster is restored from the backups of one that keeps running, and uses the same archive and backup_url."""
+import contextlib
+import json
+import os
+from pathlib import Path
+
+import pytest
+
+from backed_up import LONG_AGO, Site, past_second
+from roost import ROOST, ports, wait_for
+
+SETTINGS = {"archive_grace_s": 0, "archive_cache_size": 0, "expunge_delay": 0, "backup_keep_s": 0}
+
+
+def stored(folder):
+    return {path.relative_to(folder) for path in folder.glob("*/**/*") if path.is_file() and not path.name.startswith(".")}
+
+
+def problems(site):
+    return {p["kind"]: p for p in json.loads(site.run("status", "--json"))["health"]["problems"]}
+
+
+def erase_mail(site):
+    with site.imap("fred", mailbox="INBOX") as c:
+        assert c.store("1:*", "+FLAGS", r"\Deleted")[0] == c.expunge()[0] == "OK"
+
+
+@contextlib.contextmanager
+def restored_copy(folder, *options):
+    copy = Site(folder, settings=SETTINGS, pairs=1)
+    copy.port_base = ports.block()
+    copy.configure([ROOST, "murder", "--dir", copy.dir, "--pairs", "1", "--port-base", str(copy.port_base)], os.environ)
+    for member in "backenda1", "backenda2":
+        copy.run("restore", *options, on=member)
+    with copy:
+        copy.run("user", "confirm", "--all")
+        yield copy
+
+
+@pytest.fixture
+def live(tmp_path):
+    with Site(tmp_path, settings=SETTINGS, pairs=1) as site:
+        site.message = site.add("fred", LONG_AGO)
+        site.compact("backenda")
+        site.run("backup")
+        yield site
+
+
+def test_a_restored_copy_deletes_nothing(live, tmp_path):
+    assert "storage_not_adopted" not in problems(live)
+    with restored_copy(tmp_path) as copy:
+        before = stored(tmp_path)
+        assert copy.mail("fred") == [live.message]
+        assert "roost adopt-storage --yes" in problems(copy)["storage_not_adopted"]["advice"]
+        assert "Add --yes" in copy.run("adopt-storage", status=1)
+        erase_mail(copy)
+        for _ in range(3):
+            past_second()
+            copy.run("backup")
+        copy.compact("backenda")
+        assert "adopt-storage" in copy.run("archive", "drop-holds", "--before", past_second(), status=1, on="backenda1")
+        assert stored(tmp_path) >= before
+        assert live.mail("fred") == [live.message]
+
+        # The original's next backup shows that it is still running.
+        live.run("backup")
+        points = stored(tmp_path / "backups/points")
+        assert "another cluster has made backups" in copy.run("backup", status=1)
+        assert stored(tmp_path / "backups/points") == points
+    assert "ok: 1 archived messages" in live.run("backup", "--test")
+
+
+def test_an_adoption_passes_the_storage_on_and_is_not_inherited(live, tmp_path):
+    objects = stored(live.archive / "mail")
+    live.run("adopt-storage", "--yes")
+    live.run("backup")
+    with restored_copy(tmp_path, "--exact") as copy:
+        assert "storage_not_adopted" in problems(copy)
+        copy.run("adopt-storage", "--yes")
+        copy.run("backup")
+        wait_for(lambda: Path(live.archive, "owners").read_text().count("\n") == 2, "the archive is adopted")
+        wait_for(lambda: "storage_not_adopted" not in problems(copy), "the warning ends")
+
+        assert "has adopted" in live.run("backup", status=1)
+        for hold in live.archive.glob("holds/*/*"):
+            hold.unlink()
+        erase_mail(live)
+        assert "has adopted" in live.run("compact", on=live.wait_master("backenda"), status=1)
+        assert "has adopted" in problems(live)["archive_failing"]["text"]
+        assert stored(live.archive / "mail") == objects and copy.mail("fred") == [live.message]
+
+        erase_mail(copy)
+        copy.compact("backenda")
+        assert not stored(live.archive / "mail")

@@ -3,8 +3,14 @@
 
 #include <openssl/ssl.h>
 #include <pthread.h>
+#include <sys/param.h>
+#include <sys/stat.h>
 
+#include "clock.h"
+#include "map.h"
 #include "tls.h"
+
+#define CA_CACHE_MAX_S 86400
 
 static void init_libcurl(void)
 {
@@ -58,6 +64,46 @@ static void set_tls_options(CURL *curl, const struct client_tls *tls)
 		(void)curl_easy_setopt(curl, CURLOPT_SSLKEY, tls->key_file);
 }
 
+bool client_curl_omits_ca_directory(const struct client_tls *tls, const struct client_ca_cache *cache)
+{
+	return CURL_AT_LEAST_VERSION(7, 87, 0) && cache != NULL && !cache->needs_directory && tls->ca_file == NULL;
+}
+
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
+static uint64_t stamp_ca_file(const char *path)
+{
+	struct stat st = { 0 };
+	const bool exists = path != NULL && stat(path, &st) == 0;
+	const uint64_t facts[] = { exists,
+		                   st.st_dev,
+		                   st.st_ino,
+		                   (uint64_t)st.st_size,
+		                   (uint64_t)st.st_ctim.tv_sec,
+		                   (uint64_t)st.st_ctim.tv_nsec };
+
+	return map_hash(bytes_make(facts, sizeof(facts))) | 1;
+}
+
+/* libcurl cannot be asked to drop its cache, but each handle sets the age that it accepts. */
+static long ca_cache_seconds(CURL *curl, const struct client_curl_options *o)
+{
+	struct client_ca_cache *cache = o->ca_cache;
+	const char *path = o->tls.ca_file;
+	uint64_t stamp;
+
+	if (cache == NULL || !bytes_starts_nocase(bytes_of(o->url), BYTES_LIT("https:")))
+		return 0;
+	if (path == NULL)
+		(void)curl_easy_getinfo(curl, CURLINFO_CAINFO, &path);
+	stamp = stamp_ca_file(path);
+	if (cache->file_stamp != 0 && cache->file_stamp != stamp)
+		cache->changed_ms = clock_mono_ms();
+	cache->file_stamp = stamp;
+	return cache->changed_ms == 0 ? CA_CACHE_MAX_S
+	                              : (long)MIN((clock_mono_ms() - cache->changed_ms) / 1000, CA_CACHE_MAX_S);
+}
+#endif
+
 CURL *client_curl_new(const struct client_curl_options *o)
 {
 	const long timeout_ms = o->timeout_ms != 0 ? (long)o->timeout_ms : CLIENT_DEFAULT_TIMEOUT_MS;
@@ -78,10 +124,12 @@ CURL *client_curl_new(const struct client_curl_options *o)
 	(void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, o->error);
 	(void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_data);
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
-	(void)curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L);       /* a silent name server cannot delay a timeout */
-	(void)curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* the CA file may have been replaced */
+	(void)curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* a silent name server cannot delay a timeout */
+	(void)curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, ca_cache_seconds(curl, o));
 #endif
 	set_tls_options(curl, &o->tls);
+	if (client_curl_omits_ca_directory(&o->tls, o->ca_cache))
+		(void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
 	(void)curl_easy_setopt(curl, CURLOPT_USERNAME, o->user);
 	(void)curl_easy_setopt(curl, CURLOPT_PASSWORD, o->password);
 	return curl;

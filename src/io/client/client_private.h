@@ -9,19 +9,30 @@
 
 #define CLIENT_DEFAULT_TIMEOUT_MS 120000
 
+/* Tracks the file from which a multi handle has cached its CAs. Zero-initialize. */
+struct client_ca_cache {
+	uint64_t file_stamp;  /* 0: no file was used yet */
+	uint64_t changed_ms;  /* when a change was last noticed; 0: never */
+	bool needs_directory; /* the system's directory of CAs may have a CA that its file lacks */
+};
+
 struct client_curl_options {
 	const char *url;
 	const char *protocols; /* the schemes that URL may have, separated by commas */
 	struct client_tls tls;
-	const char *user, *password; /* NULL: none */
-	uint64_t timeout_ms;         /* 0: CLIENT_DEFAULT_TIMEOUT_MS */
-	uint64_t connect_timeout_ms; /* 0: as TIMEOUT_MS */
+	struct client_ca_cache *ca_cache; /* that of the multi handle; NULL: each connection reads the CAs */
+	const char *user, *password;      /* NULL: none */
+	uint64_t timeout_ms;              /* 0: CLIENT_DEFAULT_TIMEOUT_MS */
+	uint64_t connect_timeout_ms;      /* 0: as TIMEOUT_MS */
 	char *error; /* CURL_ERROR_SIZE bytes for the details of a failure, lent for the handle's life */
 };
 
 /* A handle that uses no proxy (whatever the environment sets), follows no redirect, raises no signal, and discards what
  * it receives. The strings are copied. Returns NULL if libcurl cannot be used. Any thread. */
 CURL *client_curl_new(const struct client_curl_options *options);
+/* Whether a handle with CACHE leaves out the system's directory of CAs although TLS trusts it. libcurl caches nothing
+ * otherwise. If verification fails, the caller sets needs_directory and tries again. */
+bool client_curl_omits_ca_directory(const struct client_tls *tls, const struct client_ca_cache *cache);
 CURLM *client_curl_new_multi(void);
 
 #endif

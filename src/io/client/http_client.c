@@ -25,6 +25,7 @@ _Static_assert(HTTP_DETAIL_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors i
 struct http_client {
 	CURLM *multi; /* NULL: libcurl cannot be used */
 	atomic_bool is_cancelled;
+	struct client_ca_cache ca_cache;
 	struct list started; /* by http_client_start() */
 };
 
@@ -35,6 +36,7 @@ struct http_transfer {
 	CURL *curl; /* NULL: not running */
 	struct curl_slist *headers, *connect_to;
 	struct bytes unsent;
+	bool omits_ca_directory;
 };
 
 struct http_client *http_client_new(void)
@@ -249,6 +251,7 @@ static bool begin_http_transfer(struct http_client *c, struct http_transfer *t)
 	const struct client_curl_options options = { .url = r->url,
 		                                     .protocols = "http,https",
 		                                     .tls = r->tls,
+		                                     .ca_cache = &c->ca_cache,
 		                                     .user = r->user,
 		                                     .password = r->password,
 		                                     .timeout_ms = r->timeout_ms,
@@ -256,6 +259,8 @@ static bool begin_http_transfer(struct http_client *c, struct http_transfer *t)
 		                                     .error = t->response->detail };
 
 	*t->response = (struct http_response){ 0 };
+	t->headers = t->connect_to = NULL;
+	t->omits_ca_directory = client_curl_omits_ca_directory(&r->tls, &c->ca_cache);
 	if (!c->is_cancelled && c->multi != NULL && (t->curl = client_curl_new(&options)) != NULL) {
 		set_request_options(t);
 		if (curl_multi_add_handle(c->multi, t->curl) == CURLM_OK)
@@ -274,6 +279,22 @@ static uint64_t transferred_http_bytes(const struct http_transfer *t)
 	return (uint64_t)(sent + received);
 }
 
+/* A request that has failed to verify the server has not been sent, so it can be repeated with all of the system's CAs.
+ */
+static void conclude_http_transfer(struct http_client *c, struct http_transfer *t, CURLcode code)
+{
+	const bool is_unverified = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE;
+
+	end_http_transfer(c, t, code);
+	if (is_unverified && !t->omits_ca_directory)
+		c->ca_cache.needs_directory = false; /* it has not helped */
+	if (!is_unverified || !t->omits_ca_directory)
+		return;
+	c->ca_cache.needs_directory = true;
+	http_response_fini(t->response);
+	(void)begin_http_transfer(c, t);
+}
+
 /* Make progress without blocking, and end the transfers that are complete. False: libcurl has failed. */
 static bool perform_http_transfers(struct http_client *c)
 {
@@ -284,7 +305,7 @@ static bool perform_http_transfers(struct http_client *c)
 		char *transfer = NULL;
 
 		(void)curl_easy_getinfo(done->easy_handle, CURLINFO_PRIVATE, &transfer);
-		end_http_transfer(c, (void *)transfer, done->data.result);
+		conclude_http_transfer(c, (void *)transfer, done->data.result);
 	}
 	return ok;
 }

@@ -11,7 +11,7 @@
 
 struct ip_address;
 
-#define HTTP_MAX_HEADERS 8
+#define HTTP_MAX_HEADERS 10
 #define HTTP_DETAIL_SIZE 256
 
 /* All pointers are borrowed until the call returns. */

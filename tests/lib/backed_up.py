@@ -31,7 +31,8 @@ class Site(LocalMurder):
         self.storage.update((f"backup_{k}", v) for k, v in (s3.settings if s3 else {}).items())
         self.safe.write_text("".join(f"{k}: {v}\n" for k, v in self.storage.items()))
         super().__init__(restart=False, settings={**SMALL_SEGMENTS, **self.storage, "archive_url": self.archive, "backup_copies_archive": "yes",
-                                                  "backup_interval_s": 0, "backup_keep_s": 7 * 86400, "s3_timeout_s": 60, **dict(settings)}, **more)
+                                                  "backup_interval_s": 0, "backup_keep_s": 7 * 86400, "s3_timeout_s": 60, "s3_retry_s": 0,
+                                                  **dict(settings)}, **more)
 
     def run(self, *args, status=0, on="cli"):
         done = self.roost(*map(str, args), "-C", on if isinstance(on, Path) else f"{self.dir}/{on}.conf", check=False, timeout=120)

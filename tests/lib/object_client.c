@@ -2,8 +2,10 @@
  *
  * It reads requests from standard input, one per line, with tabs between the fields:
  *   METHOD NAME FILE OFFSET LENGTH COUNT
- * A PUT or an ADD reads FILE, and a GET or a LIST writes it. COUNT copies are sent as one batch. The response is a line
- * with the last one's result, size and fault. SIGUSR1 cancels the store. */
+ * A PUT or an ADD reads FILE, and a GET or a LIST writes it. COUNT copies are sent as one batch, and a # at the end
+ * of NAME becomes each one's number. The response is a line with the last one's result, size and fault. The method
+ * VERSIONS sends a PUT, and responds with a size of 1 if the bucket keeps versions. SIGUSR1 cancels the store. The
+ * store is patient if s3_retry_s is set, and uses the storage class in $STORAGE_CLASS. */
 #include <assert.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -12,6 +14,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "arena.h"
 #include "file.h"
 #include "object_store.h"
 
@@ -25,7 +28,8 @@ static void cancel(int signo)
 
 static void add_listed(void *arg, const struct object_info *info)
 {
-	buffer_addf(arg, "%s %" PRIu64 " %" PRId64 "\n", info->name, info->size, info->modified);
+	buffer_addf(arg, "%s %" PRIu64 " %" PRId64 "%s\n", info->name, info->size, info->modified,
+	            info->is_offline ? " offline" : "");
 }
 
 static const char *next_field(char **line)
@@ -55,13 +59,18 @@ static void run_line(char *line)
 	const size_t count = strtoul(next_field(&line), NULL, 10);
 	struct object_request *all = must_calloc(count, sizeof(*all));
 	const struct object_request *last = &all[count - 1];
+	const int stem = (int)strcspn(name, "#");
+	struct arena names = { 0 };
 	struct buffer content = { 0 }, *outputs = must_calloc(count, sizeof(*outputs));
 
 	if (!file_read_all(path, OBJECT_SIZE_MAX, &content, NULL, NULL))
 		abort();
 	for (size_t i = 0; i < count; i++)
 		all[i] = (struct object_request){ .method = method_named(method),
-			                          .name = name,
+			                          .name = name[stem] != '\0'
+			                                          ? arena_printf(&names, "%.*s%zu", stem, name, i)
+			                                          : name,
+			                          .storage_class = getenv("STORAGE_CLASS"),
 			                          .offset = offset,
 			                          .length = length,
 			                          .to = &outputs[i],
@@ -72,11 +81,13 @@ static void run_line(char *line)
 	(void)object_store_send_all(store, all, count);
 	if (!file_replace(path, buffer_bytes(last->to), 0600, NULL))
 		abort();
-	(void)printf("%s\t%" PRIu64 "\t%s\n", results[last->result], last->size, last->why.what);
+	(void)printf("%s\t%" PRIu64 "\t%s\n", results[last->result],
+	             strcmp(method, "VERSIONS") == 0 ? object_store_keeps_versions(store) : last->size, last->why.what);
 	(void)fflush(stdout);
 	for (size_t i = 0; i < count; i++)
 		buffer_fini(&outputs[i]);
 	buffer_fini(&content);
+	arena_fini(&names);
 	free(outputs);
 	free(all);
 }
@@ -93,6 +104,8 @@ int main(int argc, char **argv)
 		config_free(&c);
 		return 1;
 	}
+	if (config_is_set(c, "s3_retry_s"))
+		object_store_be_patient(store);
 	(void)signal(SIGUSR1, cancel);
 	while (fgets(line, sizeof(line), stdin) != NULL)
 		run_line(line);

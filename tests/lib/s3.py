@@ -5,6 +5,8 @@
         s3.fault = "full"                       # until it is None again
         s3.inject("reset", "PUT", times=2)      # only for some requests
         held = s3.hold("DELETE", "claims/")     # then held.wait() and held.release()
+        s3.storage_classes[key] = "GLACIER"     # the object is listed, but cannot be read
+        s3.versioning = "Enabled"               # responses have version ids; `lifecycle` has the XML of the bucket's rules
 
 The faults are the keys of ERRORS, and:
     down       connections are refused (only as `fault`)
@@ -36,6 +38,7 @@ ERRORS = {"5xx": (500, "InternalError"), "slowdown": (503, "SlowDown"), "full": 
 FAULTS = {*ERRORS, "down", "hang", "reset", "lost", "truncated", "trickle", "corrupt"}
 AUTHORIZATION = re.compile(r"AWS4-HMAC-SHA256 Credential=([^/]+)/(\d{8})/([^/]+)/s3/aws4_request, ?SignedHeaders=([^,]+), ?Signature=(\w+)")
 MIN_PART_SIZE = 5 << 20
+OFFLINE_CLASSES = "GLACIER", "DEEP_ARCHIVE"
 
 
 def signature(secret_key, region, method, target, headers):
@@ -67,13 +70,14 @@ class Refusal(Exception):
 
 @dataclass
 class Request:
-    method: str  # LIST for a listing
+    method: str  # LIST for a listing, SETTING for a setting of the bucket, and DELETE also for DeleteObjects
     bucket: str
-    key: str     # of a listing, the prefix
+    key: str     # of a listing, the prefix; of DeleteObjects, one on each line
     query: dict
     range: str | None
     status: int | None = None
     size: int = 0  # of both bodies
+    storage_class: str | None = None
 
 
 def reads_mail(request):
@@ -114,8 +118,13 @@ class Connection(BaseHTTPRequestHandler):
             raise ConnectionError
         path, _, query = self.path.partition("?")
         bucket, _, key = unquote(path[1:]).partition("/")
-        request = Request(self.command, bucket, key, dict(parse_qsl(query, keep_blank_values=True)), self.headers["Range"], size=size)
-        if self.command == "GET" and not key:
+        request = Request(self.command, bucket, key, dict(parse_qsl(query, keep_blank_values=True)), self.headers["Range"], size=size,
+                          storage_class=self.headers["x-amz-storage-class"])
+        if "delete" in request.query:
+            request.method, request.key = "DELETE", "\n".join(e.text for e in ElementTree.fromstring(body).findall("{*}Object/{*}Key"))
+        elif request.query.keys() & {"versioning", "lifecycle"}:
+            request.method, request.key = "SETTING", next(iter(request.query))
+        elif self.command == "GET" and not key:
             request.method, request.key = "LIST", request.query.get("prefix", "")
         rule = self.server.admit(request)
         try:
@@ -134,7 +143,12 @@ class Connection(BaseHTTPRequestHandler):
         self.authenticate(body + b"!" if fault == "corrupt" else body)
         if fault in ERRORS and (fault != "full" or request.method in ("PUT", "POST")):
             raise Refusal(*ERRORS[fault])
-        return self.server.apply(request, body, self.headers["If-None-Match"] == "*")
+        if "delete" in request.query and "Content-MD5" not in self.headers:
+            raise Refusal(400, "InvalidRequest")
+        status, headers, content = self.server.apply(request, body, self.headers["If-None-Match"] == "*")
+        if self.server.sends_version_ids or self.server.versioning:
+            headers["x-amz-version-id"] = uuid.uuid4().hex
+        return status, headers, content
 
     def authenticate(self, body):
         s3, match = self.server, AUTHORIZATION.fullmatch(self.headers.get("Authorization", ""))
@@ -192,6 +206,11 @@ class S3Server:
         self.page_size = 1000
         self.ignores_range = False
         self.if_none_match = "honour"          # or "ignore" or "reject"
+        self.deletes_many = True               # whether it has DeleteObjects
+        self.protected = set()                 # the keys that cannot be deleted
+        self.storage_classes = {}              # by key; the default is STANDARD
+        self.versioning, self.lifecycle = None, None
+        self.sends_version_ids = False         # even without versioning
         self._tls, self._rules, self._sockets, self._lock = tls, [], set(), threading.Condition()
         self._reservation = self._bind(port)   # keeps the port while the server is down
         self.port = self._reservation.getsockname()[1]
@@ -282,7 +301,7 @@ class S3Server:
         """Log REQUEST, let it wait if it must, and return the rule that applies to it."""
         with self._lock:
             self.requests.append(request)
-            matching = (r for r in self._rules if r.times > 0 and r.method in (None, request.method) and re.search(r.pattern, request.key)
+            matching = (r for r in self._rules if r.times > 0 and r.method in (None, request.method) and re.search(r.pattern, request.key, re.M)
                         and (reads_mail(request) or not r.only_mail))
             rule = next(matching, None) or Rule(self._fault, None, "", 1)
             rule.times -= 1
@@ -306,9 +325,30 @@ class S3Server:
             if request.method == "PUT":
                 return self._put(objects, request, body, is_conditional)
             if request.method == "DELETE":
-                objects.pop(request.key, None)
-                return 204, {}, ""
+                return self._delete(objects, request)
+            if request.method == "SETTING":
+                return self._setting(request.key)
             return self._list(objects, request) if request.method == "LIST" else self._get(objects, request)
+
+    def _delete(self, objects, request):
+        keys, is_many = request.key.split("\n"), "delete" in request.query
+        if is_many and not self.deletes_many:
+            raise Refusal(501, "NotImplemented")
+        if len(keys) > 1000:
+            raise Refusal(400, "MalformedXML")
+        if not is_many and request.key in self.protected:
+            raise Refusal(403, "AccessDenied")
+        for key in set(keys) - self.protected:
+            objects.pop(key, None)
+        results = (element("Error", Key=key, Code="AccessDenied") if key in self.protected else element("Deleted", Key=key) for key in keys)
+        return (200, {}, element("DeleteResult", "".join(results))) if is_many else (204, {}, "")
+
+    def _setting(self, name):
+        if name == "versioning":
+            return 200, {}, element("VersioningConfiguration", element("Status", self.versioning) if self.versioning else "")
+        if self.lifecycle is None:
+            raise Refusal(404, "NoSuchLifecycleConfiguration")
+        return 200, {}, element("LifecycleConfiguration", self.lifecycle)
 
     def _put(self, objects, request, body, is_conditional=False):
         if is_conditional and self.if_none_match == "reject":
@@ -316,12 +356,17 @@ class S3Server:
         if is_conditional and self.if_none_match == "honour" and request.key in objects:
             raise Refusal(412, "PreconditionFailed")
         objects[request.key], self.modified[request.bucket, request.key] = body, self.now()
+        self.storage_classes[request.key] = request.storage_class or "STANDARD"
         return 200, {"ETag": etag(body)}, ""
 
     def _get(self, objects, request):
         content = objects.get(request.key)
         if content is None:
             raise Refusal(404, "NoSuchKey")
+        if (storage_class := self.storage_classes.get(request.key)) in OFFLINE_CLASSES:
+            if request.method != "HEAD":
+                raise Refusal(403, "InvalidObjectState")
+            return 200, {"ETag": etag(content), "x-amz-storage-class": storage_class}, content
         if not request.range or self.ignores_range:
             return 200, {"ETag": etag(content)}, content
         first, last = map(int, request.range.removeprefix("bytes=").split("-"))
@@ -336,14 +381,15 @@ class S3Server:
         page, entries = found[:self.page_size], []
         for key, content in page:
             modified = time.gmtime(self.modified.setdefault((request.bucket, key), self.now()))
-            entries.append(element("Contents", Key=quote(key), Size=len(content), LastModified=time.strftime("%FT%T.000Z", modified)))
+            entries.append(element("Contents", Key=quote(key), Size=len(content), LastModified=time.strftime("%FT%T.000Z", modified),
+                                   StorageClass=self.storage_classes.get(key, "STANDARD")))
         more = {"NextContinuationToken": base64.b64encode(page[-1][0].encode()).decode()} if len(found) > len(page) else {}
         return 200, {}, element("ListBucketResult", "".join(entries), IsTruncated="true" if more else "false", **more)
 
     def _multipart(self, objects, request, body):
         if "uploads" in request.query:
             upload = f"{uuid.uuid4()}+/=~"
-            self.uploads[upload] = {}
+            self.uploads[upload] = {"class": request.storage_class}
             return 200, {}, element("InitiateMultipartUploadResult", UploadId=upload)
         parts = self.uploads.get(request.query["uploadId"])
         if parts is None:
@@ -355,6 +401,7 @@ class S3Server:
             chosen = [parts.get((p.findtext("{*}PartNumber"), p.findtext("{*}ETag"))) for p in ElementTree.fromstring(body)]
             if None in chosen or any(len(part) < MIN_PART_SIZE for part in chosen[:-1]):
                 raise Refusal(400, "InvalidPart")
+            request.storage_class = parts["class"]
             self._put(objects, request, b"".join(chosen))
         del self.uploads[request.query["uploadId"]]
         return (200, {}, "  " + element("CompleteMultipartUploadResult")) if request.method == "POST" else (204, {}, "")

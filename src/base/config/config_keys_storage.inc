@@ -46,6 +46,8 @@
 	  "The CA certificates that verify the S3 server; without it, the system's" },
 	{ "s3_timeout_s", "MBFT", CONFIG_NUMBER, "10", 1, 3600, NULL,
 	  "Seconds without progress after which an S3 request fails, including its retries" },
+	{ "s3_retry_s", "MBFT", CONFIG_NUMBER, "900", 0, 86400, NULL,
+	  "Seconds for which backups, restores and their tests repeat an S3 request that has failed temporarily" },
 	{ "backup_url", "MBFT", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "The place for [backups](../backup.md): `s3://BUCKET/PREFIX`, or the absolute path of a directory that all hosts share" },
 	{ "backup_interval_s", "B", CONFIG_NUMBER, "3600", 0, 1ull << 32, NULL,

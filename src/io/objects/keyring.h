@@ -42,6 +42,9 @@ bool unseal_block(const struct seal_key *key, uint64_t nonce, struct bytes seale
 void keyring_seal(struct keyring *k, const char *name, struct bytes plain, struct buffer *to);
 /* The inverse. False with WHY, which distinguishes a missing key from a changed object; TO is unchanged. */
 bool keyring_unseal(struct keyring *k, const char *name, struct bytes sealed, struct buffer *to, struct fault *why);
+/* Append what SEALED decrypts to, followed by some arbitrary bytes, although it may be damaged or truncated. Anyone may
+ * have changed the result, so the caller uses only the parts that it can authenticate. False: its key is unknown. */
+bool keyring_decrypt_unverified(struct keyring *k, const char *name, struct bytes sealed, struct buffer *to);
 /* The id of the key that SEALED needs; 0: it is not from keyring_seal(). */
 uint64_t sealed_key_id(struct bytes sealed);
 

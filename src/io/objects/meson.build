@@ -5,11 +5,14 @@ layer_sources += files(
   'object_store.c',
   's3_bucket.c',
   's3_call.c',
+  's3_delete.c',
   's3_error.c',
   's3_multipart.c',
   's3_settings.c',
   's3_sign.c',
+  's3_versions.c',
   's3_xml.c',
   'seal.c',
+  'transfer_queue.c',
 )
 layer_deps = [dep_ssl, dep_expat]

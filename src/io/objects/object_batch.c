@@ -1,6 +1,8 @@
 /* object_batch.c - object_store_send_all(). Requests to a bucket are shared among short-lived threads. */
 #include "object_private.h"
 
+#include <sys/param.h>
+
 #include "thread.h"
 
 #define OBJECT_BATCH_THREADS 16
@@ -21,6 +23,8 @@ static void *run_object_batch(void *arg)
 		struct object_request *r = &b->requests[i];
 		const struct fault *outage = b->outage;
 
+		if (r->result == OBJECT_OK)
+			continue;
 		if (outage != NULL) {
 			r->result = OBJECT_FAILED;
 			r->why = *outage;
@@ -31,16 +35,34 @@ static void *run_object_batch(void *arg)
 	return NULL;
 }
 
+/* WHY must outlive the batch. */
+static void delete_in_groups(struct object_batch *b, struct fault *why)
+{
+	for (size_t at = 0; at < b->count && b->outage == NULL; at += OBJECT_DELETE_MANY_MAX) {
+		if (!object_store_delete_many(b->store, b->requests + at, MIN(b->count - at, OBJECT_DELETE_MANY_MAX),
+		                              why))
+			b->outage = why;
+	}
+}
+
 bool object_store_send_all(struct object_store *s, struct object_request *requests, size_t count)
 {
 	struct object_batch batch = { .store = s, .requests = requests, .count = count };
 	pthread_t threads[OBJECT_BATCH_THREADS - 1];
-	bool is_concurrent = object_store_is_bucket(s), ok = true;
-	size_t started = 0;
+	const bool is_bucket = object_store_is_bucket(s);
+	size_t started = 0, deletions = 0, left = 0;
+	struct fault outage;
+	bool ok = true;
 
+	for (size_t i = 0; i < count; i++) {
+		requests[i].result = OBJECT_FAILED;
+		deletions += requests[i].method == OBJECT_DELETE;
+	}
+	if (is_bucket && count > 1 && deletions == count)
+		delete_in_groups(&batch, &outage);
 	for (size_t i = 0; i < count; i++)
-		is_concurrent = is_concurrent && requests[i].method != OBJECT_LIST;
-	while (is_concurrent && started + 1 < count && started + 1 < OBJECT_BATCH_THREADS &&
+		left += requests[i].result != OBJECT_OK;
+	while (is_bucket && started + 1 < left && started + 1 < OBJECT_BATCH_THREADS &&
 	       thread_start(&threads[started], "s3", run_object_batch, &batch, NULL))
 		started++;
 	(void)run_object_batch(&batch);

@@ -2,7 +2,10 @@
  *
  * A file is written in ROOT/.incoming, synced, and renamed. What a crash leaves there is removed by a later PUT. Since
  * that directory stays, a root that has been used is never empty. An empty or absent root therefore suggests a disk
- * that is not mounted, and does not prove that an object is gone. */
+ * that is not mounted, and does not prove that an object is gone.
+ *
+ * Files are private, unless the root is writable by its group and has the set-group-ID bit. All that is below it then
+ * belongs to that group too, so that hosts can share it although their users have different numbers. */
 #include "object_private.h"
 
 #include <dirent.h>
@@ -19,9 +22,12 @@
 #include "alloc.h"
 #include "clock.h"
 #include "file.h"
+#include "thread.h"
 
 #define LEFTOVER_AGE_S 3600
 #define PUBLISH_ATTEMPTS 8
+#define PUBLISH_PAUSE_US 10000
+#define NO_GROUP ((gid_t)-1)
 
 static enum object_result path_failed(struct object_request *r, const char *action, const char *path)
 {
@@ -100,13 +106,55 @@ static void sweep_leftovers(struct object_directory *d, const char *incoming)
 	(void)closedir(dir);
 }
 
-static bool write_incoming_file(const char *path, struct bytes content, struct fault *why)
+static gid_t sharing_group(const struct object_directory *d)
+{
+	struct stat st;
+
+	return stat(d->root, &st) == 0 && (st.st_mode & S_ISGID) != 0 && (st.st_mode & S_IWGRP) != 0 ? st.st_gid
+	                                                                                             : NO_GROUP;
+}
+
+/* The umask may have removed the group's rights. The systemd units forbid setting the set-group-ID bit, so the group is
+ * set explicitly. A failure leaves the file private. */
+static void share_with_group(int fd, gid_t group, mode_t mode)
+{
+	struct stat st;
+
+	if (group != NO_GROUP && fstat(fd, &st) == 0 && (st.st_gid != group || (st.st_mode & mode) != mode) &&
+	    (st.st_gid == group || fchown(fd, (uid_t)-1, group) == 0))
+		(void)fchmod(fd, mode);
+}
+
+/* DIR is the root, or below it. */
+static bool make_object_dirs(const struct object_directory *d, const char *dir, struct fault *why)
+{
+	const gid_t group = sharing_group(d);
+	char *path;
+
+	if (!file_make_dirs(dir, 0700, why))
+		return false;
+	path = must_strdup(dir);
+	while (group != NO_GROUP && strlen(path) > strlen(d->root)) {
+		int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+		share_with_group(fd, group, 0770);
+		file_close(&fd);
+		path[bytes_rfind(bytes_of(path), '/')] = '\0';
+	}
+	free(path);
+	return true;
+}
+
+static bool write_incoming_file(const char *path, gid_t group, struct bytes content, struct fault *why)
 {
 	struct iovec v = { (void *)(uintptr_t)content.p, content.n };
 	int fd = file_open(path, O_WRONLY | O_CREAT | O_EXCL, 0600, why);
 	size_t written;
-	const bool ok = fd >= 0 && (content.n == 0 || file_pwritev(fd, &v, 1, 0, path, &written, why)) &&
-	                file_datasync(fd, path, why);
+	bool ok;
+
+	share_with_group(fd, group, 0660);
+	ok = fd >= 0 && (content.n == 0 || file_pwritev(fd, &v, 1, 0, path, &written, why)) &&
+	     file_datasync(fd, path, why);
 
 	file_close(&fd);
 	return ok;
@@ -121,17 +169,21 @@ static bool name_object_file(const char *temporary, const char *path, bool keeps
 	return rename(temporary, path) == 0;
 }
 
-static bool publish_object_file(const char *temporary, const char *path, struct object_request *r)
+static bool publish_object_file(const struct object_directory *d, const char *temporary, const char *path,
+                                struct object_request *r)
 {
 	char *parent = parent_path(path);
 	bool ok = false;
 
-	/* A concurrent DELETE can remove the directory while it is empty. */
+	/* A concurrent DELETE can remove the directory while it is empty, and another host may not have shared a new
+	 * one yet. */
 	for (unsigned i = 0; i < PUBLISH_ATTEMPTS && !ok; i++) {
-		ok = file_make_dirs(parent, 0700, &r->why) &&
+		ok = make_object_dirs(d, parent, &r->why) &&
 		     (name_object_file(temporary, path, r->keeps_existing) ||
 		      fault_errno(&r->why, FAULT_OPERATOR, errno, "cannot create %s", path));
-		if (!ok && errno != ENOENT)
+		if (!ok && errno == EACCES)
+			thread_sleep_us(PUBLISH_PAUSE_US);
+		else if (!ok && errno != ENOENT)
 			break;
 	}
 	ok = ok && file_sync_dir(parent, &r->why);
@@ -148,8 +200,10 @@ static enum object_result write_object_file(struct object_directory *d, const ch
 	(void)!getrandom(&random, sizeof(random), 0); /* O_EXCL detects a collision */
 	temporary = must_printf("%s/%016" PRIx64, incoming, random);
 	sweep_leftovers(d, incoming);
-	ok = (access(incoming, F_OK) == 0 || file_make_dirs(incoming, 0700, &r->why)) &&
-	     write_incoming_file(temporary, r->content, &r->why) && publish_object_file(temporary, path, r);
+	ok = (access(incoming, F_OK) == 0 || make_object_dirs(d, incoming, &r->why)) &&
+	     write_incoming_file(temporary, sharing_group(d), r->content, &r->why) &&
+	     publish_object_file(d, temporary, path, r);
+	r->is_full = !ok && (errno == ENOSPC || errno == EDQUOT);
 	if (!ok || r->keeps_existing)
 		(void)unlink(temporary);
 	if (ok)
@@ -197,7 +251,7 @@ static enum object_result list_object_path(const struct object_directory *d, con
 	if (stat(path, &st) != 0)
 		return errno == ENOENT ? OBJECT_OK : path_failed(r, "read", path);
 	if (S_ISREG(st.st_mode))
-		r->on_object(r->arg, &(struct object_info){ name, (uint64_t)st.st_size, st.st_mtime });
+		r->on_object(r->arg, &(struct object_info){ name, (uint64_t)st.st_size, st.st_mtime, false });
 	return is_valid && S_ISDIR(st.st_mode) ? list_object_files(d, path, r) : OBJECT_OK;
 }
 
@@ -221,6 +275,24 @@ static enum object_result list_object_files(const struct object_directory *d, co
 	}
 	free(entries);
 	return result;
+}
+
+/* The usual advice, to change the owner, would shut out the host that has written the file. */
+static void explain_other_owner(const struct object_directory *d, const char *name, struct fault *why)
+{
+	char *path = must_printf("%s/%s", d->root, name);
+	struct stat st;
+
+	for (; strlen(path) > strlen(d->root); path[bytes_rfind(bytes_of(path), '/')] = '\0') {
+		if (stat(path, &st) == 0 && st.st_uid != geteuid() && st.st_uid != 0 &&
+		    access(path, S_ISDIR(st.st_mode) ? R_OK | W_OK | X_OK : R_OK) != 0 && errno == EACCES)
+			(void)fault_set(
+				why, FAULT_OPERATOR,
+				"%s belongs to user %u, and this is user %u; give the user the same number on all hosts, or "
+				"share the directory through a group (chgrp -R, chmod -R g+rwX, and chmod g+s on its top)",
+				path, (unsigned)st.st_uid, (unsigned)geteuid());
+	}
+	free(path);
 }
 
 enum object_result object_directory_send(struct object_directory *d, struct object_request *r)
@@ -250,6 +322,11 @@ enum object_result object_directory_send(struct object_directory *d, struct obje
 		break;
 	default:
 		result = read_object_file(path, r);
+	}
+	if (result == OBJECT_FAILED) {
+		explain_other_owner(d, r->name, &r->why);
+		if (r->method == OBJECT_PUT)
+			explain_other_owner(d, ".incoming", &r->why);
 	}
 	free(path);
 	return result;

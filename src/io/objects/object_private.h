@@ -13,6 +13,14 @@ bool object_name_is_valid(struct bytes name, bool is_prefix);
 /* Whether an object of R's size contains R's range. False with R's fault. */
 bool object_has_range(struct object_request *r);
 
+#define OBJECT_DELETE_MANY_MAX 1000
+
+/* Delete those of up to OBJECT_DELETE_MANY_MAX objects that one call can. Their result becomes OK, and that of the
+ * others FAILED. False with WHY: the server is unavailable. */
+bool object_store_delete_many(struct object_store *s, struct object_request *requests, size_t count, struct fault *why);
+/* Pass on that the store at URL is retrying after WHY, for at most SECONDS more. */
+void object_store_note_waiting(const char *url, const struct fault *why, uint64_t seconds);
+
 /* Zero-initialise, and set ROOT. */
 struct object_directory {
 	const char *root;
@@ -32,6 +40,11 @@ void s3_bucket_close(struct s3_bucket **b);
 /* Like object_directory_send(). */
 enum object_result s3_bucket_send(struct s3_bucket *b, struct object_request *r);
 uint64_t s3_bucket_retries(const struct s3_bucket *b);
+void s3_bucket_be_patient(struct s3_bucket *b, const char *url);
+uint64_t s3_bucket_patience_s(const struct s3_bucket *b);
+bool s3_bucket_keeps_versions(const struct s3_bucket *b);
+/* As object_store_delete_many(), but the names are valid, and only results that are OK are set. */
+bool s3_delete_many(struct s3_bucket *b, struct object_request *requests, size_t count, struct fault *why);
 /* False with R's fault. */
 bool s3_multipart_put(struct s3_bucket *b, struct object_request *r);
 

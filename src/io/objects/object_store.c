@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -85,6 +86,42 @@ void object_store_cancel(struct object_store *s)
 	s->is_cancelled = true;
 }
 
+void object_store_be_patient(struct object_store *s)
+{
+	if (s->bucket != NULL)
+		s3_bucket_be_patient(s->bucket, s->url);
+}
+
+uint64_t object_store_patience_s(const struct object_store *s)
+{
+	return s->bucket != NULL ? s3_bucket_patience_s(s->bucket) : 0;
+}
+
+static void print_waiting_store(const struct fault *what)
+{
+	(void)fprintf(stderr, "warning: %s\n", what->what);
+}
+
+static void (*report_waiting_store)(const struct fault *what) = print_waiting_store;
+
+void object_store_report_waiting(void (*report)(const struct fault *what))
+{
+	report_waiting_store = report;
+}
+
+void object_store_note_waiting(const char *url, const struct fault *why, uint64_t seconds)
+{
+	struct fault what;
+
+	(void)fault_set(&what, FAULT_TRANSIENT, "retrying for up to %" PRIu64 " s: %s: %s", seconds, url, why->what);
+	report_waiting_store(&what);
+}
+
+bool object_store_keeps_versions(const struct object_store *s)
+{
+	return s->bucket != NULL && s3_bucket_keeps_versions(s->bucket);
+}
+
 const char *object_store_url(const struct object_store *s)
 {
 	return s->url;
@@ -130,6 +167,7 @@ enum object_result object_store_send(struct object_store *s, struct object_reque
 
 	r->why = (struct fault){ 0 };
 	r->size = 0;
+	r->is_full = r->is_offline = false;
 	if (!may_send_object_request(s, r)) {
 		(void)fault_context(&r->why, "%s", s->url);
 		return r->result = OBJECT_FAILED;
@@ -144,6 +182,28 @@ enum object_result object_store_send(struct object_store *s, struct object_reque
 	histogram_add(&s->latency, (clock_mono_ns() - start_ns) / 1000);
 	record_object_outcome(s, r);
 	return r->result;
+}
+
+bool object_store_delete_many(struct object_store *s, struct object_request *requests, size_t count, struct fault *why)
+{
+	bool are_valid = true;
+
+	for (size_t i = 0; i < count; i++) {
+		requests[i].result = OBJECT_FAILED;
+		are_valid = are_valid && may_send_object_request(s, &requests[i]);
+	}
+	if (are_valid && !s3_delete_many(s->bucket, requests, count, why)) {
+		(void)fault_context(why, "%s", s->url);
+		record_object_outcome(s, &(struct object_request){
+						 .method = OBJECT_DELETE, .result = OBJECT_FAILED, .why = *why });
+		return false;
+	}
+	for (size_t i = 0; i < count; i++) {
+		requests[i].why = (struct fault){ 0 };
+		if (requests[i].result == OBJECT_OK)
+			record_object_outcome(s, &requests[i]);
+	}
+	return true;
 }
 
 bool object_store_is_failing(struct object_store *s, struct fault *why)

@@ -61,6 +61,21 @@ uint64_t s3_bucket_retries(const struct s3_bucket *b)
 	return b->retries;
 }
 
+void s3_bucket_be_patient(struct s3_bucket *b, const char *url)
+{
+	b->patient_url = url;
+}
+
+uint64_t s3_bucket_patience_s(const struct s3_bucket *b)
+{
+	return b->patient_url != NULL ? config_number(b->config, "s3_retry_s") : 0;
+}
+
+bool s3_bucket_keeps_versions(const struct s3_bucket *b)
+{
+	return b->keeps_versions;
+}
+
 static enum object_result run_object_call(struct s3_bucket *b, struct s3_call *c, struct object_request *r)
 {
 	if (s3_call_run(b, c, &r->why))
@@ -115,6 +130,8 @@ static enum object_result get_s3_object(struct s3_bucket *b, struct object_reque
 		                r->name, r->offset);
 		result = OBJECT_MISSING;
 	}
+	if (range == NULL) /* users wait for ranges */
+		s3_versions_notice(b, &call);
 	s3_call_fini(&call);
 	free(range);
 	return result;
@@ -130,6 +147,8 @@ static enum object_result head_s3_object(struct s3_bucket *b, struct object_requ
 
 	if (s3_call_run(b, &head, &r->why) &&
 	    bytes_to_u64(s3_call_field(&head, "Content-Length"), UINT64_MAX, &r->size)) {
+		r->is_offline = s3_xml_is_offline(s3_call_field(&head, "x-amz-storage-class")) ||
+		                s3_call_field(&head, "x-amz-archive-status").n > 0;
 		result = OBJECT_OK;
 	} else if (r->why.kind != FAULT_TRANSIENT) {
 		result = run_object_call(b, &get, r);
@@ -149,10 +168,15 @@ static enum object_result head_s3_object(struct s3_bucket *b, struct object_requ
 /* False: the server does not support If-None-Match. */
 static bool put_s3_object_if_absent(struct s3_bucket *b, struct object_request *r, enum object_result *result_r)
 {
-	struct s3_call call = { .method = "PUT", .name = r->name, .header = "If-None-Match: *", .body = r->content };
+	struct s3_call call = { .method = "PUT",
+		                .name = r->name,
+		                .header = "If-None-Match: *",
+		                .storage_class = r->storage_class,
+		                .body = r->content };
 	const bool ok = s3_call_run(b, &call, &r->why);
 	const long status = call.response.status;
 
+	r->is_full = s3_error_is_full(&call);
 	s3_call_fini(&call);
 	*result_r = ok || status == 412 ? OBJECT_OK : OBJECT_FAILED;
 	return status != 501 && status != 400;
@@ -161,7 +185,9 @@ static bool put_s3_object_if_absent(struct s3_bucket *b, struct object_request *
 static enum object_result put_s3_object(struct s3_bucket *b, struct object_request *r)
 {
 	const bool is_large = r->content.n > S3_SINGLE_PUT_MAX;
-	struct s3_call call = { .method = "PUT", .name = r->name, .body = r->content };
+	struct s3_call call = {
+		.method = "PUT", .name = r->name, .storage_class = r->storage_class, .body = r->content
+	};
 	enum object_result result;
 	bool ok;
 
@@ -170,6 +196,8 @@ static enum object_result put_s3_object(struct s3_bucket *b, struct object_reque
 	if (r->keeps_existing && (result = head_s3_object(b, r)) != OBJECT_MISSING)
 		return result;
 	ok = is_large ? s3_multipart_put(b, r) : s3_call_run(b, &call, &r->why);
+	r->is_full = r->is_full || s3_error_is_full(&call);
+	s3_versions_notice(b, &call);
 	s3_call_fini(&call);
 	return ok ? OBJECT_OK : OBJECT_FAILED;
 }
@@ -179,6 +207,7 @@ static enum object_result delete_s3_object(struct s3_bucket *b, struct object_re
 	struct s3_call call = { .method = "DELETE", .name = r->name };
 	const enum object_result result = run_object_call(b, &call, r);
 
+	s3_versions_notice(b, &call);
 	s3_call_fini(&call);
 	return result == OBJECT_FAILED ? OBJECT_FAILED : OBJECT_OK;
 }

@@ -1,7 +1,9 @@
 /* s3_call.c - signs and sends a call, and repeats it after a transient failure.
  *
  * All attempts share one deadline. Transferred bytes postpone it at S3_MIN_BYTES_PER_S, but never beyond s3_timeout_s
- * from now. A large transfer thus has the time that it needs, while silence and a trickle both fail. */
+ * from now. A large transfer thus has the time that it needs, while silence and a trickle both fail.
+ *
+ * In a patient bucket, further attempts follow for s3_retry_s, each with a deadline of its own. */
 #include "s3_call.h"
 
 #include <stdlib.h>
@@ -10,12 +12,16 @@
 
 #include "clock.h"
 #include "http_head.h"
+#include "object_private.h"
 #include "s3_sign.h"
 #include "thread.h"
 
 #define S3_ATTEMPTS 5
 #define S3_CONNECT_ATTEMPTS 2
 #define S3_FIRST_PAUSE_US UINT64_C(50000)
+#define S3_DOUBLINGS_MAX 8 /* the longest pause is 13 to 26 seconds */
+#define S3_FIRST_CONTACT_S 10
+#define S3_REPORT_INTERVAL_S 60
 #define S3_CANCEL_CHECK_MS 50
 #define S3_CLEANUP_TIMEOUT_S 1
 #define S3_LONG_TIMEOUT_FACTOR 12
@@ -129,38 +135,93 @@ static bool attempt_s3_call(struct s3_bucket *b, struct s3_call *c, struct s3_ti
 	c->arena.is_secret = true;
 	request.url = s3_call_url(b, &settings, c);
 	request.tls = (struct client_tls){ .ca_file = settings.ca_file, .ignores_ca_directory = true };
-	header_count = s3_sign(&c->arena, &settings, clock_wall_s(), &request);
+	header_count = s3_sign(&c->arena, &settings, clock_wall_s(), c->storage_class, &request);
 	request.headers[header_count] = c->header;
 	timer->transferred = 0;
 	send_on_idle_client(b, &request, &c->response);
+	if (c->response.status != 0)
+		b->has_responded = true;
 	return has_s3_call_succeeded(c, returns_object) || s3_error_explain(c, &settings, why);
 }
 
-/* The pause doubles with each attempt, and the clock's lowest digits add jitter. False: no attempt follows. */
-static bool pause_before_s3_retry(const struct http_response *r, unsigned attempts, struct s3_timer *timer)
+static uint64_t shortest_s3_pause_us(unsigned attempts)
 {
-	const uint64_t now = s3_now_us(), shortest = S3_FIRST_PAUSE_US << (attempts - 1);
-	const uint64_t requested = MIN(r->retry_after_s, UINT32_MAX) * S3_US_PER_S;
-	const uint64_t end = now + MAX(shortest, requested) + clock_mono_ns() % shortest;
+	return S3_FIRST_PAUSE_US << MIN(attempts - 1, S3_DOUBLINGS_MAX);
+}
 
-	if (attempts >= (r->result == HTTP_NOT_SENT ? S3_CONNECT_ATTEMPTS : S3_ATTEMPTS) ||
-	    end + shortest >= timer->deadline_us)
-		return false;
-	for (uint64_t at = now; at < end && !is_s3_call_cancelled(timer); at = s3_now_us())
-		thread_sleep_us(MIN(end - at, S3_CANCEL_CHECK_MS * 1000u));
+/* The pause doubles with each attempt, and the clock's lowest digits add jitter. */
+static uint64_t next_s3_attempt_us(const struct http_response *r, unsigned attempts)
+{
+	const uint64_t shortest = shortest_s3_pause_us(attempts);
+
+	return s3_now_us() + MAX(shortest, MIN(r->retry_after_s, UINT32_MAX) * S3_US_PER_S) +
+	       clock_mono_ns() % shortest;
+}
+
+static bool may_retry_quickly(const struct http_response *r, unsigned attempts, uint64_t at_us,
+                              const struct s3_timer *timer)
+{
+	return attempts < (r->result == HTTP_NOT_SENT ? S3_CONNECT_ATTEMPTS : S3_ATTEMPTS) &&
+	       at_us + shortest_s3_pause_us(attempts) < timer->deadline_us;
+}
+
+/* Returns until when a call that first failed at SINCE_US is repeated, or 0 if that time has passed. Once one call has
+ * given up, the others do not each wait again. */
+static uint64_t patient_s3_deadline_us(struct s3_bucket *b, uint64_t since_us, const struct fault *why)
+{
+	const uint64_t seconds = b->has_responded ? s3_bucket_patience_s(b)
+	                                          : MIN(s3_bucket_patience_s(b), S3_FIRST_CONTACT_S);
+	const uint64_t now = s3_now_us(), deadline = since_us + seconds * S3_US_PER_S;
+	uint64_t due = b->next_report_us;
+
+	if (now >= deadline || b->has_given_up) {
+		b->has_given_up = true;
+		return 0;
+	}
+	if (now >= due &&
+	    atomic_compare_exchange_strong(&b->next_report_us, &due, now + S3_REPORT_INTERVAL_S * S3_US_PER_S))
+		object_store_note_waiting(b->patient_url, why, (deadline - now) / S3_US_PER_S + 1);
+	return deadline;
+}
+
+/* False: the call was cancelled. */
+static bool pause_s3_call(struct s3_timer *timer, uint64_t end_us)
+{
+	for (uint64_t at = s3_now_us(); at < end_us && !is_s3_call_cancelled(timer); at = s3_now_us())
+		thread_sleep_us(MIN(end_us - at, S3_CANCEL_CHECK_MS * 1000u));
 	return !is_s3_call_cancelled(timer);
+}
+
+/* False: no attempt follows. */
+static bool pause_before_s3_retry(struct s3_bucket *b, const struct s3_call *c, unsigned attempts, uint64_t since_us,
+                                  struct s3_timer *timer, const struct fault *why)
+{
+	const uint64_t next = next_s3_attempt_us(&c->response, attempts);
+	uint64_t deadline;
+
+	if (may_retry_quickly(&c->response, attempts, next, timer))
+		return pause_s3_call(timer, next);
+	if (c->patience == S3_CLEANUP || is_s3_call_cancelled(timer) ||
+	    (deadline = patient_s3_deadline_us(b, since_us, why)) == 0 || !pause_s3_call(timer, MIN(next, deadline)))
+		return false;
+	*timer = start_s3_timer(b, c->patience);
+	return true;
 }
 
 bool s3_call_run(struct s3_bucket *b, struct s3_call *c, struct fault *why)
 {
 	struct s3_timer timer = start_s3_timer(b, c->patience);
+	uint64_t since_us = 0;
 	struct fault failure;
 
 	for (unsigned attempts = 1; !attempt_s3_call(b, c, &timer, &failure); attempts++) {
-		if (failure.kind != FAULT_TRANSIENT || !pause_before_s3_retry(&c->response, attempts, &timer))
+		since_us = attempts == 1 ? s3_now_us() : since_us;
+		if (failure.kind != FAULT_TRANSIENT ||
+		    !pause_before_s3_retry(b, c, attempts, since_us, &timer, &failure))
 			return fault_set(why, failure.kind, "%s", failure.what);
 		b->retries++;
 	}
+	b->has_given_up = false;
 	return true;
 }
 

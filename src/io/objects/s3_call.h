@@ -20,6 +20,14 @@ struct s3_bucket {
 	const atomic_bool *is_cancelled;
 	_Atomic uint64_t retries;
 
+	const char *patient_url; /* for reports; NULL: the bucket is not patient */
+	atomic_bool has_responded;
+	atomic_bool has_given_up; /* a call has retried in vain, and the server has not recovered since */
+	_Atomic uint64_t next_report_us;
+
+	atomic_bool lacks_delete_many, keeps_versions;
+	_Atomic uint64_t next_versions_check_ms;
+
 	pthread_mutex_t lock;                          /* guards the rest */
 	struct http_client *idle[S3_IDLE_CLIENTS_MAX]; /* each keeps a connection */
 	size_t idle_count;
@@ -33,9 +41,10 @@ enum s3_patience {
 
 struct s3_call {
 	const char *method;
-	const char *name;   /* of an object; NULL: the call is about the bucket */
-	const char *query;  /* in canonical form (s3_sign.h); NULL: none */
-	const char *header; /* "Name: value"; NULL: none */
+	const char *name;          /* of an object; NULL: the call is about the bucket */
+	const char *query;         /* in canonical form (s3_sign.h); NULL: none */
+	const char *header;        /* "Name: value"; NULL: none */
+	const char *storage_class; /* NULL: the default */
 	struct bytes body;
 	const char *root; /* of the XML document that reports success; NULL: none is expected */
 	enum s3_patience patience;
@@ -52,7 +61,11 @@ bool s3_call_run(struct s3_bucket *b, struct s3_call *c, struct fault *why);
 void s3_call_fini(struct s3_call *c);
 /* A header field of the response; empty if there is none. */
 struct bytes s3_call_field(const struct s3_call *c, const char *name);
+/* Whether the response reports that the bucket has no space (s3_error.c). */
+bool s3_error_is_full(const struct s3_call *c);
 /* Explain why an attempt has failed (s3_error.c). Returns false. */
 bool s3_error_explain(struct s3_call *c, const struct s3_settings *s, struct fault *why);
+/* If the finished call C suggests that the bucket has versions, find out whether it keeps them (s3_versions.c). */
+void s3_versions_notice(struct s3_bucket *b, const struct s3_call *c);
 
 #endif

@@ -58,13 +58,20 @@ static long long s3_clock_skew(const struct s3_call *c)
 	return is_known ? clock_wall_s() - timegm(&time) : 0;
 }
 
+bool s3_error_is_full(const struct s3_call *c)
+{
+	const struct bytes message = c->document.message;
+
+	return c->response.status == 507 || has_s3_code(c, "QuotaExceeded XMinioAdminBucketQuotaExceeded") ||
+	       (c->response.status == 403 && bytes_search_lower(message, BYTES_LIT("quota")) < message.n);
+}
+
 /* NULL: the cause is not known. */
 static const char *s3_refusal_cause(struct s3_call *c, const struct s3_settings *s)
 {
 	const struct bytes region = quotable_s3_text(c->document.region.n > 0 ? c->document.region
 	                                                                      : s3_call_field(c, "x-amz-bucket-region"),
 	                                             s);
-	const struct bytes message = c->document.message;
 	const char *keys = s->credentials_prefix;
 	const long status = c->response.status;
 	const long long skew = s3_clock_skew(c);
@@ -82,8 +89,7 @@ static const char *s3_refusal_cause(struct s3_call *c, const struct s3_settings 
 		return arena_printf(&c->arena, "the credentials were rejected; check %ss3_secret_key", keys);
 	if (has_s3_code(c, "InvalidToken"))
 		return arena_printf(&c->arena, "the credentials were rejected; check %ss3_session_token", keys);
-	if (status == 507 || has_s3_code(c, "QuotaExceeded XMinioAdminBucketQuotaExceeded") ||
-	    (status == 403 && bytes_search_lower(message, BYTES_LIT("quota")) < message.n))
+	if (s3_error_is_full(c))
 		return "the bucket is full; add space, or raise its quota";
 	if (has_s3_code(c, "InvalidObjectState"))
 		return "the object is in an offline storage class; restore it, and remove the lifecycle rule";

@@ -16,9 +16,11 @@
 /* Returns the query that names the upload, which the caller frees; NULL with R's fault. */
 static char *begin_multipart(struct s3_bucket *b, struct object_request *r)
 {
-	struct s3_call call = {
-		.method = "POST", .name = r->name, .query = "uploads=", .root = "InitiateMultipartUploadResult"
-	};
+	struct s3_call call = { .method = "POST",
+		                .name = r->name,
+		                .query = "uploads=",
+		                .storage_class = r->storage_class,
+		                .root = "InitiateMultipartUploadResult" };
 	struct buffer id = { 0 };
 	char *query = NULL;
 
@@ -54,6 +56,7 @@ static bool upload_parts(struct s3_bucket *b, struct object_request *r, const ch
 			                .body = bytes_sub(r->content, at, S3_PART_SIZE) };
 
 		ok = s3_call_run(b, &call, &r->why);
+		r->is_full = s3_error_is_full(&call);
 		if (ok)
 			add_part_element(manifest, number, s3_call_field(&call, "ETag"));
 		s3_call_fini(&call);
@@ -79,6 +82,7 @@ bool s3_multipart_put(struct s3_bucket *b, struct object_request *r)
 	ok = ok && s3_call_run(b, &complete, &r->why);
 	if (!ok && upload != NULL)
 		(void)s3_call_run(b, &discard, NULL);
+	s3_versions_notice(b, &complete);
 	s3_call_fini(&discard);
 	s3_call_fini(&complete);
 	buffer_fini(&manifest);

@@ -43,7 +43,7 @@ static void add_signed_header(struct signed_headers *h, const char *name, struct
 	h->request->headers[h->count++] = arena_printf(h->arena, "%s: %.*s", name, BYTES_FMT(value));
 }
 
-/* A bucket with Object Lock requires this checksum, and some servers verify no other. FIPS mode has no MD5. */
+/* DeleteObjects and Object Lock require this checksum, and some servers verify no other. FIPS mode has no MD5. */
 static void add_content_md5(struct signed_headers *h)
 {
 	uint8_t digest[EVP_MAX_MD_SIZE];
@@ -80,7 +80,8 @@ static const char *authorization_header(const struct signed_headers *h, const st
 	                    s->access_key, scope, h->names, digest_in_hex(a, key.p));
 }
 
-size_t s3_sign(struct arena *a, const struct s3_settings *s, int64_t now_s, struct http_request *r)
+size_t s3_sign(struct arena *a, const struct s3_settings *s, int64_t now_s, const char *storage_class,
+               struct http_request *r)
 {
 	const struct bytes url = bytes_of(r->url), rest = bytes_from(url, bytes_search(url, BYTES_LIT("://")) + 3);
 	const struct bytes host = bytes_sub(rest, 0, bytes_find(rest, '/')), target = bytes_from(rest, host.n);
@@ -90,7 +91,7 @@ size_t s3_sign(struct arena *a, const struct s3_settings *s, int64_t now_s, stru
 	char now[UTC_TEXT];
 
 	utc_text(now_s, "%Y%m%dT%H%M%SZ", now);
-	if (strcmp(r->method, "PUT") == 0)
+	if (strcmp(r->method, "PUT") == 0 || r->body.n > 0)
 		add_content_md5(&h);
 	if (r->is_post)
 		add_signed_header(&h, "content-type", BYTES_LIT("application/octet-stream"));
@@ -99,6 +100,8 @@ size_t s3_sign(struct arena *a, const struct s3_settings *s, int64_t now_s, stru
 	add_signed_header(&h, "x-amz-date", bytes_of(now));
 	if (s->session_token != NULL)
 		add_signed_header(&h, "x-amz-security-token", bytes_of(s->session_token));
+	if (storage_class != NULL)
+		add_signed_header(&h, "x-amz-storage-class", bytes_of(storage_class));
 	canonical = arena_printf(a, "%s\n%.*s\n%.*s\n%s\n%s\n%s", r->method, BYTES_FMT(path), BYTES_FMT(query), h.lines,
 	                         h.names, payload_hash);
 	r->headers[h.count] = authorization_header(&h, s, now, canonical);

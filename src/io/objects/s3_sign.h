@@ -8,9 +8,10 @@
 #include "http_client.h"
 #include "s3_settings.h"
 
-/* Set the headers that authenticate R and protect its body, and return their number, which is at most 7. They live in
+/* Set the headers that authenticate R and protect its body, and return their number, which is at most 8. They live in
  * A. R has a method and a URL in canonical form: with a path, percent-encoded, and with sorted NAME=VALUE parameters.
- */
-size_t s3_sign(struct arena *a, const struct s3_settings *s, int64_t now_s, struct http_request *r);
+ * STORAGE_CLASS may be NULL. */
+size_t s3_sign(struct arena *a, const struct s3_settings *s, int64_t now_s, const char *storage_class,
+               struct http_request *r);
 
 #endif

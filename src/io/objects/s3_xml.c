@@ -14,8 +14,12 @@ struct s3_reader {
 	struct s3_document document;
 	struct s3_listed **list_end;
 	unsigned depth;
-	struct buffer text;               /* of the current element */
-	struct bytes key, size, modified; /* of the current object */
+	struct buffer text; /* of the current element */
+	struct s3_element {
+		struct bytes key, size, modified, storage_class, delete_marker; /* of an object */
+		struct bytes prefix, status;                                    /* of a lifecycle rule */
+		bool expires_versions, has_exceptions;
+	} element; /* the current child of the root */
 };
 
 static void reject_s3_document(const struct s3_reader *r)
@@ -38,7 +42,7 @@ static void on_s3_start(void *arg, const char *name, const char **attributes)
 	if (++r->depth == 1)
 		r->document.root = bytes_of(arena_printf(r->arena, "%s", name));
 	else if (r->depth == 2)
-		r->key = r->size = r->modified = BYTES_NONE;
+		r->element = (struct s3_element){ 0 };
 	else if (r->depth > S3_XML_DEPTH_MAX)
 		reject_s3_document(r);
 }
@@ -50,20 +54,48 @@ static void on_s3_text(void *arg, const char *text, int size)
 	buffer_add(&r->text, bytes_make(text, (size_t)size));
 }
 
+bool s3_xml_is_offline(struct bytes storage_class)
+{
+	return bytes_equal_str(storage_class, "GLACIER") || bytes_equal_str(storage_class, "DEEP_ARCHIVE");
+}
+
+static void add_s3_item(struct s3_reader *r, struct object_info info)
+{
+	struct s3_listed *item = arena_alloc(r->arena, sizeof(*item));
+
+	*item = (struct s3_listed){ .info = info };
+	*r->list_end = item;
+	r->list_end = &item->next;
+}
+
 static void add_listed_object(struct s3_reader *r)
 {
-	struct s3_listed *object = arena_alloc(r->arena, sizeof(*object));
+	const struct s3_element *e = &r->element;
 	struct tm time = { 0 };
 	uint64_t size;
 
-	if (r->key.n == 0 || !bytes_to_u64(r->size, UINT64_MAX, &size) || r->modified.n == 0 ||
-	    strptime((const char *)r->modified.p, "%Y-%m-%dT%H:%M:%S", &time) == NULL) {
+	if (e->key.n == 0 || !bytes_to_u64(e->size, UINT64_MAX, &size) || e->modified.n == 0 ||
+	    strptime((const char *)e->modified.p, "%Y-%m-%dT%H:%M:%S", &time) == NULL) {
 		reject_s3_document(r);
 		return;
 	}
-	*object = (struct s3_listed){ .info = { (const char *)r->key.p, size, timegm(&time) } };
-	*r->list_end = object;
-	r->list_end = &object->next;
+	add_s3_item(r, (struct object_info){ (const char *)e->key.p, size, timegm(&time),
+	                                     s3_xml_is_offline(e->storage_class) });
+}
+
+/* A rule with a tag's key or with a limit does not cover all versions. */
+static void end_lifecycle_element(struct s3_reader *r, const char *name)
+{
+	struct s3_element *e = &r->element;
+
+	if (strcmp(name, "NoncurrentVersionExpiration") == 0)
+		e->expires_versions = true;
+	if (bytes_has_word(BYTES_LIT("Key ObjectSizeGreaterThan ObjectSizeLessThan NewerNoncurrentVersions"),
+	                   bytes_of(name)) &&
+	    r->text.n > 0 && !bytes_equal_str(buffer_bytes(&r->text), "0"))
+		e->has_exceptions = true;
+	if (r->depth == 2 && e->expires_versions && !e->has_exceptions && bytes_equal_str(e->status, "Enabled"))
+		add_s3_item(r, (struct object_info){ .name = e->prefix.n > 0 ? (const char *)e->prefix.p : "" });
 }
 
 static void on_s3_end(void *arg, const char *name)
@@ -79,9 +111,16 @@ static void on_s3_end(void *arg, const char *name)
 		{ 2, "Region", &r->document.region },
 		{ 2, "UploadId", &r->document.upload_id },
 		{ 2, "NextContinuationToken", &r->document.next_token },
-		{ 3, "Key", &r->key },
-		{ 3, "Size", &r->size },
-		{ 3, "LastModified", &r->modified },
+		{ 2, "Status", &r->document.status },
+		{ 3, "Key", &r->element.key },
+		{ 3, "Size", &r->element.size },
+		{ 3, "LastModified", &r->element.modified },
+		{ 3, "StorageClass", &r->element.storage_class },
+		{ 3, "DeleteMarker", &r->element.delete_marker },
+		{ 3, "Status", &r->element.status },
+		{ 3, "Prefix", &r->element.prefix },
+		{ 4, "Prefix", &r->element.prefix },
+		{ 5, "Prefix", &r->element.prefix },
 	};
 	const struct bytes text = buffer_bytes(&r->text);
 
@@ -93,6 +132,12 @@ static void on_s3_end(void *arg, const char *name)
 		r->document.is_truncated = !bytes_equal_nocase_str(bytes_trim(text), "false");
 	if (r->depth == 2 && strcmp(name, "Contents") == 0)
 		add_listed_object(r);
+	if (r->depth == 2 && strcmp(name, "Deleted") == 0 && r->element.key.n > 0) {
+		add_s3_item(r, (struct object_info){ .name = (const char *)r->element.key.p });
+		r->document.has_delete_marker |= bytes_equal_str(r->element.delete_marker, "true");
+	}
+	if (bytes_equal_str(r->document.root, "LifecycleConfiguration"))
+		end_lifecycle_element(r, name);
 	r->depth--;
 }
 

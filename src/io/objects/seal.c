@@ -115,6 +115,19 @@ bool keyring_unseal(struct keyring *k, const char *name, struct bytes sealed, st
 	return ok || fault_set(why, FAULT_OPERATOR, "%s: the object is damaged, or was changed or renamed", name);
 }
 
+bool keyring_decrypt_unverified(struct keyring *k, const char *name, struct bytes sealed, struct buffer *to)
+{
+	struct sealed_parts parts;
+	struct seal_key key;
+
+	if (!split_sealed(sealed, &parts) || !derive_named_key(k, parts.key_id, name, parts.salt.p, &key, NULL))
+		return false;
+	seal_block(&key, 0, parts.block, to); /* apart from the tag, GCM is its own inverse */
+	to->n -= SEAL_TAG_SIZE;
+	OPENSSL_cleanse(&key, sizeof(key));
+	return true;
+}
+
 uint64_t sealed_key_id(struct bytes sealed)
 {
 	struct sealed_parts parts;

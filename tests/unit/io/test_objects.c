@@ -253,7 +253,7 @@ static void test_signature(void **state)
 	struct arena a = { 0 };
 
 	(void)state;
-	assert_int_equal(s3_sign(&a, &s, 1369353600, &r), 4);
+	assert_int_equal(s3_sign(&a, &s, 1369353600, NULL, &r), 4);
 	assert_contains(r.headers[3], "Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
 	arena_fini(&a);
 }

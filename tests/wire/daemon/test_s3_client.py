@@ -2,9 +2,11 @@
 import os
 import pathlib
 import re
+import shutil
 import signal
 import ssl
 import subprocess
+import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
@@ -14,7 +16,7 @@ import pytest
 import seaweed
 from certificates import certificate
 from roost import ROOST, wait_for
-from s3 import S3Server
+from s3 import S3Server, element
 
 PROGRAM = pathlib.Path(ROOST).resolve().parent.parent / "tests" / "object-client"
 LARGE = os.urandom(1_000_003) * 34
@@ -194,3 +196,145 @@ def test_tls(s3, connect, tmp_path):
         assert "certificate is not trusted" in connect(secure).failure("GET")
         connect(s3, backup_s3_ca_file=cert, **{f"backup_{name}": value for name, value in secure.settings.items()}).ok("PUT")
         assert secure.objects and not s3.requests
+
+
+def test_a_replaced_ca_file_is_read_again(connect, tmp_path):
+    (tmp_path / "other").mkdir()
+    (cert, key), (other, _) = certificate(tmp_path), certificate(tmp_path / "other")
+    context, ca_file = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), tmp_path / "ca.pem"
+    context.load_cert_chain(cert, key)
+    shutil.copy(cert, ca_file)
+    with S3Server(tls=context) as secure:
+        c = connect(secure, s3_ca_file=ca_file)
+        c.ok("PUT")
+        for source, is_trusted in (other, False), (cert, True):
+            shutil.copy(source, ca_file)
+            secure.inject("reset")  # which ends the connection
+            assert (c.send("GET").result == "OK") == is_trusted
+
+
+def test_an_unchanged_ca_file_is_read_once(connect, tmp_path):
+    cert, key = certificate(tmp_path)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(cert, key)
+    ca_file = tmp_path / "ca.pem"
+    ca_file.write_text(pathlib.Path(cert).read_text() + "# padding\n" * 100_000)
+
+    def bytes_read():
+        return int(re.search(r"rchar: (\d+)", pathlib.Path(f"/proc/{c.process.pid}/io").read_text())[1])
+
+    with S3Server(tls=context) as secure:
+        c = connect(secure, s3_ca_file=ca_file)
+        c.ok("PUT")
+        before = bytes_read()
+        secure.inject("reset")
+        c.ok("GET")
+        assert secure.connections == 2 and bytes_read() - before < ca_file.stat().st_size
+
+
+def test_a_patient_store_outlasts_an_outage_and_reports_it(s3, connect, capfd):
+    c = connect(s3, s3_retry_s=600)
+    s3.inject("slowdown", times=5)
+    c.ok("PUT")
+    assert re.search(r"warning: retrying for up to \d+ s: s3://.*SlowDown", capfd.readouterr().err)
+    s3.fault = "denied"
+    assert "access is denied" in c.failure("GET")
+    s3.fault = "down"
+    with ThreadPoolExecutor() as pool:
+        why = pool.submit(c.failure, "GET")
+        with pytest.raises(TimeoutError):
+            why.result(0.5)
+        c.process.send_signal(signal.SIGUSR1)
+        why.result(30)
+
+
+def test_patience_ends_and_is_not_spent_twice(s3, connect):
+    c = connect(s3, s3_retry_s=1)
+    c.ok("PUT")
+    s3.fault = "down"
+    began = time.monotonic()
+    assert "unreachable" in c.failure("GET") and time.monotonic() - began >= 1
+    s3.fault, s3.requests = "slowdown", []
+    assert "SlowDown" in c.failure("GET") and len(s3.requests) == 5
+
+
+def test_deletions_go_in_batches(any_server, connect):
+    c = connect(any_server)
+    c.ok("PUT", "a#", count=5)
+    c.ok("DELETE", "a#", count=4)
+    assert c.names("") == ["a4"]
+    c.ok("DELETE", "a#", count=1500)
+    assert c.names("") == []
+    if isinstance(any_server, S3Server):
+        assert [r.key.count("\n") + 1 for r in any_server.requests[-3:-1]] == [1000, 500]
+
+
+def test_deletions_that_a_batch_has_not_made_are_sent_singly(s3, connect):
+    c = connect(s3, s3.url())
+    c.ok("PUT", "a#", count=3)
+    s3.protected = {"a2"}
+    assert "access is denied" in c.failure("DELETE", "a#", count=3) and list(s3.objects) == ["a2"]
+    s3.protected, s3.deletes_many, s3.requests = set(), False, []
+    for _ in range(2):
+        c.ok("DELETE", "a#", count=3)
+    assert not s3.objects and sum("delete" in r.query for r in s3.requests) == 1
+    s3.fault = "down"
+    assert "unreachable" in connect(s3).failure("DELETE", "a#", count=3)
+
+
+def test_storage_classes(s3, connect, monkeypatch):
+    monkeypatch.setenv("STORAGE_CLASS", "GLACIER_IR")
+    s3.session_token = "token"
+    c = connect(s3, s3.url())
+    c.ok("ADD", "a")
+    c.ok("PUT", "b", LARGE)
+    assert s3.storage_classes == {"a": "GLACIER_IR", "b": "GLACIER_IR"}
+    s3.storage_classes["b"] = "DEEP_ARCHIVE"
+    assert [line.endswith(b"offline") for line in c.ok("LIST", "").splitlines()] == [False, True]
+
+
+def expiry_rule(status="Enabled", action="NoncurrentVersionExpiration", **selection):
+    return element("Rule", element(action, NoncurrentDays=7), Filter=element("And", **selection), Status=status)
+
+
+@pytest.mark.parametrize("versioning, lifecycle, keeps", [
+    (None, None, False), ("Enabled", None, True), ("Suspended", None, True), ("Enabled", expiry_rule(), False),
+    ("Enabled", expiry_rule(Prefix="other/") + expiry_rule(Prefix="site/"), False), ("Enabled", expiry_rule(Prefix="site/mail/"), True),
+    ("Enabled", expiry_rule("Disabled"), True), ("Enabled", expiry_rule(action="NoncurrentVersionTransition"), True),
+    ("Enabled", expiry_rule(Tag=element("Key", "old")), True), ("Enabled", expiry_rule(ObjectSizeGreaterThan=1000), True),
+], ids=lambda value: "rules" if "<" in str(value) else None)
+def test_versions_are_noticed_unless_a_rule_expires_them(s3, connect, versioning, lifecycle, keeps):
+    s3.versioning, s3.lifecycle, s3.sends_version_ids = versioning, lifecycle, True
+    c = connect(s3, s3.url("site"))
+    assert [c.send("VERSIONS").size for _ in range(2)] == [keeps] * 2
+    assert sum(r.key == "versioning" for r in s3.requests) == 1
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as several users")
+def test_users_with_different_numbers_share_a_directory_through_its_group():
+    def send(user, *requests):
+        lines = "".join(f"{method}\t{name}\t{top}/{user}/content\t0\t0\t1\n" for method, name in requests)
+        return subprocess.run([top / "client", "/dev/null", shared, ""], input=lines, text=True, capture_output=True, check=True,
+                              user=user, group=user, extra_groups=[group], umask=0o077).stdout
+
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+        top, shared, (first, second, group) = pathlib.Path(folder), pathlib.Path(folder, "shared"), range(60001, 60004)
+        top.chmod(0o755)
+        shutil.copy(PROGRAM, top / "client")
+        for user in first, second:
+            (top / str(user)).mkdir()
+            (top / str(user) / "content").touch()
+            os.chown(top / str(user), user, user)
+            os.chown(top / str(user) / "content", user, user)
+        shared.mkdir()
+        os.chown(shared, 0, group)
+        shared.chmod(0o770)
+        send(first, ("PUT", "a/b/private"))
+        assert send(second, ("GET", "a/b/private"), ("PUT", "c")).count(f"belongs to user {first}, and this is user {second}") == 2
+        for name in "a", ".incoming":
+            shutil.rmtree(shared / name)
+        shared.chmod(0o2770)
+        send(first, ("PUT", "a/b/first"))
+        assert send(second, ("GET", "a/b/first"), ("PUT", "a/b/second"), ("DELETE", "a/b/first")).count("OK") == 3
+        assert send(first, ("GET", "a/b/second")).startswith("OK")
+        assert not any(path.stat().st_mode & 0o007 for path in shared.rglob("*"))

@@ -79,8 +79,8 @@ static bool open_point(struct restore_source *s, struct restore_selection a, str
 {
 	a.until = 0;
 	s->time = p->time;
-	return (a.from = backup_settings_scratch(&s->arena, why)) != NULL &&
-	       repository_download(r, p, what, a.from, why) && open_backup(&a, s, why);
+	a.from = repository_download_scratch(r, p, what, what == DOWNLOAD_INDEX ? "search" : "user", &s->arena, why);
+	return a.from != NULL && open_backup(&a, s, why);
 }
 
 static bool rate_point(const struct restore_selection *a, struct repository *r, const struct backup_point *p,

@@ -173,6 +173,8 @@ bool backup_settings_open_archive(const struct config *c, const struct repositor
 	if (!archive_open(copy_in != NULL ? config_of_copy(copy_in, a) : c, archive_r, why))
 		return false;
 	arena_on_free(a, release_opened_archive, *archive_r);
+	if (*archive_r != NULL)
+		object_store_be_patient((*archive_r)->objects);
 	return true;
 }
 

@@ -1,10 +1,13 @@
 layer_sources += files(
   'repository.c',
   'repository_archive.c',
+  'repository_blocks.c',
   'repository_chunks.c',
+  'repository_download.c',
   'repository_points.c',
   'repository_prune.c',
   'repository_restore.c',
+  'repository_scratch.c',
   'repository_upload.c',
   'restored_mail.c',
 )

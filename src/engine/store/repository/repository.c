@@ -14,7 +14,7 @@
 
 #define REPOSITORY_LABEL "repository"
 #define REPOSITORY_FORMAT 1
-#define REPOSITORY_ZSTD_LEVEL 3
+#define DELETED_TOGETHER 1000
 
 const char *point_text(const json_t *record, const char *field)
 {
@@ -40,7 +40,7 @@ bool repository_send(struct object_store *s, struct object_request *request, str
 	return request->result == OBJECT_OK;
 }
 
-bool repository_write(struct repository *r, const char *name, struct bytes content, struct fault *why)
+bool repository_put(struct repository *r, const char *name, struct bytes content, uint64_t *size_r, struct fault *why)
 {
 	struct object_request put = { .method = OBJECT_PUT, .name = name };
 	struct buffer plain = { 0 }, sealed = { 0 };
@@ -49,14 +49,28 @@ bool repository_write(struct repository *r, const char *name, struct bytes conte
 	/* Daemons that create a repository concurrently must agree on its label. */
 	put.keeps_existing = r->id == NULL;
 	buffer_add_u64le(&plain, content.n);
-	ok = body_add_frame(&plain, content, REPOSITORY_ZSTD_LEVEL) ||
-	     fault_set(why, FAULT_OPERATOR, "%s cannot be compressed", name);
+	if (bytes_starts(bytes_of(name), BYTES_LIT(REPOSITORY_CHUNKS)))
+		ok = blocks_compress(r, name, content, &plain, why);
+	else
+		ok = body_add_frame(&plain, content, REPOSITORY_ZSTD_LEVEL) ||
+		     fault_set(why, FAULT_OPERATOR, "%s cannot be compressed", name);
 	keyring_seal(r->keys, name, buffer_bytes(&plain), &sealed);
+	buffer_fini(&plain);
 	put.content = buffer_bytes(&sealed);
 	ok = ok && repository_send(r->objects, &put, why);
-	r->uploaded += sealed.n;
-	buffer_fini(&plain);
+	if (put.is_full)
+		r->is_full = true;
+	*size_r = sealed.n;
 	buffer_fini(&sealed);
+	return ok;
+}
+
+bool repository_write(struct repository *r, const char *name, struct bytes content, struct fault *why)
+{
+	uint64_t size;
+	const bool ok = repository_put(r, name, content, &size, why);
+
+	r->uploaded += size;
 	return ok;
 }
 
@@ -115,6 +129,24 @@ json_t *repository_keep(struct repository *r, json_t *value)
 bool repository_delete(struct repository *r, const char *name, struct fault *why)
 {
 	return repository_send(r->objects, &(struct object_request){ .method = OBJECT_DELETE, .name = name }, why);
+}
+
+bool repository_delete_all(struct repository *r, const char *const *names, size_t count, struct fault *why)
+{
+	struct object_request *batch = must_calloc(DELETED_TOGETHER, sizeof(*batch));
+	bool ok = true;
+
+	for (size_t at = 0, n; ok && at < count; at += n) {
+		for (n = 0; n < DELETED_TOGETHER && at + n < count; n++)
+			batch[n] = (struct object_request){ .method = OBJECT_DELETE, .name = names[at + n] };
+		ok = object_store_send_all(r->objects, batch, n);
+		for (size_t i = n; i-- > 0;) {
+			if (batch[i].result != OBJECT_OK)
+				*why = batch[i].why;
+		}
+	}
+	free(batch);
+	return ok;
 }
 
 const char *repository_name(const char *name, struct arena *a)
@@ -255,6 +287,7 @@ static bool repository_connect(struct repository *r, const struct config *c, str
 		return config_fault(c, "archive_key_file", why, "is not set, but backups at backup_url are encrypted");
 	if ((r->objects = object_store_open(r->url, c, "backup_", &cause)) == NULL)
 		return config_fault(c, "backup_url", why, "%s", cause.what);
+	object_store_be_patient(r->objects);
 	return (r->keys = keyring_open(key_file, false, why)) != NULL;
 }
 

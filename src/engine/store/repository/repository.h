@@ -6,11 +6,13 @@
 #define ROOST_STORE_REPOSITORY_REPOSITORY_H
 
 #include <jansson.h>
+#include <stdatomic.h>
 
 #include "arena.h"
 #include "backup_set.h"
 #include "map.h"
 #include "object_store.h"
+#include "transfer_queue.h"
 
 #define REPOSITORY_ARCHIVE "archive" /* the folder with the copy of the archive */
 
@@ -21,6 +23,9 @@ struct repository {
 	struct keyring *keys;
 	const char *site, *id; /* from the label */
 	uint64_t uploaded;     /* bytes */
+	atomic_bool is_full;   /* a write has failed for lack of space */
+	bool is_interrupted;   /* the last download has failed because the store was unavailable */
+	size_t lost_chunks;    /* that DOWNLOAD_INTACT has replaced with zeros, in part or completely */
 	bool may_delete;       /* the cluster owns it (storage_owner.h); set by the caller */
 	struct arena arena;    /* owns all that the functions return */
 };
@@ -51,6 +56,8 @@ bool repository_write_json(struct repository *r, const char *name, const json_t 
 json_t *repository_read_json(struct repository *r, const char *name, struct fault *why);
 json_t *repository_keep(struct repository *r, json_t *value);
 bool repository_delete(struct repository *r, const char *name, struct fault *why);
+/* In any order, and many with each request. */
+bool repository_delete_all(struct repository *r, const char *const *names, size_t count, struct fault *why);
 /* The NAME of a server or host as it is written in the names of objects. */
 const char *repository_name(const char *name, struct arena *a);
 /* The id of the newest key, as text. */
@@ -98,11 +105,13 @@ struct repository_run {
 	/* Results. The caller adds `member`, `servers`, `settled` and `arrivals` to the record before the commit. */
 	struct backup_point point;
 	struct fault damage; /* some mail could not be copied, unless its kind is FAULT_NONE */
+	size_t offline;      /* objects that it needs were in an offline storage class */
 
 	/* Private. */
 	struct backup_point *parent;
 	struct repository_listing stored; /* the server's chunks */
 	const char *scratch;
+	struct transfer_queue uploads;
 };
 
 /* Upload the member's present state. */
@@ -112,20 +121,25 @@ bool repository_commit(struct repository_run *run, struct fault *why);
 /* After the commit, delete the server's points that are older than backup_keep_s, and all that only they need. */
 bool repository_prune(struct repository_run *run, struct fault *why);
 
-/* ---- repository_restore.c. P is loaded. ---- */
+/* ---- repository_download.c, repository_scratch.c and repository_restore.c. P is loaded. ---- */
 
 /* The partitions of P. */
 void repository_cut(const struct backup_point *p, struct backup_cut *cut_r);
 enum repository_download {
 	DOWNLOAD_ALL,
-	DOWNLOAD_INTACT, /* leave out damaged packs, with a warning on standard error */
+	DOWNLOAD_INTACT, /* replace damaged parts of packs and segments with zeros, and name them on standard error */
 	DOWNLOAD_INDEX,  /* leave out all packs */
 };
-/* Make the empty DIR a backup for backup_set.h. */
+/* Make DIR a backup for backup_set.h. It may contain an earlier download, whose usable parts are not fetched again. */
 bool repository_download(struct repository *r, const struct backup_point *p, enum repository_download what,
                          const char *dir, struct fault *why);
+/* The same in a temporary directory, which is returned, and is deleted with A. If the store becomes unavailable, it
+ * stays for the next call with the same server and PURPOSE. */
+const char *repository_download_scratch(struct repository *r, const struct backup_point *p,
+                                        enum repository_download what, const char *purpose, struct arena *a,
+                                        struct fault *why);
 /* As backup_set_restore(), or only PARTITION unless that is NULL. It does nothing if the partitions are an unused
- * restore of P already. */
+ * restore of P already. The `dir` of REQUEST is a download of P, which is used up, or NULL. */
 bool repository_restore(struct repository *r, const struct backup_point *p, const struct partition_options *all,
                         const char *partition, const struct restore_request *request, struct fault *why);
 

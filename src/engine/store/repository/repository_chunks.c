@@ -13,34 +13,93 @@
 #include "keyring.h"
 #include "repository_private.h"
 
-static const char *name_chunk(struct repository_run *run, struct bytes content, struct fault *why)
+#define CHUNK_HASH_SIZE 33 /* in hexadecimal digits, with the terminator */
+
+static bool hash_chunk(struct repository *r, uint64_t key, struct bytes content, char hash_r[CHUNK_HASH_SIZE],
+                       struct fault *why)
 {
-	struct repository *r = run->repository;
-	uint8_t hash[SHA256_DIGEST_LENGTH];
+	uint8_t digest[SHA256_DIGEST_LENGTH];
 	struct seal_key keyed;
 	uint64_t words[2];
 
-	(void)SHA256(content.p, content.n, hash);
-	if (!keyring_derive(r->keys, keyring_newest(r->keys), "backup chunk name", hash, &keyed, why))
-		return NULL;
+	(void)SHA256(content.p, content.n, digest);
+	if (!keyring_derive(r->keys, key, "backup chunk name", digest, &keyed, why))
+		return false;
 	memcpy(words, keyed.secret, sizeof(words));
-	return arena_printf(&r->arena, "data/%s/%0*" PRIu64 "-%016" PRIx64 "%016" PRIx64, run->server,
-	                    POINT_SERIAL_DIGITS, run->point.serial, words[0], words[1]);
+	(void)snprintf(hash_r, CHUNK_HASH_SIZE, "%016" PRIx64 "%016" PRIx64, words[0], words[1]);
+	return true;
+}
+
+bool chunk_has_name(struct repository *r, uint64_t key, struct bytes content, const char *name)
+{
+	char hash[CHUNK_HASH_SIZE];
+
+	return hash_chunk(r, key, content, hash, NULL) && bytes_ends(bytes_of(name), bytes_of(hash));
+}
+
+struct chunk_upload {
+	struct repository *r;
+	json_t *chunk; /* used only by the run's thread */
+	const char *name;
+	struct buffer content;
+	uint64_t size;
+	bool is_stored;
+	struct fault why;
+};
+
+static void upload_chunk(void *arg)
+{
+	struct chunk_upload *u = arg;
+
+	u->is_stored = repository_put(u->r, u->name, buffer_bytes(&u->content), &u->size, &u->why);
+	buffer_fini(&u->content);
+}
+
+static bool finish_chunk_upload(void *arg, struct fault *why)
+{
+	struct chunk_upload *u = arg;
+	const bool ok = u->is_stored;
+
+	*why = u->why;
+	u->r->uploaded += u->size;
+	point_set_number(u->chunk, "size", u->size);
+	json_decref(u->chunk);
+	buffer_fini(&u->content);
+	free(u);
+	return ok;
 }
 
 static bool add_chunk(struct repository_run *run, json_t *chunks, struct bytes content, struct fault *why)
 {
 	struct repository *r = run->repository;
-	const char *name = name_chunk(run, content, why);
-	const struct object_info *stored = name != NULL ? repository_listed(&run->stored, name) : NULL;
-	const uint64_t before = r->uploaded;
+	const struct object_info *stored;
+	char hash[CHUNK_HASH_SIZE];
+	struct chunk_upload *u;
+	const char *name;
+	json_t *chunk;
 
-	if (name == NULL || (stored == NULL && !repository_write(r, name, content, why)))
+	if (!hash_chunk(r, keyring_newest(r->keys), content, hash, why))
 		return false;
-	(void)json_array_append_new(chunks,
-	                            json_pack("{s:s, s:I}", "name", name, "size",
-	                                      (json_int_t)(stored != NULL ? stored->size : r->uploaded - before)));
-	return true;
+	name = arena_printf(&r->arena, REPOSITORY_CHUNKS "%s/%0*" PRIu64 "-%s", run->server, POINT_SERIAL_DIGITS,
+	                    run->point.serial, hash);
+	chunk = json_pack("{s:s}", "name", name);
+	if (content.n < REPOSITORY_CHUNK)
+		point_set_number(chunk, "length", content.n);
+	(void)json_array_append_new(chunks, chunk);
+	if ((stored = repository_listed(&run->stored, name)) != NULL && !stored->is_offline) {
+		point_set_number(chunk, "size", stored->size);
+		return true;
+	}
+	u = must_alloc(sizeof(*u));
+	*u = (struct chunk_upload){ .r = r, .chunk = json_incref(chunk), .name = name };
+	buffer_add(&u->content, content);
+	return transfer_queue_add(&run->uploads, (struct transfer){ upload_chunk, finish_chunk_upload, u, content.n },
+	                          why);
+}
+
+bool chunks_flush(struct repository_run *run, struct fault *why)
+{
+	return transfer_queue_wait(&run->uploads, why);
 }
 
 bool chunks_add(struct repository_run *run, json_t *chunks, struct bytes content, struct fault *why)
@@ -69,13 +128,14 @@ bool chunks_add_file(struct repository_run *run, json_t *chunks, const char *pat
 	return ok;
 }
 
-bool chunks_are_stored(const struct repository_run *run, const json_t *chunks)
+bool chunks_are_stored(struct repository_run *run, const json_t *chunks)
 {
 	for (size_t i = 0; i < json_array_size(chunks); i++) {
 		const json_t *chunk = json_array_get(chunks, i);
 		const struct object_info *stored = repository_listed(&run->stored, point_text(chunk, "name"));
 
-		if (stored == NULL || stored->size != point_number(chunk, "size"))
+		run->offline += stored != NULL && stored->is_offline;
+		if (stored == NULL || stored->is_offline || stored->size != point_number(chunk, "size"))
 			return false;
 	}
 	return true;
@@ -94,24 +154,4 @@ bool chunks_read(struct repository *r, const json_t *chunks, struct buffer *to, 
 			return false;
 	}
 	return true;
-}
-
-bool chunks_read_file(struct repository *r, const json_t *chunks, const char *path, struct fault *why)
-{
-	int fd = file_open(path, O_WRONLY | O_CREAT | O_EXCL, 0600, why);
-	struct buffer content = { 0 };
-	bool ok = fd >= 0, is_read = true;
-	size_t written;
-
-	for (size_t i = 0, at = 0; ok && i < json_array_size(chunks); i++, at += content.n) {
-		buffer_clear(&content);
-		is_read = repository_read(r, point_text(json_array_get(chunks, i), "name"), &content, why);
-		ok = is_read &&
-		     file_pwritev(fd, &(struct iovec){ content.p, content.n }, 1, (off_t)at, path, &written, why);
-	}
-	if (!ok && is_read)
-		why->kind = FAULT_TRANSIENT; /* the local disk has failed, and the backup is not damaged */
-	buffer_fini(&content);
-	file_close(&fd);
-	return ok;
 }

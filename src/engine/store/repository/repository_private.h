@@ -5,6 +5,8 @@
 #include "repository.h"
 
 #define REPOSITORY_CHUNK (16u << 20)
+#define REPOSITORY_CHUNKS "data/"
+#define REPOSITORY_ZSTD_LEVEL 3
 #define POINT_SERIAL_DIGITS 10
 
 /* Fields of a record, which may be NULL. A missing field is "" or 0. Numbers have 64 bits. */
@@ -14,17 +16,42 @@ void point_set_number(json_t *record, const char *field, uint64_t number);
 /* Returns whether the result is OK. */
 bool repository_send(struct object_store *s, struct object_request *request, struct fault *why);
 
-/* repository_chunks.c. A file is an array of chunks. */
+/* As repository_write(), but on any thread. The caller adds *SIZE_R to the uploaded bytes. */
+bool repository_put(struct repository *r, const char *name, struct bytes content, uint64_t *size_r, struct fault *why);
 
-/* Store CONTENT, and append its chunks to CHUNKS. */
+/* repository_chunks.c. A file is an array of chunks. All but the last have REPOSITORY_CHUNK bytes of it. */
+
+/* Start to store CONTENT, and append its chunks to CHUNKS. They get their sizes later, and a later call may report that
+ * they have failed. */
 bool chunks_add(struct repository_run *run, json_t *chunks, struct bytes content, struct fault *why);
 bool chunks_add_file(struct repository_run *run, json_t *chunks, const char *path, struct fault *why);
-/* Whether all existed with their sizes when the run began. */
-bool chunks_are_stored(const struct repository_run *run, const json_t *chunks);
+/* Wait for all of the run's chunks. WHY may be NULL. */
+bool chunks_flush(struct repository_run *run, struct fault *why);
+/* Whether NAME was made from CONTENT with the key that has the id KEY. Any thread. */
+bool chunk_has_name(struct repository *r, uint64_t key, struct bytes content, const char *name);
+/* Whether all existed with their sizes when the run began, and could be read. */
+bool chunks_are_stored(struct repository_run *run, const json_t *chunks);
 /* Add their names to the set NAMES. */
 void chunks_note(json_t *chunks, struct map *names);
 bool chunks_read(struct repository *r, const json_t *chunks, struct buffer *to, struct fault *why);
-bool chunks_read_file(struct repository *r, const json_t *chunks, const char *path, struct fault *why);
+
+/* repository_blocks.c. Any thread. */
+
+/* Append the CONTENT of the chunk NAME as zstd frames. */
+bool blocks_compress(struct repository *r, const char *name, struct bytes content, struct buffer *to,
+                     struct fault *why);
+/* Read what is intact of a damaged or missing chunk with LENGTH bytes, at most REPOSITORY_CHUNK. The other *LOST_R
+ * bytes become zeros. False with WHY: the repository is unavailable. */
+bool blocks_recover(struct repository *r, const char *name, size_t length, struct buffer *content_r, size_t *lost_r,
+                    struct fault *why);
+
+/* repository_download.c */
+
+/* Make DIR the backup of P's partition with that NUMBER. */
+bool repository_download_partition(struct repository *r, const struct backup_point *p, size_t number,
+                                   enum repository_download what, const char *dir, struct fault *why);
+/* Print that the download in DIR stays for the next attempt (repository_scratch.c). */
+void repository_note_kept(const char *dir);
 
 /* repository_archive.c */
 

@@ -200,7 +200,7 @@ static bool upload_partition(struct repository_run *run, const struct store_opti
 }
 
 /* The predecessor's record of the partition NAME, without the files that are no longer stored. */
-static json_t *inherit_partition(const struct repository_run *run, const json_t *parent, const char *name)
+static json_t *inherit_partition(struct repository_run *run, const json_t *parent, const char *name)
 {
 	json_t *part = NULL, *each, *files;
 	size_t i;
@@ -299,6 +299,7 @@ bool repository_upload(struct repository_run *run, struct fault *why)
 	                                                 "partitions"));
 	ok = find_predecessor(run, &parent, why) && store_remove_tree(run->scratch, 1, why) &&
 	     file_make_dirs(run->scratch, 0700, why) && upload_all_partitions(run, parent, why);
+	ok = chunks_flush(run, ok ? why : NULL) && ok;
 	(void)store_remove_tree(run->scratch, 1, &ignored);
 	return ok;
 }

@@ -1,23 +1,51 @@
 /* restored_mail.c - walks the archive objects that a restored index refers to. */
 #include "restored_mail.h"
 
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "alloc.h"
 #include "archive_format.h"
+#include "clock.h"
 #include "index.h"
+#include "partition_files.h"
 #include "repository_private.h"
 #include "store_archived.h"
 #include "store_reader.h"
 #include "store_tool.h"
 
+#define RESUMED_WITHIN_S 86400
+
+struct object_task;
+
+/* MISSING with the task's fault also stands for damage. Any thread. */
+typedef enum object_result object_step_fn(struct object_task *t);
+
 struct object_walk {
-	struct store *s;
+	object_step_fn *step;
+	bool needs_bodies;
 	struct archive *archive, *copy;
 	FILE *out;
-	struct buffer content;
 	size_t done, lost;
+	/* The number up to which a partition's objects are intact: according to an interrupted walk, and to this one.
+	 */
+	uint64_t resumed, intact;
+	bool has_gap;
 };
 
-/* MISSING with WHY also stands for damage. */
-typedef enum object_result object_step_fn(struct object_walk *w, const struct archive_record *r, struct fault *why);
+struct object_task {
+	struct object_walk *w;
+	struct archive_record record;
+	struct arena arena;
+	struct archived_body *bodies;
+	size_t body_count;
+	struct buffer content;
+
+	enum object_result result;
+	size_t done;
+	struct fault why;
+};
 
 /* Without TO, only the size is checked. */
 static enum object_result fetch_checked(struct archive *a, const struct archive_object *o, struct buffer *to,
@@ -30,33 +58,57 @@ static enum object_result fetch_checked(struct archive *a, const struct archive_
 		buffer_clear(to);
 	if (!repository_send(a->objects, &r, why))
 		return r.result;
-	if (r.size == o->size && (to == NULL || entry_hash(buffer_bytes(to)) == o->hash))
+	if (r.size == o->size && !r.is_offline && (to == NULL || entry_hash(buffer_bytes(to)) == o->hash))
 		return OBJECT_OK;
-	(void)fault_set(why, FAULT_OPERATOR, "%s/%s is damaged", object_store_url(a->objects), name.text);
+	(void)fault_set(why, FAULT_OPERATOR, "%s/%s is %s", object_store_url(a->objects), name.text,
+	                r.is_offline ? "in an offline storage class" : "damaged");
 	return OBJECT_MISSING;
 }
 
-static bool walk_objects(struct object_walk *w, object_step_fn *step, struct fault *why)
+static void run_object_task(void *arg)
 {
-	struct archive_record record = { 0 };
-	enum store_result next;
+	struct object_task *t = arg;
 
-	while ((next = store_next_archived(w->s, record.number, &record, why)) == STORE_OK) {
-		enum object_result result;
+	t->result = t->w->step(t);
+	buffer_fini(&t->content);
+}
 
-		if (record.state != ARCHIVE_STORED)
-			continue;
-		if (w->archive == NULL)
-			return fault_set(why, FAULT_OPERATOR,
-			                 "some of the mail is archived, but archive_url is not set");
-		if ((result = step(w, &record, why)) == OBJECT_FAILED)
-			return fault_context(why, "the archived mail cannot be checked");
-		if (result == OBJECT_MISSING && record.live_bytes > 0) {
-			(void)fprintf(w->out, "%s\n", why->what);
-			w->lost++;
-		}
+static bool finish_object_task(void *arg, struct fault *why)
+{
+	struct object_task *t = arg;
+	struct object_walk *w = t->w;
+	const bool ok = t->result != OBJECT_FAILED;
+
+	if (t->result == OBJECT_MISSING && t->record.live_bytes > 0) {
+		(void)fprintf(w->out, "%s\n", t->why.what);
+		w->lost++;
 	}
-	return next == STORE_GONE;
+	w->has_gap = w->has_gap || !ok || (t->result == OBJECT_MISSING && t->record.live_bytes > 0);
+	w->intact = w->has_gap ? w->intact : t->record.number;
+	w->done += t->done;
+	*why = t->why;
+	arena_fini(&t->arena);
+	free(t);
+	return ok || fault_context(why, "the archived mail cannot be checked");
+}
+
+static bool start_object_task(struct object_walk *w, struct store *s, struct transfer_queue *queue,
+                              const struct archive_record *record, struct fault *why)
+{
+	struct object_task *t;
+
+	if (w->archive == NULL)
+		return fault_set(why, FAULT_OPERATOR, "some of the mail is archived, but archive_url is not set");
+	t = must_alloc(sizeof(*t));
+	*t = (struct object_task){ .w = w, .record = *record, .result = OBJECT_FAILED };
+	if (w->needs_bodies && !store_archived_bodies(s, record->number, &t->arena, &t->bodies, &t->body_count, why)) {
+		arena_fini(&t->arena);
+		free(t);
+		return false;
+	}
+	return transfer_queue_add(queue,
+	                          (struct transfer){ run_object_task, finish_object_task, t, record->object.size },
+	                          why);
 }
 
 static bool check_none_lost(const struct object_walk *w, struct fault *why)
@@ -65,48 +117,77 @@ static bool check_none_lost(const struct object_walk *w, struct fault *why)
 	                                 w->lost, w->lost == 1 ? "object is" : "objects are");
 }
 
-static bool walk_partition(struct object_walk *w, const struct store_options *o, object_step_fn *step,
-                           struct fault *why)
+static bool walk_partition(struct object_walk *w, const struct store_options *o, struct fault *why)
 {
-	bool ok;
+	struct store *s = store_open_reader(o, NULL, why);
+	struct archive_record record = { 0 };
+	struct transfer_queue queue = { 0 };
+	enum store_result next = STORE_OK;
+	bool ok = true;
 
-	if ((w->s = store_open_reader(o, NULL, why)) == NULL)
+	if (s == NULL)
 		return false;
-	ok = walk_objects(w, step, why);
-	buffer_fini(&w->content);
-	store_close_reader(w->s);
+	while (ok && (next = store_next_archived(s, record.number, &record, why)) == STORE_OK)
+		ok = record.state != ARCHIVE_STORED || start_object_task(w, s, &queue, &record, why);
+	ok = ok && next == STORE_GONE;
+	ok = transfer_queue_wait(&queue, ok ? why : NULL) && ok;
+	store_close_reader(s);
 	return ok;
 }
 
 /* The claim comes first. Otherwise, a server from which the mail has moved could delete the object again. */
-static enum object_result complete_object(struct object_walk *w, const struct archive_record *r, struct fault *why)
+static enum object_result complete_object(struct object_task *t)
 {
-	const struct archive_name name = archive_object_name(r->object.id);
-	const struct archive_name claim = archive_claim_name(r->object.id, r->claim);
+	const struct object_walk *w = t->w;
+	const struct archive_object *o = &t->record.object;
+	const struct archive_name name = archive_object_name(o->id), claim = archive_claim_name(o->id, t->record.claim);
 	struct object_request put = { .method = OBJECT_PUT, .name = name.text };
 	enum object_result result;
 
 	if (w->copy == NULL)
-		return fetch_checked(w->archive, &r->object, NULL, why);
+		return fetch_checked(w->archive, o, NULL, &t->why);
 	if (!repository_send(w->archive->objects, &(struct object_request){ .method = OBJECT_PUT, .name = claim.text },
-	                     why))
+	                     &t->why))
 		return OBJECT_FAILED;
-	if ((result = fetch_checked(w->archive, &r->object, &w->content, why)) != OBJECT_MISSING ||
-	    (result = fetch_checked(w->copy, &r->object, &w->content, why)) != OBJECT_OK)
+	result = fetch_checked(w->archive, o, t->record.number <= w->resumed ? NULL : &t->content, &t->why);
+	if (result != OBJECT_MISSING || (result = fetch_checked(w->copy, o, &t->content, &t->why)) != OBJECT_OK)
 		return result;
-	put.content = buffer_bytes(&w->content);
-	w->done += repository_send(w->archive->objects, &put, why);
+	put.content = buffer_bytes(&t->content);
+	t->done = repository_send(w->archive->objects, &put, &t->why);
 	return put.result;
+}
+
+/* An interrupted walk leaves a file, so that the next one checks only the sizes of the objects that it has read or
+ * written. */
+static bool complete_partition(struct object_walk *w, const struct store_options *o, struct fault *why)
+{
+	char *path = must_printf("%s/archive.restored", o->dir);
+	struct fault ignored;
+	struct stat st;
+	bool ok;
+
+	if (stat(path, &st) != 0 || llabs(clock_wall_s() - st.st_mtime) > RESUMED_WITHIN_S ||
+	    !store_read_lsn(path, &w->resumed, &ignored))
+		w->resumed = 0;
+	w->intact = 0;
+	w->has_gap = false;
+	ok = walk_partition(w, o, why);
+	if (w->copy != NULL && ok)
+		(void)unlink(path);
+	else if (w->copy != NULL && w->intact > w->resumed)
+		(void)store_write_lsn(path, w->intact, &ignored);
+	free(path);
+	return ok;
 }
 
 bool restored_mail_complete(const struct store_options *partitions, size_t count, struct archive *archive,
                             struct archive *copy, FILE *out, struct fault *why)
 {
-	struct object_walk w = { .archive = archive, .copy = copy, .out = out };
+	struct object_walk w = { .step = complete_object, .archive = archive, .copy = copy, .out = out };
 	bool ok = true;
 
 	for (size_t i = 0; ok && i < count; i++)
-		ok = !store_has_content(partitions[i].dir) || walk_partition(&w, &partitions[i], complete_object, why);
+		ok = !store_has_content(partitions[i].dir) || complete_partition(&w, &partitions[i], why);
 	if (w.done > 0)
 		(void)fprintf(out, "copied %zu objects to the archive\n", w.done);
 	return (ok && check_none_lost(&w, why)) ||
@@ -126,28 +207,24 @@ bool restored_mail_label(struct archive *archive, uint64_t site, struct fault *w
 	                                       object_store_url(archive->objects));
 }
 
-static enum object_result compare_object(struct object_walk *w, const struct archive_record *r, struct fault *why)
+static enum object_result compare_object(struct object_task *t)
 {
-	const enum object_result result = fetch_checked(w->archive, &r->object, &w->content, why);
-	struct archive_decoder decoder = { .stored = buffer_bytes(&w->content) };
-	struct archived_body *bodies = NULL;
+	const struct archive_object *o = &t->record.object;
+	const enum object_result result = fetch_checked(t->w->archive, o, &t->content, &t->why);
+	struct archive_decoder decoder = { .stored = buffer_bytes(&t->content) };
 	struct buffer message = { 0 };
-	struct arena arena = { 0 };
-	size_t count = 0;
 	bool ok;
 
 	if (result != OBJECT_OK)
 		return result;
-	ok = archive_object_key(w->archive->keys, &r->object, &decoder.key, why) &&
-	     store_archived_bodies(w->s, r->number, &arena, &bodies, &count, why);
-	for (size_t i = 0; ok && i < count; i++)
-		ok = archive_decode(&decoder, &bodies[i], &message) ||
-		     fault_set(why, FAULT_OPERATOR, "the archived message %llu has another hash",
-		               (unsigned long long)bodies[i].body);
-	w->done += count;
+	ok = archive_object_key(t->w->archive->keys, o, &decoder.key, &t->why);
+	for (size_t i = 0; ok && i < t->body_count; i++)
+		ok = archive_decode(&decoder, &t->bodies[i], &message) ||
+		     fault_set(&t->why, FAULT_OPERATOR, "the archived message %llu has another hash",
+		               (unsigned long long)t->bodies[i].body);
+	t->done = t->body_count;
 	archive_decoder_fini(&decoder);
 	buffer_fini(&message);
-	arena_fini(&arena);
 	return ok ? OBJECT_OK : OBJECT_MISSING;
 }
 
@@ -170,14 +247,14 @@ static bool compare_index(const struct store_options *o, const struct cut_partit
 bool restored_mail_compare(const struct store_options *o, const struct cut_partition *expected, struct archive *archive,
                            FILE *out, struct fault *why)
 {
-	struct object_walk w = { .archive = archive, .out = out };
+	struct object_walk w = { .step = compare_object, .needs_bodies = true, .archive = archive, .out = out };
 	uint64_t problems;
 
 	if ((expected != NULL && !compare_index(o, expected, why)) || !store_verify_mail(o, out, &problems, why))
 		return false;
 	if (problems > 0)
 		return fault_set(why, FAULT_OPERATOR, "%llu problems found", (unsigned long long)problems);
-	if (!walk_partition(&w, o, compare_object, why) || !check_none_lost(&w, why))
+	if (!walk_partition(&w, o, why) || !check_none_lost(&w, why))
 		return false;
 	if (w.done > 0)
 		(void)fprintf(out, "ok: %zu archived messages in %s\n", w.done, object_store_url(archive->objects));

@@ -1,0 +1,287 @@
+/* repository_download.c - downloads a point in the form of a backup directory.
+ *
+ * The directory may contain what an earlier download has left, even of another point. Files that the point does not
+ * list are removed. A chunk that is already in its place is recognized by its name, which depends on its content, so
+ * there is no record of progress that could be wrong. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "alloc.h"
+#include "backup_packs.h"
+#include "file.h"
+#include "packs.h"
+#include "partition_files.h"
+#include "repository_private.h"
+
+struct partition_download {
+	struct repository *r;
+	enum repository_download what;
+	uint64_t key; /* with which the chunks were named */
+	struct transfer_queue queue;
+};
+
+enum chunk_outcome { CHUNK_SKIPPED, CHUNK_WRITTEN, CHUNK_DAMAGED, CHUNK_UNAVAILABLE, CHUNK_UNWRITABLE };
+
+struct chunk_download {
+	struct partition_download *d;
+	const char *name, *path;
+	uint64_t offset, length; /* LENGTH is 0 for a file's last chunk in a backup by 0.3.0 */
+	bool is_last, is_checkpoint;
+	enum chunk_outcome outcome;
+	size_t lost; /* bytes of a damaged chunk */
+	struct fault why;
+};
+
+static bool has_downloaded_chunk(const struct chunk_download *c, int fd)
+{
+	struct stat st;
+	uint8_t *content;
+	size_t length;
+	bool has;
+
+	if (fstat(fd, &st) != 0 || (uint64_t)st.st_size <= c->offset)
+		return false;
+	length = c->is_last ? (uint64_t)st.st_size - c->offset : REPOSITORY_CHUNK;
+	if (length > REPOSITORY_CHUNK || (c->length != 0 && length != c->length))
+		return false;
+	content = must_alloc(length);
+	/* Concurrent writes leave holes, which are not worth hashing. */
+	has = lseek(fd, (off_t)c->offset, SEEK_DATA) < (off_t)(c->offset + length) &&
+	      file_pread(fd, content, length, (off_t)c->offset, c->path, NULL) &&
+	      chunk_has_name(c->d->r, c->d->key, bytes_make(content, length), c->name);
+	free(content);
+	return has;
+}
+
+static bool write_downloaded_chunk(const struct chunk_download *c, int fd, const struct buffer *content,
+                                   struct fault *why)
+{
+	size_t written;
+
+	return (content->n == 0 || file_pwritev(fd, &(struct iovec){ content->p, content->n }, 1, (off_t)c->offset,
+	                                        c->path, &written, why)) &&
+	       (!c->is_last || ftruncate(fd, (off_t)(c->offset + content->n)) == 0 ||
+	        fault_errno(why, FAULT_OPERATOR, errno, "%s", c->path));
+}
+
+/* On a disk that is no longer mounted, every chunk seems to be missing. */
+static enum chunk_outcome fetch_chunk(struct chunk_download *c, struct buffer *to)
+{
+	struct repository *r = c->d->r;
+
+	if (!repository_read(r, c->name, to, &c->why))
+		return c->why.kind == FAULT_TRANSIENT || (r->id != NULL && !repository_check_present(r, &c->why))
+		               ? CHUNK_UNAVAILABLE
+		               : CHUNK_DAMAGED;
+	if (c->length == 0 || to->n == c->length)
+		return CHUNK_WRITTEN;
+	(void)fault_set(&c->why, FAULT_OPERATOR, "%s/%s has the wrong size", r->url, c->name);
+	return CHUNK_DAMAGED;
+}
+
+static bool may_leave_hole(const struct chunk_download *c)
+{
+	return c->d->what == DOWNLOAD_INTACT && !c->is_checkpoint;
+}
+
+static void download_chunk(void *arg)
+{
+	struct chunk_download *c = arg;
+	int fd = file_open(c->path, O_RDWR | O_NOFOLLOW, 0, &c->why);
+	struct buffer content = { 0 };
+
+	c->outcome = fd < 0 ? CHUNK_UNWRITABLE : has_downloaded_chunk(c, fd) ? CHUNK_SKIPPED : fetch_chunk(c, &content);
+	if (c->outcome == CHUNK_DAMAGED && may_leave_hole(c) &&
+	    !blocks_recover(c->d->r, c->name, c->length, &content, &c->lost, &c->why))
+		c->outcome = CHUNK_UNAVAILABLE;
+	if ((c->outcome == CHUNK_WRITTEN || (c->outcome == CHUNK_DAMAGED && may_leave_hole(c))) &&
+	    !write_downloaded_chunk(c, fd, &content, &c->why))
+		c->outcome = CHUNK_UNWRITABLE;
+	buffer_fini(&content);
+	file_close(&fd);
+}
+
+static bool judge_downloaded_chunk(const struct chunk_download *c, struct fault *why)
+{
+	struct repository *r = c->d->r;
+
+	r->is_interrupted = r->is_interrupted || c->outcome == CHUNK_UNAVAILABLE;
+	if (c->outcome == CHUNK_UNAVAILABLE || c->outcome == CHUNK_UNWRITABLE)
+		return fault_set(why, FAULT_TRANSIENT, "%s", c->why.what); /* the backup is not known to be damaged */
+	if (c->outcome != CHUNK_DAMAGED)
+		return true;
+	if (!may_leave_hole(c))
+		return fault_set(why, FAULT_OPERATOR, "the backup is damaged (%s): %s",
+		                 c->is_checkpoint ? "--until chooses an earlier one"
+		                                  : "`roost restore --force` restores the rest",
+		                 c->why.what);
+	if (c->length == 0)
+		(void)fprintf(stderr, "warning: %s; the end of %s is lost\n", c->why.what, strrchr(c->path, '/') + 1);
+	else
+		(void)fprintf(stderr, "warning: %s; %zu bytes of %s are lost\n", c->why.what, c->lost,
+		              strrchr(c->path, '/') + 1);
+	r->lost_chunks += c->length == 0 || c->lost > 0;
+	return true;
+}
+
+static bool finish_chunk_download(void *arg, struct fault *why)
+{
+	const bool ok = judge_downloaded_chunk(arg, why);
+
+	free(arg);
+	return ok;
+}
+
+static bool start_file_download(struct partition_download *d, const json_t *chunks, const char *path, struct fault *why)
+{
+	const size_t count = json_array_size(chunks);
+	int fd = file_open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | (count == 0 ? O_TRUNC : 0), 0600, why);
+	bool ok = fd >= 0;
+
+	file_close(&fd);
+	if (!ok)
+		why->kind = FAULT_TRANSIENT;
+	for (size_t i = 0; ok && i < count; i++) {
+		const json_t *chunk = json_array_get(chunks, i);
+		const uint64_t length = point_number(chunk, "length");
+		struct chunk_download *c = must_alloc(sizeof(*c));
+
+		*c = (struct chunk_download){ .d = d,
+			                      .name = point_text(chunk, "name"),
+			                      .path = path,
+			                      .offset = (uint64_t)i * REPOSITORY_CHUNK,
+			                      .length = i + 1 < count || length > REPOSITORY_CHUNK ? REPOSITORY_CHUNK
+			                                                                           : length,
+			                      .is_last = i + 1 == count,
+			                      .is_checkpoint = bytes_ends(bytes_of(path), BYTES_LIT(".ckp")) };
+		ok = transfer_queue_add(&d->queue,
+		                        (struct transfer){ download_chunk, finish_chunk_download, c,
+		                                           c->length != 0 ? c->length : REPOSITORY_CHUNK },
+		                        why);
+	}
+	return ok;
+}
+
+/* The full backup of another point has many of the same packs, so it becomes BASE. */
+static bool adopt_earlier_base(struct arena *a, const char *dir, const char *base, struct fault *why)
+{
+	lsn_t *bases = NULL;
+	size_t count = 0;
+	bool ok = store_list_lsns(dir, "", &bases, &count, why);
+
+	for (size_t i = 0; ok && i < count; i++) {
+		const char *path = arena_printf(a, "%s/%016llx", dir, (unsigned long long)bases[i]);
+
+		ok = rename(path, base) == 0 || store_remove_tree(path, JOURNAL_TREE_DEPTH, why);
+	}
+	free(bases);
+	return ok;
+}
+
+/* Root may run a restore in a directory of the daemons, so links are not followed. */
+static bool make_download_dir(const char *dir, struct fault *why)
+{
+	struct stat st;
+
+	if (lstat(dir, &st) == 0 && !S_ISDIR(st.st_mode))
+		return fault_set(why, FAULT_OPERATOR, "%s is not a directory; delete it", dir);
+	return file_make_dirs(dir, 0700, why);
+}
+
+/* WANTED has the paths of the files to keep. */
+static bool remove_unlisted_files(const char *dir, const struct map *wanted, struct fault *why)
+{
+	int fd = file_open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0, why);
+	DIR *entries = fd >= 0 ? fdopendir(fd) : NULL;
+	bool ok = entries != NULL || (fd >= 0 && fault_errno(why, FAULT_OPERATOR, errno, "%s", dir));
+
+	for (const struct dirent *e; ok && (e = readdir(entries)) != NULL;) {
+		char *path = must_printf("%s/%s", dir, e->d_name);
+		struct stat st;
+
+		if (fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISDIR(st.st_mode) &&
+		    (map_get(wanted, bytes_of(path)) == NULL || !S_ISREG(st.st_mode) || st.st_nlink > 1))
+			ok = unlinkat(fd, e->d_name, 0) == 0 ||
+			     fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be deleted", path);
+		free(path);
+	}
+	if (entries != NULL)
+		(void)closedir(entries);
+	else
+		file_close(&fd);
+	return ok;
+}
+
+/* WANTED gets the chunks of each file to download, by its path. */
+static bool choose_point_files(const struct partition_download *d, const json_t *files, const char *base,
+                               struct map *wanted, struct fault *why)
+{
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		const char *name = point_text(json_array_get(files, i), "name");
+		json_t *chunks = json_object_get(json_array_get(files, i), "chunks");
+
+		if (strstr(name, "..") != NULL || chunks == NULL)
+			return fault_set(why, FAULT_OPERATOR, "%s: the record of a file is invalid", d->r->url);
+		if (d->what != DOWNLOAD_INDEX || !bytes_starts(bytes_of(name), BYTES_LIT(PACKS_DIR "/")))
+			(void)map_put(wanted, bytes_of(arena_printf(&d->r->arena, "%s/%s", base, name)), chunks);
+	}
+	return true;
+}
+
+static bool download_point_files(struct partition_download *d, const json_t *files, const char *base,
+                                 struct map *wanted, struct fault *why)
+{
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < json_array_size(files); i++) {
+		const char *path = arena_printf(&d->r->arena, "%s/%s", base,
+		                                point_text(json_array_get(files, i), "name"));
+		const json_t *chunks = map_take(wanted, bytes_of(path));
+
+		ok = chunks == NULL || start_file_download(d, chunks, path, why);
+	}
+	return transfer_queue_wait(&d->queue, ok ? why : NULL) && ok;
+}
+
+bool repository_download_partition(struct repository *r, const struct backup_point *p, size_t number,
+                                   enum repository_download what, const char *dir, struct fault *why)
+{
+	const json_t *part = json_array_get(json_object_get(p->record, "partitions"), number),
+		     *files = json_object_get(part, "files");
+	const char *base = arena_printf(&r->arena, "%s/%016llx", dir, (unsigned long long)point_number(part, "base"));
+	const char *packs = arena_printf(&r->arena, "%s/" PACKS_DIR, base);
+	struct partition_download d = { .r = r, .what = what, .key = strtoull(point_text(p->record, "key"), NULL, 16) };
+	struct backup_manifest m = { .run = { .state = BACKUP_IN_SYNC, .time = p->time } };
+	struct map wanted = { 0 };
+	const bool ok = choose_point_files(&d, files, base, &wanted, why) && make_download_dir(dir, why) &&
+	                adopt_earlier_base(&r->arena, dir, base, why) && make_download_dir(base, why) &&
+	                make_download_dir(packs, why) && remove_unlisted_files(base, &wanted, why) &&
+	                remove_unlisted_files(packs, &wanted, why) &&
+	                download_point_files(&d, files, base, &wanted, why);
+
+	map_fini(&wanted);
+	(void)rmdir(packs); /* if it is empty */
+	return ok && backup_packs_write_list(base, why) && backup_manifest_write(dir, &m, why);
+}
+
+bool repository_download(struct repository *r, const struct backup_point *p, enum repository_download what,
+                         const char *dir, struct fault *why)
+{
+	struct backup_cut cut;
+	bool ok;
+
+	repository_cut(p, &cut);
+	ok = backup_cut_write(dir, &cut, why) && backup_cut_read(dir, &cut, why); /* which checks the names */
+	for (size_t i = 0; ok && i < cut.count; i++) {
+		char *path = backup_set_path(dir, i, cut.at[i].name);
+
+		ok = repository_download_partition(r, p, i, what, path, why);
+		free(path);
+	}
+	return ok;
+}

@@ -1,0 +1,90 @@
+/* repository_scratch.c - the temporary directory of a download that can be resumed.
+ *
+ * Its name depends on the user, the repository and the server, so the next command finds it. Others can predict that
+ * name too, so a directory that is not private, or that another command has locked, is passed over for a random one. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "file.h"
+#include "partition_files.h"
+#include "repository_private.h"
+
+#define DOWNLOAD_TREE_DEPTH 8
+/* A test must not rely on what it has read from the backup long ago. */
+#define DOWNLOAD_KEPT_S (7 * 86400)
+
+struct download_scratch {
+	const char *path;
+	int lock; /* -1: the name is random */
+	bool is_kept;
+};
+
+void repository_note_kept(const char *dir)
+{
+	(void)fprintf(stderr, "the next attempt continues with the download in %s; delete it if you give up\n", dir);
+}
+
+static void release_download_scratch(void *arg)
+{
+	struct download_scratch *s = arg;
+	struct fault ignored;
+
+	if (!s->is_kept)
+		(void)store_remove_tree(s->path, DOWNLOAD_TREE_DEPTH, &ignored);
+	file_close(&s->lock);
+}
+
+static int lock_private_dir(const char *path)
+{
+	int fd = mkdir(path, 0700) == 0 || errno == EEXIST ? open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+	                                                   : -1;
+	struct stat st;
+
+	if (fd >= 0 && (flock(fd, LOCK_EX | LOCK_NB) != 0 || fstat(fd, &st) != 0 || st.st_uid != geteuid() ||
+	                (st.st_mode & 077) != 0 || st.st_nlink == 0))
+		file_close(&fd);
+	return fd;
+}
+
+/* The file BEGUN has the time of the first attempt. */
+static bool renew_old_download(const char *begun, const char *dir, struct fault *why)
+{
+	struct stat st;
+
+	if (stat(begun, &st) == 0 && llabs(clock_wall_s() - st.st_mtime) <= DOWNLOAD_KEPT_S)
+		return true;
+	return store_remove_tree(dir, DOWNLOAD_TREE_DEPTH, why) && file_replace(begun, BYTES_NONE, 0600, why);
+}
+
+const char *repository_download_scratch(struct repository *r, const struct backup_point *p,
+                                        enum repository_download what, const char *purpose, struct arena *a,
+                                        struct fault *why)
+{
+	const char *tmp = getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/var/tmp", *dir;
+	const uint64_t hash = entry_hash(bytes_of(arena_printf(a, "%s\n%s\n%s", r->url, p->server, purpose)));
+	struct download_scratch *s = arena_alloc(a, sizeof(*s));
+
+	*s = (struct download_scratch){ .path = arena_printf(a, "%s/roost-restore.%u-%016llx", tmp, (unsigned)geteuid(),
+		                                             (unsigned long long)hash) };
+	if ((s->lock = lock_private_dir(s->path)) < 0 &&
+	    (s->path = mkdtemp(arena_printf(a, "%s/roost-restore.XXXXXX", tmp))) == NULL) {
+		(void)fault_set(why, FAULT_OPERATOR,
+		                "cannot create a directory in %s: set TMPDIR to a writable directory", tmp);
+		return NULL;
+	}
+	arena_on_free(a, release_download_scratch, s);
+	dir = arena_printf(a, "%s/download", s->path);
+	r->is_interrupted = false;
+	if (renew_old_download(arena_printf(a, "%s/begun", s->path), dir, why) && file_make_dirs(dir, 0700, why) &&
+	    repository_download(r, p, what, dir, why))
+		return dir;
+	s->is_kept = r->is_interrupted && s->lock >= 0;
+	if (s->is_kept)
+		repository_note_kept(s->path);
+	return NULL;
+}

@@ -1,0 +1,134 @@
+"""Backups and restores with a bucket that stalls, fails, freezes objects or damages them. The tests share one pair."""
+import itertools
+import re
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from backed_up import LONG_AGO, Site
+from local import partition_of
+from s3 import S3Server
+
+FOLDERS = 40
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with S3Server() as s3, Site(tmp_path_factory.mktemp("storage"), s3, {"s3_retry_s": 600, "journal_segment_size": "1M"}, pairs=1) as s:
+        with s.imap("mary") as c:
+            for number in range(FOLDERS):
+                assert c.create(f"f{number}")[0] == c.append(f"f{number}", None, LONG_AGO, b"Subject: %d\r\n\r\n" % number)[0] == "OK"
+        for _ in range(3):
+            s.add("fred", lines=3000)
+        s.compact("backenda")
+        for _ in range(40):
+            s.add("fred", lines=300)
+        s.run("backup")
+        yield s
+
+
+@pytest.fixture
+def spare(site, tmp_path, monkeypatch):
+    """The configuration of a member with an empty disk and an empty archive. Temporary files go to `tmp` beside it."""
+    config = tmp_path / "spare.conf"
+    config.write_text(Path(site.daemon("backenda1")["config"]).read_text().replace(partition_of(site, "backenda1"), f"{tmp_path}/mail")
+                      .replace(str(site.archive), f"{tmp_path}/archive"))
+    (tmp_path / "tmp").mkdir()
+    monkeypatch.setenv("TMPDIR", str(tmp_path / "tmp"))
+    site.s3.requests.clear()
+    return config
+
+
+def requested(site, method, prefix):
+    return [r.key for r in site.s3.requests if r.method == method and r.key.startswith(prefix) and r.status in (200, 206)]
+
+
+def largest_chunk(site):
+    return max(site.names("data/"), key=lambda name: len(site.s3.objects[name]))
+
+
+def test_a_backup_and_a_restore_outlast_a_slowdown(site, spare):
+    site.add("fred")
+    site.s3.inject("slowdown", "PUT", "points/", times=5)
+    site.run("backup")
+    site.s3.inject("slowdown", "GET", largest_chunk(site), times=5)
+    assert "retrying for up to" in site.run("restore", on=spare)
+
+
+@pytest.mark.parametrize("method, prefix, command", [("PUT", "data/", ("backup", "--full")), ("PUT", "archive/", ("backup", "--full")),
+                                                     ("GET", "data/", ("backup", "--test")), ("GET", "archive/", ("backup", "--test"))])
+def test_requests_are_concurrent(site, method, prefix, command):
+    held = [site.s3.hold(method, f"^{prefix}") for _ in range(3)]
+    with ThreadPoolExecutor() as pool:
+        done = pool.submit(site.run, *command)
+        try:
+            held[-1].wait()
+        finally:
+            for rule in held:
+                rule.release()
+        done.result()
+
+
+@pytest.mark.parametrize("command", [("restore",), ("restore", "--user", "fred", "--as", "mary")], ids=" ".join)
+def test_a_download_resumes_with_what_it_can_verify(site, spare, command):
+    site.run("backup", "--full")
+    on = spare if command == ("restore",) else "cli"
+    serial = site.names("points/")[-1].split("/")[2].split("-")[0]
+    refused = max(site.names(f"data/backenda/{serial}"), key=lambda name: len(site.s3.objects[name]))
+    site.s3.requests.clear()
+    site.s3.inject("expired", "GET", refused)
+    kept = Path(re.search(r"continues with the download in (\S+);", site.run(*command, status=1, on=on))[1])
+    first = set(requested(site, "GET", "data/"))
+    spoiled, = kept.rglob("*.ckp")
+    spoiled.write_bytes(spoiled.read_bytes()[:-1] + b"?")
+    spoiled.with_name("7fffffffffffffff.seg").write_bytes(b"left by the download of another backup")
+    site.s3.requests.clear()
+    site.run(*command, on=on)
+    second = set(requested(site, "GET", "data/"))
+    assert len(first) > 2 and refused in second and len(first & second) == 1
+    assert not kept.exists() and not any((spare.parent / "tmp").iterdir())
+
+
+def test_a_restore_of_the_archive_resumes(site, spare):
+    site.run("restore", on=spare)
+    order = [name.removeprefix("archive/") for name in requested(site, "GET", "archive/mail/")]
+    spare.write_text(spare.read_text().replace(f"{spare.parent}/archive", "s3://spare") + "".join(f"{k}: {v}\n" for k, v in site.s3.settings.items()))
+    site.s3.buckets["spare"] = {}
+    site.s3.inject("expired", "PUT", f"^{order[-1]}")
+    site.run("restore", "--archive", status=1, on=spare)
+    site.s3.requests.clear()
+    site.run("restore", "--archive", on=spare)
+    assert set(order) <= set(site.s3.buckets["spare"])
+    assert len(requested(site, "GET", "mail/")) + len(requested(site, "GET", "archive/mail/")) < len(order) / 2
+
+
+def test_a_backup_lists_the_copy_of_the_archive_only_after_a_loss(site):
+    def back_up():
+        site.s3.requests.clear()
+        site.run("backup")
+        return len(requested(site, "LIST", "archive/")), len(requested(site, "HEAD", "archive/"))
+
+    for _ in range(2):
+        site.run("backup")
+    listings, questions = back_up()
+    assert listings == 0 and questions <= 16
+    copies = site.names("archive/")
+    site.add("fred", LONG_AGO)
+    site.compact("backenda")
+    assert back_up()[0] == 0
+    for name in set(site.names("archive/")) - set(copies):  # as if another server had pruned it
+        del site.s3.objects[name]
+    assert back_up()[0] == 0 and len(site.names("archive/")) > len(copies)
+    copies = site.names("archive/")
+    for name in copies:
+        del site.s3.objects[name]
+    assert back_up()[0] == 1 and site.names("archive/") == copies
+
+
+def test_objects_in_an_offline_storage_class_are_uploaded_again(site):
+    site.s3.storage_classes.update(zip(site.names(("data/", "archive/")), itertools.repeat("DEEP_ARCHIVE")))
+    printed = site.run("backup", "--test", status=1)
+    assert "offline storage class" in printed and "is damaged (" not in printed
+    site.run("backup")
+    site.run("backup", "--test")

@@ -28,7 +28,7 @@ def read_head(stream: BinaryIO) -> list[bytes]:
 
 class Proxy:
     def __init__(self, server_port: int, delay_s: float) -> None:
-        self.server_port, self.delay_s = server_port, delay_s
+        self.server_port, self.delay_s = server_port, multiprocessing.Value("d", delay_s)
         self.counters = multiprocessing.Array("q", len(Traffic._fields))
         with socket.create_server(("127.0.0.1", 0)) as listener:
             self.port = listener.getsockname()[1]
@@ -65,7 +65,7 @@ class Proxy:
             while head := read_head(stream):
                 self.count(REQUESTS, 1)
                 self.count(READS, head[0].startswith((b"GET ", b"HEAD ")) and b"/mail/" in head[0])
-                time.sleep(self.delay_s)
+                time.sleep(self.delay_s.value)
                 server.sendall(b"".join(head))
                 left = sum(int(line.partition(b":")[2]) for line in head if line.lower().startswith(b"content-length:"))
                 while piece := stream.read(min(left, PIECE_SIZE)):

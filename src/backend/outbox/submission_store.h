@@ -14,10 +14,9 @@
 #include <jansson.h>
 
 #include "intent.h"
+#include "store_records.h"
 #include "store_view.h"
 #include "trace_line.h"
-
-#define SUBMISSION_USER "-submission" /* of all these attributes */
 
 /* The header fields that may only have addresses of the user. */
 #define SUBMISSION_AUTHOR_FIELDS "From Sender Resent-From Resent-Sender"

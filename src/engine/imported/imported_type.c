@@ -110,7 +110,7 @@ static enum mailbox_type type_in_head(struct repairing *r)
 
 static bool is_scheduling_job(const struct repairing *r, uint32_t uid)
 {
-	const struct attribute mark = { uid, BYTES_LIT(CALENDAR_JOB_USER), BYTES_LIT(CALENDAR_JOB_MARK), BYTES_NONE };
+	const struct attribute mark = { uid, BYTES_LIT(COLLECTION_USER), BYTES_LIT(CALENDAR_JOB_MARK), BYTES_NONE };
 	struct bytes value;
 	struct fault why;
 

@@ -12,9 +12,7 @@
 #include "dav_xml.h"
 #include "ical.h"
 #include "mail_task.h"
-
-/* The user of the attributes in which DAV keeps its own data. */
-#define COLLECTION_USER "-dav"
+#include "store_records.h"
 
 enum collection_role { COLLECTION_PLAIN, COLLECTION_HOME, COLLECTION_INBOX, COLLECTION_OUTBOX };
 

@@ -70,7 +70,7 @@ bool collection_jobs(struct mail_task *t, const struct collection *c, size_t max
 		if ((m.flags & IMAP_FLAG_DELETED) == 0)
 			continue;
 		left--;
-		mark = collection_value(v, mailbox.id, m.uid, CALENDAR_JOB_USER, BYTES_LIT(CALENDAR_JOB_MARK));
+		mark = collection_value(v, mailbox.id, m.uid, COLLECTION_USER, BYTES_LIT(CALENDAR_JOB_MARK));
 		if (mark.n == 0)
 			continue;
 		list_r->at = arena_grow(&t->arena, list_r->at, list_r->count, &cap, sizeof(*list_r->at));
@@ -135,7 +135,7 @@ static bool carry_job_over(struct mail_task *t, const struct collection *c, cons
 	*copy = place->messages[0];
 	changes[0] = copy->attributes.at[0];
 	for (size_t i = 0; i < 2; i++) {
-		const struct bytes value = collection_value(v, mailbox.id, job->message.uid, CALENDAR_JOB_USER,
+		const struct bytes value = collection_value(v, mailbox.id, job->message.uid, COLLECTION_USER,
 		                                            bytes_of(names[i]));
 
 		if (value.n > 0)

@@ -5,9 +5,7 @@
 #ifndef ROOST_PROTOCOL_NAMES_CALENDAR_JOB_H
 #define ROOST_PROTOCOL_NAMES_CALENDAR_JOB_H
 
-#include "bytes.h"
-
-#define CALENDAR_JOB_USER "-dav"
+/* Attributes of COLLECTION_USER (store_records.h). */
 #define CALENDAR_JOB_MARK "job"
 #define CALENDAR_JOB_IS_MAIL " mail"
 /* Further attributes of that user: the progress for local users, and for the recipients of mail. */
@@ -16,10 +14,5 @@
 
 /* The end of the name of the collection that holds the jobs without a calendar. */
 #define CALENDAR_OUTBOX_SUFFIX ".#calendars.Outbox"
-
-static inline bool calendar_job_is_mark(struct bytes user, struct bytes name)
-{
-	return bytes_equal(user, BYTES_LIT(CALENDAR_JOB_USER)) && bytes_equal(name, BYTES_LIT(CALENDAR_JOB_MARK));
-}
 
 #endif

@@ -27,4 +27,5 @@ unit_tests = {
   'seen': ['store'],
   'segment_guard': ['store'],
   'store': ['store'],
+  'store_records': ['store'],
 }

@@ -6,7 +6,6 @@
 #include "calendar_job.h"
 #include "cyrus_files.h"
 #include "imap_flags.h"
-#include "jmap_records.h"
 #include "sieve.h"
 #include "sieve_records.h"
 #include "submission_store.h"
@@ -25,7 +24,8 @@ struct fitting {
 	struct arena arena;
 	cyrus_misfit_fn *fn;
 	void *arg;
-	uint64_t kept, expiring, high_limits, odd_dates, keys, memories, jmap_records, empty_values, open_to_many;
+	uint64_t kept, expiring, high_limits, odd_dates, keys, empty_values, open_to_many;
+	uint64_t records[RECORD_KINDS];
 };
 
 uint32_t cyrus_time(int64_t seconds)
@@ -60,8 +60,7 @@ static void fit_attribute(void *arg, const struct attribute *of)
 
 	f->keys += bytes_equal_str(of->name, ATTRIBUTE_SECRET "urlauth");
 	f->expiring += bytes_equal_str(of->name, "/shared/vendor/cmu/cyrus-imapd/expire");
-	f->memories += bytes_equal_str(of->user, MEMORY_USER);
-	f->jmap_records += bytes_starts(of->user, BYTES_LIT(JMAP_RECORDS_USER));
+	f->records[record_kind_of(of->user)]++;
 	f->empty_values += bytes_starts(of->name, BYTES_LIT("/")) && of->value.n == 0;
 }
 
@@ -89,7 +88,7 @@ static bool is_open_to_many(struct bytes acl)
 
 static bool is_scheduling_job(struct fitting *f, const struct message *msg)
 {
-	const struct attribute mark = { msg->uid, BYTES_LIT(CALENDAR_JOB_USER), BYTES_LIT(CALENDAR_JOB_MARK),
+	const struct attribute mark = { msg->uid, BYTES_LIT(COLLECTION_USER), BYTES_LIT(CALENDAR_JOB_MARK),
 		                        BYTES_NONE };
 	struct bytes value;
 	struct fault why;
@@ -188,8 +187,10 @@ static void fit_tree(struct fitting *f, struct bytes root)
 	tell_count(f, f->high_limits, "quota limits of 4 TiB, or 2^32, and more");
 	tell_count(f, f->expiring, "old mail, once cyr_expire runs there, in folders with the annotation expire");
 	tell_count(f, f->keys, "keys of URLAUTH");
-	tell_count(f, f->memories, "what Sieve's vacation and duplicate remember");
-	tell_count(f, f->jmap_records, "records of JMAP, such as identities and push subscriptions");
+	for (size_t kind = 0; kind < RECORD_KINDS; kind++) {
+		if (record_table[kind].at_cyrus == RECORD_LOST)
+			tell_count(f, f->records[kind], record_table[kind].description);
+	}
 	tell_count(f, f->empty_values, "empty annotations of folders");
 	tell_count(f, f->open_to_many,
 	           "folders where a first-time reader from a group, or anyone, may find more mail unseen");

@@ -38,7 +38,7 @@ static struct append_target *job_for_recipient(struct backend *b, struct store_v
 	    filter_is_for_spam(&names, v, target->mailbox))
 		return NULL;
 	mark = arena_alloc(a, sizeof(*mark));
-	*mark = (struct attribute_change){ .user = BYTES_LIT(CALENDAR_JOB_USER),
+	*mark = (struct attribute_change){ .user = BYTES_LIT(COLLECTION_USER),
 		                           .name = BYTES_LIT(CALENDAR_JOB_MARK),
 		                           .value = bytes_of(
 						   arena_printf(a, "%u" CALENDAR_JOB_IS_MAIL, outbox.uidvalidity)),

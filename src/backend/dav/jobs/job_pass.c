@@ -58,13 +58,13 @@ static bool read_job_attributes(struct store_view *v, const struct mailbox *m, s
 	uint64_t uidvalidity;
 
 	j->is_recovered = (j->resource.message.flags & IMAP_FLAG_FLAGGED) != 0;
-	store_view_attributes(v, m->id, j->resource.message.uid, BYTES_LIT(CALENDAR_JOB_USER), &it);
+	store_view_attributes(v, m->id, j->resource.message.uid, BYTES_LIT(COLLECTION_USER), &it);
 	while (view_attributes_next(&it, &of)) {
 		for (size_t i = 0; i < JOB_ROUTES; i++) {
 			if (bytes_equal_str(of.name, route_attributes[i]))
 				j->progress[i] = arena_copy(a, of.value);
 		}
-		if (!calendar_job_is_mark(of.user, of.name))
+		if (!record_is_calendar_job(of.user, of.name))
 			continue;
 		j->is_mail = bytes_ends(of.value, BYTES_LIT(CALENDAR_JOB_IS_MAIL));
 		j->is_recovered |= !bytes_to_u64(bytes_sub(of.value, 0, bytes_find(of.value, ' ')), UINT32_MAX,
@@ -218,7 +218,7 @@ static void reopen_failed_slots(struct job_run *r)
 
 static bool journal_job_progress(struct job_pass *p, const struct listed_job *j)
 {
-	const struct attribute_change change = { .user = BYTES_LIT(CALENDAR_JOB_USER),
+	const struct attribute_change change = { .user = BYTES_LIT(COLLECTION_USER),
 		                                 .name = bytes_of(route_attributes[p->route]),
 		                                 .value = j->progress[p->route],
 		                                 .is_set = true };

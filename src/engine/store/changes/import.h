@@ -11,13 +11,13 @@
 #define ROOST_STORE_CHANGES_IMPORT_H
 
 #include "intent.h"
+#include "store_records.h"
 
 /* These leave room for what comes later. */
 #define IMPORT_UID_MAX (UINT32_MAX - 3)
 #define IMPORT_MODSEQ_MAX (1ull << 62)
 
-/* Attributes of the mailbox, under a name with which nobody logs in. */
-#define IMPORT_USER "-import"
+/* IMPORT_USER's attributes of the mailbox. */
 #define IMPORT_LAST_UID "uid"    /* messages up to this UID were imported; those above came in another way */
 #define IMPORT_UIDL "uidl"       /* a value of `uidl_format` */
 #define IMPORT_ADOPTED "adopted" /* it was taken over from another server of the murder: "yes", or */

@@ -1,9 +1,8 @@
 /* intent.c - finds the row of an intent. */
-#include "account_records.h"
-#include "dav_records.h"
 #include "imap_flags.h"
 #include "intent_row.h"
 #include "names.h"
+#include "store_records.h"
 
 #define POINT_TO_ROW(op, row) [op] = &(row),
 static const struct intent_row *const rows[] = { INTENTS(POINT_TO_ROW) };
@@ -19,26 +18,30 @@ uint64_t intent_cost(const struct intent *in)
 	return cost > (1u << 30) ? 1u << 30 : cost;
 }
 
+static bool is_written_on_full_disk(const struct intent_attribute *in)
+{
+	const enum record_on_full_disk rule = in->changes.count == 0
+	                                              ? RECORD_NOT_WRITTEN
+	                                              : record_rules_of(in->changes.at[0].user)->on_full_disk;
+
+	if (rule == RECORD_WRITTEN_FOR_DELETIONS)
+		return in->mailbox == 0 && (in->name.n == 0 || names_is_deleted(in->name, NULL, NULL));
+	return rule == RECORD_WRITTEN;
+}
+
 enum intent_need intent_need(const struct intent *in)
 {
 	/* What has arrived is served, or goes. */
 	const bool is_end = in->op == INTENT_ARRIVE && in->arrive.how != ARRIVE_PARCEL;
-	/* A deletion, which makes room, is not done before the partition has recorded it and marked what is kept. */
-	const bool is_mark = in->op == INTENT_ATTRIBUTE && in->attribute.mailbox == 0 &&
-	                     (in->attribute.name.n == 0 || names_is_deleted(in->attribute.name, NULL, NULL)) &&
-	                     in->attribute.changes.count > 0 &&
-	                     bytes_equal_str(in->attribute.changes.at[0].user, ACCOUNT_USER);
 
-	/* The removal of an event or a card begins with its tombstone, and may leave a job in its place. */
-	if (in->op == INTENT_ATTRIBUTE && in->attribute.changes.count > 0 &&
-	    bytes_equal_str(in->attribute.changes.at[0].user, TOMBSTONES_USER))
+	if (in->op == INTENT_ATTRIBUTE && is_written_on_full_disk(&in->attribute))
 		return INTENT_FREES;
 	if (in->op == INTENT_PLACE && in->ignores_quota && in->place.source != 0 &&
 	    (in->place.messages[0].flags & IMAP_FLAG_DELETED) != 0)
 		return INTENT_CHANGES;
 	if (in->op == INTENT_ARCHIVE && in->archive.action == ARCHIVE_RECALL)
 		return INTENT_GROWS;
-	return in->only_repeats || is_end || is_mark ? INTENT_FREES : rows[in->op]->need;
+	return in->only_repeats || is_end ? INTENT_FREES : rows[in->op]->need;
 }
 
 enum store_result intent_run(struct store_turn *turn, struct intent *in, struct arena *a, struct intent_answer *out)

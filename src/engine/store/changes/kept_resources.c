@@ -25,7 +25,7 @@ void kept_resources_begin(struct kv_txn *t, mailbox_id_t mailbox, struct kept_re
 	if (index_mailbox(t, mailbox, &m) != KV_OK || !dav_holds_resources(m.acl))
 		return;
 	k_r->collection = mailbox;
-	if (!bytes_to_u64(collection_note(k_r, DAV_RECORDS_USER, DAV_FLOOR), UINT64_MAX, &k_r->floor))
+	if (!bytes_to_u64(collection_note(k_r, COLLECTION_USER, DAV_FLOOR), UINT64_MAX, &k_r->floor))
 		k_r->floor = 0;
 	if (!bytes_to_u64(collection_note(k_r, IMPORT_USER, IMPORT_LAST_UID), UINT32_MAX, &k_r->last_imported))
 		k_r->last_imported = 0;
@@ -34,7 +34,7 @@ void kept_resources_begin(struct kv_txn *t, mailbox_id_t mailbox, struct kept_re
 		struct cursor c = cursor_of(of.value);
 		struct bytes name;
 
-		if (bytes_equal_str(of.user, DAV_RECORDS_USER) && bytes_equal_str(of.name, DAV_FACTS) &&
+		if (bytes_equal_str(of.user, COLLECTION_USER) && bytes_equal_str(of.name, DAV_FACTS) &&
 		    dav_take_resource_name(&c, &name))
 			(void)map_put(&k_r->live_names, name, k_r);
 	}

@@ -3,19 +3,16 @@
 
 #include <string.h>
 
-#include "account_records.h"
 #include "arena_grow.h"
 #include "index.h"
 #include "index_attribute.h"
 #include "index_grants.h"
 #include "intent_row.h"
-#include "jmap_records.h"
-#include "keywords.h"
 #include "map.h"
 #include "ops_limit.h"
 #include "ops_mailbox.h"
 #include "ops_message.h"
-#include "sieve_records.h"
+#include "store_records.h"
 
 /* A longer entry would hold the writer and the followers for too long. */
 #define ROWS_BYTES_MAX (16u << 20)
@@ -240,9 +237,7 @@ static enum store_result rows_of(struct rows *r, uint32_t uid)
 	for (size_t k = 0; result == STORE_OK && k < 2; k++) {
 		size_t count;
 
-		/* Scripts and events have their own limits, and must not block each other. Accounts have none. */
-		if (newest[k] == NULL || bytes_equal_str(newest[k]->user, SCRIPTS_USER) ||
-		    bytes_starts(newest[k]->user, BYTES_LIT(ACCOUNT_USER)))
+		if (newest[k] == NULL || record_rules_of(newest[k]->user)->is_limited == RECORD_NO)
 			continue;
 		r->out->at = (size_t)(newest[k] - r->in->changes.at);
 		if (index_count_attributes(r->turn->txn, r->e.mailbox, uid, newest[k]->user, most, &count) != KV_OK)
@@ -376,10 +371,7 @@ enum store_result attributes_gather_own(struct store_turn *turn, mailbox_id_t fr
 
 	index_scan_mailbox_attributes(turn->txn, from, 0, &scan);
 	while (bytes <= RENAMED_BYTES_MAX && index_next_attribute(&scan, &of)) {
-		/* The data of Sieve, JMAP and the account are the user's. Keywords are added with the messages. */
-		if (bytes_equal_str(of.user, SCRIPTS_USER) || bytes_equal_str(of.user, MEMORY_USER) ||
-		    bytes_starts(of.user, BYTES_LIT(ACCOUNT_USER)) || bytes_equal_str(of.user, KEYWORDS_USER) ||
-		    bytes_starts(of.user, BYTES_LIT(JMAP_RECORDS_USER)))
+		if (record_rules_of(of.user)->follows_renamed_inbox == RECORD_NO)
 			continue;
 		bytes += 17 + index_usage_size(of.user, of.name, of.value);
 		if (of.uid == 0)

@@ -210,7 +210,7 @@ static enum store_result do_flags(struct store_turn *turn, const struct intent_s
 static enum store_result raise_token_floor(struct store_turn *turn, const struct mailbox *m, struct arena *a)
 {
 	const char *next = arena_printf(a, "%llu", (unsigned long long)m->highestmodseq + 1);
-	const struct attribute_change floor = { .user = BYTES_LIT(DAV_RECORDS_USER),
+	const struct attribute_change floor = { .user = BYTES_LIT(COLLECTION_USER),
 		                                .name = BYTES_LIT(DAV_FLOOR),
 		                                .value = bytes_of(next),
 		                                .is_set = true };

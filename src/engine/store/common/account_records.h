@@ -2,14 +2,12 @@
 #ifndef ROOST_STORE_COMMON_ACCOUNT_RECORDS_H
 #define ROOST_STORE_COMMON_ACCOUNT_RECORDS_H
 
-/* The attributes of these users are hidden from clients, and are neither dumped nor salvaged. */
-#define ACCOUNT_USER "-account"
-#define REGISTRY_USER "-account-registry" /* of the server: a record's key -> its line (registry_batch.h) */
-#define LEDGER_USER "-account-ledger"     /* of the top mailbox of a tree: the pieces of its ledgers */
-#define ACCOUNT_STAMP "stamp"             /* ACCOUNT_USER's attribute of an INBOX: "ID GENERATION" */
-#define ACCOUNT_MARK "changes"            /* ACCOUNT_USER's attribute of a partition: "applied=NUMBER ..." */
-#define ERASURE_REQUEST "erase"           /* ACCOUNT_USER's attribute of a partition: a number that each purge raises */
-#define ERASURE_NOTE "purging" /* the same: a purge has deleted mailboxes, and has not raised that number yet */
+#include "store_records.h"
+
+#define ACCOUNT_STAMP "stamp"   /* ACCOUNT_USER's attribute of an INBOX: "ID GENERATION" */
+#define ACCOUNT_MARK "changes"  /* ACCOUNT_USER's attribute of a partition: "applied=NUMBER ..." */
+#define ERASURE_REQUEST "erase" /* ACCOUNT_USER's attribute of a partition: a number that each purge raises */
+#define ERASURE_NOTE "purging"  /* the same: a purge has deleted mailboxes, and has not raised that number yet */
 
 /* The names of a ledger's attributes begin with this and a slash for the tree's owner, and with a guest's account id.
  */

@@ -7,16 +7,13 @@
 
 #include "cursor.h"
 #include "mailbox_type.h"
-#include "store_types.h"
+#include "store_records.h"
 
-#define DAV_RECORDS_USER "-dav"
 /* Of a mailbox: tombstones of removals up to this modseq may have been dropped. */
 #define DAV_FLOOR "floor"
 /* Of a message. Dumps show no content of messages, so it is secret. */
 #define DAV_FACTS ATTRIBUTE_SECRET "facts"
 #define DAV_FACTS_VERSION 1
-/* The user of the attributes that keep the names of removed resources. They are written on a full disk too. */
-#define TOMBSTONES_USER "-dav-gone"
 
 static inline bool dav_holds_resources(struct bytes acl)
 {

@@ -2,11 +2,10 @@
 #ifndef ROOST_STORE_COMMON_JMAP_RECORDS_H
 #define ROOST_STORE_COMMON_JMAP_RECORDS_H
 
-#include "store_types.h"
+#include "store_records.h"
 
-/* A record is an attribute of the user with this prefix and its kind, so the store counts each kind separately. */
-#define JMAP_RECORDS_USER "-jmap-"
-/* Its name is this prefix and its id. A record may contain keys and secret URLs, so dumps show only its hash. */
+/* A record is an attribute of JMAP_RECORDS_USER followed by its kind, so the store counts each kind separately.
+ * Its name is this prefix and its id. A record may contain keys and secret URLs, so dumps show only its hash. */
 #define JMAP_RECORD_PREFIX ATTRIBUTE_SECRET
 
 #endif

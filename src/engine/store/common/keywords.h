@@ -17,7 +17,7 @@
 #include "arena.h"
 #include "buffer.h"
 #include "cursor.h"
-#include "store_types.h"
+#include "store_records.h"
 
 /* With names of the greatest length, a FLAGS response still fits into the longest line that a frontend accepts. */
 #define KEYWORD_SLOTS 4000
@@ -62,7 +62,6 @@ static inline uint64_t keyword_reference(uint64_t number)
 	return (uint64_t)KEYWORD_REFERENCE_TAG << 48 | (number << 16 >> 16);
 }
 
-#define KEYWORDS_USER "-keywords" /* owns the rows; nobody can log in under that name */
 #define KEYWORD_SET_PREFIX "set:"
 #define KEYWORD_ROW_NAME_MAX (8 + KEYWORD_NAME_MAX)
 /* What a set of N stored bytes adds to the mailbox's keyword_set_bytes, and the limit of that. */

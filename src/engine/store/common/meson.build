@@ -9,6 +9,7 @@ layer_sources += files(
   'record_block.c',
   'salvage_item.c',
   'sieve_records.c',
+  'store_records.c',
   'store_types.c',
 )
 layer_deps = [dep_xxhash, dep_zstd]

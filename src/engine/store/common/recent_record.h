@@ -2,8 +2,8 @@
 #ifndef ROOST_STORE_RECENT_RECORD_H
 #define ROOST_STORE_RECENT_RECORD_H
 
-/* Nobody logs in under this name. */
-#define RECENT_USER "-recent"
+#include "store_records.h"
+
 /* The value is "UIDVALIDITY UID" in decimal, since RENAME of an INBOX copies attributes to another mailbox. */
 #define RECENT_NAME "uid"
 

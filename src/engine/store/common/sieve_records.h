@@ -2,14 +2,9 @@
 #ifndef ROOST_STORE_CHANGES_SIEVE_RECORDS_H
 #define ROOST_STORE_CHANGES_SIEVE_RECORDS_H
 
-#include "store_types.h"
+#include "store_records.h"
 
-/* Attributes of these two users, under whose names nobody logs in. Those of an INBOX are its user's, and so are
- * renamed, moved, deleted and restored with him; global scripts are the server's. */
-#define SCRIPTS_USER "-sieve"
-#define MEMORY_USER "-sieve-memory" /* a key in hexadecimal -> until when, seconds since 1970 UTC in decimal */
-
-/* The attributes of SCRIPTS_USER. */
+/* The attributes of SCRIPTS_USER. Those of an INBOX are its user's, and global scripts are the server's. */
 #define SCRIPT_ACTIVE "active" /* -> the name of the active script */
 #define SCRIPT_MARK ':'        /* and a script's name -> its record: the SHA-256 of its text, then the text */
 #define SCRIPT_ID_MARK ';'     /* and a script's name -> its u64 id; it may be missing (index_script_id) */

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "calendar_job.h"
 #include "entry_event.h"
 #include "entry_row.h"
 #include "imap_flags.h"
@@ -123,7 +122,7 @@ enum kv_result apply_given(struct kv_txn *t, const struct entry *e, struct store
 		mailbox_id_t mailbox;
 
 		r = row->made(e, g->at, &mailbox, &of.uid) ? index_put_attribute(t, mailbox, &of, true) : KV_FAILED;
-		if (r == KV_OK && calendar_job_is_mark(g->user, g->name))
+		if (r == KV_OK && record_is_calendar_job(g->user, g->name))
 			changes_note(changes, mailbox, STORE_CHANGE_EVENTS);
 	}
 	return r;

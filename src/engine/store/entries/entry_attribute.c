@@ -1,6 +1,5 @@
 /* entry_attribute.c - ATTRIBUTE: named values of the server, of a mailbox or of its messages are set or removed. */
 #include "apply_private.h"
-#include "calendar_job.h"
 #include "entry_event.h"
 #include "entry_row.h"
 #include "index_attribute.h"
@@ -73,8 +72,8 @@ static enum kv_result touch_message(struct kv_txn *t, const struct entry *e, str
 static uint32_t change_of_attribute(const struct attribute *of)
 {
 	if (of->uid > 0)
-		return STORE_CHANGE_MESSAGES | (calendar_job_is_mark(of->user, of->name) ? STORE_CHANGE_EVENTS : 0u);
-	if (of->user.n == 0 || (bytes_equal_str(of->user, SCRIPTS_USER) && !imap_event_is_attribute(of)))
+		return STORE_CHANGE_MESSAGES | (record_is_calendar_job(of->user, of->name) ? STORE_CHANGE_EVENTS : 0u);
+	if (of->user.n == 0 || attribute_is_script(of))
 		return STORE_CHANGE_ATTRIBUTES | STORE_CHANGE_SCRIPTS;
 	return STORE_CHANGE_ATTRIBUTES;
 }

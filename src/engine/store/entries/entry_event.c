@@ -49,6 +49,11 @@ bool imap_event_is_attribute(const struct attribute *of)
 	       (bytes_starts(of->name, BYTES_LIT(SCRIPT_EVENT)) || bytes_equal_str(of->name, SCRIPT_PROGRESS));
 }
 
+bool attribute_is_script(const struct attribute *of)
+{
+	return bytes_equal_str(of->user, SCRIPTS_USER) && !imap_event_is_attribute(of);
+}
+
 bool imap_events_wait(struct kv_txn *t, mailbox_id_t mailbox)
 {
 	struct bytes value;

@@ -19,6 +19,8 @@ bool imap_events_wait(struct kv_txn *t, mailbox_id_t mailbox);
 
 /* Whether OF is an event, or the progress in one. */
 bool imap_event_is_attribute(const struct attribute *of);
+/* Whether OF is any other record of Sieve: a script, its id, or the name of the active one. */
+bool attribute_is_script(const struct attribute *of);
 /* The mailbox and modseq of the event that E may carry. False: it cannot carry one. */
 bool imap_event_place(const struct entry *e, mailbox_id_t *mailbox_r, modseq_t *modseq_r);
 /* Append the event that E causes, before E is applied to T. Nothing is appended if no message changes, or if too many

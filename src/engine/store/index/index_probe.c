@@ -13,10 +13,11 @@
 #define NAMES_PER_PAGE 16  /* at least, if they are of usual length */
 #define SLICE_PAGES 96     /* of each table */
 
-/* These are large, and only threads that may wait read them. */
-static bool is_ledger_piece(struct bytes key)
+static bool is_never_prefetched(struct bytes key)
 {
-	return bytes_starts(bytes_from(key, sizeof(mailbox_id_t) + sizeof(uint32_t)), BYTES_LIT(LEDGER_USER "\0"));
+	const struct bytes rest = bytes_from(key, sizeof(mailbox_id_t) + sizeof(uint32_t));
+
+	return record_rules_of(bytes_sub(rest, 0, bytes_find(rest, '\0')))->is_prefetched == RECORD_NO;
 }
 
 static bool probe_between(const struct index_probe *p, size_t table, struct bytes from, struct bytes to,
@@ -26,7 +27,7 @@ static bool probe_between(const struct index_probe *p, size_t table, struct byte
 		                        .from = from,
 		                        .to = to,
 		                        .max_pages = max_pages,
-		                        .skips_value = table == T_ATTRIBUTE ? is_ledger_piece : NULL };
+		                        .skips_value = table == T_ATTRIBUTE ? is_never_prefetched : NULL };
 
 	return kv_probe(p->txn, &range, p->misses);
 }

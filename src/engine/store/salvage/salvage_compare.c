@@ -1,6 +1,4 @@
 /* salvage_compare.c - what the suffix came to: each thing at its end against the common point. */
-#include "account_records.h"
-#include "recent_record.h"
 #include "salvage.h"
 
 #include <stdlib.h>
@@ -9,7 +7,6 @@
 #include "arena_grow.h"
 #include "imap_flags.h"
 #include "mailbox_type.h"
-#include "import.h"
 #include "names.h"
 #include "sieve_records.h"
 
@@ -155,11 +152,9 @@ static void compare_value(struct salvage *s, const struct value *v)
 	if ((v->box != NULL && v->box->gone_lsn != 0) || (v->mail != NULL && v->mail->gone_lsn != 0))
 		return;
 	/* A sender must not be told that what was lost is here. */
-	if ((v->box != NULL && names_is_standby(v->box->name)) || bytes_starts(v->of.user, BYTES_LIT(IMPORT_USER)))
+	if (v->box != NULL && names_is_standby(v->box->name))
 		return;
-	if (bytes_equal_str(v->of.user, RECENT_USER)) /* the messages are merely recent again */
-		return;
-	if (bytes_starts(v->of.user, BYTES_LIT(ACCOUNT_USER))) /* the new master derives these from the registry */
+	if (record_rules_of(v->of.user)->is_salvaged == RECORD_NO)
 		return;
 	if (v->is_set == v->was_set && bytes_equal(v->is, v->was))
 		return;

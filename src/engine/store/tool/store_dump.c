@@ -1,7 +1,4 @@
 /* store_dump.c - a partition's logical content as sorted text (docs/internals/formats.md, "Dump"). */
-#include "recent_record.h"
-
-#include "account_records.h"
 #include "dump_text.h"
 #include "index.h"
 #include "index_attribute.h"
@@ -10,6 +7,7 @@
 #include "index_seen.h"
 #include "store_core.h"
 #include "store_reader.h"
+#include "store_records.h"
 #include "store_tool.h"
 #include "archive.h"
 #include "index_archive.h"
@@ -68,8 +66,7 @@ static void dump_attributes(struct kv_txn *t, mailbox_id_t id, FILE *out)
 
 	index_scan_mailbox_attributes(t, id, 0, &scan);
 	while (index_next_attribute(&scan, &of)) {
-		/* Dumps are compared, and reading mail must not change them. The registry contains password hashes. */
-		if (bytes_equal_str(of.user, RECENT_USER) || bytes_starts(of.user, BYTES_LIT(ACCOUNT_USER)))
+		if (record_rules_of(of.user)->is_dumped == RECORD_NO)
 			continue;
 		(void)fprintf(out, "attribute uid=%u user=", of.uid);
 		dump_text(out, of.user);

@@ -318,7 +318,6 @@ static void choose_ledgers(struct filling *f, bool *takes_owners_r, bool *takes_
 
 static void add_own_attributes(struct filling *f)
 {
-	const struct bytes keyword_rows = BYTES_LIT(KEYWORDS_USER "\0"), ledger_rows = BYTES_LIT(LEDGER_USER "\0");
 	bool takes_owners, takes_guests;
 	struct index_scan scan;
 	struct index_row row;
@@ -326,10 +325,12 @@ static void add_own_attributes(struct filling *f)
 	choose_ledgers(f, &takes_owners, &takes_guests);
 	index_scan_attributes(f->t, f->m.id, 0, &scan);
 	while (index_next_row(&scan, &row)) {
-		if (bytes_starts(row.key, ledger_rows) &&
-		    !(is_owners_ledger(bytes_from(row.key, ledger_rows.n)) ? takes_owners : takes_guests))
-			continue;
-		if (!f->old_keywords.is_needed || !bytes_starts(row.key, keyword_rows))
+		const struct bytes user = bytes_sub(row.key, 0, bytes_find(row.key, '\0'));
+		const enum record_in_move rule = record_rules_of(user)->in_move;
+		const bool fits = is_owners_ledger(bytes_from(row.key, user.n + 1)) ? takes_owners : takes_guests;
+
+		if (rule == RECORD_MOVES || (rule == RECORD_MOVES_IF_SMALL && fits) ||
+		    (rule == RECORD_MOVES_IF_USABLE && !f->old_keywords.is_needed))
 			parcel_list_add_row(&f->attributes, &row);
 	}
 	index_scan_close(&scan);

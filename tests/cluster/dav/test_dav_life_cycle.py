@@ -155,3 +155,27 @@ def test_a_restored_server_refuses_tokens_of_what_it_has_lost(m):
         device.edit()
         device.check()
         assert is_refused(user, user.calendar, lost)
+
+
+def test_a_second_restore_refuses_the_tokens_of_the_first(m):
+    backend = m.members["backendb1"]
+
+    def restore():
+        backend.kill()
+        shutil.rmtree(backend.values["configdirectory"])
+        run_on(backend, "restore", "--from", m.dir + "/twice")
+        backend.start()
+        wait_for(lambda: m.is_master("backendb1"), "the backend serves")
+
+    with contextlib.closing(create_user(m, "backendb")) as user:
+        user.add(event())
+        run_on(backend, "backup", m.dir + "/twice")
+        restore()  # the next backup has UIDVALIDITYs that are ahead of the clock
+        shutil.rmtree(m.dir + "/twice")
+        run_on(backend, "backup", m.dir + "/twice")
+        tokens = []
+        for _ in range(2):
+            restore()
+            user.add(event())
+            tokens.append(user.sync(user.calendar).token)
+        assert tokens[0] != tokens[1] and is_refused(user, user.calendar, tokens[0])

@@ -314,6 +314,51 @@ static void first_term_after_a_restore_renews_every_uidvalidity_on_all_members(v
 	store_close(&s);
 }
 
+/* Restores the backup as NAME, lets the counter of UIDVALIDITYs be COUNTER, and begins term NUMBER. */
+static void restore_with_counter(const char *name, uint32_t counter, uint64_t number, uint32_t *low_r, uint32_t *high_r)
+{
+	struct intent ahead = create("user.fred.ahead");
+	struct arena a = { 0 };
+	struct fault why;
+	struct store *s;
+
+	must_restore(name, true);
+	s = must_open(name);
+	ahead.create.uidvalidity_above = counter;
+	assert_int_equal(run(s, ahead, &a).result, STORE_OK);
+	assert_true(store_take_for_restored(s, &why));
+	term(s, number, true);
+	span(s, low_r, high_r);
+	assert_int_equal(run(s, create("user.fred.later"), &a).result, STORE_OK);
+	arena_fini(&a);
+	store_close(&s);
+}
+
+/* The counter is far ahead of the clock, so the time of a restore makes no difference. */
+static void restores_of_one_backup_give_different_uidvalidities(void **state)
+{
+	const uint32_t counter = 4000000000;
+	uint32_t low[4], high[4];
+
+	(void)state;
+	restore_with_counter("once", counter, 2, &low[0], &high[0]);
+	restore_with_counter("twice", counter, 2, &low[1], &high[1]);
+	restore_with_counter("thrice", counter, 2, &low[2], &high[2]);
+	restore_with_counter("later", counter, 3, &low[3], &high[3]);
+	assert_true(low[0] != low[1] || low[1] != low[2]);
+	for (size_t i = 0; i < 3; i++)
+		assert_true(low[i] > counter && high[i] < low[3]);
+}
+
+static void restore_succeeds_after_a_wrong_clock_has_used_all_uidvalidities(void **state)
+{
+	uint32_t low, high;
+
+	(void)state;
+	restore_with_counter("used-up", UINT32_MAX - 10, 2, &low, &high);
+	assert_true(low > 0 && high < 1100000000);
+}
+
 static void first_term_that_is_broken_off_renews_once(void **state)
 {
 	struct store *s;
@@ -569,6 +614,8 @@ int main(void)
 		cmocka_unit_test(backup_that_is_killed_or_finds_no_room_harms_nothing),
 		cmocka_unit_test(interrupted_restore_is_refused_until_it_is_run_again),
 		cmocka_unit_test(first_term_after_a_restore_renews_every_uidvalidity_on_all_members),
+		cmocka_unit_test(restores_of_one_backup_give_different_uidvalidities),
+		cmocka_unit_test(restore_succeeds_after_a_wrong_clock_has_used_all_uidvalidities),
 		cmocka_unit_test(first_term_that_is_broken_off_renews_once),
 		cmocka_unit_test(exact_restore_changes_no_uidvalidity),
 		cmocka_unit_test(interrupted_change_of_history_leaves_a_whole_backup),

@@ -2,6 +2,7 @@
 #include "ops_mailbox.h"
 
 #include <string.h>
+#include <sys/random.h>
 
 #include "calendar_job.h"
 #include "clock.h"
@@ -54,23 +55,35 @@ static bool is_good_acl(struct bytes acl)
 
 /* Of a partition from a backup: so much is left out for mailboxes that were made after it. */
 #define UIDVALIDITY_AHEAD (1u << 24)
+/* See choose_restored_uidvalidity(). */
+#define UIDVALIDITY_SPREAD (1u << 20)
+#define MAX_COUNTED_TERMS 16
+#define UIDVALIDITY_BEFORE_2004 (1u << 30)
 /* UIDVALIDITYs follow the clock, and another master's may have been so many seconds ahead of ours. */
 #define CLOCKS_APART 3600
 
-/* A UIDVALIDITY that no mailbox of this server ever had: it only grows, and follows the clock where that is ahead. It
- * can be used for COUNT mailboxes, each the next. */
-static enum store_result next_uidvalidity(struct store_turn *turn, uint64_t ahead, uint64_t count, uint32_t *v_r)
+/* The counter only grows, and follows the clock where that is ahead. */
+static enum store_result first_unused_uidvalidity(struct store_turn *turn, uint64_t *first_r)
 {
 	uint64_t last, now = (uint64_t)clock_wall_s();
 	enum kv_result r = index_meta(turn->txn, "uidvalidity", &last);
 
 	if (r != KV_OK)
 		return result_of_kv(r);
-	last++;
-	if (now > last && now < UINT32_MAX)
-		last = now;
+	*first_r = now > last && now < UIDVALIDITY_LAST ? now : last + 1;
+	return STORE_OK;
+}
+
+/* A UIDVALIDITY that no mailbox of this server ever had, with AHEAD values left out before it. */
+static enum store_result next_uidvalidity(struct store_turn *turn, uint64_t ahead, uint32_t *v_r)
+{
+	uint64_t last = 0;
+	const enum store_result result = first_unused_uidvalidity(turn, &last);
+
+	if (result != STORE_OK)
+		return result;
 	last += ahead;
-	if (last >= UINT32_MAX || count >= UINT32_MAX - last)
+	if (last >= UINT32_MAX - 1)
 		return limit_reached(turn, "the server has used all UIDVALIDITY values", NULL, UINT32_MAX - 1);
 	*v_r = (uint32_t)last;
 	return STORE_OK;
@@ -116,7 +129,7 @@ static enum store_result make_mailbox(struct store_turn *turn, const struct inte
 	if (result == STORE_OK)
 		result = attributes_check_size(turn, &in->attributes);
 	if (result == STORE_OK)
-		result = next_uidvalidity(turn, 0, 1, &e.create.uidvalidity);
+		result = next_uidvalidity(turn, 0, &e.create.uidvalidity);
 	if (e.create.uidvalidity <= in->uidvalidity_above && in->uidvalidity_above < UINT32_MAX - 1)
 		e.create.uidvalidity = in->uidvalidity_above + 1;
 	if (result == STORE_OK)
@@ -375,6 +388,31 @@ static enum store_result run_subscribe(struct store_turn *turn, struct intent *i
 	return result == STORE_OK ? turn_entry(turn, &e) : result;
 }
 
+/* The first of COUNT new UIDVALIDITYs for a restored partition.
+ *
+ * The same backup may have been restored before, and neither its content nor the clock can be trusted to differ from
+ * then. A random part keeps the values apart. They also rise with the terms since the backup, so that a later restore
+ * gets higher ones if the directory has survived. If a wrong clock has used up the range, they start again among the
+ * values of a time before any server existed. */
+static enum store_result choose_restored_uidvalidity(struct store_turn *turn, epoch_t epoch, uint64_t count,
+                                                     uint32_t *v_r)
+{
+	const uint64_t terms = epoch - store_newest_epoch(turn->store);
+	const uint64_t ahead = UIDVALIDITY_AHEAD +
+	                       (terms < MAX_COUNTED_TERMS ? terms : MAX_COUNTED_TERMS) * 2 * UIDVALIDITY_SPREAD;
+	uint64_t first = 0;
+	uint32_t random;
+	const enum store_result result = first_unused_uidvalidity(turn, &first);
+
+	if (result != STORE_OK)
+		return result;
+	if (getrandom(&random, sizeof(random), 0) != (ssize_t)sizeof(random))
+		return STORE_FAILED;
+	first += ahead + random % UIDVALIDITY_SPREAD;
+	*v_r = first + count < UIDVALIDITY_LAST ? (uint32_t)first : 1 + random % UIDVALIDITY_BEFORE_2004;
+	return STORE_OK;
+}
+
 static enum store_result run_epoch(struct store_turn *turn, struct intent *intent, struct arena *a,
                                    struct intent_answer *out)
 {
@@ -389,7 +427,7 @@ static enum store_result run_epoch(struct store_turn *turn, struct intent *inten
 		return STORE_FAILED;
 	if (store_is_restored(turn->store)) {
 		uint64_t count = index_count_mailboxes(turn->txn);
-		enum store_result result = next_uidvalidity(turn, UIDVALIDITY_AHEAD, count, &e.term.uidvalidity);
+		enum store_result result = choose_restored_uidvalidity(turn, in->epoch, count, &e.term.uidvalidity);
 
 		if (result != STORE_OK)
 			return result;
@@ -398,7 +436,11 @@ static enum store_result run_epoch(struct store_turn *turn, struct intent *inten
 		          LOG_U64("from", e.term.uidvalidity));
 	}
 	if (in->skipped > 0 && store_level_in_turn(turn->store) >= STORE_LEVEL_SKIPS) {
-		enum store_result result = next_uidvalidity(turn, in->skipped + CLOCKS_APART, 1, &e.term.validities);
+		/* New values for all mailboxes have moved the counter already. */
+		const enum store_result result = e.term.uidvalidity != 0
+		                                         ? STORE_OK
+		                                         : next_uidvalidity(turn, in->skipped + CLOCKS_APART,
+		                                                            &e.term.validities);
 
 		/* Better a server that makes no mailboxes any more than one without a master. */
 		if (result == STORE_LIMIT)

@@ -5,11 +5,7 @@
  *
  * The mark holds the last LSN that was restored. With any entry beyond that it says nothing any more: somebody has
  * begun a term from there, this member or one that it follows, which went by its own. What is left of the file is
- * removed at an opening.
- *
- * BUGS: mailboxes made after the backup have taken UIDVALIDITYs too; where they were more than UIDVALIDITY_AHEAD, and
- * more than there were seconds since, one of these may be given again, to another mailbox unless two have had one name.
- */
+ * removed at an opening. */
 #include "store_restored.h"
 
 #include <errno.h>

@@ -33,6 +33,11 @@ uint64_t store_term_id(const struct store *s, epoch_t epoch)
 	return term_ids_find(&s->term.ids, epoch);
 }
 
+epoch_t store_newest_epoch(const struct store *s)
+{
+	return s->term.exists ? s->term.newest.epoch : 0;
+}
+
 bool store_new_term_id(const struct store *s, uint64_t *id_r)
 {
 	*id_r = 0;

@@ -17,6 +17,8 @@ bool store_find_term(struct store *s, struct fault *why);
 /* Free what these two have stored. */
 void store_forget_terms(struct store *s);
 
+/* The epoch of the journal's newest term; 0: it has none. */
+epoch_t store_newest_epoch(const struct store *s);
 /* Choose the id for an EPOCH entry of the open turn: 0 below STORE_LEVEL_TERM_IDS. False: the system provides no random
  * bytes. */
 bool store_new_term_id(const struct store *s, uint64_t *id_r);

@@ -74,7 +74,8 @@ enum sim_bug {
 	BUG_ANY_CALLER, /* these three need long outages of the arbiter */
 	BUG_FREEZE_IN_MEMORY,
 	BUG_MASTER_BY_HEARSAY,
-	BUG_TRUST_EXPORT, /* these two need a directory that is replaced */
+	BUG_TRUST_EXPORT, /* these three need a directory that is replaced */
+	BUG_TRUST_SET,
 	BUG_NO_TERM_IDS,
 	BUG_SAVE_NOTHING, /* asynchronous mode; so are these */
 	BUG_SKIP_NOTHING,
@@ -165,8 +166,8 @@ struct packet {
 	int master;
 	member_set_t in_sync;
 	bool is_granted;
-	bool is_serving; /* of a JOIN */
-	bool has_joined; /* of a roll call */
+	bool is_serving, is_complete; /* of a JOIN */
+	bool has_joined;              /* of a roll call */
 	enum roll_answer answer;
 	uint64_t process;      /* that it is sent to */
 	uint64_t move_version; /* of a CONFIG */
@@ -321,12 +322,15 @@ struct sim {
 	uint64_t held_epoch;              /* as in struct term */
 	struct sim_config claims[SIM_MEMBERS_MAX];
 	bool is_serving[SIM_MEMBERS_MAX];     /* by its claim */
+	bool is_complete[SIM_MEMBERS_MAX];    /* by its claim */
 	struct sim_config copies[SIM_COPIES]; /* earlier records, in a ring by GRANTS */
 	bool is_replaced;                     /* while it is down */
 	uint64_t first_conn;                  /* earlier connections were with the directory that has been replaced */
-	bool is_careless;      /* the operator puts copies back, and overrides the wait for all members */
-	bool may_have_forked;  /* that has happened */
-	bool is_term_unstored; /* the newest commit was made in an epoch that no journal has */
+	bool is_careless;              /* the operator puts copies back, and overrides the wait for all members */
+	bool may_have_forked;          /* that has happened */
+	bool aims_exports;             /* an old export waits until a master commits in an epoch that no journal has */
+	const struct sim_fault *aimed; /* the export that waits for that; NULL: none */
+	const struct member *target;   /* the master that has just done so; NULL: none */
 	uint64_t term_ids;
 	struct sim_run noted[SIM_MEMBERS_MAX]; /* with which each has joined last */
 	bool was_seen[SIM_MEMBERS_MAX];        /* another member has noted that run, too */

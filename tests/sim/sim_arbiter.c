@@ -99,6 +99,8 @@ static size_t gather_claims(const struct sim *s, struct term_claim *claims, char
 			claims[count++] = (struct term_claim){ .member = bytes_of(sim_names[m]),
 				                               .last = term_of(&s->claims[m], words[m]),
 				                               .is_serving = s->is_serving[m],
+				                               .is_complete = s->is_complete[m] &&
+				                                              s->bug != BUG_TRUST_SET,
 				                               .members = s->count };
 	}
 	return count;
@@ -192,6 +194,7 @@ static void take_join(struct sim *s, const struct packet *p)
 	s->claims[p->from].master = p->master;
 	s->claims[p->from].in_sync = p->in_sync;
 	s->is_serving[p->from] = p->is_serving;
+	s->is_complete[p->from] = p->is_complete;
 	for (size_t i = 0; i < s->join_count; i++)
 		is_known = is_known || s->join_order[i] == p->from;
 	if (!is_known)
@@ -238,8 +241,7 @@ void sim_arbiter_replace(struct sim *s, bool is_import, uint64_t until)
 {
 	const struct sim_config *copy;
 
-	/* Members cannot show that a record is old if only the directory knew the newest term. */
-	if (s->grants == 0 || s->is_term_unstored)
+	if (s->grants == 0)
 		return;
 	sim_arbiter_down(s, until);
 	copy = &s->copies[sim_random(s, s->grants < SIM_COPIES ? s->grants : SIM_COPIES)];

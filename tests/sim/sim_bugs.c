@@ -24,6 +24,7 @@ const char *sim_bug_name(enum sim_bug bug)
 		[BUG_RUN_AHEAD] = "an asynchronous master runs ahead of the in-sync set as far as it likes",
 		[BUG_SAVE_NOTHING] = "in asynchronous mode a suffix is dropped, not put aside",
 		[BUG_TRUST_EXPORT] = "an imported directory grants terms without waiting for all members",
+		[BUG_TRUST_SET] = "an imported directory trusts the in-sync set in the journal of a restarted master",
 		[BUG_NO_TERM_IDS] = "two terms with the same number are taken for one",
 		[BUG_ANY_CALLER] = "a member answers a roll call without looking at the caller's disk",
 		[BUG_FREEZE_IN_MEMORY] = "a restarted member forgets that an account is frozen",

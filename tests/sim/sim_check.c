@@ -54,8 +54,9 @@ static void note_op(struct sim *s, const struct member *m, uint64_t op, uint64_t
 
 void check_commit(struct sim *s, const struct member *m, uint64_t from, uint64_t to)
 {
-	if (replica_role(m->core) == REPLICA_MASTER)
-		s->is_term_unstored = disk_epoch(&m->disk, to) < replica_epoch(m->core);
+	if (s->aimed != NULL && replica_role(m->core) == REPLICA_MASTER &&
+	    disk_epoch(&m->disk, to) < replica_epoch(m->core))
+		s->target = m;
 	if (s->is_async || s->may_have_forked)
 		return;
 	if (to + 1 > s->agreed_cap) {

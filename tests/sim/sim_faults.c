@@ -88,9 +88,10 @@ static uint64_t strike_after_return(struct sim *s, struct sim_fault *before, str
  * those the operator is careless, so that histories can fork. Most planted bugs are looked for without them. */
 static void replace_directories(struct sim *s)
 {
-	if (s->seed % 4 != 1 || (s->bug != BUG_NONE && s->bug != BUG_TRUST_EXPORT && s->bug != BUG_NO_TERM_IDS))
+	if (s->seed % 4 != 1 || (s->bug != BUG_NONE && (s->bug < BUG_TRUST_EXPORT || s->bug > BUG_NO_TERM_IDS)))
 		return;
 	s->is_careless = s->seed % 8 == 5;
+	s->aims_exports = s->seed % 16 == 9;
 	for (struct sim_fault *f = s->faults; f < s->faults + s->fault_count; f++) {
 		if (f->kind == SIM_TWIN)
 			f->kind = s->is_careless ? SIM_OLD_COPY : SIM_OLD_EXPORT;
@@ -185,6 +186,14 @@ static void mix_up(struct sim *s, const struct sim_fault *f, uint64_t until)
 	machine_exchange_disks(a, b);
 }
 
+/* M loses power, and stays away long enough for another member to take over. */
+static void replace_directory(struct sim *s, const struct sim_fault *f, struct member *m)
+{
+	sim_arbiter_replace(s, f->kind == SIM_OLD_EXPORT, s->now + f->for_us / 4);
+	member_crash(m, true);
+	m->restart_at = s->now + f->for_us + 4 * LEASE_MS * MS;
+}
+
 static void begin(struct sim *s, const struct sim_fault *f)
 {
 	struct member *m = f->a == ARBITER ? NULL : &s->members[f->a];
@@ -254,10 +263,10 @@ static void begin(struct sim *s, const struct sim_fault *f)
 		break;
 	case SIM_OLD_EXPORT:
 	case SIM_OLD_COPY:
-		/* The member stays away long enough for another one to take over. */
-		sim_arbiter_replace(s, f->kind == SIM_OLD_EXPORT, s->now + f->for_us / 4);
-		member_crash(m, true);
-		m->restart_at = until + 4 * LEASE_MS * MS;
+		if (s->aims_exports && s->aimed == NULL)
+			s->aimed = f;
+		else
+			replace_directory(s, f, m);
 		break;
 	default:
 		sim_arbiter_down(s, until);
@@ -266,11 +275,19 @@ static void begin(struct sim *s, const struct sim_fault *f)
 
 uint64_t faults_due(const struct sim *s)
 {
+	if (s->target != NULL)
+		return s->now;
 	return s->next_fault < s->fault_count ? s->faults[s->next_fault].at : NEVER;
 }
 
 void faults_run(struct sim *s)
 {
+	if (s->target != NULL) {
+		sim_trace(s, "fault %zu strikes %s", (size_t)(s->aimed - s->faults), sim_names[s->target->self]);
+		replace_directory(s, s->aimed, &s->members[s->target->self]);
+		s->aimed = NULL;
+		s->target = NULL;
+	}
 	while (faults_due(s) <= s->now) {
 		const struct sim_fault *f = &s->faults[s->next_fault++];
 		char text[128];
@@ -286,6 +303,8 @@ void faults_run(struct sim *s)
 void faults_heal(struct sim *s)
 {
 	sim_trace(s, "all faults end");
+	s->aimed = NULL;
+	s->target = NULL;
 	machine_correct(s);
 	memset(s->cut_until, 0, sizeof(s->cut_until));
 	s->delays_until = 0;

@@ -334,6 +334,7 @@ static void join(struct member *m)
 		            .in_sync = known.in_sync };
 
 	p.is_serving = member_acts(m) && p.master == m->self;
+	p.is_complete = m->disk.safe > 0 && m->disk.safe >= m->first_complete_lsn;
 	p.run = *machine_run(m);
 	m->directory = p.conn;
 	sim_send(m->sim, m->self, ARBITER, &p);

@@ -185,6 +185,15 @@ static size_t reported_count(struct bytes options, const char *name)
 	return bytes_to_u64(option_words_find(options, name), SERVER_MEMBERS_MAX, &count) ? (size_t)count : 0;
 }
 
+/* Members of the first release report no journal, and so do not count as complete. */
+static bool reports_complete_journals(struct bytes options)
+{
+	const struct bytes epoch = option_words_find(options, "journal");
+
+	return epoch.n > 0 && !bytes_equal_str(epoch, "0") && option_words_find(options, "incomplete").n == 0 &&
+	       option_words_find(options, "replaces").n == 0 && option_words_find(options, "old").n == 0;
+}
+
 size_t server_claims(const struct server *s, struct term_claim claims_r[SERVER_MEMBERS_MAX])
 {
 	size_t count = 0;
@@ -203,6 +212,7 @@ size_t server_claims(const struct server *s, struct term_claim claims_r[SERVER_M
 			          .in_sync = bytes_of(m->claim_in_sync) },
 			.is_serving = option_words_find(options, "serving").n > 0 &&
 			              strcmp(m->claim_master, m->node.name) == 0,
+			.is_complete = reports_complete_journals(options),
 			.is_remote = member_is_remote(m),
 			.members = reported_count(options, "members"),
 			.remotes = reported_count(options, "remotes"),

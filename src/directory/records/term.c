@@ -130,6 +130,17 @@ static bool has_rival(const struct term_claim *claims, size_t count, struct byte
 	return false;
 }
 
+/* A master that has shrunk its set commits the waiting entries before it journals that term. If it has restarted since,
+ * only the lost record knew that the other members lack them. */
+static bool may_have_shrunk_set(const struct term_claim *claims, size_t count, struct bytes master)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (bytes_equal(claims[i].member, master))
+			return claims[i].is_complete && !claims[i].is_serving && !has_rival(claims, count, master);
+	}
+	return false;
+}
+
 bool term_first(const struct term *now, const struct term_claim *claims, size_t count, struct term *next_r)
 {
 	const struct term_claim *best = newest(now, claims, count);
@@ -151,7 +162,8 @@ bool term_first(const struct term *now, const struct term_claim *claims, size_t 
 	/* A new epoch: nobody may still act on the old one. */
 	*next_r = (struct term){ .epoch = epoch + (has_rival(claims, count, last->master) ? HISTORY_GAP : 1),
 		                 .master = last->master,
-		                 .in_sync = last->in_sync };
+		                 .in_sync = may_have_shrunk_set(claims, count, last->master) ? last->master
+		                                                                             : last->in_sync };
 	return true;
 }
 

@@ -44,6 +44,7 @@ struct term_claim {
 	struct bytes member;
 	struct term last; /* the newest configuration that it knows; epoch 0: none */
 	bool is_serving;  /* it was acting as the master of LAST, so no later term had begun */
+	bool is_complete; /* it has its own journals in full: none is empty, restored, or known to be an old copy */
 	bool is_remote;
 	size_t members; /* how many members of the server can be master; 0: not reported */
 	size_t remotes; /* how many others it has; 0: none, or not reported */
@@ -60,7 +61,7 @@ bool term_may_hide_data(const struct term_claim *claims, size_t count);
  *
  * The first member of a new server becomes its master. Otherwise the newest configuration continues in a new epoch:
  * immediately if its master is serving, else once all members have joined, because a missing one may have a newer
- * history. */
+ * history. A complete master that is not serving continues alone, and admits the others when they have its entries. */
 bool term_first(const struct term *now, const struct term_claim *claims, size_t count, struct term *next_r);
 /* The configuration that an operator forces instead: MEMBER alone, in an epoch far above all that are known. */
 struct term term_forced(const struct term *now, const struct term_claim *claims, size_t count, struct bytes member);

@@ -134,9 +134,27 @@ static void a_held_record_waits_for_the_newest(void **state)
 	buffer_fini(&stored);
 }
 
+static void a_restarted_master_continues_alone_unless_it_is_incomplete(void **state)
+{
+	const struct term last = { .epoch = 4, .master = BYTES_LIT("a"), .in_sync = BYTES_LIT("a b") }, none = { 0 };
+	struct term_claim claims[] = {
+		{ .member = BYTES_LIT("a"), .last = last, .is_complete = true, .members = 2 },
+		{ .member = BYTES_LIT("b"), .last = last, .is_complete = true, .members = 2 },
+	};
+	struct term next;
+
+	(void)state;
+	assert_true(term_first(&none, claims, 2, &next) && bytes_equal_str(next.in_sync, "a"));
+	claims[0].is_serving = true;
+	assert_true(term_first(&none, claims, 2, &next) && bytes_equal_str(next.in_sync, "a b"));
+	claims[0].is_serving = claims[0].is_complete = false;
+	assert_true(term_first(&none, claims, 2, &next) && bytes_equal_str(next.in_sync, "a b"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_restarted_master_continues_alone_unless_it_is_incomplete),
 		cmocka_unit_test(ids_differ_and_survive_a_checkpoint),
 		cmocka_unit_test(a_truncated_term_is_forgotten),
 		cmocka_unit_test(forks_are_distinguished_from_failovers),

@@ -10,6 +10,7 @@ layer_sources += files(
   'clock_history.c',
   'cursor.c',
   'cyrus_ids.c',
+  'damaged_files.c',
   'ending.c',
   'fault.c',
   'file.c',

@@ -12,6 +12,7 @@
 #include "interim.h"
 #include "json.h"
 #include "kv_copy.h"
+#include "kv_verify.h"
 #include "location.h"
 #include "log.h"
 #include "names.h"
@@ -107,6 +108,7 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 		                                   .arg = p };
 	size_t map_size = (size_t)config_number(options->config, "index_map_size");
 	struct bytes value;
+	const struct kv_sum sum = { T_META, BYTES_LIT("sum"), KV_VERIFIED_AT_START };
 	struct kv_txn *t;
 	bool is_whole;
 
@@ -119,13 +121,12 @@ struct locations *locations_open(struct loop *home, const struct locations_optio
 		copy_list(p, map_size);
 	else
 		discard_next(options->config);
-	p->kv = kv_copy_open(p->dir, map_size, tables, T_COUNT, &is_whole, why);
+	p->kv = kv_copy_open(p->dir, map_size, tables, T_COUNT, &sum, BYTES_LIT("stamp"), &is_whole, why);
 	if (p->kv == NULL) {
 		(void)fault_context(why, "the mailbox list (it may be removed: it is then fetched again)");
 		locations_free(&p);
 		return NULL;
 	}
-	kv_stamp_commits(p->kv, T_META, BYTES_LIT("stamp"));
 	locations_open_grants(p);
 	t = kv_read(p->kv, why);
 	if (is_whole && t != NULL && kv_get(t, T_META, BYTES_LIT("generation"), &value) == KV_OK) {

@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "cursor.h"
+#include "kv_verify.h"
 #include "registry_offline.h"
 
 enum table { T_RECORDS, T_BUCKETS, T_NUMBERS, T_COUNT };
@@ -29,7 +30,9 @@ static atomic_bool indexes_recent;
 
 struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *why)
 {
-	return kv_open_shared(dir, map_size, tables, T_COUNT, why);
+	const struct kv_sum sum = { T_NUMBERS, BYTES_LIT("sum"), UINT64_MAX };
+
+	return kv_open_shared(dir, map_size, tables, T_COUNT, &sum, why);
 }
 
 struct kv *registry_store_open_reader(const char *dir, struct fault *why)

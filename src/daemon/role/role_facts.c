@@ -9,6 +9,7 @@
 #include "deferrals.h"
 #include "descriptors.h"
 #include "health.h"
+#include "damaged_files.h"
 #include "json.h"
 #include "metric.h"
 #include "peer_link.h"
@@ -150,6 +151,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	login_service_refresh(r->login_service);
 	reload_state_json(to);
 	registry_json(to);
+	damaged_files_json(to);
 	accounts_json(to);
 	backup_agent_json(r, to);
 	if (!r->class->serves_people)

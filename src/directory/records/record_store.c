@@ -9,6 +9,7 @@
 #include "buffer.h"
 #include "grant_index.h"
 #include "kv_copy.h"
+#include "kv_verify.h"
 #include "log.h"
 #include "record_codec.h"
 #include "record_tables.h"
@@ -33,23 +34,30 @@ static bool has_content(const char *dir, struct fault *why)
 }
 
 /* Released versions write the records without updating what is derived from them. See kv_series(). */
-static struct kv *stamped(struct kv *kv)
-{
-	if (kv != NULL)
-		kv_stamp_commits(kv, TABLE_DELETED, BYTES_LIT("\002\000stamp"));
-	return kv;
-}
+#define STAMP_KEY BYTES_LIT("\002\000stamp")
+#define SUM_KEY BYTES_LIT("\002\000sum")
 
 struct kv *record_store_open(const char *dir, size_t map_size, bool is_durable, struct fault *why)
 {
+	const struct kv_sum sum = { TABLE_DELETED, SUM_KEY, UINT64_MAX };
+	struct kv *kv;
+
 	if (is_durable && !has_content(dir, why))
 		return NULL;
-	return stamped(kv_open(dir, map_size, tables, TABLE_COUNT, is_durable, false, why));
+	kv = kv_open(dir, map_size, tables, TABLE_COUNT, is_durable, false, why);
+	if (kv == NULL)
+		return NULL;
+	kv_stamp_commits(kv, TABLE_DELETED, STAMP_KEY);
+	if (!kv_keep_sum(kv, &sum, why))
+		kv_close(&kv);
+	return kv;
 }
 
 struct kv *record_store_open_copy(const char *dir, size_t map_size, bool *is_whole_r, struct fault *why)
 {
-	return stamped(kv_copy_open(dir, map_size, tables, TABLE_COUNT, is_whole_r, why));
+	const struct kv_sum sum = { TABLE_DELETED, SUM_KEY, KV_VERIFIED_AT_START };
+
+	return kv_copy_open(dir, map_size, tables, TABLE_COUNT, &sum, STAMP_KEY, is_whole_r, why);
 }
 
 static bool decode(struct bytes value, struct record *record_r)

@@ -12,14 +12,21 @@
 #include "buffer.h"
 #include "clock.h"
 #include "kv_page.h"
+#include "kv_record.h"
 #include "log.h"
 
 #define CACHE_LINE 64
+/* A result beside LMDB's own. */
+#define BAD_RECORD (MDB_KEYEXIST - 1)
 
 struct kv_txn {
 	struct kv *kv;
 	MDB_txn *txn;
-	bool has_failed, is_full, is_writing, has_changes;
+	bool has_failed, is_full, is_writing, has_changes, expects_damage;
+	uint64_t sum_change;  /* kv_keep_sum() */
+	struct buffer stored; /* a value with its checksums, on its way to LMDB */
+	/* By table, the value that a read transaction has verified last. Neighbouring lookups often share a record. */
+	const void *verified[KV_TABLES_MAX];
 	/* By table; NULL: not opened. kv_get_from() and all accesses of a write transaction use them. LMDB looks at the
 	 * cursor's page first, so keys that are accessed in order are found without a search from the root. */
 	MDB_cursor *at[KV_TABLES_MAX];
@@ -29,7 +36,9 @@ struct kv_cursor {
 	struct kv_txn *txn;
 	size_t table;
 	MDB_cursor *cursor;
-	uintptr_t page; /* the one that it stood in at last */
+	uintptr_t page;     /* the one that it stood in at last */
+	MDB_val key, value; /* the record at which it stands, in the stored form */
+	size_t passed;      /* the number of records up to that one, if it has visited them all; otherwise 0 */
 };
 
 static MDB_val val_of(struct bytes b)
@@ -44,14 +53,19 @@ static struct bytes bytes_of_val(MDB_val v)
 
 static enum kv_result kv_result_of(struct kv_txn *t, int rc)
 {
+	const char *text;
+
 	if (rc == 0)
 		return KV_OK;
 	if (rc == MDB_NOTFOUND)
 		return KV_NOT_FOUND;
 	t->has_failed = true;
-	if (t->kv->is_copy && (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND))
-		kv_damaged(t->kv, mdb_strerror(rc));
-	log_event(LOG_ERROR, "kv.access.failed", LOG_STR("dir", t->kv->dir), LOG_STR("why", mdb_strerror(rc)));
+	if (t->expects_damage)
+		return KV_FAILED;
+	text = rc == BAD_RECORD ? "a record has a wrong checksum, or is out of place" : mdb_strerror(rc);
+	if (t->kv->is_copy && (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == BAD_RECORD))
+		kv_damaged(t->kv, text);
+	log_event(LOG_ERROR, "kv.access.failed", LOG_STR("dir", t->kv->dir), LOG_STR("why", text));
 	/* A quota on the daemon's user is a full disk, too. */
 	t->is_full = rc == MDB_MAP_FULL || rc == MDB_TXN_FULL || rc == ENOSPC || rc == EDQUOT;
 	if (t->is_full)
@@ -80,14 +94,62 @@ static inline bool is_sound(const struct kv *kv, MDB_val v)
 	return v.mv_size <= kv->map_size - at;
 }
 
-static int cursor_step(const struct kv *kv, MDB_cursor *c, MDB_val *k, MDB_val *v, MDB_cursor_op op)
+static int check_key(const struct kv *kv, size_t table, MDB_val k, MDB_val v)
+{
+	return !kv->has_checksums || kv_key_is_intact(table, bytes_of_val(k), bytes_of_val(v)) ? 0 : BAD_RECORD;
+}
+
+/* The key has been checked. */
+static int check_stored_value(struct kv_txn *t, size_t table, MDB_val k, MDB_val v)
+{
+	if (!t->kv->has_checksums || t->verified[table] == v.mv_data)
+		return 0;
+	if (!kv_value_is_intact(table, bytes_of_val(k), bytes_of_val(v)))
+		return BAD_RECORD;
+	if (!t->is_writing)
+		t->verified[table] = v.mv_data;
+	return 0;
+}
+
+static struct bytes value_of_stored(const struct kv *kv, MDB_val v)
+{
+	return kv->has_checksums ? bytes_from(bytes_of_val(v), KV_CHECKSUMS_SIZE) : bytes_of_val(v);
+}
+
+static int check_order(const struct kv *kv, MDB_val lower, MDB_val higher)
+{
+	return !kv->has_checksums || bytes_compare(bytes_of_val(lower), bytes_of_val(higher)) < 0 ? 0 : BAD_RECORD;
+}
+
+static int cursor_step(const struct kv *kv, size_t table, MDB_cursor *c, MDB_val *k, MDB_val *v, MDB_cursor_op op)
 {
 	int rc;
 
 	/* Of a page that says that it holds keys alone LMDB sets no value. */
 	*v = (MDB_val){ 0 };
 	KV_CALL(kv, rc, mdb_cursor_get(c, k, v, op));
-	return rc == 0 && (k->mv_size == 0 || !is_sound(kv, *k) || !is_sound(kv, *v)) ? MDB_CORRUPTED : rc;
+	if (rc != 0)
+		return rc;
+	return k->mv_size == 0 || !is_sound(kv, *k) || !is_sound(kv, *v) ? MDB_CORRUPTED : check_key(kv, table, *k, *v);
+}
+
+/* A search for WANTED has ended at another key, FOUND. If a damaged key has misled it, then that key is one of the two
+ * around WANTED, or these are on the wrong side of it. C is moved back and forth. */
+static int check_gap(const struct kv *kv, size_t table, MDB_cursor *c, MDB_val wanted, MDB_val found)
+{
+	MDB_val k, v;
+	int rc;
+
+	if (!kv->has_checksums || bytes_equal(bytes_of_val(wanted), bytes_of_val(found)))
+		return 0;
+	if ((rc = check_order(kv, wanted, found)) != 0)
+		return rc;
+	rc = cursor_step(kv, table, c, &k, &v, MDB_PREV);
+	if (rc == 0 && (rc = check_order(kv, k, wanted)) != 0)
+		return rc;
+	if (rc == 0 || rc == MDB_NOTFOUND)
+		KV_CALL(kv, rc, mdb_cursor_get(c, &k, &v, rc == 0 ? MDB_NEXT : MDB_FIRST));
+	return rc;
 }
 
 static int cursor_begin(struct kv_txn *t, size_t table, MDB_cursor **c_r)
@@ -125,11 +187,13 @@ static int confirm_absent(struct kv_txn *t, size_t table, MDB_val key)
 
 	if (rc != 0)
 		return rc;
-	rc = cursor_step(t->kv, c, &k, &v, key.mv_size == 0 ? MDB_FIRST : MDB_SET_RANGE);
-	if (rc == 0)
-		rc = cursor_step(t->kv, c, &k, &v, MDB_PREV);
+	rc = cursor_step(t->kv, table, c, &k, &v, key.mv_size == 0 ? MDB_FIRST : MDB_SET_RANGE);
+	if (rc == 0 && (rc = check_order(t->kv, key, k)) == 0)
+		rc = cursor_step(t->kv, table, c, &k, &v, MDB_PREV);
 	else if (rc == MDB_NOTFOUND)
-		rc = cursor_step(t->kv, c, &k, &v, MDB_LAST);
+		rc = cursor_step(t->kv, table, c, &k, &v, MDB_LAST);
+	if (rc == 0)
+		rc = check_order(t->kv, k, key);
 	if (rc == MDB_NOTFOUND && mdb_cursor_get(c, &k, &v, MDB_FIRST) == MDB_NOTFOUND &&
 	    mdb_stat(t->txn, t->kv->dbi[table], &stat) == 0 && stat.ms_entries > 0)
 		rc = MDB_CORRUPTED;
@@ -192,6 +256,7 @@ static void free_txn(struct kv_txn **t)
 {
 	if ((*t)->is_writing)
 		(void)pthread_mutex_unlock(&(*t)->kv->write_lock);
+	buffer_fini(&(*t)->stored);
 	free(*t);
 	*t = NULL;
 }
@@ -214,10 +279,20 @@ void kv_stamp_commits(struct kv *kv, size_t table, struct bytes key)
 	kv->stamp.next_series = random ^ (uint64_t)clock_wall_us();
 }
 
+void kv_expect_damage(struct kv_txn *t)
+{
+	t->expects_damage = true;
+}
+
+uint64_t kv_last_commit(const struct kv_txn *t)
+{
+	return mdb_txn_id(t->txn) - (t->is_writing ? 1 : 0);
+}
+
 /* A stamp is the id of the series, and the number of its last commit. */
 uint64_t kv_series(struct kv_txn *t)
 {
-	const uint64_t last_commit = mdb_txn_id(t->txn) - (t->is_writing ? 1 : 0);
+	const uint64_t last_commit = kv_last_commit(t);
 	struct bytes stamp;
 
 	if (!t->has_failed && kv_get(t, t->kv->stamp.table, t->kv->stamp.key, &stamp) == KV_OK &&
@@ -262,6 +337,8 @@ bool kv_commit(struct kv_txn **t, struct fault *why)
 
 	if ((*t)->has_changes && kv->stamp.key.n > 0)
 		put_stamp(*t);
+	if ((*t)->has_changes && kv->sum.key.n > 0)
+		kv_update_sum(*t, (*t)->sum_change);
 	close_cursors(*t);
 	if ((*t)->has_failed)
 		mdb_txn_abort((*t)->txn);
@@ -325,11 +402,13 @@ enum kv_result kv_get(struct kv_txn *t, size_t table, struct bytes key, struct b
 		KV_CALL(t->kv, rc, mdb_cursor_get(c, &k, &v, MDB_SET));
 	if (rc == 0 && !is_sound(t->kv, v))
 		rc = MDB_CORRUPTED;
+	if (rc == 0 && (rc = check_key(t->kv, table, k, v)) == 0)
+		rc = check_stored_value(t, table, k, v);
 	if (rc == MDB_NOTFOUND)
 		rc = confirm_absent(t, table, k);
 	result = kv_result_of(t, rc);
 	if (result == KV_OK)
-		*value_r = bytes_of_val(v);
+		*value_r = value_of_stored(t->kv, v);
 	return result;
 }
 
@@ -344,12 +423,26 @@ enum kv_result kv_get_from(struct kv_txn *t, size_t table, struct bytes key, str
 		return KV_NOT_FOUND;
 	rc = writer_at(t, table, &c);
 	if (rc == 0)
-		rc = cursor_step(t->kv, c, &k, &v, MDB_SET_RANGE);
+		rc = cursor_step(t->kv, table, c, &k, &v, MDB_SET_RANGE);
+	if (rc == 0 && (rc = check_gap(t->kv, table, c, val_of(key), k)) == 0)
+		rc = check_stored_value(t, table, k, v);
 	if (rc == MDB_NOTFOUND)
 		rc = confirm_absent(t, table, val_of(key));
 	*key_r = bytes_of_val(k);
-	*value_r = bytes_of_val(v);
+	*value_r = value_of_stored(t->kv, v);
 	return kv_result_of(t, rc);
+}
+
+/* Take the record with KEY out of the sum, if there is one. */
+static int subtract_record(struct kv_txn *t, size_t table, MDB_cursor *c, struct bytes key)
+{
+	MDB_val k = val_of(key), v = { 0 };
+	int rc;
+
+	KV_CALL(t->kv, rc, mdb_cursor_get(c, &k, &v, MDB_SET));
+	if (rc == 0)
+		t->sum_change -= kv_summand(t->kv, table, key, bytes_of_val(v));
+	return rc;
 }
 
 static enum kv_result put_with(struct kv_txn *t, size_t table, struct bytes key, struct bytes value, unsigned flags)
@@ -359,6 +452,12 @@ static enum kv_result put_with(struct kv_txn *t, size_t table, struct bytes key,
 	int rc = writer_at(t, table, &c);
 
 	assert(key.n > 0 && key.n <= KV_KEY_MAX);
+	if (t->kv->has_checksums)
+		v = val_of(kv_record_write(&t->stored, table, key, value));
+	if (rc == 0 && t->kv->sum.key.n > 0) {
+		(void)subtract_record(t, table, c, key);
+		t->sum_change += kv_summand(t->kv, table, key, value);
+	}
 	if (rc == 0)
 		KV_CALL(t->kv, rc, mdb_cursor_put(c, &k, &v, flags));
 	t->has_changes = true;
@@ -377,7 +476,6 @@ enum kv_result kv_put_last(struct kv_txn *t, size_t table, struct bytes key, str
 
 enum kv_result kv_del(struct kv_txn *t, size_t table, struct bytes key)
 {
-	MDB_val k = val_of(key), v = { 0 };
 	MDB_cursor *c;
 	int rc;
 
@@ -385,9 +483,11 @@ enum kv_result kv_del(struct kv_txn *t, size_t table, struct bytes key)
 		return KV_NOT_FOUND;
 	rc = writer_at(t, table, &c);
 	if (rc == 0)
-		KV_CALL(t->kv, rc, mdb_cursor_get(c, &k, &v, MDB_SET));
+		rc = subtract_record(t, table, c, key);
 	if (rc == 0)
 		KV_CALL(t->kv, rc, mdb_cursor_del(c, 0));
+	else if (rc == MDB_NOTFOUND && t->kv->has_checksums)
+		rc = confirm_absent(t, table, val_of(key));
 	t->has_changes = t->has_changes || rc == 0;
 	return kv_result_of(t, rc);
 }
@@ -405,24 +505,61 @@ enum kv_result kv_clear(struct kv_txn *t, size_t table)
 {
 	int rc;
 
+	if (t->kv->sum.key.n > 0)
+		t->sum_change -= kv_sum_table(t, table);
 	KV_CALL(t->kv, rc, mdb_drop(t->txn, t->kv->dbi[table], 0));
 	t->has_changes = true;
 	return kv_result_of(t, rc);
 }
 
+static bool is_deferred(const struct kv_cursor *c)
+{
+	return c->txn->kv->defers_values[c->table] && c->passed == 0;
+}
+
+/* Checksums do not reveal records that a damaged page hides or repeats, but their order and their number do. A write
+ * transaction may have changed both since the last step. */
+static int step_forward(struct kv_cursor *c, MDB_val *k, MDB_val *v)
+{
+	struct kv_txn *t = c->txn;
+	const int rc = cursor_step(t->kv, c->table, c->cursor, k, v, MDB_NEXT);
+
+	if (t->is_writing || !t->kv->has_checksums)
+		return rc;
+	if (rc == MDB_NOTFOUND && c->passed != 0 && c->passed != kv_count(t, c->table))
+		return BAD_RECORD;
+	c->passed += rc == 0 && c->passed != 0;
+	return rc == 0 ? check_order(t->kv, c->key, *k) : rc;
+}
+
 static bool cursor_get(struct kv_cursor *c, struct bytes key, MDB_cursor_op op, struct bytes *key_r,
                        struct bytes *value_r)
 {
+	const struct kv *kv = c->txn->kv;
 	MDB_val k = val_of(key), v;
-	int rc = cursor_step(c->txn->kv, c->cursor, &k, &v, op);
+	int rc = op == MDB_NEXT ? step_forward(c, &k, &v) : cursor_step(kv, c->table, c->cursor, &k, &v, op);
 
+	if (op != MDB_NEXT)
+		c->passed = op == MDB_FIRST;
+	if (rc == 0 && op == MDB_SET_RANGE)
+		rc = check_gap(kv, c->table, c->cursor, val_of(key), k);
 	if (rc == MDB_NOTFOUND && (op == MDB_SET_RANGE || op == MDB_FIRST))
 		rc = confirm_absent(c->txn, c->table, val_of(key));
+	if (rc == 0) {
+		c->key = k;
+		c->value = v;
+		rc = is_deferred(c) ? 0 : check_stored_value(c->txn, c->table, k, v);
+	}
 	if (kv_result_of(c->txn, rc) != KV_OK)
 		return false;
 	*key_r = bytes_of_val(k);
-	*value_r = bytes_of_val(v);
+	*value_r = value_of_stored(kv, v);
 	return true;
+}
+
+bool kv_verify_deferred(struct kv_cursor *c)
+{
+	return !is_deferred(c) || kv_result_of(c->txn, check_stored_value(c->txn, c->table, c->key, c->value)) == KV_OK;
 }
 
 /* What follows one another in a table is mostly in pages that follow one another, too. A walk waits for memory more

@@ -15,6 +15,7 @@
 #define KV_TABLES_MAX 32
 
 struct kv;
+struct kv_sum;
 struct kv_txn;
 
 enum kv_result {
@@ -43,9 +44,9 @@ enum kv_result {
 struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, size_t table_count, bool is_durable,
                    bool is_reader, struct fault *why);
 /* A durable copy that several processes may write, as during a takeover. It keeps no reserve. A file that cannot be
- * opened because it is damaged is set aside, as with later damage. WHY is not NULL. */
+ * opened because it is damaged is set aside, as with later damage. SUM is for kv_keep_sum(). WHY is not NULL. */
 struct kv *kv_open_shared(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
-                          struct fault *why);
+                          const struct kv_sum *sum, struct fault *why);
 /* An environment without files, in TMPDIR, that ends with the process. PURPOSE is a word for messages. */
 struct kv *kv_open_temporary(const char *purpose, size_t map_size, const char *const *tables, size_t table_count,
                              struct fault *why);

@@ -9,6 +9,7 @@
 #include "log.h"
 
 #define BOOT_ID "/proc/sys/kernel/random/boot_id"
+#define CHECKSUMS_PREFIX "checksums "
 
 /* False, and it is told once: it cannot be read. */
 static bool boot_id(struct buffer *b)
@@ -23,11 +24,12 @@ static bool boot_id(struct buffer *b)
 	return false;
 }
 
-bool kv_boot_mark(const char *path, bool is_clean, struct fault *why)
+static bool write_boot_mark(const char *path, const char *prefix, bool is_clean, struct fault *why)
 {
 	struct buffer b = { 0 };
 	bool ok;
 
+	buffer_add_str(&b, prefix);
 	if (is_clean)
 		buffer_add_str(&b, "clean");
 	else if (!boot_id(&b))
@@ -37,12 +39,24 @@ bool kv_boot_mark(const char *path, bool is_clean, struct fault *why)
 	return ok;
 }
 
+bool kv_boot_mark(const char *path, bool is_clean, struct fault *why)
+{
+	return write_boot_mark(path, "", is_clean, why);
+}
+
+bool kv_boot_mark_checksums(const char *path, bool is_clean, struct fault *why)
+{
+	return write_boot_mark(path, CHECKSUMS_PREFIX, is_clean, why);
+}
+
 bool kv_boot_is_sound(const char *path)
 {
 	struct buffer was = { 0 }, is = { 0 };
 	struct fault ignored;
 	bool ok = file_read_all(path, 256, &was, NULL, &ignored);
 
+	if (bytes_starts(buffer_bytes(&was), BYTES_LIT(CHECKSUMS_PREFIX)))
+		buffer_drop_front(&was, sizeof(CHECKSUMS_PREFIX) - 1);
 	ok = ok && (bytes_equal_str(buffer_bytes(&was), "clean") ||
 	            (boot_id(&is) && bytes_equal(buffer_bytes(&was), buffer_bytes(&is))));
 	buffer_fini(&was);

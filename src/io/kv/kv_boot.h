@@ -9,6 +9,8 @@
 
 /* Make the mark; IS_CLEAN: all is synced, and nothing will be written until it is rebuilt. */
 bool kv_boot_mark(const char *path, bool is_clean, struct fault *why);
+/* The same in a form that earlier releases do not trust, so that they rebuild a file with checksums. */
+bool kv_boot_mark_checksums(const char *path, bool is_clean, struct fault *why);
 /* Whether there is one, of this life of the machine or clean. */
 bool kv_boot_is_sound(const char *path);
 

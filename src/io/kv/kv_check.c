@@ -2,7 +2,7 @@
  * what they say in its order, and are as many as is said. It is read as a file, before LMDB, which trusts its pages,
  * sees it. The layout is in kv_page.h.
  *
- * BUGS: bytes of a key or a value that are others than were written are not noticed. */
+ * BUGS: bytes of a key or a value that are others than were written are not noticed here; see kv_verify.h. */
 #include "kv_private.h"
 
 #include <errno.h>

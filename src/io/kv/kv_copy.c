@@ -53,8 +53,19 @@ static bool remove_copy(const char *dir, struct fault *why)
 	return ok;
 }
 
+/* The commit that begins a sum must be stamped, too. */
+static struct kv *verified_copy(struct kv *kv, const struct kv_sum *sum, struct bytes stamp_key, struct fault *why)
+{
+	if (kv == NULL)
+		return NULL;
+	kv_stamp_commits(kv, sum->table, stamp_key);
+	if (!kv_keep_sum(kv, sum, why))
+		kv_set_aside(&kv, why);
+	return kv;
+}
+
 struct kv *kv_copy_open(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
-                        bool *is_whole_r, struct fault *why)
+                        const struct kv_sum *sum, struct bytes stamp_key, bool *is_whole_r, struct fault *why)
 {
 	struct kv *kv = NULL;
 
@@ -66,10 +77,11 @@ struct kv *kv_copy_open(const char *dir, size_t map_size, const char *const *tab
 		kv = kv_open(dir, map_size, tables, table_count, false, false, why);
 		if (kv == NULL)
 			log_event(LOG_WARNING, "kv.copy.discarded", LOG_FAULT(why));
+		kv = verified_copy(kv, sum, stamp_key, why);
 		*is_whole_r = kv != NULL;
 	}
 	if (kv == NULL && remove_copy(dir, why))
-		kv = kv_open(dir, map_size, tables, table_count, false, false, why);
+		kv = verified_copy(kv_open(dir, map_size, tables, table_count, false, false, why), sum, stamp_key, why);
 	return kv;
 }
 

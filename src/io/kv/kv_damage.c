@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "damaged_files.h"
 #include "log.h"
 
 #define GUARDED_MAX 64
@@ -45,16 +46,48 @@ _Noreturn void kv_damaged(const struct kv *kv, const char *why)
 	_exit(1);
 }
 
+void kv_remove_lock_file(const char *dir)
+{
+	char *path = must_printf("%s/lock.mdb", dir);
+
+	(void)unlink(path);
+	free(path);
+}
+
+void kv_set_aside(struct kv **kv, const struct fault *why)
+{
+	char *file = must_printf("%s/data.mdb", (*kv)->dir), *aside = must_printf("%s.damaged", file);
+
+	if (rename(file, aside) == 0) {
+		/* Another process may still use the old file with it. */
+		kv_remove_lock_file((*kv)->dir);
+		log_event(LOG_ERROR, "kv.store.damaged", LOG_STR("file", file), LOG_FAULT(why),
+		          LOG_STR("do", "nothing: it was set aside as data.mdb.damaged, and is recreated"));
+	}
+	kv_close(kv);
+	free(file);
+	free(aside);
+}
+
+void kv_report_set_aside(const char *dir)
+{
+	char *aside = must_printf("%s/data.mdb.damaged", dir);
+
+	damaged_files_add(aside);
+	free(aside);
+}
+
 bool kv_is_damaged(const struct kv *kv, struct fault *why, const char *fmt, ...)
 {
+	const bool is_original = kv->is_durable && !kv->is_copy;
 	char text[FAULT_WHAT_MAX];
 	va_list args;
 
 	va_start(args, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
-	return fault_set(why, FAULT_OPERATOR, "%s/data.mdb: %s%s%s", kv->dir, text, kv->is_durable ? ": " : "",
-	                 kv->is_durable ? KV_REMEDY : "");
+	return fault_set(why, FAULT_OPERATOR, "%s/data.mdb: %s%s%s", kv->dir, text, is_original ? ": " : "",
+	                 is_original ? KV_REMEDY : "");
 }
 
 static void on_assert(MDB_env *env, const char *text)

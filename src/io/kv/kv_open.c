@@ -14,6 +14,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "kv_record.h"
 #include "log.h"
 
 /* LMDB writes to its lock file through a mapping, where a full disk would be a SIGBUS: take the room beforehand. Not
@@ -42,6 +43,13 @@ static bool take_lock_room(struct kv *kv, const char *dir, struct fault *why)
 	return false;
 }
 
+static bool is_verified_at_start(const struct kv *kv)
+{
+	struct stat file;
+
+	return fstat(kv->fd, &file) == 0 && file.st_size <= KV_VERIFIED_AT_START;
+}
+
 /* The file is nobody else's, and sound. A copy may be large and is rebuilt where it turns out not to be. */
 static bool take_file(struct kv *kv, struct fault *why)
 {
@@ -55,7 +63,9 @@ static bool take_file(struct kv *kv, struct fault *why)
 	else if (flock(kv->fd, LOCK_EX | LOCK_NB) != 0)
 		ok = fault_set(why, FAULT_OPERATOR, "%s: in use by another process: stop it first", path);
 	free(path);
-	return ok && kv_check(kv, kv->fd, kv->is_copy, why);
+	kv->is_unusable = ok &&
+	                  !kv_check(kv, kv->fd, kv->is_copy && !(kv->wants_checksums && is_verified_at_start(kv)), why);
+	return ok && !kv->is_unusable;
 }
 
 bool kv_is_in_use(const char *dir, struct fault *why)
@@ -72,22 +82,32 @@ bool kv_is_in_use(const char *dir, struct fault *why)
 	return is;
 }
 
-/* Each table of the file is one of TABLES. */
-static int check_names(const struct kv *kv, MDB_txn *txn, const char *const *tables, struct fault *why)
+/* Each table of the file is one of TABLES, or the mark of checksums. A new file gets that mark if they are wanted. */
+static int check_names(struct kv *kv, MDB_txn *txn, const char *const *tables, struct fault *why)
 {
 	MDB_cursor *cursor;
 	MDB_val k, v;
-	MDB_dbi names;
+	MDB_dbi names, mark;
+	MDB_stat shape;
+	size_t count = 0;
 	int rc = mdb_dbi_open(txn, NULL, 0, &names);
 
+	if (rc == 0)
+		rc = mdb_stat(txn, names, &shape);
+	if (rc == 0 && shape.ms_entries == 0 && kv->wants_checksums) {
+		rc = mdb_dbi_open(txn, KV_CHECKSUMS_TABLE, MDB_CREATE, &mark);
+		shape.ms_entries++;
+	}
 	if (rc == 0)
 		rc = mdb_cursor_open(txn, names, &cursor);
 	if (rc != 0)
 		return rc;
 	while ((rc = mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == 0) {
 		struct bytes name = bytes_make(k.mv_data, k.mv_size);
-		bool is_ours = false;
+		bool is_ours = bytes_equal_str(name, KV_CHECKSUMS_TABLE);
 
+		count++;
+		kv->has_checksums = kv->has_checksums || is_ours;
 		for (size_t i = 0; i < kv->table_count; i++)
 			is_ours = is_ours || bytes_equal_str(name, tables[i]);
 		if (!is_ours) {
@@ -98,7 +118,9 @@ static int check_names(const struct kv *kv, MDB_txn *txn, const char *const *tab
 		}
 	}
 	mdb_cursor_close(cursor);
-	return rc == MDB_NOTFOUND ? 0 : rc;
+	if (rc != MDB_NOTFOUND)
+		return rc;
+	return count == shape.ms_entries ? 0 : MDB_CORRUPTED;
 }
 
 static bool cannot_be_used(const struct kv *kv, int rc, struct fault *why)
@@ -199,7 +221,7 @@ static int prepare_env(struct kv *kv, size_t map_size)
 	if (rc == 0)
 		rc = mdb_env_set_mapsize(kv->env, map_size);
 	if (rc == 0)
-		rc = mdb_env_set_maxdbs(kv->env, (MDB_dbi)kv->table_count);
+		rc = mdb_env_set_maxdbs(kv->env, (MDB_dbi)kv->table_count + 1);
 	if (rc == 0)
 		rc = mdb_env_set_maxreaders(kv->env, KV_READERS_MAX);
 	/* A compile-time choice of the library's. */
@@ -258,8 +280,11 @@ static bool open_env(struct kv *kv, size_t map_size, const char *const *tables, 
 			kv->names[i] = must_strdup(tables[i]);
 		atomic_store(&kv->has_holes, kv->is_copy && kv_find_holes(kv));
 		kv_cache_open(kv);
+		if (kv->is_copy)
+			kv_report_set_aside(kv->dir);
 		return true;
 	}
+	kv->is_unusable = rc < 0 && rc != MDB_READERS_FULL;
 	if (first.kind == FAULT_NONE)
 		(void)cannot_be_used(kv, rc, &first);
 	if (why != NULL)
@@ -267,11 +292,10 @@ static bool open_env(struct kv *kv, size_t map_size, const char *const *tables, 
 	return false;
 }
 
-struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, size_t table_count, bool is_durable,
-                   bool is_reader, struct fault *why)
+/* NULL with WHY. */
+static struct kv *new_kv(const char *dir, size_t table_count, struct fault *why)
 {
 	struct kv *kv;
-	bool ok = true;
 
 	if (!is_known_lmdb(why))
 		return NULL;
@@ -279,62 +303,95 @@ struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, 
 	assert(table_count <= KV_TABLES_MAX);
 	kv->table_count = table_count;
 	kv->dir = must_strdup(dir);
+	kv->fd = -1;
+	return kv;
+}
+
+static bool open_exclusive(struct kv *kv, size_t map_size, const char *const *tables, struct fault *why)
+{
+	const bool ok = file_make_dirs(kv->dir, 0700, why) && take_lock_room(kv, kv->dir, why) && take_file(kv, why) &&
+	                open_env(kv, map_size, tables, false, why) && (!kv->is_durable || file_sync_dir(kv->dir, why));
+
+	if (!ok)
+		remove_empty(kv);
+	return ok;
+}
+
+struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, size_t table_count, bool is_durable,
+                   bool is_reader, struct fault *why)
+{
+	struct kv *kv = new_kv(dir, table_count, why);
+
+	if (kv == NULL)
+		return NULL;
 	kv->is_durable = is_durable;
 	kv->is_copy = !is_durable && !is_reader;
-	kv->fd = -1;
-	if (!is_reader)
-		ok = file_make_dirs(dir, 0700, why) && take_lock_room(kv, dir, why) && take_file(kv, why);
-	ok = ok && open_env(kv, map_size, tables, is_reader, why) &&
-	     (!is_durable || is_reader || file_sync_dir(dir, why));
-	if (ok && is_durable)
-		kv_take_reserve(kv);
-	if (!ok && !is_reader)
-		remove_empty(kv);
-	if (!ok)
+	if (!(is_reader ? open_env(kv, map_size, tables, true, why) : open_exclusive(kv, map_size, tables, why)))
 		kv_close(&kv);
+	else if (is_durable)
+		kv_take_reserve(kv);
 	return kv;
+}
+
+struct kv *kv_open_checked(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
+                           struct fault *why)
+{
+	for (bool is_first = true;; is_first = false) {
+		struct kv *kv = new_kv(dir, table_count, why);
+
+		if (kv == NULL)
+			return NULL;
+		kv->is_copy = kv->wants_checksums = true;
+		if (open_exclusive(kv, map_size, tables, why)) {
+			if (!is_verified_at_start(kv) || kv_verify(kv, why))
+				return kv;
+			kv->is_unusable = true;
+		}
+		if (!kv->is_unusable || !is_first) {
+			kv_close(&kv);
+			return NULL;
+		}
+		kv_set_aside(&kv, why);
+	}
 }
 
 /* The file is checked only while no other process writes it. */
-static bool share_file(struct kv *kv, const char *path, struct fault *why)
+static bool share_file(struct kv *kv, struct fault *why)
 {
+	char *path = must_printf("%s/data.mdb", kv->dir);
+	bool ok;
+
 	kv->fd = file_open(path, O_RDWR | O_CREAT, 0600, why);
-	if (kv->fd < 0 || (flock(kv->fd, LOCK_EX | LOCK_NB) == 0 && !kv_check(kv, kv->fd, true, why)))
-		return false;
-	return flock(kv->fd, LOCK_SH) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s", path);
-}
-
-static struct kv *open_shared(const char *dir, const char *path, size_t map_size, const char *const *tables,
-                              size_t table_count, struct fault *why)
-{
-	struct kv *kv = must_calloc(1, sizeof(*kv));
-
-	kv->table_count = table_count;
-	kv->dir = must_strdup(dir);
-	kv->is_durable = kv->is_copy = true;
-	kv->fd = -1;
-	if (!file_make_dirs(dir, 0700, why) || !take_lock_room(kv, dir, why) || !share_file(kv, path, why) ||
-	    !open_env(kv, map_size, tables, false, why) || !file_sync_dir(dir, why)) {
-		remove_empty(kv);
-		kv_close(&kv);
-	}
-	return kv;
+	kv->is_unusable = kv->fd >= 0 && flock(kv->fd, LOCK_EX | LOCK_NB) == 0 &&
+	                  !kv_check(kv, kv->fd, !is_verified_at_start(kv), why);
+	ok = kv->fd >= 0 && !kv->is_unusable &&
+	     (flock(kv->fd, LOCK_SH) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s", path));
+	free(path);
+	return ok;
 }
 
 struct kv *kv_open_shared(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
-                          struct fault *why)
+                          const struct kv_sum *sum, struct fault *why)
 {
-	char *path = must_printf("%s/data.mdb", dir), *aside = must_printf("%s.damaged", path);
-	struct kv *kv = is_known_lmdb(why) ? open_shared(dir, path, map_size, tables, table_count, why) : NULL;
+	for (bool is_first = true;; is_first = false) {
+		struct kv *kv = new_kv(dir, table_count, why);
 
-	if (kv == NULL && strstr(why->what, KV_REMEDY) != NULL && rename(path, aside) == 0) {
-		log_event(LOG_ERROR, "kv.store.damaged", LOG_STR("file", path), LOG_FAULT(why),
-		          LOG_STR("do", "nothing: it was set aside as data.mdb.damaged, and is recreated"));
-		kv = open_shared(dir, path, map_size, tables, table_count, why);
+		if (kv == NULL)
+			return NULL;
+		kv->is_durable = kv->is_copy = true;
+		if (file_make_dirs(dir, 0700, why) && take_lock_room(kv, dir, why) && share_file(kv, why) &&
+		    open_env(kv, map_size, tables, false, why) && file_sync_dir(dir, why)) {
+			if (kv_keep_sum(kv, sum, why))
+				return kv;
+			kv->is_unusable = true;
+		}
+		if (!kv->is_unusable || !is_first) {
+			remove_empty(kv);
+			kv_close(&kv);
+			return NULL;
+		}
+		kv_set_aside(&kv, why);
 	}
-	free(path);
-	free(aside);
-	return kv;
 }
 
 void kv_close(struct kv **kvp)

@@ -8,6 +8,7 @@
 #include <sys/types.h>
 
 #include "kv.h"
+#include "kv_verify.h"
 
 #define KV_READERS_MAX 1024
 /* A head and a slot a reader, with what LMDB rounds up. */
@@ -44,6 +45,10 @@ struct kv {
 		struct bytes key;     /* empty: commits are not stamped */
 		uint64_t next_series; /* the id that replaces the stored one if that series is broken */
 	} stamp;
+	bool wants_checksums, has_checksums; /* a new file is to get them; this file has them */
+	bool is_unusable;                    /* the opening has failed because of the file's content */
+	bool defers_values[KV_TABLES_MAX];   /* kv_defer_values() */
+	struct kv_sum sum;                   /* without a key: none is kept */
 };
 
 /* What to do about a durable file that is damaged. */
@@ -52,6 +57,23 @@ struct kv {
 /* End the process with one line of log: the file's content is not what LMDB has written. A copy is set aside first, so
  * that the next start makes it again. */
 _Noreturn void kv_damaged(const struct kv *kv, const char *why);
+
+/* kv_open_with_checksums() without the conversion. */
+struct kv *kv_open_checked(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
+                           struct fault *why);
+void kv_remove_lock_file(const char *dir);
+/* Have the status name a file that was set aside in DIR, if there is one. */
+void kv_report_set_aside(const char *dir);
+
+/* Damage only makes T fail. It is not logged, and does not end the process. */
+void kv_expect_damage(struct kv_txn *t);
+/* The number of the commit that T has begun from. */
+uint64_t kv_last_commit(const struct kv_txn *t);
+/* What a record, and all records of a table, add to the sum. */
+uint64_t kv_summand(const struct kv *kv, size_t table, struct bytes key, struct bytes value);
+uint64_t kv_sum_table(struct kv_txn *t, size_t table);
+/* Before the commit of T, whose records have altered the sum by CHANGE. */
+void kv_update_sum(struct kv_txn *t, uint64_t change);
 
 /* Set WHY: the file is not as it must be, by the text. Returns false. */
 bool kv_is_damaged(const struct kv *kv, struct fault *why, const char *fmt, ...) __attribute__((format(printf, 3, 4)));

@@ -3,6 +3,7 @@ layer_sources += files(
   'kv_boot.c',
   'kv_cache.c',
   'kv_check.c',
+  'kv_convert.c',
   'kv_copy.c',
   'kv_damage.c',
   'kv_erase.c',
@@ -11,5 +12,6 @@ layer_sources += files(
   'kv_probe.c',
   'kv_reserve.c',
   'kv_temporary.c',
+  'kv_verify.c',
 )
 layer_deps = [dep_lmdb, dep_xxhash]

@@ -53,6 +53,7 @@ void health_judge(json_t *facts, struct health *h)
 		judge_frontends(h);
 	}
 	judge_hosts(h);
+	judge_files(h);
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		HEALTH_EACH (m, s->members, s->count)
 			health_raise(&s->severity, m->severity);

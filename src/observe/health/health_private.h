@@ -34,5 +34,6 @@ void judge_registry(struct health *h, struct health_daemon *d);
 const char *judge_account_upgrade(struct health *h);
 void judge_frontends(struct health *h);
 void judge_hosts(struct health *h);
+void judge_files(struct health *h);
 
 #endif

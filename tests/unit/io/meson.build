@@ -7,6 +7,7 @@ unit_tests = {
   'kv': ['kv'],
   'kv_cache': ['kv'],
   'kv_erase': ['kv'],
+  'kv_verify': ['kv'],
   'listener': ['net'],
   'loop_watch': ['net'],
   'net': ['net'],

@@ -238,13 +238,12 @@ def test_a_corrupt_index_is_told_and_rebuilt(own):
     assert index
     with open(index[0], "r+b") as f:
         f.write(b"\xff" * 8192)
-    r = subprocess.run([ROOST, "backend", "-C", m.first.config], capture_output=True, text=True, timeout=20)
+    r = roost(m, "verify")
     assert r.returncode == 1 and "rebuild" in r.stderr, r.stderr
-    r = roost(m, "rebuild")
-    assert r.returncode == 0, r
+    m.expect_event("kv.store.damaged")
     m.first.start()
     serves(m)
-    assert exists(m) == 20
+    assert exists(m) == 20 and os.path.exists(index[0] + ".damaged")
     changing = "lsn .*"
     assert re.sub(changing, "", roost(m, "dump").stdout) == re.sub(changing, "", before)
 

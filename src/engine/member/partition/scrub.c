@@ -1,6 +1,6 @@
-/* scrub.c - the journal is read through, entry by entry, and then the packs, extent by extent, at the rate that
- * verify_rate allows: what nobody reads is found damaged while another member still has it. Each finding is logged,
- * counted, and given to be repaired.
+/* scrub.c - the journal is read through, entry by entry, then the packs, extent by extent, and the index, at the rate
+ * that verify_rate allows: what nobody reads is found damaged while another member still has it. Each finding is
+ * logged, counted, and given to be repaired.
  *
  * The tick gives the pool a piece at a time, of so much as the rate allows for a tenth of a second, and the next when
  * its time has come. A pass begins verify_interval_s after the one before it began, at its end if it takes longer; the
@@ -12,7 +12,9 @@
 #include "alloc.h"
 #include "clock.h"
 #include "entry_repair.h"
+#include "index_check.h"
 #include "log.h"
+#include "maintenance.h"
 #include "pace.h"
 #include "pack_repair.h"
 #include "store_copy.h"
@@ -28,7 +30,7 @@
 #define NS_PER_MS 1000000u
 #define FOUND_MAX 64
 
-enum scrub_phase { SCRUB_JOURNAL, SCRUB_PACKS, SCRUB_CATALOG, SCRUB_OVER };
+enum scrub_phase { SCRUB_JOURNAL, SCRUB_PACKS, SCRUB_INDEX, SCRUB_CATALOG, SCRUB_OVER };
 
 struct scrub {
 	/* The pool's while is_running. */
@@ -36,7 +38,8 @@ struct scrub {
 	lsn_t next, next_body;
 	uint64_t pack;
 	struct pack_scan scan;
-	uint64_t damaged_pack; /* of the last piece; 0: none */
+	struct index_check *index; /* until its findings are dealt with */
+	uint64_t damaged_pack;     /* of the last piece; 0: none */
 	struct buffer raw;
 	uint64_t piece; /* bytes of the last piece */
 	lsn_t found[FOUND_MAX];
@@ -78,12 +81,24 @@ static void scrub_extent(struct store *store, struct scrub *s)
 		if (s->pack != 0)
 			pack_scan_begin(scan, s->pack);
 		else
-			s->phase = SCRUB_CATALOG;
+			s->phase = SCRUB_INDEX;
 	}
 	s->piece += scan->bytes + ENTRY_COST;
 	s->damaged_pack = scan->is_damaged ? s->pack : 0;
 	if (s->phase != SCRUB_PACKS || (scan->is_damaged && !store_pack_is_cache(s->pack)))
 		pack_scan_fini(scan);
+}
+
+static void scrub_index(struct store *store, struct scrub *s, uint64_t budget)
+{
+	uint64_t bytes;
+
+	if (s->index == NULL)
+		s->index = index_check_new(store);
+	bytes = index_check_step(s->index, budget);
+	s->piece += bytes;
+	if (bytes == 0)
+		s->phase = SCRUB_CATALOG;
 }
 
 static void scrub_catalog(struct store *store, struct scrub *s, uint64_t budget)
@@ -122,6 +137,8 @@ static void read_piece(void *arg)
 			scrub_entry(p->store, s);
 		else if (s->phase == SCRUB_PACKS)
 			scrub_extent(p->store, s);
+		else if (s->phase == SCRUB_INDEX)
+			scrub_index(p->store, s, budget);
 		else
 			scrub_catalog(p->store, s, budget);
 	}
@@ -185,13 +202,30 @@ static void piece_done(void *arg)
 		pass_over(p);
 }
 
+/* False: it has to wait for the maintenance thread. */
+static bool end_index_check(struct member_partition *p)
+{
+	struct scrub *s = p->scrub;
+
+	if (index_check_has_damage(s->index)) {
+		if (maintenance_is_busy(p))
+			return false;
+		index_check_set_aside(s->index);
+		maintenance_want_checkpoint(p);
+	}
+	index_check_free(&s->index);
+	return true;
+}
+
 void scrub_tick(struct member_partition *p)
 {
 	struct writer *w = p->writer;
 	struct scrub *s = p->scrub;
 	uint64_t now = clock_mono_ms();
 
-	if (s->is_running || w->is_stopping || s->pace.rate == 0 || now < s->due_ms)
+	if (s->is_running || w->is_stopping || (s->index != NULL && s->phase != SCRUB_INDEX && !end_index_check(p)))
+		return;
+	if (s->pace.rate == 0 || now < s->due_ms)
 		return;
 	/* An incomplete snapshot lacks bodies that later entries expunge. */
 	if (store_first_complete_lsn(p->store) != 0)
@@ -213,6 +247,7 @@ void scrub_open(struct member_partition *p)
 {
 	p->scrub = must_calloc(1, sizeof(*p->scrub));
 	p->scrub->scan.store = p->store;
+	store_report_damaged_checkpoint(p->store);
 	pace_init(&p->scrub->pace, config_number(p->writer->o->config, "verify_rate"));
 }
 
@@ -221,12 +256,14 @@ void scrub_restart(struct member_partition *p)
 	p->scrub->has_begun = false;
 	p->scrub->due_ms = 0;
 	pack_scan_fini(&p->scrub->scan);
+	index_check_free(&p->scrub->index);
 }
 
 void scrub_free(struct member_partition *p)
 {
 	buffer_fini(&p->scrub->raw);
 	pack_scan_fini(&p->scrub->scan);
+	index_check_free(&p->scrub->index);
 	free(p->scrub);
 	p->scrub = NULL;
 }

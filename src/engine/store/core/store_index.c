@@ -32,7 +32,7 @@ static bool index_may_be_used(const char *dir)
 bool store_mark_index(const char *dir, bool is_clean, struct fault *why)
 {
 	char *path = must_printf("%s/index.boot", dir);
-	bool ok = kv_boot_mark(path, is_clean, why);
+	bool ok = kv_boot_mark_checksums(path, is_clean, why);
 
 	free(path);
 	return ok;

@@ -3,6 +3,7 @@
 
 #include "checkpoint_file.h"
 #include "index_tables.h"
+#include "kv_verify.h"
 
 #define LOAD_BYTES (8u << 20)
 
@@ -13,7 +14,13 @@ const char *const store_tables[T_COUNT] = { "meta",     "name",           "mailb
 
 struct kv *index_open(const char *dir, uint64_t map_size, bool is_reader, struct fault *why)
 {
-	return kv_open(dir, map_size, store_tables, T_COUNT, false, is_reader, why);
+	struct kv *kv = is_reader ? kv_open(dir, map_size, store_tables, T_COUNT, false, true, why)
+	                          : kv_open_with_checksums(dir, map_size, store_tables, T_COUNT, why);
+
+	/* Scans often end at a piece of a ledger, which is large. scan_next() verifies the records that it returns. */
+	if (kv != NULL)
+		kv_defer_values(kv, T_ATTRIBUTE);
+	return kv;
 }
 
 enum kv_result index_clear(struct kv_txn *t)

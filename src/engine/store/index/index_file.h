@@ -10,7 +10,8 @@
  * introduces it. Neither is needed for fields at the end of a record, or for a new table. */
 #define INDEX_FORMAT 2
 
-/* Open the index in DIR, with a map of MAP_SIZE bytes. NULL with WHY. */
+/* Open the index in DIR, with a map of MAP_SIZE bytes. For a writer, one that is found damaged is replaced by an
+ * empty one. NULL with WHY. */
 struct kv *index_open(const char *dir, uint64_t map_size, bool is_reader, struct fault *why);
 /* Delete all records, and store INDEX_FORMAT. */
 enum kv_result index_clear(struct kv_txn *t);

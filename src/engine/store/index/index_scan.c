@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "index_tables.h"
+#include "kv_verify.h"
 
 _Static_assert(INDEX_SCAN_KEY > KV_KEY_MAX, "a start that is longer than any key must remain so");
 
@@ -32,7 +33,8 @@ bool scan_next(struct index_scan *s)
 {
 	const bool has = s->cursor != NULL ? kv_next(s->cursor, &s->key, &s->value) : scan_seek(s);
 
-	if (has && s->key.n >= s->prefix_length && memcmp(s->key.p, s->start, s->prefix_length) == 0)
+	if (has && s->key.n >= s->prefix_length && memcmp(s->key.p, s->start, s->prefix_length) == 0 &&
+	    kv_verify_deferred(s->cursor))
 		return true;
 	index_scan_close(s);
 	return false;

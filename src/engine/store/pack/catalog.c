@@ -6,6 +6,7 @@
 
 #include "cursor.h"
 #include "kv_cache.h"
+#include "kv_verify.h"
 #include "pack_file.h"
 
 #define WORD sizeof(uint64_t)
@@ -17,8 +18,15 @@ static const char *const catalog_tables[CATALOG_TABLES] = { "meta", "extent", "p
 
 struct kv *catalog_open(const char *dir, size_t map_size, bool is_reader, struct fault *why)
 {
-	return is_reader ? kv_open(dir, map_size, catalog_tables, CATALOG_TABLES, true, true, why)
-	                 : kv_open_shared(dir, map_size, catalog_tables, CATALOG_TABLES, why);
+	const struct kv_sum sum = { CATALOG_META, BYTES_LIT("sum"), is_reader ? 0 : KV_VERIFIED_AT_START };
+	struct kv *kv;
+
+	if (!is_reader)
+		return kv_open_shared(dir, map_size, catalog_tables, CATALOG_TABLES, &sum, why);
+	kv = kv_open(dir, map_size, catalog_tables, CATALOG_TABLES, true, true, why);
+	if (kv != NULL && !kv_keep_sum(kv, &sum, why))
+		kv_close(&kv);
+	return kv;
 }
 
 /* Convert WORDS in place to big-endian, which sorts. */

@@ -8,6 +8,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "kv_verify.h"
 #include "pack_file.h"
 #include "pack_reclaim.h"
 #include "partition_files.h"
@@ -252,5 +253,5 @@ bool packs_check_catalog(struct packs *p, struct fault *why)
 		sums.live -= row.live * weight_of_pack(row.id);
 	ok = ok && sums.live == 0 && sums.uses == kv_count(t, CATALOG_USE) && !kv_has_failed(t);
 	kv_end(&t);
-	return ok || packs_report_catalog(p->dir, why);
+	return (ok && kv_verify(p->catalog, NULL)) || packs_report_catalog(p->dir, why);
 }

@@ -3,6 +3,7 @@ layer_sources += files(
   'compact_segments.c',
   'compact_summaries.c',
   'compact_sweep.c',
+  'index_check.c',
   'pack_source.c',
   'pack_target.c',
   'parcel_keywords.c',

@@ -12,6 +12,7 @@
 #include "checkpoint_file.h"
 #include "file.h"
 #include "index_attribute.h"
+#include "index_check.h"
 #include "kv_erase.h"
 #include "store_copy.h"
 #include "store_room.h"
@@ -121,6 +122,7 @@ bool store_erase_index(struct store *s, bool releases, struct fault *why)
 
 	remove_file_in(s->dir, "index/data.mdb.damaged");
 	remove_file_in(s->packs->dir, "catalog/data.mdb.damaged");
+	remove_file_in(s->journal.dir, DAMAGED_CHECKPOINT);
 	remove_damaged_segments(s->journal.dir);
 	/* The sync is for the checkpoints and segments that were removed. */
 	return erase_in(s->kv, s->dir, "index", releases, is_stopping, why) &&

@@ -1,0 +1,23 @@
+/* judge_files.c - the damaged files that daemons have set aside and replaced. */
+#include "health_private.h"
+
+static void judge_files_of(struct health *h, struct health_daemon *d)
+{
+	const json_t *files = json_object_get(d->page, "damaged_files");
+	const char *list = "";
+
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		if (json_is_string(json_array_get(files, i)))
+			list = health_join(h, list, json_string_value(json_array_get(files, i)));
+	}
+	if (list[0] != '\0')
+		health_blame(h, d, HEALTH_WARNING, "file_damaged",
+		             health_say(h, "%s has replaced damaged files: %s", health_name(h, d), list),
+		             "Check its disk. Then remove these files, which ends the warning.");
+}
+
+void judge_files(struct health *h)
+{
+	HEALTH_EACH (d, h->daemons, h->daemon_count)
+		judge_files_of(h, d);
+}

@@ -1,5 +1,6 @@
 """A local cluster with a backup_url, and with a directory as its archive."""
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -21,6 +22,17 @@ def past_second():
     return now
 
 
+def flip_bit(content):
+    middle = len(content) // 2
+    return content[:middle] + bytes([content[middle] ^ 1]) + content[middle + 1:]
+
+
+def backup_problems(site):
+    """The text of each problem with backups, by its kind."""
+    problems = json.loads(site.run("status", "--json"))["health"]["problems"]
+    return {p["kind"]: p["text"] for p in problems if p["kind"].startswith("backup_")}
+
+
 class Site(LocalMurder):
     def __init__(self, folder, s3=None, settings=(), **more):
         """Without S3, the backups are in a directory."""
@@ -31,7 +43,8 @@ class Site(LocalMurder):
         self.storage.update((f"backup_{k}", v) for k, v in (s3.settings if s3 else {}).items())
         self.safe.write_text("".join(f"{k}: {v}\n" for k, v in self.storage.items()))
         super().__init__(restart=False, settings={**SMALL_SEGMENTS, **self.storage, "archive_url": self.archive, "backup_copies_archive": "yes",
-                                                  "backup_interval_s": 0, "backup_keep_s": 7 * 86400, "s3_timeout_s": 60, "s3_retry_s": 0,
+                                                  "backup_interval_s": 0, "backup_test_interval_s": 0,
+                                                  "backup_keep_s": 7 * 86400, "s3_timeout_s": 60, "s3_retry_s": 0,
                                                   **dict(settings)}, **more)
 
     def run(self, *args, status=0, on="cli"):
@@ -77,11 +90,12 @@ class Site(LocalMurder):
                 path.write_text(re.sub(rf"(?m)^{key}: .*", f"{key}: {new}", path.read_text()))
                 self.kill(path.stem, signal.SIGHUP)
                 wait_for(lambda: log.read_text().count("role.reloaded") > count, "the reload")
+        before = re.search(rf"(?m)^{key}: (.*)", Path(self.dir, "backenda1.conf").read_text())[1]
         change(value)
         try:
             yield
         finally:
-            change(self.settings[key])
+            change(before)
 
     def wipe_and_restore(self, *options):
         self.stop(keep=True)

@@ -12,10 +12,12 @@ struct backup_outcome {
 	const char *error; /* NULL after a success */
 };
 
+/* TEXT as a string that the registry can store, although it may be cut within a character. */
+json_t *backup_record_text(const char *text);
 /* Only in an update. */
 void backup_record_write(struct registry_txn *t, const struct backup_outcome *outcome);
-/* An object with `state` ("never", "ok" or "failed"), `age_seconds`, `last_success` and `last_failure`. The caller owns
- * it. */
+/* An object with `state` ("never", "ok" or "failed"), `age_seconds`, `last_success` and `last_failure`, and with
+ * `restore_test` once there has been one. The caller owns it. */
 json_t *backup_record_read(struct registry_txn *t, const char *server);
 
 #endif

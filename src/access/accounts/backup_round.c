@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "account.h"
+#include "backup_test.h"
 #include "change.h"
 #include "clock.h"
 #include "config_places.h"
@@ -167,6 +168,7 @@ void backup_run_finish(struct registry_txn *t, const json_t *job, const json_t *
 		registry_set_number(run, "stored", registry_number(job, "round"));
 	if (o.error == NULL)
 		registry_set_number(run, "success", (uint64_t)o.time);
+	backup_test_note_run(t, job, outcome);
 	if (o.directory[0] != '\0')
 		backup_record_write(t, &o);
 }

@@ -242,11 +242,13 @@ const struct api_route status_routes[] = {
 	  .page_key = "id", .command = "history", .handle = list_events },
 	{ "GET", "/backups", "listBackups", "Show the last backup of each server",
 	  .description = "The state is `failed` if the last run of `roost backup` has failed. The age is that of the "
-	                 "last success.",
+	                 "last success. `restore_test` is missing until the backup has been tested.",
 	  .scope = "cluster",
 	  .result = "{items:[{server:string state:'never'|'ok'|'failed' age_seconds:integer|null "
 	            "last_success:{time:time member:string directory:string}|null "
-	            "last_failure:{time:time member:string directory:string error:string}|null}]}",
+	            "last_failure:{time:time member:string directory:string error:string}|null "
+	            "restore_test?:{state:'passed'|'failed' last_passed:time|null age_seconds:integer|null "
+	            "error:string|null}}]}",
 	  .command = "status", .handle = list_backups },
 	{ 0 },
 };

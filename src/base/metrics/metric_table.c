@@ -93,7 +93,9 @@ const struct metric_row metric_rows[] = {
 	/* Backends: backups */
 	{ "roost_backup_age_seconds", "gauge", "age of the server's last successful backup; absent before the first" },
 	{ "roost_backup_failing", "gauge",
-	  "1 if a backup to backup_url is overdue, or if the last backup, test or save of a host's files has failed" },
+	  "1 if a backup or its restore test has failed or is overdue, if a backup is damaged, or if a host's files could not be saved" },
+	{ "roost_backup_test_age_seconds", "gauge",
+	  "time since the server's backup last passed a restore test; absent before the first" },
 
 	/* Backends: outbox */
 	{ "roost_outbox_jobs", "gauge", "jobs that wait, on all partitions" },

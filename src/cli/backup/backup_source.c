@@ -13,13 +13,11 @@
 #include <unistd.h>
 
 #include "alloc.h"
-#include "backup_record.h"
 #include "clock.h"
 #include "cluster.h"
 #include "file.h"
 #include "http_get.h"
 #include "net_address.h"
-#include "registry_remote.h"
 
 #define ASK_S 3
 
@@ -221,24 +219,6 @@ void backup_source_examine(const struct config *config, const char *dir, struct 
 	(void)snprintf(run_r->member, sizeof(run_r->member), "%s", member != NULL ? member : "");
 	run_r->time = (uint64_t)clock_wall_s();
 	run_r->state = find_state(&s);
-}
-
-static bool write_outcome(void *outcome, struct registry_txn *t, struct fault *why)
-{
-	(void)why;
-	backup_record_write(t, outcome);
-	return true;
-}
-
-void backup_source_record(const struct config *config, const char *dir, int64_t began, const char *error)
-{
-	const char *server = config_string(config, "servername"), *member = config_string(config, "member");
-	struct backup_outcome outcome = { server, member != NULL ? member : server, dir, began, error };
-	struct fault why;
-
-	if (server != NULL && config_is_set(config, "mupdate_server") &&
-	    !registry_remote_note(config, write_outcome, &outcome, &why))
-		(void)fprintf(stderr, "roost backup: `roost status` will not show this run: %s\n", why.what);
 }
 
 void backup_source_describe(const char *dir, bool only_warnings, FILE *to)

@@ -10,10 +10,6 @@
 void backup_source_examine(const struct config *config, const char *dir, struct backup_run *run_r,
                            struct fault *reason_r);
 
-/* Record at the directory that a backup into DIR, begun at BEGAN, has succeeded, or has failed with ERROR. If that is
- * not possible, print a warning. */
-void backup_source_record(const struct config *config, const char *dir, int64_t began, const char *error);
-
 /* Whether a daemon has the partition in DIR open. */
 bool backup_source_is_in_use(const char *dir);
 

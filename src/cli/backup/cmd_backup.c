@@ -1,109 +1,29 @@
 /* cmd_backup.c - `roost backup`: of the cluster, or of one member into a directory. */
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
-#include "alloc.h"
-#include "backup_reader.h"
 #include "backup_settings.h"
 #include "backup_source.h"
-#include "chosen_partitions.h"
-#include "clock.h"
 #include "cluster_backup.h"
 #include "command.h"
-#include "file.h"
+#include "directory_backup.h"
+#include "directory_report.h"
 #include "murder_health.h"
 #include "time_option.h"
-#include "storage_guard.h"
 
-static bool make_writable_dir(const char *dir, struct fault *why)
+/* A backup can be verified on any host, so a configuration is optional, and serves only to record the outcome. */
+static bool verify_backup(const struct args *a, struct fault *why)
 {
-	return file_make_dirs(dir, 0700, why) &&
-	       (access(dir, W_OK | X_OK) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s", dir));
-}
+	struct fault ignored;
+	char *installed = args_has(a, "-C") ? NULL : installed_for_command(INSTALLED_VIEW, &ignored);
+	const char *path = installed != NULL ? installed : args_text(a, "-C");
+	struct config *c = path != NULL ? config_read(path, &ignored) : NULL;
+	bool ok;
 
-/* Keep the archived mail that the backup in DIR refers to, and all that is in use now. */
-static bool hold_archive_for(const struct config *c, const struct partition_options *all, const char *dir,
-                             struct fault *why)
-{
-	uint64_t time = (uint64_t)clock_wall_s();
-	struct archive *archive = NULL;
-	char *real, *name;
-	bool ok = archive_open(c, &archive, why);
-
-	/* Nothing would ever release the hold for a mistyped path. */
-	if (archive == NULL || !(ok = make_writable_dir(dir, why))) {
-		archive_close(&archive);
-		return ok;
-	}
-	for (size_t i = 0; i < all->count; i++) {
-		char *path = backup_set_path(dir, i, all->names[i]);
-
-		time = backup_reader_oldest_time(path, time);
-		free(path);
-	}
-	real = realpath(dir, NULL);
-	/* The same path may be another directory on another member's host. */
-	name = must_printf("%s:%s", config_string(c, "member"), real != NULL ? real : dir);
-	/* Without the directory, the earlier hold stays until a later run. */
-	(void)storage_guard_ask(c, &archive->standing, why);
-	ok = archive_hold(archive, config_string(c, "servername"), name, time > 0 ? (int64_t)time : 1, why);
-	archive_close(&archive);
-	free(real);
-	free(name);
-	return ok;
-}
-
-/* What a stale member has is still copied: it may be more than the backup has. */
-static bool make_backup(const struct args *a, struct fault *why)
-{
-	bool is_damaged = false;
-	struct backup_request r = { .is_forced = args_has(a, "--force"), .out = stdout, .is_damaged_r = &is_damaged };
-	struct chosen_partitions p;
-	struct fault reason = { 0 }, not_held;
-	bool is_held;
-
-	if (!chosen_partitions_read(a->config, NULL, &p, why))
-		return false;
-	backup_source_examine(a->config, p.all.at[0].dir, &r.run, &reason);
-	is_held = hold_archive_for(a->config, &p.all, a->operands[0], &not_held);
-	if (!backup_set_make(&p.all, a->operands[0], &r, why))
-		return false;
 	backup_source_describe(a->operands[0], false, stdout);
-	if (is_damaged)
-		return fault_set(
-			why, FAULT_OPERATOR,
-			"the member is damaged, and the backup has everything except the damaged messages; keep the "
-			"earlier full backups, and run `roost verify`");
-	if (!is_held)
-		return fault_set(why, FAULT_OPERATOR,
-		                 "the backup was made, but the archive may not keep its old mail; repeat it: %s",
-		                 not_held.what);
-	if (args_has(a, "--keep") && r.run.state != BACKUP_STALE)
-		return backup_set_prune(&p.all, a->operands[0], args_number(a, "--keep", 0), stdout, why) &&
-		       hold_archive_for(a->config, &p.all, a->operands[0], why);
-	return r.run.state != BACKUP_STALE || r.is_forced ||
-	       fault_set(why, FAULT_OPERATOR,
-	                 "the backup may be missing mail of %s: %s; back up a member that is in sync, or accept "
-	                 "this with --force",
-	                 r.run.server, reason.what);
-}
-
-static bool verify_backup(const char *dir, struct fault *why)
-{
-	uint64_t problems;
-
-	backup_source_describe(dir, false, stdout);
-	if (!backup_set_verify(dir, stdout, &problems, why))
-		return false;
-	return problems == 0 ||
-	       fault_set(why, FAULT_OPERATOR,
-	                 "%s: %" PRIu64 " problems found; if a full backup is damaged, move it away, and `roost "
-	                 "backup` will write a new one",
-	                 dir, problems);
+	ok = directory_backup_verify(c, a->operands[0], why);
+	config_free(&c);
+	free(installed);
+	return ok;
 }
 
 static bool is_inspection(const struct args *a)
@@ -117,21 +37,24 @@ static enum installed_need config_for_backup(const struct args *a)
 		return INSTALLED_NONE;
 	if (is_inspection(a) && a->count > 0)
 		return backup_settings_need(a);
-	if (is_inspection(a) || args_has(a, "--files"))
+	if (is_inspection(a) || args_has(a, "--files") || args_has(a, "--retire"))
 		return INSTALLED_VIEW;
 	return a->count > 0 ? INSTALLED_MEMBER : backup_settings_need_with_url(a, INSTALLED_ADMIN);
 }
 
 static bool check_backup(const struct args *a, struct fault *why)
 {
-	const bool is_for_directory = args_has(a, "--verify") || args_has(a, "--keep") || args_has(a, "--force");
+	const bool is_for_directory = args_has(a, "--verify") || args_has(a, "--keep") || args_has(a, "--force") ||
+	                              args_has(a, "--prune") || args_has(a, "--check");
 
 	if (is_for_directory + args_has(a, "--list") + args_has(a, "--test") + args_has(a, "--full") +
-	            args_has(a, "--init") + args_has(a, "--files") >
+	            args_has(a, "--init") + args_has(a, "--files") + args_has(a, "--retire") >
 	    1)
 		return fault_set(why, FAULT_CLIENT, "these options belong to different forms of the command");
-	if (is_for_directory && a->count == 0)
+	if ((is_for_directory || args_has(a, "--retire")) && a->count == 0)
 		return fault_set(why, FAULT_CLIENT, "DIR is missing");
+	if (args_has(a, "--retire"))
+		return true;
 	if (a->count > 0 && (args_has(a, "--full") || args_has(a, "--init") || args_has(a, "--files")))
 		return fault_set(why, FAULT_CLIENT, "--full, --init and --files use backup_url, and take no DIR");
 	if (a->count > 0 && !is_inspection(a) && repository_is_at(a->operands[0]))
@@ -190,18 +113,17 @@ static int run_with_settings(const struct args *a)
 
 static int run_backup(const struct args *a)
 {
-	const int64_t began = clock_wall_s();
 	struct fault why;
 	bool ok;
 
 	if (a->count == 0 || is_inspection(a))
 		return run_with_settings(a);
-	if (args_has(a, "--verify")) {
-		ok = verify_backup(a->operands[0], &why);
-	} else {
-		ok = make_backup(a, &why);
-		backup_source_record(a->config, a->operands[0], began, ok ? NULL : why.what);
-	}
+	if (args_has(a, "--retire"))
+		ok = directory_report_retire(a->config, args_text(a, "--server"), a->operands[0], &why);
+	else if (args_has(a, "--verify"))
+		ok = verify_backup(a, &why);
+	else
+		ok = directory_backup_make(a, a->operands[0], &why);
 	return ok ? 0 : command_failed(&why);
 }
 
@@ -213,8 +135,9 @@ const struct cli_command roost_backup = {
 	.usage = "[--full | --init | --files] [-C FILE | --murder DIR]\n"
 	         "--list [DIR] [--server NAME] [--key-file FILE] [--json] [-C FILE | --murder DIR]\n"
 	         "--test [DIR] [--server NAME] [--until TIME] [--key-file FILE] [-C FILE | --murder DIR]\n"
-	         "DIR [--keep N] [--force] [-C FILE]\n"
-	         "--verify DIR",
+	         "DIR [--prune] [--keep N] [--check] [--force] [-C FILE]\n"
+	         "--verify DIR\n"
+	         "--retire DIR --server NAME [-C FILE | --murder DIR]",
 	.description = "Without DIR, the daemons back up the mail of all servers and the files of all hosts to `backup_url`. "
 	               "The command waits for them, and its exit status is 1 if any has failed.\n\n"
 	               "With DIR, it copies one member without encryption. "
@@ -236,7 +159,7 @@ const struct cli_command roost_backup = {
 		{ .name = "--test",
 		  .help = "Restore each server into `$TMPDIR` or `/var/tmp`, compare its index and all its messages, and "
 		          "delete it again. DIR can also be a `backup_url`." },
-		{ .name = "--server", .value = "NAME", .flags = OPTION_ONCE, .help = "List or test only this server." },
+		{ .name = "--server", .value = "NAME", .flags = OPTION_ONCE, .help = "List or test only this server. With --retire, the server of DIR." },
 		{ .name = "--until", .value = "TIME", .needs = "--test", .parse = time_option_parse,
 		  .expects = TIME_OPTION_EXPECTS, .help = "Test the last backup up to TIME." },
 		OPTION_KEY_FILE,
@@ -244,6 +167,14 @@ const struct cli_command roost_backup = {
 		{ .name = "--keep", .value = "N", .min = 2, .max = 1000, .excludes = "--verify",
 		  .help = "After a successful backup of a member that is in sync, delete all but the newest N full "
 		          "backups." },
+		{ .name = "--prune", .excludes = "--verify",
+		  .help = "Delete the full backups that are not needed to restore the last `backup_keep_s`. With this "
+		          "option, --keep N is the least number that stays." },
+		{ .name = "--check", .excludes = "--verify",
+		  .help = "After the backup, verify DIR once a day, replace a damaged full backup, and run a restore test "
+		          "every `backup_test_interval_s`." },
+		{ .name = "--retire", .needs = "--server",
+		  .help = "Make `roost status` forget the backup in DIR until it runs again. No file is deleted." },
 		{ .name = "--force",
 		  .help = "Accept a member that is stopped or not in sync, or a backup without a manifest that "
 		          "appears to belong to another server." },

@@ -4,6 +4,8 @@ layer_sources += files(
   'cmd_restore.c',
   'cmd_undelete.c',
   'deleted_list.c',
+  'directory_backup.c',
+  'directory_report.c',
   'expunged_list.c',
   'restore_command.c',
   'restore_entries.c',

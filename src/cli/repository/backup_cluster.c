@@ -2,9 +2,8 @@
 #include "backup_cluster.h"
 
 #include "archive_site.h"
-#include "backup_round.h"
+#include "backup_test.h"
 #include "cluster.h"
-#include "json.h"
 #include "registry_remote.h"
 
 json_t *backup_cluster_servers(const struct config *c, struct fault *why)
@@ -31,38 +30,24 @@ bool backup_cluster_identify(void *ids, struct registry_txn *t, struct fault *wh
 	return true;
 }
 
-/* A fault may be cut within a character. */
-json_t *backup_cluster_error(const struct fault *why)
-{
-	struct buffer quoted = { 0 };
-	json_t *text;
-
-	json_add_text(&quoted, bytes_of(why->what));
-	text = json_loadb((const char *)quoted.p, quoted.n, JSON_DECODE_ANY, NULL);
-	buffer_fini(&quoted);
-	return text;
-}
-
 struct tested_server {
 	struct bytes name;
-	json_t *error;
+	const char *error;
 };
 
 static bool write_test_record(void *arg, struct registry_txn *t, struct fault *why)
 {
 	const struct tested_server *s = arg;
+	const struct backup_test_outcome outcome = { .stored = UINT64_MAX, .error = s->error };
 
 	(void)why;
-	if (s->error != NULL)
-		(void)json_object_set(registry_edit(t, BACKUP_TEST_RECORDS, s->name), "error", s->error);
-	else if (registry_get(t, BACKUP_TEST_RECORDS, s->name) != NULL)
-		registry_remove(t, BACKUP_TEST_RECORDS, s->name);
+	backup_test_record(t, s->name, &outcome);
 	return true;
 }
 
-void backup_cluster_record_test(const struct config *c, const char *server, json_t *error)
+void backup_cluster_record_test(const struct config *c, const char *server, const json_t *error)
 {
-	struct tested_server s = { bytes_of(server), error };
+	struct tested_server s = { bytes_of(server), json_string_value(error) };
 	struct fault why;
 
 	if (!registry_remote_once(c, write_test_record, &s, &why))

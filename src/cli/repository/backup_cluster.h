@@ -17,9 +17,7 @@ struct backup_cluster_ids {
 /* A registry_update_fn for a struct backup_cluster_ids. */
 bool backup_cluster_identify(void *ids, struct registry_txn *t, struct fault *why);
 
-/* WHY as a string that the registry can store. */
-json_t *backup_cluster_error(const struct fault *why);
 /* Record the outcome of SERVER's test for `roost status`, or print a warning. ERROR is NULL after a success. */
-void backup_cluster_record_test(const struct config *c, const char *server, json_t *error);
+void backup_cluster_record_test(const struct config *c, const char *server, const json_t *error);
 
 #endif

@@ -5,12 +5,14 @@
 
 #include "backup_cluster.h"
 #include "backup_reader.h"
+#include "backup_record.h"
 #include "backup_settings.h"
 #include "cluster_backup.h"
+#include "directory_report.h"
 #include "host_files.h"
 #include "printer.h"
 #include "registry_remote.h"
-#include "restored_mail.h"
+#include "restore_test.h"
 #include "utc.h"
 
 static void print_points(const struct args *a, const struct backup_points *all)
@@ -99,64 +101,46 @@ bool cluster_backup_list(const struct args *a, const struct config *c, const cha
 	return ok;
 }
 
-static bool make_scratch_partitions(const struct config *c, const struct backup_cut *cut, struct arena *arena,
-                                    struct partition_options *all_r, struct fault *why)
-{
-	const char *scratch = backup_settings_scratch(arena, why);
-
-	all_r->count = cut->count;
-	for (size_t i = 0; scratch != NULL && i < cut->count; i++) {
-		all_r->names[i] = cut->at[i].name;
-		all_r->at[i] = (struct store_options){ .dir = arena_printf(arena, "%s/%zu", scratch, i),
-			                               .map_size = config_number(c, "index_map_size"),
-			                               .segment_size = config_number(c, "journal_segment_size") };
-	}
-	return scratch != NULL;
-}
-
 static bool test_point(struct repository *r, const struct backup_point *p, struct fault *why)
 {
-	const struct restore_request request = { .server = p->server, .is_exact = true, .out = stdout };
-	struct archive *archive = NULL;
-	struct partition_options all;
+	struct restore_test test = { .out = stdout, .reads_archive = true };
 	struct arena arena = { 0 };
-	struct backup_cut cut;
 	char time[UTC_TEXT];
 	bool ok;
 
 	utc_text((int64_t)p->time, UTC_READABLE, time);
 	(void)printf("%s: testing the backup of %s\n", p->server, time);
-	repository_cut(p, &cut);
-	ok = backup_settings_open_archive_of(r, p, &arena, &archive, why) &&
-	     make_scratch_partitions(r->config, &cut, &arena, &all, why) &&
-	     repository_restore(r, p, &all, NULL, &request, why);
-	for (size_t i = 0; ok && i < cut.count; i++)
-		ok = restored_mail_compare(&all.at[i], &cut.at[i], archive, stdout, why);
+	ok = (test.scratch = backup_settings_scratch(&arena, why)) != NULL && restore_test_point(&test, r, p, why);
 	arena_fini(&arena);
 	return ok;
 }
 
 static bool test_directory(const struct args *a, const struct config *c, const char *dir, struct fault *why)
 {
-	struct backup_manifest m = { 0 };
-	const struct restore_request request = { .dir = dir,
-		                                 .server = m.run.server,
-		                                 .until = args_number(a, "--until", 0),
-		                                 .is_exact = true,
-		                                 .out = stdout };
-	struct archive *archive = NULL;
-	struct partition_options all;
+	struct restore_test test = { .out = stdout, .reads_archive = true };
 	struct arena arena = { 0 };
-	struct backup_cut cut;
-	bool ok = backup_manifest_read(dir, &m, why) && backup_set_read(dir, 0, &cut, why) &&
-	          backup_settings_open_archive(c, NULL, &arena, &archive, why) &&
-	          make_scratch_partitions(c, &cut, &arena, &all, why) && backup_set_restore(&all, &request, why);
+	const bool ok = (test.scratch = backup_settings_scratch(&arena, why)) != NULL &&
+	                restore_test_directory(&test, c, dir, args_number(a, "--until", 0), why);
 
-	for (size_t i = 0; ok && i < cut.count; i++)
-		ok = restored_mail_compare(&all.at[i], NULL, archive, stdout, why);
-	backup_manifest_fini(&m);
 	arena_fini(&arena);
+	if (!args_has(a, "--until") && !args_has(a, "--key-file"))
+		directory_report_check(c, dir, BACKUP_RESTORE_TEST, ok ? NULL : why->what);
 	return ok;
+}
+
+/* The test does not restore these, so it must not suggest that they are intact. */
+static void warn_of_damaged_points(struct repository *r, const char *server)
+{
+	struct backup_points all = { 0 };
+	struct fault ignored;
+	size_t count = 0;
+
+	(void)repository_points(r, server, &all, &ignored);
+	for (size_t i = 0; i < all.count; i++)
+		count += all.at[i].is_incomplete;
+	if (count > 0)
+		(void)printf("warning: %zu of the %zu backups are damaged or incomplete; see `roost backup --list`\n",
+		             count, all.count);
 }
 
 static bool test_host_files(struct repository *r, struct fault *why)
@@ -193,7 +177,7 @@ static void ask_running_cluster(struct cluster_test *t)
 static void note_failed_test(struct cluster_test *t, const char *server, const struct fault *why)
 {
 	(void)printf("%s: FAILED: %s\n", server, why->what);
-	(void)json_object_set_new_nocheck(t->errors, server, backup_cluster_error(why));
+	(void)json_object_set_new_nocheck(t->errors, server, backup_record_text(why->what));
 }
 
 /* Without the running cluster, the newest point names the servers of its time. */
@@ -230,6 +214,8 @@ static bool test_repository(struct cluster_test *t, uint64_t until, struct fault
 	}
 	if (ok && t->only == NULL)
 		find_servers_without_backup(t, &chosen);
+	if (ok)
+		warn_of_damaged_points(&r, t->only);
 	ok = ok && test_host_files(&r, why);
 	repository_close(&r);
 	return ok;
@@ -238,7 +224,7 @@ static bool test_repository(struct cluster_test *t, uint64_t until, struct fault
 /* FAILURE, which may be NULL, counts for each server that has no error of its own. */
 static void record_cluster_test(struct cluster_test *t, const struct fault *failure)
 {
-	json_t *common = failure != NULL ? backup_cluster_error(failure) : NULL;
+	json_t *common = failure != NULL ? backup_record_text(failure->what) : NULL;
 
 	for (size_t i = 0; i < json_array_size(t->servers); i++) {
 		const char *name = json_string_value(json_array_get(t->servers, i));
@@ -265,8 +251,9 @@ bool cluster_backup_test(const struct args *a, const struct config *c, const cha
 	if (!args_has(a, "--key-file"))
 		record_cluster_test(&t, ok ? NULL : why);
 	if (ok && json_object_size(t.errors) > 0)
-		ok = fault_set(why, FAULT_OPERATOR,
-		               "the test has failed; if the backup is damaged, `roost backup --full` makes a new one");
+		ok = fault_set(
+			why, FAULT_OPERATOR,
+			"the test has failed; if the backup is damaged, `roost backup` replaces the damaged data");
 	json_decref(t.servers);
 	json_decref(t.errors);
 	arena_fini(&t.arena);

@@ -279,7 +279,7 @@ bool cluster_backup_make(const struct args *a, const struct config *c, struct fa
 	if (ok && w.has_failed_test && !w.is_full && !w.is_init)
 		(void)fprintf(
 			stderr,
-			"warning: the last test has failed. If it found damage, this backup may reuse damaged data: run `roost backup --full`. Then test again\n");
+			"warning: the last test has failed. Test again. If it still finds damage, this backup may reuse damaged data: run `roost backup --full`\n");
 	if (ok && w.repository == NULL)
 		ok = fault_set(why, FAULT_OPERATOR, "no server was backed up completely");
 	ok = ok && report_hosts(&w, why) &&

@@ -1,4 +1,5 @@
-/* backup_worker.c - does one job for a daemon: its server's run, or its host's files. It ends with the daemon. */
+/* backup_worker.c - does one job for a daemon: its server's run or restore test, or its host's files. It ends with the
+ * daemon. */
 #include <signal.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -14,6 +15,7 @@
 #include "host_files.h"
 #include "log.h"
 #include "registry_remote.h"
+#include "restore_test.h"
 #include "storage_guard.h"
 #include "thread.h"
 
@@ -54,14 +56,66 @@ static struct storage_standing standing_of_job(const json_t *job)
 	return storage_guard_standing(json_object_get(job, "adoption"));
 }
 
+/* A finding is reported even if the run has failed, because the next one will not report it again. */
+static void report_findings(const struct repository_run *run, json_t *outcome)
+{
+	for (const struct repository_finding *f = run->findings; f != NULL; f = f->next) {
+		if (f->what != NULL)
+			(void)json_object_set_new(outcome, "damage", backup_record_text(f->what));
+	}
+	registry_set_number(outcome, "replaced", registry_number(outcome, "replaced") + run->replaced);
+}
+
+static bool store_point(struct repository_run *run, const json_t *job, json_t *outcome, struct fault *why)
+{
+	struct repository *r = run->repository;
+	struct run_review review = { job, repository_keep(r, json_object()) };
+	const bool ok = check_still_in_sync(run, why) && repository_upload(run, why) &&
+	                json_object_set_new(run->point.record, "servers", backup_cluster_servers(r->config, why)) ==
+	                        0 &&
+	                registry_remote_once(r->config, review_run, &review, why);
+
+	if (!ok)
+		return false;
+	registry_set_text(run->point.record, "member", bytes_of(config_string(r->config, "member")));
+	registry_set_number(run->point.record, "settled", registry_number(job, "settled"));
+	(void)json_object_set(run->point.record, "arrivals", review.arrivals);
+	(void)json_object_set(outcome, "arrivals", review.arrivals);
+	storage_guard_mark(&run->point, standing_of_job(job));
+	if (!repository_commit(run, why))
+		return false;
+	repository_repair(run);
+	return true;
+}
+
+/* A full repository is pruned, and gets a second attempt. */
+static bool store_point_with_room(struct repository_run *run, const json_t *job, json_t *outcome, struct fault *why)
+{
+	const struct repository_run fresh = *run;
+	bool ok = store_point(run, job, outcome, why);
+
+	report_findings(run, outcome);
+	if (ok || !run->repository->is_full || !repository_make_room(run))
+		return ok;
+	*run = fresh;
+	run->repository->is_full = false;
+	ok = store_point(run, job, outcome, why);
+	report_findings(run, outcome);
+	if (!ok && run->repository->is_full)
+		(void)repository_make_room(run);
+	return ok;
+}
+
 static bool back_up_server(struct repository *r, const json_t *job, json_t *outcome, struct fault *why)
 {
 	struct chosen_partitions p;
 	struct repository_run run = { .repository = r,
 		                      .partitions = &p.all,
 		                      .server = repository_name(registry_text(job, "server"), &r->arena),
-		                      .is_full = registry_flag(job, "is_full") };
-	struct run_review review = { job, repository_keep(r, json_object()) };
+		                      .is_full = registry_flag(job, "is_full"),
+		                      .verifies_all = registry_flag(job, "verifies_all"),
+		                      .cutoff = registry_number(job, "cutoff"),
+		                      .point = { .is_undated = registry_flag(job, "is_undated") } };
 	const struct storage_standing standing = standing_of_job(job);
 
 	if (!chosen_partitions_read(r->config, NULL, &p, why) ||
@@ -69,45 +123,93 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 		return false;
 	if (run.archive != NULL)
 		run.archive->standing = standing;
-	if (!check_still_in_sync(&run, why) || !repository_upload(&run, why) ||
-	    json_object_set_new(run.point.record, "servers", backup_cluster_servers(r->config, why)) != 0 ||
-	    !registry_remote_once(r->config, review_run, &review, why))
-		return false;
-	registry_set_text(run.point.record, "member", bytes_of(config_string(r->config, "member")));
-	registry_set_number(run.point.record, "settled", registry_number(job, "settled"));
-	(void)json_object_set(run.point.record, "arrivals", review.arrivals);
-	(void)json_object_set(outcome, "arrivals", review.arrivals);
-	storage_guard_mark(&run.point, standing);
-	if (!repository_commit(&run, why))
+	if (!store_point_with_room(&run, job, outcome, why))
 		return false;
 	registry_set_flag(outcome, "is_stored", true);
+	registry_set_flag(outcome, "has_verified_all", run.verifies_all && run.unreadable.kind == FAULT_NONE);
 	registry_set_number(outcome, "time", run.point.time);
 	if (run.damage.kind != FAULT_NONE)
 		return fault_set(why, FAULT_OPERATOR, "%s; all other mail was backed up, and earlier backups are kept",
 		                 run.damage.what);
-	return !r->may_delete || backup_run_needs_repeat(job, review.arrivals) || repository_prune(&run, why) ||
-	       fault_context(why, "the backup was made, but old ones cannot be deleted");
+	if (r->may_delete && !backup_run_needs_repeat(job, json_object_get(outcome, "arrivals")) &&
+	    !repository_prune(&run, why))
+		return fault_context(why, "the backup was made, but old ones cannot be deleted");
+	return run.unreadable.kind == FAULT_NONE ||
+	       fault_set(why, FAULT_OPERATOR, "the backup was made, but earlier ones cannot be checked: %s",
+	                 run.unreadable.what);
+}
+
+struct test_job {
+	const struct config *config;
+	const json_t *job;
+};
+
+/* A test can take so long that its point is pruned meanwhile, which is no sign of damage. */
+static bool test_newest_point(const struct restore_test *t, const void *arg, struct fault *why)
+{
+	const struct test_job *j = arg;
+	struct backup_points chosen, now;
+	struct repository r;
+	struct fault ignored;
+	bool ok = repository_open_known(&r, j->config, NULL, registry_text(j->job, "repository"), why) &&
+	          repository_points(&r, registry_text(j->job, "test"), &chosen, why);
+
+	if (!ok || chosen.count == 0) {
+		if (ok)
+			ok = fault_set(why, FAULT_TRANSIENT, "%s contains no backup of this server", r.url);
+		why->kind = FAULT_TRANSIENT;
+	} else {
+		struct backup_point *p = &chosen.at[chosen.count - 1];
+
+		ok = repository_load(&r, p, why) &&
+		     scheduled_test_check_room(j->config, t->scratch, repository_point_size(p), why) &&
+		     restore_test_point(t, &r, p, why);
+		if (!ok && why->kind != FAULT_TRANSIENT && repository_points(&r, p->server, &now, &ignored) &&
+		    now.count > 0 && now.at[0].serial > p->serial)
+			(void)fault_set(why, FAULT_TRANSIENT,
+			                "the backup has expired during its test; raise backup_keep_s");
+	}
+	repository_close(&r);
+	return ok;
+}
+
+static bool do_test_job(const struct config *c, const json_t *job, json_t *outcome, struct fault *why)
+{
+	const struct test_job j = { c, job };
+	const bool ok = scheduled_test_run(c, registry_flag(job, "reads_archive"), test_newest_point, &j, why);
+
+	registry_set_flag(outcome, "is_conclusive", ok || why->kind != FAULT_TRANSIENT);
+	return ok;
+}
+
+static bool do_upload_job(const struct config *c, const json_t *job, json_t *outcome, struct fault *why)
+{
+	struct repository r;
+	bool ok;
+
+	scheduled_test_clean(c);
+	ok = repository_open_known(&r, c, registry_text(job, "site"), registry_text(job, "repository"), why) &&
+	     storage_guard_admit(&r, standing_of_job(job), why) &&
+	     (json_object_get(job, "server") != NULL
+	              ? back_up_server(&r, job, outcome, why)
+	              : host_files_save(&r, registry_number(job, "round"), outcome, why));
+	registry_set_number(outcome, "bytes", r.uploaded);
+	registry_set_text(outcome, "repository", bytes_of(r.id));
+	repository_close(&r);
+	return ok;
 }
 
 static int do_backup_job(const json_t *job, struct bytes settings)
 {
 	struct config *c = config_unpack(settings, registry_text(job, "config"));
 	json_t *outcome = json_pack("{s:I}", "time", (json_int_t)clock_wall_s());
-	struct repository r;
 	struct fault why;
 	int status;
 
-	if (!repository_open_known(&r, c, registry_text(job, "site"), registry_text(job, "repository"), &why) ||
-	    !storage_guard_admit(&r, standing_of_job(job), &why) ||
-	    !(json_object_get(job, "server") != NULL
-	              ? back_up_server(&r, job, outcome, &why)
-	              : host_files_save(&r, registry_number(job, "round"), outcome, &why)))
-		(void)json_object_set_new(outcome, "error", backup_cluster_error(&why));
-	registry_set_number(outcome, "bytes", r.uploaded);
-	registry_set_text(outcome, "repository", bytes_of(r.id));
+	if (!(json_object_get(job, "test") != NULL ? do_test_job : do_upload_job)(c, job, outcome, &why))
+		(void)json_object_set_new(outcome, "error", backup_record_text(why.what));
 	status = json_dumpfd(outcome, STDOUT_FILENO, JSON_COMPACT) == 0 ? 0 : 1;
 	json_decref(outcome);
-	repository_close(&r);
 	config_free(&c);
 	return status;
 }

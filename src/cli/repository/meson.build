@@ -7,4 +7,6 @@ layer_sources += files(
   'host_files_restore.c',
   'host_files_save.c',
   'restore_host.c',
+  'restore_test.c',
+  'scheduled_test.c',
 )

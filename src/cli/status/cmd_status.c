@@ -342,12 +342,18 @@ static void print_server(const json_t *s, struct printer *out)
 static void print_backup_note(const json_t *s)
 {
 	const json_t *backup = json_object_get(s, "backup"), *success = json_object_get(backup, "last_success"),
-		     *failure = json_object_get(backup, "last_failure");
+		     *failure = json_object_get(backup, "last_failure"),
+		     *test = json_object_get(backup, "restore_test");
 
 	if (json_is_object(success))
 		(void)printf("%s was last backed up at %s, on %s (%lld min ago)\n", json_text(s, "name"),
 		             json_text(success, "time"), json_text(success, "member"),
 		             (long long)health_number(backup, "age_seconds") / 60);
+	if (json_is_string(json_object_get(test, "last_passed")))
+		(void)printf("the backup of %s last passed a restore test at %s\n", json_text(s, "name"),
+		             json_text(test, "last_passed"));
+	else if (json_is_object(success))
+		(void)printf("the backup of %s has not passed a restore test yet\n", json_text(s, "name"));
 	if (strcmp(json_text(backup, "state"), "failed") == 0)
 		(void)printf("the last backup of %s failed at %s, on %s: %s\n", json_text(s, "name"),
 		             json_text(failure, "time"), json_text(failure, "member"), json_text(failure, "error"));

@@ -8,12 +8,13 @@
 
 #include "archive_site.h"
 #include "backup_process.h"
-#include "backup_round.h"
+#include "backup_test.h"
 #include "change.h"
 #include "clock.h"
 #include "registry.h"
 #include "roster_query.h"
 #include "storage_adoption.h"
+#include "time_trust.h"
 #include "user_name.h"
 
 #define AGENT_BUSY_MS 50
@@ -35,7 +36,7 @@ static struct backup_agent {
 	uint64_t unsettled_ms;        /* since when an assignment has been waiting; 0: none is */
 	uint64_t settled;             /* for the next assignment */
 	struct buffer assignee;
-	struct backup_process mail, files;
+	struct backup_process mail, files, test;
 } agent;
 
 static void agent_updated(void *arg, const struct fault *why)
@@ -99,6 +100,7 @@ static void assign_run(struct registry_txn *t)
 		registry_set_text(run, "preferred", buffer_bytes(&agent.assignee));
 	if (registry_number(run, "first") == 0)
 		registry_set_number(run, "first", (uint64_t)clock_wall_s());
+	backup_test_expect(t, buffer_bytes(&agent.server));
 }
 
 static void accept_run(struct registry_txn *t)
@@ -120,6 +122,18 @@ static void record_host_files(struct registry_txn *t)
 
 	registry_set_number(record, "done", registry_number(agent.files.job, "round"));
 	(void)json_object_set_new(record, "outcome", json_deep_copy(agent.files.outcome));
+}
+
+static void record_test(struct registry_txn *t)
+{
+	const struct backup_test_outcome outcome = {
+		.began = registry_number(agent.test.job, "began"),
+		.stored = registry_number(agent.test.job, "stored"),
+		.error = json_string_value(json_object_get(agent.test.outcome, "error")),
+		.is_inconclusive = !registry_flag(agent.test.outcome, "is_conclusive"),
+	};
+
+	backup_test_record(t, buffer_bytes(&agent.server), &outcome);
 }
 
 /* ---- steps. Each returns the update that is due, or NULL. ---- */
@@ -146,6 +160,39 @@ static agent_update_fn *step_as_host(struct registry_txn *t)
 	return NULL;
 }
 
+/* The member that has made the last backup tests it, so the tests follow the backups through failovers. */
+static agent_update_fn *step_as_tester(struct registry_txn *t)
+{
+	const json_t *run = own_run(t), *state = backup_test_state(t, buffer_bytes(&agent.server));
+
+	if (backup_process_poll(&agent.test, agent.role->config)) {
+		if (registry_number(state, "began") != registry_number(agent.test.job, "began"))
+			return record_test;
+		backup_process_end(&agent.test);
+	}
+	if (agent.test.job != NULL || !has_backup_url() || registry_number(run, "stored") == 0 ||
+	    !is_own_member(bytes_of(registry_text(json_object_get(run, "outcome"), "member"))) ||
+	    !backup_test_is_due(t, buffer_bytes(&agent.server), agent.role->config))
+		return NULL;
+	start_agent_job(&agent.test, t,
+	                json_pack("{s:s, s:I, s:I, s:b}", "test", registry_text(run, "server"), "began",
+	                          (json_int_t)clock_wall_us(), "stored", (json_int_t)registry_number(run, "stored"),
+	                          "reads_archive", registry_flag(state, "has_failed")));
+	return NULL;
+}
+
+static void start_run_job(struct registry_txn *t, const json_t *run)
+{
+	const int64_t cutoff = time_trust_cutoff((int64_t)config_number(agent.role->config, "backup_keep_s"));
+	json_t *job = json_deep_copy(run);
+
+	registry_set_number(job, "cutoff", cutoff > 0 ? (uint64_t)cutoff : 0);
+	registry_set_flag(job, "is_undated", !time_is_trusted());
+	registry_set_flag(job, "verifies_all",
+	                  registry_flag(backup_test_state(t, buffer_bytes(&agent.server)), "verifies_all"));
+	start_agent_job(&agent.mail, t, job);
+}
+
 static agent_update_fn *step_as_member(struct registry_txn *t, bool is_master)
 {
 	const json_t *run = own_run(t);
@@ -164,7 +211,7 @@ static agent_update_fn *step_as_member(struct registry_txn *t, bool is_master)
 		return NULL;
 	if (!registry_flag(run, "has_started"))
 		return is_master || has_backup_url() ? accept_run : NULL;
-	start_agent_job(&agent.mail, t, json_deep_copy(run));
+	start_run_job(t, run);
 	return NULL;
 }
 
@@ -253,7 +300,8 @@ static agent_update_fn *next_agent_update(struct registry_txn *t)
 	state = agent.role->class->backup_state(agent.role->arg, t);
 	if (!state.is_master)
 		agent.unsettled_ms = 0;
-	update = step_as_member(t, state.is_master);
+	if ((update = step_as_member(t, state.is_master)) == NULL)
+		update = step_as_tester(t);
 	return update == NULL && state.is_master ? step_as_master(t, &state, now) : update;
 }
 
@@ -301,6 +349,7 @@ void backup_agent_stop(void)
 	timer_free(&agent.timer);
 	backup_process_end(&agent.mail);
 	backup_process_end(&agent.files);
+	backup_process_end(&agent.test);
 	buffer_fini(&agent.server);
 	buffer_fini(&agent.name);
 	buffer_fini(&agent.assignee);

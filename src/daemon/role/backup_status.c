@@ -3,7 +3,8 @@
 
 #include "archive_site.h"
 #include "backup_agent.h"
-#include "backup_round.h"
+#include "backup_directory.h"
+#include "backup_test.h"
 #include "clock.h"
 #include "config_places.h"
 #include "json.h"
@@ -31,9 +32,10 @@ bool backup_agent_check_config(const struct config *c, struct fault *why)
 }
 
 struct backup_facts {
-	bool has_succeeded, is_overdue;
-	uint64_t age_s;
-	const char *error, *test_error;
+	bool has_succeeded, is_overdue, is_test_overdue;
+	uint64_t age_s, test_passed;
+	const char *error, *test_error, *damage;
+	json_t *directories;                    /* those with problems; owned */
 	const char *files_daemon, *files_error; /* the first daemon of the cluster that could not save its files */
 	struct registry_txn *txn;
 };
@@ -56,19 +58,26 @@ static bool find_failed_host(void *arg, struct bytes daemon, const json_t *recor
 static struct backup_facts read_backup_facts(const struct config *c, struct registry_txn *t)
 {
 	const uint64_t now = (uint64_t)clock_wall_s(), interval = config_number(c, "backup_interval_s");
-	struct backup_facts f = { .error = "", .test_error = "", .txn = t };
+	struct backup_facts f = { .error = "", .test_error = "", .damage = "", .txn = t };
 	struct buffer server = { 0 };
 	uint64_t success, since = 0;
+	const char *test_error;
 
 	user_name_lower(bytes_of(config_string(c, "servername")), &server);
+	f.test_passed = backup_test_last_passed(t, buffer_bytes(&server), &test_error);
+	f.directories = backup_directory_problems(t, buffer_bytes(&server), c);
 	if (config_string(c, "backup_url") != NULL) {
 		const json_t *run = registry_peek(t, BACKUP_RUN_RECORDS, buffer_bytes(&server));
+		const json_t *test = backup_test_state(t, buffer_bytes(&server));
 
 		success = registry_number(run, "success");
 		since = success != 0 ? success : registry_number(run, "first");
 		f.error = archive_site_id(t)[0] == '\0' ? "it waits until the cluster keeps accounts"
 		                                        : registry_text(json_object_get(run, "outcome"), "error");
 		f.test_error = registry_text(registry_peek(t, BACKUP_TEST_RECORDS, buffer_bytes(&server)), "error");
+		f.damage = registry_text(test, "damage");
+		f.is_test_overdue =
+			backup_test_is_overdue(f.test_passed != 0 ? f.test_passed : registry_number(test, "since"), c);
 		registry_list(t, BACKUP_HOST_RECORDS, BYTES_NONE, BYTES_NONE, find_failed_host, &f);
 	} else {
 		success = registry_number(json_object_get(registry_peek(t, BACKUP_RECORDS, buffer_bytes(&server)),
@@ -104,6 +113,18 @@ void backup_agent_json(const struct role *r, struct buffer *to)
 		json_key_string(to, "backup_error", bytes_of(f.error));
 	if (f.test_error[0] != '\0')
 		json_key_string(to, "backup_test_error", bytes_of(f.test_error));
+	if (f.is_test_overdue)
+		json_key_bool(to, "backup_test_overdue", true);
+	if (f.damage[0] != '\0')
+		json_key_string(to, "backup_damage", bytes_of(f.damage));
+	if (json_array_size(f.directories) > 0) {
+		char *text = json_dumps(f.directories, JSON_COMPACT);
+
+		json_key(to, "backup_directory_problems");
+		buffer_addf(to, "%s", text != NULL ? text : "[]");
+		free(text);
+	}
+	json_decref(f.directories);
 	if (f.files_error != NULL) {
 		json_key_string(to, "backup_files_daemon", bytes_of(f.files_daemon));
 		json_key_string(to, "backup_files_error", bytes_of(f.files_error));
@@ -113,6 +134,7 @@ void backup_agent_json(const struct role *r, struct buffer *to)
 
 void backup_agent_metrics(const struct role *r, struct buffer *to)
 {
+	const uint64_t now = (uint64_t)clock_wall_s();
 	struct registry_txn *t;
 	struct backup_facts f;
 
@@ -123,6 +145,10 @@ void backup_agent_metrics(const struct role *r, struct buffer *to)
 	if (f.has_succeeded)
 		metric_add(to, "roost_backup_age_seconds", f.age_s);
 	metric_add(to, "roost_backup_failing",
-	           f.is_overdue || f.error[0] != '\0' || f.test_error[0] != '\0' || f.files_error != NULL);
+	           f.is_overdue || f.error[0] != '\0' || f.test_error[0] != '\0' || f.files_error != NULL ||
+	                   f.is_test_overdue || f.damage[0] != '\0' || json_array_size(f.directories) > 0);
+	if (f.test_passed != 0)
+		metric_add(to, "roost_backup_test_age_seconds", now > f.test_passed ? now - f.test_passed : 0);
+	json_decref(f.directories);
 	registry_end(&t);
 }

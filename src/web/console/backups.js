@@ -1,4 +1,4 @@
-// The age of each server's last backup.
+// The age of each server's last backup, and of its last restore test.
 
 import { get } from "../shared/api.js";
 import { h } from "../shared/dom.js";
@@ -18,6 +18,14 @@ function age(backup) {
 	return state(seconds > RECENT_SECONDS ? "warning" : "ok", seconds < 60 ? "Just now" : `${duration(seconds)} ago`);
 }
 
+function restoreTest({ restore_test: test }) {
+	if (!test)
+		return quiet("Not tested yet");
+	if (test.state === "passed")
+		return ["Passed ", time(test.last_passed)];
+	return [state("critical", "Failed"), h("p", test.error), test.last_passed && h("p", "Last passed ", time(test.last_passed))];
+}
+
 const watch = render => loaded(() => get("/backups"), ({ items }) => render(items), { everyMs: 30000 });
 
 export function backupSummary() {
@@ -33,6 +41,7 @@ export function backupsPage() {
 	return [heading("Backups", { about }), card(null, {}, watch(backups => table([
 		{ title: "Server", cell: backup => h("strong", backup.server) },
 		{ title: "Age", kind: "tight", cell: age },
+		{ title: "Restore test", cell: restoreTest },
 		{ title: "Last success", cell: backup => run(backup.last_success) ?? quiet("None") },
 		{ title: "Last failure", cell: backup => run(backup.last_failure) ?? quiet("None") },
 	], backups)))];

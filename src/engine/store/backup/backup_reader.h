@@ -20,6 +20,8 @@ void backup_reader_close(struct store **s);
 bool backup_reader_entry_at(const char *dir, uint64_t time, lsn_t *lsn_r, struct fault *why);
 /* The time of the entry LSN. */
 bool backup_reader_time_of(const char *dir, lsn_t lsn, uint64_t *time_r, struct fault *why);
+/* When the full backup BASE in FOLDER was written, or later if its files have been copied. UINT64_MAX: unknown. */
+uint64_t backup_base_time(const char *folder, lsn_t base);
 /* The time of the oldest state that DIR can restore, or LIMIT if that is earlier or DIR has none. */
 uint64_t backup_reader_oldest_time(const char *dir, uint64_t limit);
 

@@ -32,8 +32,7 @@ static bool read_entry_time(struct journal *j, lsn_t lsn, uint64_t *time_r, stru
 	return ok;
 }
 
-/* When the full backup was written, or later if its files have been copied. */
-static uint64_t time_of_base(const char *folder, lsn_t base)
+uint64_t backup_base_time(const char *folder, lsn_t base)
 {
 	char *path = checkpoint_path(folder, base);
 	struct stat st;
@@ -43,24 +42,40 @@ static uint64_t time_of_base(const char *folder, lsn_t base)
 	return time;
 }
 
-/* *LSN_R is 0 if BASE was made after TIME. */
-static bool search_base(const char *dir, lsn_t base, uint64_t time, lsn_t *lsn_r, struct fault *why)
+struct base_search {
+	lsn_t lsn;      /* 0: the base was made after the time */
+	lsn_t later;    /* the first entry that is known to be later; 0: none */
+	bool has_entry; /* one of its entries confirms the time of its files */
+};
+
+static bool search_base(const char *dir, lsn_t base, uint64_t time, struct base_search *found_r, struct fault *why)
 {
 	struct journal j;
-	bool ok = true, is_old_enough;
 	uint64_t made = 0;
 	lsn_t lsn = base;
+	bool ok = true;
 
+	*found_r = (struct base_search){ 0 };
 	if (!backup_open_base(&j, dir, base, why))
 		return false;
-	is_old_enough = time_of_base(j.dir, base) <= time;
 	while (lsn < j.last && (ok = read_entry_time(&j, lsn + 1, &made, why)) && made <= time) {
-		is_old_enough = is_old_enough || made != 0;
+		found_r->has_entry = found_r->has_entry || made != 0;
 		lsn++;
 	}
-	*lsn_r = is_old_enough ? lsn : 0;
+	found_r->lsn = found_r->has_entry || backup_base_time(j.dir, base) <= time ? lsn : 0;
+	found_r->later = lsn < j.last ? lsn + 1 : 0;
 	journal_close(&j);
 	return ok;
+}
+
+/* Whether the base OLDER shows that BASE was made after TIME, by a clock that was behind. */
+static bool is_base_misdated(const char *dir, lsn_t base, lsn_t older, uint64_t time)
+{
+	struct base_search found;
+	struct fault ignored;
+
+	return search_base(dir, older, time, &found, &ignored) &&
+	       (found.lsn == 0 || (found.later != 0 && found.later <= base));
 }
 
 bool backup_reader_entry_at(const char *dir, uint64_t time, lsn_t *lsn_r, struct fault *why)
@@ -73,8 +88,14 @@ bool backup_reader_entry_at(const char *dir, uint64_t time, lsn_t *lsn_r, struct
 	if (!backup_require_bases(dir, &bases, &count, why))
 		return false;
 	*lsn_r = 0;
-	for (size_t i = 0; ok && *lsn_r == 0 && i < count; i++)
-		ok = search_base(dir, bases[i], time, lsn_r, why);
+	for (size_t i = 0; ok && *lsn_r == 0 && i < count; i++) {
+		struct base_search found;
+
+		ok = search_base(dir, bases[i], time, &found, why);
+		*lsn_r = found.lsn;
+		for (size_t k = i + 1; *lsn_r != 0 && !found.has_entry && k < count; k++)
+			*lsn_r = is_base_misdated(dir, bases[i], bases[k], time) ? 0 : *lsn_r;
+	}
 	free(bases);
 	utc_text((int64_t)time, UTC_READABLE, text);
 	return ok && (*lsn_r != 0 || fault_set(why, FAULT_CLIENT, "%s: no full backup is as old as %s", dir, text));
@@ -90,8 +111,8 @@ bool backup_reader_time_of(const char *dir, lsn_t lsn, uint64_t *time_r, struct 
 		return false;
 	for (*time_r = 0; ok && *time_r == 0 && lsn > base; lsn--)
 		ok = read_entry_time(&j, lsn, time_r, why);
-	if (ok && *time_r == 0 && time_of_base(j.dir, base) != UINT64_MAX)
-		*time_r = time_of_base(j.dir, base);
+	if (ok && *time_r == 0 && backup_base_time(j.dir, base) != UINT64_MAX)
+		*time_r = backup_base_time(j.dir, base);
 	journal_close(&j);
 	return ok;
 }
@@ -106,7 +127,7 @@ uint64_t backup_reader_oldest_time(const char *dir, uint64_t limit)
 		return limit;
 	for (size_t i = 0; i < count; i++) {
 		char *folder = must_printf("%s/%016llx", dir, (unsigned long long)bases[i]);
-		const uint64_t time = time_of_base(folder, bases[i]);
+		const uint64_t time = backup_base_time(folder, bases[i]);
 
 		limit = time < limit ? time : limit;
 		free(folder);

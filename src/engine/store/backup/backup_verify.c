@@ -5,6 +5,7 @@
 #include "backup_base.h"
 #include "backup_damage.h"
 #include "backup_packs.h"
+#include "backup_set.h"
 #include "checkpoint_file.h"
 #include "index.h"
 #include "store_backup.h"
@@ -48,7 +49,8 @@ static uint64_t verify_base(const char *dir, lsn_t base, lsn_t written, FILE *ou
 		problems++;
 	}
 	if (backup_damage_exists(path)) {
-		(void)fprintf(out, "%s: was made from a damaged member, and may lack messages\n", path);
+		(void)fprintf(out, "%s: was made from a damaged member or has failed a check, and may lack messages\n",
+		              path);
 		problems++;
 	}
 	problems += backup_packs_verify(path, &c.packed, out);
@@ -78,6 +80,34 @@ static uint64_t verify_base(const char *dir, lsn_t base, lsn_t written, FILE *ou
 	journal_close(&j);
 	free(path);
 	return problems;
+}
+
+bool backup_mark_damaged_bases(const char *dir)
+{
+	FILE *nowhere = fopen("/dev/null", "we");
+	struct backup_manifest m = { 0 };
+	struct number_set none = { 0 };
+	bool has_marked = false;
+	struct fault ignored;
+	lsn_t *bases = NULL;
+	size_t count = 0;
+
+	if (nowhere == NULL)
+		return false;
+	(void)backup_manifest_read(dir, &m, &ignored);
+	(void)backup_list_bases(dir, &bases, &count, &ignored);
+	for (size_t i = 0; i < count; i++) {
+		char *path = must_printf("%s/%016llx", dir, (unsigned long long)bases[i]);
+
+		if (!backup_damage_exists(path) &&
+		    verify_base(dir, bases[i], backup_manifest_last(&m, bases[i]), nowhere) > 0)
+			has_marked = backup_damage_write(path, &none, &ignored) || has_marked;
+		free(path);
+	}
+	backup_manifest_fini(&m);
+	free(bases);
+	(void)fclose(nowhere);
+	return has_marked;
 }
 
 /* Operators may remove old bases, but not the newest. */

@@ -67,22 +67,33 @@ const char *repository_key(struct repository *r);
 
 struct backup_point {
 	const char *name, *server;
-	uint64_t serial; /* one more than its predecessor's */
-	uint64_t time;
-	bool has_archive;   /* its archived mail is in the repository too */
-	bool is_incomplete; /* its run could not secure all mail */
-	json_t *record;     /* NULL until it is loaded */
+	uint64_t serial;       /* one more than its predecessor's */
+	uint64_t time;         /* it never falls from one point to the next, even if a clock was wrong */
+	uint64_t size, stored; /* of its object; STORED is a time by the store's clock */
+	bool is_undated;       /* its member did not trust its own clock */
+	bool has_archive;      /* its archived mail is in the repository too */
+	bool is_incomplete;    /* its run could not secure all mail, or it was damaged later */
+	json_t *record;        /* NULL until it is loaded */
+};
+
+struct damage_mark {
+	const char *name, *server;
+	uint64_t first, last; /* the serials of the damaged points */
 };
 
 /* Sorted by server and serial. */
 struct backup_points {
 	struct backup_point *at;
 	size_t count;
+	struct damage_mark *marks;
+	size_t mark_count;
 };
 
 /* Those of SERVER, or with NULL all. */
 bool repository_points(struct repository *r, const char *server, struct backup_points *all_r, struct fault *why);
 bool repository_load(struct repository *r, struct backup_point *p, struct fault *why);
+/* The stored size of the files of P, which is loaded. */
+uint64_t repository_point_size(const struct backup_point *p);
 /* Choose and load the last point of SERVER, or with NULL of each server, up to the time UNTIL (0: any). With REWINDS,
  * earlier points are preferred if a user who has moved would otherwise be lost. NOTES, which may be NULL, gets a line
  * about each such case. An incomplete point causes a warning on standard error. */
@@ -94,6 +105,14 @@ const struct backup_point *repository_point_of(const struct backup_points *chose
 
 /* ---- repository_upload.c ---- */
 
+/* A stored object that is damaged or unreadable. */
+struct repository_finding {
+	const char *object;
+	const char *mark; /* NULL if no point is marked for it */
+	const char *what; /* NULL unless it is new, and earlier points are still damaged */
+	struct repository_finding *next;
+};
+
 struct repository_run {
 	/* Set by the caller. */
 	struct repository *repository;
@@ -101,11 +120,16 @@ struct repository_run {
 	struct archive *archive; /* may be NULL */
 	const char *server;      /* in lower case */
 	bool is_full;            /* rely on nothing that is stored */
+	bool verifies_all;       /* read all that it relies on, whatever backup_verify_budget allows */
+	uint64_t cutoff;         /* only points up to this time may count as older than backup_keep_s */
 
 	/* Results. The caller adds `member`, `servers`, `settled` and `arrivals` to the record before the commit. */
 	struct backup_point point;
-	struct fault damage; /* some mail could not be copied, unless its kind is FAULT_NONE */
-	size_t offline;      /* objects that it needs were in an offline storage class */
+	struct fault damage;     /* some mail could not be copied, unless its kind is FAULT_NONE */
+	size_t offline;          /* objects that it needs were in an offline storage class */
+	struct fault unreadable; /* a stored object could not be read back, unless its kind is FAULT_NONE */
+	struct repository_finding *findings;
+	uint64_t replaced; /* damaged objects that are intact again */
 
 	/* Private. */
 	struct backup_point *parent;
@@ -120,6 +144,11 @@ bool repository_upload(struct repository_run *run, struct fault *why);
 bool repository_commit(struct repository_run *run, struct fault *why);
 /* After the commit, delete the server's points that are older than backup_keep_s, and all that only they need. */
 bool repository_prune(struct repository_run *run, struct fault *why);
+/* After a run has failed for lack of space, delete what it has uploaded, and the points that have expired, except the
+ * last two. Returns whether another run would have more room. */
+bool repository_make_room(struct repository_run *run);
+/* After the commit, replace each damaged chunk of which the run has uploaded the same content again. */
+void repository_repair(struct repository_run *run);
 
 /* ---- repository_download.c, repository_scratch.c and repository_restore.c. P is loaded. ---- */
 

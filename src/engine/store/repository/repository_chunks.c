@@ -144,7 +144,8 @@ bool chunks_are_stored(struct repository_run *run, const json_t *chunks)
 void chunks_note(json_t *chunks, struct map *names)
 {
 	for (size_t i = 0; i < json_array_size(chunks); i++)
-		(void)map_put(names, bytes_of(point_text(json_array_get(chunks, i), "name")), chunks);
+		(void)map_put(names, bytes_of(point_text(json_array_get(chunks, i), "name")),
+		              json_array_get(chunks, i));
 }
 
 bool chunks_read(struct repository *r, const json_t *chunks, struct buffer *to, struct fault *why)

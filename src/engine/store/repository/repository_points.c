@@ -1,5 +1,9 @@
-/* repository_points.c - lists, commits and chooses points. Their order never depends on a clock. */
+/* repository_points.c - lists, commits and chooses points. Their order never depends on a clock.
+ *
+ * A point never changes. Damage that is found later is recorded by a *mark* beside it, whose name has the serials of
+ * the affected points. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -9,6 +13,8 @@
 #define POINTS_FOLDER "points/"
 #define POINT_WITH_ARCHIVE ".archive"
 #define POINT_INCOMPLETE "incomplete-"
+#define POINT_UNDATED "undated-"
+#define DAMAGE_MARK "damaged"
 #define MAX_REWINDS 1000
 
 static struct bytes take_name_part(struct bytes *rest, uint8_t separator)
@@ -17,6 +23,75 @@ static struct bytes take_name_part(struct bytes *rest, uint8_t separator)
 
 	*rest = bytes_from(*rest, part.n + 1);
 	return part;
+}
+
+const char *damage_mark_suffix(struct repository *r, const char *object)
+{
+	return arena_printf(&r->arena, "-%016" PRIx64, entry_hash(bytes_of(object)));
+}
+
+const char *repository_mark_damage(struct repository_run *run, const char *object, uint64_t first, uint64_t last,
+                                   struct fault *why)
+{
+	struct repository *r = run->repository;
+	const char *name = arena_printf(&r->arena, POINTS_FOLDER "%s/" DAMAGE_MARK "-%" PRIu64 "-%" PRIu64 "%s",
+	                                run->server, first, last, damage_mark_suffix(r, object));
+
+	return r->may_delete && repository_write(r, name, bytes_of(object), why) ? name : NULL;
+}
+
+static void apply_damage_mark(struct backup_points *all, const struct damage_mark *mark)
+{
+	for (size_t i = 0; i < all->count; i++) {
+		struct backup_point *p = &all->at[i];
+
+		if (p->serial >= mark->first && p->serial <= mark->last && strcmp(p->server, mark->server) == 0)
+			p->is_incomplete = true;
+	}
+}
+
+static uint64_t distance_from_store(const struct backup_point *p)
+{
+	return (uint64_t)llabs((int64_t)p->time - (int64_t)p->stored);
+}
+
+/* Make the times of the COUNT points of a server rise with their serials. Where two contradict each other, the store's
+ * clock decides which is wrong, and replaces it. That clock is not used otherwise, because a copy changes its times. */
+static void correct_point_times(struct backup_point *at, size_t count)
+{
+	for (size_t i = 1; i < count; i++) {
+		struct backup_point *p = &at[i];
+
+		if (p->time < p[-1].time && distance_from_store(p) > distance_from_store(p - 1))
+			p->time = p->stored > p[-1].time ? p->stored : p[-1].time + 1;
+		for (; p > at && p[-1].time > p->time; p--)
+			p[-1].time = p[-1].stored < p->time ? p[-1].stored : p->time;
+	}
+}
+
+static void read_point_name(struct repository *r, const struct object_info *o, struct backup_points *all)
+{
+	struct bytes rest = bytes_from(bytes_of(o->name), strlen(POINTS_FOLDER));
+	const char *server = arena_str(&r->arena, take_name_part(&rest, '/'));
+	const struct bytes first = take_name_part(&rest, '-');
+	struct damage_mark mark = { .name = o->name, .server = server };
+	struct backup_point p = { .name = o->name,
+		                  .server = server,
+		                  .size = o->size,
+		                  .stored = o->modified > 0 ? (uint64_t)o->modified : 0,
+		                  .has_archive = bytes_ends(rest, BYTES_LIT(POINT_WITH_ARCHIVE)) };
+
+	if (bytes_equal_str(first, DAMAGE_MARK) && bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &mark.first) &&
+	    bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &mark.last))
+		all->marks[all->mark_count++] = mark;
+	if (!bytes_to_u64(first, INT64_MAX, &p.serial) || !bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.time))
+		return;
+	p.is_incomplete = bytes_starts(rest, BYTES_LIT(POINT_INCOMPLETE));
+	p.is_undated = bytes_starts(bytes_from(rest, p.is_incomplete ? strlen(POINT_INCOMPLETE) : 0),
+	                            BYTES_LIT(POINT_UNDATED));
+	if (p.is_undated && p.stored > p.time)
+		p.time = p.stored;
+	all->at[all->count++] = p;
 }
 
 bool repository_points(struct repository *r, const char *server, struct backup_points *all_r, struct fault *why)
@@ -28,18 +103,17 @@ bool repository_points(struct repository *r, const char *server, struct backup_p
 	if (!repository_list(r, server != NULL ? arena_printf(&r->arena, POINTS_FOLDER "%s/", server) : POINTS_FOLDER,
 	                     &l, why))
 		return false;
-	*all_r = (struct backup_points){ .at = arena_array(&r->arena, l.count + 1, sizeof(*all_r->at)) };
-	for (size_t i = 0; i < l.count; i++) {
-		struct bytes rest = bytes_from(bytes_of(l.at[i].name), strlen(POINTS_FOLDER));
-		struct backup_point p = { .name = l.at[i].name,
-			                  .has_archive = bytes_ends(rest, BYTES_LIT(POINT_WITH_ARCHIVE)) };
-
-		p.server = arena_str(&r->arena, take_name_part(&rest, '/'));
-		if (!bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.serial) ||
-		    !bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.time))
+	*all_r = (struct backup_points){ .at = arena_array(&r->arena, l.count + 1, sizeof(*all_r->at)),
+		                         .marks = arena_array(&r->arena, l.count + 1, sizeof(*all_r->marks)) };
+	for (size_t i = 0; i < l.count; i++)
+		read_point_name(r, &l.at[i], all_r);
+	for (size_t i = 0; i < all_r->mark_count; i++)
+		apply_damage_mark(all_r, &all_r->marks[i]);
+	for (size_t first = 0, end = 1; end <= all_r->count; end++) {
+		if (end < all_r->count && strcmp(all_r->at[end].server, all_r->at[first].server) == 0)
 			continue;
-		p.is_incomplete = bytes_starts(rest, BYTES_LIT(POINT_INCOMPLETE));
-		all_r->at[all_r->count++] = p;
+		correct_point_times(all_r->at + first, end - first);
+		first = end;
 	}
 	return true;
 }
@@ -49,6 +123,21 @@ bool repository_load(struct repository *r, struct backup_point *p, struct fault 
 	if (p->record == NULL)
 		p->record = repository_keep(r, repository_read_json(r, p->name, why));
 	return p->record != NULL;
+}
+
+uint64_t repository_point_size(const struct backup_point *p)
+{
+	struct map chunks = { 0 };
+	struct map_iter it = { 0 };
+	uint64_t size = 0;
+	struct bytes name;
+	void *chunk;
+
+	point_note_chunks(p->record, &chunks);
+	while (map_next(&chunks, &it, &name, &chunk))
+		size += point_number(chunk, "size");
+	map_fini(&chunks);
+	return size;
 }
 
 /* Whether the server has no point with the serial LIMIT or above. */
@@ -69,8 +158,9 @@ bool repository_commit(struct repository_run *run, struct fault *why)
 	struct fault ignored;
 
 	p->is_incomplete = run->damage.kind != FAULT_NONE;
-	p->name = arena_printf(&r->arena, POINTS_FOLDER "%s/%0*" PRIu64 "-%" PRIu64 "-%s%016" PRIx64 "%s", run->server,
-	                       POINT_SERIAL_DIGITS, p->serial, p->time, p->is_incomplete ? POINT_INCOMPLETE : "",
+	p->name = arena_printf(&r->arena, POINTS_FOLDER "%s/%0*" PRIu64 "-%" PRIu64 "-%s%s%016" PRIx64 "%s",
+	                       run->server, POINT_SERIAL_DIGITS, p->serial, p->time,
+	                       p->is_incomplete ? POINT_INCOMPLETE : "", p->is_undated ? POINT_UNDATED : "",
 	                       map_hash(bytes_of(run->server)), p->has_archive ? POINT_WITH_ARCHIVE : "");
 	if (!repository_check_present(r, why) || !check_not_overtaken(run, p->serial, why) ||
 	    !repository_write_json(r, p->name, p->record, why))
@@ -124,7 +214,8 @@ static bool step_back(const struct backup_points *all, struct backup_point *p)
 static bool rewind_points(struct repository *r, const struct backup_points *all, struct backup_points *chosen,
                           struct fault *why)
 {
-	struct backup_points tried = { arena_array(&r->arena, chosen->count, sizeof(*tried.at)), chosen->count };
+	struct backup_points tried = { .at = arena_array(&r->arena, chosen->count, sizeof(*tried.at)),
+		                       .count = chosen->count };
 
 	memcpy(tried.at, chosen->at, chosen->count * sizeof(*tried.at));
 	for (size_t i = 0, steps = 0; i < tried.count;) {

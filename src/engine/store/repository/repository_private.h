@@ -31,7 +31,7 @@ bool chunks_flush(struct repository_run *run, struct fault *why);
 bool chunk_has_name(struct repository *r, uint64_t key, struct bytes content, const char *name);
 /* Whether all existed with their sizes when the run began, and could be read. */
 bool chunks_are_stored(struct repository_run *run, const json_t *chunks);
-/* Add their names to the set NAMES. */
+/* Add them to NAMES, by their names. */
 void chunks_note(json_t *chunks, struct map *names);
 bool chunks_read(struct repository *r, const json_t *chunks, struct buffer *to, struct fault *why);
 
@@ -52,6 +52,36 @@ bool repository_download_partition(struct repository *r, const struct backup_poi
                                    enum repository_download what, const char *dir, struct fault *why);
 /* Print that the download in DIR stays for the next attempt (repository_scratch.c). */
 void repository_note_kept(const char *dir);
+
+/* repository_points.c */
+
+/* Record that the server's points with the serials FIRST to LAST need the damaged OBJECT. Returns the name of the mark,
+ * which ends with the suffix for OBJECT. NULL: the repository is another cluster's, or the write has failed with WHY.
+ */
+const char *repository_mark_damage(struct repository_run *run, const char *object, uint64_t first, uint64_t last,
+                                   struct fault *why);
+const char *damage_mark_suffix(struct repository *r, const char *object);
+
+/* repository_prune.c */
+
+/* Add the chunks of a point's RECORD, which may be NULL, to NAMES. */
+void point_note_chunks(const json_t *record, struct map *names);
+/* The serial of the run that has stored it. 0: NAME is not a chunk's. */
+uint64_t chunk_serial(const char *name);
+
+/* repository_verify.c */
+
+/* Read some objects of the server's POINTS back, and remove the damaged ones from the run's listing. There is at least
+ * one point. */
+void repository_verify(struct repository_run *run, const struct backup_points *points);
+
+/* repository_needs.c, for points without a copy of the archive */
+
+bool repository_list_needs(struct repository_run *run, const struct backup_cut *cut, struct fault *why);
+enum point_needs { NEEDS_PRESENT, NEEDS_MISSING, NEEDS_UNKNOWN };
+/* Look for some of the objects that P lists. WHY names a missing one. *READ_R is the size of the list. */
+enum point_needs repository_check_needs(struct repository_run *run, const struct backup_point *p, const json_t *record,
+                                        uint64_t *read_r, struct fault *why);
 
 /* repository_archive.c */
 

@@ -2,34 +2,36 @@
  * that the oldest kept points do not refer to is therefore garbage forever, however late it is deleted. */
 #include <string.h>
 
+#include "clock.h"
 #include "repository_private.h"
 
 #define MAX_COUNTED_GAP_S 86400
 #define PRUNED_SHARE 32 /* points are deleted in batches, because pruning the archive's copy reads all of them */
 
-/* The last point that is at least backup_keep_s old is kept, and so is the run's predecessor. A long gap between two
- * points counts little, so neither a clock that jumps nor a long outage makes everything expire. */
-static size_t count_expired(const struct repository_run *run, const struct backup_points *all)
+/* The last point that is at least backup_keep_s old is kept, and so are NEWEST and its predecessor. A long gap between
+ * two points counts little, so neither a clock that jumps nor a long outage makes everything expire. */
+static size_t count_expired(const struct repository_run *run, const struct backup_points *all, uint64_t newest)
 {
 	const uint64_t keep = config_number(run->repository->config, "backup_keep_s");
 	const uint64_t interval = config_number(run->repository->config, "backup_interval_s");
 	const uint64_t max_gap = interval > MAX_COUNTED_GAP_S ? interval : MAX_COUNTED_GAP_S;
-	uint64_t age = 0, later = run->point.time;
+	uint64_t age = 0, later = (uint64_t)clock_wall_s();
 
 	for (size_t i = all->count; i-- > 0;) {
 		const struct backup_point *p = &all->at[i];
 
-		if (p->serial >= run->point.serial || p->time > later)
+		if (p->time > later)
 			continue;
 		age += later - p->time < max_gap ? later - p->time : max_gap;
 		later = p->time;
-		if (age >= keep && (i == 0 || all->at[i - 1].serial != p->serial))
+		if (age >= keep && p->time <= run->cutoff && p->serial < newest &&
+		    (i == 0 || all->at[i - 1].serial != p->serial))
 			return i;
 	}
 	return 0;
 }
 
-static void note_point_chunks(const json_t *record, struct map *names)
+void point_note_chunks(const json_t *record, struct map *names)
 {
 	json_t *part, *file;
 	size_t i, k;
@@ -42,47 +44,116 @@ static void note_point_chunks(const json_t *record, struct map *names)
 	}
 }
 
-static bool prune_chunks(struct repository_run *run, const struct backup_points *kept, struct fault *why)
+uint64_t chunk_serial(const char *name)
+{
+	const struct bytes digits = bytes_sub(bytes_of(strrchr(name, '/') + 1), 0, POINT_SERIAL_DIGITS);
+	uint64_t serial;
+
+	return bytes_starts(bytes_of(name), BYTES_LIT(REPOSITORY_CHUNKS)) && bytes_to_u64(digits, INT64_MAX, &serial)
+	               ? serial
+	               : 0;
+}
+
+/* Delete the server's chunks with serials from FIRST to LAST, unless they are in USED. */
+static bool delete_unused_chunks(struct repository_run *run, uint64_t first, uint64_t last, const struct map *used,
+                                 size_t *count_r, struct fault *why)
+{
+	struct repository *r = run->repository;
+	struct repository_listing l;
+	const char **names;
+
+	*count_r = 0;
+	if (!repository_list(r, arena_printf(&r->arena, REPOSITORY_CHUNKS "%s/", run->server), &l, why))
+		return false;
+	names = arena_array(&r->arena, l.count + 1, sizeof(*names));
+	for (size_t i = 0; i < l.count; i++) {
+		const uint64_t serial = chunk_serial(l.at[i].name);
+
+		if (serial >= first && serial <= last && map_get(used, bytes_of(l.at[i].name)) == NULL)
+			names[(*count_r)++] = l.at[i].name;
+	}
+	return repository_delete_all(r, names, *count_r, why);
+}
+
+static bool prune_chunks(struct repository_run *run, const struct backup_points *kept, size_t *count_r,
+                         struct fault *why)
 {
 	struct map used = { 0 };
-	bool ok = true;
+	bool ok;
 
+	*count_r = 0;
 	for (size_t i = 0; i < kept->count && kept->at[i].serial <= kept->at[0].serial + 1; i++) {
 		/* Behind a damaged point, the chunks wait until it has expired too. */
 		if (!repository_load(run->repository, &kept->at[i], why)) {
 			map_fini(&used);
 			return why->kind != FAULT_TRANSIENT;
 		}
-		note_point_chunks(kept->at[i].record, &used);
+		point_note_chunks(kept->at[i].record, &used);
 	}
-	for (size_t i = 0; ok && i < run->stored.count; i++) {
-		const char *name = run->stored.at[i].name;
-		uint64_t serial;
-
-		if (bytes_to_u64(bytes_sub(bytes_of(strrchr(name, '/') + 1), 0, POINT_SERIAL_DIGITS), INT64_MAX,
-		                 &serial) &&
-		    serial < kept->at[0].serial && map_get(&used, bytes_of(name)) == NULL)
-			ok = repository_delete(run->repository, name, why);
-	}
+	ok = delete_unused_chunks(run, 1, kept->at[0].serial - 1, &used, count_r, why);
 	map_fini(&used);
 	return ok;
+}
+
+/* Delete the first EXPIRED of ALL, and remove them from it. */
+static bool prune_points(struct repository_run *run, struct backup_points *all, size_t expired, struct fault *why)
+{
+	struct repository *r = run->repository;
+	const char **names = arena_array(&r->arena, expired + all->mark_count + 1, sizeof(*names));
+	size_t count = 0;
+
+	if (expired == 0)
+		return true;
+	for (; count < expired; count++)
+		names[count] = all->at[count].name;
+	all->at += expired;
+	all->count -= expired;
+	if (!repository_prune_archive(run, all->at[0].serial, why) || !repository_delete_all(r, names, count, why))
+		return false;
+	count = 0;
+	for (size_t i = 0; i < all->mark_count; i++) {
+		if (all->marks[i].last < all->at[0].serial)
+			names[count++] = all->marks[i].name;
+	}
+	return repository_delete_all(r, names, count, why);
 }
 
 bool repository_prune(struct repository_run *run, struct fault *why)
 {
 	struct backup_points all;
-	size_t expired;
+	size_t expired, chunks;
 
 	if (!repository_points(run->repository, run->server, &all, why))
 		return false;
-	expired = count_expired(run, &all);
-	if (expired <= all.count / PRUNED_SHARE)
-		return repository_hold_archive(run, &all, why);
-	if (!repository_prune_archive(run, all.at[expired].serial, why))
+	expired = count_expired(run, &all, run->point.serial);
+	return (expired <= all.count / PRUNED_SHARE ||
+	        (prune_points(run, &all, expired, why) && prune_chunks(run, &all, &chunks, why))) &&
+	       repository_hold_archive(run, &all, why);
+}
+
+/* Each failed run leaves a checkpoint that no later one can use, and these would take all space that becomes free. If
+ * this process is frozen and deletes a chunk that a later run has stored again, the next run finds it missing. */
+static bool prune_abandoned_chunks(struct repository_run *run, size_t *count_r, struct fault *why)
+{
+	const struct map none = { 0 };
+
+	return delete_unused_chunks(run, run->point.serial, run->point.serial, &none, count_r, why);
+}
+
+bool repository_make_room(struct repository_run *run)
+{
+	size_t expired = 0, chunks = 0, abandoned = 0, complete;
+	struct backup_points all;
+	struct fault ignored;
+
+	if (!run->repository->may_delete || run->point.serial == 0 ||
+	    !repository_points(run->repository, run->server, &all, &ignored) ||
+	    (all.count > 0 && all.at[all.count - 1].serial >= run->point.serial))
 		return false;
-	for (; expired > 0; expired--, all.at++, all.count--) {
-		if (!repository_delete(run->repository, all.at[0].name, why))
-			return false;
-	}
-	return prune_chunks(run, &all, why) && repository_hold_archive(run, &all, why);
+	for (complete = all.count; complete > 0 && all.at[complete - 1].is_incomplete;)
+		complete--;
+	if (complete > 0)
+		expired = count_expired(run, &all, all.at[complete - 1].serial);
+	return prune_abandoned_chunks(run, &abandoned, &ignored) && prune_points(run, &all, expired, &ignored) &&
+	       (all.count == 0 || prune_chunks(run, &all, &chunks, &ignored)) && expired + chunks > 0;
 }

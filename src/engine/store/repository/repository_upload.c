@@ -263,7 +263,8 @@ static bool upload_all_partitions(struct repository_run *run, const json_t *pare
 			return false;
 	}
 	return upload_to_cut(run, parts, &cut, why) &&
-	       (!run->point.has_archive || repository_copy_archive(run, &cut, why));
+	       (run->archive == NULL ||
+	        (run->point.has_archive ? repository_copy_archive : repository_list_needs)(run, &cut, why));
 }
 
 /* A predecessor that is damaged is not built upon, and neither is one with another key, so that keys can be retired. */
@@ -282,7 +283,11 @@ static bool find_predecessor(struct repository_run *run, const json_t **usable_r
 		return false;
 	if (run->parent != NULL && strcmp(point_text(run->parent->record, "key"), repository_key(r)) == 0)
 		*usable_r = run->parent->record;
-	return repository_list(r, arena_printf(&r->arena, "data/%s/", run->server), &run->stored, why);
+	if (!repository_list(r, arena_printf(&r->arena, "data/%s/", run->server), &run->stored, why))
+		return false;
+	if (run->parent != NULL)
+		repository_verify(run, &all);
+	return true;
 }
 
 bool repository_upload(struct repository_run *run, struct fault *why)

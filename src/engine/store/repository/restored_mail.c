@@ -117,21 +117,26 @@ static bool check_none_lost(const struct object_walk *w, struct fault *why)
 	                                 w->lost, w->lost == 1 ? "object is" : "objects are");
 }
 
-static bool walk_partition(struct object_walk *w, const struct store_options *o, struct fault *why)
+static bool walk_store(struct object_walk *w, struct store *s, struct fault *why)
 {
-	struct store *s = store_open_reader(o, NULL, why);
 	struct archive_record record = { 0 };
 	struct transfer_queue queue = { 0 };
 	enum store_result next = STORE_OK;
 	bool ok = true;
 
-	if (s == NULL)
-		return false;
 	while (ok && (next = store_next_archived(s, record.number, &record, why)) == STORE_OK)
 		ok = record.state != ARCHIVE_STORED || start_object_task(w, s, &queue, &record, why);
 	ok = ok && next == STORE_GONE;
-	ok = transfer_queue_wait(&queue, ok ? why : NULL) && ok;
-	store_close_reader(s);
+	return transfer_queue_wait(&queue, ok ? why : NULL) && ok;
+}
+
+static bool walk_partition(struct object_walk *w, const struct store_options *o, struct fault *why)
+{
+	struct store *s = store_open_reader(o, NULL, why);
+	const bool ok = s != NULL && walk_store(w, s, why);
+
+	if (s != NULL)
+		store_close_reader(s);
 	return ok;
 }
 
@@ -195,6 +200,13 @@ bool restored_mail_complete(const struct store_options *partitions, size_t count
 	                     "the member can run, but its archive is incomplete (`roost verify` names the mailboxes)");
 }
 
+bool restored_mail_probe(struct store *s, struct archive *archive, FILE *out, struct fault *why)
+{
+	struct object_walk w = { .step = complete_object, .archive = archive, .out = out };
+
+	return walk_store(&w, s, why) && check_none_lost(&w, why);
+}
+
 bool restored_mail_label(struct archive *archive, uint64_t site, struct fault *why)
 {
 	struct archive_label found;
@@ -245,9 +257,12 @@ static bool compare_index(const struct store_options *o, const struct cut_partit
 }
 
 bool restored_mail_compare(const struct store_options *o, const struct cut_partition *expected, struct archive *archive,
-                           FILE *out, struct fault *why)
+                           bool reads_archive, FILE *out, struct fault *why)
 {
-	struct object_walk w = { .step = compare_object, .needs_bodies = true, .archive = archive, .out = out };
+	struct object_walk w = { .step = reads_archive ? compare_object : complete_object,
+		                 .needs_bodies = reads_archive,
+		                 .archive = archive,
+		                 .out = out };
 	uint64_t problems;
 
 	if ((expected != NULL && !compare_index(o, expected, why)) || !store_verify_mail(o, out, &problems, why))

@@ -1,0 +1,169 @@
+/* scheduled_test.c - gives a restore test its directory, and protects the disk that it may share with a member.
+ *
+ * The size of a restored server is not known in advance. The test therefore runs in a child process, while its parent
+ * watches the free space. The directory has a fixed name and is locked during the test, so that a later job can remove
+ * the mail that a crash has left there. */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "file.h"
+#include "partition_files.h"
+#include "restore_test.h"
+#include "thread.h"
+
+#define TEST_TREE_DEPTH 8
+#define TEST_POLL_US 50000
+#define MAX_TEST_RESERVE (10ull << 30)
+#define RESERVED_SEGMENTS 4
+
+/* NULL if C is not a member's configuration. */
+static const char *test_directory_of(const struct config *c, struct arena *a)
+{
+	const char *parent = config_string(c, "backup_test_directory"), *name, *partition;
+
+	if (!config_is_set(c, "member") || !config_is_set(c, "servername") ||
+	    !config_family(c, "partition-", 0, &name, &partition))
+		return NULL;
+	if (parent == NULL)
+		return arena_printf(a, "%s/restore-test", partition);
+	return arena_printf(a, "%s/restore-test.%s.%s", parent, repository_name(config_string(c, "servername"), a),
+	                    repository_name(config_string(c, "member"), a));
+}
+
+/* Returns a descriptor, or -1 with WHY. */
+static int lock_test_directory(const char *dir, int mode, struct fault *why)
+{
+	int fd = file_open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0, why);
+
+	if (fd >= 0 && flock(fd, mode) != 0) {
+		(void)fault_errno(why, FAULT_OPERATOR, errno, "%s cannot be locked", dir);
+		file_close(&fd);
+	}
+	return fd;
+}
+
+bool scheduled_test_check_room(const struct config *c, const char *scratch, uint64_t size, struct fault *why)
+{
+	const uint64_t least = RESERVED_SEGMENTS * config_number(c, "journal_segment_size");
+	struct statvfs disk;
+	uint64_t reserve;
+
+	if (statvfs(scratch, &disk) != 0 || disk.f_blocks == 0)
+		return true;
+	reserve = (uint64_t)disk.f_blocks * disk.f_frsize / 10;
+	reserve = reserve < MAX_TEST_RESERVE ? reserve : MAX_TEST_RESERVE;
+	return (uint64_t)disk.f_bavail * disk.f_frsize >= size + (reserve > least ? reserve : least) ||
+	       fault_set(why, FAULT_TRANSIENT,
+	                 "%s has too little space for the test; set backup_test_directory to a larger disk", scratch);
+}
+
+static bool supervise_test(const struct config *c, const char *scratch, pid_t child, const struct fault *result,
+                           struct fault *why)
+{
+	int status = 0;
+	pid_t ended;
+
+	while ((ended = waitpid(child, &status, WNOHANG)) == 0) {
+		if (!scheduled_test_check_room(c, scratch, 0, why)) {
+			(void)kill(child, SIGKILL);
+			(void)waitpid(child, &status, 0);
+			return false;
+		}
+		thread_sleep_us(TEST_POLL_US);
+	}
+	if (ended == child && WIFEXITED(status) && WEXITSTATUS(status) == 0)
+		return true;
+	if (!scheduled_test_check_room(c, scratch, 0, why))
+		return false;
+	*why = *result;
+	return false;
+}
+
+static bool fork_test(const struct config *c, struct restore_test *t, scheduled_test_fn *fn, const void *arg,
+                      struct fault *why)
+{
+	struct fault *result = mmap(NULL, sizeof(*result), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	const pid_t parent = getpid();
+	pid_t child;
+	bool ok;
+
+	if (result == MAP_FAILED)
+		return fault_errno(why, FAULT_TRANSIENT, errno, "the test cannot be started");
+	(void)fault_set(result, FAULT_TRANSIENT, "the test's process has ended unexpectedly");
+	(void)fflush(NULL);
+	if ((child = fork()) == 0) {
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+		if (getppid() != parent || (t->out = fopen("/dev/null", "we")) == NULL)
+			_exit(1);
+		if (!(ok = fn(t, arg, why)))
+			*result = *why;
+		_exit(ok ? 0 : 1);
+	}
+	ok = child > 0 ? supervise_test(c, t->scratch, child, result, why)
+	               : fault_errno(why, FAULT_TRANSIENT, errno, "the test cannot be started");
+	(void)munmap(result, sizeof(*result));
+	return ok;
+}
+
+/* Another test or a cleanup may remove the directory while this process waits for its lock. */
+static int claim_test_directory(const char *dir, struct fault *why)
+{
+	for (;;) {
+		struct stat st;
+		int lock;
+
+		if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
+			(void)fault_errno(why, FAULT_OPERATOR, errno, "%s cannot be created", dir);
+			return -1;
+		}
+		if ((lock = lock_test_directory(dir, LOCK_EX, why)) < 0 || fstat(lock, &st) != 0 || st.st_nlink > 0)
+			return lock;
+		file_close(&lock);
+	}
+}
+
+bool scheduled_test_run(const struct config *c, bool reads_archive, scheduled_test_fn *fn, const void *arg,
+                        struct fault *why)
+{
+	struct arena arena = { 0 };
+	const char *dir = test_directory_of(c, &arena);
+	struct restore_test t = { .reads_archive = reads_archive };
+	struct fault ignored;
+	int lock = -1;
+	bool ok;
+
+	if (dir == NULL)
+		return fault_set(why, FAULT_TRANSIENT, "only a member of a server can test its backup");
+	t.scratch = arena_printf(&arena, "%s/mail", dir);
+	ok = (lock = claim_test_directory(dir, why)) >= 0 && store_remove_tree(t.scratch, TEST_TREE_DEPTH, why) &&
+	     file_make_dirs(t.scratch, 0700, why);
+	if (!ok)
+		why->kind = FAULT_TRANSIENT;
+	ok = ok && scheduled_test_check_room(c, t.scratch, 0, why) && fork_test(c, &t, fn, arg, why);
+	if (lock >= 0)
+		(void)store_remove_tree(dir, TEST_TREE_DEPTH + 1, &ignored);
+	file_close(&lock);
+	arena_fini(&arena);
+	return ok;
+}
+
+void scheduled_test_clean(const struct config *c)
+{
+	struct arena arena = { 0 };
+	const char *dir = test_directory_of(c, &arena);
+	struct fault ignored;
+	int lock = dir != NULL ? lock_test_directory(dir, LOCK_EX | LOCK_NB, &ignored) : -1;
+
+	if (lock >= 0)
+		(void)store_remove_tree(dir, TEST_TREE_DEPTH + 1, &ignored);
+	file_close(&lock);
+	arena_fini(&arena);
+}

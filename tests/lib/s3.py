@@ -15,6 +15,7 @@ The faults are the keys of ERRORS, and:
     lost       the connection closes after the request has taken effect
     truncated  half of the response's body is sent
     trickle    the response's body is sent at 20 bytes per second
+    narrow     the response's body is sent at 4,000 bytes per second
     corrupt    the request's body is damaged on its way
 """
 import base64
@@ -35,7 +36,7 @@ from xml.etree import ElementTree
 
 ERRORS = {"5xx": (500, "InternalError"), "slowdown": (503, "SlowDown"), "full": (403, "QuotaExceeded"), "expired": (400, "ExpiredToken"),
           "denied": (403, "AccessDenied"), "error_in_200": (200, "InternalError"), "proxy_404": (404, ""), "not_s3": (200, "")}
-FAULTS = {*ERRORS, "down", "hang", "reset", "lost", "truncated", "trickle", "corrupt"}
+FAULTS = {*ERRORS, "down", "hang", "reset", "lost", "truncated", "trickle", "narrow", "corrupt"}
 AUTHORIZATION = re.compile(r"AWS4-HMAC-SHA256 Credential=([^/]+)/(\d{8})/([^/]+)/s3/aws4_request, ?SignedHeaders=([^,]+), ?Signature=(\w+)")
 MIN_PART_SIZE = 5 << 20
 OFFLINE_CLASSES = "GLACIER", "DEEP_ARCHIVE"
@@ -183,9 +184,9 @@ class Connection(BaseHTTPRequestHandler):
         request.size += len(content)
         if fault == "truncated":
             content, self.close_connection = content[:len(content) // 2], True
-        while fault == "trickle" and content:
-            self.wfile.write(content[:1])
-            content = content[1:]
+        while (step := {"trickle": 1, "narrow": 200}.get(fault)) and content:
+            self.wfile.write(content[:step])
+            content = content[step:]
             time.sleep(0.05)
         self.wfile.write(content)
 

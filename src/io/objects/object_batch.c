@@ -35,13 +35,11 @@ static void *run_object_batch(void *arg)
 	return NULL;
 }
 
-/* WHY must outlive the batch. */
-static void delete_in_groups(struct object_batch *b, struct fault *why)
+static void delete_in_groups(struct object_store *s, struct object_request *requests, size_t count)
 {
-	for (size_t at = 0; at < b->count && b->outage == NULL; at += OBJECT_DELETE_MANY_MAX) {
-		if (!object_store_delete_many(b->store, b->requests + at, MIN(b->count - at, OBJECT_DELETE_MANY_MAX),
-		                              why))
-			b->outage = why;
+	for (size_t at = 0; at < count; at += OBJECT_DELETE_MANY_MAX) {
+		if (!object_store_delete_many(s, requests + at, MIN(count - at, OBJECT_DELETE_MANY_MAX)))
+			return;
 	}
 }
 
@@ -51,7 +49,6 @@ bool object_store_send_all(struct object_store *s, struct object_request *reques
 	pthread_t threads[OBJECT_BATCH_THREADS - 1];
 	const bool is_bucket = object_store_is_bucket(s);
 	size_t started = 0, deletions = 0, left = 0;
-	struct fault outage;
 	bool ok = true;
 
 	for (size_t i = 0; i < count; i++) {
@@ -59,7 +56,7 @@ bool object_store_send_all(struct object_store *s, struct object_request *reques
 		deletions += requests[i].method == OBJECT_DELETE;
 	}
 	if (is_bucket && count > 1 && deletions == count)
-		delete_in_groups(&batch, &outage);
+		delete_in_groups(s, requests, count);
 	for (size_t i = 0; i < count; i++)
 		left += requests[i].result != OBJECT_OK;
 	while (is_bucket && started + 1 < left && started + 1 < OBJECT_BATCH_THREADS &&

@@ -15,9 +15,9 @@ bool object_has_range(struct object_request *r);
 
 #define OBJECT_DELETE_MANY_MAX 1000
 
-/* Delete those of up to OBJECT_DELETE_MANY_MAX objects that one call can. Their result becomes OK, and that of the
- * others FAILED. False with WHY: the server is unavailable. */
-bool object_store_delete_many(struct object_store *s, struct object_request *requests, size_t count, struct fault *why);
+/* Try to delete up to OBJECT_DELETE_MANY_MAX objects in a bucket with one call. The result of those that are gone
+ * becomes OK. Returns whether there are any. */
+bool object_store_delete_many(struct object_store *s, struct object_request *requests, size_t count);
 /* Pass on that the store at URL is retrying after WHY, for at most SECONDS more. */
 void object_store_note_waiting(const char *url, const struct fault *why, uint64_t seconds);
 
@@ -43,8 +43,8 @@ uint64_t s3_bucket_retries(const struct s3_bucket *b);
 void s3_bucket_be_patient(struct s3_bucket *b, const char *url);
 uint64_t s3_bucket_patience_s(const struct s3_bucket *b);
 bool s3_bucket_keeps_versions(const struct s3_bucket *b);
-/* As object_store_delete_many(), but the names are valid, and only results that are OK are set. */
-bool s3_delete_many(struct s3_bucket *b, struct object_request *requests, size_t count, struct fault *why);
+/* As object_store_delete_many(), but the names are valid. */
+void s3_delete_many(struct s3_bucket *b, struct object_request *requests, size_t count);
 /* False with R's fault. */
 bool s3_multipart_put(struct s3_bucket *b, struct object_request *r);
 

@@ -184,26 +184,23 @@ enum object_result object_store_send(struct object_store *s, struct object_reque
 	return r->result;
 }
 
-bool object_store_delete_many(struct object_store *s, struct object_request *requests, size_t count, struct fault *why)
+bool object_store_delete_many(struct object_store *s, struct object_request *requests, size_t count)
 {
-	bool are_valid = true;
+	bool has_deleted = false;
 
 	for (size_t i = 0; i < count; i++) {
-		requests[i].result = OBJECT_FAILED;
-		are_valid = are_valid && may_send_object_request(s, &requests[i]);
-	}
-	if (are_valid && !s3_delete_many(s->bucket, requests, count, why)) {
-		(void)fault_context(why, "%s", s->url);
-		record_object_outcome(s, &(struct object_request){
-						 .method = OBJECT_DELETE, .result = OBJECT_FAILED, .why = *why });
-		return false;
-	}
-	for (size_t i = 0; i < count; i++) {
 		requests[i].why = (struct fault){ 0 };
-		if (requests[i].result == OBJECT_OK)
-			record_object_outcome(s, &requests[i]);
+		if (!may_send_object_request(s, &requests[i]))
+			return false;
 	}
-	return true;
+	s3_delete_many(s->bucket, requests, count);
+	for (size_t i = 0; i < count; i++) {
+		if (requests[i].result == OBJECT_OK) {
+			record_object_outcome(s, &requests[i]);
+			has_deleted = true;
+		}
+	}
+	return has_deleted;
 }
 
 bool object_store_is_failing(struct object_store *s, struct fault *why)

@@ -3,7 +3,8 @@
  * All attempts share one deadline. Transferred bytes postpone it at S3_MIN_BYTES_PER_S, but never beyond s3_timeout_s
  * from now. A large transfer thus has the time that it needs, while silence and a trickle both fail.
  *
- * In a patient bucket, further attempts follow for s3_retry_s, each with a deadline of its own. */
+ * In a patient bucket, further attempts follow for s3_retry_s, each with a deadline of its own. Its concurrent calls
+ * share the minimum rate, as they share the line. */
 #include "s3_call.h"
 
 #include <stdlib.h>
@@ -30,6 +31,7 @@
 
 struct s3_timer {
 	const atomic_bool *is_cancelled; /* NULL: the call cannot be cancelled */
+	const atomic_uint *sharers;      /* of the minimum rate; 0: only this call */
 	uint64_t timeout_us, deadline_us;
 	uint64_t transferred; /* in this attempt */
 };
@@ -45,8 +47,8 @@ static struct s3_timer start_s3_timer(const struct s3_bucket *b, enum s3_patienc
 	                                                : config_number(b->config, "s3_timeout_s");
 	const uint64_t timeout_us = seconds * S3_US_PER_S * (patience == S3_LONG ? S3_LONG_TIMEOUT_FACTOR : 1);
 
-	return (struct s3_timer){ patience == S3_CLEANUP ? NULL : b->is_cancelled, timeout_us, s3_now_us() + timeout_us,
-		                  0 };
+	return (struct s3_timer){ patience == S3_CLEANUP ? NULL : b->is_cancelled, &b->attempts_running, timeout_us,
+		                  s3_now_us() + timeout_us, 0 };
 }
 
 static bool is_s3_call_cancelled(void *arg)
@@ -59,7 +61,8 @@ static bool is_s3_call_cancelled(void *arg)
 static bool is_s3_call_overdue(void *arg, uint64_t transferred)
 {
 	struct s3_timer *t = arg;
-	const uint64_t now = s3_now_us(), progress = transferred - MIN(transferred, t->transferred);
+	const uint64_t now = s3_now_us(), sharers = *t->sharers;
+	const uint64_t progress = (transferred - MIN(transferred, t->transferred)) * MAX(sharers, 1);
 
 	t->transferred = transferred;
 	t->deadline_us = MIN(t->deadline_us + progress * S3_US_PER_S / S3_MIN_BYTES_PER_S, now + t->timeout_us);
@@ -138,7 +141,9 @@ static bool attempt_s3_call(struct s3_bucket *b, struct s3_call *c, struct s3_ti
 	header_count = s3_sign(&c->arena, &settings, clock_wall_s(), c->storage_class, &request);
 	request.headers[header_count] = c->header;
 	timer->transferred = 0;
+	b->attempts_running += b->patient_url != NULL;
 	send_on_idle_client(b, &request, &c->response);
+	b->attempts_running -= b->patient_url != NULL;
 	if (c->response.status != 0)
 		b->has_responded = true;
 	return has_s3_call_succeeded(c, returns_object) || s3_error_explain(c, &settings, why);
@@ -201,7 +206,7 @@ static bool pause_before_s3_retry(struct s3_bucket *b, const struct s3_call *c, 
 
 	if (may_retry_quickly(&c->response, attempts, next, timer))
 		return pause_s3_call(timer, next);
-	if (c->patience == S3_CLEANUP || is_s3_call_cancelled(timer) ||
+	if (c->patience == S3_OPTIONAL || c->patience == S3_CLEANUP || is_s3_call_cancelled(timer) ||
 	    (deadline = patient_s3_deadline_us(b, since_us, why)) == 0 || !pause_s3_call(timer, MIN(next, deadline)))
 		return false;
 	*timer = start_s3_timer(b, c->patience);

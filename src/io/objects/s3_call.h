@@ -20,7 +20,8 @@ struct s3_bucket {
 	const atomic_bool *is_cancelled;
 	_Atomic uint64_t retries;
 
-	const char *patient_url; /* for reports; NULL: the bucket is not patient */
+	const char *patient_url;      /* for reports; NULL: the bucket is not patient */
+	atomic_uint attempts_running; /* if it is patient */
 	atomic_bool has_responded;
 	atomic_bool has_given_up; /* a call has retried in vain, and the server has not recovered since */
 	_Atomic uint64_t next_report_us;
@@ -35,8 +36,9 @@ struct s3_bucket {
 
 enum s3_patience {
 	S3_NORMAL,
-	S3_LONG,    /* the server needs time */
-	S3_CLEANUP, /* brief, and also made after the store was cancelled */
+	S3_LONG,     /* the server needs time */
+	S3_OPTIONAL, /* never patient, because the work can continue without it */
+	S3_CLEANUP,  /* brief, and also made after the store was cancelled */
 };
 
 struct s3_call {

@@ -35,24 +35,20 @@ static void mark_deleted_keys(const struct s3_bucket *b, const struct s3_documen
 	map_fini(&deleted);
 }
 
-bool s3_delete_many(struct s3_bucket *b, struct object_request *requests, size_t count, struct fault *why)
+void s3_delete_many(struct s3_bucket *b, struct object_request *requests, size_t count)
 {
-	struct s3_call call = { .method = "POST", .query = "delete=", .root = "DeleteResult" };
+	struct s3_call call = { .method = "POST", .query = "delete=", .root = "DeleteResult", .patience = S3_OPTIONAL };
 	struct buffer document = { 0 };
-	bool is_available = true;
 
 	if (b->lacks_delete_many)
-		return true;
+		return;
 	write_delete_document(b, requests, count, &document);
 	call.body = buffer_bytes(&document);
-	if (s3_call_run(b, &call, why))
+	if (s3_call_run(b, &call, NULL))
 		mark_deleted_keys(b, &call.document, requests, count);
-	else if (why->kind == FAULT_TRANSIENT)
-		is_available = false;
 	else if (call.response.status == 501 || call.response.status == 405)
 		b->lacks_delete_many = true;
 	s3_versions_notice(b, &call);
 	s3_call_fini(&call);
 	buffer_fini(&document);
-	return is_available;
 }

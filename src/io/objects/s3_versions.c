@@ -28,8 +28,12 @@ static bool expires_old_versions(const struct s3_bucket *b, const struct s3_docu
 /* An outage leaves the previous verdict in place. */
 static void check_bucket_versions(struct s3_bucket *b)
 {
-	struct s3_call versioning = { .method = "GET", .query = "versioning=", .root = "VersioningConfiguration" };
-	struct s3_call lifecycle = { .method = "GET", .query = "lifecycle=", .root = "LifecycleConfiguration" };
+	struct s3_call versioning = {
+		.method = "GET", .query = "versioning=", .root = "VersioningConfiguration", .patience = S3_OPTIONAL
+	};
+	struct s3_call lifecycle = {
+		.method = "GET", .query = "lifecycle=", .root = "LifecycleConfiguration", .patience = S3_OPTIONAL
+	};
 	struct fault why = { 0 };
 	const bool has_versions = s3_call_run(b, &versioning, &why) ? versioning.document.status.n > 0
 	                                                            : versioning.response.status == 403;
@@ -38,8 +42,6 @@ static void check_bucket_versions(struct s3_bucket *b)
 
 	if (why.kind != FAULT_TRANSIENT)
 		b->keeps_versions = keeps;
-	else
-		b->next_versions_check_ms = 0;
 	s3_call_fini(&lifecycle);
 	s3_call_fini(&versioning);
 }

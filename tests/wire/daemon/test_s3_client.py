@@ -258,6 +258,11 @@ def test_patience_ends_and_is_not_spent_twice(s3, connect):
     assert "SlowDown" in c.failure("GET") and len(s3.requests) == 5
 
 
+def test_concurrent_transfers_share_the_minimum_rate(s3, connect):
+    c, s3.objects["a"], s3.fault = connect(s3, s3.url(), s3_timeout_s=2, s3_retry_s=0), bytes(12_000), "narrow"
+    assert c.ok("GET", count=16) == s3.objects["a"]
+
+
 def test_deletions_go_in_batches(any_server, connect):
     c = connect(any_server)
     c.ok("PUT", "a#", count=5)
@@ -278,6 +283,8 @@ def test_deletions_that_a_batch_has_not_made_are_sent_singly(s3, connect):
     for _ in range(2):
         c.ok("DELETE", "a#", count=3)
     assert not s3.objects and sum("delete" in r.query for r in s3.requests) == 1
+    s3.inject("5xx", "DELETE", "\n", times=1000)
+    connect(s3, s3_retry_s=600).ok("DELETE", "a#", count=3)
     s3.fault = "down"
     assert "unreachable" in connect(s3).failure("DELETE", "a#", count=3)
 

@@ -114,6 +114,8 @@ bool repository_restore(struct repository *r, const struct backup_point *p, cons
 		if (!is_unused_restore(r, &parts[i]))
 			return restore_parts(r, p, parts, first, end, *request, why);
 	}
+	for (size_t i = first; i < end; i++)
+		(void)store_remove_tree(parts[i].from, JOURNAL_TREE_DEPTH, &(struct fault){ 0 }); /* left by a crash */
 	(void)fputs("this backup has been restored already\n", request->out);
 	return true;
 }

@@ -14,7 +14,9 @@
 static bool restore_partitions(const struct args *a, const struct config *settings, struct fault *why)
 {
 	const char *server = config_string(a->config, "servername");
-	const struct restore_request r = { .dir = args_text(a, "--from"),
+	bool is_damaged = false;
+	const struct restore_request r = { .is_damaged_r = &is_damaged,
+		                           .dir = args_text(a, "--from"),
 		                           .server = server != NULL ? server : "",
 		                           .lsn = args_number(a, "--lsn", 0),
 		                           .until = args_number(a, "--until", 0),
@@ -30,6 +32,8 @@ static bool restore_partitions(const struct args *a, const struct config *settin
 	if (!(args_has(a, "--partition") ? backup_set_restore_one(&p.all, p.first, &r, why)
 	                                 : backup_set_restore(&p.all, &r, why)))
 		return false;
+	if (is_damaged)
+		restore_report_losses();
 	if (p.all.count > 1 && (args_has(a, "--partition") || r.until != 0))
 		(void)printf("Run `roost mailbox check` before you start the member: a user who has moved since the "
 		             "backup may be stored twice.\n");

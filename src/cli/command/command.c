@@ -17,7 +17,7 @@
 
 /* The first word of the running command, for error messages. */
 static const char *running_name = "";
-static struct fault last_error;
+static struct fault last_error, deferred_error;
 static struct command_embedding *embedding; /* NULL if the command was run from a shell */
 
 void command_progress(uint64_t done, uint64_t total)
@@ -32,6 +32,11 @@ int command_failed(const struct fault *why)
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "%sroost %s: %s\n", log_error_prefix(), running_name, why->what);
 	return 1;
+}
+
+void command_fail_at_end(const struct fault *why)
+{
+	deferred_error = *why;
 }
 
 int command_usage_error(const struct cli_command *c, const struct fault *why)
@@ -161,7 +166,10 @@ static int run_configured(struct args *a)
 	int status;
 
 	a->out = &out;
+	deferred_error.kind = FAULT_NONE;
 	status = a->command->run(a);
+	if (status == 0 && deferred_error.kind != FAULT_NONE)
+		status = command_failed(&deferred_error);
 	a->out = NULL;
 	if (!printer_finish(&out, status == 0)) {
 		(void)fault_errno(&why, FAULT_OPERATOR, errno, "cannot write to standard output");

@@ -101,6 +101,8 @@ void command_progress(uint64_t done, uint64_t total);
 
 /* Print "roost COMMAND: WHY" on standard error, and return 1. */
 int command_failed(const struct fault *why);
+/* For a loss that does not stop the command: if it succeeds otherwise, it ends like command_failed(WHY). */
+void command_fail_at_end(const struct fault *why);
 /* Print WHY and the synopsis of C on standard error, and return EXIT_USAGE. */
 int command_usage_error(const struct cli_command *c, const struct fault *why);
 

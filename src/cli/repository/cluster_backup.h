@@ -22,5 +22,7 @@ bool cluster_restore_archive(const struct config *c, struct fault *why);
 
 /* backup_worker.c: the process that a daemon starts (backup_round.h). Returns the exit status. */
 int backup_worker_main(void);
+/* Have the command fail when it has restored the rest. */
+void restore_report_losses(void);
 
 #endif

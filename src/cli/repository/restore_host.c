@@ -28,11 +28,22 @@ static bool complete_archive(struct repository *r, bool has_copy, bool is_drill,
 	return ok;
 }
 
+void restore_report_losses(void)
+{
+	struct fault why;
+
+	(void)fault_set(&why, FAULT_OPERATOR,
+	                "the backup is damaged: the losses are named above, and everything else was restored");
+	command_fail_at_end(&why);
+}
+
 static bool restore_one_member(const struct args *a, struct repository *r, const struct backup_points *chosen,
                                const struct config *member, struct fault *why)
 {
 	const char *server = config_string(member, "servername");
-	const struct restore_request request = { .server = server != NULL ? server : "",
+	bool is_damaged = false;
+	const struct restore_request request = { .is_damaged_r = &is_damaged,
+		                                 .server = server != NULL ? server : "",
 		                                 .is_exact = args_has(a, "--exact"),
 		                                 .is_forced = args_has(a, "--force"),
 		                                 .out = stdout };
@@ -46,8 +57,11 @@ static bool restore_one_member(const struct args *a, struct repository *r, const
 	utc_text((int64_t)point->time, UTC_READABLE, time);
 	(void)printf("%s: restoring the backup of %s at %s\n", config_path(member), point->server, time);
 	storage_guard_warn(point);
-	return repository_restore(r, point, &p.all, args_text(a, "--partition"), &request, why) &&
-	       complete_archive(r, point->has_archive, args_has(a, "--drill"), member, &p, why);
+	if (!repository_restore(r, point, &p.all, args_text(a, "--partition"), &request, why))
+		return false;
+	if (is_damaged || r->lost_chunks > 0)
+		restore_report_losses();
+	return complete_archive(r, point->has_archive, args_has(a, "--drill"), member, &p, why);
 }
 
 bool cluster_restore_member(const struct args *a, const struct config *c, struct fault *why)

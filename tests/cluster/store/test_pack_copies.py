@@ -109,16 +109,25 @@ def test_backups_have_packs_and_restore(world):
 
 def test_damage_in_and_before_a_backup_is_named(world):
     backup = Path(world.m.dir, "second")
-    _, replica = world.roles()
-    flip(*(damage := find_attachment(replica)))
+    for event in "driver.pack.not_repaired", "store.pack.damaged", "driver.entry.damaged", "driver.entry.not_mended", "imap.command.failed":
+        world.m.expect_event(event)
+    for member in world.pair:
+        member.stop()  # its cache may have an intact copy of the block
+    places = {member: find_attachment(member) for member in world.pair}
+    for member in world.pair:
+        flip(*places[member])
+        member.start()
+    master, replica = world.roles()
+    damage = places[replica]
     for progress in "wrote the index", "nothing to add":
         shown = roost("backup", backup, replica, status=1)
         assert progress in shown and "mailbox user.fred.Work: 1 damaged message, UID 41" in shown
         assert damage[0].name in shown or progress == "nothing to add"
-    _, config = restore_elsewhere(world, backup, "--force")
+    _, config = restore_elsewhere(world, backup, "--force", code=1)
     assert re.findall(r"mailbox \S+ (\d+) damaged", roost("verify", "--rate", "0", "-C", config, status=1)) == ["1"] * len(world.mail)
     assert "everything else was restored" in roost("restore", "--from", backup, "--user", "fred", "-C", world.config, status=1)
     flip(*damage)
+    flip(*places[master])
     assert "is damaged: making a new full backup" in roost("backup", backup, replica)
     for aside in backup.glob("*.damaged"):
         shutil.rmtree(aside)
@@ -126,24 +135,24 @@ def test_damage_in_and_before_a_backup_is_named(world):
     flip(copy, copy.read_bytes().index(ATTACHMENT[1000:1100]))
     assert f"{copy}: the block at" in roost("backup", "--verify", backup, status=1)
     assert f"{copy}: the block at" in restore_elsewhere(world, backup, code=1)[0]
-    shown, config = restore_elsewhere(world, backup, "--force")
+    shown, config = restore_elsewhere(world, backup, "--force", code=1)
     assert f"warning: {copy}: the block at" in shown
     assert re.findall(r"mailbox \S+ (\d+) damaged", roost("verify", "--rate", "0", "-C", config, status=1)) == ["1"] * len(world.mail)
     flip(copy, -40)
     assert f"{copy}: the table of contents" in restore_elsewhere(world, backup, code=1)[0]
-    assert "its messages are lost" in restore_elsewhere(world, backup, "--force")[0]
+    assert "its messages are lost" in restore_elsewhere(world, backup, "--force", code=1)[0]
     copy.unlink()
     assert f"{copy} is missing" in roost("backup", "--verify", backup, status=1)
     assert f"{copy} is missing" in roost("backup", backup, replica, status=1)
     shown = roost("restore", "--from", backup, "--user", "fred", "--as", "other", "-C", world.config, status=1)
     assert f"{copy} is missing" in shown and "created" not in shown
     assert f"{copy} is missing" in restore_elsewhere(world, backup, code=1)[0]
-    assert "its messages are lost" in restore_elsewhere(world, backup, "--force")[0]
+    assert "its messages are lost" in restore_elsewhere(world, backup, "--force", code=1)[0]
     shutil.rmtree(copy.parent)
     (copy.parent.parent / "packs.list").unlink()
     assert "messages are missing" in roost("backup", "--verify", backup, status=1)
     assert "messages are missing" in restore_elsewhere(world, backup, code=1)[0]
-    assert "messages are missing" in restore_elsewhere(world, backup, "--force")[0]
+    assert "messages are missing" in restore_elsewhere(world, backup, "--force", code=1)[0]
 
 
 def test_an_entry_that_was_repaired_from_a_pack_is_backed_up(world):

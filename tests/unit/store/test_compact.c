@@ -617,14 +617,14 @@ static void damaged_segment_is_left_and_told_and_the_others_go(void **state)
 	size_t at = 0;
 
 	(void)state;
-	/* Spoil the first live body. */
+	/* Spoil the header of the first live body, so that its length is unknown. */
 	v = store_view_open(s, &why);
 	assert_int_equal(store_view_message(v, mailbox(s, "user.fred", &m), 10, &msg, &why), STORE_OK);
 	assert_true(journal_find(&s->journal, msg.body, &head, &body, &why));
 	while (s->journal.segments[at + 1]->first <= msg.body)
 		at++;
 	spoilt = s->journal.segments[at];
-	byte = (uint64_t)(body.p - spoilt->map) + 17;
+	byte = (uint64_t)(head.p - spoilt->map);
 	assert_int_equal(store_entry_read(s, msg.body, &whole, &why), STORE_OK);
 	store_view_close(&v);
 	assert_int_equal(pwrite(spoilt->fd, "\0", 1, (off_t)byte), 1);
@@ -634,7 +634,7 @@ static void damaged_segment_is_left_and_told_and_the_others_go(void **state)
 		if (store_compact_done(s, &what, &why)) {
 			made += what.first != 0;
 		} else {
-			assert_non_null(strstr(why.what, "checksum"));
+			assert_non_null(strstr(why.what, "damaged"));
 			failed++;
 		}
 	}
@@ -658,6 +658,40 @@ static void damaged_segment_is_left_and_told_and_the_others_go(void **state)
 	buffer_fini(&whole);
 	store_close(&s);
 	assert_int_equal(verify("bad"), 0);
+}
+
+static void damaged_body_is_copied_as_it_is_and_can_still_be_repaired(void **state)
+{
+	struct store *s = wasteful("kept");
+	struct buffer original = { 0 }, raw = { 0 };
+	struct store_pack_stats stats;
+	struct segment *segment;
+	struct store_view *v;
+	struct message msg;
+	struct mailbox m;
+	struct fault why;
+	uint64_t at;
+
+	(void)state;
+	v = store_view_open(s, &why);
+	assert_int_equal(store_view_message(v, mailbox(s, "user.fred", &m), 10, &msg, &why), STORE_OK);
+	store_view_close(&v);
+	assert_int_equal(store_entry_read(s, msg.body, &original, &why), STORE_OK);
+	assert_int_equal(journal_locate(&s->journal, msg.body, &segment, &at, &why), JOURNAL_FOUND);
+	assert_int_equal(pwrite(segment->fd, "\0", 1, (off_t)(at + original.n - 5)), 1);
+	assert_true(compact_all(s, &at_once) > 0);
+	assert_int_equal(journal_locate(&s->journal, msg.body, &segment, &at, &why), JOURNAL_FOUND);
+	assert_true(segment->is_sparse);
+	assert_int_equal(store_entry_read(s, msg.body, &raw, &why), STORE_DAMAGED);
+	store_pack_stats(s, &stats);
+	assert_false(stats.has_damage);
+	assert_non_null(strstr(stats.damage.what, "user.fred: 1 damaged message, UID 10"));
+	assert_int_equal(store_entry_repair(s, msg.body, buffer_bytes(&original), &why), STORE_OK);
+	read_all(s);
+	buffer_fini(&original);
+	buffer_fini(&raw);
+	store_close(&s);
+	assert_int_equal(verify("kept"), 0);
 }
 
 /* Mail comes and goes; live data stays about the same, and so must the disk. */
@@ -722,6 +756,7 @@ int main(void)
 		cmocka_unit_test(rollback_forgets_what_was_to_be_compacted),
 		cmocka_unit_test(rollback_beneath_what_compaction_went_by_is_refused),
 		cmocka_unit_test(damaged_segment_is_left_and_told_and_the_others_go),
+		cmocka_unit_test(damaged_body_is_copied_as_it_is_and_can_still_be_repaired),
 		cmocka_unit_test(week_of_churn_stays_within_half_more_than_what_is_live),
 	};
 

@@ -92,6 +92,8 @@ static void finish_pass(struct member_partition *p)
 	c->lacks_reserves = c->lacks_reserves || c->pass.has_released_reserves;
 	if (c->pass.purpose == FOR_COMMAND && pack_repair_lacks_packs(p))
 		end_command(p, "packs are missing, so some messages cannot be read: roost verify");
+	else if (c->pass.purpose == FOR_COMMAND && c->pass.damage.kind != FAULT_NONE)
+		end_command(p, c->pass.damage.what);
 	else if (c->pass.archive_failure.kind != FAULT_NONE)
 		end_command(p, c->pass.archive_failure.what);
 	else if (c->pass.has_skipped_moved_mail)

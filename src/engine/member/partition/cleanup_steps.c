@@ -13,6 +13,7 @@
 #include "log.h"
 #include "maintenance.h"
 #include "partition_files.h"
+#include "reported_damage.h"
 #include "snapshot_receive.h"
 #include "store_archived.h"
 #include "store_copy.h"
@@ -160,11 +161,15 @@ static bool step_compact(struct member_partition *p, struct cleanup_pass *pass)
 {
 	const struct store_compact_options o = options_of_pass(p, pass);
 	struct store_pack_stats stats;
+	bool is_complete;
 
 	if (o.hold != 0 && o.hold <= pass->closed)
 		return wait_for_obstacle(pass, "another member is catching up");
 	if (pass->purpose != FOR_COMMAND && store_first_lsn(p->store) <= pass->closed && erasure_awaits_member(p))
 		return wait_for_obstacle(pass, "another member may be restarting");
+	if (reported_damage_is_busy(p))
+		return wait_for_obstacle(pass, "damaged messages are being repaired");
+	is_complete = store_compaction_is_complete(p->store, &o);
 	store_pack_stats(p->store, &stats);
 	if (pass->now.total < stats.unpacked_bytes)
 		pass->now.total = stats.unpacked_bytes;
@@ -172,8 +177,9 @@ static bool step_compact(struct member_partition *p, struct cleanup_pass *pass)
 	                                                          : pass->now.total - stats.unpacked_bytes;
 	pass->has_converted = pass->has_converted || o.may_convert;
 	pass->has_skipped_damage = stats.has_damage;
-	if (store_compaction_is_complete(p->store, &o))
-		return !o.may_convert || stats.has_damage || pass->purpose == FOR_ERASURE;
+	pass->damage = stats.damage;
+	if (is_complete)
+		return !o.may_convert || stats.damage.kind != FAULT_NONE || pass->purpose == FOR_ERASURE;
 	if (!store_wants_compaction(p->store, &o))
 		return !store_is_replicated(p->store, store_applied_lsn(p->store)) &&
 		       wait_for_obstacle(pass, NOT_REPLICATED);
@@ -278,14 +284,8 @@ static bool step_incoming(struct member_partition *p, struct cleanup_pass *pass)
 
 static bool step_record(struct member_partition *p, struct cleanup_pass *pass)
 {
-	struct fault why;
-
 	if (pass->has_skipped_damage) {
-		(void)fault_set(
-			&why, FAULT_OPERATOR,
-			"%s/journal: damaged segments are left as they are until they are repaired: roost verify",
-			p->dir);
-		note_attempt(p, &why);
+		note_attempt(p, &pass->damage);
 		return false;
 	}
 	if (!run_once(p, erasure_save, note_single_attempt))

@@ -35,6 +35,7 @@ struct cleanup_pass {
 	lsn_t closed;            /* the end of the segment that has this entry */
 	lsn_t oldest_checkpoint; /* that may remain */
 	bool has_converted, has_skipped_damage;
+	struct fault damage; /* as in struct store_pack_stats */
 	bool has_released_reserves, has_skipped_moved_mail;
 	struct fault archive_failure; /* is reported at the end, because the other steps do not depend on the archive */
 	bool is_reopened;             /* a truncation has reopened the segment, so the pass must begin again */

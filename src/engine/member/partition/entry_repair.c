@@ -23,6 +23,7 @@
 #include "store_repair.h"
 
 #define ASK_MS 3000
+#define BUSY_MS 100      /* before a member that was busy is asked again */
 #define PATIENT_MS 60000 /* while only the scrubber waits, and nobody is connected */
 #define NOBODY REPLICA_MEMBERS_MAX
 #define REPAIRS_MAX 256 /* entries at once; who names another is told that it is not repaired */
@@ -38,6 +39,7 @@ struct repairs {
 	struct given_up {
 		lsn_t lsn;
 		uint64_t until_ms, rest_ms;
+		member_set_t refused;
 	} given_up[GIVEN_UP_MAX]; /* a ring */
 	size_t given_up_next;
 	struct entry_repair_counts counts;
@@ -47,9 +49,10 @@ struct repair {
 	struct list running; /* in the repairs */
 	struct member_partition *partition;
 	lsn_t lsn;
-	struct list waiting; /* struct member_repair */
-	member_set_t asked;
-	size_t peer; /* asked now; NOBODY */
+	struct list waiting;         /* struct member_repair */
+	member_set_t asked, refused; /* REFUSED have answered, and have no good copy */
+	uint64_t again_ms;           /* when to ask the peer again, which was busy; 0: it was not */
+	size_t peer;                 /* asked now; NOBODY */
 	uint64_t began_ms, until_ms;
 	size_t had;      /* bytes of what was coming from the peer, at the last look */
 	bool is_writing; /* on the pool, which has it until it is back */
@@ -95,7 +98,7 @@ static void answer_waiting(struct member_repair *wish, bool is_repaired)
 		loop_post(wish->loop, wish->done, wish->arg);
 }
 
-static void note_given_up(struct member_partition *p, lsn_t lsn)
+static void note_given_up(struct member_partition *p, lsn_t lsn, member_set_t refused)
 {
 	struct repairs *repairs = p->repairs;
 	struct given_up *g = NULL;
@@ -109,7 +112,7 @@ static void note_given_up(struct member_partition *p, lsn_t lsn)
 		g = &repairs->given_up[repairs->given_up_next++ % GIVEN_UP_MAX];
 	else if (g->rest_ms > 0)
 		rest_ms = g->rest_ms * 2 < AGAIN_LAST_MS ? g->rest_ms * 2 : AGAIN_LAST_MS;
-	*g = (struct given_up){ lsn, clock_mono_ms() + rest_ms, rest_ms };
+	*g = (struct given_up){ lsn, clock_mono_ms() + rest_ms, rest_ms, refused };
 }
 
 void entry_repair_retry(struct member_partition *p)
@@ -131,7 +134,7 @@ static void finish_repair(struct repair *r, bool is_repaired)
 	while ((l = list_shift(&r->waiting)) != NULL)
 		answer_waiting(LIST_OBJECT(l, struct member_repair, waiting), is_repaired);
 	if (!is_repaired)
-		note_given_up(p, r->lsn);
+		note_given_up(p, r->lsn, r->refused);
 	list_remove(&r->running);
 	repairs->running_count--;
 	buffer_fini(&r->raw);
@@ -151,12 +154,20 @@ static bool is_patient(const struct repair *r)
 	return r->asked == 0 && w->count > 1 && clock_mono_ms() < r->began_ms + PATIENT_MS;
 }
 
+static void ask_peer_for_entry(struct repair *r)
+{
+	struct writer *w = r->partition->writer;
+	const struct peer_message wanted = { .type = MESSAGE_WANTED, .epoch = replica_epoch(w->core), .lsn = r->lsn };
+
+	r->again_ms = 0;
+	links_send(w, r->peer, &wanted);
+}
+
 /* Ask the next member that was not asked yet; if there is none it is over. */
 static void ask_next_member(struct repair *r)
 {
 	struct member_partition *p = r->partition;
 	struct writer *w = p->writer;
-	const struct peer_message wanted = { .type = MESSAGE_WANTED, .epoch = replica_epoch(w->core), .lsn = r->lsn };
 
 	for (size_t i = 0; i < w->count; i++) {
 		if (i == w->self || (r->asked >> i & 1) != 0 || w->peers[i].link == NULL)
@@ -164,7 +175,7 @@ static void ask_next_member(struct repair *r)
 		r->asked |= (member_set_t)1 << i;
 		r->peer = i;
 		r->until_ms = clock_mono_ms() + ASK_MS;
-		links_send(w, i, &wanted);
+		ask_peer_for_entry(r);
 		return;
 	}
 	r->peer = NOBODY;
@@ -175,7 +186,7 @@ static void ask_next_member(struct repair *r)
 	finish_repair(r, false);
 }
 
-static struct repair *find_repair(struct member_partition *p, lsn_t lsn)
+static struct repair *find_repair(const struct member_partition *p, lsn_t lsn)
 {
 	struct repairs *repairs = p->repairs;
 
@@ -189,16 +200,16 @@ static struct repair *find_repair(struct member_partition *p, lsn_t lsn)
 	return NULL;
 }
 
-static bool was_given_up(const struct member_partition *p, lsn_t lsn)
+static const struct given_up *find_given_up(const struct member_partition *p, lsn_t lsn)
 {
 	struct repairs *repairs = p->repairs;
 	uint64_t now = clock_mono_ms();
 
 	for (size_t i = 0; i < GIVEN_UP_MAX; i++) {
 		if (repairs->given_up[i].lsn == lsn && now < repairs->given_up[i].until_ms)
-			return true;
+			return &repairs->given_up[i];
 	}
-	return false;
+	return NULL;
 }
 
 static void begin_repair(void *arg)
@@ -209,7 +220,8 @@ static void begin_repair(void *arg)
 	struct writer *w = p->writer;
 	struct repair *r = find_repair(p, wish->lsn);
 
-	if (r == NULL && (w->is_closed || repairs->running_count == REPAIRS_MAX || was_given_up(p, wish->lsn))) {
+	if (r == NULL &&
+	    (w->is_closed || repairs->running_count == REPAIRS_MAX || find_given_up(p, wish->lsn) != NULL)) {
 		answer_waiting(wish, false);
 		return;
 	}
@@ -230,6 +242,34 @@ static void begin_repair(void *arg)
 	repairs->counts.damaged++;
 	log_event(LOG_ERROR, "driver.entry.damaged", LOG_U64("lsn", r->lsn));
 	ask_next_member(r);
+}
+
+void entry_repair_request(struct member_partition *p, lsn_t lsn)
+{
+	struct member_repair *wish = must_alloc(sizeof(*wish));
+
+	*wish = (struct member_repair){ .lsn = lsn, .writer = p->writer };
+	begin_repair(wish);
+}
+
+bool entry_repair_is_asking(const struct member_partition *p, lsn_t lsn)
+{
+	const struct repair *r = find_repair(p, lsn);
+
+	return r != NULL && r->peer != NOBODY;
+}
+
+bool entry_repair_was_refused_by(const struct member_partition *p, lsn_t lsn, member_set_t members)
+{
+	const struct given_up *g = find_given_up(p, lsn);
+
+	return g != NULL && (g->refused & members) == members;
+}
+
+bool entry_repair_is_open(const struct member_partition *p, lsn_t lsn, member_set_t members)
+{
+	return find_repair(p, lsn) != NULL || p->repairs->running_count == REPAIRS_MAX ||
+	       (find_given_up(p, lsn) != NULL && !entry_repair_was_refused_by(p, lsn, members));
 }
 
 void member_repair(struct local_member *m, size_t partition, struct member_repair *repair)
@@ -272,6 +312,8 @@ static void write_done(void *arg)
 	}
 	log_event(LOG_ERROR, "driver.entry.not_mended", LOG_U64("lsn", r->lsn), LOG_FAULT(&r->why));
 	/* Another member's may be the right one; the disk will not be another. */
+	if (r->result == STORE_BAD)
+		r->refused |= (member_set_t)1 << r->peer;
 	if (r->result == STORE_BAD && !w->is_closed)
 		ask_next_member(r);
 	else
@@ -287,7 +329,12 @@ static void take_answer(struct member_partition *p, size_t peer, const struct pe
 		return;
 	if (r == NULL || r->is_writing || r->peer != peer)
 		return; /* too late */
+	if (said->type == MESSAGE_NONE && said->committed == MESSAGE_NONE_BUSY) {
+		r->again_ms = clock_mono_ms() + BUSY_MS;
+		return;
+	}
 	if (said->type == MESSAGE_NONE) {
+		r->refused |= (member_set_t)1 << peer;
 		ask_next_member(r);
 		return;
 	}
@@ -334,6 +381,8 @@ void entry_repair_tick(struct member_partition *p)
 			r->until_ms = now + ASK_MS;
 		if (!r->is_writing && (r->peer == NOBODY || now >= r->until_ms || w->peers[r->peer].link == NULL))
 			ask_next_member(r);
+		else if (!r->is_writing && r->again_ms != 0 && now >= r->again_ms)
+			ask_peer_for_entry(r);
 	}
 }
 

@@ -7,6 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "replica.h"
+#include "store_types.h"
+
 struct member_partition;
 struct peer_message;
 
@@ -15,6 +18,16 @@ void entry_repair_open(struct member_partition *p);
 void entry_repair_close(struct member_partition *p);
 void entry_repair_free(struct member_partition *p);
 void entry_repair_tick(struct member_partition *p);
+
+/* Begin the repair of entry LSN, unless it is running or has failed recently. */
+void entry_repair_request(struct member_partition *p, lsn_t lsn);
+/* Whether its repair waits for a connected member, or for the disk. */
+bool entry_repair_is_asking(const struct member_partition *p, lsn_t lsn);
+/* Whether its repair has failed recently, and all MEMBERS have answered that they have no good copy. */
+bool entry_repair_was_refused_by(const struct member_partition *p, lsn_t lsn, member_set_t members);
+/* Whether the outcome is still unknown: the repair is running, or cannot be repeated yet although one of MEMBERS has
+ * not answered. */
+bool entry_repair_is_open(const struct member_partition *p, lsn_t lsn, member_set_t members);
 
 /* PEER has sent MESSAGE. False: it is not about an entry. */
 bool entry_repair_message(struct member_partition *p, size_t peer, const struct peer_message *message);

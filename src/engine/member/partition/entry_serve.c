@@ -60,6 +60,7 @@ static void read_done(void *arg)
 	const struct peer_message msg = { .type = is_given ? MESSAGE_ENTRY : MESSAGE_NONE,
 		                          .epoch = replica_epoch(w->core),
 		                          .lsn = s->lsn,
+		                          .committed = s->is_there && !is_given ? MESSAGE_NONE_BUSY : 0,
 		                          .raw = is_given ? buffer_bytes(&s->raw) : BYTES_NONE };
 
 	p->servings--;
@@ -72,7 +73,9 @@ static void read_done(void *arg)
 void entry_serve(struct member_partition *p, size_t peer, lsn_t lsn)
 {
 	struct writer *w = p->writer;
-	const struct peer_message none = { .type = MESSAGE_NONE, .epoch = replica_epoch(w->core), .lsn = lsn };
+	const struct peer_message none = {
+		.type = MESSAGE_NONE, .epoch = replica_epoch(w->core), .lsn = lsn, .committed = MESSAGE_NONE_BUSY
+	};
 	struct serving *s;
 
 	if (p->servings >= SERVINGS_MAX || !may_serve(p, peer)) {

@@ -5,6 +5,9 @@
 
 #include "store_types.h"
 
+/* In COMMITTED of a NONE: the member cannot answer now. Earlier releases send 0, and ignore the field. */
+#define MESSAGE_NONE_BUSY 1
+
 struct member_partition;
 struct peer_message;
 

@@ -17,6 +17,7 @@
 #include "keyword_sweep.h"
 #include "maintenance.h"
 #include "pack_repair.h"
+#include "reported_damage.h"
 #include "salvage_merge.h"
 #include "salvager.h"
 #include "scrub.h"
@@ -55,6 +56,7 @@ struct member_partition *partition_new(struct writer *w)
 	entry_repair_open(p);
 	journal_gap_open(p);
 	pack_repair_open(p);
+	reported_damage_open(p);
 	snapshot_send_open(p);
 	snapshot_receive_open(p);
 	salvage_merges_open(p);
@@ -86,6 +88,7 @@ void partition_tick(struct member_partition *p)
 	entry_repair_tick(p);
 	journal_gap_tick(p);
 	pack_repair_tick(p);
+	reported_damage_tick(p);
 	scrub_tick(p);
 }
 
@@ -103,6 +106,7 @@ void partition_free(struct member_partition **pp)
 	salvage_merges_free(p);
 	snapshot_receive_free(p);
 	snapshot_send_free(p);
+	reported_damage_free(p);
 	pack_repair_free(p);
 	journal_gap_free(p);
 	entry_repair_free(p);

@@ -5,9 +5,17 @@
 #include <pthread.h>
 
 #include "list.h"
+#include "replica.h"
 #include "store.h"
 
 struct writer;
+
+/* entry_stream.c: damaged entries that followers need. */
+struct unsendable_entries {
+	lsn_t requested[REPLICA_MEMBERS_MAX]; /* for each follower, the last one whose repair was requested */
+	lsn_t lsn;                            /* the highest whose repair has failed in EPOCH */
+	uint64_t epoch;
+};
 
 struct member_partition {
 	struct writer *writer;
@@ -35,6 +43,8 @@ struct member_partition {
 	size_t servings; /* entry_serve.c: requests that the pool is reading */
 	struct journal_gap *gap;
 	struct pack_repair *pack_repair;
+	struct reported_damage *reported;
+	struct unsendable_entries unsendable;
 
 	/* Snapshots to and from other members, and mail that only one member had. */
 	struct snapshot_sender *sender;

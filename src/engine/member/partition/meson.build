@@ -17,6 +17,7 @@ layer_sources += files(
   'member_partition.c',
   'pack_repair.c',
   'pipeline.c',
+  'reported_damage.c',
   'salvage_merge.c',
   'salvager.c',
   'salvager_copies.c',

@@ -14,7 +14,9 @@
  * wait for RETRY_MS. A receiver that stores nothing for STALL_MS is given up.
  *
  * A snapshot replaces the receiver's data, which may have the only good copy of a message. So nothing is offered while
- * a damaged pack may still be repaired. The packs that no connected member could repair are sent with their damage. */
+ * a damaged pack may still be repaired. The packs that no connected member could repair are sent with their damage.
+ * Likewise, a damaged message of the journal is sent as a placeholder only when the connected members have answered
+ * that they have no good copy. */
 #include "snapshot_send.h"
 
 #include <stdlib.h>
@@ -23,6 +25,8 @@
 #include "alloc.h"
 #include "clock.h"
 #include "copy_rate.h"
+#include "entry_repair.h"
+#include "entry_stream.h"
 #include "format_level.h"
 #include "json.h"
 #include "link.h"
@@ -64,6 +68,7 @@ struct snapshot_sending {
 	struct link *link; /* NULL: it ended; this is freed when no job is under way */
 	size_t peer;
 	lsn_t common;
+	lsn_t unsendable;         /* the checkpoint must not be older than this entry; 0: any is good */
 	struct store_source *src; /* NULL: not opened yet; the job's while there is one */
 	lsn_t lsn;                /* its */
 	bool is_offered, is_accepted, is_all_sent;
@@ -71,6 +76,7 @@ struct snapshot_sending {
 	lsn_t next;                   /* beyond the checkpoint: the packs are next */
 	struct buffer staged;         /* the packs that the receiver has */
 	struct number_set damaged;    /* the packs that are beyond repair */
+	lsn_t awaited;                /* a damaged entry that is being repaired; 0: none */
 	uint64_t sizes[WINDOW_COUNT]; /* of the messages under way, a ring */
 	size_t first, count;
 	uint64_t under_way;
@@ -166,7 +172,7 @@ static bool open_newest(struct snapshot_sending *s)
 	s->src = store_source_open(p->store, 0, &s->why);
 	if (s->src == NULL)
 		return false;
-	if (store_source_lsn(s->src) > s->common)
+	if (store_source_lsn(s->src) > s->common && store_source_lsn(s->src) >= s->unsendable)
 		return store_source_weigh(s->src, 1, &s->total, &s->why);
 	store_source_close(&s->src);
 	return fault_set(&s->why, FAULT_TRANSIENT, "the newest checkpoint is too old");
@@ -181,7 +187,7 @@ static bool change_source(struct snapshot_sending *s)
 
 	if (s->wanted == store_source_lsn(s->src))
 		return true;
-	if (s->wanted <= s->common || s->wanted + 1 < store_first_lsn(p->store))
+	if (s->wanted <= s->common || s->wanted < s->unsendable || s->wanted + 1 < store_first_lsn(p->store))
 		return false;
 	other = store_source_open(p->store, s->wanted, &why);
 	if (other == NULL)
@@ -378,6 +384,20 @@ static void job_failed(struct snapshot_sending *s)
 	}
 }
 
+/* The bodies are read again when the repair has ended. */
+static void await_body_repair(struct snapshot_sending *s, lsn_t body)
+{
+	struct member_partition *p = s->partition;
+	const member_set_t receiver = (member_set_t)1 << s->peer;
+
+	if (entry_repair_was_refused_by(p, body, receiver)) {
+		store_source_accept_damage(s->src, body);
+		return;
+	}
+	entry_repair_request(p, body);
+	s->awaited = body;
+}
+
 static void job_done(void *arg)
 {
 	struct snapshot_sending *s = arg;
@@ -396,6 +416,11 @@ static void job_done(void *arg)
 		return;
 	}
 	s->lsn = s->src == NULL ? 0 : store_source_lsn(s->src);
+	if (!s->is_ok && job == JOB_BODIES && store_source_damaged(s->src) != 0) {
+		await_body_repair(s, store_source_damaged(s->src));
+		snapshot_send_more(l);
+		return;
+	}
 	if (!s->is_ok) {
 		if (job == JOB_PACK && s->piece.number != 0)
 			pack_repair_request(p, s->piece.number);
@@ -445,6 +470,9 @@ void snapshot_send_more(struct link *l)
 
 	if (s == NULL || s->job != JOB_NONE || l->is_dead || w->is_closed || s->partition->sender->jobs >= JOBS_MAX)
 		return;
+	if (s->awaited != 0 && entry_repair_is_open(s->partition, s->awaited, (member_set_t)1 << s->peer))
+		return;
+	s->awaited = 0;
 	if (s->src == NULL) {
 		number_set_fini(&s->damaged);
 		if (clock_mono_ms() >= s->not_before_ms && pack_repair_is_exhausted(s->partition, &s->damaged))
@@ -470,6 +498,7 @@ void snapshot_send_offer(struct member_partition *p, size_t peer, lsn_t common)
 	s->link = l;
 	s->peer = peer;
 	s->common = common;
+	s->unsendable = entry_stream_unsendable(w);
 	s->said_ms = s->heard_ms = clock_mono_ms();
 	s->not_before_ms = p->sender->kept[peer].not_before_ms;
 	l->sending = s;

@@ -4,6 +4,8 @@
  * The journal is read on a pool thread, one piece at a time for each follower: what one that is far behind needs comes
  * from the disk, and no turn waits for that. What a follower does not take waits nowhere: reading stops while
  * CONN_OUTPUT_HIGH bytes are queued for it, and while copy_rate says so, unless it is in sync and others wait for it.
+ *
+ * A damaged entry is repaired first. If that fails, the follower is disconnected, and gets a snapshot when it returns.
  */
 #include "entry_stream.h"
 
@@ -11,6 +13,7 @@
 
 #include "alloc.h"
 #include "copy_rate.h"
+#include "entry_repair.h"
 #include "link.h"
 #include "log.h"
 #include "snapshot_send.h"
@@ -87,6 +90,35 @@ static uint64_t beyond_growth(struct link *l, uint64_t bytes)
 	return bytes - free_bytes;
 }
 
+lsn_t entry_stream_unsendable(const struct writer *w)
+{
+	const struct member_partition *p = w->partition;
+
+	return p->unsendable.epoch == replica_epoch(w->core) ? p->unsendable.lsn : 0;
+}
+
+/* The entry after R's last one cannot be read. Only applied entries can be repaired or replaced by a checkpoint. */
+static void note_unreadable_entry(struct link *l, const struct reading *r)
+{
+	struct member_partition *p = r->partition;
+	struct writer *w = p->writer;
+	const lsn_t lsn = r->last + 1;
+	const bool is_damaged = r->result == STORE_FAILED && lsn <= store_applied_lsn(p->store);
+
+	if (is_damaged && p->unsendable.requested[l->peer] != lsn) {
+		p->unsendable.requested[l->peer] = lsn;
+		entry_repair_request(p, lsn);
+		return;
+	}
+	if (is_damaged && lsn > entry_stream_unsendable(w)) {
+		p->unsendable.lsn = lsn;
+		p->unsendable.epoch = replica_epoch(w->core);
+	}
+	log_event(LOG_ERROR, "driver.stream.unreadable", LOG_STR("member", w->peers[l->peer].name), LOG_FAULT(&r->why));
+	l->is_streaming = false;
+	link_drop(l, NULL);
+}
+
 /* What was read is sent, unless the follower has gone or begun again meanwhile. */
 static void piece_read(void *arg)
 {
@@ -98,10 +130,7 @@ static void piece_read(void *arg)
 		l->reading = NULL;
 	if (l != NULL && l->is_streaming && !l->is_dead && l->next == r->from) {
 		if (r->result != STORE_OK) {
-			log_event(LOG_ERROR, "driver.stream.unreadable", LOG_STR("member", w->peers[l->peer].name),
-			          LOG_FAULT(&r->why));
-			l->is_streaming = false;
-			link_drop(l, NULL);
+			note_unreadable_entry(l, r);
 		} else if (r->last >= r->from) {
 			copy_rate_note(w, beyond_growth(l, r->raw.n));
 			send_entries(l, &r->raw);
@@ -141,7 +170,7 @@ void entry_stream_pump(struct link *l)
 	bool is_waited_for = (replica_in_sync(w->core) >> l->peer & 1) != 0;
 
 	if (w->is_closed || !l->is_streaming || l->is_dead || l->reading != NULL ||
-	    conn_pending(l->conn) >= CONN_OUTPUT_HIGH)
+	    conn_pending(l->conn) >= CONN_OUTPUT_HIGH || entry_repair_is_asking(p, p->unsendable.requested[l->peer]))
 		return;
 	if (first != 0 && l->next >= first && l->next <= turn_last_lsn(p))
 		send_turn(l, first);
@@ -159,6 +188,7 @@ void entry_stream_begin(struct writer *w, size_t peer, lsn_t from)
 	snapshot_send_forget_kept(w->partition, peer);
 	l->is_streaming = true;
 	l->next = from;
+	w->partition->unsendable.requested[peer] = 0;
 	l->kept_pace = store_flushed_bytes(w->partition->store);
 	entry_stream_pump(l);
 }

@@ -13,6 +13,8 @@ void entry_stream_stop_all(struct writer *w);
 /* Send what can be sent. */
 void entry_stream_pump(struct link *l);
 void entry_stream_pump_all(struct writer *w);
+/* A damaged entry that could not be repaired, so that a follower that lacks it needs a snapshot; 0: none. */
+lsn_t entry_stream_unsendable(const struct writer *w);
 /* L ends. */
 void entry_stream_end(struct link *l);
 

@@ -239,6 +239,23 @@ static void add_packed_bodies(const struct opened_pack *p, struct number_set *bo
 	}
 }
 
+void backup_packs_list_bodies(const char *base, struct number_set *bodies)
+{
+	struct number_set packs = { 0 };
+
+	list_present_packs(base, &packs);
+	for (size_t i = 0; i < packs.count; i++) {
+		char *path = base_pack_path(base, packs.at[i]);
+		struct opened_pack p;
+
+		if (opened_pack_open(&p, path, packs.at[i], NULL))
+			add_packed_bodies(&p, bodies);
+		opened_pack_close(&p);
+		free(path);
+	}
+	number_set_fini(&packs);
+}
+
 uint64_t backup_packs_verify(const char *base, struct number_set *bodies, FILE *out)
 {
 	struct number_set packs = { 0 };

@@ -24,6 +24,8 @@ bool backup_packs_check_files(const char *base, struct fault *why);
 /* Copy the packs that exist to the directory JOURNAL. If WARNINGS is not NULL, damage is reported there, and all that
  * is intact is copied. CONSUMES deletes each original. False with WHY. */
 bool backup_packs_restore(const char *base, const char *journal, FILE *warnings, bool consumes, struct fault *why);
+/* Add the messages that the packs have, according to their tables of contents. */
+void backup_packs_list_bodies(const char *base, struct number_set *bodies);
 /* Check every block of the packs that exist, and add their messages to BODIES. Returns the number of findings, each of
  * which is a line on OUT. */
 uint64_t backup_packs_verify(const char *base, struct number_set *bodies, FILE *out);

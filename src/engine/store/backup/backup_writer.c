@@ -8,11 +8,13 @@
 #include "alloc.h"
 #include "checkpoint_file.h"
 #include "clock.h"
+#include "damage_report.h"
 #include "entry.h"
 #include "file.h"
 #include "index.h"
 #include "store_checkpoint.h"
 #include "store_core.h"
+#include "store_damage.h"
 #include "store_pack_scan.h"
 #include "store_reader.h"
 #include "store_repair.h"
@@ -66,27 +68,107 @@ static bool is_original(struct backup_writer *w, lsn_t lsn)
 	return journal_find(&w->s->journal, lsn, &head, &body, NULL) && bytes_starts(buffer_bytes(&w->raw), head);
 }
 
+/* Have the member try to repair ENTRIES, and wait for that. A member that is stopped is not waited for twice. */
+static void request_repairs(struct backup_writer *w, const struct number_set *entries)
+{
+	const struct damage_report report = { .entries = *entries };
+	struct fault ignored;
+
+	if (damage_report_send(w->s->dir, &report, &ignored) && !w->is_unanswered)
+		w->is_unanswered = !damage_report_await(w->s->dir);
+}
+
+static bool is_entry_damaged(struct backup_writer *w, lsn_t lsn)
+{
+	buffer_clear(&w->raw);
+	return store_entry_read(w->s, lsn, &w->raw, NULL) == STORE_DAMAGED;
+}
+
+/* Entry FROM is damaged. It is reported together with the later ones of this run, so that there is only one wait. */
+static void repair_journal_from(struct backup_writer *w, lsn_t from)
+{
+	struct number_set damaged = { 0 };
+
+	for (lsn_t lsn = from; lsn != 0; lsn = store_next_entry(w->s, lsn + 1)) {
+		if (is_entry_damaged(w, lsn))
+			number_set_add(&damaged, lsn);
+	}
+	request_repairs(w, &damaged);
+	w->has_requested_repairs = true;
+	number_set_fini(&damaged);
+}
+
+bool backup_writer_settle_damage(struct backup_writer *w, struct fault *why)
+{
+	struct number_set *bodies = &w->damage.bodies;
+
+	if (bodies->count > 0)
+		request_repairs(w, bodies);
+	for (size_t i = 0; i < bodies->count; i++) {
+		buffer_clear(&w->raw);
+		if (store_entry_read(w->s, bodies->at[i], &w->raw, NULL) == STORE_OK) {
+			w->is_stale = true;
+			return fault_set(why, FAULT_TRANSIENT, "%s: damage was repaired during the backup", w->s->dir);
+		}
+	}
+	return true;
+}
+
+/* Only a full backup can do without an entry. WHY describes the damage. */
+static bool replace_damaged_entry(struct backup_writer *w, lsn_t lsn, const struct fault *why)
+{
+	enum store_result result;
+
+	if (w->is_adding) {
+		w->bare = lsn;
+		w->is_stale = true;
+		return false;
+	}
+	result = store_copy_damaged(w->s, lsn, &w->raw);
+	w->is_stale = result == STORE_GONE;
+	if (result != STORE_DAMAGED)
+		return result == STORE_OK;
+	number_set_add(&w->damage.bodies, lsn);
+	if (w->damage.first.kind == FAULT_NONE)
+		w->damage.first = *why;
+	return true;
+}
+
+/* Read entry LSN into W->raw. */
+static bool read_backup_entry(struct backup_writer *w, lsn_t lsn, struct fault *why)
+{
+	enum store_result result;
+
+	buffer_clear(&w->raw);
+	result = store_entry_read(w->s, lsn, &w->raw, why);
+	if (result == STORE_DAMAGED && w->accepts_damage && !w->has_requested_repairs) {
+		repair_journal_from(w, lsn);
+		buffer_clear(&w->raw);
+		result = store_entry_read(w->s, lsn, &w->raw, why);
+	}
+	if (result == STORE_DAMAGED && w->accepts_damage)
+		return replace_damaged_entry(w, lsn, why);
+	if (result != STORE_OK) {
+		w->is_stale = result == STORE_GONE;
+		return false;
+	}
+	if (!w->is_adding || is_original(w, lsn))
+		return true;
+	w->bare = lsn;
+	w->is_stale = true;
+	return fault_set(why, FAULT_TRANSIENT, "%s: entry %llu is only in a pack", w->s->dir, (unsigned long long)lsn);
+}
+
 /* Add entry LSN, in a new segment if the present one is full. */
 static bool add_entry(struct backup_writer *w, lsn_t lsn, struct fault *why)
 {
 	const lsn_t next = w->segment.newest + 1;
 	struct entry_header h;
 	struct bytes head, body;
-	enum store_result result;
 	bool ok = true;
 
-	buffer_clear(&w->raw);
-	result = store_entry_read(w->s, lsn, &w->raw, why);
-	if (result != STORE_OK) {
-		w->is_stale = result == STORE_GONE;
+	if (!read_backup_entry(w, lsn, why))
 		return false;
-	}
-	if (w->is_adding && !is_original(w, lsn)) {
-		w->bare = lsn;
-		w->is_stale = true;
-		return fault_set(why, FAULT_TRANSIENT, "%s: entry %llu is only in a pack", w->s->dir,
-		                 (unsigned long long)lsn);
-	}
 	(void)entry_header_read(buffer_bytes(&w->raw), &h);
 	head = bytes_sub(buffer_bytes(&w->raw), 0, h.head_size);
 	body = bytes_from(buffer_bytes(&w->raw), h.head_size);

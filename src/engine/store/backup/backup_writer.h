@@ -30,7 +30,7 @@ struct backup_writer {
 	struct sparse_writer segment;
 	struct buffer raw;
 	int hold; /* on the packs, since before the snapshot; -1: it was released */
-	bool is_adding;
+	bool is_adding, has_requested_repairs, is_unanswered;
 };
 
 /* Take a snapshot of the partition. False with WHY. The caller closes W in either case. */
@@ -38,6 +38,9 @@ bool backup_writer_open(struct backup_writer *w, const struct store_options *o, 
 void backup_writer_close(struct backup_writer *w);
 /* Write the checkpoint and the messages that are in the journal. BODIES gets the others, which are in packs. */
 bool backup_writer_begin(struct backup_writer *w, struct number_set *bodies, struct fault *why);
+/* After the packs: report the damage that was copied to the member, and wait for its repair. False with WHY and
+ * IS_STALE: some was repaired, so another attempt gives a better backup. */
+bool backup_writer_settle_damage(struct backup_writer *w, struct fault *why);
 /* Write the entries FROM to LAST. */
 bool backup_writer_extend(struct backup_writer *w, lsn_t from, lsn_t last, struct fault *why);
 

@@ -5,10 +5,12 @@ layer_sources += files(
   'backup_manifest.c',
   'backup_packs.c',
   'backup_reader.c',
+  'backup_scan.c',
   'backup_set.c',
   'backup_time.c',
   'backup_verify.c',
   'backup_writer.c',
+  'restore_replay.c',
   'store_backup.c',
   'store_restore.c',
 )

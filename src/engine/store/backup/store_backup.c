@@ -21,7 +21,7 @@
 #include "index_term.h"
 #include "partition_files.h"
 #include "store_core.h"
-#include "verify_packs.h"
+#include "store_damage.h"
 #include "words.h"
 
 #define STALE_TRIES 5
@@ -49,7 +49,8 @@ static bool write_base(struct backup *b, struct fault *why)
 	if (ok && !(ok = backup_packs_write(packs, b->w.base, &bodies, store_applied_lsn(b->w.s), &b->w.bytes, why)))
 		b->w.is_stale = why->kind == FAULT_TRANSIENT;
 	if (ok && b->w.damage.first.kind != FAULT_NONE)
-		ok = backup_damage_write(b->w.base, &b->w.damage.bodies, why);
+		ok = backup_writer_settle_damage(&b->w, why) &&
+		     backup_damage_write(b->w.base, &b->w.damage.bodies, why);
 	pack_source_close(&packs);
 	number_set_fini(&bodies);
 	return ok;
@@ -156,7 +157,8 @@ static bool both_have(struct journal *a, struct journal *b, lsn_t lsn, bool *sam
 {
 	struct bytes head, body, other;
 	struct fault ignored;
-	bool have = journal_find(a, lsn, &head, &body, &ignored) && journal_find(b, lsn, &other, &body, &ignored);
+	bool have = journal_find(a, lsn, &head, &body, &ignored) && journal_find(b, lsn, &other, &body, &ignored) &&
+	            entry_head_is_whole(head) && entry_head_is_whole(other);
 
 	*same_r = have && (bytes_equal(head, other) || is_bare_copy(head, other));
 	return have;
@@ -251,7 +253,7 @@ static bool compare_with_base(struct backup *b, struct kv_txn *t, struct journal
 			whole, (unsigned long long)*base, (unsigned long long)j->last);
 		*base = 0;
 	} else if (b->w.bare > j->last) {
-		(void)fprintf(b->request->out, "entry %llu is only in a pack: making a new full backup\n",
+		(void)fprintf(b->request->out, "entry %llu is damaged, or only in a pack: making a new full backup\n",
 		              (unsigned long long)b->w.bare);
 		*base = 0;
 	}
@@ -368,7 +370,7 @@ static bool is_base_improvable(struct backup *b, lsn_t base)
 static void report_base_damage(struct backup *b)
 {
 	(void)fprintf(b->request->out, "%s\n", b->w.damage.first.what);
-	print_affected_mailboxes(b->w.s, &b->w.damage.bodies, b->request->out);
+	store_print_damaged(b->w.s, &b->w.damage.bodies, b->request->out);
 	*b->request->is_damaged_r = true;
 }
 

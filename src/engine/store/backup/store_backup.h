@@ -16,7 +16,7 @@ struct backup_request {
 	struct backup_run run;
 	bool is_forced; /* continue a backup without a manifest even if it appears to be another server's */
 	FILE *out;
-	/* Unless it is NULL, damage in packs does not end the backup. It is named on OUT, and this is set, also by
+	/* Unless it is NULL, a damaged message does not end the backup. It is named on OUT, and this is set, also by
 	 * later runs that add to the same base. */
 	bool *is_damaged_r;
 };
@@ -43,8 +43,9 @@ struct restore_request {
 	/* Otherwise the first term gives all mailboxes a new UIDVALIDITY (store_restored.c): nothing else keeps UIDs
 	 * from being given again that clients saw after LSN. */
 	bool is_exact;
-	bool is_forced; /* accept the backup of another server, or one that lacks messages */
+	bool is_forced; /* accept the backup of another server, or one that is damaged */
 	FILE *out;
+	bool *is_damaged_r; /* set if mail or changes are lost, which are then named on OUT; may be NULL */
 };
 
 /* One partition of a restore. */

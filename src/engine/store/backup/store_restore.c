@@ -10,13 +10,18 @@
 #include "backup_packs.h"
 #include "checkpoint_file.h"
 #include "file.h"
+#include "index.h"
 #include "partition_files.h"
 #include "partition_list.h"
 #include "restore_marker.h"
+#include "restore_replay.h"
 #include "store_backup.h"
 #include "store_copy.h"
+#include "store_core.h"
+#include "store_damage.h"
 #include "store_incoming.h"
 #include "store_pack_scan.h"
+#include "store_repair.h"
 #include "store_restored.h"
 #include "store_tool.h"
 
@@ -55,9 +60,9 @@ static bool clear_partition(const char *dir, struct fault *why)
 	return ok && file_sync_dir(dir, why);
 }
 
-static bool take_checkpoint(struct store_incoming *in, const char *dir, lsn_t base, struct fault *why)
+static bool take_checkpoint(struct store_incoming *in, const char *base, lsn_t lsn, struct fault *why)
 {
-	char *folder = must_printf("%s/%016llx", dir, (unsigned long long)base), *path = checkpoint_path(folder, base);
+	char *path = checkpoint_path(base, lsn);
 	uint8_t *piece = must_alloc(256u << 10);
 	int fd = file_open(path, O_RDONLY, 0, why);
 	bool ok = fd >= 0;
@@ -75,98 +80,69 @@ static bool take_checkpoint(struct store_incoming *in, const char *dir, lsn_t ba
 	}
 	file_close(&fd);
 	free(piece);
-	free(folder);
 	free(path);
-	return ok;
-}
-
-/* The checkpoint and its bodies, as a copy from another member would bring them. */
-static bool take_base(const struct store_options *o, const char *dir, lsn_t base, struct journal *j, struct fault *why)
-{
-	struct store_incoming *in = store_incoming_open(o->dir, base, o->segment_size, why);
-	struct buffer raw = { 0 };
-	bool ok = in != NULL && take_checkpoint(in, dir, base, why);
-
-	for (size_t i = 0; ok && i < j->count; i++) {
-		const struct segment *s = j->segments[i];
-
-		for (uint64_t row = 0; ok && row < s->table_count; row++) {
-			struct bytes head, body;
-			lsn_t lsn;
-			uint64_t off;
-
-			segment_row(s, row, &lsn, &off);
-			if (lsn > base)
-				break;
-			ok = journal_find(j, lsn, &head, &body, why);
-			if (!ok)
-				break;
-			buffer_clear(&raw);
-			buffer_add(&raw, head);
-			buffer_add(&raw, body);
-			ok = store_incoming_entry(in, buffer_bytes(&raw), why);
-		}
-	}
-	ok = ok && store_incoming_finish(in, base, why);
-	store_incoming_close(&in);
-	buffer_fini(&raw);
-	return ok;
-}
-
-static bool flush_entries(struct store *s, struct fault *why)
-{
-	if (!store_flush_begin(s))
-		return true;
-	store_flush_run(s);
-	return store_flush_done(s, why);
-}
-
-static bool append_entry(struct store *s, struct bytes raw, struct fault *why)
-{
-	enum store_follow r = store_follow_append(s, raw, why);
-
-	if (r == STORE_FOLLOW_BUSY)
-		r = flush_entries(s, why) ? store_follow_append(s, raw, why) : STORE_FOLLOW_FAILED;
-	return r == STORE_FOLLOW_OK;
-}
-
-static bool replay(struct store *s, struct journal *j, lsn_t last, struct fault *why)
-{
-	struct buffer raw = { 0 };
-	uint64_t pending = 0;
-	bool ok = true;
-
-	for (lsn_t lsn = store_last_lsn(s) + 1; ok && lsn <= last; lsn++) {
-		struct bytes head, body;
-
-		ok = journal_find(j, lsn, &head, &body, why);
-		if (!ok)
-			break;
-		buffer_clear(&raw);
-		buffer_add(&raw, head);
-		buffer_add(&raw, body);
-		ok = append_entry(s, buffer_bytes(&raw), why);
-		pending += raw.n;
-		if (ok && pending > (8u << 20)) {
-			ok = flush_entries(s, why);
-			pending = 0;
-		}
-	}
-	ok = ok && flush_entries(s, why);
-	while (ok && store_applied_lsn(s) < last)
-		ok = store_apply_committed(s, last, NULL, why) == STORE_OK;
-	buffer_fini(&raw);
 	return ok;
 }
 
 /* A partition while it is restored. */
 struct target {
 	const struct restore_part *part;
-	struct journal backup;
-	lsn_t base, lsn;
-	bool is_open;
+	char *base; /* the directory of the full backup */
+	struct restore_replay replay;
 	int lock;
 };
+
+/* Nothing can be restored without the checkpoint, so name the newest earlier base that has an intact one. */
+static bool advise_earlier_backup(const struct target *t, const struct restore_request *r, struct fault *why)
+{
+	struct fault ignored;
+	lsn_t *bases = NULL, last = 0;
+	size_t count = 0;
+
+	if (r->consumes)
+		return fault_context(
+			why,
+			"the index of this backup is damaged; choose one from before its last full backup with --until (`roost backup --list` and `--test --until`)");
+	(void)backup_list_bases(t->part->from, &bases, &count, &ignored);
+	for (size_t i = 0; i < count && last == 0; i++) {
+		struct checkpoint_reader reader = { 0 };
+		struct journal j;
+
+		if (bases[i] >= t->replay.base || !backup_open_base(&j, t->part->from, bases[i], &ignored))
+			continue;
+		if (checkpoint_file_read(j.dir, bases[i], &reader, &ignored))
+			last = j.last < t->replay.base ? j.last : t->replay.base - 1;
+		checkpoint_reader_fini(&reader);
+		journal_close(&j);
+	}
+	free(bases);
+	if (last == 0)
+		return fault_context(why, "the index of this backup is damaged, and there is no earlier full backup");
+	return fault_context(why, "the index of this backup is damaged; --lsn %llu restores the previous full backup",
+	                     (unsigned long long)last);
+}
+
+static bool check_checkpoint(const struct target *t, const struct restore_request *r, struct fault *why)
+{
+	struct checkpoint_reader reader = { 0 };
+	const bool is_intact = checkpoint_file_read(t->base, t->replay.base, &reader, why);
+
+	checkpoint_reader_fini(&reader);
+	return is_intact || advise_earlier_backup(t, r, why);
+}
+
+/* The checkpoint and its bodies, as a copy from another member would bring them. */
+static bool take_base(struct target *t, struct fault *why)
+{
+	const struct store_options *o = t->part->options;
+	const lsn_t lsn = t->replay.base;
+	struct store_incoming *in = store_incoming_open(o->dir, lsn, o->segment_size, why);
+	const bool ok = in != NULL && take_checkpoint(in, t->base, lsn, why) &&
+	                restore_replay_bodies(&t->replay, in, why) && store_incoming_finish(in, lsn, why);
+
+	store_incoming_close(&in);
+	return ok;
+}
 
 static bool check_server(const char *from, const struct restore_request *r, struct fault *why)
 {
@@ -181,16 +157,51 @@ static bool check_server(const char *from, const struct restore_request *r, stru
 	return ok;
 }
 
+/* For a backup whose last segments cannot be opened. Its end must be known from elsewhere: from the manifest, or from
+ * the point that was downloaded. WHY is kept. */
+static bool choose_damaged_base(struct target *t, const struct restore_request *r)
+{
+	struct restore_replay *replay = &t->replay;
+	struct backup_manifest m;
+	struct fault ignored;
+	lsn_t *bases = NULL, listed = 0;
+	size_t count = 0, i = 0;
+
+	(void)backup_list_bases(t->part->from, &bases, &count, &ignored);
+	while (i < count && t->part->lsn != 0 && bases[i] > t->part->lsn)
+		i++;
+	replay->base = i < count ? bases[i] : 0;
+	free(bases);
+	if (backup_manifest_read(t->part->from, &m, &ignored) &&
+	    (t->part->lsn != 0 || m.base_count == 0 || m.bases[0].base <= replay->base))
+		listed = backup_manifest_last(&m, replay->base);
+	backup_manifest_fini(&m);
+	replay->last = t->part->lsn != 0 ? t->part->lsn : listed;
+	return replay->base != 0 && replay->last != 0 && (r->consumes || replay->last <= listed);
+}
+
 static bool open_backup(struct target *t, const struct restore_request *r, struct fault *why)
 {
-	t->is_open = check_server(t->part->from, r, why) &&
-	             backup_choose_base(t->part->from, &t->lsn, &t->base, &t->backup, why);
-	if (!t->is_open || backup_check_files(&t->backup, t->base, t->lsn, why))
-		return t->is_open;
-	if (!r->is_forced)
+	struct restore_replay *replay = &t->replay;
+	struct journal j;
+	bool is_complete;
+
+	if (!check_server(t->part->from, r, why))
+		return false;
+	is_complete = backup_choose_base(t->part->from, &replay->last, &replay->base, &j, why);
+	if (is_complete) {
+		is_complete = backup_check_files(&j, replay->base, replay->last, why);
+		journal_close(&j);
+	} else if (!choose_damaged_base(t, r)) {
+		return false;
+	}
+	replay->dir = t->base = must_printf("%s/%016llx", t->part->from, (unsigned long long)replay->base);
+	replay->warnings = r->is_forced ? r->out : NULL;
+	if (!is_complete && !r->is_forced)
 		return fault_context(why, "the backup is incomplete (--force tries it anyway)");
-	(void)fprintf(r->out, "warning: %s; its messages are lost\n", why->what);
-	return true;
+	if (!is_complete)
+		(void)fprintf(r->out, "warning: %s; its messages are lost\n", why->what);
+	return check_checkpoint(t, r, why);
 }
 
 static bool take_packs(const struct target *t, const struct restore_request *r, struct fault *why)
@@ -198,27 +209,67 @@ static bool take_packs(const struct target *t, const struct restore_request *r, 
 	const char *dir = t->part->options->dir;
 	char *journal = must_printf("%s/journal", dir);
 	const bool ok = store_take_incoming(dir, why) &&
-	                backup_packs_restore(t->backup.dir, journal, r->is_forced ? r->out : NULL, r->consumes, why);
+	                backup_packs_restore(t->base, journal, r->is_forced ? r->out : NULL, r->consumes, why);
 
 	free(journal);
 	return ok;
 }
 
 /* The list of packs may have been lost together with them. */
-static bool check_lost_bodies(struct store *s, const struct target *t, const struct restore_request *r,
-                              struct fault *why)
+static bool check_lost_bodies(struct store *s, const struct target *t, struct fault *why)
 {
 	struct number_set lost = { 0 };
 	lsn_t from = 1;
-	bool ok = store_format_level(s) < STORE_LEVEL_PACKS || store_find_lost_bodies(s, &from, SIZE_MAX, &lost, why);
+	bool ok = store_find_lost_bodies(s, &from, SIZE_MAX, &lost, why);
 
-	if (ok && lost.count > 0 && r->is_forced)
-		(void)fprintf(r->out, "warning: %s: %zu messages are missing\n", t->backup.dir, lost.count);
-	else if (ok && lost.count > 0)
-		ok = fault_set(why, FAULT_OPERATOR, "%s: %zu messages are missing (--force restores the rest)",
-		               t->backup.dir, lost.count);
+	if (ok && lost.count > 0)
+		ok = fault_set(why, FAULT_OPERATOR, "%s: %zu messages are missing (--force restores the rest)", t->base,
+		               lost.count);
 	number_set_fini(&lost);
 	return ok;
+}
+
+/* Read all messages, and name those that are damaged. Returns whether there are any. */
+static bool name_damaged_messages(struct store *s, FILE *out)
+{
+	struct number_set damaged = { 0 };
+	struct buffer raw = { 0 };
+	struct kv_txn *t = kv_read(s->kv, NULL);
+	struct index_scan scan;
+	struct number_set bodies = { 0 };
+	bool has_any;
+
+	index_scan_bodies(t, 0, &scan);
+	for (lsn_t body; t != NULL && index_next_body(&scan, &body);)
+		number_set_add(&bodies, body);
+	index_scan_close(&scan);
+	kv_end(&t);
+	for (size_t i = 0; i < bodies.count; i++) {
+		buffer_clear(&raw);
+		if (store_entry_read(s, bodies.at[i], &raw, NULL) == STORE_DAMAGED)
+			number_set_add(&damaged, bodies.at[i]);
+	}
+	store_print_damaged(s, &damaged, out);
+	has_any = damaged.count > 0;
+	number_set_fini(&bodies);
+	number_set_fini(&damaged);
+	buffer_fini(&raw);
+	return has_any;
+}
+
+static void report_losses(struct store *s, const struct target *t, const struct restore_request *r)
+{
+	const bool has_damage = (r->is_forced || t->replay.has_placeholders) && name_damaged_messages(s, r->out);
+
+	if (r->is_damaged_r != NULL && (has_damage || t->replay.first_lost != 0))
+		*r->is_damaged_r = true;
+}
+
+static bool mark_if_renewed(const struct target *t, const struct restore_request *r, struct fault *why)
+{
+	const char *dir = t->part->options->dir;
+
+	return r->is_exact ? store_unmark_restored(dir, why) : store_mark_restored(dir, t->replay.last, why);
 }
 
 /* The name is written first: a journal without one passes for a first partition. */
@@ -227,15 +278,17 @@ static bool fill_partition(struct target *t, const struct restore_request *r, st
 	const struct store_options *o = t->part->options;
 	struct store *s = NULL;
 	bool ok = (t->part->is_first || partition_name_write(o->dir, t->part->name, why)) &&
-	          (r->is_exact ? store_unmark_restored(o->dir, why) : store_mark_restored(o->dir, t->lsn, why)) &&
-	          take_base(o, t->part->from, t->base, &t->backup, why) && take_packs(t, r, why) &&
+	          mark_if_renewed(t, r, why) && take_base(t, why) && take_packs(t, r, why) &&
 	          (s = store_open_marked(o, why)) != NULL;
 
 	if (ok)
 		store_raise_first_complete_lsn(s);
-	ok = ok && replay(s, &t->backup, t->lsn, why) && check_lost_bodies(s, t, r, why);
+	ok = ok && restore_replay_entries(&t->replay, s, why) && (r->is_forced || check_lost_bodies(s, t, why));
+	if (ok)
+		report_losses(s, t, r);
 	store_close(&s);
-	return ok;
+	/* A loss may have moved the end. */
+	return ok && (t->replay.first_lost == 0 || mark_if_renewed(t, r, why));
 }
 
 static bool fill_all(struct target *all, size_t count, struct bytes plan, const struct restore_request *r,
@@ -266,10 +319,10 @@ bool store_restore(const struct restore_part *parts, size_t count, bool has_head
 	bool ok = true;
 
 	for (size_t i = 0; i < count; i++) {
-		all[i] = (struct target){ .part = &parts[i], .lsn = parts[i].lsn, .lock = -1 };
+		all[i] = (struct target){ .part = &parts[i], .replay.last = parts[i].lsn, .lock = -1 };
 		ok = ok && open_backup(&all[i], r, why);
-		buffer_addf(&plan, "%llu %s %s\n", (unsigned long long)all[i].lsn, r->is_exact ? "exact" : "renewed",
-		            parts[i].name);
+		buffer_addf(&plan, "%llu %s %s\n", (unsigned long long)all[i].replay.last,
+		            r->is_exact ? "exact" : "renewed", parts[i].name);
 	}
 	for (size_t i = 0; ok && i < count; i++) {
 		const char *dir = parts[i].options->dir;
@@ -285,12 +338,12 @@ bool store_restore(const struct restore_part *parts, size_t count, bool has_head
 			(void)fprintf(r->out, "partition %s\n", parts[i].name);
 		if (ok)
 			(void)fprintf(r->out, "restored up to entry %llu, from full backup %llu%s\n",
-			              (unsigned long long)all[i].lsn, (unsigned long long)all[i].base,
+			              (unsigned long long)all[i].replay.last, (unsigned long long)all[i].replay.base,
 			              r->is_exact
 			                      ? ""
 			                      : "; all mailboxes get a new UIDVALIDITY when the member becomes master");
-		if (all[i].is_open)
-			journal_close(&all[i].backup);
+		restore_replay_fini(&all[i].replay);
+		free(all[i].base);
 		file_close(&all[i].lock);
 	}
 	buffer_fini(&plan);

@@ -1,6 +1,8 @@
 layer_sources += files(
+  'damage_report.c',
   'keyword_census.c',
   'store_archived.c',
+  'store_damage.c',
   'store_digest.c',
   'store_entry.c',
   'store_follow.c',

@@ -10,6 +10,7 @@
 #include "journal.h"
 #include "kv.h"
 #include "map.h"
+#include "number_set.h"
 #include "packs.h"
 #include "store_state.h"
 #include "store_tidy.h"
@@ -59,6 +60,12 @@ struct store_tidying {
 	int64_t rows_retry_ms; /* after a failure, no rows are converted before this monotonic time */
 };
 
+/* store_damage.c: entries that the member has yet to check. */
+struct store_suspects {
+	pthread_mutex_t lock;
+	struct number_set entries;
+};
+
 struct store {
 	char *dir, *salvage_dir;
 	uint64_t map_size; /* as in struct store_options */
@@ -83,6 +90,7 @@ struct store {
 	struct store_newest_term term;
 	struct store_digest digest;
 	struct store_tidying tidy;
+	struct store_suspects suspects;
 
 	/* NULL in a store that is only read. */
 	struct store_turn *turn;         /* changes/ */

@@ -3,8 +3,10 @@
 
 #include "alloc.h"
 #include "apply.h"
+#include "entry_placeholder.h"
 #include "entry_row.h"
 #include "store_core.h"
+#include "store_damage.h"
 #include "store_digest.h"
 #include "store_entry.h"
 #include "store_follow.h"
@@ -114,6 +116,8 @@ enum store_result store_apply_to(struct store *s, lsn_t lsn, size_t max_entries,
 		}
 		if (ok)
 			store_level_note(s, &e);
+		if (ok && entry_is_placeholder(&e))
+			store_note_suspect(s, e.lsn);
 		if (ok && e.type == ENTRY_DIGEST)
 			digest_check(s, t, &e);
 		bytes += ok ? weight_of(&e) : 0;

@@ -2,6 +2,7 @@
 #include "store_repair.h"
 
 #include "alloc.h"
+#include "entry_placeholder.h"
 #include "index.h"
 #include "store_core.h"
 #include "store_entry.h"
@@ -40,7 +41,9 @@ bool store_entry_is(struct store *s, lsn_t lsn, struct bytes raw, epoch_t *epoch
 		return fault_set(why, FAULT_OPERATOR, "%s: entry %llu: its header is damaged", s->dir,
 		                 (unsigned long long)lsn);
 	ok = entry_read(bytes_sub(raw, 0, h.head_size), bytes_from(raw, h.head_size), true, &a, &e, why) &&
-	     fits_index(s, &e, why);
+	     fits_index(s, &e, why) &&
+	     (!entry_is_placeholder(&e) ||
+	      fault_set(why, FAULT_OPERATOR, "entry %llu was copied from a damaged message", (unsigned long long)lsn));
 	arena_fini(&a);
 	*epoch_r = h.epoch;
 	return ok || fault_context(why, "%s", s->dir);
@@ -256,6 +259,17 @@ static enum store_result put_body_in_journal(struct store *s, lsn_t lsn, struct 
 	return result == STORE_DAMAGED ? STORE_GONE : result;
 }
 
+/* The original has another length, so it cannot take the place of a placeholder. */
+static bool has_placeholder(struct store *s, lsn_t lsn)
+{
+	struct arena a = { 0 };
+	struct entry e;
+	const bool has = store_read_entry(s, lsn, false, &a, &e, NULL) && entry_is_placeholder(&e);
+
+	arena_fini(&a);
+	return has;
+}
+
 static enum store_result repair_pinned(struct store *s, lsn_t lsn, struct bytes raw, struct fault *why)
 {
 	struct buffer now = { 0 };
@@ -268,8 +282,11 @@ static enum store_result repair_pinned(struct store *s, lsn_t lsn, struct bytes 
 		return result;
 	if (!store_entry_is(s, lsn, raw, &epoch, why))
 		return STORE_BAD;
-	result = belongs_in_pack(s, lsn, raw) ? put_body_in_journal(s, lsn, raw, why)
-	                                      : put_in_journal(s, lsn, raw, epoch, why);
+	if (has_placeholder(s, lsn))
+		result = STORE_GONE;
+	else
+		result = belongs_in_pack(s, lsn, raw) ? put_body_in_journal(s, lsn, raw, why)
+		                                      : put_in_journal(s, lsn, raw, epoch, why);
 	if (result == STORE_GONE && store_format_level(s) >= STORE_LEVEL_PACKS && find_body(s, lsn, &b))
 		result = put_in_pack(s, lsn, raw, why);
 	if (result != STORE_OK)

@@ -13,8 +13,9 @@
 struct store;
 
 /* Append entry LSN to RAW, head and body, all of it read from the file now and checked, also against the index. OK;
- * GONE: not in the journal (any more); DAMAGED with WHY naming the file. RAW is unchanged unless OK.
- * A packed body is returned as a *bare* APPEND: uncompressed, with its epoch, hash and structure and nothing else. */
+ * GONE: not in the journal (any more); DAMAGED with WHY naming the file, also for a placeholder. RAW is unchanged
+ * unless OK. A packed body is returned as a *bare* APPEND: uncompressed, with its epoch, hash and structure and nothing
+ * else. */
 enum store_result store_entry_read(struct store *s, lsn_t lsn, struct buffer *raw, struct fault *why);
 /* The first applied entry from FROM on that has not left the journal; 0: there is none. */
 lsn_t store_next_entry(struct store *s, lsn_t from);

@@ -15,6 +15,7 @@ void store_init(struct store *s, const char *dir)
 	s->dir = must_strdup(dir);
 	s->salvage_dir = must_printf("%s/salvage", dir);
 	(void)pthread_mutex_init(&s->readers.lock, NULL);
+	(void)pthread_mutex_init(&s->suspects.lock, NULL);
 }
 
 /* The catalog has a few dozen bytes for each message, and so needs less than the index. */
@@ -51,6 +52,8 @@ void store_fini(struct store *s)
 {
 	store_close_files(s);
 	(void)pthread_mutex_destroy(&s->readers.lock);
+	(void)pthread_mutex_destroy(&s->suspects.lock);
+	number_set_fini(&s->suspects.entries);
 	free(s->digest.mailbox);
 	free(s->salvage_dir);
 	free(s->dir);

@@ -19,6 +19,7 @@ layer_sources += files(
   'entry_keyword_rows.c',
   'entry_keywords.c',
   'entry_level.c',
+  'entry_placeholder.c',
   'entry_quota.c',
   'entry_reclaim.c',
   'entry_rename.c',

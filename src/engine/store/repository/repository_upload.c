@@ -15,6 +15,7 @@
 #include "repository_private.h"
 #include "store_archived.h"
 #include "store_core.h"
+#include "store_damage.h"
 #include "thread.h"
 
 #define UPLOAD_TRIES 5
@@ -131,12 +132,14 @@ static bool upload_full_backup(struct partition_upload *u, struct fault *why)
 		u->w.is_stale = why->kind == FAULT_TRANSIENT;
 	pack_source_close(&packs);
 	number_set_fini(&bodies);
-	if (!ok)
+	if (!ok || !backup_writer_settle_damage(&u->w, why))
 		return false;
 	if (u->w.damage.first.kind != FAULT_NONE)
 		u->damage = u->w.damage.first;
-	if (u->damage.kind != FAULT_NONE)
+	if (u->damage.kind != FAULT_NONE) {
+		store_name_damaged(u->w.s, &u->w.damage.bodies, &u->damage);
 		u->run->damage = u->damage;
+	}
 	(void)json_object_set(u->part, "files", u->files);
 	point_set_number(u->part, "damaged", u->damage.kind != FAULT_NONE);
 	point_set_number(u->part, "base", lsn);

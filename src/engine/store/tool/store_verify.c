@@ -4,12 +4,15 @@
 
 #include "checkpoint_file.h"
 #include "entry.h"
+#include "entry_placeholder.h"
 #include "index.h"
 #include "index_verify.h"
 #include "store_core.h"
+#include "store_damage.h"
 #include "store_message.h"
 #include "store_pack_scan.h"
 #include "store_reader.h"
+#include "store_repair.h"
 #include "store_tool.h"
 #include "verify_packs.h"
 #include "verify_archive.h"
@@ -19,7 +22,7 @@ struct verify {
 	struct kv_txn *t;
 	FILE *out;
 	uint64_t problems, bodies;
-	struct number_set damaged; /* bodies */
+	struct damage_report found;
 };
 
 /* The bytes themselves were checked with the journal: what is left is that the index speaks of the same. */
@@ -34,7 +37,7 @@ static bool is_body(struct verify *v, lsn_t lsn)
 	          index_body_fits(&b, body.n);
 
 	if (ok && entry_read(head, body, false, &a, &e, &why))
-		ok = e.type == ENTRY_APPEND && e.append.body_hash == b.hash &&
+		ok = e.type == ENTRY_APPEND && e.append.body_hash == b.hash && !entry_is_placeholder(&e) &&
 		     (e.append.stub.size == 0 || b.object != 0 || b.copy != 0);
 	else
 		ok = ok && index_body_is(&b, body);
@@ -69,7 +72,7 @@ static void verify_bodies(struct verify *v)
 			if (!is_still_there(v, lsn))
 				continue;
 			v->problems++;
-			number_set_add(&v->damaged, lsn);
+			number_set_add(&v->found.entries, lsn);
 			(void)fprintf(v->out, "body of entry %llu: missing, or not the one that the index refers to\n",
 			              (unsigned long long)lsn);
 		}
@@ -102,6 +105,35 @@ static void verify_checkpoints(struct verify *v)
 	free(lsns);
 }
 
+static void verify_segment(struct verify *v, size_t i)
+{
+	struct journal *j = &v->s->journal;
+	const uint64_t problems = journal_verify_segment(j, i, j->last, v->out);
+	const lsn_t end = i + 1 < j->count ? j->segments[i + 1]->first : j->last + 1;
+	struct buffer raw = { 0 };
+
+	v->problems += problems;
+	for (lsn_t lsn = j->segments[i]->first; problems > 0 && (lsn = journal_next(j, lsn)) < end; lsn++) {
+		buffer_clear(&raw);
+		if (store_entry_read(v->s, lsn, &raw, NULL) == STORE_DAMAGED)
+			number_set_add(&v->found.entries, lsn);
+	}
+	buffer_fini(&raw);
+}
+
+static void report_to_member(const struct verify *v)
+{
+	struct fault why;
+
+	if (v->found.entries.count + v->found.packs.count == 0)
+		return;
+	if (damage_report_send(v->s->dir, &v->found, &why))
+		(void)fputs("the damage was reported to the member, which fetches good copies from the others\n",
+		            v->out);
+	else
+		(void)fprintf(v->out, "the damage could not be reported to the member: %s\n", why.what);
+}
+
 static bool verify_store(const struct store_options *options, bool checks_all, struct archive_check *archive, FILE *out,
                          uint64_t *problems_r, struct fault *why)
 {
@@ -126,13 +158,15 @@ static bool verify_store(const struct store_options *options, bool checks_all, s
 	pace_init(&pace, options->verify_rate);
 	s->journal.pace = &pace;
 	for (size_t i = 0; i < s->journal.count; i++)
-		v.problems += journal_verify_segment(&s->journal, i, s->journal.last, out);
+		verify_segment(&v, i);
 	if (store_format_level(s) >= STORE_LEVEL_PACKS)
-		v.problems += verify_packs(s, checks_all, &pace, &v.damaged, out);
+		v.problems += verify_packs(s, checks_all, &pace, &v.found, out);
 	if (checks_all)
-		v.problems += verify_archive(s, archive, &pace, &v.damaged, out);
-	print_affected_mailboxes(s, &v.damaged, out);
-	number_set_fini(&v.damaged);
+		v.problems += verify_archive(s, archive, &pace, &v.found.entries, out);
+	store_print_damaged(s, &v.found.entries, out);
+	if (checks_all)
+		report_to_member(&v);
+	damage_report_fini(&v.found);
 	if (v.problems == 0)
 		(void)fprintf(out, "ok: %llu entries, %llu applied, %llu mailboxes, %llu messages, %llu bodies\n",
 		              (unsigned long long)s->journal.last, (unsigned long long)store_applied_lsn(s),

@@ -13,9 +13,9 @@
 #include "store_repair.h"
 
 #define SNAPSHOT_BODIES 100000
-#define LISTED_UIDS 10
 
-static uint64_t scan_all_packs(struct pack_scan *scan, bool counts_caches, struct pace *pace, FILE *out)
+static uint64_t scan_all_packs(struct pack_scan *scan, bool counts_caches, struct pace *pace, struct number_set *packs,
+                               FILE *out)
 {
 	struct fault_list shown = { 0 }; /* a damaged attachment is found again in each pack that uses it */
 	uint64_t problems = 0, caches = 0;
@@ -25,6 +25,8 @@ static uint64_t scan_all_packs(struct pack_scan *scan, bool counts_caches, struc
 		pack_scan_begin(scan, pack);
 		for (scan->bytes = 0; pack_scan_step(scan); scan->bytes = 0)
 			pace_rest(pace, scan->bytes);
+		if (scan->is_damaged && !store_pack_is_cache(pack))
+			number_set_add(packs, pack);
 		if (scan->is_damaged)
 			fault_list_add(&shown, &scan->damage);
 		if (shown.count + shown.dropped == problems) /* there is no new finding */
@@ -125,16 +127,16 @@ static uint64_t check_stubs_have_places(struct pack_scan *scan, struct number_se
 	return lost;
 }
 
-uint64_t verify_packs(struct store *s, bool counts_caches, struct pace *pace, struct number_set *damaged, FILE *out)
+uint64_t verify_packs(struct store *s, bool counts_caches, struct pace *pace, struct damage_report *found, FILE *out)
 {
-	struct number_set intact = { 0 }, stubs = { 0 };
+	struct number_set intact = { 0 }, stubs = { 0 }, *damaged = &found->entries;
 	struct pack_scan scan = { .store = s, .intact = &intact, .stubs = &stubs, .names_all_users = true };
 	struct fault why;
 	uint64_t problems = store_check_catalog(s, &why) ? 0 : 1;
 
 	if (problems > 0)
 		(void)fprintf(out, "%s\n", why.what);
-	problems += scan_all_packs(&scan, counts_caches, pace, out);
+	problems += scan_all_packs(&scan, counts_caches, pace, &found->packs, out);
 	problems += compare_with_index(&scan, damaged, out);
 	problems += check_stubs_have_places(&scan, damaged, out);
 	for (size_t i = 0; i < scan.bodies.count; i++)
@@ -143,44 +145,4 @@ uint64_t verify_packs(struct store *s, bool counts_caches, struct pace *pace, st
 	number_set_fini(&intact);
 	number_set_fini(&stubs);
 	return problems;
-}
-
-static void print_affected(struct kv_txn *t, const struct mailbox *mailbox, struct number_set *damaged, FILE *out)
-{
-	struct buffer uids = { 0 };
-	unsigned long long live = 0, kept = 0;
-	struct index_scan scan;
-	struct message m;
-	int64_t time;
-
-	index_scan_messages(t, mailbox->id, 1, &scan);
-	while (index_next_message(&scan, &m)) {
-		if (number_set_has(damaged, m.body) && live++ < LISTED_UIDS)
-			buffer_addf(&uids, "%s%u", live == 1 ? ", UID " : ",", m.uid);
-	}
-	index_scan_close(&scan);
-	index_scan_kept(t, mailbox->id, 1, &scan);
-	while (index_next_kept(&scan, &m, &time))
-		kept += number_set_has(damaged, m.body);
-	index_scan_close(&scan);
-	if (live > LISTED_UIDS)
-		buffer_add_str(&uids, ",...");
-	if (kept > 0)
-		buffer_addf(&uids, "; and %llu expunged", kept);
-	if (live + kept > 0)
-		(void)fprintf(out, "mailbox %.*s: %llu damaged message%s%.*s\n", BYTES_FMT(mailbox->name), live,
-		              live == 1 ? "" : "s", BYTES_FMT(buffer_bytes(&uids)));
-	buffer_fini(&uids);
-}
-
-void print_affected_mailboxes(struct store *s, struct number_set *damaged, FILE *out)
-{
-	struct kv_txn *t = damaged->count > 0 ? kv_read(s->kv, NULL) : NULL;
-	struct mailbox m;
-
-	for (mailbox_id_t id = 0; t != NULL && (id = index_next_mailbox(t, id)) != 0;) {
-		if (index_mailbox(t, id, &m) == KV_OK)
-			print_affected(t, &m, damaged, out);
-	}
-	kv_end(&t);
 }

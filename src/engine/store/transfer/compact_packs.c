@@ -92,14 +92,14 @@ bool segment_is_empty(const struct segment *s)
 	return s->is_sparse && !s->is_absent && s->table_count == 0;
 }
 
-static bool is_left_alone(const struct compaction *c, const struct segment *s)
+static bool is_left_alone(struct compaction *c, const struct segment *s)
 {
 	return s->is_absent || segments_is_damaged(c, s->first);
 }
 
 lsn_t packing_next(struct store *s, const struct store_compact_options *o)
 {
-	const struct compaction *c = s->transfer->compaction;
+	struct compaction *c = s->transfer->compaction;
 	struct segment *const *at = s->journal.segments;
 
 	for (size_t i = 0, n = segments_count_old(s, o); i < n; i++) {
@@ -117,7 +117,7 @@ static bool is_old_empty(const struct old_segment *o)
 }
 
 /* The first neighbours that are worth a step, with the empty ones around them. */
-static struct run choose_run(const struct store *s, const struct compaction *c)
+static struct run choose_run(const struct store *s, struct compaction *c)
 {
 	const uint64_t limit = (c->lacks_space ? 1 : PACKED_SEGMENTS) * s->journal.segment_size;
 	struct run r = { 0 };
@@ -243,9 +243,7 @@ bool packing_step(struct store *s, struct compaction *c)
 	/* The queue's runs would no longer fit the segments. */
 	c->queue_count = c->queue_at = 0;
 	c->must_survey = true;
-	if (ok && failed != 0)
-		segments_note_damage(c, failed);
-	return ok && failed == 0 && (!is_committed || segments_replace(s, c, &r));
+	return ok && (!is_committed || segments_replace(s, c, &r, failed == 0));
 }
 
 /* ---- stripping ---- */

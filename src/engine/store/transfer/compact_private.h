@@ -3,6 +3,7 @@
 #define ROOST_STORE_TRANSFER_COMPACT_PRIVATE_H
 
 #include "map.h"
+#include "number_set.h"
 #include "pack_job.h"
 #include "store_compact.h"
 #include "transfer_private.h"
@@ -87,11 +88,18 @@ struct compaction {
 	lsn_t surveyed_to, surveyed_erasure;
 	uint64_t surveyed_freed;
 	bool must_survey; /* something could not be done */
-	lsn_t *damaged; /* first LSNs of segments that cannot be read whole: left alone until something was repaired */
-	size_t damaged_count;
-	uint64_t repaired; /* as it was when they were found */
-	lsn_t checked;     /* checkpoint that was found whole */
-	lsn_t asked;       /* what the index had applied when it was last asked what is live */
+
+	/* Damage. It is examined again after a repair, and for each erasure. */
+	struct number_set damaged;   /* first LSNs of the segments that are left alone */
+	struct number_set kept;      /* bodies that were copied with their damage */
+	bool has_unreadable_segment; /* one of those segments could not be reduced to its damaged entries */
+	struct fault kept_names;     /* describes KEPT */
+	struct fault unswept;        /* why the last erasing sweep has left expunged mail */
+	uint64_t repaired;           /* as it was when they were found */
+	lsn_t damage_erasure;        /* the newest erasure that has examined them */
+
+	lsn_t checked; /* checkpoint that was found whole */
+	lsn_t asked;   /* what the index had applied when it was last asked what is live */
 
 	struct summarizing summarizing;
 	struct sweep sweep;
@@ -128,12 +136,13 @@ bool segments_want_run(struct store *s, const struct store_compact_options *o);
 /* Fill C's list of old segments. */
 void segments_begin(struct store *s, struct compaction *c);
 bool segments_step(struct store *s, struct compaction *c);
-bool segments_is_damaged(const struct compaction *c, lsn_t first);
-void segments_note_damage(struct compaction *c, lsn_t lsn);
+bool segments_is_damaged(struct compaction *c, lsn_t first);
 /* Whether the checkpoint that covers the old segments is intact. */
 bool segments_check_checkpoint(struct store *s, struct compaction *c);
-/* Replace R by a sparse segment. In STEP_PACK that is empty: the bodies that were alive at C->asked are in packs. */
-bool segments_replace(struct store *s, struct compaction *c, const struct run *r);
+/* Replace R by a sparse segment. Damaged entries are copied as they are. With IS_PACKED the segment is empty, because
+ * the bodies that were alive at C->asked are in packs. Otherwise, in STEP_PACK, it has those that could not be packed.
+ */
+bool segments_replace(struct store *s, struct compaction *c, const struct run *r, bool is_packed);
 void segments_take_reserve(struct store *s);
 /* Sleep until WRITTEN bytes are within the rate. False: the member stops. */
 bool segments_pace(struct store *s, const struct compaction *c, uint64_t written);

@@ -15,11 +15,14 @@
 #include "clock.h"
 #include "compact_private.h"
 #include "entry.h"
+#include "entry_placeholder.h"
 #include "file.h"
 #include "index.h"
 #include "log.h"
 #include "sparse.h"
+#include "store_damage.h"
 #include "store_message.h"
+#include "store_pack_scan.h"
 
 /* A segment is written again if less than so much of it is live, percent. */
 #define LIVE_ENOUGH 75
@@ -169,16 +172,12 @@ static bool count_some(struct store *s, struct compaction *c, lsn_t *next, size_
 	return ok || fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 }
 
-bool segments_is_damaged(const struct compaction *c, lsn_t first)
+bool segments_is_damaged(struct compaction *c, lsn_t first)
 {
-	for (size_t i = 0; i < c->damaged_count; i++) {
-		if (c->damaged[i] == first)
-			return true;
-	}
-	return false;
+	return number_set_has(&c->damaged, first);
 }
 
-static bool is_excluded(const struct compaction *c, const struct old_segment *o)
+static bool is_excluded(struct compaction *c, const struct old_segment *o)
 {
 	return o->is_absent || segments_is_damaged(c, o->first);
 }
@@ -284,33 +283,36 @@ bool segments_pace(struct store *s, const struct compaction *c, uint64_t written
 	return false;
 }
 
-void segments_note_damage(struct compaction *c, lsn_t lsn)
-{
-	size_t at = 0;
-	const struct old_segment *o = segment_of(c, lsn, &at);
-
-	if (o == NULL)
-		return;
-	c->damaged = must_realloc(c->damaged, c->damaged_count + 1, sizeof(*c->damaged));
-	c->damaged[c->damaged_count++] = o->first;
-}
-
-/* Copy an entry as it is; one that is damaged stays where it is, with its whole segment, for whoever repairs it. */
+/* Copy an entry as it is, even a damaged one, which can then still be repaired in place. If its place is unknown, its
+ * segment has to stay. */
 static bool copy_entry(struct store *s, struct compaction *c, struct sparse_writer *w, lsn_t lsn, uint64_t *bytes)
 {
 	struct arena a = { 0 };
 	struct bytes head, body;
 	struct entry e;
-	bool ok = journal_find(&s->journal, lsn, &head, &body, &c->why) &&
-	          (entry_read(head, body, true, &a, &e, &c->why) || fault_context(&c->why, "%s", s->dir));
+	const bool is_found = journal_find(&s->journal, lsn, &head, &body, &c->why);
+	const struct old_segment *o;
 
-	arena_fini(&a);
-	if (!ok) {
-		segments_note_damage(c, lsn);
-		return false;
+	if (!is_found || c->step == STEP_PACK || !entry_read(head, body, true, &a, &e, NULL) ||
+	    entry_is_placeholder(&e)) {
+		number_set_add(&c->kept, lsn);
+		store_note_suspect(s, lsn);
 	}
+	arena_fini(&a);
+	if (!is_found && (o = segment_of(c, lsn, &(size_t){ 0 })) != NULL) {
+		number_set_add(&c->damaged, o->first);
+		c->has_unreadable_segment = true;
+	}
+	if (!is_found)
+		return false;
 	*bytes += head.n + body.n;
 	return sparse_add(w, lsn, head, body, &c->why);
+}
+
+static bool must_copy_entry(struct store *s, const struct compaction *c, lsn_t lsn)
+{
+	return c->step == STEP_PACK ? store_journal_has(s, lsn) && !store_is_packed(s, lsn)
+	                            : store_is_in_journal(s, lsn);
 }
 
 static bool copy_some(struct store *s, struct compaction *c, struct sparse_writer *w, lsn_t last, lsn_t *next)
@@ -333,7 +335,7 @@ static bool copy_some(struct store *s, struct compaction *c, struct sparse_write
 			*next = lsn;
 			break;
 		}
-		ok = !store_is_in_journal(s, lsn) || copy_entry(s, c, w, lsn, &bytes);
+		ok = !must_copy_entry(s, c, lsn) || copy_entry(s, c, w, lsn, &bytes);
 	}
 	if (!index_scan_end(&scan) && ok)
 		ok = fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
@@ -342,10 +344,10 @@ static bool copy_some(struct store *s, struct compaction *c, struct sparse_write
 	return ok;
 }
 
-static bool rewrite(struct store *s, struct compaction *c, const struct run *r, const char *fresh)
+static bool rewrite(struct store *s, struct compaction *c, const struct run *r, bool is_packed, const char *fresh)
 {
 	struct sparse_writer w = { 0 };
-	lsn_t next = c->step == STEP_PACK ? 0 : r->first;
+	lsn_t next = is_packed ? 0 : r->first;
 	bool ok;
 
 	/* What the reserve takes on the disk is this one's room. */
@@ -358,7 +360,7 @@ static bool rewrite(struct store *s, struct compaction *c, const struct run *r, 
 		if (ok && !segments_pace(s, c, w.used))
 			ok = fault_set(&c->why, FAULT_TRANSIENT, "%s: given up, as the member stops", fresh);
 	}
-	if (c->step != STEP_PACK)
+	if (!is_packed)
 		c->asked = store_applied_lsn(s);
 	if (!ok) {
 		sparse_drop(&w);
@@ -386,10 +388,18 @@ static bool put_in_place(struct store *s, struct compaction *c, const struct run
 	return c->made != NULL;
 }
 
-bool segments_replace(struct store *s, struct compaction *c, const struct run *r)
+static void name_kept_damage(struct store *s, struct compaction *c)
 {
+	(void)fault_set(&c->kept_names, FAULT_OPERATOR,
+	                "%s/journal: damaged messages were kept as they are: roost verify", s->dir);
+	store_name_damaged(s, &c->kept, &c->kept_names);
+}
+
+bool segments_replace(struct store *s, struct compaction *c, const struct run *r, bool is_packed)
+{
+	const size_t kept_before = c->kept.count;
 	char *fresh = must_printf("%s/compact.new", s->journal.dir);
-	bool ok = rewrite(s, c, r, fresh), is_wanted = atomic_load(&s->transfer->replicated) >= c->asked;
+	bool ok = rewrite(s, c, r, is_packed, fresh), is_wanted = atomic_load(&s->transfer->replicated) >= c->asked;
 
 	/* The older checkpoint is useless without the entries after it. */
 	if (ok && is_wanted && c->older != 0 && r->last > c->older) {
@@ -405,6 +415,10 @@ bool segments_replace(struct store *s, struct compaction *c, const struct run *r
 	}
 	if (ok && is_wanted)
 		c->what = (struct store_compacted){ r->first, r->last, r->used, c->what.after + c->made->size };
+	if (ok && is_wanted && c->step == STEP_PACK && c->made->table_count > 0)
+		number_set_add(&c->damaged, r->first);
+	if (c->kept.count != kept_before)
+		name_kept_damage(s, c);
 	free(fresh);
 	return ok;
 }
@@ -434,7 +448,7 @@ bool segments_step(struct store *s, struct compaction *c)
 	}
 	ok = segments_check_checkpoint(s, c) && (c->queue_at < c->queue_count || survey(s, c));
 	if (ok && c->queue_at < c->queue_count)
-		ok = segments_replace(s, c, &c->queue[c->queue_at++]);
+		ok = segments_replace(s, c, &c->queue[c->queue_at++], false);
 	c->must_survey = c->must_survey || !ok;
 	return ok;
 }

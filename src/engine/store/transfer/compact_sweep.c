@@ -310,15 +310,16 @@ static bool commit_step(struct sweep_step *st, enum sweep_phase phase, bool *is_
 	return ok;
 }
 
+/* Damage does not fail a sweep, so that everything else is erased. */
 static bool end_sweep(struct compaction *c)
 {
 	struct sweep *w = &c->sweep;
 
 	w->phase = SWEEP_IDLE;
-	if (w->is_blocked) {
-		c->why = w->blocked_why;
-		return fault_context(&c->why, "expunged mail cannot be removed until this is repaired");
-	}
+	if (w->erases)
+		c->unswept = w->is_blocked ? w->blocked_why : (struct fault){ 0 };
+	if (w->erases && w->is_blocked)
+		(void)fault_context(&c->unswept, "expunged mail cannot be removed until this is repaired");
 	w->erased_to = w->erases ? w->started_at : w->erased_to;
 	w->merged_to = w->merges ? w->started_at : w->merged_to;
 	return true;

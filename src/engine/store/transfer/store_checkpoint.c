@@ -17,6 +17,7 @@
 #include "index_term.h"
 #include "log.h"
 #include "store_copy.h"
+#include "store_damage.h"
 #include "store_erase.h"
 #include "store_pack_scan.h"
 #include "store_repair.h"
@@ -204,6 +205,7 @@ struct store_source {
 	lsn_t lsn;
 	uint64_t size;
 	bool omits_lost;
+	lsn_t damaged, accepted;
 };
 
 static bool find_newest(struct store *s, lsn_t *lsn, struct fault *why)
@@ -319,6 +321,32 @@ void store_source_omit_lost(struct store_source *src, bool omits)
 	src->omits_lost = omits;
 }
 
+lsn_t store_source_damaged(const struct store_source *src)
+{
+	return src->damaged;
+}
+
+void store_source_accept_damage(struct store_source *src, lsn_t body)
+{
+	src->accepted = body;
+}
+
+/* Append the entry of BODY, unless it is packed. False with WHY: it is damaged, and that was not accepted. */
+static bool add_source_body(struct store_source *src, lsn_t body, struct buffer *out, struct fault *why)
+{
+	struct store *s = src->s;
+
+	if (!store_journal_has(s, body))
+		return src->omits_lost || !store_is_body_lost(s, body) ||
+		       store_entry_read(s, body, out, why) != STORE_DAMAGED;
+	if (store_entry_read(s, body, out, why) != STORE_DAMAGED)
+		return true;
+	if (body == src->accepted)
+		return store_copy_damaged(s, body, out) != STORE_FAILED;
+	src->damaged = body;
+	return false;
+}
+
 bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes, struct buffer *out, lsn_t *next_r,
                          struct fault *why)
 {
@@ -330,7 +358,7 @@ bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes,
 	size_t before = out->n, count = 0;
 	bool ok = true;
 
-	*next_r = 0;
+	*next_r = src->damaged = 0;
 	journal_pin(&s->journal, &pin);
 	t = kv_read(s->kv, why);
 	if (t == NULL) {
@@ -341,8 +369,14 @@ bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes,
 	while (ok && index_next_body(&scan, &lsn) && lsn <= src->lsn) {
 		const size_t start = out->n;
 
-		if (store_journal_has(s, lsn) || (!src->omits_lost && store_is_body_lost(s, lsn)))
-			ok = store_entry_read(s, lsn, out, why) != STORE_DAMAGED;
+		ok = add_source_body(src, lsn, out, why);
+		if (src->damaged != 0 && start > before) {
+			/* The next call begins with it. */
+			src->damaged = 0;
+			*next_r = lsn;
+			ok = true;
+			break;
+		}
 		if ((start > before && out->n - before > max_bytes) || count++ == SOURCE_BODIES) {
 			out->n = start;
 			*next_r = lsn;

@@ -35,7 +35,8 @@ void store_compaction_drop(struct store *s)
 	free(c->old);
 	free(c->epochs);
 	free(c->queue);
-	free(c->damaged);
+	number_set_fini(&c->damaged);
+	number_set_fini(&c->kept);
 	free(c);
 	s->transfer->compaction = NULL;
 }
@@ -134,14 +135,26 @@ static enum compact_step choose_step(struct store *s, struct compaction *c, cons
 	return step == STEP_NONE && has_summaries ? STEP_SUMMARIES : step;
 }
 
-static void forget_repaired_damage(struct store *s, struct compaction *c)
+/* It may have been repaired, or its message may have been removed. */
+static void forget_old_damage(struct store *s, struct compaction *c, const struct store_compact_options *o)
 {
-	if (c->damaged_count > 0 && atomic_load(&s->repaired) != c->repaired) {
-		c->damaged_count = 0;
+	const uint64_t repaired = atomic_load(&s->repaired);
+
+	if (repaired == c->repaired && o->erase_to <= c->damage_erasure)
+		return;
+	if (c->kept.count > 0) {
 		c->queue_count = c->queue_at = 0;
 		c->must_survey = true;
 	}
-	c->repaired = atomic_load(&s->repaired);
+	if (c->unswept.kind != FAULT_NONE)
+		c->sweep.erased_to = 0;
+	number_set_fini(&c->damaged);
+	number_set_fini(&c->kept);
+	c->has_unreadable_segment = false;
+	c->kept_names = c->unswept = s->transfer->damage = (struct fault){ 0 };
+	s->transfer->has_damage = false;
+	c->repaired = repaired;
+	c->damage_erasure = o->erase_to > c->damage_erasure ? o->erase_to : c->damage_erasure;
 }
 
 bool store_wants_compaction(struct store *s, const struct store_compact_options *o)
@@ -152,7 +165,7 @@ bool store_wants_compaction(struct store *s, const struct store_compact_options 
 
 	if (s->is_failed || c->is_running || replicated < c->asked)
 		return false;
-	forget_repaired_damage(s, c);
+	forget_old_damage(s, c, o);
 	step = choose_step(s, c, o);
 	/* The first run takes the reserve, while there is room. */
 	if (step == STEP_SEGMENTS || (step == STEP_NONE && c->began_ns == 0 && s->journal.count > 1))
@@ -164,7 +177,10 @@ bool store_compaction_is_complete(struct store *s, const struct store_compact_op
 {
 	struct compaction *c = compaction_of(s);
 
-	return !s->is_failed && !c->is_running && s->tidy.stripping.to == 0 && choose_step(s, c, o) == STEP_NONE;
+	if (s->is_failed || c->is_running)
+		return false;
+	forget_old_damage(s, c, o);
+	return s->tidy.stripping.to == 0 && choose_step(s, c, o) == STEP_NONE;
 }
 
 /* ---- a run ---- */
@@ -174,7 +190,7 @@ void store_compact_begin(struct store *s, const struct store_compact_options *o)
 	struct compaction *c = compaction_of(s);
 
 	assert(!c->is_running);
-	forget_repaired_damage(s, c);
+	forget_old_damage(s, c, o);
 	c->o = *o;
 	c->step = choose_step(s, c, o);
 	c->is_running = true;
@@ -233,7 +249,8 @@ bool store_compact_done(struct store *s, struct store_compacted *what_r, struct 
 	c->is_running = false;
 	*what_r = c->what;
 	s->transfer->is_held = c->is_held;
-	s->transfer->has_damage = c->damaged_count > 0;
+	s->transfer->has_damage = c->has_unreadable_segment || c->unswept.kind != FAULT_NONE;
+	s->transfer->damage = c->unswept.kind != FAULT_NONE ? c->unswept : c->kept_names;
 	if (c->older == 0)
 		s->transfer->checkpoints.older = 0;
 	if (c->step == STEP_PACK)
@@ -265,7 +282,8 @@ void store_pack_stats(struct store *s, struct store_pack_stats *st)
 		                         .summary_bytes = summaries.bytes,
 		                         .converting_to = compact_meta(s, INDEX_CONVERTING),
 		                         .is_held = s->transfer->is_held,
-		                         .has_damage = s->transfer->has_damage };
+		                         .has_damage = s->transfer->has_damage,
+		                         .damage = s->transfer->damage };
 	for (size_t i = 0; i < s->journal.count; i++) {
 		const struct segment *of = s->journal.segments[i];
 		const uint64_t bytes = segment_is_empty(of) ? 0 : of->used;

@@ -67,9 +67,10 @@ struct store_pack_stats {
 	lsn_t converting_to;
 	uint64_t unconverted_bytes; /* of those segments */
 
-	/* The last two are of the last run that has ended. */
-	bool is_held;    /* removals wait for a backup, a snapshot or a verification */
-	bool has_damage; /* some old segments are left alone until they are repaired, so an erasure is incomplete */
+	/* The last three are of the last run that has ended. */
+	bool is_held;        /* removals wait for a backup, a snapshot or a verification */
+	bool has_damage;     /* damage keeps expunged mail in a segment or an extent, so an erasure is incomplete */
+	struct fault damage; /* names that, or the damaged messages that were kept; FAULT_NONE: there is neither */
 };
 /* Writer's thread. */
 void store_pack_stats(struct store *s, struct store_pack_stats *st);

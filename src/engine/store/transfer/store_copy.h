@@ -77,6 +77,10 @@ bool store_source_weigh(struct store_source *src, lsn_t from, uint64_t *bytes_r,
 bool store_source_bodies(struct store_source *src, lsn_t from, size_t max_bytes, struct buffer *out, lsn_t *next_r,
                          struct fault *why);
 
+/* The damaged entry of the journal at which store_source_bodies() has just failed; 0: it has failed otherwise. */
+lsn_t store_source_damaged(const struct store_source *src);
+/* Have store_source_bodies() send a placeholder for BODY if it is still damaged. This holds for one body at a time. */
+void store_source_accept_damage(struct store_source *src, lsn_t body);
 /* Set whether store_source_bodies() leaves out the bodies that are in no pack and not in the journal. */
 void store_source_omit_lost(struct store_source *src, bool omits);
 

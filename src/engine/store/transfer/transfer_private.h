@@ -23,6 +23,7 @@ struct store_transfer {
 	lsn_t first_complete_lsn;        /* of the snapshot that was received; 0: none was, or it is passed */
 	char *reserve_path;              /* of the file that keeps space for compaction; owned */
 	bool is_held, has_damage;        /* as in struct store_pack_stats */
+	struct fault damage;             /* likewise */
 	atomic_bool is_stopping;         /* what runs in the background is to end */
 };
 

@@ -18,7 +18,7 @@ const struct api_route archive_routes[] = {
 	  .scope = "cluster",
 	  .result = "{members:[{server:string member:string state:string objects:integer|null url:string|null "
 	            "mail_bytes:integer|null stored_bytes:integer|null unused_bytes:integer|null damaged:integer|null "
-	            "problem:string|null}]}",
+	            "problem:string|null present_age_s:integer|null verified_age_s:integer|null}]}",
 	  .command = "archive status", .handle = show_archive_status },
 	{ "POST", "/archive/recall", "recallArchive", "Bring all archived mail back to the members' disks",
 	  .description = "The recall continues if the job fails or is cancelled. To stop it, resume archiving.",

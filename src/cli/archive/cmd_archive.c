@@ -19,6 +19,8 @@ static const struct table_column archive_columns[] = {
 	{ .key = "unused_bytes" },
 	{ .key = "damaged" },
 	{ .key = "problem" },
+	{ .key = "present_age_s" },
+	{ .key = "verified_age_s" },
 	{ 0 },
 };
 
@@ -33,6 +35,11 @@ static const char *archive_state_name(const struct health_daemon *m, const struc
 	if (a->is_recalling)
 		return a->mail_bytes > 0 ? "recalling" : "recalled";
 	return a->is_checking ? "checking" : "ok";
+}
+
+static struct cell age_cell(int64_t age_s)
+{
+	return age_s < 0 ? cell_str(NULL) : cell_number((uint64_t)age_s);
 }
 
 static void print_archive_row(struct health *h, const struct health_daemon *m, struct printer *out)
@@ -53,6 +60,8 @@ static void print_archive_row(struct health *h, const struct health_daemon *m, s
 		cell_number((uint64_t)a.unused_bytes),
 		cell_number((uint64_t)a.damaged),
 		cell_str(a.problem[0] != '\0' ? a.problem : NULL),
+		age_cell(a.present_age_s),
+		age_cell(a.verified_age_s),
 	};
 	const size_t count = sizeof(cells) / sizeof(cells[0]);
 
@@ -82,7 +91,7 @@ static int archive_check_status(const struct health *h, bool is_known)
 
 static int run_archive_status(const struct args *a)
 {
-	struct buffer problems = { 0 };
+	struct buffer notes = { 0 };
 	struct health h;
 	struct fault why;
 	const enum murder_health_result seen = args_has(a, "--no-retry")
@@ -97,13 +106,17 @@ static int run_archive_status(const struct args *a)
 		if (m->role == HEALTH_MEMBER && !m->is_cyrus)
 			print_archive_row(&h, m, a->out);
 	}
+	HEALTH_EACH (s, h.servers, h.server_count) {
+		if (health_archive(s->serving).mail_bytes > 0)
+			buffer_addf(&notes, "%s: %s\n", s->name, health_archive_text(&h, s));
+	}
 	HEALTH_EACH (p, h.problems, h.problem_count) {
 		if (is_archive_problem(p))
-			health_report_problem(p, SIZE_MAX, &problems);
+			health_report_problem(p, SIZE_MAX, &notes);
 	}
-	if (problems.n > 0)
-		printer_text(a->out, "\n%.*s", BYTES_FMT(buffer_bytes(&problems)));
-	buffer_fini(&problems);
+	if (notes.n > 0)
+		printer_text(a->out, "\n%.*s", BYTES_FMT(buffer_bytes(&notes)));
+	buffer_fini(&notes);
 	if (args_has(a, "--check"))
 		status = archive_check_status(&h, seen == MURDER_SEEN);
 	health_fini(&h);

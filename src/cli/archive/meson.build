@@ -4,5 +4,6 @@ layer_sources += files(
   'cmd_archive.c',
   'cmd_archive_recall.c',
   'cmd_archive_setup.c',
+  'known_damage.c',
   'storage_guard.c',
 )

@@ -18,6 +18,7 @@
 #include "clock.h"
 #include "directory_report.h"
 #include "file.h"
+#include "known_damage.h"
 #include "restore_test.h"
 #include "storage_guard.h"
 #include "time_trust.h"
@@ -160,6 +161,15 @@ static bool prune_after_run(const struct directory_run *r, struct fault *why)
 
 /* ---- copying ---- */
 
+static bool check_archived_mail(const struct directory_run *r, struct fault *why)
+{
+	struct archive *archive;
+	const bool ok = archive_open(r->config, &archive, why) && known_damage_check(&r->partitions.all, archive, why);
+
+	archive_close(&archive);
+	return ok || fault_context(why, "the backup was made, but is incomplete");
+}
+
 /* What a stale member has is still copied: it may be more than the backup has. */
 static bool copy_member(struct directory_run *r, struct fault *why)
 {
@@ -185,6 +195,8 @@ static bool copy_member(struct directory_run *r, struct fault *why)
 		return fault_set(why, FAULT_OPERATOR,
 		                 "the backup was made, but the archive may not keep its old mail; repeat it: %s",
 		                 not_held.what);
+	if (!check_archived_mail(r, why))
+		return false;
 	if (prunes(r))
 		return prune_after_run(r, why);
 	return r->request.run.state != BACKUP_STALE || r->request.is_forced ||

@@ -232,7 +232,7 @@ void help_print_overview(FILE *to)
 		if (it.title != title)
 			buffer_addf(&text, "\n%s:\n", it.title);
 		if (strchr(c->name, ' ') == NULL)
-			add_definition(&text, bytes_of(c->name), c->summary, 15);
+			add_definition(&text, bytes_of(c->name), c->summary, 17);
 	}
 	buffer_add_str(&text, "\nRun `roost COMMAND --help` for a command's options and an example.\n");
 	write_and_free(&text, to);

@@ -13,6 +13,7 @@
 #include "clock.h"
 #include "cluster_backup.h"
 #include "host_files.h"
+#include "known_damage.h"
 #include "log.h"
 #include "registry_remote.h"
 #include "restore_test.h"
@@ -74,9 +75,12 @@ static bool store_point(struct repository_run *run, const json_t *job, json_t *o
 	                json_object_set_new(run->point.record, "servers", backup_cluster_servers(r->config, why)) ==
 	                        0 &&
 	                registry_remote_once(r->config, review_run, &review, why);
+	struct fault damage;
 
 	if (!ok)
 		return false;
+	if (run->damage.kind == FAULT_NONE && !known_damage_check(run->partitions, run->archive, &damage))
+		run->damage = damage;
 	registry_set_text(run->point.record, "member", bytes_of(config_string(r->config, "member")));
 	registry_set_number(run->point.record, "settled", registry_number(job, "settled"));
 	(void)json_object_set(run->point.record, "arrivals", review.arrivals);

@@ -5,6 +5,14 @@
 
 #define ARCHIVE_CHECKING_NOTICE_S 60
 
+static void add_check_age(int64_t *oldest, const json_t *archive, const char *key)
+{
+	const int64_t age = json_object_get(archive, key) != NULL ? health_number(archive, key) : -1;
+
+	if (health_number(archive, "mail_bytes") > 0 && *oldest >= 0 && (age < 0 || age > *oldest))
+		*oldest = age;
+}
+
 static void add_partition_archive(struct health_archive *sum, const json_t *page)
 {
 	const json_t *a = json_object_get(page, "archive");
@@ -21,6 +29,8 @@ static void add_partition_archive(struct health_archive *sum, const json_t *page
 	sum->unused_bytes += health_number(a, "unused_bytes");
 	sum->mail_bytes += health_number(a, "mail_bytes");
 	sum->damaged += health_number(a, "damaged");
+	add_check_age(&sum->present_age_s, a, "present_age_s");
+	add_check_age(&sum->verified_age_s, a, "verified_age_s");
 	if (sum->checking_s < health_number(a, "checking_s"))
 		sum->checking_s = health_number(a, "checking_s");
 	if (sum->problem[0] == '\0')
@@ -37,6 +47,8 @@ struct health_archive health_archive(const struct health_daemon *m)
 		add_partition_archive(&sum, page);
 	json_object_foreach (all, name, page)
 		add_partition_archive(&sum, page);
+	if (sum.mail_bytes == 0)
+		sum.present_age_s = sum.verified_age_s = -1;
 	return sum;
 }
 
@@ -57,13 +69,21 @@ bool health_archive_is_applied(const struct health_daemon *master, const struct 
 	return has_applied_archive(master->page, m->page);
 }
 
+static const char *check_age_text(struct health *h, const char *what, int64_t age_s)
+{
+	return age_s < 0 ? health_say(h, "not yet %s", what)
+	                 : health_say(h, "%s %s ago", what, health_duration(h, age_s));
+}
+
 const char *health_archive_text(struct health *h, const struct health_server *s)
 {
 	const struct health_archive a = health_archive(s->serving);
 
 	if (a.mail_bytes == 0)
 		return a.is_used ? "no mail in the archive" : "";
-	return health_say(h, "%s of mail in the archive", health_size_text(h, a.mail_bytes));
+	return health_say(h, "%s of mail in the archive (%s, %s)", health_size_text(h, a.mail_bytes),
+	                  check_age_text(h, "found present", a.present_age_s),
+	                  check_age_text(h, "read back", a.verified_age_s));
 }
 
 /* Users read from the master, so the same fault is only a warning on a replica. */

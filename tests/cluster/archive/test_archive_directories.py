@@ -41,13 +41,26 @@ def test_a_new_member_gets_the_objects_from_the_master(world):
     world.fail_over()
 
 
+def test_a_master_that_is_still_copying_reads_from_its_partner():
+    with ArchiveWorld(own_directories=True, archive_cache_size=0) as w:
+        for folder in "INBOX", "A", "B", "C":
+            w.add("fred", 2, folder, attachment=1_000_000)
+        w.compact()
+        master, replica = w.roles()
+        replica.stop()
+        shutil.rmtree(replica.values["archive_url"])
+        roost("archive", "init", replica)
+        replica.values["copy_rate"] = 1000
+        replica.start()
+        w.fail_over()
+        w.check()
+        assert len(files(replica)) < len(files(master))
+
+
 def test_a_missing_object_is_repaired_from_the_other_member(world):
     master, replica = world.roles()
     next(Path(master.values["archive_url"]).glob("mail/*/*")).unlink()
-    fred = world.at("fred")
-    fred.cmd("SELECT INBOX")
-    assert fred.cmd("FETCH 1 BODY.PEEK[]")[1].startswith("NO [UNAVAILABLE]")
-    fred.close()
+    world.check()
     wait_for(lambda: files(master) == files(replica), "it is back")
     world.check()
 

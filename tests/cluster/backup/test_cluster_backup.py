@@ -71,6 +71,8 @@ def test_a_backup_that_lacks_archived_mail_is_marked(site):
         return [row["is_complete"] for row in json.loads(site.run("backup", "--list", "--json", *server))["backups"][-2:]]
     server = "--server", site.home("fred")
     lost = {path: path.read_bytes() for path in site.archive.glob("mail/*/*")}
+    for name in site.names("archive/"):  # its messages stay readable, but the members cannot use it for a repair
+        site.s3.objects[name] = b"?" + site.s3.objects[name][1:]
     for path in lost:
         path.unlink()
     assert "with --as" in site.run("restore", "--user", "fred", *server, status=1)

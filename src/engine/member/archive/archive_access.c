@@ -1,7 +1,9 @@
 /* archive_access.c - decides whether the archive may be written, and what backups keep from being deleted. */
 #include "archiver_private.h"
+#include "clock.h"
 #include "keyring.h"
 #include "object_store.h"
+#include "time_trust.h"
 
 #define HOLD_MARGIN_MAX_S 86400 /* for clocks that differ, and for the backup of a member that is behind */
 
@@ -65,9 +67,12 @@ bool archive_check_label(struct archiver *a, uint64_t site, bool may_create, str
 	return archive_write_label(a->archive, label_r, why);
 }
 
+/* The release was dated by a master's clock, so it counts as earlier than the hold only if that clock is trusted. */
 bool archive_is_held(const struct archiver *a, const struct archive_record *r, int64_t hold)
 {
 	const int64_t grace = (int64_t)config_number(a->archive->config, "archive_grace_s");
+	const int64_t needed_from = hold - (grace < HOLD_MARGIN_MAX_S ? grace : HOLD_MARGIN_MAX_S);
+	const int64_t age = clock_wall_s() - needed_from;
 
-	return r->since >= hold - (grace < HOLD_MARGIN_MAX_S ? grace : HOLD_MARGIN_MAX_S);
+	return hold != INT64_MAX && (r->since >= needed_from || r->since >= time_trust_cutoff(age > 0 ? age : 1));
 }

@@ -58,23 +58,15 @@ static bool is_archive_present(struct archiver *a, struct fault *why)
 
 /* ---- stored objects ---- */
 
-/* The copy is read back, because this member is about to rely on it. */
-static enum archive_verdict replace_from_peer(struct archiver *a, struct archive_duty *d)
+/* Before a member gives up its copies, it reads them in the object. The complete object explains a failure. */
+static enum archive_verdict read_stored_object(struct archiver *a, struct archive_duty *d)
 {
-	const struct archive_name name = archive_object_name(d->record.object.id);
-	struct object_request put = { .method = OBJECT_PUT, .name = name.text };
-	struct buffer copy = { 0 };
-	const bool has_copy = archive_fetch(a, &d->record.object, &copy);
+	const struct archive_object *o = &d->record.object;
 
-	put.content = buffer_bytes(&copy);
-	if (has_copy && object_store_send(a->archive->objects, &put) != OBJECT_OK)
-		d->why = put.why;
-	buffer_fini(&copy);
-	if (!has_copy || put.result != OBJECT_OK)
-		return has_copy ? ARCHIVE_UNREACHABLE : ARCHIVE_BROKEN;
-	log_event(LOG_INFO, "archive.object.copied", LOG_STR("name", name.text),
-	          LOG_U64("size", d->record.object.size));
-	return archive_verify(a->archive, &d->record.object, d->copies, d->copy_count, &d->why);
+	if (d->reading == READ_NOTHING ||
+	    (d->reading == READ_COPIES && archive_has_bodies(a->archive, o, d->copies, d->copy_count)))
+		return ARCHIVE_INTACT;
+	return archive_verify(a->archive, o, d->copies, d->copy_count, &d->why);
 }
 
 /* HEADER is the answered request for the beginning of the object. */
@@ -82,10 +74,12 @@ static void check_stored_object(struct archiver *a, struct archive_duty *d, cons
 {
 	enum archive_verdict verdict = archive_judge_header(a->archive, &d->record.object, header, &d->why);
 
-	if (verdict == ARCHIVE_INTACT && d->needs_reading)
-		verdict = archive_verify(a->archive, &d->record.object, d->copies, d->copy_count, &d->why);
+	if (verdict == ARCHIVE_INTACT)
+		verdict = read_stored_object(a, d);
 	if (verdict == ARCHIVE_BROKEN)
-		verdict = is_archive_present(a, &d->why) ? replace_from_peer(a, d) : ARCHIVE_UNREACHABLE;
+		verdict = is_archive_present(a, &d->why)
+		                  ? archive_repair(a, &d->record.object, d->copies, d->copy_count, &d->why)
+		                  : ARCHIVE_UNREACHABLE;
 	d->outcome = verdict == ARCHIVE_INTACT        ? DUTY_DONE
 	             : verdict == ARCHIVE_UNREACHABLE ? DUTY_FAILED
 	                                              : DUTY_DAMAGED;

@@ -8,7 +8,7 @@ struct archive_duty {
 	struct archive_record record;
 	struct archived_body *copies; /* the bodies of which this member has a copy */
 	size_t copy_count;
-	bool needs_reading; /* the complete object is verified, and not only its header */
+	enum duty_reading { READ_NOTHING, READ_COPIES, READ_OBJECT } reading; /* beside the header */
 
 	enum duty_outcome {
 		DUTY_DONE,

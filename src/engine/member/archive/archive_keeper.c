@@ -37,7 +37,21 @@ static void find_copies(struct archiver *a, struct keeper_batch *b, struct archi
 		d->outcome = DUTY_DEFERRED;
 }
 
-/* An object without messages may be about to replace others, so it is read completely too. */
+/* An object without messages may be about to replace others, so it is read too, unless the master has read this very
+ * copy of it. */
+static enum duty_reading choose_reading(struct archive_keeper *k, const struct archive_duty *d)
+{
+	const struct archive_record *r = &d->record;
+
+	if (number_set_has(&k->damaged, r->number))
+		return READ_OBJECT;
+	if (number_set_has(&k->verified, r->number))
+		return READ_NOTHING;
+	if (k->follows_master)
+		return d->copy_count > 0 ? READ_COPIES : READ_NOTHING;
+	return d->copy_count > 0 || (r->live_bytes == 0 && r->lender.holder == 0) ? READ_OBJECT : READ_NOTHING;
+}
+
 static void add_duty(struct archiver *a, struct keeper_batch *b, const struct archive_record *r)
 {
 	struct archive_keeper *k = &a->keeper;
@@ -49,10 +63,8 @@ static void add_duty(struct archiver *a, struct keeper_batch *b, const struct ar
 	/* A move brings only stubs. */
 	if (r->lender.holder == 0)
 		find_copies(a, b, d);
-	d->needs_reading = number_set_has(&k->damaged, r->number) ||
-	                   ((d->copy_count > 0 || (r->live_bytes == 0 && r->lender.holder == 0)) &&
-	                    !number_set_has(&k->verified, r->number));
-	b->bytes += d->needs_reading || d->copy_count > 0 ? r->object.mail_bytes : 0;
+	d->reading = choose_reading(k, d);
+	b->bytes += d->reading != READ_NOTHING || d->copy_count > 0 ? r->object.mail_bytes : 0;
 }
 
 static bool has_batch_room(const struct keeper_batch *b)
@@ -108,10 +120,12 @@ static void note_duty(struct archive_keeper *k, const struct archive_duty *d)
 		number_set_add(&k->damaged, number);
 		k->damage = d->why;
 	}
-	if (d->outcome == DUTY_DONE && d->record.state == ARCHIVE_STORED && d->record.live_bytes == 0)
-		number_set_add(&k->verified, number);
-	else if (d->record.state != ARCHIVE_PLANNED)
+	if (d->outcome == DUTY_DONE && d->record.state == ARCHIVE_STORED && d->record.live_bytes == 0) {
+		if (d->reading == READ_OBJECT)
+			number_set_add(&k->verified, number);
+	} else if (d->record.state != ARCHIVE_PLANNED) {
 		number_set_remove(&k->verified, number);
+	}
 }
 
 /* archiver_fn, as the next. */
@@ -204,6 +218,16 @@ static bool follow_label(struct archiver *a, struct fault *why)
 }
 
 /* A suspect counts as damaged until it has been read. */
+static void add_suspect(struct archive_keeper *k, lsn_t number)
+{
+	if (number_set_has(&k->damaged, number))
+		return;
+	number_set_add(&k->open, number);
+	number_set_add(&k->damaged, number);
+	k->retry_from = k->retry_from != 0 && k->retry_from < number ? k->retry_from : number;
+}
+
+/* An object that the keeper has not come to yet is no suspect: it may still have to be copied. */
 static void take_suspects(struct archiver *a)
 {
 	struct archive_keeper *k = &a->keeper;
@@ -211,12 +235,12 @@ static void take_suspects(struct archiver *a)
 	struct archive_record r;
 
 	while (archive_next_suspect(a->archive, &k->suspects, id)) {
-		if (store_archived_by_id(a->store, id, &r, NULL) != STORE_OK || number_set_has(&k->damaged, r.number))
-			continue;
-		number_set_add(&k->open, r.number);
-		number_set_add(&k->damaged, r.number);
-		k->retry_from = k->retry_from != 0 && k->retry_from < r.number ? k->retry_from : r.number;
+		if (store_archived_by_id(a->store, id, &r, NULL) == STORE_OK && r.changed <= k->progress.done)
+			add_suspect(k, r.number);
 	}
+	for (size_t i = 0; i < k->reported.count; i++)
+		add_suspect(k, k->reported.at[i]);
+	number_set_fini(&k->reported);
 }
 
 static void add_all_numbers(struct number_set *to, const struct number_set *from)
@@ -238,11 +262,39 @@ static bool take_findings(struct archiver *a, struct fault *why)
 		add_all_numbers(&k->open, &f.claims);
 		add_all_numbers(&k->open, &f.objects);
 		add_all_numbers(&k->damaged, &f.objects);
+		number_set_fini(&k->recorded);
+		add_all_numbers(&k->recorded, &f.objects);
 		k->retry_from = 1;
 		archive_findings_fini(&f);
 	}
+	if (version == 0)
+		number_set_fini(&k->recorded);
 	k->findings = version;
 	return true;
+}
+
+static struct bytes sorted_numbers(struct number_set *s)
+{
+	number_set_sort(s);
+	return bytes_make(s->at, s->count * sizeof(*s->at));
+}
+
+/* The member's own findings go to the same file, where its backups see them too. If that fails, the next run repeats
+ * it.
+ */
+static void record_findings(struct archiver *a)
+{
+	const char *dir = store_dir(a->store);
+	struct archive_keeper *k = &a->keeper;
+	struct fault ignored;
+
+	if (bytes_equal(sorted_numbers(&k->damaged), sorted_numbers(&k->recorded)) ||
+	    (k->retry_from != 0 && k->recorded.count > 0) || archive_findings_version(dir) != k->findings ||
+	    !archive_findings_write(dir, &(struct archive_findings){ k->damaged, k->open }, &ignored))
+		return;
+	k->findings = archive_findings_version(dir);
+	number_set_fini(&k->recorded);
+	add_all_numbers(&k->recorded, &k->damaged);
 }
 
 bool archive_keeper_run(struct archiver *a, struct fault *why)
@@ -271,6 +323,8 @@ bool archive_keeper_run(struct archiver *a, struct fault *why)
 		               not_released.what);
 	if (ok && k->findings != 0 && k->retry_from == 0 && k->open.count == 0)
 		archive_findings_remove(store_dir(a->store), k->findings);
+	else if (ok)
+		record_findings(a);
 	arena_fini(&b.arena);
 	return ok;
 }
@@ -281,6 +335,8 @@ void archive_keeper_fini(struct archive_keeper *k)
 {
 	number_set_fini(&k->open);
 	number_set_fini(&k->damaged);
+	number_set_fini(&k->recorded);
+	number_set_fini(&k->reported);
 	number_set_fini(&k->verified);
 	*k = (struct archive_keeper){ 0 };
 }
@@ -321,6 +377,8 @@ void archive_keeper_advance(struct archiver *a)
 		archive_keeper_fini(k);
 	add_all_numbers(&k->verified, &a->uploaded);
 	number_set_fini(&a->uploaded);
+	add_all_numbers(&k->reported, &a->suspects);
+	number_set_fini(&a->suspects);
 	if (k->open.count == 0)
 		a->retry_ms = 0;
 	if (k->retry_from == 0 && k->open.count > 0 && now >= a->retry_ms) {
@@ -335,12 +393,14 @@ void archive_keeper_advance(struct archiver *a)
 	     (a->keeper_job.failure.kind != FAULT_NONE || object_store_is_failing(a->archive->objects, &ignored))))
 		k->checks_label = true;
 	k->renews_label = a->peers[a->writer->self].heard.asked != 0 && has_separate_archive(a);
+	k->follows_master = archiver_shares_with_master(a);
 	k->site = a->site;
 	k->standing = a->standing;
 	k->generation = a->generation;
 	k->safe = a->totals.changed < replicated ? a->totals.changed : replicated;
 	a->label_ms = k->checks_label ? now : a->label_ms;
-	if (k->checks_label || k->retry_from != 0 || k->progress.done < k->safe || has_new_suspect(a))
+	if (k->checks_label || k->retry_from != 0 || k->progress.done < k->safe || k->reported.count > 0 ||
+	    has_new_suspect(a))
 		archive_job_start(&a->keeper_job);
 }
 
@@ -365,6 +425,7 @@ void archive_keeper_end(struct archiver *a)
 		a->retry_ms = 0;
 	number_set_fini(&a->damaged);
 	add_all_numbers(&a->damaged, &k->damaged);
+	own->damage_hash = k->damaged.count > 0 ? entry_hash(sorted_numbers(&k->damaged)) : 0;
 	a->damage = k->damage;
 	a->has_label = !k->checks_label;
 }

@@ -15,7 +15,8 @@
 #define REPORT_REPEAT_MS 1000
 #define OBJECT_PIECE (1u << 20)
 #define PIECE_TIMEOUT_MS 30000
-#define MAX_PEER_READS 2
+#define MAX_PEER_READS FETCH_PURPOSES
+#define MAX_REPORTED_DAMAGE 64
 
 /* A follower's only link is to its master, which reads the level that is in force. */
 static bool understands_archive(const struct archiver *a, size_t peer)
@@ -44,6 +45,9 @@ static void send_report(struct archiver *a, size_t peer, const struct archive_re
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		buffer_add_u64le(&raw, words[i]);
 	buffer_add_bytes32(&raw, bytes_of(a->served_why.what));
+	buffer_add_u64le(&raw, r->damage_hash);
+	for (size_t i = 0; i < a->damaged.count && i < MAX_REPORTED_DAMAGE; i++)
+		buffer_add_u64le(&raw, a->damaged.at[i]);
 	send_to_peer(a, peer, (struct peer_message){ .type = MESSAGE_ARCHIVE, .raw = buffer_bytes(&raw) });
 	buffer_fini(&raw);
 }
@@ -81,16 +85,47 @@ void archive_peers_report(struct archiver *a)
 	}
 }
 
+/* The master checks a shared archive, but a replica makes the backups, which must not ignore the damage. */
+static void follow_masters_damage(struct archiver *a, struct cursor *numbers)
+{
+	uint64_t number;
+
+	for (size_t i = 0; i < MAX_REPORTED_DAMAGE && cursor_u64le(numbers, &number); i++) {
+		if (number != 0)
+			number_set_add(&a->suspects, number);
+	}
+	a->retry_ms = 0;
+}
+
+static void note_other_copies(struct archiver *a)
+{
+	const uint64_t own = a->peers[a->writer->self].heard.identity;
+	bool has_other = false;
+
+	for (size_t i = 0; i < a->writer->count; i++)
+		has_other = has_other || (a->peers[i].heard.identity != 0 && a->peers[i].heard.identity != own);
+	if (a->archive != NULL)
+		atomic_store(&a->archive->has_other_copy, has_other);
+}
+
 static void receive_report(struct archiver *a, size_t peer, struct bytes raw)
 {
 	struct cursor c = cursor_of(raw);
-	struct archive_report r;
+	struct archive_report r = { 0 };
 	struct bytes failure;
 
 	if (cursor_u64le(&c, &r.identity) && cursor_u64le(&c, &r.done) && cursor_u64le(&c, &r.first_open) &&
 	    cursor_u64le(&c, &r.last_open) && cursor_u64le(&c, &r.asked) && cursor_u64le(&c, &r.served) &&
-	    cursor_u64le(&c, &r.served_lsn) && cursor_bytes32(&c, FAULT_WHAT_MAX, &failure))
+	    cursor_u64le(&c, &r.served_lsn) && cursor_bytes32(&c, FAULT_WHAT_MAX, &failure)) {
+		const uint64_t known = a->peers[peer].heard.damage_hash;
+
 		note_report(a, peer, &r, failure);
+		note_other_copies(a);
+		/* The reports of release 0.3.0 end here. */
+		if (replica_master(a->writer->core) == (int)peer && archiver_shares_with_master(a) &&
+		    cursor_u64le(&c, &a->peers[peer].heard.damage_hash) && a->peers[peer].heard.damage_hash != known)
+			follow_masters_damage(a, &c);
+	}
 	archiver_advance(a);
 }
 
@@ -162,11 +197,13 @@ static void serve_piece(struct archiver *a, size_t peer, const struct peer_messa
 
 /* ---- fetching objects ---- */
 
-/* The loop has it while the keeper waits for has_fetch_ended(). */
+/* The loop has it while a job waits for has_fetch_ended(). */
 struct object_fetch {
 	const struct archive_object *object;
 	struct buffer *to;
+	enum fetch_purpose purpose;
 	size_t peer;
+	uint64_t request;
 	uint64_t asked_ms; /* 0: no piece is expected */
 	bool is_refused;
 };
@@ -175,13 +212,15 @@ static void ask_for_piece(struct archiver *a, struct object_fetch *f)
 {
 	struct buffer raw = { 0 };
 
-	if (f->asked_ms != 0 || f->is_refused || f->to->n >= f->object->size || !copy_rate_allows(a->writer))
+	if (f->asked_ms != 0 || f->is_refused || f->to->n >= f->object->size ||
+	    (f->purpose == FETCH_FOR_KEEPER && !copy_rate_allows(a->writer)))
 		return;
 	f->asked_ms = clock_mono_ms();
+	f->request = ++a->fetches;
 	archive_object_write(&raw, f->object);
 	send_to_peer(a, f->peer,
 	             (struct peer_message){ .type = MESSAGE_WANTED_OBJECT,
-	                                    .lsn = ++a->fetches,
+	                                    .lsn = f->request,
 	                                    .committed = f->to->n,
 	                                    .raw = buffer_bytes(&raw) });
 	buffer_fini(&raw);
@@ -189,9 +228,11 @@ static void ask_for_piece(struct archiver *a, struct object_fetch *f)
 
 static void receive_piece(struct archiver *a, size_t peer, const struct peer_message *msg)
 {
-	struct object_fetch *f = a->fetch;
+	struct object_fetch *f = a->fetch[FETCH_FOR_READER];
 
-	if (f == NULL || f->asked_ms == 0 || peer != f->peer || msg->lsn != a->fetches)
+	if (f == NULL || f->request != msg->lsn)
+		f = a->fetch[FETCH_FOR_KEEPER];
+	if (f == NULL || f->asked_ms == 0 || peer != f->peer || msg->lsn != f->request)
 		return;
 	f->asked_ms = 0;
 	f->is_refused = msg->raw.n == 0;
@@ -208,16 +249,16 @@ static bool has_fetch_ended(struct archiver *a, void *arg)
 	                       a->peers[f->peer].heard.identity == atomic_load(&a->archive->identity) ||
 	                       (f->asked_ms != 0 && clock_mono_ms() > f->asked_ms + PIECE_TIMEOUT_MS);
 
-	a->fetch = has_ended ? NULL : f;
+	a->fetch[f->purpose] = has_ended ? NULL : f;
 	if (!has_ended)
 		ask_for_piece(a, f);
 	return has_ended;
 }
 
-bool archive_fetch(struct archiver *a, const struct archive_object *o, struct buffer *to)
+bool archive_fetch(struct archiver *a, const struct archive_object *o, enum fetch_purpose purpose, struct buffer *to)
 {
 	for (size_t peer = 0; peer < a->writer->count; peer++) {
-		struct object_fetch f = { .object = o, .to = to, .peer = peer };
+		struct object_fetch f = { .object = o, .to = to, .purpose = purpose, .peer = peer };
 
 		buffer_clear(to);
 		if (archiver_await(a, has_fetch_ended, &f, INT64_MAX) && entry_hash(buffer_bytes(to)) == o->hash)

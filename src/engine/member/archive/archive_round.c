@@ -143,6 +143,13 @@ bool round_is_damaged(struct archive_round *r, lsn_t number)
 	return archiver_call(r->archiver, is_known_damaged, &number);
 }
 
+bool round_is_young(const struct archive_round *r, const struct archive_record *record)
+{
+	const int64_t age = (int64_t)config_number(r->archiver->archive->config, "archive_rewrite_after_s");
+
+	return age > 0 && clock_wall_s() - record->since < age;
+}
+
 /* A thorough round also gives the label the newest key. */
 static bool check_round_label(struct archive_round *r)
 {

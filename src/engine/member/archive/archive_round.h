@@ -27,6 +27,8 @@ bool round_pause(struct archive_round *r, uint64_t bytes);
 bool round_submit(struct archive_round *r, const struct intent_archive *in);
 /* Whether the keeper has found the object NUMBER damaged. */
 bool round_is_damaged(struct archive_round *r, lsn_t number);
+/* Whether archive_rewrite_after_s forbids rewriting the object only to save space or requests. */
+bool round_is_young(const struct archive_round *r, const struct archive_record *record);
 
 /* ---- archive_upload.c ---- */
 

@@ -135,7 +135,8 @@ static bool scan_some_messages(struct mailbox_scan *s)
 	return true;
 }
 
-/* Put the object's bodies in front of the group. False: it is too large. One with other mailboxes' mail is skipped. */
+/* Put the object's bodies in front of the group. False: it is too large or too young. One with other mailboxes' mail is
+ * skipped. */
 static bool absorb_object(struct mailbox_scan *s, const struct tail_object *o, struct arena *arena)
 {
 	struct buffer joined = { 0 };
@@ -146,7 +147,7 @@ static bool absorb_object(struct mailbox_scan *s, const struct tail_object *o, s
 	if (store_archived(s->store, o->number, &r, NULL) != STORE_OK || o->bytes < r.live_bytes ||
 	    round_is_damaged(s->round, o->number))
 		return true;
-	if ((r.live_bytes > 2 * s->bytes && r.live_bytes > TINY_OBJECT_BYTES) ||
+	if (round_is_young(s->round, &r) || (r.live_bytes > 2 * s->bytes && r.live_bytes > TINY_OBJECT_BYTES) ||
 	    r.live_bytes + s->bytes > OBJECT_MAIL_BYTES ||
 	    !store_archived_bodies(s->store, o->number, arena, &bodies, &count, NULL) ||
 	    count + group_count(s) > OBJECT_MESSAGES)

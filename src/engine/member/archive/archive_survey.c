@@ -1,7 +1,7 @@
 /* archive_survey.c - visits all records, to retire the unused objects and to rewrite or recall others. */
 #include "archive_round.h"
-#include "clock.h"
 #include "keyring.h"
+#include "time_trust.h"
 
 #define ABSENCE_MAX_S (30 * 86400) /* after which a record no longer waits for a member to delete its object */
 #define SURVEY_BODY_BYTES 64       /* what reading a body's record counts towards compact_rate */
@@ -74,7 +74,7 @@ bool round_retire(struct archive_round *r)
 	struct retirement t;
 
 	do {
-		t = (struct retirement){ .round = r, .released_before = clock_wall_s() - grace };
+		t = (struct retirement){ .round = r, .released_before = time_trust_cutoff(grace) };
 		if (store_archive_totals(r->archiver->store).unused_bytes > 0 && !retire_once(&t))
 			return false;
 	} while (t.has_released && grace == 0);
@@ -98,7 +98,7 @@ static bool revise_object(struct archive_round *r, struct archive_record *record
 {
 	struct archiver *a = r->archiver;
 	const bool is_damaged = round_is_damaged(r, record->number);
-	const bool is_outdated = record->live_bytes < record->object.mail_bytes / 2 ||
+	const bool is_outdated = (record->live_bytes < record->object.mail_bytes / 2 && !round_is_young(r, record)) ||
 	                         (r->plan->is_thorough && record->object.key != keyring_newest(a->archive->keys));
 	struct archived_body *bodies;
 	size_t count;

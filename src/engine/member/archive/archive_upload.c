@@ -77,11 +77,9 @@ static bool put_object(struct archive_round *r, const struct archive_record *rec
 {
 	const struct archive_name name = archive_object_name(b->object.id),
 				  claim = archive_claim_name(b->object.id, record->claim);
-	struct object_request puts[] = {
-		{ .method = OBJECT_PUT, .name = name.text, .content = buffer_bytes(&b->stored) },
-		{ .method = OBJECT_PUT, .name = claim.text }
-	};
 	struct archive *archive = r->archiver->archive;
+	struct object_request puts[] = { archive_object_put(archive, &name, buffer_bytes(&b->stored)),
+		                         { .method = OBJECT_PUT, .name = claim.text } };
 
 	if (!object_store_send_all(archive->objects, puts, 2)) {
 		*r->why = puts[puts[0].result == OBJECT_OK].why;

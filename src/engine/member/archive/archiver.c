@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "archive_read.h"
 #include "archive_site.h"
 #include "archiver_private.h"
 #include "clock.h"
@@ -17,6 +18,7 @@
 #define SITE_CHECK_MS 200
 #define JOB_RETRY_FIRST_MS 250
 #define KEEPER_RETRY_LAST_MS 10000
+#define CHECK_RETRY_LAST_MS 60000
 #define ROUND_RETRY_LAST_MS 600000
 #define MASTER_SILENCE_MS 15000
 
@@ -35,7 +37,7 @@ void archiver_open(struct member_partition *p)
 	a->store = p->store;
 	a->archive = store_archive(p->store);
 	a->totals = store_archive_totals(p->store);
-	a->scan_ms = a->retire_ms = a->checked_ms = clock_mono_ms();
+	a->scan_ms = a->retire_ms = a->checked_ms = a->opened_ms = clock_mono_ms();
 	init_archive_job(&a->keeper_job,
 	                 (struct archive_job){ a, "keeper", archive_keeper_run, .end = archive_keeper_end },
 	                 KEEPER_RETRY_LAST_MS);
@@ -43,13 +45,22 @@ void archiver_open(struct member_partition *p)
 	                 ROUND_RETRY_LAST_MS);
 	init_archive_job(&a->claims_job, (struct archive_job){ a, "claims", .run = archive_claims_run },
 	                 KEEPER_RETRY_LAST_MS);
+	init_archive_job(&a->check_job, (struct archive_job){ a, "check", archive_scrub_run, .end = archive_scrub_end },
+	                 CHECK_RETRY_LAST_MS);
+	init_archive_job(&a->borrow_job, (struct archive_job){ a, "borrow", .run = archive_borrow_run },
+	                 KEEPER_RETRY_LAST_MS);
 	backoff_init(&a->retries, JOB_RETRY_FIRST_MS, ROUND_RETRY_LAST_MS);
 }
 
 void archiver_close(struct member_partition *p)
 {
-	p->archiver->fetch = NULL;
-	archive_cancel(p->archiver->archive);
+	struct archiver *a = p->archiver;
+
+	a->fetch[FETCH_FOR_KEEPER] = a->fetch[FETCH_FOR_READER] = NULL;
+	if (a->backup_store != NULL)
+		object_store_cancel(a->backup_store);
+	a->backup_store = NULL;
+	archive_cancel(a->archive);
 }
 
 void archiver_free(struct member_partition *p)
@@ -58,7 +69,9 @@ void archiver_free(struct member_partition *p)
 
 	archive_keeper_fini(&a->keeper);
 	number_set_fini(&a->uploaded);
+	number_set_fini(&a->suspects);
 	number_set_fini(&a->damaged);
+	number_set_fini(&a->check.found);
 	free(a);
 	p->archiver = NULL;
 }
@@ -105,17 +118,31 @@ static void advance_master_jobs(struct archiver *a)
 	}
 }
 
+bool archiver_shares_with_master(const struct archiver *a)
+{
+	const int master = replica_master(a->writer->core);
+	const uint64_t identity = a->peers[a->writer->self].heard.identity;
+
+	return master >= 0 && (size_t)master != a->writer->self && identity != 0 &&
+	       a->peers[master].heard.identity == identity;
+}
+
 /* Until a snapshot is complete, its packs are ahead of its index. */
 void archiver_advance(struct archiver *a)
 {
 	const struct writer *w = a->writer;
+	struct archive_object wanted;
 
+	if (!w->is_closed && a->archive != NULL && !a->borrow_job.is_running &&
+	    archive_next_wanted(a->archive, a->store, &wanted))
+		archive_job_start(&a->borrow_job);
 	if (w->is_closed || w->is_stopping || a->partition->is_replacing)
 		return;
 	a->totals = store_archive_totals(a->store);
 	if (a->archive == NULL || a->site_ms == 0 || store_first_complete_lsn(a->store) != 0)
 		return;
 	archive_keeper_advance(a);
+	archive_scrub_advance(a);
 	archive_peers_report(a);
 	if (writer_may_serve(w) && store_format_level(a->store) >= STORE_LEVEL_ARCHIVE)
 		advance_master_jobs(a);
@@ -230,8 +257,9 @@ void archiver_cancel_catch_up(struct member_partition *p)
 /* True with WHY: the most serious one. */
 static bool find_archive_problem(const struct archiver *a, struct fault *why)
 {
-	const struct fault *faults[] = { &a->keeper_job.failure, &a->damage, &a->round_job.failure,
-		                         &a->claims_job.failure, &a->skipped };
+	const struct fault *faults[] = { &a->keeper_job.failure, &a->damage,
+		                         &a->round_job.failure,  &a->claims_job.failure,
+		                         &a->check_job.failure,  &a->skipped };
 
 	if (a->archive == NULL)
 		return !fault_set(why, FAULT_OPERATOR, "mail is archived, but archive_url is not set");
@@ -268,6 +296,7 @@ void archiver_status(const struct member_partition *p, struct buffer *to)
 	json_key_u64(to, "damaged", a->damaged.count);
 	json_key_bool(to, "checking", is_keeper_checking(a));
 	json_key_u64(to, "checking_s", (clock_mono_ms() - a->checked_ms) / 1000);
+	archive_scrub_status(a, to);
 	json_key_bool(to, "available", a->has_label);
 	json_key_u64(to, "changed", a->totals.changed);
 	json_key_bool(to, "recalling", a->is_recalling && (!a->round_job.is_running || a->plan.recalls));

@@ -1,4 +1,4 @@
-/* archiver_private.h - the archiver's state and its three jobs, which run on pool threads and may block for long.
+/* archiver_private.h - the archiver's state and its jobs, which run on pool threads and may block for long.
  *
  * A job reads the index in brief snapshots. For everything else that belongs to the writer, including struct archiver,
  * it uses archiver_call(). So there are no locks, and the writer never waits for the archive. */
@@ -6,6 +6,7 @@
 #define ROOST_MEMBER_ARCHIVER_PRIVATE_H
 
 #include "archive.h"
+#include "archive_verify.h"
 #include "archiver.h"
 #include "backoff.h"
 #include "number_set.h"
@@ -37,6 +38,7 @@ struct archive_report {
 	uint64_t asked;              /* identifies its request for a thorough round; 0: it has none */
 	uint64_t served;             /* the receiver's request that the sender has completed, */
 	lsn_t served_lsn;            /* with the changes up to this entry */
+	uint64_t damage_hash; /* of the numbers of its damaged objects, which follow the report; 0: it has none */
 };
 
 struct archive_peer {
@@ -53,6 +55,8 @@ struct archive_keeper {
 	struct archive_progress progress, saved;
 	struct number_set open;     /* records that have to be tried again */
 	struct number_set damaged;  /* those of them whose objects are missing or changed */
+	struct number_set recorded; /* the damaged ones in the file of findings */
+	struct number_set reported; /* suspects that the loop has added for this run */
 	struct number_set verified; /* records whose objects were read completely, and have copies to release */
 	lsn_t retry_from;           /* the next of OPEN in the current pass; 0: there is no pass */
 	struct fault damage;        /* the latest */
@@ -65,8 +69,38 @@ struct archive_keeper {
 	struct storage_standing standing;
 	lsn_t safe; /* no entry up to here can be taken back */
 	bool checks_label;
-	bool renews_label; /* with the newest key, for `roost compact` */
+	bool follows_master; /* in the same archive, where the master has read each new object back */
+	bool renews_label;   /* with the newest key, for `roost compact` */
 };
+
+/* archive_scrub.c. Times are in seconds since 1970. */
+struct check_progress {
+	uint64_t identity; /* of the archive that was checked */
+	struct check_pass {
+		uint64_t began;
+		lsn_t after;       /* the last record that it has checked; 0: it is not in progress */
+		uint64_t complete; /* when the last complete pass began; 0: there was none */
+	} headers, contents;
+	uint64_t period_began, period_bytes; /* the present day of archive_verify_budget */
+};
+
+struct archive_scrub {
+	struct check_progress shown; /* the loop's copy */
+	uint64_t contents_ms;        /* when verify_rate allows the next step */
+
+	/* The job has the rest while it runs. */
+	bool is_loaded;
+	struct check_progress progress;
+	struct check_pass *pass; /* of this step; NULL: it only loads the progress */
+	uint64_t site;
+	lsn_t followed; /* the keeper has checked the changes up to this entry */
+	uint64_t step_bytes;
+	uint64_t next_size; /* of the object for which the budget was too small */
+	struct number_set found;
+};
+
+/* Each may have one fetch running. A reader's is not limited by the rate for copies. */
+enum fetch_purpose { FETCH_FOR_KEEPER, FETCH_FOR_READER, FETCH_PURPOSES };
 
 /* What a round does. */
 struct archive_plan {
@@ -86,7 +120,7 @@ struct archiver {
 	struct store *store;
 	struct archive *archive; /* NULL: none is configured */
 
-	struct archive_job keeper_job, round_job, claims_job;
+	struct archive_job keeper_job, round_job, claims_job, check_job, borrow_job;
 	struct archive_peer peers[REPLICA_MEMBERS_MAX]; /* this member reports to itself too */
 	struct archive_totals totals;
 	uint64_t generation; /* counts archiver_restart() */
@@ -94,15 +128,19 @@ struct archiver {
 	struct storage_standing standing;
 	bool is_recalling;
 	uint64_t site_requests;
+	uint64_t opened_ms;
 	uint64_t checked_ms; /* when the keeper last had nothing left to check */
 
 	struct archive_keeper keeper;
-	struct number_set uploaded; /* for the keeper's next run */
-	struct number_set damaged;  /* these two as of its last run */
+	struct number_set uploaded, suspects; /* for the keeper's next run */
+	struct number_set damaged;            /* these two as of its last run */
 	struct fault damage;
 	bool has_label;
 	uint64_t label_ms, retry_ms, findings_ms;
 	struct backoff retries;
+	struct object_store *backup_store; /* while the keeper reads from it */
+
+	struct archive_scrub check;
 
 	struct archive_plan plan;              /* constant while the round runs */
 	uint64_t retire_ms, scan_ms, erase_ms; /* when the last rounds of each kind ended */
@@ -120,7 +158,7 @@ struct archiver {
 		struct fault failure;
 	} catch_up;
 
-	struct object_fetch *fetch; /* archive_peers.c */
+	struct object_fetch *fetch[FETCH_PURPOSES]; /* archive_peers.c */
 	uint64_t fetches;
 };
 
@@ -141,14 +179,16 @@ bool archiver_submit(struct archiver *a, const struct intent_archive *in, struct
 
 /* Start the jobs that are due, and send the reports that have changed. */
 void archiver_advance(struct archiver *a);
+/* Whether this member is a replica that uses the same archive as its master. */
+bool archiver_shares_with_master(const struct archiver *a);
 
 /* ---- archive_peers.c ---- */
 
 void archive_peers_report(struct archiver *a);
 /* Those of MEMBERS that have not acted on R yet. */
 member_set_t archive_members_behind(const struct archiver *a, member_set_t members, const struct archive_record *r);
-/* For the keeper: get O from a member that has another archive. False: none has an intact copy. */
-bool archive_fetch(struct archiver *a, const struct archive_object *o, struct buffer *to);
+/* For a job: get O from a member that has another archive. False: none has an intact copy. */
+bool archive_fetch(struct archiver *a, const struct archive_object *o, enum fetch_purpose purpose, struct buffer *to);
 
 /* ---- archive_keeper.c, archive_round.c, archive_claims.c ---- */
 
@@ -163,6 +203,23 @@ bool archive_round_run(struct archiver *a, struct fault *why);
 void archive_round_end(struct archiver *a);
 
 bool archive_claims_run(struct archiver *a, struct fault *why);
+
+/* ---- archive_scrub.c ---- */
+
+void archive_scrub_advance(struct archiver *a);
+bool archive_scrub_run(struct archiver *a, struct fault *why);
+void archive_scrub_end(struct archiver *a);
+/* Append the ages of the last complete passes to a JSON object. */
+void archive_scrub_status(const struct archiver *a, struct buffer *to);
+
+/* ---- archive_repair.c ---- */
+
+/* For the keeper: replace O from the cache, another member or the backups, and then do archive_verify(). If there is no
+ * intact copy, the result is ARCHIVE_BROKEN, and WHY is unchanged. */
+enum archive_verdict archive_repair(struct archiver *a, const struct archive_object *o,
+                                    const struct archived_body *bodies, size_t count, struct fault *why);
+/* Get an object for which a reader waits from another member. */
+bool archive_borrow_run(struct archiver *a, struct fault *why);
 
 /* ---- archive_access.c ---- */
 

@@ -14,6 +14,23 @@
 
 #define FAN_OUT_LENGTH 3 /* two digits and a slash, which keep directories small */
 
+#define STORAGE_CLASS_MAX 64
+
+static bool check_storage_class(const struct config *c, struct fault *why)
+{
+	const char *name = config_string(c, "archive_storage_class");
+
+	if (name == NULL)
+		return true;
+	if (name[0] == '\0' || strlen(name) > STORAGE_CLASS_MAX ||
+	    name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")] != '\0')
+		return config_fault(c, "archive_storage_class", why,
+		                    "must be the name of a class in upper case, such as STANDARD_IA");
+	return (strcmp(name, "GLACIER") != 0 && strcmp(name, "DEEP_ARCHIVE") != 0) ||
+	       config_fault(c, "archive_storage_class", why,
+	                    "objects in %s cannot be read without a restore; GLACIER_IR works", name);
+}
+
 static bool open_archive_parts(struct archive *a, const struct config *c, struct fault *why)
 {
 	const char *key_file = config_string(c, "archive_key_file");
@@ -21,7 +38,7 @@ static bool open_archive_parts(struct archive *a, const struct config *c, struct
 
 	if ((a->objects = object_store_open(config_string(c, "archive_url"), c, "", &cause)) == NULL)
 		return config_fault(c, "archive_url", why, "%s", cause.what);
-	if (!config_check_outside_partitions(c, "archive_url", why))
+	if (!config_check_outside_partitions(c, "archive_url", why) || !check_storage_class(c, why))
 		return false;
 	if (key_file == NULL && object_store_is_bucket(a->objects))
 		return config_fault(c, "archive_key_file", why,
@@ -61,8 +78,10 @@ void archive_close(struct archive **a)
 
 void archive_cancel(struct archive *a)
 {
-	if (a != NULL)
-		object_store_cancel(a->objects);
+	if (a == NULL)
+		return;
+	atomic_store(&a->has_other_copy, false);
+	object_store_cancel(a->objects);
 }
 
 void archive_metrics(struct archive *a, struct buffer *to)

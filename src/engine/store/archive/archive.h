@@ -16,6 +16,7 @@ struct archive {
 	struct archive_cache *cache;
 	/* From the label, and the same for all members that share the archive; 0: it is not usable at present. */
 	atomic_uint_fast64_t identity;
+	atomic_bool has_other_copy;       /* another member has an archive of its own (archive_await_copy()) */
 	struct storage_standing standing; /* a command sets it before it changes holds */
 };
 

@@ -20,6 +20,8 @@
 #define CACHE_MAX_REQUESTS 128
 #define CACHE_MAX_REQUESTS_AHEAD 16
 #define CACHE_GRACE_MS 2000 /* a reader gives up if no request at all is answered within s3_timeout_s and this */
+#define CACHE_COPY_WAIT_MS 30000
+#define CACHE_COPY_POLL_MS 200 /* for the end of the process */
 #define CACHE_PROBE_MS 1000
 #define CACHE_PROBE_SHARE_MS 250 /* the other readers wait for this part of a probe */
 
@@ -374,6 +376,96 @@ bool archive_next_suspect(struct archive *a, uint64_t *position, uint8_t id_r[AR
 	return has_suspect;
 }
 
+bool archive_cached_copy(struct archive *a, const struct archive_object *object, struct buffer *to)
+{
+	struct archive_extent rest = { 0, object->size };
+	struct cached_object *o;
+
+	buffer_clear(to);
+	(void)pthread_mutex_lock(&a->cache->lock);
+	o = cached_object_get(a->cache, object);
+	while (rest.start < rest.end && cached_object_copy(o, &rest, to))
+		continue;
+	cached_object_release(o);
+	(void)pthread_mutex_unlock(&a->cache->lock);
+	return to->n == object->size && entry_hash(buffer_bytes(to)) == object->hash;
+}
+
+/* It is on the reader's stack. */
+struct wanted_copy {
+	struct list in_cache; /* until it is answered */
+	const void *partition;
+	const struct archive_object *object;
+	bool is_provided;
+};
+
+bool archive_await_copy(struct archive *a, const void *partition, const struct archive_object *o)
+{
+	const uint64_t end_ms = clock_mono_ms() + CACHE_COPY_WAIT_MS;
+	struct wanted_copy w = { .partition = partition, .object = o };
+	struct archive_cache *c = a->cache;
+
+	(void)pthread_mutex_lock(&c->lock);
+	list_push(&c->wanted, &w.in_cache);
+	while (!list_is_empty(&w.in_cache) && atomic_load(&a->has_other_copy) && clock_mono_ms() < end_ms)
+		(void)cache_wait(c, clock_mono_ms() + CACHE_COPY_POLL_MS);
+	list_remove(&w.in_cache);
+	(void)pthread_mutex_unlock(&c->lock);
+	return w.is_provided;
+}
+
+bool archive_next_wanted(struct archive *a, const void *partition, struct archive_object *o_r)
+{
+	bool is_wanted = false;
+
+	(void)pthread_mutex_lock(&a->cache->lock);
+	LIST_EACH(m, &a->cache->wanted)
+	{
+		const struct wanted_copy *w = LIST_OBJECT(m, struct wanted_copy, in_cache);
+
+		if ((is_wanted = w->partition == partition)) {
+			*o_r = *w->object;
+			break;
+		}
+	}
+	(void)pthread_mutex_unlock(&a->cache->lock);
+	return is_wanted;
+}
+
+/* The other spans may have the damaged bytes. The new span gets the reference to O. */
+static void cached_object_replace(struct cached_object *o, struct buffer content)
+{
+	struct cached_span *s = must_alloc(sizeof(*s));
+
+	*s = (struct cached_span){
+		.owner = o, .extent = { 0, content.n }, .references = 1, .state = SPAN_LOADED, .bytes = content
+	};
+	cached_object_reject(o, s->extent);
+	list_push(&o->spans, &s->in_object);
+	list_push(&o->cache->by_use, &s->in_use_order);
+	o->cache->bytes += s->bytes.cap + sizeof(*s);
+}
+
+void archive_provide(struct archive *a, const struct archive_object *o, struct buffer content)
+{
+	struct archive_cache *c = a->cache;
+
+	(void)pthread_mutex_lock(&c->lock);
+	if (content.n > 0)
+		cached_object_replace(cached_object_get(c, o), content);
+	LIST_EACH(m, &c->wanted)
+	{
+		struct wanted_copy *w = LIST_OBJECT(m, struct wanted_copy, in_cache);
+
+		if (memcmp(w->object->id, o->id, ARCHIVE_ID_SIZE) == 0) {
+			w->is_provided = content.n > 0;
+			list_remove(m);
+		}
+	}
+	(void)pthread_cond_broadcast(&c->changed);
+	(void)pthread_mutex_unlock(&c->lock);
+}
+
 struct archive_cache *archive_cache_new(struct archive *a)
 {
 	struct archive_cache *c = must_calloc(1, sizeof(*c));
@@ -381,6 +473,7 @@ struct archive_cache *archive_cache_new(struct archive *a)
 
 	c->archive = a;
 	list_init(&c->by_use);
+	list_init(&c->wanted);
 	(void)pthread_mutex_init(&c->lock, NULL);
 	(void)pthread_condattr_init(&monotonic);
 	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);

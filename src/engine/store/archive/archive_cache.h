@@ -61,6 +61,8 @@ struct archive_cache {
 	uint64_t timeouts; /* nobody waits for a request that began before the latest one */
 	uint64_t answered_ms, probed_ms;
 
+	struct list wanted; /* the readers in archive_await_copy() */
+
 	uint8_t suspects[ARCHIVE_MAX_SUSPECTS][ARCHIVE_ID_SIZE];
 	uint64_t suspect_count; /* since the start; the array is a ring */
 };

@@ -57,7 +57,8 @@ static bool load_decoder_block(struct archive_decoder *d, uint64_t offset, uint6
 		return true;
 	d->offset = offset;
 	buffer_clear(&d->block);
-	return archive_block_decode(&d->key, offset, bytes_sub(d->stored, offset, stored), &d->block);
+	return offset >= d->start &&
+	       archive_block_decode(&d->key, offset, bytes_sub(d->stored, offset - d->start, stored), &d->block);
 }
 
 bool archive_decode(struct archive_decoder *d, const struct archived_body *b, struct buffer *to)

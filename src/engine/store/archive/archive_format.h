@@ -16,10 +16,11 @@ bool archive_header_matches(const struct seal_key *key, const struct archive_obj
 /* Append the mail in the block STORED, which is at OFFSET in its object. False: it was changed; TO is unchanged. */
 bool archive_block_decode(const struct seal_key *key, uint64_t offset, struct bytes stored, struct buffer *to);
 
-/* Reads messages from a complete object, fastest in the order of their places. Set the first two members. */
+/* Reads messages from an object, fastest in the order of their places. Set the first two members. */
 struct archive_decoder {
 	struct seal_key key;
 	struct bytes stored;
+	uint64_t start;  /* of STORED, if that is only a part of the object */
 	uint64_t offset; /* of BLOCK */
 	struct buffer block;
 };

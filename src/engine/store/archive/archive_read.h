@@ -24,6 +24,17 @@ void archive_read_ahead(struct archive *a, const struct archive_read *r);
  * POSITION, which begins at 0. False: there is none. */
 bool archive_next_suspect(struct archive *a, uint64_t *position, uint8_t id_r[ARCHIVE_ID_SIZE]);
 
+/* Replace the content of TO with all of O. False: the cache does not have it complete and intact. */
+bool archive_cached_copy(struct archive *a, const struct archive_object *o, struct buffer *to);
+
+/* After a failed read, wait until the member has fetched O from another member into the cache. PARTITION identifies
+ * the caller's store. False: no member has provided it in time. */
+bool archive_await_copy(struct archive *a, const void *partition, const struct archive_object *o);
+/* The object for which a reader of PARTITION has waited longest. False: none waits. */
+bool archive_next_wanted(struct archive *a, const void *partition, struct archive_object *o_r);
+/* End the waits for O. CONTENT is given; it is all of O, or empty if there is no copy. */
+void archive_provide(struct archive *a, const struct archive_object *o, struct buffer content);
+
 /* For archive.c. Freeing the cache cancels the archive's requests, and must precede closing its object store. */
 struct archive_cache *archive_cache_new(struct archive *a);
 void archive_cache_free(struct archive_cache **c);

@@ -57,3 +57,51 @@ enum archive_verdict archive_verify(struct archive *a, const struct archive_obje
 	buffer_fini(&message);
 	return verdict;
 }
+
+/* The offset at which B's last block ends; 0: its place is invalid. */
+static uint64_t end_of_body(const struct archived_body *b)
+{
+	struct archive_place place;
+	struct cursor blocks;
+
+	if (!archive_place_read(b->place, b->size, &place))
+		return 0;
+	blocks = cursor_of(place.blocks);
+	for (uint64_t stored; cursor_varint(&blocks, &stored);)
+		place.offset += stored;
+	return place.offset;
+}
+
+bool archive_has_bodies(struct archive *a, const struct archive_object *o, const struct archived_body *bodies,
+                        size_t count)
+{
+	const struct archive_name name = archive_object_name(o->id);
+	const uint64_t end = count > 0 ? end_of_body(&bodies[count - 1]) : 0;
+	struct buffer stored = { 0 }, message = { 0 };
+	struct object_request get = { .method = OBJECT_GET, .name = name.text, .to = &stored };
+	struct archive_decoder decoder = { 0 };
+	struct archive_place first;
+	bool ok;
+
+	if (end == 0 || end > o->size || !archive_place_read(bodies[0].place, bodies[0].size, &first) ||
+	    first.offset >= end)
+		return false;
+	get.offset = decoder.start = first.offset;
+	get.length = end - first.offset;
+	ok = archive_object_key(a->keys, o, &decoder.key, &get.why) && object_store_send(a->objects, &get) == OBJECT_OK;
+	decoder.stored = buffer_bytes(&stored);
+	for (size_t i = 0; ok && i < count; i++)
+		ok = archive_decode(&decoder, &bodies[i], &message);
+	archive_decoder_fini(&decoder);
+	buffer_fini(&stored);
+	buffer_fini(&message);
+	return ok;
+}
+
+struct object_request archive_object_put(const struct archive *a, const struct archive_name *name, struct bytes content)
+{
+	return (struct object_request){ .method = OBJECT_PUT,
+		                        .name = name->text,
+		                        .content = content,
+		                        .storage_class = config_string(a->config, "archive_storage_class") };
+}

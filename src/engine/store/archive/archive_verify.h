@@ -20,5 +20,12 @@ enum archive_verdict archive_judge_header(struct archive *a, const struct archiv
 /* Read all of O, and compare it and the COUNT BODIES in it with their hashes. */
 enum archive_verdict archive_verify(struct archive *a, const struct archive_object *o,
                                     const struct archived_body *bodies, size_t count, struct fault *why);
+/* Read only the range of O that has the COUNT BODIES, which are in the order of their places. False: one differs from
+ * its hash, or cannot be read. */
+bool archive_has_bodies(struct archive *a, const struct archive_object *o, const struct archived_body *bodies,
+                        size_t count);
+/* The request that stores an object with messages, in archive_storage_class. It borrows NAME and CONTENT. */
+struct object_request archive_object_put(const struct archive *a, const struct archive_name *name,
+                                         struct bytes content);
 
 #endif

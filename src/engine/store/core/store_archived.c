@@ -166,5 +166,7 @@ bool store_read_archived(struct store *s, const struct archive_read *r, bool may
 {
 	if (s->archive == NULL)
 		return fault_set(why, FAULT_TRANSIENT, "the message is archived, and archive_url is not set");
-	return archive_read(s->archive, r, may_wait, to, why);
+	return archive_read(s->archive, r, may_wait, to, why) ||
+	       (may_wait && archive_await_copy(s->archive, s, &r->object) &&
+	        archive_read(s->archive, r, true, to, why));
 }

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
-#include "archive_format.h"
+#include "archive_verify.h"
 #include "clock.h"
 #include "index.h"
 #include "partition_files.h"
@@ -146,7 +146,7 @@ static enum object_result complete_object(struct object_task *t)
 	const struct object_walk *w = t->w;
 	const struct archive_object *o = &t->record.object;
 	const struct archive_name name = archive_object_name(o->id), claim = archive_claim_name(o->id, t->record.claim);
-	struct object_request put = { .method = OBJECT_PUT, .name = name.text };
+	struct object_request put;
 	enum object_result result;
 
 	if (w->copy == NULL)
@@ -157,7 +157,7 @@ static enum object_result complete_object(struct object_task *t)
 	result = fetch_checked(w->archive, o, t->record.number <= w->resumed ? NULL : &t->content, &t->why);
 	if (result != OBJECT_MISSING || (result = fetch_checked(w->copy, o, &t->content, &t->why)) != OBJECT_OK)
 		return result;
-	put.content = buffer_bytes(&t->content);
+	put = archive_object_put(w->archive, &name, buffer_bytes(&t->content));
 	t->done = repository_send(w->archive->objects, &put, &t->why);
 	return put.result;
 }

@@ -96,6 +96,8 @@ static void status_json(void *arg, struct buffer *to)
 	json_key_bool(to, "awaits_conversion", awaits_conversion(d));
 	if (d->surveyor != NULL)
 		dir_etcd_surveyor_json(d->surveyor, to);
+	if (d->etcd != NULL)
+		dir_etcd_refusal_json(d->etcd, to);
 	json_key_bool(to, "store_in_reach", atomic_load(&d->is_in_reach));
 	/* With etcd, Cyrus frontends may follow another mupdate server, which this one cannot see. */
 	json_key_bool(to, "expects_frontends",
@@ -230,8 +232,7 @@ static bool start_writer(struct directory *d, struct fault *why)
 	if (d->is_on_etcd) {
 		if (!dir_etcd_registry_start(d->config, why))
 			return false;
-		if (config_is_set(d->config, "etcd_member") &&
-		    (d->surveyor = dir_etcd_surveyor_start(d->config, why)) == NULL)
+		if ((d->surveyor = dir_etcd_surveyor_start(d->config, why)) == NULL)
 			return false;
 		d->etcd = dir_etcd_new(d->config, d->kv, d->loop, &etcd_events, d, why);
 		if (d->etcd != NULL)

@@ -9,10 +9,12 @@
 #include "clock.h"
 #include "dir_etcd_private.h"
 #include "http_client.h"
+#include "json.h"
 #include "log.h"
 #include "thread.h"
 
 #define CALL_MS 2000
+#define REFUSAL_SHOWN_MS 300000 /* unless a later write succeeds */
 
 uint64_t dir_etcd_now_ms(void)
 {
@@ -150,6 +152,28 @@ void dir_etcd_check_reach(struct dir_etcd *e)
 		*r = (struct reach){ e, is_in_reach };
 		loop_post(e->loop, tell_reach, r);
 	}
+	(void)pthread_mutex_unlock(&e->lock);
+}
+
+void dir_etcd_note_write(struct dir_etcd *e, struct etcd_refusal *slot, enum etcd_result result,
+                         const struct fault *why)
+{
+	(void)pthread_mutex_lock(&e->lock);
+	if (result == ETCD_OK)
+		slot->at_ms = 0;
+	else if (result == ETCD_FULL || result == ETCD_REFUSED)
+		*slot = (struct etcd_refusal){ dir_etcd_now_ms(), *why };
+	(void)pthread_mutex_unlock(&e->lock);
+}
+
+void dir_etcd_refusal_json(struct dir_etcd *e, struct buffer *to)
+{
+	const struct etcd_refusal *r;
+
+	(void)pthread_mutex_lock(&e->lock);
+	r = e->heartbeat_refusal.at_ms != 0 ? &e->heartbeat_refusal : &e->change_refusal;
+	if (r->at_ms != 0 && dir_etcd_now_ms() < r->at_ms + REFUSAL_SHOWN_MS)
+		json_key_string(to, "etcd_write_error", bytes_of(r->why.what));
 	(void)pthread_mutex_unlock(&e->lock);
 }
 

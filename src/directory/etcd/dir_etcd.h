@@ -75,6 +75,9 @@ bool dir_etcd_check(const struct config *c, struct fault *why);
 /* Whether nobody is served because directory_conversion is set and etcd has not taken over. Any thread. */
 bool dir_etcd_awaits_conversion(const struct dir_etcd *e);
 
+/* Append "etcd_write_error" to a JSON object, if etcd has refused the last heartbeat or a recent change. Any thread. */
+void dir_etcd_refusal_json(struct dir_etcd *e, struct buffer *to);
+
 /* A daemon's copy of the registry has been compared here. Mupdate servers without daemons rely on that. Any thread. */
 void dir_etcd_set_compared(struct dir_etcd *e);
 

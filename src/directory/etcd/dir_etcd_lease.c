@@ -190,6 +190,9 @@ void *dir_etcd_hold_lease(void *arg)
 
 		if (dir_etcd_now_ms() >= next_ms) {
 			result = keep(&k, &why);
+			dir_etcd_note_write(k.e, &k.e->heartbeat_refusal, result, &why);
+			if (result == ETCD_OK)
+				dir_etcd_sweep_graves(k.e);
 			next_ms = dir_etcd_now_ms() + BEAT_MS;
 		}
 		if (result == ETCD_OK)

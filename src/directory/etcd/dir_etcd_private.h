@@ -34,6 +34,12 @@ struct saying {
 	bool is_gone;
 };
 
+/* etcd's refusal of the last write of one kind. */
+struct etcd_refusal {
+	uint64_t at_ms; /* 0: that write was accepted */
+	struct fault why;
+};
+
 struct dir_etcd {
 	const struct config *config;
 	struct kv *copy;
@@ -51,8 +57,10 @@ struct dir_etcd {
 
 	/* The writer's thread only. */
 	struct map recent; /* struct recent by key: newer than the copy */
-	int64_t grave_lease;
+	int64_t grave_lease, grave_lease_time;
 	uint64_t grave_lease_ms;
+
+	uint64_t grave_sweep_ms; /* when the next one is due; the lease's thread only */
 
 	/* The watcher's thread only. */
 	struct dir_mirror *mirror;
@@ -79,6 +87,7 @@ struct dir_etcd {
 	struct dir_writer *writer; /* known since the first chain */
 	bool is_in_reach;
 	bool holds_lease;
+	struct etcd_refusal heartbeat_refusal, change_refusal;
 };
 
 /* Monotonic milliseconds. */
@@ -94,6 +103,17 @@ void dir_etcd_deliver(struct dir_etcd *e, struct dir_change *changes, struct pre
 void dir_etcd_begin_again(struct dir_etcd *e);
 /* Tell the loop if being in reach has changed. */
 void dir_etcd_check_reach(struct dir_etcd *e);
+
+/* Record in SLOT, which is one of E's, whether etcd has refused a write. */
+void dir_etcd_note_write(struct dir_etcd *e, struct etcd_refusal *slot, enum etcd_result result,
+                         const struct fault *why);
+
+/* dir_etcd_graves.c. On the writer's thread: today's lease for deleted names, or 0 if etcd grants none; and the key
+ * with that lease's date, which is added to TXN. */
+int64_t dir_etcd_grave_lease(struct dir_etcd *e);
+void dir_etcd_date_graves(const struct dir_etcd *e, struct etcd_txn *txn);
+/* On the lease's thread: remove the oldest deleted names, if any are due. */
+void dir_etcd_sweep_graves(struct dir_etcd *e);
 
 /* dir_etcd_copy.c. Store the watcher's progress in the open transaction, or load that of the last run. */
 bool dir_etcd_save_progress(struct dir_etcd *e, struct fault *why);

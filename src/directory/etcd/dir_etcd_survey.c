@@ -15,6 +15,7 @@
 #include "words.h"
 
 #define SURVEY_MS 2000
+#define QUOTA_INTERVAL_MS 60000
 
 struct etcd_surveyor {
 	const struct config *config;
@@ -40,14 +41,27 @@ static void note_heartbeat(void *arg, struct bytes key, struct bytes value)
 	}
 }
 
-/* CLIENTS has one for each endpoint, or NULL where it has yet to be opened. */
-static void survey_with(const struct config *c, struct etcd **clients, struct etcd_survey *s)
+/* The quota changes only when etcd is restarted. */
+static void update_quota(struct etcd *client, struct surveyed_host *h)
+{
+	if (!h->is_up) {
+		h->quota_ms = 0;
+	} else if (h->status.quota != 0) {
+		h->quota = h->status.quota;
+	} else if (h->quota_ms == 0 || clock_mono_ms() >= h->quota_ms + QUOTA_INTERVAL_MS) {
+		h->quota = etcd_quota(client);
+		h->quota_ms = clock_mono_ms();
+	}
+}
+
+/* CLIENTS has one for each endpoint, or NULL where it has yet to be opened. S is the previous survey, or zero. */
+static void survey_with(const struct config *c, struct etcd **clients, bool reads_heartbeats, struct etcd_survey *s)
 {
 	struct buffer from = { 0 }, to = { 0 };
 
-	*s = (struct etcd_survey){ 0 };
+	s->count = 0;
 	while (s->count < ETCD_ENDPOINTS_MAX && config_word(c, "etcd_endpoints", s->count, &s->hosts[s->count].url))
-		s->count++;
+		s->hosts[s->count++].mupdate = MUPDATE_ABSENT;
 	buffer_addf(&from, "%s" DIR_ETCD_HEARTBEATS, config_string(c, "etcd_prefix"));
 	dir_prefix_end(buffer_bytes(&from), &to);
 	for (size_t i = 0; i < s->count; i++) {
@@ -58,9 +72,10 @@ static void survey_with(const struct config *c, struct etcd **clients, struct et
 		if (clients[i] == NULL)
 			clients[i] = dir_etcd_client_at(c, h->url, &h->why);
 		h->is_up = clients[i] != NULL &&
-		           etcd_range(clients[i], buffer_bytes(&from), buffer_bytes(&to), 0, &revision, note_heartbeat,
-		                      s, &more, &h->why) == ETCD_OK &&
-		           etcd_database_size(clients[i], &h->bytes, &h->why) == ETCD_OK;
+		           (!reads_heartbeats || etcd_range(clients[i], buffer_bytes(&from), buffer_bytes(&to), 0,
+		                                            &revision, note_heartbeat, s, &more, &h->why) == ETCD_OK) &&
+		           etcd_status(clients[i], &h->status, &h->why) == ETCD_OK;
+		update_quota(clients[i], h);
 	}
 	buffer_fini(&from);
 	buffer_fini(&to);
@@ -76,7 +91,8 @@ void dir_etcd_survey(const struct config *c, struct etcd_survey *survey_r)
 {
 	struct etcd *clients[ETCD_ENDPOINTS_MAX] = { 0 };
 
-	survey_with(c, clients, survey_r);
+	*survey_r = (struct etcd_survey){ 0 };
+	survey_with(c, clients, true, survey_r);
 	close_survey_clients(clients);
 }
 
@@ -84,11 +100,11 @@ static void *keep_surveying(void *arg)
 {
 	struct etcd_surveyor *s = arg;
 	struct etcd *clients[ETCD_ENDPOINTS_MAX] = { 0 };
-	struct etcd_survey survey;
+	struct etcd_survey survey = { 0 };
 	struct timespec until;
 
 	do {
-		survey_with(s->config, clients, &survey);
+		survey_with(s->config, clients, config_is_set(s->config, "etcd_member"), &survey);
 		(void)pthread_mutex_lock(&s->lock);
 		s->last = survey;
 		(void)pthread_mutex_unlock(&s->lock);
@@ -129,8 +145,11 @@ void dir_etcd_surveyor_stop(struct etcd_surveyor **s)
 
 void dir_etcd_surveyor_json(struct etcd_surveyor *s, struct buffer *to)
 {
-	json_key_u64(to, "etcd_quota", DIR_ETCD_QUOTA);
-	json_key(to, "etcd_members");
+	const bool is_own = config_is_set(s->config, "etcd_member");
+
+	if (is_own)
+		json_key_u64(to, "etcd_quota", DIR_ETCD_QUOTA);
+	json_key(to, is_own ? "etcd_members" : "etcd_endpoints");
 	buffer_add_u8(to, '[');
 	(void)pthread_mutex_lock(&s->lock);
 	for (const struct surveyed_host *h = s->last.hosts; h < s->last.hosts + s->last.count; h++) {
@@ -138,11 +157,15 @@ void dir_etcd_surveyor_json(struct etcd_surveyor *s, struct buffer *to)
 		buffer_add_u8(to, '{');
 		json_key_string(to, "url", h->url);
 		json_key_bool(to, "up", h->is_up);
-		if (h->is_up)
-			json_key_u64(to, "bytes", h->bytes);
-		else
+		if (h->is_up) {
+			json_key_u64(to, "bytes", h->status.bytes);
+			json_key_u64(to, "quota", h->quota);
+			json_key_string(to, "alarms", bytes_of(h->status.alarms));
+		} else {
 			json_key_string(to, "problem", bytes_of(h->why.what));
-		json_key_bool(to, "mupdate_up", h->mupdate != MUPDATE_ABSENT);
+		}
+		if (is_own)
+			json_key_bool(to, "mupdate_up", h->mupdate != MUPDATE_ABSENT);
 		buffer_add_u8(to, '}');
 	}
 	(void)pthread_mutex_unlock(&s->lock);

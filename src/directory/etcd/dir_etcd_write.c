@@ -21,9 +21,6 @@
 #define AGAIN_LAST_MS 1000
 /* Bytes of keys and values in one transaction; etcd refuses 1.5 MiB. */
 #define TXN_BYTES (256 * 1024)
-/* Who deleted a name is known so long at least. */
-#define GRAVE_S (30u * 24 * 3600)
-#define GRAVE_RENEW_MS (24ull * 3600 * 1000)
 
 /* What is known of a key that the copy does not have yet. */
 struct recent {
@@ -325,18 +322,6 @@ static enum kv_result put_frontends(void *at, struct bytes list)
 static const struct dir_view view = { get_record, get_deleted_by, put_record,    get_term,     put_term,
 	                              get_job,    put_job,        get_frontends, put_frontends };
 
-/* A lease for what is kept of deleted names. It is not renewed: a new one is taken each day. */
-static int64_t grave_lease(struct dir_etcd *e)
-{
-	struct fault why;
-	uint64_t now = dir_etcd_now_ms();
-
-	if ((e->grave_lease == 0 || now > e->grave_lease_ms + GRAVE_RENEW_MS) &&
-	    etcd_lease_grant(e->writing, GRAVE_S, &e->grave_lease, &why) == ETCD_OK)
-		e->grave_lease_ms = now;
-	return e->grave_lease;
-}
-
 static bool is_grave(const struct touched *t)
 {
 	return t->after.n > 0 && t->after.p[0] == RECORD_NONE &&
@@ -359,11 +344,14 @@ static void on_fresh(void *arg, struct bytes key, struct bytes value)
 static enum etcd_result commit(struct attempt *a, bool *writes_r, struct fault *why)
 {
 	struct etcd_txn txn = { 0 };
+	int64_t grave_lease = 0;
 	enum etcd_result result;
 
 	for (struct touched *t = a->first; t != NULL; t = t->next) {
 		bool differs = t->had != t->has || !bytes_equal(buffer_bytes(&t->before), buffer_bytes(&t->after));
 
+		if (t->is_written && differs && is_grave(t) && grave_lease == 0)
+			grave_lease = dir_etcd_grave_lease(a->e);
 		if (t->had)
 			etcd_txn_if_equal(&txn, buffer_bytes(&t->key), buffer_bytes(&t->before));
 		else
@@ -372,11 +360,13 @@ static enum etcd_result commit(struct attempt *a, bool *writes_r, struct fault *
 			etcd_txn_delete(&txn, buffer_bytes(&t->key));
 		else if (t->is_written && differs)
 			etcd_txn_put(&txn, buffer_bytes(&t->key), buffer_bytes(&t->after),
-			             is_grave(t) ? grave_lease(a->e) : 0);
+			             is_grave(t) ? grave_lease : 0);
 		/* Should the comparison fail, all keys are read: one that on_fresh() is not given is not there. */
 		t->had = false;
 		buffer_clear(&t->before);
 	}
+	if (grave_lease != 0)
+		dir_etcd_date_graves(a->e, &txn);
 	*writes_r = txn.write_count > 0;
 	result = etcd_txn_do(a->e->writing, &txn, &a->revision, on_fresh, a, why);
 	etcd_txn_fini(&txn);
@@ -465,6 +455,9 @@ static struct dir_change *make(struct dir_etcd *e, struct dir_writer *w, struct 
 		}
 		result = commit(&a, &writes, &why);
 		attempt_fini(&a);
+		/* The heartbeats show when a full etcd accepts writes again. */
+		if (writes && (result == ETCD_OK || result == ETCD_REFUSED))
+			dir_etcd_note_write(e, &e->change_refusal, result, &why);
 		if (result == ETCD_OK) {
 			*revision_r = writes || awaits_copy(e, first, end, a.revision) ? a.revision : 0;
 			dir_writer_count(w, writes ? 1 : 0);

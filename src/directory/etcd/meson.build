@@ -1,6 +1,7 @@
 layer_sources += files(
   'dir_etcd.c',
   'dir_etcd_copy.c',
+  'dir_etcd_graves.c',
   'dir_etcd_lease.c',
   'dir_etcd_member.c',
   'dir_etcd_registry.c',

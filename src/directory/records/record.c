@@ -26,7 +26,7 @@ static struct record_change reserve(const struct record *now, struct bytes locat
 	if (now->state == RECORD_NONE)
 		return become(RECORD_RESERVED, location, BYTES_NONE);
 	if (!location_equal(now->location, location))
-		return answer(false, "mailbox already exists");
+		return answer(false, MUPDATE_NAME_EXISTS);
 	return answer(true, "done");
 }
 
@@ -41,7 +41,7 @@ static struct record_change activate(const struct record *now, struct bytes loca
 		return become(RECORD_ACTIVE, location, acl);
 	if (now->state == RECORD_ACTIVE && server.n > 0 &&
 	    !location_same_server(location_of(now->location).server, server))
-		return answer(false, "mailbox is elsewhere");
+		return answer(false, MUPDATE_ELSEWHERE);
 	if (!location_equal(now->location, location)) {
 		change = become(RECORD_ACTIVE, location, acl);
 		change.is_move = true;
@@ -58,7 +58,7 @@ static struct record_change deactivate(const struct record *now, struct bytes lo
 	if (now->state == RECORD_NONE)
 		return answer(false, "mailbox unknown");
 	if (!location_equal(now->location, location))
-		return answer(false, "mailbox is elsewhere");
+		return answer(false, MUPDATE_ELSEWHERE);
 	if (now->state == RECORD_RESERVED)
 		return answer(false, "mailbox is not active");
 	return become(RECORD_RESERVED, fuller(location, now->location), BYTES_NONE);
@@ -72,7 +72,7 @@ static struct record_change delete_record(const struct record *now, struct bytes
 		return answer(false, "mailbox unknown");
 	}
 	if (server.n > 0 && !location_same_server(location_of(now->location).server, server))
-		return answer(false, "mailbox is elsewhere");
+		return answer(false, MUPDATE_ELSEWHERE);
 	return become(RECORD_NONE, BYTES_NONE, BYTES_NONE);
 }
 

@@ -100,8 +100,16 @@ enum etcd_result etcd_members_list(struct etcd *e, struct arena *a, struct etcd_
 enum etcd_result etcd_members_of_peer(struct etcd *e, struct arena *a, struct etcd_members *all_r, struct fault *why);
 enum etcd_result etcd_member_add(struct etcd *e, const char *peer_url, struct fault *why);
 enum etcd_result etcd_member_remove(struct etcd *e, const struct etcd_member *m, struct fault *why);
-/* The size of an endpoint's database file, to which the quota applies. */
-enum etcd_result etcd_database_size(struct etcd *e, uint64_t *bytes_r, struct fault *why);
+
+struct etcd_status {
+	uint64_t bytes;   /* of the database file, to which the quota applies */
+	uint64_t quota;   /* 0: not reported, as before etcd 3.6 */
+	char alarms[256]; /* of all members, in etcd's words; empty: none */
+};
+
+enum etcd_result etcd_status(struct etcd *e, struct etcd_status *status_r, struct fault *why);
+/* The quota from the endpoint's metrics, which are costly for it to produce. 0: it does not serve them. */
+uint64_t etcd_quota(struct etcd *e);
 
 struct etcd_watch {
 	struct bytes from, to; /* without TO */

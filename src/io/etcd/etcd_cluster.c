@@ -1,4 +1,6 @@
-/* etcd_cluster.c - the members of an etcd cluster, and the size of a member's database. */
+/* etcd_cluster.c - the members of an etcd cluster, and the size, quota and alarms of a member's database. */
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "etcd_private.h"
@@ -92,12 +94,41 @@ enum etcd_result etcd_member_remove(struct etcd *e, const struct etcd_member *m,
 	return change_members(e, "/v3/cluster/member/remove", &body, why);
 }
 
-enum etcd_result etcd_database_size(struct etcd *e, uint64_t *bytes_r, struct fault *why)
+enum etcd_result etcd_status(struct etcd *e, struct etcd_status *status_r, struct fault *why)
 {
-	json_t *answer;
+	json_t *answer, *error;
 	const enum etcd_result result = etcd_call(e, "/v3/maintenance/status", BYTES_LIT("{}"), false, &answer, why);
+	size_t i;
 
-	*bytes_r = (uint64_t)etcd_int(answer, "dbSize");
+	*status_r = (struct etcd_status){ .bytes = (uint64_t)etcd_int(answer, "dbSize"),
+		                          .quota = (uint64_t)etcd_int(answer, "dbSizeQuota") };
+	json_array_foreach (json_object_get(answer, "errors"), i, error) {
+		const struct bytes text = bytes_trim(bytes_of(json_is_string(error) ? json_string_value(error) : ""));
+		const size_t used = strlen(status_r->alarms);
+
+		/* The list also reports a missing leader. */
+		if (bytes_search(text, BYTES_LIT("alarm:")) < text.n)
+			(void)snprintf(status_r->alarms + used, sizeof(status_r->alarms) - used, "%s%.*s",
+			               used > 0 ? ", " : "", BYTES_FMT(text));
+	}
 	json_decref(answer);
 	return result;
+}
+
+uint64_t etcd_quota(struct etcd *e)
+{
+	const struct bytes name = BYTES_LIT("\netcd_server_quota_backend_bytes ");
+	struct http_response r;
+	double quota = 0;
+
+	if (etcd_post(e, "/metrics", (struct http_request){ 0 }, &r) && r.status == 200) {
+		const struct bytes page = buffer_bytes(&r.body);
+		const struct bytes rest = bytes_from(page, bytes_search(page, name) + name.n);
+		char *number = bytes_to_str(bytes_sub(rest, 0, bytes_find(rest, '\n')));
+
+		quota = strtod(number, NULL);
+		free(number);
+	}
+	http_response_fini(&r);
+	return quota > 0 && quota < 1e18 ? (uint64_t)quota : 0;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "location.h"
 #include "log.h"
 #include "placement.h"
 
@@ -271,6 +272,19 @@ static void leave_to_next_master(struct mailbox_op *op)
 	advance_op(op);
 }
 
+/* The directory also answers NO when it cannot write, which says nothing about the name. */
+static void note_directory_failure(struct mailbox_op *op)
+{
+	const struct bytes text = bytes_of(op->directory.text);
+	const bool has_answered = op->directory.outcome != MUPDATE_OUTCOME_LOST;
+
+	op->is_refused = has_answered &&
+	                 (op->directory.is_not_master || bytes_starts(text, BYTES_LIT(IN_USE)) ||
+	                  bytes_equal_str(text, MUPDATE_NAME_EXISTS) || bytes_equal_str(text, MUPDATE_ELSEWHERE));
+	op->is_unreachable = !op->is_refused;
+	op->is_unstored = op->is_unreachable && has_answered;
+}
+
 static void directory_answered(void *arg)
 {
 	struct mailbox_op *op = arg;
@@ -287,8 +301,7 @@ static void directory_answered(void *arg)
 		if (outcome != MUPDATE_OUTCOME_OK) {
 			op->result = STORE_CONFLICT;
 			op->is_deposed = op->directory.is_not_master;
-			op->is_refused = outcome != MUPDATE_OUTCOME_LOST;
-			op->is_unreachable = !op->is_refused;
+			note_directory_failure(op);
 			if (bytes_starts(bytes_of(op->directory.text), BYTES_LIT(IN_USE)))
 				op->in_use = arena_printf(&op->arena, "%s", op->directory.text + sizeof(IN_USE) - 1);
 			op->reserved = op->at + (size_t)op->is_unreachable;
@@ -306,8 +319,7 @@ static void directory_answered(void *arg)
 		          LOG_STR("text", op->directory.text));
 		if (op->must_activate) {
 			op->result = STORE_CONFLICT;
-			op->is_refused = outcome != MUPDATE_OUTCOME_LOST;
-			op->is_unreachable = !op->is_refused;
+			note_directory_failure(op);
 			op->phase = OP_UNDO_COMMIT;
 			op->at = 0;
 		}
@@ -482,6 +494,8 @@ bool mailbox_op_succeeded(const struct mailbox_op *op, struct mail_error *e)
 		return mail_fail(e, MAIL_IN_USE, "%s", op->in_use);
 	if (op->is_refused)
 		return mail_fail(e, MAIL_EXISTS, "the directory has a mailbox of that name");
+	if (op->is_unreachable && op->is_unstored)
+		return mail_fail(e, MAIL_UNAVAILABLE, "the directory cannot store the change now, try again later");
 	if (op->is_unreachable)
 		return mail_fail(e, MAIL_UNAVAILABLE, MAILBOX_OP_UNREACHABLE);
 	if (op->result == STORE_CONFLICT && op->must_activate)

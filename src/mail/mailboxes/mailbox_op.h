@@ -19,6 +19,7 @@ struct mailbox_op {
 	enum store_result result; /* STORE_CONFLICT with is_refused: the directory said NO; with is_unreachable: it is
 	                             not there; with neither, of CREATE: a word of an attribute is another mailbox's */
 	bool is_refused, is_unreachable;
+	bool is_unstored;   /* with is_unreachable: the directory has answered, but could not make the change */
 	const char *in_use; /* with is_refused: why the name cannot be had now; NULL: it is another's */
 	bool is_deposed;    /* with is_refused: because this member is not the master on record; nothing was
 	                       done, or it is to be sent again under its id */

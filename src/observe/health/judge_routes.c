@@ -111,11 +111,57 @@ static void judge_etcd_members(struct health *h)
 			health_blame(h, h->mupdate, HEALTH_WARNING, "mupdate_spare_down",
 			             health_say(h, "The mupdate server beside %s is down", url),
 			             "Run on that host: systemctl start roost-mupdate");
-		if (health_number(m, "bytes") > health_number(page, "etcd_quota") / 5 * 4)
+	}
+}
+
+static const json_t *surveyed_etcd(const json_t *page)
+{
+	const json_t *members = json_object_get(page, "etcd_members");
+
+	return members != NULL ? members : json_object_get(page, "etcd_endpoints");
+}
+
+static bool judge_etcd_writes(struct health *h)
+{
+	const char *error = health_string(h->mupdate->page, "etcd_write_error"), *alarms = "";
+	const json_t *m;
+	size_t i;
+
+	json_array_foreach (surveyed_etcd(h->mupdate->page), i, m)
+		alarms = alarms[0] != '\0' ? alarms : health_string(m, "alarms");
+	if (error[0] == '\0' && alarms[0] == '\0')
+		return false;
+	health_blame(
+		h, h->mupdate, HEALTH_WARNING, "etcd_refuses_writes",
+		health_say(h, "etcd refuses writes: no failover, no new mailboxes (%s)",
+	                   alarms[0] != '\0' ? alarms : error),
+		alarms[0] != '\0'
+			? "For NOSPACE, compact and defragment etcd, or raise its quota. For CORRUPT, replace that member. Then run: etcdctl alarm disarm"
+			: "Remove the cause, or check etcd_user and its rights. Masters continue to serve.");
+	return true;
+}
+
+static void judge_etcd_size(struct health *h)
+{
+	const json_t *page = h->mupdate->page, *m;
+	bool is_known = json_array_size(surveyed_etcd(page)) == 0 || json_object_get(page, "etcd_members") != NULL;
+	size_t i;
+
+	json_array_foreach (surveyed_etcd(page), i, m) {
+		const long long reported = health_number(m, "quota");
+		const long long quota = reported > 0 ? reported : health_number(page, "etcd_quota");
+
+		is_known = is_known || quota > 0;
+		if (quota > 0 && health_number(m, "bytes") > quota / 5 * 4)
 			health_blame(h, h->mupdate, HEALTH_WARNING, "etcd_nearly_full",
-			             health_say(h, "etcd at %s has used more than 80%% of its quota", url),
+			             health_say(h, "etcd at %s has used more than 80%% of its quota of %lld MiB",
+			                        health_string(m, "url"), quota >> 20),
 			             "Defragment it with etcdctl. A full etcd allows no failover.");
 	}
+	if (!is_known)
+		health_blame(h, h->mupdate, HEALTH_NOTICE, "etcd_size_unknown",
+		             "etcd does not report its size or its quota, so there is no warning before it is full",
+		             "Let the mupdate server read /v3/maintenance/status and /metrics at etcd_endpoints.");
 }
 
 void judge_mupdate(struct health *h)
@@ -142,13 +188,14 @@ void judge_mupdate(struct health *h)
 			"etcd has no majority that the mupdate server can reach: no failover, no new mailboxes",
 			"Check roost-etcd on all its hosts, and the firewall between them. Masters continue to serve.");
 		return;
-	} else if (json_is_false(json_object_get(m->page, "store_in_reach"))) {
+	} else if (!judge_etcd_writes(h) && json_is_false(json_object_get(m->page, "store_in_reach"))) {
 		health_blame(h, m, HEALTH_WARNING, "etcd_unreachable",
 		             "The mupdate server cannot reach etcd: no failover, no new mailboxes",
 		             "Check etcd and etcd_endpoints. Masters continue to serve.");
 		return;
 	}
 	judge_etcd_members(h);
+	judge_etcd_size(h);
 	if (json_is_false(json_object_get(m->page, "connected")))
 		health_blame(h, m, HEALTH_WARNING, "mupdate_unreachable",
 		             "This follower is not connected to its mupdate server",

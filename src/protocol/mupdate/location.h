@@ -7,6 +7,9 @@
 /* What the directory answers to a member that writes without being the master on record. Members know it by this text.
  */
 #define MUPDATE_NOT_MASTER "another member is the master, or none is on record yet"
+/* The refusals of a name that is on record with another location. Every release sends exactly these texts. */
+#define MUPDATE_NAME_EXISTS "mailbox already exists"
+#define MUPDATE_ELSEWHERE "mailbox is elsewhere"
 /* The beginning of the refusal of a term while the server waits for its members. */
 #define MUPDATE_HELD "[XHELD] "
 /* The beginning of the OK for a member that joins a new server, if other members must join before its first term. */

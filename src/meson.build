@@ -70,7 +70,7 @@ layer_uses = {
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts', 'dav'],
   'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'jmap', 'http', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sources', 'tokens', 'dav'],
   'frontend': ['base', 'autoconfig', 'trace', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'jmap', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sources', 'tokens', 'dav'],
-  'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts'],
+  'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts', 'tokens', 'sources'],
   'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources', 'tokens', 'jmap', 'dav'],
   'api': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources', 'tokens', 'cli', 'dav'],
 }

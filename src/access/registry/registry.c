@@ -21,6 +21,9 @@
 /* Event loops read the copy at every login and delivery, so it is kept in memory. */
 #define MAX_LOCKED_BYTES (256u << 20)
 #define MAX_JOBS_PER_COMMIT 256
+#define ERASURE_RETRY_MS 5000
+/* Updates wait during an erasure, so a series of purges gets only a part of the thread's time. */
+#define ERASURE_PAUSE_FACTOR 4
 
 enum job_kind { JOB_UPDATE, JOB_COMMIT, JOB_MERGE, JOB_OFFER, JOB_ANSWER, JOB_STATE, JOB_WATCH };
 
@@ -50,7 +53,7 @@ static struct {
 	struct kv *kv;
 	bool is_temporary, is_shared;
 	pthread_t thread;
-	atomic_bool is_complete, was_current;
+	atomic_bool is_complete, was_current, is_stopping;
 	_Atomic(enum registry_state) state;
 	atomic_uint_fast64_t outdated_since_ms; /* the last connection, or the end of REGISTRY_CURRENT */
 	_Atomic(const struct registry_link *) link;
@@ -61,6 +64,8 @@ static struct {
 	struct list watchers; /* jobs of JOB_WATCH */
 	uint64_t last_id;
 	bool has_unlogged_problem;
+	bool is_erasure_due, has_erasure_failed;
+	uint64_t next_erasure_ms;
 
 	pthread_mutex_t lock; /* guards the rest */
 	pthread_cond_t wake;
@@ -411,14 +416,49 @@ static void run_turn(struct list *jobs)
 	}
 }
 
-/* Move the next jobs to JOBS. A change of the state ends them, because later updates depend on it. False: stop. */
+/* While the copies are compared, the records of a purge may arrive in any order. */
+static void erase_if_due(void)
+{
+	const uint64_t began_ms = clock_mono_ms();
+	struct kv_txn *t = registry.is_temporary || atomic_load(&registry.state) != REGISTRY_CURRENT
+	                           ? NULL
+	                           : kv_read(registry.kv, NULL);
+	const uint64_t wanted = t != NULL ? registry_store_wanted_erasure(t) : 0;
+	struct fault why;
+
+	registry.is_erasure_due = wanted != 0 && wanted != registry_store_last_erasure(t);
+	kv_end(&t);
+	if (!registry.is_erasure_due || began_ms < registry.next_erasure_ms)
+		return;
+	registry.is_erasure_due = !registry_store_erase(registry.kv, wanted, &registry.is_stopping, &why);
+	registry.next_erasure_ms = clock_mono_ms() + ERASURE_PAUSE_FACTOR * (clock_mono_ms() - began_ms) +
+	                           (registry.is_erasure_due ? ERASURE_RETRY_MS : 0);
+	if (registry.is_erasure_due && !registry.has_erasure_failed && !atomic_load(&registry.is_stopping))
+		log_event(LOG_WARNING, "registry.erasure.delayed", LOG_FAULT(&why));
+	registry.has_erasure_failed = registry.is_erasure_due;
+}
+
+/* The lock is held. False: it is time for an erasure. */
+static bool await_job(void)
+{
+	const uint64_t now_ms = clock_mono_ms();
+	struct timespec deadline;
+
+	if (!registry.is_erasure_due)
+		return pthread_cond_wait(&registry.wake, &registry.lock) == 0;
+	deadline = clock_deadline(registry.next_erasure_ms > now_ms ? registry.next_erasure_ms - now_ms : 0);
+	return pthread_cond_clockwait(&registry.wake, &registry.lock, CLOCK_MONOTONIC, &deadline) == 0;
+}
+
+/* Move the next jobs, if there are any, to JOBS. A change of the state ends them, because later updates depend on it.
+ * False: stop. */
 static bool take_jobs(struct list *jobs)
 {
 	bool is_running;
 
 	(void)pthread_mutex_lock(&registry.lock);
-	while (registry.is_running && list_is_empty(&registry.queue))
-		(void)pthread_cond_wait(&registry.wake, &registry.lock);
+	while (registry.is_running && list_is_empty(&registry.queue) && await_job())
+		continue;
 	is_running = registry.is_running;
 	for (size_t i = 0; is_running && i < MAX_JOBS_PER_COMMIT && !list_is_empty(&registry.queue); i++) {
 		struct job *j = LIST_OBJECT(list_shift(&registry.queue), struct job, in_list);
@@ -449,7 +489,9 @@ static void *run(void *unused)
 	list_init(&jobs);
 	kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
 	while (take_jobs(&jobs)) {
-		run_turn(&jobs);
+		if (!list_is_empty(&jobs))
+			run_turn(&jobs);
+		erase_if_due();
 		kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
 	}
 	while ((m = list_shift(&registry.queue)) != NULL || (m = list_shift(&registry.watchers)) != NULL)
@@ -484,6 +526,7 @@ bool registry_open(const char *directory, size_t map_size, bool is_shared, struc
 	list_init(&registry.watchers);
 	registry.queued_bytes = 0;
 	registry.is_running = true;
+	atomic_store(&registry.is_stopping, false);
 	if (!thread_start(&registry.thread, "registry", run, NULL, why))
 		registry.is_running = false;
 	return registry.is_running;
@@ -514,6 +557,7 @@ void registry_stop(void)
 {
 	bool was_running;
 
+	atomic_store(&registry.is_stopping, true);
 	(void)pthread_mutex_lock(&registry.lock);
 	was_running = registry.is_running;
 	registry.is_running = false;
@@ -542,6 +586,9 @@ void registry_json(struct buffer *to)
 	if (!is_current)
 		json_key_u64(to, "outdated_s", (clock_mono_ms() - since_ms) / 1000);
 	json_key_u64(to, "records", t != NULL ? registry_store_count(t) : 0);
+	if (t != NULL)
+		json_key_u64(to, "erased",
+		             registry.is_temporary ? registry_store_wanted_erasure(t) : registry_store_last_erasure(t));
 	kv_end(&t);
 	(void)pthread_mutex_lock(&registry.lock);
 	if (registry.problem.kind != FAULT_NONE)

@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "cursor.h"
+#include "kv_erase.h"
 #include "kv_verify.h"
 #include "registry_offline.h"
 
@@ -20,6 +21,7 @@ static const char *const tables[T_COUNT] = { "records", "buckets", "numbers" };
 #define BUCKET_DIGITS 4 /* of a bucket's name, which also begins the keys of T_BUCKETS */
 #define HIGHEST BYTES_LIT("highest")
 #define COMPLETE BYTES_LIT("complete")
+#define LAST_ERASURE BYTES_LIT("erased")
 #define RECENT BYTES_LIT("v") /* begins the keys of that index: then the version, big-endian, and the record's key */
 /* Mupdate servers that share an etcd do not commit in the order of their versions. */
 #define RECENT_MARGIN_US 2000000
@@ -193,6 +195,26 @@ bool registry_store_is_complete(struct kv_txn *t)
 void registry_store_set_complete(struct kv_txn *t)
 {
 	put_number(t, COMPLETE, 1);
+}
+
+uint64_t registry_store_wanted_erasure(struct kv_txn *t)
+{
+	return get_line(t, BYTES_LIT(REGISTRY_ERASURE_KEY)).version;
+}
+
+uint64_t registry_store_last_erasure(struct kv_txn *t)
+{
+	return get_number(t, LAST_ERASURE);
+}
+
+bool registry_store_erase(struct kv *kv, uint64_t version, const atomic_bool *is_stopping, struct fault *why)
+{
+	struct kv_txn *t;
+
+	if (!kv_erase_shared(kv, is_stopping, why) || (t = kv_write(kv, why)) == NULL)
+		return false;
+	put_number(t, LAST_ERASURE, version);
+	return kv_commit(&t, why);
 }
 
 size_t registry_store_count(struct kv_txn *t)

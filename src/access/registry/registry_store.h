@@ -3,6 +3,8 @@
 #ifndef ROOST_REGISTRY_REGISTRY_STORE_H
 #define ROOST_REGISTRY_REGISTRY_STORE_H
 
+#include <stdatomic.h>
+
 #include "kv.h"
 #include "registry_link.h"
 #include "registry_source.h"
@@ -34,6 +36,11 @@ bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer 
 
 bool registry_store_is_complete(struct kv_txn *t);
 void registry_store_set_complete(struct kv_txn *t);
+/* The version of REGISTRY_ERASURE_KEY, and the one for which the file was erased last. */
+uint64_t registry_store_wanted_erasure(struct kv_txn *t);
+uint64_t registry_store_last_erasure(struct kv_txn *t);
+/* Erase the file for VERSION. No transaction of this thread is open. False with WHY. */
+bool registry_store_erase(struct kv *kv, uint64_t version, const atomic_bool *is_stopping, struct fault *why);
 size_t registry_store_count(struct kv_txn *t);
 
 #endif

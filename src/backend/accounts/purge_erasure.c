@@ -1,6 +1,7 @@
 /* purge_erasure.c - the request is an attribute of the partition, so it reaches every member, however late. */
 #include "purge_erasure.h"
 
+#include "account.h"
 #include "account_records.h"
 #include "change.h"
 #include "clock.h"
@@ -30,7 +31,8 @@ static bool look_for_departure(void *arg, const struct change *c)
 	search->is_found = is_plain_deletion(c, search->change->account) ||
 	                   (c->kind == CHANGE_MOVE && is_this_server(search->backend, c->source) &&
 	                    (bytes_equal_str(search->change->account, c->account) ||
-	                     names_is_in_tree(bytes_of(c->mailbox), search->change->from_root)));
+	                     (search->change->from_root.n > 0 &&
+	                      names_is_in_tree(bytes_of(c->mailbox), search->change->from_root))));
 	return !search->is_found;
 }
 
@@ -46,6 +48,17 @@ static bool may_be_former_home(const struct backend *b, const struct user_change
 	change_each(t, 0, look_for_departure, &search);
 	search.is_found = search.is_found || registry_has_failed(t, NULL);
 	registry_end(&t);
+	return search.is_found;
+}
+
+bool purge_erasure_concerns(const struct backend *b, struct registry_txn *t, struct bytes id)
+{
+	struct former_home search = { .backend = b, .change = &(struct user_change){ .account = id } };
+	struct account account;
+
+	if (account_by_id(t, id, &account) && is_this_server(b, account.server))
+		return true;
+	change_each(t, 0, look_for_departure, &search);
 	return search.is_found;
 }
 

@@ -1,5 +1,7 @@
 /* registry_journal.c - each round takes some changed keys, or the next part of the registry, compares them with the
- * journal on a pool thread, and writes the difference in one entry. */
+ * journal on a pool thread, and writes the difference in one entry.
+ *
+ * The end of a purge is journaled after all other changes, together with a request to erase what they have replaced. */
 #include "registry_journal.h"
 
 #include <pthread.h>
@@ -14,9 +16,12 @@
 #include "catch_up.h"
 #include "change_survey.h"
 #include "event_history.h"
+#include "format_levels.h"
 #include "json.h"
 #include "log.h"
 #include "private_entries.h"
+#include "purge_erasure.h"
+#include "purge_records.h"
 #include "registry.h"
 #include "registry_backup.h"
 #include "share_records.h"
@@ -34,6 +39,8 @@ struct journal_round {
 	struct map keys;    /* empty: it is a part of the scan */
 	struct buffer last; /* of the scan */
 	bool is_ok, has_more;
+	bool ends_purges; /* its keys are those of finished purges */
+	uint64_t erasure; /* the number of the erasure that it requests; 0: none */
 
 	struct registry_txn *t;
 	struct store_view *view;
@@ -54,6 +61,8 @@ struct registry_journal {
 	pthread_mutex_t lock; /* guards the rest */
 	bool serves, wants_scan, has_round;
 	struct map changed; /* a set of keys */
+	struct map purges;  /* a set of keys that wait until nothing else is left */
+	uint64_t erasure;   /* the last one that was requested in this term */
 	struct map held;    /* the names of held accounts, by id */
 };
 
@@ -86,6 +95,33 @@ static bool is_wanted(struct journal_round *r, struct bytes key)
 	return id.n == 0 || !account_by_id(r->t, id, &account) || is_ours(r->journal->backend, &account);
 }
 
+static void add_round_change(struct journal_round *r, struct attribute_change change)
+{
+	r->changes = arena_grow(&r->batch.arena, r->changes, r->count, &r->cap, sizeof(*r->changes));
+	r->changes[r->count++] = change;
+}
+
+/* KEY is that of a purge which has ended. Returns whether this round may journal that. */
+static bool end_purge(struct journal_round *r, struct bytes key)
+{
+	struct registry_journal *j = r->journal;
+	struct store *first = j->backend->stores->stores[0];
+
+	if (!r->ends_purges) {
+		(void)pthread_mutex_lock(&j->lock);
+		if (j->serves)
+			(void)map_put(&j->purges, key, j);
+		(void)pthread_mutex_unlock(&j->lock);
+	} else if (r->erasure == 0 && store_format_level(first) >= STORE_LEVEL_ERASURE &&
+	           purge_erasure_concerns(j->backend, r->t, bytes_from(key, strlen(PURGE_RECORDS)))) {
+		const struct attribute_change request = purge_erasure_next(first, &r->batch.arena);
+
+		(void)bytes_to_u64(request.value, UINT64_MAX, &r->erasure);
+		add_round_change(r, request);
+	}
+	return r->ends_purges;
+}
+
 static void compare_line(struct journal_round *r, const struct registry_line *line)
 {
 	struct registry_line stored;
@@ -93,8 +129,8 @@ static void compare_line(struct journal_round *r, const struct registry_line *li
 
 	if (is_stored ? stored.version > line->version || (stored.version == line->version && wanted) : !wanted)
 		return;
-	r->changes = arena_grow(&r->batch.arena, r->changes, r->count, &r->cap, sizeof(*r->changes));
-	r->changes[r->count++] = registry_backup_change(line, wanted, &r->batch.arena);
+	if (!bytes_starts(line->key, BYTES_LIT(PURGE_RECORDS)) || line->value.n > 0 || end_purge(r, line->key))
+		add_round_change(r, registry_backup_change(line, wanted, &r->batch.arena));
 }
 
 /* A stamp of a deleted or unknown account is replaced: the directory has adopted its INBOX again. */
@@ -249,6 +285,11 @@ static void end_round(void *arg)
 		buffer_clear(&j->scanned);
 		buffer_add(&j->scanned, buffer_bytes(&r->last));
 	}
+	if (is_done && r->erasure != 0 && r->term == j->term) {
+		(void)pthread_mutex_lock(&j->lock);
+		j->erasure = r->erasure;
+		(void)pthread_mutex_unlock(&j->lock);
+	}
 	j->is_busy = false;
 	schedule(j, is_done ? 0 : r->is_ok ? RETRY_MS : 10 * GATHER_MS);
 	intent_batch_fini(&r->batch);
@@ -267,12 +308,21 @@ static void round_planned(void *arg)
 		end_round(r);
 }
 
-/* Returns whether there is work. Changed keys come before the scan. */
-static bool take_keys(struct registry_journal *j, struct map *keys)
+static void move_round_keys(struct map *from, struct map *to)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
+
+	while (to->n < KEYS_PER_ROUND && map_next(from, &it, &key, &value)) {
+		(void)map_put(to, key, value);
+		(void)map_take(from, key);
+	}
+}
+
+/* Returns whether there is work. Changed keys come before the scan, and purges last. */
+static bool take_keys(struct registry_journal *j, struct map *keys, bool *are_purges_r)
+{
 	bool has_work;
 
 	(void)pthread_mutex_lock(&j->lock);
@@ -281,10 +331,10 @@ static bool take_keys(struct registry_journal *j, struct map *keys)
 		j->is_scanning = true;
 		buffer_clear(&j->scanned);
 	}
-	while (keys->n < KEYS_PER_ROUND && map_next(&j->changed, &it, &key, &value)) {
-		(void)map_put(keys, key, j);
-		(void)map_take(&j->changed, key);
-	}
+	move_round_keys(&j->changed, keys);
+	*are_purges_r = keys->n == 0 && !j->is_scanning;
+	if (*are_purges_r)
+		move_round_keys(&j->purges, keys);
 	has_work = j->has_round = keys->n > 0 || (j->serves && j->is_scanning);
 	(void)pthread_mutex_unlock(&j->lock);
 	return has_work;
@@ -305,15 +355,16 @@ static void begin_round(void *arg)
 	struct registry_journal *j = arg;
 	struct journal_round *r;
 	struct map keys = { 0 };
+	bool are_purges;
 
 	j->is_busy = false;
 	if (!catch_up_is_idle(j->backend->catch_up))
 		return;
 	if (has_full_partition(j->backend)) {
 		schedule(j, RETRY_MS);
-	} else if (take_keys(j, &keys)) {
+	} else if (take_keys(j, &keys, &are_purges)) {
 		r = must_alloc(sizeof(*r));
-		*r = (struct journal_round){ .journal = j, .term = j->term, .keys = keys };
+		*r = (struct journal_round){ .journal = j, .term = j->term, .keys = keys, .ends_purges = are_purges };
 		buffer_add(&r->last, buffer_bytes(&j->scanned));
 		j->is_busy = true;
 		loop_work(j->loop, plan_round, round_planned, r);
@@ -357,6 +408,8 @@ static void forget_all(struct registry_journal *j)
 		free(name);
 	map_fini(&j->held);
 	map_fini(&j->changed);
+	map_fini(&j->purges);
+	j->erasure = 0;
 }
 
 void registry_journal_set_serving(struct registry_journal *j, bool serves)
@@ -387,6 +440,7 @@ void registry_journal_status_json(struct registry_journal *j, struct buffer *to)
 	json_key_bool(to, "registry_journaled", registry_journal_is_complete(j));
 	(void)pthread_mutex_lock(&j->lock);
 	json_key_bool(to, "user_rules", true); /* earlier releases ignore account_rules.h */
+	json_key_u64(to, "registry_erasure", j->erasure);
 	json_key_u64(to, "held_accounts", j->held.n);
 	if (map_next(&j->held, &it, &key, &name))
 		json_key_string(to, "held_account", bytes_of(name));

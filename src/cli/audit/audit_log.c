@@ -7,11 +7,11 @@
 
 #include "clock.h"
 #include "domain.h"
+#include "purge_records.h"
 #include "registry.h"
 #include "user_name.h"
 #include "utc.h"
 
-#define AUDIT_RECORDS "audit/"
 #define JOBS_RECORD BYTES_LIT("jobs") /* { "ids": [...] }, oldest first */
 #define AUDIT_NAME_SIZE 32
 

@@ -20,6 +20,7 @@ layer_sources += files(
   'last_logins.c',
   'new_users.c',
   'new_users_csv.c',
+  'purge_details.c',
   'purge_wait.c',
   'rules_support.c',
   'text_pattern.c',

@@ -13,6 +13,7 @@
 #include "health_figures.h"
 #include "health_words.h"
 #include "murder_health.h"
+#include "purge_details.h"
 #include "registry_remote.h"
 #include "thread.h"
 #include "user_job.h"
@@ -243,7 +244,9 @@ bool purge_wait(const struct config *config, const struct purge_start *start, st
 	const bool has_no_copies = quarantine_check_no_copies(config, bytes_of(start->account),
 	                                                      buffer_bytes(&start->inbox), &copies);
 
-	if ((has_no_copies || copies.kind != FAULT_CLIENT) && !wait_for_members(config, start, postponed, why))
+	if ((has_no_copies || copies.kind != FAULT_CLIENT) &&
+	    (!purge_wait_for_details(config, bytes_of(start->account), why) ||
+	     !wait_for_members(config, start, postponed, why)))
 		return false;
 	if (!has_no_copies)
 		*why = copies;

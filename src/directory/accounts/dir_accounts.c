@@ -7,6 +7,7 @@
 #include "clock.h"
 #include "dir_accounts_private.h"
 #include "log.h"
+#include "purge_records.h"
 
 #define MAX_NEWS_BYTES (4u << 20)
 
@@ -98,6 +99,8 @@ static void note_key(struct dir_accounts *a, struct bytes key)
 		inboxes_check(a, name, 0);
 	else if (bytes_starts(key, BYTES_LIT(ACCOUNT_RECORDS)))
 		note_account(a, name);
+	else if (bytes_starts(key, BYTES_LIT(PURGE_RECORDS)))
+		a->purges.is_due = true;
 }
 
 static bool concerns_site(struct bytes key)
@@ -130,6 +133,7 @@ void accounts_read_news(struct dir_accounts *a)
 		a->current_since_ms = loop_now_ms(a->dir->loop);
 	a->has_been_current = a->has_been_current || n->has_become_current;
 	a->scan.is_wanted = a->scan.is_wanted || n->has_become_current || n->has_overflowed;
+	a->purges.is_due = a->purges.is_due || n->has_become_current;
 	n->is_posted = n->has_become_current = n->has_overflowed = false;
 	(void)pthread_mutex_unlock(&n->lock);
 	for (struct bytes rest = buffer_bytes(&keys); rest.n > 0;) {
@@ -170,7 +174,8 @@ static void on_registry_changed(void *arg, struct bytes key)
 
 		registry_list(t, JOB_RECORDS, BYTES_NONE, BYTES_NONE, add_job_key, &keys);
 		registry_end(&t);
-	} else if (is_user || concerns_site(key) || bytes_starts(key, BYTES_LIT(JOB_RECORDS))) {
+	} else if (is_user || concerns_site(key) || bytes_starts(key, BYTES_LIT(JOB_RECORDS)) ||
+	           bytes_starts(key, BYTES_LIT(PURGE_RECORDS))) {
 		buffer_addf(&keys, "%.*s\n", BYTES_FMT(key));
 	} else {
 		return;
@@ -233,6 +238,7 @@ static void work(void *arg)
 	if (accounts_are_ready(a)) {
 		(void)jobs_sync(a, false);
 		lost_moves_work(a);
+		purges_work(a);
 		inboxes_work(a);
 		events_work(a);
 	}

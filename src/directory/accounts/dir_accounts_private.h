@@ -64,6 +64,11 @@ struct dir_accounts {
 		uintptr_t reported;    /* bits of the servers whose deferred users are due */
 	} scan;
 
+	struct {
+		bool is_due;       /* the registry may list one */
+		uint64_t retry_ms; /* UINT64_MAX during an update */
+	} purges;
+
 	uint64_t lost_moves_retry_ms; /* UINT64_MAX while a record is being removed */
 	struct map jobs;              /* struct tracked_job by id */
 };
@@ -124,6 +129,9 @@ void scan_fini(struct dir_accounts *a);
 /* dir_lost_moves.c */
 /* Remove the record of a lost move whose servers have reported. */
 void lost_moves_work(struct dir_accounts *a);
+
+/* dir_purges.c */
+void purges_work(struct dir_accounts *a);
 
 /* dir_job_sync.c */
 /* The registry has, or had, the job ID. */

@@ -5,15 +5,13 @@
 #include <string.h>
 
 #include "account_history.h"
-#include "account_rules.h"
 #include "change.h"
 #include "inbox_plan.h"
 #include "location.h"
 #include "missing.h"
 #include "names.h"
 #include "option_words.h"
-#include "private_entries.h"
-#include "share_records.h"
+#include "purge_steps.h"
 #include "words.h"
 
 /* The owner of MAILBOX, which belongs to T; empty if it is shared. */
@@ -145,15 +143,11 @@ static struct account *account_of_job(struct registry_txn *t, const struct job *
 
 static void delete_account(struct registry_txn *t, struct account *a, bool purges)
 {
-	static const char *const purged_kinds[] = { LOGIN_RECORDS, PRIVATE_RECORDS, RULES_RECORDS, SHARE_RECORDS };
-
 	if (a->state != ACCOUNT_DELETED)
 		account_set_state(t, a, ACCOUNT_DELETED);
 	account_unmark_missing(t, a);
-	for (size_t i = 0; purges && i < sizeof(purged_kinds) / sizeof(purged_kinds[0]); i++) {
-		if (registry_get(t, purged_kinds[i], bytes_of(a->id)) != NULL)
-			registry_remove(t, purged_kinds[i], bytes_of(a->id));
-	}
+	if (purges)
+		purge_begin(t, a);
 }
 
 /* Adds the change's number to the options of *JOB. */

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'audit_erasure.c',
   'dir_accounts.c',
   'dir_admission.c',
   'dir_contests.c',
@@ -7,7 +8,9 @@ layer_sources += files(
   'dir_inboxes.c',
   'dir_job_sync.c',
   'dir_lost_moves.c',
+  'dir_purges.c',
   'dir_site.c',
   'inbox_plan.c',
   'job_log.c',
+  'purge_steps.c',
 )

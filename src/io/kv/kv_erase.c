@@ -2,9 +2,12 @@
  * then either live in a snapshot, which keeps the writer away from them, or free (kv_free.c). */
 #include "kv_erase.h"
 
+#include <stdlib.h>
+#include <sys/file.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "alloc.h"
 #include "clock.h"
 #include "file.h"
 #include "kv_cache.h"
@@ -252,4 +255,18 @@ bool kv_erase(struct kv *kv, bool releases, const atomic_bool *is_stopping, stru
 	return await_older_readers(kv, why) && wipe_buffers(kv, is_stopping, why) &&
 	       clear_live_pages(kv, is_stopping, why) && kv_clear_free_pages(kv, releases, is_stopping, why) &&
 	       kv_sync(kv, why);
+}
+
+/* A process that starts meanwhile waits for its shared lock. A failed conversion of the lock may have released it. */
+bool kv_erase_shared(struct kv *kv, const atomic_bool *is_stopping, struct fault *why)
+{
+	char *aside = must_printf("%s/data.mdb.damaged", kv->dir);
+	const bool ok = flock(kv->fd, LOCK_EX | LOCK_NB) == 0
+	                        ? kv_erase(kv, false, is_stopping, why)
+	                        : fault_set(why, FAULT_TRANSIENT, "%s: another process still writes it", kv->dir);
+
+	(void)flock(kv->fd, LOCK_SH);
+	(void)unlink(aside);
+	free(aside);
+	return ok;
 }

@@ -18,6 +18,10 @@
  * entire file from one snapshot. False with WHY, which is FAULT_TRANSIENT if a reader still needs the old pages. */
 bool kv_erase(struct kv *kv, bool releases, const atomic_bool *is_stopping, struct fault *why);
 
+/* The same for a store of kv_open_shared(), on the only thread that writes it. It fails with FAULT_TRANSIENT while
+ * another process has the file open for writing. A file that was set aside as damaged is removed. */
+bool kv_erase_shared(struct kv *kv, const atomic_bool *is_stopping, struct fault *why);
+
 /* Turn the free pages into holes if they take at least MIN_BYTES and a fifth of the file's space. LMDB uses its free
  * pages in turn, so the holes are filled again over time. */
 bool kv_trim(struct kv *kv, uint64_t min_bytes, const atomic_bool *is_stopping, struct fault *why);

@@ -1,0 +1,178 @@
+/* purge_steps.c - a purge takes several updates, because each can change only a limited number of records. Its record
+ * has the position, so that another mupdate server can continue it. */
+#include "purge_steps.h"
+
+#include <string.h>
+
+#include "account_rules.h"
+#include "alias_edit.h"
+#include "api_token.h"
+#include "audit_erasure.h"
+#include "private_entries.h"
+#include "purge_records.h"
+#include "registry.h"
+#include "share_records.h"
+#include "source_account.h"
+
+#define RECORDS_PER_PURGE_UPDATE 20
+
+/* One update. */
+struct purge_step {
+	struct registry_txn *t;
+	const struct config *config;
+	const struct account *account;
+	struct bytes after; /* the last record that the step has changed; it belongs to T */
+	size_t room;        /* for more changes; 0: the step has to be repeated */
+};
+
+/* Returns whether there is room for another record. */
+static bool count_purged(struct purge_step *s, struct bytes name, size_t cost)
+{
+	s->after = bytes_of(registry_copy(s->t, name));
+	s->room -= cost < s->room ? cost : s->room;
+	return s->room > 0;
+}
+
+static bool leave_alias(void *arg, struct bytes name)
+{
+	struct purge_step *s = arg;
+
+	/* An entry of the index without its alias is no progress. */
+	return !alias_remove(s->t, name, &(struct address_target){ TARGET_ACCOUNT, s->account->id, "" }) ||
+	       count_purged(s, name, 1);
+}
+
+static void purge_aliases(struct purge_step *s)
+{
+	aliases_of_account(s->t, bytes_of(s->account->id), leave_alias, s);
+}
+
+static bool remove_private_extra(void *arg, struct bytes name, struct bytes record)
+{
+	struct purge_step *s = arg;
+
+	site_table_remove(s->t, &private_extras, name);
+	return count_purged(s, name, RECORDS_PER_PURGE_UPDATE / 4);
+}
+
+static void purge_private_extras(struct purge_step *s)
+{
+	registry_list_raw(s->t, private_extras.kind, private_extra_name(s->t, bytes_of(s->account->id), BYTES_LIT("/")),
+	                  s->after, remove_private_extra, s);
+}
+
+static bool remove_own_token(void *arg, struct bytes name, const json_t *record)
+{
+	struct purge_step *s = arg;
+
+	if (strcmp(registry_text(record, "account"), s->account->id) != 0)
+		return true;
+	registry_remove(s->t, TOKEN_RECORDS, name);
+	return count_purged(s, name, 1);
+}
+
+static void purge_tokens(struct purge_step *s)
+{
+	registry_list(s->t, TOKEN_RECORDS, BYTES_NONE, s->after, remove_own_token, s);
+}
+
+/* Other users' notifications have the sharer's name and the names of the folders. */
+static bool remove_share_notices(void *arg, struct bytes name, struct bytes record)
+{
+	struct purge_step *s = arg;
+	const char *id = s->account->id;
+	json_t *list;
+
+	if (bytes_search(record, bytes_of(id)) >= record.n)
+		return true;
+	list = json_object_get(registry_edit(s->t, SHARE_RECORDS, name), "list");
+	for (size_t i = json_array_size(list); i-- > 0;) {
+		const json_t *notice = json_array_get(list, i);
+
+		if (strcmp(registry_text(notice, "by"), id) == 0 ||
+		    strstr(registry_text(notice, "account"), id) != NULL)
+			(void)json_array_remove(list, i);
+	}
+	if (json_array_size(list) == 0)
+		registry_remove(s->t, SHARE_RECORDS, name);
+	return count_purged(s, name, RECORDS_PER_PURGE_UPDATE);
+}
+
+static void purge_share_notices(struct purge_step *s)
+{
+	registry_list_raw(s->t, SHARE_RECORDS, BYTES_NONE, s->after, remove_share_notices, s);
+}
+
+static void purge_audit_log(struct purge_step *s)
+{
+	s->room -= audit_erase_details(s->t, s->config, s->account, s->room, &s->after);
+}
+
+/* The position in this table is stored, so new steps are added at its end. */
+static void (*const purge_steps[])(struct purge_step *s) = {
+	purge_aliases, purge_private_extras, purge_tokens, purge_share_notices, purge_audit_log,
+};
+
+/* A field that is not listed here is removed, so a new one cannot be forgotten. */
+static void strip_account(struct registry_txn *t, struct account *a)
+{
+	static const char kept[] = "name state server partition generation created disabled room";
+	json_t *record = account_edit(t, a), *value;
+	const char *field;
+	void *next;
+
+	json_object_foreach_safe (record, next, field, value) {
+		if (!bytes_has_word(bytes_of(kept), bytes_of(field)))
+			(void)json_object_del(record, field);
+	}
+	account_from_record(a->id, record, a);
+}
+
+void purge_begin(struct registry_txn *t, struct account *a)
+{
+	static const char *const own_kinds[] = { LOGIN_RECORDS, PRIVATE_RECORDS, RULES_RECORDS, SHARE_RECORDS };
+	json_t *position = registry_edit(t, PURGE_RECORDS, bytes_of(a->id));
+
+	for (size_t i = 0; i < sizeof(own_kinds) / sizeof(own_kinds[0]); i++) {
+		if (registry_get(t, own_kinds[i], bytes_of(a->id)) != NULL)
+			registry_remove(t, own_kinds[i], bytes_of(a->id));
+	}
+	if (source_account_is_bound(a))
+		source_account_unbind(t, a);
+	strip_account(t, a);
+	(void)json_object_clear(position);
+}
+
+static void finish_purge(struct registry_txn *t, struct bytes id)
+{
+	json_t *counter = registry_edit(t, "", BYTES_LIT(REGISTRY_ERASURE_KEY));
+
+	registry_set_number(counter, "count", registry_number(counter, "count") + 1);
+	registry_remove(t, PURGE_RECORDS, id);
+}
+
+void purge_continue(struct registry_txn *t, const struct config *config, struct bytes id)
+{
+	const json_t *stored = registry_get(t, PURGE_RECORDS, id);
+	struct account account;
+	struct purge_step s = { t, config, &account,
+		                bytes_of(registry_copy(t, bytes_of(registry_text(stored, "after")))),
+		                RECORDS_PER_PURGE_UPDATE };
+	/* An account that has been restored meanwhile keeps what is left. */
+	const bool is_deleted = stored != NULL && account_by_id(t, id, &account) && account.state == ACCOUNT_DELETED;
+
+	for (uint64_t step = registry_number(stored, "step");
+	     is_deleted && step < sizeof(purge_steps) / sizeof(purge_steps[0]); step++) {
+		purge_steps[step](&s);
+		if (s.room == 0) {
+			json_t *position = registry_edit(t, PURGE_RECORDS, id);
+
+			registry_set_number(position, "step", step);
+			registry_set_text(position, "after", s.after);
+			return;
+		}
+		s.after = BYTES_NONE;
+	}
+	if (stored != NULL)
+		finish_purge(t, id);
+}

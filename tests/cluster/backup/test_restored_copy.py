@@ -2,11 +2,13 @@
 import contextlib
 import json
 import os
+import shutil
 from pathlib import Path
 
 import pytest
 
 from backed_up import LONG_AGO, Site, past_second
+from local import partition_of
 from roost import ROOST, ports, wait_for
 
 SETTINGS = {"archive_grace_s": 0, "archive_cache_size": 0, "expunge_delay": 0, "backup_keep_s": 0}
@@ -92,3 +94,30 @@ def test_an_adoption_passes_the_storage_on_and_is_not_inherited(live, tmp_path):
         erase_mail(copy)
         copy.compact("backenda")
         assert not stored(live.archive / "mail")
+
+
+def test_a_server_that_is_restored_into_the_cluster_needs_no_adoption(live):
+    first, members = live.wait_master("backenda"), live.member_names("backenda")
+    live.kill_together(*members)
+    for member in members:
+        shutil.rmtree(partition_of(live, member))
+        shutil.rmtree(Path(live.dir, member), ignore_errors=True)
+    live.run("restore", on=first)
+    for member in sorted(members, key=lambda name: name != first):
+        live.revive(member)
+    live.wait_master("backenda")
+    assert live.mail("fred") == [live.message]
+    assert "storage_not_adopted" not in problems(live)
+    assert "dropped" in live.run("archive", "drop-holds", "--before", past_second(), on=first)
+
+
+def test_after_a_disaster_the_schedule_begins_with_the_adoption(live, tmp_path):
+    live.wipe_and_restore()
+    assert live.mail("fred") == [live.message]
+    points = stored(tmp_path / "backups/points")
+    with live.setting("backup_interval_s", 1):
+        past_second()
+        past_second()
+        assert "storage_not_adopted" in problems(live) and stored(tmp_path / "backups/points") == points
+        live.run("adopt-storage", "--yes")
+        wait_for(lambda: not stored(tmp_path / "backups/points") & points, "new backups replace the old ones")

@@ -145,6 +145,8 @@ static struct config *make_config(const struct whole_member *m)
 		buffer_addf(&text, "sync_remote: %s\n", node_names[w.remote]);
 	if (w.archive.is_on)
 		buffer_addf(&text, "archive_url: /archive\narchive_after_s: 1\narchive_grace_s: %d\n", w.seed % 5 == 0);
+	if (w.archive.is_on && w.seed % 3 == 0)
+		buffer_add_str(&text, "verify_interval_s: 2\n");
 	c = config_parse(buffer_bytes(&text), "sim.conf", &why);
 	if (c == NULL) {
 		(void)fprintf(stderr, "%s\n", why.what);

@@ -1,6 +1,7 @@
 """Backups and restores with a bucket that stalls, fails, freezes objects or damages them. The tests share one pair."""
 import itertools
 import re
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -132,3 +133,25 @@ def test_objects_in_an_offline_storage_class_are_uploaded_again(site):
     assert "offline storage class" in printed and "is damaged (" not in printed
     site.run("backup")
     site.run("backup", "--test")
+
+
+@pytest.mark.parametrize("damage, most_lost", [(lambda b: b[:len(b) // 2] + bytes([b[len(b) // 2] ^ 1]) + b[len(b) // 2 + 1:], 2),
+                                               (lambda b: b[:len(b) // 3] + bytes(100_000) + b[len(b) // 3 + 100_000:], 5), (lambda b: None, 25)],
+                         ids=["a flipped bit", "a run of zeros", "missing"])
+def test_force_restores_all_but_the_damaged_part(site, spare, damage, most_lost):
+    site.run("backup", "--full")
+    site.run("restore", on=spare)
+    name = max((n for n in requested(site, "GET", "data/") if len(site.s3.objects[n]) < 1 << 20), key=lambda n: len(site.s3.objects[n]))
+    shutil.rmtree(spare.parent / "mail")
+    intact = site.s3.objects.pop(name)
+    if (damaged := damage(intact)) is not None:
+        site.s3.objects[name] = damaged
+    try:
+        assert re.search(f"--force` restores the rest.*{name}", site.run("restore", status=1, on=spare))
+        site.s3.inject("denied", "GET", name)
+        assert "are lost" not in site.run("restore", "--force", status=1, on=spare) and not (spare.parent / "mail/journal").exists()
+        printed = site.run("restore", "--force", status=1, on=spare)
+    finally:
+        site.s3.objects[name] = intact
+    lost = int(re.search(rf"{name}.*; (\d+) bytes of \S+ are lost", printed)[1])
+    assert "restored up to" in printed and 0 < lost <= most_lost * 40_000

@@ -40,7 +40,7 @@ def test_a_forced_restore_of_a_user_skips_a_damaged_pack(site):
     server = site.home("fred")
     pack = max(Path(site.storage["backup_url"], "data", server).iterdir(), key=lambda path: path.stat().st_size)
     content, restore = pack.read_bytes(), ("restore", "--user", "fred", "--as", "rescued", "--server", server)
-    pack.write_bytes(content[:-8] + bytes(8))
+    pack.write_bytes(content[:len(content) // 2] + bytes(8) + content[len(content) // 2 + 8:])
     try:
         assert "--force" in site.run(*restore, status=1)
         assert "1 messages are damaged in the backup" in site.run(*restore, "--force", status=1)

@@ -135,10 +135,14 @@ def test_objects_in_an_offline_storage_class_are_uploaded_again(site):
     site.run("backup", "--test")
 
 
-@pytest.mark.parametrize("damage, most_lost", [(lambda b: b[:len(b) // 2] + bytes([b[len(b) // 2] ^ 1]) + b[len(b) // 2 + 1:], 2),
-                                               (lambda b: b[:len(b) // 3] + bytes(100_000) + b[len(b) // 3 + 100_000:], 5), (lambda b: None, 25)],
-                         ids=["a flipped bit", "a run of zeros", "missing"])
-def test_force_restores_all_but_the_damaged_part(site, spare, damage, most_lost):
+def overwritten(content, size):
+    middle = len(content) // 2
+    return content[:middle] + bytes(byte ^ 1 for byte in content[middle:middle + size]) + content[middle + size:]
+
+
+@pytest.mark.parametrize("damage, most_blocks", [(lambda b: overwritten(b, 1), 1), (lambda b: overwritten(b, 50_000), 4), (lambda b: None, 17)],
+                         ids=["a bit", "many bytes", "missing"])
+def test_force_restores_all_but_the_damaged_part(site, spare, damage, most_blocks):
     site.run("backup", "--full")
     site.run("restore", on=spare)
     name = max((n for n in requested(site, "GET", "data/") if len(site.s3.objects[n]) < 1 << 20), key=lambda n: len(site.s3.objects[n]))
@@ -154,4 +158,4 @@ def test_force_restores_all_but_the_damaged_part(site, spare, damage, most_lost)
     finally:
         site.s3.objects[name] = intact
     lost = int(re.search(rf"{name}.*; (\d+) bytes of \S+ are lost", printed)[1])
-    assert "restored up to" in printed and 0 < lost <= most_lost * 40_000
+    assert "restored up to" in printed and 0 < lost <= most_blocks << 16

@@ -122,6 +122,8 @@ static bool judge_downloaded_chunk(const struct chunk_download *c, struct fault 
 		                 c->why.what);
 	if (c->length == 0)
 		(void)fprintf(stderr, "warning: %s; the end of %s is lost\n", c->why.what, strrchr(c->path, '/') + 1);
+	else if (c->lost == 0)
+		(void)fprintf(stderr, "warning: %s; all of its content was recovered\n", c->why.what);
 	else
 		(void)fprintf(stderr, "warning: %s; %zu bytes of %s are lost\n", c->why.what, c->lost,
 		              strrchr(c->path, '/') + 1);

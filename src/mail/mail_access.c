@@ -33,13 +33,18 @@ bool mail_knows_groups(const struct mail_user *u)
 	return knows;
 }
 
-static bool awaits_groups(const struct mail_user *u, struct bytes name, struct bytes acl)
+bool mail_depends_on_groups(const struct mail_user *u, struct bytes name, struct bytes acl)
 {
 	const struct names *n = &u->names;
 	const struct acl_user alone = { n->user, n->config, NULL };
 
-	return u->is_absent && n->user.n > 0 && !bytes_equal_str(n->user, "anyone") &&
-	       acl_depends_on_groups(acl, &alone, names_is_owner(n, name, n->user)) && !mail_knows_groups(u);
+	return n->user.n > 0 && !bytes_equal_str(n->user, "anyone") &&
+	       acl_depends_on_groups(acl, &alone, names_is_owner(n, name, n->user));
+}
+
+static bool awaits_groups(const struct mail_user *u, struct bytes name, struct bytes acl)
+{
+	return u->is_absent && mail_depends_on_groups(u, name, acl) && !mail_knows_groups(u);
 }
 
 bool mail_check(const struct mail_user *u, enum mailbox_action action, struct bytes name, struct bytes acl,

@@ -17,6 +17,8 @@ bool mail_allows(enum mailbox_action action, acl_rights_t rights, struct mail_er
  * GROUPS_UNKNOWN if groups that are not known yet could change any of the rights. The lookup has then been started. */
 bool mail_check(const struct mail_user *u, enum mailbox_action action, struct bytes name, struct bytes acl,
                 acl_rights_t *rights_r, struct mail_error *e);
+/* Whether the rights of U in that mailbox can change when U joins or leaves a group. */
+bool mail_depends_on_groups(const struct mail_user *u, struct bytes name, struct bytes acl);
 /* Whether the groups of U are known. If not, their lookup has been started. */
 bool mail_knows_groups(const struct mail_user *u);
 
@@ -30,7 +32,7 @@ enum store_result mail_find_inbox(const struct mail_user *u, struct store_view *
 bool mail_is_mail_name(struct store_view *v, struct bytes name);
 
 /* A mailbox in which a user changes messages. It stays valid when the mailbox is renamed. A session that keeps one
- * renews it when the ACL changes (STORE_CHANGE_ACL). */
+ * renews it when the ACL (STORE_CHANGE_ACL) or the user's groups change. */
 struct mail_handle {
 	mailbox_id_t id;
 	acl_rights_t rights;

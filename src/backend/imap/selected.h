@@ -24,6 +24,7 @@ struct selected {
 	bool is_readonly;        /* EXAMINE, or no right to change anything */
 	bool hears_annotations;  /* by SELECT (ANNOTATE) */
 	bool has_new_rights;     /* somebody has changed the ACL: see session_take_rights() */
+	bool has_group_rights;   /* mail_depends_on_groups() */
 	const uint32_t *uids;    /* ascending; number N is uids[N - 1]; they are BLOCK's */
 	struct uid_block *block; /* held; other sessions may share it */
 	size_t count;

@@ -1,5 +1,6 @@
 """Groups in lists of rights, on a backend and through a frontend: from a file, from the system and from a real LDAP server."""
 import grp
+import os
 import shutil
 import signal
 
@@ -90,6 +91,28 @@ def test_the_file_changes(filed):
     with open(filed.path, "a", encoding="utf-8") as f:
         f.write("new: dora\n")
     wait_for(lambda: c.cmd(f"EXAMINE {BOX}")[1].startswith("OK"), "Dora may read, in the session that she has", 20)
+
+
+@pytest.mark.parametrize("where", ["backend", "frontend"])
+def test_a_former_member_loses_the_selected_folder(filed, where):
+    def set_members(members):
+        with open(filed.path + ".new", "w", encoding="utf-8") as f:
+            f.write(f"{before}readers: dora\nwriters: {members}\n" if members else before)
+        os.rename(f.name, filed.path)
+    with open(filed.path, encoding="utf-8") as f:
+        before = f.read()
+    filed.grant(**{"group:readers": "lr", "group:writers": "w"})
+    set_members("dora")
+    c = filed.login("dora", where)
+    ok(filed.ann.cmd("APPEND Box {14+}\r\nSubject: a\r\n\r\n"))
+    wait_for(lambda: "READ-WRITE" in c.cmd(f"SELECT {BOX}")[1], "Dora may write")
+    set_members("bob")
+    wait_for(lambda: c.cmd("STORE 1 +FLAGS (\\Flagged)")[1].startswith("NO"), "Dora may only read")
+    ok(c.cmd("FETCH 1 BODY.PEEK[]"))
+    set_members("")
+    wait_for(lambda: not filed.may_read("dora", "backend"), "the backend knows that Dora has left")
+    with pytest.raises((EOFError, ConnectionResetError)):
+        c.cmd("FETCH 1 BODY.PEEK[]")
 
 
 def test_groups_of_the_system():

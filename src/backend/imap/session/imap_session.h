@@ -160,6 +160,8 @@ bool session_name(struct session *s, struct command *cmd, struct bytes name, str
 bool session_two_names(struct session *s, struct command *cmd, struct bytes *from_r, struct bytes *to_r);
 /* mail_view() of the session's user. NULL: the tagged answer is set. */
 struct store_view *session_view(struct session *s, struct command *cmd);
+/* Whether the ACL or the name of the selected mailbox has changed, or the user's groups now give other rights there. */
+bool session_has_new_rights(const struct session *s);
 /* The ACL of the selected mailbox, or its name, has changed: what comes next is under the rights of now. The client is
  * told what flags it may set; who may not read it any more is left without connection. */
 void session_take_rights(struct session *s);

@@ -57,6 +57,24 @@ bool session_mailbox(struct session *s, struct command *cmd, struct store_view *
 	return mail_find(&s->user, v, internal, action, m_r, rights_r, &e) || answer_refused(s, cmd, &e);
 }
 
+bool session_has_new_rights(const struct session *s)
+{
+	struct store_view *v;
+	struct mailbox m;
+	struct fault why;
+
+	if (s->state != SESSION_SELECTED)
+		return false;
+	/* No event reports a change of groups. A source that is down revokes nothing. */
+	if (!s->selected->has_new_rights && s->selected->has_group_rights && mail_knows_groups(&s->user)) {
+		v = backend_view(s->backend, &why);
+		s->selected->has_new_rights = v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK &&
+		                              mail_rights(&s->user, m.name, m.acl) != s->selected->rights;
+		store_view_close(&v);
+	}
+	return s->selected->has_new_rights;
+}
+
 void session_take_rights(struct session *s)
 {
 	struct fault why;
@@ -68,6 +86,7 @@ void session_take_rights(struct session *s)
 	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
 		rights = mail_rights(&s->user, m.name, m.acl);
 		s->selected->reader = mail_reader(&s->user, m.name);
+		s->selected->has_group_rights = mail_depends_on_groups(&s->user, m.name, m.acl);
 		if (!access_grants(MAY_READ, rights))
 			session_bye(s, "you may not read the mailbox any more");
 		else if (selected_take_rights(s->selected, rights))

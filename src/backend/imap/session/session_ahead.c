@@ -26,7 +26,7 @@ bool session_may_read_ahead(const struct session *s)
 	if (s->cmd == NULL || s->client.is_leaving || s->notify != NULL)
 		return false;
 	/* New rights may end the session, which has answers to give first. */
-	if (s->state == SESSION_SELECTED && s->selected->has_new_rights)
+	if (session_has_new_rights(s))
 		return false;
 	return newest_command(s)->shares_commit && s->ahead_count < AHEAD_COMMANDS_MAX &&
 	       s->ahead_bytes <= AHEAD_BYTES_MAX - CONN_INPUT_MAX && !session_is_full(s);

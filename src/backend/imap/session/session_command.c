@@ -143,7 +143,7 @@ void session_tell_news(struct session *s)
 	if (s->state == SESSION_ENDING || s->client.conn == NULL || (s->cmd != NULL && !is_idle) ||
 	    (!is_idle && s->notify == NULL))
 		return;
-	if (s->state == SESSION_SELECTED && s->selected->has_new_rights)
+	if (session_has_new_rights(s))
 		session_take_rights(s);
 	if (s->state == SESSION_SELECTED) {
 		if (!selected_sync(s, NULL, is_idle || !notify_delays_expunge(s)))
@@ -282,7 +282,7 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 		cmd->is_quiet = true;
 		return answer_store_result(s, cmd, STORE_NOT_MASTER);
 	}
-	if (s->state == SESSION_SELECTED && s->selected->has_new_rights)
+	if (session_has_new_rights(s))
 		session_take_rights(s);
 	if (s->state == SESSION_ENDING)
 		return CMD_DONE;

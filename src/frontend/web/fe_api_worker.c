@@ -17,6 +17,8 @@
 #include "log.h"
 #include "registry.h"
 
+#define API_SMALL_RESPONSE (64u << 10) /* is never refused */
+
 static struct {
 	pthread_mutex_t lock;
 	int socket;
@@ -27,6 +29,8 @@ struct worker_link {
 	struct http_exchange *x; /* NULL once it has ended */
 	struct conn *conn;
 	struct buffer set_cookie;
+	struct inflight *budget;
+	struct inflight_share share; /* of a large response, while it is received */
 };
 
 /* The executable is this process's own, even if an upgrade has replaced the file. Returns 0 or an errno. */
@@ -131,6 +135,19 @@ static void end_worker_link(void *arg)
 	conn_abort(l->conn);
 }
 
+/* False: a large response does not fit into max_inflight. The response to a change is never refused, because the client
+ * could not ask for it again. Any user may receive one response, however large it is. */
+static bool admit_worker_response(struct worker_link *l, size_t size)
+{
+	const struct http_request *r = http_request_of(l->x);
+	const uint64_t max = atomic_load(&l->budget->message_max);
+
+	if (size <= API_SMALL_RESPONSE || l->share.bytes > 0 ||
+	    !(bytes_equal_str(r->method, "GET") || bytes_ends(r->path, BYTES_LIT("/export"))))
+		return true;
+	return !conn_is_short_of_memory(l->conn) && conn_charge(l->conn, &l->share, size < max ? size : max);
+}
+
 static void on_worker_input(struct conn *c, void *arg)
 {
 	struct worker_link *l = arg;
@@ -138,6 +155,13 @@ static void on_worker_input(struct conn *c, void *arg)
 
 	if (l->x == NULL)
 		return;
+	if (!admit_worker_response(l, api_message_size(conn_input(c)))) {
+		http_respond_problem(
+			l->x, 503,
+			"too much data is in transit, try later (limit: max_inflight or max_inflight_user_percent)");
+		end_worker_link(l);
+		return;
+	}
 	if (!api_message_read(conn_input(c), &m)) {
 		conn_want(c, api_message_size(conn_input(c)));
 		return;
@@ -155,6 +179,7 @@ static void on_worker_closed(struct conn *c, void *arg, const struct fault *why)
 		          LOG_BYTES("path", http_request_of(l->x)->path));
 		http_respond_problem(l->x, 503, "the request was interrupted; a change may or may not have been made");
 	}
+	(void)inflight_set(l->budget, &l->share, 0);
 	buffer_fini(&l->set_cookie);
 	free(l);
 }
@@ -231,7 +256,7 @@ static void start_api_worker(struct frontend *fe, struct http_exchange *x, const
 		return;
 	}
 	l = must_alloc(sizeof(*l));
-	*l = (struct worker_link){ .x = x, .conn = c };
+	*l = (struct worker_link){ .x = x, .conn = c, .budget = &fe->inflight };
 	buffer_add(&l->set_cookie, set_cookie);
 	charge_caller(fe, x, c, who->at[API_FIELD_CALLER]);
 	conn_set_events(c, &events, l);

@@ -9,6 +9,7 @@ import pytest
 
 import dav
 from api import PREFIX, Api, basic, exchange
+from jmap import JmapCluster
 from registry import wait_for_copies
 from roost import PASSWORD, ROOST, Raw, wait_for
 
@@ -174,6 +175,27 @@ def test_files_in_the_api(admin, own, ann):
     assert "different request" in admin.request("POST", route, dav.event().encode(), key).json["detail"]
     assert admin.request("POST", route, b"\xff\0", ICS).status == 422
     wait_for(lambda: {"exportAddressBook", "importCalendar"} <= {entry["operation"] for entry in admin.get("/audit", q=ann.name)["items"]}, "they are audited")
+
+
+def test_unread_exports_are_limited():
+    m = JmapCluster({"backenda": ["backenda1"]}, max_inflight="32M", maxmessagesize="8M").start()
+    try:
+        user = m.new_user("backenda")
+        own = Api(f"127.0.0.1:{m.front.http}", basic(user.name, PASSWORD))
+        for _ in range(2):
+            photo = dav.card("PHOTO;ENCODING=b;TYPE=JPEG:" + "QUJD" * 1_000_000)
+            assert own.request("POST", "/account/address-books/Default/import", photo.encode(), {"Content-Type": "text/vcard"}).json["added"] == 1
+        route, statuses = "/account/address-books/Default/export", []
+        with contextlib.ExitStack() as clients:
+            while len(statuses) < 12 and "503" not in statuses:
+                c = clients.enter_context(contextlib.closing(Raw(m.front.http)))
+                c.send(f"POST {PREFIX}{route} HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nAuthorization: {own.headers['Authorization']}\r\n\r\n")
+                statuses.append(c.line().split()[1])
+            assert statuses[0] == "200" and statuses[-1] == "503"
+            assert own.get("/account"), "small responses are still sent"
+        wait_for(lambda: len(own.request("POST", route).body) > 8_000_000, "the memory is free again")
+    finally:
+        m.stop()
 
 
 def test_a_token_that_only_reads_gets_no_feed(dav_cluster, admin, ann):

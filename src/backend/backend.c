@@ -193,6 +193,11 @@ static bool has_holds(void *arg)
 	return !holds_are_empty(((struct backend *)arg)->holds);
 }
 
+static bool prepare_hand_over(void *arg)
+{
+	return outbox_pause(((struct backend *)arg)->outbox);
+}
+
 static const struct member_events member_events = {
 	.on_serving = on_serving,
 	.on_changes = on_changes,
@@ -207,6 +212,7 @@ static const struct member_events member_events = {
 	.may_report = may_report,
 	.is_held = is_held,
 	.has_holds = has_holds,
+	.prepare_hand_over = prepare_hand_over,
 };
 
 /* Life. */

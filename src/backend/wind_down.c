@@ -94,7 +94,9 @@ enum role_wind wind_down_step(void *backend)
 		survey_clients(b, await_command);
 	}
 	if (w->stage == WIND_FINISHING) {
-		if (clock_mono_ms() < w->until_ms && has_awaited_commands(b))
+		const bool has_sent = outbox_pause(b->outbox);
+
+		if (clock_mono_ms() < w->until_ms && (has_awaited_commands(b) || !has_sent))
 			return ROLE_WIND_WAIT;
 		outbox_stop(b->outbox); /* only a master can note that a job is done */
 		w->stage = WIND_LEAVING;

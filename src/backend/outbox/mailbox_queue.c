@@ -76,9 +76,7 @@ static bool serve_next_sender(struct mailbox_queue *q)
 	(void)pthread_mutex_unlock(&q->lock);
 	if (m == NULL)
 		return false;
-	q->outbox->busy++;
 	due = q->work(q->outbox, m->id, &backlog);
-	q->outbox->busy--;
 	(void)pthread_mutex_lock(&q->lock);
 	m->backlog = backlog;
 	if (due != 0 || m->is_changed)
@@ -95,7 +93,13 @@ static void *serve_senders(void *arg)
 	struct outbox *o = q->outbox;
 
 	for (unsigned seen = o->wakes; !o->is_stopping; seen = o->wakes) {
-		if (!backend_may_serve(o->backend) || !serve_next_sender(q))
+		bool has_served = false;
+
+		if (outbox_begin_job(o)) {
+			has_served = serve_next_sender(q);
+			o->busy--;
+		}
+		if (!has_served)
 			outbox_sleep(o, seen, MAILBOX_QUEUE_IDLE_MS);
 	}
 	return NULL;

@@ -13,6 +13,7 @@
 
 #define OUTBOX_IDLE_MS 1000
 #define OUTBOX_STOP_MS 1000
+#define OUTBOX_PAUSE_MS 2000
 #define COUNTED_PER_MS 20 /* jobs, on average: a long queue is counted less often */
 
 void outbox_wake(struct outbox *o)
@@ -131,6 +132,24 @@ struct outbox *outbox_new(struct backend *b, struct fault *why)
 	if (!thread_start(&o->thread, "outbox", watch_outboxes, o, why))
 		outbox_free(&o);
 	return o;
+}
+
+/* The worker is counted before it looks, so either it sees the pause, or outbox_pause() sees it. */
+bool outbox_begin_job(struct outbox *o)
+{
+	o->busy++;
+	if (clock_mono_ms() >= o->paused_until_ms && backend_may_serve(o->backend))
+		return true;
+	o->busy--;
+	return false;
+}
+
+bool outbox_pause(struct outbox *o)
+{
+	if (o == NULL)
+		return true;
+	o->paused_until_ms = clock_mono_ms() + OUTBOX_PAUSE_MS;
+	return o->busy == 0;
 }
 
 void outbox_stop(struct outbox *o)

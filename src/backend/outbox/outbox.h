@@ -12,6 +12,9 @@ bool outbox_has_mta(const struct config *c);
 
 /* Its life, in this order, on the main thread. NULL with WHY: there is no thread. The others allow NULL. */
 struct outbox *outbox_new(struct backend *b, struct fault *why);
+/* Begin no jobs for the next two seconds, and return whether none is under way. A master repeats this before it hands
+ * over, because the next one would send a message again that the MTA is just accepting. Any thread. */
+bool outbox_pause(struct outbox *o);
 /* Begin no more jobs. Waits at most a second for those under way, then has them broken off. */
 void outbox_stop(struct outbox *o);
 /* When the member has answered all requests, while the loops still run. */

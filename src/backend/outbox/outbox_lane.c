@@ -317,15 +317,16 @@ static void *work_in_lane(void *arg)
 	struct outbox *o = me->lane->outbox;
 
 	for (unsigned seen = o->wakes; !o->is_stopping; seen = o->wakes) {
-		const enum lane_step step = backend_may_serve(o->backend) ? claim_next_job(me) : LANE_AT_END;
+		enum lane_step step = LANE_AT_END;
 
-		if (step == LANE_FOUND) {
-			o->busy++;
-			release_claim(me, !o->is_stopping && outbox_work(o, &me->at));
+		if (outbox_begin_job(o)) {
+			step = claim_next_job(me);
+			if (step == LANE_FOUND)
+				release_claim(me, !o->is_stopping && outbox_work(o, &me->at));
 			o->busy--;
-		} else if (step == LANE_AT_END) {
-			outbox_sleep(o, seen, LANE_LOOK_MS);
 		}
+		if (step == LANE_AT_END)
+			outbox_sleep(o, seen, LANE_LOOK_MS);
 	}
 	return NULL;
 }

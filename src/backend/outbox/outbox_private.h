@@ -76,6 +76,7 @@ struct outbox {
 	struct send_limit *send_limit;
 	atomic_bool is_stopping, is_broken_off;
 	atomic_uint busy;
+	atomic_uint_fast64_t paused_until_ms;
 	const char *_Atomic probed_sendmail, *_Atomic exim_sendmail; /* values of the key; NULL: none yet */
 	atomic_uint_fast64_t sent, failed, deferred;
 	struct outbox_count {
@@ -100,6 +101,8 @@ struct outbox {
 void outbox_wake(struct outbox *o);
 /* Sleep for MS, or until o->wakes is not SEEN any more. */
 void outbox_sleep(struct outbox *o, unsigned seen, uint64_t ms);
+/* Count a worker in o->busy, which it decrements after its job. False: no job may begin now, and nothing is counted. */
+bool outbox_begin_job(struct outbox *o);
 /* Count an attempt after which its job waits. */
 void outbox_note_deferral(struct outbox *o, const struct fault *why);
 /* A view of PARTITION alone, and its outbox. NULL: it has none. */

@@ -54,6 +54,9 @@ struct member_events {
 	bool (*may_report)(void *arg);
 	bool (*is_held)(void *arg, struct bytes name);
 	bool (*has_holds)(void *arg); /* whether any name is held */
+	/* The directory wants another master. This is repeated until the owner is ready, for a limited time. May be
+	 * NULL. */
+	bool (*prepare_hand_over)(void *arg);
 	/* True with *OUTCOME_R: the owner deals with this salvaged item, which is not merged on PARTITION. May be NULL.
 	 */
 	bool (*divert_salvage)(void *arg, size_t partition, const struct salvage_item *item, bool is_forced,

@@ -98,7 +98,7 @@ static void on_promote(void *arg, struct bytes server, struct bytes member)
 		return;
 	for (size_t i = 0; i < m->writers[0]->count; i++) {
 		if (bytes_equal_str(member, m->writers[0]->peers[i].name))
-			member_term_hand_over(m, i);
+			member_term_promote(m, i);
 	}
 }
 

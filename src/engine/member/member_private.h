@@ -32,6 +32,8 @@ struct local_member {
 	size_t serving_count, closed_count; /* of writers */
 	bool is_stopping, is_closed;
 	struct departure departure;
+	size_t promoted;           /* the peer that the directory wants as the master, */
+	uint64_t promotion_due_ms; /* and when it is promoted although the owner is not ready; 0: there is none */
 
 	/* For other threads. */
 	atomic_bool has_left;                /* member_leave() */

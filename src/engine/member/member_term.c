@@ -90,6 +90,29 @@ void member_term_ask(struct writer *w, const struct replica_action *a)
 	writer_report(w, take_vote, &v, sizeof(v));
 }
 
+/* The directory waits 30 s for the hand-over. */
+#define PREPARE_HAND_OVER_MS 10000
+
+static void continue_promotion(struct local_member *m)
+{
+	bool (*const prepare)(void *arg) = m->o.events->prepare_hand_over;
+
+	if (m->promotion_due_ms == 0 ||
+	    (member_may_serve(m) && prepare != NULL && !prepare(m->o.arg) && clock_mono_ms() < m->promotion_due_ms))
+		return;
+	m->promotion_due_ms = 0;
+	member_term_hand_over(m, m->promoted);
+}
+
+void member_term_promote(struct local_member *m, size_t peer)
+{
+	m->promoted = peer;
+	m->promotion_due_ms = clock_mono_ms() + PREPARE_HAND_OVER_MS;
+	continue_promotion(m);
+	if (m->promotion_due_ms != 0)
+		log_event(LOG_INFO, "driver.handover.waiting");
+}
+
 void member_term_tick(struct local_member *m)
 {
 	uint64_t now = clock_mono_ms(); /* what has waited long enough by then is counted first */
@@ -99,6 +122,7 @@ void member_term_tick(struct local_member *m)
 		if (ballot_expire(&m->ballot, i, now))
 			answer_cores(m, (core_set_t)1 << i, m->ballot.votes[i].epoch, false);
 	}
+	continue_promotion(m);
 }
 
 struct told_term {

@@ -14,6 +14,8 @@ void member_term_roll_call(struct local_member *m, uint64_t epoch, struct bytes 
 /* The member has joined the directory, or has lost it. */
 void member_term_directory(struct local_member *m, bool is_up);
 void member_term_hand_over(struct local_member *m, size_t peer);
+/* The same, as soon as the owner is ready (prepare_hand_over). */
+void member_term_promote(struct local_member *m, size_t peer);
 void member_term_tick(struct local_member *m);
 
 #endif

@@ -1,6 +1,7 @@
 """Submissions across outages, failovers, moves, renames and deletions, and the limits on sending."""
 import concurrent.futures
 import shutil
+import threading
 
 import pytest
 
@@ -72,6 +73,25 @@ def test_held_mail_is_sent_once_after_a_failover_a_move_and_a_rename(m, new_send
     wait_for(lambda: not any(status(d)["outbox_jobs"] for d in m.members.values()), "no job is left")
     assert [len(s.sent()) for s in senders] == [1, 1, 1, 0, 0, 0]
     assert [s.get(ids[s])["undoStatus"] for s in (stays, moves, cancels)] == ["final", "final", "canceled"]
+
+
+def test_a_hand_over_waits_for_the_mta(m, new_sender, monkeypatch):
+    """The MTA has queued the message, and answers only when the master has been asked to hand over."""
+    s, may_answer, accept = new_sender("backenda"), threading.Event(), m.mta.accept
+    monkeypatch.setattr(m.mta, "accept", lambda mail: (accept(mail), may_answer.wait(60)))
+    master = wait_for(m.in_sync_master, "the pair is in sync")
+    submission = s.submit()
+    s.wait_for_mail()
+    logged = len(master.text())
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        failover = pool.submit(roost, "failover", "backenda", "-C", m.config)
+        wait_for(lambda: "driver.handover.waiting" in master.text()[logged:], "the hand-over waits")
+        may_answer.set()
+        failover.result()
+    assert wait_for(m.in_sync_master, "the pair is in sync again") is not master
+    s.wait_until_final(submission)
+    wait_for(lambda: not any(status(d)["outbox_jobs"] for d in m.members.values()), "no job is left")
+    assert len(s.sent()) == 1
 
 
 def test_waiting_mail_is_withheld_after_an_undeletion_or_the_loss_of_its_address(m, new_sender):

@@ -228,6 +228,7 @@ static void complete_input(struct filter *f)
 	struct tm local;
 
 	*options = *scripts_options(f->backend);
+	options->is_size_ignored = !f->may_block;
 	if (!f->may_block && options->max_steps > STEPS_ON_A_LOOP)
 		options->max_steps = STEPS_ON_A_LOOP;
 	f->input.options = options;

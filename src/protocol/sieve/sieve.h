@@ -78,7 +78,8 @@ struct sieve_host {
 };
 
 struct sieve_options {
-	uint64_t max_steps; /* all work counts; a step takes some 10 ns */
+	uint64_t max_steps;   /* all work counts; a step takes some 10 ns */
+	bool is_size_ignored; /* else a message has MAX_STEPS for each 4 MiB that it begins */
 	size_t max_actions, max_redirects, max_notifications;
 	uint64_t vacation_min_s, vacation_max_s, duplicate_max_s;
 	struct bytes spam_field; /* whose first number is the score; empty: mail is not tested */

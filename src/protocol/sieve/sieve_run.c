@@ -68,10 +68,16 @@ static bool take_keep_back(struct sieve_state *r)
 	return !r->is_keep_cancelled;
 }
 
+/* Searching a body takes steps in proportion to its size, and a script must not fail only for large messages. */
+static uint64_t steps_for_message(const struct sieve_input *in)
+{
+	return in->options->max_steps * (in->options->is_size_ignored ? 1 : 1 + (in->message.n >> 22));
+}
+
 static void begin_script(struct sieve_state *r, size_t index)
 {
 	r->script = index;
-	r->steps = r->in->options->max_steps;
+	r->steps = steps_for_message(r->in);
 	r->memory = RUN_MEMORY + RUN_MEMORY_PER_BYTE * r->in->message.n;
 	r->flow = FLOW_ON;
 	r->earlier_actions = r->action_count;
@@ -99,7 +105,7 @@ static void run_closing_script(struct sieve_state *r, size_t index)
 enum sieve_outcome sieve_run(const struct sieve_script *const *scripts, size_t count, const struct sieve_input *in,
                              struct arena *a, struct sieve_result *result_r, struct fault *why)
 {
-	struct sieve_state r = { .in = in, .arena = a, .why = why, .steps = in->options->max_steps, .line = 1 };
+	struct sieve_state r = { .in = in, .arena = a, .why = why, .steps = steps_for_message(in), .line = 1 };
 
 	r.size = in->message.n;
 	r.memory = RUN_MEMORY;

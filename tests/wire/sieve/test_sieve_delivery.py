@@ -134,6 +134,13 @@ def test_keep_goes_to_the_folder_of_the_address(world):
     assert u.gets("+Closed").flags() == ["to-Closed"]
 
 
+def test_a_list_of_words_is_searched_in_a_large_message(world):
+    words = ", ".join(f'"unwanted {number}"' for number in range(80))
+    u = User(world, f'if body :raw :contains [{words}] {{ addflag "found"; }} else {{ addflag "absent"; }}')
+    photo = ("QUJD" * 19 + "\r\n") * 125_000
+    assert u.gets(body=photo).gets(body=photo + "Unwanted 79").flags() == ["absent", "found"]
+
+
 def test_each_recipient_has_his_own_answer_and_header(world):
     users = [User(world, s) for s in ('fileinto "A"; addheader "X-Mine" "1"; keep;', None, 'reject "not\r\n[XNOTMASTER] now";', 'addheader "X-Mine" "2";')]
     ok(users[0].imap, "CREATE A")

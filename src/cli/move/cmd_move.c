@@ -13,6 +13,7 @@
 #include "names.h"
 #include "survey.h"
 #include "tree_home.h"
+#include "user_gather.h"
 
 #define EVEN 10 /* servers are even if they differ by less than this part of what they have on average */
 #define FIND_MS 10000
@@ -40,6 +41,27 @@ static void add_server_name(void *arg, struct bytes name, struct bytes location,
 	buffer_add(arg, location_of(location).server);
 }
 
+/* A move to another server reads one partition, so the folders on others first join their top. */
+static bool gather_before_move(const struct args *a, const char *root, struct bytes target, struct fault *why)
+{
+	const struct bytes name = bytes_of(root);
+	struct buffer server = { 0 };
+	size_t count;
+	bool ok = cluster_command(a->config, "FIND", &name, 1, FIND_MS, add_server_name, &server, why);
+
+	if (ok && server.n > 0 && !location_same_server(buffer_bytes(&server), location_of(target).server)) {
+		buffer_add_u8(&server, '\0');
+		ok = user_gather(&(struct gather_request){ .config = a->config,
+		                                           .inbox = root,
+		                                           .server = (const char *)server.p,
+		                                           .at_once = 1,
+		                                           .out = a->out },
+		                 &count, why);
+	}
+	buffer_fini(&server);
+	return ok;
+}
+
 static bool move_user(const struct args *a, const char *root, struct fault *why)
 {
 	const struct bytes name = bytes_of(root);
@@ -59,7 +81,9 @@ static bool move_user(const struct args *a, const char *root, struct fault *why)
 	if (a->count == 2)
 		ok = move_check(a->config, name, location_of(bytes_of(a->operands[1])).server, args_has(a, "--check"),
 		                a->out, why);
-	ok = ok && (args_has(a, "--check") || move_jobs_run(a->config, &w, 1, why));
+	if (ok && !args_has(a, "--check"))
+		ok = gather_before_move(a, root, bytes_of((const char *)target.p), why) &&
+		     move_jobs_run(a->config, &w, 1, why);
 	if (ok)
 		printer_field(a->out, "target", cell_str((const char *)target.p));
 	move_wishes_fini(&w);

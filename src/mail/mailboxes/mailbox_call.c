@@ -71,12 +71,16 @@ static bool refuse_scattered_tree(struct mailbox_call *c)
 	return false;
 }
 
+bool mailbox_call_has_tree_here(struct mailbox_call *c)
+{
+	return !c->question.is_found || refuse_scattered_tree(c);
+}
+
 bool mailbox_call_has_tree(struct mailbox_call *c, struct store_view *v)
 {
-	if (c->question.is_found)
-		return refuse_scattered_tree(c);
-	return __builtin_popcount(store_view_partitions_below(v, c->name)) <= 1 ||
-	       mail_fail(c->error, MAIL_CANNOT, "mailboxes below it are on another partition");
+	return mailbox_call_has_tree_here(c) &&
+	       (__builtin_popcount(store_view_partitions_below(v, c->name)) <= 1 ||
+	        mail_fail(c->error, MAIL_CANNOT, "mailboxes below it are on another partition"));
 }
 
 static void orphans_deleted(const struct mailbox_op *op, void *arg)

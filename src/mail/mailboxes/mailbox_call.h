@@ -37,7 +37,8 @@ void mailbox_call_run(struct mailbox_call *c, mailbox_step_fn *step);
 /* Send VERB (MEMBER_FIND, MEMBER_BELOW) about NAME to the directory, then run ANSWERED. */
 bool mailbox_call_ask(struct mailbox_call *c, enum member_directory_verb verb, struct bytes name,
                       mailbox_step_fn *answered);
-/* A check after MEMBER_BELOW: whether all mailboxes below the call's name are on one partition of this server. */
+/* Checks after MEMBER_BELOW: whether all mailboxes below the call's name are on this server, and on one partition. */
+bool mailbox_call_has_tree_here(struct mailbox_call *c);
 bool mailbox_call_has_tree(struct mailbox_call *c, struct store_view *v);
 /* A new operation whose end is the end of the call. Hidden mailboxes that it leaves without a tree are deleted. */
 struct mailbox_op *mailbox_call_op(struct mailbox_call *c);

@@ -116,7 +116,8 @@ static bool keeps_scripts_with_owner(struct mailbox_call *c, struct store_view *
 
 static bool can_rename_tree(struct mailbox_call *c, struct store_view *v, struct renamed_tree *t)
 {
-	if (!mailbox_call_has_tree(c, v))
+	/* A user is renamed together with other data, which is on one partition. */
+	if (!(names_is_user_root(c->name) ? mailbox_call_has_tree(c, v) : mailbox_call_has_tree_here(c)))
 		return false;
 	collect_tree(c, v, c->name, ((struct renaming *)c)->to, t);
 	if (t->limit.reason != NULL)
@@ -134,17 +135,58 @@ static bool can_rename_tree(struct mailbox_call *c, struct store_view *v, struct
 	return keeps_scripts_with_owner(c, v, t->pairs, t->count);
 }
 
+/* Reduce T to the mailboxes of one partition other than that of its top. False: there is none, and T is unchanged. */
+static bool keep_distant_part(struct store_view *v, struct renamed_tree *t)
+{
+	const size_t home = store_view_partition(v, t->pairs[0].from);
+	size_t chosen = home, count = 0;
+
+	for (size_t i = 1; i < t->count; i++) {
+		const size_t partition = store_view_partition(v, t->pairs[i].from);
+
+		if (chosen == home)
+			chosen = partition;
+		if (partition == chosen && partition != home) {
+			t->pairs[count] = t->pairs[i];
+			t->acls[count++] = t->acls[i];
+		}
+	}
+	if (count > 0)
+		t->count = count;
+	return count > 0;
+}
+
+static bool rename_tree(struct mailbox_call *c);
+
+static void distant_part_renamed(const struct mailbox_op *op, void *arg)
+{
+	struct mailbox_call *c = arg;
+
+	if (mailbox_op_succeeded(op, c->error))
+		mailbox_call_run(c, rename_tree);
+	else
+		mail_call_end(&c->call);
+}
+
+/* An intent changes one partition. That of the top comes last and has the command's id, so a repeated command renames
+ * what is left. */
 static bool rename_tree(struct mailbox_call *c)
 {
 	struct store_view *v = mail_call_view(&c->call);
 	struct renamed_tree t = { 0 };
 	const bool can = v != NULL && can_rename_tree(c, v, &t);
+	const bool is_part = can && keep_distant_part(v, &t);
 	struct mailbox_op *op;
 
 	store_view_close(&v);
 	if (!can)
 		return false;
-	op = mailbox_call_op(c);
+	if (is_part) {
+		op = mailbox_op_for_server(c->user->client->shard, distant_part_renamed, c);
+		op->origin = client_origin(c->user->client, &op->arena);
+	} else {
+		op = mailbox_call_op(c);
+	}
 	mailbox_op_rename(op, t.pairs, t.acls, t.count);
 	mailbox_op_start(op);
 	return true;

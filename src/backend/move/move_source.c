@@ -330,6 +330,52 @@ static void ask_to_thaw(struct leaving *l)
 	backend_call_directory(l->moves->backend, &l->request);
 }
 
+static void lookup_answered(void *arg)
+{
+	struct leaving *l = arg;
+	struct member_directory_request *r = &l->request;
+
+	(void)pthread_mutex_lock(&l->moves->lock);
+	l->is_asking = false;
+	l->is_elsewhere = r->outcome == MUPDATE_OUTCOME_OK && r->is_found;
+	if (r->outcome == MUPDATE_OUTCOME_OK && !r->is_found && !r->is_reserved && l->is_over)
+		l->forget_ms = 1;
+	buffer_fini(&r->found_name);
+	buffer_fini(&r->found_server);
+	buffer_fini(&r->found_acl);
+	(void)pthread_mutex_unlock(&l->moves->lock);
+}
+
+static void look_up_root(struct leaving *l)
+{
+	l->wants_lookup = false;
+	l->is_asking = true;
+	l->request = (struct member_directory_request){
+		.verb = MEMBER_FIND, .name = bytes_of(l->root), .done = lookup_answered, .arg = l
+	};
+	backend_call_directory(l->moves->backend, &l->request);
+}
+
+bool move_source_check_name(struct move_source *m, struct bytes name)
+{
+	bool is_elsewhere = false;
+	struct bytes key;
+	void *value;
+
+	(void)pthread_mutex_lock(&m->lock);
+	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
+		struct leaving *l = value;
+
+		if (l->state == LEAVING_MOVED && l->is_over && !l->has_returned && l->kept == PARTITION_NONE &&
+		    names_is_in_tree(name, bytes_of(l->root))) {
+			l->wants_lookup = true;
+			is_elsewhere = is_elsewhere || l->is_elsewhere;
+		}
+	}
+	(void)pthread_mutex_unlock(&m->lock);
+	return is_elsewhere;
+}
+
 void move_source_left(struct move_source *m, uint64_t client)
 {
 	struct map_iter it = { 0 };
@@ -415,6 +461,8 @@ bool move_source_tick(struct move_source *m)
 		} else if (l->state == LEAVING_FROZEN && !l->is_asking && !l->is_restored &&
 		           (l->client == 0 || now >= l->heard_ms + SILENT_MS)) {
 			ask_to_thaw(l);
+		} else if (l->wants_lookup && !l->is_asking) {
+			look_up_root(l);
 		}
 	}
 	has_any = m->all.n > 0;

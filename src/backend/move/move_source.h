@@ -25,6 +25,9 @@ void move_source_left(struct move_source *m, uint64_t client);
 void move_source_returns(struct move_source *m, struct bytes root);
 /* Cyrus sends ROOT: the same, for moves at, above or below it that are made and over. Any thread. */
 void move_source_forget(struct move_source *m, struct bytes root);
+/* A client wants to give a mailbox the name NAME, which is refused because its tree has moved. If the tree has been
+ * deleted since, the refusal ends in a moment. True: it is known to exist on another server. Any thread. */
+bool move_source_check_name(struct move_source *m, struct bytes name);
 /* A job that brought ROOT here is over: it is not refused any more, unless another job has taken it away since.
  * Any thread. */
 void move_source_serve(struct move_source *m, struct bytes root);

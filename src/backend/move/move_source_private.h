@@ -26,6 +26,8 @@ struct leaving {
 	bool is_over;      /* as the directory told last */
 	bool has_verdict;  /* the directory has answered a thaw since the job ended */
 	bool has_returned; /* a later job has brought it back: its changes are that one's matter */
+	bool wants_lookup; /* a client wants a name in the tree, so the directory is asked whether ROOT still exists */
+	bool is_elsewhere; /* it did, at the last lookup */
 	struct member_directory_request request;
 };
 

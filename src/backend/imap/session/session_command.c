@@ -278,10 +278,8 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 		return s->identity.is_proxy ? answer_no(cmd, "XNOTMASTER", "not the master any more")
 		                            : answer_no(cmd, "UNAVAILABLE", "not the master any more");
 	}
-	if (s->state != SESSION_NOT_AUTHED && session_names_moved(s, cmd)) {
-		cmd->is_quiet = true;
-		return answer_store_result(s, cmd, STORE_NOT_MASTER);
-	}
+	if (s->state != SESSION_NOT_AUTHED && session_names_moved(s, cmd))
+		return session_answer_moved(s, cmd);
 	if (session_has_new_rights(s))
 		session_take_rights(s);
 	if (s->state == SESSION_ENDING)

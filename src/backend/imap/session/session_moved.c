@@ -1,9 +1,11 @@
 /* session_moved.c - commands that name a mailbox which has moved to another server. They are answered as by a former
  * master, so that a frontend whose list is behind sends them there and does not pass on an incomplete result. */
+#include "answer.h"
 #include "holds.h"
 #include "domain.h"
 #include "imap_url.h"
 #include "move_gate.h"
+#include "move_source.h"
 #include "policy.h"
 #include "session_private.h"
 
@@ -105,4 +107,32 @@ bool session_names_moved(struct session *s, const struct command *cmd)
 		return has || has_name_moved(s, &s->user.names, c->mailbox) ||
 		       has_name_moved(s, &s->user.names, c->target);
 	}
+}
+
+static bool is_new_name_elsewhere(struct session *s, struct bytes name)
+{
+	struct buffer internal = { 0 };
+	struct fault why;
+	const bool is_elsewhere = names_to_internal(&s->user.names, name, &internal, &why) &&
+	                          move_source_check_name(s->backend->move_source, buffer_bytes(&internal));
+
+	buffer_fini(&internal);
+	return is_elsewhere;
+}
+
+/* A frontend sends a RENAME to the server of the old name, so repeating it would not help if only the new name is in a
+ * tree that has moved. */
+enum cmd_step session_answer_moved(struct session *s, struct command *cmd)
+{
+	const struct imap_command *c = &cmd->c;
+
+	if (c->verb == IMAP_CREATE)
+		(void)is_new_name_elsewhere(s, c->mailbox);
+	if (c->verb == IMAP_RENAME && !has_name_moved(s, &s->user.names, c->mailbox) &&
+	    is_new_name_elsewhere(s, c->target))
+		return answer_no(
+			cmd, "INUSE",
+			"the mailbox above the new name has just moved to another server: try again in a minute");
+	cmd->is_quiet = true;
+	return answer_store_result(s, cmd, STORE_NOT_MASTER);
 }

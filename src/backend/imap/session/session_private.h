@@ -42,6 +42,8 @@ enum cmd_step session_with_threads(struct session *s, struct command *cmd, cmd_f
 
 /* session_moved.c. Whether CMD is about a mailbox that is on another server now. */
 bool session_names_moved(struct session *s, const struct command *cmd);
+/* Answer such a command. */
+enum cmd_step session_answer_moved(struct session *s, struct command *cmd);
 
 /* session_ahead.c */
 /* Whether input is wanted though a command waits for its commit. */

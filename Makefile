@@ -2,13 +2,13 @@
 # make run      install what is missing, build, start a whole murder on this machine
 # make install  install below PREFIX (/usr/local) in DESTDIR; make uninstall removes that
 # make deb      build the Debian package in build/deb
-# make test     install what is missing, build, run the tests
-# make check    the quick tests only
+# make test     install what is missing, build, test every feature within 5 minutes; make check does the same
+# make test-all: all tests, with the sanitizers and the simulators
 # make test-site: as root, tests with real hosts and large programs (tests/site)
 # make lint     install what is missing, run the linters
 # make format   lay the C sources out as .clang-format says
 # make threads  daemons with the thread sanitizer
-# make simulate the simulators, with more schedules than make test has time for
+# make simulate the simulators, with more schedules than make test-all has time for
 # make torture  hurt a murder under load for SECONDS (1800), with SEED (a new one), then check everything
 # make unnoticed: 200 mail clients live through 120 lost masters, with SEED, and must not notice
 # make year     renames, moves, deletions, restores and kills for SECONDS (1800), with SEED, checked against a model
@@ -19,7 +19,7 @@ MESON_FLAGS ?=
 RUN_DIR ?= $(HOME)/roost-murder
 PYTEST = /usr/bin/python3 -m pytest
 
-.PHONY: all deps deps-build deps-test run install uninstall deb test check test-site threads simulate lint format torture unnoticed year bench clean
+.PHONY: all deps deps-build deps-test run install uninstall deb test test-all check test-site threads simulate lint format torture unnoticed year bench clean
 
 # A newer compiler's warnings must not stop a user's build. In the builds of the tests they are errors.
 all: deps-build
@@ -53,10 +53,12 @@ deb:
 	@packaging/build-deb build/deb
 
 test: deps-test
-	@tests/run-all
+	@tests/run-all short
 
-check: deps-test all
-	@tests/run-all quick
+check: test
+
+test-all: deps-test
+	@tests/run-all
 
 test-site: deps-test all
 	@packaging/install-deps deb site

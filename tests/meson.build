@@ -3,10 +3,10 @@ add_test_setup('short', exclude_suites: ['long'], is_default: true)
 # There are more than a hundred test programs. Their own code is not worth optimizing, and lld links them several times faster than ld.
 test_options = ['optimization=0']
 test_link_args = meson.get_compiler('c').get_supported_link_arguments('-fuse-ld=lld')
-quick_tests = []
+short_tests = []
 subdir('unit')
 subdir('sim')
 subdir('fuzz')
 executable('object-client', 'lib/object_client.c', include_directories: layer_visible_dirs_of['objects'], dependencies: layer_dep_of['objects'],
   link_args: test_link_args, override_options: test_options)
-alias_target('quick-tests', quick_tests)
+alias_target('short-tests', short_tests)

@@ -71,6 +71,6 @@ foreach name, layers : fuzz_targets
   endforeach
   program = executable('fuzz_' + name, 'fuzz_' + name + '.c', link_with: fuzz_main, include_directories: dirs,
     link_args: test_link_args + fuzz_flags, override_options: get_option('fuzz') ? [] : test_options, dependencies: deps + [dep_threads])
-  quick_tests += program
+  short_tests += program
   test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: 'fuzz', timeout: 120)
 endforeach

@@ -5,14 +5,15 @@ sim = executable('sim', 'sim.c', 'sim_arbiter.c', 'sim_bugs.c', 'sim_check.c', '
 # Not among what runs by default (tests/meson.build); make simulate names it.
 test('sim', find_program('run'), args: ['--seeds', '1001..6000'], env: ['SIM=' + sim.full_path()], depends: sim,
   suite: 'long', timeout: 900)
-test('sim_async_long', sim, args: ['--async', '--seeds', '1001..3000', '--quiet'], suite: 'long', timeout: 900)
+test('sim_short', sim, args: ['--seeds', '1..30', '--quiet'], suite: 'short', timeout: 300)
+short_tests += sim
 if get_option('b_sanitize') == 'none'
-  test('sim_async', sim, args: ['--async', '--seeds', '1..1000', '--quiet'], suite: 'sim', timeout: 300)
+  test('sim_async', sim, args: ['--async', '--seeds', '1..3000', '--quiet'], suite: 'sim', timeout: 300)
   test('sim_fixed', sim, args: ['--seeds', '1..1000', '--quiet'], suite: 'sim', timeout: 300)
   test('sim_bites', sim, args: ['--bugs'], suite: 'sim', timeout: 300)
 else # some schedules show what is done to memory
-  test('sim_async', sim, args: ['--async', '--seeds', '1..60', '--quiet'], suite: 'sim', timeout: 300)
-  test('sim_fixed', sim, args: ['--seeds', '1..60', '--quiet'], suite: 'sim', timeout: 300)
+  test('sim_async', sim, args: ['--async', '--seeds', '1..200', '--quiet'], suite: 'sim', timeout: 300)
+  test('sim_fixed', sim, args: ['--seeds', '1..200', '--quiet'], suite: 'sim', timeout: 300)
 endif
 
 cores = executable('cores', 'cores.c', 'cores_world.c', include_directories: [layer_visible_dirs_of['base'], layer_visible_dirs_of['replica']],
@@ -46,13 +47,13 @@ endforeach
 whole = executable('whole', 'whole/archiving.c', 'whole/bucket.c', 'whole/check.c', 'whole/directory.c', 'whole/disk.c', 'whole/ground.c', 'whole/net.c',
   'whole/numbers.c', 'whole/threads.c', 'whole/whole.c', 'whole/witness.c', 'whole/writers.c', include_directories: whole_dirs + [include_directories('whole')],
   dependencies: [layer_dep_of['backend'], layer_dep_of['member'], layer_dep_of['directory'], dep_xxhash, dep_threads], link_args: whole_wraps)
-test('sim_whole', whole, args: ['--seeds', '1..60'], suite: 'sim', priority: 1, timeout: 300)
-test('sim_whole_async', whole, args: ['--async', '--seeds', '1..30'], suite: 'sim', timeout: 300)
+test('sim_whole', whole, args: ['--seeds', '1..200'], suite: 'sim', priority: 1, timeout: 300)
+test('sim_whole_async', whole, args: ['--async', '--seeds', '1..100'], suite: 'sim', timeout: 300)
 test('sim_whole_archive', whole, args: ['--archive', '--seeds', '1..7'], suite: 'sim', timeout: 300)
 test('sim_whole_async_archive', whole, args: ['--async', '--archive', '--seeds', '1..6'], suite: 'sim', timeout: 300)
 # It tests the simulator's own checks, and may need hundreds of schedules.
-test('sim_whole_bites', whole, args: ['--lies'], suite: 'long', timeout: 900)
-test('sim_whole_long', whole, args: ['--seeds', '61..300'], suite: 'long', timeout: 900)
-test('sim_whole_async_long', whole, args: ['--async', '--seeds', '31..150'], suite: 'long', timeout: 900)
+test('sim_whole_bites', whole, args: ['--lies'], suite: 'sim', priority: 1, timeout: 300)
+test('sim_whole_long', whole, args: ['--seeds', '201..300'], suite: 'long', timeout: 900)
+test('sim_whole_async_long', whole, args: ['--async', '--seeds', '101..150'], suite: 'long', timeout: 900)
 test('sim_whole_archive_long', whole, args: ['--archive', '--seeds', '8..200'], suite: 'long', timeout: 900)
 test('sim_whole_async_archive_long', whole, args: ['--async', '--archive', '--seeds', '7..150'], suite: 'long', timeout: 900)

@@ -1,4 +1,4 @@
-"""torture.py for half a minute, or ROOST_TORTURE_S seconds: by a new seed each time, which is printed; ROOST_SEED replays one.
+"""torture.py for a minute, or ROOST_TORTURE_S seconds: by a new seed each time, which is printed; ROOST_SEED replays one.
 
 And each kind of network that it may have: what it cuts is cut, one way or both, and comes back.
 """
@@ -12,7 +12,7 @@ from network import Namespaces, Relays, has_namespaces
 from roost import SEED, wait_for
 from torture import torture
 
-SECONDS = int(os.environ.get("ROOST_TORTURE_S", "30"))
+SECONDS = int(os.environ.get("ROOST_TORTURE_S", "60"))
 
 
 def test_everything_at_once():

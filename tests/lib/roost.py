@@ -26,6 +26,7 @@ import scratch
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 ROOST = os.environ.get("ROOST", os.path.join(ROOT, "build", "src", "roost"))
+IS_RELEASED = "ROOST_IS_RELEASED" in os.environ  # ROOST is an earlier release, which refuses later keys
 PASSWORD = "secret"
 SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))  # of the random choices of a test
 
@@ -179,7 +180,7 @@ class Daemon:
         with open(self.config, "w") as f:
             for key, value in self.values.items():
                 f.write(f"{key}: {value}\n")
-            if self.role == "mupdate" and self.executable == ROOST and "new_servers_wait" not in self.values:
+            if self.role == "mupdate" and self.executable == ROOST and not IS_RELEASED and "new_servers_wait" not in self.values:
                 f.write("new_servers_wait: no\n")  # tests choose the first master by starting it alone
 
     def start(self):

@@ -11,7 +11,7 @@ import sys
 import tarfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-os.environ["ROOST"] = os.path.abspath(sys.argv[1])
+os.environ.update(ROOST=os.path.abspath(sys.argv[1]), ROOST_IS_RELEASED="yes")
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "lib"))
 
 import calendars  # noqa: E402

@@ -110,13 +110,15 @@ extern const struct cli_command
 	roost_failover, roost_promote, roost_wait, roost_wait_spare, roost_wait_in_sync, roost_wait_ready, roost_server,
 	roost_server_drain, roost_server_undrain, roost_server_forget, roost_partition, roost_partition_list,
 	roost_partition_drain, roost_partition_remove, roost_rebalance;
+extern const struct cli_command roost_clock, roost_clock_confirm;
 extern const struct cli_command
 	roost_archive, roost_archive_status, roost_archive_recall, roost_archive_resume, roost_archive_new_key,
 	roost_archive_init, roost_archive_drop_holds;
 static const struct cli_command *const server_commands[] = {
 	&roost_failover, &roost_promote, &roost_wait, &roost_wait_spare, &roost_wait_in_sync, &roost_wait_ready, &roost_server,
 	&roost_server_drain, &roost_server_undrain, &roost_server_forget, &roost_partition, &roost_partition_list,
-	&roost_partition_drain, &roost_partition_remove, &roost_rebalance, &roost_archive, &roost_archive_status,
+	&roost_partition_drain, &roost_partition_remove, &roost_rebalance, &roost_clock, &roost_clock_confirm,
+	&roost_archive, &roost_archive_status,
 	&roost_archive_recall, &roost_archive_resume, &roost_archive_new_key, &roost_archive_init,
 	&roost_archive_drop_holds, NULL
 };

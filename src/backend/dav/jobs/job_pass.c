@@ -13,6 +13,7 @@
 #include "log.h"
 #include "move_gate.h"
 #include "registry.h"
+#include "time_trust.h"
 #include "words.h"
 
 #define JOB_TURN_MS 1000
@@ -261,7 +262,7 @@ static bool job_may_be_tried(struct job_run *r, const struct listed_job *j)
 		return fault_set(&r->why, FAULT_OPERATOR, "it was restored, salvaged or undeleted");
 	if (bytes_ends(j->progress[JOB_LOCAL], BYTES_LIT(JOB_BEGUN_TOO_OFTEN)))
 		return fault_set(&r->why, FAULT_OPERATOR, "three attempts were interrupted");
-	return clock_wall_s() - r->created <= (int64_t)config_number(r->pass->backend->cfg, "outbox_expire_s") ||
+	return r->created >= time_trust_cutoff((int64_t)config_number(r->pass->backend->cfg, "outbox_expire_s")) ||
 	       fault_set(&r->why, FAULT_OPERATOR, "expired");
 }
 

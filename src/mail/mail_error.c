@@ -64,7 +64,8 @@ bool mail_store_succeeded(enum store_result result, struct mail_error *e)
 		return mail_fail(e, MAIL_NO_SPACE, "no space left");
 	case STORE_NOT_MASTER:
 		return mail_fail(e, MAIL_NOT_MASTER, "not the master any more");
-	case STORE_GONE: /* never of an intent */
+	case STORE_GONE:       /* never of an intent */
+	case STORE_FEW_COPIES: /* only of deliveries */
 	case STORE_DAMAGED:
 	case STORE_FAILED:
 		break;

@@ -88,6 +88,8 @@ static const char *result_text(const struct lmtp_session *s, struct submission *
 		return lmtp_quota_text(s->backend);
 	case STORE_NO_SPACE:
 		return "452 4.3.1 no space left";
+	case STORE_FEW_COPIES:
+		return "451 4.3.0 too few copies of the message can be stored, try again later";
 	case STORE_NOT_MASTER:
 		return s->line.identity.is_proxy ? "450 4.3.2 [XNOTMASTER] not the master any more"
 		                                 : "450 4.3.2 try again later";
@@ -284,6 +286,7 @@ static void deliver(struct lmtp_session *s)
 	drop_first_return_path(s);
 	in = &sub->intent.append;
 	sub->intent.op = INTENT_APPEND;
+	sub->intent.min_copies = (unsigned)config_number(b->cfg, "min_copies");
 	sub->body = s->body;
 	sub->share = s->share;
 	s->body = (struct buffer){ 0 };

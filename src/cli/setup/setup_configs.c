@@ -156,6 +156,7 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	if (setup_writers_of(s, m->server) > 1)
 		buffer_addf(&h->text, "writers: %u\n", setup_writers_of(s, m->server));
 	buffer_addf(&h->text, "configdirectory: /var/lib/roost/backend-%s\n", m->name);
+	buffer_add_str(&h->text, "full_disk_grace_s: 900\n");
 	add_node_keys(h);
 	buffer_addf(&h->text, "imap_listen: %s:%u\npop3_listen: %s:%u\n", h->inner, 143 + shift, h->inner, 110 + shift);
 	buffer_addf(&h->text, "sieve_listen: %s:%u\nlmtp_listen: %s:%u\n", h->inner, 4190 + shift, h->inner,

@@ -95,7 +95,8 @@ static void do_action(struct writer *w, const struct replica_event *ev, const st
 		snapshot_send_offer(p, a->peer, a->lsn);
 		break;
 	case ACTION_TAKE:
-		snapshot_receive_begin(p, a->peer, &a->message);
+		if (!full_replica_offer(w, a->peer, &a->message))
+			snapshot_receive_begin(p, a->peer, &a->message);
 		break;
 	case ACTION_CONNECT:
 		links_dial(w, (int)a->peer);

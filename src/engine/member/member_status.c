@@ -9,6 +9,7 @@
 #include "archiver.h"
 #include "clock.h"
 #include "conversion.h"
+#include "disk_space.h"
 #include "entry_repair.h"
 #include "erasure.h"
 #include "format_level.h"
@@ -145,6 +146,8 @@ static void write_problems(struct writer *w, struct buffer *to)
 		add_problem(w, to, must_strdup("this member and its master have different histories"));
 	if (no_room != NULL && is_master)
 		add_problem(w, to, must_printf("there is no room for mail: %s", no_room->what));
+	if (w->number == 0 && writer_lacks_copies(w))
+		add_problem(w, to, must_strdup("mail is deferred, because fewer members are in sync than min_copies"));
 	if (contested > 0)
 		add_problem(
 			w, to,
@@ -209,6 +212,8 @@ static void write_status(struct writer *w, struct buffer *to)
 
 		last_failover_json(&m->last_failover, to);
 		time_trust_json(to);
+		if (writer_lacks_copies(w))
+			json_key_u64(to, "lacks_copies", config_number(w->o->config, "min_copies"));
 		member_names(w, w->remote, words, sizeof(words));
 		json_key_string(to, "remote", bytes_of(words));
 		json_key_u64(to, "contested", mailbox_list_contested(w->member));
@@ -224,6 +229,8 @@ static void write_status(struct writer *w, struct buffer *to)
 	}
 	buffer_add_u8(to, '}');
 	snapshot_receive_status(p, to);
+	full_replica_status(w, to);
+	disk_space_status(p, to);
 	erasure_status(p, to);
 	conversion_status(p, to);
 	archiver_status(p, to);

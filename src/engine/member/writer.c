@@ -62,6 +62,21 @@ bool writer_sees_successor(const struct writer *w)
 	return false;
 }
 
+unsigned writer_count_copies(const struct writer *w, lsn_t lsn)
+{
+	unsigned copies = 0;
+
+	for (size_t i = 0; i < w->count; i++)
+		copies += (replica_in_sync(w->core) >> i & 1) != 0 && replica_acked(w->core, i) >= lsn;
+	return copies;
+}
+
+bool writer_lacks_copies(const struct writer *w)
+{
+	return replica_role(w->core) == REPLICA_MASTER &&
+	       writer_count_copies(w, 0) < config_number(w->o->config, "min_copies");
+}
+
 bool writer_may_serve(const struct writer *w)
 {
 	uint64_t until = atomic_load(&w->act_until);
@@ -240,6 +255,10 @@ bool member_check_config(const struct config *c, struct fault *why)
 
 	for (size_t i = 0; i < w.count; i++)
 		free(w.peers[i].address);
+	if (ok && w.name != NULL && config_number(c, "min_copies") > w.able_count)
+		return config_fault(c, "min_copies", why,
+		                    "is more than the %zu members that can be in sync, so all mail would be deferred",
+		                    w.able_count);
 	return ok && (w.count < 2 || config_is_set(c, "sync_listen") ||
 	              config_fault(c, "sync_listen", why, "is missing; the other members connect to it"));
 }

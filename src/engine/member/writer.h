@@ -8,6 +8,7 @@
 
 #include <stdatomic.h>
 
+#include "full_replica.h"
 #include "local_member.h"
 #include "member_partition.h"
 #include "replica.h"
@@ -43,6 +44,7 @@ struct writer {
 	struct peer peers[REPLICA_MEMBERS_MAX];
 	struct links *links;
 	struct format_level *level;
+	struct full_replica full;
 
 	/* The term. The core counts the entries of one journal. */
 	struct replica *core;
@@ -90,6 +92,10 @@ void writer_note_claim(struct writer *w);
 void writer_end_process(struct writer *w);
 /* Whether an in-sync member is connected. */
 bool writer_sees_successor(const struct writer *w);
+/* On a master: how many members of the in-sync set have stored the entries up to LSN. */
+unsigned writer_count_copies(const struct writer *w, lsn_t lsn);
+/* Whether this is a master whose in-sync set is smaller than min_copies. */
+bool writer_lacks_copies(const struct writer *w);
 /* The names of the members in SET, with spaces between them. */
 void member_names(const struct writer *w, member_set_t set, char *to, size_t size);
 /* R has its answer: tell who submitted it. */

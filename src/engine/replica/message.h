@@ -50,6 +50,10 @@ enum message_type {
 #define MESSAGE_ACK_READS_IDENTITY 2
 #define MESSAGE_ACK_READS_CLOCK 4
 
+/* A bit in NEEDS of a HELLO: the sender has no room for entries, and asks for a snapshot. Earlier releases ignore it.
+ */
+#define MESSAGE_HELLO_IS_FULL (1u << 31)
+
 /* LSNs in a WANTED_BATCH. */
 #define MESSAGE_BATCH_MAX 1024
 

@@ -272,6 +272,28 @@ static void judge_packs(struct health *h, struct health_daemon *m, const json_t 
 		             "Check that roost backup there, or the copy to another member, makes progress.");
 }
 
+static void judge_space(struct health *h, struct health_daemon *m, const json_t *page, const char *name)
+{
+	const int64_t drop_s = health_number(page, "kept_mail_dropped_in_s");
+
+	if (json_object_get(page, "kept_mail_dropped_in_s") != NULL)
+		health_blame(h, m, HEALTH_CRITICAL, "kept_mail_endangered",
+		             health_say(h,
+		                        "%s will drop the oldest expunged mail and deleted mailboxes %s, to make room",
+		                        name, drop_s > 0 ? health_say(h, "in %s", health_duration(h, drop_s)) : "now"),
+		             "To keep them for roost undelete, enlarge its disk or remove other files from it.");
+	if (json_object_get(page, "replica_lacks_bytes") != NULL)
+		health_blame(
+			h, m, HEALTH_WARNING, "replica_full",
+			health_say(h, "%s cannot follow its master, because its disk is full", name),
+			"Enlarge its disk, or delete or move mail. It returns automatically when the server's mail fits.");
+	if (health_flag(page, "conversion_stuck"))
+		health_blame(h, m, HEALTH_WARNING, "conversion_stuck",
+		             health_say(h, "%s cannot convert its mail to packs, and lets the other members go first",
+		                        name),
+		             "Make room on its disk. The event driver.compaction.failed in its log has the cause.");
+}
+
 /* SUFFIX: "!" and the partition's name, if there are several. */
 static void judge_partition(struct health *h, struct health_daemon *m, const json_t *page, const char *suffix)
 {
@@ -290,6 +312,7 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 		health_blame(h, m, HEALTH_NOTICE, "search_index",
 		             health_say(h, "%s cannot write its search index: searches are slower", name),
 		             "Make room on its disk, or run roost reindex there.");
+	judge_space(h, m, page, name);
 	if (json_object_get(page, "failed") != NULL)
 		health_blame(h, m, HEALTH_CRITICAL, "store_failed",
 		             health_say(h, "%s has stopped serving: %s", name, health_string(page, "failed")),
@@ -331,6 +354,12 @@ static void judge_member(struct health *h, struct health_daemon *m)
 	json_t *partitions = json_object_get(m->page, "partitions"), *page;
 	const char *name;
 
+	if (health_number(m->page, "lacks_copies") > 0)
+		health_blame(
+			h, m, HEALTH_CRITICAL, "too_few_copies",
+			health_say(h, "%s defers mail, because fewer than %lld members are in sync", m->server,
+		                   (long long)health_number(m->page, "lacks_copies")),
+			"Bring back the other members, or lower min_copies and reload. The MTA keeps new mail meanwhile.");
 	if (partitions == NULL)
 		judge_partition(h, m, m->page, "");
 	json_object_foreach (partitions, name, page)

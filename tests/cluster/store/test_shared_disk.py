@@ -65,18 +65,17 @@ def free_megabytes(disk):
     return v.f_bavail * v.f_frsize >> 20
 
 
-def test_a_move_that_does_not_fit_returns_its_space_and_costs_no_kept_mail(cluster):
+@pytest.mark.parametrize("smaller_by", [0, 4])
+def test_a_move_that_does_not_fit_returns_its_space_and_costs_no_kept_mail(cluster, smaller_by):
+    """A replica whose disk is SMALLER_BY some megabytes is sure to run out of room before its master."""
     m = cluster("24m")
     bob, fred = make_user(m, m.master, "bob"), make_user(m, m.members["large1"], "fred")
     assert append(bob)
     expunge_all(bob)
     assert all(append(fred) for _ in range(130))
+    m.disks[m.master is m.members["small1"]].resize(f"{24 - smaller_by}m")
     before = min(map(free_megabytes, m.disks))
-    # A replica that runs out of room before its master cannot receive the removal, so its disk is larger during the move.
-    replicas_disk = m.disks[m.master is m.members["small1"]]
-    replicas_disk.resize("28m")
     assert "no room" in m.raw(m.members["large1"].imap).login("admin").cmd("XFER user/fred small")[1]
-    replicas_disk.resize("24m")
     wait_for(lambda: min(map(free_megabytes, m.disks)) >= before - 4, "both members have their space back")
     wait_for(lambda: append(bob), "mail is accepted")
     master = wait_for(lambda: m.in_sync_master("small"), "the pair is in sync")

@@ -3,6 +3,7 @@ import contextlib
 import glob
 import os
 import re
+import shutil
 import tarfile
 import threading
 
@@ -13,6 +14,7 @@ from local import Lmtp
 from roost import ROOT, Murder, metric, status, wait_for
 from tools import dump, run_on
 from traces import Secret, traces
+from watched import problems
 
 LIMITS = {"journal_segment_size": "128K", "journal_checkpoint": "128K", "expunge_delay": 1 << 32}
 FORMATS = {"stored": (), "level-4": (), "level-5": ["fast"], "level-6": ["fast"]}
@@ -125,6 +127,23 @@ def test_conversion_waits_for_a_second_copy_and_resumes():
     wait_for(lambda: status(master)["conversion"] == "done", "it resumes")
     assert answers(m) == before
     run_on(master, "verify")
+    m.stop()
+
+
+def test_a_conversion_that_fails_gives_up_its_turn():
+    m = stored_pair("level-4")
+    master, replica = m.members.values()
+    shutil.copytree(master.values["partition-default"], replica.values["partition-default"], ignore=shutil.ignore_patterns("identity"))
+    m.expect_event("driver.compaction.failed")
+    m.mupdate.start()
+    replica.start()
+    wait_for(lambda: "store.partition.opened" in replica.text(), "the replica has opened its partition")
+    open(replica.values["partition-default"] + "/journal/packs", "w").close()
+    master.start()
+    wait_for(lambda: status(replica)["conversion_stuck"], "the replica gives up")
+    wait_for(lambda: ("conversion_stuck", "backenda2") in problems(master), "the status reports it")
+    wait_for(lambda: status(master)["conversion"] == "done", "the master converts")
+    assert status(replica)["unconverted_bytes"] > 0
     m.stop()
 
 

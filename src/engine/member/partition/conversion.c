@@ -21,6 +21,9 @@
 #define TURN_KEPT_MS 5000
 /* A master leaves the replicas this long to ask. */
 #define MASTER_DELAY_MS 1000
+/* A conversion that makes no progress for so long after a failure gives up its turn, and asks again after the pause. */
+#define STUCK_MS 10000
+#define STUCK_PAUSE_MS 30000
 #define MEASURE_CONVERSION_MS 250
 #define LOG_PROGRESS_MS 600000
 
@@ -32,6 +35,9 @@ struct conversion {
 	bool is_needed;
 	uint64_t measure_ms, log_ms;
 	enum conversion_state state;
+	uint64_t failed_ms;   /* the first failure since the last progress; 0: none */
+	uint64_t failed_left; /* unconverted_bytes at that time */
+	uint64_t stuck_ms;    /* when it gave up its turn; 0: never */
 
 	/* On a replica. */
 	uint64_t ask_ms, answered_ms, caught_up_ms;
@@ -78,6 +84,29 @@ bool conversion_is_member_current(const struct member_partition *p)
 	       is_within_ms(p->conversion->caught_up_ms, TURN_EXPIRY_MS);
 }
 
+static bool wants_turn(const struct conversion *c)
+{
+	return c->is_needed && !is_within_ms(c->stuck_ms, STUCK_PAUSE_MS);
+}
+
+void conversion_note_failure(struct member_partition *p)
+{
+	struct conversion *c = p->conversion;
+
+	if (c->state != CONVERSION_RUNNING || p->writer->count == 1 || c->failed_ms != 0)
+		return;
+	c->failed_ms = clock_mono_ms();
+	c->failed_left = c->stats.unconverted_bytes;
+}
+
+static void check_conversion_progress(struct conversion *c)
+{
+	if (c->state != CONVERSION_RUNNING || c->stats.unconverted_bytes < c->failed_left)
+		c->failed_ms = 0;
+	if (c->failed_ms != 0 && !is_within_ms(c->failed_ms, STUCK_MS))
+		c->stuck_ms = clock_mono_ms();
+}
+
 /* ---- the master ---- */
 
 static bool is_turn_taken(const struct local_member *m)
@@ -120,12 +149,17 @@ static void answer_replica(struct member_partition *p, size_t peer, uint64_t fla
 	links_send(p->writer, peer, &answer);
 }
 
+static bool has_conversion_partner(const struct member_partition *p)
+{
+	return p->writer->able_count > 1 ? writer_sees_successor(p->writer)
+	                                 : is_within_ms(p->conversion->remote_ms, TURN_KEPT_MS);
+}
+
 static enum conversion_state state_of_master(struct member_partition *p)
 {
 	struct conversion *c = p->conversion;
 	const struct writer *w = p->writer;
-	const bool has_partner = w->able_count > 1 ? writer_sees_successor(w)
-	                                           : is_within_ms(c->remote_ms, TURN_KEPT_MS);
+	const bool has_partner = has_conversion_partner(p);
 	const bool claims = has_partner && !is_within_ms(c->blocked_ms, MASTER_DELAY_MS);
 
 	if (w->count == 1)
@@ -147,10 +181,10 @@ static void ask_master(struct member_partition *p)
 	const struct peer_message question = {
 		.type = MESSAGE_CONVERSION,
 		.epoch = replica_epoch(w->core),
-		.committed = is_current ? IS_CAUGHT_UP | (c->is_needed ? ASKS_FOR_TURN : 0) : 0,
+		.committed = is_current ? IS_CAUGHT_UP | (wants_turn(c) ? ASKS_FOR_TURN : 0) : 0,
 	};
 
-	if (clock_mono_ms() < c->ask_ms || !(c->is_needed || is_remote || c->answer == CONVERSION_RUNNING))
+	if (clock_mono_ms() < c->ask_ms || !(wants_turn(c) || is_remote || c->answer == CONVERSION_RUNNING))
 		return;
 	c->ask_ms = clock_mono_ms() + ASK_FOR_TURN_MS;
 	links_send(w, (size_t)replica_master(w->core), &question);
@@ -213,15 +247,18 @@ static enum conversion_state find_conversion_state(struct member_partition *p)
 		return CONVERSION_TOO_EARLY;
 	if (clock_mono_ms() >= c->measure_ms)
 		measure_conversion(p);
+	check_conversion_progress(c);
 	if (has_link_to_master(p->writer))
 		ask_master(p);
 	else
 		c->answered_ms = 0;
-	if (c->is_needed)
+	if (wants_turn(c))
 		return is_master ? state_of_master(p) : state_of_replica(p);
 	if (is_master && c->state == CONVERSION_RUNNING)
 		(void)set_turn_claim(p, p->writer->self, false);
-	return CONVERSION_DONE;
+	if (!c->is_needed)
+		return CONVERSION_DONE;
+	return is_master && !has_conversion_partner(p) ? CONVERSION_ALONE : CONVERSION_STUCK;
 }
 
 void conversion_tick(struct member_partition *p)
@@ -254,6 +291,7 @@ const char *conversion_obstacle(const struct member_partition *p)
 		[CONVERSION_QUEUED] = "another member converts first",
 		[CONVERSION_ALONE] = "no other member is in sync",
 		[CONVERSION_TOO_EARLY] = "not all members have run this version yet",
+		[CONVERSION_STUCK] = "it has failed, as on a full disk",
 	};
 
 	return obstacles[p->conversion->state];
@@ -271,6 +309,8 @@ void conversion_status(const struct member_partition *p, struct buffer *to)
 	json_key_u64(to, "summary_bytes", c->stats.summary_bytes);
 	json_key_string(to, "conversion", bytes_of(state));
 	json_key_string(to, "conversion_waits_because", bytes_of(conversion_obstacle(p)));
+	if (c->state == CONVERSION_STUCK)
+		json_key_bool(to, "conversion_stuck", true);
 	json_key_u64(to, "unconverted_bytes", c->stats.unconverted_bytes);
 }
 

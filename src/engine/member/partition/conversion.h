@@ -19,6 +19,7 @@ enum conversion_state {
 	CONVERSION_QUEUED, /* another member has the turn, or may still ask for it */
 	CONVERSION_ALONE,  /* no other member is in sync */
 	CONVERSION_TOO_EARLY,
+	CONVERSION_STUCK, /* its jobs have failed, so it leaves the turn to the others for a while */
 	CONVERSION_STATES,
 };
 
@@ -31,6 +32,8 @@ struct conversion_turn {
 void conversion_open(struct member_partition *p);
 void conversion_free(struct member_partition *p);
 void conversion_tick(struct member_partition *p);
+/* A checkpoint or a compaction has failed. */
+void conversion_note_failure(struct member_partition *p);
 /* A MESSAGE_CONVERSION has arrived from PEER. */
 void conversion_message(struct member_partition *p, size_t peer, const struct peer_message *message);
 

@@ -76,7 +76,7 @@ void deleted_mailboxes_tick(struct deleted_mailboxes *d)
 	struct writer *w = d->partition->writer;
 	const int64_t cutoff = time_trust_cutoff((int64_t)config_number(w->o->config, "expunge_delay"));
 	const int64_t before = cutoff > STALE_BEFORE ? cutoff : STALE_BEFORE;
-	bool is_early = disk_space_needs_early_drop(d->partition);
+	const bool is_early = disk_space_early_drop(d->partition).mailboxes;
 	struct store_view *v;
 	struct fault why;
 
@@ -96,6 +96,11 @@ void deleted_mailboxes_tick(struct deleted_mailboxes *d)
 	if (d->count == 0)
 		return;
 	d->is_purging = true;
+	if (is_early) {
+		log_event(LOG_WARNING, "driver.deleted.early", LOG_STR("dir", d->partition->dir),
+		          LOG_U64("mailboxes", d->count));
+		disk_space_note_drop(d->partition);
+	}
 	d->intent = (struct intent){ .op = INTENT_PURGE, .purge = { d->ids, d->count, PURGE_MESSAGES } };
 	d->request = (struct member_request){ .intent = &d->intent, .arena = &d->arena, .done = purged, .arg = d };
 	writer_submit(w, &d->request);

@@ -1,4 +1,4 @@
-/* disk_space.c - each partition publishes two flags, which the writers of the other partitions on its disk read. */
+/* disk_space.c - each partition publishes its state, which the writers of the other partitions on its disk read. */
 #include "disk_space.h"
 
 #include <stdlib.h>
@@ -8,10 +8,15 @@
 #include "alloc.h"
 #include "clock.h"
 #include "flusher.h"
+#include "json.h"
+#include "log.h"
 #include "member_private.h"
+#include "names.h"
 #include "parcel.h"
 #include "store_compact.h"
+#include "store_view.h"
 #include "turn.h"
+#include "writer_loads.h"
 
 #define MEASURE_MS 500
 #define PROBE_BYTES (1u << 20)
@@ -20,20 +25,34 @@
 /* A move that fills the disk is cancelled and returns its space. One whose source is down does not, so the wait ends.
  */
 #define MOVE_WAIT_MS 60000
+#define WEIGH_MS 2000
+/* Once kept mail has been dropped, the warning also covers a disk that is full again within this time. */
+#define WARNING_KEPT_MS 600000
+/* The next attempt, if another program has taken the space that was freed. */
+#define FUTILE_PAUSE_MS 3600000
 
 struct disk_space {
 	dev_t device;
 	atomic_bool is_refusing; /* the partition refuses mail because of the disk */
 	atomic_bool is_freeing;
+	atomic_uint_fast64_t kept_bytes; /* counted up to the shortfall, while the disk is stuck */
 
 	uint64_t measure_ms; /* when the next measurement is due */
 	bool is_nearly_full;
 	uint64_t full_since_ms;  /* 0: no mail is refused */
 	uint64_t stuck_since_ms; /* 0: no mail is refused, or space is being freed */
+
+	uint64_t weigh_ms;      /* when the plan is made again */
+	uint64_t shortfall;     /* bytes that have to be freed for mail to be accepted */
+	struct early_drop plan; /* empty if kept mail cannot make room */
+	uint64_t drop_ms;       /* the time that the warning has announced; 0: there is no warning */
+	uint64_t dropped_ms;    /* when kept mail was last dropped; 0: never */
+	uint64_t stored_bytes;  /* of the partition, at the first drop since mail was last accepted; 0: no drop */
 };
 
 struct disk_state {
 	bool is_full, is_freeing;
+	uint64_t all_kept, most_kept; /* of all partitions on the disk, and of the one that has the most */
 };
 
 void disk_space_open(struct member_partition *p)
@@ -58,23 +77,29 @@ static struct disk_state read_disk_state(const struct member_partition *p)
 
 	for (size_t i = 0; i < m->count; i++) {
 		struct disk_space *other = m->writers[i]->partition->space;
+		const uint64_t kept = atomic_load(&other->kept_bytes);
 
 		if (other->device != p->space->device)
 			continue;
 		state.is_full |= atomic_load(&other->is_refusing);
 		state.is_freeing |= atomic_load(&other->is_freeing);
+		state.all_kept += kept;
+		state.most_kept = kept > state.most_kept ? kept : state.most_kept;
 	}
 	return state;
 }
 
 /* A replica holds fewer reserves than its master. The margin lets it free space before it falls out of sync. */
+uint64_t disk_space_margin(const struct member_partition *p)
+{
+	return 3 * (config_number(p->writer->o->config, "journal_segment_size") + PROBE_BYTES);
+}
+
 static bool is_nearly_full(const struct member_partition *p)
 {
-	const uint64_t segment = config_number(p->writer->o->config, "journal_segment_size");
 	struct statvfs v;
 
-	return statvfs(p->dir, &v) == 0 && v.f_blocks > 0 &&
-	       (uint64_t)v.f_bavail * v.f_frsize < 3 * (segment + PROBE_BYTES);
+	return statvfs(p->dir, &v) == 0 && v.f_blocks > 0 && (uint64_t)v.f_bavail * v.f_frsize < disk_space_margin(p);
 }
 
 static void measure(struct member_partition *p)
@@ -120,6 +145,107 @@ static void track_since(uint64_t *since_ms, bool holds)
 		*since_ms = clock_mono_ms();
 }
 
+/* New mail needs a segment, the spare and room for the index. Compaction ignores less than half a segment. */
+static uint64_t measure_shortfall(const struct member_partition *p)
+{
+	const uint64_t segment = config_number(p->writer->o->config, "journal_segment_size");
+	const uint64_t needed = segment + segment / 4 + PROBE_BYTES, least = segment / 2 + 1;
+	struct statvfs v;
+	const uint64_t available = statvfs(p->dir, &v) == 0 ? (uint64_t)v.f_bavail * v.f_frsize : 0;
+
+	return needed > available + least ? needed - available : least;
+}
+
+static uint64_t weigh_deleted_mailboxes(struct member_partition *p, uint64_t enough)
+{
+	struct store_view *v = store_view_open(p->store, NULL);
+	struct view_names it;
+	uint64_t bytes = 0;
+	struct mailbox m;
+	struct bytes name;
+	mailbox_id_t id;
+
+	if (v == NULL)
+		return 0;
+	store_view_names(v, BYTES_LIT("DELETED."), &it);
+	while (bytes < enough && view_names_next(&it, &name, &id)) {
+		if (names_is_deleted(name, NULL, NULL) && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK)
+			bytes += m.bytes;
+	}
+	view_names_end(&it);
+	store_view_close(&v);
+	return bytes;
+}
+
+/* One kind of kept mail on one partition is dropped if that is enough, and expunged messages go first. */
+static void plan_early_drop(struct member_partition *p)
+{
+	struct disk_space *d = p->space;
+	const uint64_t shortfall = d->shortfall = measure_shortfall(p);
+	const struct kept_weight expunged = store_weigh_expunged(p->store, shortfall);
+	const uint64_t deleted = expunged.bytes < shortfall ? weigh_deleted_mailboxes(p, shortfall) : 0;
+	struct disk_state all;
+	/* Each record takes room in the index, whatever the size of its message. */
+	const bool is_index_full = store_is_full(p->store) && !store_is_disk_full(p->store);
+
+	d->weigh_ms = clock_mono_ms() + WEIGH_MS;
+	atomic_store(&d->kept_bytes, expunged.bytes + deleted);
+	all = read_disk_state(p);
+	if (expunged.bytes >= shortfall || (is_index_full && expunged.messages > 0))
+		d->plan = (struct early_drop){ .messages = expunged.messages };
+	else if (deleted >= shortfall)
+		d->plan = (struct early_drop){ .mailboxes = true };
+	else if (is_index_full || expunged.bytes + deleted >= shortfall ||
+	         (all.all_kept >= shortfall && all.most_kept < shortfall))
+		d->plan = (struct early_drop){ .messages = expunged.messages, .mailboxes = deleted > 0 };
+	else
+		d->plan = (struct early_drop){ 0 };
+}
+
+static bool has_plan(const struct disk_space *d)
+{
+	return d->plan.messages > 0 || d->plan.mailboxes;
+}
+
+static void warn_of_drop(struct member_partition *p, uint64_t delay_ms)
+{
+	p->space->drop_ms = clock_mono_ms() + delay_ms;
+	p->space->stored_bytes = 0;
+	log_event(LOG_WARNING, "driver.expunged.endangered", LOG_STR("dir", p->dir), LOG_U64("in", delay_ms / 1000));
+}
+
+static uint64_t count_stored_bytes(struct member_partition *p)
+{
+	struct store_pack_stats stats;
+
+	store_pack_stats(p->store, &stats);
+	return stats.unpacked_bytes + stats.pack_bytes;
+}
+
+static void review_kept_mail(struct member_partition *p)
+{
+	struct disk_space *d = p->space;
+	const uint64_t now = clock_mono_ms();
+
+	if (d->full_since_ms == 0 || replica_role(p->writer->core) != REPLICA_MASTER) {
+		d->plan = (struct early_drop){ 0 };
+		d->weigh_ms = d->stored_bytes = 0;
+		atomic_store(&d->kept_bytes, 0);
+		if (d->dropped_ms == 0 || d->drop_ms > now || now >= d->dropped_ms + WARNING_KEPT_MS)
+			d->drop_ms = 0;
+		return;
+	}
+	if (d->stuck_since_ms == 0 || now < d->weigh_ms || !writer_loads_tree(p, BYTES_LIT("DELETED.")))
+		return;
+	plan_early_drop(p);
+	if (!has_plan(d))
+		return;
+	if (d->drop_ms == 0)
+		warn_of_drop(p, config_number(p->writer->o->config, "full_disk_grace_s") * 1000);
+	else if (d->stored_bytes > count_stored_bytes(p) + 3 * d->shortfall && d->is_nearly_full)
+		warn_of_drop(p, FUTILE_PAUSE_MS);
+}
+
 void disk_space_report(struct member_partition *p, bool is_freeing)
 {
 	struct disk_space *d = p->space;
@@ -130,11 +256,34 @@ void disk_space_report(struct member_partition *p, bool is_freeing)
 		is_freeing = has_unfinished_move(p);
 	atomic_store(&d->is_freeing, is_freeing);
 	track_since(&d->stuck_since_ms, state.is_full && !state.is_freeing && !is_freeing);
+	review_kept_mail(p);
 }
 
-bool disk_space_needs_early_drop(const struct member_partition *p)
+struct early_drop disk_space_early_drop(const struct member_partition *p)
 {
-	const uint64_t since = p->space->stuck_since_ms;
+	const struct disk_space *d = p->space;
+	const uint64_t now = clock_mono_ms();
+	const bool is_due = d->drop_ms != 0 && now >= d->drop_ms && now < d->weigh_ms && d->stuck_since_ms != 0 &&
+	                    now >= d->stuck_since_ms + SETTLE_MS;
 
-	return since != 0 && clock_mono_ms() >= since + SETTLE_MS && store_lacks_garbage(p->store);
+	return is_due && store_lacks_garbage(p->store) ? d->plan : (struct early_drop){ 0 };
+}
+
+void disk_space_note_drop(struct member_partition *p)
+{
+	struct disk_space *d = p->space;
+
+	if (d->stored_bytes == 0)
+		d->stored_bytes = count_stored_bytes(p);
+	d->dropped_ms = clock_mono_ms();
+	d->weigh_ms = 0;
+}
+
+void disk_space_status(const struct member_partition *p, struct buffer *to)
+{
+	const struct disk_space *d = p->space;
+	const uint64_t now = clock_mono_ms();
+
+	if (d->drop_ms != 0 && has_plan(d))
+		json_key_u64(to, "kept_mail_dropped_in_s", d->drop_ms > now ? (d->drop_ms - now + 999) / 1000 : 0);
 }

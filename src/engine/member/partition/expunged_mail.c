@@ -51,7 +51,8 @@ static void reclaim(struct member_partition *p, struct expunged_mail *x)
 	struct writer *w = p->writer;
 
 	/* On a full disk before their time, the oldest first, as many as it takes. */
-	bool is_early = disk_space_needs_early_drop(p);
+	const size_t early = disk_space_early_drop(p).messages;
+	const bool is_early = early > 0;
 	int64_t before = is_early ? clock_wall_s() + 1
 	                          : time_trust_cutoff((int64_t)config_number(w->o->config, "expunge_delay"));
 
@@ -64,7 +65,11 @@ static void reclaim(struct member_partition *p, struct expunged_mail *x)
 	if (is_early && !x->was_early)
 		log_event(LOG_WARNING, "driver.expunged.early", LOG_STR("dir", x->dir));
 	x->was_early = is_early;
-	x->reclaim_intent = (struct intent){ .op = INTENT_RECLAIM, .reclaim = { before, RECLAIM_MOST } };
+	if (is_early)
+		disk_space_note_drop(p);
+	x->reclaim_intent = (struct intent){
+		.op = INTENT_RECLAIM, .reclaim = { before, is_early && early < RECLAIM_MOST ? early : RECLAIM_MOST }
+	};
 	x->reclaim = (struct member_request){
 		.intent = &x->reclaim_intent, .arena = &x->reclaim_arena, .done = reclaimed, .arg = x
 	};

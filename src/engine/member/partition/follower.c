@@ -73,9 +73,12 @@ static bool append_one(struct member_partition *p, size_t peer, struct bytes raw
 			log_event(result == STORE_FOLLOW_GAP ? LOG_WARNING : LOG_ERROR, "driver.follow.refused",
 			          LOG_U64("lsn", lsn), LOG_FAULT(&why), LOG_U64("times", times));
 		links_note_refused(w, result == STORE_FOLLOW_NO_SPACE);
+		if (result == STORE_FOLLOW_NO_SPACE)
+			full_replica_note_refusal(w);
 		links_disconnect(w, peer);
 		return false;
 	}
+	full_replica_note_progress(w);
 	/* The core must hear of the first entry of each epoch, and of the last of all. */
 	if (lsn == 1 || store_epoch_at(p->store, lsn - 1) != epoch) {
 		if (*untold != 0)

@@ -176,6 +176,7 @@ static void job_failed(struct member_partition *p, enum maintenance_job job, con
 	else
 		log_event(LOG_ERROR, "driver.compaction.failed", LOG_FAULT(why));
 	p->maintenance->not_before_ms[job] = clock_mono_ms() + RETRY_MS;
+	conversion_note_failure(p);
 }
 
 static bool end_checkpoint(struct member_partition *p, struct fault *why)

@@ -67,6 +67,7 @@ struct snapshot_receiver {
 	const char *dir;
 	enum receive_state state;
 	struct link *link; /* NULL in OPENING, GOING: it ended, and so does this when the job is done */
+	bool clears;       /* READY, PLACING: nothing takes the place of the partition */
 	bool has_asked;    /* on this link, for what may be away */
 	lsn_t lsn, first_complete_lsn;
 	struct store_incoming *in;
@@ -120,6 +121,7 @@ static void stop_receiving(struct snapshot_receiver *r)
 	clear_pieces(r);
 	store_incoming_close(&r->in);
 	r->state = RECEIVE_IDLE;
+	r->clears = false;
 }
 
 static void receiving_failed(struct snapshot_receiver *r)
@@ -131,6 +133,7 @@ static void receiving_failed(struct snapshot_receiver *r)
 	log_event(LOG_ERROR, "driver.copy.failed", LOG_U64("lsn", r->lsn), LOG_U64("stored", r->stored),
 	          LOG_U64("left", r->progress.left), LOG_FAULT(&r->why));
 	links_note_refused(w, true);
+	full_replica_note_refusal(w);
 	r->room = r->progress.left + ROOM_BESIDE;
 	stop_receiving(r);
 	if (l != NULL)
@@ -206,6 +209,11 @@ static void place_job(void *arg)
 	struct snapshot_receiver *r = arg;
 	struct member_partition *p = r->partition;
 
+	if (r->clears) {
+		r->is_ok = true;
+		r->is_placed = store_reopen_empty(p->store, &r->why);
+		return;
+	}
 	r->is_ok = store_incoming_finish(r->in, r->first_complete_lsn, &r->why);
 	if (!r->is_ok)
 		return;
@@ -345,11 +353,13 @@ static void place_done(void *arg)
 	if (!r->is_ok) {
 		receiving_failed(r);
 	} else {
-		log_event(LOG_INFO, "driver.copy.taken", LOG_U64("lsn", r->lsn),
-		          LOG_U64("floor", r->first_complete_lsn), LOG_U64("octets", r->stored),
-		          LOG_NS("dur", (clock_mono_ms() - r->began_ms) * 1000000));
+		if (!r->clears)
+			log_event(LOG_INFO, "driver.copy.taken", LOG_U64("lsn", r->lsn),
+			          LOG_U64("floor", r->first_complete_lsn), LOG_U64("octets", r->stored),
+			          LOG_NS("dur", (clock_mono_ms() - r->began_ms) * 1000000));
 		r->room = 0;
-		r->state = RECEIVE_IDLE;
+		stop_receiving(r);
+		full_replica_note_progress(w);
 		core_event_journal(w, EVENT_COPIED);
 		pack_repair_restart(p);
 		scrub_restart(p);
@@ -437,6 +447,24 @@ void snapshot_receive_discard(struct member_partition *p)
 		start_job(p->receiver, remove_job, remove_done);
 }
 
+bool snapshot_receive_clear(struct member_partition *p)
+{
+	struct snapshot_receiver *r = p->receiver;
+
+	if (r->state != RECEIVE_IDLE || r->is_working)
+		return false;
+	r->state = RECEIVE_READY;
+	r->clears = true;
+	return true;
+}
+
+uint64_t snapshot_receive_staged(const struct member_partition *p)
+{
+	const struct snapshot_receiver *r = p->receiver;
+
+	return r->room != 0 && r->total > r->progress.left ? r->total - r->progress.left : 0;
+}
+
 void snapshot_receive_end(struct link *l)
 {
 	struct snapshot_receiver *r = l->writer->partition->receiver;
@@ -467,8 +495,10 @@ void snapshot_receive_tick(struct member_partition *p)
 
 	if (r->state != RECEIVE_READY)
 		return;
-	if (replica_role(w->core) == REPLICA_MASTER) {
+	if (replica_role(w->core) == REPLICA_MASTER || (r->clears && (replica_in_sync(w->core) >> w->self & 1) != 0)) {
 		stop_receiving(r); /* by an operator's order, with what it had */
+		if (replica_role(w->core) != REPLICA_MASTER)
+			links_dial_again(w);
 		return;
 	}
 	for (size_t i = 0; i < w->count; i++) {

@@ -23,6 +23,12 @@ void snapshot_receive_end(struct link *l);
 /* The master can be followed without a snapshot: remove what is left of one. */
 void snapshot_receive_discard(struct member_partition *p);
 
+/* Remove all of the partition's mail, so that a snapshot has room (full_replica.h). False: a snapshot is being
+ * received. */
+bool snapshot_receive_clear(struct member_partition *p);
+/* The bytes that are stored of a snapshot that has failed. */
+uint64_t snapshot_receive_staged(const struct member_partition *p);
+
 /* One is here and not in place: nobody is dialled. */
 bool snapshot_receive_is_waiting(const struct member_partition *p);
 /* After one that did not fit: whether there is as much room as is lacking. */

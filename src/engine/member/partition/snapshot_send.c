@@ -499,6 +499,8 @@ void snapshot_send_offer(struct member_partition *p, size_t peer, lsn_t common)
 	s->peer = peer;
 	s->common = common;
 	s->unsendable = entry_stream_unsendable(w);
+	if (l->oldest_snapshot > s->unsendable)
+		s->unsendable = l->oldest_snapshot;
 	s->said_ms = s->heard_ms = clock_mono_ms();
 	s->not_before_ms = p->sender->kept[peer].not_before_ms;
 	l->sending = s;

@@ -155,6 +155,36 @@ void turn_fail_waiting(struct member_partition *p)
 		refuse_request(LIST_OBJECT(at, struct member_request, waiting), STORE_NOT_MASTER, true);
 }
 
+/* Refuse the waiting requests that need more copies than the in-sync set can provide. */
+static void refuse_lacking_copies(struct member_partition *p)
+{
+	const struct writer *w = p->writer;
+
+	if (!w->is_gate_open || !writer_lacks_copies(w))
+		return;
+	LIST_EACH(at, &p->turn->waiting)
+	{
+		struct member_request *r = LIST_OBJECT(at, struct member_request, waiting);
+
+		if (r->intent->min_copies > writer_count_copies(w, 0)) {
+			list_remove(&r->waiting);
+			refuse_request(r, STORE_FEW_COPIES, true);
+		}
+	}
+}
+
+/* A replica may have left the in-sync set while the committed requests were waiting for it. */
+static void check_committed_copies(struct member_partition *p)
+{
+	LIST_EACH(at, &p->turn->requests)
+	{
+		struct member_request *r = LIST_OBJECT(at, struct member_request, waiting);
+
+		if (r->intent->min_copies > 1 && r->intent->min_copies > writer_count_copies(p->writer, r->last))
+			r->answer = (struct intent_answer){ .result = STORE_FEW_COPIES };
+	}
+}
+
 /* Move waiting requests to the turn, as many as one turn takes. Returns what they cost. */
 static uint64_t gather_requests(struct member_partition *p)
 {
@@ -357,7 +387,7 @@ static bool awaits_in_sync(const struct turn *t)
 	{
 		const struct intent *in = LIST_OBJECT(at, struct member_request, waiting)->intent;
 
-		if (in->needs_in_sync || intent_moves_mailboxes(in))
+		if (in->needs_in_sync || in->min_copies > 1 || intent_moves_mailboxes(in))
 			return true;
 	}
 	return false;
@@ -583,6 +613,7 @@ void turn_run(struct member_partition *p)
 		return;
 	suspend_turn(p);
 	maintenance_between_turns(p);
+	refuse_lacking_copies(p);
 	with.digest = digest_is_due(p) && writer_loads_digest(p);
 	with.level = !turn_is_open(p) && format_level_is_due(w);
 	if (!has_work(p, &with) || (!with.epoch && waits_for_reader(p)))
@@ -625,6 +656,7 @@ void turn_commit(struct member_partition *p, lsn_t lsn)
 	w->o->events->on_changes(w->o->arg, w->number, &changes);
 	archiver_note_commit(p);
 	store_changes_fini(&changes);
+	check_committed_copies(p);
 	answer_requests(p);
 	close_turn(p);
 	core_event_lsn(w, EVENT_APPLIED, store_applied_lsn(p->store), 0);

@@ -82,6 +82,8 @@ static void write_head(struct link *l, struct buffer *to, const struct peer_mess
 	head.raw = BYTES_NONE; /* not copied twice */
 	head.reads = STORE_FORMAT_LEVEL;
 	head.needs = (uint32_t)store_format_level(l->writer->partition->store);
+	if (msg->type == MESSAGE_HELLO && full_replica_begin_trial(l))
+		head.needs |= MESSAGE_HELLO_IS_FULL;
 	if (msg->type == MESSAGE_ACK) {
 		head.time_ms = ACK_READS_WITNESSED;
 		head.committed |= MESSAGE_ACK_READS_IDENTITY | MESSAGE_ACK_READS_CLOCK;
@@ -140,7 +142,10 @@ static void take_message(struct link *l, struct bytes frame)
 	} else if (msg.type == MESSAGE_TAKE || msg.type == MESSAGE_TAKEN) {
 		snapshot_send_message(l, &msg);
 	} else if (msg.type == MESSAGE_PIECE || msg.type == MESSAGE_BODIES || msg.type == MESSAGE_PACK) {
-		snapshot_receive_message(l, &msg);
+		if (l->is_trial)
+			full_replica_piece(l, &msg);
+		else
+			snapshot_receive_message(l, &msg);
 	} else if (msg.type == MESSAGE_CONVERSION) {
 		conversion_message(p, l->peer, &msg);
 	} else if (msg.type == MESSAGE_WITNESSED) {
@@ -152,10 +157,13 @@ static void take_message(struct link *l, struct bytes frame)
 	} else if (!entry_repair_message(p, l->peer, &msg) && !archiver_message(p, l->peer, &msg)) {
 		ev.message = &msg;
 		ev.history = history;
-		if (msg.type == MESSAGE_HELLO)
+		if (msg.type == MESSAGE_HELLO) {
 			note_kept(w, &ev);
-		else if (msg.type == MESSAGE_WELCOME || msg.type == MESSAGE_OFFER)
+			full_replica_hello(l, &ev);
+		} else if (msg.type == MESSAGE_WELCOME || msg.type == MESSAGE_OFFER) {
 			ev.has_term_without_master = store_has_term_without(p->store, msg.lsn, w->peers[l->peer].name);
+			l->is_trial = l->is_trial && msg.type == MESSAGE_OFFER;
+		}
 		if (msg.type == MESSAGE_ACK && replica_role(w->core) == REPLICA_MASTER) {
 			process_end_offer(l, &msg);
 			member_roll_call_identify(l, &msg);

@@ -39,6 +39,8 @@ struct link {
 	struct reading *reading; /* on a pool thread; NULL: none */
 
 	struct snapshot_sending *sending; /* snapshot_send.c; NULL: none */
+	lsn_t oldest_snapshot;            /* full_replica.c: the peer wants none that is older */
+	bool is_trial;                    /* full_replica.c: a snapshot was asked for, and is not stored */
 	bool is_receiving;                /* snapshot_receive.c */
 };
 

@@ -305,7 +305,7 @@ static void redial(void *arg)
 	    w->is_closed || snapshot_receive_is_waiting(p) || w->has_given_up)
 		return;
 	/* While it stays away its lease at the master runs out, and the master goes on without it. */
-	if (links->has_refused && !has_room_to_follow(w)) {
+	if (links->has_refused && !has_room_to_follow(w) && !full_replica_is_trial_due(w)) {
 		timer_start(links->redial, REFUSED_MS, 0);
 		return;
 	}

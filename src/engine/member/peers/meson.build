@@ -3,6 +3,7 @@ layer_sources += files(
   'copy_rate.c',
   'entry_stream.c',
   'format_level.c',
+  'full_replica.c',
   'link.c',
   'link_login.c',
   'links.c',

@@ -499,8 +499,9 @@ struct intent {
 	const struct intent_origin *origin; /* NULL: the server itself */
 	uint64_t session;                   /* its intents keep their order; 0: it follows all earlier intents */
 	struct user_limits limits;
-	bool ignores_quota; /* of INTENT_CREATE, INTENT_RENAME and INTENT_PLACE */
-	bool needs_in_sync; /* it is answered when the in-sync set has it, also in asynchronous mode */
+	bool ignores_quota;  /* of INTENT_CREATE, INTENT_RENAME and INTENT_PLACE */
+	bool needs_in_sync;  /* it is answered when the in-sync set has it, also in asynchronous mode */
+	unsigned min_copies; /* it succeeds only if so many members have it on their disks */
 	/* What has an id is done once: if it was, whoever was master then, the answer is the one of then, with lsn 0
 	 * and without taken_by and at. CONFLICT: another command of that number, or a later one, was done. */
 	struct operation_id operation;

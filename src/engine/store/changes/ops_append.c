@@ -374,7 +374,8 @@ static enum store_result run_append(struct store_turn *turn, struct intent *inte
 
 enum store_result append_target_result(const struct append_target *t, enum store_result of_all)
 {
-	return t->result == STORE_OK || of_all == STORE_NOT_MASTER || of_all == STORE_FAILED || of_all == STORE_NO_SPACE
+	return t->result == STORE_OK || of_all == STORE_NOT_MASTER || of_all == STORE_FAILED ||
+	                       of_all == STORE_NO_SPACE || of_all == STORE_FEW_COPIES
 	               ? of_all
 	               : t->result;
 }

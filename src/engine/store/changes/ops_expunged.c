@@ -5,6 +5,7 @@
 #include "index.h"
 #include "intent_row.h"
 #include "kept_resources.h"
+#include "map.h"
 #include "names.h"
 #include "ops_limit.h"
 #include "ops_mailbox.h"
@@ -12,6 +13,8 @@
 #include "store_room.h"
 
 /* The events of a mailbox that is being moved here arrive after its messages. */
+#define MAX_WEIGHED 20000
+
 static bool is_needed_by_events(struct kv_txn *t, mailbox_id_t id)
 {
 	struct mailbox m;
@@ -44,6 +47,42 @@ bool turn_has_reclaimable(struct kv_txn *t, int64_t before)
 	has = next_reclaimable(t, before, &scan, &k);
 	index_scan_close(&scan);
 	return has;
+}
+
+/* A body is freed with its last reference. REFERENCES counts those that were seen, by body. */
+static uint64_t bytes_freed_by(struct kv_txn *t, const struct kept_message *k, struct map *references, struct arena *a)
+{
+	struct index_body b;
+	struct message m;
+	uint32_t *seen;
+	int64_t time;
+
+	if (index_kept(t, k->mailbox, k->uid, &m, &time) != KV_OK || index_body(t, m.body, &b) != KV_OK ||
+	    b.object != 0)
+		return 0;
+	seen = map_get_u64(references, m.body);
+	if (seen == NULL) {
+		seen = arena_array(a, 1, sizeof(*seen));
+		(void)map_put_u64(references, m.body, seen);
+	}
+	return ++*seen == b.refs ? b.stored : 0;
+}
+
+struct kept_weight turn_weigh_expunged(struct kv_txn *t, uint64_t enough)
+{
+	struct kept_weight weight = { 0 };
+	struct map references = { 0 };
+	struct arena a = { 0 };
+	struct index_scan scan;
+	struct kept_message k;
+
+	index_scan_kept_by_time(t, 0, 0, &scan);
+	while (weight.bytes < enough && index_next_kept_by_time(&scan, &k))
+		weight.bytes += ++weight.messages < MAX_WEIGHED ? bytes_freed_by(t, &k, &references, &a) : enough;
+	index_scan_close(&scan);
+	map_fini(&references);
+	arena_fini(&a);
+	return weight;
 }
 
 static enum store_result run_reclaim(struct store_turn *turn, struct intent *intent, struct arena *a,

@@ -362,6 +362,15 @@ void store_turn_abort(struct store *s)
 	store_turn_suspend(s);
 }
 
+struct kept_weight store_weigh_expunged(struct store *s, uint64_t enough)
+{
+	struct kv_txn *t = kv_read(s->kv, NULL);
+	const struct kept_weight weight = t != NULL ? turn_weigh_expunged(t, enough) : (struct kept_weight){ 0 };
+
+	kv_end(&t);
+	return weight;
+}
+
 bool store_has_reclaimable(struct store *s, int64_t before)
 {
 	struct fault ignored;

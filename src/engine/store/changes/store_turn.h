@@ -47,6 +47,13 @@ void store_turn_abort(struct store *s);
 
 /* Whether anything that is kept was expunged before BEFORE, for INTENT_RECLAIM. Any thread. */
 bool store_has_reclaimable(struct store *s, int64_t before);
+/* How many of the oldest expunged messages have to go to free ENOUGH bytes, and how many bytes they free. If all of
+ * them free less, it describes all. If there are too many to examine, they count as enough. Any thread. */
+struct kept_weight {
+	size_t messages;
+	uint64_t bytes;
+};
+struct kept_weight store_weigh_expunged(struct store *s, uint64_t enough);
 /* The mailbox whose keywords were last changed close to a limit, or 0. It is returned once, when views see the change.
  */
 mailbox_id_t store_take_crowded_mailbox(struct store *s);

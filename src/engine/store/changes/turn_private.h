@@ -46,5 +46,7 @@ enum store_result turn_reserve(struct store_turn *turn, uint64_t bytes);
 
 /* ops_expunged.c: whether INTENT_RECLAIM would find anything in T. */
 bool turn_has_reclaimable(struct kv_txn *t, int64_t before);
+/* See store_weigh_expunged(). */
+struct kept_weight turn_weigh_expunged(struct kv_txn *t, uint64_t enough);
 
 #endif

@@ -9,10 +9,9 @@
 
 const char *store_result_name(enum store_result r)
 {
-	static const char *const names[] = {
-		"ok",         "no mailbox", "exists",     "conflict", "bad",     "limit",
-		"over quota", "no space",   "not master", "gone",     "damaged", "failed"
-	};
+	static const char *const names[] = { "ok",      "no mailbox", "exists",    "conflict",   "bad",
+		                             "limit",   "over quota", "no space",  "not master", "gone",
+		                             "damaged", "failed",     "few copies" };
 
 	return (size_t)r < sizeof(names) / sizeof(names[0]) ? names[r] : "?";
 }

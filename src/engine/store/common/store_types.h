@@ -112,6 +112,7 @@ enum store_result {
 	STORE_GONE,       /* entries that were asked for are not in the journal any more */
 	STORE_DAMAGED,    /* of a read: what the disk has is not what was written */
 	STORE_FAILED,     /* an operator's fault, logged: the outcome is unknown if it comes after the turn was sent */
+	STORE_FEW_COPIES, /* from the member: fewer than intent.min_copies have it; it may have had its effect */
 };
 
 /* "no mailbox", "exists", ...: for logs and tests. */

@@ -40,15 +40,20 @@ static void give_back_rest(const struct segment *s)
 		                (off_t)(s->size - s->used));
 }
 
+static bool extend_room(const struct journal *j, int fd, uint64_t size, struct fault *why)
+{
+	const int rc = posix_fallocate(fd, 0, (off_t)size);
+
+	return rc == 0 || fault_errno(why, FAULT_OPERATOR, rc, "%s: no room for a segment of %llu bytes", j->dir,
+	                              (unsigned long long)size);
+}
+
 /* A file PATH whose SIZE bytes the disk has given. -1 with WHY: it could not, and there is no file. */
 static int take_room(const struct journal *j, const char *path, uint64_t size, struct fault *why)
 {
 	int fd = file_open(path, O_RDWR | O_CREAT | O_TRUNC, 0600, why);
-	int rc = fd < 0 ? 0 : posix_fallocate(fd, 0, (off_t)size);
 
-	if (rc != 0) {
-		(void)fault_errno(why, FAULT_OPERATOR, rc, "%s: no room for a segment of %llu bytes", j->dir,
-		                  (unsigned long long)size);
+	if (fd >= 0 && !extend_room(j, fd, size, why)) {
 		file_close(&fd);
 		(void)unlink(path);
 	}
@@ -70,7 +75,14 @@ bool journal_keep_spare(struct journal *j, struct fault *why)
 	if (!j->has_spare && stat(path, &st) == 0 && (uint64_t)st.st_size == size &&
 	    (uint64_t)st.st_blocks * 512 >= size)
 		j->has_spare = true;
-	if (!j->has_spare) {
+	/* One that has given a part of its room to a start keeps the rest until it can grow again. */
+	if (!j->has_spare && stat(path, &st) == 0 && st.st_size > 0 && (uint64_t)st.st_size < size) {
+		fd = file_open(path, O_RDWR, 0600, why);
+		j->has_spare = fd >= 0 && extend_room(j, fd, size, why);
+		if (fd >= 0 && !j->has_spare && ftruncate(fd, st.st_size) != 0)
+			(void)unlink(path);
+		file_close(&fd);
+	} else if (!j->has_spare) {
 		fd = take_room(j, path, size, why);
 		j->has_spare = fd >= 0;
 		file_close(&fd);

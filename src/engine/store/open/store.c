@@ -1,12 +1,18 @@
 /* store.c - opening and closing a partition, and its figures. */
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "entry.h"
 #include "file.h"
 #include "index.h"
 #include "log.h"
+#include "partition_files.h"
 #include "restore_marker.h"
 #include "store_copy.h"
 #include "store_core.h"
@@ -16,6 +22,9 @@
 #include "store_salvage.h"
 #include "store_term.h"
 #include "store_transfer.h"
+
+#define OPENING_ROOM (256 << 10)
+#define MIN_OPENING_ROOM (16 << 10)
 
 /* A store that is open for writing. */
 struct opened_store {
@@ -74,10 +83,39 @@ static bool open_parts(struct store *s, struct fault *why)
 	return true;
 }
 
+static bool lacks_room_to_open(const char *dir, uint64_t bytes)
+{
+	struct statvfs v;
+
+	return statvfs(dir, &v) == 0 && v.f_blocks > 0 && (uint64_t)v.f_bavail * v.f_frsize < bytes;
+}
+
+/* Opening writes some small files and pages. On a full disk they get a part of the reserves, which hold no data. If
+ * those are used up, the search index goes, which is rebuilt automatically. */
+static void make_room_to_open(const char *dir)
+{
+	static const char *const reserves[] = { "journal/compact.new", "journal/reserve", "journal/spare" };
+	char *search = must_printf("%s/search", dir);
+	struct stat st;
+
+	for (size_t i = 0; i < sizeof(reserves) / sizeof(reserves[0]) && lacks_room_to_open(dir, OPENING_ROOM); i++) {
+		char *path = must_printf("%s/%s", dir, reserves[i]);
+
+		if (lstat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+		    truncate(path, st.st_size > 2 * OPENING_ROOM ? st.st_size - OPENING_ROOM : st.st_size / 2) == 0)
+			log_event(LOG_WARNING, "store.room.released", LOG_STR("path", path));
+		free(path);
+	}
+	if (lacks_room_to_open(dir, MIN_OPENING_ROOM) && lstat(search, &st) == 0 && store_remove_tree(search, 3, NULL))
+		log_event(LOG_WARNING, "store.room.released", LOG_STR("path", search));
+	free(search);
+}
+
 static struct store *open_store(const struct store_options *o, bool is_restoring, struct fault *why)
 {
 	struct opened_store *opened = must_calloc(1, sizeof(*opened));
 	struct store *s = &opened->store;
+	bool ok;
 
 	opened->lock_fd = -1;
 	opened->segment_size = o->segment_size == 0 ? SEGMENT_DEFAULT : o->segment_size;
@@ -86,9 +124,11 @@ static struct store *open_store(const struct store_options *o, bool is_restoring
 	s->archive = o->archive;
 	store_turns_init(s, o);
 	store_transfer_init(s);
-	if (!file_make_dirs(o->dir, 0700, why) ||
-	    (!is_restoring && (!lock_dir(opened, why) || !restore_marker_check(s->dir, why))) ||
-	    (o->rebuilds && !store_distrust_index(s->dir, why)) || !open_parts(s, why)) {
+	ok = file_make_dirs(o->dir, 0700, why) &&
+	     (is_restoring || (lock_dir(opened, why) && restore_marker_check(s->dir, why)));
+	if (ok)
+		make_room_to_open(s->dir);
+	if (!ok || (o->rebuilds && !store_distrust_index(s->dir, why)) || !open_parts(s, why)) {
 		free_store(s);
 		return NULL;
 	}
@@ -133,6 +173,35 @@ bool store_reopen_run(struct store *s, struct fault *why)
 	if (open_parts(s, why))
 		return true;
 	close_parts(s);
+	s->is_failed = true;
+	s->failure = *why;
+	return false;
+}
+
+/* The journal leaves in one step, and any opening removes journal.old. */
+static bool remove_journal(const char *dir, lsn_t applied, struct fault *why)
+{
+	char *journal = must_printf("%s/journal", dir), *old = must_printf("%s/journal.old", dir);
+	char *floor_path = must_printf("%s/floor", dir);
+	const bool ok = store_incoming_remove(dir, why) && store_distrust_index(dir, why) &&
+	                (rename(journal, old) == 0 ||
+	                 fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot become %s", journal, old)) &&
+	                file_sync_dir(dir, why) && store_unmark_restored(dir, why) &&
+	                store_remove_tree(old, JOURNAL_TREE_DEPTH, why) && store_write_lsn(floor_path, applied, why);
+
+	free(journal);
+	free(old);
+	free(floor_path);
+	return ok;
+}
+
+bool store_reopen_empty(struct store *s, struct fault *why)
+{
+	const lsn_t applied = store_applied_lsn(s);
+
+	close_parts(s);
+	if (remove_journal(s->dir, applied, why))
+		return store_reopen_run(s, why);
 	s->is_failed = true;
 	s->failure = *why;
 	return false;

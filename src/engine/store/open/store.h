@@ -48,6 +48,9 @@ void store_close(struct store **s);
  * done   views are opened again */
 bool store_reopen_begin(struct store *s);
 bool store_reopen_run(struct store *s, struct fault *why);
+/* The same as store_reopen_run(), but all mail is removed, and the partition is incomplete until it has applied as
+ * much again. It needs no free space. A crash leaves the old partition or an empty one. */
+bool store_reopen_empty(struct store *s, struct fault *why);
 void store_reopen_done(struct store *s);
 
 /* ---- figures, for status and metrics; any thread ---- */

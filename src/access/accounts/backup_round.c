@@ -164,8 +164,12 @@ void backup_run_finish(struct registry_txn *t, const json_t *job, const json_t *
 	                          json_pack("{s:s, s:s, s:I, s:s*}", "member", o.member, "repository",
 	                                    registry_text(outcome, "repository"), "bytes",
 	                                    (json_int_t)registry_number(outcome, "bytes"), "error", o.error));
-	if (registry_flag(outcome, "is_stored"))
+	(void)json_object_del(run, "waiting");
+	if (registry_flag(outcome, "is_stored")) {
 		registry_set_number(run, "stored", registry_number(job, "round"));
+		registry_set_number(run, "offline", registry_number(outcome, "offline"));
+		registry_set_flag(run, "keeps_versions", registry_flag(outcome, "keeps_versions"));
+	}
 	if (o.error == NULL)
 		registry_set_number(run, "success", (uint64_t)o.time);
 	backup_test_note_run(t, job, outcome);

@@ -110,7 +110,8 @@ static bool test_point(struct repository *r, const struct backup_point *p, struc
 
 	utc_text((int64_t)p->time, UTC_READABLE, time);
 	(void)printf("%s: testing the backup of %s\n", p->server, time);
-	ok = (test.scratch = backup_settings_scratch(&arena, why)) != NULL && restore_test_point(&test, r, p, why);
+	ok = (test.download = repository_download_scratch(r, p, DOWNLOAD_ALL, "test", &arena, why)) != NULL &&
+	     (test.scratch = backup_settings_scratch(&arena, why)) != NULL && restore_test_point(&test, r, p, why);
 	arena_fini(&arena);
 	return ok;
 }

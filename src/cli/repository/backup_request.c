@@ -53,7 +53,11 @@ static bool begin_requested_round(void *arg, struct registry_txn *t, struct faul
 static bool copy_run_record(void *arg, struct bytes server, const json_t *run)
 {
 	const struct round_watch *w = arg;
+	const char *waiting = registry_text(run, "waiting");
 
+	if (waiting[0] != '\0' && backup_run_is_open(run) &&
+	    strcmp(waiting, registry_text(json_object_getn(w->runs, (const char *)server.p, server.n), "waiting")) != 0)
+		(void)fprintf(stderr, "warning: %.*s: %s\n", BYTES_FMT(server), waiting);
 	return json_object_setn_new(w->runs, (const char *)server.p, server.n, json_deep_copy(run)) == 0;
 }
 
@@ -205,6 +209,10 @@ static void report_run(struct round_watch *w, const char *server)
 		utc_text((int64_t)registry_number(run, "success"), UTC_READABLE, time);
 		(void)printf("%s: backed up at %s by %s, %llu bytes uploaded\n", server, time,
 		             registry_text(outcome, "member"), (unsigned long long)registry_number(outcome, "bytes"));
+		if (registry_number(run, "offline") > 0)
+			(void)printf(
+				"warning: %s: some of its backups are in an offline storage class; see `roost status`\n",
+				server);
 	}
 }
 

@@ -8,6 +8,7 @@
 #include "backup_round.h"
 #include "backup_settings.h"
 #include "backup_source.h"
+#include "backup_waiting.h"
 #include "change.h"
 #include "chosen_partitions.h"
 #include "clock.h"
@@ -130,6 +131,8 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 	if (!store_point_with_room(&run, job, outcome, why))
 		return false;
 	registry_set_flag(outcome, "is_stored", true);
+	registry_set_flag(outcome, "keeps_versions", object_store_keeps_versions(r->objects));
+	registry_set_number(outcome, "offline", repository_count_offline(&run));
 	registry_set_flag(outcome, "has_verified_all", run.verifies_all && run.unreadable.kind == FAULT_NONE);
 	registry_set_number(outcome, "time", run.point.time);
 	if (run.damage.kind != FAULT_NONE)
@@ -210,6 +213,7 @@ static int do_backup_job(const json_t *job, struct bytes settings)
 	struct fault why;
 	int status;
 
+	backup_waiting_report(c, job);
 	if (!(json_object_get(job, "test") != NULL ? do_test_job : do_upload_job)(c, job, outcome, &why))
 		(void)json_object_set_new(outcome, "error", backup_record_text(why.what));
 	status = json_dumpfd(outcome, STDOUT_FILENO, JSON_COMPACT) == 0 ? 0 : 1;

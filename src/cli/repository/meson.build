@@ -3,6 +3,7 @@ layer_sources += files(
   'backup_inspect.c',
   'backup_request.c',
   'backup_settings.c',
+  'backup_waiting.c',
   'backup_worker.c',
   'host_files_restore.c',
   'host_files_save.c',

@@ -23,7 +23,9 @@ static void plan_scratch_partitions(const struct restore_test *t, const struct c
 bool restore_test_point(const struct restore_test *t, struct repository *r, const struct backup_point *p,
                         struct fault *why)
 {
-	const struct restore_request request = { .server = p->server, .is_exact = true, .out = t->out };
+	const struct restore_request request = {
+		.dir = t->download, .server = p->server, .is_exact = true, .out = t->out
+	};
 	struct archive *archive = NULL;
 	struct partition_options all;
 	struct arena arena = { 0 };

@@ -5,9 +5,10 @@
 #include "repository.h"
 
 struct restore_test {
-	const char *scratch; /* an empty directory, which the caller removes */
-	FILE *out;           /* gets the progress and the findings */
-	bool reads_archive;  /* otherwise, archived mail only has to exist with its size */
+	const char *scratch;  /* an empty directory, which the caller removes */
+	FILE *out;            /* gets the progress and the findings */
+	const char *download; /* of the point, which is used up; NULL: the test makes it */
+	bool reads_archive;   /* otherwise, archived mail only has to exist with its size */
 };
 
 /* False with WHY. P is loaded. */

@@ -32,8 +32,8 @@ bool backup_agent_check_config(const struct config *c, struct fault *why)
 }
 
 struct backup_facts {
-	bool has_succeeded, is_overdue, is_test_overdue;
-	uint64_t age_s, test_passed;
+	bool has_succeeded, is_overdue, is_test_overdue, keeps_versions;
+	uint64_t age_s, test_passed, offline;
 	const char *error, *test_error, *damage;
 	json_t *directories;                    /* those with problems; owned */
 	const char *files_daemon, *files_error; /* the first daemon of the cluster that could not save its files */
@@ -75,6 +75,8 @@ static struct backup_facts read_backup_facts(const struct config *c, struct regi
 		f.error = archive_site_id(t)[0] == '\0' ? "it waits until the cluster keeps accounts"
 		                                        : registry_text(json_object_get(run, "outcome"), "error");
 		f.test_error = registry_text(registry_peek(t, BACKUP_TEST_RECORDS, buffer_bytes(&server)), "error");
+		f.offline = registry_number(run, "offline");
+		f.keeps_versions = registry_flag(run, "keeps_versions");
 		f.damage = registry_text(test, "damage");
 		f.is_test_overdue =
 			backup_test_is_overdue(f.test_passed != 0 ? f.test_passed : registry_number(test, "since"), c);
@@ -117,6 +119,10 @@ void backup_agent_json(const struct role *r, struct buffer *to)
 		json_key_bool(to, "backup_test_overdue", true);
 	if (f.damage[0] != '\0')
 		json_key_string(to, "backup_damage", bytes_of(f.damage));
+	if (f.offline > 0)
+		json_key_u64(to, "backup_offline_objects", f.offline);
+	if (f.keeps_versions)
+		json_key_bool(to, "backup_keeps_versions", true);
 	if (json_array_size(f.directories) > 0) {
 		char *text = json_dumps(f.directories, JSON_COMPACT);
 
@@ -146,7 +152,8 @@ void backup_agent_metrics(const struct role *r, struct buffer *to)
 		metric_add(to, "roost_backup_age_seconds", f.age_s);
 	metric_add(to, "roost_backup_failing",
 	           f.is_overdue || f.error[0] != '\0' || f.test_error[0] != '\0' || f.files_error != NULL ||
-	                   f.is_test_overdue || f.damage[0] != '\0' || json_array_size(f.directories) > 0);
+	                   f.is_test_overdue || f.offline > 0 || f.damage[0] != '\0' ||
+	                   json_array_size(f.directories) > 0);
 	if (f.test_passed != 0)
 		metric_add(to, "roost_backup_test_age_seconds", now > f.test_passed ? now - f.test_passed : 0);
 	json_decref(f.directories);

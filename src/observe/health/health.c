@@ -49,6 +49,7 @@ void health_judge(json_t *facts, struct health *h)
 		judge_mupdate(h);
 		judge_servers(h);
 		judge_archive(h);
+		judge_buckets(h);
 		judge_missing_accounts(h);
 		judge_frontends(h);
 	}

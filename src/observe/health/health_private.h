@@ -26,6 +26,7 @@ bool judge_start(struct health *h);
 void judge_mupdate(struct health *h);
 void judge_servers(struct health *h);
 void judge_archive(struct health *h);
+void judge_buckets(struct health *h);
 void judge_missing_accounts(struct health *h);
 void judge_awaited_accounts(struct health *h);
 void judge_naming(struct health *h);

@@ -1,5 +1,6 @@
 """Backups and restores with a bucket that stalls, fails, freezes objects or damages them. The tests share one pair."""
 import itertools
+import json
 import re
 import shutil
 from concurrent.futures import ThreadPoolExecutor
@@ -9,14 +10,16 @@ import pytest
 
 from backed_up import LONG_AGO, Site
 from local import partition_of
-from s3 import S3Server
+from roost import wait_for
+from s3 import S3Server, element
 
 FOLDERS = 40
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with S3Server() as s3, Site(tmp_path_factory.mktemp("storage"), s3, {"s3_retry_s": 600, "journal_segment_size": "1M"}, pairs=1) as s:
+    settings = {"s3_retry_s": 600, "journal_segment_size": "1M", "backup_verify_budget": 0}  # reading back would repair things first
+    with S3Server() as s3, Site(tmp_path_factory.mktemp("storage"), s3, settings, pairs=1) as s:
         with s.imap("mary") as c:
             for number in range(FOLDERS):
                 assert c.create(f"f{number}")[0] == c.append(f"f{number}", None, LONG_AGO, b"Subject: %d\r\n\r\n" % number)[0] == "OK"
@@ -45,6 +48,15 @@ def requested(site, method, prefix):
     return [r.key for r in site.s3.requests if r.method == method and r.key.startswith(prefix) and r.status in (200, 206)]
 
 
+def problems(site):
+    return {p["kind"] for p in json.loads(site.run("status", "--json", status=None))["health"]["problems"]}
+
+
+def overwritten(content, size):
+    middle = len(content) // 2
+    return content[:middle] + bytes(byte ^ 1 for byte in content[middle:middle + size]) + content[middle + size:]
+
+
 def largest_chunk(site):
     return max(site.names("data/"), key=lambda name: len(site.s3.objects[name]))
 
@@ -52,7 +64,8 @@ def largest_chunk(site):
 def test_a_backup_and_a_restore_outlast_a_slowdown(site, spare):
     site.add("fred")
     site.s3.inject("slowdown", "PUT", "points/", times=5)
-    site.run("backup")
+    assert re.search("warning: backenda: retrying for up to .*SlowDown", site.run("backup"))
+    assert any("backup.run.waiting" in log.read_text() for log in Path(site.dir, "log").glob("backenda*.log"))
     site.s3.inject("slowdown", "GET", largest_chunk(site), times=5)
     assert "retrying for up to" in site.run("restore", on=spare)
 
@@ -71,7 +84,7 @@ def test_requests_are_concurrent(site, method, prefix, command):
         done.result()
 
 
-@pytest.mark.parametrize("command", [("restore",), ("restore", "--user", "fred", "--as", "mary")], ids=" ".join)
+@pytest.mark.parametrize("command", [("restore",), ("backup", "--test"), ("restore", "--user", "fred", "--as", "mary")], ids=" ".join)
 def test_a_download_resumes_with_what_it_can_verify(site, spare, command):
     site.run("backup", "--full")
     on = spare if command == ("restore",) else "cli"
@@ -82,7 +95,7 @@ def test_a_download_resumes_with_what_it_can_verify(site, spare, command):
     kept = Path(re.search(r"continues with the download in (\S+);", site.run(*command, status=1, on=on))[1])
     first = set(requested(site, "GET", "data/"))
     spoiled, = kept.rglob("*.ckp")
-    spoiled.write_bytes(spoiled.read_bytes()[:-1] + b"?")
+    spoiled.write_bytes(overwritten(spoiled.read_bytes(), 1))
     spoiled.with_name("7fffffffffffffff.seg").write_bytes(b"left by the download of another backup")
     site.s3.requests.clear()
     site.run(*command, on=on)
@@ -129,20 +142,33 @@ def test_a_backup_lists_the_copy_of_the_archive_only_after_a_loss(site):
 
 def test_objects_in_an_offline_storage_class_are_uploaded_again(site):
     site.s3.storage_classes.update(zip(site.names(("data/", "archive/")), itertools.repeat("DEEP_ARCHIVE")))
-    printed = site.run("backup", "--test", status=1)
+    printed = site.run("backup", "--test", status=1, on=site.safe)
     assert "offline storage class" in printed and "is damaged (" not in printed
-    site.run("backup")
+    assert "offline storage class" in site.run("backup")
     site.run("backup", "--test")
+    wait_for(lambda: "backup_offline" in problems(site), "the warning")
+    site.s3.storage_classes.clear()
+    site.run("backup")
+    wait_for(lambda: "backup_offline" not in problems(site), "the warning ends")
 
 
-def overwritten(content, size):
-    middle = len(content) // 2
-    return content[:middle] + bytes(byte ^ 1 for byte in content[middle:middle + size]) + content[middle + size:]
+def test_a_bucket_that_keeps_versions_is_reported(tmp_path):
+    with S3Server() as s3, Site(tmp_path, s3, {**s3.settings, "archive_url": s3.url("live")}, pairs=1) as site:
+        s3.versioning = "Enabled"
+        site.add("fred", LONG_AGO)
+        site.compact("backenda")
+        site.run("backup")
+        wait_for(lambda: {"archive_keeps_versions", "backup_keeps_versions"} <= problems(site), "both notices")
+        s3.lifecycle = element("Rule", Status="Enabled", NoncurrentVersionExpiration=element("NoncurrentDays", 7))
+        site.run("backup")
+        wait_for(lambda: "backup_keeps_versions" not in problems(site), "the notice ends")
 
 
 @pytest.mark.parametrize("damage, most_blocks", [(lambda b: overwritten(b, 1), 1), (lambda b: overwritten(b, 50_000), 4), (lambda b: None, 17)],
                          ids=["a bit", "many bytes", "missing"])
 def test_force_restores_all_but_the_damaged_part(site, spare, damage, most_blocks):
+    for _ in range(12):  # so that a segment is the largest of the small chunks
+        site.add("fred", lines=300)
     site.run("backup", "--full")
     site.run("restore", on=spare)
     name = max((n for n in requested(site, "GET", "data/") if len(site.s3.objects[n]) < 1 << 20), key=lambda n: len(site.s3.objects[n]))

@@ -240,3 +240,13 @@ bool object_store_is_bucket(const struct object_store *s)
 }
 
 void object_store_metrics(struct object_store *s, struct buffer *to) {}
+
+bool object_store_keeps_versions(const struct object_store *s)
+{
+	return false;
+}
+
+uint64_t object_store_patience_s(const struct object_store *s)
+{
+	return 0;
+}

@@ -298,6 +298,7 @@ void archiver_status(const struct member_partition *p, struct buffer *to)
 	json_key_u64(to, "checking_s", (clock_mono_ms() - a->checked_ms) / 1000);
 	archive_scrub_status(a, to);
 	json_key_bool(to, "available", a->has_label);
+	json_key_bool(to, "keeps_versions", a->archive != NULL && object_store_keeps_versions(a->archive->objects));
 	json_key_u64(to, "changed", a->totals.changed);
 	json_key_bool(to, "recalling", a->is_recalling && (!a->round_job.is_running || a->plan.recalls));
 	if (find_archive_problem(a, &why))

@@ -164,7 +164,8 @@ uint64_t cached_object_next_gap(struct cached_object *o, uint64_t start)
 
 static uint64_t cache_timeout_ms(const struct archive_cache *c)
 {
-	return config_number(c->archive->config, "s3_timeout_s") * 1000;
+	return (config_number(c->archive->config, "s3_timeout_s") + object_store_patience_s(c->archive->objects)) *
+	       1000;
 }
 
 static void cache_count_timeout(struct archive_cache *c)

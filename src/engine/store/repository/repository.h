@@ -126,7 +126,7 @@ struct repository_run {
 	/* Results. The caller adds `member`, `servers`, `settled` and `arrivals` to the record before the commit. */
 	struct backup_point point;
 	struct fault damage;     /* some mail could not be copied, unless its kind is FAULT_NONE */
-	size_t offline;          /* objects that it needs were in an offline storage class */
+	size_t offline;          /* copies of archived objects that were in an offline storage class */
 	struct fault unreadable; /* a stored object could not be read back, unless its kind is FAULT_NONE */
 	struct repository_finding *findings;
 	uint64_t replaced; /* damaged objects that are intact again */
@@ -140,6 +140,8 @@ struct repository_run {
 
 /* Upload the member's present state. */
 bool repository_upload(struct repository_run *run, struct fault *why);
+/* After the upload: how many of the server's objects were in an offline storage class, also those of earlier points. */
+size_t repository_count_offline(const struct repository_run *run);
 /* Store the point. It fails if another run has finished in the meantime. */
 bool repository_commit(struct repository_run *run, struct fault *why);
 /* After the commit, delete the server's points that are older than backup_keep_s, and all that only they need. */

@@ -128,17 +128,25 @@ bool chunks_add_file(struct repository_run *run, json_t *chunks, const char *pat
 	return ok;
 }
 
-bool chunks_are_stored(struct repository_run *run, const json_t *chunks)
+bool chunks_are_stored(const struct repository_run *run, const json_t *chunks)
 {
 	for (size_t i = 0; i < json_array_size(chunks); i++) {
 		const json_t *chunk = json_array_get(chunks, i);
 		const struct object_info *stored = repository_listed(&run->stored, point_text(chunk, "name"));
 
-		run->offline += stored != NULL && stored->is_offline;
 		if (stored == NULL || stored->is_offline || stored->size != point_number(chunk, "size"))
 			return false;
 	}
 	return true;
+}
+
+size_t repository_count_offline(const struct repository_run *run)
+{
+	size_t count = run->offline;
+
+	for (size_t i = 0; i < run->stored.count; i++)
+		count += run->stored.at[i].is_offline;
+	return count;
 }
 
 void chunks_note(json_t *chunks, struct map *names)

@@ -30,7 +30,7 @@ bool chunks_flush(struct repository_run *run, struct fault *why);
 /* Whether NAME was made from CONTENT with the key that has the id KEY. Any thread. */
 bool chunk_has_name(struct repository *r, uint64_t key, struct bytes content, const char *name);
 /* Whether all existed with their sizes when the run began, and could be read. */
-bool chunks_are_stored(struct repository_run *run, const json_t *chunks);
+bool chunks_are_stored(const struct repository_run *run, const json_t *chunks);
 /* Add them to NAMES, by their names. */
 void chunks_note(json_t *chunks, struct map *names);
 bool chunks_read(struct repository *r, const json_t *chunks, struct buffer *to, struct fault *why);
@@ -51,7 +51,7 @@ bool blocks_recover(struct repository *r, const char *name, size_t length, struc
 bool repository_download_partition(struct repository *r, const struct backup_point *p, size_t number,
                                    enum repository_download what, const char *dir, struct fault *why);
 /* Print that the download in DIR stays for the next attempt (repository_scratch.c). */
-void repository_note_kept(const char *dir);
+void repository_note_kept(const char *dir, FILE *out);
 
 /* repository_points.c */
 

@@ -86,7 +86,7 @@ static bool restore_parts(struct repository *r, const struct backup_point *p, co
 		if (ok)
 			(void)store_remove_tree(parts[i].from, JOURNAL_TREE_DEPTH, &ignored);
 		else if (access(parts[i].from, F_OK) == 0)
-			repository_note_kept(parts[i].from);
+			repository_note_kept(parts[i].from, request.out);
 	}
 	return ok;
 }

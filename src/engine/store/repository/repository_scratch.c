@@ -24,9 +24,9 @@ struct download_scratch {
 	bool is_kept;
 };
 
-void repository_note_kept(const char *dir)
+void repository_note_kept(const char *dir, FILE *out)
 {
-	(void)fprintf(stderr, "the next attempt continues with the download in %s; delete it if you give up\n", dir);
+	(void)fprintf(out, "the next attempt continues with the download in %s; delete it if you give up\n", dir);
 }
 
 static void release_download_scratch(void *arg)
@@ -85,6 +85,6 @@ const char *repository_download_scratch(struct repository *r, const struct backu
 		return dir;
 	s->is_kept = r->is_interrupted && s->lock >= 0;
 	if (s->is_kept)
-		repository_note_kept(s->path);
+		repository_note_kept(s->path, stderr);
 	return NULL;
 }

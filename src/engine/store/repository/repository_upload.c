@@ -203,7 +203,7 @@ static bool upload_partition(struct repository_run *run, const struct store_opti
 }
 
 /* The predecessor's record of the partition NAME, without the files that are no longer stored. */
-static json_t *inherit_partition(struct repository_run *run, const json_t *parent, const char *name)
+static json_t *inherit_partition(const struct repository_run *run, const json_t *parent, const char *name)
 {
 	json_t *part = NULL, *each, *files;
 	size_t i;

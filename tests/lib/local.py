@@ -144,11 +144,11 @@ class LocalMurder:
             for name in names:
                 self.kill(name, signo)
 
-    def revive(self, name):
+    def revive(self, name, executable=ROOST):
         """Start a daemon that was killed under --no-restart."""
         role = "mupdate" if name == "mupdate" else re.match("backend|frontend", name).group()
         log = open(f"{self.dir}/log/{name}.log", "ab")
-        self.own[name] = scratch.popen([ROOST, role, "-C", self.daemon(name)["config"]], stdin=subprocess.DEVNULL,
+        self.own[name] = scratch.popen([executable, role, "-C", self.daemon(name)["config"]], stdin=subprocess.DEVNULL,
                                        stdout=log, stderr=log, cwd=self.dir)
         if name == "mupdate":  # until it listens, verbs fail
             host, port = self.daemon(name)["address"].rsplit(":", 1)

@@ -10,12 +10,16 @@ DAY = 86400
 YEAR = 365 * DAY
 
 
+def has_faketime():
+    """The libraries that are installed."""
+    return glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + glob.glob("/usr/lib*/faketime/libfaketimeMT.so.1")
+
+
 class Clock:
     """The clock of one host. DAEMONS use it from their next start on."""
 
     def __init__(self, *daemons):
-        libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + glob.glob("/usr/lib*/faketime/libfaketimeMT.so.1")
-        if not libraries:
+        if not (libraries := has_faketime()):
             pytest.skip("libfaketime is not installed")
         self.path = os.path.join(daemons[0].directory, daemons[0].name + ".clock")
         self.environment = {"LD_PRELOAD": libraries[0], "FAKETIME_TIMESTAMP_FILE": self.path, "FAKETIME_CACHE_DURATION": "1",

@@ -8,14 +8,15 @@ import subprocess
 import types
 
 import dav
+import scratch
 from jmap import basic
 from jmap_model import connect
 from local import ADMIN, LocalMurder
 from managesieve import ManageSieve
 from roost import ROOST, Raw, wait_for
+from year_hosts import PATIENCE, Hosts
 
 SERVERS = ("backenda", "backendb")
-PATIENCE = 90
 
 
 class Refused(OSError):
@@ -68,17 +69,25 @@ class Session(Raw):
 
 class Site(LocalMurder):
     def __init__(self, rng, archive_class):
-        super().__init__(frontends=2, restart=False)
+        super().__init__(frontends=2, restart=False, settings={"journal_segment_size": "512K"})
         self.rng, self.down = rng, []
         self.old_directory = None
         self.archive = archive_class and archive_class(self.dir)
         if self.archive:
             self.settings = {**self.settings, **self.archive.settings}
         self.expect_event("driver.mailbox.conflict")  # an old directory lists a user at a server that may be slow to reconnect
+        self.hosts = Hosts(self, [f"{server}{number}" for server in SERVERS for number in (1, 2)])
 
     def __exit__(self, *error):
-        with self.archive.server if self.archive else contextlib.nullcontext():
+        with self.archive.server if self.archive else contextlib.nullcontext(), self.hosts:
             super().__exit__(*error)
+        if error[0] is None:
+            self.give_back()
+            scratch.remove(self.dir)
+
+    def stop(self, keep=True):
+        """The directory is removed after the disks in it."""
+        super().stop(keep)
 
     def port(self, service, frontend=None):
         return int(self.info["frontends"][self.rng.randrange(2) if frontend is None else frontend][service].rsplit(":", 1)[1])
@@ -136,6 +145,9 @@ class Site(LocalMurder):
         """The list proves nothing while it warns of a server that has not reported."""
         listed = self.roost("user", "list", "--json", "--murder", self.dir)
         return not listed.stderr and name not in [row["name"] for row in json.loads(listed.stdout)["users"]]
+
+    def has_problem(self, *kinds):
+        return any(problem["kind"] in kinds for problem in self.ask("status")["health"]["problems"])
 
     def archive_states(self):
         return [self.own_status(member)["archive"] for server in SERVERS for member in self.member_names(server)]

@@ -1,7 +1,11 @@
-"""A short run of year.py. ROOST_SEED chooses another one."""
+"""Short runs of year.py. ROOST_SEED chooses others."""
 from roost import SEED
 from year import live_a_year
 
 
 def test_a_sites_year():
     live_a_year(SEED, steps=30, archive="none")
+
+
+def test_bad_days_of_its_hosts():
+    live_a_year(SEED, steps=16, favoured=("create", "set_wrong_clock", "fill_disk", "damage_file", "reinstall_host"))

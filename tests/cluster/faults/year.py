@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""year.py [--seconds N | --steps N] [--seed S] [--archive KIND]: a site's year, checked against a model (tests/lib/year_model.py).
+"""year.py [--seconds N | --steps N] [--seed S] [--archive KIND] [--favour STEP...]: a site's year, checked against a model (tests/lib/year_model.py).
 
 An operator creates, renames, moves, deletes and restores the users of a few names, with rights, a group, an alias, scripts and quotas, while
 clients deliver, append and read. Daemons are killed, commands are interrupted, and servers and the directory are replaced by old copies.
+Clocks jump, disks fill, files are damaged, and hosts are installed again.
 After every step no acknowledged message is lost unless a restore explains it, none is doubled, and nobody has read another account's mail.
 Mail moves to the archive after a second. Its bucket fails in several ways, its key is rotated, and the mail is recalled.
 For each account, a JMAP client that follows only /changes must have what IMAP shows. Only a restore or a deletion may invalidate its state.
@@ -11,6 +12,7 @@ Likewise, a device writes events and cards and follows only sync tokens. Its cop
 A new feature joins with a method of Year that @step marks, and its part of check_account(). The seed repeats the choices, but not their timing.
 """
 import argparse
+import base64
 import collections
 import contextlib
 import http.client
@@ -28,6 +30,7 @@ from jmap import MethodError  # noqa: E402
 from jmap_model import Replica  # noqa: E402
 from local import Lmtp, Refused as LmtpRefused  # noqa: E402
 from roost import wait_for  # noqa: E402
+from wrong_clock import DAY, YEAR  # noqa: E402
 from year_archive import ARCHIVES  # noqa: E402
 from year_model import ALIAS, GROUP, NAMES, Message, Model  # noqa: E402
 from year_site import PATIENCE, SERVERS, Refused, Site, text_of  # noqa: E402
@@ -36,6 +39,7 @@ ACCIDENT_RATE = 0.4
 CLIENT_OPERATIONS = 8  # of each client in one step, at most
 COVERAGE_STEPS = 200  # a run of this length must have deleted objects, and have found mail unavailable
 FAILURES = (OSError, EOFError, LmtpRefused, http.client.HTTPException)
+MAX_LARGE_MESSAGES = 8  # that a full disk gets. They fill more than two segments
 STEPS = []
 
 
@@ -399,19 +403,92 @@ class Year:
         self.report(f"  of {server}")
         self.model.back_up(server, self.site.back_up(server))
 
+    @contextlib.contextmanager
+    def expunged_inbox(self, account):
+        """The user empties the INBOX, and gets its messages back afterwards."""
+        self.pause_clients()
+        if subjects := wait_for(lambda: [self.read_inbox(account)], "the INBOX is read", PATIENCE)[0]:
+            self.as_user(account, "SELECT INBOX", "STORE 1:* +FLAGS.SILENT (\\Deleted)", "CLOSE")
+        yield
+        if subjects:
+            self.command("undelete", f"user.{account.name}", "--messages", is_done=lambda: set(self.read_inbox(account)) >= set(subjects))
+            self.as_user(account, "SELECT INBOX", "STORE 1:* -FLAGS.SILENT (\\Deleted)")
+
     @step(2)
     def expunge_and_recover(self):
-        """The user empties the INBOX, and gets its messages back, perhaps on another server."""
+        """Perhaps on another server."""
         if not (account := self.somebody()):
             return False
-        self.pause_clients()
-        if not (subjects := wait_for(lambda: [self.read_inbox(account)], "the INBOX is read", PATIENCE)[0]):
-            return None
-        self.as_user(account, "SELECT INBOX", "STORE 1:* +FLAGS.SILENT (\\Deleted)", "CLOSE")
-        if self.rng.random() < 0.5:
-            self.move(account)
-        self.command("undelete", f"user.{account.name}", "--messages", is_done=lambda: self.read_inbox(account) == subjects)
-        self.as_user(account, "SELECT INBOX", "STORE 1:* -FLAGS.SILENT (\\Deleted)")
+        with self.expunged_inbox(account):
+            if self.rng.random() < 0.5:
+                self.move(account)
+
+    def some_member(self, server):
+        return self.rng.choice(self.site.member_names(server))
+
+    @step(2)
+    def set_wrong_clock(self):
+        """Mail is served meanwhile, and nothing that could be undeleted is lost."""
+        if not self.site.hosts.has_clocks or not (account := self.somebody()):
+            return False
+        member, seconds, is_master = self.some_member(account.server), self.rng.choice([YEAR, 8 * DAY, -7200, -YEAR]), self.rng.random() < 0.7
+        self.report(f"  the clock of {member}, the {'master' if is_master else 'replica'}, jumps by {seconds} s")
+        with self.expunged_inbox(account), self.site.hosts.wrong_clock(member, seconds, is_master):
+            with wait_for(lambda: self.site.session(account), "the user logs in", PATIENCE) as session:
+                self.deliver_and_read(account, session)
+
+    @step(2)
+    def fill_disk(self):
+        """Another program fills a disk, until mail is deferred or the member drops out. The pair then recovers without the operator."""
+        if not self.site.hosts.disks or not (account := self.somebody()):
+            return False
+        member = self.some_member(account.server)
+        self.report(f"  the disk of {member} is full")
+        with self.expunged_inbox(account), self.site.hosts.full_disk(member):
+            for _ in range(MAX_LARGE_MESSAGES):
+                if not self.deliver_large(account) or member not in self.site.own_status(self.site.master(account.server) or member).get("in_sync", ""):
+                    break
+            wait_for(lambda: self.site.has_problem("disk_low", "no_room"), "the status reports the disk", PATIENCE)
+        self.site.heal()
+
+    def deliver_large(self, account):
+        """Whether it is accepted. Otherwise it must be deferred."""
+        subject = f"m{self.number()}x"
+        self.model.messages[subject] = message = Message({account})
+        with contextlib.closing(Lmtp(f"127.0.0.1:{self.site.port('lmtp')}", PATIENCE)) as lmtp:
+            text = text_of(subject).encode() + base64.encodebytes(self.rng.randbytes(150_000)).replace(b"\n", b"\r\n")
+            code = lmtp.deliver("sender@example.org", [account.name], text)[0][0]
+        assert code == 250 or code // 100 == 4, f"mail for {account} was rejected with {code}"
+        message.is_due = code == 250
+        return message.is_due
+
+    @step(3)
+    def damage_file(self):
+        """On one member, which repairs it."""
+        if not (account := self.somebody()):
+            return False
+        member = self.some_member(account.server)
+        subjects = sorted(subject for subject in self.model.due() if self.model.messages[subject].owners == {account})
+        if subjects and self.rng.random() < 0.7:
+            self.report(f"  mail is damaged on {member}")
+            self.site.hosts.damage_mail(member, self.rng.choice(subjects))
+        else:
+            self.report(f"  the index of {member} is damaged")
+            self.site.hosts.damage_index(member, f"user.{account.name}.Team")
+        self.site.heal()
+
+    @step(2)
+    def reinstall_host(self):
+        """It has a member, and perhaps the mupdate server and a frontend. The other member may be down, and all start in any order."""
+        server = self.rng.choice(SERVERS)
+        members = self.rng.sample(self.site.member_names(server), 2)
+        frontend = self.site.info["frontends"][SERVERS.index(server)]["name"]
+        lost = [members[0], *self.rng.choice([(), ("mupdate", frontend)])]
+        self.site.crash(*lost, *self.rng.choice([(), members[1:]]))
+        self.site.wipe(*lost)
+        self.rng.shuffle(self.site.down)
+        self.report(f"  {' and '.join(lost)} lose their disks; {', '.join(self.site.down)} start in this order")
+        self.site.heal()
 
     def read_inbox(self, account):
         with self.site.session(account) as session:
@@ -533,10 +610,10 @@ class Year:
                 self.check_read(account, subject)
         self.clients = None
 
-    def run_step(self, number):
+    def run_step(self, number, favoured):
         self.clients = wait_for(lambda: Clients(self), "the clients log in", PATIENCE)
         while True:
-            method = self.rng.choices([row[0] for row in STEPS], [row[1] for row in STEPS])[0]
+            method = self.rng.choices([row[0] for row in STEPS], [row[1] * (50 if row[0].__name__ in favoured else 1) for row in STEPS])[0]
             if method(self) is not False:
                 break
         self.pause_clients()
@@ -553,14 +630,14 @@ class Year:
             assert self.steps.total() < COVERAGE_STEPS or (counts["objects deleted"] and counts.get("reads unavailable")), "the archive was hardly used"
 
 
-def live_a_year(seed, steps=None, seconds=None, report=print, archive="s3"):
+def live_a_year(seed, steps=None, seconds=None, report=print, archive="s3", favoured=()):
     """Returns the number of steps."""
     year, began, number = Year(seed, report, archive), time.monotonic(), 0
     with year.site:
         year.site.run("group", "create", GROUP)
         while number != steps and (seconds is None or time.monotonic() < began + seconds):
             number += 1
-            year.run_step(number)
+            year.run_step(number, favoured)
         year.summarize()
     return number
 
@@ -571,10 +648,11 @@ def main():
     parser.add_argument("--steps", type=int)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 30))
     parser.add_argument("--archive", choices=ARCHIVES, default="s3", help="the S3 server; seaweed needs `weed` on PATH")
+    parser.add_argument("--favour", nargs="+", default=(), choices=[method.__name__ for method, _ in STEPS], help="take these steps 50 times as often")
     options = parser.parse_args()
     print("seed", options.seed, flush=True)
     steps = live_a_year(options.seed, options.steps, options.seconds or (None if options.steps else 120),
-                        lambda text: print(time.strftime("%H:%M:%S", time.gmtime()), text, flush=True), options.archive)
+                        lambda text: print(time.strftime("%H:%M:%S", time.gmtime()), text, flush=True), options.archive, options.favour)
     print(steps, "steps passed")
 
 

@@ -249,6 +249,7 @@ static bool run_directory_test(const struct restore_test *t, const void *arg, st
 	return restore_test_directory(t, r->config, r->dir, 0, why);
 }
 
+/* A test that could not run is a problem in the status, but the backup has succeeded. */
 static bool test_and_record(const struct directory_run *r, struct fault *why)
 {
 	const bool ok = scheduled_test_run(r->config, false, run_directory_test, r, why) ||
@@ -257,7 +258,9 @@ static bool test_and_record(const struct directory_run *r, struct fault *why)
 	directory_report_check(r->config, r->dir, BACKUP_RESTORE_TEST, ok ? NULL : why->what);
 	if (ok)
 		(void)printf("the backup has passed a restore test\n");
-	return ok;
+	else if (why->kind == FAULT_TRANSIENT)
+		(void)fprintf(stderr, "warning: %s\n", why->what);
+	return ok || why->kind == FAULT_TRANSIENT;
 }
 
 static bool check_when_due(struct directory_run *r, struct fault *why)

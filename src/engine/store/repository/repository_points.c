@@ -59,11 +59,15 @@ static uint64_t distance_from_store(const struct backup_point *p)
  * clock decides which is wrong, and replaces it. That clock is not used otherwise, because a copy changes its times. */
 static void correct_point_times(struct backup_point *at, size_t count)
 {
+	uint64_t trusted = distance_from_store(&at[0]); /* of the last point that has kept its time */
+
 	for (size_t i = 1; i < count; i++) {
 		struct backup_point *p = &at[i];
 
-		if (p->time < p[-1].time && distance_from_store(p) > distance_from_store(p - 1))
+		if (p->time < p[-1].time && distance_from_store(p) > trusted)
 			p->time = p->stored > p[-1].time ? p->stored : p[-1].time + 1;
+		else if (!p->is_undated)
+			trusted = distance_from_store(p);
 		for (; p > at && p[-1].time > p->time; p--)
 			p[-1].time = p[-1].stored < p->time ? p[-1].stored : p->time;
 	}

@@ -108,8 +108,7 @@ static const char *rejection_text(struct arena *a, struct bytes reason)
 	if (!bytes_is_ascii(reason) || bytes_trim(reason).n == 0)
 		reason = BYTES_LIT("the recipient's filter refuses this message");
 	for (size_t i = 0; i < reason.n && text.n < REJECTION_MAX; i++) {
-		/* Words in brackets are how a backend tells its frontend things. */
-		const uint8_t c = reason.p[i] == '[' ? '(' : reason.p[i] == ']' ? ')' : reason.p[i];
+		const uint8_t c = reason.p[i];
 
 		if (c > ' ' && c != 0x7f)
 			buffer_add_u8(&text, c);

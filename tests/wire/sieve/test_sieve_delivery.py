@@ -145,7 +145,7 @@ def test_each_recipient_has_his_own_answer_and_header(world):
     users = [User(world, s) for s in ('fileinto "A"; addheader "X-Mine" "1"; keep;', None, 'reject "not\r\n[XNOTMASTER] now";', 'addheader "X-Mine" "2";')]
     ok(users[0].imap, "CREATE A")
     answers = deliver(world, *(u.name for u in users))
-    assert [code for code, _ in answers] == [250, 250, 550, 250] and answers[2][1] == "550 5.7.1 not (XNOTMASTER) now"
+    assert [code for code, _ in answers] == [250, 250, 550, 250] and answers[2][1] == "550 5.7.1 not [XNOTMASTER] now"
     wait_for(users[0].flags, "the edited copy is filed")
     assert [re.findall(r"X-Mine: (\d)", u.fetch("INBOX")) for u in users] == [["1"], [], [], ["2"]]
     assert "hello" in users[0].fetch("A") and "X-Mine" not in users[0].fetch("A") and not users[2].flags()

@@ -51,7 +51,7 @@ def live(tmp_path):
 def test_a_restored_copy_deletes_nothing(live, tmp_path):
     assert "storage_not_adopted" not in problems(live)
     with restored_copy(tmp_path) as copy:
-        before = stored(tmp_path)
+        before, label = stored(tmp_path), Path(live.archive, "label").read_bytes()
         assert copy.mail("fred") == [live.message]
         assert "roost adopt-storage --yes" in problems(copy)["storage_not_adopted"]["advice"]
         assert "Add --yes" in copy.run("adopt-storage", status=1)
@@ -61,7 +61,7 @@ def test_a_restored_copy_deletes_nothing(live, tmp_path):
             copy.run("backup")
         copy.compact("backenda")
         assert "adopt-storage" in copy.run("archive", "drop-holds", "--before", past_second(), status=1, on="backenda1")
-        assert stored(tmp_path) >= before
+        assert stored(tmp_path) >= before and Path(live.archive, "label").read_bytes() == label
         assert live.mail("fred") == [live.message]
 
         # The original's next backup shows that it is still running.

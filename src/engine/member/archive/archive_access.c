@@ -61,10 +61,17 @@ bool archive_check_label(struct archiver *a, uint64_t site, bool may_create, str
 		                      "If that cluster no longer exists, run: roost archive init --force",
 		                      why);
 	atomic_store(&a->archive->identity, label_r->identity);
-	if (label_r->site == site)
+	if (label_r->site == site || atomic_load(&a->awaits_adoption))
 		return true;
 	label_r->site = site;
 	return archive_write_label(a->archive, label_r, why);
+}
+
+/* The original of a restored cluster may lack this key, and could then no longer read its label. */
+bool archive_rekey_label(struct archiver *a, const struct archive_label *label, struct fault *why)
+{
+	return label->key == keyring_newest(a->archive->keys) || atomic_load(&a->awaits_adoption) ||
+	       archive_write_label(a->archive, label, why);
 }
 
 /* The release was dated by a master's clock, so it counts as earlier than the hold only if that clock is trusted. */

@@ -6,7 +6,6 @@
 #include "archive_read.h"
 #include "arena_grow.h"
 #include "clock.h"
-#include "keyring.h"
 #include "log.h"
 #include "object_store.h"
 
@@ -207,8 +206,7 @@ static bool follow_label(struct archiver *a, struct fault *why)
 	if (k->standing.adoption != 0 && storage_owner_check(a->archive->objects, k->standing, why) == STORAGE_UNKNOWN)
 		return false;
 	/* The master's round does not reach a replica's own directory. */
-	if (k->renews_label && label.key != keyring_newest(a->archive->keys) &&
-	    !archive_write_label(a->archive, &label, why))
+	if (k->renews_label && !archive_rekey_label(a, &label, why))
 		return false;
 	/* Only a write shows that writing works again. */
 	if (object_store_is_failing(a->archive->objects, why))

@@ -14,6 +14,7 @@
 
 #define REPORT_REPEAT_MS 1000
 #define OBJECT_PIECE (1u << 20)
+#define RECONNECT_WAIT_MS 2000
 #define PIECE_TIMEOUT_MS 30000
 #define MAX_PEER_READS FETCH_PURPOSES
 #define MAX_REPORTED_DAMAGE 64
@@ -62,11 +63,28 @@ static void note_report(struct archiver *a, size_t peer, const struct archive_re
 	a->has_claims_to_check = true;
 }
 
+/* A member that has not reported yet may have a directory of its own. */
+static void note_other_copies(struct archiver *a)
+{
+	const uint64_t own = a->peers[a->writer->self].heard.identity;
+	bool has_other = false;
+
+	for (size_t i = 0; i < a->writer->count; i++) {
+		const uint64_t identity = a->peers[i].heard.identity;
+
+		if (i != a->writer->self &&
+		    (identity != 0 ? identity != own : !object_store_is_bucket(a->archive->objects)))
+			has_other = true;
+	}
+	atomic_store(&a->archive->has_other_copy, has_other);
+}
+
 void archive_peers_report(struct archiver *a)
 {
 	const struct writer *w = a->writer;
 	const uint64_t now = clock_mono_ms();
 
+	note_other_copies(a);
 	for (size_t i = 0; i < w->count; i++) {
 		struct archive_peer *to = &a->peers[i];
 		struct archive_report r = a->peers[w->self].heard;
@@ -97,17 +115,6 @@ static void follow_masters_damage(struct archiver *a, struct cursor *numbers)
 	a->retry_ms = 0;
 }
 
-static void note_other_copies(struct archiver *a)
-{
-	const uint64_t own = a->peers[a->writer->self].heard.identity;
-	bool has_other = false;
-
-	for (size_t i = 0; i < a->writer->count; i++)
-		has_other = has_other || (a->peers[i].heard.identity != 0 && a->peers[i].heard.identity != own);
-	if (a->archive != NULL)
-		atomic_store(&a->archive->has_other_copy, has_other);
-}
-
 static void receive_report(struct archiver *a, size_t peer, struct bytes raw)
 {
 	struct cursor c = cursor_of(raw);
@@ -120,7 +127,6 @@ static void receive_report(struct archiver *a, size_t peer, struct bytes raw)
 		const uint64_t known = a->peers[peer].heard.damage_hash;
 
 		note_report(a, peer, &r, failure);
-		note_other_copies(a);
 		/* The reports of release 0.3.0 end here. */
 		if (replica_master(a->writer->core) == (int)peer && archiver_shares_with_master(a) &&
 		    cursor_u64le(&c, &a->peers[peer].heard.damage_hash) && a->peers[peer].heard.damage_hash != known)
@@ -203,7 +209,7 @@ struct object_fetch {
 	struct buffer *to;
 	enum fetch_purpose purpose;
 	size_t peer;
-	uint64_t request;
+	uint64_t began_ms, request;
 	uint64_t asked_ms; /* 0: no piece is expected */
 	bool is_refused;
 };
@@ -241,16 +247,28 @@ static void receive_piece(struct archiver *a, size_t peer, const struct peer_mes
 	ask_for_piece(a, f);
 }
 
+/* After a failover, the new master serves readers before its partner has connected again. */
+static bool is_peer_expected(const struct archiver *a, const struct object_fetch *f)
+{
+	const struct writer *w = a->writer;
+
+	return f->purpose == FETCH_FOR_READER && f->asked_ms == 0 && f->peer != w->self &&
+	       replica_role(w->core) == REPLICA_MASTER && (replica_in_sync(w->core) >> f->peer & 1) != 0 &&
+	       clock_mono_ms() < f->began_ms + RECONNECT_WAIT_MS;
+}
+
 /* archiver_fn. */
 static bool has_fetch_ended(struct archiver *a, void *arg)
 {
 	struct object_fetch *f = arg;
-	const bool has_ended = f->is_refused || f->to->n >= f->object->size || !understands_archive(a, f->peer) ||
+	const bool is_connected = understands_archive(a, f->peer);
+	const bool has_ended = f->is_refused || f->to->n >= f->object->size ||
+	                       (!is_connected && !is_peer_expected(a, f)) ||
 	                       a->peers[f->peer].heard.identity == atomic_load(&a->archive->identity) ||
 	                       (f->asked_ms != 0 && clock_mono_ms() > f->asked_ms + PIECE_TIMEOUT_MS);
 
 	a->fetch[f->purpose] = has_ended ? NULL : f;
-	if (!has_ended)
+	if (!has_ended && is_connected)
 		ask_for_piece(a, f);
 	return has_ended;
 }
@@ -258,7 +276,9 @@ static bool has_fetch_ended(struct archiver *a, void *arg)
 bool archive_fetch(struct archiver *a, const struct archive_object *o, enum fetch_purpose purpose, struct buffer *to)
 {
 	for (size_t peer = 0; peer < a->writer->count; peer++) {
-		struct object_fetch f = { .object = o, .to = to, .purpose = purpose, .peer = peer };
+		struct object_fetch f = {
+			.object = o, .to = to, .purpose = purpose, .peer = peer, .began_ms = clock_mono_ms()
+		};
 
 		buffer_clear(to);
 		if (archiver_await(a, has_fetch_ended, &f, INT64_MAX) && entry_hash(buffer_bytes(to)) == o->hash)

@@ -3,7 +3,6 @@
 #include "archive_round.h"
 
 #include "clock.h"
-#include "keyring.h"
 #include "store_erase.h"
 
 #define ROUND_MIN_MS 1000
@@ -65,7 +64,6 @@ void archive_round_advance(struct archiver *a)
 	a->plan = (struct archive_plan){ .archives = !a->is_recalling && (is_asked || is_scan_due(a, now)),
 		                         .is_thorough = is_asked,
 		                         .recalls = a->is_recalling,
-		                         .expires = a->standing.restored == 0,
 		                         .site = a->site,
 		                         .purge = store_erasure_request(a->store) };
 	a->plan.erases = is_asked || a->plan.purge != a->erased_purge || is_erasure_due(a, now);
@@ -160,8 +158,7 @@ static bool check_round_label(struct archive_round *r)
 		return true;
 	r->label_ms = clock_mono_ms();
 	return archive_check_label(a, r->plan->site, store_archive_totals(a->store).changed == 0, &label, r->why) &&
-	       (!r->plan->is_thorough || label.key == keyring_newest(a->archive->keys) ||
-	        archive_write_label(a->archive, &label, r->why));
+	       (!r->plan->is_thorough || archive_rekey_label(a, &label, r->why));
 }
 
 bool round_submit(struct archive_round *r, const struct intent_archive *in)

@@ -41,7 +41,7 @@ static bool consider_retirement(struct retirement *t, const struct archive_recor
 	struct archiver *a = t->round->archiver;
 
 	if (r->live_bytes > 0 ||
-	    (r->state == ARCHIVE_RELEASED && (!t->round->plan->expires || r->since > t->released_before)))
+	    (r->state == ARCHIVE_RELEASED && (atomic_load(&a->awaits_adoption) || r->since > t->released_before)))
 		return true;
 	if (r->state == ARCHIVE_RELEASED && !t->has_hold &&
 	    !(t->has_hold = archive_oldest_hold(a->archive, a->writer->server, &t->hold, t->round->why)))

@@ -94,6 +94,7 @@ static void read_site(struct archiver *a)
 
 	a->site = id.n > 0 ? entry_hash(id) : 0;
 	a->standing = (struct storage_standing){ adoption_pending_since(adoption), adoption_id(adoption) };
+	atomic_store(&a->awaits_adoption, a->standing.restored != 0);
 	a->is_recalling = archive_site_is_recalling(t);
 	if (a->site_requests != archive_site_requests(t)) {
 		a->site_requests = archive_site_requests(t);

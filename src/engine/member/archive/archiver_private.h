@@ -108,7 +108,6 @@ struct archive_plan {
 	bool erases;      /* it rewrites all objects that have dead mail */
 	bool is_thorough; /* it also rewrites those with older keys, leaves no mail for later, and has no rate */
 	bool recalls;
-	bool expires; /* false until a restored cluster has adopted the archive */
 	uint64_t site;
 	uint64_t purge; /* store_erasure_request() at its beginning */
 };
@@ -125,6 +124,7 @@ struct archiver {
 	struct archive_totals totals;
 	uint64_t generation; /* counts archiver_restart() */
 	uint64_t site, site_ms;
+	atomic_bool awaits_adoption; /* from STANDING; jobs may read it */
 	struct storage_standing standing;
 	bool is_recalling;
 	uint64_t site_requests;
@@ -226,6 +226,9 @@ bool archive_borrow_run(struct archiver *a, struct fault *why);
 /* Whether this cluster may use the archive. With MAY_CREATE, a missing label is written. False with WHY. */
 bool archive_check_label(struct archiver *a, uint64_t site, bool may_create, struct archive_label *label_r,
                          struct fault *why);
+/* Store LABEL under the newest key, unless it has that, or the archive may belong to another cluster. False with WHY.
+ */
+bool archive_rekey_label(struct archiver *a, const struct archive_label *label, struct fault *why);
 /* Whether a backup with a hold at the time HOLD may need the released object R. */
 bool archive_is_held(const struct archiver *a, const struct archive_record *r, int64_t hold);
 

@@ -479,8 +479,10 @@ def test_backups_and_a_healthy_cluster(m, page, tmp_path):
     page.wait_text("tbody", "backenda Never")
     for server in m.info["servers"]:
         m.roost("backup", "-C", m.daemon(m.replica(server))["config"], str(tmp_path / server))
+    m.run("backup", "--test", str(tmp_path / "backenda"))
     page.open("/backups")
-    page.wait_text("tbody", "backendb Just now")
+    page.wait_text("tbody", "backenda Just now Passed")
+    page.wait_text("tbody", "backendb Just now Not tested yet")
     page.look("backups")
     page.click("Overview")
     page.wait_text(".verdict", "All is well")

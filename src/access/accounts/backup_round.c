@@ -165,6 +165,7 @@ void backup_run_finish(struct registry_txn *t, const json_t *job, const json_t *
 	                                    registry_text(outcome, "repository"), "bytes",
 	                                    (json_int_t)registry_number(outcome, "bytes"), "error", o.error));
 	(void)json_object_del(run, "waiting");
+	registry_set_text(run, "damage", bytes_of(registry_text(outcome, "damage")));
 	if (registry_flag(outcome, "is_stored")) {
 		registry_set_number(run, "stored", registry_number(job, "round"));
 		registry_set_number(run, "offline", registry_number(outcome, "offline"));

@@ -214,6 +214,9 @@ static void report_run(struct round_watch *w, const char *server)
 				"warning: %s: some of its backups are in an offline storage class; see `roost status`\n",
 				server);
 	}
+	if (progress == RUN_DONE && json_object_get(run, "damage") != NULL)
+		(void)printf("warning: some earlier backups of %s are damaged: %s\n", server,
+		             registry_text(run, "damage"));
 }
 
 static bool save_own_files(const struct config *c, uint64_t round, json_t *outcome, struct fault *why)

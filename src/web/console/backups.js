@@ -39,7 +39,7 @@ function run(details) {
 export function backupsPage() {
 	const about = ["Replication also copies mistakes, so each server needs backups. They are made by ", h("code", "roost backup"), " on a member."];
 	return [heading("Backups", { about }), card(null, {}, watch(backups => table([
-		{ title: "Server", cell: backup => h("strong", backup.server) },
+		{ title: "Server", kind: "tight", cell: backup => h("strong", backup.server) },
 		{ title: "Age", kind: "tight", cell: age },
 		{ title: "Restore test", cell: restoreTest },
 		{ title: "Last success", cell: backup => run(backup.last_success) ?? quiet("None") },

@@ -59,7 +59,7 @@ def test_backups_that_cannot_be_repaired_are_marked_and_not_continued(site):
     site.run("backup")
     intact = site.s3.objects[chunk]
     damage(site, chunk)
-    site.run("backup")
+    assert "earlier backups of backenda are damaged" in site.run("backup")
     assert completeness(site)[count - 2:] == [True, False, False, True]
     assert chunk in wait_for(lambda: backup_problems(site).get("backup_damaged"), "the warning")
     assert "2 of the" in site.run("backup", "--test")

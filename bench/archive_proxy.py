@@ -1,5 +1,6 @@
 """An HTTP proxy on loopback that delays each request and counts the traffic. It has its own process, so that it does not slow the clients."""
 import contextlib
+import ctypes
 import multiprocessing
 import socket
 import threading
@@ -28,7 +29,7 @@ def read_head(stream: BinaryIO) -> list[bytes]:
 
 class Proxy:
     def __init__(self, server_port: int, delay_s: float) -> None:
-        self.server_port, self.delay_s = server_port, multiprocessing.Value("d", delay_s)
+        self.server_port, self.delay_s = server_port, multiprocessing.RawValue(ctypes.c_double, delay_s)
         self.counters = multiprocessing.Array("q", len(Traffic._fields))
         with socket.create_server(("127.0.0.1", 0)) as listener:
             self.port = listener.getsockname()[1]

@@ -217,7 +217,8 @@ void time_trust_json(struct buffer *to)
 struct clock_watch {
 	struct buffer saved; /* the history in the file, without the time of its observation */
 	int64_t save_s;      /* on the monotonic clock: when the file is written although nothing has changed */
-	bool had_doubt, has_failed;
+	unsigned failures;   /* to write it, in a row */
+	bool had_doubt;
 };
 
 static void save_clock_history(struct clock_watch *w, const struct clock_history *h)
@@ -229,14 +230,13 @@ static void save_clock_history(struct clock_watch *w, const struct clock_history
 	timeless.wall = timeless.mono = 0;
 	clock_history_write(&timeless, &state);
 	if (h->mono >= w->save_s || !bytes_equal(buffer_bytes(&state), buffer_bytes(&w->saved))) {
-		const bool had_failed = w->has_failed;
-
 		buffer_addf(&text, "%.*s ", BYTES_FMT(bytes_trim(buffer_bytes(&trust.boot))));
 		clock_history_write(h, &text);
 		buffer_add_u8(&text, '\n');
-		w->has_failed = !file_replace(trust.path, buffer_bytes(&text), 0600, &why);
-		w->save_s = h->mono + (w->has_failed ? TRUST_SAVE_S / 60 : TRUST_SAVE_S);
-		if (w->has_failed && !had_failed)
+		w->failures = file_replace(trust.path, buffer_bytes(&text), 0600, &why) ? 0 : w->failures + 1;
+		w->save_s = h->mono + (w->failures > 0 ? TRUST_SAVE_S / 60 : TRUST_SAVE_S);
+		/* A start that fails on a full disk reports only its own error. */
+		if (w->failures == 2)
 			log_event(LOG_WARNING, "clock.history.unsaved", LOG_FAULT(&why));
 	}
 	buffer_fini(&w->saved);

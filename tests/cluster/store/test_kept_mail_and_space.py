@@ -52,7 +52,7 @@ def test_a_warning_comes_first_and_only_the_necessary_mail_is_dropped(small_disk
         expunge(s, "1:*")
         leave(disk, 0)
         stay_full(s, 3)
-        assert "will drop the oldest expunged mail" in problems(s.m.first)["kept_mail_endangered", "backenda1"]
+        assert "will drop the oldest" in wait_for(lambda: problems(s.m.first)["kept_mail_endangered", "backenda1"], "the status warns")
         os.unlink(f"{disk}/ballast")
         wait_for(lambda: s.takes(LARGE) and "kept_mail_dropped_in_s" not in status(s.m.first), "the warning is withdrawn")
         assert kept(s) == (60, 1)

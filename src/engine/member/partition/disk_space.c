@@ -10,6 +10,7 @@
 #include "flusher.h"
 #include "json.h"
 #include "log.h"
+#include "maintenance.h"
 #include "member_private.h"
 #include "names.h"
 #include "parcel.h"
@@ -28,14 +29,16 @@
 #define WEIGH_MS 2000
 /* Once kept mail has been dropped, the warning also covers a disk that is full again within this time. */
 #define WARNING_KEPT_MS 600000
-/* The next attempt, if another program has taken the space that was freed. */
+/* Drops are futile if another program takes the space, or if compaction still fails after so many of them. */
+#define MAX_FAILING_DROPS 4
 #define FUTILE_PAUSE_MS 3600000
 
 struct disk_space {
 	dev_t device;
 	atomic_bool is_refusing; /* the partition refuses mail because of the disk */
 	atomic_bool is_freeing;
-	atomic_uint_fast64_t kept_bytes; /* counted up to the shortfall, while the disk is stuck */
+	atomic_uint_fast64_t mail_bytes; /* of the journal and the packs, while the disk is nearly full */
+	atomic_uint_fast64_t kept_bytes; /* counted as far as needed, while the disk is stuck */
 
 	uint64_t measure_ms; /* when the next measurement is due */
 	bool is_nearly_full;
@@ -46,12 +49,14 @@ struct disk_space {
 	uint64_t shortfall;     /* bytes that have to be freed for mail to be accepted */
 	struct early_drop plan; /* empty if kept mail cannot make room */
 	uint64_t drop_ms;       /* the time that the warning has announced; 0: there is no warning */
+	unsigned failing_drops; /* since the last compaction that succeeded */
 	uint64_t dropped_ms;    /* when kept mail was last dropped; 0: never */
-	uint64_t stored_bytes;  /* of the partition, at the first drop since mail was last accepted; 0: no drop */
+	uint64_t stored_bytes;  /* on the disk, at the first drop since it became full; 0: there was none */
 };
 
 struct disk_state {
 	bool is_full, is_freeing;
+	uint64_t mail_bytes;
 	uint64_t all_kept, most_kept; /* of all partitions on the disk, and of the one that has the most */
 };
 
@@ -83,6 +88,7 @@ static struct disk_state read_disk_state(const struct member_partition *p)
 			continue;
 		state.is_full |= atomic_load(&other->is_refusing);
 		state.is_freeing |= atomic_load(&other->is_freeing);
+		state.mail_bytes += atomic_load(&other->mail_bytes);
 		state.all_kept += kept;
 		state.most_kept = kept > state.most_kept ? kept : state.most_kept;
 	}
@@ -102,6 +108,14 @@ static bool is_nearly_full(const struct member_partition *p)
 	return statvfs(p->dir, &v) == 0 && v.f_blocks > 0 && (uint64_t)v.f_bavail * v.f_frsize < disk_space_margin(p);
 }
 
+static uint64_t count_stored_bytes(struct member_partition *p)
+{
+	struct store_pack_stats stats;
+
+	store_pack_stats(p->store, &stats);
+	return stats.unpacked_bytes + stats.pack_bytes;
+}
+
 static void measure(struct member_partition *p)
 {
 	struct fault ignored;
@@ -114,6 +128,8 @@ static void measure(struct member_partition *p)
 	}
 	p->space->measure_ms = clock_mono_ms() + MEASURE_MS;
 	p->space->is_nearly_full = is_nearly_full(p);
+	if (p->space->is_nearly_full)
+		atomic_store(&p->space->mail_bytes, count_stored_bytes(p));
 	atomic_store(&p->space->is_refusing, store_is_disk_full(p->store));
 }
 
@@ -145,15 +161,14 @@ static void track_since(uint64_t *since_ms, bool holds)
 		*since_ms = clock_mono_ms();
 }
 
-/* New mail needs a segment, the spare and room for the index. Compaction ignores less than half a segment. */
-static uint64_t measure_shortfall(const struct member_partition *p)
+/* The bytes that have to be freed for WANTED to be available. Compaction ignores less than half a segment. */
+static uint64_t measure_shortfall(const struct member_partition *p, uint64_t wanted)
 {
-	const uint64_t segment = config_number(p->writer->o->config, "journal_segment_size");
-	const uint64_t needed = segment + segment / 4 + PROBE_BYTES, least = segment / 2 + 1;
+	const uint64_t least = config_number(p->writer->o->config, "journal_segment_size") / 2 + 1;
 	struct statvfs v;
 	const uint64_t available = statvfs(p->dir, &v) == 0 ? (uint64_t)v.f_bavail * v.f_frsize : 0;
 
-	return needed > available + least ? needed - available : least;
+	return wanted > available + least ? wanted - available : least;
 }
 
 static uint64_t weigh_deleted_mailboxes(struct member_partition *p, uint64_t enough)
@@ -177,12 +192,14 @@ static uint64_t weigh_deleted_mailboxes(struct member_partition *p, uint64_t eno
 	return bytes;
 }
 
-/* One kind of kept mail on one partition is dropped if that is enough, and expunged messages go first. */
+/* One kind of kept mail on one partition is dropped if that is enough, and expunged messages go first. Enough is a
+ * segment, the spare and room for the index. A drop aims at the margin, because compaction needs room, too. */
 static void plan_early_drop(struct member_partition *p)
 {
 	struct disk_space *d = p->space;
-	const uint64_t shortfall = d->shortfall = measure_shortfall(p);
-	const struct kept_weight expunged = store_weigh_expunged(p->store, shortfall);
+	const uint64_t segment = config_number(p->writer->o->config, "journal_segment_size");
+	const uint64_t shortfall = d->shortfall = measure_shortfall(p, segment + segment / 4 + PROBE_BYTES);
+	const struct kept_weight expunged = store_weigh_expunged(p->store, measure_shortfall(p, disk_space_margin(p)));
 	const uint64_t deleted = expunged.bytes < shortfall ? weigh_deleted_mailboxes(p, shortfall) : 0;
 	struct disk_state all;
 	/* Each record takes room in the index, whatever the size of its message. */
@@ -202,6 +219,11 @@ static void plan_early_drop(struct member_partition *p)
 		d->plan = (struct early_drop){ 0 };
 }
 
+static bool is_settled(const struct disk_space *d)
+{
+	return d->stuck_since_ms != 0 && clock_mono_ms() >= d->stuck_since_ms + SETTLE_MS;
+}
+
 static bool has_plan(const struct disk_space *d)
 {
 	return d->plan.messages > 0 || d->plan.mailboxes;
@@ -211,15 +233,8 @@ static void warn_of_drop(struct member_partition *p, uint64_t delay_ms)
 {
 	p->space->drop_ms = clock_mono_ms() + delay_ms;
 	p->space->stored_bytes = 0;
+	p->space->failing_drops = 0;
 	log_event(LOG_WARNING, "driver.expunged.endangered", LOG_STR("dir", p->dir), LOG_U64("in", delay_ms / 1000));
-}
-
-static uint64_t count_stored_bytes(struct member_partition *p)
-{
-	struct store_pack_stats stats;
-
-	store_pack_stats(p->store, &stats);
-	return stats.unpacked_bytes + stats.pack_bytes;
 }
 
 static void review_kept_mail(struct member_partition *p)
@@ -230,19 +245,21 @@ static void review_kept_mail(struct member_partition *p)
 	if (d->full_since_ms == 0 || replica_role(p->writer->core) != REPLICA_MASTER) {
 		d->plan = (struct early_drop){ 0 };
 		d->weigh_ms = d->stored_bytes = 0;
+		d->failing_drops = 0;
 		atomic_store(&d->kept_bytes, 0);
 		if (d->dropped_ms == 0 || d->drop_ms > now || now >= d->dropped_ms + WARNING_KEPT_MS)
 			d->drop_ms = 0;
 		return;
 	}
-	if (d->stuck_since_ms == 0 || now < d->weigh_ms || !writer_loads_tree(p, BYTES_LIT("DELETED.")))
+	if (!is_settled(d) || now < d->weigh_ms || !writer_loads_tree(p, BYTES_LIT("DELETED.")))
 		return;
 	plan_early_drop(p);
 	if (!has_plan(d))
 		return;
 	if (d->drop_ms == 0)
 		warn_of_drop(p, config_number(p->writer->o->config, "full_disk_grace_s") * 1000);
-	else if (d->stored_bytes > count_stored_bytes(p) + 3 * d->shortfall && d->is_nearly_full)
+	else if (d->failing_drops >= MAX_FAILING_DROPS ||
+	         (d->is_nearly_full && d->stored_bytes > read_disk_state(p).mail_bytes + 2 * d->shortfall))
 		warn_of_drop(p, FUTILE_PAUSE_MS);
 }
 
@@ -263,8 +280,7 @@ struct early_drop disk_space_early_drop(const struct member_partition *p)
 {
 	const struct disk_space *d = p->space;
 	const uint64_t now = clock_mono_ms();
-	const bool is_due = d->drop_ms != 0 && now >= d->drop_ms && now < d->weigh_ms && d->stuck_since_ms != 0 &&
-	                    now >= d->stuck_since_ms + SETTLE_MS;
+	const bool is_due = d->drop_ms != 0 && now >= d->drop_ms && now < d->weigh_ms && is_settled(d);
 
 	return is_due && store_lacks_garbage(p->store) ? d->plan : (struct early_drop){ 0 };
 }
@@ -274,7 +290,10 @@ void disk_space_note_drop(struct member_partition *p)
 	struct disk_space *d = p->space;
 
 	if (d->stored_bytes == 0)
-		d->stored_bytes = count_stored_bytes(p);
+		d->stored_bytes = read_disk_state(p).mail_bytes;
+	/* The batches of one drop follow each other closely, and count once. */
+	if (clock_mono_ms() >= d->dropped_ms + 2 * MEASURE_MS)
+		d->failing_drops = maintenance_cannot_compact(p) ? d->failing_drops + 1 : 0;
 	d->dropped_ms = clock_mono_ms();
 	d->weigh_ms = 0;
 }

@@ -119,6 +119,11 @@ bool maintenance_is_busy(const struct member_partition *p)
 	return p->maintenance->running != MAINTENANCE_IDLE;
 }
 
+bool maintenance_cannot_compact(const struct member_partition *p)
+{
+	return p->maintenance->not_before_ms[MAINTENANCE_COMPACTION] != 0;
+}
+
 void maintenance_want_checkpoint(struct member_partition *p)
 {
 	p->maintenance->wants_checkpoint = true;

@@ -19,6 +19,8 @@ void maintenance_tick(struct member_partition *p);
 void maintenance_between_turns(struct member_partition *p);
 /* A job is under way. */
 bool maintenance_is_busy(const struct member_partition *p);
+/* Whether the last compaction has failed. */
+bool maintenance_cannot_compact(const struct member_partition *p);
 /* Make a checkpoint as soon as may be. */
 void maintenance_want_checkpoint(struct member_partition *p);
 

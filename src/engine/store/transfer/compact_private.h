@@ -64,6 +64,7 @@ struct sweep {
 	lsn_t started_at;
 	lsn_t renewal; /* INDEX_RENEWAL when it began */
 	bool erases, merges;
+	bool has_failed; /* its last step */
 	bool is_blocked; /* by damage, which BLOCKED_WHY describes */
 	struct fault blocked_why;
 	lsn_t erased_to, merged_to; /* STARTED_AT of the last complete sweep that did so */

@@ -52,7 +52,8 @@ void sweep_begin(struct store *s, struct compaction *c)
 {
 	struct sweep *w = &c->sweep;
 
-	if (w->phase != SWEEP_IDLE)
+	/* An extent that did not fit on the disk may fit without the messages that have been removed since. */
+	if (w->phase != SWEEP_IDLE && !(w->has_failed && s->freed - w->freed > s->journal.segment_size / 2))
 		return;
 	*w = (struct sweep){ .phase = SWEEP_HOMES,
 		             .started_at = store_applied_lsn(s),
@@ -341,7 +342,8 @@ bool sweep_step(struct store *s, struct compaction *c)
 	if (!compact_job_begin(s, c, &st.job, w->phase == SWEEP_SUMMARIES || w->phase == SWEEP_MERGE_SUMMARIES))
 		return false;
 	run_phase(&st, w->phase);
-	if (!commit_step(&st, w->phase, &is_done))
+	w->has_failed = !commit_step(&st, w->phase, &is_done);
+	if (w->has_failed)
 		return false;
 	if (is_done) {
 		w->at = st.has_more ? st.at : (struct pack_key){ 0 };

@@ -9,7 +9,7 @@
 #include "storage_adoption.h"
 
 /* registry_update_fn. */
-static bool confirm_adoption(void *id, struct registry_txn *t, struct fault *why)
+static bool record_storage_adoption(void *id, struct registry_txn *t, struct fault *why)
 {
 	/* The restore would undo an adoption that precedes it. */
 	if (archive_site_id(t)[0] == '\0')
@@ -32,7 +32,7 @@ static bool adopt_storage(const struct args *a, struct fault *why)
 	if (getrandom(&id, sizeof(id), 0) != (ssize_t)sizeof(id))
 		return fault_errno(why, FAULT_OPERATOR, errno, "no random bytes");
 	id = id >> 1 | 1;
-	return registry_remote_once(a->config, confirm_adoption, &id, why);
+	return registry_remote_once(a->config, record_storage_adoption, &id, why);
 }
 
 static int run_adopt_storage(const struct args *a)

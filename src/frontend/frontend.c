@@ -6,9 +6,11 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "account.h"
 #include "account_placer.h"
 #include "alloc.h"
 #include "capabilities.h"
+#include "change.h"
 #include "clock.h"
 #include "config_advice.h"
 #include "domain.h"
@@ -28,6 +30,7 @@
 #include "sources_host.h"
 #include "names.h"
 #include "policy.h"
+#include "registry.h"
 #include "probe.h"
 #include "public_site.h"
 #include "reach.h"
@@ -153,6 +156,7 @@ static void on_master_lost(void *arg, struct bytes server)
 struct user_end {
 	struct fe_shard *shard;
 	char *user;
+	char account[ACCOUNT_ID_LENGTH + 1]; /* only the sessions that logged in to this one; empty: all */
 };
 
 static void end_user(void *arg)
@@ -169,6 +173,8 @@ static void end_user(void *arg)
 
 		if (s->class->describe != NULL)
 			s->class->describe(s, &f);
+		if (e->account[0] != '\0' && (f.account == NULL || strcmp(f.account, e->account) != 0))
+			continue;
 		if ((ends_own && f.user != NULL && strcmp(f.user, e->user) == 0) ||
 		    (ends_acting && f.authcid != NULL && strcmp(f.authcid, e->user) == 0))
 			fe_session_notice(s, FE_NOTICE_ENDED);
@@ -178,16 +184,57 @@ static void end_user(void *arg)
 }
 
 /* Any thread, until the loops stop. */
-static void end_sessions_of(void *arg, struct bytes user)
+static void end_sessions_of_account(struct frontend *fe, struct bytes user, const char *account)
 {
-	struct frontend *fe = arg;
-
 	for (size_t i = 0; i < fe->loops.count; i++) {
 		struct user_end *e = must_alloc(sizeof(*e));
 
-		*e = (struct user_end){ &fe->shards[i], bytes_to_str(user) };
+		*e = (struct user_end){ .shard = &fe->shards[i], .user = bytes_to_str(user) };
+		(void)snprintf(e->account, sizeof(e->account), "%s", account);
 		loop_post(fe->loops.at[i], end_user, e);
 	}
+}
+
+static void end_sessions_of(void *fe, struct bytes user)
+{
+	end_sessions_of_account(fe, user, "");
+}
+
+/* A frontend that was stopped or cut off has missed the jobs of that time, and finds them only in the log of changes.
+ */
+static void end_sessions_of_changes(void *arg, struct bytes record)
+{
+	struct frontend *fe = arg;
+	const struct names names = names_of(fe->config, BYTES_NONE, true);
+	struct buffer user = { 0 };
+	struct registry_txn *t;
+	struct account owner;
+	struct change c;
+
+	(void)record;
+	if (!registry_is_current())
+		return;
+	t = registry_read();
+	if (fe->seen_change == UINT64_MAX)
+		fe->seen_change = change_last(t);
+	for (; change_after(t, fe->seen_change, &c); fe->seen_change = c.number) {
+		buffer_clear(&user);
+		if (c.kind != CHANGE_MOVE && c.account[0] != '\0' && names_owner(&names, bytes_of(c.mailbox), &user) &&
+		    !(account_by_name(t, fe->config, buffer_bytes(&user), &owner) && strcmp(owner.id, c.account) == 0))
+			end_sessions_of_account(fe, buffer_bytes(&user), c.account);
+	}
+	registry_end(&t);
+	buffer_fini(&user);
+}
+
+/* A frontend without a copy of the registry skips the history that it is about to receive. */
+static void watch_user_changes(struct frontend *fe)
+{
+	struct registry_txn *t = registry_read();
+
+	fe->seen_change = registry_is_complete() ? change_last(t) : UINT64_MAX;
+	registry_end(&t);
+	registry_watch(CHANGE_RECORDS, end_sessions_of_changes, fe);
 }
 
 /* Who is logged in under a name that is nobody's any more would go on with nothing. */
@@ -332,6 +379,7 @@ static bool begin(void *arg, struct fault *why)
 		return false;
 	capabilities_recall(fe->capabilities);
 	fe->domain_watch = domain_watch_admins(end_sessions_of, fe);
+	watch_user_changes(fe);
 	frontend_names_init(fe);
 	fe->placer = account_placer_new(fe);
 	login_service_know_mailboxes(fe->login_service, &fe->mailbox_names);

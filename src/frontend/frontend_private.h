@@ -62,7 +62,8 @@ struct frontend {
 	struct capabilities *capabilities;
 	struct reach *reach;
 	struct domain_watch *domain_watch;
-	struct list probes; /* probe.c */
+	uint64_t seen_change; /* the last one of the log for which sessions were ended; on the registry's thread */
+	struct list probes;   /* probe.c */
 	bool is_stopping;
 	unsigned certificate_reloads; /* requested since the running one began, including it */
 	_Atomic uint64_t max_message; /* of the configuration; SIGHUP sets them */
@@ -90,6 +91,7 @@ enum fe_notice {
 struct fe_session_facts {
 	const char *protocol, *user; /* USER is NULL before the login */
 	const char *authcid;         /* whose password was given; NULL before the login */
+	const char *account;         /* the id of USER's account at the login; NULL: none */
 	const struct conn *conn;
 	const char *server;   /* where its mailbox is; NULL: none is selected */
 	struct bytes mailbox; /* internal name */

@@ -33,6 +33,7 @@ void identity_fini(struct identity *id)
 	free(id->user);
 	free(id->authcid);
 	free(id->app_password);
+	free(id->account);
 	*id = (struct identity){ 0 };
 }
 

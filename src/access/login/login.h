@@ -26,6 +26,7 @@ struct identity {
 	char *user;              /* owned; the name it acts as; NULL: not authenticated */
 	char *authcid;           /* owned; the name whose password was given */
 	char *app_password;      /* owned; the name of the application password that was given; NULL: none was */
+	char *account;           /* owned; at a frontend, the id of USER's account at the login; NULL: none */
 	bool has_token;          /* an OAuth token was given */
 	bool is_admin;           /* USER administers the whole cluster (auth_is_admin()) */
 	bool is_proxy;           /* AUTHCID is one of `proxyservers`: a frontend speaks for USER */

@@ -177,6 +177,8 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	id->user = stored_name(l, authzid);
 	id->authcid = bytes_to_str(authcid);
 	id->app_password = l->proof.app_password[0] != '\0' ? must_strdup(l->proof.app_password) : NULL;
+	if (l->class->has_mailboxes && l->class->daemons == LOGIN_NO_DAEMONS)
+		id->account = login_cluster_account(l, authzid);
 	id->has_token = login_uses_token(l);
 	id->is_admin = auth_is_admin(cfg, authzid);
 	id->is_proxy = auth_is_proxy(cfg, authcid);

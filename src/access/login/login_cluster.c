@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "account_login.h"
+#include "alloc.h"
 #include "app_password.h"
 #include "login_private.h"
 #include "map.h"
@@ -71,6 +72,21 @@ bool login_cluster_has_password(const struct login_service *s, struct bytes name
 
 	registry_end(&t);
 	return has;
+}
+
+char *login_cluster_account(const struct login *l, struct bytes name)
+{
+	struct registry_txn *t;
+	struct account a;
+	struct fault why;
+	char *id;
+
+	if (!login_cluster_applies(l, name))
+		return NULL;
+	t = begin_reading(l);
+	id = find_account(t, l->service, name, &a) ? must_strdup(a.id) : NULL;
+	(void)end_reading(l, t, &why); /* login_cluster_admit() has refused the login if the registry cannot be read */
+	return id;
 }
 
 /* 0 for an empty hash. */

@@ -95,7 +95,8 @@ void fe_auth_fini(struct fe_imap *s)
 	login_fini(&s->auth.login);
 	identity_fini(&s->auth.identity);
 	free(s->auth.authcid);
-	s->auth.authcid = NULL;
+	free(s->auth.account);
+	s->auth.authcid = s->auth.account = NULL;
 	free(s->auth.tag);
 	s->auth.tag = NULL;
 }
@@ -108,6 +109,8 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 
 	s->user = bytes_to_str(user);
 	s->auth.authcid = bytes_to_str(bytes_of(s->auth.identity.authcid));
+	s->auth.account = s->auth.identity.account;
+	s->auth.identity.account = NULL;
 	s->auth.suits_jmap = s->auth.identity.suits_jmap && fe_jmap_has_account(fe, user);
 	conn_set_user(s->conn, s->user);
 	s->is_admin = auth_is_admin(fe->config, user);
@@ -233,7 +236,8 @@ enum fe_step fe_cmd_unauthenticate(struct fe_imap *s)
 	imap_link_drop(LIST_OBJECT(m, struct imap_link, in_session));
 	free(s->user);
 	free(s->auth.authcid);
-	s->user = s->auth.authcid = NULL;
+	free(s->auth.account);
+	s->user = s->auth.authcid = s->auth.account = NULL;
 	conn_set_user(s->conn, CONN_NO_LOGIN);
 	s->is_admin = false;
 	s->features = 0;

@@ -11,6 +11,7 @@ struct fe_auth {
 	struct login login;
 	struct identity identity; /* of the login at hand */
 	char *tag;                /* of its command; owned */
+	char *account;            /* as in struct identity; owned */
 	char *authcid;            /* of the login in force; owned */
 	bool is_reading;          /* the client's next line is its answer to a challenge */
 	bool is_waiting;          /* the result is awaited: nothing is read meanwhile */

@@ -140,11 +140,14 @@ static bool is_of_enable(struct imap_link *l, struct bytes seg)
 	return bytes_starts_nocase(seg, BYTES_LIT("* ENABLED"));
 }
 
-/* For the backend's log. It has no answer. */
+/* The backend checks the account, and logs the address. Neither line has an answer. An earlier release takes both for
+ * addresses, and keeps the second. */
 static void tell_peer(struct imap_link *l)
 {
 	struct buffer out = { 0 };
 
+	if (l->session->auth.account != NULL)
+		buffer_addf(&out, "FP XPEER \"account=%s\"\r\n", l->session->auth.account);
 	buffer_addf(&out, "FP XPEER \"%s\"\r\n", conn_peer(l->session->conn));
 	conn_write(l->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);

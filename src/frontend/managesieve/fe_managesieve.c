@@ -347,9 +347,11 @@ static void fe_sieve_describe(const struct fe_session *base, struct fe_session_f
 {
 	const struct line_session *line = &LIST_OBJECT(base, const struct fe_sieve, base)->front.line;
 
-	*f_r = (struct fe_session_facts){
-		.protocol = "sieve", .user = line->identity.user, .authcid = line->identity.authcid, .conn = line->conn
-	};
+	*f_r = (struct fe_session_facts){ .protocol = "sieve",
+		                          .user = line->identity.user,
+		                          .authcid = line->identity.authcid,
+		                          .account = line->identity.account,
+		                          .conn = line->conn };
 }
 
 void fe_managesieve_accept(struct conn *c, void *frontend)

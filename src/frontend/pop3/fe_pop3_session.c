@@ -43,9 +43,11 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 {
 	const struct fe_pop3 *s = LIST_OBJECT(base, const struct fe_pop3, base);
 
-	*f_r = (struct fe_session_facts){
-		.protocol = "pop3", .user = s->user, .authcid = s->auth.line.identity.authcid, .conn = s->auth.line.conn
-	};
+	*f_r = (struct fe_session_facts){ .protocol = "pop3",
+		                          .user = s->user,
+		                          .authcid = s->auth.line.identity.authcid,
+		                          .account = s->auth.line.identity.account,
+		                          .conn = s->auth.line.conn };
 	if (s->user == NULL || s->server[0] == '\0')
 		return;
 	f_r->server = s->server;

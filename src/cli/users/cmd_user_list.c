@@ -213,8 +213,10 @@ struct shown {
 	uint64_t messages, bytes;
 	size_t mailboxes, sessions;
 	struct buffer quotas;
-	struct bytes inbox;   /* its internal name */
-	struct buffer server; /* that of the INBOX */
+	struct bytes inbox;        /* its internal name */
+	struct buffer server;      /* that of the INBOX */
+	struct buffer listed;      /* the last mailbox of the LIST, until its STATUS has arrived */
+	struct buffer unavailable; /* the mailboxes without a STATUS, each followed by a NUL */
 };
 
 /* The number behind the word ITEM. */
@@ -233,6 +235,47 @@ static bool is_of_namesake(const struct shown *s, struct bytes external)
 	return bytes_find(s->user, '@') == s->user.n && user_name_domain(s->config, external).n > 0;
 }
 
+static void note_unavailable(struct shown *s)
+{
+	if (s->listed.n == 0)
+		return;
+	names_mutf7_to_utf8(buffer_bytes(&s->listed), &s->unavailable);
+	buffer_add_u8(&s->unavailable, '\0');
+	buffer_clear(&s->listed);
+}
+
+/* * LIST (attributes) "/" name. A frontend leaves out the STATUS of a mailbox whose server does not answer. */
+static void note_listed(struct shown *s, struct bytes line)
+{
+	const struct bytes attributes = bytes_sub(line, 0, bytes_find(line, ')'));
+	struct cursor c = cursor_of(bytes_from(line, attributes.n + strlen(") \"/\" ")));
+	struct arena a = { 0 };
+	struct bytes name;
+	struct fault why;
+
+	note_unavailable(s);
+	if (bytes_search(attributes, BYTES_LIT("\\NonExistent")) == attributes.n &&
+	    bytes_search(attributes, BYTES_LIT("\\Noselect")) == attributes.n &&
+	    imap_take_astring(&c, &a, &name, &why) && !is_of_namesake(s, name))
+		buffer_add(&s->listed, name);
+	arena_fini(&a);
+}
+
+static void print_unavailable(const struct shown *s)
+{
+	static const struct table_column columns[] = { { .key = "name" }, { 0 } };
+
+	if (s->unavailable.n > 0)
+		printer_list(s->out, "unavailable", columns);
+	for (struct bytes rest = buffer_bytes(&s->unavailable); rest.n > 0;) {
+		const struct bytes name = bytes_sub(rest, 0, bytes_find(rest, '\0'));
+
+		PRINTER_ROW(s->out, cell_text(name));
+		printer_text(s->out, "not counted, because its server does not answer: %.*s\n", BYTES_FMT(name));
+		rest = bytes_from(rest, name.n + 1);
+	}
+}
+
 /* * STATUS name (MESSAGES 3 UNSEEN 1 SIZE 1234) */
 static void hear_status(void *arg, struct bytes line)
 {
@@ -243,9 +286,12 @@ static void hear_status(void *arg, struct bytes line)
 	struct bytes name, rest;
 	struct fault why;
 
+	if (bytes_starts(line, BYTES_LIT("* LIST (")))
+		note_listed(s, line);
 	if (cursor_take(&c, '*') && cursor_take_nocase(&c, BYTES_LIT(" STATUS ")) &&
 	    imap_take_astring(&c, &a, &name, &why) && !is_of_namesake(s, name)) {
 		s->mailboxes++;
+		buffer_clear(&s->listed);
 		/* Not what stands in the name. */
 		rest = cursor_rest(&c);
 		s->messages += status_item(rest, "MESSAGES ");
@@ -298,6 +344,10 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 	buffer_add_str(&command, ") RETURN (STATUS (MESSAGES UNSEEN SIZE))");
 	ok = imap_client_run(s->frontend, buffer_bytes(&command), hear_status, s, why);
 	buffer_fini(&command);
+	note_unavailable(s);
+	if (ok && s->mailboxes == 0 && s->unavailable.n > 0)
+		return fault_set(why, FAULT_TRANSIENT, "the server of %.*s does not answer; see roost status",
+		                 BYTES_FMT(s->user));
 	return ok && (s->mailboxes > 0 || fault_set(why, FAULT_CLIENT, "%.*s has no mailbox", BYTES_FMT(s->user)));
 }
 
@@ -389,6 +439,7 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 	if (!ok)
 		return false;
 	printer_text(s->out, "%9" PRIu64 " %9s %14" PRIu64 "  in all %zu\n\n", s->messages, "", s->bytes, s->mailboxes);
+	print_unavailable(s);
 	printer_field(s->out, "messages", cell_number(s->messages));
 	printer_field(s->out, "bytes", cell_number(s->bytes));
 	printer_field(s->out, "unseen_is_owners", cell_bool(s->has_owner_seen));
@@ -428,6 +479,8 @@ static int show_user(const struct args *a)
 	buffer_fini(&s.root);
 	buffer_fini(&s.quotas);
 	buffer_fini(&s.server);
+	buffer_fini(&s.listed);
+	buffer_fini(&s.unavailable);
 	buffer_fini(&spelled);
 	return ok ? 0 : command_failed(&why);
 }

@@ -31,3 +31,23 @@ void server_set_drained(struct registry_txn *t, struct bytes name, bool is_drain
 	registry_set_flag(registry_edit(t, SERVER_RECORDS, buffer_bytes(&lower)), "drained", is_drained);
 	buffer_fini(&lower);
 }
+
+uint64_t server_forgotten_before(struct registry_txn *t, struct bytes name)
+{
+	struct buffer lower = { 0 };
+	uint64_t epoch;
+
+	user_name_lower(name, &lower);
+	epoch = registry_number(registry_peek(t, SERVER_RECORDS, buffer_bytes(&lower)), "forgotten_before");
+	buffer_fini(&lower);
+	return epoch;
+}
+
+void server_set_forgotten(struct registry_txn *t, struct bytes name, uint64_t epoch)
+{
+	struct buffer lower = { 0 };
+
+	user_name_lower(name, &lower);
+	registry_set_number(registry_edit(t, SERVER_RECORDS, buffer_bytes(&lower)), "forgotten_before", epoch + 1);
+	buffer_fini(&lower);
+}

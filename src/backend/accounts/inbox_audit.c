@@ -5,6 +5,7 @@
 
 #include "account_stamp.h"
 #include "change_survey.h"
+#include "drained.h"
 #include "missing.h"
 #include "registry.h"
 #include "view_others.h"
@@ -84,6 +85,15 @@ static bool was_replaced(const struct backend *b, struct registry_txn *t, struct
 	       !account_is_missing(t, &owner);
 }
 
+/* An INBOX without a stamp cannot show that it is older than its owner's home. On a server that was forgotten it is. */
+static bool was_replaced_unstamped(const struct backend *b, struct registry_txn *t, struct bytes root,
+                                   struct account *owner_r)
+{
+	return server_forgotten_before(t, bytes_of(b->server)) > 0 && registry_is_current() &&
+	       account_of_inbox(t, b, root, owner_r) && owner_r->state == ACCOUNT_ACTIVE && owner_r->generation > 1 &&
+	       !is_this_server(b, owner_r->server) && !account_is_missing(t, owner_r);
+}
+
 static void audit_copies(struct inbox_audit *a, struct registry_txn *t, struct inbox_copies *c)
 {
 	const struct backend *b = a->backend;
@@ -94,6 +104,10 @@ static void audit_copies(struct inbox_audit *a, struct registry_txn *t, struct i
 		if (has_moved_since(b, t, &c->stamps[i]) &&
 		    ((a->restored >> i & 1) != 0 || was_replaced(b, t, c->root, &c->stamps[i]))) {
 			add_copy(a, c, i, "", "moved");
+			c->partitions &= ~(1u << i);
+		} else if ((c->partitions >> i & 1) != 0 && c->stamps[i].id[0] == '\0' &&
+		           was_replaced_unstamped(b, t, c->root, &owner)) {
+			add_copy(a, c, i, owner.id, "moved");
 			c->partitions &= ~(1u << i);
 		}
 	}

@@ -8,6 +8,8 @@
 #include "cluster.h"
 #include "command.h"
 #include "domain_edit.h"
+#include "drained.h"
+#include "registry_remote.h"
 #include "site_naming.h"
 #include "location.h"
 
@@ -16,6 +18,7 @@
 
 struct mailboxes {
 	struct bytes server;
+	uint64_t epoch; /* the server's last one */
 	char **names;
 	size_t count, room, next;
 };
@@ -45,15 +48,19 @@ static bool next_name(void *arg, struct bytes *next_r)
 }
 
 /* A server that lives would tell the directory of its mailboxes again. */
-static bool is_lost(const struct config *config, struct bytes server, struct fault *why)
+static bool is_lost(const struct config *config, struct bytes server, uint64_t *epoch_r, struct fault *why)
 {
 	struct cluster c;
 	bool ok = true, is_known = false;
 
 	if (!cluster_read(config, &c, why))
 		return false;
-	for (size_t i = 0; i < c.server_count; i++)
-		is_known = is_known || location_same_server(bytes_of(c.servers[i].name), server);
+	for (size_t i = 0; i < c.server_count; i++) {
+		if (location_same_server(bytes_of(c.servers[i].name), server)) {
+			is_known = true;
+			*epoch_r = c.servers[i].epoch;
+		}
+	}
 	for (size_t i = 0; ok && i < c.member_count; i++) {
 		if (c.members[i].is_up && location_same_server(bytes_of(c.members[i].server), server))
 			ok = fault_set(why, FAULT_CLIENT,
@@ -74,11 +81,20 @@ static void print_forgotten(const struct args *a, const struct mailboxes *m)
 	printer_field(a->out, "forgotten", cell_bool(args_has(a, "--yes")));
 }
 
+static bool mark_forgotten(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct mailboxes *m = arg;
+
+	(void)why;
+	server_set_forgotten(t, m->server, m->epoch);
+	return true;
+}
+
 static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 {
 	size_t refused;
 
-	if (!is_lost(a->config, m->server, why) ||
+	if (!is_lost(a->config, m->server, &m->epoch, why) ||
 	    !cluster_list_server(a->config, m->server, LIST_MS, keep_name, m, why))
 		return false;
 	if (!args_has(a, "--yes")) {
@@ -90,7 +106,8 @@ static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 	if (m->count > 0 && !cluster_commands(a->config, "DELETE", next_name, m, ASK_MS, &refused, why))
 		return false;
 	/* What it has yet to tell is not waited for. */
-	if (!cluster_command(a->config, "XTOLD", &m->server, 1, ASK_MS, NULL, NULL, why) ||
+	if (!registry_remote_try(a->config, mark_forgotten, m, why) ||
+	    !cluster_command(a->config, "XTOLD", &m->server, 1, ASK_MS, NULL, NULL, why) ||
 	    !domains_forget_server(a->config, m->server, why))
 		return false;
 	site_naming_forget_server(a->config, m->server);
@@ -127,7 +144,7 @@ const struct cli_command roost_server_forget = {
 	.summary = "Remove a permanently lost server from the directory",
 	.operands = "SERVER",
 	.description = "Removes the mailboxes of SERVER from the directory, so that they can be created or restored "
-	               "on other servers.",
+	               "on other servers. Renames and deletions of users no longer wait for it.",
 	.example = "roost server forget backendb --yes",
 	.options = OPTIONS(
 		{ .name = "--yes", .help = "Remove the mailboxes. Without this option they are only counted." },

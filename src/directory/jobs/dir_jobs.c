@@ -15,11 +15,13 @@
 
 #include "alloc.h"
 #include "dir_accounts.h"
+#include "drained.h"
 #include "job_log.h"
 #include "location.h"
 #include "log.h"
 #include "option_words.h"
 #include "record_store.h"
+#include "registry.h"
 #include "words.h"
 
 /* So many jobs that are done are remembered, for commands that are sent again. */
@@ -98,9 +100,24 @@ bool dir_server_is_old(const struct server *s, unsigned jobs)
 	return false;
 }
 
+/* A forgotten server that returns gets a new term, and applies the log of changes without a job. */
+static bool is_forgotten(const struct server *s)
+{
+	struct registry_txn *t;
+	bool is;
+
+	if (s->is_foreign || dir_server_is_up(s))
+		return false;
+	t = registry_read();
+	is = s->epoch < server_forgotten_before(t, bytes_of(s->name));
+	registry_end(&t);
+	return is;
+}
+
 static bool takes_part(const struct directory *d, const struct server *s)
 {
-	return (s->epoch > 0 || s->is_foreign || !list_is_empty(&s->members)) && dir_is_configured(d, s->name);
+	return (s->epoch > 0 || s->is_foreign || !list_is_empty(&s->members)) && dir_is_configured(d, s->name) &&
+	       !is_forgotten(s);
 }
 
 /* Append the servers that have a part. NULL, or the one that cannot do it. Other mail servers are left out for a user
@@ -163,15 +180,34 @@ static bool is_root(struct bytes name)
 	       bytes_find(name, '\0') == name.n;
 }
 
+/* The server of the INBOX ROOT, if that is not the server of the member S; else NULL. */
+static const char *other_server_of(struct dir_session *s, struct bytes root)
+{
+	struct fault why;
+	struct record record;
+	struct kv_txn *t = s->has_joined ? kv_read(s->dir->kv, &why) : NULL;
+	const char *server = NULL;
+
+	if (t != NULL && record_get(t, root, &record) == KV_OK && record.state == RECORD_ACTIVE &&
+	    !location_same_server(location_of(record.location).server, bytes_of(s->server)))
+		server = arena_str(&s->arena, location_of(record.location).server);
+	kv_end(&t);
+	return server;
+}
+
 /* Why the job cannot begin, as far as only the loop can tell; words in brackets are for daemons. NULL: it can. */
 static const char *refusal(struct dir_session *s, const struct job *job)
 {
 	struct directory *d = s->dir;
 	const struct server *home = dir_accounts_awaited_home(d, job->from);
+	const char *other = other_server_of(s, job->from);
 	bool is_ok = true, is_elsewhere = false;
 
 	if (map_get(&d->jobs.open, job->from) != NULL)
 		return NULL; /* the record decides */
+	/* An administrator means the old copy at that member, but the job would rename or delete the current user. */
+	if (other != NULL)
+		return arena_printf(&s->arena, "[INUSE] this is an old copy; the user's INBOX is on %s", other);
 	/* The job would end without that server, which would then report the old INBOX as a new user's. */
 	if (home != NULL && !bytes_has_word(job->missing, bytes_of(home->name)))
 		return arena_printf(&s->arena, "[UNAVAILABLE] the user's server %s has not reported its mailboxes yet",

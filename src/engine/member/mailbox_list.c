@@ -26,6 +26,7 @@
 
 struct contest {
 	bool is_logged;
+	bool is_unstored; /* the directory could not write the name, so it is asked for again but is no conflict */
 };
 
 /* One mailbox on its way into the directory, or out of it. */
@@ -33,7 +34,8 @@ struct announcement {
 	struct local_member *member;
 	char *name, *acl, *at; /* AT: where the directory has it */
 	const char *location;
-	bool is_active; /* at AT */
+	bool is_active;   /* at AT */
+	bool is_unstored; /* as in struct contest */
 };
 
 static void clear_contested(struct mailbox_list *l)
@@ -113,13 +115,15 @@ static void contest(struct announcement *a)
 		c = must_calloc(1, sizeof(*c));
 		(void)map_put(&l->contested, bytes_of(a->name), c);
 		mailbox_list_retry_soon(m);
-	} else if (!c->is_logged && l->pause_ms > FIRST_PAUSE_MS * 4) {
+	} else if (!c->is_logged && !a->is_unstored && l->pause_ms > FIRST_PAUSE_MS * 4) {
 		c->is_logged = true;
 		l->conflicts++;
 		log_event(LOG_ERROR, "driver.mailbox.conflict", LOG_STR("mbox", a->name), LOG_STR("here", a->location),
 		          LOG_STR("directory", a->at),
-		          LOG_STR("why", "the directory has it at another server: delete or rename one of the two"));
+		          LOG_STR("why",
+		                  "the directory has it at another server: clients see that one, not this copy"));
 	}
+	c->is_unstored = a->is_unstored;
 }
 
 static void found(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
@@ -177,7 +181,7 @@ static void reserved(void *arg, enum mupdate_outcome outcome, struct bytes text)
 	struct local_member *m = a->member;
 	const struct bytes name = bytes_of(a->name);
 
-	(void)text;
+	a->is_unstored = outcome == MUPDATE_OUTCOME_NO && !mupdate_refuses_name(text);
 	if (outcome == MUPDATE_OUTCOME_OK && activate(a))
 		return;
 	if (outcome == MUPDATE_OUTCOME_NO && !m->is_closed &&
@@ -325,7 +329,13 @@ void mailbox_list_tick(struct local_member *m)
 
 size_t mailbox_list_contested(const struct local_member *m)
 {
-	return m->mailboxes->contested.n;
+	size_t count = 0;
+	struct bytes name;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&m->mailboxes->contested, &it, &name, &value);)
+		count += !((const struct contest *)value)->is_unstored;
+	return count;
 }
 
 bool mailbox_list_is_named(const struct local_member *m)

@@ -278,9 +278,7 @@ static void note_directory_failure(struct mailbox_op *op)
 	const struct bytes text = bytes_of(op->directory.text);
 	const bool has_answered = op->directory.outcome != MUPDATE_OUTCOME_LOST;
 
-	op->is_refused = has_answered &&
-	                 (op->directory.is_not_master || bytes_starts(text, BYTES_LIT(IN_USE)) ||
-	                  bytes_equal_str(text, MUPDATE_NAME_EXISTS) || bytes_equal_str(text, MUPDATE_ELSEWHERE));
+	op->is_refused = has_answered && (op->directory.is_not_master || mupdate_refuses_name(text));
 	op->is_unreachable = !op->is_refused;
 	op->is_unstored = op->is_unreachable && has_answered;
 }

@@ -33,6 +33,8 @@ static void judge_masterless(struct health *h, struct health_server *s)
 	}
 	if (has_candidate && h->mupdate->severity >= HEALTH_WARNING && !health_flag(h->mupdate->page, "store_in_reach"))
 		advice = "Bring the mupdate server back: without it no member can take over.";
+	else if (has_candidate && health_string(h->mupdate->page, "etcd_write_error")[0] != '\0')
+		advice = "Make etcd accept writes again: until then no member can take over.";
 	else if (has_candidate)
 		advice = "A failover takes seconds. If this lasts, read the members' logs.";
 	else if (has_refused)
@@ -494,10 +496,10 @@ static void judge_master(struct health *h, struct health_server *s)
 	judge_recovery(h, s, page);
 	judge_backups(h, s, page);
 	if (contested > 0)
-		health_blame_server(h, s, HEALTH_WARNING, "mailbox_conflict",
-		                    health_say(h, "%s has %lld mailboxes that another server has, too", s->name,
-		                               contested),
-		                    "roost mailbox check on its master names them. Rename or delete one of each.");
+		health_blame_server(
+			h, s, HEALTH_WARNING, "mailbox_conflict",
+			health_say(h, "%s has %lld mailboxes that another server has, too", s->name, contested),
+			"roost mailbox check on its master names them. Clients see the other server's. Rename a folder in a session at this master. For an INBOX, stop this server, run roost server forget, and start it: the old INBOX is quarantined.");
 	if (jobs > 0 && oldest_s >= health_number(page, "outbox_warn_s"))
 		health_blame_server(h, s, HEALTH_WARNING, "outbox_stuck",
 		                    health_say(h, "%s: %lld jobs of Sieve scripts wait, the oldest for %s", s->name,

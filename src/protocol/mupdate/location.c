@@ -20,3 +20,9 @@ bool location_equal(struct bytes a, struct bytes b)
 	return location_same_server(x.server, y.server) &&
 	       (x.partition.n == 0 || y.partition.n == 0 || bytes_equal(x.partition, y.partition));
 }
+
+bool mupdate_refuses_name(struct bytes text)
+{
+	return bytes_starts(text, BYTES_LIT("[INUSE] ")) || bytes_equal_str(text, MUPDATE_NAME_EXISTS) ||
+	       bytes_equal_str(text, MUPDATE_ELSEWHERE);
+}

@@ -19,6 +19,10 @@
 /* The refusal of a name that daemons of the last release would show wrongly. */
 #define MUPDATE_NAME_TOO_NEW "[INUSE] a name may hold '!' only when all daemons are upgraded"
 
+/* Whether the NO with TEXT to a RESERVE or ACTIVATE is about the name. Any other may succeed later, as on a full disk.
+ */
+bool mupdate_refuses_name(struct bytes text);
+
 struct location {
 	struct bytes server;
 	struct bytes partition; /* may be empty: any */

@@ -214,7 +214,8 @@ static int do_backup_job(const json_t *job, struct bytes settings)
 	int status;
 
 	backup_waiting_report(c, job);
-	if (!(json_object_get(job, "test") != NULL ? do_test_job : do_upload_job)(c, job, outcome, &why))
+	if (!(json_object_get(job, "test") != NULL ? do_test_job(c, job, outcome, &why)
+	                                           : do_upload_job(c, job, outcome, &why)))
 		(void)json_object_set_new(outcome, "error", backup_record_text(why.what));
 	status = json_dumpfd(outcome, STDOUT_FILENO, JSON_COMPACT) == 0 ? 0 : 1;
 	json_decref(outcome);

@@ -9,6 +9,7 @@ import threading
 
 import pytest
 
+from full_disk import leave
 from imap_commands import must, refused
 from local import Lmtp
 from roost import ROOT, Murder, metric, status, wait_for
@@ -162,4 +163,26 @@ def test_erasure_before_the_conversion_leaves_no_segment_out():
     assert "not all members have run this version" in run_on(m.first, "compact", status=1)
     assert not traces(m.first, secret.needles)
     assert "format level" in refused(c, f"STORE 1 +FLAGS ({' '.join(f'k{i}' for i in range(65))})")
+    m.stop()
+
+
+def test_a_released_partition_opens_on_a_full_disk_and_is_converted_when_there_is_room(small_disk):
+    m = stored_pair("level-4")
+    master, replica = m.members.values()
+    disk = small_disk("16m")
+    shutil.move(master.values["partition-default"], f"{disk}/mail")
+    master.values["partition-default"] = f"{disk}/mail"
+    for event in "driver.turn.refused", "driver.compaction.failed":
+        m.expect_event(event)
+    start_alone(m)
+    before = answers(m)
+    master.kill()
+    leave(disk, 0)
+    master.start()
+    wait_for(lambda: m.imap("fred"), "it serves on its full disk").logout()
+    assert answers(m) == before
+    os.remove(f"{disk}/ballast")
+    replica.start()
+    wait_for(lambda: status(master)["conversion"] == "done", "it converts")
+    assert answers(m) == before
     m.stop()

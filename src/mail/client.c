@@ -122,6 +122,7 @@ struct client_repair {
 	uint64_t client;
 	client_told_fn *told;
 	void *arg;
+	bool *is_lost_r;
 };
 
 /* loop_fn on the client's loop. */
@@ -134,17 +135,24 @@ static void repair_back(void *arg)
 		atomic_store(&m->shard->server->has_lasting_damage, true);
 	if (c != NULL)
 		c->waiting--;
+	if (m->is_lost_r != NULL)
+		*m->is_lost_r = m->repair.is_lost;
 	m->told(c, m->repair.is_repaired, m->arg);
 	free(m);
 }
 
 void client_repair(struct client *c, lsn_t lsn, client_told_fn *told, void *arg)
 {
+	client_repair_or_confirm(c, lsn, NULL, told, arg);
+}
+
+void client_repair_or_confirm(struct client *c, lsn_t lsn, bool *is_lost_r, client_told_fn *told, void *arg)
+{
 	struct client_repair *m = must_calloc(1, sizeof(*m));
 	struct mail_server *server = c->shard->server;
 
 	*m = (struct client_repair){
-		{ .lsn = untagged(lsn), .done = repair_back, .arg = m }, c->shard, c->id, told, arg
+		{ .lsn = untagged(lsn), .done = repair_back, .arg = m }, c->shard, c->id, told, arg, is_lost_r
 	};
 	c->waiting++;
 	server->driver->repair(server, partition_of(lsn), &m->repair);

@@ -131,6 +131,9 @@ void submission_free(struct submission *s);
  * gone meanwhile. Never from within. */
 typedef void client_told_fn(struct client *c, bool is_repaired, void *arg);
 void client_repair(struct client *c, lsn_t lsn, client_told_fn *told, void *arg);
+/* The same. Before TOLD is called, *IS_LOST_R is set to whether all other members have answered that they have no good
+ * copy. */
+void client_repair_or_confirm(struct client *c, lsn_t lsn, bool *is_lost_r, client_told_fn *told, void *arg);
 
 /* Have FN(ARG) run on a pool thread, then TOLD(client, ARG) called on the client's loop; CLIENT is NULL if it has gone
  * meanwhile, and FN may then have been skipped. Never from within. The job counts against its user's share (pool.h). */

@@ -13,6 +13,7 @@
  * answers; a member that ceases to be master leaves that to the next. */
 #include "move_target_private.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +22,7 @@
 #include "catch_up.h"
 #include "clock.h"
 #include "imap_peer.h"
+#include "job_note.h"
 #include "move_archive.h"
 #include "move_gate.h"
 #include "move_partition.h"
@@ -312,6 +314,7 @@ static void tell_progress(struct arriving *a)
 	a->progress = (struct member_directory_request){ .verb = MEMBER_MOVE_STATE,
 		                                         .name = bytes_of(a->root),
 		                                         .acl = bytes_of(a->id),
+		                                         .options = bytes_of(a->damage),
 		                                         .copied = a->copied,
 		                                         .total = a->total,
 		                                         .done = progress_told,
@@ -326,10 +329,24 @@ static void ready(void *arg)
 	begin_round(arg);
 }
 
-/* READ is answered with "* XCARRY TOTAL bytes", and then with "* XCARRY {n}" for each batch. */
+static void note_damaged_message(struct arriving *a, struct bytes name)
+{
+	const size_t used = strlen(a->damage), room = sizeof(a->damage) - used;
+	const char *separator = used == 0 ? JOB_NOTE_DAMAGED " " : ", ";
+
+	if (bytes_ends(bytes_of(a->damage), BYTES_LIT("...")))
+		return;
+	if (strlen(separator) + name.n + sizeof(", ...") <= room)
+		(void)snprintf(a->damage + used, room, "%s%.*s", separator, BYTES_FMT(name));
+	else
+		(void)snprintf(a->damage + used, room, "%s...", separator);
+}
+
+/* READ is answered with "* XCARRY TOTAL bytes", and then with "* XCARRY {n}" for each batch. Before a batch, "* XCARRY
+ * DAMAGED text" names each of its damaged messages. */
 static void read_carried(void *arg, const struct imap_response *r)
 {
-	const struct bytes total = BYTES_LIT("TOTAL ");
+	const struct bytes total = BYTES_LIT("TOTAL "), damaged = BYTES_LIT("DAMAGED ");
 	struct arriving *a = arg;
 	uint64_t bytes;
 
@@ -337,6 +354,8 @@ static void read_carried(void *arg, const struct imap_response *r)
 		return;
 	if (bytes_starts(r->rest, BYTES_LIT("{")))
 		parcel_came(a, imap_peer_detach_literal(a->link));
+	else if (bytes_starts_nocase(r->rest, damaged))
+		note_damaged_message(a, bytes_from(r->rest, damaged.n));
 	else if (bytes_starts_nocase(r->rest, total) && bytes_to_u64(bytes_from(r->rest, total.n), UINT64_MAX, &bytes))
 		a->total = bytes;
 }
@@ -459,6 +478,8 @@ void move_target_start(struct backend *b, const struct user_job_line *job, user_
 	a->is_local = bytes_equal(job->source, job->target);
 	a->phase = job->is_moved ? ARRIVING_SETTLES : ARRIVING_DIALS;
 	a->open = 1;
+	if (bytes_starts(job->note, BYTES_LIT(JOB_NOTE_DAMAGED)))
+		(void)snprintf(a->damage, sizeof(a->damage), "%.*s", BYTES_FMT(job->note));
 	buffer_fini(&user);
 	loop_post(loop_current(), start, a);
 }

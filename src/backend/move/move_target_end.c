@@ -201,13 +201,39 @@ static void record_refusal(void *arg)
 	a->worked = move_record_sync(a->backend->move_record, &a->why) ? STORE_OK : STORE_FAILED;
 }
 
+static void damage_noted(void *arg)
+{
+	struct arriving *a = arg;
+
+	a->open--;
+	arriving_commit(a);
+}
+
+/* The command that waits for the move learns of the damage only from the job's note. */
+static void note_damage_and_commit(struct arriving *a)
+{
+	a->open++;
+	a->directory = (struct member_directory_request){ .verb = MEMBER_MOVE_STATE,
+		                                          .name = bytes_of(a->root),
+		                                          .acl = bytes_of(a->id),
+		                                          .options = bytes_of(a->damage),
+		                                          .copied = a->copied,
+		                                          .total = a->total,
+		                                          .done = damage_noted,
+		                                          .arg = a };
+	backend_call_directory(a->backend, &a->directory);
+}
+
 static void refusal_recorded(void *arg)
 {
 	struct arriving *a = arg;
 
 	a->open--;
 	if (a->worked == STORE_OK) {
-		arriving_commit(a);
+		if (a->damage[0] != '\0')
+			note_damage_and_commit(a);
+		else
+			arriving_commit(a);
 		return;
 	}
 	arriving_refuse_changes(a, false);

@@ -56,7 +56,8 @@ struct arriving {
 	struct member_request request;
 	struct member_directory_request directory, progress;
 	bool is_telling;
-	char note[120]; /* what is in the way, for people */
+	char note[250];   /* what is in the way, for people */
+	char damage[250]; /* the note that names the damaged messages; it only grows */
 };
 
 /* The last statement of all that is called back. */

@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "command.h"
+#include "job_note.h"
 #include "kept_mail.h"
 #include "location.h"
 #include "mupdate_visit.h"
@@ -70,6 +71,7 @@ void move_wishes_fini(struct move_wishes *w)
 		free(w->at[i].source);
 		free(w->at[i].target);
 		free(w->at[i].failure);
+		free(w->at[i].damaged);
 	}
 	free(w->at);
 }
@@ -142,6 +144,19 @@ static void pass_over(struct move_visit *v, struct move_wish *w)
 	begin_more(v);
 }
 
+static void report_damaged_move(struct move_visit *v, const struct move_wish *w)
+{
+	struct fault why;
+
+	if (v->wishes->count > 1 && !v->wishes->is_quiet)
+		printer_text(v->wishes->out, "%s has damaged messages: %s\n", w->label, w->damaged);
+	(void)fault_set(
+		&why, FAULT_OPERATOR,
+		"messages without a good copy were moved with their damage: %s; `roost verify` on %s lists them all",
+		w->damaged, w->target);
+	command_fail_at_end(&why);
+}
+
 /* W is over; TEXT: why it was not made, empty: it was. */
 static void end_wish(struct move_visit *v, struct move_wish *w, struct bytes text)
 {
@@ -157,6 +172,8 @@ static void end_wish(struct move_visit *v, struct move_wish *w, struct bytes tex
 		printer_text(v->wishes->out, "%s stays: %s\n", w->label, w->failure);
 	else if (text.n == 0 && !v->wishes->is_quiet)
 		printer_text(v->wishes->out, "%s is on %s\n", w->label, w->target);
+	if (text.n == 0 && w->damaged != NULL)
+		report_damaged_move(v, w);
 	(void)fflush(stdout);
 	begin_more(v);
 }
@@ -250,8 +267,14 @@ static void tell(struct printer *out, struct move_wish *w, const struct user_job
 
 static void on_wish(struct move_visit *v, struct move_wish *w, const struct user_job_line *job)
 {
+	const bool names_damage = bytes_starts(job->note, BYTES_LIT(JOB_NOTE_DAMAGED));
+
+	if (names_damage) {
+		free(w->damaged);
+		w->damaged = decode_root_in(text_of(job->note), w->root);
+	}
 	if (user_job_is_taken_back(job) || (job->missing.n == 0 && !job->is_moved)) {
-		end_wish(v, w, job->note.n > 0 ? job->note : BYTES_LIT("the move was given up"));
+		end_wish(v, w, job->note.n > 0 && !names_damage ? job->note : BYTES_LIT("the move was given up"));
 	} else if (job->missing.n == 0) {
 		end_wish(v, w, BYTES_NONE);
 	} else if (job->is_moved && bytes_equal(job->missing, job->down)) {

@@ -22,6 +22,7 @@ struct move_wish {
 	enum { MOVE_WAITS, MOVE_ASKED, MOVE_OPEN, MOVE_OVER } state;
 	uint64_t told_ms;       /* when its progress was printed last */
 	char *failure;          /* owned; why it was not made, if it is over */
+	char *damaged;          /* owned; names the messages that have arrived damaged; NULL: none */
 	uint64_t copied, total; /* bytes, as last reported */
 	bool is_told;           /* what it waits for was printed */
 };

@@ -6,6 +6,7 @@
  * follow one by one; whoever finds the job moved and a row at the source can go on. */
 #include "dir_change_private.h"
 
+#include "job_note.h"
 #include "location.h"
 #include "mailbox_type.h"
 
@@ -61,7 +62,8 @@ static enum kv_result commit(const struct dir_view *v, void *at, struct dir_chan
 	} else {
 		now->move.is_moved = true;
 		now->move.location = c->said.location;
-		now->move.note = BYTES_NONE;
+		if (!bytes_starts(now->move.note, BYTES_LIT(JOB_NOTE_DAMAGED)))
+			now->move.note = BYTES_NONE;
 		result = change_put_job(v, at, c, now);
 	}
 	if (c->is_ok)

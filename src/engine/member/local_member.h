@@ -128,6 +128,7 @@ void member_submit(struct local_member *m, size_t partition, struct member_reque
 struct member_repair {
 	lsn_t lsn;
 	bool is_repaired; /* read it again */
+	bool is_lost;     /* every other member has answered that it has no good copy */
 	loop_fn *done;    /* DONE(ARG) is posted to the loop that asked, exactly once, never from within; NULL: nobody
 	                     waits, and REPAIR is given, to be freed */
 	void *arg;

@@ -6,14 +6,21 @@ import pytest
 import damage
 from damaged_mail import DamagedWorld, damaged_uids, named_uids
 from imap_commands import must
+from packed_mail import flip
 from roost import status, wait_for
-from tools import roost
+from tools import dump, roost
 
 
 @pytest.fixture
 def world():
     with DamagedWorld() as w:
         yield w
+
+
+def spoil_head(member, text, offset):
+    """Flip a bit of the entry that has TEXT, OFFSET bytes from its beginning."""
+    path, at = damage.find(member, text)[-1]
+    flip(path, Path(path).read_bytes().rindex(b"RNT1", 0, at) + offset)
 
 
 def has_text(member, text):
@@ -34,6 +41,44 @@ def test_verify_starts_the_repair(world):
     assert damaged_uids(replica) == {4}
     replica.start()
     wait_for(lambda: "driver.entry.mended" in replica.text() and status(replica)["mended"] == 1, "the report has waited for the member")
+
+
+def test_a_new_replica_gets_everything_else(world):
+    master, replica = world.stop_replica()
+    roost("resync", "--yes", replica)
+    world.spoil(3, master)
+    world.spoil(5, master)
+    spoil_head(master, b"end of 7.", 0)
+    replica.start()
+    world.roles()
+    assert dump(replica) == dump(master)
+    assert damaged_uids(master) == damaged_uids(replica) == {3, 5, 7}
+    assert damage.find(replica, b"End of 3.")
+    wait_for(lambda: status(replica)["not_mended"] >= 3, "the replica's status shows the damage")
+
+    world.spoil(3, master)
+    replica.stop()
+    assert damaged_uids(replica) == {3, 5, 7}
+    replica.start()
+    wait_for(lambda: status(replica)["mended"] == 1, "a good copy replaces the placeholder")
+    world.roles()
+    master.stop()
+    wait_for(lambda: world.m.is_master(replica.name), "the replica takes over")
+    assert world.readable(replica) == set(world.mail) - {5, 7}
+    fred = world.m.raw(replica.imap).login("fred")
+    must(fred, "SELECT INBOX")
+    assert "".join(fred.cmd("FETCH 1:* (ENVELOPE BODYSTRUCTURE)")[0]).count("ENVELOPE") >= len(world.mail) - 1
+
+
+def test_a_snapshot_first_fetches_what_only_its_receiver_has(world):
+    master, replica = world.stop_replica()
+    world.add(3)
+    world.spoil(2, master)
+    world.spoil(12, master)
+    replica.start()
+    world.roles()
+    assert "driver.copy.taken" in replica.text()
+    assert damaged_uids(master) == damaged_uids(replica) == {12}
 
 
 def test_compaction_erases_everything_around_the_damage():
@@ -57,3 +102,12 @@ def test_compaction_erases_everything_around_the_damage():
         roost("compact", master)
         assert not has_text(master, b"End of 3.")
         roost("verify", master)
+
+
+def test_verify_has_a_damaged_checkpoint_replaced(world):
+    master, _ = world.roles()
+    roost("compact", master)
+    flip(max(Path(master.values["partition-default"]).glob("journal/*.ckp")), -50)
+    assert "reported to the member" in roost("verify", "--rate", "0", master, status=1)
+    wait_for(lambda: status(master)["verify_passes"] >= 1, "the member checks its partition")
+    wait_for(lambda: "ok: " in roost("verify", "--rate", "0", master, status=None), "the checkpoint is replaced")

@@ -91,7 +91,11 @@ void entry_repair_count(struct member_partition *p, struct entry_repair_counts m
 
 static void answer_waiting(struct member_repair *wish, bool is_repaired)
 {
+	const struct writer *w = wish->writer;
+	const member_set_t others = (((member_set_t)1 << w->count) - 1) & ~((member_set_t)1 << w->self);
+
 	wish->is_repaired = is_repaired;
+	wish->is_lost = !is_repaired && entry_repair_was_refused_by(w->partition, wish->lsn, others);
 	if (wish->done == NULL)
 		free(wish);
 	else
@@ -131,10 +135,10 @@ static void finish_repair(struct repair *r, bool is_repaired)
 
 	assert(!r->is_writing);
 	*(is_repaired ? &repairs->counts.repaired : &repairs->counts.not_repaired) += 1;
-	while ((l = list_shift(&r->waiting)) != NULL)
-		answer_waiting(LIST_OBJECT(l, struct member_repair, waiting), is_repaired);
 	if (!is_repaired)
 		note_given_up(p, r->lsn, r->refused);
+	while ((l = list_shift(&r->waiting)) != NULL)
+		answer_waiting(LIST_OBJECT(l, struct member_repair, waiting), is_repaired);
 	list_remove(&r->running);
 	repairs->running_count--;
 	buffer_fini(&r->raw);
@@ -278,7 +282,7 @@ void member_repair(struct local_member *m, size_t partition, struct member_repai
 
 	repair->writer = w;
 	repair->loop = loop_current();
-	repair->is_repaired = false;
+	repair->is_repaired = repair->is_lost = false;
 	loop_post(w->loop, begin_repair, repair);
 }
 

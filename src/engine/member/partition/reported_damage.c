@@ -9,6 +9,7 @@
 #include "damage_report.h"
 #include "entry_repair.h"
 #include "pack_repair.h"
+#include "scrub.h"
 #include "store_copy.h"
 #include "store_damage.h"
 #include "store_pack_scan.h"
@@ -92,6 +93,9 @@ static void reported_checked(void *arg)
 	for (size_t i = 0; i < r->report.packs.count; i++)
 		pack_repair_request(p, r->report.packs.at[i]);
 	number_set_fini(&r->report.packs);
+	if (r->report.wants_check)
+		scrub_request(p);
+	r->report.wants_check = false;
 }
 
 static bool is_repairing_reported(struct member_partition *p)

@@ -28,6 +28,7 @@
 #define ENTRY_COST 512 /* beside its bytes */
 #define KEEP_BUFFER (1u << 20)
 #define NS_PER_MS 1000000u
+#define REQUESTED_RATE (64u << 20) /* of a requested pass, if verify_rate is 0 */
 #define FOUND_MAX 64
 
 enum scrub_phase { SCRUB_JOURNAL, SCRUB_PACKS, SCRUB_INDEX, SCRUB_CATALOG, SCRUB_OVER };
@@ -45,7 +46,7 @@ struct scrub {
 	lsn_t found[FOUND_MAX];
 	size_t found_count;
 
-	bool is_running, has_begun;
+	bool is_running, has_begun, is_requested;
 	struct pace pace;
 	uint64_t due_ms, began_ms, pass_bytes, pass_found;
 	uint64_t not_repaired; /* when the pass began */
@@ -221,17 +222,19 @@ void scrub_tick(struct member_partition *p)
 {
 	struct writer *w = p->writer;
 	struct scrub *s = p->scrub;
-	uint64_t now = clock_mono_ms();
+	const uint64_t now = clock_mono_ms(), rate = config_number(w->o->config, "verify_rate");
 
 	if (s->is_running || w->is_stopping || (s->index != NULL && s->phase != SCRUB_INDEX && !end_index_check(p)))
 		return;
-	if (s->pace.rate == 0 || now < s->due_ms)
+	if (s->has_begun ? now < s->due_ms : !s->is_requested && (rate == 0 || now < s->due_ms))
 		return;
 	/* An incomplete snapshot lacks bodies that later entries expunge. */
 	if (store_first_complete_lsn(p->store) != 0)
 		return;
 	if (!s->has_begun) {
 		s->has_begun = true;
+		s->is_requested = false;
+		pace_init(&s->pace, rate != 0 ? rate : REQUESTED_RATE);
 		s->phase = SCRUB_JOURNAL;
 		s->next = s->next_body = 1;
 		s->began_ms = now;
@@ -243,12 +246,16 @@ void scrub_tick(struct member_partition *p)
 	loop_work(w->loop, read_piece, piece_done, p);
 }
 
+void scrub_request(struct member_partition *p)
+{
+	p->scrub->is_requested = true;
+}
+
 void scrub_open(struct member_partition *p)
 {
 	p->scrub = must_calloc(1, sizeof(*p->scrub));
 	p->scrub->scan.store = p->store;
 	store_report_damaged_checkpoint(p->store);
-	pace_init(&p->scrub->pace, config_number(p->writer->o->config, "verify_rate"));
 }
 
 void scrub_restart(struct member_partition *p)

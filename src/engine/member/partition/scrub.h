@@ -11,6 +11,8 @@ void scrub_open(struct member_partition *p);
 void scrub_free(struct member_partition *p);
 /* The partition was replaced. A new pass begins, which finds any damage that the snapshot has brought. */
 void scrub_restart(struct member_partition *p);
+/* Begin a pass now, or after the running one, even if verify_rate is 0. */
+void scrub_request(struct member_partition *p);
 void scrub_tick(struct member_partition *p);
 
 struct scrub_counts {

@@ -12,6 +12,7 @@
 #include "core_events.h"
 #include "cursor.h"
 #include "entry_repair.h"
+#include "entry_stream.h"
 #include "format_level.h"
 #include "link_login.h"
 #include "links.h"
@@ -121,6 +122,8 @@ static void note_kept(const struct writer *w, struct replica_event *ev)
 	if (replica_role(w->core) != REPLICA_MASTER)
 		return;
 	ev->kept.first = store_first_lsn(s);
+	if (ev->kept.first <= entry_stream_unsendable(w))
+		ev->kept.first = entry_stream_unsendable(w) + 1;
 	ev->kept.prefers_copy = store_checkpoint_lsn(s) > store_last_lsn(s) / 2;
 }
 

@@ -8,8 +8,10 @@
 #include "backup_packs.h"
 #include "file.h"
 #include "partition_files.h"
+#include "store_backup.h"
 #include "store_core.h"
 #include "store_index.h"
+#include "store_reader.h"
 
 #define APPLY_ENTRIES 4000
 
@@ -46,6 +48,29 @@ struct store *backup_reader_open(const char *dir, const char *scratch, lsn_t lsn
 	return s;
 }
 
+struct store *backup_reader_open_damaged(const char *dir, const char *scratch, lsn_t lsn, bool *is_damaged_r,
+                                         struct fault *why)
+{
+	char *from = must_strdup(dir);
+	const struct store_options o = { .dir = scratch };
+	const struct restore_part part = { .options = &o, .name = "", .is_first = true, .from = from, .lsn = lsn };
+	const struct restore_request r = {
+		.server = "", .is_exact = true, .is_forced = true, .out = stderr, .is_damaged_r = is_damaged_r
+	};
+	struct store *s = store_restore(&part, 1, false, &r, why) ? store_open_reader(&o, NULL, why) : NULL;
+	struct fault ignored;
+
+	if (s == NULL)
+		(void)store_remove_tree(scratch, JOURNAL_TREE_DEPTH + 1, &ignored);
+	free(from);
+	return s;
+}
+
+bool backup_reader_lacks_segments(const struct store *s)
+{
+	return journal_gap(&s->journal) != NULL;
+}
+
 bool backup_reader_check_files(const char *dir, lsn_t lsn, struct fault *why)
 {
 	struct journal j;
@@ -69,7 +94,7 @@ void backup_reader_close(struct store **sp)
 		return;
 	*sp = NULL;
 	store_close_files(s);
-	(void)store_remove_tree(s->dir, JOURNAL_TREE_DEPTH, &ignored);
+	(void)store_remove_tree(s->dir, JOURNAL_TREE_DEPTH + 1, &ignored);
 	store_fini(s);
 	free(s);
 }

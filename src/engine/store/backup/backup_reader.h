@@ -8,6 +8,12 @@
 /* The backup in DIR as it was at LSN (0: the newest there is), for store_view_open(). SCRATCH: an empty directory
  * with room for the index, which goes with it. NULL with WHY: it is gone already. */
 struct store *backup_reader_open(const char *dir, const char *scratch, lsn_t lsn, struct fault *why);
+/* Whether some of its segments are missing, or have lost their headers or tables. */
+bool backup_reader_lacks_segments(const struct store *s);
+/* Like backup_reader_open(), for a backup that it cannot read completely. Everything that is intact is restored into
+ * SCRATCH, which needs room for all mail. Losses are described on standard error, and set *IS_DAMAGED_R. */
+struct store *backup_reader_open_damaged(const char *dir, const char *scratch, lsn_t lsn, bool *is_damaged_r,
+                                         struct fault *why);
 /* Whether the files that it needs for LSN exist. False with WHY, which names the first missing one. */
 bool backup_reader_check_files(const char *dir, lsn_t lsn, struct fault *why);
 /* Sets *S to NULL, which may be NULL. */

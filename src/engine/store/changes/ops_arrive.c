@@ -1,5 +1,6 @@
 /* ops_arrive.c - what comes from another server (transfer/parcel.h): whether a parcel is the next one and fits what is
  * here; and the end of it, when the mailboxes get their names, or go. */
+#include "entry_placeholder.h"
 #include "index.h"
 #include "index_arriving.h"
 #include "index_quota.h"
@@ -11,6 +12,7 @@
 #include "ops_mailbox.h"
 #include "parcel_form.h"
 #include "quota.h"
+#include "store_damage.h"
 #include "store_level.h"
 #include "store_room.h"
 
@@ -153,7 +155,26 @@ static enum store_result add_objects(struct store_turn *turn, const struct parce
 	return result;
 }
 
-static enum store_result add_bodies(struct store_turn *turn, const struct parcel_head *h, const lsn_t *objects)
+static bool may_store_bodies(struct store_turn *turn, const struct parcel_head *h)
+{
+	for (size_t i = 0; i < h->body_count; i++) {
+		if (h->bodies[i].is_damaged && store_level_in_turn(turn->store) < STORE_LEVEL_COMPRESSED)
+			return false;
+	}
+	return true;
+}
+
+static enum store_result add_placeholder(struct store_turn *turn, struct entry *e, uint32_t size, struct arena *a)
+{
+	const enum store_result result = entry_make_placeholder(e, size, e->body, a) ? turn_entry(turn, e) : STORE_BAD;
+
+	if (result == STORE_OK)
+		store_note_suspect(turn->store, e->lsn);
+	return result;
+}
+
+static enum store_result add_bodies(struct store_turn *turn, const struct parcel_head *h, const lsn_t *objects,
+                                    struct arena *a)
 {
 	enum store_result result = STORE_OK;
 
@@ -165,7 +186,10 @@ static enum store_result add_bodies(struct store_turn *turn, const struct parcel
 
 		if (b->place.n > 0)
 			e.append.stub = (struct entry_stub){ b->size, objects[i], b->place };
-		result = b->place.n > 0 ? turn_entry(turn, &e) : turn_message(turn, &e);
+		if (b->is_damaged)
+			result = add_placeholder(turn, &e, b->size, a);
+		else
+			result = b->place.n > 0 ? turn_entry(turn, &e) : turn_message(turn, &e);
 	}
 	return result;
 }
@@ -203,7 +227,7 @@ static enum store_result take_parcel(struct store_turn *turn, const struct inten
 		log_event(LOG_WARNING, "store.parcel.refused", LOG_BYTES("root", in->root), LOG_FAULT(&why));
 		return STORE_BAD;
 	}
-	result = check_order(turn, &h, &is_new);
+	result = may_store_bodies(turn, &h) ? check_order(turn, &h, &is_new) : STORE_BAD;
 	if (result != STORE_OK || !is_new)
 		return result;
 	result = index_check_room(turn->store, h.records);
@@ -224,7 +248,7 @@ static enum store_result take_parcel(struct store_turn *turn, const struct inten
 		result = add_objects(turn, &h, in->holder, objects);
 	if (result != STORE_OK)
 		return result;
-	result = add_bodies(turn, &h, objects);
+	result = add_bodies(turn, &h, objects, a);
 	if (result == STORE_OK)
 		result = turn_entry(turn, &e);
 	if (result == STORE_OK && h.is_complete)

@@ -20,7 +20,7 @@
 #define REPORT_REPAIR_MS 120000
 #define REPORT_POLL_US 20000
 
-enum reported_kind { REPORTED_ENTRY = 1, REPORTED_PACK };
+enum reported_kind { REPORTED_ENTRY = 1, REPORTED_PACK, REPORTED_OTHER };
 
 void damage_report_fini(struct damage_report *r)
 {
@@ -46,8 +46,9 @@ static void read_report_file(const char *path, struct damage_report *r)
 	uint8_t kind;
 	int error;
 
-	(void)file_read_all(path, 2 * MAX_REPORTED * REPORT_ROW, &file, &error, &ignored);
+	(void)file_read_all(path, (2 * MAX_REPORTED + 1) * REPORT_ROW, &file, &error, &ignored);
 	for (c = cursor_of(buffer_bytes(&file)); cursor_u8(&c, &kind) && cursor_u64le(&c, &number);) {
+		r->wants_check = r->wants_check || kind == REPORTED_OTHER;
 		if (number != 0 && (kind == REPORTED_ENTRY || kind == REPORTED_PACK))
 			number_set_add(kind == REPORTED_ENTRY ? &r->entries : &r->packs, number);
 	}
@@ -77,6 +78,10 @@ bool damage_report_send(const char *dir, const struct damage_report *r, struct f
 	read_report_file(path, &earlier);
 	add_report_rows(&file, REPORTED_ENTRY, &earlier.entries, &r->entries);
 	add_report_rows(&file, REPORTED_PACK, &earlier.packs, &r->packs);
+	if (earlier.wants_check || r->wants_check) {
+		buffer_add_u8(&file, REPORTED_OTHER);
+		buffer_add_u64le(&file, 0);
+	}
 	ok = file_replace(path, buffer_bytes(&file), 0600, why);
 	damage_report_fini(&earlier);
 	buffer_fini(&file);

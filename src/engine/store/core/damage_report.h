@@ -11,6 +11,7 @@
 
 struct damage_report {
 	struct number_set entries, packs;
+	bool wants_check; /* of the whole partition, because its index, a checkpoint or the catalog is damaged */
 };
 void damage_report_fini(struct damage_report *r);
 

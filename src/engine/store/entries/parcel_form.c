@@ -307,6 +307,32 @@ static bool are_apart(const struct parcel_head *h, struct arena *a)
 	return true;
 }
 
+/* The list behind the messages, which a batch has only if some of them were damaged at the source. */
+static bool read_damaged_bodies(struct cursor *c, struct parcel_head *h)
+{
+	size_t count;
+
+	if (cursor_at_end(c))
+		return true;
+	if (!read_count(c, 4 + 4 + 8, &count) || count == 0)
+		return false;
+	while (count-- > 0) {
+		struct parcel_body *b;
+		uint32_t number, found;
+		uint64_t hash;
+
+		if (!cursor_u32le(c, &number) || number >= h->body_count || !cursor_u32le(c, &found) ||
+		    !cursor_u64le(c, &hash))
+			return false;
+		b = &h->bodies[number];
+		b->bytes = bytes_sub(b->bytes, 0, found);
+		b->is_damaged = true;
+		if (b->place.n > 0 || b->size < 2 || entry_hash(b->bytes) != hash)
+			return false;
+	}
+	return cursor_at_end(c);
+}
+
 bool parcel_read(struct bytes parcel, struct arena *a, struct bytes *head_r, struct parcel_head *h, struct fault *why)
 {
 	struct cursor c = cursor_of(parcel);
@@ -322,11 +348,17 @@ bool parcel_read(struct bytes parcel, struct arena *a, struct bytes *head_r, str
 		if (!cursor_bytes32(&c, STRUCTURE_MAX, &b->structure) ||
 		    !cursor_bytes(&c, b->place.n > 0 ? 0 : b->size, &b->bytes))
 			return fault_set(why, FAULT_CLIENT, "a parcel that ends in a message");
-		if ((b->place.n == 0 && entry_hash(b->bytes) != b->hash) ||
+	}
+	if (!read_damaged_bodies(&c, h))
+		return fault_set(why, FAULT_CLIENT, "there is something behind a parcel");
+	for (size_t i = 0; i < h->body_count; i++) {
+		const struct parcel_body *b = &h->bodies[i];
+
+		if ((b->place.n == 0 && !b->is_damaged && entry_hash(b->bytes) != b->hash) ||
 		    entry_hash(b->structure) != b->structure_hash)
 			return fault_set(why, FAULT_CLIENT, "a message was damaged on its way");
 	}
-	return cursor_at_end(&c) || fault_set(why, FAULT_CLIENT, "there is something behind a parcel");
+	return true;
 }
 
 uint32_t parcel_records(struct bytes head)

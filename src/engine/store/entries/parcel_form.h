@@ -60,6 +60,7 @@ struct parcel_body {
 	uint32_t size;
 	uint64_t hash, structure_hash;
 	struct bytes structure, bytes; /* only of a whole parcel */
+	bool is_damaged;               /* BYTES are what the source could read, and may be fewer than SIZE */
 
 	/* With a place, the message stays in the archive, and BYTES is empty. */
 	struct bytes place;

@@ -125,11 +125,10 @@ static void report_to_member(const struct verify *v)
 {
 	struct fault why;
 
-	if (v->found.entries.count + v->found.packs.count == 0)
+	if (v->found.entries.count + v->found.packs.count == 0 && !v->found.wants_check)
 		return;
 	if (damage_report_send(v->s->dir, &v->found, &why))
-		(void)fputs("the damage was reported to the member, which fetches good copies from the others\n",
-		            v->out);
+		(void)fputs("the damage was reported to the member, which repairs what it can\n", v->out);
 	else
 		(void)fprintf(v->out, "the damage could not be reported to the member: %s\n", why.what);
 }
@@ -154,6 +153,7 @@ static bool verify_store(const struct store_options *options, bool checks_all, s
 		(void)fprintf(out, "the index cannot be read to its end\n");
 	}
 	kv_end(&v.t);
+	v.found.wants_check = v.problems > v.found.entries.count;
 	/* This takes longest, and needs no snapshot that keeps a daemon's index from using its pages again. */
 	pace_init(&pace, options->verify_rate);
 	s->journal.pace = &pace;

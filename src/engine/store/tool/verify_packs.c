@@ -134,6 +134,7 @@ uint64_t verify_packs(struct store *s, bool counts_caches, struct pace *pace, st
 	struct fault why;
 	uint64_t problems = store_check_catalog(s, &why) ? 0 : 1;
 
+	found->wants_check = found->wants_check || problems > 0;
 	if (problems > 0)
 		(void)fprintf(out, "%s\n", why.what);
 	problems += scan_all_packs(&scan, counts_caches, pace, &found->packs, out);

@@ -6,6 +6,7 @@ layer_sources += files(
   'index_check.c',
   'pack_source.c',
   'pack_target.c',
+  'parcel_damage.c',
   'parcel_keywords.c',
   'parcel_mailbox.c',
   'parcel_source.c',

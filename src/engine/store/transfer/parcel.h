@@ -56,18 +56,30 @@ struct parcel_source *parcel_source_new(const struct parcel_tree *tree, struct b
 void parcel_source_free(struct parcel_source **p);
 
 enum parcel_next {
-	PARCEL_READ,   /* one was appended to PARCEL */
-	PARCEL_END,    /* the target has all that is in this view, once it has taken the parcels before */
-	PARCEL_FAILED, /* WHY is set; PARCEL is as before. A damaged message: once it is repaired, again */
+	PARCEL_READ,    /* one was appended to PARCEL */
+	PARCEL_END,     /* the target has all that is in this view, once it has taken the parcels before */
+	PARCEL_FAILED,  /* WHY is set; PARCEL is as before */
+	PARCEL_DAMAGED, /* likewise, because of a message. Call again when it is repaired or its damage is accepted */
+	PARCEL_NOT_ARCHIVED, /* the archive has answered, and cannot provide a message; WHY names it */
 };
 /* Append the next parcel, as of V, which is no older than the view before; it may be closed at once. Reads the disk:
  * for a pool thread. */
 enum parcel_next parcel_source_next(struct parcel_source *p, struct store_view *v, struct buffer *parcel,
                                     struct fault *why);
+/* The message of the last PARCEL_DAMAGED. MAILBOX is valid as long as P. */
+struct parcel_damage {
+	struct bytes mailbox;
+	uint32_t uid;
+	lsn_t body;
+};
+struct parcel_damage parcel_source_damage(const struct parcel_source *p);
+/* Send that message with its damage. The target stores a placeholder for it. */
+void parcel_source_accept_damage(struct parcel_source *p);
 /* Whether that batch still has gaps for messages that must be read from the archive. */
 bool parcel_source_has_gaps(const struct parcel_source *p);
-/* Fill them in PARCEL. This waits for the archive, so close the view first. False with WHY: P can only be freed. */
-bool parcel_source_fill_gaps(struct parcel_source *p, struct buffer *parcel, struct fault *why);
+/* Fill them in PARCEL. This waits for the archive, so close the view first. READ; or FAILED or NOT_ARCHIVED,
+ * after which P can only be freed. */
+enum parcel_next parcel_source_fill_gaps(struct parcel_source *p, struct buffer *parcel, struct fault *why);
 
 /* ---- the target ---- */
 

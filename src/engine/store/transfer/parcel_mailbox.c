@@ -20,6 +20,7 @@
 #include "index_modseq.h"
 #include "index_seen.h"
 #include "index_usage.h"
+#include "parcel_damage.h"
 #include "parcel_keywords.h"
 #include "map.h"
 #include "store_archived.h"
@@ -29,6 +30,7 @@
 
 /* A parcel of one, while it is filled. */
 struct filling {
+	struct parcel_source *source;
 	struct store_view *view;
 	struct kv_txn *t;
 	struct mailbox m;
@@ -127,12 +129,19 @@ static uint32_t number_body(struct filling *f, const struct body_handle *body, c
 	return *number;
 }
 
-/* With its mailbox, a message is found among its neighbours in the summaries and packs. */
+/* With its mailbox, a message is found among its neighbours in the summaries and packs. One whose structure is lost is
+ * sent without. */
 static bool find_body_of(struct filling *f, struct message m, struct body_handle *body_r, struct bytes *structure_r)
 {
+	enum store_result result;
+
 	m.mailbox = f->m.id;
-	return body_of(f->view, &m, body_r, &f->unreadable) == BODY_OK &&
-	       store_view_summary(f->view, &m, structure_r, &f->unreadable) == STORE_OK;
+	if (body_of(f->view, &m, body_r, &f->unreadable) != BODY_OK)
+		return false;
+	result = store_view_summary(f->view, &m, structure_r, &f->unreadable);
+	if (result != STORE_DAMAGED)
+		return result == STORE_OK;
+	return parcel_damage_is_accepted(f->source, f->m.name, m.uid, m.body);
 }
 
 /* EXPUNGED: as for index_write_message(). BODY: as in struct parcel_message. */
@@ -394,8 +403,8 @@ struct parcel_gap {
 	size_t offset;
 };
 
-static bool add_body_or_gap(struct parcel_source *p, const struct body_handle *body, struct buffer *parcel,
-                            struct fault *why)
+static enum body_result add_body_or_gap(struct parcel_source *p, const struct body_handle *body, struct buffer *parcel,
+                                        struct fault *why)
 {
 	struct parcel_gap gap = { *body, parcel->n };
 	enum body_result result;
@@ -403,11 +412,11 @@ static bool add_body_or_gap(struct parcel_source *p, const struct body_handle *b
 	gap.body.access = BODY_DOWNLOAD;
 	result = body_read_local(&gap.body, BODY_ALL, parcel, why);
 	if (result != BODY_ARCHIVED)
-		return result == BODY_OK;
+		return result;
 	buffer_add(&p->gaps, bytes_make(&gap, sizeof(gap)));
 	memset(buffer_reserve(parcel, body->size), 0, body->size);
 	parcel->n += body->size;
-	return true;
+	return BODY_OK;
 }
 
 bool parcel_source_has_gaps(const struct parcel_source *p)
@@ -415,10 +424,11 @@ bool parcel_source_has_gaps(const struct parcel_source *p)
 	return p->gaps.n > 0;
 }
 
-bool parcel_source_fill_gaps(struct parcel_source *p, struct buffer *parcel, struct fault *why)
+enum parcel_next parcel_source_fill_gaps(struct parcel_source *p, struct buffer *parcel, struct fault *why)
 {
 	const struct parcel_gap *gaps = (const void *)p->gaps.p;
 	struct buffer message = { 0 };
+	enum parcel_next next = PARCEL_READ;
 	bool ok = true;
 
 	for (size_t i = 0; ok && i < p->gaps.n / sizeof(*gaps); i++) {
@@ -426,29 +436,49 @@ bool parcel_source_fill_gaps(struct parcel_source *p, struct buffer *parcel, str
 		ok = body_read_blocking(&gaps[i].body, BODY_ALL, &message, why) == BODY_OK;
 		if (ok)
 			memcpy(parcel->p + gaps[i].offset, message.p, message.n);
+		else
+			next = parcel_damage_check_archive(&gaps[i].body, why);
 	}
 	buffer_fini(&message);
 	buffer_clear(&p->gaps);
-	return ok || fault_context(why, "%.*s", BYTES_FMT(p->tree.root));
+	if (next == PARCEL_FAILED)
+		(void)fault_context(why, "%.*s", BYTES_FMT(p->tree.root));
+	return next;
+}
+
+/* Append the bytes of the batch's body NUMBER. If it is damaged, it gets a row in DAMAGED. */
+static bool add_body(struct parcel_source *p, struct filling *f, size_t number, struct buffer *parcel,
+                     struct parcel_list *damaged, struct fault *why)
+{
+	const struct body_handle *body = &f->handles[number];
+	const size_t start = parcel->n;
+	const bool lacks_structure = f->bodies[number].structure.n == 0 && number_set_has(&p->accepted, body->id);
+	const enum body_result result = lacks_structure ? BODY_DAMAGED : add_body_or_gap(p, body, parcel, why);
+
+	if (result == BODY_DAMAGED && parcel_damage_is_accepted(p, f->m.name, body->uid, body->id))
+		parcel_damage_add_body(body, number, parcel, damaged);
+	else if (result != BODY_OK)
+		return fault_context(why, "%.*s", BYTES_FMT(f->m.name));
+	return parcel->n - start == body->size ||
+	       fault_set(why, FAULT_OPERATOR, "%.*s: a message is shorter than it was", BYTES_FMT(f->m.name));
 }
 
 /* Behind the head: what takes long. */
 static bool add_bodies(struct parcel_source *p, struct filling *f, struct buffer *parcel, struct fault *why)
 {
-	for (size_t i = 0; i < f->body_count; i++) {
+	struct parcel_list damaged = { 0 };
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < f->body_count; i++) {
 		const struct parcel_body *b = &f->bodies[i];
-		const size_t start = parcel->n + 4 + b->structure.n;
 
 		buffer_add_bytes32(parcel, b->structure);
-		if (b->place.n > 0)
-			continue;
-		if (b->size > 0 && !add_body_or_gap(p, &f->handles[i], parcel, why))
-			return fault_context(why, "%.*s", BYTES_FMT(f->m.name));
-		if (parcel->n - start != b->size)
-			return fault_set(why, FAULT_OPERATOR, "%.*s: a message is shorter than it was",
-			                 BYTES_FMT(f->m.name));
+		ok = b->place.n > 0 || b->size == 0 || add_body(p, f, i, parcel, &damaged, why);
 	}
-	return true;
+	if (damaged.count > 0)
+		parcel_list_write(parcel, &damaged);
+	buffer_fini(&damaged.b);
+	return ok;
 }
 
 /* READ, END: there is nothing to say of it, FAILED. */
@@ -504,9 +534,11 @@ static void start_again(struct parcel_source *p, struct filling *f, struct buffe
 enum parcel_next parcel_read_mailbox(struct parcel_source *p, struct store_view *v, struct buffer *parcel,
                                      struct fault *why)
 {
-	struct filling f = {
-		.view = v, .t = store_view_txn(v), .target_archive = p->tree.target_archive, .at = p->at.places[p->next]
-	};
+	struct filling f = { .source = p,
+		             .view = v,
+		             .t = store_view_txn(v),
+		             .target_archive = p->tree.target_archive,
+		             .at = p->at.places[p->next] };
 	enum kv_result r = index_mailbox(f.t, f.at.id, &f.m);
 	enum parcel_next next = PARCEL_FAILED;
 	uint64_t resync;

@@ -37,6 +37,7 @@ void parcel_source_free(struct parcel_source **p)
 		return;
 	arena_fini(&(*p)->arena);
 	buffer_fini(&(*p)->gaps);
+	number_set_fini(&(*p)->accepted);
 	free(*p);
 	*p = NULL;
 }
@@ -273,9 +274,10 @@ enum parcel_next parcel_source_next(struct parcel_source *p, struct store_view *
 
 	if (next == PARCEL_FAILED)
 		(void)fault_set(why, FAULT_OPERATOR, "%.*s: the index is damaged", BYTES_FMT(p->tree.root));
+	p->damage.body = 0;
 	while (next == PARCEL_END && p->next < p->at.count)
 		next = parcel_read_mailbox(p, v, parcel, why);
 	if (next == PARCEL_END && p->is_frozen && !p->has_answered)
 		next = read_answers(p, store_view_txn(v), parcel);
-	return next;
+	return next == PARCEL_FAILED && p->damage.body != 0 ? PARCEL_DAMAGED : next;
 }

@@ -3,6 +3,7 @@
 #define ROOST_STORE_TRANSFER_PARCEL_SOURCE_PRIVATE_H
 
 #include "kv.h"
+#include "number_set.h"
 #include "parcel.h"
 #include "parcel_form.h"
 
@@ -15,8 +16,10 @@ struct parcel_source {
 	bool has_answered; /* all answers were read; up to which session, if IS_ANSWERING */
 	bool is_answering;
 	uint8_t answered[SESSION_ID_SIZE];
-	bool has_list;      /* the places are those of the mailboxes that there are */
-	struct buffer gaps; /* of the latest batch: an array of struct parcel_gap */
+	bool has_list;               /* the places are those of the mailboxes that there are */
+	struct buffer gaps;          /* of the latest batch: an array of struct parcel_gap */
+	struct parcel_damage damage; /* that has ended the latest batch; its body is 0 if none has */
+	struct number_set accepted;  /* bodies that are sent with their damage */
 };
 
 /* A list in a parcel: its length is known at its end. */

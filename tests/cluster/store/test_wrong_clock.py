@@ -5,8 +5,10 @@ import re
 import pytest
 
 from imap_commands import must
+from local import Lmtp
 from roost import Murder, status, wait_for
 from tools import dump, roost, write_admin_config
+from traces import Secret, traces
 from wrong_clock import DAY, YEAR, Clock, doubt, wait_for_doubt, wait_for_trust
 
 
@@ -126,3 +128,17 @@ def test_a_lone_member_without_a_history_is_checked_by_the_directory(site):
     # The correction is a jump, which the directory's steady clock confirms.
     m.clocks[0].set(0)
     wait_for_trust(m.first)
+
+
+def test_a_purge_does_not_wait_for_the_clock(site):
+    m = site(1)
+    m.create_user("bob")
+    secret, lmtp = Secret("purged"), Lmtp(f"127.0.0.1:{m.first.lmtp}")
+    assert lmtp.deliver("s@example.org", ["bob"], secret.message)[0][0] == 250
+    remove_mail(m)
+    m.clocks[0].set(YEAR)
+    wait_for_doubt(m.first, "has jumped forward")
+    assert traces(m.first, secret.needles)
+    roost("user", "delete", "bob", "--purge", "-C", m.admin_config)
+    wait_for(lambda: not traces(m.first, secret.needles), "the mail is erased")
+    assert doubt(m.first) and kept(m.first) == (1, 1)

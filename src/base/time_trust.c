@@ -34,6 +34,7 @@ struct peer_clock {
 static struct time_trust {
 	atomic_bool is_active;
 	bool is_watching;
+	bool was_unreadable; /* the file; it has not been reported yet */
 	pthread_t thread;
 	char *path; /* NULL: the history is not saved */
 	struct buffer boot;
@@ -279,6 +280,10 @@ static void *watch_clock(void *arg)
 			break;
 		if (!trust.is_stopping)
 			(void)pthread_cond_timedwait(&trust.wake, &trust.lock, &next);
+		/* It is reported late, so that a start that fails reports only its own error. */
+		if (trust.was_unreadable && !trust.is_stopping)
+			log_event(LOG_WARNING, "clock.history.unreadable", LOG_STR("path", trust.path));
+		trust.was_unreadable = false;
 	}
 	(void)pthread_mutex_unlock(&trust.lock);
 	buffer_fini(&w.saved);
@@ -302,8 +307,7 @@ static void load_clock_history(const char *directory, const char *role)
 	read_both_clocks(&wall, &mono);
 	if (!words_next(&text, &boot) || !clock_history_read(text, &trust.history)) {
 		trust.history = clock_history_begin(wall, mono);
-		if (file.n > 0 || (error != ENOENT && error != ENOTDIR))
-			log_event(LOG_WARNING, "clock.history.unreadable", LOG_STR("path", trust.path));
+		trust.was_unreadable = file.n > 0 || (error != ENOENT && error != ENOTDIR);
 	} else if (!bytes_equal(boot, bytes_trim(buffer_bytes(&trust.boot)))) {
 		clock_history_reboot(&trust.history, wall, mono);
 	}
@@ -344,7 +348,7 @@ void time_trust_stop(void)
 		(void)pthread_cond_destroy(&trust.wake);
 	}
 	atomic_store(&trust.is_active, false);
-	trust.is_watching = false;
+	trust.is_watching = trust.was_unreadable = false;
 	trust.peer_count = 0;
 	buffer_fini(&trust.boot);
 	free(trust.path);

@@ -72,13 +72,16 @@ def test_backups_that_cannot_be_repaired_are_marked_and_not_continued(site):
 
 @pytest.mark.parametrize("prefix", ["points/", "data/"])
 def test_damage_in_an_old_backup_is_found(site, prefix):
-    name = site.names(prefix)[0]
-    intact = site.s3.objects[name]
+    site.add("fred")
     site.run("backup", "--full")
+    # A chunk whose content is stored again would be repaired.
+    hashes = [name.rpartition("-")[2] for name in site.names(prefix)]
+    name = next(name for name, digest in zip(site.names(prefix), hashes) if hashes.count(digest) == 1 or prefix == "points/")
+    serial, intact = int(name.rpartition("/")[2].partition("-")[0]), site.s3.objects[name]
     damage(site, name)
     site.run("backup")
     site.s3.objects[name] = intact
-    assert not completeness(site)[0] and all(completeness(site)[-2:])
+    assert not completeness(site)[serial - 1] and all(completeness(site)[-2:])
     site.run("backup", "--full")
     site.run("backup")
     assert all(completeness(site))

@@ -5,6 +5,7 @@
 
 #include "archive_site.h"
 #include "registry_remote.h"
+#include "storage_guard.h"
 
 /* registry_update_fn. */
 static bool announce_new_label(void *arg, struct registry_txn *t, struct fault *why)
@@ -17,7 +18,7 @@ bool archive_relabel(struct archive *archive, uint64_t site, struct fault *why)
 {
 	struct fault failure;
 
-	if (!archive_renew_label(archive, site, why))
+	if (!storage_guard_may_relabel(archive, why) || !archive_renew_label(archive, site, why))
 		return false;
 	if (config_is_set(archive->config, "mupdate_server") &&
 	    !registry_remote_once(archive->config, announce_new_label, NULL, &failure))

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "keyring.h"
 #include "registry_remote.h"
 #include "storage_adoption.h"
 
@@ -53,12 +54,34 @@ static bool check_original_is_silent(struct repository *r, uint64_t restored, st
 	return true;
 }
 
+static bool refuse_new_key(const char *url, struct fault *why)
+{
+	return fault_set(why, FAULT_OPERATOR,
+	                 "this cluster was restored from backups, and has a new key that the original could not read "
+	                 "at %s. If the original no longer exists, run: roost adopt-storage --yes",
+	                 url);
+}
+
 bool storage_guard_admit(struct repository *r, struct storage_standing standing, struct fault *why)
 {
 	const enum storage_right right = storage_owner_check(r->objects, standing, why);
 
 	r->may_delete = right == STORAGE_OWNED;
-	return r->may_delete || (right == STORAGE_NOT_ADOPTED && check_original_is_silent(r, standing.restored, why));
+	if (right == STORAGE_NOT_ADOPTED)
+		return r->has_older_key ? refuse_new_key(r->url, why)
+		                        : check_original_is_silent(r, standing.restored, why);
+	return r->may_delete && repository_rekey_label(r, why);
+}
+
+bool storage_guard_may_relabel(struct archive *a, struct fault *why)
+{
+	struct storage_standing standing;
+	struct archive_label label;
+
+	if (!archive_read_label(a, &label, why) || label.identity == 0 || label.key == keyring_newest(a->keys))
+		return true;
+	return storage_guard_ask(a->config, &standing, why) &&
+	       (standing.restored == 0 || refuse_new_key(object_store_url(a->objects), why));
 }
 
 void storage_guard_mark(struct backup_point *p, struct storage_standing standing)

@@ -10,6 +10,7 @@ import pytest
 from backed_up import LONG_AGO, Site, past_second
 from local import partition_of
 from roost import ROOST, ports, wait_for
+from tools import roost
 
 SETTINGS = {"archive_grace_s": 0, "archive_cache_size": 0, "expunge_delay": 0, "backup_keep_s": 0}
 
@@ -28,8 +29,8 @@ def erase_mail(site):
 
 
 @contextlib.contextmanager
-def restored_copy(folder, *options):
-    copy = Site(folder, settings=SETTINGS, pairs=1)
+def restored_copy(folder, *options, **settings):
+    copy = Site(folder, settings={**SETTINGS, **settings}, pairs=1)
     copy.port_base = ports.block()
     copy.configure([ROOST, "murder", "--dir", copy.dir, "--pairs", "1", "--port-base", str(copy.port_base)], os.environ)
     for member in "backenda1", "backenda2":
@@ -70,6 +71,37 @@ def test_a_restored_copy_deletes_nothing(live, tmp_path):
         assert "another cluster has made backups" in copy.run("backup", status=1)
         assert stored(tmp_path / "backups/points") == points
     assert "ok: 1 archived messages" in live.run("backup", "--test")
+
+
+def test_a_new_key_of_a_restored_copy_locks_nobody_out(live, tmp_path):
+    own_key = shutil.copy(live.key, tmp_path / "own.key")
+    roost("archive", "new-key", own_key)
+    labels = {path: path.read_bytes() for path in (live.archive / "label", tmp_path / "backups/repository")}
+    with restored_copy(tmp_path, archive_key_file=own_key) as copy:
+        before = stored(tmp_path / "backups")
+        copy.compact("backenda")
+        assert "has a new key" in copy.run("backup", status=1)
+        assert "has a new key" in copy.run("archive", "init", status=1, on="backenda1")
+        assert stored(tmp_path / "backups") == before and labels == {path: path.read_bytes() for path in labels}
+        live.run("backup")
+
+        copy.run("adopt-storage", "--yes")
+        copy.run("backup")
+        assert "key" in live.run("backup", "--list", status=1)
+
+
+def test_the_backups_of_a_restored_copy_replace_none_of_the_original(live, tmp_path):
+    points = tmp_path / "backups/points"
+    own = stored(points)
+    with restored_copy(tmp_path) as copy:
+        erase_mail(copy)
+        copy.run("backup")
+    past_second()
+    live.run("backup")
+    assert stored(points) > own
+    past_second()
+    live.run("backup")
+    assert len(stored(points)) == 2 and not stored(points) & own
 
 
 def test_an_adoption_passes_the_storage_on_and_is_not_inherited(live, tmp_path):

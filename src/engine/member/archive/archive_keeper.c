@@ -6,6 +6,7 @@
 #include "archive_read.h"
 #include "arena_grow.h"
 #include "clock.h"
+#include "keyring.h"
 #include "log.h"
 #include "object_store.h"
 
@@ -208,8 +209,9 @@ static bool follow_label(struct archiver *a, struct fault *why)
 	/* The master's round does not reach a replica's own directory. */
 	if (k->renews_label && !archive_rekey_label(a, &label, why))
 		return false;
-	/* Only a write shows that writing works again. */
-	if (object_store_is_failing(a->archive->objects, why))
+	/* Only a write shows that writing works again. It uses the newest key, which an original may lack. */
+	if (object_store_is_failing(a->archive->objects, why) &&
+	    (k->standing.restored == 0 || label.key == keyring_newest(a->archive->keys)))
 		(void)archive_write_label(a->archive, &label, why);
 	k->checks_label = false;
 	return true;

@@ -271,8 +271,13 @@ static bool check_repository_label(struct repository *r, const char *site, struc
 	if (r->id != NULL && strcmp(r->id, point_text(label, "id")) != 0)
 		return report_lost_repository(r, why);
 	r->id = point_text(label, "id");
-	return site == NULL || strcmp(point_text(label, "key"), repository_key(r)) == 0 ||
-	       write_repository_label(r, site, why);
+	r->has_older_key = strcmp(point_text(label, "key"), repository_key(r)) != 0;
+	return true;
+}
+
+bool repository_rekey_label(struct repository *r, struct fault *why)
+{
+	return !r->has_older_key || write_repository_label(r, r->site, why);
 }
 
 static bool repository_connect(struct repository *r, const struct config *c, struct fault *why)

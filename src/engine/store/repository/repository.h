@@ -22,6 +22,7 @@ struct repository {
 	struct object_store *objects;
 	struct keyring *keys;
 	const char *site, *id; /* from the label */
+	bool has_older_key;    /* the label was not sealed with the newest key when it was read */
 	uint64_t uploaded;     /* bytes */
 	atomic_bool is_full;   /* a write has failed for lack of space */
 	bool is_interrupted;   /* the last download has failed because the store was unavailable */
@@ -36,6 +37,8 @@ bool repository_open(struct repository *r, const struct config *c, struct fault 
  * created if there is none, and none is known. */
 bool repository_open_known(struct repository *r, const struct config *c, const char *site, const char *known,
                            struct fault *why);
+/* Seal the label with the newest key, unless it has that. Hosts without this key can then open no backup at all. */
+bool repository_rekey_label(struct repository *r, struct fault *why);
 void repository_close(struct repository *r);
 /* Whether PLACE is a URL, or a directory with a repository. */
 bool repository_is_at(const char *place);

@@ -8,6 +8,17 @@
 #define MAX_COUNTED_GAP_S 86400
 #define PRUNED_SHARE 32 /* points are deleted in batches, because pruning the archive's copy reads all of them */
 
+/* Whether P can replace the points before it. One that a restored copy of the cluster has added cannot. */
+static bool is_known_as_own(struct repository *r, struct backup_point *p, bool *is_unavailable_r)
+{
+	struct fault why;
+
+	if (repository_load(r, p, &why))
+		return point_number(p->record, "restored") == 0;
+	*is_unavailable_r = why.kind == FAULT_TRANSIENT;
+	return !*is_unavailable_r;
+}
+
 /* The last point that is at least backup_keep_s old is kept, and so are NEWEST and its predecessor. A long gap between
  * two points counts little, so neither a clock that jumps nor a long outage makes everything expire. */
 static size_t count_expired(const struct repository_run *run, const struct backup_points *all, uint64_t newest)
@@ -16,16 +27,17 @@ static size_t count_expired(const struct repository_run *run, const struct backu
 	const uint64_t interval = config_number(run->repository->config, "backup_interval_s");
 	const uint64_t max_gap = interval > MAX_COUNTED_GAP_S ? interval : MAX_COUNTED_GAP_S;
 	uint64_t age = 0, later = (uint64_t)clock_wall_s();
+	bool is_unavailable = false;
 
-	for (size_t i = all->count; i-- > 0;) {
-		const struct backup_point *p = &all->at[i];
+	for (size_t i = all->count; i-- > 1 && !is_unavailable;) {
+		struct backup_point *p = &all->at[i];
 
 		if (p->time > later)
 			continue;
 		age += later - p->time < max_gap ? later - p->time : max_gap;
 		later = p->time;
 		if (age >= keep && p->time <= run->cutoff && p->serial < newest &&
-		    (i == 0 || all->at[i - 1].serial != p->serial))
+		    all->at[i - 1].serial != p->serial && is_known_as_own(run->repository, p, &is_unavailable))
 			return i;
 	}
 	return 0;

@@ -156,6 +156,18 @@ static bool keep_distant_part(struct store_view *v, struct renamed_tree *t)
 	return count > 0;
 }
 
+/* When a tree moves up, a new name can be inside the old tree, and the next step would rename that mailbox again. */
+static bool part_leaves_tree(struct mailbox_call *c, const struct renamed_tree *t)
+{
+	for (size_t i = 0; i < t->count; i++) {
+		if (names_is_in_tree(t->pairs[i].to, c->name))
+			return mail_fail(
+				c->error, MAIL_CANNOT,
+				"mailboxes below it are on another partition: rename it to another name first");
+	}
+	return true;
+}
+
 static bool rename_tree(struct mailbox_call *c);
 
 static void distant_part_renamed(const struct mailbox_op *op, void *arg)
@@ -179,7 +191,7 @@ static bool rename_tree(struct mailbox_call *c)
 	struct mailbox_op *op;
 
 	store_view_close(&v);
-	if (!can)
+	if (!can || (is_part && !part_leaves_tree(c, &t)))
 		return false;
 	if (is_part) {
 		op = mailbox_op_for_server(c->user->client->shard, distant_part_renamed, c);

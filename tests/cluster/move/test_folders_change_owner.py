@@ -41,6 +41,18 @@ def test_a_folder_from_another_partition_can_be_renamed_and_moved(w):
     roost("mailbox", "check", master(w))
 
 
+def test_a_tree_on_two_partitions_is_not_renamed_into_itself(w):
+    for command in "CREATE Up/a backenda!default", "CREATE Up/a/a/b backenda!default-2":
+        must(w.admin, command)
+    for name in {"Up", "Up.a.a"} & set(places(w, "Up")):
+        must(w.admin, f"SETACL {name.replace('.', '/')} admin lrx")
+        must(w.admin, f"DELETE {name.replace('.', '/')}")
+    assert "another name first" in w.admin.cmd("RENAME Up/a Up")[1]
+    must(w.admin, "RENAME Up/a Aside")
+    must(w.admin, "RENAME Aside Up")
+    assert places(w, "Up") == {"Up": "backenda!default", "Up.a.b": "backenda!default-2"}
+
+
 def test_a_folder_that_has_moved_and_is_deleted_can_be_created_on_its_old_server(w):
     for command in "CREATE Team backenda", "XFER Team backendb", "SETACL Team admin lrx", "DELETE Team", "CREATE Team backenda!default":
         must(w.admin, command)

@@ -438,6 +438,38 @@ static void crash_in_any_step_loses_nothing(void **state)
 	free(want);
 }
 
+/* A turn that reserves room and then writes nothing leaves a new segment without a name, which no start finds. */
+static void segments_before_an_unnamed_one_may_be_compacted(void **state)
+{
+	struct store *s = wasteful("unnamed");
+	struct arena a = { 0 };
+	struct fault why;
+	char *want, *is;
+	lsn_t last;
+
+	(void)state;
+	checkpoint(s);
+	expunge(s, "user.fred", 1, 166);
+	checkpoint(s);
+	assert_int_equal(journal_reserve(&s->journal, s->journal.segment_size, false, &why), STORE_OK);
+	assert_true(compact_all(s, &(struct store_compact_options){ .needs_one_checkpoint = true }) > 0);
+	assert_true(s->journal.is_unnamed && s->journal.segments[s->journal.count - 2]->is_sparse);
+	want = dump(s);
+	last = store_last_lsn(s);
+	store_close(&s);
+	assert_int_equal(verify("unnamed"), 0);
+	s = must_open("unnamed");
+	assert_int_equal(store_last_lsn(s), last);
+	is = dump(s);
+	assert_string_equal(is, want);
+	(void)run(s, create("user.ann"), &a);
+	store_close(&s);
+	assert_int_equal(verify("unnamed"), 0);
+	arena_fini(&a);
+	free(want);
+	free(is);
+}
+
 static void failing_disk_leaves_all_as_it_is(void **state)
 {
 	struct store *s = wasteful("fail");
@@ -750,6 +782,7 @@ int main(void)
 		cmocka_unit_test(handle_outlives_expunge_compaction_and_reopening),
 		cmocka_unit_test(cached_read_leaves_the_disk_to_a_blocking_one),
 		cmocka_unit_test(crash_in_any_step_loses_nothing),
+		cmocka_unit_test(segments_before_an_unnamed_one_may_be_compacted),
 		cmocka_unit_test(failing_disk_leaves_all_as_it_is),
 		cmocka_unit_test(nothing_is_dropped_by_the_word_of_entries_that_may_be_lost),
 		cmocka_unit_test(isolated_master_keeps_a_checkpoint_to_return_to),

@@ -22,6 +22,7 @@ static void add_partition_archive(struct health_archive *sum, const json_t *page
 	sum->is_available = (sum->is_available || !sum->is_used) && health_flag(a, "available");
 	sum->is_recalling = (sum->is_recalling || !sum->is_used) && health_flag(a, "recalling");
 	sum->is_checking = sum->is_checking || health_flag(a, "checking");
+	sum->is_check_overdue = sum->is_check_overdue || health_flag(a, "check_overdue");
 	sum->is_used = true;
 	sum->url = health_string(a, "url");
 	sum->objects += health_number(a, "objects");
@@ -114,6 +115,13 @@ static void judge_member_archive(struct health *h, const struct health_server *s
 		health_blame(h, m, HEALTH_WARNING, "archive_failing",
 		             health_say(h, "%s has a problem with the archive: %s", name, a.problem),
 		             "Remove the cause. The member retries automatically, or immediately with roost compact.");
+	else if (a.is_check_overdue)
+		health_blame(
+			h, m, HEALTH_WARNING, "archive_check_overdue",
+			health_say(h, "the check of the archive on %s is overdue (%s, %s)", name,
+		                   check_age_text(h, "found present", a.present_age_s),
+		                   check_age_text(h, "read back", a.verified_age_s)),
+			"Raise archive_verify_budget or verify_rate. A budget of 0 turns the check of contents off.");
 	else if (a.checking_s >= ARCHIVE_CHECKING_NOTICE_S)
 		health_blame(
 			h, m, HEALTH_NOTICE, "archive_checking",

@@ -9,6 +9,7 @@ struct health_archive {
 	bool is_used; /* it has archive_url, or archived mail */
 	bool is_available, is_checking;
 	bool is_recalling; /* in every partition */
+	bool is_check_overdue;
 	const char *url, *problem;
 	int64_t objects, bytes, unused_bytes, mail_bytes, damaged, checking_s;
 	/* The ages of the last complete checks that all objects exist, and of their contents; -1: there was none. */

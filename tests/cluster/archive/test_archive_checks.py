@@ -8,6 +8,7 @@ from archiving import ArchiveWorld, archive_status, problem
 from backed_up import LONG_AGO, Site
 from roost import reload, wait_for
 from tools import roost
+from wrong_clock import DAY, YEAR, Clock
 
 
 @pytest.fixture(scope="module")
@@ -81,6 +82,49 @@ def test_damage_that_nobody_reads_is_reported_on_both_members(world, damage):
     configure(world, verify_interval_s=None)
     for member in world.pair:
         wait_for(lambda: not problem(member) and not Path(member.values["partition-default"], "findings").exists(), "the problem ends", 120)
+
+
+def test_a_damaged_object_is_read_again_only_within_the_budget():
+    with ArchiveWorld(archive_cache_size=0, archive_verify_budget=1000, verify_rate="100M") as w:
+        key = archive_for(w, "fred")
+        master, replica = w.roles()
+        replica.stop()
+        original = w.s3.objects[key]
+        w.s3.objects[key] = flip_last_bit(original)
+        w.s3.requests.clear()
+        reload(master, verify_interval_s=1)
+        wait_for(lambda: problem(master), "it is reported")
+        reload(master, verify_interval_s=None)
+        start = len(w.s3.requests)
+        wait_for(lambda: sum(r.key == "site/label" for r in w.s3.requests[start:]) >= 3, "the member makes further passes")
+        assert len(downloads(w)) == 2 and problem(master)
+        w.s3.objects[key] = original
+        w.compact(master)
+        assert not problem(master)
+
+
+def test_a_new_master_continues_the_pass_and_warns_when_it_is_overdue():
+    with ArchiveWorld(verify_rate="100M", archive_verify_budget=1000) as w:
+        keys = [archive_for(w, user) for user in ("fred", "bob", "ann")]
+        master, replica = w.roles()
+        clock, w.s3.max_skew = Clock(replica), YEAR
+        replica.stop()
+        replica.start()
+        w.roles()
+        w.s3.requests.clear()
+        configure(w, verify_interval_s=1)
+        wait_for(lambda: downloads(w), "the pass begins")
+        start = len(w.s3.requests)
+        wait_for(lambda: sum(r.key == keys[2] for r in w.s3.requests[start:]) >= 3, "the master has reported its progress since")
+        w.fail_over()
+        assert "archive_check_overdue" not in w.admin("status", "--json")
+
+        clock.set(181 * DAY)
+        wait_for(lambda: len(downloads(w)) > 1, "the next day begins")
+        assert [request.key for request in downloads(w)] == keys[:2]
+        wait_for(lambda: "archive_check_overdue" in w.admin("status", "--json"), "the warning")
+        reload(replica, archive_verify_budget="1G")
+        wait_for(lambda: "archive_check_overdue" not in w.admin("status", "--json"), "the warning ends")
 
 
 def test_a_lost_object_is_replaced_from_the_cache(world):

@@ -66,6 +66,7 @@ static enum archive_verdict read_stored_object(struct archiver *a, struct archiv
 	if (d->reading == READ_NOTHING ||
 	    (d->reading == READ_COPIES && archive_has_bodies(a->archive, o, d->copies, d->copy_count)))
 		return ARCHIVE_INTACT;
+	d->was_downloaded = true;
 	return archive_verify(a->archive, o, d->copies, d->copy_count, &d->why);
 }
 

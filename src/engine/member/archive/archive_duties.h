@@ -16,6 +16,7 @@ struct archive_duty {
 		DUTY_DAMAGED,  /* the object is missing or changed, or its key is missing; with WHY */
 		DUTY_FAILED,   /* with WHY */
 	} outcome;
+	bool was_downloaded; /* the complete object */
 	struct fault why;
 };
 

@@ -12,7 +12,8 @@
 
 #define FINDINGS_POLL_MS 500
 #define LABEL_CHECK_MS 300000
-#define LABEL_RECHECK_MS 1000          /* while requests fail */
+#define LABEL_RECHECK_MS 1000 /* while requests fail */
+#define BUDGET_DAY_MS 86400000
 #define KEEPER_BATCH_BYTES (64u << 20) /* of the objects with local copies, or that are read */
 
 struct keeper_batch {
@@ -76,6 +77,7 @@ static void close_record(struct archive_keeper *k, lsn_t number)
 {
 	number_set_remove(&k->open, number);
 	number_set_remove(&k->damaged, number);
+	number_set_remove(&k->spoiled, number);
 }
 
 /* New changes come first. A failure of the index leaves the rest for the next run. */
@@ -97,10 +99,10 @@ static bool fill_keeper_batch(struct archiver *a, struct keeper_batch *b, struct
 	       (k->retry_from = number_set_next(&k->open, k->retry_from)) != 0) {
 		if ((result = store_archived(a->store, k->retry_from, &r, why)) == STORE_FAILED)
 			return false;
-		if (result == STORE_OK)
-			add_duty(a, b, &r);
-		else
+		if (result != STORE_OK)
 			close_record(k, k->retry_from);
+		else if (r.state != ARCHIVE_STORED || !number_set_has(&k->spoiled, r.number))
+			add_duty(a, b, &r);
 		k->retry_from++;
 	}
 	return true;
@@ -119,6 +121,10 @@ static void note_duty(struct archive_keeper *k, const struct archive_duty *d)
 			log_event(LOG_WARNING, "archive.object.damaged", LOG_FAULT(&d->why));
 		number_set_add(&k->damaged, number);
 		k->damage = d->why;
+	}
+	if (d->outcome == DUTY_DAMAGED && d->was_downloaded) {
+		number_set_add(&k->spoiled, number);
+		k->spoiled_bytes += d->record.object.size;
 	}
 	if (d->outcome == DUTY_DONE && d->record.state == ARCHIVE_STORED && d->record.live_bytes == 0) {
 		if (d->reading == READ_OBJECT)
@@ -202,6 +208,7 @@ static bool follow_label(struct archiver *a, struct fault *why)
 	if (label.identity != k->progress.identity) {
 		k->progress = k->saved = (struct archive_progress){ label.identity, 0 };
 		number_set_fini(&k->verified);
+		number_set_fini(&k->spoiled);
 	}
 	/* This records a new adoption, so that the previous owner stops deleting. */
 	if (k->standing.adoption != 0 && storage_owner_check(a->archive->objects, k->standing, why) == STORAGE_UNKNOWN)
@@ -262,6 +269,7 @@ static bool take_findings(struct archiver *a, struct fault *why)
 		add_all_numbers(&k->open, &f.claims);
 		add_all_numbers(&k->open, &f.objects);
 		add_all_numbers(&k->damaged, &f.objects);
+		number_set_fini(&k->spoiled);
 		number_set_fini(&k->recorded);
 		add_all_numbers(&k->recorded, &f.objects);
 		k->retry_from = 1;
@@ -337,6 +345,7 @@ void archive_keeper_fini(struct archive_keeper *k)
 	number_set_fini(&k->damaged);
 	number_set_fini(&k->recorded);
 	number_set_fini(&k->reported);
+	number_set_fini(&k->spoiled);
 	number_set_fini(&k->verified);
 	*k = (struct archive_keeper){ 0 };
 }
@@ -365,6 +374,16 @@ static bool has_new_suspect(const struct archiver *a)
 	return archive_next_suspect(a->archive, &position, id);
 }
 
+/* Downloads of damaged objects may be ahead of archive_verify_budget by one day. */
+static void charge_spoiled_objects(struct archiver *a)
+{
+	const uint64_t budget = config_number(a->archive->config, "archive_verify_budget"), now = clock_mono_ms();
+	const uint64_t cost_ms = a->keeper.spoiled_bytes * BUDGET_DAY_MS / (budget > 0 ? budget : 1);
+
+	a->spoiled_paid_ms = (a->spoiled_paid_ms > now ? a->spoiled_paid_ms : now) + cost_ms;
+	a->keeper.spoiled_bytes = 0;
+}
+
 void archive_keeper_advance(struct archiver *a)
 {
 	const uint64_t now = clock_mono_ms(), replicated = replica_replicated(a->writer->core);
@@ -379,10 +398,15 @@ void archive_keeper_advance(struct archiver *a)
 	number_set_fini(&a->uploaded);
 	add_all_numbers(&k->reported, &a->suspects);
 	number_set_fini(&a->suspects);
-	if (k->open.count == 0)
+	if (k->open.count == 0) {
 		a->retry_ms = 0;
+		a->expects_repairs = false;
+	}
 	if (k->retry_from == 0 && k->open.count > 0 && now >= a->retry_ms) {
 		k->retry_from = 1;
+		if (a->expects_repairs || a->spoiled_paid_ms < now + BUDGET_DAY_MS)
+			number_set_fini(&k->spoiled);
+		a->expects_repairs = false;
 		k->is_held = false;
 		k->checks_label = true;
 		a->retry_ms = now + backoff_failed(&a->retries, now);
@@ -421,6 +445,9 @@ void archive_keeper_end(struct archiver *a)
 		k->damage = (struct fault){ 0 };
 	if (k->open.count == 0)
 		backoff_reset(&a->retries);
+	charge_spoiled_objects(a);
+	if (k->damaged.count == 0)
+		a->spoiled_paid_ms = 0;
 	if (a->keeper_job.failure.kind != FAULT_NONE)
 		a->retry_ms = 0;
 	number_set_fini(&a->damaged);

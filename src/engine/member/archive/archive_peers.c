@@ -46,6 +46,7 @@ static void send_report(struct archiver *a, size_t peer, const struct archive_re
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		buffer_add_u64le(&raw, words[i]);
 	buffer_add_bytes32(&raw, bytes_of(a->served_why.what));
+	archive_scrub_write(&raw, &r->checks);
 	buffer_add_u64le(&raw, r->damage_hash);
 	for (size_t i = 0; i < a->damaged.count && i < MAX_REPORTED_DAMAGE; i++)
 		buffer_add_u64le(&raw, a->damaged.at[i]);
@@ -89,6 +90,7 @@ void archive_peers_report(struct archiver *a)
 		struct archive_peer *to = &a->peers[i];
 		struct archive_report r = a->peers[w->self].heard;
 
+		r.checks = a->check.shown;
 		r.served = to->served;
 		r.served_lsn = a->served_lsn;
 		if ((i != w->self && !understands_archive(a, i)) ||
@@ -113,6 +115,7 @@ static void follow_masters_damage(struct archiver *a, struct cursor *numbers)
 			number_set_add(&a->suspects, number);
 	}
 	a->retry_ms = 0;
+	a->expects_repairs = true;
 }
 
 static void receive_report(struct archiver *a, size_t peer, struct bytes raw)
@@ -128,8 +131,9 @@ static void receive_report(struct archiver *a, size_t peer, struct bytes raw)
 
 		note_report(a, peer, &r, failure);
 		/* The reports of release 0.3.0 end here. */
-		if (replica_master(a->writer->core) == (int)peer && archiver_shares_with_master(a) &&
-		    cursor_u64le(&c, &a->peers[peer].heard.damage_hash) && a->peers[peer].heard.damage_hash != known)
+		if (archive_scrub_hear(a, &c) && replica_master(a->writer->core) == (int)peer &&
+		    archiver_shares_with_master(a) && cursor_u64le(&c, &a->peers[peer].heard.damage_hash) &&
+		    a->peers[peer].heard.damage_hash != known)
 			follow_masters_damage(a, &c);
 	}
 	archiver_advance(a);

@@ -18,6 +18,9 @@
 #define CONTENT_STEP_BYTES (4u << 20)
 #define BUDGET_PERIOD_S 86400
 #define CHECK_FILE_MAX 4096
+/* A pass is overdue when the last complete one began this long and two intervals ago. */
+#define HEADERS_OVERDUE_S (7 * 86400)
+#define CONTENTS_OVERDUE_S (180 * 86400)
 
 /* ---- on a pool thread ---- */
 
@@ -28,6 +31,24 @@
 			&(p)->period_bytes \
 	}
 
+static bool read_check_progress(struct cursor *c, struct check_progress *p)
+{
+	uint64_t *const words[] = PROGRESS_WORDS(p);
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < sizeof(words) / sizeof(words[0]); i++)
+		ok = cursor_u64le(c, words[i]);
+	return ok;
+}
+
+void archive_scrub_write(struct buffer *to, const struct check_progress *p)
+{
+	const uint64_t *const words[] = PROGRESS_WORDS(p);
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		buffer_add_u64le(to, *words[i]);
+}
+
 static char *check_file_path(const struct archiver *a)
 {
 	return must_printf("%s/archive-check", store_dir(a->store));
@@ -35,7 +56,7 @@ static char *check_file_path(const struct archiver *a)
 
 static void load_check_progress(const struct archiver *a, struct check_progress *p)
 {
-	uint64_t *const words[] = PROGRESS_WORDS(p), hash = 0;
+	uint64_t hash = 0;
 	char *path = check_file_path(a);
 	struct buffer file = { 0 };
 	struct fault ignored;
@@ -43,9 +64,7 @@ static void load_check_progress(const struct archiver *a, struct check_progress 
 	struct cursor c = cursor_of(buffer_bytes(&file));
 
 	ok = ok && cursor_u64le(&c, &hash) && hash == entry_hash(bytes_from(buffer_bytes(&file), sizeof(hash)));
-	for (size_t i = 0; ok && i < sizeof(words) / sizeof(words[0]); i++)
-		ok = cursor_u64le(&c, words[i]);
-	if (!ok)
+	if (!ok || !read_check_progress(&c, p))
 		*p = (struct check_progress){ 0 };
 	buffer_fini(&file);
 	free(path);
@@ -54,13 +73,11 @@ static void load_check_progress(const struct archiver *a, struct check_progress 
 /* On a full disk, the checks continue from memory. */
 static void save_check_progress(const struct archiver *a, const struct check_progress *p)
 {
-	const uint64_t *const words[] = PROGRESS_WORDS(p);
 	struct buffer content = { 0 }, file = { 0 };
 	char *path = check_file_path(a);
 	struct fault ignored;
 
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-		buffer_add_u64le(&content, *words[i]);
+	archive_scrub_write(&content, p);
 	buffer_add_u64le(&file, entry_hash(buffer_bytes(&content)));
 	buffer_add(&file, buffer_bytes(&content));
 	(void)file_replace(path, buffer_bytes(&file), 0600, &ignored);
@@ -197,17 +214,22 @@ static bool is_pass_due(const struct archiver *a, const struct check_pass *pass)
 	return pass->after != 0 || has_elapsed(pass->complete, config_number(a->archive->config, "verify_interval_s"));
 }
 
-static bool may_read_contents(struct archiver *a)
+static bool checks_contents(const struct archiver *a)
 {
 	const struct config *config = a->archive->config;
+
+	return config_number(config, "archive_verify_budget") != 0 && config_number(config, "verify_rate") != 0;
+}
+
+static bool may_read_contents(struct archiver *a)
+{
 	struct archive_scrub *c = &a->check;
 
 	if (has_elapsed(c->progress.period_began, BUDGET_PERIOD_S)) {
 		c->progress.period_began = (uint64_t)clock_wall_s();
 		c->progress.period_bytes = 0;
 	}
-	return config_number(config, "archive_verify_budget") != 0 && config_number(config, "verify_rate") != 0 &&
-	       clock_mono_ms() >= c->contents_ms && fits_budget(a, c->next_size);
+	return checks_contents(a) && clock_mono_ms() >= c->contents_ms && fits_budget(a, c->next_size);
 }
 
 static struct check_pass *choose_check_pass(struct archiver *a)
@@ -221,6 +243,41 @@ static struct check_pass *choose_check_pass(struct archiver *a)
 	    (a->check.pass == &p->headers || !is_pass_due(a, &p->headers)))
 		return &p->contents;
 	return is_pass_due(a, &p->headers) ? &p->headers : NULL;
+}
+
+static void take_further_pass(struct check_pass *to, const struct check_pass *from, uint64_t now)
+{
+	if (from->complete <= now &&
+	    (from->complete > to->complete || (from->complete == to->complete && from->after > to->after)))
+		*to = *from;
+}
+
+/* Records have the same numbers on all members. Times in the future are from a clock that is wrong. */
+static void take_further_progress(struct check_progress *to, const struct check_progress *from)
+{
+	const uint64_t now = (uint64_t)clock_wall_s();
+
+	take_further_pass(&to->headers, &from->headers, now);
+	take_further_pass(&to->contents, &from->contents, now);
+	if (from->period_began > now || from->period_began < to->period_began)
+		return;
+	if (from->period_began > to->period_began || from->period_bytes > to->period_bytes)
+		to->period_bytes = from->period_bytes;
+	to->period_began = from->period_began;
+}
+
+bool archive_scrub_hear(struct archiver *a, struct cursor *c)
+{
+	struct check_progress p;
+
+	if (!read_check_progress(c, &p))
+		return false;
+	if (p.identity != a->peers[a->writer->self].heard.identity)
+		return true;
+	if (p.identity != a->check.heard.identity)
+		a->check.heard = (struct check_progress){ .identity = p.identity };
+	take_further_progress(&a->check.heard, &p);
+	return true;
 }
 
 void archive_scrub_advance(struct archiver *a)
@@ -238,8 +295,10 @@ void archive_scrub_advance(struct archiver *a)
 	if (c->is_loaded && c->progress.identity != own->identity) {
 		c->progress.identity = own->identity;
 		c->progress.headers = c->progress.contents = (struct check_pass){ 0 };
-		c->shown = c->progress;
 	}
+	if (c->is_loaded && c->heard.identity == own->identity)
+		take_further_progress(&c->progress, &c->heard);
+	c->shown = c->progress;
 	if (c->is_loaded && (own->done < a->totals.changed || (pass = choose_check_pass(a)) == NULL))
 		return;
 	c->pass = pass;
@@ -271,8 +330,27 @@ static void add_pass_age(struct buffer *to, const char *key, const struct check_
 		json_key_u64(to, key, now - pass->complete);
 }
 
+/* A pass that cannot even begin has a failure, which the status shows. */
+static bool is_pass_overdue(const struct archiver *a, const struct check_pass *pass, uint64_t allowance_s)
+{
+	const uint64_t since = pass->complete != 0 ? pass->complete : pass->began;
+
+	return since != 0 && (uint64_t)clock_wall_s() >
+	                             since + allowance_s + 2 * config_number(a->archive->config, "verify_interval_s");
+}
+
+/* The status of a replica leaves a shared archive to the master. */
+static bool is_check_overdue(const struct archiver *a)
+{
+	return a->archive != NULL && a->totals.mail_bytes > 0 && !archiver_shares_with_master(a) &&
+	       (is_pass_overdue(a, &a->check.shown.headers, HEADERS_OVERDUE_S) ||
+	        (checks_contents(a) && is_pass_overdue(a, &a->check.shown.contents, CONTENTS_OVERDUE_S)));
+}
+
 void archive_scrub_status(const struct archiver *a, struct buffer *to)
 {
+	if (is_check_overdue(a))
+		json_key_bool(to, "check_overdue", true);
 	add_pass_age(to, "present_age_s", &a->check.shown.headers);
 	add_pass_age(to, "verified_age_s", &a->check.shown.contents);
 }

@@ -99,6 +99,7 @@ static void read_site(struct archiver *a)
 	if (a->site_requests != archive_site_requests(t)) {
 		a->site_requests = archive_site_requests(t);
 		a->label_ms = a->retry_ms = a->round_job.not_before_ms = a->keeper_job.not_before_ms = 0;
+		a->expects_repairs = true;
 		backoff_reset(&a->round_job.backoff);
 	}
 	a->site_ms = clock_mono_ms();
@@ -179,6 +180,7 @@ void archiver_tick(struct member_partition *p)
 static void hurry_keeper(struct archiver *a)
 {
 	a->retry_ms = a->label_ms = a->keeper_job.not_before_ms = 0;
+	a->expects_repairs = true;
 }
 
 /* Whether the master has answered the request, or is not going to. */

@@ -30,6 +30,17 @@ struct archive_job {
 	struct fault why;     /* the thread's */
 };
 
+/* archive_scrub.c. Times are in seconds since 1970. */
+struct check_progress {
+	uint64_t identity; /* of the archive that was checked */
+	struct check_pass {
+		uint64_t began;
+		lsn_t after;       /* the last record that it has checked; 0: it is not in progress */
+		uint64_t complete; /* when the last complete pass began; 0: there was none */
+	} headers, contents;
+	uint64_t period_began, period_bytes; /* the present day of archive_verify_budget */
+};
+
 /* What a member tells the others. */
 struct archive_report {
 	uint64_t identity;           /* of its archive */
@@ -38,6 +49,7 @@ struct archive_report {
 	uint64_t asked;              /* identifies its request for a thorough round; 0: it has none */
 	uint64_t served;             /* the receiver's request that the sender has completed, */
 	lsn_t served_lsn;            /* with the changes up to this entry */
+	struct check_progress checks;
 	uint64_t damage_hash; /* of the numbers of its damaged objects, which follow the report; 0: it has none */
 };
 
@@ -55,9 +67,11 @@ struct archive_keeper {
 	struct archive_progress progress, saved;
 	struct number_set open;     /* records that have to be tried again */
 	struct number_set damaged;  /* those of them whose objects are missing or changed */
+	struct number_set spoiled;  /* damaged ones that were downloaded, and are left out of the passes for now */
 	struct number_set recorded; /* the damaged ones in the file of findings */
 	struct number_set reported; /* suspects that the loop has added for this run */
 	struct number_set verified; /* records whose objects were read completely, and have copies to release */
+	uint64_t spoiled_bytes;     /* that this run has downloaded */
 	lsn_t retry_from;           /* the next of OPEN in the current pass; 0: there is no pass */
 	struct fault damage;        /* the latest */
 	uint64_t suspects;          /* the position for archive_next_suspect() */
@@ -73,19 +87,9 @@ struct archive_keeper {
 	bool renews_label;   /* with the newest key, for `roost compact` */
 };
 
-/* archive_scrub.c. Times are in seconds since 1970. */
-struct check_progress {
-	uint64_t identity; /* of the archive that was checked */
-	struct check_pass {
-		uint64_t began;
-		lsn_t after;       /* the last record that it has checked; 0: it is not in progress */
-		uint64_t complete; /* when the last complete pass began; 0: there was none */
-	} headers, contents;
-	uint64_t period_began, period_bytes; /* the present day of archive_verify_budget */
-};
-
 struct archive_scrub {
 	struct check_progress shown; /* the loop's copy */
+	struct check_progress heard; /* the furthest that other members have got in the same archive */
 	uint64_t contents_ms;        /* when verify_rate allows the next step */
 
 	/* The job has the rest while it runs. */
@@ -138,6 +142,8 @@ struct archiver {
 	bool has_label;
 	uint64_t label_ms, retry_ms, findings_ms;
 	struct backoff retries;
+	uint64_t spoiled_paid_ms; /* when archive_verify_budget will have covered the downloads of damaged objects */
+	bool expects_repairs;     /* the next pass reads them all regardless */
 	struct object_store *backup_store; /* while the keeper reads from it */
 
 	struct archive_scrub check;
@@ -209,7 +215,10 @@ bool archive_claims_run(struct archiver *a, struct fault *why);
 void archive_scrub_advance(struct archiver *a);
 bool archive_scrub_run(struct archiver *a, struct fault *why);
 void archive_scrub_end(struct archiver *a);
-/* Append the ages of the last complete passes to a JSON object. */
+void archive_scrub_write(struct buffer *to, const struct check_progress *p);
+/* Take note of another member's progress at C, so that the checks continue after a failover. False: it is missing. */
+bool archive_scrub_hear(struct archiver *a, struct cursor *c);
+/* Append the ages of the last complete passes to a JSON object, and whether one is overdue. */
 void archive_scrub_status(const struct archiver *a, struct buffer *to);
 
 /* ---- archive_repair.c ---- */

@@ -36,8 +36,8 @@ static size_t count_expired(const struct repository_run *run, const struct backu
 			continue;
 		age += later - p->time < max_gap ? later - p->time : max_gap;
 		later = p->time;
-		if (age >= keep && p->time <= run->cutoff && p->serial < newest &&
-		    all->at[i - 1].serial != p->serial && is_known_as_own(run->repository, p, &is_unavailable))
+		if (age >= keep && p->time <= run->cutoff && p->serial < newest && all->at[i - 1].serial != p->serial &&
+		    is_known_as_own(run->repository, p, &is_unavailable))
 			return i;
 	}
 	return 0;

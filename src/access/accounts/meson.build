@@ -24,4 +24,5 @@ layer_sources += files(
   'principal_list.c',
   'private_entries.c',
   'site_table.c',
+  'user_data.c',
 )

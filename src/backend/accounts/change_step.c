@@ -56,6 +56,7 @@ static void start_part(struct change_step *s, uint32_t partitions)
 	const struct change *c = s->verdict.change;
 	struct user_order order = { .from_root = bytes_of(c->mailbox),
 		                    .account = c->account,
+		                    .deletion = c->number,
 		                    .partitions = partitions };
 
 	/* A job opens the gate for a name that has recently moved away, but the job may have been lost. */

@@ -19,9 +19,12 @@ layer_sources += files(
   'registry_journal.c',
   'server_addresses.c',
   'site_migration.c',
+  'user_data_call.c',
   'user_jobs.c',
   'user_jobs_run.c',
   'user_jobs_wait.c',
   'user_part.c',
   'user_plan.c',
+  'user_remains.c',
+  'user_remains_sweep.c',
 )

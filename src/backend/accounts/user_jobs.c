@@ -14,6 +14,7 @@
 
 #define MAX_FINISHED 1000
 #define FIRST_PAUSE_MS 500
+#define REMAINS_DELAY_MS 1000 /* so that a series of changes causes one search */
 
 static void free_job(struct open_job *o)
 {
@@ -168,7 +169,7 @@ enum job_state user_jobs_state_of(const struct user_jobs *j, const struct change
 	if (o == NULL)
 		o = map_get(&j->all, bytes_of(change->job));
 	/* What a move has just brought here must not be judged before the registry has that move. */
-	if (!user_jobs_are_known(j) || user_jobs_have_closing_move(j))
+	if (!user_jobs_are_known(j) || user_jobs_have_closing_move(j) || j->remains.is_returning)
 		return JOB_BLOCKS;
 	if (change->kind == CHANGE_MOVE && o != NULL && open_job_waits_for(o, j->server))
 		return JOB_BLOCKS;
@@ -316,7 +317,23 @@ void user_jobs_told(struct user_jobs *j, const struct user_job_line *line)
 
 static void look_here(void *arg)
 {
-	user_jobs_run(arg);
+	struct user_jobs *j = arg;
+	const uint64_t cursor = catch_up_cursor(j->backend->catch_up);
+
+	if (cursor != j->remains_cursor)
+		remains_sweep_request(&j->remains, REMAINS_DELAY_MS);
+	j->remains_cursor = cursor;
+	user_jobs_run(j);
+}
+
+static void sweep_remains_here(void *arg)
+{
+	remains_sweep_request(&((struct user_jobs *)arg)->remains, 0);
+}
+
+void user_jobs_sweep_remains(struct user_jobs *j)
+{
+	loop_post(j->loop, sweep_remains_here, j);
 }
 
 void user_jobs_serve(struct user_jobs *j)
@@ -345,7 +362,7 @@ struct user_jobs *user_jobs_new(struct backend *b)
 {
 	struct user_jobs *j = must_calloc(1, sizeof(*j));
 
-	j->backend = b;
+	j->backend = j->remains.backend = b;
 	j->loop = b->shards[0].loop;
 	j->server = must_strdup(b->server);
 	for (char *p = j->server; *p != '\0'; p++)
@@ -361,6 +378,7 @@ static void stop_here(void *arg)
 	j->is_stopping = true;
 	move_out_break_off(j->backend);
 	timer_free(&j->ticker);
+	remains_sweep_stop(&j->remains);
 	user_jobs_check_waiters(j);
 }
 
@@ -385,6 +403,7 @@ void user_jobs_free(struct user_jobs **jp)
 	map_fini(&j->arrivals);
 	map_fini(&j->finished);
 	user_jobs_free_failures(j);
+	remains_sweep_fini(&j->remains);
 	free(j->server);
 	free(j);
 }

@@ -4,6 +4,7 @@
 
 #include "move_purge.h"
 #include "user_jobs.h"
+#include "user_remains_sweep.h"
 
 #define USER_JOBS_TICK_MS 250
 
@@ -30,6 +31,8 @@ struct user_jobs {
 	bool is_stopping;
 	bool is_sweeping, wants_sweep; /* of what moves have left that are over */
 	struct move_purge purge;
+	struct remains_sweep remains;
+	uint64_t remains_cursor; /* catch_up_cursor() when a search for remains was last requested */
 };
 
 struct open_job {

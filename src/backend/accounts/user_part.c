@@ -4,6 +4,7 @@
 #include "user_part.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "account_stamp.h"
 #include "alloc.h"
@@ -60,13 +61,14 @@ static void finish(struct user_part *p, enum user_part_result result)
 {
 	user_part_fn *done = p->done;
 	void *arg = p->arg;
+	const bool has_user = !p->change.is_only_copy && !p->change.ends_remains;
 
-	if (result == USER_PART_DONE && !p->change.is_only_copy)
+	if (result == USER_PART_DONE && has_user)
 		log_event(LOG_INFO, "backend.user.changed", LOG_BYTES("user", p->change.from),
 		          LOG_BYTES("to", p->change.to), LOG_U64("mailboxes", p->mailboxes),
 		          LOG_U64("rights", p->rights));
 	/* Also who came while it was done. */
-	if (!p->change.is_only_copy)
+	if (has_user)
 		backend_end_user(p->backend, p->change.from);
 	arena_fini(&p->arena);
 	free(p);
@@ -243,7 +245,7 @@ static void add_steps(struct user_part *p)
 
 	p->count = p->next = 0;
 	p->steps = must_calloc(plan->mailbox_count + plan->unmarked_count + plan->acl_count + plan->subscription_count +
-	                               3,
+	                               plan->remains_note_count + 3,
 	                       sizeof(*p->steps));
 	if (plan->mailbox_count > 0 && is_erasing(p)) {
 		add_step(p, INTENT_ATTRIBUTE)->intent.attribute.changes = purge_erasure_note(&p->plan.arena);
@@ -270,11 +272,18 @@ static void add_steps(struct user_part *p)
 		add_step(p, sub->is_on ? INTENT_SUBSCRIBE : INTENT_UNSUBSCRIBE)->intent.subscribe =
 			(struct intent_subscribe){ sub->user, sub->name };
 	}
+	for (size_t i = 0; i < plan->remains_note_count; i++) {
+		const struct user_note *note = &plan->remains_notes[i];
+
+		add_step(p, INTENT_ATTRIBUTE)->intent.attribute = (struct intent_attribute){
+			.mailbox = note->mailbox, .changes = { .at = &note->change, .count = 1 }, .is_of_mailbox = true
+		};
+	}
 	if (plan->note_count > 0)
 		add_step(p, INTENT_ATTRIBUTE)->intent.attribute.changes =
 			(struct attribute_changes){ .at = plan->notes, .count = plan->note_count };
-	if (plan->place_count > 0 || plan->is_reader)
-		add_step(p, INTENT_USER)->intent.user = (struct intent_user){ p->change.from, p->change.to,
+	if (plan->private_from.n > 0)
+		add_step(p, INTENT_USER)->intent.user = (struct intent_user){ plan->private_from, plan->private_to,
 			                                                      plan->places, plan->place_count,
 			                                                      user_plan_joins_names(&p->change) };
 }
@@ -314,7 +323,7 @@ static void make_plan(void *arg)
 {
 	struct user_part *p = arg;
 
-	p->is_planned = user_plan_make(p->backend->stores->stores[p->partition], &p->change, &p->plan, &p->why);
+	p->is_planned = user_plan_make(p->backend, p->partition, &p->change, &p->plan, &p->why);
 	p->is_final = p->is_planned && user_plan_is_empty(&p->plan);
 	if (p->is_final)
 		p->is_planned = user_plan_made(p->backend->stores->stores[p->partition], &p->change, &p->plan, &p->why);
@@ -379,6 +388,12 @@ static struct bytes owner_of(struct user_part *p, struct bytes root)
 	return copy;
 }
 
+static bool keeps_remains(const struct backend *b, const struct user_order *order)
+{
+	return order->to_root.n == 0 && !order->purges && order->quarantine.reason == NULL &&
+	       mail_keeps_deleted(&b->mail);
+}
+
 void user_part_start(struct backend *b, const struct user_order *order, size_t *omissions, user_part_fn *done,
                      void *arg)
 {
@@ -400,7 +415,13 @@ void user_part_start(struct backend *b, const struct user_order *order, size_t *
 		                          .config = b->cfg,
 		                          .purges = order->purges,
 		                          .copy = q->reason != NULL ? &p->copy : NULL,
-		                          .is_only_copy = order->is_only_copy };
+		                          .is_only_copy = order->is_only_copy,
+		                          .ends_remains = order->ends_remains,
+		                          .heir = arena_copy(&p->arena, order->heir) };
+	if (p->change.account.n == ACCOUNT_ID_LENGTH && (order->ends_remains || keeps_remains(b, order))) {
+		memcpy(p->change.remains.account, order->account, ACCOUNT_ID_LENGTH);
+		p->change.remains.deletion = order->deletion;
+	}
 	p->copy = (struct quarantined){ .root = p->change.from_root,
 		                        .account = arena_copy(&p->arena, bytes_of(q->account)),
 		                        .reason = arena_copy(&p->arena, bytes_of(q->reason)),

@@ -18,6 +18,7 @@ typedef void user_part_fn(void *arg, enum user_part_result result);
 struct user_order {
 	struct bytes from_root, to_root; /* internal names of INBOXes; TO_ROOT is empty: the user is deleted */
 	const char *account;             /* the user's id; may be NULL */
+	uint64_t deletion;               /* the number of the change; 0: a deletion keeps no remains (user_remains.h) */
 	bool purges;                     /* a deletion keeps nothing that could be restored */
 	uint32_t partitions;             /* a bit for each to work on; 0: all */
 	bool is_silent;                  /* the directory is not told of the mailboxes */
@@ -27,6 +28,9 @@ struct user_order {
 		uint64_t cause;
 	} quarantine;
 	bool is_only_copy; /* the user remains elsewhere, and FROM_ROOT may be any tree (struct user_change) */
+	/* Without roots: the remains of ACCOUNT and DELETION go to HEIR, or are discarded if that is empty. */
+	bool ends_remains;
+	struct bytes heir;
 };
 
 /* Begin. ORDER is copied. Sessions under the name are ended. What cannot be carried over to the new name is logged, and

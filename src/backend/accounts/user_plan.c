@@ -1,21 +1,23 @@
 /* user_plan.c - one look at the names, the lists of rights, the subscriptions and the attributes of a server. */
 #include "user_plan.h"
 
+#include <stdlib.h>
+
 #include "account_stamp.h"
 #include "acl.h"
 #include "arena_grow.h"
+#include "backend_private.h"
 #include "import.h"
 #include "map.h"
 #include "names.h"
 #include "store_types.h"
+#include "user_data.h"
 #include "user_name.h"
 
 /* So many mailboxes are one entry, which takes the writer some 10 ms. */
 #define RENAMES_MAX 1000
-#define ITEMS_MAX 5000
 #define IMPORT_NOTES_MAX 200
-#define SUBSCRIPTION_KEY_MAX 511 /* user, NUL and name are one key of the index */
-#define NAME_SUFFIX_SIZE 9       /* "~" and a hash */
+#define NAME_SUFFIX_SIZE 9 /* "~" and a hash */
 
 static bool is_his(const struct user_change *c, struct bytes name)
 {
@@ -219,7 +221,7 @@ static void plan_owner_marks(struct store_view *v, const struct user_change *c, 
 	if (c->to_root.n > 0 || c->purges || c->account.n == 0)
 		return;
 	store_view_names(v, BYTES_LIT("DELETED."), &it);
-	while (p->unmarked_count < ITEMS_MAX && view_names_next(&it, &name, &id)) {
+	while (p->unmarked_count < USER_PLAN_MAX_ITEMS && view_names_next(&it, &name, &id)) {
 		if (!is_his_deleted(c, name) || names_is_stale(name, NULL) || former_owner_of(v, id, name).n > 0)
 			continue;
 		p->unmarked = arena_grow(&p->arena, p->unmarked, p->unmarked_count, &cap, sizeof(*p->unmarked));
@@ -270,15 +272,21 @@ static bool may_name_user(const struct user_change *c, struct bytes name)
 	       (c->to_root.n > 0 && (is_his(&renamed, name) || is_his_deleted(&renamed, name)));
 }
 
+void user_plan_add_acl(struct user_plan *p, const struct mailbox *m, struct bytes new_acl)
+{
+	p->acls = arena_grow(&p->arena, p->acls, p->acl_count, &p->acl_cap, sizeof(*p->acls));
+	p->acls[p->acl_count++] = (struct user_acl){ arena_copy(&p->arena, m->name), arena_copy(&p->arena, m->acl),
+		                                     arena_copy(&p->arena, new_acl) };
+}
+
 static void plan_acls(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
 	struct view_names it;
 	struct bytes name;
 	mailbox_id_t id;
-	size_t cap = 0;
 
 	store_view_names(v, BYTES_NONE, &it);
-	while (p->acl_count < ITEMS_MAX && view_names_next(&it, &name, &id)) {
+	while (p->acl_count < USER_PLAN_MAX_ITEMS && view_names_next(&it, &name, &id)) {
 		struct buffer acl = { 0 };
 		struct mailbox m;
 		struct fault why;
@@ -287,19 +295,16 @@ static void plan_acls(struct store_view *v, const struct user_change *c, struct 
 		    !names_is_stale(name, NULL) && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK &&
 		    user_plan_new_acl(c, m.acl, &acl)) {
 			shrink_acl(c, p, name, &acl);
-			p->acls = arena_grow(&p->arena, p->acls, p->acl_count, &cap, sizeof(*p->acls));
-			p->acls[p->acl_count++] = (struct user_acl){ arena_copy(&p->arena, name),
-				                                     arena_copy(&p->arena, m.acl),
-				                                     arena_copy(&p->arena, buffer_bytes(&acl)) };
+			user_plan_add_acl(p, &m, buffer_bytes(&acl));
 		}
 		buffer_fini(&acl);
 	}
 	view_names_end(&it);
 }
 
-static void add_subscription(struct user_plan *p, size_t *cap, struct bytes user, struct bytes name, bool is_on)
+void user_plan_add_subscription(struct user_plan *p, struct bytes user, struct bytes name, bool is_on)
 {
-	p->subscriptions = arena_grow(&p->arena, p->subscriptions, p->subscription_count, cap,
+	p->subscriptions = arena_grow(&p->arena, p->subscriptions, p->subscription_count, &p->subscription_cap,
 	                              sizeof(*p->subscriptions));
 	p->subscriptions[p->subscription_count++] = (struct user_subscription){ arena_copy(&p->arena, user),
 		                                                                arena_copy(&p->arena, name), is_on };
@@ -310,9 +315,8 @@ static void plan_subscriptions(struct store_view *v, const struct user_change *c
 {
 	struct view_everyone it = { .view = v };
 	struct bytes user, name;
-	size_t cap = 0;
 
-	while (p->subscription_count < ITEMS_MAX && view_everyone_subscription(&it, &user, &name)) {
+	while (p->subscription_count < USER_PLAN_MAX_ITEMS && view_everyone_subscription(&it, &user, &name)) {
 		struct buffer to = { 0 };
 		bool is_from_him = bytes_equal(user, c->from), is_to_him = !c->is_only_copy && is_his(c, name);
 		const struct bytes subscriber = is_from_him ? c->to : user;
@@ -326,8 +330,8 @@ static void plan_subscriptions(struct store_view *v, const struct user_change *c
 			if (c->to.n > 0 && subscriber.n + 1 + to.n > SUBSCRIPTION_KEY_MAX)
 				note_omission(p, "the subscription is too long, so it was removed", name, subscriber);
 			else if (c->to.n > 0)
-				add_subscription(p, &cap, subscriber, buffer_bytes(&to), true);
-			add_subscription(p, &cap, user, name, false);
+				user_plan_add_subscription(p, subscriber, buffer_bytes(&to), true);
+			user_plan_add_subscription(p, user, name, false);
 		}
 		buffer_fini(&to);
 	}
@@ -389,25 +393,45 @@ static void note_lost_attribute(struct store_view *v, struct user_plan *p, mailb
 	              name);
 }
 
+void user_plan_add_place(struct user_plan *p, mailbox_id_t mailbox, uint32_t uid)
+{
+	if (p->place_count > 0 && p->places[p->place_count - 1].mailbox == mailbox &&
+	    p->places[p->place_count - 1].uid == uid)
+		return;
+	p->places = arena_grow(&p->arena, p->places, p->place_count, &p->place_cap, sizeof(*p->places));
+	p->places[p->place_count++] = (struct user_place){ mailbox, uid };
+}
+
+void user_plan_pass_private_state(struct store_view *v, struct bytes from, struct bytes to, struct user_plan *p)
+{
+	const bool is_reader = store_view_is_reader(v, from);
+
+	if (p->place_count == 0 && !is_reader)
+		return;
+	p->private_from = from;
+	p->private_to = to;
+	/* Each INTENT_USER replaces the \Seen flags of TO, which an earlier plan may have brought there. So these go
+	 * back first, and the next plan passes them on again together with the places. */
+	if (!is_reader && to.n > 0 && store_view_is_reader(v, to)) {
+		p->private_from = to;
+		p->private_to = from;
+		p->place_count = 0;
+	}
+}
+
 static void plan_places(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
 	struct view_everyone it = { .view = v };
-	struct user_place last = { UINT64_MAX, 0 };
 	struct attribute of;
 	mailbox_id_t mailbox;
-	size_t cap = 0;
 
-	while (p->place_count < ITEMS_MAX && view_everyone_attribute(&it, &mailbox, &of)) {
+	while (p->place_count < USER_PLAN_MAX_ITEMS && view_everyone_attribute(&it, &mailbox, &of)) {
 		if (mailbox == 0 && p->note_count < IMPORT_NOTES_MAX)
 			plan_import_note(c, p, &of);
 		if (bytes_equal(of.user, c->from) && c->to.n + of.name.n > ATTRIBUTE_USER_AND_NAME_MAX)
 			note_lost_attribute(v, p, mailbox, of.name);
-		if (!bytes_equal(of.user, c->from) || (last.mailbox == mailbox && last.uid == of.uid) ||
-		    goes_along(v, c, mailbox))
-			continue;
-		last = (struct user_place){ mailbox, of.uid };
-		p->places = arena_grow(&p->arena, p->places, p->place_count, &cap, sizeof(*p->places));
-		p->places[p->place_count++] = last;
+		if (bytes_equal(of.user, c->from) && !goes_along(v, c, mailbox))
+			user_plan_add_place(p, mailbox, of.uid);
 	}
 	view_everyone_end(&it);
 }
@@ -422,35 +446,96 @@ static void plan_private_data(struct store_view *v, const struct user_change *c,
 	if (user_plan_joins_names(c) && store_view_is_reader(v, c->to))
 		return;
 	plan_places(v, c, p);
-	p->is_reader = store_view_is_reader(v, c->from);
+	user_plan_pass_private_state(v, c->from,
+	                             c->remains.deletion != 0 ? remains_user(&c->remains, &p->arena) : c->to, p);
 }
 
-/* Everything that a partition stores under a user's name. Renames, deletions and the quarantine all follow this list.
- * The outbox is not on it, because its jobs find their user by the MAILBOXID of the INBOX. */
-static const struct {
-	void (*plan)(struct store_view *v, const struct user_change *c, struct user_plan *p);
-	bool moves; /* a move carries it to the user's new home */
-} user_data[] = {
-	/* With the INBOX go the quota, the stamp, Sieve scripts, and the records of vacation replies and duplicates. */
-	{ plan_mailboxes, true },
-	{ plan_owner_marks, false },
-	{ plan_acls, false },
-	{ plan_subscriptions, true },
-	/* Seen state, private metadata and annotations, URLAUTH keys, the last login, and notes of imports. */
-	{ plan_private_data, false },
-};
-
-bool user_plan_make(struct store *store, const struct user_change *change, struct user_plan *p, struct fault *why)
+/* Renames, deletions, purges and the quarantine all do this for each kind of data. */
+static void plan_kind(enum user_data kind, struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
-	struct store_view *v = store_view_open(store, why);
+	switch (kind) {
+	case USER_MAIL:
+		plan_mailboxes(v, c, p);
+		break;
+	case USER_KEPT_MAIL:
+		if (!c->is_only_copy)
+			plan_owner_marks(v, c, p);
+		break;
+	case USER_RIGHTS:
+		plan_acls(v, c, p);
+		break;
+	case USER_SUBSCRIPTIONS:
+		plan_subscriptions(v, c, p);
+		break;
+	case USER_PRIVATE_STATE: /* with the last login and the notes of imports */
+		plan_private_data(v, c, p);
+		break;
+	/* These are found together with the subscriptions and the private state. */
+	case USER_FOLLOWERS:
+	case USER_URL_KEYS:
+	/* These are stored in the mailboxes. Jobs of the outbox find their user by the MAILBOXID of the INBOX. */
+	case USER_SHARING:
+	case USER_METADATA:
+	case USER_READERS:
+	case USER_CALENDARS:
+	case USER_ADDRESS_BOOKS:
+	case USER_SCRIPTS:
+	case USER_QUOTA:
+	case USER_IDENTITIES:
+	case USER_FEEDS:
+	case USER_PUSH:
+	case USER_WAITING_MAIL:
+	case USER_SIEVE_MEMORY:
+	/* These refer to the account's id, and the directory purges them. */
+	case USER_SERVER_ENTRIES:
+	case USER_RULES:
+	case USER_ALIASES:
+	case USER_GROUPS:
+	case USER_PASSWORDS:
+	case USER_SHARE_NOTICES:
+		break;
+	}
+}
+
+/* An account that was deleted several times may have several remains, and each plan discards the first it finds. */
+static void plan_purge_of_remains(struct store_view *v, const struct backend *b, const struct user_change *c,
+                                  struct user_plan *p)
+{
+	struct remains_list l = { 0 };
+
+	remains_list_add(&l, v, c->account);
+	for (size_t i = 0; i < l.count && user_plan_is_empty(p); i++)
+		remains_plan_end(v, b, &l.at[i], BYTES_NONE, p);
+	free(l.at);
+}
+
+static void plan_user_change(struct store_view *v, const struct backend *b, const struct user_change *c,
+                             struct user_plan *p)
+{
+	if (c->remains.deletion != 0)
+		remains_plan_notes(v, c, p);
+	if (!user_plan_is_empty(p))
+		return;
+	for (enum user_data kind = 0; kind < USER_DATA_KINDS; kind++) {
+		if (!c->is_only_copy || user_data_moves(kind))
+			plan_kind(kind, v, c, p);
+	}
+	if (c->purges && c->account.n > 0 && user_plan_is_empty(p))
+		plan_purge_of_remains(v, b, c, p);
+}
+
+bool user_plan_make(const struct backend *b, size_t partition, const struct user_change *change, struct user_plan *p,
+                    struct fault *why)
+{
+	struct store_view *v = store_view_open(b->stores->stores[partition], why);
 
 	*p = (struct user_plan){ .mailbox_count = 0 };
 	if (v == NULL)
 		return false;
-	for (size_t i = 0; i < sizeof(user_data) / sizeof(user_data[0]); i++) {
-		if (user_data[i].moves || !change->is_only_copy)
-			user_data[i].plan(v, change, p);
-	}
+	if (change->ends_remains)
+		remains_plan_end(v, b, &change->remains, change->heir, p);
+	else
+		plan_user_change(v, b, change, p);
 	store_view_close(&v);
 	return true;
 }
@@ -486,7 +571,7 @@ bool user_plan_made(struct store *store, const struct user_change *change, struc
 bool user_plan_is_empty(const struct user_plan *p)
 {
 	return p->mailbox_count + p->acl_count + p->subscription_count + p->place_count + p->note_count == 0 &&
-	       p->unmarked_count == 0 && !p->is_reader;
+	       p->unmarked_count + p->remains_note_count + p->private_from.n == 0;
 }
 
 void user_plan_fini(struct user_plan *p)

@@ -9,6 +9,7 @@
 #include "jmap_type.h"
 #include "registry.h"
 #include "registry_link.h"
+#include "user_data_call.h"
 
 static const struct jmap_handler *const handler_tables[] = {
 	jmap_history_handlers,    jmap_objects_handlers,
@@ -16,6 +17,7 @@ static const struct jmap_handler *const handler_tables[] = {
 	jmap_writing_handlers,    jmap_search_handlers,
 	jmap_submission_handlers, jmap_push_handlers,
 	jmap_contacts_handlers,   dav_calls,
+	user_data_calls,
 };
 #define HANDLER_TABLE_COUNT (sizeof(handler_tables) / sizeof(handler_tables[0]))
 

@@ -2,6 +2,9 @@
  * older than the accounts, as attributes of the server. That copy also has the user's rules. */
 #include "account_records.h"
 #include "account_rules.h"
+#include "address.h"
+#include "group.h"
+#include "jmap_json.h"
 #include "private_entries.h"
 #include "registry_batch.h"
 #include "registry_remote.h"
@@ -144,4 +147,91 @@ bool restore_rules(struct restoring *r, struct fault *why)
 	if (ok && s.is_restored)
 		printer_text(r->out, "%.*s: out-of-office reply and forwarding restored\n", BYTES_FMT(r->id.to_owner));
 	return ok || fault_context(why, "the mail is restored, but the out-of-office reply and the forwarding are not");
+}
+
+struct key_search {
+	const char *prefix;
+	json_t *records; /* by the rest of their keys */
+};
+
+static void collect_records(void *arg, const struct attribute *of)
+{
+	const struct key_search *s = arg;
+	const struct bytes prefix = bytes_of(s->prefix);
+	struct bytes lines = of->value;
+	struct registry_line line;
+
+	if (record_kind_of(of->user) == RECORD_REGISTRY && registry_batch_next(&lines, &line) && line.value.n > 0 &&
+	    bytes_starts(line.key, prefix))
+		jmap_set_member(s->records, bytes_from(line.key, prefix.n),
+		                json_loadb((const char *)line.value.p, line.value.n, 0, NULL));
+}
+
+/* A new object with the backup's records whose keys begin with PREFIX. */
+static json_t *records_in_backup(struct restoring *r, const char *prefix)
+{
+	struct key_search s = { prefix, json_object() };
+
+	store_view_each_attribute(r->v, 0, 0, collect_records, &s);
+	return s.records;
+}
+
+bool restore_aliases(struct restoring *r, struct fault *why)
+{
+	const char *user = arena_str(&r->id.arena, r->id.to_owner);
+	json_t *aliases = records_in_backup(r, arena_printf(&r->id.arena, ALIAS_INDEX_RECORDS "%.*s/",
+	                                                    BYTES_FMT(r->id.account)));
+	bool ok = true, is_added;
+
+	for (void *at = json_object_iter(aliases); ok && at != NULL; at = json_object_iter_next(aliases, at)) {
+		ok = user_data_add_alias(r->id.config, user, json_object_iter_key(at), restore_omissions(r), &is_added,
+		                         why);
+		if (is_added)
+			printer_text(r->out, "%s: alias %s restored\n", user, json_object_iter_key(at));
+	}
+	json_decref(aliases);
+	return ok || fault_context(why, "the mail is restored, but the aliases are not");
+}
+
+struct membership_check {
+	struct bytes account;
+	const char *group;
+	bool is_member;
+};
+
+static bool check_membership(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct membership_check *c = arg;
+	const json_t *group = registry_peek(t, GROUP_RECORDS, bytes_of(c->group));
+
+	(void)why;
+	c->is_member = group != NULL &&
+	               registry_peek(t, MEMBER_RECORDS, group_member_name(t, group, registry_copy(t, c->account))) !=
+	                       NULL;
+	return true;
+}
+
+/* A membership grants rights, and may have been ended on purpose, so the operator decides. */
+bool restore_groups(struct restoring *r, struct fault *why)
+{
+	json_t *groups = records_in_backup(r, GROUP_RECORDS), *members = records_in_backup(r, MEMBER_RECORDS);
+	struct arena *a = &r->id.arena;
+	bool ok = true;
+
+	for (void *at = json_object_iter(groups); ok && at != NULL; at = json_object_iter_next(groups, at)) {
+		const char *id = registry_text(json_object_iter_value(at), "id");
+		struct membership_check c = { r->id.account, json_object_iter_key(at), false };
+
+		if (json_object_get(members, arena_printf(a, "%s/%.*s", id, BYTES_FMT(c.account))) == NULL)
+			continue;
+		ok = registry_remote_once(r->id.config, check_membership, &c, why);
+		if (ok && !c.is_member)
+			restore_note(
+				r, r->id.to,
+				arena_printf(a, "left out: the membership of the group %s; `roost group add` renews it",
+			                     c.group));
+	}
+	json_decref(groups);
+	json_decref(members);
+	return ok;
 }

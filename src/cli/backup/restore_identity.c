@@ -197,8 +197,9 @@ static bool choose_destination(struct identity_search *s, struct fault *why)
 		return true;
 	if (history_holder(s->t, id->config, inbox, &holder)) {
 		note_home(s, &holder);
-		id->was_deleted = holder.state == ACCOUNT_EMPTY && strcmp(holder.id, s->account) == 0 &&
-		                  bytes_equal(id->to, inbox);
+		id->is_same_account = strcmp(holder.id, s->account) == 0;
+		id->was_deleted = holder.state == ACCOUNT_EMPTY && id->is_same_account && bytes_equal(id->to, inbox);
+		id->is_revived = id->was_deleted;
 		return true;
 	}
 	if (!has_inbox_in_backup(s) || !bytes_equal(id->to, inbox))
@@ -208,10 +209,20 @@ static bool choose_destination(struct identity_search *s, struct fault *why)
 	if (is_alive)
 		return true; /* a copy under another name gets an account of its own */
 	id->was_deleted = is_known;
+	id->is_revived = id->is_same_account = true;
 	if (!is_known)
 		import_account(s, &a);
 	id->lacks_password = account_login_hash(s->t, &a)[0] == '\0';
 	return history_revive(s->t, id->config, &a, inbox, BYTES_NONE, why);
+}
+
+static bool find_own_deletion(void *arg, const struct change *c)
+{
+	struct restore_identity *id = arg;
+
+	if (c->kind == CHANGE_DELETE && bytes_equal_str(id->account, c->account))
+		id->deletion = c->number;
+	return id->deletion == 0;
 }
 
 static bool decide_identity(void *arg, struct registry_txn *t, struct fault *why)
@@ -224,7 +235,9 @@ static bool decide_identity(void *arg, struct registry_txn *t, struct fault *why
 	if (s->account == NULL || store_view_partitions_below(s->view, s->id->from) == 0)
 		return fault_set(why, FAULT_CLIENT, "the backup has no mailbox %.*s", BYTES_FMT(s->asked));
 	s->id->account = arena_copy(&s->id->arena, bytes_of(s->account));
-	s->id->was_deleted = s->id->lacks_password = false;
+	s->id->was_deleted = s->id->is_revived = s->id->is_same_account = s->id->lacks_password = false;
+	s->id->deletion = 0;
+	change_each(t, s->id->since, find_own_deletion, s->id);
 	return choose_destination(s, why);
 }
 
@@ -278,6 +291,71 @@ bool restore_identity_match(const struct restore_selection *a, struct store_view
 		*match_r = RESTORE_MATCH_NONE;
 	restore_identity_fini(&id);
 	return ok;
+}
+
+struct deletion_search {
+	struct bytes inbox;
+	struct restore_deletions found;
+};
+
+static bool note_deletion_time(void *arg, const struct change *c)
+{
+	struct deletion_search *s = arg;
+	struct restore_deletions *d = &s->found;
+
+	if (c->kind == CHANGE_DELETE && bytes_equal_str(s->inbox, c->mailbox)) {
+		memmove(d->times + 1, d->times, sizeof(d->times) - sizeof(d->times[0]));
+		d->times[0] = c->number / US_PER_S;
+		d->count += d->count < RESTORE_MAX_DELETIONS;
+	}
+	return true;
+}
+
+static bool find_deletion_times(void *arg, struct registry_txn *t, struct fault *why)
+{
+	(void)why;
+	((struct deletion_search *)arg)->found.count = 0;
+	change_each(t, 0, note_deletion_time, arg);
+	return true;
+}
+
+struct restore_deletions restore_identity_deletions(const struct restore_selection *a)
+{
+	struct restore_identity id = { .config = a->config };
+	struct deletion_search s = { .inbox = inbox_of_user(&id, bytes_of(a->user)) };
+	struct fault why;
+
+	if (!registry_remote_try(a->config, find_deletion_times, &s, &why))
+		s.found.count = 0;
+	restore_identity_fini(&id);
+	return s.found;
+}
+
+bool restore_identity_precedes_deletion(const struct restore_identity *id, struct store_view *v, uint64_t time)
+{
+	return id->deletion == 0 || last_change_in(v, time) < id->deletion;
+}
+
+struct name_check {
+	const struct restore_identity *id;
+	uint64_t since;
+};
+
+static bool check_former_name(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct name_check *c = arg;
+	struct account a;
+
+	return (history_owner(t, c->id->config, c->id->from, c->since, &a) && bytes_equal_str(c->id->account, a.id)) ||
+	       fault_set(why, FAULT_CLIENT, "another user had the name");
+}
+
+bool restore_identity_has_same_name(struct restore_identity *id, struct store_view *v, uint64_t time)
+{
+	struct fault why;
+
+	return registry_remote_once(id->config, check_former_name, &(struct name_check){ id, last_change_in(v, time) },
+	                            &why);
 }
 
 bool restore_identity_find(struct restore_identity *id, const struct restore_selection *a, struct store_view *v,

@@ -14,11 +14,14 @@ struct restore_identity {
 	struct bytes home;                 /* the server on which the account expects its INBOX; may be empty */
 	struct bytes account;              /* the id of the backup's account; may be empty */
 	bool was_deleted;                  /* the destination is that account, and it has no INBOX since its deletion */
-	bool lacks_password;               /* this run revived the account, and the cluster has no password for it */
+	bool is_revived;      /* or this run has brought that account into a cluster that did not know it */
+	bool is_same_account; /* the destination is the backup's account, and not a copy */
+	bool lacks_password;  /* this run revived the account, and the cluster has no password for it */
 
 	const struct config *config;
-	uint64_t time;  /* of the backup's state */
-	uint64_t since; /* later changes (change.h) are not in that state */
+	uint64_t time;     /* of the backup's state */
+	uint64_t since;    /* later changes (change.h) are not in that state */
+	uint64_t deletion; /* the first of them that deletes the account; 0: none does */
 	bool has_accounts;
 	struct map users; /* the present name of each user that was looked up */
 	struct arena arena;
@@ -36,6 +39,18 @@ void restore_identity_fini(struct restore_identity *id);
 enum restore_match { RESTORE_MATCH_NONE, RESTORE_MATCH_NAME, RESTORE_MATCH_ACCOUNT };
 bool restore_identity_match(const struct restore_selection *a, struct store_view *v, uint64_t time,
                             enum restore_match *match_r, struct fault *why);
+
+/* The times at which a user of the name in A was deleted or purged, in seconds since 1970, the latest first. */
+#define RESTORE_MAX_DELETIONS 8
+struct restore_deletions {
+	uint64_t times[RESTORE_MAX_DELETIONS];
+	size_t count;
+};
+struct restore_deletions restore_identity_deletions(const struct restore_selection *a);
+/* Whether V, another server's backup of TIME, is from before the deletion of ID's user. */
+bool restore_identity_precedes_deletion(const struct restore_identity *id, struct store_view *v, uint64_t time);
+/* Whether that user had the same name then as in their own backup. */
+bool restore_identity_has_same_name(struct restore_identity *id, struct store_view *v, uint64_t time);
 
 /* The present name of the backup's USER; empty if that user has been deleted. */
 bool restore_identity_user(struct restore_identity *id, struct bytes user, struct bytes *user_r, struct fault *why);

@@ -9,6 +9,7 @@
 #include "location.h"
 #include "restore_private.h"
 #include "restore_source.h"
+#include "user_data.h"
 
 #define FIND_MS 10000
 
@@ -73,6 +74,13 @@ static bool restore_mail_folder(struct restoring *r, const struct mailbox *box, 
 		(void)map_put(&r->created, box->name, r);
 	printer_text(r->out, "%.*s%s: %zu of %u messages added\n", BYTES_FMT(box->name), is_new ? " was created" : "",
 	             r->added_count, box->exists);
+	if (r->filed_count > 0)
+		restore_note(
+			r, box->name,
+			arena_printf(
+				&r->id.arena,
+				"%zu messages are in other folders now, and are not added again; --mailbox adds them",
+				r->filed_count));
 	return restore_readers(r, box, old_acl, is_new, why);
 }
 
@@ -152,17 +160,103 @@ static const struct services *choose_daemon(const struct cluster *c, bool *is_fr
 	return NULL;
 }
 
+/* A user who still has their INBOX has not lost this kind of data. */
+static void note_left_out(struct restoring *r, enum user_data kind, bool (*is_in_backup)(struct restoring *r))
+{
+	if (map_get(&r->created, r->id.to) != NULL && is_in_backup(r))
+		restore_note(r, r->id.to, arena_printf(&r->id.arena, "left out: %s", user_data_row(kind).name));
+}
+
+static void note_missing_password(const struct restoring *r)
+{
+	if (r->id.lacks_password && !r->out->is_json)
+		(void)fprintf(
+			stderr,
+			"%.*s has no password in the cluster. Unless the login is kept elsewhere, set one with `roost user passwd`.\n",
+			BYTES_FMT(r->id.to_owner));
+}
+
+static bool restore_kind(struct restoring *r, enum user_data kind, struct fault *why)
+{
+	const bool is_user = names_is_user_root(r->id.from) && names_is_user_root(r->id.to);
+
+	switch (kind) {
+	case USER_MAIL:
+		return restore_tree(r, why);
+	case USER_SCRIPTS:
+		return restore_scripts(r, why);
+	case USER_QUOTA:
+		return restore_quotas(r, why);
+	case USER_SUBSCRIPTIONS:
+		return !is_user || restore_subscriptions(r, why);
+	case USER_SERVER_ENTRIES:
+		return !is_user || restore_server_entries(r, why);
+	case USER_RULES:
+		return !is_user || restore_rules(r, why);
+	case USER_ALIASES:
+		return !r->id.is_revived || restore_aliases(r, why);
+	case USER_GROUPS:
+		return !r->id.is_revived || restore_groups(r, why);
+	case USER_IDENTITIES:
+		return !is_user || restore_identities(r, why);
+	case USER_FEEDS:
+		return r->id.to_owner.n == 0 || restore_feeds(r, why);
+	case USER_PASSWORDS:
+		note_missing_password(r);
+		break;
+	case USER_KEPT_MAIL:
+		if (is_user)
+			note_left_out(r, kind, restore_has_kept_mail);
+		break;
+	case USER_PUSH:
+		note_left_out(r, kind, restore_has_push);
+		break;
+	case USER_SIEVE_MEMORY:
+		note_left_out(r, kind, restore_has_sieve_memory);
+		break;
+	case USER_URL_KEYS:
+		note_left_out(r, kind, restore_has_url_keys);
+		break;
+	case USER_RIGHTS: /* those in the backups have returned with the INBOX */
+		if (r->id.was_deleted)
+			user_data_return_remains(r->id.config, arena_str(&r->id.arena, r->id.to_owner),
+			                         restore_omissions(r));
+		break;
+	/* These are not read from backups. */
+	case USER_FOLLOWERS:
+	case USER_PRIVATE_STATE:
+	case USER_SHARE_NOTICES:
+		if (r->id.is_revived)
+			buffer_addf(&r->only_remains, "%s%s", r->only_remains.n > 0 ? "; " : "",
+			            user_data_row(kind).name);
+		break;
+	/* restore_tree() restores or reports these with each mailbox. */
+	case USER_SHARING:
+	case USER_METADATA:
+	case USER_READERS:
+	case USER_CALENDARS:
+	case USER_ADDRESS_BOOKS:
+	case USER_WAITING_MAIL:
+		break;
+	}
+	return true;
+}
+
 /* The mail comes first, so that a daemon that is too old for scripts does not prevent its restore. */
 static bool restore_everything(struct restoring *r, struct fault *why)
 {
-	bool ok;
+	bool ok = true;
 
 	if (!bytes_equal(r->id.from, r->id.to))
 		printer_text(r->out, "%.*s in the backup is restored as %.*s\n", BYTES_FMT(r->id.from),
 		             BYTES_FMT(r->id.to));
-	ok = restore_tree(r, why) && restore_scripts(r, why) && restore_quotas(r, why) &&
-	     (!names_is_user_root(r->id.from) || !names_is_user_root(r->id.to) ||
-	      (restore_subscriptions(r, why) && restore_server_entries(r, why) && restore_rules(r, why)));
+	for (enum user_data kind = 0; ok && kind < USER_DATA_KINDS; kind++)
+		ok = restore_kind(r, kind, why);
+	if (r->only_remains.n > 0 && !r->out->is_json)
+		(void)fprintf(
+			stderr,
+			"roost restore: these are not read from backups, and are lost after a purge or `expunge_delay`: %.*s\n",
+			BYTES_FMT(buffer_bytes(&r->only_remains)));
 	if (!r->has_owner_seen && r->seen_added > 0)
 		restore_note(
 			r, r->id.to,
@@ -170,11 +264,6 @@ static bool restore_everything(struct restoring *r, struct fault *why)
 				&r->id.arena,
 				"%llu messages that had been read may now be unread, because a daemon is Cyrus or an earlier version of Roost",
 				(unsigned long long)r->seen_added));
-	if (ok && r->id.lacks_password && !r->out->is_json)
-		(void)fprintf(
-			stderr,
-			"%.*s has no password in the cluster. Unless the login is kept elsewhere, set one with `roost user passwd`.\n",
-			BYTES_FMT(r->id.to_owner));
 	restore_report_end(r);
 	if (ok && r->lost_in_archive > 0)
 		return fault_set(why, FAULT_OPERATOR,
@@ -196,6 +285,8 @@ static void end_restoring(struct restoring *r)
 	restore_identity_fini(&r->id);
 	map_fini(&r->created);
 	map_fini(&r->there);
+	restore_filed_fini(&r->filed);
+	buffer_fini(&r->only_remains);
 	number_set_fini(&r->readable);
 	number_set_fini(&r->damaged);
 	free(r->added);
@@ -207,13 +298,16 @@ bool restore_mail(const struct restore_selection *a, struct fault *why)
 {
 	struct restore_source backup = { 0 };
 	struct cluster c = { 0 };
-	struct restoring r = { .out = a->out, .cluster = &c, .names = names_of(a->config, BYTES_NONE, true) };
+	struct restoring r = {
+		.selection = a, .out = a->out, .cluster = &c, .names = names_of(a->config, BYTES_NONE, true)
+	};
 	bool ok = cluster_read(a->config, &c, why);
 
 	if (ok && (r.at = choose_daemon(&c, &r.is_frontend)) == NULL)
 		ok = fault_set(why, FAULT_TRANSIENT, "no frontend is up, and no server has a master");
 	ok = ok && restore_source_open(&backup, a, why);
 	r.archive = backup.archive;
+	r.server = backup.server;
 	ok = ok && (r.v = store_set_view(&backup.stores, why)) != NULL &&
 	     restore_identity_find(&r.id, a, r.v, backup.time, why) && restore_connect(&r, why) &&
 	     restore_everything(&r, why);

@@ -22,8 +22,7 @@
 
 #define NOTED_UIDS 100
 
-/* 0: the response has none. */
-static uint64_t uid_in_response(struct bytes line)
+uint64_t restore_uid_in(struct bytes line)
 {
 	const size_t at = bytes_search(line, BYTES_LIT("UID "));
 	const struct bytes rest = at < line.n ? bytes_from(line, at + 4) : BYTES_NONE;
@@ -37,25 +36,30 @@ static uint64_t uid_in_response(struct bytes line)
 
 static void take_present_uid(void *arg, struct bytes line)
 {
-	const uint64_t uid = uid_in_response(line);
+	const uint64_t uid = restore_uid_in(line);
 
 	if (uid != 0)
 		number_set_add(arg, uid);
 }
 
 /* "* 1 FETCH (UID 1 EMAILID (S...) BODY[] NIL)" */
+struct bytes restore_email_id_in(struct bytes line)
+{
+	const struct bytes word = BYTES_LIT("EMAILID (");
+	const size_t at = bytes_search(line, word);
+	const struct bytes rest = at < line.n ? bytes_from(line, at + word.n) : BYTES_NONE;
+
+	return bytes_sub(rest, 0, bytes_find(rest, ')'));
+}
+
 static void take_id(void *arg, struct bytes line)
 {
 	struct restoring *r = arg;
-	const struct bytes word = BYTES_LIT("EMAILID (");
-	size_t at = bytes_search(line, word);
-	struct bytes id;
+	const struct bytes id = restore_email_id_in(line);
 
-	if (at >= line.n)
+	if (id.n == 0)
 		return;
-	number_set_add(&r->readable, uid_in_response(line));
-	id = bytes_from(line, at + word.n);
-	id = bytes_sub(id, 0, bytes_find(id, ')'));
+	number_set_add(&r->readable, restore_uid_in(line));
 	(void)map_put(&r->there, id, (void *)((uintptr_t)map_get(&r->there, id) + 1));
 }
 
@@ -69,37 +73,43 @@ static bool take_one(struct restoring *r, struct bytes id)
 	return count > 0;
 }
 
-static bool is_there_from_cyrus(struct restoring *r, struct bytes body)
+static struct restore_ids ids_of_body(const struct body_handle *h, struct bytes body)
 {
+	struct restore_ids ids = { .hash = h->hash };
 	uint8_t hash[EVP_MAX_MD_SIZE];
-	struct cyrus_ids ids = { 0 };
-	char id[CYRUS_ID_MAX];
-
-	if (r->there.n == 0 || EVP_Digest(body.p, body.n, hash, NULL, EVP_sha1(), NULL) != 1)
-		return false;
-	memcpy(ids.email, hash, sizeof(ids.email));
-	cyrus_email_id_write(&ids, id);
-	return take_one(r, bytes_of(id));
-}
-
-static bool is_there(struct restoring *r, const struct body_handle *h, struct bytes body)
-{
-	uint8_t hash[EVP_MAX_MD_SIZE];
+	struct cyrus_ids cyrus = { 0 };
 	struct buffer id = { 0 };
-	char text[32];
-	bool is;
 
-	buffer_add_u8(&id, 'S');
+	_Static_assert(sizeof(ids.text[0]) >= CYRUS_ID_MAX, "room for Cyrus's EMAILID");
 	if (EVP_Digest(body.p, body.n, hash, NULL, EVP_sha256(), NULL) == 1)
 		base64_encode(&id, bytes_make(hash, EMAIL_ID_BYTES));
-	for (size_t i = 1; i < id.n; i++)
+	for (size_t i = 0; i < id.n; i++)
 		id.p[i] = id.p[i] == '+' ? '-' : id.p[i] == '/' ? '_' : id.p[i];
-	is = take_one(r, buffer_bytes(&id)) || is_there_from_cyrus(r, body);
+	(void)snprintf(ids.text[0], sizeof(ids.text[0]), "S%.*s", BYTES_FMT(buffer_bytes(&id)));
 	buffer_fini(&id);
-	if (is)
-		return true;
-	(void)snprintf(text, sizeof(text), "E%016llx", (unsigned long long)h->hash); /* it came under an old version */
-	return take_one(r, bytes_of(text));
+	if (EVP_Digest(body.p, body.n, hash, NULL, EVP_sha1(), NULL) == 1)
+		memcpy(cyrus.email, hash, sizeof(cyrus.email));
+	cyrus_email_id_write(&cyrus, ids.text[1]);
+	(void)snprintf(ids.text[2], sizeof(ids.text[2]), "E%016llx", (unsigned long long)h->hash);
+	return ids;
+}
+
+/* With --mailbox the operator wants this very folder back, so copies in other folders do not count. */
+static bool check_missing(struct restoring *r, const struct mailbox *box, const struct restore_ids *ids,
+                          bool *is_missing_r, struct fault *why)
+{
+	bool is_filed = false;
+
+	*is_missing_r = false;
+	for (size_t i = 0; i < RESTORE_ID_FORMS; i++) {
+		if (take_one(r, bytes_of(ids->text[i])))
+			return true;
+	}
+	if (r->selection->user != NULL && !restore_is_filed(r, box, ids, &is_filed, why))
+		return false;
+	r->filed_count += is_filed;
+	*is_missing_r = !is_filed;
+	return true;
 }
 
 static void add_flags(struct restoring *r, const struct mailbox *box, const struct message *m)
@@ -183,11 +193,16 @@ static bool add_message(struct restoring *r, const struct mailbox *box, const st
 	/* An archived message outlasts the pack that has its summary. It then only loses its ids from Cyrus. */
 	has_ids = ok && store_view_summary(r->v, m, &structure, why) == STORE_OK &&
 	          mime_blob_cyrus_ids(structure, &ids);
-	*added_r = ok && !is_there(r, &h, buffer_bytes(&body));
+	*added_r = false;
+	if (ok) {
+		const struct restore_ids email_ids = ids_of_body(&h, buffer_bytes(&body));
+
+		ok = check_missing(r, box, &email_ids, added_r, why);
+	}
 	if (*added_r)
 		ok = append_restored(r, box, m, buffer_bytes(&body), has_ids ? &ids : NULL, why);
 	/* Older daemons do not know XCYRUSIDS. */
-	if (!ok && has_ids && strstr(why->what, " says: BAD ") != NULL)
+	if (!ok && *added_r && has_ids && strstr(why->what, " says: BAD ") != NULL)
 		ok = append_restored(r, box, m, buffer_bytes(&body), NULL, why);
 	buffer_fini(&body);
 	if (result == BODY_UNAVAILABLE && (r->archive == NULL || !object_store_is_failing(r->archive->objects, why))) {
@@ -307,7 +322,7 @@ bool restore_messages(struct restoring *r, const struct mailbox *box, bool is_ne
 	map_fini(&r->there);
 	number_set_fini(&r->readable);
 	number_set_fini(&r->damaged);
-	r->added_count = 0;
+	r->added_count = r->filed_count = 0;
 	ok = is_new || count_present(r, why);
 	store_view_messages(r->v, box->id, 1, &it);
 	while (ok && view_messages_next(&it, &m)) {

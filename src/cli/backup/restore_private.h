@@ -9,6 +9,7 @@
 #include "number_set.h"
 #include "printer.h"
 #include "restore_identity.h"
+#include "user_data_remote.h"
 
 /* A connection in the name of one user. */
 struct restore_session {
@@ -26,7 +27,25 @@ struct restore_report {
 	size_t note_count, note_cap;
 };
 
+/* The EMAILIDs that a message of the backup may have: the present form, Cyrus's, and that of early releases. */
+#define RESTORE_ID_FORMS 3
+struct restore_ids {
+	char text[RESTORE_ID_FORMS][48];
+	uint64_t hash; /* of its body */
+};
+
+/* For restore_filed.c. */
+struct restore_filed {
+	struct map present;          /* the copies in the user's tree, by EMAILID */
+	struct map in_backup, added; /* numbers of copies, by the hash of the body */
+	bool is_counted;
+};
+
 struct restoring {
+	const struct restore_selection *selection;
+	const char *server; /* whose backup at backup_url is read; otherwise NULL */
+	struct restore_filed filed;
+	struct buffer only_remains; /* the names of the kinds of data that only a recent deletion has kept */
 	struct printer *out;
 	struct restore_report report;
 	const struct cluster *cluster;
@@ -53,6 +72,7 @@ struct restoring {
 		uint32_t in_backup, now;
 	} * added;
 	size_t added_count, added_cap;
+	size_t filed_count; /* of messages that are missing here, but are in another folder */
 };
 
 /* ---- restore_command.c ---- */
@@ -86,6 +106,29 @@ bool restore_folder(struct restoring *r, const struct mailbox *box, bool *is_new
  * note, and are counted in r->unreadable. */
 bool restore_messages(struct restoring *r, const struct mailbox *box, bool is_new, struct fault *why);
 
+/* The UID and the EMAILID in a FETCH response; 0 or empty if it has none. */
+uint64_t restore_uid_in(struct bytes line);
+struct bytes restore_email_id_in(struct bytes line);
+
+/* ---- restore_filed.c ---- */
+
+/* Whether a message that BOX lacks is in another folder of the user. If not, the caller adds it. */
+bool restore_is_filed(struct restoring *r, const struct mailbox *box, const struct restore_ids *ids, bool *is_filed_r,
+                      struct fault *why);
+void restore_filed_fini(struct restore_filed *f);
+
+/* ---- restore_records.c ---- */
+
+/* Its sentences become notes about the restored tree. */
+struct omission_sink restore_omissions(struct restoring *r);
+bool restore_identities(struct restoring *r, struct fault *why);
+bool restore_feeds(struct restoring *r, struct fault *why);
+/* Whether the backup has such data of the user. */
+bool restore_has_push(struct restoring *r);
+bool restore_has_sieve_memory(struct restoring *r);
+bool restore_has_url_keys(struct restoring *r);
+bool restore_has_kept_mail(struct restoring *r);
+
 /* ---- restore_readers.c ---- */
 
 /* Restore what is private to the owner and to each user in OLD_ACL, the backup's: \Seen and annotations of the added
@@ -111,7 +154,8 @@ void restore_note(struct restoring *r, struct bytes mailbox, const char *text);
 
 /* ---- restore_rights.c ---- */
 
-/* Give the user the rights that the backup's other folders had for them. This changes the selected name. */
+/* Give the user the rights that other folders had for them, in this backup and in those of the other servers. This
+ * changes the selected name. */
 bool restore_rights_elsewhere(struct restoring *r, struct fault *why);
 
 /* ---- restore_entries.c ---- */
@@ -120,6 +164,9 @@ bool restore_rights_elsewhere(struct restoring *r, struct fault *why);
 bool restore_server_entries(struct restoring *r, struct fault *why);
 /* Add the out-of-office reply and the forwarding, if the backup's own account is restored and has lost them. */
 bool restore_rules(struct restoring *r, struct fault *why);
+/* For a revived account: create the aliases that no longer exist; report the groups that it is no longer in. */
+bool restore_aliases(struct restoring *r, struct fault *why);
+bool restore_groups(struct restoring *r, struct fault *why);
 
 /* ---- restore_settings.c: each prints what it restores ---- */
 

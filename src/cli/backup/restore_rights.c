@@ -1,7 +1,14 @@
 /* restore_rights.c - the deletion of a user removes the name from every ACL. A right returns only in the very folder
  * that had it, and not in another one that has its name now. */
+#include <stdio.h>
+#include <strings.h>
+
 #include "imap_writer.h"
 #include "restore_private.h"
+#include "restore_source.h"
+
+#define US_PER_S 1000000
+#define MAX_SKIPPED_POINTS 5
 
 /* "* STATUS name (UIDVALIDITY 1)" */
 static void read_uidvalidity(void *arg, struct bytes line)
@@ -77,7 +84,7 @@ static bool restore_rights_in(struct restoring *r, mailbox_id_t id, struct fault
 	return true;
 }
 
-bool restore_rights_elsewhere(struct restoring *r, struct fault *why)
+static bool restore_rights_in_view(struct restoring *r, struct fault *why)
 {
 	struct view_names it;
 	struct bytes name;
@@ -90,4 +97,65 @@ bool restore_rights_elsewhere(struct restoring *r, struct fault *why)
 	}
 	view_names_end(&it);
 	return ok && (it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the backup's mailboxes cannot be read"));
+}
+
+/* Open SERVER's last backup from before the deletion. The times only narrow the search, because clocks may differ. */
+static struct store_view *open_before_deletion(struct restoring *r, const char *server, struct restore_source *index,
+                                               struct fault *why)
+{
+	const uint64_t asked = r->selection->until, deletion = r->id.deletion / US_PER_S;
+	const uint64_t until = asked != 0 && (deletion == 0 || asked < deletion) ? asked : deletion;
+
+	for (size_t skip = 0; skip < MAX_SKIPPED_POINTS; skip++) {
+		struct store_view *v = restore_source_open_index(index, r->selection, server, until, skip, why)
+		                               ? store_set_view(&index->stores, why)
+		                               : NULL;
+
+		if (v == NULL || restore_identity_precedes_deletion(&r->id, v, index->time))
+			return v;
+		store_view_close(&v);
+		restore_source_close(index);
+		*index = (struct restore_source){ .time = 0 };
+	}
+	(void)fault_set(why, FAULT_CLIENT, "no backup from before the deletion was found");
+	return NULL;
+}
+
+static bool restore_rights_on(struct restoring *r, const char *server, struct fault *why)
+{
+	struct restore_source index;
+	struct store_view *own = r->v, *other = open_before_deletion(r, server, &index, why);
+	bool ok = other != NULL &&
+	          (restore_identity_has_same_name(&r->id, other, index.time) ||
+	           fault_set(why, FAULT_CLIENT, "its backup is from a time when the user had another name"));
+
+	r->v = other;
+	ok = ok && restore_rights_in_view(r, why);
+	r->v = own;
+	store_view_close(&other);
+	restore_source_close(&index);
+	return ok;
+}
+
+bool restore_rights_elsewhere(struct restoring *r, struct fault *why)
+{
+	const struct cluster *c = r->cluster;
+	struct fault failure;
+
+	if (!restore_rights_in_view(r, why))
+		return false;
+	if (r->server == NULL && c->server_count > 1 && !r->out->is_json)
+		(void)fprintf(
+			stderr,
+			"roost restore: this backup lacks the rights in folders on other servers, which return only within `expunge_delay` of a deletion without --purge\n");
+	for (size_t i = 0; r->server != NULL && i < c->server_count; i++) {
+		const char *server = c->servers[i].name;
+
+		if (strcasecmp(server, r->server) != 0 && !restore_rights_on(r, server, &failure))
+			restore_note(r, r->id.to,
+			             arena_printf(&r->id.arena,
+			                          "the rights in folders on %s are not restored from a backup: %s",
+			                          server, failure.what));
+	}
+	return true;
 }

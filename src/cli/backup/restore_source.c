@@ -11,6 +11,10 @@
 #include "backup_settings.h"
 #include "restore_identity.h"
 #include "store_archived.h"
+#include "utc.h"
+
+#define MAX_SEARCHED_POINTS 50
+#define POINTS_BEFORE_DELETION 2 /* of each server; the later one may have begun in the same second */
 
 /* Sets *LSN to the entry that A asks for in the partition at PATH, whose latest state is at *LSN. */
 static bool choose_entry(struct restore_source *s, const struct restore_selection *a, const char *path, lsn_t *lsn,
@@ -97,6 +101,101 @@ static bool rate_point(const struct restore_selection *a, struct repository *r, 
 	return ok || fault_context(why, "the backup of %s (--server chooses another)", p->server);
 }
 
+static int compare_newest_first(const void *a, const void *b)
+{
+	const struct backup_point *x = a, *y = b;
+
+	if (x->time != y->time)
+		return x->time < y->time ? 1 : -1;
+	return (x->serial < y->serial) - (x->serial > y->serial);
+}
+
+struct point_search {
+	const struct restore_selection *selection;
+	struct repository *repository;
+	struct backup_points all; /* the newest first */
+	bool *is_rated;           /* for each of them */
+	size_t tries;
+};
+
+static bool has_wanted_tree(struct point_search *s, struct backup_point *p)
+{
+	const struct restore_selection *a = s->selection;
+	enum restore_match match = RESTORE_MATCH_NONE;
+	char time[UTC_TEXT];
+	struct fault why;
+
+	if (s->is_rated[p - s->all.at] || (a->until != 0 && p->time > a->until))
+		return false;
+	s->is_rated[p - s->all.at] = true;
+	s->tries++;
+	utc_text((int64_t)p->time, UTC_READABLE, time);
+	if (!repository_load(s->repository, p, &why) || !rate_point(a, s->repository, p, &match, &why)) {
+		(void)fprintf(stderr, "roost restore: the backup made at %s is skipped: %s\n", time, why.what);
+		return false;
+	}
+	if (match != RESTORE_MATCH_NONE)
+		(void)fprintf(stderr, "roost restore: the last backup that has %s is that of %s, made at %s%s\n",
+		              a->user != NULL ? a->user : a->mailbox, p->server, time,
+		              p->is_incomplete ? ", and is incomplete" : "");
+	return match != RESTORE_MATCH_NONE;
+}
+
+/* A user's last backup is normally one of the last that the servers made before a deletion. */
+static const struct backup_point *find_point_before_deletion(struct point_search *s, size_t servers)
+{
+	const struct restore_deletions deletions = restore_identity_deletions(s->selection);
+
+	for (size_t i = 0; i < deletions.count; i++) {
+		size_t left = POINTS_BEFORE_DELETION * servers;
+
+		for (struct backup_point *p = s->all.at; left > 0 && p < s->all.at + s->all.count; p++) {
+			if (p->time > deletions.times[i])
+				continue;
+			if (has_wanted_tree(s, p))
+				return p;
+			left--;
+		}
+	}
+	return NULL;
+}
+
+/* Each try downloads an index, so the search is limited. NEWEST do not have the tree. */
+static const struct backup_point *find_earlier_point(const struct restore_selection *a, struct repository *r,
+                                                     const struct backup_points *newest, struct fault *why)
+{
+	const char *name = a->user != NULL ? a->user : a->mailbox;
+	struct point_search s = { .selection = a, .repository = r };
+	const struct backup_point *found;
+	char time[UTC_TEXT];
+
+	if (!repository_points(r, a->server, &s.all, why))
+		return NULL;
+	qsort(s.all.at, s.all.count, sizeof(*s.all.at), compare_newest_first);
+	s.is_rated = arena_array(&r->arena, s.all.count + 1, sizeof(*s.is_rated));
+	for (size_t i = 0; i < s.all.count; i++) {
+		found = repository_point_of(newest, s.all.at[i].server, why);
+		s.is_rated[i] = found != NULL && found->serial == s.all.at[i].serial;
+	}
+	if (a->user != NULL && (found = find_point_before_deletion(&s, newest->count)) != NULL)
+		return found;
+	s.tries = 0;
+	for (struct backup_point *p = s.all.at; p < s.all.at + s.all.count; p++) {
+		if (s.tries == MAX_SEARCHED_POINTS) {
+			utc_text((int64_t)p->time, UTC_READABLE, time);
+			(void)fault_set(
+				why, FAULT_CLIENT,
+				"no server's backup has %s among the last %d; `--until %s` continues the search", name,
+				MAX_SEARCHED_POINTS, time);
+			return NULL;
+		}
+		if (has_wanted_tree(&s, p))
+			return p;
+	}
+	(void)fault_set(why, FAULT_CLIENT, "no server's backup has %s", name);
+	return NULL;
+}
+
 /* The user may have been on any server. Of two backups that have the user, the later one is taken. */
 static const struct backup_point *find_point(const struct restore_selection *a, struct repository *r, struct fault *why)
 {
@@ -107,29 +206,28 @@ static const struct backup_point *find_point(const struct restore_selection *a, 
 	if (!repository_choose(r, a->server, a->until, false, NULL, &chosen, why))
 		return NULL;
 	found = chosen.at;
-	for (size_t i = 0; chosen.count > 1 && i < chosen.count; i++) {
+	for (size_t i = 0; i < chosen.count; i++) {
+		/* The only candidate is opened anyway, so that --force can be of help. */
 		if (!rate_point(a, r, &chosen.at[i], &match, why))
-			return NULL;
+			return chosen.count == 1 ? found : NULL;
 		if (match > best || (match == best && chosen.at[i].time > found->time)) {
 			found = &chosen.at[i];
 			best = match;
 		}
 	}
-	if (chosen.count == 1 || best != RESTORE_MATCH_NONE)
-		return found;
-	(void)fault_set(why, FAULT_CLIENT, "no server's backup has %s; --until chooses an earlier one",
-	                a->user != NULL ? a->user : a->mailbox);
-	return NULL;
+	return best != RESTORE_MATCH_NONE ? found : find_earlier_point(a, r, &chosen, why);
 }
 
 static bool open_repository_source(struct restore_source *s, const struct restore_selection *a, struct fault *why)
 {
-	const struct backup_point *p;
+	const struct backup_point *p = NULL;
 	struct repository r;
 	const bool ok = repository_open(&r, a->settings, why) && (p = find_point(a, &r, why)) != NULL &&
 	                backup_settings_open_archive_of(&r, p, &s->arena, &s->archive, why) &&
 	                open_point(s, *a, &r, p, a->is_forced ? DOWNLOAD_INTACT : DOWNLOAD_ALL, why);
 
+	if (ok)
+		s->server = arena_str(&s->arena, bytes_of(p->server));
 	repository_close(&r);
 	return ok;
 }
@@ -145,6 +243,36 @@ bool restore_source_open(struct restore_source *s, const struct restore_selectio
 		s->time = m.run.time;
 	backup_manifest_fini(&m);
 	return backup_settings_open_archive(a->settings, NULL, &s->arena, &s->archive, why) && open_backup(a, s, why);
+}
+
+static struct backup_point *last_point_until(const struct backup_points *all, uint64_t until, size_t skip,
+                                             struct fault *why)
+{
+	for (size_t i = all->count; i-- > 0;) {
+		if ((until == 0 || all->at[i].time <= until) && skip-- == 0)
+			return &all->at[i];
+	}
+	(void)fault_set(why, FAULT_CLIENT, "it has no backup from that time");
+	return NULL;
+}
+
+bool restore_source_open_index(struct restore_source *s, const struct restore_selection *a, const char *server,
+                               uint64_t until, size_t skip, struct fault *why)
+{
+	struct restore_selection all_partitions = *a;
+	struct backup_points all;
+	struct backup_point *p;
+	struct repository r;
+	bool ok;
+
+	*s = (struct restore_source){ .stores.config = a->config };
+	all_partitions.partition = NULL;
+	all_partitions.lsn = 0;
+	ok = repository_open(&r, a->settings, why) && repository_points(&r, server, &all, why) &&
+	     (p = last_point_until(&all, until, skip, why)) != NULL && repository_load(&r, p, why) &&
+	     open_point(s, all_partitions, &r, p, DOWNLOAD_INDEX, why);
+	repository_close(&r);
+	return ok;
 }
 
 void restore_source_close(struct restore_source *s)

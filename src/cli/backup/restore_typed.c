@@ -264,6 +264,7 @@ bool restore_typed(struct restoring *r, struct imap_client *to, const struct mai
 	    !(ask_about_name(to, "GETACL", external, why) || ask_about_name(to, "SYNCAPPLY XADOPT", box->name, why)))
 		return false;
 	restore_report_mailbox(r, box, true, t.added);
+	(void)map_put(&r->created, box->name, r);
 	printer_text(r->out, "%.*s (%s) was created: %u of %u messages added\n", BYTES_FMT(box->name), type, t.added,
 	             t.offered);
 	return true;

@@ -7,6 +7,7 @@
 #include "kept_mail.h"
 #include "location.h"
 #include "undelete_owner.h"
+#include "undelete_user.h"
 #include "utc.h"
 
 void undelete_print_mailboxes(const struct deleted_list *l, struct printer *out)
@@ -145,13 +146,19 @@ static bool undelete_wanted(struct deleted_list *l, const struct undelete_wish *
 		{ .key = "name" }, { .key = "restored_as" }, { .key = "messages" }, { 0 }
 	};
 	struct undelete_owner o = { .list = l, .inbox = root, .as = bytes_of(w->as) };
+	struct user_undelete user = { .owner = &o, .out = out };
 	bool ok = !names_is_user_root(root) || undelete_owner_choose(&o, why);
 
+	/* With a new name, the folders that stayed deleted would be left behind under the old one. */
+	if (ok && o.is_revived)
+		undelete_user_begin(&user, w->since == 0 && w->as == NULL);
 	printer_list(out, "mailboxes", columns);
 	for (const struct deleted_mailbox *k = l->at; ok && k != NULL && k < l->at + l->count; k++) {
 		if (k->is_wanted && is_last_of_name(l, k))
 			ok = undelete_one(&o, k, destination_of(l, w, k), out, why);
 	}
+	if (ok && o.is_revived)
+		undelete_user_end(&user);
 	return ok;
 }
 

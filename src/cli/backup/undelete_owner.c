@@ -142,9 +142,8 @@ static bool prepare_account(struct owner_choice *c, const struct deleted_mailbox
 		                 "its owner is deleted: run `roost undelete %.*s`, or name a destination with --as",
 		                 BYTES_FMT(o->inbox));
 	o->location = bytes_of(server_for_inbox(c, k));
-	if (!is_deleted || !names_is_user_root(to) || history_holder(c->t, config, to, &other))
-		return true;
-	return history_revive(c->t, config, &a, to, o->location, why);
+	o->is_revived = is_deleted && names_is_user_root(to) && !history_holder(c->t, config, to, &other);
+	return !o->is_revived || history_revive(c->t, config, &a, to, o->location, why);
 }
 
 static void assign_owners(struct owner_choice *c, struct registry_txn *t)

@@ -12,6 +12,7 @@ struct undelete_owner {
 
 	/* The results. */
 	bool is_former_owner;  /* the wanted mailboxes are not of the account that has the name now */
+	bool is_revived;       /* the account was deleted until now */
 	struct bytes location; /* for an INBOX that has no mailbox above it; empty: where it is kept */
 };
 

@@ -47,7 +47,7 @@ static int run_collection_command(const struct args *a)
 	while (!is_subcommand(a, collection_actions[i].word))
 		i++;
 	ok = collection_remote_open(&r, a, &why) && collection_actions[i].run(&r, &why);
-	if (r.is_missing)
+	if (r.call.is_missing)
 		printer_field(a->out, "missing", cell_bool(true));
 	collection_remote_close(&r);
 	return ok ? 0 : command_failed(&why);

@@ -12,5 +12,7 @@ collection_action_fn collection_action_list, collection_action_create, collectio
 	collection_action_share, collection_action_unshare, collection_action_feed;
 /* collection_files.c. An import also fails, after its report, if anything was refused. */
 collection_action_fn collection_action_import, collection_action_export;
+/* Import the content of an .ics or .vcf file, and print nothing. */
+bool collection_import_text(struct collection_remote *r, struct bytes file, struct fault *why);
 
 #endif

@@ -105,7 +105,7 @@ static bool change_collection_share(struct collection_remote *r, const char *acc
 	const char *with = r->args->operands[2];
 
 	return change_collection(r, "share", json_pack("{s:s s:s}", "with", with, "access", access),
-	                         arena_printf(&r->arena, "is %s %s", state, with), why);
+	                         arena_printf(&r->call.arena, "is %s %s", state, with), why);
 }
 
 bool collection_action_share(struct collection_remote *r, struct fault *why)

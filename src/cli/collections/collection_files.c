@@ -183,17 +183,39 @@ static void print_import_report(const struct file_import *f)
 	             f->added, f->replaced, f->unchanged, f->refused);
 }
 
+static bool send_import_batches(struct file_import *f, struct fault *why)
+{
+	bool ok = send_import_batch(f, why);
+
+	while (ok && f->done < f->count)
+		ok = send_import_batch(f, why);
+	return ok;
+}
+
+static bool check_none_refused(const struct file_import *f, struct fault *why)
+{
+	return f->refused == 0 ||
+	       fault_set(why, FAULT_CLIENT, "%" PRIu64 " of %zu items were not imported", f->refused, f->count);
+}
+
+bool collection_import_text(struct collection_remote *r, struct bytes file, struct fault *why)
+{
+	struct file_import f = { .remote = r };
+	const bool ok = split_import_file(&f, file, why) && send_import_batches(&f, why) && check_none_refused(&f, why);
+
+	map_fini(&f.uids);
+	arena_fini(&f.arena);
+	return ok;
+}
+
 bool collection_action_import(struct collection_remote *r, struct fault *why)
 {
 	struct file_import f = { .remote = r };
-	bool ok = read_import_file(&f, r->args->operands[2], why) && send_import_batch(&f, why);
+	bool ok = read_import_file(&f, r->args->operands[2], why) && send_import_batches(&f, why);
 
-	while (ok && f.done < f.count)
-		ok = send_import_batch(&f, why);
 	if (ok)
 		print_import_report(&f);
-	if (ok && f.refused > 0)
-		ok = fault_set(why, FAULT_CLIENT, "%" PRIu64 " of %zu items were not imported", f.refused, f.count);
+	ok = ok && check_none_refused(&f, why);
 	map_fini(&f.uids);
 	arena_fini(&f.arena);
 	return ok;
@@ -206,6 +228,7 @@ bool collection_action_export(struct collection_remote *r, struct fault *why)
 	if (response == NULL)
 		return false;
 	json_decref(response);
-	return ((r->reply.n == 0 || fwrite(r->reply.p, r->reply.n, 1, stdout) == 1) && fflush(stdout) == 0) ||
+	return ((r->call.reply.n == 0 || fwrite(r->call.reply.p, r->call.reply.n, 1, stdout) == 1) &&
+	        fflush(stdout) == 0) ||
 	       fault_errno(why, FAULT_OPERATOR, errno, "cannot write the file");
 }

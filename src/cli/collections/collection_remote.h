@@ -2,30 +2,24 @@
 #ifndef ROOST_CLI_COLLECTION_REMOTE_H
 #define ROOST_CLI_COLLECTION_REMOTE_H
 
-#include "account.h"
 #include "args.h"
-#include "jmap_wire.h"
-#include "masters.h"
+#include "master_call.h"
 
 struct collection_remote {
-	const struct args *args;
+	const struct args *args; /* NULL after collection_remote_open_user() */
 	bool is_calendar;
-	const char *noun;    /* "calendar" or "address book" */
-	const char *user;    /* as the account is called */
-	const char *id;      /* of the collection; NULL if the command names none */
-	const char *origin;  /* of URLs; empty if the configuration has no public_name */
-	struct buffer reply; /* the data of the last response */
-	bool is_missing;     /* the last call has failed because there is no such collection */
-
-	/* Private. */
-	struct arena arena;
-	struct jmap_head head;
-	struct masters masters;
-	struct imap_client *client; /* of MASTERS; NULL if that is not open */
+	const char *noun;   /* "calendar" or "address book" */
+	const char *user;   /* as the account is called */
+	const char *id;     /* of the collection; NULL if the command names none */
+	const char *origin; /* of URLs; empty if the configuration has no public_name */
+	struct master_call call;
 };
 
 /* For the command A, whose operands begin with the user and the collection. The caller closes R in either case. */
 bool collection_remote_open(struct collection_remote *r, const struct args *a, struct fault *why);
+/* The same for other commands, which set ID themselves. */
+bool collection_remote_open_user(struct collection_remote *r, const struct config *config, const char *user,
+                                 bool is_calendar, struct fault *why);
 void collection_remote_close(struct collection_remote *r);
 /* Send ACTION with the further ARGUMENTS, which are given and may be NULL. It follows a failover or a move, and takes
  * effect once. Returns the response, which the caller owns, or NULL with WHY. */

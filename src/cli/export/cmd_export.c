@@ -5,11 +5,13 @@
 #include <string.h>
 
 #include "command.h"
+#include "export_account.h"
 #include "export_fetch.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
 #include "names.h"
 #include "tree_home.h"
+#include "user_data.h"
 
 struct exporting {
 	struct export_files files;
@@ -19,6 +21,7 @@ struct exporting {
 	struct bytes domain;     /* "@example.org" behind each name of a shared tree; not part of TOP */
 	struct buffer mailboxes; /* each as of buffer_add_bytes32() */
 	struct buffer subscriptions;
+	struct buffer omitted; /* the names of the kinds of data that an export cannot store */
 };
 
 static bool is_at_or_below(const struct exporting *e, struct bytes name, struct bytes top)
@@ -115,24 +118,103 @@ static void export_mailboxes(struct exporting *e, struct imap_client *k, const c
 		export_fetch(&e->files, k, name, exported_name(e, name));
 }
 
+struct user_export {
+	struct exporting *e;
+	const struct tree_home *home;
+	struct imap_client *client; /* in the user's name */
+	struct account_export account;
+};
+
+static void note_omitted_kind(struct exporting *e, enum user_data kind)
+{
+	buffer_addf(&e->omitted, "%s%s", e->omitted.n > 0 ? "; " : "", user_data_row(kind).name);
+}
+
+static void export_kind(struct user_export *x, enum user_data kind)
+{
+	struct exporting *e = x->e;
+	const struct bytes collections = buffer_bytes(&x->home->collections);
+
+	switch (kind) {
+	case USER_MAIL:
+		export_mailboxes(e, x->client, "*");
+		break;
+	case USER_CALENDARS:
+	case USER_ADDRESS_BOOKS:
+		if (collections.n > 0 && !export_collections(&x->account, kind == USER_CALENDARS) &&
+		    kind == USER_CALENDARS)
+			(void)printf("%.*s", BYTES_FMT(collections));
+		break;
+	case USER_SCRIPTS:
+		ask_for_export(e, x->home->asker, "XSCRIPTS ", buffer_bytes(&x->home->name), note_exported_script);
+		break;
+	case USER_SUBSCRIPTIONS:
+		ask_for_export(e, x->client, "LSUB \"\" *", BYTES_NONE, note_exported_name);
+		export_subscriptions(&e->files, buffer_bytes(&e->subscriptions));
+		break;
+	case USER_RULES:
+		export_rules(&x->account);
+		break;
+	case USER_ALIASES:
+		export_aliases(&x->account);
+		break;
+	case USER_IDENTITIES:
+		export_identities(&x->account);
+		break;
+	case USER_SHARING:
+	case USER_METADATA:
+	case USER_READERS:
+	case USER_KEPT_MAIL:
+	case USER_QUOTA:
+	case USER_SERVER_ENTRIES:
+	case USER_GROUPS:
+	case USER_PASSWORDS:
+	case USER_FEEDS:
+	case USER_PUSH:
+	case USER_WAITING_MAIL:
+	case USER_SHARE_NOTICES:
+	case USER_SIEVE_MEMORY:
+	case USER_URL_KEYS:
+	case USER_RIGHTS:
+	case USER_FOLLOWERS:
+	case USER_PRIVATE_STATE:
+		note_omitted_kind(e, kind);
+		break;
+	}
+}
+
+/* The mail comes last, because the other connections would be idle for too long meanwhile. */
 static void export_user(struct exporting *e, const struct tree_home *home, const char *user)
 {
-	struct imap_client *k = imap_admin_new(e->names.config, home->at, &e->files.why);
+	struct user_export x = { e,
+		                 home,
+		                 imap_admin_new(e->names.config, home->at, &e->files.why),
+		                 { &e->files, e->names.config, user, NULL } };
 
-	if (k == NULL)
+	if (x.client == NULL)
 		return;
-	imap_client_act_as(k, user);
+	imap_client_act_as(x.client, user);
+	x.account.account = json_object();
 	e->top = BYTES_LIT("INBOX");
-	ask_for_export(e, home->asker, "XSCRIPTS ", buffer_bytes(&home->name), note_exported_script);
-	ask_for_export(e, k, "NAMESPACE", BYTES_NONE, note_namespace);
-	ask_for_export(e, k, "LSUB \"\" *", BYTES_NONE, note_exported_name);
-	export_subscriptions(&e->files, buffer_bytes(&e->subscriptions));
-	export_mailboxes(e, k, "*");
-	imap_client_free(&k);
+	ask_for_export(e, x.client, "NAMESPACE", BYTES_NONE, note_namespace);
+	for (enum user_data kind = 0; kind < USER_DATA_KINDS && export_is_ok(&e->files); kind++) {
+		if (kind != USER_MAIL)
+			export_kind(&x, kind);
+	}
+	export_account_file(&x.account);
+	export_kind(&x, USER_MAIL);
+	json_decref(x.account.account);
+	imap_client_free(&x.client);
 }
 
 static void export_shared(struct exporting *e, const struct tree_home *home, bool has_domain)
 {
+	static const enum user_data omitted[] = { USER_SHARING, USER_METADATA, USER_READERS, USER_KEPT_MAIL,
+		                                  USER_QUOTA };
+
+	for (size_t i = 0; i < sizeof(omitted) / sizeof(omitted[0]); i++)
+		note_omitted_kind(e, omitted[i]);
+	(void)printf("%.*s", BYTES_FMT(buffer_bytes(&home->collections)));
 	e->top = buffer_bytes(&home->name);
 	if (has_domain)
 		e->domain = bytes_from(e->top, bytes_rfind(e->top, '@'));
@@ -171,13 +253,14 @@ static int run_export(const struct args *a)
 	buffer_fini(&e.mailboxes);
 	buffer_fini(&e.subscriptions);
 	arena_fini(&e.arena);
-	if (!export_is_ok(&e.files))
-		return command_failed(&e.files.why);
-	(void)printf("%" PRIu64 " messages in %" PRIu64 " folders are in %s\n", e.files.messages, e.files.folders, dir);
-	(void)printf("%s cannot store: rights, quotas, annotations, special uses, modseqs, other users' "
-	             "\\Seen flags, deleted mail\n",
-	             is_mbox ? "mbox" : "Maildir");
-	return 0;
+	if (export_is_ok(&e.files)) {
+		(void)printf("%" PRIu64 " messages in %" PRIu64 " folders are in %s\n", e.files.messages,
+		             e.files.folders, dir);
+		(void)printf("%s cannot store: %.*s\n", is_mbox ? "mbox" : "Maildir",
+		             BYTES_FMT(buffer_bytes(&e.omitted)));
+	}
+	buffer_fini(&e.omitted);
+	return export_is_ok(&e.files) ? 0 : command_failed(&e.files.why);
 }
 
 static bool check_export(const struct args *a, struct fault *why)
@@ -192,7 +275,8 @@ const struct cli_command roost_export = {
 	.summary = "Write a user's mail to Maildir or mbox files",
 	.operands = "NAME",
 	.usage = "[--shared] NAME (--maildir DIR | --mbox DIR) [-C FILE | --murder DIR]",
-	.description = "Writes the folders, messages, flags and Sieve scripts of the user NAME, who can keep working "
+	.description = "Writes the folders, messages, flags, Sieve scripts, calendars, contacts, out-of-office reply, "
+	               "forwarding, aliases and JMAP identities of the user NAME, who can keep working "
 	               "meanwhile. DIR must be new or empty. It contains a file `INCOMPLETE` until everything is on "
 	               "disk. `roost import` can read the result.",
 	.example = "roost export fred --maildir /srv/out/fred",

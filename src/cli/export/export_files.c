@@ -426,6 +426,14 @@ void export_message_add(struct export_files *x, struct bytes piece, bool is_last
 
 /* ---- the user's own ---- */
 
+void export_file(struct export_files *x, const char *dir, const char *name, struct bytes content)
+{
+	const char *path = path_below(x, x->dir, dir);
+
+	if (export_is_ok(x) && file_make_dirs(path, 0700, &x->why))
+		write_exported(x, path_below(x, path, name), content);
+}
+
 void export_subscriptions(struct export_files *x, struct bytes lines)
 {
 	write_exported(x, path_below(x, x->dir, "subscriptions"), lines);

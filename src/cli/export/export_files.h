@@ -72,6 +72,8 @@ void export_message_add(struct export_files *x, struct bytes piece, bool is_last
 /* Whether LINE begins a header field in which readers of an mbox keep their own data. */
 bool export_is_mbox_field(struct bytes line);
 
+/* Write the file NAME in DIR, which is relative to the export and is created if necessary. */
+void export_file(struct export_files *x, const char *dir, const char *name, struct bytes content);
 void export_subscriptions(struct export_files *x, struct bytes lines);
 void export_script(struct export_files *x, struct bytes name, struct bytes text, bool is_active);
 

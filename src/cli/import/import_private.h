@@ -241,6 +241,9 @@ bool import_report_end(const struct import_job *j);
 /* import_user.c. Whether all of the account is here. */
 bool import_user_run(struct import_job *j, const struct import_account *account);
 
+/* import_owned.c. Everything of user_data.h that does not come with the folders. */
+bool import_owned_data(struct import_user *u);
+
 /* import_login.c */
 struct import_login {
 	struct arena arena; /* the caller ends it */

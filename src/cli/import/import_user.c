@@ -80,7 +80,7 @@ static bool import_into_backend(struct import_user *u)
 	return import_folders_of_kind(u, IMPORT_INBOX) && import_names_assign(u) &&
 	       import_folders_of_kind(u, IMPORT_FOLDER) && import_folders_of_kind(u, IMPORT_ALL_VIEW) &&
 	       import_folders_of_kind(u, IMPORT_OTHER_VIEW) && u->job->source->open(u) && retire_folders(u) &&
-	       import_settings(u) && import_scripts(u);
+	       import_owned_data(u);
 }
 
 static bool import_with_retries(struct import_user *u)

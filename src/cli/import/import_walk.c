@@ -10,7 +10,7 @@
 #include "import_files.h"
 
 #include "arena_grow.h"
-#include "export_files.h"
+#include "export_account.h"
 #include "file.h"
 #include "sieve_records.h"
 #include "store_types.h"
@@ -167,9 +167,11 @@ static void add_script(struct tree_walk *w, const char *path, const char *file)
 static bool take_common_file(struct tree_walk *w, const char *dir, const struct tree_entry *e)
 {
 	if (e->type == DT_DIR)
-		return false;
+		return dir[0] == '\0' && strcmp(e->name, EXPORT_COLLECTIONS_DIR) == 0 &&
+		       import_tree_has(w->user->tree, EXPORT_ACCOUNT_FILE);
 	if (dir[0] == '\0')
-		return bytes_has_word(BYTES_LIT("subscriptions .subscriptions " EXPORT_NAMES_FILE),
+		return bytes_has_word(BYTES_LIT("subscriptions .subscriptions " EXPORT_NAMES_FILE
+		                                " " EXPORT_ACCOUNT_FILE),
 		                      bytes_of(e->name)) ||
 		       (e->type == DT_LNK && has_suffix(e->name, ".sieve"));
 	if (strcmp(dir, "sieve") != 0 || w->user->job->is_shared || !has_suffix(e->name, ".sieve .svbin"))
@@ -261,10 +263,12 @@ static bool walk_mboxes(struct tree_walk *w, const char *dir, const char *levels
 		const char *path = below_path(&w->user->arena, dir, e->name);
 		const struct bytes name = bytes_of(e->name);
 
+		if (take_common_file(w, dir, e))
+			continue;
 		if (e->type == DT_DIR && !has_suffix(e->name, ".imap .mozmsgs"))
 			ok = walk_mboxes(w, path, below_levels(w, levels, without_suffix(name, ".sbd"), false),
 			                 depth + 1);
-		else if (e->type != DT_DIR && !take_common_file(w, dir, e) && !is_mbox_metadata(w, path, e))
+		else if (e->type != DT_DIR && !is_mbox_metadata(w, path, e))
 			add_walked_folder(w, path,
 			                  below_levels(w, levels, without_suffix(name, ".mbox"), w->is_export));
 	}

@@ -12,6 +12,7 @@ layer_sources += files(
   'import_mbox_text.c',
   'import_names.c',
   'import_options.c',
+  'import_owned.c',
   'import_pass.c',
   'import_pause.c',
   'import_push.c',

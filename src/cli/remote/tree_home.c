@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "dav_records.h"
 #include "location.h"
 #include "names.h"
 #include "user_job.h"
@@ -11,7 +12,7 @@
 
 struct home_search {
 	struct bytes root;
-	struct buffer server, *not_mail;
+	struct buffer server, *not_mail, *collections;
 	bool is_spread;
 };
 
@@ -32,7 +33,8 @@ static void note_home(void *arg, struct bytes name, struct bytes location, bool 
 	if (!is_active || !names_is_in_tree(name, s->root) || bytes_ends(name, BYTES_LIT(".#sieve")))
 		return;
 	if (!mailbox_is_mail(acl))
-		buffer_addf(s->not_mail, "left out: %.*s, which is of the type %s\n", BYTES_FMT(name),
+		buffer_addf(dav_holds_resources(acl) ? s->collections : s->not_mail,
+		            "left out: %.*s, which is of the type %s\n", BYTES_FMT(name),
 		            mailbox_type_name(mailbox_type_of(acl)));
 	if (s->server.n == 0)
 		buffer_add(&s->server, location_of(location).server);
@@ -76,7 +78,7 @@ static bool find_home(struct tree_home *h, const struct config *config, struct h
 bool tree_home_open(struct tree_home *h, const struct config *config, struct bytes root, struct fault *why)
 {
 	struct names names = names_of(config, BYTES_NONE, true);
-	struct home_search s = { .root = root, .not_mail = &h->not_mail };
+	struct home_search s = { .root = root, .not_mail = &h->not_mail, .collections = &h->collections };
 	bool ok = find_home(h, config, &s, why) && (h->asker = imap_admin_new(config, h->at, why)) != NULL &&
 	          imap_client_separator(h->asker, &h->separator, why);
 
@@ -95,4 +97,5 @@ void tree_home_close(struct tree_home *h)
 	cluster_fini(&h->cluster);
 	buffer_fini(&h->name);
 	buffer_fini(&h->not_mail);
+	buffer_fini(&h->collections);
 }

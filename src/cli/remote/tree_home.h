@@ -12,8 +12,9 @@ struct tree_home {
 	const struct services *at; /* in CLUSTER */
 	struct imap_client *asker;
 	char separator;
-	struct buffer name;     /* of the root, as administrators write it there */
-	struct buffer not_mail; /* a line "left out: ..." for each mailbox of the tree that IMAP does not show */
+	struct buffer name;        /* of the root, as administrators write it there */
+	struct buffer not_mail;    /* a line "left out: ..." for each mailbox of the tree that IMAP does not show */
+	struct buffer collections; /* the same for calendars and address books, which NOT_MAIL does not have */
 };
 
 /* Append the internal name that WORD stands for: a user's INBOX, or with IS_SHARED a mailbox. */

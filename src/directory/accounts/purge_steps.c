@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "account_rules.h"
 #include "alias_edit.h"
 #include "api_token.h"
 #include "audit_erasure.h"
@@ -13,6 +12,7 @@
 #include "registry.h"
 #include "share_records.h"
 #include "source_account.h"
+#include "user_data.h"
 
 #define RECORDS_PER_PURGE_UPDATE 20
 
@@ -130,12 +130,13 @@ static void strip_account(struct registry_txn *t, struct account *a)
 
 void purge_begin(struct registry_txn *t, struct account *a)
 {
-	static const char *const own_kinds[] = { LOGIN_RECORDS, PRIVATE_RECORDS, RULES_RECORDS, SHARE_RECORDS };
 	json_t *position = registry_edit(t, PURGE_RECORDS, bytes_of(a->id));
 
-	for (size_t i = 0; i < sizeof(own_kinds) / sizeof(own_kinds[0]); i++) {
-		if (registry_get(t, own_kinds[i], bytes_of(a->id)) != NULL)
-			registry_remove(t, own_kinds[i], bytes_of(a->id));
+	for (enum user_data kind = 0; kind < USER_DATA_KINDS; kind++) {
+		const char *records = user_data_row(kind).records;
+
+		if (records != NULL && registry_get(t, records, bytes_of(a->id)) != NULL)
+			registry_remove(t, records, bytes_of(a->id));
 	}
 	if (source_account_is_bound(a))
 		source_account_unbind(t, a);

@@ -25,7 +25,7 @@ class Person:
 
     def __init__(self, name):
         self.name, self.is_deleted = name, False
-        self.readers = set()  # who may read /Work
+        self.readers = set()  # who may read /Work, unless they are deleted
         self.folders = {}  # folder -> (UIDVALIDITY and MAILBOXID, [(UID, flags, subject)])
         self.tried, self.accepted = set(), set()  # subjects of deliveries
 
@@ -110,8 +110,9 @@ class World:
         wait_for(lambda: "no user is" in tool(self.m, "jobs")[1], "all servers have done their part", 60)
         assert re.search(rf"^{mover.name} +{away}", tool(self.m, "list")[1], re.M)
         other.name, other.is_deleted = name if kind == "rename" else other.name, kind == "delete"
-        for p in self.people:
-            p.readers -= {other} if other.is_deleted else set()
+        if kind == "restore":  # a server that was down meanwhile gives the rights back when it serves again
+            for p in (p for p in self.people if other in p.readers):
+                wait_for(lambda p=p: other.name in retried(lambda: rights(login(self.m, "admin"), f"user/{p.name}/Work")), "the rights are back")
 
     def check(self):
         here = [p for p in self.people if not p.is_deleted]
@@ -122,7 +123,7 @@ class World:
             (ids, rows), acl = retried(lambda box=box: (folder(admin := login(self.m, "admin"), box), rights(admin, box)))
             known_ids, known = p.folders[name]
             assert ids == known_ids and (rows if name else rows[:len(known)]) == known, box
-            assert "a" in acl.pop(p.name) and acl == {r.name: "lr" for r in p.readers if name == "/Work"}, box
+            assert "a" in acl.pop(p.name) and acl == {r.name: "lr" for r in p.readers if name == "/Work" and not r.is_deleted}, box
             if not name:
                 delivered = [subject for _, _, subject in rows[3:]]
                 assert len(delivered) == len(set(delivered)) and accepted <= set(delivered) <= p.tried, box

@@ -120,6 +120,7 @@ def test_a_user_of_another_domain_returns_with_login_alias_and_group(w):
     tool(w, "user", "delete", jo)
     assert members() == []
     wait_for(lambda: has_login_and_alias(jo) == (False, False), "the login and the alias fail")
+    assert w.undelete("other.org!user.jo") == "other.org!user.jo is back, with 0 messages\n"
     assert "other.org!user.jo.Work is back, with 2 messages" in w.undelete("other.org!user.jo")
     wait_for(lambda: has_login_and_alias(jo) == (True, True), "the login and the alias work")
     assert members() == [jo]

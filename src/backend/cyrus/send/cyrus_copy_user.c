@@ -70,6 +70,8 @@ static void send_reader(void *arg, struct bytes user, modseq_t modseq)
 	struct copied_mailbox *k = r->copied;
 	modseq_t *sent = map_get(&k->readers, user);
 
+	if (record_rules_of(user)->at_cyrus != RECORD_CONVERTED)
+		return;
 	/* Cyrus makes a path of the name. What is newer than this pass waits for the next. */
 	if (bytes_equal(user, r->copy->user) || bytes_find(user, '/') < user.n || map_put(&r->met, user, r) != NULL ||
 	    (sent != NULL && (*sent >= modseq || *sent == k->modseq)))

@@ -3,15 +3,14 @@
 
 #include "account.h"
 #include "dav_handlers.h"
+#include "dav_records.h"
 #include "registry.h"
 #include "sharing.h"
-
-#define FEED_ATTRIBUTE ATTRIBUTE_SECRET "feed"
 
 static bool read_feed_secret(struct mail_task *t, const struct collection *c, struct bytes *secret_r,
                              struct mail_error *e)
 {
-	return collection_attribute(t, c, BYTES_LIT(COLLECTION_USER), BYTES_LIT(FEED_ATTRIBUTE), secret_r, e);
+	return collection_attribute(t, c, BYTES_LIT(COLLECTION_USER), BYTES_LIT(DAV_FEED), secret_r, e);
 }
 
 /* The path has the id of the owner's account, so it survives a rename, and does not reveal the name. */
@@ -44,7 +43,7 @@ bool collection_set_feed(struct mail_task *t, const struct collection *c, bool h
                          const struct operation_id *operation, struct mail_error *e)
 {
 	struct attribute_change change = { .user = BYTES_LIT(COLLECTION_USER),
-		                           .name = BYTES_LIT(FEED_ATTRIBUTE),
+		                           .name = BYTES_LIT(DAV_FEED),
 		                           .is_set = has_feed };
 	char secret[ACCOUNT_ID_LENGTH + 1];
 

@@ -13,6 +13,7 @@
 #include "move_gate.h"
 #include "policy.h"
 #include "server_addresses.h"
+#include "user_data_wire.h"
 
 #define MAX_HEAD_ON_LOOP (16u << 10) /* a longer head takes too long to parse there */
 #define XJMAP_WATCH_MS 250
@@ -133,10 +134,12 @@ static bool is_server_session(const struct session *s)
 	        bytes_equal_str(bytes_of(config_string(b->cfg, "mupdate_authname")), user));
 }
 
-/* Administrators and other servers have one method each. */
+/* Administrators and other servers have methods of their own. */
 static bool session_may_call(const struct session *s, const char *method)
 {
-	return is_frontend_session(s) || (s->identity.is_admin && strcmp(method, DAV_MANAGE_CALL) == 0) ||
+	return is_frontend_session(s) ||
+	       (s->identity.is_admin &&
+	        (strcmp(method, DAV_MANAGE_CALL) == 0 || strcmp(method, USER_DATA_CALL) == 0)) ||
 	       (strcmp(method, DAV_SCHEDULE_CALL) == 0 && is_server_session(s));
 }
 

@@ -2,10 +2,10 @@
 #ifndef ROOST_BACKEND_JMAP_PUSH_PRIVATE_H
 #define ROOST_BACKEND_JMAP_PUSH_PRIVATE_H
 
+#include "jmap_records.h"
 #include "jmap_type.h"
 
-/* Kinds of records. The second has the ids of the first, and only rounds and the verification write it. */
-#define PUSH_SUBSCRIPTIONS "PushSubscription"
+/* A kind of record with the ids of PUSH_SUBSCRIPTIONS. Only rounds and the verification write it. */
 #define PUSH_KNOWN_STATES "PushState"
 
 /* ---- push_service.c ---- */

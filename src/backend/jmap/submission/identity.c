@@ -3,14 +3,13 @@
 #include <inttypes.h>
 
 #include "address.h"
+#include "jmap_records.h"
 #include "jmap_sending.h"
 #include "own_address.h"
 #include "registry.h"
 #include "sieve.h"
 #include "utf8.h"
 
-#define CREATED_IDENTITIES "identity"
-#define CHANGED_IDENTITIES "identity-default"
 /* The key of the main identity's changes, which survive a rename although its id does not. */
 #define MAIN_IDENTITY "main"
 #define DEFAULT_IDENTITY_PREFIX "ID"
@@ -260,3 +259,64 @@ const struct jmap_type jmap_identity_type = {
 	.update = update_identity,
 	.destroy = destroy_identity,
 };
+
+/* ---- for exports, imports and restores ---- */
+
+bool identity_read_records(struct jmap_call *c, json_t *response)
+{
+	(void)json_object_set_new(response, "created", jmap_records(c, CREATED_IDENTITIES));
+	(void)json_object_set_new(response, "defaults", jmap_records(c, CHANGED_IDENTITIES));
+	return !jmap_has_failed(c);
+}
+
+/* RECORD may come from a file, so it is checked like a client's object. */
+static bool add_identity_record(struct jmap_call *c, unsigned object, json_t *record, bool is_created)
+{
+	const struct bytes id = jmap_bytes(json_object_get(record, "id"));
+	const struct bytes email = jmap_bytes(json_object_get(record, "email"));
+	const bool is_main = bytes_equal_str(id, MAIN_IDENTITY);
+	const bool is_default = is_main || bytes_starts(id, BYTES_LIT(DEFAULT_IDENTITY_PREFIX));
+	json_t *settings;
+
+	if (!jmap_is_id(id) || is_default == is_created)
+		return jmap_refuse(c, "invalidProperties", "its id is invalid");
+	if (is_created && !identity_is_allowed(c, email))
+		return jmap_refuse(c, "forbiddenFrom", "%.*s is not one of the user's addresses", BYTES_FMT(email));
+	(void)json_object_set_new(record, "mayDelete", json_boolean(!is_main));
+	if (is_default && !is_main && json_object_get(record, "isDestroyed") != NULL)
+		return store_identity(c, object, record, NULL);
+	settings = identity_settings(c, record);
+	return settings != NULL && store_identity(c, object, record, settings);
+}
+
+bool identity_add_records(struct jmap_call *c, json_t *response)
+{
+	static const char *const lists[] = { "created", "defaults" };
+	json_t *present = jmap_keep(c, json_object()), *refused = jmap_keep(c, json_array());
+	unsigned object = 0, added = 0;
+
+	if (!identity_read_records(c, present))
+		return false;
+	for (size_t k = 0; k < 2; k++) {
+		const json_t *given = json_object_get(c->head.arguments, lists[k]);
+
+		if (json_array_size(given) > MAX_CHANGED_IDENTITIES)
+			return jmap_fail(c, "requestTooLarge", "there are more than %d identities",
+			                 MAX_CHANGED_IDENTITIES);
+		for (size_t i = 0; i < json_array_size(given) && !jmap_has_failed(c); i++, object++) {
+			json_t *record = json_array_get(given, i);
+
+			if (with_identity_id(json_object_get(present, lists[k]),
+			                     jmap_bytes(json_object_get(record, "id"))) != NULL)
+				continue;
+			if (add_identity_record(c, object, record, k == 0))
+				added++;
+			else
+				(void)json_array_append(refused, json_object_get(jmap_keep(c, jmap_take_refusal(c)),
+				                                                 "description"));
+		}
+	}
+	registry_set_number(response, "added", added);
+	(void)json_object_set(response, "refused", refused);
+	return !jmap_has_failed(c);
+}

@@ -15,6 +15,9 @@ json_t *identity_find(struct jmap_call *c, struct bytes id);
 bool identity_is_allowed(struct jmap_call *c, struct bytes address);
 /* Whether ADDRESS is that of IDENTITY, with any detail. */
 bool identity_has_address(const json_t *identity, struct bytes address);
+/* The actions "identities" and "add_identities" of user_data_wire.h. They fill RESPONSE. */
+bool identity_read_records(struct jmap_call *c, json_t *response);
+bool identity_add_records(struct jmap_call *c, json_t *response);
 
 /* submission_type.c: for struct jmap_handler. */
 bool submission_query(struct jmap_call *c, const struct jmap_type *type);

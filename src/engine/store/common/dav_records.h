@@ -11,6 +11,8 @@
 
 /* Of a mailbox: tombstones of removals up to this modseq may have been dropped. */
 #define DAV_FLOOR "floor"
+/* Of a calendar: the secret in the address of its feed. */
+#define DAV_FEED ATTRIBUTE_SECRET "feed"
 /* Of a message. Dumps show no content of messages, so it is secret. */
 #define DAV_FACTS ATTRIBUTE_SECRET "facts"
 #define DAV_FACTS_VERSION 1

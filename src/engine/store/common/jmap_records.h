@@ -8,4 +8,9 @@
  * Its name is this prefix and its id. A record may contain keys and secret URLs, so dumps show only its hash. */
 #define JMAP_RECORD_PREFIX ATTRIBUTE_SECRET
 
+/* The kinds that a restore reads. */
+#define CREATED_IDENTITIES "identity"
+#define CHANGED_IDENTITIES "identity-default"
+#define PUSH_SUBSCRIPTIONS "PushSubscription"
+
 #endif

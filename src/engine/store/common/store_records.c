@@ -84,7 +84,7 @@ const struct record_rules record_table[RECORD_KINDS] = {
 		.is_prefetched = RECORD_YES,
 		.in_move = RECORD_MOVES,
 		.at_cyrus = RECORD_NOT_NEEDED,
-		.in_restore = RECORD_LEFT_OUT,
+		.in_restore = RECORD_PARTLY_REBUILT,
 	},
 	/* The removal of an event or a card, which makes room, begins with its tombstone. */
 	[RECORD_TOMBSTONE] = {
@@ -111,7 +111,7 @@ const struct record_rules record_table[RECORD_KINDS] = {
 		.is_prefetched = RECORD_YES,
 		.in_move = RECORD_MOVES,
 		.at_cyrus = RECORD_LOST,
-		.in_restore = RECORD_LEFT_OUT,
+		.in_restore = RECORD_PARTLY_REBUILT,
 		.description = "records of JMAP, such as identities and push subscriptions",
 	},
 	[RECORD_SUBMISSION] = {
@@ -165,6 +165,20 @@ const struct record_rules record_table[RECORD_KINDS] = {
 		.is_dumped = RECORD_NO,
 		.is_prefetched = RECORD_NO,
 		.in_move = RECORD_MOVES_IF_SMALL,
+		.at_cyrus = RECORD_NOT_NEEDED,
+		.in_restore = RECORD_LEFT_OUT,
+	},
+	/* A deletion, which makes room, begins with these. The next master writes those that were lost again. */
+	[RECORD_REMAINS] = {
+		.user = REMAINS_USER,
+		.is_prefix = RECORD_YES,
+		.is_limited = RECORD_NO,
+		.on_full_disk = RECORD_WRITTEN,
+		.follows_renamed_inbox = RECORD_NO,
+		.is_salvaged = RECORD_NO,
+		.is_dumped = RECORD_NO,
+		.is_prefetched = RECORD_YES,
+		.in_move = RECORD_MOVES,
 		.at_cyrus = RECORD_NOT_NEEDED,
 		.in_restore = RECORD_LEFT_OUT,
 	},

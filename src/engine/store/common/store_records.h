@@ -19,6 +19,7 @@
 #define ACCOUNT_USER "-account"           /* account_records.h */
 #define REGISTRY_USER "-account-registry" /* followed by a bucket: a record's key -> its line (registry_batch.h) */
 #define LEDGER_USER "-account-ledger"     /* of the top mailbox of a tree: the pieces of its ledgers */
+#define REMAINS_USER "-account-remains"   /* also the start of longer names (user_remains.h) */
 #define IMPORT_USER "-import"             /* import.h, which also has longer names that begin with it */
 
 enum record_kind {
@@ -34,6 +35,7 @@ enum record_kind {
 	RECORD_ACCOUNT,
 	RECORD_REGISTRY,
 	RECORD_LEDGER,
+	RECORD_REMAINS,
 	RECORD_IMPORT,
 	RECORD_KINDS
 };
@@ -61,8 +63,9 @@ enum record_at_cyrus {
 };
 
 enum record_in_restore {
-	RECORD_LEFT_OUT = 1, /* it is derived again, or describes a state that has passed */
-	RECORD_REBUILT,      /* the commands that restore its object write it again */
+	RECORD_LEFT_OUT = 1,   /* it is derived again, or describes a state that has passed */
+	RECORD_REBUILT,        /* the commands that restore its object write it again */
+	RECORD_PARTLY_REBUILT, /* user_data.h distinguishes its contents */
 };
 
 struct record_rules {

@@ -192,7 +192,8 @@ def test_they_follow_their_user(murder, tmp_path):
     assert types(murder, "cat") == {}
     murder.verb("undelete", "user.cat")
     check("cat")
-    assert murder.verb("export", "cat", "--maildir", tmp_path / "export").count("which is of the type") == len(TYPES)
+    assert murder.verb("export", "cat", "--maildir", tmp_path / "export").count("which is of the type") == 1
+    assert sorted(path.name for path in (tmp_path / "export" / "roost-collections").iterdir()) == ["Default.ics", "Default.vcf"]
 
     murder.verb("user", "delete", "cat", "--purge")
     assert murder.verb("restore", "--from", tmp_path / "backup", "--user", "cat").count(") was created: 1 of 1") == len(TYPES)

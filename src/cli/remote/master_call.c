@@ -1,0 +1,210 @@
+/* master_call.c - each attempt of a call looks for the user's server and its master again. */
+#include "master_call.h"
+
+#include <string.h>
+
+#include "clock.h"
+#include "location.h"
+#include "names.h"
+#include "registry_remote.h"
+#include "thread.h"
+#include "user_job.h"
+
+#define CALL_PATIENCE_MS 20000
+#define CALL_RETRY_US 200000
+
+struct call_reply {
+	json_t *response;
+	bool is_error;
+	struct buffer *data;
+};
+
+static bool find_called_account(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct master_call *r = arg;
+	struct account a;
+
+	if (!registry_remote_account(t, r->config, r->user, &a, why))
+		return false;
+	r->user = arena_str(&r->arena, bytes_of(a.name));
+	r->head.user_id = r->head.account_id = arena_str(&r->arena, bytes_of(a.id));
+	return true;
+}
+
+static bool find_called_root(struct master_call *r, struct fault *why)
+{
+	const struct names names = names_of(r->config, bytes_of(r->user), false);
+	struct buffer root = { 0 }, owner = { 0 };
+	const bool ok = user_job_inbox(r->config, r->user, false, &root, why);
+
+	(void)names_owner(&names, buffer_bytes(&root), &owner);
+	r->root = arena_str(&r->arena, buffer_bytes(&root));
+	r->head.user = arena_str(&r->arena, buffer_bytes(&owner));
+	buffer_fini(&root);
+	buffer_fini(&owner);
+	return ok;
+}
+
+bool master_call_open(struct master_call *r, const struct config *config, const char *user, struct fault *why)
+{
+	char lane[ACCOUNT_ID_LENGTH + 1];
+	struct registry_remote *registry;
+	bool ok;
+
+	*r = (struct master_call){ .config = config, .user = user, .patience_ms = CALL_PATIENCE_MS, .head.peer = "" };
+	account_new_id(lane);
+	(void)bytes_read_hex(bytes_of(lane), r->head.lane, sizeof(r->head.lane));
+	registry = registry_remote_open(config, &r->is_too_old, why);
+	ok = registry != NULL && registry_remote_run(registry, find_called_account, r, why);
+	registry_remote_close(&registry);
+	return ok && find_called_root(r, why);
+}
+
+static void leave_master(struct master_call *r)
+{
+	masters_close(&r->masters);
+	r->masters = (struct masters){ 0 };
+	r->client = NULL;
+}
+
+void master_call_choose_server(struct master_call *r, const char *server)
+{
+	leave_master(r);
+	r->server = server;
+}
+
+void master_call_close(struct master_call *r)
+{
+	leave_master(r);
+	buffer_fini(&r->reply);
+	arena_fini(&r->arena);
+}
+
+/* R's client stays NULL, with WHY, while the server has no master. False: the directory has failed. */
+static bool find_called_master(struct master_call *r, struct fault *why)
+{
+	struct bytes location = bytes_of(r->server);
+
+	if (!masters_open(&r->masters, r->config, why) ||
+	    (r->server == NULL && !masters_locate(&r->masters, bytes_of(r->root), &location, why)))
+		return false;
+	if (location.n == 0)
+		return fault_set(why, FAULT_LIMIT, "%s has no INBOX", r->user);
+	r->client = masters_client(&r->masters, location_of(location).server, why);
+	return true;
+}
+
+static void note_call_reply(void *arg, struct bytes line)
+{
+	struct call_reply *reply = arg;
+	const struct bytes literal = bytes_from(line, bytes_find(line, '\n') + 1);
+
+	if (bytes_starts(line, BYTES_LIT("* XJMAPDATA "))) {
+		buffer_add(reply->data, literal);
+	} else if (bytes_starts(line, BYTES_LIT("* XJMAP "))) {
+		json_decref(reply->response);
+		reply->response = json_loadb((const char *)literal.p, literal.n, JSON_ALLOW_NUL, NULL);
+		reply->is_error = bytes_starts(line, BYTES_LIT("* XJMAP error "));
+	}
+}
+
+static bool send_call_once(struct master_call *r, struct bytes data, struct call_reply *reply, struct fault *why)
+{
+	struct buffer head = { 0 }, command = { 0 };
+	bool ok;
+
+	jmap_head_write(&head, &r->head);
+	buffer_addf(&command, "XJMAP CALL {%zu+}\r\n", head.n);
+	buffer_add(&command, buffer_bytes(&head));
+	buffer_addf(&command, " ~{%zu+}\r\n", data.n);
+	buffer_add(&command, data);
+	buffer_clear(reply->data);
+	ok = imap_client_run(r->client, buffer_bytes(&command), note_call_reply, reply, why);
+	r->head.attempt++;
+	buffer_fini(&head);
+	buffer_fini(&command);
+	return ok;
+}
+
+static bool fail_as_too_old(struct master_call *r, struct fault *why)
+{
+	r->is_too_old = true;
+	return fault_set(why, FAULT_LIMIT, "the server runs an earlier version of Roost");
+}
+
+/* Whether the attempt that has failed with WHY may succeed later. It improves WHY. */
+static bool may_resend(struct master_call *r, struct fault *why)
+{
+	struct bytes code;
+
+	if (r->client == NULL || !imap_client_is_done(r->client))
+		return why->kind == FAULT_TRANSIENT;
+	code = r->client->response.code;
+	if (masters_is_too_old(why) || strstr(why->what, "only frontends run") != NULL)
+		return fail_as_too_old(r, why);
+	if (!bytes_starts(code, BYTES_LIT("XNOTMASTER")) && !bytes_equal_str(code, "XINDEXING"))
+		return false;
+	why->kind = FAULT_TRANSIENT;
+	return true;
+}
+
+static bool deliver_master_call(struct master_call *r, struct bytes data, struct call_reply *reply, struct fault *why)
+{
+	uint64_t deadline = 0;
+
+	while (r->client != NULL || find_called_master(r, why)) {
+		if (r->client != NULL && send_call_once(r, data, reply, why))
+			return true;
+		if (deadline == 0)
+			deadline = clock_mono_ms() + r->patience_ms;
+		if (!may_resend(r, why) || clock_mono_ms() >= deadline)
+			break;
+		leave_master(r);
+		thread_sleep_us(CALL_RETRY_US);
+	}
+	leave_master(r);
+	return false;
+}
+
+static void explain_call_error(struct master_call *r, const json_t *error, struct fault *why)
+{
+	const struct bytes type = bytes_of(registry_text(error, "type"));
+	enum fault_kind kind = FAULT_OPERATOR;
+
+	if (bytes_has_word(BYTES_LIT("notFound invalidArguments forbidden"), type))
+		kind = FAULT_CLIENT;
+	else if (bytes_has_word(BYTES_LIT("alreadyExists overQuota requestTooLarge"), type))
+		kind = FAULT_LIMIT;
+	else if (bytes_equal_str(type, "serverUnavailable"))
+		kind = FAULT_TRANSIENT;
+	r->is_missing = bytes_equal_str(type, "notFound");
+	if (bytes_equal_str(type, "unknownMethod"))
+		(void)fail_as_too_old(r, why);
+	else
+		(void)fault_set(why, kind, "%s",
+		                error != NULL ? registry_text(error, "description") : "the server sent no response");
+}
+
+json_t *master_call_send(struct master_call *r, const char *method, json_t *arguments, struct bytes data,
+                         struct fault *why)
+{
+	struct call_reply reply = { .data = &r->reply };
+	bool ok;
+
+	r->is_missing = r->is_too_old = false;
+	r->head.method = method;
+	r->head.root = r->server == NULL ? r->root : "";
+	r->head.arguments = arguments;
+	r->head.time = clock_wall_s();
+	r->head.attempt = 0;
+	r->head.number++;
+	ok = arguments != NULL ? deliver_master_call(r, data, &reply, why)
+	                       : fault_set(why, FAULT_CLIENT, "a name is not valid UTF-8");
+	json_decref(arguments);
+	if (ok && reply.response != NULL && !reply.is_error)
+		return reply.response;
+	if (ok)
+		explain_call_error(r, reply.response, why);
+	json_decref(reply.response);
+	return NULL;
+}

@@ -1,0 +1,36 @@
+/* master_call.h - sends an administrator's calls (jmap_wire.h) about one user to a server's master. Blocks. */
+#ifndef ROOST_CLI_MASTER_CALL_H
+#define ROOST_CLI_MASTER_CALL_H
+
+#include "account.h"
+#include "jmap_wire.h"
+#include "masters.h"
+
+struct master_call {
+	const struct config *config;
+	const char *user;     /* as the account is called */
+	uint64_t patience_ms; /* for which a call waits for a master; the caller may change it */
+	struct buffer reply;  /* the data of the last response */
+	bool is_missing;      /* the last call has failed because its object does not exist */
+	bool is_too_old;      /* it, or the opening, has failed because a daemon is of an earlier release */
+	struct arena arena;   /* the caller may use it too */
+
+	/* Private. */
+	const char *root, *server;
+	struct jmap_head head;
+	struct masters masters;
+	struct imap_client *client; /* of MASTERS; NULL if that is not open */
+};
+
+/* Find the account of USER. The caller closes R in either case. */
+bool master_call_open(struct master_call *r, const struct config *config, const char *user, struct fault *why);
+void master_call_close(struct master_call *r);
+/* The following calls go to SERVER, which is borrowed, and have an empty root. With NULL they go to the user's home, as
+ * they do at first. */
+void master_call_choose_server(struct master_call *r, const char *server);
+/* Send METHOD with ARGUMENTS, which are given. It follows a failover or a move, and takes effect once. Returns the
+ * response, which the caller owns, or NULL with WHY. */
+json_t *master_call_send(struct master_call *r, const char *method, json_t *arguments, struct bytes data,
+                         struct fault *why);
+
+#endif

@@ -1,0 +1,137 @@
+"""The rights, subscriptions and private state that a deletion keeps for an undelete, and messages that a restore must not double."""
+import contextlib
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from jmap import Client, JmapCluster, message
+from registry import wait_for_copies
+from roost import wait_for
+from tools import dump, roost
+
+
+@pytest.fixture(name="m", scope="module")
+def cluster() -> Iterator[JmapCluster]:
+    m = JmapCluster().start()
+    yield m
+    m.stop()
+
+
+def run(m: JmapCluster, *words: object, status: int = 0) -> str:
+    return roost(*words, "-C", m.config, status=status)
+
+
+def imap(m: JmapCluster, user: str, *commands: str) -> str:
+    """The responses to the last command."""
+    with contextlib.closing(Client(m.front, user)) as c:
+        return "\n".join([c.imap(command) for command in commands][-1])
+
+
+def new_user(m: JmapCluster, server: str = "backenda") -> str:
+    with contextlib.closing(m.new_user(server)) as c:
+        return c.name
+
+
+def reader_and_owner(m: JmapCluster, messages: int = 1) -> tuple[str, str]:
+    """The first has read a message in the folder Team of the second, who is on backendb and has subscribed to the first one's folder."""
+    reader, owner = new_user(m), new_user(m, "backendb")
+    text = b"Subject: x\r\n\r\nx\r\n"
+    imap(m, owner, "CREATE Team", f"SETACL Team {reader} lrswn", b"APPEND Team" + (b" {%d+}\r\n" % len(text) + text) * min(messages, 100),
+         "SELECT Team", *["COPY 1:100 Team"] * (messages // 100))
+    imap(m, reader, "CREATE Mine", f"SETACL Mine {owner} lr", f'SELECT "Other Users/{owner}/Team"', "STORE 1 +FLAGS (\\Seen)")
+    imap(m, owner, f'SUBSCRIBE "Other Users/{reader}/Mine"')
+    return reader, owner
+
+
+def test_remains_follow_renames_and_moves_of_everybody(m: JmapCluster) -> None:
+    reader, owner = reader_and_owner(m)
+    run(m, "user", "delete", reader, "--keep-file")
+    imap(m, owner, "RENAME Team Crew", "CREATE Team")
+    renamed, heir = m.new_name(), m.new_name()
+    run(m, "user", "rename", owner, renamed)
+    run(m, "user", "move", renamed, "backenda")
+    m.admin(f"CREATE user/{owner} backendb")
+    assert "left out" not in run(m, "undelete", f"user.{reader}", "--as", f"user.{heir}")
+    assert f" {heir} lrswn" in imap(m, renamed, "GETACL Crew") and f" {heir} " not in imap(m, renamed, "GETACL Team")
+    assert imap(m, heir, f'EXAMINE "Other Users/{renamed}/Crew"', "SEARCH SEEN") == "* SEARCH 1"
+    assert f"{heir}/Mine" in imap(m, renamed, 'LSUB "" *') and "Mine" not in imap(m, owner, 'LSUB "" *')
+
+
+def test_more_private_state_than_one_step_carries(m: JmapCluster) -> None:
+    reader, owner = reader_and_owner(m, 5100)
+    team = f'SELECT "Other Users/{owner}/Team"'
+    imap(m, reader, team, 'STORE 1:5100 ANNOTATION (/comment (value.priv "noted"))')
+    run(m, "user", "delete", reader, "--keep-file")
+    run(m, "undelete", f"user.{reader}")
+    assert imap(m, reader, team, "SEARCH SEEN") == "* SEARCH 1"
+    assert "COUNT 5100" in imap(m, reader, team, 'SEARCH RETURN (COUNT) ANNOTATION /comment value.priv "noted"')
+    heir = m.new_name()
+    run(m, "user", "rename", reader, heir)
+    assert imap(m, heir, team, "SEARCH SEEN") == "* SEARCH 1"
+
+
+def test_a_server_that_was_down_gives_the_rights_back_later(m: JmapCluster) -> None:
+    reader, owner = reader_and_owner(m)
+    run(m, "user", "delete", reader, "--keep-file")
+    other = m.members["backendb1"]
+    other.stop()
+    try:
+        printed = run(m, "undelete", f"user.{reader}", "--json")
+    finally:
+        other.start()
+    notes = json.JSONDecoder().raw_decode(printed)[0]["notes"]
+    assert [note for note in notes if "on backendb are not back yet" in note["text"]]
+    wait_for(lambda: f" {reader} lrswn" in imap(m, owner, "GETACL Team"), "the rights are back")
+
+
+def test_remains_expire(m: JmapCluster) -> None:
+    reader, owner = reader_and_owner(m)
+    other = m.members["backendb1"]
+    run(m, "user", "delete", reader, "--keep-file")
+    assert "-account-remains" in dump(other)
+    other.stop()
+    other.values["expunge_delay"] = 1
+    other.write()
+    other.start()
+    wait_for(lambda: "-account-remains" not in dump(other), "the remains are discarded")
+    run(m, "undelete", f"user.{reader}")
+    assert f" {reader} " not in imap(m, owner, "GETACL Team")
+
+
+def test_a_restore_does_not_double_filed_messages(m: JmapCluster, tmp_path: Path) -> None:
+    with contextlib.closing(m.new_user()) as c:
+        twice = message("twice")
+        for text in message("filed"), message("lost"), twice:
+            c.append(text)
+        c.imap("CREATE Copies")
+        c.append(twice, "Copies")
+        roost("backup", tmp_path / "backup", m.first)
+        for line in "CREATE Later", "SELECT INBOX", "MOVE 1 Later", "STORE 1:2 +FLAGS (\\Deleted)", "CLOSE":
+            c.imap(line)
+        for _ in range(2):
+            assert "1 messages are in other folders now" in run(m, "restore", "--from", tmp_path / "backup", "--user", c.name)
+            subjects = imap(m, c.name, "EXAMINE INBOX", "FETCH 1:* BODY.PEEK[HEADER.FIELDS (SUBJECT)]")
+            assert [subjects.count(word) for word in ("filed", "lost", "twice")] == [0, 1, 1]
+        run(m, "restore", "--from", tmp_path / "backup", "--mailbox", f"user.{c.name}")
+        assert "MESSAGES 3" in imap(m, c.name, "STATUS INBOX (MESSAGES)")
+
+
+def test_an_account_file_is_checked_like_a_request(m: JmapCluster, tmp_path: Path) -> None:
+    name, other = new_user(m), new_user(m)
+    run(m, "alias", "add", "taken@example.org", other)
+    wait_for_copies(m)
+    run(m, "export", name, "--maildir", tmp_path / "out")
+    account = tmp_path / "out" / "roost-account.json"
+    command = "import", "--maildir", tmp_path / "out", name, "--state", tmp_path / "state"
+    account.write_text(json.dumps({
+        "aliases": ["taken@example.org", other], "rules": {"forward": ["not an address"]},
+        "identities": {"created": [{"id": "I1", "email": f"{other}@example.org"}, 7], "defaults": [{"id": "main", "name": "two\nlines"}]},
+        "calendars": [{"id": "x", "file": "../../secret"}, None]}))
+    printed = run(m, *command, status=1)
+    for text in "has other recipients", f"the alias {other}", "forwarding address 1", "not one of the user's addresses", "one line", "not the name of a file":
+        assert text in printed
+    assert "example.org" not in run(m, "alias", "list", "--user", name)
+    account.write_text("{")
+    assert "is not a JSON object" in run(m, *command, status=1)

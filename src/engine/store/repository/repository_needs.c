@@ -51,23 +51,34 @@ static enum point_needs probe_needed_objects(struct repository_run *run, const s
                                              struct fault *why)
 {
 	const size_t count = ids.n / ARCHIVE_ID_SIZE, start = map_hash(bytes_of(run->server));
+	struct object_request heads[MAX_PROBED_OBJECTS];
+	struct archive_name names[MAX_PROBED_OBJECTS];
+	enum point_needs result = NEEDS_PRESENT;
+	size_t probed = 0;
 
-	for (size_t i = 0, probed = 0; i < count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		const uint8_t *id = ids.p + (start % count + i) % count * ARCHIVE_ID_SIZE;
-		const struct archive_name name = archive_object_name(id);
-		struct object_request head = { .method = OBJECT_HEAD, .name = name.text };
 
 		if (is_object_in_use(set, id))
 			continue;
-		if (probed++ == MAX_PROBED_OBJECTS || object_store_send(run->archive->objects, &head) == OBJECT_FAILED)
-			return NEEDS_UNKNOWN;
-		if (head.result == OBJECT_MISSING) {
+		if (probed == MAX_PROBED_OBJECTS) {
+			result = NEEDS_UNKNOWN;
+			break;
+		}
+		names[probed] = archive_object_name(id);
+		heads[probed] = (struct object_request){ .method = OBJECT_HEAD, .name = names[probed].text };
+		probed++;
+	}
+	if (probed == 0 || object_store_send_all(run->archive->objects, heads, probed))
+		return result;
+	for (size_t i = 0; i < probed; i++) {
+		if (heads[i].result == OBJECT_MISSING) {
 			(void)fault_set(why, FAULT_OPERATOR, "archived mail that they need is missing: %s/%s",
-			                object_store_url(run->archive->objects), name.text);
+			                object_store_url(run->archive->objects), heads[i].name);
 			return NEEDS_MISSING;
 		}
 	}
-	return NEEDS_PRESENT;
+	return NEEDS_UNKNOWN;
 }
 
 enum point_needs repository_check_needs(struct repository_run *run, const struct backup_point *p, const json_t *record,

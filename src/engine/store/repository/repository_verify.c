@@ -2,10 +2,14 @@
  *
  * Four passes share the run's part of backup_verify_budget: the points, the chunks that only older points need, the
  * copy of the archive, and the predecessor's chunks. The new point records where each pass has stopped. A damaged chunk
- * is hidden from the run, which therefore uploads that data again, and the points that need it are marked. */
+ * is hidden from the run, which therefore uploads that data again, and the points that need it are marked.
+ *
+ * A pass fetches objects concurrently, and judges them in order. What it has fetched beyond its end is ignored. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
 #include "archive.h"
 #include "archive_format.h"
 #include "clock.h"
@@ -24,7 +28,25 @@ struct read_back {
 	int64_t credit;     /* bytes that may still be read; negative after a large object */
 	int64_t floor;      /* the credit at which the present pass ends */
 	bool is_unlimited;  /* the present pass ignores the credit */
-	struct buffer content;
+
+	struct transfer_queue queue;
+	int64_t reserved; /* the cost of the reads in the queue */
+	bool is_stopped;  /* the present pass ignores the rest of them */
+};
+
+struct back_read {
+	struct read_back *b;
+	void (*judge)(struct back_read *t); /* on the run's thread */
+	uint64_t size;                      /* as it is stored */
+
+	/* One of these is read. */
+	const struct backup_point *point;
+	const char *chunk;
+	struct archive_record archived;
+
+	json_t *record;            /* of the point; NULL with WHY */
+	enum object_result result; /* of a chunk or a copy. MISSING also stands for damage */
+	struct fault why;
 };
 
 static int64_t available_credit(const struct repository_run *run, const json_t *earlier)
@@ -42,15 +64,53 @@ static int64_t available_credit(const struct repository_run *run, const json_t *
 }
 
 /* After a failed request, each further one could take many minutes. */
-static bool may_read_back(const struct read_back *b)
+static bool may_read_back(const struct read_back *b, int64_t reserved)
 {
-	return b->run->unreadable.kind == FAULT_NONE && (b->is_unlimited || b->credit > b->floor);
+	return !b->is_stopped && b->run->unreadable.kind == FAULT_NONE &&
+	       (b->is_unlimited || b->credit - reserved > b->floor);
 }
 
-static void charge_read(struct read_back *b, uint64_t size)
+static int64_t cost_of_read(const struct back_read *t)
 {
-	if (!b->is_unlimited)
-		b->credit -= (int64_t)(size > MIN_OBJECT_COST ? size : MIN_OBJECT_COST);
+	return t->b->is_unlimited ? 0 : (int64_t)(t->size > MIN_OBJECT_COST ? t->size : MIN_OBJECT_COST);
+}
+
+static bool finish_back_read(void *arg, struct fault *why)
+{
+	struct back_read *t = arg;
+	struct read_back *b = t->b;
+
+	b->is_stopped = !may_read_back(b, 0);
+	if (!b->is_stopped)
+		t->judge(t);
+	b->reserved -= cost_of_read(t);
+	b->credit -= cost_of_read(t);
+	json_decref(t->record);
+	free(t);
+	return true;
+}
+
+/* FETCH runs on another thread, where it needs up to MEMORY bytes. False: the pass may not read any more. */
+static bool start_back_read(struct back_read read, void (*fetch)(void *arg), uint64_t memory)
+{
+	struct read_back *b = read.b;
+	struct back_read *t;
+
+	if (!may_read_back(b, b->reserved))
+		return false;
+	t = must_alloc(sizeof(*t));
+	*t = read;
+	b->reserved += cost_of_read(t);
+	return transfer_queue_add(&b->queue, (struct transfer){ fetch, finish_back_read, t, memory }, NULL);
+}
+
+/* Returns whether the pass has got past all reads that it has started. */
+static bool end_back_reads(struct read_back *b)
+{
+	const bool is_complete = transfer_queue_wait(&b->queue, NULL) && !b->is_stopped;
+
+	b->is_stopped = false;
+	return is_complete;
 }
 
 /* ---- marks ---- */
@@ -152,29 +212,50 @@ static bool has_missing_chunk(const struct repository_run *run, const json_t *re
 	return is_missing;
 }
 
-static void read_point_back(struct read_back *b, const struct backup_point *p)
+static void judge_point_record(struct read_back *b, const struct backup_point *p, const json_t *record,
+                               struct fault *why)
 {
-	struct repository *r = b->run->repository;
 	enum point_needs needs = NEEDS_MISSING;
 	uint64_t size = 0;
-	struct fault why;
-	json_t *record = p->record != NULL ? json_incref(p->record) : repository_read_json(r, p->name, &why);
 
-	if (record == NULL && why.kind == FAULT_TRANSIENT) {
-		b->run->unreadable = why;
+	if (record == NULL && why->kind == FAULT_TRANSIENT) {
+		b->run->unreadable = *why;
 		return;
 	}
 	if (record != NULL && has_missing_chunk(b->run, record))
-		(void)fault_set(&why, FAULT_OPERATOR, "%s/%s needs objects that are missing or offline", r->url,
-		                p->name);
+		(void)fault_set(why, FAULT_OPERATOR, "%s/%s needs objects that are missing or offline",
+		                b->run->repository->url, p->name);
 	else if (record != NULL)
-		needs = repository_check_needs(b->run, p, record, &size, &why);
+		needs = repository_check_needs(b->run, p, record, &size, why);
 	if (needs == NEEDS_MISSING)
-		note_damaged_object(b, p->name, p->serial, p->serial, &why);
+		note_damaged_object(b, p->name, p->serial, p->serial, why);
 	else if (needs == NEEDS_PRESENT)
 		note_intact_object(b, p->name);
 	b->credit -= (int64_t)size;
-	json_decref(record);
+}
+
+static void fetch_point_back(void *arg)
+{
+	struct back_read *t = arg;
+
+	t->record = repository_read_json(t->b->run->repository, t->point->name, &t->why);
+}
+
+static void judge_point_read(struct back_read *t)
+{
+	judge_point_record(t->b, t->point, t->record, &t->why);
+	point_set_number(t->b->state, "point", t->point->serial);
+}
+
+/* The caller has tried to load it. If that has failed, it is read again for the reason. */
+static void read_predecessor_back(struct read_back *b)
+{
+	struct back_read t = { .b = b, .point = b->run->parent, .record = json_incref(b->run->parent->record) };
+
+	if (t.record == NULL)
+		fetch_point_back(&t);
+	judge_point_record(b, t.point, t.record, &t.why);
+	json_decref(t.record);
 }
 
 static void read_points_back(struct read_back *b)
@@ -184,97 +265,142 @@ static void read_points_back(struct read_back *b)
 
 	while (start < count && b->points->at[start].serial <= point_number(b->state, "point"))
 		start++;
-	for (size_t i = 0; i < count && may_read_back(b); i++) {
+	for (size_t i = 0; i < count; i++) {
 		const struct backup_point *p = &b->points->at[(start + i) % count];
+		const struct back_read read = { .b = b, .judge = judge_point_read, .size = p->size, .point = p };
 
-		read_point_back(b, p);
-		charge_read(b, p->size);
-		point_set_number(b->state, "point", p->serial);
+		if (!start_back_read(read, fetch_point_back, REPOSITORY_CHUNK))
+			break;
 	}
+	(void)end_back_reads(b);
+}
+
+static void fetch_chunk_back(void *arg)
+{
+	struct back_read *t = arg;
+	struct buffer content = { 0 };
+
+	if (repository_read(t->b->run->repository, t->chunk, &content, &t->why))
+		t->result = OBJECT_OK;
+	else
+		t->result = t->why.kind == FAULT_TRANSIENT ? OBJECT_FAILED : OBJECT_MISSING;
+	buffer_fini(&content);
+}
+
+/* The chunks of an interrupted run are current too, because this one may reuse them. */
+static bool is_current_chunk(const struct read_back *b, const char *name)
+{
+	return map_get(&b->current, bytes_of(name)) != NULL || chunk_serial(name) == b->run->point.serial;
+}
+
+static const char *position_of_chunks(bool is_current)
+{
+	return is_current ? "current" : "older";
 }
 
 /* A chunk that cannot be read is not known to be damaged, but the run does not rely on it either. */
-static void read_chunk_back(struct read_back *b, const char *name)
+static void judge_chunk_read(struct back_read *t)
 {
-	const uint64_t first = chunk_serial(name);
-	struct fault why;
+	const uint64_t first = chunk_serial(t->chunk);
+	struct read_back *b = t->b;
 
-	buffer_clear(&b->content);
-	if (repository_read(b->run->repository, name, &b->content, &why)) {
-		note_intact_object(b, name);
-	} else if (why.kind == FAULT_TRANSIENT) {
-		b->run->unreadable = why;
-		note_finding(b->run, name, NULL, NULL);
+	if (t->result == OBJECT_OK) {
+		note_intact_object(b, t->chunk);
+	} else if (t->result == OBJECT_FAILED) {
+		b->run->unreadable = t->why;
+		note_finding(b->run, t->chunk, NULL, NULL);
 	} else {
-		note_damaged_object(b, name, first, last_serial_with(b, name, first), &why);
+		note_damaged_object(b, t->chunk, first, last_serial_with(b, t->chunk, first), &t->why);
 	}
+	(void)json_object_set_new(b->state, position_of_chunks(is_current_chunk(b, t->chunk)), json_string(t->chunk));
 }
 
-/* The current chunks include those of an interrupted run, because this one may reuse them. */
 static void read_chunks_back(struct read_back *b, bool is_current)
 {
 	const struct repository_listing *l = &b->run->stored;
-	const char *position = is_current ? "current" : "older";
+	const char *position = point_text(b->state, position_of_chunks(is_current));
 	size_t start = 0;
 
-	while (start < l->count && strcmp(l->at[start].name, point_text(b->state, position)) <= 0)
+	while (start < l->count && strcmp(l->at[start].name, position) <= 0)
 		start++;
-	for (size_t i = 0; i < l->count && may_read_back(b); i++) {
+	for (size_t i = 0; i < l->count; i++) {
 		const struct object_info *o = &l->at[(start + i) % l->count];
-		const uint64_t serial = chunk_serial(o->name);
+		const struct back_read read = { .b = b, .judge = judge_chunk_read, .size = o->size, .chunk = o->name };
 
-		if (serial == 0 || o->is_offline ||
-		    is_current != (map_get(&b->current, bytes_of(o->name)) != NULL || serial == b->run->point.serial))
-			continue;
-		read_chunk_back(b, o->name);
-		charge_read(b, o->size);
-		(void)json_object_set_new(b->state, position, json_string(o->name));
+		if (chunk_serial(o->name) != 0 && !o->is_offline && is_current == is_current_chunk(b, o->name) &&
+		    !start_back_read(read, fetch_chunk_back, REPOSITORY_CHUNK))
+			break;
 	}
+	(void)end_back_reads(b);
 }
 
 /* ---- the copy of the archive ---- */
 
 /* MISSING also stands for damage. */
-static enum object_result fetch_archived_object(struct read_back *b, struct object_store *from, const char *name,
-                                                const struct archive_object *o, struct fault *why)
+static enum object_result fetch_archived_object(struct object_store *from, const char *name,
+                                                const struct archive_object *o, struct buffer *to, struct fault *why)
 {
-	struct object_request get = { .method = OBJECT_GET, .name = name, .to = &b->content };
+	struct object_request get = { .method = OBJECT_GET, .name = name, .to = to };
 
-	buffer_clear(&b->content);
 	if (!repository_send(from, &get, why))
 		return get.result;
-	if (b->content.n == o->size && entry_hash(buffer_bytes(&b->content)) == o->hash)
+	if (to->n == o->size && entry_hash(buffer_bytes(to)) == o->hash)
 		return OBJECT_OK;
 	(void)fault_set(why, FAULT_OPERATOR, "%s/%s is damaged", object_store_url(from), name);
 	return OBJECT_MISSING;
 }
 
-/* False: the copy is still damaged or unread, so the next run begins with it. */
-static bool read_copy_back(struct read_back *b, const struct archive_object *o)
+static char *name_of_copy(const struct archive_object *o)
 {
-	struct repository_run *run = b->run;
-	const struct archive_name name = archive_object_name(o->id);
-	char copy[sizeof(REPOSITORY_ARCHIVE "/") + sizeof(name.text)];
-	struct object_request put = { .method = OBJECT_PUT, .name = copy };
-	enum object_result result;
-	struct fault why, cause;
+	return must_printf(REPOSITORY_ARCHIVE "/%s", archive_object_name(o->id).text);
+}
 
-	(void)snprintf(copy, sizeof(copy), REPOSITORY_ARCHIVE "/%s", name.text);
-	charge_read(b, o->size);
-	if ((result = fetch_archived_object(b, run->repository->objects, copy, o, &why)) == OBJECT_OK)
-		return true;
-	if (result == OBJECT_FAILED)
-		run->unreadable = why;
-	if (fetch_archived_object(b, run->archive->objects, name.text, o, &cause) == OBJECT_OK) {
-		put.content = buffer_bytes(&b->content);
-		if (repository_send(run->repository->objects, &put, &cause)) {
-			run->repository->uploaded += put.content.n;
-			run->replaced++;
-			return true;
-		}
+static void fetch_copy_back(void *arg)
+{
+	struct back_read *t = arg;
+	char *name = name_of_copy(&t->archived.object);
+	struct buffer content = { 0 };
+
+	t->result = fetch_archived_object(t->b->run->repository->objects, name, &t->archived.object, &content, &t->why);
+	buffer_fini(&content);
+	free(name);
+}
+
+static bool replace_archived_copy(struct repository_run *run, const struct archive_object *o, struct fault *why)
+{
+	const struct archive_name original = archive_object_name(o->id);
+	char *name = name_of_copy(o);
+	struct object_request put = { .method = OBJECT_PUT, .name = name };
+	struct buffer content = { 0 };
+	bool ok = fetch_archived_object(run->archive->objects, original.text, o, &content, why) == OBJECT_OK;
+
+	put.content = buffer_bytes(&content);
+	ok = ok && repository_send(run->repository->objects, &put, why);
+	if (ok) {
+		run->repository->uploaded += content.n;
+		run->replaced++;
 	}
-	return result == OBJECT_MISSING &&
-	       fault_set(&run->damage, FAULT_OPERATOR, "%s, and cannot be replaced: %s", why.what, cause.what);
+	buffer_fini(&content);
+	free(name);
+	return ok;
+}
+
+/* The pass stops at a copy that is still damaged or unread, so the next run begins with it. */
+static void judge_copy_read(struct back_read *t)
+{
+	struct repository_run *run = t->b->run;
+	struct fault cause;
+
+	if (t->result == OBJECT_FAILED)
+		run->unreadable = t->why;
+	if (t->result == OBJECT_OK || replace_archived_copy(run, &t->archived.object, &cause)) {
+		point_set_number(t->b->state, "object", t->archived.number);
+		return;
+	}
+	t->b->is_stopped = true;
+	if (t->result == OBJECT_MISSING)
+		(void)fault_set(&run->damage, FAULT_OPERATOR, "%s, and cannot be replaced: %s", t->why.what,
+		                cause.what);
 }
 
 /* Returns whether it has reached the end of partition NUMBER. */
@@ -282,14 +408,18 @@ static bool read_partition_copies_back(struct read_back *b, struct store *s, siz
 {
 	const json_t *part = json_array_get(json_object_get(b->run->parent->record, "partitions"), number);
 	struct archive_record r = { .number = point_number(b->state, "object") };
+	bool has_started_all = true;
 
-	while (store_next_archived(s, r.number, &r, NULL) == STORE_OK) {
+	while (has_started_all && store_next_archived(s, r.number, &r, NULL) == STORE_OK) {
+		const struct back_read read = {
+			.b = b, .judge = judge_copy_read, .size = r.object.size, .archived = r
+		};
 		const bool was_copied = r.state == ARCHIVE_STORED && r.changed <= point_number(part, "last");
 
-		if (was_copied && !(may_read_back(b) && read_copy_back(b, &r.object)))
-			return false;
-		point_set_number(b->state, "object", r.number);
+		has_started_all = !was_copied || start_back_read(read, fetch_copy_back, r.object.size);
 	}
+	if (!end_back_reads(b) || !has_started_all)
+		return false;
 	point_set_number(b->state, "object", 0);
 	return true;
 }
@@ -340,7 +470,7 @@ void repository_verify(struct repository_run *run, const struct backup_points *p
 	const int64_t eighth = b.credit > 0 ? b.credit / 8 : 0;
 
 	point_note_chunks(run->parent->record, &b.current);
-	read_point_back(&b, run->parent);
+	read_predecessor_back(&b);
 	b.floor = b.credit - eighth;
 	read_points_back(&b);
 	b.floor = b.credit - eighth;
@@ -356,7 +486,6 @@ void repository_verify(struct repository_run *run, const struct backup_points *p
 	(void)json_object_set_new(b.state, "credit", json_integer(b.credit));
 	(void)json_object_set_new(run->point.record, "verified", b.state);
 	map_fini(&b.current);
-	buffer_fini(&b.content);
 }
 
 /* The name of a chunk ends with the hash of its content. */

@@ -17,11 +17,14 @@
 #include "packs.h"
 #include "partition_files.h"
 #include "repository_private.h"
+#include "utc.h"
 
 struct partition_download {
 	struct repository *r;
+	const struct backup_point *point;
 	enum repository_download what;
-	uint64_t key; /* with which the chunks were named */
+	uint64_t key;         /* with which the chunks were named */
+	uint64_t last_reused; /* chunks with a higher serial are fetched even if their content is there */
 	struct transfer_queue queue;
 };
 
@@ -44,7 +47,7 @@ static bool has_downloaded_chunk(const struct chunk_download *c, int fd)
 	size_t length;
 	bool has;
 
-	if (fstat(fd, &st) != 0 || (uint64_t)st.st_size <= c->offset)
+	if (chunk_serial(c->name) > c->d->last_reused || fstat(fd, &st) != 0 || (uint64_t)st.st_size <= c->offset)
 		return false;
 	length = c->is_last ? (uint64_t)st.st_size - c->offset : REPOSITORY_CHUNK;
 	if (length > REPOSITORY_CHUNK || (c->length != 0 && length != c->length))
@@ -106,6 +109,40 @@ static void download_chunk(void *arg)
 	file_close(&fd);
 }
 
+/* The last of ALL below SERIAL that --until can choose. A complete one is preferred. */
+static const struct backup_point *find_earlier_point(const struct backup_points *all, uint64_t serial)
+{
+	const struct backup_point *found = NULL;
+
+	for (size_t i = 0; i + 1 < all->count && all->at[i].serial < serial; i++) {
+		const struct backup_point *p = &all->at[i];
+
+		if (p->time < p[1].time && (found == NULL || found->is_incomplete || !p->is_incomplete))
+			found = p;
+	}
+	return found;
+}
+
+/* All points since the one that has stored the checkpoint share it, so the one just before is often no better. */
+static bool report_damaged_checkpoint(const struct chunk_download *c, struct fault *why)
+{
+	const char *advice = "--until chooses an earlier one";
+	const struct backup_point *earlier = NULL;
+	struct repository *r = c->d->r;
+	struct backup_points all;
+	char time[UTC_TEXT];
+
+	if (repository_points(r, c->d->point->server, &all, &(struct fault){ 0 }) &&
+	    (earlier = find_earlier_point(&all, chunk_serial(c->name))) == NULL)
+		advice = "its index is affected, and no earlier backup has another";
+	if (earlier != NULL) {
+		utc_text((int64_t)earlier->time, UTC_READABLE, time);
+		advice = arena_printf(&r->arena, "its index is affected; `--until %s` chooses a backup with another",
+		                      time);
+	}
+	return fault_set(why, FAULT_OPERATOR, "the backup is damaged (%s): %s", advice, c->why.what);
+}
+
 static bool judge_downloaded_chunk(const struct chunk_download *c, struct fault *why)
 {
 	struct repository *r = c->d->r;
@@ -115,11 +152,11 @@ static bool judge_downloaded_chunk(const struct chunk_download *c, struct fault 
 		return fault_set(why, FAULT_TRANSIENT, "%s", c->why.what); /* the backup is not known to be damaged */
 	if (c->outcome != CHUNK_DAMAGED)
 		return true;
+	if (c->is_checkpoint)
+		return report_damaged_checkpoint(c, why);
 	if (!may_leave_hole(c))
-		return fault_set(why, FAULT_OPERATOR, "the backup is damaged (%s): %s",
-		                 c->is_checkpoint ? "--until chooses an earlier one"
-		                                  : "`roost restore --force` restores the rest",
-		                 c->why.what);
+		return fault_set(why, FAULT_OPERATOR,
+		                 "the backup is damaged (`roost restore --force` restores the rest): %s", c->why.what);
 	if (c->length == 0)
 		(void)fprintf(stderr, "warning: %s; the end of %s is lost\n", c->why.what, strrchr(c->path, '/') + 1);
 	else if (c->lost == 0)
@@ -251,13 +288,18 @@ static bool download_point_files(struct partition_download *d, const json_t *fil
 }
 
 bool repository_download_partition(struct repository *r, const struct backup_point *p, size_t number,
-                                   enum repository_download what, const char *dir, struct fault *why)
+                                   enum repository_download what, uint64_t last_reused, const char *dir,
+                                   struct fault *why)
 {
 	const json_t *part = json_array_get(json_object_get(p->record, "partitions"), number),
 		     *files = json_object_get(part, "files");
 	const char *base = arena_printf(&r->arena, "%s/%016llx", dir, (unsigned long long)point_number(part, "base"));
 	const char *packs = arena_printf(&r->arena, "%s/" PACKS_DIR, base);
-	struct partition_download d = { .r = r, .what = what, .key = strtoull(point_text(p->record, "key"), NULL, 16) };
+	struct partition_download d = { .r = r,
+		                        .point = p,
+		                        .what = what,
+		                        .key = strtoull(point_text(p->record, "key"), NULL, 16),
+		                        .last_reused = last_reused };
 	struct backup_manifest m = { .run = { .state = BACKUP_IN_SYNC, .time = p->time } };
 	struct map wanted = { 0 };
 	const bool ok = choose_point_files(&d, files, base, &wanted, why) && make_download_dir(dir, why) &&
@@ -271,8 +313,8 @@ bool repository_download_partition(struct repository *r, const struct backup_poi
 	return ok && backup_packs_write_list(base, why) && backup_manifest_write(dir, &m, why);
 }
 
-bool repository_download(struct repository *r, const struct backup_point *p, enum repository_download what,
-                         const char *dir, struct fault *why)
+bool repository_download_point(struct repository *r, const struct backup_point *p, enum repository_download what,
+                               uint64_t last_reused, const char *dir, struct fault *why)
 {
 	struct backup_cut cut;
 	bool ok;
@@ -282,7 +324,7 @@ bool repository_download(struct repository *r, const struct backup_point *p, enu
 	for (size_t i = 0; ok && i < cut.count; i++) {
 		char *path = backup_set_path(dir, i, cut.at[i].name);
 
-		ok = repository_download_partition(r, p, i, what, path, why);
+		ok = repository_download_partition(r, p, i, what, last_reused, path, why);
 		free(path);
 	}
 	return ok;

@@ -47,9 +47,14 @@ bool blocks_recover(struct repository *r, const char *name, size_t length, struc
 
 /* repository_download.c */
 
-/* Make DIR the backup of P's partition with that NUMBER. */
+/* Make DIR a backup for backup_set.h. It may contain an earlier download. Chunks whose content is in place are not
+ * fetched again, unless their serial is above LAST_REUSED. */
+bool repository_download_point(struct repository *r, const struct backup_point *p, enum repository_download what,
+                               uint64_t last_reused, const char *dir, struct fault *why);
+/* The same for P's partition with that NUMBER. */
 bool repository_download_partition(struct repository *r, const struct backup_point *p, size_t number,
-                                   enum repository_download what, const char *dir, struct fault *why);
+                                   enum repository_download what, uint64_t last_reused, const char *dir,
+                                   struct fault *why);
 /* Print that the download in DIR stays for the next attempt (repository_scratch.c). */
 void repository_note_kept(const char *dir, FILE *out);
 

@@ -80,7 +80,7 @@ static bool restore_parts(struct repository *r, const struct backup_point *p, co
 	for (size_t i = first; ok && i < end; i++)
 		ok = store_restore_check_empty(parts[i].options, why);
 	for (size_t i = first; ok && i < end; i++)
-		ok = repository_download_partition(r, p, i, what, parts[i].from, why);
+		ok = repository_download_partition(r, p, i, what, UINT64_MAX, parts[i].from, why);
 	ok = ok && store_restore(parts + first, end - first, end - first > 1, &request, why);
 	for (size_t i = first; i < end; i++) {
 		if (ok)

@@ -51,14 +51,20 @@ static int lock_private_dir(const char *path)
 	return fd;
 }
 
-/* The file BEGUN has the time of the first attempt. */
-static bool renew_old_download(const char *begun, const char *dir, struct fault *why)
+/* The file BEGUN has the time of the first attempt, and contains the serial of its point, which becomes *FIRST_R.
+ * Another object with the same content says nothing about the one that a test must read. So only chunks up to that
+ * serial may be reused, and only for a P that is not older, because the first point then has the same ones. */
+static bool renew_old_download(const char *begun, const char *dir, const struct backup_point *p, uint64_t *first_r,
+                               struct fault *why)
 {
+	struct fault ignored;
 	struct stat st;
 
-	if (stat(begun, &st) == 0 && llabs(clock_wall_s() - st.st_mtime) <= DOWNLOAD_KEPT_S)
+	if (stat(begun, &st) == 0 && llabs(clock_wall_s() - st.st_mtime) <= DOWNLOAD_KEPT_S &&
+	    store_read_lsn(begun, first_r, &ignored) && *first_r <= p->serial)
 		return true;
-	return store_remove_tree(dir, DOWNLOAD_TREE_DEPTH, why) && file_replace(begun, BYTES_NONE, 0600, why);
+	*first_r = p->serial;
+	return store_remove_tree(dir, DOWNLOAD_TREE_DEPTH, why) && store_write_lsn(begun, p->serial, why);
 }
 
 const char *repository_download_scratch(struct repository *r, const struct backup_point *p,
@@ -68,6 +74,7 @@ const char *repository_download_scratch(struct repository *r, const struct backu
 	const char *tmp = getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/var/tmp", *dir;
 	const uint64_t hash = entry_hash(bytes_of(arena_printf(a, "%s\n%s\n%s", r->url, p->server, purpose)));
 	struct download_scratch *s = arena_alloc(a, sizeof(*s));
+	uint64_t first = 0;
 
 	*s = (struct download_scratch){ .path = arena_printf(a, "%s/roost-restore.%u-%016llx", tmp, (unsigned)geteuid(),
 		                                             (unsigned long long)hash) };
@@ -80,8 +87,8 @@ const char *repository_download_scratch(struct repository *r, const struct backu
 	arena_on_free(a, release_download_scratch, s);
 	dir = arena_printf(a, "%s/download", s->path);
 	r->is_interrupted = false;
-	if (renew_old_download(arena_printf(a, "%s/begun", s->path), dir, why) && file_make_dirs(dir, 0700, why) &&
-	    repository_download(r, p, what, dir, why))
+	if (renew_old_download(arena_printf(a, "%s/begun", s->path), dir, p, &first, why) &&
+	    file_make_dirs(dir, 0700, why) && repository_download_point(r, p, what, first, dir, why))
 		return dir;
 	s->is_kept = r->is_interrupted && s->lock >= 0;
 	if (s->is_kept)

@@ -24,10 +24,12 @@ struct round_watch {
 	struct cluster cluster;
 	uint64_t cluster_ms;
 	bool is_full, is_init, has_failed_test;
-	uint64_t round;         /* the one that was requested */
-	uint64_t goal;          /* the same, or its last repetition */
-	json_t *runs;           /* by server */
-	json_t *hosts;          /* the outcomes of this round, by daemon */
+	uint64_t round; /* the one that was requested */
+	uint64_t goal;  /* the same, or its last repetition */
+	json_t *runs;   /* by server */
+	json_t *hosts;  /* the outcomes of this round, by daemon */
+	json_t *own;    /* the outcome for the files of this command; NULL: it has not tried to save them */
+	bool has_saved_own;
 	const char *repository; /* the id that the first outcome names */
 	size_t failures;
 	struct arena arena;
@@ -158,6 +160,43 @@ static void list_unsaved_daemons(const struct round_watch *w, struct buffer *to)
 		buffer_addf(to, "%sa mupdate server", to->n > 0 ? ", " : "");
 }
 
+/* With NEEDS_KNOWN, it fails instead of creating the repository. */
+static bool save_own_files(const struct config *c, uint64_t round, bool needs_known, json_t *outcome, struct fault *why)
+{
+	struct arena arena = { 0 };
+	struct backup_cluster_ids id = { .config = c, .arena = &arena };
+	struct storage_standing standing;
+	struct repository r = { 0 };
+	const bool ok = registry_remote_once(c, backup_cluster_identify, &id, why) &&
+	                (!needs_known || id.repository[0] != '\0' ||
+	                 fault_set(why, FAULT_CLIENT, "there is no backup yet")) &&
+	                repository_open_known(&r, c, id.site, id.repository, why) &&
+	                storage_guard_ask(c, &standing, why) && storage_guard_admit(&r, standing, why) &&
+	                host_files_save(&r, round, outcome, why);
+
+	registry_set_text(outcome, "repository", bytes_of(r.id));
+	repository_close(&r);
+	arena_fini(&arena);
+	return ok;
+}
+
+/* Once the daemons have saved their files, this command adds its own while the servers are still working. If that
+ * fails, it tries again at the end. */
+static void save_own_files_early(struct round_watch *w)
+{
+	struct buffer unsaved = { 0 };
+	struct fault ignored;
+
+	if (w->own != NULL || config_string(w->config, "backup_url") == NULL)
+		return;
+	list_unsaved_daemons(w, &unsaved);
+	if (unsaved.n == 0) {
+		w->own = json_object();
+		w->has_saved_own = save_own_files(w->config, w->goal, true, w->own, &ignored);
+	}
+	buffer_fini(&unsaved);
+}
+
 static bool await_runs(struct round_watch *w, struct fault *why)
 {
 	for (uint64_t active_ms = clock_mono_ms();; thread_sleep_us(ROUND_POLL_US)) {
@@ -169,10 +208,12 @@ static bool await_runs(struct round_watch *w, struct fault *why)
 
 			slowest = progress > slowest ? progress : slowest;
 		}
-		if (slowest == RUN_WORKING)
+		if (slowest == RUN_WORKING) {
+			save_own_files_early(w);
 			active_ms = clock_mono_ms();
-		else if (slowest != RUN_AWAITED || clock_mono_ms() > active_ms + ROUND_PATIENCE_MS)
+		} else if (slowest != RUN_AWAITED || clock_mono_ms() > active_ms + ROUND_PATIENCE_MS) {
 			return is_read || fault_context(why, "the outcome is unknown; see `roost status`");
+		}
 	}
 }
 
@@ -219,23 +260,6 @@ static void report_run(struct round_watch *w, const char *server)
 		             registry_text(run, "damage"));
 }
 
-static bool save_own_files(const struct config *c, uint64_t round, json_t *outcome, struct fault *why)
-{
-	struct arena arena = { 0 };
-	struct backup_cluster_ids id = { .config = c, .arena = &arena };
-	struct storage_standing standing;
-	struct repository r = { 0 };
-	const bool ok = registry_remote_once(c, backup_cluster_identify, &id, why) &&
-	                repository_open_known(&r, c, id.site, id.repository, why) &&
-	                storage_guard_ask(c, &standing, why) && storage_guard_admit(&r, standing, why) &&
-	                host_files_save(&r, round, outcome, why);
-
-	registry_set_text(outcome, "repository", bytes_of(r.id));
-	repository_close(&r);
-	arena_fini(&arena);
-	return ok;
-}
-
 static void print_host_outcome(const json_t *outcome)
 {
 	(void)printf("host %s: its files are backed up\n", registry_text(outcome, "host"));
@@ -248,7 +272,7 @@ static void print_host_outcome(const json_t *outcome)
 static bool report_hosts(struct round_watch *w, struct fault *why)
 {
 	const uint64_t end_ms = clock_mono_ms() + ROUND_HOSTS_MS;
-	json_t *outcome, *own = json_object(), *by_host = json_object();
+	json_t *outcome, *own = w->has_saved_own ? json_incref(w->own) : json_object(), *by_host = json_object();
 	struct buffer unsaved = { 0 };
 	const char *name;
 	bool ok = true;
@@ -256,7 +280,8 @@ static bool report_hosts(struct round_watch *w, struct fault *why)
 	while (list_unsaved_daemons(w, &unsaved),
 	       unsaved.n > 0 && clock_mono_ms() < end_ms && (ok = refresh_round(w, why)))
 		thread_sleep_us(ROUND_POLL_US);
-	if (ok && config_string(w->config, "backup_url") != NULL && (ok = save_own_files(w->config, w->goal, own, why)))
+	if (ok && config_string(w->config, "backup_url") != NULL &&
+	    (ok = w->has_saved_own || save_own_files(w->config, w->goal, false, own, why)))
 		(void)json_object_set(w->hosts, "this host", own);
 	json_object_foreach (w->hosts, name, outcome) {
 		if (check_outcome(w, name, outcome) && json_object_get(outcome, "daemons") != NULL)
@@ -299,6 +324,7 @@ bool cluster_backup_make(const struct args *a, const struct config *c, struct fa
 	cluster_fini(&w.cluster);
 	json_decref(w.runs);
 	json_decref(w.hosts);
+	json_decref(w.own);
 	arena_fini(&w.arena);
 	return ok;
 }
@@ -306,7 +332,7 @@ bool cluster_backup_make(const struct args *a, const struct config *c, struct fa
 bool cluster_backup_files(const struct config *c, struct fault *why)
 {
 	json_t *outcome = json_object();
-	const bool ok = save_own_files(c, 0, outcome, why) &&
+	const bool ok = save_own_files(c, 0, false, outcome, why) &&
 	                (json_object_get(outcome, "daemons") != NULL ||
 	                 fault_set(why, FAULT_CLIENT, "this host has no configuration files"));
 

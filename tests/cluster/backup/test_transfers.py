@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from backed_up import LONG_AGO, Site
+from backed_up import LONG_AGO, Site, past_second
 from local import partition_of
 from roost import wait_for
 from s3 import S3Server, element
@@ -61,6 +61,24 @@ def largest_chunk(site):
     return max(site.names("data/"), key=lambda name: len(site.s3.objects[name]))
 
 
+def newest_chunks(site):
+    serial = site.names("points/")[-1].split("/")[2].split("-")[0]
+    return sorted(site.names(f"data/backenda/{serial}"), key=lambda name: len(site.s3.objects[name]))
+
+
+def run_while_held(site, held, *command):
+    """Releases the rules in HELD only when each has caught a request."""
+    with ThreadPoolExecutor() as pool:
+        done = pool.submit(site.run, *command)
+        try:
+            for rule in held:
+                rule.wait()
+        finally:
+            for rule in held:
+                rule.release()
+        done.result()
+
+
 def test_a_backup_and_a_restore_outlast_a_slowdown(site, spare):
     site.add("fred")
     site.s3.inject("slowdown", "PUT", "points/", times=5)
@@ -73,23 +91,41 @@ def test_a_backup_and_a_restore_outlast_a_slowdown(site, spare):
 @pytest.mark.parametrize("method, prefix, command", [("PUT", "data/", ("backup", "--full")), ("PUT", "archive/", ("backup", "--full")),
                                                      ("GET", "data/", ("backup", "--test")), ("GET", "archive/", ("backup", "--test"))])
 def test_requests_are_concurrent(site, method, prefix, command):
-    held = [site.s3.hold(method, f"^{prefix}") for _ in range(3)]
+    run_while_held(site, [site.s3.hold(method, f"^{prefix}") for _ in range(3)], *command)
+
+
+@pytest.mark.parametrize("prefix", ["points/", "data/", "archive/"])
+def test_reading_back_is_concurrent(site, prefix):
+    while len(site.names("points/")) < 3:
+        site.run("backup")
+    site.run("backup", "--full")  # after which the next run has its complete budget
+    older = "|".join(site.names("points/")[:-1])  # the newest point is read alone
+    with site.setting("backup_verify_budget", "100G"):
+        run_while_held(site, [site.s3.hold("GET", older if prefix == "points/" else f"^{prefix}") for _ in range(3)], "backup")
+
+
+def test_a_backup_overlaps_its_requests_and_repeats_none(site, tmp_path):
+    config, text = tmp_path / "admin.conf", Path(site.dir, "cli.conf").read_text()  # in a directory whose files are not saved yet
+    config.write_text(text if "backup_url" in text else text + site.safe.read_text())
+    bundles = site.names("hosts/")
+    site.s3.requests.clear()
+    held = site.s3.hold("HEAD", "^repository")
     with ThreadPoolExecutor() as pool:
-        done = pool.submit(site.run, *command)
+        done = pool.submit(site.run, "backup", on=config)
         try:
-            held[-1].wait()
+            wait_for(lambda: len(requested(site, "LIST", "points/")) == 2, "the listing before the commit")
+            wait_for(lambda: {n.split("/")[2] for n in site.names("hosts/")} > {n.split("/")[2] for n in bundles}, "the command saves its files")
         finally:
-            for rule in held:
-                rule.release()
-        done.result()
+            held.release()
+        assert "its files are backed up" in done.result()
+    assert len(requested(site, "HEAD", "repository")) == 1 and len(requested(site, "LIST", "points/")) == 3
 
 
 @pytest.mark.parametrize("command", [("restore",), ("backup", "--test"), ("restore", "--user", "fred", "--as", "mary")], ids=" ".join)
 def test_a_download_resumes_with_what_it_can_verify(site, spare, command):
     site.run("backup", "--full")
     on = spare if command == ("restore",) else "cli"
-    serial = site.names("points/")[-1].split("/")[2].split("-")[0]
-    refused = max(site.names(f"data/backenda/{serial}"), key=lambda name: len(site.s3.objects[name]))
+    refused = newest_chunks(site)[-1]
     site.s3.requests.clear()
     site.s3.inject("expired", "GET", refused)
     kept = Path(re.search(r"continues with the download in (\S+);", site.run(*command, status=1, on=on))[1])
@@ -102,6 +138,33 @@ def test_a_download_resumes_with_what_it_can_verify(site, spare, command):
     second = set(requested(site, "GET", "data/"))
     assert len(first) > 2 and refused in second and len(first & second) == 1
     assert not kept.exists() and not any((spare.parent / "tmp").iterdir())
+
+
+def test_a_resumed_test_reads_the_objects_that_were_uploaded_again(site, spare):
+    site.run("backup", "--full")
+    site.s3.inject("expired", "GET", newest_chunks(site)[-1])
+    assert "continues with the download" in site.run("backup", "--test", status=1)
+    downloaded = {name.rpartition("-")[2] for name in requested(site, "GET", "data/")}
+    site.run("backup", "--full")
+    equal = {name for name in newest_chunks(site) if name.rpartition("-")[2] in downloaded}
+    site.s3.requests.clear()
+    site.run("backup", "--test")
+    assert equal and equal <= set(requested(site, "GET", "data/"))
+
+
+def test_a_damaged_index_names_a_backup_that_does_not_share_it(site, spare):
+    site.run("backup", "--full")
+    past_second()
+    site.run("backup", "--full")
+    intact = {name: site.s3.objects[name] for name in newest_chunks(site)}
+    past_second()
+    site.run("backup")
+    try:
+        site.s3.objects.update((name, overwritten(content, 1)) for name, content in intact.items())
+        until = re.search(r"its index is affected; `--until (\S+)`", site.run("restore", "--force", status=1, on=spare))[1]
+        assert f"restoring the backup of backenda at {until}" in site.run("restore", "--until", until, on=spare)
+    finally:
+        site.s3.objects.update(intact)
 
 
 def test_a_restore_of_the_archive_resumes(site, spare):

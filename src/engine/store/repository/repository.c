@@ -74,7 +74,9 @@ bool repository_write(struct repository *r, const char *name, struct bytes conte
 	return ok;
 }
 
-bool repository_read(struct repository *r, const char *name, struct buffer *to, struct fault *why)
+/* *RESULT_R is that of the request, so it is OK for a damaged object. */
+static bool fetch_stored_object(struct repository *r, const char *name, struct buffer *to, enum object_result *result_r,
+                                struct fault *why)
 {
 	struct buffer plain = { 0 }, sealed = { 0 };
 	struct object_request get = { .method = OBJECT_GET, .name = name, .to = &sealed };
@@ -87,10 +89,24 @@ bool repository_read(struct repository *r, const char *name, struct buffer *to, 
 	if (ok && !(cursor_u64le(&c, &size) && size <= OBJECT_SIZE_MAX &&
 	            body_decompress(bytes_from(buffer_bytes(&plain), sizeof(size)), size, to)))
 		ok = fault_set(why, FAULT_OPERATOR, "%s/%s is malformed", r->url, name);
-	if (!ok)
-		why->kind = get.result == OBJECT_FAILED ? FAULT_TRANSIENT : FAULT_OPERATOR;
+	*result_r = get.result;
 	buffer_fini(&plain);
 	buffer_fini(&sealed);
+	return ok;
+}
+
+static void classify_failed_read(enum object_result result, struct fault *why)
+{
+	why->kind = result == OBJECT_FAILED ? FAULT_TRANSIENT : FAULT_OPERATOR;
+}
+
+bool repository_read(struct repository *r, const char *name, struct buffer *to, struct fault *why)
+{
+	enum object_result result;
+	const bool ok = fetch_stored_object(r, name, to, &result, why);
+
+	if (!ok)
+		classify_failed_read(result, why);
 	return ok;
 }
 
@@ -104,14 +120,26 @@ bool repository_write_json(struct repository *r, const char *name, const json_t 
 	return ok;
 }
 
-json_t *repository_read_json(struct repository *r, const char *name, struct fault *why)
+static json_t *fetch_stored_json(struct repository *r, const char *name, enum object_result *result_r,
+                                 struct fault *why)
 {
 	struct buffer text = { 0 };
 	json_t *value = NULL;
 
-	if (repository_read(r, name, &text, why) && (value = json_loadb((const char *)text.p, text.n, 0, NULL)) == NULL)
+	if (fetch_stored_object(r, name, &text, result_r, why) &&
+	    (value = json_loadb((const char *)text.p, text.n, 0, NULL)) == NULL)
 		(void)fault_set(why, FAULT_OPERATOR, "%s/%s is malformed", r->url, name);
 	buffer_fini(&text);
+	return value;
+}
+
+json_t *repository_read_json(struct repository *r, const char *name, struct fault *why)
+{
+	enum object_result result;
+	json_t *value = fetch_stored_json(r, name, &result, why);
+
+	if (value == NULL)
+		classify_failed_read(result, why);
 	return value;
 }
 
@@ -252,15 +280,19 @@ static bool replace_missing_label(struct repository *r, const char *site, struct
 /* The id of R is the expected one, or NULL. */
 static bool check_repository_label(struct repository *r, const char *site, struct fault *why)
 {
-	struct object_request head = { .method = OBJECT_HEAD, .name = REPOSITORY_LABEL };
-	const json_t *label;
+	enum object_result result;
+	const json_t *label = repository_keep(r, fetch_stored_json(r, REPOSITORY_LABEL, &result, why));
 
-	if (!repository_send(r->objects, &head, why) &&
-	    (head.result != OBJECT_MISSING || !replace_missing_label(r, site, why)))
-		return false;
-	if (head.result == OBJECT_MISSING && site == NULL)
-		return true;
-	if ((label = repository_keep(r, repository_read_json(r, REPOSITORY_LABEL, why))) == NULL)
+	if (label == NULL && result == OBJECT_OK) {
+		(void)repository_check_present(r, why); /* which recognizes a web server that is not S3 */
+	} else if (result == OBJECT_MISSING) {
+		if (!replace_missing_label(r, site, why))
+			return false;
+		if (site == NULL)
+			return true;
+		label = repository_keep(r, repository_read_json(r, REPOSITORY_LABEL, why));
+	}
+	if (label == NULL)
 		return false;
 	if (point_number(label, "format") != REPOSITORY_FORMAT)
 		return fault_set(why, FAULT_OPERATOR, "%s was written by a newer version of Roost", r->url);

@@ -137,6 +137,7 @@ struct repository_run {
 	/* Private. */
 	struct backup_point *parent;
 	struct repository_listing stored; /* the server's chunks */
+	struct backup_points points;      /* the server's, as the commit has last listed them */
 	const char *scratch;
 	struct transfer_queue uploads;
 };
@@ -164,11 +165,8 @@ enum repository_download {
 	DOWNLOAD_INTACT, /* replace damaged parts of packs and segments with zeros, and name them on standard error */
 	DOWNLOAD_INDEX,  /* leave out all packs */
 };
-/* Make DIR a backup for backup_set.h. It may contain an earlier download, whose usable parts are not fetched again. */
-bool repository_download(struct repository *r, const struct backup_point *p, enum repository_download what,
-                         const char *dir, struct fault *why);
-/* The same in a temporary directory, which is returned, and is deleted with A. If the store becomes unavailable, it
- * stays for the next call with the same server and PURPOSE. */
+/* Make a temporary directory a backup for backup_set.h. It is returned, and is deleted with A. If the store becomes
+ * unavailable, it stays for the next call with the same server and PURPOSE. */
 const char *repository_download_scratch(struct repository *r, const struct backup_point *p,
                                         enum repository_download what, const char *purpose, struct arena *a,
                                         struct fault *why);

@@ -147,11 +147,45 @@ uint64_t repository_point_size(const struct backup_point *p)
 /* Whether the server has no point with the serial LIMIT or above. */
 static bool check_not_overtaken(struct repository_run *run, uint64_t limit, struct fault *why)
 {
-	struct backup_points all;
+	const struct backup_points *all = &run->points;
 
-	return repository_points(run->repository, run->server, &all, why) &&
-	       (all.count == 0 || all.at[all.count - 1].serial < limit ||
+	return repository_points(run->repository, run->server, &run->points, why) &&
+	       (all->count == 0 || all->at[all->count - 1].serial < limit ||
 	        fault_set(why, FAULT_CLIENT, "another run has backed up %s in the meantime", run->server));
+}
+
+struct presence_check {
+	struct repository *r;
+	bool is_present;
+	struct fault why;
+};
+
+static void run_presence_check(void *arg)
+{
+	struct presence_check *c = arg;
+
+	c->is_present = repository_check_present(c->r, &c->why);
+}
+
+static bool finish_presence_check(void *arg, struct fault *why)
+{
+	const struct presence_check *c = arg;
+
+	*why = c->why;
+	return c->is_present;
+}
+
+/* The two requests are concurrent. If both fail, the lost label is the better explanation. */
+static bool check_may_commit(struct repository_run *run, struct fault *why)
+{
+	struct presence_check check = { .r = run->repository };
+	struct transfer_queue queue = { 0 };
+	const bool ok = transfer_queue_add(&queue,
+	                                   (struct transfer){ run_presence_check, finish_presence_check, &check, 0 },
+	                                   why) &&
+	                check_not_overtaken(run, run->point.serial, why);
+
+	return transfer_queue_wait(&queue, why) && ok;
 }
 
 /* If the process is frozen between the first check and the write, later runs may prune what the point refers to. */
@@ -166,8 +200,7 @@ bool repository_commit(struct repository_run *run, struct fault *why)
 	                       run->server, POINT_SERIAL_DIGITS, p->serial, p->time,
 	                       p->is_incomplete ? POINT_INCOMPLETE : "", p->is_undated ? POINT_UNDATED : "",
 	                       map_hash(bytes_of(run->server)), p->has_archive ? POINT_WITH_ARCHIVE : "");
-	if (!repository_check_present(r, why) || !check_not_overtaken(run, p->serial, why) ||
-	    !repository_write_json(r, p->name, p->record, why))
+	if (!check_may_commit(run, why) || !repository_write_json(r, p->name, p->record, why))
 		return false;
 	if (check_not_overtaken(run, p->serial + 1, why))
 		return true;

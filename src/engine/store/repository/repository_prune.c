@@ -132,12 +132,10 @@ static bool prune_points(struct repository_run *run, struct backup_points *all, 
 
 bool repository_prune(struct repository_run *run, struct fault *why)
 {
-	struct backup_points all;
-	size_t expired, chunks;
+	struct backup_points all = run->points;
+	const size_t expired = count_expired(run, &all, run->point.serial);
+	size_t chunks;
 
-	if (!repository_points(run->repository, run->server, &all, why))
-		return false;
-	expired = count_expired(run, &all, run->point.serial);
 	return (expired <= all.count / PRUNED_SHARE ||
 	        (prune_points(run, &all, expired, why) && prune_chunks(run, &all, &chunks, why))) &&
 	       repository_hold_archive(run, &all, why);

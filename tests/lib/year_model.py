@@ -23,7 +23,7 @@ class Account:
     id: str = ""
     password: str = ""
     life: object = dataclasses.field(default_factory=object)  # ends with a deletion, which removes the account's rights
-    former_lives: set = dataclasses.field(default_factory=set)
+    former_lives: list = dataclasses.field(default_factory=list)
     stay: object = dataclasses.field(default_factory=object)  # ends when the account's mail leaves its server
     is_deleted: bool = False
     can_return: bool = False  # by `roost undelete`
@@ -82,8 +82,19 @@ class Model:
 
     def delete(self, account, is_purged):
         account.is_deleted, account.can_return = True, not is_purged
-        account.former_lives.add(account.life)
+        account.former_lives.append(account.life)
         account.life, account.stay = object(), object()
+
+    def undelete(self, account):
+        """It gets back the rights that it had when it was deleted."""
+        account.is_deleted = account.can_return = False
+        for owner in self.live:
+            if account.former_lives[-1] in owner.settings.readers:
+                owner.settings.readers = owner.settings.readers - {account.former_lives[-1]} | {account.life}
+
+    def may_regain_right(self, reader, owner):
+        """A right that was removed with a deleted reader is invisible, so the model cannot reset it after a restore."""
+        return bool(reader.former_lives) and reader in owner.ever_readers
 
     def may_read(self, reader, owner):
         return reader.life in owner.settings.readers or (GROUP in owner.settings.readers and reader in self.members)

@@ -329,7 +329,7 @@ class Year:
             shown = self.site.show(account.name)
             return shown.get("id") == account.id and any(row["name"].endswith("/Team") for row in shown["mailboxes"])
         self.command("undelete", f"user.{account.name}", "--folders", is_done=is_back)
-        account.is_deleted = account.can_return = False
+        self.model.undelete(account)
         self.set_everything(account)
 
     @step(1)
@@ -559,7 +559,8 @@ class Year:
                 subjects = session.subjects(f"Other Users/{other.name}/Team") if other is not account else None
                 for subject in subjects or ():
                     self.check_read(account, subject)
-                if other is not account and (subjects is not None) != self.model.may_read(account, other):
+                is_regained = subjects is not None and self.model.may_regain_right(account, other)
+                if other is not account and (subjects is not None) != self.model.may_read(account, other) and not is_regained:
                     raise Refused(f"{account} {'cannot' if subjects is None else 'can'} read the folder of {other}")
             limit = re.search(r"STORAGE \d+ (\d+)", session.ok("GETQUOTAROOT INBOX"))
         with self.site.sieve(account) as sieve:

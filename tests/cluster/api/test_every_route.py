@@ -238,6 +238,7 @@ LOCAL = {
     "It reads or writes the operator's files": "export, import, mupdate export, mupdate import",
     "It connects to a server that the operator names": "sieve audit, user compare",
     "It completes a restore, which has made all tokens expire": "adopt-storage",
+    "It vouches for the clock of this host": "clock confirm",
     "It draws on a terminal": "top",
 }
 

@@ -111,3 +111,20 @@ def test_verify_has_a_damaged_checkpoint_replaced(world):
     assert "reported to the member" in roost("verify", "--rate", "0", master, status=1)
     wait_for(lambda: status(master)["verify_passes"] >= 1, "the member checks its partition")
     wait_for(lambda: "ok: " in roost("verify", "--rate", "0", master, status=None), "the checkpoint is replaced")
+
+
+def test_undelete_and_a_purge_handle_damaged_messages(world):
+    pair = world.roles()
+    world.spoil(3, *pair)
+    fred = world.at("fred")
+    for command in "SELECT INBOX", r"UID STORE 3:4 +FLAGS (\Deleted)", "EXPUNGE":
+        must(fred, command)
+    fred.close()
+    world.undelete("user.fred", "--messages")
+    world.mail[11], world.mail[12] = world.mail.pop(3), world.mail.pop(4)
+    assert world.readable() == set(world.mail) - {11}
+    assert damaged_uids(pair[0]) == {11}
+
+    roost("user", "delete", "fred", "--purge", "--wait", "-C", world.config)
+    for member in pair:
+        wait_for(lambda m=member: not has_text(m, b"End of 3."), "the damaged message is erased")

@@ -9,6 +9,7 @@
 #include "backup_reader.h"
 #include "backup_set.h"
 #include "backup_settings.h"
+#include "cluster_backup.h"
 #include "restore_identity.h"
 #include "store_archived.h"
 #include "utc.h"
@@ -33,6 +34,18 @@ static bool choose_entry(struct restore_source *s, const struct restore_selectio
 	return true;
 }
 
+/* For --force, if the segments at PATH cannot be read as they are. */
+static struct store *open_damaged_backup(struct restore_source *s, const char *path, lsn_t lsn, struct fault *why)
+{
+	const char *scratch = backup_settings_scratch(&s->arena, why);
+	bool is_damaged = false;
+	struct store *store = scratch != NULL ? backup_reader_open_damaged(path, scratch, lsn, &is_damaged, why) : NULL;
+
+	if (is_damaged)
+		restore_report_losses();
+	return store;
+}
+
 /* PATH is given. */
 static bool add_backup_reader(struct restore_source *s, const struct restore_selection *a, char *path, lsn_t lsn,
                               struct fault *why)
@@ -41,8 +54,13 @@ static bool add_backup_reader(struct restore_source *s, const struct restore_sel
 	const char *scratch = NULL;
 	bool ok = choose_entry(s, a, path, &lsn, why) && (a->is_forced || backup_reader_check_files(path, lsn, why)) &&
 	          (scratch = backup_settings_scratch(&s->arena, why)) != NULL;
+	struct store *store = ok ? backup_reader_open(path, scratch, lsn, why) : NULL;
 
-	ok = ok && (set->stores[set->count] = backup_reader_open(path, scratch, lsn, why)) != NULL;
+	if (ok && a->is_forced && (store == NULL || backup_reader_lacks_segments(store))) {
+		backup_reader_close(&store);
+		store = open_damaged_backup(s, path, lsn, why);
+	}
+	ok = (set->stores[set->count] = store) != NULL;
 	if (ok)
 		store_use_archive(set->stores[set->count++], s->archive);
 	free(path);

@@ -106,3 +106,17 @@ def test_a_damaged_checkpoint_names_the_earlier_backup(world, tmp_path):
     flip(max(tmp_path.glob("*/*.ckp")), -50)
     lsn = re.search(r"--lsn (\d+) restores the previous", restore(world, tmp_path, "--force", status=1)[0])[1]
     assert roost("dump", *restore(world, tmp_path, "--lsn", lsn)[1]) == before
+
+
+def test_a_user_is_restored_from_segments_without_headers(world, tmp_path):
+    master, _ = world.roles()
+    roost("backup", tmp_path, master)
+    world.add(2)
+    roost("backup", tmp_path, master)
+    bodies, entries = sorted(tmp_path.glob("*/*.seg"))
+    erase(bodies, 0, bodies.read_bytes().index(b"end of 2."))
+    erase(entries, 0, 100)
+    command = ("restore", "--from", tmp_path, "--user", "fred", "--as", "other", "-C", world.config)
+    assert entries.name in roost(*command, status=1)
+    shown = roost(*command, "--force", status=1)
+    assert "10 of 12 messages added" in shown and named_uids(shown) == {1, 2}

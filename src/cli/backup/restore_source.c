@@ -224,6 +224,9 @@ static const struct backup_point *find_point(const struct restore_selection *a, 
 	if (!repository_choose(r, a->server, a->until, false, NULL, &chosen, why))
 		return NULL;
 	found = chosen.at;
+	/* Rating downloads the index a second time, which one server need not do for a user who was never deleted. */
+	if (chosen.count == 1 && a->user != NULL && restore_identity_deletions(a).count == 0)
+		return found;
 	for (size_t i = 0; i < chosen.count; i++) {
 		/* The only candidate is opened anyway, so that --force can be of help. */
 		if (!rate_point(a, r, &chosen.at[i], &match, why))

@@ -62,6 +62,19 @@ static bool next_erased_number(struct bytes *text, uint64_t *number_r)
 	return words_next(text, &word) && bytes_to_u64(bytes_trim(word), INT64_MAX, number_r);
 }
 
+static uint64_t hash_of_erased(const struct erased *record)
+{
+	return entry_hash(bytes_make(record, sizeof(*record))) & INT64_MAX;
+}
+
+/* Earlier releases write no hash. */
+static bool has_valid_hash(struct bytes rest, const struct erased *record)
+{
+	uint64_t hash;
+
+	return bytes_trim(rest).n == 0 || (next_erased_number(&rest, &hash) && hash == hash_of_erased(record));
+}
+
 /* Without a file the deadline begins now. With one that is damaged it has passed. */
 static void read_erased(struct member_partition *p, struct erasure *e)
 {
@@ -72,7 +85,7 @@ static void read_erased(struct member_partition *p, struct erasure *e)
 	if (file_read_all(path, MAX_RECORD_BYTES, &file, NULL, NULL)) {
 		text = bytes_sub(buffer_bytes(&file), 0, bytes_find(buffer_bytes(&file), '\n'));
 		if (!next_erased_number(&text, &e->done.lsn) || !next_erased_number(&text, &e->done.time) ||
-		    !next_erased_number(&text, &e->done.request))
+		    !next_erased_number(&text, &e->done.request) || !has_valid_hash(text, &e->done))
 			e->done = (struct erased){ 0 };
 	} else {
 		e->done.time = (uint64_t)clock_wall_s();
@@ -85,8 +98,9 @@ static void read_erased(struct member_partition *p, struct erasure *e)
 static bool write_erased(const struct member_partition *p, const struct erased *record, struct fault *why)
 {
 	char *path = erased_path(p);
-	char *text = must_printf("%llu %llu %llu\n", (unsigned long long)record->lsn, (unsigned long long)record->time,
-	                         (unsigned long long)record->request);
+	char *text = must_printf("%llu %llu %llu %llu\n", (unsigned long long)record->lsn,
+	                         (unsigned long long)record->time, (unsigned long long)record->request,
+	                         (unsigned long long)hash_of_erased(record));
 	const bool ok = file_replace(path, bytes_of(text), 0600, why);
 
 	free(text);

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -113,11 +114,17 @@ static char *newest_path(const struct journal *j)
 	return must_printf("%s/newest", j->dir);
 }
 
+static char *newest_text(lsn_t first)
+{
+	return must_printf("%016llx %016llx\n", (unsigned long long)first,
+	                   (unsigned long long)entry_hash(bytes_make(&first, sizeof(first))));
+}
+
 /* The file "newest" says with which entry the last segment begins, so that it is missed if it is gone. Best without,
  * where it cannot be written. */
 static void note_newest(const struct journal *j, lsn_t first)
 {
-	char *path = newest_path(j), *text = must_printf("%016llx\n", (unsigned long long)first);
+	char *path = newest_path(j), *text = newest_text(first);
 	struct fault ignored;
 
 	if (!file_replace(path, bytes_of(text), 0600, &ignored))
@@ -135,6 +142,17 @@ bool journal_forget_newest(const struct journal *j, struct fault *why)
 	return is_gone || file_sync_dir(j->dir, why);
 }
 
+/* 0 if TEXT, which ends in a NUL, is damaged. Earlier releases write only the number. */
+static lsn_t parse_newest(const struct buffer *text)
+{
+	const lsn_t first = strtoull((const char *)text->p, NULL, 16);
+	char *expected = newest_text(first);
+	const bool is_intact = text->n == sizeof("0123456789abcdef\n") || strcmp((const char *)text->p, expected) == 0;
+
+	free(expected);
+	return is_intact ? first : 0;
+}
+
 bool journal_has_newest(const struct journal *j, struct fault *why)
 {
 	char *path = newest_path(j);
@@ -144,7 +162,9 @@ bool journal_has_newest(const struct journal *j, struct fault *why)
 
 	if (file_read_all(path, 64, &text, NULL, &ignored)) {
 		buffer_add_u8(&text, 0);
-		newest = strtoull((const char *)text.p, NULL, 16);
+		newest = parse_newest(&text);
+		if (newest == 0 && j->count > 0)
+			note_newest(j, j->segments[j->count - 1]->first);
 	}
 	buffer_fini(&text);
 	free(path);

@@ -14,6 +14,7 @@
 #include <xxhash.h>
 
 #include "alloc.h"
+#include "damaged_files.h"
 #include "file.h"
 
 #define FILE_MAX 2048
@@ -63,7 +64,24 @@ static bool parse_identity(struct bytes text, struct store_identity *id)
 	       bytes_to_u64(bytes_of(run), UINT64_MAX - 1, &id->run) && id->run > 0 && strlen(id->id) == 16;
 }
 
-bool store_identity_read(const char *dir, struct store_identity *id_r, struct fault *why)
+/* No other file has this content, and a member cannot start without it. It is so short that the hash identifies a
+ * single flipped bit. TEXT is unchanged afterwards. */
+static bool parse_corrected_identity(struct buffer *text, struct store_identity *id)
+{
+	bool is_found = false;
+
+	for (size_t bit = 0; !is_found && bit < 8 * text->n; bit++) {
+		const uint8_t mask = (uint8_t)(1u << bit % 8);
+
+		text->p[bit / 8] ^= mask;
+		is_found = parse_identity(buffer_bytes(text), id);
+		text->p[bit / 8] ^= mask;
+	}
+	return is_found;
+}
+
+/* DAMAGED gets the content of a file that had to be corrected. */
+static bool read_identity(const char *dir, struct store_identity *id_r, struct buffer *damaged, struct fault *why)
 {
 	char *path = path_of(dir);
 	struct buffer text = { 0 };
@@ -72,7 +90,11 @@ bool store_identity_read(const char *dir, struct store_identity *id_r, struct fa
 
 	*id_r = (struct store_identity){ 0 };
 	ok = file_read_all(path, FILE_MAX, &text, &no, why);
-	if (ok && !parse_identity(buffer_bytes(&text), id_r)) {
+	if (!ok || parse_identity(buffer_bytes(&text), id_r)) {
+		/* There is nothing to correct. */
+	} else if (parse_corrected_identity(&text, id_r)) {
+		buffer_add(damaged, buffer_bytes(&text));
+	} else {
 		*id_r = (struct store_identity){ 0 };
 		ok = fault_set(
 			why, FAULT_OPERATOR,
@@ -82,6 +104,30 @@ bool store_identity_read(const char *dir, struct store_identity *id_r, struct fa
 	buffer_fini(&text);
 	free(path);
 	return ok || no == ENOENT;
+}
+
+bool store_identity_read(const char *dir, struct store_identity *id_r, struct fault *why)
+{
+	struct buffer damaged = { 0 };
+	const bool ok = read_identity(dir, id_r, &damaged, why);
+
+	buffer_fini(&damaged);
+	return ok;
+}
+
+/* For the process that is about to replace the file: a damaged one is kept, so that the status names it. */
+static bool read_identity_for_run(const char *dir, struct store_identity *id_r, struct fault *why)
+{
+	char *aside = must_printf("%s/identity.damaged", dir);
+	struct buffer damaged = { 0 };
+	const bool ok = read_identity(dir, id_r, &damaged, why);
+
+	if (damaged.n > 0)
+		(void)file_replace(aside, buffer_bytes(&damaged), 0600, NULL);
+	damaged_files_add(aside);
+	buffer_fini(&damaged);
+	free(aside);
+	return ok;
 }
 
 static bool write_identity(const char *dir, const struct store_identity *id, struct fault *why)
@@ -167,7 +213,7 @@ bool store_identity_begin(const char *dir, const char *server, const char *membe
                           struct fault *why)
 {
 	struct store_identity next;
-	bool ok = store_identity_read(dir, id_r, why);
+	bool ok = read_identity_for_run(dir, id_r, why);
 
 	if (!ok)
 		return false;

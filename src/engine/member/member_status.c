@@ -192,6 +192,8 @@ static void write_status(struct writer *w, struct buffer *to)
 	json_key_u64(to, "mailboxes", st->mailboxes);
 	json_key_u64(to, "digest", st->digest);
 	json_key_u64(to, "differences", st->differences);
+	if (st->is_index_unchecked)
+		json_key_bool(to, "index_unchecked", true);
 	if (st->differs || st->differs_in != NULL)
 		json_key_string(to, "differs_in", bytes_of(st->differs_in == NULL ? "?" : st->differs_in));
 	json_key_u64(to, "verified", scrubbed.lsn);

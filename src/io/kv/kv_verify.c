@@ -148,6 +148,11 @@ bool kv_keep_sum(struct kv *kv, const struct kv_sum *place, struct fault *why)
 	return used > place->max_bytes || kv_verify(kv, why);
 }
 
+bool kv_has_checksums(const struct kv *kv)
+{
+	return kv->has_checksums;
+}
+
 void kv_defer_values(struct kv *kv, size_t table)
 {
 	kv->defers_values[table] = true;

@@ -17,6 +17,7 @@
  * file without checksums is converted; if there is no room for that, it is used as it is. NULL with WHY. */
 struct kv *kv_open_with_checksums(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
                                   struct fault *why);
+bool kv_has_checksums(const struct kv *kv);
 
 /* A cursor that does not begin at the start of TABLE verifies only keys and the lengths of values, so that it can stop
  * at a large record without reading it. Call this before the first transaction. */

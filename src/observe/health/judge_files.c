@@ -1,5 +1,17 @@
-/* judge_files.c - the damaged files that daemons have set aside and replaced. */
+/* judge_files.c - the damaged files that daemons have set aside and replaced, and indexes that cannot be verified. */
 #include "health_private.h"
+
+static bool has_unchecked_index(const json_t *page)
+{
+	const char *name;
+	json_t *partition;
+
+	json_object_foreach (json_object_get(page, "partitions"), name, partition) {
+		if (health_flag(partition, "index_unchecked"))
+			return true;
+	}
+	return health_flag(page, "index_unchecked");
+}
 
 static void judge_files_of(struct health *h, struct health_daemon *d)
 {
@@ -14,6 +26,11 @@ static void judge_files_of(struct health *h, struct health_daemon *d)
 		health_blame(h, d, HEALTH_WARNING, "file_damaged",
 		             health_say(h, "%s has replaced damaged files: %s", health_name(h, d), list),
 		             "Check its disk. Then remove these files, which ends the warning.");
+	if (has_unchecked_index(d->page))
+		health_blame(h, d, HEALTH_NOTICE, "index_unchecked",
+		             health_say(h, "%s has an index without checksums, so damage in it is not found",
+		                        health_name(h, d)),
+		             "Make room on its disk for two more copies of the index, and restart it.");
 }
 
 void judge_files(struct health *h)

@@ -86,3 +86,23 @@ def test_an_earlier_release_rebuilds_the_index_and_this_one_converts_it(pair):
         wait_for(lambda: dump_without_lsn(pair.first) == dump_without_lsn(member), "the members agree")
         roost("verify", member)
     assert "kv.store.damaged" not in member.text() and "store.index.rebuilding" not in member.text()[member.said:]
+
+
+def test_an_index_that_cannot_be_converted_is_used_and_named(pair):
+    member = pair.replica
+
+    def restart(executable):
+        member.stop()
+        member.executable = executable
+        member.start()
+        pair.wait_in_sync()
+
+    restart(released.executable(WITHOUT_CHECKSUMS))
+    obstacle = index_of(member).with_name("next")
+    obstacle.touch()
+    restart(ROOST)
+    assert "an index without checksums" in run_on(pair.first, "status", status=None)
+    wait_for(lambda: dump_without_lsn(pair.first) == dump_without_lsn(member), "the members agree")
+    obstacle.unlink()
+    restart(ROOST)
+    assert "index_unchecked" not in status(member)

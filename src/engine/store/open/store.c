@@ -11,6 +11,7 @@
 #include "entry.h"
 #include "file.h"
 #include "index.h"
+#include "kv_verify.h"
 #include "log.h"
 #include "partition_files.h"
 #include "restore_marker.h"
@@ -231,6 +232,7 @@ void store_get_stats(struct store *s, struct store_stats *st)
 		                    .flush_ns = s->journal.flush_ns,
 		                    .digest = s->digest.lsn,
 		                    .differences = s->digest.differences,
+		                    .is_index_unchecked = !kv_has_checksums(s->kv),
 		                    .differs = s->digest.differs,
 		                    .differs_in = s->digest.mailbox,
 		                    .mailboxes = t == NULL ? 0 : index_count_mailboxes(t) };

@@ -66,6 +66,7 @@ struct store_stats {
 	uint64_t flush_ns;                        /* spent in write and sync, in all */
 	lsn_t digest;                             /* the newest digest compared or made */
 	uint64_t differences;                     /* between the index and digests, since the store was opened */
+	bool is_index_unchecked;                  /* it is of an earlier release, and could not be given checksums */
 	bool differs;                             /* the newest: in all records together */
 	const char *differs_in; /* the mailbox in which one was found last; NULL: none. Lent until the next; writer
 	                           thread */

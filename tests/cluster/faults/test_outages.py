@@ -68,11 +68,11 @@ def test_a_frontend_starts_without_the_directory():
         assert deliver(m, "fred")[0] == 250
         assert messages(m, "fred") == 2
 
-        # The copy of an earlier release lacks this key.
+        # The copy of an earlier release lacks these keys.
         m.kill("frontend1")
         config = Path(m.daemon("frontend1")["config"]).read_text()
         copy = Path(m.dir, config.split("configdirectory:")[1].split()[0], "mailboxes/data.mdb")
-        copy.write_bytes(copy.read_bytes().replace(b"servers", b"serverz"))
+        copy.write_bytes(copy.read_bytes().replace(b"servers", b"serverz").replace(b"sum", b"sun"))
         started(lambda s: s.get("mailboxes"))
         assert m.own_status("frontend1")["masters"] == {"backenda": ""}
         assert m.http(admin, "/readyz")[0] == 503

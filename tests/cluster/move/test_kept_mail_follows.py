@@ -111,6 +111,27 @@ def test_many_deleted_folders_move_in_one_copy(w):
     tool(w, "user", "delete", "many", "--purge")
 
 
+def test_a_copy_of_deleted_folders_fails_if_one_is_removed_meanwhile(w):
+    must(w.admin, "CREATE user/gone backenda!default")
+    for name in "user/gone/first", "user/gone/large":
+        must(w.admin, f"CREATE {name}")
+    add_large(w.admin, "user/gone/large", 60)  # more than the sockets hold
+    for name in "user/gone/first", "user/gone/large":
+        must(w.admin, f"DELETE {name}")
+    reader, remover = (w.m.raw(master(w).imap).login("admin") for _ in range(2))
+    reader.send('r XKEPT "READ" "DELETED.user.gone." "default"\r\n')
+    line = reader.line()
+    name = re.search(r'"DELETED[^"]*"', must(remover, 'XKEPT "LIST" "DELETED.user.gone.first" "" ""')[0])[0]
+    must(remover, f'XKEPT "REMOVE" {name} "default"')
+    while size := re.fullmatch(r"\* XCARRY \{(\d+)\}", line):
+        reader.read(int(size[1]) + 2)
+        line = reader.line()
+    assert line.startswith("r NO"), line
+    reader.close()
+    remover.close()
+    tool(w, "user", "delete", "gone", "--purge")
+
+
 def test_drained_server_keeps_nothing_and_gets_nothing(w):
     must(w.admin, "CREATE user/bob/Spread backendb!two")
     must(w.admin, "CREATE user/gone backendb")

@@ -129,7 +129,7 @@ static bool is_still_kept(struct session *s, struct command *cmd)
 	struct fault why;
 	size_t partition;
 
-	/* A mailbox that leaves a tree meanwhile is found out when the copies are compared. */
+	/* parcel_source_next() checks the mailboxes of a tree once, at its end. */
 	if (is_kept_tree(cmd->c.words[ARG_NAME]))
 		return true;
 	if (!find_kept_partition(s, cmd, &partition))

@@ -267,6 +267,21 @@ static enum parcel_next read_answers(struct parcel_source *p, struct kv_txn *t, 
 	return answers.count > 0 ? PARCEL_READ : PARCEL_END;
 }
 
+/* Deleted mailboxes are read in one pass, so no later list tells the target that one was purged or restored. */
+static bool check_deleted_remain(const struct parcel_source *p, struct kv_txn *t, struct fault *why)
+{
+	struct mailbox m;
+
+	if (!bytes_starts(p->tree.root, BYTES_LIT("DELETED.")))
+		return true;
+	for (size_t i = 0; i < p->at.count; i++) {
+		if (index_mailbox(t, p->at.places[i].id, &m) != KV_OK || !names_is_in_tree(m.name, p->tree.root))
+			return fault_set(why, FAULT_TRANSIENT,
+			                 "a deleted mailbox was restored or removed during the copy");
+	}
+	return true;
+}
+
 enum parcel_next parcel_source_next(struct parcel_source *p, struct store_view *v, struct buffer *parcel,
                                     struct fault *why)
 {
@@ -277,6 +292,8 @@ enum parcel_next parcel_source_next(struct parcel_source *p, struct store_view *
 	p->damage.body = 0;
 	while (next == PARCEL_END && p->next < p->at.count)
 		next = parcel_read_mailbox(p, v, parcel, why);
+	if (next == PARCEL_END && !check_deleted_remain(p, store_view_txn(v), why))
+		return PARCEL_FAILED;
 	if (next == PARCEL_END && p->is_frozen && !p->has_answered)
 		next = read_answers(p, store_view_txn(v), parcel);
 	return next == PARCEL_FAILED && p->damage.body != 0 ? PARCEL_DAMAGED : next;

@@ -68,7 +68,8 @@ def test_verify_names_damaged_objects_and_their_mailboxes(world):
     assert "is missing" in roost("verify", "--archive=list", member, status=1)
     stored[key] = original
     findings = Path(member.values["partition-default"], "findings")
-    wait_for(lambda: not findings.exists(), "the member has read the object again", 120)
+    # A replica checks what its master has found, and would recreate the claim too.
+    wait_for(lambda: not findings.exists() and not problems(world), "both members have read the object again", 120)
     claim, = (name for name in world.objects("claims") if key[-32:] in name)
     del stored[claim]
     assert f"{claim[-32:]} is missing" in roost("verify", member, status=1)

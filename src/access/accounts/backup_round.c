@@ -161,8 +161,8 @@ void backup_run_finish(struct registry_txn *t, const json_t *job, const json_t *
 	run = registry_edit(t, BACKUP_RUN_RECORDS, bytes_of(o.server));
 	registry_set_number(run, "done", registry_number(job, "round"));
 	(void)json_object_set_new(run, "outcome",
-	                          json_pack("{s:s, s:s, s:I, s:s*}", "member", o.member, "repository",
-	                                    registry_text(outcome, "repository"), "bytes",
+	                          json_pack("{s:s, s:b, s:s, s:I, s:s*}", "member", o.member, "can_test", true,
+	                                    "repository", registry_text(outcome, "repository"), "bytes",
 	                                    (json_int_t)registry_number(outcome, "bytes"), "error", o.error));
 	(void)json_object_del(run, "waiting");
 	registry_set_text(run, "damage", bytes_of(registry_text(outcome, "damage")));

@@ -96,6 +96,7 @@ static void assign_run(struct registry_txn *t)
 	registry_set_text(run, "member", buffer_bytes(&agent.assignee));
 	registry_set_flag(run, "is_full", registry_number(request, "full") > registry_number(run, "stored"));
 	registry_set_flag(run, "has_started", false);
+	(void)json_object_del(run, "damage"); /* a member of release 0.3.0 would leave it */
 	if (!is_own_member(buffer_bytes(&agent.assignee)))
 		registry_set_text(run, "preferred", buffer_bytes(&agent.assignee));
 	if (registry_number(run, "first") == 0)
@@ -160,8 +161,17 @@ static agent_update_fn *step_as_host(struct registry_txn *t)
 	return NULL;
 }
 
-/* The member that has made the last backup tests it, so the tests follow the backups through failovers. */
-static agent_update_fn *step_as_tester(struct registry_txn *t)
+/* The member that has made the last backup tests it, so the tests follow the backups through failovers. The master
+ * does it for a member of release 0.3.0. */
+static bool is_tester(const json_t *run, bool is_master)
+{
+	const json_t *outcome = json_object_get(run, "outcome");
+
+	return registry_flag(outcome, "can_test") ? is_own_member(bytes_of(registry_text(outcome, "member")))
+	                                          : is_master;
+}
+
+static agent_update_fn *step_as_tester(struct registry_txn *t, bool is_master)
 {
 	const json_t *run = own_run(t), *state = backup_test_state(t, buffer_bytes(&agent.server));
 
@@ -171,8 +181,7 @@ static agent_update_fn *step_as_tester(struct registry_txn *t)
 		backup_process_end(&agent.test);
 	}
 	if (agent.test.job != NULL || !has_backup_url() || registry_number(run, "stored") == 0 ||
-	    !is_own_member(bytes_of(registry_text(json_object_get(run, "outcome"), "member"))) ||
-	    !backup_test_is_due(t, buffer_bytes(&agent.server), agent.role->config))
+	    !is_tester(run, is_master) || !backup_test_is_due(t, buffer_bytes(&agent.server), agent.role->config))
 		return NULL;
 	start_agent_job(&agent.test, t,
 	                json_pack("{s:s, s:I, s:I, s:b}", "test", registry_text(run, "server"), "began",
@@ -301,7 +310,7 @@ static agent_update_fn *next_agent_update(struct registry_txn *t)
 	if (!state.is_master)
 		agent.unsettled_ms = 0;
 	if ((update = step_as_member(t, state.is_master)) == NULL)
-		update = step_as_tester(t);
+		update = step_as_tester(t, state.is_master);
 	return update == NULL && state.is_master ? step_as_master(t, &state, now) : update;
 }
 

@@ -3,15 +3,16 @@
 #include "directory_backup.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "backup_reader.h"
+#include "backup_retention.h"
 #include "backup_set.h"
 #include "backup_source.h"
 #include "chosen_partitions.h"
@@ -24,12 +25,14 @@
 #include "time_trust.h"
 
 #define MIN_FULL_BACKUPS 2
-#define FULL_DISK_BYTES (1u << 20)
+#define MAX_COPY_RETRIES 2
+#define SHORTAGE_GRACE_S 86400
 
 struct directory_run {
 	const struct args *args;
 	const struct config *config;
 	const char *dir;
+	char *shortage; /* the path of a file that dates the first warning of an early deletion */
 	struct chosen_partitions partitions;
 	struct backup_request request;
 };
@@ -91,72 +94,109 @@ static bool prunes(const struct directory_run *r)
 	return r->request.run.state != BACKUP_STALE && (args_has(r->args, "--keep") || args_has(r->args, "--prune"));
 }
 
-static bool prune_expired(const struct directory_run *r, size_t keep, struct fault *why)
+static int64_t member_time_cutoff(const struct directory_run *r, int64_t age_s)
 {
-	int64_t cutoff = INT64_MAX;
+	int64_t cutoff;
 
-	if (args_has(r->args, "--prune")) {
-		time_trust_read(config_string(r->config, "configdirectory"), "backend");
-		cutoff = time_trust_cutoff((int64_t)config_number(r->config, "backup_keep_s"));
-		time_trust_stop();
+	time_trust_read(config_string(r->config, "configdirectory"), "backend");
+	cutoff = time_trust_cutoff(age_s);
+	time_trust_stop();
+	return cutoff;
+}
+
+static struct backup_retention regular_retention(const struct directory_run *r)
+{
+	const int64_t keep_s = (int64_t)config_number(r->config, "backup_keep_s");
+
+	return (struct backup_retention){
+		.partitions = &r->partitions.all,
+		.dir = r->dir,
+		.keep = args_number(r->args, "--keep", MIN_FULL_BACKUPS),
+		.cutoff = args_has(r->args, "--prune") ? member_time_cutoff(r, keep_s) : INT64_MAX,
+	};
+}
+
+/* Whether the shortage has lasted for SHORTAGE_GRACE_S. The first call begins that time. */
+static bool has_shortage_lasted(const struct directory_run *r)
+{
+	const struct timespec times[] = { { .tv_nsec = UTIME_OMIT }, { .tv_sec = clock_wall_s() } };
+	int fd = file_open(r->shortage, O_WRONLY | O_CREAT | O_EXCL, 0600, NULL);
+	struct stat st;
+
+	if (fd >= 0)
+		(void)futimens(fd, times); /* a file server's clock may differ */
+	file_close(&fd);
+	return stat(r->shortage, &st) == 0 && st.st_mtime < member_time_cutoff(r, SHORTAGE_GRACE_S);
+}
+
+/* Delete unexpired full backups until SIZE bytes are free, but only if that can be reached, and only a day after the
+ * first warning. False with WHY: the deletion is waiting or has failed, which the operator has to learn. */
+static bool prune_early(const struct directory_run *r, uint64_t size, struct fault *why)
+{
+	const uint64_t lacking = disk_lacking_bytes(r->dir, size);
+	struct backup_retention early = regular_retention(r);
+	const size_t least = early.keep > MIN_FULL_BACKUPS ? early.keep : MIN_FULL_BACKUPS;
+
+	early.keep = least;
+	early.cutoff = INT64_MAX;
+	if (!args_has(r->args, "--prune") || lacking == 0 || backup_retention_surplus(&early) < lacking) {
+		(void)unlink(r->shortage);
+		return true;
 	}
-	return backup_set_prune(&r->partitions.all, r->dir, keep, cutoff, stdout, why);
-}
-
-/* Returns whether it has deleted one. With --keep alone, that is the one which this run was about to replace. */
-static bool prune_oldest_early(const struct directory_run *r)
-{
-	const size_t count = backup_set_count(&r->partitions.all, r->dir);
-	const size_t keep = args_number(r->args, "--keep", MIN_FULL_BACKUPS);
-	struct fault ignored;
-
-	if (count <= MIN_FULL_BACKUPS || count < keep + args_has(r->args, "--prune"))
-		return false;
-	(void)fprintf(stderr, "warning: the disk of %s is short of space, so its oldest full backup is deleted\n",
+	if (!has_shortage_lasted(r))
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"the disk is short of space; if that lasts for a day, the oldest full backups are deleted early");
+	if (!backup_retention_verify(&early, why))
+		return fault_context(why, "the disk is short of space, but nothing is deleted");
+	(void)fprintf(stderr, "warning: the disk of %s is short of space, so its oldest full backups are deleted\n",
 	              r->dir);
-	return backup_set_prune(&r->partitions.all, r->dir, count - 1, INT64_MAX, stdout, &ignored) &&
-	       backup_set_count(&r->partitions.all, r->dir) < count;
+	for (early.keep = backup_retention_count(&early); early.keep >= least && disk_lacking_bytes(r->dir, size) > 0;
+	     early.keep--) {
+		if (!backup_retention_prune(&early, stdout, why))
+			return false;
+	}
+	(void)unlink(r->shortage);
+	return true;
 }
 
-/* A failed run leaves its files until the next one, so the disk is still full. */
-static bool make_room(const struct directory_run *r)
+/* After the copy has failed with WHY, which may be extended. Returns whether a second attempt has more room. */
+static bool make_room(const struct directory_run *r, struct fault *why)
 {
-	const size_t count = backup_set_count(&r->partitions.all, r->dir);
-	struct backup_manifest m = { 0 };
-	struct fault ignored;
-	struct statvfs disk;
-	const bool is_ours = backup_manifest_read(r->dir, &m, &ignored) && m.exists &&
-	                     !backup_manifest_is_foreign(&m, r->request.run.server);
+	const struct backup_retention regular = regular_retention(r);
+	const uint64_t size = backup_retention_full_size(&regular), expired = backup_retention_surplus(&regular);
+	struct fault cause;
 
-	backup_manifest_fini(&m);
-	if (!is_ours || statvfs(r->dir, &disk) != 0 ||
-	    (uint64_t)disk.f_bavail * disk.f_frsize > r->partitions.all.at[0].segment_size + FULL_DISK_BYTES)
+	if (disk_lacking_bytes(r->dir, size) == 0)
 		return false;
-	return prune_expired(r, args_number(r->args, "--keep", MIN_FULL_BACKUPS), &ignored) &&
-	       (backup_set_count(&r->partitions.all, r->dir) < count || prune_oldest_early(r));
+	if ((expired > 0 &&
+	     !(backup_retention_verify(&regular, &cause) && backup_retention_prune(&regular, stdout, &cause))) ||
+	    (expired == 0 && !prune_early(r, size, &cause)))
+		return fault_context(why, "%s", cause.what);
+	return expired > 0 || disk_lacking_bytes(r->dir, size) == 0;
 }
 
-/* Old backups must not take the space that new mail needs. */
-static bool crowds_out_mail(const struct directory_run *r)
+static bool shares_disk_with_mail(const struct directory_run *r)
 {
 	struct stat backup, mail;
 
-	if (stat(r->dir, &backup) != 0 || scheduled_test_check_room(r->config, r->dir, 0, NULL))
-		return false;
 	for (size_t i = 0; i < r->partitions.all.count; i++) {
-		if (stat(r->partitions.all.at[i].dir, &mail) == 0 && mail.st_dev == backup.st_dev)
+		if (stat(r->dir, &backup) == 0 && stat(r->partitions.all.at[i].dir, &mail) == 0 &&
+		    mail.st_dev == backup.st_dev)
 			return true;
 	}
 	return false;
 }
 
+/* Old backups must not take the space that new mail needs. */
 static bool prune_after_run(const struct directory_run *r, struct fault *why)
 {
-	if (!prune_expired(r, args_number(r->args, "--keep", MIN_FULL_BACKUPS), why))
-		return false;
-	while (args_has(r->args, "--prune") && crowds_out_mail(r) && prune_oldest_early(r))
-		continue;
-	return hold_archive_for(r->config, &r->partitions.all, r->dir, why);
+	const struct backup_retention regular = regular_retention(r);
+	const uint64_t reserve = shares_disk_with_mail(r) ? disk_reserve_for_mail(r->config, r->dir) : 0;
+
+	return backup_retention_prune(&regular, stdout, why) &&
+	       (prune_early(r, reserve, why) || fault_context(why, "the backup was made")) &&
+	       hold_archive_for(r->config, &r->partitions.all, r->dir, why);
 }
 
 /* ---- copying ---- */
@@ -170,6 +210,18 @@ static bool check_archived_mail(const struct directory_run *r, struct fault *why
 	return ok || fault_context(why, "the backup was made, but is incomplete");
 }
 
+/* The first retry follows the deletion of expired backups, and the second that of others. */
+static bool copy_with_room(struct directory_run *r, struct fault *why)
+{
+	for (unsigned retries = 0;; retries++) {
+		*r->request.has_copy_failed_r = false;
+		if (backup_set_make(&r->partitions.all, r->dir, &r->request, why))
+			return true;
+		if (retries == MAX_COPY_RETRIES || !*r->request.has_copy_failed_r || !prunes(r) || !make_room(r, why))
+			return false;
+	}
+}
+
 /* What a stale member has is still copied: it may be more than the backup has. */
 static bool copy_member(struct directory_run *r, struct fault *why)
 {
@@ -181,10 +233,8 @@ static bool copy_member(struct directory_run *r, struct fault *why)
 		return false;
 	backup_source_examine(r->config, r->partitions.all.at[0].dir, &r->request.run, &reason);
 	is_held = hold_archive_for(r->config, &r->partitions.all, r->dir, &not_held);
-	while (!backup_set_make(&r->partitions.all, r->dir, &r->request, why)) {
-		if (!prunes(r) || !make_room(r))
-			return false;
-	}
+	if (!copy_with_room(r, why))
+		return false;
 	backup_source_describe(r->dir, false, stdout);
 	if (*r->request.is_damaged_r)
 		return fault_set(
@@ -277,14 +327,20 @@ static bool check_when_due(struct directory_run *r, struct fault *why)
 
 bool directory_backup_make(const struct args *a, const char *dir, struct fault *why)
 {
-	bool is_damaged = false;
+	bool is_damaged = false, has_copy_failed = false, ok;
 	struct directory_run r = {
 		.args = a,
 		.config = a->config,
 		.dir = dir,
-		.request = { .is_forced = args_has(a, "--force"), .out = stdout, .is_damaged_r = &is_damaged },
+		.shortage = must_printf("%s/short-of-space", dir),
+		.request = { .is_forced = args_has(a, "--force"),
+		             .out = stdout,
+		             .is_damaged_r = &is_damaged,
+		             .has_copy_failed_r = &has_copy_failed },
 	};
 
 	warn_of_missing_parent(dir);
-	return copy_and_record(&r, why) && (!args_has(a, "--check") || check_when_due(&r, why));
+	ok = copy_and_record(&r, why) && (!args_has(a, "--check") || check_when_due(&r, why));
+	free(r.shortage);
+	return ok;
 }

@@ -25,6 +25,10 @@ typedef bool scheduled_test_fn(const struct restore_test *t, const void *arg, st
 /* Call FN in a child process, which is ended before it fills the disk. The caller must have no other threads. */
 bool scheduled_test_run(const struct config *c, bool reads_archive, scheduled_test_fn *fn, const void *arg,
                         struct fault *why);
+/* How much of SIZE does not fit on the disk of DIR. It is 0 if that is unknown. */
+uint64_t disk_lacking_bytes(const char *dir, uint64_t size);
+/* The free space that tests and old backups have to leave on the disk of DIR. */
+uint64_t disk_reserve_for_mail(const struct config *c, const char *dir);
 /* For FN: false with WHY if SIZE more bytes do not fit. */
 bool scheduled_test_check_room(const struct config *c, const char *scratch, uint64_t size, struct fault *why);
 /* Remove what an interrupted test has left. */

@@ -50,17 +50,30 @@ static int lock_test_directory(const char *dir, int mode, struct fault *why)
 	return fd;
 }
 
-bool scheduled_test_check_room(const struct config *c, const char *scratch, uint64_t size, struct fault *why)
+uint64_t disk_lacking_bytes(const char *dir, uint64_t size)
+{
+	struct statvfs disk;
+	uint64_t available;
+
+	if (statvfs(dir, &disk) != 0 || disk.f_blocks == 0)
+		return 0;
+	available = (uint64_t)disk.f_bavail * disk.f_frsize;
+	return size > available ? size - available : 0;
+}
+
+uint64_t disk_reserve_for_mail(const struct config *c, const char *dir)
 {
 	const uint64_t least = RESERVED_SEGMENTS * config_number(c, "journal_segment_size");
 	struct statvfs disk;
-	uint64_t reserve;
+	uint64_t reserve = statvfs(dir, &disk) == 0 ? (uint64_t)disk.f_blocks * disk.f_frsize / 10 : 0;
 
-	if (statvfs(scratch, &disk) != 0 || disk.f_blocks == 0)
-		return true;
-	reserve = (uint64_t)disk.f_blocks * disk.f_frsize / 10;
 	reserve = reserve < MAX_TEST_RESERVE ? reserve : MAX_TEST_RESERVE;
-	return (uint64_t)disk.f_bavail * disk.f_frsize >= size + (reserve > least ? reserve : least) ||
+	return reserve > least ? reserve : least;
+}
+
+bool scheduled_test_check_room(const struct config *c, const char *scratch, uint64_t size, struct fault *why)
+{
+	return disk_lacking_bytes(scratch, size + disk_reserve_for_mail(c, scratch)) == 0 ||
 	       fault_set(why, FAULT_TRANSIENT,
 	                 "%s has too little space for the test; set backup_test_directory to a larger disk", scratch);
 }

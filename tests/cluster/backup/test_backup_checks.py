@@ -130,6 +130,19 @@ def test_a_test_that_cannot_run_is_a_problem(site, tmp_path):
         wait_for(lambda: not backup_problems(site), "the next test passes", 60)
 
 
+def test_a_running_test_is_stopped_when_its_disk_gets_full(site, small_disk):
+    disk = small_disk("64m")
+    held = site.s3.hold("GET", "data/")
+    with site.setting("backup_test_directory", disk), site.setting("backup_test_interval_s", 1):
+        held.wait()
+        leave(disk, 4 << 20)
+        assert "too little space" in wait_for(lambda: backup_problems(site).get("backup_test_failed"), "the warning")
+        held.release()
+        wait_for(lambda: [path.name for path in Path(str(disk)).iterdir()] == ["ballast"], "no restored mail is left")
+        leave(disk, None)
+        wait_for(lambda: not backup_problems(site), "the next test passes", 60)
+
+
 @pytest.mark.parametrize("error", [-7200, 7200])
 def test_a_wrong_time_does_not_change_the_order(site, error):
     def chosen(until):

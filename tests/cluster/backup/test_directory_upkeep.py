@@ -9,9 +9,10 @@ from pathlib import Path
 import pytest
 
 from backed_up import Site, backup_problems, flip_bit
-from full_disk import leave
+from full_disk import Server, incompressible, leave
 from local import LocalMurder
 from roost import SMALL_SEGMENTS, wait_for
+from tools import roost
 
 DAY = 86400
 
@@ -151,3 +152,87 @@ def test_a_full_disk_is_pruned(site, small_disk):
     assert re.search("deleted.*wrote the index", site.back_up(place, "--keep", "2"), re.S)
     assert full_backups(place)[0] == bases[-1]
     site.retire(place)
+
+
+class Crowded:
+    """Five full backups of 2 MB of mail, on DISK."""
+
+    def __init__(self, server, disk):
+        self.server, self.member, self.place = server, server.m.first, Path(f"{disk}/backup")
+        assert server.takes(incompressible(26000))
+        for _ in range(5):
+            self.require_full_backup()
+            self.back_up("--prune")
+        self.bases = full_backups(self.place)
+        assert len(self.bases) == 5
+
+    def require_full_backup(self):
+        assert self.server.takes(incompressible(1))
+        roost("compact", self.member)
+
+    def back_up(self, *options, status=0):
+        return roost("backup", self.place, *options, self.member, status=status)
+
+    def deleted(self):
+        return [base for base in self.bases if not base.exists()]
+
+    def let_a_day_pass(self):
+        then = time.time() - DAY - 60
+        os.utime(self.place / "short-of-space", (then, then))
+
+
+def test_unexpired_backups_give_way_only_to_a_lasting_shortage(small_disk):
+    disk = small_disk("32m")
+    with Server(1) as server:
+        c = Crowded(server, disk)
+        c.require_full_backup()
+        leave(disk, 1 << 20)
+        assert "if that lasts for a day" in c.back_up("--prune", status=1)
+        assert not (c.place / "new").exists()
+        c.let_a_day_pass()
+        c.back_up("--keep", "5", status=1)
+        assert not c.deleted()
+
+        leave(disk, None)
+        c.back_up("--prune")
+        c.require_full_backup()
+        leave(disk, 1 << 20)
+        assert "if that lasts for a day" in c.back_up("--prune", status=1)  # the day begins again
+        c.let_a_day_pass()
+        checkpoint = next(c.bases[-1].glob("*.ckp"))
+        intact = checkpoint.read_bytes()
+        checkpoint.write_bytes(flip_bit(intact))
+        for options in ["--prune"], ["--keep", "2"]:
+            assert f"{c.bases[-1]} is damaged" in c.back_up(*options, status=1)
+        assert not c.deleted()
+
+        checkpoint.write_bytes(intact)
+        assert "short of space" in c.back_up("--prune")
+        assert c.deleted() in (c.bases[:1], c.bases[:2], c.bases[:3])
+        roost("backup", "--verify", c.place)
+
+
+def test_nothing_is_deleted_unless_the_new_backup_then_fits(small_disk):
+    disk = small_disk("32m")
+    with Server(1) as server:
+        c = Crowded(server, disk)
+        leave(disk, 20000)
+        assert server.takes(incompressible(120000, seed=2))
+        (c.place / "short-of-space").touch()
+        c.let_a_day_pass()
+        assert "short of space" not in c.back_up("--prune", status=1)
+        assert not c.deleted()
+
+
+def test_backups_on_the_mail_disk_make_room_for_mail(small_disk):
+    disk, reserve = small_disk("160m"), 16 << 20
+    with Server(1, [disk]) as server:
+        c = Crowded(server, disk)
+        leave(disk, reserve - (8 << 20))  # three full backups are not enough
+        c.back_up("--prune")
+        leave(disk, reserve - (1 << 20))
+        assert "if that lasts for a day" in c.back_up("--prune", status=1)
+        assert not c.deleted()
+        c.let_a_day_pass()
+        c.back_up("--prune")
+        assert c.deleted() == c.bases[:1]

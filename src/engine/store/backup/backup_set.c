@@ -4,12 +4,10 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "backup_base.h"
-#include "backup_damage.h"
 #include "backup_reader.h"
 
 char *backup_set_path(const char *dir, size_t number, const char *name)
@@ -109,61 +107,6 @@ bool backup_set_make(const struct partition_options *all, const char *dir, const
 		free(path);
 	}
 	return ok || fault_context(why, "the backup is not complete, repeat it");
-}
-
-/* The number of full backups in DIR that backup_prune_bases() has to keep for CUTOFF. One counts as old only if all
- * earlier ones do, because a clock may have been behind when it was made. */
-static size_t count_needed_bases(const char *dir, int64_t cutoff)
-{
-	size_t count = 0, needed = 0;
-	bool is_old = true;
-	struct fault ignored;
-	lsn_t *bases = NULL;
-
-	if (!backup_list_bases(dir, &bases, &count, &ignored))
-		return SIZE_MAX;
-	for (size_t i = count; i-- > 0;) {
-		char *path = must_printf("%s/%016llx", dir, (unsigned long long)bases[i]);
-		struct stat st;
-
-		if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode) && !backup_damage_exists(path)) {
-			is_old = is_old && cutoff > 0 &&
-			         (cutoff == INT64_MAX || backup_base_time(path, bases[i]) <= (uint64_t)cutoff);
-			needed = is_old ? 1 : needed + 1;
-		}
-		free(path);
-	}
-	free(bases);
-	return needed;
-}
-
-bool backup_set_prune(const struct partition_options *all, const char *dir, size_t keep, int64_t cutoff, FILE *out,
-                      struct fault *why)
-{
-	bool ok = true;
-
-	for (size_t i = 0; ok && i < all->count; i++) {
-		char *path = backup_set_path(dir, i, all->names[i]);
-		const size_t needed = count_needed_bases(path, cutoff);
-
-		ok = store_backup_prune(path, needed > keep ? needed : keep, out, why);
-		free(path);
-	}
-	return ok;
-}
-
-size_t backup_set_count(const struct partition_options *all, const char *dir)
-{
-	size_t largest = 0;
-
-	for (size_t i = 0; i < all->count; i++) {
-		char *path = backup_set_path(dir, i, all->names[i]);
-		const size_t count = count_needed_bases(path, 0);
-
-		largest = count > largest && count != SIZE_MAX ? count : largest;
-		free(path);
-	}
-	return largest;
 }
 
 bool backup_set_mark_damage(const struct partition_options *all, const char *dir)

@@ -17,18 +17,13 @@ bool backup_set_read(const char *dir, lsn_t lsn, struct backup_cut *cut_r, struc
 /* As store_backup(), and record the run. False with WHY: the cut and the recorded run are those of before. */
 bool backup_set_make(const struct partition_options *all, const char *dir, const struct backup_request *r,
                      struct fault *why);
-/* Delete the full backups that are not needed to restore the time CUTOFF or a later one, but keep at least KEEP
- * undamaged ones of each partition. INT64_MAX as CUTOFF keeps only those. Each deletion is a line on OUT. False with
- * WHY. */
-bool backup_set_prune(const struct partition_options *all, const char *dir, size_t keep, int64_t cutoff, FILE *out,
-                      struct fault *why);
-/* The number of undamaged full backups of the partition that has the most. */
-size_t backup_set_count(const struct partition_options *all, const char *dir);
 /* Verify each full backup, and mark the damaged ones so that no run continues them. Returns whether it has marked one.
  */
 bool backup_set_mark_damage(const struct partition_options *all, const char *dir);
 /* The same for one partition's backup. */
 bool backup_mark_damaged_bases(const char *dir);
+/* Read all files of the full backup BASE in one partition's backup. */
+bool backup_base_is_intact(const char *dir, lsn_t base);
 /* As store_backup_verify(). A cut that cannot be restored is a problem, too. */
 bool backup_set_verify(const char *dir, FILE *out, uint64_t *problems_r, struct fault *why);
 

@@ -82,31 +82,38 @@ static uint64_t verify_base(const char *dir, lsn_t base, lsn_t written, FILE *ou
 	return problems;
 }
 
-bool backup_mark_damaged_bases(const char *dir)
+bool backup_base_is_intact(const char *dir, lsn_t base)
 {
 	FILE *nowhere = fopen("/dev/null", "we");
 	struct backup_manifest m = { 0 };
+	struct fault ignored;
+	bool is_intact;
+
+	(void)backup_manifest_read(dir, &m, &ignored);
+	is_intact = verify_base(dir, base, backup_manifest_last(&m, base), nowhere != NULL ? nowhere : stderr) == 0;
+	backup_manifest_fini(&m);
+	if (nowhere != NULL)
+		(void)fclose(nowhere);
+	return is_intact;
+}
+
+bool backup_mark_damaged_bases(const char *dir)
+{
 	struct number_set none = { 0 };
 	bool has_marked = false;
 	struct fault ignored;
 	lsn_t *bases = NULL;
 	size_t count = 0;
 
-	if (nowhere == NULL)
-		return false;
-	(void)backup_manifest_read(dir, &m, &ignored);
 	(void)backup_list_bases(dir, &bases, &count, &ignored);
 	for (size_t i = 0; i < count; i++) {
 		char *path = must_printf("%s/%016llx", dir, (unsigned long long)bases[i]);
 
-		if (!backup_damage_exists(path) &&
-		    verify_base(dir, bases[i], backup_manifest_last(&m, bases[i]), nowhere) > 0)
+		if (!backup_damage_exists(path) && !backup_base_is_intact(dir, bases[i]))
 			has_marked = backup_damage_write(path, &none, &ignored) || has_marked;
 		free(path);
 	}
-	backup_manifest_fini(&m);
 	free(bases);
-	(void)fclose(nowhere);
 	return has_marked;
 }
 

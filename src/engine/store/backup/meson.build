@@ -5,6 +5,7 @@ layer_sources += files(
   'backup_manifest.c',
   'backup_packs.c',
   'backup_reader.c',
+  'backup_retention.c',
   'backup_scan.c',
   'backup_set.c',
   'backup_time.c',

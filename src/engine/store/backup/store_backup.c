@@ -35,6 +35,7 @@ struct backup {
 	const struct backup_request *request;
 	struct backup_manifest *manifest;
 	lsn_t common; /* bases above it are of a history that the partition has left */
+	bool is_accepted;
 };
 
 /* The partition's journal was opened before the packs are, so they have the bodies that it lacks. */
@@ -118,6 +119,8 @@ static bool new_base(struct backup *b, FILE *out, struct fault *why)
 	if (ok)
 		(void)fprintf(out, "full backup %llu: wrote the index and %llu bytes of messages\n",
 		              (unsigned long long)lsn, (unsigned long long)b->w.bytes);
+	else /* it may have filled a disk that the mail needs too */
+		(void)store_remove_tree(b->w.base, JOURNAL_TREE_DEPTH, NULL);
 	free(path);
 	return ok;
 }
@@ -380,6 +383,7 @@ static bool bring_up(struct backup *b, FILE *out, struct fault *why)
 
 	if (!find_end(b, b->w.t, &base, &last, why) || !claim_backup(b, why))
 		return false;
+	b->is_accepted = true;
 	if (base == 0 || is_base_improvable(b, base))
 		return new_base(b, out, why);
 	if (last < store_applied_lsn(b->w.s))
@@ -396,6 +400,8 @@ static bool back_up(const struct store_options *o, struct backup *b, struct faul
 	kv_end(&b->w.t);
 	if (ok && b->w.damage.first.kind != FAULT_NONE)
 		report_base_damage(b);
+	if (!ok && b->is_accepted && !b->w.is_stale && b->request->has_copy_failed_r != NULL)
+		*b->request->has_copy_failed_r = true;
 	backup_writer_close(&b->w);
 	return ok;
 }

@@ -19,6 +19,8 @@ struct backup_request {
 	/* Unless it is NULL, a damaged message does not end the backup. It is named on OUT, and this is set, also by
 	 * later runs that add to the same base. */
 	bool *is_damaged_r;
+	/* Unless it is NULL, this is set if DIR was accepted as the partition's backup, but the copy has failed. */
+	bool *has_copy_failed_r;
 };
 
 /* Bring the backup in DIR (made where missing) up to what is committed in the partition, beside a daemon that has it

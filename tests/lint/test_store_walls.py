@@ -19,7 +19,7 @@ PUBLIC_HEADERS = {
     "salvage": {"salvage_archived.h", "salvage_file.h", "store_salvage.h"},
     "open": {"cyrus_spool.h", "partition_list.h", "store.h", "store_identity.h", "store_readers.h"},
     "tool": {"archive_findings.h", "compact_request.h", "store_salvage_from.h", "store_tool.h", "undelete.h", "verify_archive.h"},
-    "backup": {"backup_manifest.h", "backup_reader.h", "backup_set.h"},
+    "backup": {"backup_manifest.h", "backup_reader.h", "backup_retention.h", "backup_set.h"},
     "repository": {"repository.h", "restored_mail.h"},
 }
 

@@ -198,6 +198,8 @@ static void write_status(struct writer *w, struct buffer *to)
 		json_key_string(to, "differs_in", bytes_of(st->differs_in == NULL ? "?" : st->differs_in));
 	json_key_u64(to, "verified", scrubbed.lsn);
 	json_key_u64(to, "verify_passes", scrubbed.passes);
+	if (scrubbed.passes > 0)
+		json_key_u64(to, "verified_age_s", (clock_mono_ms() - scrubbed.pass_began_ms) / 1000);
 	json_key_u64(to, "damaged", entries.damaged);
 	json_key_u64(to, "mended", entries.repaired);
 	json_key_u64(to, "not_mended", entries.not_repaired);

@@ -27,7 +27,7 @@ static void judge_files_of(struct health *h, struct health_daemon *d)
 		             health_say(h, "%s has replaced damaged files: %s", health_name(h, d), list),
 		             "Check its disk. Then remove these files, which ends the warning.");
 	if (has_unchecked_index(d->page))
-		health_blame(h, d, HEALTH_NOTICE, "index_unchecked",
+		health_blame(h, d, HEALTH_WARNING, "index_unchecked",
 		             health_say(h, "%s has an index without checksums, so damage in it is not found",
 		                        health_name(h, d)),
 		             "Make room on its disk for two more copies of the index, and restart it.");

@@ -110,6 +110,7 @@ def test_verify_has_a_damaged_checkpoint_replaced(world):
     flip(max(Path(master.values["partition-default"]).glob("journal/*.ckp")), -50)
     assert "reported to the member" in roost("verify", "--rate", "0", master, status=1)
     wait_for(lambda: status(master)["verify_passes"] >= 1, "the member checks its partition")
+    assert status(master)["verified_age_s"] >= 0
     wait_for(lambda: "ok: " in roost("verify", "--rate", "0", master, status=None), "the checkpoint is replaced")
 
 

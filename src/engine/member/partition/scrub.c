@@ -158,6 +158,7 @@ static void pass_over(struct member_partition *p)
 	if (s->pass_found == 0 && s->not_repaired > gone)
 		entry_repair_count(p, (struct entry_repair_counts){ .gone = s->not_repaired - gone });
 	s->counts.passes++;
+	s->counts.pass_began_ms = s->began_ms;
 	log_event(LOG_INFO, "driver.scrub.passed", LOG_U64("lsn", s->next - 1), LOG_U64("octets", s->pass_bytes),
 	          LOG_U64("found", s->pass_found), LOG_NS("dur", (clock_mono_ms() - s->began_ms) * NS_PER_MS));
 	s->has_begun = false;

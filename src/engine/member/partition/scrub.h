@@ -18,6 +18,7 @@ void scrub_tick(struct member_partition *p);
 struct scrub_counts {
 	lsn_t lsn;              /* read last */
 	uint64_t bytes, passes; /* since the start */
+	uint64_t pass_began_ms; /* clock_mono_ms() at the beginning of the last complete pass */
 };
 struct scrub_counts scrub_counts(const struct member_partition *p);
 

@@ -8,9 +8,9 @@
 	{ "sync_mode", "B", CONFIG_CHOICE, "sync", 0, 0, "sync async",
 	  "When a write is acknowledged: sync waits for every in-sync member, async for the master's own disk only; the same on all members" },
 	{ "min_copies", "B", CONFIG_NUMBER, "1", 1, 8, NULL,
-	  "Deliveries are deferred while fewer members are in sync, and are acknowledged only when so many have them, also in async mode" },
+	  "LMTP deliveries are deferred until so many in-sync members can store them, also in async mode. Mail that clients store with APPEND, COPY or JMAP is accepted regardless" },
 	{ "full_disk_grace_s", "B", CONFIG_NUMBER, "15", 0, 1ull << 32, NULL,
-	  "Seconds for which a master with a full disk warns before it drops kept mail [to make room](partitions.md#disk-space); `roost setup` sets 900" },
+	  "Seconds for which a master with a full disk warns before it drops kept mail [to make room](partitions.md#disk-space); a full replica keeps its copy for a third of that time; `roost setup` sets 900" },
 	{ "lease_ms", "B", CONFIG_NUMBER, "1000", 100, MS_MAX, NULL,
 	  "Milliseconds for which a master may act without contact with an in-sync member" },
 

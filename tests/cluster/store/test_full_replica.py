@@ -1,8 +1,13 @@
 """The replica's disk is full, the master's is not: mail goes on without it, and it comes back when there is room."""
+import shutil
+
+import pytest
+
+import damage
 from full_disk import LARGE, LIMITS, incompressible
 from imap_commands import must
 from local import Lmtp
-from roost import Murder, status, wait_for
+from roost import Murder, reload, status, wait_for
 from tools import dump_without_lsn, roost
 from watched import problems
 
@@ -61,3 +66,129 @@ def test_a_full_replica_keeps_its_copy_until_the_mail_fits_and_then_starts_again
         assert [part[1].endswith(LARGE) for part in m.imap("fred", member=two, mailbox="INBOX").fetch("1:*", "(BODY[])")[1][::2]] == [True] * 2
     finally:
         m.stop()
+
+
+@pytest.fixture(name="pair")
+def pair_with_a_small_replica(small_disk):
+    """A function that starts a pair whose replica has all its partitions on one disk of 16 MB. Bob lives on the last one."""
+    made = []
+
+    def start(partitions=(), **limits):
+        m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]}, partitions=partitions,
+                   limits={**LIMITS, "journal_keep": "1G", "journal_checkpoint": "1G", "expunge_delay": 0, "verify_rate": 0, **limits})
+        made.append(m)
+        m.one, m.two = m.members.values()
+        disk = small_disk("16m")
+        m.two.values.update({key: f"{disk}/{key}" for key in m.two.values if key.startswith("partition-")})
+        for event in "driver.follow.refused", "driver.compaction.failed":
+            m.expect_event(event)
+        m.start_pair()
+        must(m.raw().login("admin"), " ".join(["CREATE user/bob", *partitions[-1:]]))
+        return m
+    yield start
+    for m in made:
+        m.stop()
+
+
+def deliver(m, user, count, message=LARGE):
+    c = Lmtp(f"127.0.0.1:{m.one.lmtp}")
+    for _ in range(count):
+        wait_for(lambda: c.deliver("s@example.org", [user], message)[0][0] == 250, "mail is accepted")
+    c.close()
+
+
+def keep_first(m, user, count):
+    c = m.raw().login(user)
+    for command in "SELECT INBOX", rf"STORE {count + 1}:* +FLAGS.SILENT (\Deleted)", "CLOSE":
+        must(c, command)
+
+
+def texts(m, user, member):
+    return [part[1] for part in m.imap(user, member=member, mailbox="INBOX").fetch("1:*", "(BODY.PEEK[])")[1][::2]]
+
+
+def lacking(member):
+    """For each partition that is full: by how much the master's mail is too large."""
+    page = status(member)
+    return [p["replica_lacks_bytes"] for p in page.get("partitions", {"": page}).values() if "replica_lacks_bytes" in p]
+
+
+def trials(m):
+    return m.one.text().count("driver.copy.offered")
+
+
+def fail_over(m):
+    wait_for(m.in_sync_master, "the replica is back", 90)
+    m.one.stop()
+    wait_for(lambda: m.is_master(m.two.name), "it takes over")
+
+
+@pytest.mark.parametrize("mode", ["sync", "async"])
+def test_the_only_good_copy_of_a_message_reaches_the_master_before_it_is_discarded(pair, mode):
+    m = pair(sync_mode=mode, full_disk_grace_s=3600)
+    for event in "driver.entry.damaged", "driver.entry.not_mended":
+        m.expect_event(event)
+    precious = b"Subject: precious\r\n\r\nonly one member has this\r\n"
+    deliver(m, "bob", 1, precious)
+    deliver(m, "fred", 100)
+    wait_for(lambda: lacking(m.two), "the replica is full")
+    damage.spoil(m.one, b"only one member has this")
+    keep_first(m, "fred", 2)
+    began = status(m.two)["uptime_s"]
+    wait_for(lambda: status(m.two)["uptime_s"] > began + 6, "the shortest pause before a trial is over")
+    assert trials(m) == 0
+    reload(m.two, full_disk_grace_s=0)
+    fail_over(m)
+    assert "driver.copy.discarded" in m.two.text() and "driver.entry.mended" in m.one.text()
+    assert [text.endswith(precious) for text in texts(m, "bob", m.two)] == [True]
+
+
+def test_a_master_that_dies_during_the_trial_or_after_the_discard_costs_no_mail(pair):
+    m = pair(full_disk_grace_s=3600, copy_rate="1M")
+    deliver(m, "fred", 100)
+    wait_for(lambda: lacking(m.two), "the replica is full")
+    keep_first(m, "fred", 20)
+    mail = texts(m, "fred", m.one)
+    reload(m.one, copy_rate="16K")
+    reload(m.two, full_disk_grace_s=0)
+    wait_for(lambda: "driver.copy.begun" in m.one.text(), "the trial has begun", 60)
+    m.one.kill()
+    m.one.values["copy_rate"] = "2M"
+    assert "driver.copy.discarded" not in m.two.text() and status(m.two)["lsn"] > 20
+    m.one.start()
+    wait_for(lambda: "driver.copy.discarded" in m.two.text(), "a later trial succeeds", 90, pause=0.05)
+    m.one.kill()
+    m.one.start()
+    master = wait_for(m.in_sync_master, "the replica is back", 90)
+    assert texts(m, "fred", master) == mail
+    wait_for(lambda: dump_without_lsn(m.one) == dump_without_lsn(m.two), "both have the same mail")
+
+
+def test_no_partition_is_discarded_until_all_that_share_the_disk_fit(pair):
+    m = pair(["two"], full_disk_grace_s=3600)
+    deliver(m, "fred", 30)
+    deliver(m, "bob", 100)
+    deliver(m, "fred", 20)
+    wait_for(lambda: len(lacking(m.two)) == 2, "both partitions are full")
+    reload(m.two, full_disk_grace_s=0)
+    wait_for(lambda: sum(map(bool, lacking(m.two))) == 2, "neither fits", 60)
+    keep_first(m, "fred", 2)
+    before = trials(m)
+    wait_for(lambda: trials(m) >= before + 4, "both have tried again", 90)
+    assert "driver.copy.discarded" not in m.two.text()
+    keep_first(m, "bob", 3)
+    fail_over(m)
+    assert [[text.endswith(LARGE) for text in texts(m, user, m.two)] for user in ("fred", "bob")] == [[True] * 2, [True] * 3]
+
+
+def test_an_empty_replica_whose_snapshot_did_not_fit_returns_when_the_mail_does(pair):
+    m = pair(journal_checkpoint="2M", journal_keep="1M")
+    m.expect_event("driver.copy.failed")
+    m.two.stop()
+    deliver(m, "fred", 100)
+    shutil.rmtree(m.two.values["partition-default"])
+    m.two.start()
+    wait_for(lambda: "driver.copy.failed" in m.two.text(), "the snapshot does not fit")
+    keep_first(m, "fred", 2)
+    fail_over(m)
+    assert [text.endswith(LARGE) for text in texts(m, "fred", m.two)] == [True] * 2

@@ -5,6 +5,8 @@ import re
 import pytest
 
 from imap_commands import must
+from jmap import JmapCluster
+from jmap_push import PushService
 from local import Lmtp
 from roost import Murder, status, wait_for
 from tools import dump, roost, write_admin_config
@@ -142,3 +144,37 @@ def test_a_purge_does_not_wait_for_the_clock(site):
     roost("user", "delete", "bob", "--purge", "-C", m.admin_config)
     wait_for(lambda: not traces(m.first, secret.needles), "the mail is erased")
     assert doubt(m.first) and kept(m.first) == (1, 1)
+
+
+def test_uploads_unsent_mail_and_push_subscriptions_outlast_a_clock_that_is_ahead(tmp_path):
+    (tmp_path / "script").write_text('redirect "later@example.net";')
+    with PushService(tmp_path) as service:
+        m = JmapCluster({"backenda": ["backenda1"]})
+        member, clock = m.first, Clock(m.first)
+        member.values.update(service.values, sieve_default=tmp_path / "script", log_level="info")
+        m.start()
+        try:
+            user = m.new_user()
+            blob, endpoint = user.upload(b"x"), service.endpoint().subscribe(user)
+            assert Lmtp(f"127.0.0.1:{member.lmtp}").deliver("s@example.org", [user.name], b"Subject: on\r\n\r\nx\r\n")[0][0] == 250
+            wait_for(lambda: m.mta.tried, "the MTA defers the redirect")
+            member.stop()
+            tried = len(m.mta.tried)
+            clock.set(YEAR)
+            member.values.update(jmap_upload_expiry=1, outbox_expire_s=1)
+            member.start()
+            wait_for_doubt(member, "has jumped forward")
+            wait_for(lambda: len(m.mta.tried) > tried, "the redirect is tried again")
+            wait_for(lambda: user.try_download(blob).status == 200, "the upload is served")
+            user.call("PushSubscription/get")
+            user.append()
+            let_expiry_run(member)
+            assert user.download(blob) == b"x" and status(member)["outbox_jobs"] == 1
+            clock.set(0)
+            wait_for_trust(member)
+            assert [s["id"] for s in user.call("PushSubscription/get")["list"]] == [endpoint.id]
+            wait_for(lambda: user.try_download(blob).status == 404, "the upload expires")
+            wait_for(lambda: status(member)["outbox_jobs"] == 0, "the redirect expires", 90)
+            user.close()
+        finally:
+            m.stop()

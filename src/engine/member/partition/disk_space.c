@@ -39,6 +39,7 @@ struct disk_space {
 	atomic_bool is_freeing;
 	atomic_uint_fast64_t mail_bytes; /* of the journal and the packs, while the disk is nearly full */
 	atomic_uint_fast64_t kept_bytes; /* counted as far as needed, while the disk is stuck */
+	atomic_int_fast64_t growth;      /* disk_space_expect_growth() */
 
 	uint64_t measure_ms; /* when the next measurement is due */
 	bool is_nearly_full;
@@ -57,6 +58,7 @@ struct disk_space {
 struct disk_state {
 	bool is_full, is_freeing;
 	uint64_t mail_bytes;
+	int64_t growth_of_others;
 	uint64_t all_kept, most_kept; /* of all partitions on the disk, and of the one that has the most */
 };
 
@@ -89,10 +91,23 @@ static struct disk_state read_disk_state(const struct member_partition *p)
 		state.is_full |= atomic_load(&other->is_refusing);
 		state.is_freeing |= atomic_load(&other->is_freeing);
 		state.mail_bytes += atomic_load(&other->mail_bytes);
+		state.growth_of_others += other == p->space ? 0 : atomic_load(&other->growth);
 		state.all_kept += kept;
 		state.most_kept = kept > state.most_kept ? kept : state.most_kept;
 	}
 	return state;
+}
+
+void disk_space_expect_growth(struct member_partition *p, int64_t bytes)
+{
+	atomic_store(&p->space->growth, bytes);
+}
+
+uint64_t disk_space_growth_of_others(const struct member_partition *p)
+{
+	const int64_t growth = read_disk_state(p).growth_of_others;
+
+	return growth > 0 ? (uint64_t)growth : 0;
 }
 
 /* A replica holds fewer reserves than its master. The margin lets it free space before it falls out of sync. */

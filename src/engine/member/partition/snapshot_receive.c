@@ -44,6 +44,8 @@
 
 /* Beside what is left of the snapshot, for the index that is made of it. */
 #define ROOM_BESIDE (16u << 20)
+/* No member is connected while a partition waits to be cleared. After this time, the master may be gone. */
+#define CLEAR_WAIT_MS 5000
 
 enum receive_state {
 	RECEIVE_IDLE,
@@ -437,6 +439,7 @@ static void remove_done(void *arg)
 	struct snapshot_receiver *r = arg;
 
 	r->is_working = false;
+	r->room = 0;
 	if (!r->is_ok)
 		log_event(LOG_WARNING, "driver.copy.left", LOG_FAULT(&r->why));
 }
@@ -447,15 +450,15 @@ void snapshot_receive_discard(struct member_partition *p)
 		start_job(p->receiver, remove_job, remove_done);
 }
 
-bool snapshot_receive_clear(struct member_partition *p)
+void snapshot_receive_clear(struct member_partition *p)
 {
 	struct snapshot_receiver *r = p->receiver;
 
 	if (r->state != RECEIVE_IDLE || r->is_working)
-		return false;
+		return;
 	r->state = RECEIVE_READY;
 	r->clears = true;
-	return true;
+	r->began_ms = clock_mono_ms();
 }
 
 uint64_t snapshot_receive_staged(const struct member_partition *p)
@@ -488,6 +491,13 @@ static bool partition_is_quiet(struct member_partition *p)
 	       !pack_repair_is_busy(p) && snapshot_send_is_idle(p) && !partition_has_readers(p);
 }
 
+static bool may_still_clear(const struct snapshot_receiver *r)
+{
+	const struct writer *w = r->partition->writer;
+
+	return (replica_in_sync(w->core) >> w->self & 1) == 0 && clock_mono_ms() < r->began_ms + CLEAR_WAIT_MS;
+}
+
 void snapshot_receive_tick(struct member_partition *p)
 {
 	struct writer *w = p->writer;
@@ -495,7 +505,7 @@ void snapshot_receive_tick(struct member_partition *p)
 
 	if (r->state != RECEIVE_READY)
 		return;
-	if (replica_role(w->core) == REPLICA_MASTER || (r->clears && (replica_in_sync(w->core) >> w->self & 1) != 0)) {
+	if (replica_role(w->core) == REPLICA_MASTER || (r->clears && !may_still_clear(r))) {
 		stop_receiving(r); /* by an operator's order, with what it had */
 		if (replica_role(w->core) != REPLICA_MASTER)
 			links_dial_again(w);
@@ -508,6 +518,9 @@ void snapshot_receive_tick(struct member_partition *p)
 	journal_gap_close(p); /* of what goes */
 	if (!partition_is_quiet(p) || !store_reopen_begin(p->store))
 		return;
+	if (r->clears)
+		log_event(LOG_WARNING, "driver.copy.discarded", LOG_STR("dir", p->dir),
+		          LOG_U64("lsn", store_last_lsn(p->store)), LOG_U64("snapshot", w->full.received));
 	r->state = RECEIVE_PLACING;
 	r->is_placed = false;
 	p->is_replacing = true;

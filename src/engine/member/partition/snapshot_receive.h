@@ -23,9 +23,9 @@ void snapshot_receive_end(struct link *l);
 /* The master can be followed without a snapshot: remove what is left of one. */
 void snapshot_receive_discard(struct member_partition *p);
 
-/* Remove all of the partition's mail, so that a snapshot has room (full_replica.h). False: a snapshot is being
- * received. */
-bool snapshot_receive_clear(struct member_partition *p);
+/* Remove all of the partition's mail, so that a snapshot has room (full_replica.h). Nothing happens if a snapshot is
+ * being received, or if the partition stays busy for long. */
+void snapshot_receive_clear(struct member_partition *p);
 /* The bytes that are stored of a snapshot that has failed. */
 uint64_t snapshot_receive_staged(const struct member_partition *p);
 

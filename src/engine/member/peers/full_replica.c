@@ -9,7 +9,6 @@
 #include "json.h"
 #include "link.h"
 #include "links.h"
-#include "log.h"
 #include "maintenance.h"
 #include "snapshot_receive.h"
 #include "store_compact.h"
@@ -30,6 +29,7 @@ void full_replica_note_refusal(struct writer *w)
 void full_replica_note_progress(struct writer *w)
 {
 	w->full.since_ms = 0;
+	disk_space_expect_growth(w->partition, 0);
 }
 
 static bool is_full_and_excluded(struct writer *w)
@@ -38,10 +38,18 @@ static bool is_full_and_excluded(struct writer *w)
 	       (replica_in_sync(w->core) >> w->self & 1) == 0 && disk_space_is_low(w->partition);
 }
 
+/* The operator gets time to make room, but less than on a master, because new mail has no second copy meanwhile. */
+static bool is_grace_over(const struct writer *w)
+{
+	return clock_mono_ms() >= w->full.since_ms + config_number(w->o->config, "full_disk_grace_s") * 1000 / 3;
+}
+
 bool full_replica_is_trial_due(struct writer *w)
 {
-	return clock_mono_ms() >= w->full.trial_ms && is_full_and_excluded(w) && !maintenance_is_busy(w->partition) &&
-	       store_last_lsn(w->partition->store) > 0;
+	const struct member_partition *p = w->partition;
+
+	return clock_mono_ms() >= w->full.trial_ms && is_full_and_excluded(w) && is_grace_over(w) &&
+	       !maintenance_is_busy(p) && (store_last_lsn(p->store) > 0 || snapshot_receive_staged(p) > 0);
 }
 
 static void schedule_trial(struct full_replica *f)
@@ -72,17 +80,20 @@ void full_replica_hello(struct link *l, struct replica_event *ev)
 	ev->kept.first = UINT64_MAX;
 }
 
-/* The new index takes the place of the old one, so neither is counted. The margin is for the entries that follow. */
+/* The new index takes the place of the old one, so neither is counted. The margin is for the entries that follow.
+ * The other partitions on the disk must fit, too, or they would take the room and leave this one without any copy. */
 static bool snapshot_would_fit(struct writer *w, uint64_t bytes)
 {
-	const struct member_partition *p = w->partition;
-	const uint64_t needed = bytes + bytes / 16 + disk_space_margin(p);
+	struct member_partition *p = w->partition;
+	const uint64_t size = bytes + bytes / 16;
+	const uint64_t needed = size + disk_space_growth_of_others(p) + disk_space_margin(p);
 	struct store_pack_stats own;
 	struct statvfs v;
 	uint64_t available;
 
 	store_pack_stats(p->store, &own);
 	available = own.unpacked_bytes + own.pack_bytes + snapshot_receive_staged(p);
+	disk_space_expect_growth(p, (int64_t)size - (int64_t)available);
 	if (statvfs(p->dir, &v) == 0)
 		available += (uint64_t)v.f_bavail * v.f_frsize;
 	w->full.lacking = needed > available ? needed - available : 0;
@@ -134,11 +145,8 @@ void full_replica_piece(struct link *l, const struct peer_message *msg)
 	if (msg->type != MESSAGE_BODIES || msg->copy.next != 0)
 		return;
 	end_trial(l);
-	if (!snapshot_would_fit(w, w->full.received) || !snapshot_receive_clear(w->partition))
-		return;
-	log_event(LOG_WARNING, "driver.copy.discarded", LOG_STR("dir", w->partition->dir),
-	          LOG_U64("lsn", store_last_lsn(w->partition->store)), LOG_U64("snapshot", w->full.received));
-	w->full.since_ms = 0;
+	if (snapshot_would_fit(w, w->full.received))
+		snapshot_receive_clear(w->partition);
 }
 
 void full_replica_status(struct writer *w, struct buffer *to)

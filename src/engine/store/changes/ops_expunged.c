@@ -12,9 +12,9 @@
 #include "ops_message.h"
 #include "store_room.h"
 
-/* The events of a mailbox that is being moved here arrive after its messages. */
 #define MAX_WEIGHED 20000
 
+/* The events of a mailbox that is being moved here arrive after its messages. */
 static bool is_needed_by_events(struct kv_txn *t, mailbox_id_t id)
 {
 	struct mailbox m;

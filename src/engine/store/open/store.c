@@ -198,10 +198,10 @@ static bool remove_journal(const char *dir, lsn_t applied, struct fault *why)
 
 bool store_reopen_empty(struct store *s, struct fault *why)
 {
-	const lsn_t applied = store_applied_lsn(s);
+	const lsn_t applied = store_applied_lsn(s), awaited = store_first_complete_lsn(s);
 
 	close_parts(s);
-	if (remove_journal(s->dir, applied, why))
+	if (remove_journal(s->dir, applied > awaited ? applied : awaited, why))
 		return store_reopen_run(s, why);
 	s->is_failed = true;
 	s->failure = *why;

@@ -14,6 +14,8 @@
 #include "log.h"
 #include "record_store.h"
 #include "time_trust.h"
+#include "user_name.h"
+#include "words.h"
 
 enum trait {
 	T_STREAMING = 1, /* legal while updates are streamed */
@@ -225,6 +227,22 @@ static bool find_here(struct dir_session *s, const struct mupdate_line *line)
 	kv_end(&t);
 	buffer_fini(&out);
 	return true;
+}
+
+/* Slots follow the order of the names, so that all mupdate servers agree however they list them. */
+static void answer_reserved(struct dir_session *s, struct dir_change *c)
+{
+	const struct bytes servers = config_words(s->dir->config, "servers");
+	struct bytes name, own = bytes_of(s->server);
+	size_t index = 0, count = 0;
+
+	for (struct bytes rest = servers; words_next(&rest, &name);) {
+		if (user_name_same(s->dir->config, name, bytes_of(s->server)))
+			own = name;
+	}
+	for (struct bytes rest = servers; words_next(&rest, &name); count++)
+		index += bytes_compare(name, own) < 0;
+	dir_answer(s, c->tag, "OK", arena_printf(&c->arena, MUPDATE_SLOT "%zu %zu] %s", index, count, c->text));
 }
 
 static void answer_found(struct dir_session *s, const struct dir_change *c)
@@ -504,6 +522,8 @@ void dir_changes_done(void *arg, struct dir_change *first)
 				dir_partition_decided(s, c);
 			else if (c->is_barrier)
 				s->noop_tag = bytes_to_str(c->tag);
+			else if (c->kind == CHANGE_RECORD && c->command == RECORD_RESERVE && c->is_ok && s->has_joined)
+				answer_reserved(s, c);
 			else
 				dir_answer(s, c->tag, c->is_ok ? "OK" : "NO", c->text);
 			s->writes--;

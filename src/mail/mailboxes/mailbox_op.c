@@ -307,6 +307,7 @@ static void directory_answered(void *arg)
 			op->at = 0;
 			break;
 		}
+		mupdate_read_slot(bytes_of(op->directory.text), &op->slot, &op->slot_count);
 		op->reserved = ++op->at;
 		break;
 	case OP_ACTIVATE:
@@ -383,6 +384,8 @@ static void call(struct mailbox_op *op, enum member_directory_verb verb, const s
 static void commit(struct mailbox_op *op, struct intent *in)
 {
 	in->origin = op->origin;
+	in->slot = op->slot;
+	in->slot_count = op->slot_count;
 	op->request = (struct member_request){ .intent = in, .arena = &op->arena, .done = committed, .arg = op };
 	op->server->driver->submit(op->server, &op->request);
 }

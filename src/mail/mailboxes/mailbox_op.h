@@ -16,8 +16,9 @@ typedef void mailbox_op_fn(const struct mailbox_op *op, void *arg);
 
 struct mailbox_op {
 	/* What came of it: */
-	enum store_result result; /* STORE_CONFLICT with is_refused: the directory said NO; with is_unreachable: it is
-	                             not there; with neither, of CREATE: a word of an attribute is another mailbox's */
+	enum store_result result;  /* STORE_CONFLICT with is_refused: the directory said NO; with is_unreachable: it is
+	                              not there; with neither, of CREATE: a word of an attribute is another mailbox's */
+	uint32_t slot, slot_count; /* as in struct intent, from the directory */
 	bool is_refused, is_unreachable;
 	bool is_unstored;   /* with is_unreachable: the directory has answered, but could not make the change */
 	const char *in_use; /* with is_refused: why the name cannot be had now; NULL: it is another's */

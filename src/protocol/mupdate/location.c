@@ -21,6 +21,20 @@ bool location_equal(struct bytes a, struct bytes b)
 	       (x.partition.n == 0 || y.partition.n == 0 || bytes_equal(x.partition, y.partition));
 }
 
+void mupdate_read_slot(struct bytes text, uint32_t *index_r, uint32_t *count_r)
+{
+	const struct bytes numbers = bytes_from(bytes_sub(text, 0, bytes_find(text, ']')), sizeof(MUPDATE_SLOT) - 1);
+	const size_t space = bytes_find(numbers, ' ');
+	uint64_t index, count;
+
+	if (bytes_starts(text, BYTES_LIT(MUPDATE_SLOT)) &&
+	    bytes_to_u64(bytes_sub(numbers, 0, space), MUPDATE_SLOTS_MAX, &index) &&
+	    bytes_to_u64(bytes_from(numbers, space + 1), MUPDATE_SLOTS_MAX, &count) && index < count) {
+		*index_r = (uint32_t)index;
+		*count_r = (uint32_t)count;
+	}
+}
+
 bool mupdate_refuses_name(struct bytes text)
 {
 	return bytes_starts(text, BYTES_LIT("[INUSE] ")) || bytes_equal_str(text, MUPDATE_NAME_EXISTS) ||

@@ -23,6 +23,13 @@
  */
 bool mupdate_refuses_name(struct bytes text);
 
+/* The OK to a member's RESERVE begins with "[XSLOT INDEX COUNT] ". Its server is number INDEX of COUNT, and gives only
+ * UIDVALIDITYs that leave the remainder INDEX when divided by COUNT, so no two servers give the same. */
+#define MUPDATE_SLOT "[XSLOT "
+#define MUPDATE_SLOTS_MAX 65536
+/* The slot in the TEXT of such an OK. If it has none, both results are unchanged. */
+void mupdate_read_slot(struct bytes text, uint32_t *index_r, uint32_t *count_r);
+
 struct location {
 	struct bytes server;
 	struct bytes partition; /* may be empty: any */

@@ -502,6 +502,8 @@ struct intent {
 	bool ignores_quota;  /* of INTENT_CREATE, INTENT_RENAME and INTENT_PLACE */
 	bool needs_in_sync;  /* it is answered when the in-sync set has it, also in asynchronous mode */
 	unsigned min_copies; /* it succeeds only if so many members have it on their disks */
+	/* A new mailbox's UIDVALIDITY leaves the remainder SLOT when divided by SLOT_COUNT, unless that is 0. */
+	uint32_t slot, slot_count;
 	/* What has an id is done once: if it was, whoever was master then, the answer is the one of then, with lsn 0
 	 * and without taken_by and at. CONFLICT: another command of that number, or a later one, was done. */
 	struct operation_id operation;

@@ -89,6 +89,17 @@ static enum store_result next_uidvalidity(struct store_turn *turn, uint64_t ahea
 	return STORE_OK;
 }
 
+/* The first value from V on that no other server gives. A name may be used again on another server, or be given to a
+ * mailbox from there, and clients must see that it is another mailbox. */
+static uint32_t round_to_slot(const struct intent *in, uint32_t v)
+{
+	const uint32_t count = in->slot_count;
+
+	if (count == 0 || v >= UINT32_MAX - 1 - count)
+		return v;
+	return v + (in->slot + count - v % count) % count;
+}
+
 /* A master turns a mailbox with a type into a mail folder if it is empty and lacks IMPORT_LAST_UID, or if the first
  * message above that UID looks like mail (imported_type.c). An outbox holds received mail, so no UID is above its own.
  */
@@ -132,6 +143,7 @@ static enum store_result make_mailbox(struct store_turn *turn, const struct inte
 		result = next_uidvalidity(turn, 0, &e.create.uidvalidity);
 	if (e.create.uidvalidity <= in->uidvalidity_above && in->uidvalidity_above < UINT32_MAX - 1)
 		e.create.uidvalidity = in->uidvalidity_above + 1;
+	e.create.uidvalidity = round_to_slot(turn->intent, e.create.uidvalidity);
 	if (result == STORE_OK)
 		result = result_of_kv(index_meta(turn->txn, "mailbox", &last));
 	if (result != STORE_OK)

@@ -16,8 +16,8 @@ from traces import contents
 class Site:
     """Two servers of one member, "a" and "b", with the partitions "default" and "slow"; and a frontend. SERVERS adds or replaces servers."""
 
-    def __init__(self, users, **servers):
-        self.m = Murder(users=users, backends={"backenda": ["a"], "backendb": ["b"], **servers}, partitions=("slow",), loops=1)
+    def __init__(self, users, sieve=False, **servers):
+        self.m = Murder(users=users, backends={"backenda": ["a"], "backendb": ["b"], **servers}, partitions=("slow",), loops=1, sieve=sieve)
         self.a, self.b = self.m.members["a"], self.m.members["b"]
         self.config = self.m.dir + "/admin.conf"
         write_admin_config(self.config, self.m.mupdate_port)

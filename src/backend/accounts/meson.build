@@ -18,6 +18,7 @@ layer_sources += files(
   'registry_backup.c',
   'registry_journal.c',
   'server_addresses.c',
+  'session_account.c',
   'site_migration.c',
   'user_data_call.c',
   'user_jobs.c',

@@ -5,10 +5,9 @@
 
 #include <string.h>
 
-#include "account.h"
 #include "answer.h"
 #include "dispatch.h"
-#include "registry.h"
+#include "session_account.h"
 #include "store_types.h"
 
 /* The command behind its tag, up to the first literal: whether that is synchronizing may differ. */
@@ -29,20 +28,6 @@ static enum command_cause cause_named(struct bytes word)
 	return bytes_equal_nocase_str(word, "COPY") ? CAUSE_COPY : CAUSE_NONE;
 }
 
-/* A frontend that has missed a deletion or a rename still has sessions under a name that is now another account's. */
-static void check_session_account(struct session *s, struct bytes id)
-{
-	struct registry_txn *t = registry_read();
-	struct account owner, former;
-	const bool is_reused = !registry_is_stuck() &&
-	                       account_by_name(t, s->backend->cfg, bytes_of(s->identity.user), &owner) &&
-	                       !bytes_equal_str(id, owner.id) && account_by_id(t, id, &former);
-
-	registry_end(&t);
-	if (is_reused)
-		session_bye(s, "this user has another name now, or was deleted");
-}
-
 bool operation_note(struct session *s, const struct command *cmd)
 {
 	const struct imap_operation *o = cmd->c.operation;
@@ -50,11 +35,9 @@ bool operation_note(struct session *s, const struct command *cmd)
 	if (s->state == SESSION_NOT_AUTHED || !s->identity.is_proxy)
 		return false;
 	if (cmd->c.verb == IMAP_XPEER) {
-		const struct bytes account = BYTES_LIT("account=");
-
-		if (bytes_starts(cmd->c.words[0], account))
-			check_session_account(s, bytes_from(cmd->c.words[0], account.n));
-		else
+		if (session_account_is_outdated(s->backend->cfg, s->identity.user, cmd->c.words[0]))
+			session_bye(s, SESSION_ACCOUNT_OUTDATED);
+		else if (!session_account_is_named(cmd->c.words[0]))
 			client_set_peer(&s->client, cmd->c.words[0]);
 		return true;
 	}

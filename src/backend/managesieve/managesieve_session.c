@@ -8,6 +8,7 @@
 #include "autocreate.h"
 #include "log.h"
 #include "move_gate.h"
+#include "session_account.h"
 
 static struct managesieve_session *managesieve_session_of(struct managesieve_front *f)
 {
@@ -125,6 +126,10 @@ static void managesieve_logged_in(struct managesieve_front *f)
 
 static void managesieve_note_operation(struct managesieve_session *s, const struct managesieve_command *cmd)
 {
+	if (session_account_is_outdated(s->backend->cfg, s->front.line.identity.user, cmd->args[0])) {
+		line_session_end(&s->front.line, "BYE \"" SESSION_ACCOUNT_OUTDATED "\"");
+		return;
+	}
 	s->client.operation = (struct operation_id){ .number = (uint32_t)cmd->number };
 	s->client.has_operation = bytes_read_hex(cmd->args[0], s->client.operation.session, SESSION_ID_SIZE);
 	managesieve_answer_lines(&s->front, BYTES_NONE);

@@ -10,6 +10,7 @@
 #include "mime_line_ends.h"
 #include "names.h"
 #include "pop3_private.h"
+#include "session_account.h"
 #include "uidl.h"
 
 #define ROWS 1000 /* lines of LIST and UIDL written at once */
@@ -371,7 +372,12 @@ static void updated(struct client *c, const struct mail_result *r)
 
 static void cmd_xpeer(struct pop3_session *s, const struct pop3_command *cmd)
 {
-	client_set_peer(&s->client, cmd->word);
+	if (session_account_is_outdated(s->backend->cfg, s->auth.line.identity.user, cmd->word)) {
+		line_session_end(&s->auth.line, "-ERR " SESSION_ACCOUNT_OUTDATED);
+		return;
+	}
+	if (!session_account_is_named(cmd->word))
+		client_set_peer(&s->client, cmd->word);
 	pop3_reply(s, "+OK");
 }
 

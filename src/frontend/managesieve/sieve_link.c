@@ -49,6 +49,9 @@ void sieve_link_ask(struct sieve_link *l, struct sieve_request *r)
 	l->request = r;
 	if (l->base.state != LINK_READY)
 		return;
+	/* An earlier release ignores this line, because it is no session id. */
+	if (r->account != NULL && l->takes_ids)
+		buffer_addf(&out, "XOPERATION \"account=%s\" 1\r\n", r->account);
 	if (r->changes && l->takes_ids)
 		buffer_addf(&out, "XOPERATION \"%s\" %u\r\n", r->session, r->number);
 	buffer_add(&out, buffer_bytes(&r->line));

@@ -9,6 +9,7 @@
 struct sieve_link;
 
 struct sieve_request {
+	const char *account; /* as in struct identity; borrowed */
 	struct buffer line;
 	char session[FRONTEND_ID_SIZE]; /* with NUMBER the id of a change */
 	uint32_t number;

@@ -28,7 +28,7 @@ struct pop3_link {
 	struct fe_pop3 *session; /* not valid after the link has ended */
 	char *welcome;           /* owned; what it said to the login */
 	size_t awaited;          /* answers to XLOGIN, XRESUME and XMARK */
-	bool awaits_peer;        /* the answer to XPEER, which precedes those */
+	unsigned awaited_peers;  /* the answers to XPEER, which precede those */
 	bool asks_for_plain;     /* in the clear: the backend may refuse PLAIN before a password is sent */
 	bool is_paused;          /* the client reads slowly */
 	bool is_asked;           /* the client has said something, and nothing has come since */

@@ -40,13 +40,16 @@ static bool pop3_defers_initial(struct fe_link *link, const char *mechanism, siz
 static void open_maildrop(struct pop3_link *l, struct bytes welcome)
 {
 	const struct fe_pop3_relay *r = &l->session->relay;
+	const char *account = l->session->auth.line.identity.account;
 	struct buffer out = { 0 };
 	uint32_t first = 1, count = 0;
 
 	l->base.state = LINK_SETUP;
-	l->awaits_peer = true;
+	l->awaited_peers = account != NULL ? 2 : 1;
 	l->welcome = bytes_to_str(welcome);
 	l->awaited = 1;
+	if (account != NULL)
+		buffer_addf(&out, "XPEER account=%s\r\n", account);
 	buffer_addf(&out, "XPEER %s\r\n", conn_peer(l->session->auth.line.conn));
 	if (r->ticket == NULL && l->session->is_own_login) {
 		buffer_add_str(&out, "XLOGIN\r\n");
@@ -123,8 +126,8 @@ static void setup_line(struct fe_link *link, struct bytes line)
 		(void)fe_link_log_in(link, link->state == LINK_GREETING, POP3_MECHANISMS);
 	else if (link->state == LINK_AUTH)
 		auth_answered(l, &r);
-	else if (l->awaits_peer)
-		l->awaits_peer = false;
+	else if (l->awaited_peers > 0)
+		l->awaited_peers--;
 	else
 		maildrop_answered(l, &r);
 }

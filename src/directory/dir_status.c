@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "dir_accounts.h"
+#include "dir_jobs.h"
 #include "dir_session.h"
 #include "json.h"
 #include "metric.h"
@@ -194,6 +195,8 @@ static void status_server(struct directory *d, struct buffer *b, const struct se
 		json_key_bool(b, "awaits_members", seems_new || server_awaits_members(server));
 		if (seems_new)
 			json_key_bool(b, "seems_new", true);
+		if (dir_server_is_forgotten(server))
+			json_key_bool(b, "forgotten", true);
 	}
 	json_key(b, "members");
 	buffer_add_u8(b, '{');

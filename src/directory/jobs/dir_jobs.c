@@ -100,8 +100,7 @@ bool dir_server_is_old(const struct server *s, unsigned jobs)
 	return false;
 }
 
-/* A forgotten server that returns gets a new term, and applies the log of changes without a job. */
-static bool is_forgotten(const struct server *s)
+bool dir_server_is_forgotten(const struct server *s)
 {
 	struct registry_txn *t;
 	bool is;
@@ -117,7 +116,7 @@ static bool is_forgotten(const struct server *s)
 static bool takes_part(const struct directory *d, const struct server *s)
 {
 	return (s->epoch > 0 || s->is_foreign || !list_is_empty(&s->members)) && dir_is_configured(d, s->name) &&
-	       !is_forgotten(s);
+	       !dir_server_is_forgotten(s);
 }
 
 /* Append the servers that have a part. NULL, or the one that cannot do it. Other mail servers are left out for a user

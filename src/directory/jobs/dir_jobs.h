@@ -33,4 +33,8 @@ void dir_jobs_changed(struct directory *d);
 /* Append a line for each open job that clients of LEVEL know, and the line that ends them. */
 void dir_jobs_write(struct directory *d, struct buffer *to, unsigned level);
 
+/* Whether `roost server forget` has given S up. If S returns, it gets a new term, and applies the log of changes
+ * without a job. */
+bool dir_server_is_forgotten(const struct server *s);
+
 #endif

@@ -528,8 +528,26 @@ static void judge_master(struct health *h, struct health_server *s)
 			"Upgrade and start them, or remove them from sync_peers.");
 }
 
+/* Its users are reported as missing until they have mailboxes again. */
+static bool judge_forgotten(struct health *h, struct health_server *s)
+{
+	if (s->is_awaited ||
+	    !health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "forgotten"))
+		return false;
+	HEALTH_EACH (m, s->members, s->count) {
+		if (m->life == HEALTH_UP || m->is_joined || is_refused(h, m))
+			return false;
+	}
+	health_blame_server(h, s, HEALTH_NOTICE, "server_forgotten",
+	                    health_say(h, "%s was forgotten, and is not waited for", s->name),
+	                    "No action is needed. If it returns, its mailboxes reappear.");
+	return true;
+}
+
 static void judge_server(struct health *h, struct health_server *s)
 {
+	if (judge_forgotten(h, s))
+		return;
 	HEALTH_EACH (m, s->members, s->count) {
 		judge_member(h, m);
 		if (s->serving != NULL && m != s->serving)

@@ -1,19 +1,22 @@
 """Servers and frontends that are forgotten, down or frozen while users change."""
+import base64
 import json
 import signal
 
 import pytest
 
 from imap_commands import append, must
+from managesieve import ManageSieve
 from mupdate import Mupdate
 from recovering import Site
-from roost import PASSWORD, send_signal, status, wait_for
+from roost import PASSWORD, free_port, send_signal, status, wait_for
 from tools import roost
 
 
 @pytest.fixture(name="s")
 def site():
     s = Site(["ann", "anne", "bob"])
+    s.m.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
     try:
         yield s.start()
     finally:
@@ -28,6 +31,8 @@ def forget(s, daemon):
 def test_a_forgotten_server_is_not_waited_for_until_it_returns(s):
     s.create("ann", "backendb", "kept")
     forget(s, s.a)
+    wait_for(lambda: "backenda was forgotten" in s.roost("status", status=None), "the status says so")
+    assert "CRITICAL" not in s.roost("status", status=None)
     assert "backenda" not in s.roost("user", "rename", "ann", "anne")
     wait_for(lambda: s.at("anne").cmd("CREATE Work")[1].startswith("OK"), "the user can create folders")
 
@@ -36,6 +41,7 @@ def test_a_forgotten_server_is_not_waited_for_until_it_returns(s):
     s.create("bob", "backenda")
     s.a.stop()
     wait_for(lambda: "a down" in s.roost("status", status=None), "the directory has noticed")
+    assert "backenda has no master" in s.roost("status", status=None)
     assert "backenda: is down" in s.roost("user", "rename", "anne", "ann")
 
 
@@ -125,6 +131,33 @@ def test_sessions_of_a_frozen_frontend_do_not_outlive_their_user(s):
     assert "secret" not in "".join(iter(pop.line, ""))
     must(other, "SELECT INBOX")
     assert s.subjects("ann") == ["secret"]
+
+
+def test_a_backend_refuses_links_for_the_former_account_of_a_name():
+    s = Site(["ann"], sieve=True)
+    try:
+        former = s.start().create("ann", "backenda")
+        s.retry("user", "delete", "ann")
+        current = s.create("ann", "backenda", "secret")
+
+        def pop3(account):
+            c = s.m.raw(s.a.pop3)
+            c.line()
+            c.send("AUTH PLAIN " + base64.b64encode(f"ann\0frontend\0{PASSWORD}".encode()).decode() + "\r\n")
+            assert c.line().startswith("+OK")
+            c.send(f"XPEER account={account}\r\nRETR 1\r\nQUIT\r\n")
+            return "".join(iter(c.line, ""))
+
+        def sieve(account):
+            c = ManageSieve(s.a.sieve, "frontend", acts_for="ann")
+            return c.status(f'XOPERATION "account={account}" 1\r\nLISTSCRIPTS')
+
+        wait_for(lambda: sieve(former).startswith("BYE"), "the backend has the new account")
+        assert "secret" not in pop3(former) and "secret" in pop3(current)
+        assert sieve(current).startswith("OK")
+        ManageSieve(s.front.sieve, "ann").put("main", "keep;")
+    finally:
+        s.m.stop()
 
 
 def test_user_show_names_the_folders_of_a_server_that_is_down(s):

@@ -175,7 +175,8 @@ static void plan_missing_note(struct store_view *v, struct user_plan *p, mailbox
 	struct fault why;
 	const enum store_result result = store_view_attribute(v, mailbox, &of, &stored, &why);
 
-	if (result == STORE_NO_MAILBOX || (result == STORE_OK && !bytes_equal(stored, of.value)))
+	/* Two subscriptions with the same hash would replace each other's note for ever. */
+	if (result == STORE_NO_MAILBOX || (result == STORE_OK && mailbox != 0 && !bytes_equal(stored, of.value)))
 		plan_note(p, mailbox, &of);
 }
 

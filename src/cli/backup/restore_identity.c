@@ -220,9 +220,13 @@ static bool find_own_deletion(void *arg, const struct change *c)
 {
 	struct restore_identity *id = arg;
 
-	if (c->kind == CHANGE_DELETE && bytes_equal_str(id->account, c->account))
+	if (c->kind != CHANGE_DELETE || !bytes_equal_str(id->account, c->account))
+		return true;
+	if (id->deletion == 0)
 		id->deletion = c->number;
-	return id->deletion == 0;
+	id->last_deletion = c->number;
+	id->deleted_inbox = arena_copy(&id->arena, bytes_of(c->mailbox));
+	return true;
 }
 
 static bool decide_identity(void *arg, struct registry_txn *t, struct fault *why)
@@ -236,7 +240,7 @@ static bool decide_identity(void *arg, struct registry_txn *t, struct fault *why
 		return fault_set(why, FAULT_CLIENT, "the backup has no mailbox %.*s", BYTES_FMT(s->asked));
 	s->id->account = arena_copy(&s->id->arena, bytes_of(s->account));
 	s->id->was_deleted = s->id->is_revived = s->id->is_same_account = s->id->lacks_password = false;
-	s->id->deletion = 0;
+	s->id->deletion = s->id->last_deletion = 0;
 	change_each(t, s->id->since, find_own_deletion, s->id);
 	return choose_destination(s, why);
 }

@@ -19,9 +19,11 @@ struct restore_identity {
 	bool lacks_password;  /* this run revived the account, and the cluster has no password for it */
 
 	const struct config *config;
-	uint64_t time;     /* of the backup's state */
-	uint64_t since;    /* later changes (change.h) are not in that state */
-	uint64_t deletion; /* the first of them that deletes the account; 0: none does */
+	uint64_t time;              /* of the backup's state */
+	uint64_t since;             /* later changes (change.h) are not in that state */
+	uint64_t deletion;          /* the first of them that deletes the account; 0: none does */
+	uint64_t last_deletion;     /* the last of them that does */
+	struct bytes deleted_inbox; /* the account's INBOX at that time */
 	bool has_accounts;
 	struct map users; /* the present name of each user that was looked up */
 	struct arena arena;

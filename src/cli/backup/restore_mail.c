@@ -217,11 +217,8 @@ static bool restore_kind(struct restoring *r, enum user_data kind, struct fault 
 	case USER_URL_KEYS:
 		note_left_out(r, kind, restore_has_url_keys);
 		break;
-	case USER_RIGHTS: /* those in the backups have returned with the INBOX */
-		if (r->id.was_deleted)
-			user_data_return_remains(r->id.config, arena_str(&r->id.arena, r->id.to_owner),
-			                         restore_omissions(r));
-		break;
+	case USER_RIGHTS:
+		return !r->id.was_deleted || restore_rights_end(r, why);
 	/* These are not read from backups. */
 	case USER_FOLLOWERS:
 	case USER_PRIVATE_STATE:
@@ -250,6 +247,8 @@ static bool restore_everything(struct restoring *r, struct fault *why)
 	if (!bytes_equal(r->id.from, r->id.to))
 		printer_text(r->out, "%.*s in the backup is restored as %.*s\n", BYTES_FMT(r->id.from),
 		             BYTES_FMT(r->id.to));
+	if (r->id.was_deleted)
+		restore_rights_begin(r);
 	for (enum user_data kind = 0; ok && kind < USER_DATA_KINDS; kind++)
 		ok = restore_kind(r, kind, why);
 	if (r->only_remains.n > 0 && !r->out->is_json)

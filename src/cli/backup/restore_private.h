@@ -46,6 +46,7 @@ struct restoring {
 	const char *server; /* whose backup at backup_url is read; otherwise NULL */
 	struct restore_filed filed;
 	struct buffer only_remains; /* the names of the kinds of data that only a recent deletion has kept */
+	bool has_remains;           /* the servers have kept the rights that the user had at their deletion */
 	struct printer *out;
 	struct restore_report report;
 	const struct cluster *cluster;
@@ -154,9 +155,13 @@ void restore_note(struct restoring *r, struct bytes mailbox, const char *text);
 
 /* ---- restore_rights.c ---- */
 
-/* Give the user the rights that other folders had for them, in this backup and in those of the other servers. This
- * changes the selected name. */
+/* Before a deleted user's INBOX is created, find out whether the servers have kept the user's rights. */
+void restore_rights_begin(struct restoring *r);
+/* Unless they have, give the user the rights that other folders had for them, in this backup and in those of the other
+ * servers. This changes the selected name. */
 bool restore_rights_elsewhere(struct restoring *r, struct fault *why);
+/* Wait for the rights that the servers have kept, and report those of the backups that are not among them. */
+bool restore_rights_end(struct restoring *r, struct fault *why);
 
 /* ---- restore_entries.c ---- */
 

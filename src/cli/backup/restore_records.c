@@ -50,6 +50,7 @@ static json_t *jmap_records_in_backup(struct restoring *r, struct bytes user)
 	return list;
 }
 
+/* An identity has a name, a Reply-To and a Bcc address, which must not get into another person's messages. */
 bool restore_identities(struct restoring *r, struct fault *why)
 {
 	json_t *created = jmap_records_in_backup(r, BYTES_LIT(JMAP_RECORDS_USER CREATED_IDENTITIES));
@@ -57,10 +58,14 @@ bool restore_identities(struct restoring *r, struct fault *why)
 	json_t *all = json_pack("{soso}", "created", created, "defaults", defaults);
 	struct master_call call = { 0 };
 	size_t added = 0;
-	const bool ok = json_array_size(created) + json_array_size(defaults) == 0 ||
+	const bool has_some = json_array_size(created) + json_array_size(defaults) > 0;
+	const bool is_wanted = r->id.is_same_account || map_get(&r->created, r->id.to) != NULL;
+	const bool ok = !has_some || !is_wanted ||
 	                (master_call_open(&call, r->id.config, restored_user(r), why) &&
 	                 user_data_add_identities(&call, all, restore_omissions(r), &added, why));
 
+	if (has_some && !is_wanted)
+		restore_note(r, r->id.to, "left out: JMAP identities, because they belong to another account");
 	if (added > 0)
 		printer_text(r->out, "%.*s: %zu JMAP identities restored\n", BYTES_FMT(r->id.to_owner), added);
 	master_call_close(&call);

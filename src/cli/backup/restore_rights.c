@@ -1,5 +1,6 @@
 /* restore_rights.c - the deletion of a user removes the name from every ACL. A right returns only in the very folder
- * that had it, and not in another one that has its name now. */
+ * that had it, and not in another one that has its name now. A backup may have rights that were revoked before the
+ * deletion, so it is used only if the servers no longer keep the user's remains (docs/internals/accounts.md). */
 #include <stdio.h>
 #include <strings.h>
 
@@ -9,6 +10,7 @@
 
 #define US_PER_S 1000000
 #define MAX_SKIPPED_POINTS 5
+#define RIGHTS_LIST_MS 30000
 
 /* "* STATUS name (UIDVALIDITY 1)" */
 static void read_uidvalidity(void *arg, struct bytes line)
@@ -59,6 +61,42 @@ static bool give_rights_back(struct restoring *r, const struct mailbox *box, str
 	       add_rights(r, "", former_rights(r, box->acl, ""), why);
 }
 
+static void report_restored_rights(struct restoring *r, struct bytes name)
+{
+	r->report.rights++;
+	printer_text(r->out, "%.*s: rights of %.*s restored\n", BYTES_FMT(name), BYTES_FMT(r->id.to_owner));
+}
+
+struct rights_comparison {
+	struct restoring *r;
+	struct bytes name, former_acl;
+};
+
+static bool has_former_rights(const struct rights_comparison *c, struct bytes acl, const char *sign)
+{
+	struct restore_identity *id = &c->r->id;
+	const struct bytes who = bytes_of(arena_printf(&id->arena, "%s%.*s", sign, BYTES_FMT(id->to_owner)));
+
+	return (former_rights(c->r, c->former_acl, sign) & ~acl_get_for(acl, id->config, who)) == 0;
+}
+
+static void compare_rights(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	const struct rights_comparison *c = arg;
+
+	(void)location;
+	if (!is_active || !bytes_equal(name, c->name))
+		return;
+	if (has_former_rights(c, acl, "") && has_former_rights(c, acl, "-"))
+		report_restored_rights(c->r, name);
+	else
+		restore_note(
+			c->r, name,
+			arena_printf(&c->r->id.arena,
+		                     "left out: rights that %.*s had in the backup, but not when the user was deleted",
+		                     BYTES_FMT(c->r->id.to_owner)));
+}
+
 static bool restore_rights_in(struct restoring *r, mailbox_id_t id, struct fault *why)
 {
 	struct mailbox box;
@@ -73,9 +111,11 @@ static bool restore_rights_in(struct restoring *r, mailbox_id_t id, struct fault
 		return false;
 	if (name.n == 0)
 		return true;
+	if (r->has_remains)
+		return cluster_list_tree(r->id.config, name, RIGHTS_LIST_MS, compare_rights,
+		                         &(struct rights_comparison){ r, name, box.acl }, why);
 	if (give_rights_back(r, &box, name, &failure)) {
-		r->report.rights++;
-		printer_text(r->out, "%.*s: rights of %.*s restored\n", BYTES_FMT(name), BYTES_FMT(r->id.to_owner));
+		report_restored_rights(r, name);
 	} else {
 		restore_note(r, name,
 		             arena_printf(&r->id.arena, "left out: the rights of %.*s: %s", BYTES_FMT(r->id.to_owner),
@@ -137,25 +177,47 @@ static bool restore_rights_on(struct restoring *r, const char *server, struct fa
 	return ok;
 }
 
-bool restore_rights_elsewhere(struct restoring *r, struct fault *why)
+static bool restore_rights_in_backups(struct restoring *r, struct fault *why)
 {
 	const struct cluster *c = r->cluster;
 	struct fault failure;
 
 	if (!restore_rights_in_view(r, why))
 		return false;
-	if (r->server == NULL && c->server_count > 1 && !r->out->is_json)
+	if (r->server == NULL && !r->has_remains && c->server_count > 1 && !r->out->is_json)
 		(void)fprintf(
 			stderr,
 			"roost restore: this backup lacks the rights in folders on other servers, which return only within `expunge_delay` of a deletion without --purge\n");
 	for (size_t i = 0; r->server != NULL && i < c->server_count; i++) {
 		const char *server = c->servers[i].name;
 
-		if (strcasecmp(server, r->server) != 0 && !restore_rights_on(r, server, &failure))
+		if (strcasecmp(server, r->server) != 0 && !restore_rights_on(r, server, &failure) && !r->has_remains)
 			restore_note(r, r->id.to,
 			             arena_printf(&r->id.arena,
 			                          "the rights in folders on %s are not restored from a backup: %s",
 			                          server, failure.what));
 	}
 	return true;
+}
+
+void restore_rights_begin(struct restoring *r)
+{
+	struct restore_identity *id = &r->id;
+
+	r->has_remains = id->last_deletion != 0 &&
+	                 user_data_has_remains(id->config, arena_str(&id->arena, id->to_owner), id->deleted_inbox,
+	                                       id->last_deletion);
+}
+
+bool restore_rights_elsewhere(struct restoring *r, struct fault *why)
+{
+	return r->has_remains || restore_rights_in_backups(r, why);
+}
+
+bool restore_rights_end(struct restoring *r, struct fault *why)
+{
+	const bool are_back = user_data_return_remains(r->id.config, arena_str(&r->id.arena, r->id.to_owner),
+	                                               restore_omissions(r));
+
+	return !r->has_remains || !are_back || restore_rights_in_backups(r, why);
 }

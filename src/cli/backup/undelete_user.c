@@ -167,7 +167,7 @@ void undelete_user_end(struct user_undelete *u)
 	struct masters *m = &u->owner->list->masters;
 	struct buffer lost = { 0 };
 
-	user_data_return_remains(m->config, u->user, (struct omission_sink){ print_undelete_note, u });
+	(void)user_data_return_remains(m->config, u->user, (struct omission_sink){ print_undelete_note, u });
 	for (enum user_data kind = 0; kind < USER_DATA_KINDS; kind++)
 		undelete_kind(u, kind, &lost);
 	if (lost.n > 0)

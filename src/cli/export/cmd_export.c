@@ -22,6 +22,7 @@ struct exporting {
 	struct buffer mailboxes; /* each as of buffer_add_bytes32() */
 	struct buffer subscriptions;
 	struct buffer omitted; /* the names of the kinds of data that an export cannot store */
+	size_t refused_collections;
 };
 
 static bool is_at_or_below(const struct exporting *e, struct bytes name, struct bytes top)
@@ -189,7 +190,7 @@ static void export_user(struct exporting *e, const struct tree_home *home, const
 	struct user_export x = { e,
 		                 home,
 		                 imap_admin_new(e->names.config, home->at, &e->files.why),
-		                 { &e->files, e->names.config, user, NULL } };
+		                 { &e->files, e->names.config, user, NULL, 0 } };
 
 	if (x.client == NULL)
 		return;
@@ -203,6 +204,7 @@ static void export_user(struct exporting *e, const struct tree_home *home, const
 	}
 	export_account_file(&x.account);
 	export_kind(&x, USER_MAIL);
+	e->refused_collections = x.account.refused;
 	json_decref(x.account.account);
 	imap_client_free(&x.client);
 }
@@ -260,6 +262,9 @@ static int run_export(const struct args *a)
 		             BYTES_FMT(buffer_bytes(&e.omitted)));
 	}
 	buffer_fini(&e.omitted);
+	if (export_is_ok(&e.files) && e.refused_collections > 0)
+		(void)fault_set(&e.files.why, FAULT_OPERATOR,
+		                "the export lacks the calendars or address books named above, but has everything else");
 	return export_is_ok(&e.files) ? 0 : command_failed(&e.files.why);
 }
 

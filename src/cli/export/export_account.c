@@ -1,6 +1,7 @@
 /* export_account.c - each part adds a member to one JSON object, and each collection also gets a file. */
 #include "export_account.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "account_rules.h"
@@ -111,6 +112,11 @@ static void export_collection(struct account_export *x, struct collection_remote
 		return;
 	r->id = registry_text(collection, "id");
 	response = collection_remote_call(r, "export", NULL, BYTES_NONE, &why);
+	if (response == NULL && why.kind != FAULT_TRANSIENT) {
+		(void)printf("left out: the content of the %s %s: %s\n", r->noun, r->id, why.what);
+		x->refused++;
+		return;
+	}
 	if (response == NULL) {
 		(void)fault_context(&why, "the %s %s", r->noun, r->id);
 		x->files->why = why;
@@ -135,8 +141,12 @@ bool export_collections(struct account_export *x, bool are_calendars)
 	if (collection_remote_open_user(&r, x->config, x->user, are_calendars, &why))
 		response = collection_remote_call(&r, "list", NULL, BYTES_NONE, &why);
 	is_too_old = r.call.is_too_old;
-	if (response == NULL && !is_too_old && export_is_ok(x->files))
+	if (response == NULL && !is_too_old && why.kind != FAULT_TRANSIENT) {
+		(void)printf("left out: all %ss: %s\n", r.noun, why.what);
+		x->refused += why.kind != FAULT_CLIENT; /* it is no failure that a server has no calendars at all */
+	} else if (response == NULL && !is_too_old && export_is_ok(x->files)) {
 		x->files->why = why;
+	}
 	json_array_foreach (json_object_get(response, "collections"), i, collection) {
 		if (export_is_ok(x->files))
 			export_collection(x, &r, collection, list);

@@ -17,12 +17,14 @@ struct account_export {
 	const struct config *config;
 	const char *user;
 	json_t *account; /* the content of EXPORT_ACCOUNT_FILE; the caller creates and releases it */
+	size_t refused;  /* collections that the server could not export */
 };
 
 void export_rules(struct account_export *x);
 void export_aliases(struct account_export *x);
 void export_identities(struct account_export *x);
-/* The user's calendars, or their address books. False: the server is of a release that cannot read them. */
+/* The user's calendars, or their address books. Those that the server refuses are named and left out, so that they do
+ * not prevent the export of the mail. False: the server is of a release that cannot read them. */
 bool export_collections(struct account_export *x, bool are_calendars);
 /* Write EXPORT_ACCOUNT_FILE, unless it would be empty. */
 void export_account_file(struct account_export *x);

@@ -35,6 +35,42 @@ json_t *user_data_send(struct master_call *c, const char *action, json_t *argume
 	return master_call_send(c, USER_DATA_CALL, all, BYTES_NONE, why);
 }
 
+static bool lists_deletion(json_t *response, uint64_t deletion)
+{
+	json_t *mailboxes = json_object_get(response, "mailboxes");
+
+	for (void *at = json_object_iter(mailboxes); at != NULL; at = json_object_iter_next(mailboxes, at)) {
+		if ((uint64_t)json_integer_value(json_object_iter_value(at)) == deletion)
+			return true;
+	}
+	return false;
+}
+
+bool user_data_has_remains(const struct config *config, const char *user, struct bytes inbox, uint64_t deletion)
+{
+	struct cluster cluster = { 0 };
+	struct master_call c;
+	struct fault why;
+	bool is_listed = false;
+	bool is_kept = master_call_open(&c, config, user, &why) && cluster_read(config, &cluster, &why);
+
+	c.patience_ms = REMAINS_FAILOVER_MS;
+	for (size_t i = 0; is_kept && i < cluster.server_count; i++) {
+		json_t *response;
+
+		if (cluster.servers[i].epoch == 0)
+			continue;
+		master_call_choose_server(&c, cluster.servers[i].name);
+		response = user_data_send(&c, "deletions", json_pack("{so}", "tree", jmap_string(inbox)), &why);
+		is_kept = !c.is_too_old && deletion >= registry_number(response, "kept_since");
+		is_listed = is_listed || lists_deletion(response, deletion);
+		json_decref(response);
+	}
+	master_call_close(&c);
+	cluster_fini(&cluster);
+	return is_kept && is_listed;
+}
+
 /* The subscriber has had another home since the deletion. */
 static void subscribe_at_home(const struct config *config, const json_t *subscription, struct omission_sink to)
 {
@@ -65,19 +101,21 @@ static json_t *wait_for_remains(struct master_call *c, struct fault *why)
 	}
 }
 
-static void return_remains_at(struct master_call *c, const char *server, struct omission_sink to)
+static bool return_remains_at(struct master_call *c, const char *server, struct omission_sink to)
 {
 	const json_t *item;
 	struct fault why;
 	json_t *response;
+	bool is_done;
 	size_t i;
 
 	master_call_choose_server(c, server);
 	response = wait_for_remains(c, &why);
+	is_done = response != NULL && !registry_flag(response, "pending");
 	if (c->is_too_old)
 		report_omission(to, "left out: subscriptions and rights on %s, which runs an earlier version of Roost",
 		                server);
-	else if (response == NULL || registry_flag(response, "pending"))
+	else if (!is_done)
 		report_omission(
 			to,
 			"subscriptions and rights on %s are not back yet, and return automatically when that server can write: %s",
@@ -87,20 +125,22 @@ static void return_remains_at(struct master_call *c, const char *server, struct 
 	json_array_foreach (json_object_get(response, "full_acls"), i, item)
 		report_omission(to, "left out: the rights in %.*s, whose ACL is full", BYTES_FMT(jmap_bytes(item)));
 	json_decref(response);
+	return is_done;
 }
 
-void user_data_return_remains(const struct config *config, const char *user, struct omission_sink to)
+bool user_data_return_remains(const struct config *config, const char *user, struct omission_sink to)
 {
 	struct cluster cluster = { 0 };
 	struct master_call c;
 	struct fault why;
+	bool is_done = master_call_open(&c, config, user, &why) && cluster_read(config, &cluster, &why);
 
-	if (master_call_open(&c, config, user, &why) && cluster_read(config, &cluster, &why)) {
+	if (is_done) {
 		c.patience_ms = REMAINS_FAILOVER_MS;
 		for (size_t i = 0; i < cluster.server_count; i++) {
 			/* Cyrus has never had a master. */
 			if (cluster.servers[i].epoch > 0)
-				return_remains_at(&c, cluster.servers[i].name, to);
+				is_done = return_remains_at(&c, cluster.servers[i].name, to) && is_done;
 		}
 	} else {
 		report_omission(to, "subscriptions and rights in other users' folders may not be back yet: %s",
@@ -108,6 +148,7 @@ void user_data_return_remains(const struct config *config, const char *user, str
 	}
 	master_call_close(&c);
 	cluster_fini(&cluster);
+	return is_done;
 }
 
 bool user_data_add_identities(struct master_call *c, json_t *identities, struct omission_sink to, size_t *added_r,

@@ -14,8 +14,11 @@ struct omission_sink {
  * master_call_send(). */
 json_t *user_data_send(struct master_call *c, const char *action, json_t *arguments, struct fault *why);
 
-/* Wait until every server has given the revived USER the data that their deletion had set aside there. */
-void user_data_return_remains(const struct config *config, const char *user, struct omission_sink to);
+/* Whether the servers still keep the data that they set aside when the change DELETION deleted USER, whose INBOX had
+ * that name. A server that does not answer is expected to have its part, but one of an earlier release is not. */
+bool user_data_has_remains(const struct config *config, const char *user, struct bytes inbox, uint64_t deletion);
+/* Wait until every server has given that data to the revived USER. The result is whether all have done so. */
+bool user_data_return_remains(const struct config *config, const char *user, struct omission_sink to);
 /* Add the IDENTITIES that the user lacks. They have the form of user_data_wire.h, and are borrowed. */
 bool user_data_add_identities(struct master_call *c, json_t *identities, struct omission_sink to, size_t *added_r,
                               struct fault *why);

@@ -1,11 +1,14 @@
 """The rights, subscriptions and private state that a deletion keeps for an undelete, and messages that a restore must not double."""
 import contextlib
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+import damage
+import dav
 from jmap import Client, JmapCluster, message
 from registry import wait_for_copies
 from roost import wait_for
@@ -84,6 +87,48 @@ def test_a_server_that_was_down_gives_the_rights_back_later(m: JmapCluster) -> N
     notes = json.JSONDecoder().raw_decode(printed)[0]["notes"]
     assert [note for note in notes if "on backendb are not back yet" in note["text"]]
     wait_for(lambda: f" {reader} lrswn" in imap(m, owner, "GETACL Team"), "the rights are back")
+
+
+def test_a_restore_gives_back_no_revoked_rights(m: JmapCluster, tmp_path: Path) -> None:
+    reader, owner = new_user(m), new_user(m)
+    folders = "Kept", "Reduced", "Revoked"
+    imap(m, owner, *(line for folder in folders for line in (f"CREATE {folder}", f"SETACL {folder} {reader} lrsw")))
+    roost("backup", tmp_path / "backup", m.first)
+    imap(m, owner, f"SETACL Reduced {reader} lr", f"DELETEACL Revoked {reader}")
+    renamed = m.new_name()
+    run(m, "user", "rename", reader, renamed)
+    run(m, "user", "delete", renamed, "--keep-file")
+    printed = run(m, "restore", "--from", tmp_path / "backup", "--user", renamed, "--json")
+    assert [re.findall(rf" {renamed} (\w+)", imap(m, owner, f"GETACL {folder}")) for folder in folders] == [["lrsw"], ["lr"], []]
+    report = json.JSONDecoder().raw_decode(printed)[0]
+    assert (report["rights"], [note["mailbox"] for note in report["notes"]]) == (1, [f"user.{owner}.Reduced", f"user.{owner}.Revoked"])
+
+
+def test_a_restore_into_another_account_keeps_its_identity(m: JmapCluster, tmp_path: Path) -> None:
+    bcc = [{"name": None, "email": "private@example.net"}]
+    with contextlib.closing(m.new_user()) as leaver, contextlib.closing(m.new_user()) as successor:
+        assert leaver.call("Identity/set", update={leaver.call("Identity/get")["list"][0]["id"]: {"bcc": bcc}})["updated"]
+        roost("backup", tmp_path / "backup", m.first)
+        command = "restore", "--from", tmp_path / "backup", "--user", leaver.name, "--as"
+        assert "left out: JMAP identities" in run(m, *command, successor.name)
+        assert [identity["bcc"] for identity in successor.call("Identity/get")["list"]] == [None]
+    assert "1 JMAP identities restored" in run(m, *command, m.new_name())
+
+
+def test_a_damaged_address_book_does_not_prevent_an_export(tmp_path: Path) -> None:
+    m = JmapCluster({"backenda": ["backenda1"]}).start()
+    for event in "driver.entry.damaged", "driver.entry.not_mended":
+        m.expect_event(event)
+    try:
+        name = new_user(m)
+        with contextlib.closing(dav.Client(m.front, name)) as c:
+            c.mail.append(message("intact"))
+            c.add(dav.card("NOTE:" + "long " * 200 + "spoiled here"))
+        damage.spoil(m.first, b"spoiled here")
+        assert "left out: the content of the address book Default" in run(m, "export", name, "--mbox", tmp_path / "out", status=1)
+        assert "intact" in (tmp_path / "out" / "INBOX.mbox").read_text() and not (tmp_path / "out" / "INCOMPLETE").exists()
+    finally:
+        m.stop()
 
 
 def test_remains_expire(m: JmapCluster) -> None:

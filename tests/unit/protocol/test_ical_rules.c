@@ -228,10 +228,11 @@ static void *use_many_zones(void *arg)
 static void test_threads_share_the_zones(void **state)
 {
 	pthread_t threads[4];
+	char marks[ROWS(threads)];
 	void *result;
 
 	for (size_t i = 0; i < ROWS(threads); i++)
-		assert_int_equal(pthread_create(&threads[i], NULL, use_many_zones, &threads[i]), 0);
+		assert_int_equal(pthread_create(&threads[i], NULL, use_many_zones, &marks[i]), 0);
 	for (size_t i = 0; i < ROWS(threads); i++) {
 		assert_int_equal(pthread_join(threads[i], &result), 0);
 		assert_non_null(result);

@@ -66,6 +66,8 @@ bool backup_directory_is_due(struct registry_txn *t, const struct backup_outcome
 
 	if (interval == 0 && check == BACKUP_RESTORE_TEST)
 		return false;
+	if (check == BACKUP_VERIFICATION && registry_text(entry, "damage")[0] != '\0')
+		return true;
 	if (interval == 0 || (interval > VERIFICATION_INTERVAL_S &&
 	                      (check == BACKUP_VERIFICATION || registry_text(entry, "test_error")[0] != '\0')))
 		interval = VERIFICATION_INTERVAL_S;

@@ -272,7 +272,7 @@ static bool restore_everything(struct restoring *r, struct fault *why)
 	       (r->unreadable == 0 ||
 	        fault_set(
 			why, FAULT_OPERATOR,
-			"%llu messages are damaged in the backup, and everything else was restored; an earlier full backup may have them (--lsn)",
+			"%llu messages are damaged in the backup, and everything else was restored; an earlier full backup may have them (--until)",
 			(unsigned long long)r->unreadable));
 }
 

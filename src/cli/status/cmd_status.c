@@ -346,9 +346,9 @@ static void print_backup_note(const json_t *s)
 		     *test = json_object_get(backup, "restore_test");
 
 	if (json_is_object(success))
-		(void)printf("%s was last backed up at %s, on %s (%lld min ago)\n", json_text(s, "name"),
+		(void)printf("%s was last backed up at %s, on %s (%lld min ago), to %s\n", json_text(s, "name"),
 		             json_text(success, "time"), json_text(success, "member"),
-		             (long long)health_number(backup, "age_seconds") / 60);
+		             (long long)health_number(backup, "age_seconds") / 60, json_text(success, "directory"));
 	if (json_is_string(json_object_get(test, "last_passed")))
 		(void)printf("the backup of %s last passed a restore test at %s\n", json_text(s, "name"),
 		             json_text(test, "last_passed"));

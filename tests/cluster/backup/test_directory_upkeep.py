@@ -129,6 +129,20 @@ def test_the_check_tests_the_backup_and_replaces_a_damaged_one(site, tmp_path):
     site.retire(tmp_path)
 
 
+def test_the_check_replaces_known_damage_at_once(site, tmp_path):
+    site.back_up(tmp_path, "--check")
+    damaged, = full_backups(tmp_path)
+    checkpoint = next(damaged.glob("*.ckp"))
+    checkpoint.write_bytes(flip_bit(checkpoint.read_bytes()))
+    site.run("backup", "--verify", tmp_path, status=1)
+    site.add("fred")
+    assert "making a new full backup" in site.back_up(tmp_path, "--check", status=1)
+    shutil.rmtree(damaged)
+    site.back_up(tmp_path, "--check")
+    wait_for(lambda: not backup_problems(site), "the warning ends")
+    site.retire(tmp_path)
+
+
 def test_a_restore_test_leaves_room_on_its_disk(site, tmp_path, small_disk):
     disk = small_disk("128k")
     with site.setting("backup_test_directory", disk):

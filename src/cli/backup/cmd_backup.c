@@ -22,7 +22,8 @@ static bool verify_backup(const struct args *a, struct fault *why)
 	backup_source_describe(a->operands[0], false, stdout);
 	ok = directory_backup_verify(c, a->operands[0], why);
 	if (!ok && c == NULL)
-		(void)fprintf(stderr, "warning: without the member's configuration (-C), the status does not show this\n");
+		(void)fprintf(stderr,
+		              "warning: without the member's configuration (-C), the status does not show this\n");
 	config_free(&c);
 	free(installed);
 	return ok;

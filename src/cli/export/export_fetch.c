@@ -129,6 +129,13 @@ static void note_fetched(void *arg, struct bytes line)
 	arena_fini(&a);
 }
 
+static void note_refusal(struct fetching *g, const struct fault *why)
+{
+	g->files->why = *why;
+	if (strstr(why->what, "[SERVERBUG]") != NULL)
+		(void)fault_context(&g->files->why, "a message may be damaged (`roost verify` on its server names it)");
+}
+
 /* COMMAND is given. */
 static bool ask_to_fetch(struct fetching *g, imap_untagged_fn *fn, char *command)
 {
@@ -136,7 +143,7 @@ static bool ask_to_fetch(struct fetching *g, imap_untagged_fn *fn, char *command
 
 	if (export_is_ok(g->files) && !imap_client_run(g->asker, bytes_of(command), fn, g, &why) &&
 	    export_is_ok(g->files) && strstr(why.what, "[EXPUNGEISSUED]") == NULL)
-		g->files->why = why;
+		note_refusal(g, &why);
 	free(command);
 	return export_is_ok(g->files);
 }

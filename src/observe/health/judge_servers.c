@@ -329,12 +329,11 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 			"Do not empty its partition. If this lasts, its log says why; run roost salvage take there, and restart it.");
 	judge_packs(h, m, page, name);
 	if (damaged > 0)
-		health_blame(
-			h, m, HEALTH_WARNING, "damaged",
-			health_say(h,
-		                   "%s: %lld damaged entries were found, %lld of them not repaired: replace the disk",
-		                   name, damaged, lost),
-			"roost verify there shows what is still damaged.");
+		health_blame(h, m, HEALTH_WARNING, "damaged",
+		             health_say(h, "%s: %lld damaged entries were found, %lld of them not repaired", name,
+		                        damaged, lost),
+		             "roost verify there shows what is still damaged. Replace the disk, unless the damage has "
+		             "arrived with a move, a snapshot or a restore.");
 	if (json_object_get(page, "differs_in") != NULL)
 		health_blame(h, m, HEALTH_WARNING, "copies_differ",
 		             health_say(h, "%s differs from its master, last in %s: roost verify", name,

@@ -129,3 +129,4 @@ def test_undelete_and_a_purge_handle_damaged_messages(world):
     roost("user", "delete", "fred", "--purge", "--wait", "-C", world.config)
     for member in pair:
         wait_for(lambda m=member: not has_text(m, b"End of 3."), "the damaged message is erased")
+    wait_for(lambda: status(pair[0])["not_mended_gone"] == status(pair[0])["not_mended"] == 1, "the status counts it once, and as gone")

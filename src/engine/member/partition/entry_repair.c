@@ -18,6 +18,7 @@
 #include "links.h"
 #include "log.h"
 #include "member_private.h"
+#include "number_set.h"
 #include "pack_repair.h"
 #include "store_pack_scan.h"
 #include "store_repair.h"
@@ -42,6 +43,7 @@ struct repairs {
 		member_set_t refused;
 	} given_up[GIVEN_UP_MAX]; /* a ring */
 	size_t given_up_next;
+	struct number_set unrepaired; /* entries that are counted already, however often they are tried again */
 	struct entry_repair_counts counts;
 };
 
@@ -70,6 +72,8 @@ void entry_repair_open(struct member_partition *p)
 
 void entry_repair_free(struct member_partition *p)
 {
+	if (p->repairs != NULL)
+		number_set_fini(&p->repairs->unrepaired);
 	free(p->repairs);
 	p->repairs = NULL;
 }
@@ -85,8 +89,10 @@ void entry_repair_count(struct member_partition *p, struct entry_repair_counts m
 	p->repairs->counts.repaired += more.repaired;
 	p->repairs->counts.not_repaired += more.not_repaired;
 	p->repairs->counts.gone += more.gone;
-	if (p->repairs->counts.gone > p->repairs->counts.not_repaired)
+	if (p->repairs->counts.gone >= p->repairs->counts.not_repaired) {
 		p->repairs->counts.gone = p->repairs->counts.not_repaired;
+		number_set_fini(&p->repairs->unrepaired);
+	}
 }
 
 static void answer_waiting(struct member_repair *wish, bool is_repaired)
@@ -127,6 +133,20 @@ void entry_repair_retry(struct member_partition *p)
 	pack_repair_retry(p);
 }
 
+static void count_repair(struct member_partition *p, lsn_t lsn, bool is_repaired)
+{
+	struct number_set *unrepaired = &p->repairs->unrepaired;
+	const bool has_failed_before = number_set_has(unrepaired, lsn);
+
+	if (is_repaired && has_failed_before)
+		number_set_remove(unrepaired, lsn);
+	else if (!is_repaired && !has_failed_before)
+		number_set_add(unrepaired, lsn);
+	entry_repair_count(p, (struct entry_repair_counts){ .repaired = is_repaired,
+	                                                    .not_repaired = !is_repaired && !has_failed_before,
+	                                                    .gone = is_repaired && has_failed_before });
+}
+
 static void finish_repair(struct repair *r, bool is_repaired)
 {
 	struct member_partition *p = r->partition;
@@ -134,7 +154,7 @@ static void finish_repair(struct repair *r, bool is_repaired)
 	struct list *l;
 
 	assert(!r->is_writing);
-	*(is_repaired ? &repairs->counts.repaired : &repairs->counts.not_repaired) += 1;
+	count_repair(p, r->lsn, is_repaired);
 	if (!is_repaired)
 		note_given_up(p, r->lsn, r->refused);
 	while ((l = list_shift(&r->waiting)) != NULL)
@@ -243,7 +263,7 @@ static void begin_repair(void *arg)
 	list_push(&r->waiting, &wish->waiting);
 	list_push(&repairs->running, &r->running);
 	repairs->running_count++;
-	repairs->counts.damaged++;
+	repairs->counts.damaged += !number_set_has(&repairs->unrepaired, r->lsn);
 	log_event(LOG_ERROR, "driver.entry.damaged", LOG_U64("lsn", r->lsn));
 	ask_next_member(r);
 }

@@ -15,6 +15,7 @@
 #include "log.h"
 #include "maintenance.h"
 #include "metric.h"
+#include "scrub.h"
 #include "store_erase.h"
 #include "time_trust.h"
 #include "words.h"
@@ -296,6 +297,7 @@ void erasure_end(struct member_partition *p)
 	p->erasure->done = p->erasure->pending;
 	p->erasure->save_ms = 0;
 	list_unerased(p);
+	scrub_recheck_damage(p);
 }
 
 void erasure_status(const struct member_partition *p, struct buffer *to)

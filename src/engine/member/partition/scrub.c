@@ -252,6 +252,14 @@ void scrub_request(struct member_partition *p)
 	p->scrub->is_requested = true;
 }
 
+void scrub_recheck_damage(struct member_partition *p)
+{
+	const struct entry_repair_counts counts = entry_repair_counts(p);
+
+	if (counts.not_repaired > counts.gone)
+		scrub_request(p);
+}
+
 void scrub_open(struct member_partition *p)
 {
 	p->scrub = must_calloc(1, sizeof(*p->scrub));

@@ -21,6 +21,7 @@
 
 #define MEASURE_MS 500
 #define PROBE_BYTES (1u << 20)
+#define MIN_FREE_INODES 3 /* for a segment, a checkpoint and a pack */
 /* Long enough for every partition to notice a full disk, and to notice that it has space again. */
 #define SETTLE_MS (3 * MEASURE_MS)
 /* A move that fills the disk is cancelled and returns its space. One whose source is down does not, so the wait ends.
@@ -176,12 +177,14 @@ static void track_since(uint64_t *since_ms, bool holds)
 		*since_ms = clock_mono_ms();
 }
 
-/* The bytes that have to be freed for WANTED to be available. Compaction ignores less than half a segment. */
+/* The bytes that have to be freed for WANTED to be available. Compaction ignores less than half a segment. Free blocks
+ * are of no use without inodes, which return only with whole segments. */
 static uint64_t measure_shortfall(const struct member_partition *p, uint64_t wanted)
 {
 	const uint64_t least = config_number(p->writer->o->config, "journal_segment_size") / 2 + 1;
 	struct statvfs v;
-	const uint64_t available = statvfs(p->dir, &v) == 0 ? (uint64_t)v.f_bavail * v.f_frsize : 0;
+	const bool has_inodes = statvfs(p->dir, &v) == 0 && (v.f_files == 0 || v.f_favail >= MIN_FREE_INODES);
+	const uint64_t available = has_inodes ? (uint64_t)v.f_bavail * v.f_frsize : 0;
 
 	return wanted > available + least ? wanted - available : least;
 }

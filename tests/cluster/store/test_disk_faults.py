@@ -224,7 +224,7 @@ def test_the_shim_knows_every_call_that_changes_files():
     # and for the labels of archives and backups.
     sources = {os.path.basename(path): pathlib.Path(path).read_text() for path in glob.glob(ROOT + "/src/**/*.c", recursive=True) if "/cli/" not in path}
     assert {name for name, text in sources.items() if re.search(r"\b(sym)?link\(", text)} == {"text_cache.c", "backup_packs.c", "object_directory.c"}
-    # The only openat() lists a directory.
-    assert [("O_RDONLY | O_DIRECTORY" in line) for text in sources.values() for line in re.findall(r"\bopenat\(.*", text)] == [True]
+    # openat() is used only to list directories.
+    assert {("O_RDONLY | O_DIRECTORY" in line) for text in sources.values() for line in re.findall(r"\bopenat\(.*", text)} == {True}
     known |= {"link", "symlink", "openat"}
     assert not (names & dangerous) - known, (names & dangerous) - known

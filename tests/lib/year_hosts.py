@@ -100,7 +100,8 @@ class Hosts:
 
         def is_intact():
             check = self.site.begin_at(member, "verify")
-            check.communicate(timeout=PATIENCE)
+            if "`roost compact` removes" in str(check.communicate(timeout=PATIENCE)):
+                self.site.begin_at(member, "compact").communicate(timeout=PATIENCE)
             return check.returncode == 0
         wait_for(is_intact, f"{member} has repaired the damage that `roost verify` finds", PATIENCE)
 

@@ -111,13 +111,20 @@ static void verify_segment(struct verify *v, size_t i)
 	const uint64_t problems = journal_verify_segment(j, i, j->last, v->out);
 	const lsn_t end = i + 1 < j->count ? j->segments[i + 1]->first : j->last + 1;
 	struct buffer raw = { 0 };
+	bool is_readable = true;
 
 	v->problems += problems;
 	for (lsn_t lsn = j->segments[i]->first; problems > 0 && (lsn = journal_next(j, lsn)) < end; lsn++) {
 		buffer_clear(&raw);
-		if (store_entry_read(v->s, lsn, &raw, NULL) == STORE_DAMAGED)
+		if (store_entry_read(v->s, lsn, &raw, NULL) == STORE_DAMAGED) {
 			number_set_add(&v->found.entries, lsn);
+			is_readable = false;
+		}
 	}
+	/* A message that the other member has already archived is repaired in a pack, and not in its place. */
+	if (problems > 0 && is_readable && !j->segments[i]->is_absent)
+		(void)fprintf(v->out, "%s: all its entries can be read; `roost compact` removes the damaged bytes\n",
+		              j->segments[i]->path);
 	buffer_fini(&raw);
 }
 

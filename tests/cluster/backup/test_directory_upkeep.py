@@ -32,6 +32,11 @@ class Plain(Site):
         self.run("compact", on="backenda1")
         return self.back_up(place, *options, status=status)
 
+    def extend_backup(self, place):
+        """The next full backup then has another name. A replica applies an entry a moment after the master."""
+        self.add("fred")
+        wait_for(lambda: "added entries" in self.back_up(place), "the member has applied a new entry")
+
     def retire(self, place):
         self.run("backup", "--retire", place, "--server", "backenda")
         wait_for(lambda: not backup_problems(self), "the status has forgotten it")
@@ -118,7 +123,7 @@ def test_the_check_tests_the_backup_and_replaces_a_damaged_one(site, tmp_path):
     damaged, = full_backups(tmp_path)
     checkpoint = next(damaged.glob("*.ckp"))
     checkpoint.write_bytes(flip_bit(checkpoint.read_bytes()))
-    site.add("fred")
+    site.extend_backup(tmp_path)
     with site.setting("backup_test_interval_s", 1):
         wait_for(lambda: "making a new full backup" in site.back_up(tmp_path, "--check", status=None), "the check is due")
     assert len(full_backups(tmp_path)) == 2
@@ -134,8 +139,8 @@ def test_the_check_replaces_known_damage_at_once(site, tmp_path):
     damaged, = full_backups(tmp_path)
     checkpoint = next(damaged.glob("*.ckp"))
     checkpoint.write_bytes(flip_bit(checkpoint.read_bytes()))
+    site.extend_backup(tmp_path)
     site.run("backup", "--verify", tmp_path, status=1)
-    site.add("fred")
     assert "making a new full backup" in site.back_up(tmp_path, "--check", status=1)
     shutil.rmtree(damaged)
     site.back_up(tmp_path, "--check")

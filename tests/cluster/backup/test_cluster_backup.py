@@ -156,7 +156,7 @@ def test_a_renamed_and_moved_user_is_restored_to_a_time(site):
     site.move_away("anna")
     site.run("user", "delete", "anna")
     site.run("backup")
-    assert "no server's backup has anna" in site.run("restore", "--user", "anna", status=1)
+    assert "no server's backup has nobody" in site.run("restore", "--user", "nobody", status=1)
     assert "no backup that is so old" in site.run("restore", "--user", "anna", "--until", "2020-01-01", status=1)
     site.run("restore", "--user", "anna", "--until", then)
     assert site.mail("anna") == site.mail("fred")

@@ -75,7 +75,8 @@ def test_keywords_follow_their_messages(w):
     w.undelete("user.fred.Tags", "--messages")
     w.undelete("user.fred.Deleted")
     assert count_of(c, "Deleted") == "5" and keywords_of(c, "Tags") == keywords_of(c, "Deleted") == messages
-    must(c, "DELETE Tags")
+    for box in "Tags", "Deleted":  # a restore skips messages that another folder still has
+        must(c, f"DELETE {box}")
     run("restore", "--from", backup, "--user", "fred", "-C", w.config)
     assert count_of(c, "Tags") == "5" and keywords_of(c, "Tags") == messages
 

@@ -316,6 +316,9 @@ class Year:
         is_purged = self.rng.random() < 0.4
         self.command("user", "delete", account.name, *["--purge"] * is_purged, is_done=lambda: self.site.lacks(account.name))
         self.model.delete(account, is_purged)
+        if is_purged and self.model.alias is account:
+            wait_for(lambda: ALIAS not in self.site.run("alias", "list"), "the purge has removed the alias", PATIENCE)
+            self.model.alias = None
         self.may_forget.add(account)
         self.devices[account].may_forget = True
 

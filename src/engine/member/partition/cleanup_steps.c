@@ -10,6 +10,7 @@
 #include "conversion.h"
 #include "disk_space.h"
 #include "erasure.h"
+#include "flusher.h"
 #include "log.h"
 #include "maintenance.h"
 #include "partition_files.h"
@@ -336,7 +337,11 @@ void cleanup_step_between_turns(struct member_partition *p, struct cleanup_pass 
 	struct fault why;
 
 	if (pass->step == CLEANUP_SEGMENT && store_last_lsn(p->store) == store_durable_lsn(p->store)) {
+		const bool had_failed = store_is_failed(p->store);
+
 		note_single_attempt(p, store_close_segment(p->store, &why) ? NULL : &why);
+		if (store_is_failed(p->store) && !had_failed)
+			flusher_report_failure(p, &why);
 	} else if (pass->step == CLEANUP_RELEASE && !maintenance_is_busy(p)) {
 		store_release_reserves(p->store);
 		pass->has_released_reserves = pass->now.has_run = true;

@@ -140,6 +140,13 @@ void flusher_tick(struct member_partition *p)
 	writer_end_process(w);
 }
 
+void flusher_report_failure(struct member_partition *p, const struct fault *why)
+{
+	log_event(LOG_ERROR, "driver.journal.failed", LOG_FAULT(why));
+	core_event_lsn(p->writer, EVENT_LOCAL_FAILED, 0, 0);
+	writer_end_process(p->writer);
+}
+
 /* The flush has been run: tell the store, then the core. */
 static void finish_flush(struct member_partition *p)
 {
@@ -149,9 +156,7 @@ static void finish_flush(struct member_partition *p)
 
 	f->is_flushing = false;
 	if (!store_flush_done(p->store, &why)) {
-		log_event(LOG_ERROR, "driver.journal.failed", LOG_FAULT(&why));
-		core_event_lsn(w, EVENT_LOCAL_FAILED, 0, 0);
-		writer_end_process(w);
+		flusher_report_failure(p, &why);
 		return;
 	}
 	core_event_lsn(w, EVENT_LOCAL_DURABLE, store_durable_lsn(p->store), 0);

@@ -17,6 +17,8 @@ void flusher_begin(struct member_partition *p);
 /* Have everything that was appended flushed before the journal is changed or read otherwise, or the flusher stopped. */
 void flusher_wait(struct member_partition *p);
 bool flusher_is_busy(const struct member_partition *p);
+/* The journal has failed with WHY. The process ends, so that its next start recovers and another member serves. */
+void flusher_report_failure(struct member_partition *p, const struct fault *why);
 /* Look whether the disk hangs. */
 void flusher_tick(struct member_partition *p);
 

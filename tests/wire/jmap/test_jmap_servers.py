@@ -32,6 +32,14 @@ def frozen(daemon):
         send_signal(daemon.process.pid, signal.SIGCONT)
 
 
+@contextlib.contextmanager
+def frozen_server(m):
+    """No member can take over, so calls wait however long the test takes."""
+    wait_for(m.in_sync_master, "a master")
+    with frozen(m.members["backenda1"]), frozen(m.members["backenda2"]):
+        yield
+
+
 def begin(user, method, arguments):
     """A connection whose request has begun to run."""
     body = json.dumps({"using": USING, "methodCalls": [user.invocation(0, method, arguments)]})
@@ -49,7 +57,7 @@ def result(c):
 
 def test_concurrency_limit(m, ann):
     """RFC 8620 sections 2 and 3.6.1."""
-    with frozen(wait_for(m.in_sync_master, "a master")):
+    with frozen_server(m):
         running = [begin(ann, "Mailbox/get", {}) for _ in range(8)]
         r = ann.post({"using": [], "methodCalls": []})
     problem = json.loads(r.body)
@@ -61,7 +69,7 @@ def test_downloads_occupy_a_limited_number_of_links(m, ann):
     request = head(f"/jmap/download/{ann.account}/{ann.upload(b'x')}/name", "Authorization: " + ann.authorization)
     with contextlib.ExitStack() as stack:
         downloads = [stack.enter_context(Http1(m.front.http)) for _ in range(33)]
-        with frozen(wait_for(m.in_sync_master, "a master")):
+        with frozen_server(m):
             for c in downloads:
                 c.send(request)
             wait_for(lambda: not all(c.is_unanswered() for c in downloads), "one is answered")

@@ -104,8 +104,8 @@ class Model:
                    for owner in self.messages[subject].owners)
 
     def due(self):
-        """The subjects that a live account must have."""
-        return {subject for subject, m in self.messages.items() if m.is_due and not any(a.is_deleted for a in m.owners)}
+        """The subjects that a live account must have. Clients may add messages meanwhile."""
+        return {subject for subject, m in list(self.messages.items()) if m.is_due and not any(a.is_deleted for a in m.owners)}
 
     def back_up(self, server, path):
         here = [a for a in self.live if a.server == server]

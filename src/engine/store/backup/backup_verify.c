@@ -84,7 +84,8 @@ static uint64_t verify_base(const char *dir, lsn_t base, lsn_t written, FILE *ou
 
 bool backup_base_is_intact(const char *dir, lsn_t base)
 {
-	FILE *nowhere = fopen("/dev/null", "we");
+	/* A stream without a write function discards its output. */
+	FILE *nowhere = fopencookie(NULL, "w", (cookie_io_functions_t){ 0 });
 	struct backup_manifest m = { 0 };
 	struct fault ignored;
 	bool is_intact;

@@ -101,10 +101,12 @@ static void make_room_to_open(const char *dir)
 
 	for (size_t i = 0; i < sizeof(reserves) / sizeof(reserves[0]) && lacks_room_to_open(dir, OPENING_ROOM); i++) {
 		char *path = must_printf("%s/%s", dir, reserves[i]);
+		int fd = lstat(path, &st) == 0 && S_ISREG(st.st_mode) ? file_open(path, O_WRONLY, 0600, NULL) : -1;
 
-		if (lstat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-		    truncate(path, st.st_size > 2 * OPENING_ROOM ? st.st_size - OPENING_ROOM : st.st_size / 2) == 0)
+		if (fd >= 0 &&
+		    ftruncate(fd, st.st_size > 2 * OPENING_ROOM ? st.st_size - OPENING_ROOM : st.st_size / 2) == 0)
 			log_event(LOG_WARNING, "store.room.released", LOG_STR("path", path));
+		file_close(&fd);
 		free(path);
 	}
 	if (lacks_room_to_open(dir, MIN_OPENING_ROOM) && lstat(search, &st) == 0 && store_remove_tree(search, 3, NULL))

@@ -341,7 +341,7 @@ void cleanup_step_between_turns(struct member_partition *p, struct cleanup_pass 
 
 		note_single_attempt(p, store_close_segment(p->store, &why) ? NULL : &why);
 		if (store_is_failed(p->store) && !had_failed)
-			flusher_report_failure(p, &why);
+			flusher_note_failure(p);
 	} else if (pass->step == CLEANUP_RELEASE && !maintenance_is_busy(p)) {
 		store_release_reserves(p->store);
 		pass->has_released_reserves = pass->now.has_run = true;

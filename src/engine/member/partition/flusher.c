@@ -18,6 +18,7 @@
 #define SLOWEST_DISK 4096
 
 struct flusher {
+	bool has_unreported_failure;
 	pthread_t thread;
 	pthread_mutex_t lock; /* guards the next six */
 	pthread_cond_t wake, done;
@@ -116,6 +117,18 @@ void flusher_begin(struct member_partition *p)
 	(void)pthread_cond_signal(&f->wake); /* without the lock, for which the flusher would wait at once */
 }
 
+static void report_journal_failure(struct member_partition *p, const struct fault *why)
+{
+	log_event(LOG_ERROR, "driver.journal.failed", LOG_FAULT(why));
+	core_event_lsn(p->writer, EVENT_LOCAL_FAILED, 0, 0);
+	writer_end_process(p->writer);
+}
+
+void flusher_note_failure(struct member_partition *p)
+{
+	p->flusher->has_unreported_failure = true;
+}
+
 /* A write or sync may never end, as where the line to the storage is cut, and this loop would go on telling the others
  * that it lives. So the member fails, as with a disk that says that it is broken, and another one takes over. Where
  * there is none that could, it waits. */
@@ -126,6 +139,11 @@ void flusher_tick(struct member_partition *p)
 	uint64_t ms = clock_mono_ms() - f->flush_ms;
 	struct fault why;
 
+	if (f->has_unreported_failure) {
+		f->has_unreported_failure = false;
+		store_failure(p->store, &why);
+		report_journal_failure(p, &why);
+	}
 	if (!f->is_flushing ||
 	    ms < config_number(w->o->config, "lease_ms") * HANG_LEASES +
 	                    store_flushing_bytes(p->store) / SLOWEST_DISK ||
@@ -140,13 +158,6 @@ void flusher_tick(struct member_partition *p)
 	writer_end_process(w);
 }
 
-void flusher_report_failure(struct member_partition *p, const struct fault *why)
-{
-	log_event(LOG_ERROR, "driver.journal.failed", LOG_FAULT(why));
-	core_event_lsn(p->writer, EVENT_LOCAL_FAILED, 0, 0);
-	writer_end_process(p->writer);
-}
-
 /* The flush has been run: tell the store, then the core. */
 static void finish_flush(struct member_partition *p)
 {
@@ -156,7 +167,7 @@ static void finish_flush(struct member_partition *p)
 
 	f->is_flushing = false;
 	if (!store_flush_done(p->store, &why)) {
-		flusher_report_failure(p, &why);
+		report_journal_failure(p, &why);
 		return;
 	}
 	core_event_lsn(w, EVENT_LOCAL_DURABLE, store_durable_lsn(p->store), 0);

@@ -17,8 +17,9 @@ void flusher_begin(struct member_partition *p);
 /* Have everything that was appended flushed before the journal is changed or read otherwise, or the flusher stopped. */
 void flusher_wait(struct member_partition *p);
 bool flusher_is_busy(const struct member_partition *p);
-/* The journal has failed with WHY. The process ends, so that its next start recovers and another member serves. */
-void flusher_report_failure(struct member_partition *p, const struct fault *why);
+/* The journal has failed outside a flush. The next tick ends the process, so that its next start recovers and another
+ * member serves. Until then, committed changes are still answered. */
+void flusher_note_failure(struct member_partition *p);
 /* Look whether the disk hangs. */
 void flusher_tick(struct member_partition *p);
 

@@ -10,6 +10,7 @@
 #include "store_core.h"
 #include "store_damage.h"
 #include "store_message.h"
+#include "store_pack.h"
 #include "store_pack_scan.h"
 #include "store_reader.h"
 #include "store_repair.h"
@@ -111,19 +112,19 @@ static void verify_segment(struct verify *v, size_t i)
 	const uint64_t problems = journal_verify_segment(j, i, j->last, v->out);
 	const lsn_t end = i + 1 < j->count ? j->segments[i + 1]->first : j->last + 1;
 	struct buffer raw = { 0 };
-	bool is_readable = true;
+	bool affects_mail = false;
 
 	v->problems += problems;
 	for (lsn_t lsn = j->segments[i]->first; problems > 0 && (lsn = journal_next(j, lsn)) < end; lsn++) {
 		buffer_clear(&raw);
 		if (store_entry_read(v->s, lsn, &raw, NULL) == STORE_DAMAGED) {
 			number_set_add(&v->found.entries, lsn);
-			is_readable = false;
+			affects_mail = affects_mail || !store_is_body_gone(v->s, lsn);
 		}
 	}
 	/* A message that the other member has already archived is repaired in a pack, and not in its place. */
-	if (problems > 0 && is_readable && !j->segments[i]->is_absent)
-		(void)fprintf(v->out, "%s: all its entries can be read; `roost compact` removes the damaged bytes\n",
+	if (problems > 0 && !affects_mail && !j->segments[i]->is_absent)
+		(void)fprintf(v->out, "%s: no message is affected; `roost compact` removes the damaged bytes\n",
 		              j->segments[i]->path);
 	buffer_fini(&raw);
 }

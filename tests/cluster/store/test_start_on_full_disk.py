@@ -13,7 +13,9 @@ def test_a_member_starts_on_a_full_disk(small_disk, end):
     disk = small_disk("32m")
     with Server(1, [disk], expunge_delay=0) as s:
         member = s.m.first
-        assert s.deliver(LARGE, 40)[1] == 250
+        assert s.deliver(LARGE, 7)[1] == 250
+        assert os.path.exists(f"{disk}/mail/journal/reserve"), "room for compaction is set aside with the second segment"
+        assert s.deliver(LARGE, 33)[1] == 250
         if end == "stop":
             member.stop()
         else:

@@ -54,6 +54,7 @@ enum store_result turn_reserve(struct store_turn *turn, uint64_t bytes)
 
 enum store_result store_reserve_space(struct store *s, uint64_t bytes, enum intent_need need, struct fault *why)
 {
+	const size_t segments = s->journal.count;
 	enum store_result result = STORE_OK;
 
 	if (s->is_failed) {
@@ -71,6 +72,9 @@ enum store_result store_reserve_space(struct store *s, uint64_t bytes, enum inte
 	}
 	if (result == STORE_OK)
 		result = journal_reserve(&s->journal, bytes, need != INTENT_GROWS, why);
+	/* The disk may be full before the first compaction, which could then free nothing. */
+	if (result == STORE_OK && need == INTENT_GROWS && segments == 1 && s->journal.count == 2)
+		store_take_compaction_reserve(s);
 	if (result == STORE_FAILED)
 		store_fail(s, why);
 	if (need == INTENT_GROWS)

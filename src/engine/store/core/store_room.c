@@ -10,7 +10,13 @@
  * BUGS: the bound is generous: on a nearly full disk what would just fit is refused. */
 #include "store_room.h"
 
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "alloc.h"
 #include "entry_row.h"
+#include "file.h"
 #include "log.h"
 #include "store_core.h"
 
@@ -67,6 +73,19 @@ bool store_keeps_room(struct store *s, struct fault *why)
 		return fault_set(why, FAULT_OPERATOR, "%s/index: index_map_size is used up", s->dir);
 	return journal_keep_spare(&s->journal, why) &&
 	       kv_hold_room(s->kv, (size_t)(more > HOLD_MIN ? more : HOLD_MIN), why);
+}
+
+/* It has the size of a segment. Only a single large entry can need more. */
+void store_take_compaction_reserve(struct store *s)
+{
+	char *path = must_printf("%s/reserve", s->journal.dir);
+	int fd = access(path, F_OK) != 0 ? file_open(path, O_RDWR | O_CREAT, 0600, NULL) : -1;
+
+	/* A partial reserve would keep a complete one from being taken later. */
+	if (fd >= 0 && posix_fallocate(fd, 0, (off_t)s->journal.segment_size) != 0)
+		(void)unlink(path);
+	file_close(&fd);
+	free(path);
 }
 
 bool store_must_wait_for_reader(struct store *s, struct fault *why)

@@ -25,5 +25,7 @@ uint64_t store_map_of(uint64_t limit);
 bool store_has_map_left(struct store *s);
 /* Whether that room is there. False with WHY: nothing may be added. */
 bool store_keeps_room(struct store *s, struct fault *why);
+/* Set aside the room that compaction needs on a full disk, if it can be had. */
+void store_take_compaction_reserve(struct store *s);
 
 #endif

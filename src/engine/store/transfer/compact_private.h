@@ -144,7 +144,6 @@ bool segments_check_checkpoint(struct store *s, struct compaction *c);
  * the bodies that were alive at C->asked are in packs. Otherwise, in STEP_PACK, it has those that could not be packed.
  */
 bool segments_replace(struct store *s, struct compaction *c, const struct run *r, bool is_packed);
-void segments_take_reserve(struct store *s);
 /* Sleep until WRITTEN bytes are within the rate. False: the member stops. */
 bool segments_pace(struct store *s, const struct compaction *c, uint64_t written);
 

@@ -251,25 +251,6 @@ static bool survey(struct store *s, struct compaction *c)
 
 /* Writing again. */
 
-/* Have the reserve, if it can be had: room for the largest segment that there can be by the rules above; of one large
- * entry alone more may be needed. */
-void segments_take_reserve(struct store *s)
-{
-	const char *path = s->transfer->reserve_path;
-	int fd, rc;
-
-	if (access(path, F_OK) == 0)
-		return;
-	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	rc = fd < 0 ? errno : posix_fallocate(fd, 0, (off_t)s->journal.segment_size);
-	file_give(path);
-
-	file_close(&fd);
-	/* Half of one is none, and in the way. */
-	if (rc != 0)
-		(void)unlink(path);
-}
-
 bool segments_pace(struct store *s, const struct compaction *c, uint64_t written)
 {
 	while (!atomic_load(&s->transfer->is_stopping)) {

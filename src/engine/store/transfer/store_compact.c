@@ -11,6 +11,7 @@
 #include "index.h"
 #include "pack_cache.h"
 #include "store_level.h"
+#include "store_room.h"
 
 #define SPARE_SEGMENTS 8 /* of free space that packing needs to work at its best */
 
@@ -236,10 +237,10 @@ void store_compact_run(struct store *s)
 	struct compaction *c = s->transfer->compaction;
 
 	if (c->needs_reserve)
-		segments_take_reserve(s);
+		store_take_compaction_reserve(s);
 	c->is_ok = run_step(s, c);
 	if (c->needs_reserve)
-		segments_take_reserve(s);
+		store_take_compaction_reserve(s);
 }
 
 bool store_compact_done(struct store *s, struct store_compacted *what_r, struct fault *why)

@@ -354,6 +354,16 @@ static void break_page(void)
 	(void)do_close(empty);
 }
 
+/* A match that ends with '$' has to be the end of PATH. */
+static int is_matched(const char *path)
+{
+	const size_t n = strlen(control->match), length = strlen(path);
+
+	if (n == 0 || control->match[n - 1] != '$')
+		return strstr(path, control->match) != NULL;
+	return length >= n - 1 && strncmp(path + length - (n - 1), control->match, n - 1) == 0;
+}
+
 /* Whether OP on PATH fails now, with errno set, or is to be short. Waits as long as a slow disk does. */
 static bool fails(enum op op, const char *path, bool *is_short_r)
 {
@@ -361,7 +371,7 @@ static bool fails(enum op op, const char *path, bool *is_short_r)
 	bool hit;
 
 	*is_short_r = false;
-	if (control == NULL || strstr(path, control->match) == NULL)
+	if (control == NULL || !is_matched(path))
 		return false;
 	if (control->bus != bus_seen) {
 		bus_seen = control->bus;

@@ -151,7 +151,7 @@ def test_nothing_is_written_before_a_new_segment_whose_name_could_not_be_synced(
     before = seen(alone)
     segments = f"{m.values['partition-default']}/journal/*.seg"
     count = len(glob.glob(segments))
-    m.disk.rule("sync", errno.EIO, countdown=2, match="/journal")  # the first is that of the file
+    m.disk.rule("sync", errno.EIO, countdown=1, match="/journal$")
     c, big = m.imap("fred"), MESSAGE + ("x" * 998 + "\r\n") * 4500
     with pytest.raises((EOFError, ConnectionResetError)):
         c.cmd(f"APPEND INBOX {{{len(big)}+}}\r\n{big}")

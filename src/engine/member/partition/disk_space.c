@@ -104,11 +104,11 @@ void disk_space_expect_growth(struct member_partition *p, int64_t bytes)
 	atomic_store(&p->space->growth, bytes);
 }
 
-uint64_t disk_space_growth_of_others(const struct member_partition *p)
+uint64_t disk_space_needed_beside(const struct member_partition *p)
 {
-	const int64_t growth = read_disk_state(p).growth_of_others;
+	const int64_t needed = (int64_t)disk_space_margin(p) + read_disk_state(p).growth_of_others;
 
-	return growth > 0 ? (uint64_t)growth : 0;
+	return needed > 0 ? (uint64_t)needed : 0;
 }
 
 /* A replica holds fewer reserves than its master. The margin lets it free space before it falls out of sync. */

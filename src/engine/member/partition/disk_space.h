@@ -18,8 +18,8 @@ bool disk_space_is_low(struct member_partition *p);
 uint64_t disk_space_margin(const struct member_partition *p);
 /* On a full replica: the master's mail takes BYTES more than this partition's copy, or less if they are negative. */
 void disk_space_expect_growth(struct member_partition *p, int64_t bytes);
-/* The sum of that for the other partitions on the disk; 0 if they shrink. */
-uint64_t disk_space_growth_of_others(const struct member_partition *p);
+/* The margin plus the sum of that for the other partitions on the disk. If they shrink, they provide the margin. */
+uint64_t disk_space_needed_beside(const struct member_partition *p);
 /* Report on every tick whether a checkpoint or compaction that may free space is running or due. */
 void disk_space_report(struct member_partition *p, bool is_freeing);
 

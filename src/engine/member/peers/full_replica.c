@@ -86,7 +86,7 @@ static bool snapshot_would_fit(struct writer *w, uint64_t bytes)
 {
 	struct member_partition *p = w->partition;
 	const uint64_t size = bytes + bytes / 16;
-	const uint64_t needed = size + disk_space_growth_of_others(p) + disk_space_margin(p);
+	const uint64_t needed = size + disk_space_needed_beside(p);
 	struct store_pack_stats own;
 	struct statvfs v;
 	uint64_t available;

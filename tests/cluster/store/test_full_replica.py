@@ -185,7 +185,7 @@ def test_an_empty_replica_whose_snapshot_did_not_fit_returns_when_the_mail_does(
     m = pair(journal_checkpoint="2M", journal_keep="1M")
     m.expect_event("driver.copy.failed")
     m.two.stop()
-    deliver(m, "fred", 100)
+    deliver(m, "fred", 160)
     shutil.rmtree(m.two.values["partition-default"])
     m.two.start()
     wait_for(lambda: "driver.copy.failed" in m.two.text(), "the snapshot does not fit")

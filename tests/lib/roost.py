@@ -23,6 +23,7 @@ import time
 from http.client import HTTPException
 
 import scratch
+from stacks import stacks
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 ROOST = os.environ.get("ROOST", os.path.join(ROOT, "build", "src", "roost"))
@@ -208,11 +209,12 @@ class Daemon:
         try:
             rc = self.process.wait(timeout)
         except subprocess.TimeoutExpired:
+            threads = stacks(self.process)
             self.process.send_signal(signal.SIGABRT)
             self.process.send_signal(signal.SIGCONT)  # a test may have frozen it
             self.process.wait()
             self.process = None
-            raise AssertionError(f"{self.name} does not stop:\n{self.tail()}")
+            raise AssertionError(f"{self.name} does not stop:\n{self.tail(10)}\n{threads}")
         self.process = None
         return 0 if rc == -signal.SIGTERM and not self.has_started() else rc
 

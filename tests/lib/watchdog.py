@@ -3,10 +3,11 @@ daemons' states, and, where there is gdb, the stacks of their threads.
 """
 import faulthandler
 import os
-import shutil
 import subprocess
 import threading
 import time
+
+from stacks import stacks
 
 
 class Watchdog(threading.Thread):
@@ -48,7 +49,7 @@ class Watchdog(threading.Thread):
                 f.write(f"\n--- {m.name}\n{self.state(m)}\n")
                 f.flush()
             for m in list(self.cluster.machines.values()):
-                f.write(f"\n--- {m.name}, stacks\n{self.stacks(m)}\n")
+                f.write(f"\n--- {m.name}, stacks\n{stacks(m.process)}\n")
         return path
 
     def state(self, m):
@@ -63,14 +64,3 @@ class Watchdog(threading.Thread):
         except (OSError, ValueError, subprocess.TimeoutExpired) as e:
             return f"pid {process.pid}: {e!r}"
         return f"pid {process.pid} {' '.join(lines)}\n{said}\n{r.stdout + r.stderr if r else ''}"
-
-    def stacks(self, m):
-        process = m.process
-        if process is None or not shutil.which("gdb"):
-            return "no stacks"
-        try:
-            env = {k: v for k, v in os.environ.items() if k != "LD_PRELOAD"}
-            return subprocess.run(["gdb", "-p", str(process.pid), "-batch", "-nx", "-ex", "thread apply all bt"], env=env, text=True,
-                                  stdin=subprocess.DEVNULL, capture_output=True, timeout=60).stdout
-        except (OSError, subprocess.TimeoutExpired) as e:
-            return repr(e)

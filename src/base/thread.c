@@ -2,6 +2,7 @@
  * pthread_create() returns. */
 #include "thread.h"
 
+#include <dirent.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -18,10 +19,12 @@
 #define URGENT_NICE (-10)
 #define BULK_NICE_INCREMENT 5 /* added to the main thread's value */
 #define IDLE_NICE 15
+#define IOPRIO_DEFAULT 0
 #define IOPRIO_IDLE (3 << 13)
 #define IOPRIO_WHO_PROCESS 1
 
 static atomic_bool has_abandoned;
+static atomic_bool is_hurrying;
 
 struct thread_launch {
 	char name[16];
@@ -106,6 +109,8 @@ void thread_set_priority(enum thread_priority priority)
 {
 	const id_t self = (id_t)gettid();
 
+	if (priority != THREAD_URGENT && is_hurrying)
+		return;
 	switch (priority) {
 	case THREAD_URGENT:
 		(void)setpriority(PRIO_PROCESS, self, URGENT_NICE);
@@ -118,4 +123,23 @@ void thread_set_priority(enum thread_priority priority)
 		(void)syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_IDLE);
 		break;
 	}
+}
+
+void thread_hurry_all(void)
+{
+	const int normal = getpriority(PRIO_PROCESS, (id_t)getpid());
+	DIR *threads = opendir("/proc/self/task");
+
+	is_hurrying = true;
+	if (threads == NULL)
+		return;
+	for (const struct dirent *entry; (entry = readdir(threads)) != NULL;) {
+		const id_t thread = (id_t)strtoul(entry->d_name, NULL, 10);
+
+		if (thread == 0 || getpriority(PRIO_PROCESS, thread) <= normal)
+			continue;
+		(void)setpriority(PRIO_PROCESS, thread, normal);
+		(void)syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, thread, IOPRIO_DEFAULT);
+	}
+	(void)closedir(threads);
 }

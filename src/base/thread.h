@@ -36,6 +36,9 @@ enum thread_priority {
 /* Set the priority of the calling thread, and of the threads that it starts later. If the system does not permit the
  * change, the priority stays as it is. */
 void thread_set_priority(enum thread_priority priority);
+/* Give all threads at least the main thread's priority from now on. A process that is about to join its threads needs
+ * this, because a busy host can starve an idle one for minutes. It needs CAP_SYS_NICE or RLIMIT_NICE. Any thread. */
+void thread_hurry_all(void);
 /* Not on an event loop. A signal may end the pause early. */
 void thread_sleep_us(uint64_t us);
 

@@ -21,6 +21,7 @@
 #include "registry_offline.h"
 #include "reload.h"
 #include "role_naming.h"
+#include "thread.h"
 #include "time_trust.h"
 #include "trace.h"
 #include "trace_port.h"
@@ -200,6 +201,7 @@ void role_begin_serving(struct role *r)
 void role_stop_serving(struct role *r)
 {
 	r->is_stopping = true;
+	thread_hurry_all();
 	/* The service itself goes on where another process has it. */
 	if (r->has_started && r->takeover == NULL && !role_is_draining(r))
 		supervisor_tell("STOPPING=1");

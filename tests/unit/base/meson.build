@@ -8,5 +8,6 @@ unit_tests = {
   'metric': ['base'],
   'plain_text': ['base'],
   'services': ['base'],
+  'thread': ['base'],
   'typed_files': ['base'],
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -120,6 +121,17 @@ bool file_overwrites_in_place(int fd)
 	struct statfs fs;
 
 	return fstatfs(fd, &fs) == 0 && (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC);
+}
+
+struct file_space file_space(const char *path)
+{
+	struct statvfs v;
+
+	if (statvfs(path, &v) != 0 || v.f_blocks == 0)
+		return (struct file_space){ UINT64_MAX, UINT64_MAX, UINT64_MAX };
+	return (struct file_space){ .size = (uint64_t)v.f_blocks * v.f_frsize,
+		                    .available = (uint64_t)v.f_bavail * v.f_frsize,
+		                    .inodes = v.f_files == 0 ? UINT64_MAX : v.f_favail };
 }
 
 const char *file_system_flaw(uint32_t type)

@@ -27,6 +27,14 @@ bool file_pwritev(int fd, struct iovec *v, int count, off_t off, const char *pat
                   struct fault *why);
 /* Whether the file system is known to write over old bytes where they are, which takes no more space. */
 bool file_overwrites_in_place(int fd);
+/* The space on the file system of PATH. Every field is UINT64_MAX where it has no limit or cannot be asked, so such a
+ * disk never counts as full. */
+struct file_space {
+	uint64_t size;
+	uint64_t available; /* bytes, for a user who is not root */
+	uint64_t inodes;    /* that are available */
+};
+struct file_space file_space(const char *path);
 bool file_datasync(int fd, const char *path, struct fault *why);
 /* Sync a directory, after creating, renaming or removing an entry in it. */
 bool file_sync_dir(const char *dir, struct fault *why);

@@ -10,7 +10,6 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -52,20 +51,16 @@ static int lock_test_directory(const char *dir, int mode, struct fault *why)
 
 uint64_t disk_lacking_bytes(const char *dir, uint64_t size)
 {
-	struct statvfs disk;
-	uint64_t available;
+	const uint64_t available = file_space(dir).available;
 
-	if (statvfs(dir, &disk) != 0 || disk.f_blocks == 0)
-		return 0;
-	available = (uint64_t)disk.f_bavail * disk.f_frsize;
 	return size > available ? size - available : 0;
 }
 
 uint64_t disk_reserve_for_mail(const struct config *c, const char *dir)
 {
 	const uint64_t least = RESERVED_SEGMENTS * config_number(c, "journal_segment_size");
-	struct statvfs disk;
-	uint64_t reserve = statvfs(dir, &disk) == 0 ? (uint64_t)disk.f_blocks * disk.f_frsize / 10 : 0;
+	const uint64_t size = file_space(dir).size;
+	uint64_t reserve = size != UINT64_MAX ? size / 10 : 0;
 
 	reserve = reserve < MAX_TEST_RESERVE ? reserve : MAX_TEST_RESERVE;
 	return reserve > least ? reserve : least;

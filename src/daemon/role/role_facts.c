@@ -1,6 +1,5 @@
 /* role_facts.c - what every daemon tells of itself whatever its role: version, clock, certificate, disks, traffic. */
 #include <string.h>
-#include <sys/statvfs.h>
 
 #include "account.h"
 #include "backup_agent.h"
@@ -8,6 +7,7 @@
 #include "conn_limits.h"
 #include "deferrals.h"
 #include "descriptors.h"
+#include "file.h"
 #include "health.h"
 #include "damaged_files.h"
 #include "json.h"
@@ -28,14 +28,14 @@ struct disk {
 /* A backend's partitions, or another role's `configdirectory`. False: there are only I of them. */
 static bool measure_disk(const struct role *r, size_t i, struct disk *d)
 {
-	struct statvfs fs;
+	struct file_space space;
 
 	*d = (struct disk){ "configdirectory", config_string(r->config, "configdirectory"), 0, 0 };
 	if (r->class->kind == ROSTER_MEMBER ? !config_family(r->config, "partition-", i, &d->name, &d->path) : i > 0)
 		return false;
-	if (d->path != NULL && statvfs(d->path, &fs) == 0) {
-		d->free = (uint64_t)fs.f_bavail * fs.f_frsize;
-		d->size = (uint64_t)fs.f_blocks * fs.f_frsize;
+	if (d->path != NULL && (space = file_space(d->path)).size != UINT64_MAX) {
+		d->free = space.available;
+		d->size = space.size;
 	}
 	return true;
 }

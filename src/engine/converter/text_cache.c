@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -117,9 +116,7 @@ static bool remove_name(const char *path, struct fault *why)
 
 static bool has_room(const struct text_cache *c, struct fault *why)
 {
-	struct statvfs st;
-
-	if (statvfs(c->dir, &st) == 0 && (uint64_t)st.f_bavail * st.f_frsize < MIN_FREE_BYTES)
+	if (file_space(c->dir).available < MIN_FREE_BYTES)
 		return fault_set(why, FAULT_OPERATOR, "%s: less than %u MiB are free", c->dir, MIN_FREE_BYTES >> 20);
 	return true;
 }

@@ -3,10 +3,10 @@
  * A mailbox's new messages are listed in a view, and read after it is closed, because an open view keeps the store's
  * index from reusing pages. A batch is dropped if the history has changed since it began (indexer_replaced()). */
 #include <stdlib.h>
-#include <sys/statvfs.h>
 
 #include "alloc.h"
 #include "dav_records.h"
+#include "file.h"
 #include "indexer_private.h"
 
 /* A batch is committed when it has read so much mail, changed so much of the index, or made so many steps. */
@@ -97,11 +97,9 @@ static bool begin_step(struct indexer *ix, const struct store_view *v)
 
 static bool check_room(struct indexer *ix)
 {
-	struct statvfs st;
 	struct fault why;
 
-	ix->batch->has_room = ix->batch->has_room || statvfs(ix->dir, &st) != 0 ||
-	                      (uint64_t)st.f_bavail * st.f_frsize >= FREE_MIN;
+	ix->batch->has_room = ix->batch->has_room || file_space(ix->dir).available >= FREE_MIN;
 	if (ix->batch->has_room)
 		return true;
 	(void)fault_set(&why, FAULT_OPERATOR,

@@ -1,4 +1,5 @@
 /* kv.c - transactions and what is done in them: LMDB's calls with their errors taken care of in one place. */
+#include "file.h"
 #include "kv_private.h"
 
 #include <assert.h>
@@ -6,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/statvfs.h>
 
 #include "alloc.h"
 #include "buffer.h"
@@ -264,9 +264,7 @@ static void free_txn(struct kv_txn **t)
 /* LMDB reports a short write as EIO, which would send the operator after a broken disk. */
 static int cause_of_write_error(const struct kv *kv, int rc)
 {
-	struct statvfs v;
-
-	return rc == EIO && statvfs(kv->dir, &v) == 0 && v.f_bavail == 0 ? ENOSPC : rc;
+	return rc == EIO && file_space(kv->dir).available == 0 ? ENOSPC : rc;
 }
 
 void kv_stamp_commits(struct kv *kv, size_t table, struct bytes key)

@@ -6,12 +6,12 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "buffer.h"
 #include "clock.h"
+#include "file.h"
 #include "kv_erase.h"
 #include "kv_page.h"
 #include "kv_private.h"
@@ -316,9 +316,7 @@ static bool allocate_free_pages(struct kv *kv, MDB_cursor_op op, int mode)
 /* A commit frees about as many pages as it uses, so the space of the newest free pages can serve the oldest. */
 void kv_back_holes(struct kv *kv)
 {
-	struct statvfs disk;
-
-	if (fstatvfs(kv->fd, &disk) != 0 || (uint64_t)disk.f_bavail * disk.f_frsize >= TIGHT_BYTES)
+	if (file_space(kv->dir).available >= TIGHT_BYTES)
 		return;
 	if (allocate_free_pages(kv, MDB_NEXT, FALLOC_FL_KEEP_SIZE))
 		return;

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -120,7 +119,7 @@ static void measure_with(struct kv *kv, uint64_t is_free, uint64_t reusable, uin
 {
 	uint64_t size, room;
 	MDB_envinfo info;
-	struct statvfs v;
+	const uint64_t available = file_space(kv->dir).available;
 	uint64_t held_to = atomic_load(&kv->held_to), held;
 
 	size = mdb_env_info(kv->env, &info) == 0 ? (info.me_last_pgno + 1) * kv->page_size : 0;
@@ -131,8 +130,8 @@ static void measure_with(struct kv *kv, uint64_t is_free, uint64_t reusable, uin
 		room += reusable;
 		reusable = held = 0;
 	}
-	if (statvfs(kv->dir, &v) == 0 && (uint64_t)v.f_bavail * v.f_frsize + held < room)
-		room = (uint64_t)v.f_bavail * v.f_frsize + held;
+	if (available < room && available + held < room)
+		room = available + held;
 	*used_r = is_free < size ? size - is_free : 0;
 	*room_r = room + reusable;
 }

@@ -3,10 +3,10 @@
 
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 
 #include "alloc.h"
 #include "clock.h"
+#include "file.h"
 #include "flusher.h"
 #include "json.h"
 #include "log.h"
@@ -117,13 +117,6 @@ uint64_t disk_space_margin(const struct member_partition *p)
 	return 3 * (config_number(p->writer->o->config, "journal_segment_size") + PROBE_BYTES);
 }
 
-static bool is_nearly_full(const struct member_partition *p)
-{
-	struct statvfs v;
-
-	return statvfs(p->dir, &v) == 0 && v.f_blocks > 0 && (uint64_t)v.f_bavail * v.f_frsize < disk_space_margin(p);
-}
-
 static uint64_t count_stored_bytes(struct member_partition *p)
 {
 	struct store_pack_stats stats;
@@ -143,7 +136,7 @@ static void measure(struct member_partition *p)
 		(void)store_reserve_space(p->store, PROBE_BYTES, INTENT_GROWS, &ignored);
 	}
 	p->space->measure_ms = clock_mono_ms() + MEASURE_MS;
-	p->space->is_nearly_full = is_nearly_full(p);
+	p->space->is_nearly_full = file_space(p->dir).available < disk_space_margin(p);
 	if (p->space->is_nearly_full)
 		atomic_store(&p->space->mail_bytes, count_stored_bytes(p));
 	atomic_store(&p->space->is_refusing, store_is_disk_full(p->store));
@@ -182,9 +175,8 @@ static void track_since(uint64_t *since_ms, bool holds)
 static uint64_t measure_shortfall(const struct member_partition *p, uint64_t wanted)
 {
 	const uint64_t least = config_number(p->writer->o->config, "journal_segment_size") / 2 + 1;
-	struct statvfs v;
-	const bool has_inodes = statvfs(p->dir, &v) == 0 && (v.f_files == 0 || v.f_favail >= MIN_FREE_INODES);
-	const uint64_t available = has_inodes ? (uint64_t)v.f_bavail * v.f_frsize : 0;
+	const struct file_space space = file_space(p->dir);
+	const uint64_t available = space.size != UINT64_MAX && space.inodes >= MIN_FREE_INODES ? space.available : 0;
 
 	return wanted > available + least ? wanted - available : least;
 }

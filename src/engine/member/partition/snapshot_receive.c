@@ -18,13 +18,13 @@
 #include "snapshot_receive.h"
 
 #include <stdlib.h>
-#include <sys/statvfs.h>
 
 #include "alloc.h"
 #include "archiver.h"
 #include "cleanup.h"
 #include "clock.h"
 #include "core_events.h"
+#include "file.h"
 #include "flusher.h"
 #include "follower.h"
 #include "journal_gap.h"
@@ -145,11 +145,8 @@ static void receiving_failed(struct snapshot_receiver *r)
 bool snapshot_receive_has_room(const struct member_partition *p)
 {
 	const struct snapshot_receiver *r = p->receiver;
-	struct statvfs v;
 
-	if (r->room == 0 || statvfs(r->dir, &v) != 0)
-		return true;
-	return (uint64_t)v.f_bavail * v.f_frsize >= r->room;
+	return r->room == 0 || file_space(r->dir).available >= r->room;
 }
 
 /* The jobs. */

@@ -20,13 +20,13 @@
 #include "snapshot_send.h"
 
 #include <stdlib.h>
-#include <sys/statvfs.h>
 
 #include "alloc.h"
 #include "clock.h"
 #include "copy_rate.h"
 #include "entry_repair.h"
 #include "entry_stream.h"
+#include "file.h"
 #include "format_level.h"
 #include "json.h"
 #include "link.h"
@@ -590,9 +590,9 @@ void snapshot_send_tick(struct member_partition *p)
 /* A follower that never gets there must not fill the disk. */
 static bool disk_is_tight(const struct member_partition *p)
 {
-	struct statvfs v;
+	const struct file_space space = file_space(p->dir);
 
-	return p->dir != NULL && statvfs(p->dir, &v) == 0 && (double)v.f_bavail * 100 < (double)v.f_blocks * HOLD_FREE;
+	return space.available < space.size / 100 * HOLD_FREE;
 }
 
 static void hold_from(lsn_t *hold, lsn_t from)

@@ -2,10 +2,9 @@
  * damaged message. The core has checked by then that the replica has no committed entry that the master lacks. */
 #include "full_replica.h"
 
-#include <sys/statvfs.h>
-
 #include "clock.h"
 #include "disk_space.h"
+#include "file.h"
 #include "json.h"
 #include "link.h"
 #include "links.h"
@@ -87,16 +86,14 @@ static bool snapshot_would_fit(struct writer *w, uint64_t bytes)
 	struct member_partition *p = w->partition;
 	const uint64_t size = bytes + bytes / 16;
 	const uint64_t needed = size + disk_space_needed_beside(p);
+	const uint64_t unused = file_space(p->dir).available;
 	struct store_pack_stats own;
-	struct statvfs v;
-	uint64_t available;
+	uint64_t released;
 
 	store_pack_stats(p->store, &own);
-	available = own.unpacked_bytes + own.pack_bytes + snapshot_receive_staged(p);
-	disk_space_expect_growth(p, (int64_t)size - (int64_t)available);
-	if (statvfs(p->dir, &v) == 0)
-		available += (uint64_t)v.f_bavail * v.f_frsize;
-	w->full.lacking = needed > available ? needed - available : 0;
+	released = own.unpacked_bytes + own.pack_bytes + snapshot_receive_staged(p);
+	disk_space_expect_growth(p, (int64_t)size - (int64_t)released);
+	w->full.lacking = needed > released && needed - released > unused ? needed - released - unused : 0;
 	return w->full.lacking == 0;
 }
 

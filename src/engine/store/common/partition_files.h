@@ -4,6 +4,9 @@
 
 #include "store_types.h"
 
+/* The file beside the segments that keeps space for compacting a full disk. */
+#define COMPACTION_RESERVE "reserve"
+
 /* A file that holds an LSN in decimal; a missing one is 0. */
 bool store_read_lsn(const char *path, lsn_t *lsn_r, struct fault *why);
 bool store_write_lsn(const char *path, lsn_t lsn, struct fault *why);

@@ -18,6 +18,7 @@
 #include "entry_row.h"
 #include "file.h"
 #include "log.h"
+#include "partition_files.h"
 #include "store_core.h"
 
 #define HOLD_MIN (1u << 20)
@@ -78,7 +79,7 @@ bool store_keeps_room(struct store *s, struct fault *why)
 /* It has the size of a segment. Only a single large entry can need more. */
 void store_take_compaction_reserve(struct store *s)
 {
-	char *path = must_printf("%s/reserve", s->journal.dir);
+	char *path = must_printf("%s/" COMPACTION_RESERVE, s->journal.dir);
 	int fd = access(path, F_OK) != 0 ? file_open(path, O_RDWR | O_CREAT, 0600, NULL) : -1;
 
 	/* A partial reserve would keep a complete one from being taken later. */

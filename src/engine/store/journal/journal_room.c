@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -24,9 +23,8 @@
 static bool has_index_room(const struct journal *j, uint64_t size, struct fault *why)
 {
 	uint64_t want = size / 8 > INDEX_ROOM_MIN ? size / 8 : INDEX_ROOM_MIN;
-	struct statvfs v;
 
-	if (statvfs(j->dir, &v) != 0 || (uint64_t)v.f_bavail * v.f_frsize >= want)
+	if (file_space(j->dir).available >= want)
 		return true;
 	return fault_errno(why, FAULT_OPERATOR, ENOSPC,
 	                   "%s: no room for a segment of %llu bytes, and %llu for the index", j->dir,

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -86,16 +85,14 @@ static bool open_parts(struct store *s, struct fault *why)
 
 static bool lacks_room_to_open(const char *dir, uint64_t bytes)
 {
-	struct statvfs v;
-
-	return statvfs(dir, &v) == 0 && v.f_blocks > 0 && (uint64_t)v.f_bavail * v.f_frsize < bytes;
+	return file_space(dir).available < bytes;
 }
 
 /* Opening writes some small files and pages. On a full disk they get a part of the reserves, which hold no data. If
  * those are used up, the search index goes, which is rebuilt automatically. */
 static void make_room_to_open(const char *dir)
 {
-	static const char *const reserves[] = { "journal/compact.new", "journal/reserve", "journal/spare" };
+	static const char *const reserves[] = { "journal/compact.new", "journal/" COMPACTION_RESERVE, "journal/spare" };
 	char *search = must_printf("%s/search", dir);
 	struct stat st;
 

@@ -3,11 +3,11 @@
 
 #include <assert.h>
 #include <stdlib.h>
-#include <sys/statvfs.h>
 
 #include "alloc.h"
 #include "clock.h"
 #include "compact_private.h"
+#include "file.h"
 #include "index.h"
 #include "pack_cache.h"
 #include "store_level.h"
@@ -83,11 +83,12 @@ static lsn_t packed_to(const struct journal *j)
 /* An urgent run may also be asked for just because one checkpoint has to suffice. */
 bool compact_lacks_space(const struct store *s, const struct store_compact_options *o)
 {
-	struct statvfs fs;
+	struct file_space space;
 
-	return o->is_urgent &&
-	       (statvfs(s->dir, &fs) != 0 || fs.f_bavail * fs.f_frsize < SPARE_SEGMENTS * s->journal.segment_size ||
-	        (fs.f_files > 0 && fs.f_favail < SPARE_SEGMENTS));
+	if (!o->is_urgent)
+		return false;
+	space = file_space(s->dir);
+	return space.available < SPARE_SEGMENTS * s->journal.segment_size || space.inodes < SPARE_SEGMENTS;
 }
 
 static bool may_pack(struct store *s, const struct store_compact_options *o)

@@ -14,6 +14,7 @@
 #include "index_attribute.h"
 #include "index_check.h"
 #include "kv_erase.h"
+#include "partition_files.h"
 #include "store_copy.h"
 #include "store_room.h"
 #include "transfer_private.h"
@@ -137,7 +138,7 @@ bool store_trim_index(struct store *s, struct fault *why)
 
 void store_release_reserves(struct store *s)
 {
-	remove_file_in(s->journal.dir, "reserve");
+	remove_file_in(s->journal.dir, COMPACTION_RESERVE);
 	journal_drop_spare(&s->journal);
 	kv_release_room(s->kv);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "partition_files.h"
 #include "store_index.h"
 #include "transfer_private.h"
 
@@ -11,7 +12,7 @@ void store_transfer_init(struct store *s)
 {
 	s->transfer = must_calloc(1, sizeof(*s->transfer));
 	atomic_store(&s->transfer->replicated, UINT64_MAX);
-	s->transfer->reserve_path = must_printf("%s/journal/reserve", s->dir);
+	s->transfer->reserve_path = must_printf("%s/journal/" COMPACTION_RESERVE, s->dir);
 }
 
 void store_transfer_fini(struct store *s)

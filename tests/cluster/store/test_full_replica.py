@@ -4,8 +4,8 @@ import shutil
 import pytest
 
 import damage
-from full_disk import LARGE, LIMITS, incompressible
-from imap_commands import must
+from full_disk import LARGE, LIMITS, Server, incompressible, leave
+from imap_commands import literal, must
 from local import Lmtp
 from roost import Murder, reload, status, wait_for
 from tools import dump_without_lsn, roost
@@ -78,8 +78,8 @@ def pair_with_a_small_replica(small_disk):
                    limits={**LIMITS, "journal_keep": "1G", "journal_checkpoint": "1G", "expunge_delay": 0, "verify_rate": 0, **limits})
         made.append(m)
         m.one, m.two = m.members.values()
-        disk = small_disk("16m")
-        m.two.values.update({key: f"{disk}/{key}" for key in m.two.values if key.startswith("partition-")})
+        m.disk = small_disk("16m")
+        m.two.values.update({key: f"{m.disk}/{key}" for key in m.two.values if key.startswith("partition-")})
         for event in "driver.follow.refused", "driver.compaction.failed":
             m.expect_event(event)
         m.start_pair()
@@ -190,5 +190,52 @@ def test_an_empty_replica_whose_snapshot_did_not_fit_returns_when_the_mail_does(
     m.two.start()
     wait_for(lambda: "driver.copy.failed" in m.two.text(), "the snapshot does not fit")
     keep_first(m, "fred", 2)
+    fail_over(m)
+    assert [text.endswith(LARGE) for text in texts(m, "fred", m.two)] == [True] * 2
+
+
+def enlarge_index(m):
+    """Store 18 MB in the index, which take very little in a compressed checkpoint. Returns the session."""
+    c = m.raw().login("fred")
+    for i in range(600):
+        must(c, f'SETMETADATA INBOX (/private/note{i} {literal("x" * 30000).decode()})')
+    roost("compact", m.first)
+    return c
+
+
+def test_a_rebuild_without_room_does_not_blame_the_checkpoint(small_disk):
+    disk = small_disk("100m")
+    with Server(1, [disk], max_user_metadata=0) as server:
+        member = server.m.first
+        enlarge_index(server.m)
+        member.stop()
+        shutil.rmtree(f"{disk}/mail/index")
+        leave(disk, 4 << 20)
+        said = roost("rebuild", member, status=1)
+        assert "the checkpoint is intact" in said and "damaged" not in said
+        leave(disk, None)
+        roost("rebuild", member)
+        member.start()
+        wait_for(lambda: server.m.is_master(member.name), "it serves again")
+        assert server.takes(LARGE)
+
+
+@pytest.mark.parametrize("cure", ["more space", "less data"])
+def test_a_replica_with_room_for_a_snapshot_but_not_for_its_index_waits(pair, cure):
+    m = pair(journal_checkpoint="2M", journal_keep="1M", max_user_metadata=0)
+    m.expect_event("driver.copy.failed")
+    m.two.stop()
+    deliver(m, "fred", 2)
+    c = enlarge_index(m)
+    shutil.rmtree(m.two.values["partition-default"])
+    m.two.start()
+    wait_for(lambda: "the snapshot's index may need" in m.two.text(), "the index does not fit", 60)
+    wait_for(lambda: any(lacking(m.two)), "the replica has found how much it lacks", 60)
+    assert ("replica_full", "backenda2") in problems(m.one) and "driver.copy.discarded" not in m.two.text()
+    if cure == "more space":
+        m.disk.resize("400m")
+    else:
+        for i in range(600):
+            must(c, f"SETMETADATA INBOX (/private/note{i} NIL)")
     fail_over(m)
     assert [text.endswith(LARGE) for text in texts(m, "fred", m.two)] == [True] * 2

@@ -117,14 +117,6 @@ uint64_t disk_space_margin(const struct member_partition *p)
 	return 3 * (config_number(p->writer->o->config, "journal_segment_size") + PROBE_BYTES);
 }
 
-static uint64_t count_stored_bytes(struct member_partition *p)
-{
-	struct store_pack_stats stats;
-
-	store_pack_stats(p->store, &stats);
-	return stats.unpacked_bytes + stats.pack_bytes;
-}
-
 static void measure(struct member_partition *p)
 {
 	struct fault ignored;
@@ -138,7 +130,7 @@ static void measure(struct member_partition *p)
 	p->space->measure_ms = clock_mono_ms() + MEASURE_MS;
 	p->space->is_nearly_full = file_space(p->dir).available < disk_space_margin(p);
 	if (p->space->is_nearly_full)
-		atomic_store(&p->space->mail_bytes, count_stored_bytes(p));
+		atomic_store(&p->space->mail_bytes, store_mail_bytes(p->store));
 	atomic_store(&p->space->is_refusing, store_is_disk_full(p->store));
 }
 

@@ -17,6 +17,7 @@
  * partition cannot be opened with the snapshot in place the process ends, as it would end at its start. */
 #include "snapshot_receive.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -38,12 +39,15 @@
 #include "progress.h"
 #include "scrub.h"
 #include "snapshot_send.h"
+#include "store_compact.h"
 #include "store_copy.h"
 #include "turn.h"
 #include "writer.h"
 
-/* Beside what is left of the snapshot, for the index that is made of it. */
+/* Beside what is left of the snapshot and the growth of the index, before another try. */
 #define ROOM_BESIDE (16u << 20)
+/* For the small files that opening a partition writes. */
+#define ROOM_TO_OPEN (1u << 20)
 /* No member is connected while a partition waits to be cleared. After this time, the master may be gone. */
 #define CLEAR_WAIT_MS 5000
 
@@ -78,7 +82,9 @@ struct snapshot_receiver {
 	struct progress progress;
 	uint64_t total;
 	uint64_t began_ms, stored;
-	uint64_t room; /* bytes that are wanted before the next try; 0: any */
+	uint64_t room;         /* bytes that are wanted before the next try; 0: any */
+	uint64_t index_growth; /* that the last complete snapshot needed */
+	uint64_t old_bytes;    /* PLACING: of the mail that the snapshot replaces */
 
 	/* What came while it was placed. */
 	bool has_term;
@@ -136,7 +142,7 @@ static void receiving_failed(struct snapshot_receiver *r)
 	          LOG_U64("left", r->progress.left), LOG_FAULT(&r->why));
 	links_note_refused(w, true);
 	full_replica_note_refusal(w);
-	r->room = r->progress.left + ROOM_BESIDE;
+	r->room = r->progress.left + r->index_growth + ROOM_BESIDE;
 	stop_receiving(r);
 	if (l != NULL)
 		links_disconnect(w, l->peer);
@@ -203,6 +209,19 @@ static void piece_job(void *arg)
 		r->is_ok = store_incoming_checkpoint(r->in, buffer_bytes(&piece->raw), &r->why);
 }
 
+/* A partition that cannot be opened ends the process, and by then the old copy is gone. */
+static bool has_room_for_index(struct snapshot_receiver *r)
+{
+	uint64_t needed;
+
+	r->index_growth = store_incoming_index_growth(r->in, r->partition->store);
+	needed = r->index_growth + ROOM_TO_OPEN;
+	if (needed <= r->old_bytes || needed - r->old_bytes <= file_space(r->dir).available)
+		return true;
+	return fault_errno(&r->why, FAULT_OPERATOR, ENOSPC, "%s: the snapshot's index may need %llu more bytes", r->dir,
+	                   (unsigned long long)needed);
+}
+
 static void place_job(void *arg)
 {
 	struct snapshot_receiver *r = arg;
@@ -213,7 +232,7 @@ static void place_job(void *arg)
 		r->is_placed = store_reopen_empty(p->store, &r->why);
 		return;
 	}
-	r->is_ok = store_incoming_finish(r->in, r->first_complete_lsn, &r->why);
+	r->is_ok = has_room_for_index(r) && store_incoming_finish(r->in, r->first_complete_lsn, &r->why);
 	if (!r->is_ok)
 		return;
 	store_incoming_close(&r->in);
@@ -356,7 +375,7 @@ static void place_done(void *arg)
 			log_event(LOG_INFO, "driver.copy.taken", LOG_U64("lsn", r->lsn),
 			          LOG_U64("floor", r->first_complete_lsn), LOG_U64("octets", r->stored),
 			          LOG_NS("dur", (clock_mono_ms() - r->began_ms) * 1000000));
-		r->room = 0;
+		r->room = r->index_growth = 0;
 		stop_receiving(r);
 		full_replica_note_progress(w);
 		core_event_journal(w, EVENT_COPIED);
@@ -436,7 +455,7 @@ static void remove_done(void *arg)
 	struct snapshot_receiver *r = arg;
 
 	r->is_working = false;
-	r->room = 0;
+	r->room = r->index_growth = 0;
 	if (!r->is_ok)
 		log_event(LOG_WARNING, "driver.copy.left", LOG_FAULT(&r->why));
 }
@@ -518,6 +537,7 @@ void snapshot_receive_tick(struct member_partition *p)
 	if (r->clears)
 		log_event(LOG_WARNING, "driver.copy.discarded", LOG_STR("dir", p->dir),
 		          LOG_U64("lsn", store_last_lsn(p->store)), LOG_U64("snapshot", w->full.received));
+	r->old_bytes = store_mail_bytes(p->store);
 	r->state = RECEIVE_PLACING;
 	r->is_placed = false;
 	p->is_replacing = true;

@@ -34,7 +34,8 @@ void full_replica_note_progress(struct writer *w)
 static bool is_full_and_excluded(struct writer *w)
 {
 	return w->full.since_ms != 0 && !w->partition->is_replacing && replica_role(w->core) == REPLICA_FOLLOWER &&
-	       (replica_in_sync(w->core) >> w->self & 1) == 0 && disk_space_is_low(w->partition);
+	       (replica_in_sync(w->core) >> w->self & 1) == 0 &&
+	       (disk_space_is_low(w->partition) || !snapshot_receive_has_room(w->partition));
 }
 
 /* The operator gets time to make room, but less than on a master, because new mail has no second copy meanwhile. */
@@ -79,19 +80,17 @@ void full_replica_hello(struct link *l, struct replica_event *ev)
 	ev->kept.first = UINT64_MAX;
 }
 
-/* The new index takes the place of the old one, so neither is counted. The margin is for the entries that follow.
+/* The new index takes the place of the old one, so only its growth counts. The margin is for the entries that follow.
  * The other partitions on the disk must fit, too, or they would take the room and leave this one without any copy. */
-static bool snapshot_would_fit(struct writer *w, uint64_t bytes)
+static bool snapshot_would_fit(struct link *l, uint64_t bytes)
 {
+	struct writer *w = l->writer;
 	struct member_partition *p = w->partition;
-	const uint64_t size = bytes + bytes / 16;
+	const uint64_t size = bytes + bytes / 16 + index_forecast_growth(l->forecast, p->store);
 	const uint64_t needed = size + disk_space_needed_beside(p);
 	const uint64_t unused = file_space(p->dir).available;
-	struct store_pack_stats own;
-	uint64_t released;
+	const uint64_t released = store_mail_bytes(p->store) + snapshot_receive_staged(p);
 
-	store_pack_stats(p->store, &own);
-	released = own.unpacked_bytes + own.pack_bytes + snapshot_receive_staged(p);
 	disk_space_expect_growth(p, (int64_t)size - (int64_t)released);
 	w->full.lacking = needed > released && needed - released > unused ? needed - released - unused : 0;
 	return w->full.lacking == 0;
@@ -120,29 +119,45 @@ bool full_replica_offer(struct writer *w, size_t peer, const struct peer_message
 	if (l == NULL || !l->is_trial)
 		return false;
 	w->full.received = 0;
-	if (snapshot_would_fit(w, offer->copy.total))
+	w->full.offered = offer->copy.total;
+	index_forecast_free(&l->forecast);
+	l->forecast = index_forecast_new();
+	if (snapshot_would_fit(l, w->full.offered))
 		answer_trial(l, MESSAGE_TAKE, offer->copy.lsn);
 	else
 		end_trial(l);
 	return true;
 }
 
+/* The checkpoint comes first, so an index that is too large ends the trial before the master reads its mail. */
+static bool checkpoint_would_fit(struct link *l, struct bytes piece)
+{
+	return index_forecast_add(l->forecast, piece) &&
+	       (!index_forecast_is_complete(l->forecast) || snapshot_would_fit(l, l->writer->full.offered));
+}
+
 void full_replica_piece(struct link *l, const struct peer_message *msg)
 {
 	struct writer *w = l->writer;
+	bool fits;
 
-	if (!is_full_and_excluded(w)) {
+	if (l->forecast == NULL || !is_full_and_excluded(w)) {
 		end_trial(l);
 		return;
 	}
 	if (msg->type == MESSAGE_PIECE && msg->raw.n == 0)
 		return; /* a sign of life */
+	if (msg->type == MESSAGE_PIECE && !checkpoint_would_fit(l, msg->raw)) {
+		end_trial(l);
+		return;
+	}
 	w->full.received += msg->raw.n;
 	answer_trial(l, MESSAGE_TAKEN, msg->copy.lsn);
 	if (msg->type != MESSAGE_BODIES || msg->copy.next != 0)
 		return;
+	fits = snapshot_would_fit(l, w->full.received);
 	end_trial(l);
-	if (snapshot_would_fit(w, w->full.received))
+	if (fits)
 		snapshot_receive_clear(w->partition);
 }
 

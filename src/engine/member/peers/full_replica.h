@@ -14,6 +14,7 @@ struct writer;
 struct full_replica {
 	uint64_t since_ms; /* the first refusal since an entry was stored; 0: none */
 	uint64_t trial_ms; /* when the next trial is due */
+	uint64_t offered;  /* bytes that the master has announced for the current trial */
 	uint64_t received; /* bytes of the current trial */
 	uint64_t lacking;  /* bytes by which the last snapshot was too large; 0: unknown */
 };

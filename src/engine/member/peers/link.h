@@ -41,6 +41,7 @@ struct link {
 	struct snapshot_sending *sending; /* snapshot_send.c; NULL: none */
 	lsn_t oldest_snapshot;            /* full_replica.c: the peer wants none that is older */
 	bool is_trial;                    /* full_replica.c: a snapshot was asked for, and is not stored */
+	struct index_forecast *forecast;  /* full_replica.c: of that snapshot; owned */
 	bool is_receiving;                /* snapshot_receive.c */
 };
 

@@ -26,6 +26,7 @@
 #include "policy.h"
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
+#include "store_copy.h"
 
 /* Between two tries; the first come quickly, since a new master needs its partner at once. */
 #define REDIAL_FIRST_MS 2
@@ -173,6 +174,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	sasl_client_free(&l->client);
 	entry_stream_end(l);
 	end_snapshots(l);
+	index_forecast_free(&l->forecast);
 	buffer_fini(&l->call);
 	free(l);
 	if (!is_roll_call && !w->is_closed && links->connect_to >= 0 && links->dialled == NULL &&

@@ -165,10 +165,17 @@ static bool make_index(struct store *s, const struct store_options *o, lsn_t lim
 		if (lsns[i] > limit)
 			continue;
 		is_made = store_load_checkpoint(s, o, lsns[i], why);
-		if (is_made)
+		if (is_made) {
 			log_event(LOG_INFO, "store.checkpoint.loaded", LOG_STR("dir", s->dir), LOG_U64("lsn", lsns[i]));
-		else
+		} else if (index_can_load(s->journal.dir, lsns[i])) {
+			free(lsns);
+			return fault_context(
+				why,
+				"%s: the checkpoint is intact, but the index cannot be rebuilt (is the disk full?)",
+				s->dir);
+		} else {
 			log_event(LOG_WARNING, "store.checkpoint.damaged", LOG_FAULT(why));
+		}
 	}
 	free(lsns);
 	if (is_made)

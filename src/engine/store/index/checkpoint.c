@@ -18,6 +18,8 @@
 #define BLOCK_MAX (STRUCTURE_MAX + (1u << 20))
 
 #define BLOCK_ZSTD_LEVEL 3
+/* What the index stores beside a record's key and value. */
+#define RECORD_OVERHEAD 24
 
 /* Major versions. The second may have blocks of the kind BLOCK_COMPRESSED. */
 enum { CHECKPOINT_PLAIN = 1, CHECKPOINT_COMPRESSED };
@@ -233,6 +235,7 @@ static bool read_records(struct checkpoint_reader *r, struct bytes data, struct 
 		buffer_clear(&r->last_key);
 		buffer_add(&r->last_key, key);
 		r->records[table]++;
+		r->index_bytes += 2 * (key.n + value.n + RECORD_OVERHEAD); /* pages may be only half full */
 		if (r->body != NULL && table == T_BODY) {
 			struct index_body b;
 

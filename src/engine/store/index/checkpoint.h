@@ -49,8 +49,9 @@ struct checkpoint_reader {
 
 	struct checkpoint_head head; /* once HAS_HEAD */
 	bool has_head;
-	bool is_whole;  /* the end was read and everything agrees; nothing may follow */
-	uint64_t bytes; /* read and found good, up to the end of a block */
+	bool is_whole;        /* the end was read and everything agrees; nothing may follow */
+	uint64_t bytes;       /* read and found good, up to the end of a block */
+	uint64_t index_bytes; /* the most that an index takes for the records so far */
 
 	/* The reader's. */
 	struct buffer held, expanded;

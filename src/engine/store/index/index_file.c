@@ -72,3 +72,14 @@ bool index_load(struct kv *kv, struct kv_txn **t, const char *dir, lsn_t lsn, st
 	*t = l.t;
 	return ok;
 }
+
+bool index_can_load(const char *dir, lsn_t lsn)
+{
+	struct checkpoint_reader r = { 0 };
+	struct fault ignored;
+	const bool can = checkpoint_file_read(dir, lsn, &r, &ignored) && r.head.format == INDEX_FORMAT &&
+	                 r.table < T_COUNT;
+
+	checkpoint_reader_fini(&r);
+	return can;
+}

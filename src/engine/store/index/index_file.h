@@ -19,5 +19,7 @@ enum kv_result index_clear(struct kv_txn *t);
  * transaction *T from time to time and replaces it; the caller ends the last one. False with WHY: the checkpoint is
  * damaged or of another format, or the index cannot be written. */
 bool index_load(struct kv *kv, struct kv_txn **t, const char *dir, lsn_t lsn, struct fault *why);
+/* Whether that checkpoint is intact and of this format, so that only writing can make index_load() fail. */
+bool index_can_load(const char *dir, lsn_t lsn);
 
 #endif

@@ -294,3 +294,11 @@ void store_pack_stats(struct store *s, struct store_pack_stats *st)
 		st->unconverted_bytes += of->first <= st->converting_to ? bytes : 0;
 	}
 }
+
+uint64_t store_mail_bytes(struct store *s)
+{
+	struct store_pack_stats stats;
+
+	store_pack_stats(s, &stats);
+	return stats.unpacked_bytes + stats.pack_bytes;
+}

@@ -74,6 +74,8 @@ struct store_pack_stats {
 };
 /* Writer's thread. */
 void store_pack_stats(struct store *s, struct store_pack_stats *st);
+/* What the journal and the packs of messages take on the disk. */
+uint64_t store_mail_bytes(struct store *s);
 /* Whether no run is in progress, and all that O asks for is done. Unlike store_wants_compaction(), it is false while a
  * run has to wait. Writer's thread. */
 bool store_compaction_is_complete(struct store *s, const struct store_compact_options *o);

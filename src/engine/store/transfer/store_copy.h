@@ -112,9 +112,22 @@ bool store_incoming_checkpoint(struct store_incoming *in, struct bytes piece, st
 /* Add one raw entry, with a higher LSN than all before and none beyond the checkpoint's. false with WHY: damaged, out
  * of order, or no room. */
 bool store_incoming_entry(struct store_incoming *in, struct bytes raw, struct fault *why);
+/* By how many bytes the index may grow if it is rebuilt from the checkpoint that is here, in place of the index of S.
+ */
+uint64_t store_incoming_index_growth(const struct store_incoming *in, struct store *s);
 /* All is here: check that the checkpoint is whole, sync, and mark it for the next store_open(). It is whole once FLOOR
  * is applied: store_first_complete_lsn(). false with WHY. The caller closes either way. */
 bool store_incoming_finish(struct store_incoming *in, lsn_t first_complete_lsn, struct fault *why);
+
+/* A forecast gives the same figure for a checkpoint that is read but not stored. The caller frees it; NULL is allowed.
+ */
+struct index_forecast;
+struct index_forecast *index_forecast_new(void);
+/* Add the next bytes of the checkpoint. False: it is damaged. */
+bool index_forecast_add(struct index_forecast *f, struct bytes piece);
+bool index_forecast_is_complete(const struct index_forecast *f);
+uint64_t index_forecast_growth(const struct index_forecast *f, struct store *s);
+void index_forecast_free(struct index_forecast **f);
 
 /* ---- after a copy was taken ---- */
 

@@ -306,6 +306,51 @@ lsn_t store_incoming_next(const struct store_incoming *in)
 	return in->next;
 }
 
+static uint64_t measure_index_growth(const struct checkpoint_reader *r, struct store *s)
+{
+	uint64_t used, room;
+
+	kv_measure(s->kv, &used, &room);
+	return r->index_bytes > used ? r->index_bytes - used : 0;
+}
+
+uint64_t store_incoming_index_growth(const struct store_incoming *in, struct store *s)
+{
+	return measure_index_growth(&in->reader, s);
+}
+
+struct index_forecast {
+	struct checkpoint_reader reader;
+};
+
+struct index_forecast *index_forecast_new(void)
+{
+	return must_calloc(1, sizeof(struct index_forecast));
+}
+
+bool index_forecast_add(struct index_forecast *f, struct bytes piece)
+{
+	return checkpoint_feed(&f->reader, piece, NULL);
+}
+
+bool index_forecast_is_complete(const struct index_forecast *f)
+{
+	return f->reader.is_whole;
+}
+
+uint64_t index_forecast_growth(const struct index_forecast *f, struct store *s)
+{
+	return measure_index_growth(&f->reader, s);
+}
+
+void index_forecast_free(struct index_forecast **f)
+{
+	if (*f != NULL)
+		checkpoint_reader_fini(&(*f)->reader);
+	free(*f);
+	*f = NULL;
+}
+
 /* What is known of the checkpoint so far is what was asked for, and can be read here. */
 static bool is_wanted(const struct store_incoming *in, struct fault *why)
 {

@@ -1,4 +1,4 @@
-"""Wall clocks that a test can set while daemons run. Their monotonic clocks and the times of files stay real."""
+"""Wall clocks that a test can set while daemons run. The times of files stay real, and by default so do monotonic clocks."""
 import glob
 import os
 
@@ -16,14 +16,14 @@ def has_faketime():
 
 
 class Clock:
-    """The clock of one host. DAEMONS use it from their next start on."""
+    """The clock of one host. DAEMONS use it from their next start on. With UPTIME, the time that is skipped counts as elapsed."""
 
-    def __init__(self, *daemons):
+    def __init__(self, *daemons, uptime=False):
         if not (libraries := has_faketime()):
             pytest.skip("libfaketime is not installed")
         self.path = os.path.join(daemons[0].directory, daemons[0].name + ".clock")
         self.environment = {"LD_PRELOAD": libraries[0], "FAKETIME_TIMESTAMP_FILE": self.path, "FAKETIME_CACHE_DURATION": "1",
-                            "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
+                            "FAKETIME_DONT_FAKE_MONOTONIC": "0" if uptime else "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
         self.set(0)
         for d in daemons:
             d.executable = self.wrap(d.executable, f"{self.path}.{d.name}")

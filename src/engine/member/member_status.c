@@ -200,6 +200,8 @@ static void write_status(struct writer *w, struct buffer *to)
 	json_key_u64(to, "verify_passes", scrubbed.passes);
 	if (scrubbed.passes > 0)
 		json_key_u64(to, "verified_age_s", (clock_mono_ms() - scrubbed.pass_began_ms) / 1000);
+	if (scrub_is_overdue(p))
+		json_key_bool(to, "verify_overdue", true);
 	json_key_u64(to, "damaged", entries.damaged);
 	json_key_u64(to, "mended", entries.repaired);
 	json_key_u64(to, "not_mended", entries.not_repaired);

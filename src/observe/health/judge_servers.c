@@ -334,6 +334,10 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 		                        damaged, lost),
 		             "roost verify there shows what is still damaged. Replace the disk, unless the damage has "
 		             "arrived with a move, a snapshot or a restore.");
+	if (health_flag(page, "verify_overdue"))
+		health_blame(h, m, HEALTH_WARNING, "verify_overdue",
+		             health_say(h, "%s has not checked all of its mail for more than 30 days", name),
+		             "Raise verify_rate, and restart it. A rate of 0 turns the check off.");
 	if (json_object_get(page, "differs_in") != NULL)
 		health_blame(h, m, HEALTH_WARNING, "copies_differ",
 		             health_say(h, "%s differs from its master, last in %s: roost verify", name,

@@ -30,6 +30,8 @@
 #define NS_PER_MS 1000000u
 #define REQUESTED_RATE (64u << 20) /* of a requested pass, if verify_rate is 0 */
 #define FOUND_MAX 64
+/* Beside two intervals. At the default rate, that allows for partitions of 5 TiB. */
+#define OVERDUE_MS (30ull * 86400 * 1000)
 
 enum scrub_phase { SCRUB_JOURNAL, SCRUB_PACKS, SCRUB_INDEX, SCRUB_CATALOG, SCRUB_OVER };
 
@@ -264,6 +266,7 @@ void scrub_open(struct member_partition *p)
 {
 	p->scrub = must_calloc(1, sizeof(*p->scrub));
 	p->scrub->scan.store = p->store;
+	p->scrub->counts.pass_began_ms = clock_mono_ms();
 	store_report_damaged_checkpoint(p->store);
 }
 
@@ -287,4 +290,13 @@ void scrub_free(struct member_partition *p)
 struct scrub_counts scrub_counts(const struct member_partition *p)
 {
 	return p->scrub->counts;
+}
+
+bool scrub_is_overdue(const struct member_partition *p)
+{
+	const struct config *config = p->writer->o->config;
+	const uint64_t age_ms = clock_mono_ms() - p->scrub->counts.pass_began_ms;
+
+	return config_number(config, "verify_rate") > 0 &&
+	       age_ms > OVERDUE_MS + 2 * config_number(config, "verify_interval_s") * 1000;
 }

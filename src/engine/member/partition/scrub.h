@@ -20,8 +20,10 @@ void scrub_tick(struct member_partition *p);
 struct scrub_counts {
 	lsn_t lsn;              /* read last */
 	uint64_t bytes, passes; /* since the start */
-	uint64_t pass_began_ms; /* clock_mono_ms() at the beginning of the last complete pass */
+	uint64_t pass_began_ms; /* clock_mono_ms() at the beginning of the last complete pass, or at the start */
 };
 struct scrub_counts scrub_counts(const struct member_partition *p);
+/* The periodic check is turned on, but has not covered the partition for too long. */
+bool scrub_is_overdue(const struct member_partition *p);
 
 #endif

@@ -106,19 +106,24 @@ class Hosts:
         wait_for(is_intact, f"{member} has repaired the damage that `roost verify` finds", PATIENCE)
 
     def damage_index(self, member, mailbox):
-        """A member ends when it reads the record, and is started again as by systemd. The operator then removes the old file."""
-        site = self.site
+        """A member ends when it reads the record, and is started again as by systemd. The operator then removes the old file,
+        unless an erasure has done that."""
+        site, log = self.site, Path(self.site.dir, "log", f"{member}.log")
         site.crash(member)
+        rebuilds = log.read_bytes().count(b"store.index.rebuilding")
         is_damaged = flip_text(self.files(member, "index/data.mdb"), mailbox)
 
         def has_rebuilt():
             if member in site.down or site.own[member].poll() is not None:
                 site.down = [name for name in site.down if name != member]
                 site.revive(member)
-            if files := site.own_status(member).get("damaged_files"):
-                return files
+            if log.read_bytes().count(b"store.index.rebuilding") > rebuilds and site.own_status(member):
+                return True
             site.begin_at(member, "verify").communicate(timeout=PATIENCE)
-            return None
-        for path in wait_for(has_rebuilt, f"{member} has rebuilt its index", PATIENCE) if is_damaged else ():
-            assert site.has_problem("file_damaged") or not os.path.exists(path)
-            Path(path).unlink(missing_ok=True)
+            return False
+        if not is_damaged:
+            return
+        wait_for(has_rebuilt, f"{member} has rebuilt its index", PATIENCE)
+        for path in self.files(member, "index/data.mdb.damaged"):
+            wait_for(lambda aside=path: site.has_problem("file_damaged") or not aside.exists(), "the status names the damaged file", PATIENCE)
+            path.unlink(missing_ok=True)

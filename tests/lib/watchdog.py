@@ -2,7 +2,6 @@
 daemons' states, and, where there is gdb, the stacks of their threads.
 """
 import faulthandler
-import os
 import subprocess
 import threading
 import time

@@ -92,12 +92,12 @@ static bool lacks_room_to_open(const char *dir, uint64_t bytes)
  * those are used up, the search index goes, which is rebuilt automatically. */
 static void make_room_to_open(const char *dir)
 {
-	static const char *const reserves[] = { "journal/compact.new", "journal/" COMPACTION_RESERVE, "journal/spare" };
+	static const char *const reserves[] = { "compact.new", COMPACTION_RESERVE, "spare" };
 	char *search = must_printf("%s/search", dir);
 	struct stat st;
 
 	for (size_t i = 0; i < sizeof(reserves) / sizeof(reserves[0]) && lacks_room_to_open(dir, OPENING_ROOM); i++) {
-		char *path = must_printf("%s/%s", dir, reserves[i]);
+		char *path = must_printf("%s/journal/%s", dir, reserves[i]);
 		int fd = lstat(path, &st) == 0 && S_ISREG(st.st_mode) ? file_open(path, O_WRONLY, 0600, NULL) : -1;
 
 		if (fd >= 0 &&

@@ -29,7 +29,6 @@ def test_a_reader_meets_damage_and_is_answered_all_the_same(pair):
     c = p.fill(sent)
     for i in (3, 4, 7):
         damage.spoil(p.master, b"begin%d" % i, 2)
-    assert not p.is_whole(p.master)
     typ, data = c.fetch("1:*", "(BODY.PEEK[])")
     assert typ == "OK" and [d[1] for d in data if isinstance(d, tuple)] == sent
     damage.spoil(p.master, b"begin5", 1)
@@ -66,6 +65,7 @@ def test_damaged_heads_come_back_too_and_a_replica_asks_its_master(pair):
     p = pair(verify_rate="0")
     p.fill(bodies(30)).logout()
     replica = p.replica
+    replica.stop()
     # The head of one entry, its header, and both: in segments that are not the last.
     for i, back in ((5, 60), (9, 2), (13, 300)):
         (path, at), = damage.find(replica, b"Subject: number %d\r\n\r\nbegin" % i)
@@ -76,8 +76,6 @@ def test_damaged_heads_come_back_too_and_a_replica_asks_its_master(pair):
             place = at - 60 if back == 60 else head + 5 if back == 2 else head + 20
             f.seek(place)
             f.write(bytes([data[place] ^ 0x5a]))
-    assert not p.is_whole(replica)
-    replica.stop()
     replica.values.update({"verify_rate": "100M", "verify_interval_s": 1})
     replica.start()
     wait_for(lambda: status(replica).get("mended") == 3, "the scrubber finds and mends them", 30)

@@ -155,9 +155,10 @@ class Cluster:
         return self
 
     def has_journaled_accounts(self):
-        """A new account causes journal entries in the background. A disk fault that is meant for a command must not hit those."""
+        """A new site and a new account cause journal entries in the background. A disk fault that is meant for a command must not hit those."""
         master = self.wait_in_sync()
-        return all(damage.find(master, f"name/{u}".encode()) for u in self.users) and master.status()["registry_journaled"]
+        records = ["site/scripts", "site/metadata", *(f"name/{u}" for u in self.users)]
+        return all(damage.find(master, record.encode()) for record in records) and master.status()["registry_journaled"]
 
     # Looking.
 

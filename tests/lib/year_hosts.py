@@ -12,9 +12,9 @@ from wrong_clock import Clock, has_faketime
 
 PATIENCE = 90
 DISK_SIZE = "4g"
-# What members log while their disk is full or a file is damaged.
+# What members log while their disk is full or a file is damaged. An unused entry cannot be repaired once the partner has compacted it.
 EVENTS = ("driver.turn.refused", "driver.follow.refused", "driver.sync.dropped", "driver.compaction.failed", "driver.checkpoint.failed", "store.index.no_room",
-          "driver.entry.damaged", "driver.stream.unreadable", "store.body.damaged", "store.pack.damaged", "kv.store.damaged")
+          "driver.entry.damaged", "driver.entry.not_mended", "driver.stream.unreadable", "store.body.damaged", "store.pack.damaged", "kv.store.damaged")
 
 
 def mount(*words):

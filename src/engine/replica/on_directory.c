@@ -124,12 +124,12 @@ void replica_take_up(struct replica *r, uint64_t epoch, int master, member_set_t
 		r->ask.is_open = false;
 	r->heard_ms = r->now_ms;
 	if (r->master != (int)r->o.self) {
-		/* Only the in-sync set changed: what we follow is the same. */
-		if (r->role == REPLICA_FOLLOWER && r->master == old_master) {
-			/* It may be another process of the master's that has asked for it. */
+		/* The term may belong to a later process of the member that has ended. */
+		if (r->master == r->promised_to)
 			r->has_promised_ended = false;
+		/* Only the in-sync set changed: what we follow is the same. */
+		if (r->role == REPLICA_FOLLOWER && r->master == old_master)
 			return;
-		}
 		replica_become_follower(r);
 		return;
 	}

@@ -301,6 +301,23 @@ static void nobody_waits_for_the_lease_of_a_process_that_has_ended(void **state)
 	replica_free(&core);
 }
 
+/* "b" took over when process 1 of "a" ended, and later hands the role to the next process, which is slow to connect. */
+static void a_restarted_member_gets_the_full_grace_period_after_a_hand_over(void **state)
+{
+	(void)state;
+	follow_witnessed();
+	step((struct replica_event){ .type = EVENT_ENDED, .incarnation = 1 });
+	step((struct replica_event){ .type = EVENT_PEER_DOWN, .peer = 0 });
+	config(8, "b", "b");
+	open_term();
+	now += 10 * LEASE;
+	config(9, "a", "a b");
+	assert_null(find(ACTION_ASK));
+	assert_false(asks_within(LEASE));
+	assert_true(asks_within(LEASE));
+	replica_free(&core);
+}
+
 /* "b" has just started. What an earlier life of it promised is over, since "a" has committed something in its term. */
 static void nobody_waits_for_what_was_promised_before_the_term(void **state)
 {
@@ -592,6 +609,7 @@ int main(void)
 		cmocka_unit_test(a_replica_that_hardly_runs_takes_over_in_the_end),
 		cmocka_unit_test(what_is_arriving_is_a_sign_of_life),
 		cmocka_unit_test(nobody_waits_for_the_lease_of_a_process_that_has_ended),
+		cmocka_unit_test(a_restarted_member_gets_the_full_grace_period_after_a_hand_over),
 		cmocka_unit_test(nobody_waits_for_what_was_promised_before_the_term),
 		cmocka_unit_test(what_was_promised_before_counts_until_the_term_has_begun),
 		cmocka_unit_test(the_end_of_another_process_means_nothing),

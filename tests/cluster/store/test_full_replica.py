@@ -181,6 +181,19 @@ def test_no_partition_is_discarded_until_all_that_share_the_disk_fit(pair):
     assert [[text.endswith(LARGE) for text in texts(m, user, m.two)] for user in ("fred", "bob")] == [[True] * 2, [True] * 3]
 
 
+def test_a_replica_applies_what_it_has_stored_when_another_program_fills_its_disk(pair):
+    m = pair()
+    deliver(m, "fred", 1)
+    wait_for(lambda: m.one.applied() == m.two.applied(), "the replica has the message")
+    leave(m.disk, 0)
+    for i in range(100):
+        deliver(m, "fred", 1, incompressible(1, seed=i))
+    wait_for(lambda: m.one.applied() == m.two.applied(), "the replica has all messages")
+    leave(m.disk, None)
+    fail_over(m)
+    assert len(texts(m, "fred", m.two)) == 101
+
+
 def test_an_empty_replica_whose_snapshot_did_not_fit_returns_when_the_mail_does(pair):
     m = pair(journal_checkpoint="2M", journal_keep="1M")
     m.expect_event("driver.copy.failed")

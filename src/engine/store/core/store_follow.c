@@ -59,6 +59,9 @@ enum store_follow store_follow_append(struct store *s, struct bytes raw, struct 
 		return STORE_FOLLOW_CORRUPT;
 	if (!has_room)
 		return STORE_FOLLOW_NO_SPACE;
+	/* The segment has its space already, so the entry is stored even if another program has filled the disk. */
+	if (body.n > 0)
+		(void)store_hold_index_room(s, NULL);
 	switch (journal_reserve(j, raw.n + 64, true, why)) {
 	case STORE_OK:
 		break;

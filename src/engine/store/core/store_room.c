@@ -66,14 +66,18 @@ bool store_has_map_left(struct store *s)
 	return kv_is_within(s->kv, limit_of(s) + limit_of(s) / 4);
 }
 
+bool store_hold_index_room(struct store *s, struct fault *why)
+{
+	const uint64_t more = s->journal.segment_size / 8;
+
+	return kv_hold_room(s->kv, (size_t)(more > HOLD_MIN ? more : HOLD_MIN), why);
+}
+
 bool store_keeps_room(struct store *s, struct fault *why)
 {
-	uint64_t more = s->journal.segment_size / 8;
-
 	if (!kv_is_within(s->kv, limit_of(s)))
 		return fault_set(why, FAULT_OPERATOR, "%s/index: index_map_size is used up", s->dir);
-	return journal_keep_spare(&s->journal, why) &&
-	       kv_hold_room(s->kv, (size_t)(more > HOLD_MIN ? more : HOLD_MIN), why);
+	return journal_keep_spare(&s->journal, why) && store_hold_index_room(s, why);
 }
 
 /* It has the size of a segment. Only a single large entry can need more. */

@@ -23,7 +23,9 @@ bool index_has_room_for(struct store *s, struct kv_txn *t, const struct entry *e
 #define MAP_DEFAULT (64ull << 30)
 uint64_t store_map_of(uint64_t limit);
 bool store_has_map_left(struct store *s);
-/* Whether that room is there. False with WHY: nothing may be added. */
+/* Reserve space on the disk into which the index can grow. False with WHY, which may be NULL: the disk is full. */
+bool store_hold_index_room(struct store *s, struct fault *why);
+/* Whether the room for deleting is there. False with WHY: nothing may be added. */
 bool store_keeps_room(struct store *s, struct fault *why);
 /* Set aside the room that compaction needs on a full disk, if it can be had. */
 void store_take_compaction_reserve(struct store *s);

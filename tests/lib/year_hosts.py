@@ -117,13 +117,13 @@ class Hosts:
             if member in site.down or site.own[member].poll() is not None:
                 site.down = [name for name in site.down if name != member]
                 site.revive(member)
-            if log.read_bytes().count(b"store.index.rebuilding") > rebuilds and site.own_status(member):
-                return True
+            if log.read_bytes().count(b"store.index.rebuilding") > rebuilds and (page := site.own_status(member)):
+                return page.get("damaged_files") or not self.files(member, "index/data.mdb.damaged")
             site.begin_at(member, "verify").communicate(timeout=PATIENCE)
             return False
         if not is_damaged:
             return
         wait_for(has_rebuilt, f"{member} has rebuilt its index", PATIENCE)
         for path in self.files(member, "index/data.mdb.damaged"):
-            wait_for(lambda aside=path: site.has_problem("file_damaged") or not aside.exists(), "the status names the damaged file", PATIENCE)
+            assert site.has_problem("file_damaged") or not path.exists()
             path.unlink(missing_ok=True)

@@ -1,14 +1,12 @@
-/* fe_socketmap.c - Postfix's table lookups. A request stays in the input until it is answered, so that it can be
- * repeated when LDAP or SQL has replied. */
+/* fe_socketmap.c - the table lookups of Postfix and Rspamd. A request stays in the input until it is answered, so that
+ * it can be repeated when LDAP or SQL has replied. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "alloc.h"
-#include "fe_address.h"
+#include "fe_map_private.h"
 #include "fe_mta.h"
 #include "line_session.h"
 #include "naming.h"
-#include "registry.h"
 #include "socketmap.h"
 
 struct fe_socketmap {
@@ -18,93 +16,22 @@ struct fe_socketmap {
 	bool is_ending;
 };
 
-/* Each appends its value for KEY to VALUE. An empty value means that KEY is not found. */
-typedef enum fe_address_result map_fn(struct fe_lookup *l, struct bytes key, struct buffer *value);
-
-static enum fe_address_result look_up_domain(struct fe_lookup *l, struct bytes key, struct buffer *value)
-{
-	buffer_add(value, key);
-	return key.n > 0 && bytes_find(key, '@') == key.n ? fe_address_domain(l, key) : FE_ADDRESS_UNKNOWN;
-}
-
-/* Postfix also looks up the addresses of other sites, which must not match a user or an alias by their local part. */
-static enum fe_address_result resolve_own_address(struct fe_lookup *l, struct bytes address)
-{
-	const enum fe_address_result result = fe_address_is_ours(l, address);
-
-	return result == FE_ADDRESS_FOUND ? fe_address_resolve(l, address) : result;
-}
-
-/* A cluster without domain records leaves it to the MTA to ask only for the site's domains. The local form is valid
- * only where the alias map has it. */
-static enum fe_address_result look_up_recipient(struct fe_lookup *l, struct bytes key, struct buffer *value)
-{
-	struct registry_txn *t = registry_read();
-	const bool has_domains = address_has_domain_records(t);
-	enum fe_address_result result;
-
-	registry_end(&t);
-	result = has_domains ? resolve_own_address(l, key) : fe_address_resolve(l, key);
-	if (!l->is_local_only)
-		(void)lmtp_address_write(value, key);
-	return result;
-}
-
-static void add_to_list(struct buffer *list, const char *item)
-{
-	buffer_addf(list, "%s%s", list->n > 0 ? "," : "", item);
-}
-
-static void add_local_only_address(struct buffer *list, struct bytes address)
-{
-	const size_t at = bytes_rfind(address, '@');
-	struct buffer marked = { 0 };
-
-	buffer_addf(&marked, "%.*s" ADDRESS_LOCAL_ONLY "%.*s", BYTES_FMT(bytes_sub(address, 0, at)),
-	            BYTES_FMT(bytes_from(address, at)));
-	add_to_list(list, "");
-	(void)lmtp_address_write(list, buffer_bytes(&marked));
-	buffer_fini(&marked);
-}
-
-/* Only aliases that forward are found; LMTP expands the others, so that Sieve sees them. The local form maps to itself,
- * which ends Postfix's recursion before it tries the address without its detail. */
-static enum fe_address_result look_up_alias(struct fe_lookup *l, struct bytes key, struct buffer *value)
-{
-	const enum fe_address_result result = resolve_own_address(l, key);
-	size_t forwards = 0;
-
-	for (size_t i = 0; result == FE_ADDRESS_FOUND && i < l->targets.count; i++) {
-		if (l->targets.at[i].kind != TARGET_FORWARD)
-			continue;
-		forwards++;
-		if (!l->is_local_only)
-			add_to_list(value, l->targets.at[i].value);
-	}
-	if (forwards > 0 && forwards < l->targets.count)
-		add_local_only_address(value, l->address);
-	return result;
-}
-
-/* Postfix would split a name with a space or a comma into the names of other users. */
-static enum fe_address_result look_up_sender(struct fe_lookup *l, struct bytes key, struct buffer *value)
-{
-	const enum fe_address_result result = resolve_own_address(l, key);
-
-	if (result != FE_ADDRESS_FOUND || l->is_catch_all || l->is_local_only)
-		return result;
-	for (size_t i = 0; i < (l->has_owner ? 1 : l->targets.count); i++) {
-		const struct address_target *target = &l->targets.at[i];
-
-		if (target->kind == TARGET_ACCOUNT && strpbrk(target->user, " ,") == NULL)
-			add_to_list(value, target->user);
-	}
-	return result;
-}
+static const struct map_row {
+	const char *name;
+	fe_map_fn *look_up;
+	bool takes_address; /* the key is unquoted first, and only a complete address is looked up */
+	bool needs_naming;  /* "not found" refuses mail, so it is only said under the site's naming rules */
+} map_rows[] = {
+	{ "domains", fe_map_domains, .takes_address = false },
+	{ "recipients", fe_map_recipients, .takes_address = true, .needs_naming = true },
+	{ "aliases", fe_map_aliases, .takes_address = true },
+	{ "senders", fe_map_senders, .takes_address = true, .needs_naming = true },
+};
 
 /* KEY is quoted as in SMTP. Postfix's shorter keys, "local" and "@domain", are never found: the complete address has
  * had the complete answer. */
-static enum fe_address_result look_up_address(map_fn *fn, struct fe_lookup *l, struct bytes key, struct buffer *value)
+static enum fe_address_result look_up_address(fe_map_fn *fn, struct fe_lookup *l, struct bytes key,
+                                              struct buffer *value)
 {
 	enum fe_address_result result = FE_ADDRESS_UNKNOWN;
 	struct buffer line = { 0 };
@@ -132,34 +59,43 @@ static void send_map_reply(struct fe_socketmap *s, enum socketmap_status status,
 	buffer_fini(&out);
 }
 
-/* NULL: NAME is not a map of addresses. */
-static map_fn *address_map(struct bytes name)
+static const struct map_row *find_map(struct bytes name)
 {
-	return bytes_equal_str(name, "recipients") ? look_up_recipient
-	       : bytes_equal_str(name, "aliases")  ? look_up_alias
-	       : bytes_equal_str(name, "senders")  ? look_up_sender
-	                                           : NULL;
+	for (size_t i = 0; i < sizeof(map_rows) / sizeof(map_rows[0]); i++) {
+		if (bytes_equal_str(name, map_rows[i].name))
+			return &map_rows[i];
+	}
+	return NULL;
+}
+
+static void refuse_unknown_map(struct fe_socketmap *s)
+{
+	struct buffer text = { 0 };
+
+	for (size_t i = 0; i < sizeof(map_rows) / sizeof(map_rows[0]); i++)
+		buffer_addf(&text, "%s%s", i == 0 ? "the maps are " : ", ", map_rows[i].name);
+	send_map_reply(s, SOCKETMAP_PERM, buffer_bytes(&text));
+	buffer_fini(&text);
 }
 
 /* False: LDAP, SQL or the directory has yet to answer. */
 static bool answer_request(struct fe_socketmap *s, const struct socketmap_request *request)
 {
-	map_fn *fn = address_map(request->map);
+	const struct map_row *map = find_map(request->map);
 	const uint64_t mark = on_demand_mark();
 	struct buffer value = { 0 };
 	enum fe_address_result result;
 
-	if (fn == NULL && !bytes_equal_str(request->map, "domains")) {
-		send_map_reply(s, SOCKETMAP_PERM, BYTES_LIT("the maps are domains, recipients, aliases and senders"));
+	if (map == NULL) {
+		refuse_unknown_map(s);
 		return true;
 	}
-	result = fn != NULL ? look_up_address(fn, &s->lookup, request->key, &value)
-	                    : look_up_domain(&s->lookup, request->key, &value);
+	result = map->takes_address ? look_up_address(map->look_up, &s->lookup, request->key, &value)
+	                            : map->look_up(&s->lookup, request->key, &value);
 	result = fe_lookup_check(&s->lookup, mark, result);
 	if (result == FE_ADDRESS_DEFERRED)
 		send_map_reply(s, SOCKETMAP_TEMP, bytes_of(s->lookup.why.what));
-	else if (result == FE_ADDRESS_UNKNOWN && (fn == look_up_recipient || fn == look_up_sender) &&
-	         naming_disagrees(s->lookup.fe->config, NULL))
+	else if (result == FE_ADDRESS_UNKNOWN && map->needs_naming && naming_disagrees(s->lookup.fe->config, NULL))
 		send_map_reply(s, SOCKETMAP_TEMP, BYTES_LIT("this frontend's naming rules are not the site's"));
 	else if (result == FE_ADDRESS_FOUND && value.n > 0)
 		send_map_reply(s, SOCKETMAP_OK, buffer_bytes(&value));

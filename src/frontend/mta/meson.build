@@ -1,5 +1,6 @@
 layer_sources += files(
   'fe_dovecot_auth.c',
+  'fe_map_addresses.c',
   'fe_mta.c',
   'fe_socketmap.c',
 )

@@ -1,0 +1,86 @@
+/* fe_map_addresses.c - the maps of the site's domains and addresses. */
+#include <string.h>
+
+#include "fe_map_private.h"
+#include "registry.h"
+
+enum fe_address_result fe_map_domains(struct fe_lookup *l, struct bytes key, struct buffer *value)
+{
+	buffer_add(value, key);
+	return key.n > 0 && bytes_find(key, '@') == key.n ? fe_address_domain(l, key) : FE_ADDRESS_UNKNOWN;
+}
+
+/* Postfix also looks up the addresses of other sites, which must not match a user or an alias by their local part. */
+static enum fe_address_result resolve_own_address(struct fe_lookup *l, struct bytes address)
+{
+	const enum fe_address_result result = fe_address_is_ours(l, address);
+
+	return result == FE_ADDRESS_FOUND ? fe_address_resolve(l, address) : result;
+}
+
+/* A cluster without domain records leaves it to the MTA to ask only for the site's domains. The local form is valid
+ * only where the alias map has it. */
+enum fe_address_result fe_map_recipients(struct fe_lookup *l, struct bytes key, struct buffer *value)
+{
+	struct registry_txn *t = registry_read();
+	const bool has_domains = address_has_domain_records(t);
+	enum fe_address_result result;
+
+	registry_end(&t);
+	result = has_domains ? resolve_own_address(l, key) : fe_address_resolve(l, key);
+	if (!l->is_local_only)
+		(void)lmtp_address_write(value, key);
+	return result;
+}
+
+static void add_to_list(struct buffer *list, const char *item)
+{
+	buffer_addf(list, "%s%s", list->n > 0 ? "," : "", item);
+}
+
+static void add_local_only_address(struct buffer *list, struct bytes address)
+{
+	const size_t at = bytes_rfind(address, '@');
+	struct buffer marked = { 0 };
+
+	buffer_addf(&marked, "%.*s" ADDRESS_LOCAL_ONLY "%.*s", BYTES_FMT(bytes_sub(address, 0, at)),
+	            BYTES_FMT(bytes_from(address, at)));
+	add_to_list(list, "");
+	(void)lmtp_address_write(list, buffer_bytes(&marked));
+	buffer_fini(&marked);
+}
+
+/* Only aliases that forward are found; LMTP expands the others, so that Sieve sees them. The local form maps to itself,
+ * which ends Postfix's recursion before it tries the address without its detail. */
+enum fe_address_result fe_map_aliases(struct fe_lookup *l, struct bytes key, struct buffer *value)
+{
+	const enum fe_address_result result = resolve_own_address(l, key);
+	size_t forwards = 0;
+
+	for (size_t i = 0; result == FE_ADDRESS_FOUND && i < l->targets.count; i++) {
+		if (l->targets.at[i].kind != TARGET_FORWARD)
+			continue;
+		forwards++;
+		if (!l->is_local_only)
+			add_to_list(value, l->targets.at[i].value);
+	}
+	if (forwards > 0 && forwards < l->targets.count)
+		add_local_only_address(value, l->address);
+	return result;
+}
+
+/* Postfix would split a name with a space or a comma into the names of other users. */
+enum fe_address_result fe_map_senders(struct fe_lookup *l, struct bytes key, struct buffer *value)
+{
+	const enum fe_address_result result = resolve_own_address(l, key);
+
+	if (result != FE_ADDRESS_FOUND || l->is_catch_all || l->is_local_only)
+		return result;
+	for (size_t i = 0; i < (l->has_owner ? 1 : l->targets.count); i++) {
+		const struct address_target *target = &l->targets.at[i];
+
+		if (target->kind == TARGET_ACCOUNT && strpbrk(target->user, " ,") == NULL)
+			add_to_list(value, target->user);
+	}
+	return result;
+}

@@ -253,7 +253,7 @@ bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f
 	     add_private_file(&h, "key.pem", host, ".key", why) &&
 	     add_private_file(&h, "cert.pem", host, ".pem", why) &&
 	     setup_folder_copy(s, f, "ca.pem", arena_printf(&s->arena, "%s/ca.pem", s->dir), why) &&
-	     (frontends == 0 || s->domain == NULL || setup_add_mail_files(s, f, why));
+	     (frontends == 0 || s->domain == NULL || setup_add_mail_files(s, f, host, why));
 	buffer_fini(&h.text);
 	return ok;
 }

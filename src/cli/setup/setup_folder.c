@@ -3,6 +3,7 @@
  * was interrupted is completed by the next. */
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
@@ -38,12 +39,24 @@ bool setup_lock_dir(const char *dir, int *fd_r, struct fault *why)
 	       fault_set(why, FAULT_TRANSIENT, "another `roost setup` is running in %s; wait for it", dir);
 }
 
-bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name, const char *from, struct fault *why)
+bool setup_folder_add(struct setup_folder *f, const char *name, struct bytes content, struct fault *why)
 {
 	if (f->count == sizeof(f->files) / sizeof(f->files[0]))
-		return fault_set(why, FAULT_LIMIT, "%s: a host's folder has at most %zu files", from, f->count);
-	f->files[f->count].name = name;
-	return setup_read(s, from, &f->files[f->count++].content, why);
+		return fault_set(why, FAULT_LIMIT, "%s: a host's folder has at most %zu files", name, f->count);
+	f->files[f->count++] = (struct setup_file){ .name = name, .content = content };
+	return true;
+}
+
+bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name, const char *from, struct fault *why)
+{
+	struct bytes content;
+
+	return setup_read(s, from, &content, why) && setup_folder_add(f, name, content, why);
+}
+
+const char *setup_file_path(struct setup *s, const struct setup_folder *f, const struct setup_file *file)
+{
+	return file->path != NULL ? file->path : arena_printf(&s->arena, "%s/%s", f->path, file->name);
 }
 
 static struct bytes content_digest(struct setup *s, struct bytes content)
@@ -60,7 +73,7 @@ static const char *digest_path(struct setup *s, const struct setup_folder *f, co
 static bool compare_setup_file(struct setup *s, const struct setup_folder *f, struct setup_file *file,
                                struct fault *why)
 {
-	const char *path = arena_printf(&s->arena, "%s/%s", f->path, file->name);
+	const char *path = setup_file_path(s, f, file);
 	struct bytes present, offered;
 
 	file->action = SETUP_NEW;
@@ -88,7 +101,7 @@ bool setup_folder_compare(struct setup *s, struct setup_folder *f, struct fault 
 		if (!compare_setup_file(s, f, file, why))
 			return false;
 		if (file->action == SETUP_BOTH_CHANGED)
-			names = arena_printf(&s->arena, "%s %s", names, file->name);
+			names = arena_printf(&s->arena, "%s %s", names, file->path != NULL ? file->path : file->name);
 	}
 	return names[0] == '\0' || s->conflict != SETUP_REFUSE ||
 	       fault_set(
@@ -116,16 +129,30 @@ bool setup_file_outcome(struct setup *s, const struct setup_folder *f, const str
                         struct bytes *content_r, struct fault *why)
 {
 	*content_r = file->content;
-	return setup_file_changes(s, file) ||
-	       setup_read(s, arena_printf(&s->arena, "%s/%s", f->path, file->name), content_r, why);
+	return setup_file_changes(s, file) || setup_read(s, setup_file_path(s, f, file), content_r, why);
+}
+
+static bool give_program_rights(const struct setup_file *file, const char *path, struct fault *why)
+{
+	const struct group *group = file->group != NULL ? getgrnam(file->group) : NULL;
+
+	if (file->group != NULL && group == NULL)
+		return fault_set(why, FAULT_OPERATOR, "%s: this host has no group %s", path, file->group);
+	if ((group != NULL && chown(path, (uid_t)-1, group->gr_gid) != 0) ||
+	    chmod(path, group != NULL ? 0640 : 0644) != 0)
+		return fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot set its group and mode", path);
+	return true;
 }
 
 /* No daemon needs the administrator's password. */
-static bool give_setup_rights(const struct setup_folder *f, const char *name, const char *path, struct fault *why)
+static bool give_setup_rights(const struct setup_folder *f, const struct setup_file *file, const char *path,
+                              struct fault *why)
 {
-	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem dkim.txt"), bytes_of(name));
-	bool is_shared = f->has_group && strcmp(name, "admin.conf") != 0;
+	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem dkim.txt"), bytes_of(file->name));
+	bool is_shared = f->has_group && strcmp(file->name, "admin.conf") != 0;
 
+	if (file->path != NULL)
+		return give_program_rights(file, path, why);
 	if ((is_shared && chown(path, (uid_t)-1, f->group) != 0) || chmod(path, is_public   ? 0644
 	                                                                        : is_shared ? 0640
 	                                                                                    : 0600) != 0)
@@ -142,7 +169,7 @@ static bool save_other_version(struct setup *s, const struct setup_folder *f, co
 
 	for (unsigned i = 2; access(other, F_OK) == 0; i++)
 		other = arena_printf(&s->arena, "%s%u", first, i);
-	if (keeps && !(file_replace(other, file->content, 0600, why) && give_setup_rights(f, file->name, other, why)))
+	if (keeps && !(file_replace(other, file->content, 0600, why) && give_setup_rights(f, file, other, why)))
 		return false;
 	if (!keeps && rename(path, other) != 0)
 		return fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot rename", path);
@@ -153,14 +180,17 @@ static bool save_other_version(struct setup *s, const struct setup_folder *f, co
 static bool write_setup_file(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
                              struct fault *why)
 {
-	const char *path = arena_printf(&s->arena, "%s/%s", f->path, file->name);
+	const char *path = setup_file_path(s, f, file);
 	bool changes = setup_file_changes(s, file);
 
 	if (file->action == SETUP_BOTH_CHANGED && !save_other_version(s, f, file, path, why))
 		return false;
+	if (changes && file->path != NULL &&
+	    !file_make_dirs(arena_str(&s->arena, bytes_make(path, bytes_rfind(bytes_of(path), '/'))), 0755, why))
+		return false;
 	if (changes && !file_replace(path, file->content, 0600, why))
 		return false;
-	if ((changes || file->action == SETUP_SAME) && !give_setup_rights(f, file->name, path, why))
+	if ((changes || file->action == SETUP_SAME) && !give_setup_rights(f, file, path, why))
 		return false;
 	return file_replace(digest_path(s, f, file), content_digest(s, file->content), 0600, why);
 }
@@ -170,7 +200,9 @@ static void print_files_with(struct setup *s, const struct setup_folder *f, enum
 	const char *names = "";
 
 	for (size_t i = 0; i < f->count; i++) {
-		if (f->files[i].action == action)
+		if (f->files[i].action == action && f->files[i].path != NULL)
+			(void)printf("%s %s\n", what, f->files[i].path);
+		else if (f->files[i].action == action)
 			names = arena_printf(&s->arena, "%s %s", names, f->files[i].name);
 	}
 	if (names[0] != '\0')

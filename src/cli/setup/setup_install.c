@@ -9,7 +9,7 @@
 #include "config.h"
 #include "file.h"
 #include "installed.h"
-#include "setup_private.h"
+#include "site_programs.h"
 
 /* A folder that $ROOST_CONFIG_DIR names may be for daemons that run as the caller. */
 static bool find_daemon_group(struct setup_folder *f, struct fault *why)
@@ -53,7 +53,7 @@ static bool take_mail_files(struct setup *s, struct setup_folder *f, const char 
 	return !setup_exists(arena_printf(&s->arena, "%s/" SETUP_POSTFIX_FILE, from)) ||
 	       (take_host_file(s, f, from, SETUP_POSTFIX_FILE, why) &&
 	        take_host_file(s, f, from, "opendkim.conf", why) && take_host_file(s, f, from, "dkim.key", why) &&
-	        take_host_file(s, f, from, "dkim.txt", why));
+	        take_host_file(s, f, from, "dkim.txt", why) && programs_load_files(s, f, from, why));
 }
 
 bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,
@@ -186,11 +186,14 @@ static const char *unit_commands(struct setup *s, const struct setup_folder *f, 
 }
 
 bool setup_install_prepare(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,
-                           struct fault *why)
+                           const char **missing_r, struct fault *why)
 {
 	f->path = installed_dir();
-	return find_daemon_group(f, why) && setup_folder_load(s, from, f, confs_r, why) &&
-	       setup_folder_compare(s, f, why) && check_same_host(s, f, from, why);
+	if (!find_daemon_group(f, why) || !setup_folder_load(s, from, f, confs_r, why))
+		return false;
+	if (missing_r != NULL)
+		programs_place_files(s, f, missing_r);
+	return setup_folder_compare(s, f, why) && check_same_host(s, f, from, why);
 }
 
 bool setup_install_write(struct setup *s, const struct setup_folder *f, struct fault *why)
@@ -205,7 +208,7 @@ bool setup_install(struct setup *s, const char *from, struct fault *why)
 	struct installed_file *confs;
 	const char *commands;
 
-	if (!setup_install_prepare(s, from, &f, &confs, why))
+	if (!setup_install_prepare(s, from, &f, &confs, NULL, why))
 		return false;
 	commands = unit_commands(s, &f, confs);
 	if (!setup_install_write(s, &f, why))

@@ -2,62 +2,7 @@
  *
  * Mail that the site sends has services of its own, and only these use OpenDKIM. Incoming mail therefore does not
  * depend on it. One key signs for all domains, so a new domain needs only its DNS record. */
-#include "setup_private.h"
-
-#define POSTFIX_MAP "socketmap:inet:" SETUP_SOCKETMAP
-#define POSTFIX_SENDING \
-	" -o smtpd_client_restrictions= -o smtpd_helo_restrictions= -o smtpd_recipient_restrictions=" \
-	" -o smtpd_milters=$outgoing_milters"
-#define POSTFIX_LOGINS \
-	" -o smtpd_tls_security_level=encrypt -o smtpd_sasl_auth_enable=yes -o smtpd_sasl_type=dovecot" \
-	" -o smtpd_sasl_path=inet:" SETUP_MTA_LOGINS
-#define POSTFIX_USERS \
-	POSTFIX_SENDING POSTFIX_LOGINS " -o smtpd_sender_restrictions=reject_sender_login_mismatch,$null_sender_check" \
-				       " -o smtpd_relay_restrictions=permit_sasl_authenticated,reject"
-/* A redirect keeps its envelope sender. Without the macro {mail_addr}, OpenDKIM takes the domain from the header. */
-#define POSTFIX_SIEVE POSTFIX_SENDING " -o smtpd_sender_restrictions= -o milter_mail_macros=i,{auth_type}"
-
-static const char postfix_settings[] =
-	"# `roost setup` applies these settings to Postfix. You may change them, and then run it again.\n"
-	"# A setting with ?= is applied only if Postfix still has its default. A name with / is a line of master.cf.\n"
-	"\n"
-	"inet_interfaces = all\n"
-	"default_transport = smtp\n"
-	"mynetworks_style ?= host\n"
-	"smtpd_relay_restrictions = permit_mynetworks permit_sasl_authenticated reject_unauth_destination\n"
-	"virtual_transport = lmtp:inet:[127.0.0.1]:24\n"
-	"virtual_mailbox_domains = " POSTFIX_MAP ":domains\n"
-	"virtual_mailbox_maps = " POSTFIX_MAP ":recipients\n"
-	"virtual_alias_maps = " POSTFIX_MAP ":aliases\n"
-	"smtpd_sender_login_maps = " POSTFIX_MAP ":senders\n"
-	"recipient_delimiter ?= +\n"
-	"message_size_limit ?= 50000000\n"
-	"smtpd_forbid_bare_newline ?= normalize\n"
-	"smtp_tls_security_level ?= may\n"
-	"smtpd_tls_security_level ?= may\n"
-	"smtpd_tls_cert_file ?= " INSTALLED_DIR "/cert.pem\n"
-	"smtpd_tls_key_file ?= " INSTALLED_DIR "/key.pem\n"
-	"\n"
-	"# This stays empty while OpenDKIM is not installed.\n"
-	"outgoing_milters = inet:127.0.0.1:" SETUP_DKIM_PORT "\n"
-	"non_smtpd_milters ?= $outgoing_milters\n"
-	"\n"
-	"# The users' mail. Without an envelope sender, OpenDKIM would sign for any domain that the header names.\n"
-	"# This field has precedence, and keeps it from signing.\n"
-	"null_sender_check = check_sender_access inline:{{<> = PREPEND X-Roost-Redirected-By: <>}}\n"
-	"submission/inet = submission inet n - n - - smtpd -o syslog_name=postfix/submission" POSTFIX_USERS "\n"
-	"submissions/inet = submissions inet n - n - - smtpd -o syslog_name=postfix/submissions"
-	" -o smtpd_tls_wrappermode=yes" POSTFIX_USERS "\n"
-	"\n"
-	"# The replies, redirects and notifications of Sieve scripts.\n" SETUP_SIEVE_SMTP "/inet = " SETUP_SIEVE_SMTP
-	" inet n - n - - smtpd -o syslog_name=postfix/sieve" POSTFIX_SIEVE
-	" -o mynetworks=127.0.0.0/8 -o smtpd_relay_restrictions=permit_mynetworks,reject\n";
-
-static const char postfix_relay_settings[] =
-	"member_relay_check = check_sasl_access inline:{" SETUP_RELAY_ACCOUNT "=OK}\n" SETUP_RELAY_PORT
-	"/inet = " SETUP_RELAY_PORT " inet n - n - - smtpd -o syslog_name=postfix/sieve" POSTFIX_SIEVE POSTFIX_LOGINS
-	" -o smtpd_tls_chain_files=" INSTALLED_DIR "/key.pem," INSTALLED_DIR "/cert.pem -o tls_server_sni_maps="
-	" -o smtpd_relay_restrictions=$member_relay_check,reject\n";
+#include "site_programs.h"
 
 static const char opendkim_settings[] =
 	"# OpenDKIM in the unit roost-dkim, from `roost setup`. You may change it: see opendkim.conf(5).\n"
@@ -87,20 +32,17 @@ static bool needs_relay(const struct setup *s)
 	return false;
 }
 
-static void add_mail_file(struct setup_folder *f, const char *name, const char *content)
+bool setup_add_mail_files(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
 {
-	f->files[f->count++] = (struct setup_file){ .name = name, .content = bytes_of(content) };
-}
+	const char *record = setup_provide_dkim_key(s, why), *postfix, *relay = "";
 
-bool setup_add_mail_files(struct setup *s, struct setup_folder *f, struct fault *why)
-{
-	const char *record = setup_provide_dkim_key(s, why);
-
-	if (record == NULL)
+	if (record == NULL || (postfix = setup_template(s, SETUP_POSTFIX_FILE, host, why)) == NULL ||
+	    (needs_relay(s) && (relay = setup_template(s, "postfix-relay.settings", host, why)) == NULL))
 		return false;
-	add_mail_file(f, SETUP_POSTFIX_FILE,
-	              arena_printf(&s->arena, "%s%s", postfix_settings, needs_relay(s) ? postfix_relay_settings : ""));
-	add_mail_file(f, "opendkim.conf", opendkim_settings);
-	add_mail_file(f, "dkim.txt", record);
-	return setup_folder_copy(s, f, "dkim.key", arena_printf(&s->arena, "%s/private/dkim.key", s->dir), why);
+	return setup_folder_add(f, SETUP_POSTFIX_FILE, bytes_of(arena_printf(&s->arena, "%s%s", postfix, relay)),
+	                        why) &&
+	       setup_folder_add(f, "opendkim.conf", bytes_of(opendkim_settings), why) &&
+	       setup_folder_add(f, "dkim.txt", bytes_of(record), why) &&
+	       setup_folder_copy(s, f, "dkim.key", arena_printf(&s->arena, "%s/private/dkim.key", s->dir), why) &&
+	       programs_add_files(s, f, host, why);
 }

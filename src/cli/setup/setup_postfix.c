@@ -11,7 +11,7 @@
 #include "setup_private.h"
 #include "words.h"
 
-#define POSTFIX_SETTINGS_MAX 100
+#define POSTFIX_SETTINGS_MAX 200
 #define POSTFIX_RECORD INSTALLED_DIR "/.setup/postfix"
 #define DEBIAN_RELAY_RESTRICTIONS "permit_mynetworks permit_sasl_authenticated defer_unauth_destination"
 
@@ -63,37 +63,61 @@ static const char *listed_value(struct setup *s, const char *list, const char *n
 	return arena_str(&s->arena, bytes_trim(bytes_make(at, strcspn(at, "\n"))));
 }
 
+/* X replaces an earlier setting of its name. */
 static bool add_postfix_setting(struct postfix_plan *p, struct postfix_setting x, struct fault *why)
 {
-	if (p->count == POSTFIX_SETTINGS_MAX)
+	size_t i = 0;
+
+	while (i < p->count && strcmp(p->at[i].name, x.name) != 0)
+		i++;
+	if (i == POSTFIX_SETTINGS_MAX)
 		return fault_set(why, FAULT_LIMIT, SETUP_POSTFIX_FILE " has more than %d settings",
 		                 POSTFIX_SETTINGS_MAX);
-	p->at[p->count++] = x;
+	p->at[i] = x;
+	p->count += i == p->count;
 	return true;
+}
+
+static bool read_postfix_setting(struct setup *s, struct postfix_plan *p, struct bytes line, struct fault *why)
+{
+	struct postfix_setting x = { 0 };
+	size_t colon, equals;
+
+	while (bytes_starts(line, BYTES_LIT("with ")) && (colon = bytes_find(line, ':')) < line.n) {
+		const struct bytes program = bytes_from(bytes_sub(line, 0, colon), strlen("with "));
+
+		if (setup_find_program(s, arena_str(&s->arena, bytes_trim(program))) == NULL)
+			return true;
+		line = bytes_trim(bytes_from(line, colon + 1));
+	}
+	if ((equals = bytes_find(line, '=')) == line.n || !ascii_is_alnum(line.p[0]))
+		return fault_set(why, FAULT_CLIENT, SETUP_POSTFIX_FILE ": \"%.60s\" is not NAME = VALUE",
+		                 arena_str(&s->arena, line));
+	x.is_optional = line.p[equals - 1] == '?';
+	x.name = arena_str(&s->arena, bytes_trim(bytes_sub(line, 0, equals - x.is_optional)));
+	x.wanted = arena_str(&s->arena, bytes_trim(bytes_from(line, equals + 1)));
+	return add_postfix_setting(p, x, why);
 }
 
 static bool read_postfix_settings(struct setup *s, struct postfix_plan *p, struct bytes settings, struct fault *why)
 {
 	char *rest = arena_str(&s->arena, settings);
+	const char *joined = NULL;
 
 	for (const char *text; (text = strsep(&rest, "\n")) != NULL;) {
 		const struct bytes line = bytes_trim(bytes_of(text));
-		const size_t equals = bytes_find(line, '=');
-		struct postfix_setting x = { 0 };
 
 		if (line.n == 0 || line.p[0] == '#')
 			continue;
-		if (equals == line.n || !ascii_is_alnum(line.p[0]))
-			return fault_set(why, FAULT_CLIENT, SETUP_POSTFIX_FILE ": \"%.60s\" is not NAME = VALUE", text);
-		x.is_optional = line.p[equals - 1] == '?';
-		x.name = arena_str(&s->arena, bytes_trim(bytes_sub(line, 0, equals - x.is_optional)));
-		x.wanted = arena_str(&s->arena, bytes_trim(bytes_from(line, equals + 1)));
-		if (strcmp(x.name, "outgoing_milters") == 0 && setup_find_program(s, "opendkim") == NULL)
-			x.wanted = postfix_words(s, x.wanted, "inet:127.0.0.1:" SETUP_DKIM_PORT);
-		if (!add_postfix_setting(p, x, why))
+		if (joined != NULL && (text[0] == ' ' || text[0] == '\t')) {
+			joined = arena_printf(&s->arena, "%s %.*s", joined, BYTES_FMT(line));
+			continue;
+		}
+		if (joined != NULL && !read_postfix_setting(s, p, bytes_of(joined), why))
 			return false;
+		joined = arena_str(&s->arena, line);
 	}
-	return true;
+	return joined == NULL || read_postfix_setting(s, p, bytes_of(joined), why);
 }
 
 static enum setup_action choose_postfix_action(struct setup *s, const struct postfix_setting *x, const char *preset,

@@ -146,6 +146,8 @@ struct setup_file {
 	const char *name;
 	struct bytes content;
 	enum setup_action action; /* set by setup_folder_compare() */
+	const char *path;         /* of another program's file outside the folder; NULL: it is in the folder */
+	const char *group;        /* that alone may read the file at PATH; NULL: everybody may */
 };
 
 /* What a folder is to hold. */
@@ -153,7 +155,7 @@ struct setup_folder {
 	const char *path;
 	bool has_group; /* the daemons read by GROUP; otherwise secrets are for the owner alone */
 	gid_t group;
-	struct setup_file files[SETUP_HOST_MEMBERS_MAX + 12];
+	struct setup_file files[SETUP_HOST_MEMBERS_MAX + 56];
 	size_t count;
 };
 
@@ -162,6 +164,7 @@ bool setup_read(struct setup *s, const char *path, struct bytes *content_r, stru
 bool setup_exists(const char *path);
 /* Create DIR if necessary, and keep other runs of setup out of it until *FD_R is closed. */
 bool setup_lock_dir(const char *dir, int *fd_r, struct fault *why);
+bool setup_folder_add(struct setup_folder *f, const char *name, struct bytes content, struct fault *why);
 /* Add a file NAME with the content of the file FROM. */
 bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name, const char *from, struct fault *why);
 /* Decide about each file, and write nothing. False also for a conflict that S refuses. */
@@ -171,6 +174,7 @@ bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fa
 /* Whether setup_folder_write() gives FILE new content. */
 bool setup_file_changes(const struct setup *s, const struct setup_file *file);
 
+const char *setup_file_path(struct setup *s, const struct setup_folder *f, const struct setup_file *file);
 /* The file NAME of F, or NULL. */
 const struct setup_file *setup_folder_find(const struct setup_folder *f, const char *name);
 /* The content that FILE has after setup_folder_write(), which may be the operator's version. */
@@ -180,17 +184,18 @@ bool setup_file_outcome(struct setup *s, const struct setup_folder *f, const str
 /* setup_configs.c: fill F with all that HOST needs. */
 bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f, struct fault *why);
 
-/* setup_mail_files.c: add the files for Postfix and OpenDKIM to the folder of a frontend's host. */
-bool setup_add_mail_files(struct setup *s, struct setup_folder *f, struct fault *why);
+/* setup_mail_files.c: add the files for Postfix and the other programs to the folder of a frontend's HOST. */
+bool setup_add_mail_files(struct setup *s, struct setup_folder *f, const char *host, struct fault *why);
 
 /* setup_install.c */
 
 /* Read the host's folder FROM into F, whose path is set. The first files of F are *CONFS_R, in their order. */
 bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,
                        struct fault *why);
-/* The same, and decide how each file is installed on this host. Nothing is written. */
+/* The same, and decide how each file is installed on this host. Nothing is written. Unless MISSING_R is NULL, the files
+ * of other programs go to those programs, as in programs_place_files(). */
 bool setup_install_prepare(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,
-                           struct fault *why);
+                           const char **missing_r, struct fault *why);
 bool setup_install_write(struct setup *s, const struct setup_folder *f, struct fault *why);
 /* The systemd unit that runs with the configuration C. */
 const char *setup_unit_of(struct setup *s, const struct installed_file *c);
@@ -252,10 +257,12 @@ struct setup_daemon {
 bool setup_unit_is(struct setup *s, const char *state_command, const char *unit);
 /* Enable UNIT, and run `systemctl ACTION` for it. */
 bool setup_unit_start(struct setup *s, const char *action, const char *unit, struct fault *why);
+/* A unit is marked from before its configuration is replaced until it has been restarted. */
+bool setup_unit_mark(struct setup *s, const char *unit, struct fault *why);
+bool setup_unit_is_marked(struct setup *s, const char *unit);
+bool setup_unit_unmark(struct setup *s, const char *unit, struct fault *why);
 /* Find the state of D, and check that it can be started or restarted. Nothing is changed. */
 bool setup_daemon_examine(struct setup *s, struct setup_daemon *d, struct fault *why);
-/* Before its configuration is replaced: record that D needs a restart, in case this run is interrupted. */
-bool setup_daemon_mark(struct setup *s, const struct setup_daemon *d, struct fault *why);
 /* Start, restart or reload D. */
 bool setup_daemon_start(struct setup *s, const struct setup_daemon *d, struct fault *why);
 /* Wait until D serves, and a member is in sync. */

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "setup_private.h"
+#include "site_programs.h"
 #include "words.h"
 
 struct host_start {
@@ -12,6 +12,7 @@ struct host_start {
 	struct setup_daemon daemons[SETUP_HOST_MEMBERS_MAX + 2]; /* in the order in which they start */
 	size_t count;
 	bool has_etcd, has_dkim;
+	const char *missing;          /* the warnings about programs that are not installed */
 	struct postfix_plan *postfix; /* NULL: the folder has no settings for it */
 };
 
@@ -89,7 +90,7 @@ static bool examine_host(struct setup *s, struct host_start *h, const char *from
 	const struct setup_file *file = h->folder.files;
 	struct installed_file *c;
 
-	if (!setup_install_prepare(s, from, &h->folder, &c, why))
+	if (!setup_install_prepare(s, from, &h->folder, &c, &h->missing, why))
 		return false;
 	for (; c != NULL; c = c->next, file++) {
 		if (strcmp(c->role, "admin") != 0 && !add_host_daemon(s, h, c, file, why))
@@ -104,10 +105,10 @@ static bool examine_host(struct setup *s, struct host_start *h, const char *from
 static bool install_host_files(struct setup *s, const struct host_start *h, struct fault *why)
 {
 	for (size_t i = 0; i < h->count; i++) {
-		if (!setup_daemon_mark(s, &h->daemons[i], why))
+		if (h->daemons[i].needs_restart && !setup_unit_mark(s, h->daemons[i].unit, why))
 			return false;
 	}
-	return setup_install_write(s, &h->folder, why) &&
+	return programs_mark(s, &h->folder, why) && setup_install_write(s, &h->folder, why) &&
 	       setup_run(s, SETUP_ARGS("roost", "config", "check"), NULL, why) != NULL;
 }
 
@@ -137,7 +138,9 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 		if (!setup_daemon_start(s, &h->daemons[i], why))
 			return false;
 	}
-	return h->postfix == NULL || (start_dkim(s, h, why) && setup_postfix_apply(s, h->postfix, why));
+	(void)fputs(h->missing, stdout);
+	return h->postfix == NULL ||
+	       (programs_start(s, &h->folder, why) && start_dkim(s, h, why) && setup_postfix_apply(s, h->postfix, why));
 }
 
 /* Add those of REST that do not answer. Its words are HOST, HOST:PORT or NAME=HOST:PORT. */

@@ -31,9 +31,26 @@ static bool has_role(const struct setup_daemon *d, const char *role)
 	return strcmp(d->role, role) == 0;
 }
 
-static const char *restart_marker(struct setup *s, const struct setup_daemon *d)
+static const char *restart_marker(struct setup *s, const char *unit)
 {
-	return arena_printf(&s->arena, INSTALLED_DIR "/.setup/restart-%s", d->unit);
+	return arena_printf(&s->arena, INSTALLED_DIR "/.setup/restart-%s", unit);
+}
+
+bool setup_unit_mark(struct setup *s, const char *unit, struct fault *why)
+{
+	return file_make_dirs(INSTALLED_DIR "/.setup", 0700, why) &&
+	       file_replace(restart_marker(s, unit), BYTES_NONE, 0600, why);
+}
+
+bool setup_unit_is_marked(struct setup *s, const char *unit)
+{
+	return setup_exists(restart_marker(s, unit));
+}
+
+bool setup_unit_unmark(struct setup *s, const char *unit, struct fault *why)
+{
+	return unlink(restart_marker(s, unit)) == 0 || errno == ENOENT ||
+	       fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot remove", restart_marker(s, unit));
 }
 
 /* Where the daemon's status can be read, or NULL. */
@@ -72,7 +89,7 @@ static const char *wait_text(struct setup *s)
 
 bool setup_daemon_examine(struct setup *s, struct setup_daemon *d, struct fault *why)
 {
-	const bool is_marked = setup_exists(restart_marker(s, d));
+	const bool is_marked = setup_unit_is_marked(s, d->unit);
 
 	d->was_active = setup_unit_is(s, "is-active", d->unit);
 	d->was_ready = d->was_active && daemon_is_ready(s, d);
@@ -84,12 +101,6 @@ bool setup_daemon_examine(struct setup *s, struct setup_daemon *d, struct fault 
 	return !d->needs_restart || is_marked || !d->was_ready || !has_role(d, "backend") ||
 	       setup_run(s, SETUP_ARGS("roost", "wait", "spare", wait_text(s), "-C", d->path), NULL, why) != NULL ||
 	       fault_context(why, "%s needs a restart", d->unit);
-}
-
-bool setup_daemon_mark(struct setup *s, const struct setup_daemon *d, struct fault *why)
-{
-	return !d->needs_restart || (file_make_dirs(INSTALLED_DIR "/.setup", 0700, why) &&
-	                             file_replace(restart_marker(s, d), BYTES_NONE, 0600, why));
 }
 
 /* A new process takes over the ports, and the old one finishes its sessions. */
@@ -134,8 +145,7 @@ bool setup_daemon_start(struct setup *s, const struct setup_daemon *d, struct fa
 	                                                : !setup_unit_start(s, action, d->unit, why))
 		return false;
 	(void)printf("%s: %sed\n", d->unit, action);
-	return unlink(restart_marker(s, d)) == 0 || errno == ENOENT ||
-	       fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot remove", restart_marker(s, d));
+	return setup_unit_unmark(s, d->unit, why);
 }
 
 bool setup_daemon_await(struct setup *s, const struct setup_daemon *d, struct fault *why)

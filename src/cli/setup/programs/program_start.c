@@ -1,0 +1,67 @@
+/* program_start.c - installs the files of the other programs on this host, and starts their units. */
+#include <stdio.h>
+#include <string.h>
+
+#include "site_programs.h"
+
+static bool folder_has_program(const struct setup_folder *f, const struct site_program *p)
+{
+	return setup_folder_find(f, p->files[0].name) != NULL;
+}
+
+static void place_program_file(struct setup_folder *f, const struct program_file *wanted, bool is_installed)
+{
+	size_t i = 0;
+
+	while (i < f->count && strcmp(f->files[i].name, wanted->name) != 0)
+		i++;
+	if (i == f->count)
+		return;
+	f->files[i].path = wanted->path;
+	f->files[i].group = wanted->group;
+	if (!is_installed)
+		memmove(&f->files[i], &f->files[i + 1], (--f->count - i) * sizeof(f->files[0]));
+}
+
+void programs_place_files(struct setup *s, struct setup_folder *f, const char **missing_r)
+{
+	*missing_r = "";
+	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
+		const bool is_installed = setup_find_program(s, p->executable) != NULL;
+
+		if (!is_installed && folder_has_program(f, p))
+			*missing_r = arena_printf(&s->arena,
+			                          "%swarning: %s is not installed. %s Run `apt-get install %s`, and "
+			                          "repeat this command.\n",
+			                          *missing_r, p->name, p->loss, p->packages);
+		for (const struct program_file *file = p->files; file->name != NULL; file++)
+			place_program_file(f, file, is_installed);
+	}
+}
+
+bool programs_mark(struct setup *s, const struct setup_folder *f, struct fault *why)
+{
+	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
+		for (const struct program_file *wanted = p->files; wanted->name != NULL; wanted++) {
+			const struct setup_file *file = setup_folder_find(f, wanted->name);
+
+			if (file != NULL && setup_file_changes(s, file) && !setup_unit_mark(s, p->unit, why))
+				return false;
+		}
+	}
+	return true;
+}
+
+bool programs_start(struct setup *s, const struct setup_folder *f, struct fault *why)
+{
+	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
+		if (!folder_has_program(f, p))
+			continue;
+		if ((p->prepare != NULL && !p->prepare(s, why)) ||
+		    !setup_unit_start(s, setup_unit_is_marked(s, p->unit) ? "restart" : "start", p->unit, why) ||
+		    !setup_unit_unmark(s, p->unit, why))
+			return false;
+		(void)printf("%s: running\n", p->unit);
+	}
+	return true;
+}

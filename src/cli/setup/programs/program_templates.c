@@ -1,0 +1,82 @@
+/* program_templates.c - makes the files of other programs from the templates that are compiled in. */
+#include <string.h>
+
+#include "embedded.h"
+#include "site_programs.h"
+
+extern const struct embedded_file setup_files[];
+
+/* NULL: NAME is no variable, so the text stays as it is. */
+static const char *template_variable(const struct setup *s, struct bytes name, const char *host)
+{
+	const struct {
+		const char *name, *value;
+	} variables[] = {
+		{ "DOMAIN", s->domain },
+		{ "HOST", host },
+		{ "MTA_LOGINS", SETUP_MTA_LOGINS },
+		{ "PUBLIC_NAME", s->public_names.at[0] },
+		{ "SOCKETMAP", SETUP_SOCKETMAP },
+	};
+
+	for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++) {
+		if (bytes_equal_str(name, variables[i].name))
+			return variables[i].value;
+	}
+	return NULL;
+}
+
+const char *setup_template(struct setup *s, const char *name, const char *host, struct fault *why)
+{
+	const struct embedded_file *file = embedded_find(setup_files, bytes_of(name));
+	struct buffer text = { 0 };
+	struct bytes rest;
+	const char *result;
+
+	if (file == NULL) {
+		(void)fault_set(why, FAULT_OPERATOR, "this build lacks the template %s", name);
+		return NULL;
+	}
+	rest = file->content;
+	for (size_t at; (at = bytes_find(rest, '@')) < rest.n;) {
+		const struct bytes after = bytes_from(rest, at + 1);
+		const size_t end = bytes_find(after, '@');
+		const char *value = end < after.n ? template_variable(s, bytes_sub(after, 0, end), host) : NULL;
+
+		buffer_add(&text, bytes_sub(rest, 0, at));
+		buffer_add_str(&text, value != NULL ? value : "@");
+		rest = value != NULL ? bytes_from(after, end + 1) : after;
+	}
+	buffer_add(&text, rest);
+	result = arena_str(&s->arena, buffer_bytes(&text));
+	buffer_fini(&text);
+	return result;
+}
+
+bool programs_add_files(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
+{
+	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
+		if (p->is_planned != NULL && !p->is_planned(s))
+			continue;
+		for (const struct program_file *file = p->files; file->name != NULL; file++) {
+			const char *text = setup_template(s, file->name, host, why);
+
+			if (text == NULL || !setup_folder_add(f, file->name, bytes_of(text), why))
+				return false;
+		}
+	}
+	return true;
+}
+
+bool programs_load_files(struct setup *s, struct setup_folder *f, const char *from, struct fault *why)
+{
+	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
+		for (const struct program_file *file = p->files; file->name != NULL; file++) {
+			const char *path = arena_printf(&s->arena, "%s/%s", from, file->name);
+
+			if (setup_exists(path) && !setup_folder_copy(s, f, file->name, path, why))
+				return false;
+		}
+	}
+	return true;
+}

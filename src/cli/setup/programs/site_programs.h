@@ -1,0 +1,52 @@
+/* site_programs.h - the programs that setup configures beside Postfix on a frontend's host. Each is optional, and runs
+ * in Debian's own unit. Their files are made from the templates in files/. They travel in the host's folder, and are
+ * installed where the program reads them, with the same care for the operator's changes as Roost's own files. */
+#ifndef ROOST_CLI_SETUP_SITE_PROGRAMS_H
+#define ROOST_CLI_SETUP_SITE_PROGRAMS_H
+
+#include "setup_private.h"
+
+struct program_file {
+	const char *name;  /* of its template, and in the host's folder; letters, digits, dots and hyphens */
+	const char *path;  /* where it is installed; missing directories are created */
+	const char *group; /* that alone may read it; NULL: it has no secrets */
+};
+
+struct site_program {
+	const char *name;       /* for the operator */
+	const char *executable; /* that shows that it is installed */
+	const char *packages;   /* for apt-get */
+	const char *loss;       /* a sentence about what the site lacks without it */
+	const char *unit;
+	const struct program_file *files; /* ended by one without a name */
+	/* Whether the plan has the program. NULL: every site has. */
+	bool (*is_planned)(const struct setup *s);
+	/* Runs after the files are installed, and before the unit starts. May be NULL. */
+	bool (*prepare)(struct setup *s, struct fault *why);
+};
+
+#define PROGRAM_FILES(...) ((const struct program_file[]){ __VA_ARGS__, { 0 } })
+
+/* In the order in which they start, before Postfix. The last row has no name. */
+extern const struct site_program site_programs[];
+
+/* program_templates.c */
+
+/* The template NAME for HOST, with the values of its variables, such as @DOMAIN@. */
+const char *setup_template(struct setup *s, const char *name, const char *host, struct fault *why);
+/* Add the files of all planned programs to the folder of HOST. */
+bool programs_add_files(struct setup *s, struct setup_folder *f, const char *host, struct fault *why);
+/* Add those that the host's folder FROM has. */
+bool programs_load_files(struct setup *s, struct setup_folder *f, const char *from, struct fault *why);
+
+/* program_start.c */
+
+/* Give the files in F their places on this host, and drop those of programs that are not installed. MISSING_R gets a
+ * warning for each such program. */
+void programs_place_files(struct setup *s, struct setup_folder *f, const char **missing_r);
+/* Before F is written: record which programs need a restart, in case this run is interrupted. */
+bool programs_mark(struct setup *s, const struct setup_folder *f, struct fault *why);
+/* Start each program that has files in F, or restart it if they have changed. */
+bool programs_start(struct setup *s, const struct setup_folder *f, struct fault *why);
+
+#endif

@@ -2,6 +2,7 @@
 import contextlib
 import ctypes
 import fcntl
+import itertools
 import os
 import shutil
 import signal
@@ -15,6 +16,12 @@ CACHE = Path(ROOT, "build/site")
 ENVIRONMENT = {"ROOST_CORES": "2", "PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "DEBIAN_FRONTEND": "noninteractive"}
 EXT4_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 libc = ctypes.CDLL(None)
+# The installation can reach the mirror, so policy-rc.d keeps all services from starting.
+INSTALL = """mount -t proc proc /proc
+    printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
+    printf '%s\\n' 'postfix postfix/main_mailer_type select Internet Site' 'postfix postfix/mailname string example.org' | debconf-set-selections
+    apt-get update; apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@"
+    apt-get clean; rm /usr/sbin/policy-rc.d"""
 
 
 def run(*args, timeout=600, **more):
@@ -34,16 +41,37 @@ def minimal_system(release):
     return root
 
 
+def bootstrap(root, release):
+    """Installs a system with systemd, and with ssh between its copies."""
+    root.mkdir(parents=True)
+    run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,openssh-server", release, root, timeout=1800)
+    run("chroot", root, "sh", "-ec", """mkdir -p ~root/.ssh; cd ~root/.ssh; : >/etc/machine-id; : >/etc/hostname
+        ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; echo 'StrictHostKeyChecking accept-new' >config""")
+
+
 def image(wanted, release="bookworm"):
     """A system with ssh between its copies. WANTED, a Depends line, is only downloaded, so that hosts can install it without a mirror."""
     root = CACHE / ("debian" if release == "bookworm" else f"{release}-hosts")
     if not (root / "root/.ssh/config").exists():
         shutil.rmtree(root, ignore_errors=True)
-        root.mkdir(parents=True)
-        run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,openssh-server", release, root, timeout=1800)
-        run("chroot", root, "sh", "-ec", """mkdir -p ~root/.ssh; cd ~root/.ssh; : >/etc/machine-id; : >/etc/hostname
-            ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; echo 'StrictHostKeyChecking accept-new' >config""")
+        bootstrap(root, release)
     run("chroot", root, "sh", "-ec", 'apt-get update; apt-get satisfy -y --download-only "$0"', wanted, env=ENVIRONMENT)
+    return root
+
+
+def installed_image(packages, release="bookworm"):
+    """A system like that of image(), in which PACKAGES are installed. Their services start when a host boots."""
+    root = CACHE / f"{release}-mail"
+    record = root / "root/.installed"
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(f"{root}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not record.exists():
+            shutil.rmtree(root, ignore_errors=True)
+            bootstrap(root, release)
+        if not record.exists() or set(packages) - set(record.read_text().split()):
+            run("unshare", "--mount", "chroot", root, "sh", "-ec", INSTALL, "sh", *packages, env=ENVIRONMENT, timeout=1800)
+            record.write_text(" ".join(packages))
     return root
 
 
@@ -87,6 +115,7 @@ class Host:
         names = [f"{'127.0.1.1' if h is self else h.address} {h.name}.example.org {h.name}\n" for h in self.site]
         (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(names))
         (self.root / "etc/resolv.conf").write_text("")
+        self.site.prepare(self)
         run("ip", "-n", self.site.netns, "link", "set", "dev", self.name, "up")
         enter = "".join(f"echo $$ >{group}/cgroup.procs; " for group in self.control_groups())
         with open(f"{self.root}.console", "ab") as log:
@@ -114,15 +143,20 @@ class Host:
         """Its output. Each command must succeed."""
         return run("nsenter", "--all", f"--target={self.init}", "bash", "-eo", "pipefail", "-c", "cd\n" + script, env=ENVIRONMENT).strip()
 
-    def until(self, command):
-        return self.sh(f"until out=$({{ {command}; }} 2>&1); do [ $SECONDS -lt 90 ] || {{ echo \"$out\"; journalctl -n 30; exit 1; }}; sleep 0.3; done")
+    def fails(self, command):
+        """The output of a command that must fail."""
+        return self.sh(f"if {{ {command}; }} 2>&1; then exit 1; fi")
+
+    def until(self, command, seconds=90):
+        return self.sh(f"until out=$({{ {command}; }} 2>&1); do [ $SECONDS -lt {seconds} ] || {{ echo \"$out\"; journalctl -n 30; exit 1; }}; sleep 0.3; done")
 
 
 class Site:
-    """ADDRESSES: by host name, in 192.0.2.0/24."""
+    """ADDRESSES: by host name, in 192.0.2.0/24. PREPARE can change a host's files before each boot."""
+    numbers = itertools.count()
 
-    def __init__(self, folder, system, addresses):
-        self.folder, self.image, self.netns = folder, system, f"roost{os.getpid()}"
+    def __init__(self, folder, system, addresses, prepare=lambda host: None):
+        self.folder, self.image, self.prepare, self.netns = folder, system, prepare, f"roost{os.getpid()}-{next(self.numbers)}"
         with contextlib.ExitStack() as self.undo:
             self.add_netns(self.netns)
             run("ip", "-n", self.netns, "link", "add", "switch", "up", "type", "bridge")
@@ -136,6 +170,11 @@ class Site:
         return iter(self.hosts.values())
 
     def __getitem__(self, name):
+        return self.hosts[name]
+
+    def add_host(self, name, address):
+        self.hosts[name] = Host(self, name, address)
+        self.hosts[name].boot()
         return self.hosts[name]
 
     def add_netns(self, name):

@@ -32,7 +32,7 @@ from signed_dns import SignedDns
 
 OUTSIDE = "192.0.2.99"   # the DNS server, and the provider example.net
 STRANGER = "192.0.2.66"  # no domain allows it to send
-CLIENT = "192.0.2.77"    # the users' mail programs
+CLIENT = "192.0.2.77"    # the users' clients
 PUBLIC_NAME = "mail.example.org"
 PROGRAMS = """ca-certificates caddy curl dns-root-data etcd-server libsasl2-modules nginx opendkim php-fpm postfix postfix-mta-sts-resolver procps
     redis-server roundcube roundcube-plugins roundcube-sqlite3 rspamd tzdata unbound""".split()

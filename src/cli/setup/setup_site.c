@@ -32,10 +32,11 @@ bool setup_site_set_domain(struct setup *s, const char *value, struct fault *why
 		                 "the site in %s has the domain %s; add another with `roost domain create %s`", s->dir,
 		                 s->domain, domain);
 	if (s->domain == NULL && s->old_hosts > 0)
-		return fault_set(why, FAULT_CLIENT,
-		                 "the cluster in %s was set up without a domain; see mta.md and domains.md to add "
-		                 "one, or use another --dir for a new site",
-		                 s->dir);
+		return fault_set(
+			why, FAULT_CLIENT,
+			"the cluster in %s was set up without a domain; see reference/other-mtas.md and domains.md to add "
+			"one, or use another --dir for a new site",
+			s->dir);
 	s->domain = domain;
 	return true;
 }

@@ -39,9 +39,10 @@ void submission_notice_write(struct buffer *to, const json_t *job, bool is_recov
 	buffer_addf(
 		to,
 		"\r\nFrom: Mail Delivery System <postmaster@%.*s>\r\nTo: %.*s\r\nSubject: Your message was %snot delivered\r\n"
-		"Message-ID: <%s@%s>\r\nAuto-Submitted: auto-replied\r\nMIME-Version: 1.0\r\n"
+		"Message-ID: <%s@%.*s>\r\nAuto-Submitted: auto-replied\r\nMIME-Version: 1.0\r\n"
 		"Content-Type: multipart/report; report-type=delivery-status;\r\n boundary=\"%s\"\r\n%s\r\n",
-		BYTES_FMT(domain), BYTES_FMT(sender), is_recovered ? "perhaps " : "", unique, server, unique, encoding);
+		BYTES_FMT(domain), BYTES_FMT(sender), is_recovered ? "perhaps " : "", unique, BYTES_FMT(domain), unique,
+		encoding);
 	buffer_addf(to,
 	            "--%s\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n"
 	            "Your message %s delivered to these recipients:\r\n",

@@ -209,6 +209,7 @@ bool sieve_may_send_from(struct sieve_state *r, struct bytes address)
 void sieve_write_origin(struct sieve_state *r, struct buffer *to, struct bytes from, struct bytes subject)
 {
 	struct sieve_named_address author = sieve_address_read(from.n > 0 ? from : r->in->address, r->arena);
+	const size_t at = bytes_find(r->in->unique, '@');
 
 	if (!sieve_is_address(author.address)) {
 		sieve_fail(r, FAULT_CLIENT, "mail cannot be sent from \"%.*s\"", SIEVE_SHOWN(author.address));
@@ -216,9 +217,10 @@ void sieve_write_origin(struct sieve_state *r, struct buffer *to, struct bytes f
 	}
 	if (!sieve_may_send_from(r, author.address))
 		author = (struct sieve_named_address){ .address = r->in->address };
-	buffer_addf(to, "Message-ID: <sieve-%zu-%.*s>\r\nDate: ",
+	buffer_addf(to, "Message-ID: <sieve-%zu-%.*s.%.*s%.*s>\r\nDate: ",
 	            r->count_of[SIEVE_REPLY] + r->count_of[SIEVE_NOTIFY] + r->count_of[SIEVE_REJECT],
-	            BYTES_FMT(r->in->unique));
+	            BYTES_FMT(bytes_sub(r->in->unique, 0, at)), BYTES_FMT(bytes_from(r->in->unique, at + 1)),
+	            BYTES_FMT(bytes_from(author.address, bytes_rfind(author.address, '@'))));
 	sieve_date_write(to, r->in->now, r->in->zone);
 	buffer_add_str(to, "\r\n");
 	write_from(to, author);

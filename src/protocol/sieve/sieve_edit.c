@@ -1,5 +1,6 @@
 /* sieve_edit.c - editheader (RFC 5293). The index is changed; an action that needs the header writes it. */
 #include "sieve_run_private.h"
+#include "site_fields.h"
 
 static size_t size_of_field(const struct sieve_field *f)
 {
@@ -15,6 +16,8 @@ static bool run_addheader(struct sieve_state *r, const struct sieve_node *n)
 
 	if (!sieve_spend(r, 30 + value.n))
 		return false;
+	if (is_site_field(name))
+		return true;
 	sieve_write_field(&b, name, value);
 	text = sieve_settle(r, &b);
 	r->is_edited = true;

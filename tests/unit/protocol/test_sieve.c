@@ -133,6 +133,22 @@ static void an_action_has_the_header_of_its_moment(void **state)
 	                    "B: x C: y\r\nA: 2\r\n x\r\nD: =?UTF-8?B?w6Q=?=\r\n\r\n");
 }
 
+static void scripts_cannot_add_the_fields_of_the_site(void **state)
+{
+	w.in.message = BYTES_LIT("A: 1\r\n\r\nbody\r\n");
+	expect("addheader 'x-roost-redirected-by' 'b@c'; addheader 'X-Roost-Probe' '1'; addheader 'B' '2';"
+	       "addheader 'Authentication-Results' 'mx; dmarc=pass';",
+	       "keep");
+	assert_string_equal(arena_str(&w.arena, w.result.actions[0].header), "B: 2\r\nA: 1\r\n\r\n");
+}
+
+static void a_generated_message_id_has_the_domain_of_the_author(void **state)
+{
+	expect("notify :from 'me@c.test' 'mailto:x@y';", "notify 'x@y';keep");
+	assert_string_equal(arena_str(&w.arena, mime_field(w.result.actions[0].text, "Message-ID")),
+	                    " <sieve-0-u.b.test@c.test>");
+}
+
 static void a_redirect_that_comes_back_is_left_out(void **state)
 {
 	expect("redirect 'x@y';", "redirect 'x@y'");
@@ -317,6 +333,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(commands_act_as_their_rfcs_say, begin, end),
 		cmocka_unit_test_setup_teardown(scores_come_from_the_first_field, begin, end),
 		cmocka_unit_test_setup_teardown(an_action_has_the_header_of_its_moment, begin, end),
+		cmocka_unit_test_setup_teardown(scripts_cannot_add_the_fields_of_the_site, begin, end),
+		cmocka_unit_test_setup_teardown(a_generated_message_id_has_the_domain_of_the_author, begin, end),
 		cmocka_unit_test_setup_teardown(a_redirect_that_comes_back_is_left_out, begin, end),
 		cmocka_unit_test_setup_teardown(vacation_answers_only_people_who_wrote_to_the_user, begin, end),
 		cmocka_unit_test_setup_teardown(vacation_answers_once_in_its_period, begin, end),

@@ -87,6 +87,13 @@ def test_sending(s):
     assert "MESSAGES 1" in "".join(s.user.imap("STATUS Sent (MESSAGES)")) and len(s.user.imap('LIST "" *')) == 2
 
 
+def test_the_fields_that_the_site_trusts_are_not_sent(s):
+    draft = s.draft(X_Roost_Redirected_By="bob@example.com", x_roost_probe="1", Authentication_Results="mx;\r\n dmarc=pass", X_Note="kept,\r\n folded")
+    s.wait_until_final(s.user.call("EmailSubmission/set", create={"k": s.new(draft)})["created"]["k"]["id"])
+    (mail,) = s.sent()
+    assert b"x-roost" not in mail.text.lower() and b"dmarc" not in mail.text and b"\r\nX-Note: kept,\r\n folded\r\n" in mail.text
+
+
 def test_refusals(s, new_user):
     """Section 7.5: each SetError with its properties. Section 9.6: both senders are checked."""
     other, draft = Sender(s.cluster, new_user()), s.draft()

@@ -4,6 +4,7 @@
 #include "email_header.h"
 #include "jmap_sending.h"
 #include "mime_syntax.h"
+#include "site_fields.h"
 #include "words.h"
 
 #define MAX_AUTHOR_BYTES 4096 /* of all SUBMISSION_AUTHOR_FIELDS */
@@ -38,10 +39,22 @@ static bool find_submitted_objects(struct submission_draft *d, const struct ledg
 	return ok;
 }
 
-/* Blind copies are removed, and the fields that RFC 6409 section 8 asks for are added. */
+static void copy_outgoing_fields(struct buffer *to, struct bytes header)
+{
+	struct bytes name, body;
+
+	while (mime_next_field(&header, &name, &body)) {
+		if (is_site_field(name) || words_have(BYTES_LIT("Bcc Resent-Bcc"), name))
+			continue;
+		buffer_add(to, bytes_make(name.p, (size_t)(body.p - name.p) + body.n));
+		buffer_add_str(to, "\r\n");
+	}
+	buffer_add_str(to, "\r\n");
+}
+
+/* Blind copies and the site's own fields are removed, and the fields that RFC 6409 section 8 asks for are added. */
 static void write_outgoing_message(struct submission_draft *d)
 {
-	const struct bytes hidden[] = { BYTES_LIT("Bcc"), BYTES_LIT("Resent-Bcc") };
 	const struct bytes message = buffer_bytes(&d->original), header = mime_header_of(message);
 	const struct bytes sender = jmap_bytes(json_object_get(d->identity, "email"));
 
@@ -53,7 +66,7 @@ static void write_outgoing_message(struct submission_draft *d)
 	if (mime_field(header, "Message-ID").p == NULL)
 		buffer_addf(&d->outgoing, "Message-ID: <%s%.*s>\r\n", d->id,
 		            BYTES_FMT(bytes_from(sender, bytes_rfind(sender, '@'))));
-	mime_header_fields(&d->outgoing, header, hidden, sizeof(hidden) / sizeof(hidden[0]), true);
+	copy_outgoing_fields(&d->outgoing, header);
 	buffer_add(&d->outgoing, bytes_from(message, header.n));
 }
 
@@ -110,38 +123,12 @@ static bool check_outgoing_header(struct jmap_call *c, struct bytes header)
 	return false;
 }
 
-/* Our parser repairs or skips what is malformed, and a recipient's may do that differently. So each @ of BODY, outside
- * quotes and comments, must be that of the next of its ADDRESSES, spelled in the same way. */
-static bool shows_only_addresses(struct bytes body, const struct email_address *addresses, size_t count,
-                                 struct arena *a)
-{
-	struct cursor c = cursor_of(body);
-	struct bytes quoted;
-	size_t next = 0;
-
-	for (mime_skip_cfws(&c); !cursor_at_end(&c); mime_skip_cfws(&c)) {
-		const size_t offset = (size_t)(c.p - body.p);
-		struct bytes address;
-		size_t at;
-
-		if (mime_take_quoted(&c, a, &quoted) || *c.p++ != '@')
-			continue;
-		if (next == count)
-			return false;
-		address = addresses[next++].email;
-		at = bytes_rfind(address, '@');
-		if (at > offset || !bytes_starts(bytes_from(body, offset - at), address))
-			return false;
-	}
-	return next == count;
-}
-
 static bool check_author_field(struct jmap_call *c, struct bytes name, struct bytes body)
 {
 	struct arena a = { 0 };
 	size_t count;
 	const struct email_address *addresses = email_addresses(body, &a, &count);
-	bool ok = shows_only_addresses(body, addresses, count, &a) ||
+	bool ok = email_shows_only(body, addresses, count, &a) ||
 	          jmap_refuse(c, "forbiddenFrom", "the %.*s field is malformed", BYTES_FMT(name));
 
 	for (size_t i = 0; ok && i < count; i++)

@@ -85,6 +85,29 @@ struct email_address *email_addresses(struct bytes body, struct arena *a, size_t
 	return w.at;
 }
 
+bool email_shows_only(struct bytes body, const struct email_address *addresses, size_t count, struct arena *a)
+{
+	struct cursor c = cursor_of(body);
+	struct bytes quoted;
+	size_t next = 0;
+
+	for (mime_skip_cfws(&c); !cursor_at_end(&c); mime_skip_cfws(&c)) {
+		const size_t offset = (size_t)(c.p - body.p);
+		struct bytes address;
+		size_t at;
+
+		if (mime_take_quoted(&c, a, &quoted) || *c.p++ != '@')
+			continue;
+		if (next == count)
+			return false;
+		address = addresses[next++].email;
+		at = bytes_rfind(address, '@');
+		if (at > offset || !bytes_starts(bytes_from(body, offset - at), address))
+			return false;
+	}
+	return next == count;
+}
+
 static void close_address_group(struct address_walk *w)
 {
 	if (w->is_in_group)

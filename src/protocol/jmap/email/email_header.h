@@ -39,5 +39,8 @@ struct email_address {
 };
 /* The addresses in the BODY of a field, without their groups, in A. */
 struct email_address *email_addresses(struct bytes body, struct arena *a, size_t *count_r);
+/* Our parser repairs or skips what is malformed, and a recipient's may do that differently. This returns whether each @
+ * of BODY, outside quotes and comments, is that of the next of its ADDRESSES, spelled in the same way. */
+bool email_shows_only(struct bytes body, const struct email_address *addresses, size_t count, struct arena *a);
 
 #endif

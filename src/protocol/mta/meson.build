@@ -1,4 +1,5 @@
 layer_sources += files(
   'dovecot_auth.c',
+  'probe_address.c',
   'socketmap.c',
 )

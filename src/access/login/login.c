@@ -52,8 +52,6 @@ void login_init(struct login *l, const struct login_class *class, struct login_s
 	l->conn = conn;
 	l->identity = identity;
 	l->arg = arg;
-	l->address = (conn_is_proxied(conn) ? throttle_address_told : throttle_address_of)(service->throttle,
-	                                                                                   conn_peer(conn));
 	login_limits_begin(l);
 }
 

@@ -39,10 +39,14 @@ static bool count_for_address(struct login_service *s, struct conn *c, uint64_t 
 	return true;
 }
 
+static struct throttle_address throttle_address_of_conn(const struct login_service *s, const struct conn *c)
+{
+	return (conn_is_proxied(c) ? throttle_address_told : throttle_address_of)(s->throttle, conn_peer(c));
+}
+
 static bool has_trusted_address(struct login_service *s, const struct conn *c)
 {
-	const struct throttle_address a = (conn_is_proxied(c) ? throttle_address_told
-	                                                      : throttle_address_of)(s->throttle, conn_peer(c));
+	const struct throttle_address a = throttle_address_of_conn(s, c);
 
 	return throttle_is_trusted(s->throttle, &a, clock_mono_ms());
 }
@@ -51,7 +55,7 @@ bool login_limits_admit(struct login_service *s, struct conn *c, login_exempt_fn
 {
 	const uint64_t max = connection_share(s->config, "max_connections_per_address");
 
-	if (count_for_address(s, c, max) || has_trusted_address(s, c) || is_exempt(c, arg))
+	if (count_for_address(s, c, max) || has_trusted_address(s, c) || (is_exempt != NULL && is_exempt(c, arg)))
 		return true;
 	log_event(LOG_WARNING, "login.address.full", LOG_BYTES("address", net_address_host(bytes_of(conn_peer(c)))),
 	          LOG_U64("max_connections_per_address", max));
@@ -88,8 +92,14 @@ static void start_deadline(struct login *l, bool is_first)
 	timer_start(l->deadline, is_first ? conn_time_left(l->conn, ms) : ms, 0);
 }
 
+void login_follow_client(struct login *l)
+{
+	l->address = throttle_address_of_conn(l->service, l->conn);
+}
+
 void login_limits_begin(struct login *l)
 {
+	login_follow_client(l);
 	start_deadline(l, true);
 }
 

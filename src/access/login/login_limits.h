@@ -10,8 +10,12 @@
 /* Whether the host of C is known to bring many users' connections. */
 typedef bool login_exempt_fn(const struct conn *c, void *arg);
 /* Count the new connection C against its address. False (logged): max_connections_per_address is reached, and the
- * address is neither trusted (login_throttle.h) nor IS_EXEMPT(ARG). */
+ * address is neither trusted (login_throttle.h) nor IS_EXEMPT(ARG), which may be NULL. */
 bool login_limits_admit(struct login_service *s, struct conn *c, login_exempt_fn *is_exempt, void *arg);
+
+/* A proxy has named the client of L's connection (conn_set_client()), between two attempts. From now on, failures count
+ * against that address. */
+void login_follow_client(struct login *l);
 
 /* For login.c. Begin: start the deadline. Accept: the identity is set, so end the deadline and count the connection
  * against the user; false (logged): max_connections_per_user is reached, and nothing is changed. */

@@ -58,6 +58,8 @@
 	  "How long a balancer may take for that header" },
 	{ "proxy_protocol_tls", "BF", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "A connection counts as encrypted if that header reports that the client uses TLS with the balancer" },
+	{ "trusted_proxies", "F", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Addresses or networks of reverse proxies and webmail, which are believed about their clients: X-Forwarded-For and X-Forwarded-Proto in HTTP, x-originating-ip in IMAP's ID" },
 	{ "listen_wait_s", "MBF", CONFIG_NUMBER, "30", 0, 3600, NULL,
 	  "Seconds that a starting daemon waits for this host to have these addresses, and for their names to resolve" },
 	{ "status_from", "T", CONFIG_STRING, NULL, 0, 0, NULL,

@@ -181,9 +181,16 @@ static int on_frame_received(nghttp2_session *session, const nghttp2_frame *fram
 	return 0;
 }
 
+static void note_violation(struct http_connection *h, const char *reason)
+{
+	const struct conn_client real = http_real_peer(h);
+
+	http_note_refusal(h, real.peer, 0, reason);
+}
+
 static int on_invalid_frame(nghttp2_session *session, const nghttp2_frame *frame, int error, void *arg)
 {
-	http_note_refusal(arg, 0, nghttp2_strerror(error));
+	note_violation(arg, nghttp2_strerror(error));
 	return 0;
 }
 
@@ -226,7 +233,7 @@ static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, v
 
 	if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR &&
 	    !((struct http_connection *)arg)->is_closing)
-		http_note_refusal(arg, 0, nghttp2_http2_strerror(frame->goaway.error_code));
+		note_violation(arg, nghttp2_http2_strerror(frame->goaway.error_code));
 	if ((frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
 	    (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0 &&
 	    nghttp2_session_get_stream_remote_close(session, id) == 0)
@@ -398,7 +405,7 @@ static void read_frames(struct http_connection *h)
 	if (t->is_broken && t->violation == NULL)
 		t->violation = nghttp2_strerror((int)n);
 	if (t->violation != NULL) {
-		http_note_refusal(h, 0, t->violation);
+		note_violation(h, t->violation);
 		http_connection_close(h);
 	}
 }

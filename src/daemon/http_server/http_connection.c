@@ -10,11 +10,11 @@ uint64_t http_timeout_ms(const struct http_connection *h, const char *key)
 	return config_number(h->service->config, key) * 1000;
 }
 
-void http_note_refusal(struct http_connection *h, unsigned status, const char *reason)
+void http_note_refusal(struct http_connection *h, const char *peer, unsigned status, const char *reason)
 {
 	atomic_fetch_add(&h->service->refusals, 1);
-	log_event(LOG_INFO, "http.request.refused", LOG_U64("conn", conn_id(h->conn)),
-	          LOG_STR("peer", conn_peer(h->conn)), LOG_U64("status", status), LOG_STR("why", reason));
+	log_event(LOG_INFO, "http.request.refused", LOG_U64("conn", conn_id(h->conn)), LOG_STR("peer", peer),
+	          LOG_U64("status", status), LOG_STR("why", reason));
 }
 
 void http_connection_close(struct http_connection *h)
@@ -101,6 +101,7 @@ static void on_http_closed(struct conn *c, void *arg, const struct fault *why)
 	while (!list_is_empty(&h->streams))
 		http_stream_detach(LIST_OBJECT(h->streams.next, struct http_stream, in_connection));
 	h->service->closed(h->arg);
+	free(h->proxy);
 	free(h);
 }
 

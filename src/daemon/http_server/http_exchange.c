@@ -41,6 +41,7 @@ struct http_exchange *http_exchange_new(struct http_connection *h)
 	struct http_exchange *x = must_calloc(1, sizeof(*x));
 
 	x->connection = h;
+	x->client = http_real_peer(h);
 	x->message.max_body = config_number(h->service->config, "http_max_body");
 	x->message.defers_length_check = true;
 	x->began_ns = clock_mono_ns();
@@ -85,6 +86,7 @@ void http_exchange_await_body(struct http_exchange *x)
 	struct http_message *m = &x->message;
 	const struct bytes target = buffer_bytes(&m->target);
 
+	http_find_client(x);
 	if ((m->has_length && m->length <= SMALL_REQUEST / 2 && m->length <= m->max_body) ||
 	    !h->service->reads_body(h->arg, bytes_sub(target, 0, bytes_find(target, '?')))) {
 		invite_or_refuse_body(x);
@@ -135,6 +137,8 @@ bool http_exchange_charge(struct http_exchange *x)
 
 void http_exchange_set_ready(struct http_exchange *x)
 {
+	if (x->stage == HTTP_STAGE_HEAD)
+		http_find_client(x);
 	x->stage = HTTP_STAGE_READY;
 	timer_free(&x->deadline);
 }
@@ -151,9 +155,13 @@ void http_exchange_handle(struct http_exchange *x)
 		                            .query = bytes_from(target, mark + 1),
 		                            .host = buffer_bytes(&x->message.host),
 		                            .body = buffer_bytes(&x->message.body),
-		                            .peer = conn_peer(h->conn),
-		                            .is_tls = conn_is_tls(h->conn) };
-	if (x->on_body != NULL)
+		                            .peer = x->client.peer,
+		                            .is_tls = x->client.is_tls,
+		                            .is_local = x->client.is_loopback,
+		                            .is_forwarded = x->is_forwarded };
+	if (!http_is_logging_in(h) && !http_serve_client(x))
+		http_exchange_fail(x, 429, HTTP_ADDRESS_IS_FULL);
+	else if (x->on_body != NULL)
 		pass_body(x, true);
 	else
 		h->service->handle(h->arg, x);
@@ -163,7 +171,7 @@ void http_exchange_refuse(struct http_exchange *x)
 {
 	const bool is_over_own_limit = x->on_body != NULL && x->message.refusal == 413;
 
-	http_note_refusal(x->connection, x->message.refusal,
+	http_note_refusal(x->connection, x->client.peer, x->message.refusal,
 	                  is_over_own_limit ? "The body is too large for this path." : x->message.reason);
 	if (is_over_own_limit)
 		pass_body(x, false);
@@ -227,9 +235,7 @@ struct conn *http_conn(const struct http_exchange *x)
 
 bool http_accepts_secrets(const struct http_exchange *x)
 {
-	const struct http_connection *h = x->connection;
-
-	return auth_may_send_plain(h->service->config, conn_is_tls(h->conn), conn_is_loopback(h->conn));
+	return auth_may_send_plain(x->connection->service->config, x->client.is_tls, x->client.is_loopback);
 }
 
 void http_on_abort(struct http_exchange *x, loop_fn *fn, void *arg)

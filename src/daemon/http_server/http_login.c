@@ -141,10 +141,16 @@ static void run_attempts(struct http_logins *l)
 		return;
 	l->is_running = true;
 	while (l->current == NULL && !list_is_empty(&l->queue)) {
+		struct http_attempt *next = LIST_OBJECT(l->queue.next, struct http_attempt, in_queue);
 		enum login_result result;
 
-		l->current = LIST_OBJECT(list_shift(&l->queue), struct http_attempt, in_queue);
-		result = check_attempt(l, l->current);
+		if (!http_serve_client(next->exchange)) {
+			http_exchange_fail(next->exchange, 429, HTTP_ADDRESS_IS_FULL); /* which cancels the attempt */
+			continue;
+		}
+		list_remove(&next->in_queue);
+		l->current = next;
+		result = check_attempt(l, next);
 		if (result != LOGIN_WAITS)
 			finish_attempt(l, result);
 	}
@@ -164,14 +170,34 @@ static void on_attempt_done(void *arg, enum login_result result)
 	run_attempts(l);
 }
 
+static void begin_logins(struct http_logins *l)
+{
+	const struct http_connection *h = l->connection;
+
+	l->login = (struct login){ 0 };
+	login_init(&l->login, &http_login_class, h->service->login_service, h->conn, &l->identity, l);
+}
+
+bool http_is_logging_in(const struct http_connection *h)
+{
+	return h->logins != NULL && h->logins->current != NULL;
+}
+
+void http_logins_reset(struct http_connection *h)
+{
+	if (h->logins == NULL)
+		return;
+	login_fini(&h->logins->login);
+	begin_logins(h->logins);
+}
+
 static struct http_logins *logins_of(struct http_connection *h)
 {
 	if (h->logins == NULL) {
 		h->logins = must_calloc(1, sizeof(*h->logins));
 		h->logins->connection = h;
 		list_init(&h->logins->queue);
-		login_init(&h->logins->login, &http_login_class, h->service->login_service, h->conn,
-		           &h->logins->identity, h->logins);
+		begin_logins(h->logins);
 	}
 	return h->logins;
 }

@@ -3,6 +3,7 @@
 #define ROOST_HTTP_PRIVATE_H
 
 #include "arena.h"
+#include "conn_relay.h"
 #include "http_connection.h"
 #include "http_parser.h"
 #include "http_stream.h"
@@ -43,6 +44,7 @@ struct http_connection {
 	struct list exchanges;              /* oldest first; at most one with HTTP/1.1 */
 	struct list streams;                /* with HTTP/1.1, one takes the place of the exchange */
 	struct http_logins *logins;         /* NULL before the first login */
+	struct conn_client *proxy;          /* owned; the real peer, from the first forwarded request on */
 	struct http2 *http2;
 	bool is_retiring, has_eof, is_closing;
 };
@@ -67,6 +69,8 @@ struct http_exchange {
 	struct timer *deadline; /* while the request arrives */
 	uint64_t began_ns;
 	struct http_request request;
+	struct conn_client client; /* the connection's real peer, until the head is complete */
+	bool is_forwarded;
 	bool hides_path;
 	struct arena joined;  /* the values of repeated fields */
 	struct buffer fields; /* of the response, for http_fields_next() */
@@ -94,7 +98,7 @@ struct http_stream {
 uint64_t http_timeout_ms(const struct http_connection *h, const char *key);
 void http_connection_close(struct http_connection *h);
 /* Count and log bad input. STATUS is 0 if it ends the connection without a response. */
-void http_note_refusal(struct http_connection *h, unsigned status, const char *reason);
+void http_note_refusal(struct http_connection *h, const char *peer, unsigned status, const char *reason);
 
 /* http_exchange.c */
 /* A request begins, and the deadline for its head starts. */
@@ -124,7 +128,20 @@ void http_stream_detach(struct http_stream *s);
 void http_streams_proceed(struct http_connection *h);
 void http_streams_retire(struct http_connection *h);
 
+/* http_proxy.c */
+/* The other end of the connection, whoever its requests are from. */
+struct conn_client http_real_peer(const struct http_connection *h);
+/* The head is complete: believe its fields about the client, if they are from a listed proxy. */
+void http_find_client(struct http_exchange *x);
+/* Make the connection that of X's client. False: that address has too many connections, and nothing is changed. */
+bool http_serve_client(struct http_exchange *x);
+#define HTTP_ADDRESS_IS_FULL "This address has too many connections (limit: max_connections_per_address)."
+
 /* http_login.c */
+/* Whether a password is being checked, or a refusal is being delayed. */
+bool http_is_logging_in(const struct http_connection *h);
+/* Forget the failures and the proven credentials of the previous client. No check is under way. */
+void http_logins_reset(struct http_connection *h);
 void http_login_cancel(struct http_exchange *x);
 void http_logins_free(struct http_connection *h);
 

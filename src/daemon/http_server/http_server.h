@@ -16,8 +16,11 @@ struct http_request {
 	struct bytes query;  /* without the question mark, and still percent-encoded */
 	struct bytes host;   /* Host or :authority, with its port if it has one */
 	struct bytes body;
-	const char *peer; /* conn_peer() */
-	bool is_tls;      /* conn_is_tls() */
+	/* The client is the one that a proxy in `trusted_proxies` has named, or else the connection's peer. */
+	const char *peer; /* as conn_peer() */
+	bool is_tls;
+	bool is_local;     /* the client is on this host, and uses no proxy */
+	bool is_forwarded; /* by one of `trusted_proxies` */
 };
 
 const struct http_request *http_request_of(const struct http_exchange *x);

@@ -4,6 +4,7 @@ layer_sources += files(
   'http_connection.c',
   'http_exchange.c',
   'http_login.c',
+  'http_proxy.c',
   'http_stream.c',
 )
 layer_deps = [dep_nghttp2]

@@ -95,7 +95,7 @@ static void advise_frontend(const struct config *c)
 		       "is missing, and so are imaps_listen, lmtp_listen, pop3_listen and pop3s_listen: this frontend serves nobody");
 	if (has(c, "api_listen") && !net_address_is_loopback(bytes_of(config_string(c, "api_listen"))) &&
 	    !has(c, "tls_server_cert") && !auth_may_send_plain(c, false, false) &&
-	    !config_switch(c, "proxy_protocol_tls"))
+	    !config_switch(c, "proxy_protocol_tls") && !has(c, "trusted_proxies"))
 		advise(c, "api_listen",
 		       "other hosts cannot log in there without TLS: set tls_server_cert and tls_server_key");
 }

@@ -25,6 +25,7 @@
 #include "time_trust.h"
 #include "trace.h"
 #include "trace_port.h"
+#include "trusted_proxies.h"
 
 #define REGISTRY_MIN_MAP (32u << 20)
 
@@ -104,11 +105,19 @@ static bool comes_from_frontend(const struct conn *c, void *arg)
 	       roster_has_frontend_on(r->roster, net_address_host(bytes_of(conn_peer(c))));
 }
 
+static bool brings_many_clients(const struct conn *c, void *arg)
+{
+	const struct role *r = arg;
+	const struct conn_client peer = conn_client_of(c);
+
+	return comes_from_frontend(c, arg) || trusted_proxies_have(r->config, &peer);
+}
+
 static bool admit_client(struct conn *c, void *arg)
 {
 	struct role *r = arg;
 
-	return login_limits_admit(r->login_service, c, comes_from_frontend, r);
+	return login_limits_admit(r->login_service, c, brings_many_clients, r);
 }
 
 static bool open_listeners(struct role *r, struct fault *why)

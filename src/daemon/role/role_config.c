@@ -9,6 +9,7 @@
 #include "local_socket.h"
 #include "login_oauth.h"
 #include "role.h"
+#include "trusted_proxies.h"
 #include "words.h"
 
 static void examine_needed(const struct role_class *class, const struct config *c, struct fault_list *to)
@@ -97,7 +98,8 @@ void role_examine(const struct role_class *class, const struct config *c, struct
 		                                   admin_clients_check_config,
 		                                   backup_agent_check_config,
 		                                   NULL };
-	static config_check_fn *const for_people[] = { oauth_check_config, balancers_check, NULL };
+	static config_check_fn *const for_people[] = { oauth_check_config, balancers_check, trusted_proxies_check,
+		                                       NULL };
 	static const struct role_service inner[] = { { .key = "admin_listen" },
 		                                     { .key = "sync_listen" },
 		                                     { .key = "log_socket", .is_local = true },

@@ -4,6 +4,8 @@
 
 #include "fe_imap.h"
 #include "fe_imap_command.h"
+#include "login_limits.h"
+#include "trusted_proxies.h"
 #include "utf8.h"
 #include "version.h"
 
@@ -40,6 +42,19 @@ static enum fe_step cmd_logout(struct fe_imap *s)
 	return FE_DONE;
 }
 
+/* Webmail names its user's browser before the login. The link's own security still decides about passwords. */
+static void follow_webmail(struct fe_imap *s, struct bytes address)
+{
+	const struct config *config = fe_imap_frontend(s)->config;
+	struct conn_client client = conn_client_of(s->conn);
+
+	if (s->user != NULL || !trusted_proxies_have(config, &client))
+		return;
+	trusted_proxies_follow(config, address, &client);
+	conn_set_client(s->conn, &client);
+	login_follow_client(&s->auth.login);
+}
+
 static enum fe_step cmd_id(struct fe_imap *s)
 {
 	const struct bytes *words = s->cmd.c.words;
@@ -52,6 +67,8 @@ static enum fe_step cmd_id(struct fe_imap *s)
 			free(s->client);
 			s->client = bytes_to_str(name);
 		}
+		if (bytes_equal_nocase_str(words[i], "x-originating-ip"))
+			follow_webmail(s, words[i + 1]);
 	}
 	fe_imap_say(s, "* ID (\"name\" \"Roost\" \"version\" \"%s\")", roost_version);
 	return fe_imap_reply(s, "OK", "done");

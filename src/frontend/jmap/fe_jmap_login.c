@@ -6,6 +6,7 @@
 #include "alloc.h"
 #include "fe_jmap_link.h"
 #include "fe_jmap_private.h"
+#include "fe_web.h"
 #include "http_message.h"
 #include "policy.h"
 #include "registry.h"
@@ -193,16 +194,15 @@ void fe_jmap_log_in(struct frontend *fe, struct http_exchange *x, enum http_mail
 /* ---- origins ---- */
 
 /* Returns false for a page that may not use JMAP. Such requests are refused, because a browser adds the credentials
- * that it remembers even to those that need no preflight. The scheme is ignored, since a balancer may have ended TLS.
- */
-static bool admit_origin(const struct config *config, struct http_exchange *x)
+ * that it remembers even to those that need no preflight. */
+static bool admit_origin(const struct frontend *fe, struct http_exchange *x)
 {
+	const struct config *config = fe->config;
 	const struct bytes origin = http_field(x, "Origin");
-	const struct bytes host = bytes_from(origin, bytes_search(origin, BYTES_LIT("://")) + 3);
 
 	if (config_is_set(config, "jmap_cors_origins"))
 		http_add_field(x, "Vary", BYTES_LIT("Origin"));
-	if (origin.n == 0 || (host.n > 0 && bytes_equal_nocase(host, http_request_of(x)->host)))
+	if (fe_web_is_from_own_origin(fe, x, true))
 		return true;
 	if (config_has_word(config, "jmap_cors_origins", origin)) {
 		http_add_field(x, "Access-Control-Allow-Origin", origin);
@@ -233,7 +233,7 @@ void fe_jmap_authenticate(struct frontend *fe, struct http_exchange *x, const ch
 
 	if (!config_switch(fe->config, "jmap")) {
 		http_respond_problem(x, 404, "JMAP is turned off (jmap: no).");
-	} else if (!admit_origin(fe->config, x)) {
+	} else if (!admit_origin(fe, x)) {
 		http_respond_problem(x, 403, "Pages of this origin may not use JMAP (jmap_cors_origins).");
 	} else if (bytes_equal_str(method, "OPTIONS")) {
 		answer_preflight(x, methods);

@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "fe_jmap_private.h"
 #include "fe_push.h"
+#include "fe_web.h"
 #include "jmap_method.h"
 #include "jmap_query.h"
 #include "managesieve_command.h"
@@ -28,12 +29,11 @@ void fe_jmap_add_origin(const struct frontend *fe, struct http_exchange *x, stru
 {
 	const struct public_site site = public_site_of(fe->config);
 	const struct http_request *r = http_request_of(x);
-	const bool is_tls = r->is_tls || bytes_equal_nocase_str(http_field(x, "X-Forwarded-Proto"), "https");
 
 	if (site.name.n > 0)
 		public_site_add_origin(&site, to);
 	else
-		buffer_addf(to, "%s://%.*s", is_tls ? "https" : "http", BYTES_FMT(r->host));
+		buffer_addf(to, "%s://%.*s", fe_web_claims_https(x) ? "https" : "http", BYTES_FMT(r->host));
 }
 
 /* Without `public_name`, only a client on this host can be given an address that is certain to work. */
@@ -71,8 +71,9 @@ static json_t *list_of_words(struct bytes words)
 
 static json_t *describe_mail(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
 {
-	/* Base64 with its line ends takes 78 bytes for 57. */
-	const json_int_t max_attachments = (json_int_t)(user->shard->fe->max_message / 78 * 57);
+	/* The header, the text and what the MTA adds need room too. Base64 with its line ends takes 78 bytes for 57. */
+	const uint64_t max_message = user->shard->fe->max_message;
+	const json_int_t max_attachments = (json_int_t)((max_message - max_message / 50) / 78 * 57);
 
 	if (!a->has_mail)
 		return NULL;

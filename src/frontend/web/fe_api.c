@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "api_token.h"
+#include "fe_web.h"
 #include "http_url.h"
 #include "log.h"
 #include "policy.h"
@@ -34,14 +35,12 @@ static bool is_api_request(const struct http_request *r, const char *method, con
 	return bytes_equal_str(r->method, method) && bytes_equal_str(bytes_from(r->path, strlen(API_PREFIX)), path);
 }
 
-/* The scheme is ignored, because a balancer may have ended TLS. */
-static bool is_from_other_origin(struct http_exchange *x)
+static bool is_from_other_origin(const struct frontend *fe, const struct api_port *port, struct http_exchange *x)
 {
-	const struct bytes site = http_field(x, "Sec-Fetch-Site"), origin = http_field(x, "Origin");
-	const struct bytes host = bytes_from(origin, bytes_search(origin, BYTES_LIT("://")) + 3);
+	const struct bytes site = http_field(x, "Sec-Fetch-Site");
 
 	return (site.n > 0 && !bytes_has_word(BYTES_LIT("same-origin none"), site)) ||
-	       (origin.n > 0 && (host.n == 0 || !bytes_equal_nocase(host, http_request_of(x)->host)));
+	       !fe_web_is_from_own_origin(fe, x, port == &user_port);
 }
 
 /* A browser would answer a challenge with a dialog of its own, in front of the page's form. */
@@ -58,10 +57,12 @@ static void refuse_unauthenticated(struct http_exchange *x, const char *detail)
 	http_respond_problem(x, 401, "%s", detail);
 }
 
-static void add_cookie_attributes(const struct http_exchange *x, struct buffer *cookie)
+/* Origin shows the browser's scheme behind a proxy that reports none. */
+static void add_cookie_attributes(struct http_exchange *x, struct buffer *cookie)
 {
-	buffer_addf(cookie, "; Path=" API_PREFIX "; HttpOnly; SameSite=Strict%s",
-	            http_request_of(x)->is_tls ? "; Secure" : "");
+	const bool is_https = fe_web_claims_https(x) || bytes_starts(http_field(x, "Origin"), BYTES_LIT("https://"));
+
+	buffer_addf(cookie, "; Path=" API_PREFIX "; HttpOnly; SameSite=Strict%s", is_https ? "; Secure" : "");
 }
 
 static struct web_session_context open_session_context(const struct frontend *fe, const struct api_port *port)
@@ -205,7 +206,7 @@ static void serve_api(struct frontend *fe, const struct api_port *port, struct h
 
 	if (is_api_request(r, "GET", "/openapi.json") || is_api_request(r, "HEAD", "/openapi.json"))
 		forward_anonymously(fe, port, x);
-	else if (is_from_other_origin(x))
+	else if (is_from_other_origin(fe, port, x))
 		http_respond_problem(x, 403, "requests from pages of other origins are refused");
 	else if (!http_accepts_secrets(x))
 		http_respond_problem(x, 403, "the API needs HTTPS, except from this host or with allowplaintext");

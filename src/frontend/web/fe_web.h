@@ -14,6 +14,13 @@ void fe_web_end_sessions(struct fe_shard *shard);
 /* Any thread. */
 uint64_t fe_web_connections(struct frontend *fe);
 
+/* fe_web_origin.c */
+/* Whether the request has no Origin, or is from a page at the address that it was sent to. At the port for users, the
+ * site's public origin counts too. */
+bool fe_web_is_from_own_origin(const struct frontend *fe, struct http_exchange *x, bool is_for_users);
+/* Whether the client claims to use HTTPS. Anybody can, so this may only shape the response to that client. */
+bool fe_web_claims_https(struct http_exchange *x);
+
 /* fe_web_pages.c: the handlers for the files of src/web/. */
 void fe_web_serve_console(struct frontend *fe, struct http_exchange *x);
 void fe_web_serve_account(struct frontend *fe, struct http_exchange *x);

@@ -3,6 +3,7 @@
 #include "embedded.h"
 #include "fe_dav.h"
 #include "fe_web.h"
+#include "public_site.h"
 
 #define PAGE_POLICY \
 	"default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " \
@@ -55,13 +56,25 @@ static void redirect_page(struct http_exchange *x, struct bytes location)
 	http_respond(x, 307, NULL, BYTES_NONE);
 }
 
-/* X-Forwarded-Proto is believed only here, where it prevents a loop behind a proxy that ends TLS. */
+/* Believing the claim prevents a loop behind a proxy that ends TLS and is not listed. */
 static bool is_exposed(struct http_exchange *x)
 {
 	const struct http_request *r = http_request_of(x);
 
-	return !r->is_tls && !conn_is_loopback(http_conn(x)) && r->host.n > 0 &&
-	       !bytes_equal_nocase_str(http_field(x, "X-Forwarded-Proto"), "https");
+	return !fe_web_claims_https(x) && !r->is_local && r->host.n > 0;
+}
+
+/* The port for HTTPS of the proxy that has forwarded X, or 0. */
+static unsigned proxy_https_port(const struct frontend *fe, struct http_exchange *x)
+{
+	return http_request_of(x)->is_forwarded && http_field(x, "X-Forwarded-Proto").n > 0
+	               ? public_site_of(fe->config).ports[PUBLIC_HTTPS]
+	               : 0;
+}
+
+static bool must_use_https(const struct frontend *fe, struct http_exchange *x)
+{
+	return is_exposed(x) && (fe->https_port != 0 || proxy_https_port(fe, x) != 0);
 }
 
 /* PORT is 0 if HOST is complete. */
@@ -91,7 +104,10 @@ static void redirect_to_https_port(const struct frontend *fe, struct http_exchan
 		host = bytes_sub(host, 0, colon);
 	else
 		port = 80;
-	redirect_to_https(x, host, port == fe->http_port ? fe->https_port : 0);
+	if (http_request_of(x)->is_forwarded)
+		redirect_to_https(x, host, proxy_https_port(fe, x));
+	else
+		redirect_to_https(x, host, port == fe->http_port ? fe->https_port : 0);
 }
 
 void fe_web_serve_console(struct frontend *fe, struct http_exchange *x)
@@ -110,7 +126,7 @@ void fe_web_serve_account(struct frontend *fe, struct http_exchange *x)
 {
 	const struct bytes path = http_request_of(x)->path;
 
-	if (fe->https_port != 0 && is_exposed(x))
+	if (must_use_https(fe, x))
 		redirect_to_https_port(fe, x);
 	else if (bytes_equal_str(path, "/") || bytes_equal_str(path, "/account"))
 		redirect_page(x, BYTES_LIT("/account/"));
@@ -123,8 +139,7 @@ void fe_web_serve_account(struct frontend *fe, struct http_exchange *x)
 void fe_web_serve_root(struct frontend *fe, struct http_exchange *x)
 {
 	if (config_switch(fe->config, "dav") &&
-	    bytes_has_word(BYTES_LIT("OPTIONS PROPFIND REPORT"), http_request_of(x)->method) &&
-	    (fe->https_port == 0 || !is_exposed(x)))
+	    bytes_has_word(BYTES_LIT("OPTIONS PROPFIND REPORT"), http_request_of(x)->method) && !must_use_https(fe, x))
 		fe_dav_serve(fe, x);
 	else
 		fe_web_serve_account(fe, x);
@@ -135,7 +150,7 @@ void fe_web_redirect_to_dav(struct frontend *fe, struct http_exchange *x)
 {
 	if (!fe_dav_check_offered(fe, x, bytes_starts(http_request_of(x)->path, BYTES_LIT("/.well-known/caldav"))))
 		return;
-	if (fe->https_port != 0 && is_exposed(x))
+	if (must_use_https(fe, x))
 		redirect_to_https_port(fe, x);
 	else
 		redirect_page(x, BYTES_LIT(DAV_PREFIX "/"));

@@ -4,6 +4,7 @@ layer_sources += files(
   'fe_api_worker.c',
   'fe_autoconfig.c',
   'fe_web.c',
+  'fe_web_origin.c',
   'fe_web_pages.c',
 )
 layer_deps += dep_web_files

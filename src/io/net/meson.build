@@ -11,6 +11,7 @@ layer_sources += files(
   'net_address.c',
   'net_cure.c',
   'proxy_header.c',
+  'trusted_proxies.c',
   'pulse.c',
   'tls.c',
   'tls_certificates.c',

@@ -8,4 +8,14 @@
  * decides whether its client needs TLS. On C's loop. */
 void conn_relay_for(struct conn *c, const char *client);
 
+/* The client of a connection, as the functions of conn.h with these names report it. */
+struct conn_client {
+	char peer[64];
+	bool is_tls, is_loopback, is_proxied;
+};
+
+struct conn_client conn_client_of(const struct conn *c);
+/* From now on C reports CLIENT, except that TLS which ends in this process still counts. On C's loop. */
+void conn_set_client(struct conn *c, const struct conn_client *client);
+
 #endif

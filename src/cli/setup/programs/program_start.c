@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clock.h"
 #include "site_programs.h"
 
 static bool folder_has_program(const struct setup_folder *f, const struct site_program *p)
@@ -52,14 +53,26 @@ bool programs_mark(struct setup *s, const struct setup_folder *f, struct fault *
 	return true;
 }
 
+static bool await_program(struct setup *s, const struct site_program *p, struct fault *why)
+{
+	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
+
+	while (p->address != NULL && !setup_answers(p->address, NULL)) {
+		if (!setup_pause_until(end))
+			return fault_set(why, FAULT_OPERATOR, "%s does not answer at %s; see `journalctl -u %s`",
+			                 p->name, p->address, p->unit);
+	}
+	return true;
+}
+
 bool programs_start(struct setup *s, const struct setup_folder *f, struct fault *why)
 {
 	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
 		if (!folder_has_program(f, p))
 			continue;
-		if ((p->prepare != NULL && !p->prepare(s, why)) ||
+		if ((p->prepare != NULL && !p->prepare(s, p, why)) ||
 		    !setup_unit_start(s, setup_unit_is_marked(s, p->unit) ? "restart" : "start", p->unit, why) ||
-		    !setup_unit_unmark(s, p->unit, why))
+		    !await_program(s, p, why) || !setup_unit_unmark(s, p->unit, why))
 			return false;
 		(void)printf("%s: running\n", p->unit);
 	}

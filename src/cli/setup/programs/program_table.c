@@ -1,11 +1,47 @@
 /* program_table.c - one row for each program that setup configures beside Postfix. */
 #include "site_programs.h"
 
+#define RSPAMD_DIR "/etc/rspamd/"
+
+/* For a program that has a file of Rspamd's among its own. */
+static bool restart_rspamd_too(struct setup *s, const struct site_program *p, struct fault *why)
+{
+	return !setup_unit_is_marked(s, p->unit) || setup_unit_mark(s, "rspamd", why);
+}
+
+static bool reload_units(struct setup *s, const struct site_program *p, struct fault *why)
+{
+	return !setup_unit_is_marked(s, p->unit) ||
+	       setup_run(s, SETUP_ARGS("systemctl", "daemon-reload"), NULL, why) != NULL;
+}
+
 /* clang-format off */
 const struct site_program site_programs[] = {
 	{ .name = "Unbound", .executable = "unbound", .packages = "unbound", .unit = "unbound",
 	  .loss = "Outgoing mail does not obey DANE, and block lists may refuse this host's resolver.",
-	  .files = PROGRAM_FILES({ "unbound.settings", "/etc/unbound/unbound.conf.d/roost.conf", NULL }) },
+	  .files = PROGRAM_FILES({ "unbound.settings", "/etc/unbound/unbound.conf.d/roost.conf", NULL },
+	                         { "rspamd-resolver.conf", RSPAMD_DIR "roost.d/resolver.inc", NULL }),
+	  .prepare = restart_rspamd_too },
+	{ .name = "Redis", .executable = "redis-server", .packages = "redis-server", .unit = "redis-server@roost",
+	  .loss = "The spam filter cannot learn from the users' Junk folders.",
+	  .files = PROGRAM_FILES({ "redis.settings", "/etc/redis/redis-roost.conf", NULL },
+	                         { "rspamd-redis-unit.conf", "/etc/systemd/system/rspamd.service.d/roost-redis.conf", NULL },
+	                         { "rspamd-classifier-bayes.conf", RSPAMD_DIR "local.d/classifier-bayes.conf", NULL }),
+	  .prepare = restart_rspamd_too },
+	{ .name = "Rspamd", .executable = "rspamd", .packages = "rspamd", .unit = "rspamd",
+	  .loss = "Spam and forged mail reach the users.",
+	  .files = PROGRAM_FILES(
+		{ "rspamd-unit.conf", "/etc/systemd/system/rspamd.service.d/roost.conf", NULL },
+		{ "rspamd-options.conf", RSPAMD_DIR "local.d/options.inc", NULL },
+		{ "rspamd-statistics-group.conf", RSPAMD_DIR "local.d/statistics_group.conf", NULL },
+		{ "rspamd-worker-controller.conf", RSPAMD_DIR "local.d/worker-controller.inc", NULL },
+		{ "rspamd-worker-normal.conf", RSPAMD_DIR "local.d/worker-normal.inc", NULL },
+		{ "rspamd-worker-proxy.conf", RSPAMD_DIR "local.d/worker-proxy.inc", NULL },
+		{ "rspamd-load.lua", RSPAMD_DIR "local.d/rspamd.lua", NULL },
+		{ "rspamd-roost.lua", RSPAMD_DIR "lua/roost.lua", NULL },
+		{ "rspamd-bayes.lua", RSPAMD_DIR "lua/roost-bayes.lua", NULL },
+		{ "rspamd-incoming.lua", RSPAMD_DIR "roost.d/incoming.lua", NULL }),
+	  .prepare = reload_units, .address = "127.0.0.1:11332" },
 	{ 0 },
 };
 /* clang-format on */

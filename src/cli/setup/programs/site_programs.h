@@ -22,7 +22,8 @@ struct site_program {
 	/* Whether the plan has the program. NULL: every site has. */
 	bool (*is_planned)(const struct setup *s);
 	/* Runs after the files are installed, and before the unit starts. May be NULL. */
-	bool (*prepare)(struct setup *s, struct fault *why);
+	bool (*prepare)(struct setup *s, const struct site_program *p, struct fault *why);
+	const char *address; /* that accepts connections once it has started; NULL: the state of the unit shows that */
 };
 
 #define PROGRAM_FILES(...) ((const struct program_file[]){ __VA_ARGS__, { 0 } })

@@ -1,0 +1,158 @@
+-- From `roost setup`: decides whether incoming mail is accepted, marked as spam, deferred or refused.
+-- The site's own mail is not judged by its score.
+
+local lua_mime = require 'lua_mime'
+local rspamd_util = require 'rspamd_util'
+local roost = require 'roost'
+
+local MAX_DOMAIN_LABELS = 6 -- of the parent domains that are looked up
+local MAX_DOMAIN_LENGTH = 253
+
+local function is_judged(task)
+  return roost.way(task) == 'incoming' and not roost.is_probe(task)
+end
+
+-- X-Roost-Redirected-By stays, because it ends forwarding loops that pass through other sites.
+local function is_result_field(task, name)
+  if name:find('^x%-roost%-') then
+    return name ~= 'x-roost-redirected-by' and not (name == 'x-roost-probe' and roost.is_probe(task))
+  end
+  return name == 'authentication-results' or name == 'received-spf' or name:find('^x%-spam') or name:find('^x%-rspamd')
+end
+
+local function remove_result_fields(task)
+  local names = {}
+  task:headers_foreach(function(name)
+    names[name:lower()] = is_result_field(task, name:lower()) and 0 or nil
+  end)
+  if next(names) then -- after an empty change, Rspamd 3.4 drops all later ones
+    lua_mime.modify_headers(task, { remove = names })
+  end
+end
+
+local function add_field(task, name, value)
+  lua_mime.modify_headers(task, { add = { [name] = { value = value, order = 0 } } })
+end
+
+local function plain_domain(text)
+  return (text:lower():gsub('%.+$', ''))
+end
+
+local function authors(task)
+  local found = {}
+  for _, address in ipairs(task:get_from { 'mime', 'orig' } or {}) do
+    if address.domain and address.domain ~= '' then
+      table.insert(found, { user = address.user, domain = plain_domain(address.domain) })
+    end
+  end
+  return found
+end
+
+-- Whether SPF or DKIM vouches for DOMAIN. Without a DMARC record, relaxed alignment applies.
+local function is_verified(task, domain)
+  if not task:has_symbol('DMARC_NA') and not task:has_symbol('DMARC_DNSFAIL') and not task:has_symbol('DMARC_BAD_POLICY') then
+    return task:has_symbol('DMARC_POLICY_ALLOW')
+  end
+  local function is_aligned(other)
+    return other ~= nil and rspamd_util.get_tld(plain_domain(other)) == rspamd_util.get_tld(domain)
+  end
+  for _, signature in ipairs(task:get_dkim_results()) do
+    if signature.result == 'allow' and is_aligned(signature.domain) then
+      return true
+    end
+  end
+  local sender = ((task:get_from('smtp') or {})[1] or {}).domain
+  return task:has_symbol('R_SPF_ALLOW') and is_aligned(sender ~= '' and sender or task:get_helo())
+end
+
+-- Calls CALLBACK if DOMAIN, or a domain above it, is one of the site's.
+local function if_own_domain(task, domain, callback)
+  local registered = rspamd_util.get_tld(domain)
+  while #domain >= #registered do
+    if domain ~= '' and #domain <= MAX_DOMAIN_LENGTH and select(2, domain:gsub('%.', '')) < MAX_DOMAIN_LABELS then
+      roost.lookup(task, 'domains', domain, function(value)
+        if value then
+          callback()
+        end
+      end)
+    end
+    domain = domain:match('^[^.]*%.(.+)$')
+    if not domain then
+      return
+    end
+  end
+end
+
+local function check_author(task)
+  local found = authors(task)
+  if task:get_header_count('From') > 1 or #found > 1 then
+    return roost.refuse(task, 'A message must have only one From field, with one address')
+  end
+  local author = found[1]
+  if not author or author.domain:find('[^%w._\128-\255-]') or author.domain == '' then
+    -- A mail client may still find an address in a field that Rspamd cannot parse.
+    return task:cache_set('roost_is_suspect', (task:get_header('From') or ''):find('@') ~= nil)
+  end
+  if is_verified(task, author.domain) then
+    task:cache_set('roost_verified_from', author.user .. '@' .. author.domain)
+  elseif task:has_symbol('DMARC_POLICY_REJECT') then
+    roost.refuse(task, "The message fails the DMARC policy of its From domain")
+  elseif task:has_symbol('DMARC_DNSFAIL') then
+    roost.defer(task, 'The DNS lookups for SPF, DKIM or DMARC have failed; try again later')
+  elseif task:has_symbol('DMARC_POLICY_QUARANTINE') then
+    task:cache_set('roost_is_suspect', true)
+  else
+    if_own_domain(task, author.domain, function() task:cache_set('roost_is_suspect', true) end)
+  end
+end
+
+-- The action is fixed here, so that it agrees with the fields whatever later rules add to the score.
+local function accept(task, is_spam)
+  task:cache_set('roost_is_spam', is_spam)
+  if is_spam then
+    add_field(task, 'X-Spam-Flag', 'YES')
+  end
+  if not task:has_pre_result() then
+    task:set_pre_result { action = is_spam and 'add header' or 'no action', module = 'roost', priority = 0 }
+  end
+end
+
+local function judge(task)
+  local action, verified = task:get_metric_action(), task:cache_get('roost_verified_from')
+
+  add_field(task, 'X-Spam-Score', string.format('%.2f', task:get_metric_score()[1]))
+  if verified and not verified:find('[%c ]') then
+    add_field(task, 'X-Roost-Verified-From', verified)
+  end
+  if action ~= 'reject' and action ~= 'soft reject' then
+    accept(task, action == 'add header' or action == 'rewrite subject' or task:cache_get('roost_is_suspect') == true)
+  end
+end
+
+-- Mail from backends keeps its result fields, since a redirected message has passed this filter before.
+roost.rule('ROOST_OWN_MAIL', 'first', function(task)
+  if roost.way(task) == 'submission' or roost.way(task) == 'local' then
+    remove_result_fields(task)
+  end
+  if not is_judged(task) and not task:get_settings() then
+    task:set_settings { groups_disabled = { 'fuzzy', 'hfilter', 'phishing', 'rbl', 'surbl' } }
+  end
+end)
+
+roost.rule('ROOST_AUTHOR', 'check', function(task)
+  if is_judged(task) then
+    check_author(task)
+  end
+end, { 'DMARC_CHECK' })
+
+roost.rule('ROOST_VERDICT', 'verdict', function(task)
+  if roost.way(task) == 'incoming' then
+    remove_result_fields(task)
+    add_field(task, 'Authentication-Results', (roost.authentication_results(task):gsub('; ', ';\n\t')))
+  end
+  if is_judged(task) then
+    judge(task)
+  else
+    accept(task, false)
+  end
+end)

@@ -1,0 +1,126 @@
+-- From `roost setup`: the module `roost`, which the rules in /etc/rspamd/roost.d share.
+-- A rule that fails, or a lookup without an answer, defers the message, so that nothing passes unchecked.
+
+local lua_auth_results = require 'lua_auth_results'
+local rspamd_logger = require 'rspamd_logger'
+local rspamd_tcp = require 'rspamd_tcp'
+
+local roost = { public_name = '@PUBLIC_NAME@' }
+
+local MAP_HOST, MAP_PORT = ('@SOCKETMAP@'):match('^(.*):(%d+)$')
+local MAP_TIMEOUT_S = 10
+local DEFER_PRIORITY, REFUSE_PRIORITY = 2, 3
+local WAYS = { ['roost-submission'] = 'submission', ['roost-site'] = 'site' }
+local STAGES = {
+  first = { type = 'prefilter', priority = 9 },
+  check = { type = 'normal' },
+  verdict = { type = 'postfilter', priority = 20 },
+  last = { type = 'postfilter', priority = 21 },
+  final = { type = 'postfilter', priority = 22 },
+}
+
+-- Answers with 554 and TEXT, which is one line of ASCII.
+function roost.refuse(task, text)
+  task:set_pre_result { action = 'reject', message = text, module = 'roost', priority = REFUSE_PRIORITY }
+end
+
+-- Answers with 451 and TEXT, unless the message is also refused.
+function roost.defer(task, text)
+  task:set_pre_result { action = 'soft reject', message = text, module = 'roost', priority = DEFER_PRIORITY }
+end
+
+local function call_or_defer(task, callback, argument)
+  local ok, problem = xpcall(function() callback(argument) end, debug.traceback)
+  if not ok then
+    rspamd_logger.errx(task, 'a rule of Roost has failed: %s', problem)
+    roost.defer(task, 'The mail filter has failed; try again later')
+  end
+end
+
+-- Has CALLBACK(task) run for every message, also for one that another rule has already decided on.
+-- STAGE is one of STAGES. In the stage 'check', the rule waits for the symbols in the list AFTER.
+function roost.rule(symbol, stage, callback, after)
+  rspamd_config:register_symbol {
+    name = symbol,
+    type = STAGES[stage].type,
+    priority = STAGES[stage].priority,
+    flags = 'empty,nostat,explicit_disable,ignore_passthrough',
+    callback = function(task) call_or_defer(task, callback, task) end,
+  }
+  for _, other in ipairs(after or {}) do
+    rspamd_config:register_dependency(symbol, other)
+  end
+end
+
+-- Looks KEY up in a map of this host's frontend, and calls CALLBACK with the value, or with nil if there is none.
+-- After any failure the message is deferred instead. SOCKET is the path of a UNIX socket to ask, and may be left out.
+function roost.lookup(task, map, key, callback, socket)
+  local request, received = map .. ' ' .. key, ''
+
+  local function fail(problem)
+    rspamd_logger.errx(task, 'the lookup in the map %s has failed: %s', map, problem)
+    roost.defer(task, 'The mail system cannot look up its settings now; try again later')
+  end
+
+  local function on_input(problem, data, connection)
+    if problem then
+      return fail(problem)
+    end
+    received = received .. tostring(data)
+    local length, rest = received:match('^(%d+):(.*)$')
+    if not length or #rest <= tonumber(length) then
+      return connection:add_read(on_input)
+    end
+    local status, value = rest:sub(1, tonumber(length)):match('^(%u+) ?(.*)$')
+    if status ~= 'OK' and status ~= 'NOTFOUND' then
+      return fail(value)
+    end
+    call_or_defer(task, callback, status == 'OK' and value or nil)
+  end
+
+  if not rspamd_tcp.request {
+    task = task,
+    host = socket or MAP_HOST,
+    port = not socket and tonumber(MAP_PORT) or nil,
+    data = #request .. ':' .. request .. ',',
+    timeout = MAP_TIMEOUT_S,
+    callback = on_input,
+  } then
+    fail('cannot connect')
+  end
+end
+
+local function daemon_name(task)
+  return tostring(task:get_request_header('MTA-Name') or '')
+end
+
+local function is_from_loopback(task)
+  local ip = task:get_from_ip()
+  local text = ip and ip:is_valid() and ip:to_string() or ''
+  return text == '::1' or text:find('^127%.') ~= nil
+end
+
+-- How the message has entered Postfix: 'submission' from a user, 'site' from a backend, 'local' by the sendmail
+-- command, or 'incoming'. For the command, Postfix reports a client on loopback with the port 0.
+function roost.way(task)
+  return WAYS[daemon_name(task)] or is_from_loopback(task) and task:get_from_ip():get_port() == 0 and 'local' or 'incoming'
+end
+
+-- Postfix accepts such a recipient only while the frontend waits for it.
+function roost.is_probe(task)
+  local recipients = task:get_recipients('smtp') or {}
+  return #recipients == 1 and recipients[1].user:find('^roost%-probe=') ~= nil and is_from_loopback(task)
+end
+
+-- Whether the message goes to Junk. This is known from the stage 'last' on.
+function roost.is_spam(task)
+  return task:cache_get('roost_is_spam') == true
+end
+
+-- The value of an Authentication-Results field, not folded. Rspamd would use the daemon name as the site's name.
+function roost.authentication_results(task)
+  local results = lua_auth_results.gen_auth_results(task)
+  return (results:gsub('roost%-%l+([;:] )', function(after) return roost.public_name .. after end))
+end
+
+return roost

@@ -1,0 +1,113 @@
+"""Incoming mail passes Rspamd: its sender is checked, spam goes to Junk, and users train the filter."""
+import smtplib
+
+import pytest
+
+from internet import OUTSIDE, STRANGER, message, new_subject
+from roost import wait_for
+from signed_dns import quoted
+
+GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
+
+
+@pytest.fixture
+def user(site):
+    site.add_user(name := new_subject().replace("note", "reader"))
+    return f"{name}@example.org"
+
+
+def send(site, sender, recipient, source=STRANGER, above=b"", **fields):
+    """Sends an unsigned message to port 25, and returns its subject."""
+    with site.smtp(source=source, helo="mx.example.net" if source == OUTSIDE else "stranger.example.com") as smtp:
+        smtp.sendmail(sender, recipient, above + message(sender, recipient, subject := new_subject(), **fields))
+    return subject
+
+
+def refusal(*args, **fields):
+    with pytest.raises(smtplib.SMTPResponseException) as error:
+        send(*args, **fields)
+    return f"{error.value.smtp_code} {error.value.smtp_error.decode()}"
+
+
+def new_domain(site, spf="v=spf1 -all", policy=None):
+    domain = f"{new_subject()}.com"
+    site.dns.set(domain, "MX", "10 mx.example.net.")
+    site.dns.set(domain, "TXT", quoted(spf))
+    if policy:
+        site.dns.set(f"_dmarc.{domain}", "TXT", quoted(f"v=DMARC1; p={policy}"))
+    return domain
+
+
+def is_spam(site, user, subject):
+    folder, found = site.stored(user, subject)
+    return found["X-Spam-Flag"] == "YES"
+
+
+def test_good_mail_arrives_with_our_results_alone(site, user):
+    forged = (b"Authentication-Results: mail.example.org; dmarc=pass made.up\r\nAUTHENTICATION-RESULTS: (x) \"mail.example.org\"; made.up\r\n"
+              b"X-Spam-Status: No, made.up\r\nX-Spam-Score: -99 made.up\r\nX-Roost-Verified-From: boss@made.up\r\nX-Roost-Probe: made.up\r\n")
+    site.provider.send("pat@example.net", user, forged + message("pat@example.net", user, subject := new_subject()))
+    folder, found = site.stored(user, subject)
+    [results] = found.get_all("Authentication-Results")
+    assert (folder, found["X-Spam-Flag"]) == ("INBOX", None)
+    assert results.startswith("mail.example.org;") and all(f"{check}=pass" in results for check in ("spf", "dkim", "dmarc")), results
+    assert "made.up" not in found.as_string() and "roost-incoming" not in found.as_string()
+    assert found.get_all("X-Roost-Verified-From") == ["pat@example.net"]
+
+
+def test_a_result_field_in_the_obsolete_syntax_is_removed_too(site, user):
+    _, found = site.stored(user, send(site, "pat@example.net", user, OUTSIDE, b"X-Roost-Verified-From : boss@made.up\r\n"))
+    assert "made.up" not in found.as_string()
+
+
+def test_a_user_cannot_forge_results_for_a_colleague(site, user):
+    _, found = site.stored(user, site.submit("fred", user, X_Roost_Verified_From="boss@made.up", Authentication_Results="mail.example.org; made.up"))
+    assert "made.up" not in found.as_string()
+
+
+def test_the_policy_of_the_author_is_obeyed(site, user):
+    assert refusal(site, f"ceo@{new_domain(site, policy='reject')}", user).startswith("554 5.7.1 The message fails the DMARC policy")
+    assert is_spam(site, user, send(site, f"ceo@{new_domain(site, policy='quarantine')}", user, OUTSIDE))
+    assert not is_spam(site, user, send(site, f"ceo@{new_domain(site, 'v=spf1 ?all', 'none')}", user, OUTSIDE))
+
+
+@pytest.mark.parametrize("author", ["boss@{}", "The Boss <BOSS@{}.>", "boss@office.{}", "Board: boss@{};"])
+def test_a_stranger_cannot_write_from_a_domain_that_has_published_nothing(site, user, author):
+    site.sh(f"roost domain create {(own := new_subject() + '.org')}")
+    subject = send(site, "pat@example.net", user, OUTSIDE, From=author.format(own))
+    assert is_spam(site, user, subject)
+
+
+def test_two_authors_and_clear_spam_are_refused(site, user):
+    for more in {"above": b"From: fred@example.org\r\n"}, {"From": "pat@example.net, fred@example.org"}:
+        assert refusal(site, "pat@example.net", user, OUTSIDE, **more).startswith("554 5.7.1 A message must have only one From")
+    assert not is_spam(site, user, send(site, "pat@example.net", user, OUTSIDE, From="Doe, Pat <pat@example.net>"))
+    assert refusal(site, "pat@example.net", user, OUTSIDE, body=GTUBE).startswith("554 ")
+
+
+@pytest.mark.parametrize("fault", ["servfail", "hang"])
+def test_mail_waits_while_the_dns_of_its_author_fails(site, user, fault):
+    domain = new_domain(site, policy="reject")
+    with site.dns.failing(domain, fault):
+        assert refusal(site, f"ceo@{domain}", user, OUTSIDE).startswith("451 4.7.1 The DNS lookups")
+
+
+def test_mail_waits_while_the_filter_is_down(site, user):
+    with site.stopped("rspamd"):
+        assert refusal(site, "pat@example.net", user, OUTSIDE).startswith("451 ")
+        with pytest.raises(smtplib.SMTPResponseException, match="^.45"):
+            site.submit("fred", user)
+        site.sh(f"printf 'Subject: {(subject := new_subject())}\\nX-Spam-Status: made.up\\n\\nA job has failed.\\n' | sendmail {user}")
+        assert not site.folders(user, subject)
+    wait_for(lambda: "11332" in site.sh("cat /proc/net/tcp | awk '$4 == \"0A\" && $2 ~ /:2C44/ { print 11332 }'"), "the filter", 60)
+    site.sh("postkick public pickup W")
+    folder, found = site.stored(user, subject)
+    assert (folder, found["X-Spam-Status"], found["X-Spam-Score"]) == ("INBOX", None, None)
+
+
+def test_other_local_accounts_reach_neither_redis_nor_the_controller(site):
+    controller = "curl -s --unix-socket /run/roost-filter/controller http://localhost/ping"
+    redis = "redis-cli -s /run/redis-roost/redis.sock ping"
+    assert (site.sh(f"runuser -u roost -- {controller}").strip(), site.sh(redis).strip()) == ("pong", "PONG")
+    for command in controller, redis, "curl -s http://127.0.0.1:11334/ping", "curl -s http://127.0.0.1:11333/ping":
+        assert site.sh(f"runuser -u www-data -- {command} >/dev/null 2>&1 || echo refused").strip() == "refused"

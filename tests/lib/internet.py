@@ -10,6 +10,7 @@ import imaplib
 import os
 import re
 import shlex
+import shutil
 import smtplib
 import socket
 import ssl
@@ -38,8 +39,8 @@ PROGRAMS = """ca-certificates caddy curl dns-root-data etcd-server libsasl2-modu
     redis-server roundcube roundcube-plugins roundcube-sqlite3 rspamd tzdata unbound""".split()
 # A host behaves as if these were not installed, until a test or setup starts them.
 STOPPED = "caddy etcd nginx opendkim php*-fpm rspamd".split()
-# Unbound answers for the addresses of documentation itself, unless it is told otherwise.
-UNBOUND = 'server:\n root-hints: "/etc/unbound/root.hints"\n local-zone: "2.0.192.in-addr.arpa." nodefault\n do-ip6: no\n'
+# Unbound answers for the addresses of documentation itself, unless it is told otherwise. It must not deny a name that a test has just added.
+UNBOUND = 'server:\n root-hints: "/etc/unbound/root.hints"\n local-zone: "2.0.192.in-addr.arpa." nodefault\n do-ip6: no\n aggressive-nsec: no\n harden-below-nxdomain: no\n'
 
 
 def own_release():
@@ -80,6 +81,7 @@ class Internet:
     def __init__(self, folder, release=None, package=None, ttl=1):
         self.folder, self.package = folder, package
         system = debian_hosts.installed_image(PROGRAMS + (self.package_needs() if package else library_packages()), release or own_release())
+        self.compiled = Path(f"{system}-hyperscan")
         with contextlib.ExitStack() as self.undo:
             self.hosts = self.closing(debian_hosts.Site(folder, system, {}, self.prepare))
             self.network, self.ca = self.hosts.network, PublicCa(folder)
@@ -117,9 +119,18 @@ class Internet:
         for name, text in files.items():
             (host.root / name).write_text(text)
         (host.root / f"etc/ssl/certs/{run('openssl', 'x509', '-hash', '-noout', '-in', self.ca.file).strip()}.0").symlink_to("public-ca.pem")
+        for file in self.compiled.glob("*.hsmp"):
+            shutil.copy(file, host.root / "var/lib/rspamd")
         for unit in STOPPED:
             for link in glob.glob(f"{host.root}/etc/systemd/system/*.wants/{unit}.service"):
                 os.unlink(link)
+
+    def keep_compiled_patterns(self, host):
+        """Rspamd's first start compiles the list of public suffixes for 12 seconds. Later hosts get the result."""
+        self.compiled.mkdir(exist_ok=True)
+        for file in (host.root / "var/lib/rspamd").glob("*.hsmp"):
+            if not (self.compiled / file.name).exists():
+                os.rename(shutil.copy(file, self.compiled / uuid.uuid4().hex), self.compiled / file.name)
 
     def add_host(self, name, address, program=ROOST):
         """Boots NAME.example.org, and installs Roost on it."""
@@ -218,6 +229,7 @@ class Site(Internet):
         self.publish_host(PUBLIC_NAME, self.host.address)
         self.printed = self.sh(f"roost setup --domain example.org --user fred {options}; echo '{PASSWORD}' | roost user passwd fred")
         self.publish_domain("example.org")
+        self.keep_compiled_patterns(self.host)
 
     def publish_domain(self, domain):
         self.publish(self.sh(f"roost dns {domain} 2>/dev/null"))

@@ -49,6 +49,7 @@ dep_ldap = dependency('ldap', required: false) # for groups; without it the conf
 dep_pq = dependency('libpq', required: false, include_type: 'system') # these two for accounts in SQL, likewise
 dep_mariadb = dependency('libmariadb', required: false, include_type: 'system')
 dep_ical = dependency('libical', version: '>=3.0', required: false, include_type: 'system') # without it there is no CalDAV
+dep_resolv = meson.get_compiler('c').find_library('resolv') # a part of the C library
 dep_dl = dependency('dl')
 dep_cmocka = dependency('cmocka', required: get_option('tests'))
 

@@ -46,9 +46,9 @@ class StreamServer(socketserver.ThreadingTCPServer):
 
 
 class SignedDns:
-    """Serves port 53 of ADDRESS. A resolver needs HINTS and ANCHOR as its root.hints and root.key."""
+    """Serves PORT of ADDRESS. A resolver needs HINTS and ANCHOR as its root.hints and root.key."""
 
-    def __init__(self, address, ttl=TTL):
+    def __init__(self, address, ttl=TTL, port=53):
         self.ttl, self.lock, self.records, self.names, self.faults = ttl, threading.RLock(), {}, [], {}
         self.private_key = ec.generate_private_key(ec.SECP256R1())
         self.key = dns.dnssec.make_dnskey(self.private_key.public_key(), "ECDSAP256SHA256", flags=257)
@@ -58,7 +58,7 @@ class SignedDns:
         self.set(".", "NS", "root.example.net.", ttl=3600)
         self.set(".", "DNSKEY", str(self.key), ttl=3600)
         self.set("root.example.net", "A", address, ttl=3600)
-        self.servers = [socketserver.UDPServer((address, 53), DatagramHandler), StreamServer((address, 53), StreamHandler)]
+        self.servers = [socketserver.UDPServer((address, port), DatagramHandler), StreamServer((address, port), StreamHandler)]
         for server in self.servers:
             server.zone = self
             threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()

@@ -1,5 +1,6 @@
 layer_sources += files(
   'api_token.c',
+  'dkim_keys.c',
   'web_session.c',
 )
 layer_deps = [dep_ssl]

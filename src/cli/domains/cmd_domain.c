@@ -6,6 +6,7 @@
 #include "api_token.h"
 #include "cluster.h"
 #include "command.h"
+#include "dkim_material.h"
 #include "domain_edit.h"
 #include "quota_size.h"
 #include "registry_remote.h"
@@ -19,6 +20,7 @@ struct domain_command {
 	struct buffer server; /* --server, in lower case; empty for none */
 	struct registry_txn *txn;
 	bool has_postmaster;
+	struct dkim_key key; /* of a new domain; without a selector if it gets none */
 };
 
 /* ---- create and set ---- */
@@ -114,6 +116,13 @@ static bool edit_settings(struct domain_command *c, struct registry_txn *t, stru
 	return !args_has(a, "--quota") || domain_edit_quota(t, c->config, c->domain, args_number(a, "--quota", 0), why);
 }
 
+static bool provide_first_key(struct domain_command *c, struct registry_txn *t, struct fault *why)
+{
+	return !config_is_set(c->config, "dkim_signer") ||
+	       ((c->key.selector != NULL || dkim_material_create(&c->arena, &c->key, why)) &&
+	        dkim_keys_add(t, c->domain, &c->key, why));
+}
+
 static bool create_domain(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct domain_command *c = arg;
@@ -121,7 +130,8 @@ static bool create_domain(void *arg, struct registry_txn *t, struct fault *why)
 	if (registry_get(t, DOMAIN_RECORDS, c->domain) != NULL)
 		return fault_set(why, FAULT_CLIENT, "the domain %.*s already exists", BYTES_FMT(c->domain));
 	domain_ensure(t, c->domain);
-	return edit_settings(c, t, why);
+	dkim_keys_remove(t, c->domain);
+	return edit_settings(c, t, why) && provide_first_key(c, t, why);
 }
 
 static bool set_domain(void *arg, struct registry_txn *t, struct fault *why)
@@ -196,6 +206,7 @@ static bool delete_domain(void *arg, struct registry_txn *t, struct fault *why)
 		return false;
 	c->txn = t;
 	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, revoke_token_of_domain, c);
+	dkim_keys_remove(t, c->domain);
 	registry_remove(t, DOMAIN_RECORDS, c->domain);
 	return true;
 }
@@ -386,7 +397,8 @@ const struct cli_command roost_domain_create = {
 	.name = "domain create",
 	.summary = "Add a domain",
 	.operands = "DOMAIN",
-	.description = "Adds DOMAIN to the cluster. An internationalized name is stored in its ASCII form.",
+	.description = "Adds DOMAIN to the cluster. An internationalized name is stored in its ASCII form. "
+	               "Where `dkim_signer` is set, the domain gets a DKIM key.",
 	.example = "roost domain create example.com --quota 50G --user-quota 2G",
 	.options = OPTIONS(DOMAIN_SETTINGS, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
@@ -415,7 +427,8 @@ const struct cli_command roost_domain_delete = {
 	.name = "domain delete",
 	.summary = "Remove an unused domain",
 	.operands = "DOMAIN",
-	.description = "Removes DOMAIN and its settings. This is refused while the domain has users or aliases.",
+	.description = "Removes DOMAIN with its settings and DKIM keys. "
+	               "This is refused while the domain has users or aliases.",
 	.example = "roost domain delete example.com",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

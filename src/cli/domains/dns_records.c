@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "arena.h"
-
 #define MAX_TXT_STRING 255
 
 struct zone {
@@ -19,6 +17,20 @@ struct zone {
 static void add_record(struct zone *z, const char *prefix, const char *type, const char *value, const char *purpose)
 {
 	z->fn(z->arg, &(struct dns_record){ arena_printf(&z->arena, "%s%s", prefix, z->domain), type, value, purpose });
+}
+
+struct dns_record dns_record_of_key(struct arena *a, struct bytes domain, const struct dkim_key *key)
+{
+	static const char *const purposes[] = {
+		[DKIM_ACTIVE] = "DKIM: the key that signs mail",
+		[DKIM_WAITING] = "DKIM: the next key, which waits for `roost dkim activate`",
+		[DKIM_RETIRED] = "DKIM: a retired key, for mail in transit",
+	};
+
+	return (struct dns_record){ .name = arena_printf(a, "%s._domainkey.%.*s.", key->selector, BYTES_FMT(domain)),
+		                    .type = "TXT",
+		                    .value = arena_printf(a, "v=DKIM1; k=rsa; p=%s", key->public_key),
+		                    .purpose = purposes[key->state] };
 }
 
 static void add_mail_records(struct zone *z, struct bytes dkim)

@@ -8,6 +8,7 @@
 #include "file.h"
 #include "installed.h"
 #include "net_address.h"
+#include "setup_dkim.h"
 #include "setup_private.h"
 
 #define SETUP_DAYS 730
@@ -233,8 +234,11 @@ static bool start_site(struct setup *s, struct setup_folder *folders, struct fau
 	if ((has_role && setup_list_has(&s->frontends, s->hosts.at[own]) && !setup_has_postfix(s, why)) ||
 	    !write_folders(s, folders, why))
 		return false;
+	(void)setup_dkim_import(s, NULL); /* before the signer changes; a failure is reported below */
 	ok = (!has_role || setup_start(s, folders[own].path, why)) &&
 	     (strcmp(s->dir, site_dir(s)) != 0 || setup_schedule_renewal(s, why));
+	if (ok)
+		setup_dkim_provide(s);
 	if (s->hosts.count > 1) {
 		setup_writers_print(s);
 		setup_mupdates_print(s);

@@ -5,6 +5,7 @@ layer_sources += files(
   'setup_ask.c',
   'setup_certificates.c',
   'setup_configs.c',
+  'setup_dkim.c',
   'setup_finish.c',
   'setup_folder.c',
   'setup_install.c',

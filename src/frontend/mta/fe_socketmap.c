@@ -6,6 +6,7 @@
 #include "fe_map_private.h"
 #include "fe_mta.h"
 #include "line_session.h"
+#include "local_account.h"
 #include "naming.h"
 #include "socketmap.h"
 
@@ -21,11 +22,13 @@ static const struct map_row {
 	fe_map_fn *look_up;
 	bool takes_address; /* the key is unquoted first, and only a complete address is looked up */
 	bool needs_naming;  /* "not found" refuses mail, so it is only said under the site's naming rules */
+	bool is_for_signer; /* only the account `dkim_signer` may ask, through the UNIX socket */
 } map_rows[] = {
 	{ "domains", fe_map_domains, .takes_address = false },
 	{ "recipients", fe_map_recipients, .takes_address = true, .needs_naming = true },
 	{ "aliases", fe_map_aliases, .takes_address = true },
 	{ "senders", fe_map_senders, .takes_address = true, .needs_naming = true },
+	{ "dkim", fe_map_dkim, .is_for_signer = true },
 };
 
 /* KEY is quoted as in SMTP. Postfix's shorter keys, "local" and "@domain", are never found: the complete address has
@@ -88,6 +91,10 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 
 	if (map == NULL) {
 		refuse_unknown_map(s);
+		return true;
+	}
+	if (map->is_for_signer && !local_account_is_peer(config_string(s->lookup.fe->config, "dkim_signer"), s->conn)) {
+		send_map_reply(s, SOCKETMAP_PERM, BYTES_LIT("this map is only for dkim_signer, at socketmap_socket"));
 		return true;
 	}
 	result = map->takes_address ? look_up_address(map->look_up, &s->lookup, request->key, &value)

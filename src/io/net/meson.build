@@ -3,10 +3,12 @@ layer_sources += files(
   'arrival.c',
   'balancers.c',
   'descriptors.c',
+  'dns_query.c',
   'inflight.c',
   'inherited.c',
   'ip_address.c',
   'listener.c',
+  'local_account.c',
   'local_socket.c',
   'net_address.c',
   'net_cure.c',
@@ -17,5 +19,5 @@ layer_sources += files(
   'tls_certificates.c',
   'tls_public.c',
 )
-layer_deps = [dep_uv, dep_ssl, dep_zlib]
+layer_deps = [dep_uv, dep_ssl, dep_zlib, dep_resolv]
 layer_dirs = ['conn', 'loop']

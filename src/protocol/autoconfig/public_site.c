@@ -10,6 +10,7 @@
 
 #define MAX_HOST_LENGTH 253
 #define MAX_LABEL_LENGTH 63
+#define MAX_SPF_INCLUDES 8 /* of ten lookups, one is for mx and one for submission_server */
 
 static const struct {
 	const char *name;
@@ -62,6 +63,10 @@ struct public_site public_site_of(const struct config *c)
 {
 	struct public_site site = { .name = bytes_of(config_string(c, "public_name")),
 		                    .submission_server = bytes_of(config_string(c, "submission_server")),
+		                    .mx_hosts = config_words(c, "mx_hosts"),
+		                    .spf_includes = config_words(c, "spf_include"),
+		                    .mta_sts = bytes_of(config_string(c, "mta_sts")),
+		                    .has_signer = config_is_set(c, "dkim_signer"),
 		                    .has_certificate = config_is_set(c, "tls_server_cert"),
 		                    .logins_have_domains = user_names_have_domains(c),
 		                    .has_carddav = config_switch(c, "dav"),
@@ -114,6 +119,19 @@ static bool check_host_key(const struct config *c, const char *key, struct fault
 	       config_fault(c, key, why, "\"%s\" is not one host name in ASCII, without a port", host);
 }
 
+static bool check_names_key(const struct config *c, const char *key, size_t max, struct fault *why)
+{
+	struct bytes word;
+
+	for (size_t i = 0; config_word(c, key, i, &word); i++) {
+		if (!public_host_is_valid(word) || public_host_is_address(word))
+			return config_fault(c, key, why, "\"%.*s\" is not a name in ASCII", BYTES_FMT(word));
+		if (i == max)
+			return config_fault(c, key, why, "SPF allows at most %zu names here", max);
+	}
+	return true;
+}
+
 bool public_site_check_config(const struct config *c, struct fault *why)
 {
 	struct public_site site;
@@ -126,7 +144,9 @@ bool public_site_check_config(const struct config *c, struct fault *why)
 			                    "submission, submissions, sieve, http and https",
 			                    BYTES_FMT(word));
 	}
-	return check_host_key(c, "public_name", why) && check_host_key(c, "submission_server", why);
+	return check_host_key(c, "public_name", why) && check_host_key(c, "submission_server", why) &&
+	       check_names_key(c, "mx_hosts", PUBLIC_MAX_MX_HOSTS, why) &&
+	       check_names_key(c, "spf_include", MAX_SPF_INCLUDES, why);
 }
 
 void public_site_json(const struct public_site *site, struct buffer *to)
@@ -135,6 +155,10 @@ void public_site_json(const struct public_site *site, struct buffer *to)
 	buffer_add_u8(to, '{');
 	json_key_string(to, "name", site->name);
 	json_key_string(to, "submission_server", site->submission_server);
+	json_key_string(to, "mx_hosts", site->mx_hosts);
+	json_key_string(to, "spf_include", site->spf_includes);
+	json_key_string(to, "mta_sts", site->mta_sts);
+	json_key_bool(to, "signer", site->has_signer);
 	for (size_t i = 0; i < PUBLIC_SERVICE_COUNT; i++)
 		json_key_u64(to, public_services[i].name, site->ports[i]);
 	json_key_bool(to, "caldav", site->has_caldav);

@@ -19,6 +19,7 @@ enum public_service {
 	PUBLIC_SERVICE_COUNT,
 };
 
+#define PUBLIC_MAX_MX_HOSTS 10 /* SPF's limit for the mechanism mx */
 #define PUBLIC_DAV_PATH "/dav/"
 
 enum public_security { PUBLIC_PLAIN, PUBLIC_STARTTLS, PUBLIC_TLS };
@@ -28,6 +29,10 @@ struct public_site {
 	struct bytes name;                    /* empty: not configured */
 	struct bytes submission_server;       /* empty: NAME */
 	unsigned ports[PUBLIC_SERVICE_COUNT]; /* 0: not offered */
+	struct bytes mx_hosts;                /* words; empty: NAME, with an MTA of which nothing is known */
+	struct bytes spf_includes;            /* words */
+	struct bytes mta_sts;                 /* as the key; empty for a frontend that serves no policy */
+	bool has_signer;                      /* the caller clears it if the account `dkim_signer` does not exist */
 	bool has_certificate;
 	bool logins_have_domains;
 	bool has_carddav, has_caldav; /* the caller clears the latter in a build without calendars */

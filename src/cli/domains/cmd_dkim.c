@@ -1,0 +1,318 @@
+/* cmd_dkim.c - `roost dkim show`, `create`, `import`, `rotate` and `activate`. No command prints a private key. */
+#include <stdio.h>
+#include <string.h>
+
+#include "command.h"
+#include "dkim_material.h"
+#include "dns_check.h"
+#include "domain_edit.h"
+#include "file.h"
+#include "registry_remote.h"
+#include "utc.h"
+
+struct dkim_command {
+	const struct args *args;
+	struct arena arena;
+	struct registry_remote *registry;
+	json_t *domains;       /* an array of the names to work on */
+	struct bytes domain;   /* the current one */
+	struct dkim_keys keys; /* its keys as last read, without the private halves */
+	struct dkim_key new_key;
+	bool needs_no_key; /* NEW_KEY is only for a domain that has none */
+};
+
+static bool collect_dkim_domain(void *domains, struct bytes domain, const json_t *record)
+{
+	(void)json_array_append_new(domains, json_stringn((const char *)domain.p, domain.n));
+	return true;
+}
+
+static bool collect_dkim_domains(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct dkim_command *c = arg;
+
+	(void)json_array_clear(c->domains);
+	registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, collect_dkim_domain, c->domains);
+	return true;
+}
+
+static bool read_domain_keys(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct dkim_command *c = arg;
+
+	c->keys = dkim_material_public(&c->arena, t, c->domain);
+	return domain_check_exists(t, c->domain, why);
+}
+
+static bool reread_keys(struct dkim_command *c, struct fault *why)
+{
+	return registry_remote_run(c->registry, read_domain_keys, c, why);
+}
+
+static bool store_new_key(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct dkim_command *c = arg;
+	const struct dkim_keys keys = dkim_keys_read(t, c->domain);
+
+	return domain_check_exists(t, c->domain, why) &&
+	       ((c->needs_no_key && keys.count > 0) || dkim_keys_add(t, c->domain, &c->new_key, why));
+}
+
+static bool add_new_key(struct dkim_command *c, struct fault *why)
+{
+	return registry_remote_run(c->registry, store_new_key, c, why) && reread_keys(c, why);
+}
+
+/* The steps. Each is called with the current keys of one domain, and leaves KEYS current. */
+typedef bool dkim_step_fn(struct dkim_command *c, struct fault *why);
+
+static bool create_first_key(struct dkim_command *c, struct fault *why)
+{
+	c->needs_no_key = true;
+	return c->keys.count > 0 || (dkim_material_create(&c->arena, &c->new_key, why) && add_new_key(c, why));
+}
+
+static bool import_key(struct dkim_command *c, struct fault *why)
+{
+	c->needs_no_key = c->args->count == 0;
+	return add_new_key(c, why);
+}
+
+/* A key that waits is kept, because its record may be on its way into the DNS. */
+static bool begin_rotation(struct dkim_command *c, struct fault *why)
+{
+	return dkim_keys_find(&c->keys, DKIM_WAITING) != NULL ||
+	       (dkim_material_create(&c->arena, &c->new_key, why) && add_new_key(c, why));
+}
+
+static bool check_key_is_published(struct dkim_command *c, const struct dkim_key *key, struct fault *why)
+{
+	const struct dns_record record = dns_record_of_key(&c->arena, c->domain, key);
+	struct dns_resolver resolver;
+	bool ok = dns_resolver_init(&resolver, c->args->config, why);
+
+	if (ok) {
+		const struct dns_verdict v = dns_check_record(&resolver, &record);
+
+		if (v.state == DNS_UNKNOWN)
+			ok = fault_set(why, FAULT_TRANSIENT, "cannot check the record %s: %s; try again later",
+			               record.name, v.detail);
+		else if (v.state != DNS_RIGHT)
+			ok = fault_set(
+				why, FAULT_CLIENT,
+				"the record %s is %s, so the new key does not sign yet; publish it, and try again",
+				record.name, dns_state_name(v.state));
+	}
+	dns_resolver_fini(&resolver);
+	return ok;
+}
+
+static bool store_activation(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct dkim_command *c = arg;
+
+	return domain_check_exists(t, c->domain, why) &&
+	       dkim_keys_activate(t, c->domain, dkim_keys_find(&c->keys, DKIM_WAITING), why);
+}
+
+static bool finish_rotation(struct dkim_command *c, struct fault *why)
+{
+	const struct dkim_key *waiting = dkim_keys_find(&c->keys, DKIM_WAITING);
+
+	if (waiting == NULL)
+		return fault_set(why, FAULT_CLIENT, "no key of %.*s is waiting; create one with `roost dkim rotate`",
+		                 BYTES_FMT(c->domain));
+	return (args_has(c->args, "--force") || check_key_is_published(c, waiting, why)) &&
+	       registry_remote_run(c->registry, store_activation, c, why) && reread_keys(c, why);
+}
+
+static void print_dkim_key(struct dkim_command *c, const struct dkim_key *key)
+{
+	const struct dns_record record = dns_record_of_key(&c->arena, c->domain, key);
+	struct printer *out = c->args->out;
+	struct buffer value = { 0 };
+	char since[UTC_TEXT];
+
+	utc_text(key->since_s, UTC_READABLE, since);
+	PRINTER_ROW(out, cell_text(c->domain), cell_str(key->selector), cell_str(dkim_state_name(key->state)),
+	            cell_str(since), cell_str(record.name), cell_str(record.value));
+	printer_text(out, "; %.*s: the key %s is %s since %s.\n", BYTES_FMT(c->domain), key->selector,
+	             dkim_state_name(key->state), since);
+	if (key->state == DKIM_WAITING)
+		printer_text(out, "; Publish its record, and then run `roost dkim activate %.*s`.\n",
+		             BYTES_FMT(c->domain));
+	if (key->state == DKIM_RETIRED)
+		printer_text(out, "; Keep its record for %d days, for mail in transit.\n", DKIM_RETIRED_DAYS);
+	dns_record_write_value(&record, &value);
+	printer_text(out, "%s IN TXT %.*s\n", record.name, BYTES_FMT(buffer_bytes(&value)));
+	buffer_fini(&value);
+}
+
+static void print_dkim_keys(struct dkim_command *c)
+{
+	if (c->keys.count == 0)
+		printer_text(c->args->out, "; %.*s has no key. Run `roost dkim create %.*s`.\n", BYTES_FMT(c->domain),
+		             BYTES_FMT(c->domain));
+	for (size_t i = 0; i < c->keys.count; i++)
+		print_dkim_key(c, &c->keys.at[i]);
+}
+
+static bool choose_dkim_domains(struct dkim_command *c, struct fault *why)
+{
+	if (c->args->count == 0)
+		return registry_remote_run(c->registry, collect_dkim_domains, c, why);
+	return domain_operand(c->args->operands[0], &c->arena, &c->domain, why) &&
+	       collect_dkim_domain(c->domains, c->domain, NULL);
+}
+
+static bool read_key_file(struct dkim_command *c, struct fault *why)
+{
+	const char *path = args_text(c->args, "--key");
+	struct buffer pem = { 0 };
+	const bool ok = file_read_all(strcmp(path, "-") == 0 ? "/dev/stdin" : path, DKIM_MAX_PEM, &pem, NULL, why) &&
+	                dkim_material_read(&c->arena, buffer_bytes(&pem), args_text(c->args, "--selector"), &c->new_key,
+	                                   why);
+
+	if (pem.n > 0)
+		explicit_bzero(pem.p, pem.n);
+	buffer_fini(&pem);
+	return ok;
+}
+
+/* STEP may be NULL. */
+static int run_dkim_step(const struct args *a, dkim_step_fn *step)
+{
+	static const struct table_column columns[] = {
+		{ "domain", NULL, 0, false },
+		{ "selector", NULL, 0, false },
+		{ "state", NULL, 0, false },
+		{ "since", NULL, 0, false },
+		{ "name", NULL, 0, false },
+		{ "value", NULL, 0, false },
+		{ 0 },
+	};
+	struct dkim_command c = { .args = a, .arena.is_secret = true, .domains = json_array() };
+	struct fault why;
+	bool ok = (step != import_key || read_key_file(&c, &why)) &&
+	          (c.registry = registry_remote_open(a->config, NULL, &why)) != NULL && choose_dkim_domains(&c, &why);
+
+	if (ok && json_array_size(c.domains) == 0)
+		printer_list(a->out, "keys", columns);
+	for (size_t i = 0; ok && i < json_array_size(c.domains); i++) {
+		c.domain = bytes_of(json_string_value(json_array_get(c.domains, i)));
+		ok = reread_keys(&c, &why) && (step == NULL || step(&c, &why));
+		if (ok && i == 0)
+			printer_list(a->out, "keys", columns);
+		if (ok)
+			print_dkim_keys(&c);
+	}
+	registry_remote_close(&c.registry);
+	json_decref(c.domains);
+	arena_fini(&c.arena);
+	return ok ? 0 : command_failed(&why);
+}
+
+static int run_dkim_show(const struct args *a)
+{
+	return run_dkim_step(a, NULL);
+}
+
+static int run_dkim_create(const struct args *a)
+{
+	return run_dkim_step(a, create_first_key);
+}
+
+static int run_dkim_import(const struct args *a)
+{
+	return run_dkim_step(a, import_key);
+}
+
+static int run_dkim_rotate(const struct args *a)
+{
+	return run_dkim_step(a, begin_rotation);
+}
+
+static int run_dkim_activate(const struct args *a)
+{
+	return run_dkim_step(a, finish_rotation);
+}
+
+/* clang-format off */
+const struct cli_command roost_dkim = {
+	.name = "dkim",
+	.summary = "Manage the keys that sign each domain's mail",
+	.description = "Each domain has its own DKIM key, which all hosts use. A new key waits until its DNS record is "
+	               "published, and the record of a retired key stays listed for 14 days. Each command prints the "
+	               "domain's keys with their records, as lines of a zone file.",
+	.example = "roost dkim rotate example.org\nroost dkim activate example.org",
+	.manual = "domains.md",
+};
+
+const struct cli_command roost_dkim_show = {
+	.name = "dkim show",
+	.summary = "Show the keys and their DNS records",
+	.operands = "[DOMAIN]",
+	.description = "Shows the keys of DOMAIN, or of all domains. Private keys are never shown.",
+	.example = "roost dkim show example.org",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_dkim_show,
+};
+
+const struct cli_command roost_dkim_create = {
+	.name = "dkim create",
+	.summary = "Give a key to a domain that has none",
+	.operands = "[DOMAIN]",
+	.description = "Creates the first key of DOMAIN, or of each domain without one. It signs immediately. Where "
+	               "`dkim_signer` is set, `roost domain create` does this too.",
+	.example = "roost dkim create",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_dkim_create,
+};
+
+const struct cli_command roost_dkim_import = {
+	.name = "dkim import",
+	.summary = "Import an existing key",
+	.operands = "[DOMAIN]",
+	.description = "Gives the key to DOMAIN, or to each domain without a key. A domain's first key signs "
+	               "immediately. Otherwise it waits for `roost dkim activate`, in place of any key that has waited "
+	               "so far.",
+	.example = "roost dkim import example.org --key /etc/dkimkeys/mail.private --selector mail",
+	.options = OPTIONS(
+		{ .name = "--key", .value = "FILE", .flags = OPTION_REQUIRED | OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "The private key: RSA with 1024 to 4096 bits, in PEM without a passphrase. `-` is standard "
+		          "input." },
+		{ .name = "--selector", .value = "NAME", .flags = OPTION_REQUIRED | OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "The part of its record's name before `._domainkey`." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_dkim_import,
+};
+
+const struct cli_command roost_dkim_rotate = {
+	.name = "dkim rotate",
+	.summary = "Create a domain's next key",
+	.operands = "DOMAIN",
+	.description = "Creates a key that waits for `roost dkim activate`, unless one is waiting already. The current "
+	               "key continues to sign.",
+	.example = "roost dkim rotate example.org",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_dkim_rotate,
+};
+
+const struct cli_command roost_dkim_activate = {
+	.name = "dkim activate",
+	.summary = "Let the waiting key sign",
+	.operands = "DOMAIN",
+	.description = "Looks up the record of the waiting key. If it is published, that key signs from now on, and the "
+	               "private half of the previous one is deleted.",
+	.example = "roost dkim activate example.org",
+	.options = OPTIONS(
+		{ .name = "--force", .help = "Do not look up the record, as when the current key has been stolen." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_dkim_activate,
+};
+/* clang-format on */

@@ -1,0 +1,104 @@
+/* dkim_material.c - only RSA is supported, because many receivers verify nothing else. */
+#include "dkim_material.h"
+
+#include <openssl/pem.h>
+#include <openssl/sha.h>
+#include <string.h>
+
+#include "base64.h"
+#include "public_site.h"
+
+#define DKIM_NEW_BITS 2048
+#define DKIM_MIN_BITS 1024 /* the range that every verifier accepts (RFC 8301) */
+#define DKIM_MAX_BITS 4096
+#define DKIM_MAX_SELECTOR 63
+
+/* Fills all texts of KEY_R. */
+static bool encode_dkim_key(struct arena *a, const EVP_PKEY *key, struct dkim_key *key_r, struct fault *why)
+{
+	BIO *bio = BIO_new(BIO_s_secmem());
+	uint8_t *der = NULL, digest[SHA256_DIGEST_LENGTH];
+	const int size = i2d_PUBKEY(key, &der);
+	const bool ok = bio != NULL && size > 0 && PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) == 1 &&
+	                SHA256(der, (size_t)size, digest) != NULL;
+
+	if (ok) {
+		struct buffer encoded = { 0 };
+		char *pem = NULL;
+		const long length = BIO_get_mem_data(bio, &pem);
+
+		base64_encode(&encoded, bytes_make(der, (size_t)size));
+		*key_r = (struct dkim_key){
+			.selector = arena_printf(a, "roost-%02x%02x%02x", digest[0], digest[1], digest[2]),
+			.public_key = arena_str(a, buffer_bytes(&encoded)),
+			.private_key = arena_str(a, bytes_make(pem, (size_t)length)),
+		};
+		buffer_fini(&encoded);
+	}
+	OPENSSL_free(der);
+	BIO_free(bio);
+	return ok || fault_set(why, FAULT_OPERATOR, "OpenSSL cannot encode the DKIM key");
+}
+
+bool dkim_material_create(struct arena *a, struct dkim_key *key_r, struct fault *why)
+{
+	EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)DKIM_NEW_BITS);
+	const bool ok = key != NULL ? encode_dkim_key(a, key, key_r, why)
+	                            : fault_set(why, FAULT_OPERATOR, "OpenSSL cannot create a DKIM key");
+
+	EVP_PKEY_free(key);
+	return ok;
+}
+
+static bool check_dkim_key(EVP_PKEY *key, struct fault *why)
+{
+	EVP_PKEY_CTX *context;
+	bool is_intact;
+
+	if (key == NULL)
+		return fault_set(why, FAULT_CLIENT, "that is not a private key in PEM without a passphrase");
+	if (EVP_PKEY_is_a(key, "RSA") != 1 || EVP_PKEY_get_bits(key) < DKIM_MIN_BITS ||
+	    EVP_PKEY_get_bits(key) > DKIM_MAX_BITS)
+		return fault_set(why, FAULT_CLIENT, "a DKIM key must be an RSA key of %d to %d bits", DKIM_MIN_BITS,
+		                 DKIM_MAX_BITS);
+	context = EVP_PKEY_CTX_new(key, NULL);
+	is_intact = context != NULL && EVP_PKEY_pairwise_check(context) == 1;
+	EVP_PKEY_CTX_free(context);
+	return is_intact || fault_set(why, FAULT_CLIENT, "the key is damaged");
+}
+
+bool dkim_material_read(struct arena *a, struct bytes pem, const char *selector, struct dkim_key *key_r,
+                        struct fault *why)
+{
+	char no_passphrase[] = "";
+	EVP_PKEY *key;
+	BIO *bio;
+	bool ok;
+
+	if (!public_host_is_valid(bytes_of(selector)) || strchr(selector, ':') != NULL ||
+	    strlen(selector) > DKIM_MAX_SELECTOR)
+		return fault_set(
+			why, FAULT_CLIENT,
+			"a selector is the part of the record's name before ._domainkey, with up to %d letters, "
+			"digits, hyphens and inner dots",
+			DKIM_MAX_SELECTOR);
+	bio = pem.n > 0 ? BIO_new_mem_buf(pem.p, bytes_fmt_len(pem)) : NULL;
+	key = bio != NULL ? PEM_read_bio_PrivateKey(bio, NULL, NULL, no_passphrase) : NULL;
+	ok = check_dkim_key(key, why) && encode_dkim_key(a, key, key_r, why);
+	key_r->selector = arena_str(a, bytes_of(selector));
+	EVP_PKEY_free(key);
+	BIO_free(bio);
+	return ok;
+}
+
+struct dkim_keys dkim_material_public(struct arena *a, struct registry_txn *t, struct bytes domain)
+{
+	struct dkim_keys keys = dkim_keys_read(t, domain);
+
+	for (struct dkim_key *k = keys.at; k < keys.at + keys.count; k++) {
+		k->selector = arena_str(a, bytes_of(k->selector));
+		k->public_key = arena_str(a, bytes_of(k->public_key));
+		k->private_key = "";
+	}
+	return keys;
+}

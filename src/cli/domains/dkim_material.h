@@ -1,0 +1,18 @@
+/* dkim_material.h - creates and reads the RSA keys that sign mail. The texts of each key are allocated in A. */
+#ifndef ROOST_CLI_DOMAINS_DKIM_MATERIAL_H
+#define ROOST_CLI_DOMAINS_DKIM_MATERIAL_H
+
+#include "arena.h"
+#include "dkim_keys.h"
+
+#define DKIM_MAX_PEM 16384 /* bytes */
+
+/* A new key, with a selector that is derived from it. False with WHY. */
+bool dkim_material_create(struct arena *a, struct dkim_key *key_r, struct fault *why);
+/* False with WHY, which quotes nothing of PEM. */
+bool dkim_material_read(struct arena *a, struct bytes pem, const char *selector, struct dkim_key *key_r,
+                        struct fault *why);
+/* dkim_keys_read(), without the private keys. */
+struct dkim_keys dkim_material_public(struct arena *a, struct registry_txn *t, struct bytes domain);
+
+#endif

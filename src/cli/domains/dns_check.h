@@ -1,0 +1,21 @@
+/* dns_check.h - compares a needed DNS record with those that are published. It blocks. */
+#ifndef ROOST_CLI_DOMAINS_DNS_CHECK_H
+#define ROOST_CLI_DOMAINS_DNS_CHECK_H
+
+#include "dns_lookup.h"
+#include "dns_records.h"
+
+/* From the best to the worst. */
+enum dns_state { DNS_RIGHT, DNS_UNKNOWN, DNS_MISSING, DNS_DIFFERENT };
+
+/* The texts belong to the resolver, and are never NULL. */
+struct dns_verdict {
+	enum dns_state state;
+	const char *found;  /* the published values of this kind */
+	const char *detail; /* why they are not right, where that is not obvious */
+};
+
+const char *dns_state_name(enum dns_state state);
+struct dns_verdict dns_check_record(struct dns_resolver *r, const struct dns_record *needed);
+
+#endif

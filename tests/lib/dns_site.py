@@ -1,0 +1,34 @@
+"""A cluster that signs mail, with a DNS server on loopback as its resolver."""
+import getpass
+import socket
+
+import dns.zonefile
+
+from addresses import AliasSite, exchange, netstring
+from roost import free_port
+from signed_dns import SignedDns
+
+
+class DnsSite(AliasSite):
+    def open(self, **frontend):
+        port = free_port()
+        self.dns = SignedDns("127.0.0.1", port=port)
+        shared = {"dkim_signer": getpass.getuser(), "dns_resolver": f"127.0.0.1:{port}"}
+        super().open({}, **{**shared, **frontend})
+        with open(self.cli, "a") as f:
+            f.writelines(f"{key}: {value}\n" for key, value in shared.items())
+        return self
+
+    def close(self):
+        self.dns.close()
+        self.stop()
+
+    def publish(self, zone_text):
+        for records in dns.zonefile.read_rrsets(zone_text, default_ttl=1, rdclass=None):
+            self.dns.set(str(records.name), records.rdtype.name, *map(str, records))
+
+    def ask_locally(self, table, key):
+        with socket.socket(socket.AF_UNIX) as s:
+            s.settimeout(30)
+            s.connect(self.dir + "/map")
+            return exchange(s, netstring(f"{table} {key}"))[0].strip()

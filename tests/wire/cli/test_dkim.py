@@ -1,0 +1,134 @@
+"""The DKIM keys in the registry: `roost dkim`, and the map that gives them to the signer."""
+import base64
+import json
+
+import pytest
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+
+from dns_site import DnsSite
+from roost import reload, wait_for
+from signed_dns import quoted
+
+
+@pytest.fixture(scope="module")
+def m():
+    m = DnsSite().open()
+    yield m
+    m.close()
+
+
+def keys(m, domain):
+    return {key["state"]: key for key in m.roost("dkim", "show", domain, "--json")["keys"]}
+
+
+def record_of(key):
+    der = key.public_key().public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
+    return "v=DKIM1; k=rsa; p=" + base64.b64encode(der).decode()
+
+
+def assert_signs(m, domain, key):
+    """The signer gets the private half of the listed KEY."""
+    reply = wait_for(lambda: (reply := m.ask_locally("dkim", domain)).startswith(f"OK {key['selector']} ") and reply, "the key at the frontend")
+    assert record_of(serialization.load_pem_private_key(reply.split(" ", 2)[2].encode(), None)) == key["value"]
+
+
+def write_key(path, key, password=None):
+    encryption = serialization.BestAvailableEncryption(password) if password else serialization.NoEncryption()
+    path.write_bytes(key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL, encryption))
+    return str(path)
+
+
+def test_each_domain_has_its_own_key_which_only_the_signer_gets(m):
+    for domain in "one.example", "bücher.example":
+        m.roost("domain", "create", domain)
+    one, other = keys(m, "one.example")["active"], keys(m, "bücher.example")["active"]
+    assert one["value"] != other["value"] and one["name"] == f"{one['selector']}._domainkey.one.example."
+    assert_signs(m, "ONE.example", one)
+    assert_signs(m, "bücher.example", other)
+    for name in "sub.one.example", "foreign.example", "a b", "":
+        assert m.ask_locally("dkim", name) == "NOTFOUND"
+    assert m.ask("dkim", "one.example").startswith("PERM ")
+    signer = m.front.values["dkim_signer"]
+    for account in "nobody", "no-such-account":
+        reload(m.front, dkim_signer=account)
+        assert m.ask_locally("dkim", "one.example").startswith("PERM ")
+    reload(m.front, dkim_signer=signer)
+    assert_signs(m, "one.example", one)
+
+
+def test_a_new_key_signs_only_when_its_record_is_published(m):
+    m.roost("domain", "create", "turn.example")
+    assert "no key of turn.example is waiting" in m.roost("dkim", "activate", "turn.example", status=1)
+    printed = m.roost("dkim", "rotate", "turn.example")
+    assert m.roost("dkim", "rotate", "turn.example") == printed
+    old, new = (keys(m, "turn.example")[state] for state in ("active", "waiting"))
+    assert "is missing" in m.roost("dkim", "activate", "turn.example", status=1)
+    m.dns.set(new["name"], "TXT", quoted(old["value"]))
+    assert "is different" in m.roost("dkim", "activate", "turn.example", status=1)
+    m.publish(printed)
+    with m.dns.failing("turn.example", "servfail"):
+        assert "cannot check" in m.roost("dkim", "activate", "turn.example", status=1)
+    assert_signs(m, "turn.example", old)
+    m.roost("dkim", "activate", "turn.example")
+    assert_signs(m, "turn.example", new)
+    assert {state: key["value"] for state, key in keys(m, "turn.example").items()} == {"active": new["value"], "retired": old["value"]}
+
+    record = m.registry.get("dkim/turn.example")
+    assert json.dumps(record).count("BEGIN PRIVATE KEY") == 1
+    record["retired"][0]["since"] -= 15 * 86400
+    m.registry.put("dkim/turn.example", record)
+    assert list(keys(m, "turn.example")) == ["active"]
+
+
+def test_import(m, tmp_path):
+    m.roost("domain", "create", "moved.example")
+    own, key = keys(m, "moved.example")["active"], rsa.generate_private_key(65537, 1024)
+    good = write_key(tmp_path / "good", key)
+    (tmp_path / "empty").touch()
+    (tmp_path / "huge").write_text("x" * 20000)
+    for path, selector, problem in ((write_key(tmp_path / "locked", key, b"secret"), "a", "without a passphrase"), (tmp_path / "empty", "a", "not a private key"),
+                                    (write_key(tmp_path / "curve", ec.generate_private_key(ec.SECP256R1())), "a", "must be an RSA key"),
+                                    (write_key(tmp_path / "short", rsa.generate_private_key(65537, 768)), "a", "1024 to 4096"), (tmp_path / "huge", "a", "huge"),
+                                    (good, "a b", "a selector is"), (good, "a;h=x", "a selector is"), (good, own["selector"].upper(), "choose another selector")):
+        assert problem in m.roost("dkim", "import", "moved.example", "--key", str(path), "--selector", selector, status=1)
+    assert "no domain" in m.roost("dkim", "import", "absent.example", "--key", good, "--selector", "mail", status=1)
+    printed = m.roost("dkim", "import", "moved.example", "--key", good, "--selector", "mail")
+    assert_signs(m, "moved.example", own)
+    printed += m.roost("dkim", "activate", "moved.example", "--force")
+    assert_signs(m, "moved.example", {"selector": "mail", "value": record_of(key)})
+
+    audit = m.roost("audit", "--json")
+    assert "roost dkim import" in json.dumps(audit)
+    secret = m.ask_locally("dkim", "moved.example").splitlines()[6]
+    assert secret not in printed + json.dumps(audit) + "".join(d.text() for d in (m.front, m.mupdate, m.first))
+
+
+def test_domains_without_a_key_can_share_an_imported_one(m, tmp_path):
+    m.roost("domain", "create", "keyed.example")
+    own, key = keys(m, "keyed.example"), rsa.generate_private_key(65537, 1024)
+    for name in "a.example", "b.example":
+        m.registry.put(f"domain/{name}", {"created": 1})
+    assert "has no key" in m.roost("dkim", "show", "a.example")
+    m.roost("dkim", "import", "--key", write_key(tmp_path / "key", key), "--selector", "roost")
+    m.registry.put("domain/c.example", {"created": 1})
+    m.roost("dkim", "create")
+    for name in "a.example", "b.example":
+        assert_signs(m, name, {"selector": "roost", "value": record_of(key)})
+    assert keys(m, "keyed.example") == own and keys(m, "c.example")["active"]["value"] != record_of(key)
+
+
+def test_the_next_owner_of_a_name_inherits_no_key(m):
+    m.roost("domain", "create", "sold.example")
+    m.roost("dkim", "rotate", "sold.example")
+    first = keys(m, "sold.example")
+    m.roost("domain", "delete", "sold.example")
+    assert m.registry.get("dkim/sold.example") is None
+    m.roost("domain", "create", "sold.example")
+    [second] = keys(m, "sold.example").values()
+    assert second["value"] not in [key["value"] for key in first.values()]
+    assert_signs(m, "sold.example", second)
+
+    m.registry.put("domain/sold.example", {"created": 1})  # release 0.3.0 has deleted and created it
+    wait_for(lambda: m.ask_locally("dkim", "sold.example") == "NOTFOUND", "the end of the key")
+    assert keys(m, "sold.example") == {}

@@ -372,7 +372,8 @@ static enum login_result enter(struct login *l, bool has_response, struct bytes 
 
 	l->what = 0;
 	l->is_counted = false;
-	if (login_is_repeated(l))
+	if (login_is_repeated(l) ||
+	    (l->given_name != 0 && throttle_is_proved(l->service->throttle, &l->address, l->given_name, l->given)))
 		return step(l, has_response, response);
 	if (!throttle_enter(l->service->throttle, &l->address, clock_mono_ms(), &wait_ms)) {
 		atomic_fetch_add(&l->service->turned_away, 1);
@@ -463,9 +464,15 @@ enum login_result login_password(struct login *l, struct bytes name, struct byte
 	return result;
 }
 
+static void note_request_credentials(struct login *l, struct bytes name, struct bytes secret)
+{
+	l->given = print_of(l, &(struct sasl_question){ .name = name, .secret = secret });
+	l->given_name = conn_is_proxied(l->conn) ? print_of(l, &(struct sasl_question){ .name = name }) : 0;
+}
+
 enum login_result login_password_of_request(struct login *l, struct bytes name, struct bytes password)
 {
-	l->given = print_of(l, &(struct sasl_question){ .name = name, .secret = password });
+	note_request_credentials(l, name, password);
 	return login_password(l, name, password);
 }
 
@@ -474,7 +481,7 @@ enum login_result login_token_of_request(struct login *l, struct bytes token)
 	struct buffer message = { 0 }, base64 = { 0 };
 	enum login_result result;
 
-	l->given = print_of(l, &(struct sasl_question){ .secret = token });
+	note_request_credentials(l, BYTES_NONE, token);
 	buffer_add_str(&message, "n,,\1auth=Bearer ");
 	buffer_add(&message, token);
 	buffer_add_str(&message, "\1\1");

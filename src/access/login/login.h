@@ -119,6 +119,7 @@ struct login {
 	unsigned failures; /* on this connection */
 	bool is_spent;
 	uint64_t given, accepted; /* login_password_of_request(): keyed hashes of credentials; 0: none */
+	uint64_t given_name;      /* the same of the name alone, behind a proxy; otherwise 0 */
 	struct timer *deadline;   /* login_limits.c; NULL: none is running */
 	bool is_overdue;
 };

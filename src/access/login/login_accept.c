@@ -202,6 +202,8 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 		conn_mark_daemon(l->conn);
 		throttle_trust(l->service->throttle, &l->address, clock_mono_ms());
 	}
+	if (l->given_name != 0)
+		throttle_prove(l->service->throttle, &l->address, l->given_name, l->given);
 	l->accepted = l->given;
 	atomic_fetch_add(&l->service->accepted, 1);
 	log_login(l);

@@ -13,8 +13,14 @@
 
 #define NETWORKS_MAX 256
 #define TRIED_MAX 4
+#define MAX_PROOFS 8
 #define TRUST_MS (24ull * 3600 * 1000)
 #define FAILURES_MAX 1000
+
+/* The upper halves of two hashes. Zero: unused. */
+struct proof {
+	uint32_t who, what;
+};
 
 struct entry {
 	struct list by_age;
@@ -25,7 +31,8 @@ struct entry {
 	uint64_t failed_ms;        /* the last failure */
 	uint64_t trusted_ms;       /* until when it is trusted; 0: not */
 	uint64_t tried[TRIED_MAX]; /* what failed last */
-	unsigned tried_at;
+	unsigned tried_at, proofs_at;
+	struct proof proofs[MAX_PROOFS];
 };
 
 /* What the configuration says. It never changes; another takes its place, and it stays until the gate is freed. */
@@ -254,6 +261,49 @@ unsigned throttle_failed(struct throttle *g, const struct throttle_address *a, u
 	}
 	(void)pthread_mutex_unlock(&g->lock);
 	return n;
+}
+
+static struct proof proof_of(uint64_t who, uint64_t what)
+{
+	return (struct proof){ (uint32_t)(who >> 32) | 1, (uint32_t)(what >> 32) | 1 };
+}
+
+static struct proof *find_proof(struct entry *e, uint32_t who)
+{
+	for (size_t i = 0; e != NULL && i < MAX_PROOFS; i++) {
+		if (e->proofs[i].who == who)
+			return &e->proofs[i];
+	}
+	return NULL;
+}
+
+void throttle_prove(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what)
+{
+	const struct proof given = proof_of(who, what);
+	struct proof *p;
+	struct entry *e;
+
+	(void)pthread_mutex_lock(&g->lock);
+	e = map_get(&g->entries, bytes_make(a->bytes, a->n));
+	p = find_proof(e, given.who);
+	if (e != NULL)
+		*(p != NULL ? p : &e->proofs[e->proofs_at++ % MAX_PROOFS]) = given;
+	(void)pthread_mutex_unlock(&g->lock);
+}
+
+bool throttle_is_proved(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what)
+{
+	const struct proof given = proof_of(who, what);
+	struct proof *p;
+	bool is_proved;
+
+	(void)pthread_mutex_lock(&g->lock);
+	p = find_proof(map_get(&g->entries, bytes_make(a->bytes, a->n)), given.who);
+	is_proved = p != NULL && p->what == given.what;
+	if (p != NULL && !is_proved)
+		p->what = 0;
+	(void)pthread_mutex_unlock(&g->lock);
+	return is_proved;
 }
 
 void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64_t now)

@@ -47,6 +47,11 @@ void throttle_leave(struct throttle *g, const struct throttle_address *a);
 /* It failed. WHAT stands for what was tried (a keyed hash of name and secret); 0: cannot be told. Returns how many
  * failures the address has by now; 0: it is trusted. */
 unsigned throttle_failed(struct throttle *g, const struct throttle_address *a, uint64_t now_ms, uint64_t what);
+/* For clients that cannot keep a connection, and so log in for each request. WHO and WHAT are keyed hashes of the name,
+ * and of the name with its secret. Once a throttled address has proved credentials, they need not wait again. Any other
+ * secret for that name ends this, or the missing delay would mark the right one among many guesses. */
+void throttle_prove(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what);
+bool throttle_is_proved(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what);
 /* One of `proxyservers` has authenticated from there, so that many users' attempts will come from there: trusted for a
  * day. */
 void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64_t now_ms);

@@ -83,6 +83,25 @@ def test_clients_that_share_a_connection_do_not_share_failures(m):
         assert refusal(m, "direct") == (PROXY, 0)
 
 
+def test_a_proved_password_is_not_delayed_on_new_connections(m):
+    def ask(password):
+        with Http1(m.front.http, source=PROXY) as c:
+            return c.get(LOGIN, authorization("fred", password), *forwarded("192.0.2.12")).status
+
+    def turned_away():
+        return len(re.findall(r"turned_away .*address=192\.0\.2\.12", m.front.text()))
+
+    assert (ask("mistyped"), ask(PASSWORD)) == (401, 200)
+    reload(m.front, login_delay_ms=60000, login_delay_max_ms=60000)
+    with contextlib.ExitStack() as stack:
+        stack.callback(reload, m.front, login_delay_ms=10, login_delay_max_ms=None)
+        for i in range(6):
+            stack.enter_context(Http1(m.front.http, source=PROXY)).send(head(LOGIN, authorization(f"other{i}"), *forwarded("192.0.2.12")))
+        wait_for(turned_away, "the address has too many waiting logins")
+        assert [ask(PASSWORD) for _ in range(3)] == [200] * 3
+        assert (ask("guess"), ask(PASSWORD)) == (429, 429), "the right password must not stand out among guesses"
+
+
 def test_each_stream_has_its_own_client(m):
     reload(m.front, trusted_proxies="127.0.0.1")
     with Http2(m.front.http) as c:

@@ -6,7 +6,7 @@ import pytest
 
 import saslauthd
 from api import Api, basic
-from hosts import Host, add_address, own_network, roost
+from hosts import Host, add_address, edit, own_network, roost
 from local import Lmtp
 from mta import Smtp
 from roost import wait_for
@@ -18,6 +18,8 @@ ADDRESS = "192.0.2.1"
 def one_host(tmp_path_factory):
     folder = tmp_path_factory.mktemp("site")
     roost("setup", "--dir", folder, "--domain", "example.org", "--host", ADDRESS, "--files-only")
+    edit(folder / "plan", "accounts strict\n", "")  # for a name that is not ASCII
+    roost("setup", "--dir", folder, "--files-only")
     host = Host(folder, ADDRESS)
     with own_network():
         add_address(ADDRESS)

@@ -43,7 +43,7 @@ def host(tmp_path_factory):
         host = site["mail"]
         copy_package(host, package())
         host.sh(f"apt-get install -y --no-install-recommends {EXTRAS.replace(',', '')} ./roost_*.deb")
-        host.sh("roost setup --domain example.org --user fred --days 20\necho secret | roost user create ann\n" + START_CA)
+        host.sh("roost setup --domain example.org --user fred --days 20\necho long-secret | roost user create ann\n" + START_CA)
         host.trusting = ssl.create_default_context(cadata=host.until("curl -fsS --cacert /etc/pebble.pem https://127.0.0.1:15000/roots/0 -o root.pem") + host.sh("cat root.pem"))
         with site.network():
             yield host
@@ -57,7 +57,7 @@ class Imap(imaplib.IMAP4_SSL):
     def __init__(self, name, context):
         self.name = name
         super().__init__(ADDRESS, ssl_context=context, timeout=60)
-        self.login("ann@example.org", "secret")
+        self.login("ann@example.org", "long-secret")
 
     def _create_socket(self, timeout):
         return self.ssl_context.wrap_socket(imaplib.IMAP4._create_socket(self, timeout), server_hostname=self.name)
@@ -82,7 +82,7 @@ def test_certbot_obtains_and_renews(host):
 
     later = Imap("mail.example.com", host.trusting)
     smtp = smtplib.SMTP_SSL(ADDRESS, 465, "client.test", timeout=60)
-    smtp.login("ann@example.org", "secret")
+    smtp.login("ann@example.org", "long-secret")
     host.sh(command("certbot renew"))
     assert wait_until_presented(host, "mail.example.org", "mail.example.org") != first
     wait_until_presented(host, "mail.example.com", "mail.example.com")

@@ -4,6 +4,7 @@
 #include "account_address.h"
 #include "change.h"
 #include "names.h"
+#include "strict_accounts.h"
 #include "user_name.h"
 
 bool history_holder(struct registry_txn *t, const struct config *config, struct bytes inbox, struct account *account_r)
@@ -96,7 +97,8 @@ bool history_revive(struct registry_txn *t, const struct config *config, struct 
 	names.virt = bytes_find(inbox, '!') < inbox.n; /* an administrator's configuration need not set `virtdomains` */
 	(void)names_owner(&names, inbox, &user);
 	is_free = (bytes_equal_str(buffer_bytes(&user), a->name) ||
-	           names_check_new_user(&names, buffer_bytes(&user), why)) &&
+	           (names_check_new_user(&names, buffer_bytes(&user), why) &&
+	            strict_check_name(t, config, buffer_bytes(&user), why))) &&
 	          account_check_name_free(t, config, buffer_bytes(&user), why);
 	if (is_free) {
 		account_set_name(t, a, buffer_bytes(&user));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "names.h"
+#include "strict_accounts.h"
 #include "utf8.h"
 
 #define MAX_CHECKED_ALIASES 250 /* that one addition expands; each costs round trips */
@@ -229,6 +230,15 @@ void alias_begin_addition(struct registry_txn *t)
 	registry_set_number(serial, "number", registry_number(serial, "number") + 1);
 }
 
+static bool check_new_alias_name(struct registry_txn *t, const struct config *config, struct bytes name,
+                                 struct fault *why)
+{
+	const struct address parts = address_split(name);
+
+	return (parts.local.n == 0 || strict_check_plain(config, name, why)) &&
+	       strict_check_domain(t, config, parts.domain, why);
+}
+
 bool alias_add(struct registry_txn *t, const struct config *config, struct bytes name,
                const struct address_target *targets, size_t count, struct fault *why)
 {
@@ -238,6 +248,8 @@ bool alias_add(struct registry_txn *t, const struct config *config, struct bytes
 	if (address_account(t, config, name, &user))
 		return fault_set(why, FAULT_CLIENT, "%.*s is the address of the user %s, so it cannot be an alias",
 		                 BYTES_FMT(name), user.name);
+	if (registry_get(t, ALIAS_RECORDS, name) == NULL && !check_new_alias_name(t, config, name, why))
+		return false;
 	record = registry_edit(t, ALIAS_RECORDS, name);
 	for (size_t i = 0; i < count; i++)
 		add_target(t, name, record, &targets[i]);

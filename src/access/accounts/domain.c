@@ -5,6 +5,7 @@
 
 #include "clock.h"
 #include "names.h"
+#include "strict_accounts.h"
 #include "user_name.h"
 
 #define MAX_LABEL 63
@@ -97,7 +98,8 @@ bool domain_ensure_for_user(struct registry_txn *t, const struct config *config,
 	const struct bytes domain = domain_of_user(config, user);
 	const bool is_new = user_name_domain(config, user).n > 0 && !domain_exists(t, domain);
 
-	domain_ensure(t, domain);
+	if (strict_check_domain(t, config, domain, NULL))
+		domain_ensure(t, domain);
 	return is_new && domain_exists(t, domain);
 }
 

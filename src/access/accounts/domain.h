@@ -26,7 +26,8 @@ const json_t *domain_find(struct registry_txn *t, struct bytes domain);
 bool domain_exists(struct registry_txn *t, struct bytes domain);
 /* Create DOMAIN unless it exists, is empty or is invalid. Only in an update; a new domain takes one of its keys. */
 void domain_ensure(struct registry_txn *t, struct bytes domain);
-/* The same for the domain of USER. Returns whether it has created one other than the default domain. */
+/* The same for the domain of USER; with `strict_accounts`, only for the default domain. Returns whether it has created
+ * another one. */
 bool domain_ensure_for_user(struct registry_txn *t, const struct config *config, struct bytes user);
 
 /* Whether the registry lists USER as an administrator of their own domain. The default domain has none. */

@@ -24,5 +24,6 @@ layer_sources += files(
   'principal_list.c',
   'private_entries.c',
   'site_table.c',
+  'strict_accounts.c',
   'user_data.c',
 )

@@ -43,6 +43,11 @@ void naming_adopt(struct registry_txn *t, const struct config *config)
 	naming_write(registry_edit(t, SITE_RECORDS, SITE_NAMING), config);
 }
 
+void naming_set_strict(struct registry_txn *t, bool is_strict)
+{
+	registry_set_flag(registry_edit(t, SITE_RECORDS, SITE_NAMING), NAMING_STRICT, is_strict);
+}
+
 bool naming_differs(const json_t *record, const struct config *config, struct buffer *rules)
 {
 	bool differs = false;
@@ -69,6 +74,8 @@ void naming_inherit(const struct config *config, const json_t *record)
 		if (registry_text(record, *key)[0] != '\0')
 			buffer_addf(&text, "%s: %s\n", *key, registry_text(record, *key));
 	}
+	if (registry_flag(record, NAMING_STRICT))
+		buffer_add_str(&text, "strict_accounts: yes\n");
 	rules = config_parse(buffer_bytes(&text), "the site's naming rules", &why);
 	if (rules != NULL)
 		config_inherit(config, rules);

@@ -7,12 +7,18 @@
 
 /* By "SERVER/MEMBER", or "/MEMBER" for a frontend: the rules of that daemon's file. */
 #define NAMING_RECORDS "naming/"
+/* A flag in such a record: the daemon has `strict_accounts`. The site's record has it while any daemon does, so that
+ * commands inherit the key. It is no naming rule, because daemons that disagree about it still deliver alike. */
+#define NAMING_STRICT "strict"
+/* A flag in such a record: the daemon follows the targets of aliases that are groups or domains. */
+#define NAMING_KNOWS_GROUPS_AND_DOMAINS "group_and_domain_aliases"
 
 /* The record of the site's rules; NULL until the first backend has published its own. */
 const json_t *naming_of_site(struct registry_txn *t);
 /* Write the rules of CONFIG into RECORD. Only in an update. */
 void naming_write(json_t *record, const struct config *config);
 void naming_adopt(struct registry_txn *t, const struct config *config);
+void naming_set_strict(struct registry_txn *t, bool is_strict);
 
 /* Whether RECORD has other rules than CONFIG. If so, append its differing ones to RULES, which may be NULL, as in
  * "virtdomains: userid, defaultdomain: example.org". */

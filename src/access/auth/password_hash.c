@@ -344,6 +344,34 @@ bool password_hash_import(struct bytes hash, struct buffer *to, struct fault *wh
 	return ok;
 }
 
+bool password_check_length(struct bytes password, struct fault *why)
+{
+	size_t count = 0;
+
+	for (; password.n > 0; count++)
+		password = bytes_from(password, utf8_length(password));
+	return count >= PASSWORD_MIN_LENGTH ||
+	       fault_set(why, FAULT_CLIENT, "the password must have at least %d characters", PASSWORD_MIN_LENGTH);
+}
+
+bool password_check_new(const struct config *config, struct bytes password, struct fault *why)
+{
+	return !config_switch(config, "strict_accounts") || password_check_length(password, why);
+}
+
+bool password_hash_new(const struct config *config, struct bytes text, bool is_hash, struct buffer *to,
+                       struct fault *why)
+{
+	struct parsed p;
+	bool ok;
+
+	if (!is_hash)
+		return password_check_new(config, text, why) && password_hash_make(text, to, why);
+	ok = parse(text, &p, why) && (p.family != FAMILY_PLAIN || password_check_new(config, data_of(&p), why));
+	explicit_bzero(&p, sizeof(p));
+	return ok && password_hash_import(text, to, why);
+}
+
 bool password_hash_scram_key(struct bytes hash, struct users_key *key_r)
 {
 	struct parsed p;

@@ -7,6 +7,7 @@
 #define ROOST_AUTH_PASSWORD_HASH_H
 
 #include "buffer.h"
+#include "config.h"
 #include "users.h"
 
 #define PASSWORD_HASH_MAX 512 /* bytes */
@@ -17,6 +18,16 @@ bool password_hash_check(struct bytes hash, struct fault *why);
 bool password_hash_import(struct bytes hash, struct buffer *to, struct fault *why);
 /* Append a new hash, which also works with SCRAM-SHA-256. False with WHY: the password is not allowed. */
 bool password_hash_make(struct bytes password, struct buffer *to, struct fault *why);
+
+#define PASSWORD_MIN_LENGTH 10 /* characters */
+
+/* False with WHY: PASSWORD is shorter than that. */
+bool password_check_length(struct bytes password, struct fault *why);
+/* The same for a password that is being set, if CONFIG has `strict_accounts`. */
+bool password_check_new(const struct config *config, struct bytes password, struct fault *why);
+/* password_hash_make(), or with IS_HASH password_hash_import(), after password_check_new() of any plain text. */
+bool password_hash_new(const struct config *config, struct bytes text, bool is_hash, struct buffer *to,
+                       struct fault *why);
 
 enum password_match {
 	PASSWORD_RIGHT,

@@ -6,12 +6,12 @@
 #include "api.h"
 #include "deleted_mail.h"
 #include "imap_admin.h"
+#include "password_hash.h"
 #include "public_site.h"
+#include "route_values.h"
 #include "user_checks.h"
 #include "user_logins.h"
-#include "utf8.h"
 
-#define MIN_PASSWORD_LENGTH 10 /* characters */
 #define STORAGE_PATIENCE_MS 10000
 
 /* ---- the password ---- */
@@ -40,24 +40,16 @@ static const char *password_obstacle(const struct api_call *call)
 	               : "the password is kept by another service, such as PAM; change it there";
 }
 
-static size_t count_characters(struct bytes text)
-{
-	size_t count = 0;
-
-	for (; text.n > 0; count++)
-		text = bytes_from(text, utf8_length(text));
-	return count;
-}
-
 static json_t *change_own_password(struct api_call *call)
 {
 	const struct bytes password = bytes_of(api_text(call, "password"));
 	const char *obstacle = password_obstacle(call), *hash;
+	struct fault why;
 
 	if (obstacle != NULL)
 		return api_fail(call, 409, "%s", obstacle);
-	if (count_characters(password) < MIN_PASSWORD_LENGTH)
-		return api_fail(call, 422, "the password must have at least %d characters", MIN_PASSWORD_LENGTH);
+	if (!password_check_length(password, &why))
+		return route_refuse(call, 422, &why);
 	if (!user_read_password(call, call->input, &hash))
 		return NULL;
 	return api_run_with(call, "user passwd --hash", NULL, json_pack("[s]", call->caller.name), hash);
@@ -150,7 +142,7 @@ static json_t *get_own_account(struct api_call *call)
 
 	(void)json_object_update_new(account,
 	                             json_pack("{s:{s:b,s:s?,s:i},s:o?,s:o?}", "password", "can_change",
-	                                       obstacle == NULL, "problem", obstacle, "min_length", MIN_PASSWORD_LENGTH,
+	                                       obstacle == NULL, "problem", obstacle, "min_length", PASSWORD_MIN_LENGTH,
 	                                       "imap", describe_service(&site, PUBLIC_IMAPS, PUBLIC_IMAP), "smtp",
 	                                       describe_service(&site, PUBLIC_SUBMISSIONS, PUBLIC_SUBMISSION)));
 	add_storage(call, account);

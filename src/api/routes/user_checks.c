@@ -9,6 +9,7 @@
 #include "password_hash.h"
 #include "policy.h"
 #include "route_values.h"
+#include "strict_accounts.h"
 #include "user_logins.h"
 #include "user_name.h"
 
@@ -61,8 +62,12 @@ bool user_check_name(struct api_call *call, const char *name)
 bool user_check_new_name(struct api_call *call, const char *name)
 {
 	const char *problem = account_name_warning(call->config, name);
+	struct account a;
+	struct fault why;
 
-	return user_check_name(call, name) && (problem == NULL || api_fail(call, 400, "%s", problem));
+	return user_check_name(call, name) && (problem == NULL || api_fail(call, 400, "%s", problem)) &&
+	       (account_by_name(call->registry, call->config, bytes_of(name), &a) ||
+	        strict_check_name(call->registry, call->config, bytes_of(name), &why) || route_refuse(call, 422, &why));
 }
 
 /* A line that the cluster has replaced does not count. */
@@ -107,9 +112,9 @@ bool user_read_password(struct api_call *call, const json_t *input, const char *
 	if (password != NULL && given != NULL)
 		ok = fault_set(&why, FAULT_CLIENT, "give either password or password_hash");
 	else if (password != NULL)
-		ok = password_hash_make(bytes_of(password), &hash, &why);
+		ok = password_hash_new(call->config, bytes_of(password), false, &hash, &why);
 	else if (given != NULL)
-		ok = password_hash_import(bytes_of(given), &hash, &why);
+		ok = password_hash_new(call->config, bytes_of(given), true, &hash, &why);
 	*hash_r = hash.n > 0 ? registry_copy(call->registry, buffer_bytes(&hash)) : NULL;
 	buffer_fini(&hash);
 	return ok || route_refuse(call, 422, &why);

@@ -11,6 +11,7 @@
 #include "registry.h"
 #include "sieve_records.h"
 #include "store_quotas.h"
+#include "strict_accounts.h"
 #include "thread.h"
 #include "user_name.h"
 
@@ -247,7 +248,8 @@ static void collect_new_domains(struct domains *d, struct publication **list)
 	struct buffer domain = { 0 };
 
 	while (accounts_are_kept(t) && domain_count_take_new(d->count, &domain)) {
-		if (!domain_exists(t, buffer_bytes(&domain)))
+		if (!domain_exists(t, buffer_bytes(&domain)) &&
+		    strict_check_domain(t, d->backend->cfg, buffer_bytes(&domain), NULL))
 			add_publication(d, list, buffer_bytes(&domain), 0, true);
 		buffer_clear(&domain);
 	}

@@ -1,6 +1,8 @@
 /* Rows of config_keys.c: accounts, logins and TLS. */
 
 	/* Accounts and their rights */
+	{ "strict_accounts", "MBFT", CONFIG_SWITCH, "no", 0, 0, NULL,
+	  "New users and aliases need a plain address in one of the site's domains, and new passwords need 10 characters; the same on all daemons" },
 	{ "users_file", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "File of user names and SCRAM keys" },
 	{ "admins", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Users with all rights. With virtdomains, user@domain administers only that domain, unless it is defaultdomain" },

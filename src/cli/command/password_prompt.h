@@ -3,6 +3,7 @@
 #define ROOST_CLI_PASSWORD_PROMPT_H
 
 #include "buffer.h"
+#include "config.h"
 #include "fault.h"
 
 #define PASSWORD_LINE_MAX 1024
@@ -12,6 +13,6 @@ bool password_prompt(const char *prompt, char line[PASSWORD_LINE_MAX], struct fa
 /* The same for a new password, which is typed twice on a terminal. */
 bool password_prompt_new(char line[PASSWORD_LINE_MAX], struct fault *why);
 /* Read a new password, or with IS_HASH a password hash, and append the hash to store. */
-bool password_prompt_hash(bool is_hash, struct buffer *to, struct fault *why);
+bool password_prompt_hash(const struct config *config, bool is_hash, struct buffer *to, struct fault *why);
 
 #endif

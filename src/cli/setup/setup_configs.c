@@ -70,6 +70,8 @@ static void add_daemon_keys(struct host_files *h, const char *accounts)
 	buffer_add_str(&h->text, "tls_server_cert: " INSTALLED_DIR "/cert.pem\n");
 	buffer_add_str(&h->text, "tls_server_key: " INSTALLED_DIR "/key.pem\n\n");
 	buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\nadmins: admin\n", accounts);
+	if (h->s->has_strict_accounts)
+		buffer_add_str(&h->text, "strict_accounts: yes\n");
 }
 
 /* Without metadata_server a later server with an earlier name would take that task. */

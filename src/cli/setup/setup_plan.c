@@ -148,7 +148,8 @@ static bool plan_one(struct setup *s, const char *kind, const char *server, cons
 
 bool setup_plan_takes(const char *kind)
 {
-	return bytes_has_word(BYTES_LIT("mupdate server frontend public-name writers domain user"), bytes_of(kind));
+	return bytes_has_word(BYTES_LIT("mupdate server frontend public-name writers domain user accounts"),
+	                      bytes_of(kind));
 }
 
 bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct fault *why)
@@ -164,6 +165,11 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return setup_site_set_domain(s, value, why);
 	if (strcmp(kind, "user") == 0)
 		return setup_site_set_user(s, value, why);
+	if (strcmp(kind, "accounts") == 0) {
+		s->has_strict_accounts = strcmp(value, "strict") == 0;
+		return s->has_strict_accounts ||
+		       fault_set(why, FAULT_CLIENT, "write \"accounts strict\", or remove the line");
+	}
 	for (char *comma = text; (comma = strchr(comma, ',')) != NULL;)
 		*comma = ' ';
 	if (strcmp(kind, "server") == 0) {
@@ -214,8 +220,9 @@ static bool plan_line(struct setup *s, struct bytes line, struct fault *why)
 		return true;
 	kind = arena_str(&s->arena, word);
 	if (!setup_plan_takes(kind))
-		return fault_set(why, FAULT_CLIENT,
-		                 "does not begin with mupdate, server, frontend, public-name, writers, domain or user");
+		return fault_set(
+			why, FAULT_CLIENT,
+			"does not begin with mupdate, server, frontend, public-name, writers, domain, user or accounts");
 	return setup_plan_add(s, kind, arena_str(&s->arena, typed_trim(line)), why);
 }
 
@@ -248,6 +255,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 	               "# Read and written by `roost setup`. Members and frontends are numbered in this order.\n");
 	if (s->domain != NULL)
 		buffer_addf(&text, "domain %s\nuser %s\n", s->domain, s->first_user);
+	if (s->has_strict_accounts)
+		buffer_add_str(&text, "accounts strict\n");
 	for (size_t i = 0; i < s->mupdates.count; i++)
 		buffer_addf(&text, "mupdate %s\n", s->mupdates.at[i]);
 	for (size_t i = 0; i < s->member_count; i++)

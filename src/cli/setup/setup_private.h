@@ -57,6 +57,7 @@ struct setup {
 	size_t member_count;
 	const char *domain; /* NULL: a bare cluster, without Postfix, HTTP and virtual domains */
 	const char *first_user;
+	bool has_strict_accounts;                     /* as new sites do; those of earlier releases keep their rules */
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
 
 	/* setup_mupdates.c's. */

@@ -7,13 +7,16 @@
 #include <unistd.h>
 
 #include "command.h"
+#include "password_hash.h"
 #include "password_prompt.h"
+#include "strict_accounts.h"
 #include "user_logins.h"
 #include "user_name.h"
 #include "users.h"
 
-bool account_set_password(const char *file, const char *name, bool is_new, struct fault *why)
+bool account_set_password(const struct config *config, const char *name, bool is_new, struct fault *why)
 {
+	const char *file = config_string(config, "users_file");
 	char password[PASSWORD_LINE_MAX];
 	bool exists, ok;
 
@@ -26,7 +29,8 @@ bool account_set_password(const char *file, const char *name, bool is_new, struc
 		                 name, file);
 	if (!exists && !is_new)
 		return fault_set(why, FAULT_CLIENT, "%s is not in %s; `roost user add` creates an account", name, file);
-	ok = password_prompt_new(password, why) && users_set_password(file, bytes_of(name), bytes_of(password), why);
+	ok = password_prompt_new(password, why) && password_check_new(config, bytes_of(password), why) &&
+	     users_set_password(file, bytes_of(name), bytes_of(password), why);
 	explicit_bzero(password, sizeof(password));
 	return ok;
 }
@@ -58,7 +62,14 @@ static bool add_account(const struct config *config, const char *file, const cha
 		return fault_set(why, FAULT_CLIENT,
 		                 "%s has a login in the cluster already; `roost user passwd` changes the password",
 		                 name);
-	return user_name_check_unreserved(config, bytes_of(name), why) && account_set_password(file, name, true, why);
+	if (!user_name_check_unreserved(config, bytes_of(name), why) ||
+	    !strict_check_plain(config, bytes_of(name), why) || !account_set_password(config, name, true, why))
+		return false;
+	if (!login_name_is_special(config, bytes_of(name)))
+		(void)fprintf(stderr,
+		              "note: this adds only a login to %s; `roost user create` also gives a user a mailbox\n",
+		              file);
+	return true;
 }
 
 static bool remove_account(const struct config *config, const char *file, const char *name, struct fault *why)
@@ -108,7 +119,8 @@ const struct cli_command roost_user_add = {
 	.name = "user add",
 	.summary = "Add an account to users_file",
 	.operands = "NAME",
-	.description = "Reads the password from standard input and adds the account. It does not create any mailbox.",
+	.description = "Reads the password from standard input and adds the account. It does not create any mailbox; "
+	               "`roost user create` does both.",
 	.example = "roost user add fred",
 	.options = OPTIONS(OPTION_CONFIG),
 	.config = INSTALLED_ACCOUNTS,

@@ -5,8 +5,8 @@
 #include "args.h"
 #include "installed.h"
 
-/* Ask for NAME's password on standard input, and put it into FILE. False with WHY also where IS_NEW is not so. */
-bool account_set_password(const char *file, const char *name, bool is_new, struct fault *why);
+/* Ask for NAME's password on standard input, and put it into users_file. False with WHY also where IS_NEW is not so. */
+bool account_set_password(const struct config *config, const char *name, bool is_new, struct fault *why);
 /* NAME as CONFIG's users_file spells it; the caller frees. NULL with WHY. */
 char *account_file_name(const struct config *config, const char *name, struct fault *why);
 /* As `choose_config`: the frontend's configuration, which lists the privileged accounts, or else the administrator's.

@@ -181,7 +181,7 @@ static bool create_login_in_file(const struct args *a, const struct cluster *c, 
 		             "or another external source\n");
 		return true;
 	}
-	if (!account_set_password(file, name, true, why))
+	if (!account_set_password(a->config, name, true, why))
 		return false;
 	printer_text(a->out, "%s: added %s%s\n", file, name,
 	             c->front_count > 1 ? "; copy the file to frontends that have their own" : "");
@@ -231,7 +231,7 @@ static bool search_login(void *arg, struct registry_txn *t, struct fault *why)
 static bool read_hash(struct new_users *users, struct new_user *u, bool is_hash, struct fault *why)
 {
 	struct buffer hash = { 0 };
-	const bool ok = password_prompt_hash(is_hash, &hash, why);
+	const bool ok = password_prompt_hash(users->config, is_hash, &hash, why);
 
 	u->hash = arena_str(&users->arena, buffer_bytes(&hash));
 	u->adds_login = true;

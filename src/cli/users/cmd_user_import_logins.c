@@ -13,6 +13,7 @@
 #include "registry_remote.h"
 #include "sasl_name.h"
 #include "source_account.h"
+#include "strict_accounts.h"
 #include "typed_text.h"
 #include "user_logins.h"
 #include "user_name.h"
@@ -185,7 +186,8 @@ static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 	/* Its account may have been renamed or deleted since, and the name may be somebody else's. */
 	if (has_key && account_is_imported(t, config, l->name, stored_key))
 		return true;
-	if (!login_account_make(t, config, l->name, &a, &problem)) {
+	if ((!login_account_find(t, config, l->name, &a) && !strict_check_name(t, config, l->name, &problem)) ||
+	    !login_account_make(t, config, l->name, &a, &problem)) {
 		fail_login(l->job, l, problem.what);
 		return true;
 	}

@@ -24,7 +24,7 @@ struct password_change {
 static bool change_in_file(const struct password_change *c, struct fault *why)
 {
 	char *name = account_file_name(c->config, c->name, why);
-	const bool ok = name != NULL && account_set_password(config_string(c->config, "users_file"), name, false, why);
+	const bool ok = name != NULL && account_set_password(c->config, name, false, why);
 
 	free(name);
 	return ok;
@@ -91,7 +91,7 @@ static bool release_hold(void *arg, struct registry_txn *t, struct fault *why)
 static bool change_with_cluster(struct password_change *c, struct fault *why)
 {
 	if (c->is_for_cluster) {
-		if (!password_prompt_hash(c->reads_hash, &c->hash, why) ||
+		if (!password_prompt_hash(c->config, c->reads_hash, &c->hash, why) ||
 		    !registry_remote_once(c->config, store_hash, c, why))
 			return false;
 		(void)fprintf(stderr, "The password of %s was changed in the cluster.\n", c->name);

@@ -17,6 +17,7 @@
 #include "names.h"
 #include "policy.h"
 #include "quota_size.h"
+#include "strict_accounts.h"
 #include "user_name.h"
 #include "utf8.h"
 #include "user_domain.h"
@@ -163,7 +164,8 @@ static bool check_user(const struct new_users *users, const struct new_user *u, 
 {
 	const struct bytes name = bytes_of(u->name), server = location_of(bytes_of(u->where)).server;
 
-	if (a == NULL && (!user_check_address(name, why) || !account_check_name_free(t, users->config, name, why)))
+	if (a == NULL && (!user_check_address(name, why) || !strict_check_name(t, users->config, name, why) ||
+	                  !account_check_name_free(t, users->config, name, why)))
 		return false;
 	if (u->is_room && a != NULL && a->state != ACCOUNT_EMPTY && !account_is_room(a))
 		return fault_set(why, FAULT_CLIENT,

@@ -28,9 +28,9 @@ static bool set_login(struct new_users *users, struct new_user *u, struct bytes 
 	else if (password.n > 0 && password_hash_check(password, NULL))
 		ok = fault_set(why, FAULT_CLIENT, "the password is a hash; name that column \"hash\" in the first row");
 	else if (password.n > 0)
-		ok = password_hash_make(password, &stored, why);
+		ok = password_hash_new(users->config, password, false, &stored, why);
 	else if (hash.n > 0)
-		ok = password_hash_import(hash, &stored, why);
+		ok = password_hash_new(users->config, hash, true, &stored, why);
 	u->hash = arena_str(&users->arena, buffer_bytes(&stored));
 	buffer_fini(&stored);
 	return ok;

@@ -69,7 +69,7 @@ bool login_account_make(struct registry_txn *t, const struct config *config, str
 	if (ok) {
 		account_create(t, name, account_r);
 		(void)registry_create(t, LOGIN_RECORDS, bytes_of(account_r->id)); /* saves a round trip */
-		domain_ensure(t, domain_of_user(config, name));
+		(void)domain_ensure_for_user(t, config, name);
 	}
 	buffer_fini(&canonical);
 	return ok;

@@ -7,6 +7,7 @@
 #include "naming.h"
 #include "registry.h"
 #include "roster_query.h"
+#include "strict_accounts.h"
 #include "user_name.h"
 
 #define NAMING_CHECK_MS 1000
@@ -43,12 +44,42 @@ static bool should_adopt(struct registry_txn *t)
 	return !has_dissenter;
 }
 
+static bool find_strict_daemon(void *found, struct bytes name, const json_t *record)
+{
+	*(bool *)found = registry_flag(record, NAMING_STRICT) && !bytes_equal(name, buffer_bytes(&naming.name)) &&
+	                 roster_may_have(naming.role->roster, name);
+	return !*(bool *)found;
+}
+
+/* A strict daemon makes the site strict, and the last one that is no longer strict ends that. */
+static bool should_switch_strictness(struct registry_txn *t)
+{
+	const json_t *site = naming_of_site(t);
+	bool is_strict = strict_accounts(naming.role->config);
+
+	if (!is_strict && registry_flag(site, NAMING_STRICT))
+		registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, find_strict_daemon, &is_strict);
+	return site != NULL && is_strict != registry_flag(site, NAMING_STRICT);
+}
+
+static bool has_published_strictness(struct registry_txn *t)
+{
+	return registry_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name)), NAMING_STRICT) ==
+	       strict_accounts(naming.role->config);
+}
+
 static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 {
+	const struct config *config = naming.role->config;
+	json_t *own = registry_edit(t, NAMING_RECORDS, buffer_bytes(&naming.name));
+
 	(void)arg;
-	naming_write(registry_edit(t, NAMING_RECORDS, buffer_bytes(&naming.name)), naming.role->config);
+	naming_write(own, config);
+	registry_set_flag(own, NAMING_STRICT, strict_accounts(config));
 	if (should_adopt(t))
-		naming_adopt(t, naming.role->config);
+		naming_adopt(t, config);
+	if (should_switch_strictness(t))
+		naming_set_strict(t, strict_accounts(config));
 	return !registry_has_failed(t, why);
 }
 
@@ -94,7 +125,8 @@ static void check_naming(void *arg)
 	if (naming.role->class->kind == ROSTER_MUPDATE)
 		inherit_rules(naming_of_site(t));
 	else
-		needs_update = !naming.is_published || should_adopt(t);
+		needs_update = !naming.is_published || should_adopt(t) || !has_published_strictness(t) ||
+		               should_switch_strictness(t);
 	registry_end(&t);
 	if (needs_update && registry_is_current() && !role_is_draining(naming.role)) {
 		naming.is_updating = true;

@@ -12,6 +12,7 @@
 #include "names.h"
 #include "option_words.h"
 #include "purge_steps.h"
+#include "strict_accounts.h"
 #include "words.h"
 
 /* The owner of MAILBOX, which belongs to T; empty if it is shared. */
@@ -123,6 +124,8 @@ static bool check_new_name(struct registry_txn *t, const struct config *config, 
 		return fault_set(why, FAULT_CLIENT, "[ALREADYEXISTS] the user %s exists already", owner.name);
 	if (a != NULL && account_by_name(t, config, name, &owner) && strcmp(owner.id, a->id) == 0)
 		return true;
+	if (!strict_check_name(t, config, name, &taken))
+		return fault_set(why, FAULT_CLIENT, "[CANNOT] %s", taken.what);
 	return account_check_name_free(t, config, name, &taken) ||
 	       fault_set(why, FAULT_CLIENT, "[ALREADYEXISTS] %s", taken.what);
 }

@@ -9,6 +9,7 @@
 #include "missing.h"
 #include "names.h"
 #include "policy.h"
+#include "strict_accounts.h"
 #include "user_name.h"
 
 /* Whether mail can make one for USER: the backend looks closer. */
@@ -26,7 +27,8 @@ static bool may_have_inbox(struct frontend *fe, struct bytes user)
 	       !auth_is_any_admin(cfg, user) && user_name_check_unreserved(cfg, user, NULL) &&
 	       !auth_is_proxy(cfg, user) &&
 	       (user_name_is_listed(cfg, "autocreate_users", user) || users_lookup(fe->users, user, &ignored) ||
-	        account_name_has_login(cfg, user));
+	        account_name_has_login(cfg, user)) &&
+	       strict_check_owner(cfg, user, NULL);
 }
 
 /* The scripts are on the server of USER's INBOX. If that is not PLACE, the place of the folder NAME, it takes its

@@ -10,6 +10,7 @@
 #include "missing.h"
 #include "policy.h"
 #include "special_use.h"
+#include "strict_accounts.h"
 #include "user_name.h"
 #include "users.h"
 
@@ -135,7 +136,8 @@ bool autocreate_is_due(const struct mail_server *s, struct bytes user, bool is_m
 	if (!config_switch(s->cfg, is_mail ? "autocreate_post" : "autocreate") || user.n == 0 ||
 	    !user_name_check_unreserved(s->cfg, user, NULL) || auth_is_any_admin(s->cfg, user) ||
 	    auth_is_proxy(s->cfg, user) || is_server(s, user) || !is_listed(s->cfg, user) ||
-	    (is_mail && !is_somebody(s, user)) || account_expects_inbox(s->cfg, user))
+	    (is_mail && !is_somebody(s, user)) || account_expects_inbox(s->cfg, user) ||
+	    !strict_check_owner(s->cfg, user, NULL))
 		return false;
 	names_inbox(&n, user, &inbox);
 	v = inbox.n <= NAMES_MAX ? store_set_view(s->stores, &why) : NULL;

@@ -4,6 +4,7 @@
 #include "domain_usage.h"
 #include "mail_call.h"
 #include "registry.h"
+#include "strict_accounts.h"
 
 static bool is_domain_of(const struct mail_user *u, struct bytes user, struct bytes domain)
 {
@@ -41,6 +42,7 @@ bool mail_domain_quota_may_get(const struct mail_user *u, struct bytes domain, s
 struct quota_change {
 	struct mail_call call;
 	struct loop *loop;
+	const struct config *config;
 	struct bytes domain;
 	bool is_limited;
 	uint64_t limit_kb;
@@ -52,6 +54,8 @@ static bool change_quota(void *arg, struct registry_txn *t, struct fault *why)
 
 	if (!accounts_are_kept(t))
 		return fault_set(why, FAULT_TRANSIENT, "domains have quotas only after all daemons are upgraded");
+	if (!strict_check_domain(t, c->config, c->domain, why))
+		return false;
 	domain_ensure(t, c->domain);
 	domain_set_quota(t, c->domain, c->is_limited ? &c->limit_kb : NULL);
 	return true;
@@ -70,7 +74,8 @@ static void quota_changed(void *arg, const struct fault *why)
 	struct quota_change *c = arg;
 
 	if (why != NULL)
-		(void)mail_fail(&c->call.result.error, MAIL_UNAVAILABLE, "%s", why->what);
+		(void)mail_fail(&c->call.result.error, why->kind == FAULT_CLIENT ? MAIL_CANNOT : MAIL_UNAVAILABLE, "%s",
+		                why->what);
 	loop_post(c->loop, end_change, c);
 }
 
@@ -87,6 +92,7 @@ void mail_domain_quota_set(const struct mail_user *u, struct bytes domain, const
 	}
 	c = mail_call_new(sizeof(*c), u, done);
 	c->loop = loop_current();
+	c->config = u->names.config;
 	c->domain = arena_copy(&c->call.arena, domain);
 	c->is_limited = limit_kb != NULL;
 	c->limit_kb = limit_kb != NULL ? *limit_kb : 0;

@@ -6,6 +6,7 @@
 #include "mailbox_call.h"
 #include "placement.h"
 #include "registry.h"
+#include "strict_accounts.h"
 #include "words.h"
 
 struct creation {
@@ -68,6 +69,17 @@ static struct bytes first_acl(struct mailbox_call *c, bool is_private)
 	return kept;
 }
 
+static bool check_new_owner(const struct names *names, struct bytes internal, struct fault *why)
+{
+	struct buffer owner = { 0 };
+	const bool ok = names_check_new_owner(names, internal, why) &&
+	                (!names_owner(names, internal, &owner) ||
+	                 strict_check_owner(names->config, buffer_bytes(&owner), why));
+
+	buffer_fini(&owner);
+	return ok;
+}
+
 /* ACL is that of the mailbox c->target.above, and is in the call's arena. NULL: there is no mailbox above. */
 static bool decide_creation(struct mailbox_call *c, const struct bytes *acl)
 {
@@ -88,7 +100,7 @@ static bool decide_creation(struct mailbox_call *c, const struct bytes *acl)
 	/* Administrators can still rename, since that restores deleted mailboxes. */
 	if (acl != NULL && !mailbox_is_mail(*acl) && !c->target.is_rename)
 		return mail_fail(c->error, MAIL_CANNOT, "the mailbox above it is not for mail");
-	if (acl == NULL && !names_check_new_owner(names, c->target.name, &why))
+	if (acl == NULL && !check_new_owner(names, c->target.name, &why))
 		return mail_fail(c->error, MAIL_CANNOT, "%s", why.what);
 	c->target.acl = acl != NULL ? acl_entries(*acl) : first_acl(c, false);
 	return c->target.allowed(c);

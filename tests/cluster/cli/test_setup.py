@@ -188,7 +188,9 @@ def test_the_daemons_user_can_read_what_root_installs(site, tmp_path):
             return subprocess.run(command, env={"PATH": os.environ["PATH"]}, input="x\n", capture_output=True, text=True, timeout=60).stderr
     assert "has no user roost" in as_root("setup", "install", site / "hosts/f1.test")
     (etc / "passwd").write_text("roost:x:987:986::/:/bin/false\n")
-    assert as_root("setup", "install", site / "hosts/f1.test") + as_root("user", "add", "fred") + as_root("config", "check") == ""
+    assert as_root("setup", "install", site / "hosts/f1.test") == ""
+    assert as_root("user", "add", "fred") == "note: this adds only a login to /etc/roost/users; `roost user create` also gives a user a mailbox\n"
+    assert as_root("config", "check") == ""
     rights = {f.name: (f.stat().st_gid, f.stat().st_mode & 0o777) for f in etc.glob("roost/*")}
     assert rights["users"] == rights["key.pem"] == (986, 0o640) and rights["admin.conf"] == (0, 0o600)
     with (etc / "roost/frontend.conf").open("a") as config:

@@ -45,6 +45,15 @@ def test_only_the_frontends_host_gets_postfix_and_the_dkim_key(site):
     assert "nothing has changed" in roost("setup", "--dir", site, *SITE)
 
 
+def test_only_a_new_site_gets_strict_accounts(tmp_path):
+    def are_strict():
+        roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")
+        return {"strict_accounts: yes" in f.read_text() for f in tmp_path.glob("hosts/a.test/[bfm]*.conf")}
+    assert are_strict() == are_strict() == {True}
+    edit(tmp_path / "plan", "accounts strict\n", "")
+    assert are_strict() == {False}
+
+
 def test_a_cluster_without_a_domain_gets_no_new_port(tmp_path):
     roost("setup", "--dir", tmp_path, "--mupdate", "a.test", "--server", "a=a.test", "--frontend", "a.test")
     roost("setup", "--dir", tmp_path, "--renew")

@@ -7,6 +7,7 @@ layer_sources += files(
   'address.c',
   'alias_edit.c',
   'backup_directory.c',
+  'backup_key.c',
   'backup_record.c',
   'backup_round.c',
   'backup_test.c',

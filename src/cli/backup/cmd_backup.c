@@ -51,15 +51,18 @@ static bool check_backup(const struct args *a, struct fault *why)
 	                              args_has(a, "--prune") || args_has(a, "--check");
 
 	if (is_for_directory + args_has(a, "--list") + args_has(a, "--test") + args_has(a, "--full") +
-	            args_has(a, "--init") + args_has(a, "--files") + args_has(a, "--retire") >
+	            args_has(a, "--init") + args_has(a, "--files") + args_has(a, "--retire") +
+	            args_has(a, "--confirm-key") >
 	    1)
 		return fault_set(why, FAULT_CLIENT, "these options belong to different forms of the command");
 	if ((is_for_directory || args_has(a, "--retire")) && a->count == 0)
 		return fault_set(why, FAULT_CLIENT, "DIR is missing");
 	if (args_has(a, "--retire"))
 		return true;
-	if (a->count > 0 && (args_has(a, "--full") || args_has(a, "--init") || args_has(a, "--files")))
-		return fault_set(why, FAULT_CLIENT, "--full, --init and --files use backup_url, and take no DIR");
+	if (a->count > 0 &&
+	    (args_has(a, "--full") || args_has(a, "--init") || args_has(a, "--files") || args_has(a, "--confirm-key")))
+		return fault_set(why, FAULT_CLIENT,
+		                 "--full, --init, --files and --confirm-key use backup_url, and take no DIR");
 	if (a->count > 0 && !is_inspection(a) && repository_is_at(a->operands[0]))
 		return fault_set(
 			why, FAULT_CLIENT,
@@ -96,7 +99,7 @@ static int run_with_settings(const struct args *a)
 	struct fault why;
 	bool ok;
 
-	if (place == NULL && !args_has(a, "--files") && !cluster_has_backup_url(c)) {
+	if (place == NULL && !args_has(a, "--files") && !args_has(a, "--confirm-key") && !cluster_has_backup_url(c)) {
 		arena_fini(&arena);
 		(void)fault_set(&why, FAULT_CLIENT,
 		                "DIR is missing, and neither this host nor a reachable member has backup_url");
@@ -108,6 +111,8 @@ static int run_with_settings(const struct args *a)
 		ok = cluster_backup_test(a, c, dir, &why);
 	else if (args_has(a, "--files"))
 		ok = cluster_backup_files(c, &why);
+	else if (args_has(a, "--confirm-key"))
+		ok = cluster_backup_confirm_key(c, args_text(a, "--confirm-key"), &why);
 	else
 		ok = cluster_backup_make(a, c, &why);
 	arena_fini(&arena);
@@ -135,7 +140,7 @@ const struct cli_command roost_backup = {
 	.name = "backup",
 	.summary = "Back up the cluster or a member, or test a backup",
 	.operands = "[DIR]",
-	.usage = "[--full | --init | --files] [-C FILE | --murder DIR]\n"
+	.usage = "[--full | --init | --files | --confirm-key FILE] [-C FILE | --murder DIR]\n"
 	         "--list [DIR] [--server NAME] [--key-file FILE] [--json] [-C FILE | --murder DIR]\n"
 	         "--test [DIR] [--server NAME] [--until TIME] [--key-file FILE] [-C FILE | --murder DIR]\n"
 	         "DIR [--prune] [--keep N] [--check] [--force] [-C FILE]\n"
@@ -158,6 +163,9 @@ const struct cli_command roost_backup = {
 		  .help = "Start again at a `backup_url` whose earlier backups are lost, or accept another disk there." },
 		{ .name = "--files",
 		  .help = "Back up only the files of this host, including those that the daemons cannot read." },
+		{ .name = "--confirm-key", .value = "FILE", .flags = OPTION_ONCE,
+		  .help = "Check the copy of the key that you keep outside the cluster, which ends the status's reminder. "
+		          "With `-`, it is read from standard input." },
 		{ .name = "--list", .help = "Show the times that can be restored. DIR can also be a `backup_url`." },
 		{ .name = "--test",
 		  .help = "Restore each server into `$TMPDIR` or `/var/tmp`, compare its index and all its messages, and "

@@ -1,6 +1,7 @@
 layer_sources += files(
   'backup_cluster.c',
   'backup_inspect.c',
+  'backup_key_copy.c',
   'backup_request.c',
   'backup_settings.c',
   'backup_waiting.c',

@@ -56,6 +56,16 @@ static bool has_backup_url(void)
 	return config_string(agent.role->config, "backup_url") != NULL;
 }
 
+static const char *only_member(void)
+{
+	return config_string(agent.role->config, "backup_member");
+}
+
+static bool server_has_backups(void)
+{
+	return has_backup_url() || only_member() != NULL;
+}
+
 static bool is_own_member(struct bytes name)
 {
 	return bytes_equal_str(name, config_string(agent.role->config, "member"));
@@ -228,7 +238,8 @@ static agent_update_fn *step_as_member(struct registry_txn *t, bool is_master)
 static bool may_back_up(struct bytes member)
 {
 	return is_own_member(member) ||
-	       (has_backup_url() && strcmp(config_string(agent.role->config, "sync_mode"), "async") != 0 &&
+	       ((only_member() != NULL ? bytes_equal_str(member, only_member()) : has_backup_url()) &&
+	        strcmp(config_string(agent.role->config, "sync_mode"), "async") != 0 &&
 	        roster_is_in_sync(agent.role->roster, buffer_bytes(&agent.server), member));
 }
 
@@ -236,7 +247,7 @@ static bool may_back_up(struct bytes member)
 static struct bytes choose_assignee(const json_t *run)
 {
 	const struct config *c = agent.role->config;
-	struct bytes name = bytes_of(registry_text(run, "preferred"));
+	struct bytes name = bytes_of(only_member() != NULL ? only_member() : registry_text(run, "preferred"));
 
 	if (backup_run_is_open(run))
 		return bytes_of(config_string(c, "member"));
@@ -268,7 +279,8 @@ static agent_update_fn *step_as_master(struct registry_txn *t, const struct role
 		const bool is_due = agent.round == 0 || agent.round_age_s + (now - agent.round_ms) / 1000 >= interval;
 
 		agent.unsettled_ms = 0;
-		return has_backup_url() && interval != 0 && is_due && !backup_run_is_open(run) ? request_round : NULL;
+		return server_has_backups() && interval != 0 && is_due && !backup_run_is_open(run) ? request_round
+		                                                                                   : NULL;
 	}
 	agent.unsettled_ms = agent.unsettled_ms != 0 ? agent.unsettled_ms : now;
 	if (!state->is_settled && now < agent.unsettled_ms + AGENT_SETTLE_MS)
@@ -299,7 +311,7 @@ static agent_update_fn *next_agent_update(struct registry_txn *t)
 	agent_update_fn *update;
 
 	note_round(t, now);
-	if ((agent.round == 0 && !has_backup_url()) || archive_site_id(t)[0] == '\0')
+	if ((agent.round == 0 && !server_has_backups()) || archive_site_id(t)[0] == '\0')
 		return NULL;
 	if ((update = step_as_host(t)) != NULL || agent.role->class->backup_state == NULL)
 		return update;

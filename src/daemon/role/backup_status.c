@@ -4,10 +4,12 @@
 #include "archive_site.h"
 #include "backup_agent.h"
 #include "backup_directory.h"
+#include "backup_key.h"
 #include "backup_test.h"
 #include "clock.h"
 #include "config_places.h"
 #include "json.h"
+#include "keyring.h"
 #include "metric.h"
 #include "object_store.h"
 #include "registry.h"
@@ -66,7 +68,7 @@ static struct backup_facts read_backup_facts(const struct config *c, struct regi
 	user_name_lower(bytes_of(config_string(c, "servername")), &server);
 	f.test_passed = backup_test_last_passed(t, buffer_bytes(&server), &test_error);
 	f.directories = backup_directory_problems(t, buffer_bytes(&server), c);
-	if (config_string(c, "backup_url") != NULL) {
+	if (config_string(c, "backup_url") != NULL || config_string(c, "backup_member") != NULL) {
 		const json_t *run = registry_peek(t, BACKUP_RUN_RECORDS, buffer_bytes(&server));
 		const json_t *test = backup_test_state(t, buffer_bytes(&server));
 
@@ -94,6 +96,18 @@ static struct backup_facts read_backup_facts(const struct config *c, struct regi
 	return f;
 }
 
+/* A key file that cannot be read fails the backups, which is reported separately. */
+static bool is_key_unconfirmed(const struct config *c, struct registry_txn *t)
+{
+	struct keyring *keys = config_switch(c, "backup_key_reminder")
+	                               ? keyring_open(config_string(c, "archive_key_file"), false, &(struct fault){ 0 })
+	                               : NULL;
+	const bool is_unconfirmed = keys != NULL && !backup_key_is_confirmed(t, keyring_newest(keys));
+
+	keyring_close(&keys);
+	return is_unconfirmed;
+}
+
 void backup_agent_json(const struct role *r, struct buffer *to)
 {
 	struct registry_txn *t;
@@ -107,6 +121,8 @@ void backup_agent_json(const struct role *r, struct buffer *to)
 		json_key_bool(to, "has_backup_url", true);
 	if (adoption_pending_since(adoption_record(t)) != 0)
 		json_key_bool(to, "storage_not_adopted", true);
+	if (is_key_unconfirmed(r->config, t))
+		json_key_bool(to, "backup_key_unconfirmed", true);
 	if (f.has_succeeded)
 		json_key_u64(to, "backup_age_s", f.age_s);
 	if (f.is_overdue)

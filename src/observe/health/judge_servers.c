@@ -465,6 +465,12 @@ static void judge_backups(struct health *h, struct health_server *s, const json_
 	const json_t *directories = json_object_get(page, "backup_directory_problems");
 
 	judge_cluster_backup(h, s, page);
+	if (health_flag(page, "backup_key_unconfirmed"))
+		health_blame_server(
+			h, s, HEALTH_WARNING, "backup_key_unconfirmed",
+			health_say(h, "no copy of the key for the backups of %s has been confirmed", s->name),
+			"Without the key, nobody can read them. Copy archive_key_file to a safe place outside the cluster, and "
+			"give that copy to: roost backup --confirm-key -");
 	for (size_t i = 0; i < json_array_size(directories); i++)
 		judge_backup_directory(h, s, json_array_get(directories, i));
 }

@@ -319,7 +319,12 @@ static bool repository_connect(struct repository *r, const struct config *c, str
 
 	*r = (struct repository){ .config = c, .url = config_string(c, "backup_url") };
 	if (r->url == NULL)
-		return config_fault(c, "backup_url", why, "is not set");
+		return config_string(c, "backup_member") != NULL
+		               ? fault_set(
+					 why, FAULT_OPERATOR,
+					 "only the host of %s has backup_url, so that member must be up and in sync, and restores run there",
+					 config_string(c, "backup_member"))
+		               : config_fault(c, "backup_url", why, "is not set");
 	if (key_file == NULL)
 		return config_fault(c, "archive_key_file", why, "is not set, but backups at backup_url are encrypted");
 	if ((r->objects = object_store_open(r->url, c, "backup_", &cause)) == NULL)

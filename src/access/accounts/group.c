@@ -27,15 +27,38 @@ struct bytes group_member_name(struct registry_txn *t, const json_t *group, cons
 	return bytes_of(kept);
 }
 
-static const json_t *peek_group(struct registry_txn *t, const struct config *config, struct bytes group)
+const json_t *group_find(struct registry_txn *t, const struct config *config, struct bytes given)
 {
-	return group.n <= GROUP_MAX_NAME ? registry_peek(t, GROUP_RECORDS, group_name(t, config, group)) : NULL;
+	return given.n <= GROUP_MAX_NAME ? registry_peek(t, GROUP_RECORDS, group_name(t, config, given)) : NULL;
+}
+
+struct member_walk {
+	struct registry_txn *t;
+	group_member_fn *fn;
+	void *arg;
+};
+
+static bool report_group_member(void *arg, struct bytes name, struct bytes record)
+{
+	const struct member_walk *w = arg;
+
+	(void)record;
+	return w->fn(w->arg, registry_copy(w->t, bytes_from(name, bytes_find(name, '/') + 1)));
+}
+
+void group_each_member(struct registry_txn *t, const json_t *group, group_member_fn *fn, void *arg)
+{
+	struct member_walk w = { t, fn, arg };
+
+	if (group != NULL)
+		registry_list_raw(t, MEMBER_RECORDS, group_member_name(t, group, ""), BYTES_NONE, report_group_member,
+		                  &w);
 }
 
 bool group_exists(const struct config *config, struct bytes group)
 {
 	struct registry_txn *t = registry_read();
-	const bool exists = peek_group(t, config, group) != NULL;
+	const bool exists = group_find(t, config, group) != NULL;
 
 	registry_end(&t);
 	return exists;
@@ -51,7 +74,7 @@ bool group_has_member(const struct config *config, struct bytes group, struct by
 	if (!registry_is_complete())
 		return if_unknown;
 	t = registry_read();
-	record = peek_group(t, config, group);
+	record = group_find(t, config, group);
 	has = record != NULL && login_account_find(t, config, user, &account) &&
 	      registry_peek(t, MEMBER_RECORDS, group_member_name(t, record, account.id)) != NULL;
 	if (registry_has_failed(t, NULL))

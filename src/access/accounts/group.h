@@ -15,6 +15,12 @@
 struct bytes group_name(struct registry_txn *t, const struct config *config, struct bytes given);
 /* The name of the record that makes ACCOUNT a member of GROUP; with "" the prefix of all. It belongs to T. */
 struct bytes group_member_name(struct registry_txn *t, const json_t *group, const char *account);
+/* The record of the group GIVEN; NULL if there is none. An update does not depend on it. */
+const json_t *group_find(struct registry_txn *t, const struct config *config, struct bytes given);
+/* Call FN with the id of each member of GROUP, which may be NULL, until it returns false. The ids belong to T, and
+ * include those of deleted accounts. */
+typedef bool group_member_fn(void *arg, const char *account);
+void group_each_member(struct registry_txn *t, const json_t *group, group_member_fn *fn, void *arg);
 
 /* These read a daemon's copy of the registry. */
 bool group_exists(const struct config *config, struct bytes group);

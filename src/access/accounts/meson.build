@@ -18,6 +18,7 @@ layer_sources += files(
   'domain_usage.c',
   'drained.c',
   'event_history.c',
+  'folder_senders.c',
   'group.c',
   'missing.c',
   'naming.c',

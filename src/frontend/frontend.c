@@ -26,6 +26,7 @@
 #include "frontend_private.h"
 #include "log.h"
 #include "login_admins.h"
+#include "smtp_sessions.h"
 #include "source_driver.h"
 #include "sources_host.h"
 #include "names.h"
@@ -373,6 +374,7 @@ static bool begin(void *arg, struct fault *why)
 	open_shards(fe);
 	fe_web_begin(fe);
 	fe->push = fe_push_new(fe);
+	fe->smtp_sessions = smtp_sessions_new(fe->config, fe->users);
 	fe->capabilities = capabilities_new(fe);
 	fe->locations = locations_open(fe->home, &po, why);
 	if (fe->locations == NULL)
@@ -473,6 +475,7 @@ static bool close_all(void *arg, struct fault *why)
 	(void)why;
 	sources_close();
 	fe_push_free(&fe->push);
+	smtp_sessions_free(&fe->smtp_sessions);
 	capabilities_free(&fe->capabilities);
 	account_placer_free(&fe->placer);
 	domain_watch_free(&fe->domain_watch);
@@ -498,6 +501,7 @@ static const struct role_service services[] = {
 	{ .key = "socketmap_socket", .is_local = true, .accept = fe_socketmap_accept },
 	{ .key = "dovecot_auth_listen", .accept = fe_dovecot_auth_accept },
 	{ .key = "dovecot_auth_socket", .is_local = true, .accept = fe_dovecot_auth_accept },
+	{ .key = "policy_listen", .accept = fe_policy_accept },
 	{ .key = NULL },
 };
 

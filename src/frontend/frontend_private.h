@@ -72,6 +72,7 @@ struct frontend {
 	struct http_service http;
 	struct fe_jmap *jmap;
 	struct fe_push *push;
+	struct smtp_sessions *smtp_sessions;
 	unsigned http_port, https_port; /* 0: not offered */
 	atomic_uint_fast64_t imap_sessions, lmtp_sessions, pop3_sessions, logins, login_failures, commands, accepted,
 		refused, resent;

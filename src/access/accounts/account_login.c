@@ -3,7 +3,9 @@
 
 #include <string.h>
 
+#include "account_history.h"
 #include "base64.h"
+#include "clock.h"
 #include "names.h"
 #include "registry.h"
 #include "user_name.h"
@@ -11,6 +13,7 @@
 
 #define KEY_PREFIX_SIZE 9    /* bytes */
 #define MAX_IMPORTED_KEYS 64 /* of one name; the oldest is forgotten */
+#define MAX_CLOCK_SKEW_S 60
 
 const char *account_login_hash(struct registry_txn *t, const struct account *a)
 {
@@ -37,21 +40,31 @@ void account_confirm_login(struct registry_txn *t, const struct account *a)
 	registry_set_flag(account_edit(t, a), "held", false);
 }
 
+size_t account_revoke_app_passwords(struct registry_txn *t, const struct account *a)
+{
+	const json_t *login = registry_get(t, LOGIN_RECORDS, bytes_of(a->id));
+	const size_t count = json_array_size(json_object_get(login, "app_passwords"));
+
+	if (count > 0)
+		(void)json_object_del(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "app_passwords");
+	return count;
+}
+
 size_t account_end_hold(struct registry_txn *t, const struct account *a)
 {
 	size_t count;
 
 	if (!registry_flag(a->record, "held"))
 		return 0;
-	count = json_array_size(json_object_get(registry_get(t, LOGIN_RECORDS, bytes_of(a->id)), "app_passwords"));
-	if (count > 0)
-		(void)json_object_del(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "app_passwords");
+	count = account_revoke_app_passwords(t, a);
 	account_confirm_login(t, a);
 	return count;
 }
 
 bool account_check_enabled(const struct account *a, struct fault *why)
 {
+	if (account_is_locked(a))
+		return fault_set(why, FAULT_CLIENT, "the account is locked; `roost user unlock` allows its logins");
 	if (registry_flag(a->record, "disabled"))
 		return fault_set(why, FAULT_CLIENT, "the account is disabled; `roost user enable` allows its logins");
 	return !registry_flag(a->record, "held") ||
@@ -62,7 +75,50 @@ bool account_check_enabled(const struct account *a, struct fault *why)
 
 void account_set_disabled(struct registry_txn *t, const struct account *a, bool is_disabled)
 {
-	registry_set_flag(account_edit(t, a), "disabled", is_disabled);
+	registry_set_flag(account_edit(t, a), account_is_locked(a) ? "stays_disabled" : "disabled", is_disabled);
+}
+
+bool account_is_locked(const struct account *a)
+{
+	return registry_flag(a->record, "locked");
+}
+
+void account_lock(struct registry_txn *t, const struct account *a)
+{
+	json_t *record = account_edit(t, a);
+
+	if (!registry_flag(record, "locked"))
+		registry_set_flag(record, "stays_disabled", registry_flag(record, "disabled"));
+	registry_set_flag(record, "disabled", true);
+	registry_set_flag(record, "locked", true);
+}
+
+void account_unlock(struct registry_txn *t, const struct account *a, uint64_t now_s)
+{
+	json_t *record = account_edit(t, a);
+
+	registry_set_flag(record, "disabled", registry_flag(record, "stays_disabled"));
+	registry_set_flag(record, "stays_disabled", false);
+	registry_set_flag(record, "locked", false);
+	registry_set_number(record, "unlocked", now_s);
+}
+
+/* A time that is far in the future is from a wrong clock, and would withhold all mail until then. */
+static bool account_withholds(const struct account *a, int64_t queued_s)
+{
+	const int64_t unlocked_s = (int64_t)registry_number(a->record, "unlocked");
+
+	return account_is_locked(a) || (queued_s < unlocked_s && unlocked_s <= clock_wall_s() + MAX_CLOCK_SKEW_S);
+}
+
+bool account_name_withholds(const struct config *config, struct bytes user, int64_t queued_s)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+	const bool withholds = login_account_follow(t, config, user, &a) && account_withholds(&a, queued_s);
+
+	registry_end(&t);
+	return withholds;
 }
 
 static json_t *array_field(json_t *record, const char *field)
@@ -208,4 +264,18 @@ bool login_account_find(struct registry_txn *t, const struct config *config, str
 	found = account_by_name(t, config, buffer_bytes(&encoded), account_r);
 	buffer_fini(&encoded);
 	return found;
+}
+
+bool login_account_follow(struct registry_txn *t, const struct config *config, struct bytes name,
+                          struct account *account_r)
+{
+	struct buffer lower = { 0 };
+	const char *id;
+
+	if (login_account_find(t, config, name, account_r))
+		return true;
+	user_name_lower(user_name_short(config, name), &lower);
+	id = registry_text(registry_peek(t, FORMER_NAME_RECORDS, buffer_bytes(&lower)), "account");
+	buffer_fini(&lower);
+	return id[0] != '\0' && account_by_id(t, bytes_of(id), account_r);
 }

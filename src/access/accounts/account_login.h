@@ -23,9 +23,20 @@ void account_confirm_login(struct registry_txn *t, const struct account *a);
  * which nobody has confirmed. Returns their number. */
 size_t account_end_hold(struct registry_txn *t, const struct account *a);
 
-/* False with WHY: A is disabled or held. */
+/* False with WHY: A is locked, disabled or held. */
 bool account_check_enabled(const struct account *a, struct fault *why);
 void account_set_disabled(struct registry_txn *t, const struct account *a, bool is_disabled);
+
+/* A locked account is also disabled, so that earlier releases refuse its logins. Its own scripts and rules do not run.
+ */
+bool account_is_locked(const struct account *a);
+void account_lock(struct registry_txn *t, const struct account *a);
+/* The account stays disabled if it was before the lock. */
+void account_unlock(struct registry_txn *t, const struct account *a, uint64_t now_s);
+/* Whether mail that USER has queued at QUEUED_S must never be sent, because it may be an intruder's: the account is
+ * locked, or was unlocked later. It reads this daemon's copy of the registry. USER may be a former name. */
+bool account_name_withholds(const struct config *config, struct bytes user, int64_t queued_s);
+#define ACCOUNT_WITHHELD_TEXT "it is withheld, because the account was locked"
 
 /* A line of users_file is void once the cluster has replaced it. Otherwise a copy of the file would let its password in
  * again after the account is renamed or deleted. STORED_KEY is that of struct users_key. */
@@ -49,9 +60,14 @@ bool account_add_app_password(struct registry_txn *t, const struct account *a, c
                               struct fault *why);
 /* False with WHY: there is none of that name. */
 bool account_revoke_app_password(struct registry_txn *t, const struct account *a, const char *name, struct fault *why);
+/* Returns their number. */
+size_t account_revoke_app_passwords(struct registry_txn *t, const struct account *a);
 
 /* The account that the login NAME opens. */
 bool login_account_find(struct registry_txn *t, const struct config *config, struct bytes name,
                         struct account *account_r);
+/* The same for a NAME in waiting mail, which may be the one before a rename. */
+bool login_account_follow(struct registry_txn *t, const struct config *config, struct bytes name,
+                          struct account *account_r);
 
 #endif

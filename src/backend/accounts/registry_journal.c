@@ -24,6 +24,7 @@
 #include "purge_records.h"
 #include "registry.h"
 #include "registry_backup.h"
+#include "sent_counts.h"
 #include "share_records.h"
 #include "store.h"
 
@@ -74,7 +75,7 @@ static bool is_volatile(struct bytes key)
 {
 	return bytes_starts(key, BYTES_LIT("usage/")) || bytes_starts(key, BYTES_LIT("daemon/")) ||
 	       bytes_starts(key, BYTES_LIT(HISTORY_RECORDS)) || bytes_starts(key, BYTES_LIT(BACKUP_RECORDS)) ||
-	       bytes_starts(key, BYTES_LIT(SHARE_RECORDS));
+	       bytes_starts(key, BYTES_LIT(SHARE_RECORDS)) || bytes_starts(key, BYTES_LIT(SENT_RECORDS));
 }
 
 static bool is_ours(const struct backend *b, const struct account *a)

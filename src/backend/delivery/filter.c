@@ -4,6 +4,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "account_login.h"
 #include "clock.h"
 #include "filter_event.h"
 #include "filter_private.h"
@@ -322,6 +323,16 @@ static bool find_rules(struct filter *f)
 	return true;
 }
 
+/* The script and the rules of a locked account may be an intruder's. */
+static void leave_out_if_locked(struct filter *f, const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY])
+{
+	if ((scripts[SCRIPT_OWN] == NULL && f->input.closing == NULL) || (f->event != NULL && f->event->is_global) ||
+	    !account_name_withholds(f->backend->cfg, f->user, INT64_MAX))
+		return;
+	scripts[SCRIPT_OWN] = f->input.closing = NULL;
+	f->has_run[SCRIPT_OWN] = f->has_run[SCRIPT_RULES] = false;
+}
+
 static bool run_scripts(struct filter *f)
 {
 	const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY];
@@ -330,6 +341,7 @@ static bool run_scripts(struct filter *f)
 	if (!find_own_mailboxes(f) || !find_rules(f) ||
 	    !(f->event != NULL ? filter_event_scripts(f, scripts) : find_filter_scripts(f, scripts)))
 		return false;
+	leave_out_if_locked(f, scripts);
 	complete_input(f);
 	outcome = sieve_run(scripts, SCRIPTS_AT_DELIVERY, &f->input, &f->scratch, &f->result, &f->why);
 	if (outcome != SIEVE_DONE)

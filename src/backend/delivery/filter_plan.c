@@ -39,6 +39,12 @@ static struct append_target *add_filing(struct filter *f, const struct sieve_act
 	return t;
 }
 
+static bool filter_is_operators(const struct filter *f, size_t script)
+{
+	return script == SCRIPT_BEFORE || script == SCRIPT_AFTER || folder_of_user(f->user).n > 0 ||
+	       (f->event != NULL && f->event->is_global);
+}
+
 static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind kind, const struct sieve_action *action)
 {
 	p->jobs[p->job_count] = (struct outbox_job){ .kind = kind,
@@ -50,7 +56,8 @@ static struct outbox_job *add_outbox_job(struct planning *p, enum outbox_kind ki
 		                                     .sender = action->sender,
 		                                     .recipients = action->recipients,
 		                                     .recipient_count = action->recipient_count,
-		                                     .flags = action->flags };
+		                                     .flags = action->flags,
+		                                     .is_operators = filter_is_operators(p->filter, action->script) };
 	p->filter->sent_counts[action->script] += (uint32_t)action->recipient_count;
 	return &p->jobs[p->job_count++];
 }

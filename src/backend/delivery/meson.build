@@ -16,6 +16,5 @@ layer_sources += files(
   'script_cache.c',
   'script_watch.c',
   'scripts.c',
-  'send_limit.c',
   'user_rules.c',
 )

@@ -3,7 +3,15 @@
 
 #include "cursor.h"
 
-/* The fallback takes a field that the job's kind does not use, so that older members can still read the job. */
+#define OPERATORS_MARK "-operator"
+
+static bool job_sends_mail(enum outbox_kind kind)
+{
+	return kind == OUTBOX_REDIRECT || kind == OUTBOX_REPLY;
+}
+
+/* The fallback and the operator's mark take fields that the job's kind does not use, so that older members can still
+ * read the job. */
 void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 {
 	buffer_add_u8(to, (uint8_t)job->kind);
@@ -13,7 +21,8 @@ void outbox_job_write(struct buffer *to, const struct outbox_job *job)
 	buffer_add_bytes32(to, job->header);
 	buffer_add_bytes32(to, job->text);
 	buffer_add_bytes32(to, job->kind == OUTBOX_FILE ? job->fallback : job->sender);
-	buffer_add_bytes32(to, job->mailbox);
+	buffer_add_bytes32(to,
+	                   job_sends_mail(job->kind) && job->is_operators ? BYTES_LIT(OPERATORS_MARK) : job->mailbox);
 	buffer_add_bytes32(to, job->kind == OUTBOX_REDIRECT ? job->fallback : job->flags);
 	buffer_add_u32le(to, (uint32_t)job->recipient_count);
 	for (size_t i = 0; i < job->recipient_count; i++)
@@ -42,6 +51,9 @@ bool outbox_job_read(struct bytes value, struct arena *a, struct outbox_job *job
 		job_r->sender = BYTES_NONE;
 	if (kind == OUTBOX_REDIRECT)
 		job_r->flags = BYTES_NONE;
+	job_r->is_operators = job_sends_mail(job_r->kind) && bytes_equal_str(job_r->mailbox, OPERATORS_MARK);
+	if (job_r->is_operators)
+		job_r->mailbox = BYTES_NONE;
 	job_r->recipients = recipients = arena_array(a, count, sizeof(*recipients));
 	job_r->recipient_count = count;
 	for (size_t i = 0; i < count; i++) {

@@ -4,6 +4,7 @@
  *  - a reply is emptied before the MTA can accept it, and written again if the MTA certainly has not;
  *  - a redirect or filing that fails becomes a filing into the INBOX before that is tried, so it cannot do both;
  *    unless the delivery has put the message there. */
+#include "account_login.h"
 #include "body.h"
 #include "clock.h"
 #include "filter.h"
@@ -11,6 +12,7 @@
 #include "log.h"
 #include "outbox_file.h"
 #include "outbox_inbox.h"
+#include "sending.h"
 #include "time_trust.h"
 #include "trace.h"
 #include "trace_header.h"
@@ -197,24 +199,50 @@ static enum attempt attempt_learning(struct job_work *w)
 	return ATTEMPT_REFUSED;
 }
 
-static enum attempt attempt_job(struct job_work *w)
+static enum attempt attempt_sending(struct job_work *w)
 {
 	struct outgoing mail = { .job = &w->job, .may_send = may_send_job, .arg = w };
 
+	if (!load_job_text(w))
+		return ATTEMPT_LATER;
+	mail.message = buffer_bytes(&w->text);
+	return outbox_send(w->outbox, &mail, &w->arena, &w->why);
+}
+
+/* Mail above a limit waits like mail that the MTA has deferred. */
+static enum attempt attempt_sending_for_user(struct job_work *w)
+{
+	const struct config *config = w->outbox->backend->cfg;
+	const uint32_t count = (uint32_t)w->job.recipient_count;
+	struct sending_charge charge;
+	enum attempt result;
+
+	if (account_name_withholds(config, w->job.user, w->message.savedate)) {
+		(void)load_job_text(w); /* for the trace */
+		(void)fault_set(&w->why, FAULT_CLIENT, ACCOUNT_WITHHELD_TEXT);
+		return ATTEMPT_REFUSED;
+	}
+	if (!sending_charge(config, w->job.user, count, SENDING_BY_STRANGER, &charge, &w->why))
+		return ATTEMPT_LATER;
+	result = attempt_sending(w);
+	if (result == ATTEMPT_LATER || result == ATTEMPT_REFUSED)
+		sending_refund(&charge, count);
+	return result;
+}
+
+static enum attempt attempt_job(struct job_work *w)
+{
 	if (w->value.n == 0 || !outbox_job_read(w->value, &w->arena, &w->job)) {
 		w->job = (struct outbox_job){ .kind = OUTBOX_REPLY }; /* as which it is dropped in the end */
 		(void)fault_set(&w->why, FAULT_OPERATOR, "%s",
 		                w->value.n == 0 ? "an earlier master may have sent it" : "the job cannot be read");
 		return w->value.n == 0 ? ATTEMPT_UNKNOWN : ATTEMPT_LATER;
 	}
+	if (w->job.kind == OUTBOX_REDIRECT || w->job.kind == OUTBOX_REPLY)
+		return w->job.is_operators ? attempt_sending(w) : attempt_sending_for_user(w);
 	if (!load_job_text(w))
 		return ATTEMPT_LATER;
-	if (w->job.kind == OUTBOX_FILE)
-		return attempt_filing_between_renames(w);
-	if (w->job.kind == OUTBOX_LEARN_SPAM || w->job.kind == OUTBOX_LEARN_HAM)
-		return attempt_learning(w);
-	mail.message = buffer_bytes(&w->text);
-	return outbox_send(w->outbox, &mail, &w->arena, &w->why);
+	return w->job.kind == OUTBOX_FILE ? attempt_filing_between_renames(w) : attempt_learning(w);
 }
 
 static const char *job_kind_name(enum outbox_kind kind)
@@ -337,7 +365,7 @@ static bool settle_job(struct job_work *w, enum attempt result)
 	if (kind != OUTBOX_REDIRECT && kind != OUTBOX_FILE)
 		return true;
 	trace_job(w, TRACE_UNSENT);
-	if (kind == OUTBOX_REDIRECT)
+	if (kind == OUTBOX_REDIRECT && (w->text.n > 0 || load_job_text(w)))
 		forget_redirect(w);
 	if (bytes_equal_str(w->job.fallback, OUTBOX_KEPT))
 		return true;

@@ -7,6 +7,7 @@
  *  4. If no recipient is left, the record is written and the message is expunged. */
 #include <stdlib.h>
 
+#include "account_login.h"
 #include "body.h"
 #include "clock.h"
 #include "hidden_names.h"
@@ -40,6 +41,7 @@ struct submission_run {
 	json_t *value, *object;
 	struct buffer text;
 	bool has_lost_address; /* it names a sender that is no longer the user's */
+	bool is_withheld;      /* because of a lock */
 	bool is_outdated;      /* a change of the job has failed */
 };
 
@@ -120,6 +122,11 @@ static enum attempt send_submission(struct submission_run *r, struct outgoing *m
 	}
 	if (!load_submitted_text(r))
 		return ATTEMPT_LATER;
+	r->is_withheld = account_name_withholds(r->outbox->backend->cfg, r->user, r->job->message.savedate);
+	if (r->is_withheld) {
+		(void)fault_set(&r->why, FAULT_CLIENT, ACCOUNT_WITHHELD_TEXT);
+		return ATTEMPT_REFUSED;
+	}
 	mail->message = buffer_bytes(&r->text);
 	result = submission_check_sender(r->outbox->backend, r->root, r->user, submission_sender(r->object),
 	                                 bytes_of(registry_text(r->value, SUBMISSION_ADDRESS)), mail->message,
@@ -164,6 +171,8 @@ static enum attempt note_recipient_result(struct submission_run *r, struct bytes
 		                                          : "554 5.4.7 The message could not be sent in time";
 		if (r->has_lost_address)
 			reply = "550 5.7.1 The message is from an address that is no longer yours";
+		if (r->is_withheld)
+			reply = "550 5.7.1 The message was withheld, because your account was locked";
 		if (r->job->is_recovered) {
 			delivered = "unknown";
 			reply = "554 5.3.0 The message was withheld after a recovery or an undeletion; it may have been sent before";

@@ -17,6 +17,7 @@
 #include "reload_state.h"
 #include "role_naming.h"
 #include "role_private.h"
+#include "sending.h"
 #include "tls_public.h"
 #include "version.h"
 
@@ -160,6 +161,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	json_key_u64(to, "user_logins", login_service_user_logins(r->login_service));
 	login_service_lookups_json(to);
 	deferrals_json(to);
+	sending_status_json(r->config, to);
 	role_naming_json(r, to);
 	traffic_json(&r->traffic, to);
 }
@@ -173,6 +175,7 @@ void role_facts_metrics(const struct role *r, struct buffer *to)
 	if (!r->class->serves_people)
 		return;
 	histogram_write(&r->traffic.durations, "roost_delivery_seconds", to);
+	sending_metrics(to);
 }
 
 static void sample_traffic(void *arg)
@@ -182,7 +185,8 @@ static void sample_traffic(void *arg)
 
 	for (const struct role_service *s = r->class->services; s->key != NULL; s++) {
 		if (strncmp(s->key, "lmtp", 4) != 0 && strcmp(s->key, "csync_listen") != 0 &&
-		    strncmp(s->key, "socketmap", 9) != 0 && strncmp(s->key, "dovecot", 7) != 0 && !s->is_http)
+		    strncmp(s->key, "socketmap", 9) != 0 && strncmp(s->key, "dovecot", 7) != 0 &&
+		    strcmp(s->key, "policy_listen") != 0 && !s->is_http)
 			sessions += role_connections(r, s->key);
 	}
 	traffic_sample(&r->traffic, sessions);

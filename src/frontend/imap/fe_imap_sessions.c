@@ -9,6 +9,7 @@
 #include "imap_writer.h"
 #include "log.h"
 #include "names.h"
+#include "smtp_sessions.h"
 
 struct sessions_asked {
 	struct frontend *fe;
@@ -92,9 +93,11 @@ enum fe_step fe_cmd_sessions(struct fe_imap *s)
 	a->command = s->cmd.number;
 	a->is_end = is_end;
 	a->user = c->word_count > 1 ? bytes_to_str(c->words[1]) : NULL;
-	if (is_end)
+	if (is_end) {
 		log_event(LOG_INFO, "frontend.sessions.ended", LOG_U64("conn", s->id), LOG_STR("user", a->user),
 		          LOG_STR("by", s->user));
+		smtp_sessions_end(fe->smtp_sessions, c->words[1]);
+	}
 	loops_each(&fe->loops, look_at_loop, all_have_looked, a);
 	return FE_WAITS;
 }

@@ -14,6 +14,7 @@
 #include "line_session.h"
 #include "net_address.h"
 #include "policy.h"
+#include "smtp_sessions.h"
 #include "words.h"
 
 #define OFFERED_MECHANISMS "PLAIN LOGIN"
@@ -101,6 +102,7 @@ static void handle_login_result(struct fe_dovecot_auth *s, enum login_result res
 	case LOGIN_OK:
 		(void)atomic_fetch_add(&fe->logins, 1);
 		conn_tally_remove(s->conn); /* the connection remains the MTA's */
+		smtp_sessions_login(fe->smtp_sessions, bytes_of(s->identity.user));
 		send_auth_reply(s, "OK", s->id, "", "user", s->identity.user);
 		break;
 	case LOGIN_UNAVAILABLE:

@@ -11,6 +11,7 @@
 
 void fe_socketmap_accept(struct conn *c, void *frontend);
 void fe_dovecot_auth_accept(struct conn *c, void *frontend);
+void fe_policy_accept(struct conn *c, void *frontend);
 bool fe_mta_check_config(const struct config *config, struct fault *why);
 
 /* Whether the peer may use these services. If not, that is logged and C is closed. */

@@ -34,6 +34,25 @@ void judge_missing_accounts(struct health *h)
 			      "Run: roost user missing (it changes nothing, and shows how to restore them)" });
 }
 
+/* The advice has no command line with the name, because users choose names. */
+static void judge_sending(struct health *h, const struct health_daemon *d)
+{
+	const json_t *one;
+	size_t i;
+
+	json_array_foreach (json_object_get(d->page, "sending_limited"), i, one) {
+		const bool is_user = json_object_get(one, "user") != NULL;
+		const char *noun = is_user ? "user" : "domain", *name = health_string(one, noun);
+		const char *text = health_say(h, "The %s %s has reached the limit of %lld recipients an hour", noun,
+		                              name, (long long)health_number(one, "limit"));
+		const char *advice =
+			is_user ? "If the account is stolen, run: roost user lock NAME. If the mail is wanted, raise the limit with roost user limit."
+				: "Find the senders with roost trace, and lock stolen accounts. If the mail is wanted, raise the limit with roost domain limit.";
+
+		health_add(h, (struct health_problem){ HEALTH_WARNING, "sending_limited", name, text, advice });
+	}
+}
+
 void judge_registry(struct health *h, struct health_daemon *d)
 {
 	const json_t *copy = json_object_get(d->page, "registry");
@@ -42,6 +61,7 @@ void judge_registry(struct health *h, struct health_daemon *d)
 	const char *effect = d->role == HEALTH_MUPDATE ? "Accounts and passwords cannot be changed"
 	                                               : "It may accept old passwords and not know new users";
 
+	judge_sending(h, d);
 	/* A full disk under a member's store has its own problem. */
 	if (problem[0] != '\0' && json_object_get(d->page, "no_room") == NULL)
 		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",

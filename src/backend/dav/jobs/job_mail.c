@@ -3,10 +3,12 @@
 
 #include <string.h>
 
+#include "account_login.h"
 #include "clock.h"
 #include "imip.h"
 #include "move_gate.h"
 #include "send_limit.h"
+#include "sending.h"
 #include "submission_private.h"
 #include "trace.h"
 #include "trace_header.h"
@@ -47,10 +49,14 @@ static enum attempt send_within_limit(struct job_mailing *m, uint64_t max)
 	const struct outgoing mail = { &envelope, buffer_bytes(&m->text), still_owns_mailing, p, m->results };
 	const struct bytes user = p->task.user.names.user;
 	const uint64_t now_ms = clock_mono_ms();
+	struct sending_charge charge;
 	enum attempt result;
 	uint32_t unsent = 0;
 
+	if (!sending_charge(p->backend->cfg, user, (uint32_t)m->count, SENDING_BY_USER, &charge, &r->why))
+		return ATTEMPT_LATER;
 	if (max > 0 && !send_limit_take(p->outbox->send_limit, user, (uint32_t)m->count, max, now_ms)) {
+		sending_refund(&charge, (uint32_t)m->count);
 		atomic_fetch_add(&p->backend->counters.limits_hit, 1);
 		(void)fault_set(&r->why, FAULT_LIMIT, "%s",
 		                limit_hit_text(&(struct limit_hit){ "the user has sent too much mail",
@@ -61,6 +67,7 @@ static enum attempt send_within_limit(struct job_mailing *m, uint64_t max)
 	result = outbox_send(p->outbox, &mail, &r->arena, &r->why);
 	for (size_t i = 0; i < m->count; i++)
 		unsent += (m->results[i].reply != NULL ? m->results[i].attempt : result) != ATTEMPT_DONE;
+	sending_refund(&charge, unsent);
 	if (max > 0 && unsent > 0)
 		send_limit_refund(p->outbox->send_limit, user, unsent, now_ms);
 	return result;
@@ -88,6 +95,10 @@ static const char *attempt_mailing(struct job_mailing *m, uint64_t max)
 	if (!imip_write(&m->text, &letter)) {
 		(void)fault_set(&r->why, FAULT_CLIENT, "the event or its sender's address cannot be put into a mail");
 		return JOB_NO_ROUTE;
+	}
+	if (account_name_withholds(p->backend->cfg, p->task.user.names.user, r->created)) {
+		(void)fault_set(&r->why, FAULT_CLIENT, ACCOUNT_WITHHELD_TEXT);
+		return ITIP_NO_AUTHORITY;
 	}
 	/* The address was the user's when the job was made, so it is good until somebody else has it. */
 	allowed = submission_check_sender(p->backend, p->root, p->task.user.names.user, r->job.sender, r->job.sender,
@@ -137,9 +148,12 @@ static void settle_mailing(struct job_mailing *m, const char *common)
 void job_send_mail(struct job_run *r)
 {
 	const uint64_t max = config_number(r->pass->backend->cfg, "sieve_max_sent_per_hour");
-	const size_t room = max > 0 && max < JOB_MAIL_MAX_RECIPIENTS ? (size_t)max : JOB_MAIL_MAX_RECIPIENTS;
+	const size_t allowed = sending_max_recipients(r->pass->backend->cfg, r->pass->task.user.names.user);
+	size_t room = max > 0 && max < JOB_MAIL_MAX_RECIPIENTS ? (size_t)max : JOB_MAIL_MAX_RECIPIENTS;
 	struct job_slot *s = r->slots, *const end = s + r->slot_count;
 
+	if (room > allowed)
+		room = allowed;
 	while (s < end && !r->pass->has_mta_failed && !job_turn_is_over(r->pass)) {
 		struct job_mailing m = { .run = r };
 

@@ -1,5 +1,6 @@
 /* submission_enqueue.c - adds a job to the user's submissions (submission_store.h). The message is a copy, so it does
  * not depend on its Email. */
+#include "account_login.h"
 #include "clock.h"
 #include "email_goal.h"
 #include "hidden_mailbox.h"
@@ -12,6 +13,7 @@
 #include "quota.h"
 #include "registry.h"
 #include "send_limit.h"
+#include "sending.h"
 #include "trace.h"
 
 #define MAX_WAITING_SUBMISSIONS 200
@@ -180,9 +182,16 @@ static bool append_within_send_limit(struct jmap_call *c, unsigned object, const
 	const uint64_t max = config_number(c->backend->cfg, "sieve_max_sent_per_hour"), now_ms = clock_mono_ms();
 	struct send_limit *limit = outbox_send_limit(c->backend->outbox);
 	const uint32_t count = add_submission_state(s);
+	struct sending_charge charge;
 	struct mailbox m = { 0 };
+	struct fault why;
 
+	if (account_name_withholds(c->backend->cfg, bytes_of(c->head.user), INT64_MAX))
+		return jmap_refuse(c, "forbiddenToSend", "the account is locked");
+	if (!sending_charge(c->backend->cfg, bytes_of(c->head.user), count, SENDING_BY_USER, &charge, &why))
+		return jmap_refuse(c, "rateLimit", "%s", why.what);
 	if (max > 0 && !send_limit_take(limit, bytes_of(c->head.user), count, max, now_ms)) {
+		sending_refund(&charge, count);
 		atomic_fetch_add(&c->backend->counters.limits_hit, 1);
 		return jmap_refuse(c, "rateLimit", "%s",
 		                   limit_hit_text(&(struct limit_hit){ "the user has sent too much mail",
@@ -190,6 +199,7 @@ static bool append_within_send_limit(struct jmap_call *c, unsigned object, const
 		                                  a));
 	}
 	if (!prepare_submission_mailbox(c, &m) || !append_submission(c, object, s, &m, a)) {
+		sending_refund(&charge, count);
 		if (max > 0)
 			send_limit_refund(limit, bytes_of(c->head.user), count, now_ms);
 		return false;

@@ -8,9 +8,6 @@
 #include "list.h"
 #include "map.h"
 
-#define SEND_PERIOD_MS 300000
-#define SEND_PERIODS 13 /* an hour, and the current period */
-
 struct sending_user {
 	struct list by_age;
 	char *name;
@@ -82,6 +79,22 @@ void send_limit_refund(struct send_limit *l, struct bytes user, uint32_t count, 
 	u = map_get(&l->users, user);
 	if (u != NULL && period + SEND_PERIODS > u->period && u->counts[period % SEND_PERIODS] >= count)
 		u->counts[period % SEND_PERIODS] -= count;
+	(void)pthread_mutex_unlock(&l->lock);
+}
+
+void send_limit_read(struct send_limit *l, struct bytes user, uint64_t now_ms, uint32_t counts_r[SEND_PERIODS])
+{
+	const uint64_t now = now_ms / SEND_PERIOD_MS;
+	const struct sending_user *u;
+
+	(void)pthread_mutex_lock(&l->lock);
+	u = map_get(&l->users, user);
+	for (uint64_t age = 0; age < SEND_PERIODS; age++) {
+		const bool is_kept = u != NULL && age <= now && now - age <= u->period &&
+		                     now - age + SEND_PERIODS > u->period;
+
+		counts_r[age] = is_kept ? u->counts[(now - age) % SEND_PERIODS] : 0;
+	}
 	(void)pthread_mutex_unlock(&l->lock);
 }
 

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'fe_policy.c',
+  'smtp_sessions.c',
+)

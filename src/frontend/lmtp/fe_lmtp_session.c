@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "deferrals.h"
+#include "fe_srs.h"
 #include "net_address.h"
 #include "policy.h"
 #include "role.h"
@@ -37,7 +38,7 @@ void fe_lmtp_reset(struct fe_lmtp *s)
 
 static void name_delivery(struct fe_lmtp *s, const struct lmtp_command *mail)
 {
-	buffer_add(&s->from, mail->address);
+	fe_srs_restore_sender(s->fe->config, mail->address, &s->from);
 	fe_choose_id(s->id);
 	s->mail_ns = clock_mono_ns();
 	s->size = mail->size;

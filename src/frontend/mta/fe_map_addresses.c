@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "fe_map_private.h"
+#include "fe_srs.h"
 #include "registry.h"
 
 enum fe_address_result fe_map_domains(struct fe_lookup *l, struct bytes key, struct buffer *value)
@@ -27,6 +28,8 @@ enum fe_address_result fe_map_recipients(struct fe_lookup *l, struct bytes key, 
 	enum fe_address_result result;
 
 	registry_end(&t);
+	if (fe_srs_is_reserved(l->fe->config, key))
+		return FE_ADDRESS_UNKNOWN; /* the alias map has the valid ones */
 	result = has_domains ? resolve_own_address(l, key) : fe_address_resolve(l, key);
 	if (!l->is_local_only)
 		(void)lmtp_address_write(value, key);
@@ -54,9 +57,12 @@ static void add_local_only_address(struct buffer *list, struct bytes address)
  * which ends Postfix's recursion before it tries the address without its detail. */
 enum fe_address_result fe_map_aliases(struct fe_lookup *l, struct bytes key, struct buffer *value)
 {
-	const enum fe_address_result result = resolve_own_address(l, key);
+	enum fe_address_result result;
 	size_t forwards = 0;
 
+	if (fe_srs_is_reserved(l->fe->config, key))
+		return fe_srs_resolve(l, key, value);
+	result = resolve_own_address(l, key);
 	for (size_t i = 0; result == FE_ADDRESS_FOUND && i < l->targets.count; i++) {
 		if (l->targets.at[i].kind != TARGET_FORWARD)
 			continue;

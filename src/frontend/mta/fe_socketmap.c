@@ -28,6 +28,9 @@ static const struct map_row {
 	{ "recipients", fe_map_recipients, .takes_address = true, .needs_naming = true },
 	{ "aliases", fe_map_aliases, .takes_address = true },
 	{ "senders", fe_map_senders, .takes_address = true, .needs_naming = true },
+	{ "srs", fe_map_srs, .takes_address = true },
+	{ "srs-domain", fe_map_srs_domain, .takes_address = false },
+	{ "authors", fe_map_authors, .takes_address = false },
 	{ "dkim", fe_map_dkim, .is_for_signer = true },
 };
 

@@ -3,4 +3,6 @@ layer_sources += files(
   'policy_request.c',
   'probe_address.c',
   'socketmap.c',
+  'srs.c',
 )
+layer_deps += [dep_ssl]

@@ -24,6 +24,7 @@ unit_tests = {
   'sieve': ['sieve'],
   'sieve_check': ['sieve'],
   'sieve_language': ['sieve'],
+  'srs': ['mta'],
   'user_names': ['imap'],
   'vobject': ['dav'],
   'vcard': ['base', 'dav', 'jmap'],

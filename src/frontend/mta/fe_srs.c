@@ -1,0 +1,119 @@
+/* fe_srs.c - rewrites and restores envelope senders. The key is created when the site first forwards a message. */
+#include "fe_srs.h"
+
+#include <sys/random.h>
+
+#include "clock.h"
+#include "fe_map_private.h"
+#include "registry.h"
+#include "srs.h"
+
+#define SRS_RECORD "srs"
+#define SRS_KEY_SIZE 32
+
+static struct bytes srs_domain(const struct config *config)
+{
+	return bytes_of(config_string(config, "defaultdomain"));
+}
+
+/* The key is lent by T, and is empty if there is none. */
+static struct srs_site read_srs_site(struct registry_txn *t, const struct config *config)
+{
+	return (struct srs_site){
+		.key = bytes_of(registry_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)), "key")),
+		.domain = srs_domain(config),
+		.now = (uint64_t)clock_wall_s(),
+	};
+}
+
+static bool create_srs_key(void *arg, struct registry_txn *t, struct fault *why)
+{
+	uint8_t random[SRS_KEY_SIZE];
+	struct buffer hex = { 0 };
+
+	if (registry_get(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)) != NULL)
+		return true;
+	if (getrandom(random, sizeof(random), 0) != (ssize_t)sizeof(random))
+		return fault_set(why, FAULT_OPERATOR, "the system provides no random numbers");
+	for (size_t i = 0; i < sizeof(random); i++)
+		buffer_addf(&hex, "%02x", random[i]);
+	registry_set_text(registry_edit(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)), "key", buffer_bytes(&hex));
+	buffer_fini(&hex);
+	return true;
+}
+
+/* The miss makes the lookup repeat for a few seconds, until the key has arrived. */
+static enum fe_address_result await_srs_key(struct fe_lookup *l, struct registry_txn *t)
+{
+	if (registry_is_current() && accounts_are_kept(t)) {
+		if (l->fetch.since_ms == 0)
+			registry_update(create_srs_key, NULL, NULL);
+		on_demand_count_miss();
+	}
+	return fe_address_defer(l, "the key for forwarded mail is not available yet, try again later");
+}
+
+enum fe_address_result fe_map_srs(struct fe_lookup *l, struct bytes key, struct buffer *value)
+{
+	enum fe_address_result result = FE_ADDRESS_UNKNOWN;
+	struct buffer sender = { 0 }, rewritten = { 0 };
+	struct registry_txn *t;
+	struct srs_site site;
+
+	if (srs_domain(l->fe->config).n == 0)
+		return fe_address_defer(l, "forwarded mail needs the key defaultdomain");
+	fe_srs_restore_sender(l->fe->config, key, &sender);
+	t = registry_read();
+	site = read_srs_site(t, l->fe->config);
+	if (site.key.n == 0)
+		result = await_srs_key(l, t);
+	else if (srs_encode(&site, buffer_bytes(&sender), &rewritten) &&
+	         lmtp_address_write(value, buffer_bytes(&rewritten)))
+		result = FE_ADDRESS_FOUND;
+	registry_end(&t);
+	buffer_fini(&sender);
+	buffer_fini(&rewritten);
+	return result;
+}
+
+enum fe_address_result fe_map_srs_domain(struct fe_lookup *l, struct bytes key, struct buffer *value)
+{
+	buffer_add(value, srs_domain(l->fe->config));
+	return FE_ADDRESS_FOUND;
+}
+
+bool fe_srs_is_reserved(const struct config *config, struct bytes address)
+{
+	return srs_has_prefix(address, srs_domain(config));
+}
+
+enum fe_address_result fe_srs_resolve(struct fe_lookup *l, struct bytes address, struct buffer *value)
+{
+	struct registry_txn *t = registry_read();
+	const struct srs_site site = read_srs_site(t, l->fe->config);
+	enum fe_address_result result = FE_ADDRESS_UNKNOWN;
+	struct buffer sender = { 0 };
+
+	if (site.key.n == 0 && (!registry_is_current() || registry_has_failed(t, NULL)))
+		result = fe_address_defer(l, "the key for forwarded mail is not known here yet, try again later");
+	else if (srs_decode(&site, address, &sender) == SRS_VALID && lmtp_address_write(value, buffer_bytes(&sender)))
+		result = FE_ADDRESS_FOUND;
+	registry_end(&t);
+	buffer_fini(&sender);
+	return result;
+}
+
+void fe_srs_restore_sender(const struct config *config, struct bytes sender, struct buffer *to)
+{
+	enum srs_result result = SRS_FORGED;
+
+	if (fe_srs_is_reserved(config, sender)) {
+		struct registry_txn *t = registry_read();
+		const struct srs_site site = read_srs_site(t, config);
+
+		result = srs_decode(&site, sender, to);
+		registry_end(&t);
+	}
+	if (result == SRS_FORGED)
+		buffer_add(to, sender);
+}

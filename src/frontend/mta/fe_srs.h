@@ -1,0 +1,15 @@
+/* fe_srs.h - rewritten envelope senders (srs.h), in the default domain and with the site's key from the registry. */
+#ifndef ROOST_FRONTEND_MTA_FE_SRS_H
+#define ROOST_FRONTEND_MTA_FE_SRS_H
+
+#include "fe_address.h"
+
+/* Whether ADDRESS is reserved for rewritten senders. No user, alias or catch-all receives its mail. */
+bool fe_srs_is_reserved(const struct config *config, struct bytes address);
+/* Append, quoted as in SMTP, the sender to whom a bounce to the reserved ADDRESS goes. A forged or expired address is
+ * FE_ADDRESS_UNKNOWN. */
+enum fe_address_result fe_srs_resolve(struct fe_lookup *l, struct bytes address, struct buffer *value);
+/* Append the sender for whom SENDER stands if this site has rewritten it, and otherwise SENDER. Any thread. */
+void fe_srs_restore_sender(const struct config *config, struct bytes sender, struct buffer *to);
+
+#endif

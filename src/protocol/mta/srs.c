@@ -1,0 +1,77 @@
+/* srs.c - HASH is the start of an HMAC over all that follows it in the local part. An address that another forwarder
+ * has rewritten is wrapped like any other, so a bounce returns the way that the message came. */
+#include "srs.h"
+
+#include <inttypes.h>
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
+
+#define SRS_PREFIX "SRS0="
+#define SRS_HASH_SIZE 5
+#define SECONDS_PER_DAY 86400
+#define CLOCK_TOLERANCE_DAYS 1
+
+static bool hash_srs_text(struct bytes key, struct bytes text, uint8_t hash[EVP_MAX_MD_SIZE])
+{
+	uint8_t lower[SRS_MAX_LENGTH];
+
+	if (key.n == 0 || text.n > sizeof(lower))
+		return false;
+	bytes_lower(lower, text);
+	return HMAC(EVP_sha256(), key.p, (int)key.n, lower, text.n, hash, NULL) != NULL;
+}
+
+static struct bytes take_srs_part(struct bytes *text)
+{
+	const struct bytes part = bytes_sub(*text, 0, bytes_find(*text, '='));
+
+	*text = bytes_from(*text, part.n + 1);
+	return part;
+}
+
+bool srs_has_prefix(struct bytes address, struct bytes domain)
+{
+	return domain.n > 0 && bytes_starts_nocase(address, BYTES_LIT(SRS_PREFIX)) &&
+	       bytes_equal_nocase(bytes_from(address, bytes_rfind(address, '@') + 1), domain);
+}
+
+bool srs_encode(const struct srs_site *site, struct bytes sender, struct buffer *to)
+{
+	const struct bytes local = bytes_sub(sender, 0, bytes_rfind(sender, '@'));
+	const struct bytes domain = bytes_from(sender, local.n + 1);
+	const size_t start = to->n;
+	uint8_t hash[EVP_MAX_MD_SIZE];
+	struct buffer text = { 0 };
+	bool ok;
+
+	buffer_addf(&text, "%" PRIu64 "=%.*s=%.*s", site->now / SECONDS_PER_DAY, BYTES_FMT(domain), BYTES_FMT(local));
+	ok = domain.n > 0 && bytes_find(domain, '=') == domain.n && hash_srs_text(site->key, buffer_bytes(&text), hash);
+	if (ok) {
+		buffer_add_str(to, SRS_PREFIX);
+		for (size_t i = 0; i < SRS_HASH_SIZE; i++)
+			buffer_addf(to, "%02x", hash[i]);
+		buffer_addf(to, "=%.*s@%.*s", BYTES_FMT(buffer_bytes(&text)), BYTES_FMT(site->domain));
+		ok = to->n - start <= SRS_MAX_LENGTH;
+	}
+	if (!ok)
+		to->n = start;
+	buffer_fini(&text);
+	return ok;
+}
+
+enum srs_result srs_decode(const struct srs_site *site, struct bytes address, struct buffer *to)
+{
+	const uint64_t today = site->now / SECONDS_PER_DAY;
+	struct bytes rest = bytes_from(bytes_sub(address, 0, bytes_rfind(address, '@')), sizeof(SRS_PREFIX) - 1),
+		     domain;
+	uint8_t given[SRS_HASH_SIZE], hash[EVP_MAX_MD_SIZE];
+	uint64_t day;
+
+	if (!srs_has_prefix(address, site->domain) || !bytes_read_hex(take_srs_part(&rest), given, sizeof(given)) ||
+	    !hash_srs_text(site->key, rest, hash) || CRYPTO_memcmp(given, hash, sizeof(given)) != 0 ||
+	    !bytes_to_u64(take_srs_part(&rest), UINT32_MAX, &day))
+		return SRS_FORGED;
+	domain = take_srs_part(&rest);
+	buffer_addf(to, "%.*s@%.*s", BYTES_FMT(rest), BYTES_FMT(domain));
+	return day <= today + CLOCK_TOLERANCE_DAYS && today <= day + SRS_VALID_DAYS ? SRS_VALID : SRS_EXPIRED;
+}

@@ -1,0 +1,26 @@
+/* srs.h - the Sender Rewriting Scheme: an address in the site's domain that stands for the envelope sender of forwarded
+ * mail. Its form is SRS0=HASH=DAY=domain=local@DOMAIN. Addresses are unquoted. Pure. */
+#ifndef ROOST_MTA_SRS_H
+#define ROOST_MTA_SRS_H
+
+#include "buffer.h"
+
+#define SRS_VALID_DAYS 21
+#define SRS_MAX_LENGTH 254 /* bytes of a rewritten address (RFC 5321 section 4.5.3.1.3) */
+
+struct srs_site {
+	struct bytes key, domain;
+	uint64_t now; /* seconds since 1970 */
+};
+
+/* Whether ADDRESS is in DOMAIN and begins like a rewritten one. */
+bool srs_has_prefix(struct bytes address, struct bytes domain);
+/* Append the address that stands for SENDER. False, with nothing appended: it would be too long, or SENDER's domain is
+ * missing or invalid. */
+bool srs_encode(const struct srs_site *site, struct bytes sender, struct buffer *to);
+
+enum srs_result { SRS_VALID, SRS_EXPIRED, SRS_FORGED };
+/* Append the sender for which ADDRESS stands, unless it is forged. Its case may have been changed on the way. */
+enum srs_result srs_decode(const struct srs_site *site, struct bytes address, struct buffer *to);
+
+#endif

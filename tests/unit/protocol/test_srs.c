@@ -1,0 +1,101 @@
+/* test_srs.c - rewritten envelope senders. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "srs.h"
+
+#define DAY 86400
+
+static struct srs_site site_on_day(uint64_t day)
+{
+	return (struct srs_site){ BYTES_LIT("secret"), BYTES_LIT("example.org"), day * DAY };
+}
+
+static enum srs_result decode_as(struct srs_site site, struct bytes address, const char *sender)
+{
+	struct buffer decoded = { 0 };
+	const enum srs_result result = srs_decode(&site, address, &decoded);
+
+	assert_true(bytes_equal_str(buffer_bytes(&decoded), result == SRS_FORGED ? "" : sender));
+	buffer_fini(&decoded);
+	return result;
+}
+
+static void any_local_part_comes_back(void **state)
+{
+	static const char *const senders[] = { "Pat@Example.net", "a+b=c@d.test", "a b@c@[192.0.2.1]",
+		                               "SRS0=abcd=TT=a.test=b@c.test", "j\xc3\xb6rg@a.test" };
+	const struct srs_site site = site_on_day(20000);
+
+	for (size_t i = 0; i < sizeof(senders) / sizeof(senders[0]); i++) {
+		struct buffer address = { 0 };
+
+		assert_true(srs_encode(&site, bytes_of(senders[i]), &address));
+		assert_int_equal(decode_as(site, buffer_bytes(&address), senders[i]), SRS_VALID);
+		buffer_fini(&address);
+	}
+}
+
+static void an_address_is_valid_in_lower_case_and_for_three_weeks(void **state)
+{
+	const struct srs_site site = site_on_day(20000);
+	struct buffer address = { 0 };
+
+	assert_true(srs_encode(&site, BYTES_LIT("Pat@example.net"), &address));
+	bytes_lower(address.p, buffer_bytes(&address));
+	for (uint64_t day = 19997; day < 20024; day++)
+		assert_int_equal(decode_as(site_on_day(day), buffer_bytes(&address), "pat@example.net"),
+		                 day >= 19999 && day <= 20021 ? SRS_VALID : SRS_EXPIRED);
+	buffer_fini(&address);
+}
+
+static void each_change_makes_a_forgery(void **state)
+{
+	struct srs_site site = site_on_day(20000);
+	struct buffer address = { 0 };
+
+	assert_true(srs_encode(&site, BYTES_LIT("pat@example.net"), &address));
+	for (size_t i = 0; i < address.n; i++) {
+		assert_int_equal(decode_as(site, bytes_sub(buffer_bytes(&address), 0, i), ""), SRS_FORGED);
+		address.p[i] ^= 1;
+		assert_int_equal(decode_as(site, buffer_bytes(&address), ""), SRS_FORGED);
+		address.p[i] ^= 1;
+	}
+	site.key = BYTES_LIT("another");
+	assert_int_equal(decode_as(site, buffer_bytes(&address), ""), SRS_FORGED);
+	site.key = BYTES_NONE;
+	assert_int_equal(decode_as(site, buffer_bytes(&address), ""), SRS_FORGED);
+	buffer_fini(&address);
+}
+
+static void some_senders_cannot_be_rewritten(void **state)
+{
+	const struct srs_site site = site_on_day(20000);
+	struct buffer address = { 0 };
+	char too_long[240];
+
+	memset(too_long, 'a', sizeof(too_long));
+	too_long[200] = '@';
+	assert_false(srs_encode(&site, bytes_make(too_long, sizeof(too_long)), &address));
+	assert_false(srs_encode(&site, BYTES_LIT("root"), &address));
+	assert_false(srs_encode(&site, BYTES_LIT("a@b=c"), &address));
+	assert_int_equal(address.n, 0);
+	buffer_fini(&address);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(any_local_part_comes_back),
+		cmocka_unit_test(an_address_is_valid_in_lower_case_and_for_three_weeks),
+		cmocka_unit_test(each_change_makes_a_forgery),
+		cmocka_unit_test(some_senders_cannot_be_rewritten),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

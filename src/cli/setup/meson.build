@@ -12,6 +12,7 @@ layer_sources += files(
   'setup_invitation.c',
   'setup_mail_files.c',
   'setup_mupdates.c',
+  'setup_mx.c',
   'setup_network.c',
   'setup_plan.c',
   'setup_postfix.c',

@@ -5,12 +5,15 @@
 #include <string.h>
 
 #include "installed.h"
+#include "setup_mx.h"
 #include "setup_private.h"
 
 #define SETUP_SYNC_PORT 2005
 /* Not etcd's usual port, at which Debian's package starts an etcd of its own. */
 #define SETUP_ETCD_PORT 3906
 #define SETUP_SLOT_STEP 1000
+
+#define DKIM_SIGNER_SETTING "dkim_signer: _rspamd\n"
 
 struct host_files {
 	struct setup *s;
@@ -92,6 +95,10 @@ static void add_site_services(struct host_files *h)
 	               "tls_public_dir: " SETUP_PUBLIC_DIR "\nacme_challenge_dir: " SETUP_ACME_DIR "\n"
 	               "\n# Postfix looks up addresses and checks logins here.\n"
 	               "socketmap_listen: " SETUP_SOCKETMAP "\ndovecot_auth_listen: " SETUP_MTA_LOGINS "\n\n");
+	buffer_addf(&h->text,
+	            "# Only Rspamd gets the DKIM keys, at this socket.\n"
+	            "socketmap_socket: /run/roost/maps\n" DKIM_SIGNER_SETTING "\n%s\n",
+	            setup_mx_setting(h->s));
 }
 
 static bool add_frontend_conf(struct host_files *h, size_t number, struct fault *why)
@@ -212,6 +219,8 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 	            SETUP_STATUS_PORT, setup_bracketed(h->s, h->s->members[0].host), SETUP_STATUS_PORT);
 	if (strcmp(h->host, h->s->frontends.at[0]) == 0)
 		buffer_add_str(&h->text, "users_file: " INSTALLED_DIR "/users\n");
+	if (h->s->domain != NULL)
+		buffer_add_str(&h->text, DKIM_SIGNER_SETTING);
 	end_conf(h, "admin.conf");
 	return true;
 }

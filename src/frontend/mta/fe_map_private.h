@@ -17,4 +17,9 @@ fe_map_fn fe_map_srs, fe_map_srs_domain;                                     /* 
 fe_map_fn fe_map_authors;
 fe_map_fn fe_map_dkim;
 
+/* The same for a map that waits for the network, on a pool thread. Returns NULL, or a constant text for TEMP. */
+typedef const char *fe_slow_map_fn(struct bytes key, struct buffer *value);
+
+fe_slow_map_fn fe_map_dane;
+
 #endif

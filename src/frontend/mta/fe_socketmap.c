@@ -8,13 +8,23 @@
 #include "line_session.h"
 #include "local_account.h"
 #include "naming.h"
+#include "pool.h"
 #include "socketmap.h"
 
 struct fe_socketmap {
 	struct fe_session base;
 	struct conn *conn;
 	struct fe_lookup lookup;
+	struct slow_lookup *slow;
 	bool is_ending;
+};
+
+struct slow_lookup {
+	struct fe_socketmap *session; /* NULL: it has ended */
+	struct pool_job *job;
+	fe_slow_map_fn *look_up;
+	struct buffer key, value;
+	const char *failure;
 };
 
 static const struct map_row {
@@ -23,6 +33,7 @@ static const struct map_row {
 	bool takes_address; /* the key is unquoted first, and only a complete address is looked up */
 	bool needs_naming;  /* "not found" refuses mail, so it is only said under the site's naming rules */
 	bool is_for_signer; /* only the account `dkim_signer` may ask, through the UNIX socket */
+	fe_slow_map_fn *look_up_slowly;
 } map_rows[] = {
 	{ "domains", fe_map_domains, .takes_address = false },
 	{ "recipients", fe_map_recipients, .takes_address = true, .needs_naming = true },
@@ -31,6 +42,7 @@ static const struct map_row {
 	{ "srs", fe_map_srs, .takes_address = true },
 	{ "srs-domain", fe_map_srs_domain, .takes_address = false },
 	{ "authors", fe_map_authors, .takes_address = false },
+	{ "dane", .look_up_slowly = fe_map_dane },
 	{ "dkim", fe_map_dkim, .is_for_signer = true },
 };
 
@@ -84,6 +96,52 @@ static void refuse_unknown_map(struct fe_socketmap *s)
 	buffer_fini(&text);
 }
 
+static void run_slow_lookup(void *arg)
+{
+	struct slow_lookup *l = arg;
+
+	l->failure = l->look_up(buffer_bytes(&l->key), &l->value);
+}
+
+static void finish_slow_lookup(void *arg)
+{
+	struct slow_lookup *l = arg;
+	struct fe_socketmap *s = l->session;
+
+	if (s != NULL) {
+		send_map_reply(s,
+		               l->failure != NULL ? SOCKETMAP_TEMP
+		               : l->value.n > 0   ? SOCKETMAP_OK
+		                                  : SOCKETMAP_NOTFOUND,
+		               l->failure != NULL ? bytes_of(l->failure) : buffer_bytes(&l->value));
+		s->slow = NULL;
+		conn_pause(s->conn, false);
+	}
+	buffer_fini(&l->key);
+	buffer_fini(&l->value);
+	free(l);
+}
+
+/* Keys take turns, so a domain whose servers hang delays no other. */
+static void begin_slow_lookup(struct fe_socketmap *s, fe_slow_map_fn *look_up, struct bytes key)
+{
+	s->slow = must_calloc(1, sizeof(*s->slow));
+	*s->slow = (struct slow_lookup){ .session = s, .look_up = look_up };
+	buffer_add(&s->slow->key, key);
+	s->slow->job = pool_run(loop_current(), POOL_ARCHIVE, key, run_slow_lookup, finish_slow_lookup, s->slow);
+	conn_pause(s->conn, true);
+}
+
+static void end_lookups(struct fe_socketmap *s)
+{
+	fe_lookup_end(&s->lookup);
+	if (s->slow == NULL)
+		return;
+	s->slow->session = NULL;
+	pool_cancel(s->slow->job);
+	s->slow = NULL;
+}
+
 /* False: LDAP, SQL or the directory has yet to answer. */
 static bool answer_request(struct fe_socketmap *s, const struct socketmap_request *request)
 {
@@ -98,6 +156,10 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 	}
 	if (map->is_for_signer && !local_account_is_peer(config_string(s->lookup.fe->config, "dkim_signer"), s->conn)) {
 		send_map_reply(s, SOCKETMAP_PERM, BYTES_LIT("this map is only for dkim_signer, at socketmap_socket"));
+		return true;
+	}
+	if (map->look_up_slowly != NULL) {
+		begin_slow_lookup(s, map->look_up_slowly, request->key);
 		return true;
 	}
 	result = map->takes_address ? look_up_address(map->look_up, &s->lookup, request->key, &value)
@@ -120,7 +182,7 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 static void end_socketmap(struct fe_socketmap *s)
 {
 	s->is_ending = true;
-	fe_lookup_end(&s->lookup);
+	end_lookups(s);
 	conn_close(s->conn);
 }
 
@@ -131,7 +193,7 @@ static void read_map_requests(struct conn *c, void *arg)
 	enum socketmap_parse parsed = SOCKETMAP_COMPLETE;
 	struct socketmap_request request;
 
-	while (!s->is_ending && !conn_is_full(c) && conn_has_time(c, until, NULL) &&
+	while (!s->is_ending && s->slow == NULL && !conn_is_full(c) && conn_has_time(c, until, NULL) &&
 	       (parsed = socketmap_parse(conn_input(c), &request)) == SOCKETMAP_COMPLETE) {
 		if (!answer_request(s, &request)) {
 			conn_pause(c, true);
@@ -166,7 +228,7 @@ static void free_socketmap(struct conn *c, void *arg, const struct fault *why)
 
 	(void)c;
 	(void)why;
-	fe_lookup_end(&s->lookup);
+	end_lookups(s);
 	list_remove(&s->base.in_shard);
 	free(s);
 }

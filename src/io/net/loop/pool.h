@@ -11,8 +11,8 @@
 
 /* A user has a separate share for each, so that their own searches do not delay their mail. POOL_READ is for jobs that
  * mostly wait for a disk; it has its own threads, so that a slow disk delays no other job. So do POOL_ARCHIVE, for
- * users' reads that wait for the archive, and POOL_ARCHIVER, for its upkeep at low priority. POOL_TASK is for
- * jobs that also wait for commits and for other jobs. */
+ * users' reads that wait for the archive or for DNS, and POOL_ARCHIVER, for its upkeep at low priority. POOL_TASK is
+ * for jobs that also wait for commits and for other jobs. */
 enum pool_class { POOL_COMMAND, POOL_DELIVERY, POOL_READ, POOL_ARCHIVE, POOL_ARCHIVER, POOL_TASK };
 
 struct pool_job;

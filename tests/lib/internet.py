@@ -228,8 +228,12 @@ class Site(Internet):
         self.sh = self.host.sh
         self.publish_host(PUBLIC_NAME, self.host.address)
         self.printed = self.sh(f"roost setup --domain example.org --user fred {options}; echo '{PASSWORD}' | roost user passwd fred")
+        self.confirm_key()
         self.publish_domain("example.org")
         self.keep_compiled_patterns(self.host)
+
+    def confirm_key(self):
+        self.sh("cat /etc/roost/archive.key | roost backup --confirm-key -")
 
     def publish_domain(self, domain):
         self.publish(self.sh(f"roost dns {domain} 2>/dev/null"))

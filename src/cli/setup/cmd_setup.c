@@ -9,7 +9,7 @@
 #include "installed.h"
 #include "net_address.h"
 #include "setup_dkim.h"
-#include "setup_private.h"
+#include "site_setup.h"
 
 #define SETUP_DAYS 730
 #define SETUP_DAYS_MAX 3650
@@ -28,6 +28,8 @@
 #define OPTION_SETUP_WAIT \
 	{ .name = "--wait", .value = "SECONDS", .min = 1, .max = 7 * 86400, .flags = SETUP_VALUE, \
 	  .help = "Wait this long for each daemon to serve, and for a member to be in sync. The default is 120." }
+#define OPTION_DRY_RUN \
+	{ .name = "--dry-run", .help = "Only print how this host's files, Postfix's settings and the daemons would change." }
 /* clang-format on */
 
 /* The kind of plan entry that an option adds, or NULL. */
@@ -51,6 +53,24 @@ static bool add_to_plan(struct setup *s, const struct args *a, bool are_writers,
 	return true;
 }
 
+static bool add_site_options(struct setup *s, const struct args *a, struct fault *why)
+{
+	for (size_t i = 0; i < a->given_count; i++) {
+		const char *name = a->given[i].option->name, *value = a->given[i].text;
+
+		if (s->domain == NULL &&
+		    bytes_has_word(
+			    BYTES_LIT("--add-host --backups --smarthost --smarthost-login --spf-include --dry-run"),
+			    bytes_of(name)))
+			return fault_set(why, FAULT_CLIENT, "%s is only for a site that was set up with --domain",
+			                 name);
+		if ((strcmp(name, "--add-host") == 0 && !site_add_host(s, value, why)) ||
+		    (strcmp(name, "--backups") == 0 && !site_backups_choose(s, value, why)))
+			return fault_context(why, "%s %.100s", name, value);
+	}
+	return true;
+}
+
 static bool gather_plan(struct setup *s, const struct args *a, struct fault *why)
 {
 	bool asks = !s->renews && isatty(STDIN_FILENO);
@@ -59,7 +79,8 @@ static bool gather_plan(struct setup *s, const struct args *a, struct fault *why
 		asks = asks && plan_kind(&a->given[i]) == NULL;
 	if (!setup_plan_read(s, why) || !add_to_plan(s, a, false, why) ||
 	    !setup_site_complete(s, args_text(a, "--host"), !args_has(a, "--files-only"), why) ||
-	    !add_to_plan(s, a, true, why) || (asks && s->domain == NULL && !setup_ask(s, why)))
+	    !add_site_options(s, a, why) || !add_to_plan(s, a, true, why) ||
+	    (asks && s->domain == NULL && !setup_ask(s, why)))
 		return false;
 	setup_mupdates_choose(s);
 	return setup_plan_check(s, why) && setup_mupdates_check(s, why) && setup_writers_choose(s, why);
@@ -169,7 +190,8 @@ static bool write_folders(struct setup *s, struct setup_folder *folders, struct 
 {
 	bool ok = file_make_dirs(arena_printf(&s->arena, "%s/private", s->dir), 0700, why) &&
 	          file_make_dirs(arena_printf(&s->arena, "%s/passwords", s->dir), 0700, why) &&
-	          setup_make_accounts(s, why) && setup_make_certificates(s, why);
+	          setup_make_accounts(s, why) && setup_make_certificates(s, why) && site_backups_write(s, why) &&
+	          site_smarthost_write(s, s->smarthost_login, why);
 
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = setup_fill_folder(s, s->hosts.at[i], &folders[i], why) &&
@@ -220,6 +242,19 @@ static bool is_private_dir(const char *dir)
 	       (st.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
+static bool preview_site(struct setup *s, const struct setup_folder *folders, size_t own, struct fault *why)
+{
+	if (own < s->hosts.count && !setup_start(s, folders[own].path, why))
+		return false;
+	for (size_t i = 0; i < s->hosts.count; i++) {
+		if (i != own && folder_has_news(&folders[i]))
+			(void)printf(
+				"%s gets new files with its invitation. `roost setup join --dry-run` shows them first.\n",
+				s->hosts.at[i]);
+	}
+	return true;
+}
+
 static bool start_site(struct setup *s, struct setup_folder *folders, struct fault *why)
 {
 	const size_t own = find_own_host(s);
@@ -227,16 +262,18 @@ static bool start_site(struct setup *s, struct setup_folder *folders, struct fau
 	bool ok;
 
 	/* Its files decide what Postfix runs as root. */
-	if (strcmp(s->dir, site_dir(s)) != 0 && !is_private_dir(s->dir))
+	if (!s->starts_hosts && !is_private_dir(s->dir))
 		return fault_set(why, FAULT_CLIENT,
 		                 "%s is a link, or others than root can change it, so nothing was installed from it",
 		                 s->dir);
 	if ((has_role && setup_list_has(&s->frontends, s->hosts.at[own]) && !setup_has_postfix(s, why)) ||
 	    !write_folders(s, folders, why))
 		return false;
+	if (s->is_dry_run)
+		return preview_site(s, folders, own, why);
 	(void)setup_dkim_import(s, NULL); /* before the signer changes; a failure is reported below */
 	ok = (!has_role || setup_start(s, folders[own].path, why)) &&
-	     (strcmp(s->dir, site_dir(s)) != 0 || setup_schedule_renewal(s, why));
+	     (!s->starts_hosts || setup_schedule_renewal(s, why));
 	if (ok)
 		setup_dkim_provide(s);
 	if (s->hosts.count > 1) {
@@ -247,6 +284,8 @@ static bool start_site(struct setup *s, struct setup_folder *folders, struct fau
 		return ok && setup_finish(s, why);
 	if (ok && !setup_is_finished(s))
 		(void)printf("\nThen run `roost setup` here again, to create the domain and the first user.\n");
+	else if (ok && s->begins_conversion)
+		(void)printf("\nThen run `roost setup` here again, so that the three mupdate servers take over.\n");
 	return ok;
 }
 
@@ -289,32 +328,54 @@ static bool check_can_start(struct setup *s, struct fault *why)
 	                 reason.what);
 }
 
-static int run_setup(const struct args *a)
+static bool set_up(const struct args *a, bool is_dry_run, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true,
 		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
 		           .conflict = chosen_conflict(a),
 		           .days = args_number(a, "--days", SETUP_DAYS),
-		           .renews = args_has(a, "--renew") };
+		           .renews = args_has(a, "--renew"),
+		           .smarthost_login = args_text(a, "--smarthost-login"),
+		           .is_dry_run = is_dry_run };
 	const bool is_files_only = args_has(a, "--files-only"), starts_site = args_has(a, "--domain") && !is_files_only;
-	struct fault why;
 	int lock = -1;
 	bool is_new, ok;
 
 	s.dir = choose_setup_dir(&s, a, starts_site);
+	s.starts_hosts = !is_files_only && strcmp(s.dir, site_dir(&s)) == 0;
 	is_new = !setup_exists(s.dir);
-	ok = (!args_has(a, "--domain") || setup_site_set_domain(&s, args_text(a, "--domain"), &why) ||
-	      fault_context(&why, "--domain")) &&
-	     (!starts_site || check_can_start(&s, &why));
+	ok = (!args_has(a, "--domain") || setup_site_set_domain(&s, args_text(a, "--domain"), why) ||
+	      fault_context(why, "--domain")) &&
+	     (!(starts_site || is_dry_run) || check_can_start(&s, why)) && (!is_dry_run || site_copy_enter(&s, why));
 	s.domain = NULL; /* it was only checked: the plan comes first */
-	ok = ok && setup_lock_dir(s.dir, &lock, &why) && gather_plan(&s, a, &why) &&
-	     (s.domain == NULL || is_files_only || check_can_start(&s, &why)) && write_setup(&s, is_files_only, &why);
+	ok = ok && setup_lock_dir(s.dir, &lock, why) && gather_plan(&s, a, why) &&
+	     (s.domain == NULL || is_files_only || check_can_start(&s, why)) && write_setup(&s, is_files_only, why);
 	(void)fflush(stdout);
 	if (!ok && is_new)
 		(void)rmdir(s.dir); /* if it is still empty */
 	file_close(&lock);
 	arena_fini(&s.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
+}
+
+static bool upgrades_site(const struct args *a)
+{
+	struct setup s = { 0 };
+	const bool upgrades = !args_has(a, "--files-only") &&
+	                      strcmp(choose_setup_dir(&s, a, false), site_dir(&s)) == 0 && site_needs_upgrade(&s);
+
+	arena_fini(&s.arena);
+	return upgrades;
+}
+
+static int run_setup(const struct args *a)
+{
+	const bool is_dry_run = args_has(a, "--dry-run");
+	struct fault why;
+
+	if (!is_dry_run && upgrades_site(a) && !(set_up(a, true, &why) && site_preview_confirm(&why)))
+		return command_failed(&why);
+	return set_up(a, is_dry_run, &why) ? 0 : command_failed(&why);
 }
 
 static int run_setup_install(const struct args *a)
@@ -334,6 +395,7 @@ static int run_setup_invite(const struct args *a)
 	bool ok;
 
 	s.dir = choose_setup_dir(&s, a, false);
+	s.starts_hosts = strcmp(s.dir, site_dir(&s)) == 0;
 	ok = setup_plan_read(&s, &why) && setup_invite(&s, a->operands[0], &why);
 	arena_fini(&s.arena);
 	return ok ? 0 : command_failed(&why);
@@ -343,7 +405,8 @@ static int run_setup_join(const struct args *a)
 {
 	struct setup s = { .arena.is_secret = true,
 		           .conflict = chosen_conflict(a),
-		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S) };
+		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
+		           .is_dry_run = args_has(a, "--dry-run") };
 	struct fault why;
 	const bool ok = setup_can_start(&s, &why) && setup_join(&s, &why);
 
@@ -378,7 +441,7 @@ const struct cli_command roost_setup = {
 	               "commands to run next. If you name no hosts, it asks for them.\n\n"
 	               "To add hosts later, run it again with only the new ones.",
 	.example = "roost setup --domain example.org --user fred\n"
-	           "roost setup --server backenda=second.example.org",
+	           "roost setup --add-host second.example.org --add-host third.example.org",
 	.manual = "quickstart.md install.md reference/setup.md",
 	.options = OPTIONS(
 		{ .name = "--domain", .value = "DOMAIN", .flags = SETUP_VALUE | OPTION_ONCE,
@@ -387,7 +450,20 @@ const struct cli_command roost_setup = {
 		  .help = "The first user, who also receives the postmaster's mail. The default is `owner`." },
 		{ .name = "--host", .value = "HOST", .flags = SETUP_VALUE | OPTION_ONCE, .needs = "--domain",
 		  .help = "The name by which other hosts reach this one. The default is its fully qualified name." },
-		{ .name = "--files-only",
+		{ .name = "--add-host", .value = "HOST", .flags = SETUP_VALUE | OPTION_REPEATS,
+		  .help = "Add a second or third host to a site, with a frontend, Postfix and a copy of the mail. With three, "
+		          "each also runs a mupdate server." },
+		{ .name = "--backups", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "Write a site's encrypted backups to the storage that FILE describes with `backup_url` and the "
+		          "`s3_` keys. `local` is a directory on the first host, which new sites begin with." },
+		{ .name = "--smarthost", .value = "HOST[:PORT]", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "Send all outgoing mail through this server, with verified TLS. The default port is 587. `none` ends that." },
+		{ .name = "--smarthost-login", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "Log in at the smarthost with the line NAME:PASSWORD in FILE." },
+		{ .name = "--spf-include", .value = "DOMAIN", .flags = SETUP_VALUE | OPTION_REPEATS,
+		  .help = "Let the SPF record of `roost dns` include this one, such as that of the smarthost." },
+		OPTION_DRY_RUN,
+		{ .name = "--files-only", .excludes = "--dry-run",
 		  .help = "Only write the folders of a site with a domain. This needs neither root nor systemd." },
 		OPTION_SETUP_DIR,
 		{ .name = "--mupdate", .value = "HOST,HOST,HOST", .flags = SETUP_VALUE | OPTION_REPEATS,
@@ -441,7 +517,7 @@ const struct cli_command roost_setup_join = {
 	               "run yet, it names that host instead. Repeat it whenever `roost setup` lists this host.",
 	.example = "roost setup invite b.example.org | ssh root@b.example.org roost setup join\n"
 	           "roost setup join --wait 3600 < invitation",
-	.options = OPTIONS(OPTION_SETUP_WAIT, OPTION_CONFLICTS),
+	.options = OPTIONS(OPTION_SETUP_WAIT, OPTION_DRY_RUN, OPTION_CONFLICTS),
 	.run = run_setup_join,
 };
 

@@ -6,7 +6,7 @@
 
 #include "installed.h"
 #include "setup_mx.h"
-#include "setup_private.h"
+#include "site_setup.h"
 
 #define SETUP_SYNC_PORT 2005
 /* Not etcd's usual port, at which Debian's package starts an etcd of its own. */
@@ -110,12 +110,16 @@ static bool add_frontend_conf(struct host_files *h, size_t number, struct fault 
 	                         "sieve_listen: *:4190\nlmtp_listen: *:24\n");
 	if (h->s->domain != NULL)
 		add_site_services(h);
+	for (size_t i = 0; i < h->s->spf_includes.count; i++)
+		buffer_addf(&h->text, "%s %s%s", i == 0 ? "spf_include:" : "", h->s->spf_includes.at[i],
+		            i + 1 == h->s->spf_includes.count ? "\n" : "");
 	add_daemon_keys(h, "users");
 	if (h->s->domain != NULL)
 		buffer_add_str(&h->text, "proxyservers: proxy\n"); /* for the API's workers */
 	buffer_add_str(&h->text, "lmtp_admins: mta\n\n");
 	if (!add_client_keys(h, "proxy", why) || !add_login_keys(h, "proxy", "proxy", why))
 		return false;
+	site_backups_add_keys(h->s, NULL, &h->text);
 	end_conf(h, "frontend.conf");
 	return true;
 }
@@ -175,6 +179,7 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
 	if (!add_client_keys(h, m->server, why) || !add_smtp_keys(h, why))
 		return false;
+	site_backups_add_keys(s, m, &h->text);
 	end_conf(h, arena_printf(&s->arena, "backend-%s.conf", m->name));
 	return true;
 }
@@ -207,6 +212,7 @@ static void add_mupdate_conf(struct host_files *h)
 	buffer_add_u8(&h->text, '\n');
 	if (setup_runs_etcd(h->s, h->host))
 		add_etcd_keys(h);
+	site_backups_add_keys(h->s, NULL, &h->text);
 	end_conf(h, "mupdate.conf");
 }
 
@@ -264,6 +270,7 @@ bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f
 	     add_private_file(&h, "key.pem", host, ".key", why) &&
 	     add_private_file(&h, "cert.pem", host, ".pem", why) &&
 	     setup_folder_copy(s, f, "ca.pem", arena_printf(&s->arena, "%s/ca.pem", s->dir), why) &&
+	     site_backups_add_key_file(s, f, host, why) &&
 	     (frontends == 0 || s->domain == NULL || setup_add_mail_files(s, f, host, why));
 	buffer_fini(&h.text);
 	return ok;

@@ -6,11 +6,9 @@
 
 #include "file.h"
 
-#define DKIM_ADMIN_CONF INSTALLED_DIR "/admin.conf"
-
 static bool has_running_site(const struct setup *s)
 {
-	return s->old_hosts > 0 && setup_exists(DKIM_ADMIN_CONF);
+	return s->old_hosts > 0 && setup_exists(SETUP_ADMIN_CONF);
 }
 
 bool setup_dkim_import(struct setup *s, struct fault *why)
@@ -22,7 +20,7 @@ bool setup_dkim_import(struct setup *s, struct fault *why)
 		return true;
 	return setup_run(s,
 	                 SETUP_ARGS("roost", "dkim", "import", "--key", key, "--selector", "roost", "-C",
-	                            DKIM_ADMIN_CONF),
+	                            SETUP_ADMIN_CONF),
 	                 NULL, why) != NULL &&
 	       file_replace(mark, BYTES_NONE, 0600, why);
 }
@@ -33,7 +31,7 @@ void setup_dkim_provide(struct setup *s)
 
 	if (has_running_site(s) &&
 	    (!setup_dkim_import(s, &why) ||
-	     setup_run(s, SETUP_ARGS("roost", "dkim", "create", "-C", DKIM_ADMIN_CONF), NULL, &why) == NULL))
+	     setup_run(s, SETUP_ARGS("roost", "dkim", "create", "-C", SETUP_ADMIN_CONF), NULL, &why) == NULL))
 		(void)printf("warning: some domains may have no DKIM key (%s). Repeat this command when the cluster "
 		             "runs.\n",
 		             why.what);

@@ -5,10 +5,7 @@
 
 #include "clock.h"
 #include "file.h"
-#include "setup_private.h"
-
-#define SETUP_ADMIN_CONF INSTALLED_DIR "/admin.conf"
-#define ADMIN_COMMAND(...) SETUP_ARGS("roost", __VA_ARGS__, "-C", SETUP_ADMIN_CONF)
+#include "site_setup.h"
 
 static const char *finished_path(struct setup *s)
 {
@@ -45,29 +42,13 @@ static bool create_domain_and_user(struct setup *s, struct fault *why)
 	if (!setup_provide_password(s, first_address(s), false, why) ||
 	    (password = setup_password(s, first_address(s), why)) == NULL)
 		return false;
-	return provide_in_cluster(s, ADMIN_COMMAND("domain", "create", s->domain), NULL,
-	                          ADMIN_COMMAND("domain", "show", s->domain), why) &&
-	       provide_in_cluster(s, ADMIN_COMMAND("user", "create", user, "--password-stdin"),
-	                          arena_printf(&s->arena, "%s\n", password), ADMIN_COMMAND("user", "show", user),
+	return provide_in_cluster(s, SETUP_ADMIN_COMMAND("domain", "create", s->domain), NULL,
+	                          SETUP_ADMIN_COMMAND("domain", "show", s->domain), why) &&
+	       provide_in_cluster(s, SETUP_ADMIN_COMMAND("user", "create", user, "--password-stdin"),
+	                          arena_printf(&s->arena, "%s\n", password), SETUP_ADMIN_COMMAND("user", "show", user),
 	                          why) &&
 	       (strcmp(user, "postmaster") == 0 ||
-	        setup_run(s, ADMIN_COMMAND("alias", "add", "postmaster", user), NULL, why) != NULL);
-}
-
-/* This proves that the timer's service works. */
-static bool make_first_backups(struct setup *s, struct fault *why)
-{
-	for (const struct setup_member *m = s->members; m < s->members + s->member_count; m++) {
-		const char *unit = arena_printf(&s->arena, "roost-backup@%s", m->name);
-
-		if (!setup_exists(arena_printf(&s->arena, INSTALLED_DIR "/backend-%s.conf", m->name)))
-			continue;
-		if (setup_run(s, SETUP_ARGS("systemctl", "start", unit), NULL, NULL) == NULL)
-			return fault_set(why, FAULT_OPERATOR, "the first backup has failed; see `journalctl -u %s`",
-			                 unit);
-		(void)printf("%s: made the first backup\n", unit);
-	}
-	return true;
+	        setup_run(s, SETUP_ADMIN_COMMAND("alias", "add", "postmaster", user), NULL, why) != NULL);
 }
 
 /* The URL of PATH at the port that KEY has in the frontend's file, which the operator may have edited. */
@@ -107,8 +88,7 @@ static void print_site_summary(struct setup *s, bool is_new)
 		(void)printf(
 			"  - Get a public certificate for %s (see certificates.md). Until then, clients warn about it.\n",
 			name);
-	(void)printf("  - Copy " INSTALLED_DIR " and " SETUP_BACKUP_DIR
-	             " to another machine regularly (see backup.md).\n");
+	site_backups_print_advice(s);
 }
 
 bool setup_finish(struct setup *s, struct fault *why)
@@ -119,8 +99,8 @@ bool setup_finish(struct setup *s, struct fault *why)
 		setup_print_first_user_steps(s);
 		return true;
 	}
-	if (is_new && !(create_domain_and_user(s, why) && make_first_backups(s, why) &&
-	                file_replace(finished_path(s), BYTES_NONE, 0600, why)))
+	if (!site_convert_directory(s, why) || (is_new && !create_domain_and_user(s, why)) ||
+	    !site_backups_make(s, why) || (is_new && !file_replace(finished_path(s), BYTES_NONE, 0600, why)))
 		return false;
 	print_site_summary(s, is_new);
 	return true;

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "file.h"
-#include "setup_private.h"
+#include "site_setup.h"
 
 #define SETUP_FILE_MAX (256u << 20) /* as large as a users_file may be */
 
@@ -104,6 +104,7 @@ bool setup_folder_compare(struct setup *s, struct setup_folder *f, struct fault 
 			names = arena_printf(&s->arena, "%s %s", names, file->path != NULL ? file->path : file->name);
 	}
 	return names[0] == '\0' || s->conflict != SETUP_REFUSE ||
+	       (s->is_dry_run && strcmp(f->path, INSTALLED_DIR) == 0) ||
 	       fault_set(
 		       why, FAULT_CLIENT,
 		       "%s: your changes would be lost in%s; add --keep (the new version goes to NAME.new) or --replace (yours goes to NAME.old)",
@@ -144,12 +145,13 @@ static bool give_program_rights(const struct setup_file *file, const char *path,
 	return true;
 }
 
-/* No daemon needs the administrator's password. */
+/* No daemon needs the administrator's password, or that for the smarthost. */
 static bool give_setup_rights(const struct setup_folder *f, const struct setup_file *file, const char *path,
                               struct fault *why)
 {
 	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem dkim.txt"), bytes_of(file->name));
-	bool is_shared = f->has_group && strcmp(file->name, "admin.conf") != 0;
+	bool is_shared = f->has_group &&
+	                 !bytes_has_word(BYTES_LIT("admin.conf " SITE_SMARTHOST_FILE), bytes_of(file->name));
 
 	if (file->path != NULL)
 		return give_program_rights(file, path, why);
@@ -217,6 +219,8 @@ bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fa
 		if (!write_setup_file(s, f, &f->files[i], why))
 			return false;
 	}
+	if (s->is_dry_run)
+		return true;
 	print_files_with(s, f, SETUP_NEW, "wrote");
 	print_files_with(s, f, SETUP_UPDATE, "updated");
 	print_files_with(s, f, SETUP_EDITED, "kept your");

@@ -10,6 +10,7 @@
 #include "file.h"
 #include "installed.h"
 #include "site_programs.h"
+#include "site_setup.h"
 
 /* A folder that $ROOST_CONFIG_DIR names may be for daemons that run as the caller. */
 static bool find_daemon_group(struct setup_folder *f, struct fault *why)
@@ -48,6 +49,12 @@ static bool take_host_file(struct setup *s, struct setup_folder *f, const char *
 	return setup_folder_copy(s, f, name, arena_printf(&s->arena, "%s/%s", from, name), why);
 }
 
+static bool take_optional_file(struct setup *s, struct setup_folder *f, const char *from, const char *name,
+                               struct fault *why)
+{
+	return !setup_exists(arena_printf(&s->arena, "%s/%s", from, name)) || take_host_file(s, f, from, name, why);
+}
+
 static bool take_mail_files(struct setup *s, struct setup_folder *f, const char *from, struct fault *why)
 {
 	return !setup_exists(arena_printf(&s->arena, "%s/" SETUP_POSTFIX_FILE, from)) ||
@@ -77,7 +84,8 @@ bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f
 	return (!has_users || take_host_file(s, f, from, "users", why)) &&
 	       (!has_daemons || take_host_file(s, f, from, "daemons", why)) &&
 	       take_host_file(s, f, from, "key.pem", why) && take_host_file(s, f, from, "cert.pem", why) &&
-	       take_host_file(s, f, from, "ca.pem", why) && take_mail_files(s, f, from, why);
+	       take_host_file(s, f, from, "ca.pem", why) && take_optional_file(s, f, from, SITE_KEY_FILE, why) &&
+	       take_optional_file(s, f, from, SITE_SMARTHOST_FILE, why) && take_mail_files(s, f, from, why);
 }
 
 /* A host keeps its key, so another key is the sign of a mix-up. All that is replaced then is saved. */

@@ -10,12 +10,21 @@
 #include "base64.h"
 #include "file.h"
 #include "partition_files.h"
-#include "setup_private.h"
+#include "site_setup.h"
 
 #define INVITATION_START "roost-invitation 1 "
 #define INVITATION_END "\nend\n"
 #define INVITATION_MAX (64u << 20)
 #define INVITATION_DIR INSTALLED_DIR "/.setup/invitation"
+
+/* These hosts have the administrator's password anyway. */
+static bool add_setup_copy(struct setup *s, const char *host, struct setup_folder *f, struct fault *why)
+{
+	struct bytes copy;
+
+	return s->domain == NULL || !s->starts_hosts || !setup_list_has(&s->mupdates, host) ||
+	       (site_copy_pack(s, &copy, why) && setup_folder_add(f, SITE_COPY_FILE, copy, why));
+}
 
 bool setup_invite(struct setup *s, const char *host, struct fault *why)
 {
@@ -30,7 +39,8 @@ bool setup_invite(struct setup *s, const char *host, struct fault *why)
 	if (isatty(STDOUT_FILENO))
 		return fault_set(why, FAULT_CLIENT,
 		                 "the output contains secrets; pipe it into `ssh root@%s roost setup join`", host);
-	if (!setup_folder_load(s, arena_printf(&s->arena, "%s/hosts/%s", s->dir, host), &f, &confs, why))
+	if (!setup_folder_load(s, arena_printf(&s->arena, "%s/hosts/%s", s->dir, host), &f, &confs, why) ||
+	    !add_setup_copy(s, host, &f, why))
 		return false;
 	buffer_addf(&text, INVITATION_START "%s", host);
 	for (size_t i = 0; i < f.count; i++) {
@@ -81,10 +91,13 @@ static bool unpack_invitation_line(struct setup *s, char *line, struct fault *wh
 static bool unpack_and_start(struct setup *s, char *lines, struct fault *why)
 {
 	bool ok = store_remove_tree(INVITATION_DIR, 1, why) && file_make_dirs(INVITATION_DIR, 0700, why);
+	struct bytes copy;
 
 	for (char *line; ok && (line = strsep(&lines, "\n")) != NULL;)
 		ok = unpack_invitation_line(s, line, why);
-	ok = ok && setup_start(s, INVITATION_DIR, why);
+	ok = ok && setup_start(s, INVITATION_DIR, why) &&
+	     (s->is_dry_run || !setup_read(s, INVITATION_DIR "/" SITE_COPY_FILE, &copy, NULL) ||
+	      site_copy_install(s, copy, why));
 	(void)store_remove_tree(INVITATION_DIR, 1, &(struct fault){ 0 });
 	return ok;
 }

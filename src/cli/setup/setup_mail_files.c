@@ -3,6 +3,7 @@
  * Mail that the site sends has services of its own, and only these use OpenDKIM. Incoming mail therefore does not
  * depend on it. One key signs for all domains, so a new domain needs only its DNS record. */
 #include "site_programs.h"
+#include "site_setup.h"
 
 static const char opendkim_settings[] =
 	"# OpenDKIM in the unit roost-dkim, from `roost setup`. You may change it: see opendkim.conf(5).\n"
@@ -34,13 +35,14 @@ static bool needs_relay(const struct setup *s)
 
 bool setup_add_mail_files(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
 {
-	const char *record = setup_provide_dkim_key(s, why), *postfix, *relay = "";
+	const char *record = setup_provide_dkim_key(s, why), *postfix, *relay = "", *smarthost;
 
 	if (record == NULL || (postfix = setup_template(s, SETUP_POSTFIX_FILE, host, why)) == NULL ||
-	    (needs_relay(s) && (relay = setup_template(s, "postfix-relay.settings", host, why)) == NULL))
+	    (needs_relay(s) && (relay = setup_template(s, "postfix-relay.settings", host, why)) == NULL) ||
+	    (smarthost = site_smarthost_add(s, f, host, why)) == NULL)
 		return false;
-	return setup_folder_add(f, SETUP_POSTFIX_FILE, bytes_of(arena_printf(&s->arena, "%s%s", postfix, relay)),
-	                        why) &&
+	return setup_folder_add(f, SETUP_POSTFIX_FILE,
+	                        bytes_of(arena_printf(&s->arena, "%s%s%s", postfix, relay, smarthost)), why) &&
 	       setup_folder_add(f, "opendkim.conf", bytes_of(opendkim_settings), why) &&
 	       setup_folder_add(f, "dkim.txt", bytes_of(record), why) &&
 	       setup_folder_copy(s, f, "dkim.key", arena_printf(&s->arena, "%s/private/dkim.key", s->dir), why) &&

@@ -109,7 +109,7 @@ void setup_mupdates_print(const struct setup *s)
 {
 	const char *const *at = s->mupdates.at;
 
-	if (s->begins_conversion)
+	if (s->begins_conversion && !s->starts_hosts)
 		(void)printf(
 			"\nThe mupdate server on %s serves alone until you have installed all folders, and have run "
 			"there:\n    roost mupdate convert\n",

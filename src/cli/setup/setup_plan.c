@@ -5,7 +5,7 @@
 
 #include "file.h"
 #include "net_address.h"
-#include "setup_private.h"
+#include "site_setup.h"
 #include "typed_text.h"
 #include "words.h"
 
@@ -146,10 +146,25 @@ static bool plan_one(struct setup *s, const char *kind, const char *server, cons
 	return plan_list_add(&s->mupdates, host, why);
 }
 
+/* Such names often have an underscore, as in _spf.example.net. */
+static bool plan_spf_include(struct setup *s, const char *value, struct fault *why)
+{
+	char *plain = arena_str(&s->arena, bytes_of(value));
+
+	for (char *underscore = plain; (underscore = strchr(underscore, '_')) != NULL;)
+		*underscore = 'x';
+	if (!setup_is_name(plain))
+		return fault_set(why, FAULT_CLIENT,
+		                 "give the domain that the provider names for SPF, without \"include:\"");
+	return plan_list_add(&s->spf_includes, plan_lower(s, bytes_of(value)), why);
+}
+
 bool setup_plan_takes(const char *kind)
 {
-	return bytes_has_word(BYTES_LIT("mupdate server frontend public-name writers domain user accounts"),
-	                      bytes_of(kind));
+	return bytes_has_word(
+		BYTES_LIT(
+			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include"),
+		bytes_of(kind));
 }
 
 bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct fault *why)
@@ -165,6 +180,12 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return setup_site_set_domain(s, value, why);
 	if (strcmp(kind, "user") == 0)
 		return setup_site_set_user(s, value, why);
+	if (strcmp(kind, "backup") == 0)
+		return site_backups_set(s, value, why);
+	if (strcmp(kind, "smarthost") == 0)
+		return site_smarthost_set(s, value, why);
+	if (strcmp(kind, "spf-include") == 0)
+		return plan_spf_include(s, value, why);
 	if (strcmp(kind, "accounts") == 0) {
 		s->has_strict_accounts = strcmp(value, "strict") == 0;
 		return s->has_strict_accounts ||
@@ -220,9 +241,8 @@ static bool plan_line(struct setup *s, struct bytes line, struct fault *why)
 		return true;
 	kind = arena_str(&s->arena, word);
 	if (!setup_plan_takes(kind))
-		return fault_set(
-			why, FAULT_CLIENT,
-			"does not begin with mupdate, server, frontend, public-name, writers, domain, user or accounts");
+		return fault_set(why, FAULT_CLIENT,
+		                 "does not begin with mupdate, server, frontend or another word of a plan");
 	return setup_plan_add(s, kind, arena_str(&s->arena, typed_trim(line)), why);
 }
 
@@ -257,6 +277,12 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_addf(&text, "domain %s\nuser %s\n", s->domain, s->first_user);
 	if (s->has_strict_accounts)
 		buffer_add_str(&text, "accounts strict\n");
+	if (s->has_encrypted_backups)
+		buffer_addf(&text, "backup %s\n", s->backup_storage != NULL ? "shared" : "local");
+	if (s->smarthost != NULL)
+		buffer_addf(&text, "smarthost %s\n", s->smarthost);
+	for (size_t i = 0; i < s->spf_includes.count; i++)
+		buffer_addf(&text, "spf-include %s\n", s->spf_includes.at[i]);
 	for (size_t i = 0; i < s->mupdates.count; i++)
 		buffer_addf(&text, "mupdate %s\n", s->mupdates.at[i]);
 	for (size_t i = 0; i < s->member_count; i++)

@@ -8,7 +8,7 @@
 
 #include "clock.h"
 #include "file.h"
-#include "setup_private.h"
+#include "site_setup.h"
 #include "words.h"
 
 #define POSTFIX_SETTINGS_MAX 200
@@ -16,9 +16,11 @@
 #define DEBIAN_RELAY_RESTRICTIONS "permit_mynetworks permit_sasl_authenticated defer_unauth_destination"
 
 struct postfix_setting {
-	const char *name, *wanted, *present;
-	bool is_optional;
+	const char *name, *wanted,
+		*present; /* WANTED is NULL for a setting that an earlier run has made and this one removes */
+	char mode;        /* the character before the =, if that is ?, ^ or + */
 	enum setup_action action;
+	const char *merged; /* WANTED with the operator's own words; NULL: there are none */
 };
 
 struct postfix_plan {
@@ -93,8 +95,8 @@ static bool read_postfix_setting(struct setup *s, struct postfix_plan *p, struct
 	if ((equals = bytes_find(line, '=')) == line.n || !ascii_is_alnum(line.p[0]))
 		return fault_set(why, FAULT_CLIENT, SETUP_POSTFIX_FILE ": \"%.60s\" is not NAME = VALUE",
 		                 arena_str(&s->arena, line));
-	x.is_optional = line.p[equals - 1] == '?';
-	x.name = arena_str(&s->arena, bytes_trim(bytes_sub(line, 0, equals - x.is_optional)));
+	x.mode = strchr("?^+", line.p[equals - 1]) != NULL ? (char)line.p[equals - 1] : '\0';
+	x.name = arena_str(&s->arena, bytes_trim(bytes_sub(line, 0, equals - (x.mode != '\0'))));
 	x.wanted = arena_str(&s->arena, bytes_trim(bytes_from(line, equals + 1)));
 	return add_postfix_setting(p, x, why);
 }
@@ -120,15 +122,74 @@ static bool read_postfix_settings(struct setup *s, struct postfix_plan *p, struc
 	return joined == NULL || read_postfix_setting(s, p, bytes_of(joined), why);
 }
 
-static enum setup_action choose_postfix_action(struct setup *s, const struct postfix_setting *x, const char *preset,
+static bool is_debian_default(struct setup *s, const struct postfix_setting *x)
+{
+	return is_same_value(s, x->present, DEBIAN_RELAY_RESTRICTIONS) || strstr(x->present, "snakeoil") != NULL;
+}
+
+/* TEXT without the first occurrence of PART, which may be NULL. */
+static const char *without_part(struct setup *s, const char *text, const char *part)
+{
+	const char *at = part != NULL && part[0] != '\0' ? strstr(text, part) : NULL;
+
+	return at == NULL ? text : arena_printf(&s->arena, "%.*s%s", (int)(at - text), text, at + strlen(part));
+}
+
+/* The manual of 0.3.0 suggested adding Rspamd by hand, and it must not run twice. */
+static void merge_postfix_list(struct setup *s, struct postfix_setting *x, const char *offered)
+{
+	const char *own = without_part(s, without_part(s, without_part(s, x->present, offered), "inet:localhost:11332"),
+	                               "inet:127.0.0.1:11332");
+
+	own = arena_str(&s->arena, bytes_trim(bytes_of(own + strspn(own, ", "))));
+	x->merged = arena_printf(&s->arena, "%s %s", x->mode == '^' ? x->wanted : own,
+	                         x->mode == '^' ? own : x->wanted);
+}
+
+static enum setup_action choose_postfix_action(struct setup *s, struct postfix_setting *x, const char *preset,
                                                const char *offered)
 {
+	if (x->wanted == NULL)
+		return is_same_value(s, x->present, offered) && !is_same_value(s, x->present, preset) ? SETUP_UPDATE
+		                                                                                      : SETUP_SAME;
 	if (is_same_value(s, x->present, x->wanted))
 		return SETUP_SAME;
 	if (x->present == NULL || is_same_value(s, x->present, preset) || is_same_value(s, x->present, offered) ||
-	    is_same_value(s, x->present, DEBIAN_RELAY_RESTRICTIONS) || strstr(x->present, "snakeoil") != NULL)
+	    is_debian_default(s, x))
 		return x->present == NULL ? SETUP_NEW : SETUP_UPDATE;
-	return x->is_optional || is_same_value(s, offered, x->wanted) ? SETUP_EDITED : SETUP_BOTH_CHANGED;
+	if ((x->mode == '^' || x->mode == '+') && strstr(x->present, x->wanted) != NULL)
+		return SETUP_SAME;
+	if (x->mode == '?' || is_same_value(s, offered, x->wanted))
+		return SETUP_EDITED;
+	if (x->mode == '\0')
+		return SETUP_BOTH_CHANGED;
+	merge_postfix_list(s, x, offered);
+	return SETUP_UPDATE;
+}
+
+static bool has_postfix_setting(const struct postfix_plan *p, const char *name)
+{
+	for (size_t i = 0; i < p->count; i++) {
+		if (strcmp(p->at[i].name, name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* The host's names stay, because only the run that corrects them has them in its plan. */
+static bool add_retired_settings(struct setup *s, struct postfix_plan *p, struct bytes record, struct fault *why)
+{
+	char *rest = arena_str(&s->arena, record);
+
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		const char *name = arena_str(&s->arena, bytes_make(line, strcspn(line, " ")));
+
+		if (name[0] != '\0' && !has_postfix_setting(p, name) &&
+		    !words_have(BYTES_LIT("myhostname mydestination"), bytes_of(name)) &&
+		    !add_postfix_setting(p, (struct postfix_setting){ .name = name }, why))
+			return false;
+	}
+	return true;
 }
 
 static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct fault *why)
@@ -139,6 +200,8 @@ static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct
 	if (own == NULL || (presets = setup_run(s, SETUP_ARGS("postconf", "-d"), NULL, why)) == NULL)
 		return false;
 	(void)setup_read(s, POSTFIX_RECORD, &record, NULL);
+	if (!add_retired_settings(s, p, record, why))
+		return false;
 	for (struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
 		const char *preset = listed_value(s, presets, x->name);
 
@@ -166,12 +229,19 @@ static bool add_postfix_names(struct setup *s, struct postfix_plan *p, const cha
 	          (strchr(name, '.') == NULL ||
 	           words_have(BYTES_LIT(".localdomain .local .lan .internal .home"), bytes_of(strrchr(name, '.'))));
 	others = postfix_words(s, local, domain);
-	if (renames &&
-	    !add_postfix_setting(p, (struct postfix_setting){ "myhostname", public_name, name, false, SETUP_UPDATE },
-	                         why))
+	if (renames && !add_postfix_setting(p,
+	                                    (struct postfix_setting){ .name = "myhostname",
+	                                                              .wanted = public_name,
+	                                                              .present = name,
+	                                                              .action = SETUP_UPDATE },
+	                                    why))
 		return false;
 	return (is_same_value(s, local, others) && !(renames && strcmp(public_name, domain) == 0)) ||
-	       add_postfix_setting(p, (struct postfix_setting){ "mydestination", others, local, false, SETUP_UPDATE },
+	       add_postfix_setting(p,
+	                           (struct postfix_setting){ .name = "mydestination",
+	                                                     .wanted = others,
+	                                                     .present = local,
+	                                                     .action = SETUP_UPDATE },
 	                           why);
 }
 
@@ -179,7 +249,8 @@ static bool check_postfix_conflicts(const struct setup *s, const struct postfix_
 {
 	size_t count = 0;
 
-	for (const struct postfix_setting *x = p->at; s->conflict == SETUP_REFUSE && x < p->at + p->count; x++) {
+	for (const struct postfix_setting *x = p->at;
+	     s->conflict == SETUP_REFUSE && !s->is_dry_run && x < p->at + p->count; x++) {
 		if (x->action != SETUP_BOTH_CHANGED)
 			continue;
 		(void)printf("Postfix has  %s = %s\nRoost needs  %s = %s\n", x->name, x->present, x->name, x->wanted);
@@ -211,7 +282,7 @@ static bool check_postfix_ports(struct setup *s, const struct postfix_plan *p, s
 	bool ok = p->is_running || setup_port_is_free("*:25", why);
 
 	for (const struct postfix_setting *x = p->at; ok && x < p->at + p->count; x++) {
-		const char *address = postfix_service_address(s, x);
+		const char *address = x->wanted != NULL ? postfix_service_address(s, x) : NULL;
 
 		ok = address == NULL || (p->is_running && x->present != NULL) || setup_port_is_free(address, why);
 	}
@@ -252,26 +323,57 @@ static bool save_postfix_file(struct setup *s, const struct postfix_plan *p, con
 	return true;
 }
 
-/* Change master.cf or main.cf with one call of postconf. */
+static const char *new_postfix_value(const struct postfix_setting *x)
+{
+	return x->merged != NULL ? x->merged : x->wanted;
+}
+
+/* Change master.cf or main.cf, with one call of postconf that sets and one that removes. */
 static bool edit_postfix_file(struct setup *s, const struct postfix_plan *p, bool is_master, struct fault *why)
 {
-	const char *argv[POSTFIX_SETTINGS_MAX + 3] = { "postconf", is_master ? "-Me" : "-e" }, *report = "";
-	size_t count = 2;
+	const char *setting[POSTFIX_SETTINGS_MAX + 3] = { "postconf", is_master ? "-Me" : "-e" };
+	const char *removing[POSTFIX_SETTINGS_MAX + 3] = { "postconf", is_master ? "-MX" : "-X" }, *report = "";
+	size_t set = 2, removed = 2;
 
 	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
 		if (is_postfix_service(x) != is_master || !postfix_setting_changes(s, x))
 			continue;
-		argv[count++] = arena_printf(&s->arena, "%s=%s", x->name, x->wanted);
+		if (x->wanted == NULL) {
+			removing[removed++] = x->name;
+			report = arena_printf(&s->arena, "%s    removed %s\n", report, x->name);
+			continue;
+		}
+		setting[set++] = arena_printf(&s->arena, "%s=%s", x->name, new_postfix_value(x));
 		report = is_master ? arena_printf(&s->arena, "%s    %s the service %s\n", report,
 		                                  x->present == NULL ? "added" : "replaced", x->name)
-		                   : arena_printf(&s->arena, "%s    %s = %s\n", report, x->name, x->wanted);
+		                   : arena_printf(&s->arena, "%s    %s = %s\n", report, x->name, new_postfix_value(x));
 	}
-	if (count == 2)
+	if (report[0] == '\0')
 		return true;
-	if (!save_postfix_file(s, p, is_master ? "master.cf" : "main.cf", why) || setup_run(s, argv, NULL, why) == NULL)
+	if (!save_postfix_file(s, p, is_master ? "master.cf" : "main.cf", why) ||
+	    (set > 2 && setup_run(s, setting, NULL, why) == NULL) ||
+	    (removed > 2 && setup_run(s, removing, NULL, why) == NULL))
 		return false;
 	(void)fputs(report, stdout);
 	return true;
+}
+
+void setup_postfix_preview(const struct postfix_plan *p)
+{
+	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
+		if (x->action == SETUP_SAME)
+			continue;
+		(void)printf("Postfix, %s: %s\n", x->name,
+		             x->action == SETUP_EDITED ? "your value stays"
+		             : x->action == SETUP_BOTH_CHANGED
+		                     ? "changed by you and by setup; choose --keep or --replace"
+		             : x->wanted == NULL ? "removed"
+		                                 : "changed");
+		if (x->action != SETUP_EDITED && x->present != NULL && x->present[0] != '\0')
+			(void)printf("    - %s\n", x->present);
+		if (x->action != SETUP_EDITED && x->wanted != NULL)
+			(void)printf("    + %s\n", new_postfix_value(x));
+	}
 }
 
 static bool record_postfix_settings(struct setup *s, const struct postfix_plan *p, struct fault *why)
@@ -279,6 +381,8 @@ static bool record_postfix_settings(struct setup *s, const struct postfix_plan *
 	const char *record = "";
 
 	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
+		if (x->wanted == NULL)
+			continue;
 		record = arena_printf(&s->arena, "%s%s = %s\n", record, x->name, x->wanted);
 		if (x->action != SETUP_SAME && !postfix_setting_changes(s, x))
 			(void)printf("Postfix: kept your %s, instead of %s\n", x->name, x->wanted);
@@ -286,14 +390,14 @@ static bool record_postfix_settings(struct setup *s, const struct postfix_plan *
 	return file_replace(POSTFIX_RECORD, bytes_of(record), 0600, why);
 }
 
-/* A reload keeps the present connections, but cannot change the interfaces. */
-static const char *postfix_unit_action(const struct setup *s, const struct postfix_plan *p)
+/* A reload keeps the present connections, but cannot change the interfaces or the resolver. */
+static const char *postfix_unit_action(struct setup *s, const struct postfix_plan *p)
 {
 	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
 		if (bytes_starts(bytes_of(x->name), BYTES_LIT("inet_")) && postfix_setting_changes(s, x))
 			return "restart";
 	}
-	return p->is_running ? "reload-or-restart" : "restart";
+	return p->is_running && !setup_unit_is_marked(s, "postfix") ? "reload-or-restart" : "restart";
 }
 
 /* On Debian 12, systemctl succeeds even if Postfix fails. */
@@ -314,6 +418,7 @@ static bool await_postfix(struct setup *s, struct fault *why)
 bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct fault *why)
 {
 	return edit_postfix_file(s, p, false, why) && edit_postfix_file(s, p, true, why) &&
-	       record_postfix_settings(s, p, why) && setup_unit_start(s, postfix_unit_action(s, p), "postfix", why) &&
+	       record_postfix_settings(s, p, why) && site_resolver_apply(s, why) &&
+	       setup_unit_start(s, postfix_unit_action(s, p), "postfix", why) && setup_unit_unmark(s, "postfix", why) &&
 	       await_postfix(s, why);
 }

@@ -29,6 +29,7 @@
 #define SETUP_PUBLIC_DIR INSTALLED_DIR "/public"
 #define SETUP_ACME_DIR "/var/lib/roost-acme"
 #define SETUP_BACKUP_DIR "/var/backups/roost"
+#define SETUP_ADMIN_CONF INSTALLED_DIR "/admin.conf"
 
 /* Without duplicates, in the order of their first mention. */
 struct setup_list {
@@ -49,7 +50,9 @@ struct setup {
 	enum setup_conflict conflict;
 	uint64_t days;
 	bool renews;
-	uint64_t wait_s; /* for daemons to become ready */
+	uint64_t wait_s;   /* for daemons to become ready */
+	bool starts_hosts; /* DIR is, or stands for, the directory of the site that runs on this host */
+	bool is_dry_run;   /* DIR is a temporary copy, and the changes to this host are only printed */
 
 	/* The plan. Hosts are names in lower case, or addresses in their shortest form without brackets. */
 	struct setup_list hosts, mupdates, frontends, servers, public_names;
@@ -57,7 +60,12 @@ struct setup {
 	size_t member_count;
 	const char *domain; /* NULL: a bare cluster, without Postfix, HTTP and virtual domains */
 	const char *first_user;
-	bool has_strict_accounts;                     /* as new sites do; those of earlier releases keep their rules */
+	bool has_strict_accounts; /* as new sites do; those of earlier releases keep their rules */
+	bool has_encrypted_backups;
+	const char *backup_storage;  /* the lines of configuration that describe it; NULL: a directory of one host */
+	const char *smarthost;       /* as Postfix writes it; NULL: there is none */
+	const char *smarthost_login; /* the file that this run was given; NULL: none */
+	struct setup_list spf_includes;
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
 
 	/* setup_mupdates.c's. */
@@ -229,6 +237,7 @@ bool setup_port_is_free(const char *addresses, struct fault *why);
 /* setup_programs.c */
 
 #define SETUP_ARGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+#define SETUP_ADMIN_COMMAND(...) SETUP_ARGS("roost", __VA_ARGS__, "-C", SETUP_ADMIN_CONF)
 /* The path of the program NAME, also in the sbin directories, or NULL. */
 const char *setup_find_program(struct setup *s, const char *name);
 /* Run ARGV with INPUT, which may be NULL, and return its trimmed output. NULL: it has failed, and WHY has its message.
@@ -243,6 +252,8 @@ struct postfix_plan;
 /* Compare Postfix's configuration with SETTINGS, and check the ports. Nothing is changed. */
 struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, const char *domain,
                                         const char *public_name, struct fault *why);
+/* Only print the changes. */
+void setup_postfix_preview(const struct postfix_plan *p);
 /* Make and print the changes, and start or reload Postfix. */
 bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct fault *why);
 
@@ -253,6 +264,7 @@ struct setup_daemon {
 	const char *unit, *role, *path;
 	const struct config *config; /* as it is after the installation */
 	bool was_active, was_ready, needs_restart;
+	bool inherits_ports; /* a daemon that is restarted before it may still have them */
 };
 
 bool setup_unit_is(struct setup *s, const char *state_command, const char *unit);
@@ -275,7 +287,8 @@ bool setup_daemon_await(struct setup *s, const struct setup_daemon *d, struct fa
 bool setup_can_start(struct setup *s, struct fault *why);
 /* Whether Postfix is installed. */
 bool setup_has_postfix(struct setup *s, struct fault *why);
-/* Install the host's folder FROM, start everything in it, and wait until it serves or needs other hosts. */
+/* Install the host's folder FROM, start everything in it, and wait until it serves or needs other hosts. A dry run
+ * only prints the changes. */
 bool setup_start(struct setup *s, const char *from, struct fault *why);
 
 /* setup_invitation.c */

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "site_programs.h"
+#include "site_setup.h"
 #include "words.h"
 
 struct host_start {
@@ -60,6 +61,8 @@ static bool add_host_daemon(struct setup *s, struct host_start *h, const struct 
 	arena_on_free(&s->arena, release_setup_config, config);
 	d->config = config;
 	d->needs_restart = setup_file_changes(s, file) && setup_needs_restart(s, &h->folder, file);
+	for (const struct setup_daemon *other = h->daemons; other < d; other++)
+		d->inherits_ports |= other->needs_restart;
 	h->has_etcd |= config_is_set(config, "etcd_member");
 	h->count++;
 	return setup_daemon_examine(s, d, why);
@@ -128,6 +131,18 @@ static bool start_dkim(struct setup *s, const struct host_start *h, struct fault
 	return true;
 }
 
+/* A new frontend moves the ports of all other daemons up by one place, so the last member must give way first. */
+static const struct setup_daemon *daemon_to_start(const struct host_start *h, size_t i)
+{
+	size_t first = 0, end = h->count;
+
+	while (first < end && strcmp(h->daemons[first].role, "backend") != 0)
+		first++;
+	while (first < end && strcmp(h->daemons[end - 1].role, "backend") != 0)
+		end--;
+	return &h->daemons[i >= first && i < end ? first + end - 1 - i : i];
+}
+
 /* etcd reads its CA only when it starts. */
 static bool start_host_units(struct setup *s, const struct host_start *h, struct fault *why)
 {
@@ -135,7 +150,7 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 	    !setup_unit_start(s, setup_is_updated(s, &h->folder, "ca.pem") ? "restart" : "start", "roost-etcd", why))
 		return false;
 	for (size_t i = 0; i < h->count; i++) {
-		if (!setup_daemon_start(s, &h->daemons[i], why))
+		if (!setup_daemon_start(s, daemon_to_start(h, i), why))
 			return false;
 	}
 	(void)fputs(h->missing, stdout);
@@ -205,10 +220,26 @@ static bool await_host(struct setup *s, const struct host_start *h, struct fault
 	return true;
 }
 
+static void preview_host(struct setup *s, const struct host_start *h)
+{
+	(void)printf("Setup would make these changes on this host:\n\n");
+	site_preview_folder(s, &h->folder);
+	if (h->postfix != NULL)
+		setup_postfix_preview(h->postfix);
+	for (const struct setup_daemon *d = h->daemons; d < h->daemons + h->count; d++)
+		(void)printf("%s: %s\n", d->unit, d->needs_restart ? "restart" : d->was_active ? "reload" : "start");
+	(void)fputs(h->missing, stdout);
+}
+
 bool setup_start(struct setup *s, const char *from, struct fault *why)
 {
 	struct host_start h = { 0 };
 
-	return examine_host(s, &h, from, why) && install_host_files(s, &h, why) && start_host_units(s, &h, why) &&
-	       await_host(s, &h, why);
+	if (!examine_host(s, &h, from, why))
+		return false;
+	if (s->is_dry_run) {
+		preview_host(s, &h);
+		return true;
+	}
+	return install_host_files(s, &h, why) && start_host_units(s, &h, why) && await_host(s, &h, why);
 }

@@ -72,8 +72,10 @@ static bool daemon_is_ready(struct setup *s, const struct setup_daemon *d)
 	                       : setup_unit_is(s, "is-active", d->unit);
 }
 
-static bool check_daemon_ports(const struct setup_daemon *d, struct fault *why)
+static bool check_daemon_ports(struct setup *s, const struct setup_daemon *d, struct fault *why)
 {
+	if (has_role(d, "frontend") && setup_unit_is(s, "is-active", "roost-frontend.socket"))
+		return true;
 	for (const struct config_key *key = config_keys; key->name != NULL; key++) {
 		if (bytes_ends(bytes_of(key->name), BYTES_LIT("_listen")) && config_is_set(d->config, key->name) &&
 		    !setup_port_is_free(config_string(d->config, key->name), why))
@@ -95,10 +97,9 @@ bool setup_daemon_examine(struct setup *s, struct setup_daemon *d, struct fault 
 	d->was_ready = d->was_active && daemon_is_ready(s, d);
 	d->needs_restart = d->was_active && (d->needs_restart || is_marked);
 	if (!d->was_active)
-		return (has_role(d, "frontend") && setup_unit_is(s, "is-active", "roost-frontend.socket")) ||
-		       check_daemon_ports(d, why);
+		return d->inherits_ports || check_daemon_ports(s, d, why);
 	/* By the old configuration, a member that gets its first partner has nobody to wait for. */
-	return !d->needs_restart || is_marked || !d->was_ready || !has_role(d, "backend") ||
+	return !d->needs_restart || s->is_dry_run || is_marked || !d->was_ready || !has_role(d, "backend") ||
 	       setup_run(s, SETUP_ARGS("roost", "wait", "spare", wait_text(s), "-C", d->path), NULL, why) != NULL ||
 	       fault_context(why, "%s needs a restart", d->unit);
 }
@@ -126,7 +127,8 @@ static bool schedule_backups(struct setup *s, const struct setup_daemon *d, stru
 {
 	const char *member = strchr(d->unit, '@');
 
-	if (member == NULL || setup_unit_is(s, "is-enabled", d->unit))
+	if (member == NULL || setup_unit_is(s, "is-enabled", d->unit) || config_is_set(d->config, "backup_url") ||
+	    config_is_set(d->config, "backup_member"))
 		return true;
 	if (!setup_unit_start(s, "start", arena_printf(&s->arena, "roost-backup%s.timer", member), why))
 		return false;
@@ -139,7 +141,7 @@ bool setup_daemon_start(struct setup *s, const struct setup_daemon *d, struct fa
 {
 	const char *action = d->needs_restart ? "restart" : d->was_active ? "reload" : "start";
 
-	if (!schedule_backups(s, d, why))
+	if ((d->inherits_ports && !d->was_active && !check_daemon_ports(s, d, why)) || !schedule_backups(s, d, why))
 		return false;
 	if (d->needs_restart && has_role(d, "frontend") ? !replace_frontend(s, d->unit, why)
 	                                                : !setup_unit_start(s, action, d->unit, why))

@@ -4,7 +4,9 @@ layer_sources += files(
   'program_templates.c',
 )
 setup_files = files(
+  'files/mta-sts.settings',
   'files/postfix-relay.settings',
+  'files/postfix-smarthost.settings',
   'files/postfix.settings',
   'files/redis.settings',
   'files/rspamd-bayes.lua',

@@ -22,6 +22,11 @@ const struct site_program site_programs[] = {
 	  .files = PROGRAM_FILES({ "unbound.settings", "/etc/unbound/unbound.conf.d/roost.conf", NULL },
 	                         { "rspamd-resolver.conf", RSPAMD_DIR "roost.d/resolver.inc", NULL }),
 	  .prepare = restart_rspamd_too },
+	{ .name = "The MTA-STS resolver", .executable = "mta-sts-daemon", .packages = "postfix-mta-sts-resolver",
+	  .unit = "postfix-mta-sts-resolver", .loss = "Outgoing mail does not obey MTA-STS.",
+	  .files = PROGRAM_FILES(
+		{ "mta-sts.settings", "/etc/systemd/system/postfix-mta-sts-resolver.service.d/roost.conf", NULL }),
+	  .prepare = reload_units, .address = "127.0.0.1:8461" },
 	{ .name = "Redis", .executable = "redis-server", .packages = "redis-server", .unit = "redis-server@roost",
 	  .loss = "The spam filter cannot learn from the users' Junk folders.",
 	  .files = PROGRAM_FILES({ "redis.settings", "/etc/redis/redis-roost.conf", NULL },

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "embedded.h"
+#include "setup_mx.h"
 #include "site_programs.h"
 
 extern const struct embedded_file setup_files[];
@@ -15,6 +16,7 @@ static const char *template_variable(const struct setup *s, struct bytes name, c
 		{ "DOMAIN", s->domain },
 		{ "HOST", host },
 		{ "MTA_LOGINS", SETUP_MTA_LOGINS },
+		{ "MX_NAME", setup_is_address(setup_mx_name(s, host)) ? "$myhostname" : setup_mx_name(s, host) },
 		{ "PUBLIC_NAME", s->public_names.at[0] },
 		{ "SOCKETMAP", SETUP_SOCKETMAP },
 	};

@@ -1,0 +1,203 @@
+/* site_backups.c - the encrypted backups of a site. They go to the storage that the operator has described, or else to
+ * a directory on the host of the first member. A server without a member on that host keeps the hourly timer. */
+#include <stdio.h>
+#include <string.h>
+
+#include "file.h"
+#include "keyring.h"
+#include "site_setup.h"
+
+#define LOCAL_BACKUP_URL SETUP_BACKUP_DIR "/site"
+#define INSTALLED_KEY INSTALLED_DIR "/" SITE_KEY_FILE
+
+static const char *backup_secret_path(struct setup *s, const char *name)
+{
+	return arena_printf(&s->arena, "%s/private/%s", s->dir, name);
+}
+
+bool site_backups_set(struct setup *s, const char *value, struct fault *why)
+{
+	struct bytes text;
+
+	s->has_encrypted_backups = true;
+	if (strcmp(value, "local") == 0)
+		return true;
+	if (strcmp(value, "shared") != 0)
+		return fault_set(why, FAULT_CLIENT, "write \"backup local\" or \"backup shared\"");
+	if (!setup_read(s, backup_secret_path(s, "storage.conf"), &text, why))
+		return false;
+	s->backup_storage = arena_str(&s->arena, text);
+	return true;
+}
+
+static bool is_storage_key(struct bytes name)
+{
+	return !bytes_has_word(BYTES_LIT("archive_key_file backup_member backup_key_reminder"), name) &&
+	       (bytes_starts(name, BYTES_LIT("backup_")) || bytes_starts(name, BYTES_LIT("archive_")) ||
+	        bytes_starts(name, BYTES_LIT("s3_")));
+}
+
+static bool check_storage(const struct config *c, const char *path, struct fault *why)
+{
+	for (const struct config_key *key = config_keys; key->name != NULL; key++) {
+		const bool is_setups_key = strcmp(key->name, "archive_key_file") == 0;
+
+		if (config_is_set(c, key->name) && !is_storage_key(bytes_of(key->name)))
+			return config_fault(c, key->name, why, "%s",
+			                    is_setups_key ? "setup sets this key to " INSTALLED_KEY "; remove the line"
+			                                  : "does not describe the storage of backups");
+	}
+	return config_is_set(c, "backup_url") || fault_set(why, FAULT_CLIENT, "%s does not set backup_url", path);
+}
+
+bool site_backups_choose(struct setup *s, const char *value, struct fault *why)
+{
+	struct config *c;
+	struct bytes text;
+	bool ok;
+
+	s->has_encrypted_backups = true;
+	s->backup_storage = NULL;
+	if (strcmp(value, "local") == 0)
+		return true;
+	if (!setup_read(s, value, &text, why) || (c = config_parse(text, value, why)) == NULL)
+		return false;
+	ok = check_storage(c, value, why);
+	config_free(&c);
+	if (bytes_starts(text, BYTES_LIT("\xef\xbb\xbf")))
+		text = bytes_from(text, strlen("\xef\xbb\xbf"));
+	s->backup_storage = arena_printf(&s->arena, "%.*s\n", BYTES_FMT(bytes_trim(text)));
+	return ok;
+}
+
+/* The installed key comes first, because the operator may have made or rotated it. */
+static bool provide_backup_key(struct setup *s, struct fault *why)
+{
+	const char *path = backup_secret_path(s, SITE_KEY_FILE);
+	struct keyring *keys;
+	struct bytes text;
+
+	if (!s->starts_hosts || !setup_exists(INSTALLED_KEY))
+		return setup_exists(path) ||
+		       setup_run(s, SETUP_ARGS("roost", "archive", "new-key", path), NULL, why) != NULL;
+	if ((keys = keyring_open(INSTALLED_KEY, false, why)) == NULL)
+		return false;
+	keyring_close(&keys);
+	return setup_read(s, INSTALLED_KEY, &text, why) && file_replace(path, text, 0600, why);
+}
+
+bool site_backups_write(struct setup *s, struct fault *why)
+{
+	return !s->has_encrypted_backups ||
+	       (provide_backup_key(s, why) &&
+	        (s->backup_storage == NULL ||
+	         file_replace(backup_secret_path(s, "storage.conf"), bytes_of(s->backup_storage), 0600, why)));
+}
+
+static bool has_local_backups(const struct setup *s, const char *host)
+{
+	return strcmp(host, s->members[0].host) == 0;
+}
+
+/* The member of SERVER on the host of the local backups, or NULL. */
+static const struct setup_member *local_backup_member(const struct setup *s, const char *server)
+{
+	for (const struct setup_member *m = s->members; m < s->members + s->member_count; m++) {
+		if (strcmp(m->server, server) == 0 && has_local_backups(s, m->host))
+			return m;
+	}
+	return NULL;
+}
+
+void site_backups_add_keys(struct setup *s, const struct setup_member *m, struct buffer *to)
+{
+	const struct setup_member *local = m != NULL ? local_backup_member(s, m->server) : NULL;
+
+	if (!s->has_encrypted_backups || (s->backup_storage == NULL && local == NULL))
+		return;
+	buffer_add_str(to, "\n# Encrypted backups. `roost setup --backups FILE` chooses another storage.\n");
+	if (s->backup_storage != NULL)
+		buffer_add_str(to, s->backup_storage);
+	else
+		buffer_addf(to, "%sbackup_member: %s\n", m == local ? "backup_url: " LOCAL_BACKUP_URL "\n" : "",
+		            local->name);
+	buffer_add_str(to, "archive_key_file: " INSTALLED_KEY "\n");
+	if (m != NULL)
+		buffer_add_str(to, "backup_key_reminder: yes\n");
+}
+
+bool site_backups_add_key_file(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
+{
+	bool is_needed = s->backup_storage != NULL;
+
+	for (const struct setup_member *m = s->members; m < s->members + s->member_count; m++)
+		is_needed |= strcmp(m->host, host) == 0 && local_backup_member(s, m->server) != NULL;
+	return !s->has_encrypted_backups || !is_needed ||
+	       setup_folder_copy(s, f, SITE_KEY_FILE, backup_secret_path(s, SITE_KEY_FILE), why);
+}
+
+static bool covers_all_servers(const struct setup *s)
+{
+	for (size_t i = 0; s->backup_storage == NULL && i < s->servers.count; i++) {
+		if (local_backup_member(s, s->servers.at[i]) == NULL)
+			return false;
+	}
+	return s->has_encrypted_backups;
+}
+
+/* This proves that the timer's service works. */
+static bool start_backup_units(struct setup *s, struct fault *why)
+{
+	for (const struct setup_member *m = s->members; m < s->members + s->member_count; m++) {
+		const char *unit = arena_printf(&s->arena, "roost-backup@%s", m->name);
+
+		if (!setup_unit_is(s, "is-enabled", arena_printf(&s->arena, "%s.timer", unit)))
+			continue;
+		if (setup_run(s, SETUP_ARGS("systemctl", "start", unit), NULL, NULL) == NULL)
+			return fault_set(why, FAULT_OPERATOR, "the first backup has failed; see `journalctl -u %s`",
+			                 unit);
+		(void)printf("%s: made the first backup\n", unit);
+	}
+	return true;
+}
+
+/* The file private/backed-up describes the storage that has worked. Only root can save the setup directory, so every
+ * run does that. */
+bool site_backups_make(struct setup *s, struct fault *why)
+{
+	const char *marker = backup_secret_path(s, "backed-up"), *printed;
+	const struct bytes storage = bytes_of(s->backup_storage != NULL ? s->backup_storage : LOCAL_BACKUP_URL);
+	struct bytes proven;
+	struct fault cause;
+
+	if (!setup_is_finished(s) && !start_backup_units(s, why))
+		return false;
+	if (!covers_all_servers(s) || !setup_exists(SETUP_ADMIN_CONF))
+		return true;
+	if (setup_read(s, marker, &proven, NULL) && bytes_equal(proven, storage)) {
+		if ((s->backup_storage != NULL || setup_is_this_machine(s, s->members[0].host)) &&
+		    setup_run(s, SETUP_ADMIN_COMMAND("backup", "--files"), NULL, &cause) == NULL)
+			(void)printf("warning: this host's files are not backed up: %s\n", cause.what);
+		return true;
+	}
+	if ((printed = setup_run(s, SETUP_ADMIN_COMMAND("backup"), NULL, why)) == NULL)
+		return fault_context(why, "the first backup");
+	(void)printf("%s\n", printed);
+	return file_replace(marker, storage, 0600, why);
+}
+
+void site_backups_print_advice(struct setup *s)
+{
+	if (!covers_all_servers(s))
+		(void)printf("  - Copy " INSTALLED_DIR " and " SETUP_BACKUP_DIR
+		             " to another machine regularly. `roost setup --backups`\n"
+		             "    gives all servers encrypted backups (see backup.md).\n");
+	else if (s->backup_storage == NULL)
+		(void)printf("  - Copy the backups in " LOCAL_BACKUP_URL " on %s to another machine regularly,\n"
+		             "    or choose a bucket with `roost setup --backups FILE` (see backup.md).\n",
+		             s->members[0].host);
+	if (s->has_encrypted_backups)
+		(void)printf("  - Keep a copy of " INSTALLED_KEY
+		             " in a safe place. Without it, nobody can read the backups.\n"
+		             "    The status warns until you give that copy to `roost backup --confirm-key`.\n");
+}

@@ -1,0 +1,66 @@
+/* site_setup.h - the parts of `roost setup` that only a site with a domain has. The rules of setup_private.h apply. */
+#ifndef ROOST_CLI_SETUP_SITE_SETUP_H
+#define ROOST_CLI_SETUP_SITE_SETUP_H
+
+#include "setup_private.h"
+
+#define SITE_KEY_FILE "archive.key"
+#define SITE_SMARTHOST_FILE "smarthost-login"
+#define SITE_COPY_FILE "setup-copy" /* in an invitation */
+
+/* site_backups.c */
+
+/* Take the value of a plan's line "backup", or of --backups. */
+bool site_backups_set(struct setup *s, const char *value, struct fault *why);
+bool site_backups_choose(struct setup *s, const char *value, struct fault *why);
+/* Store the key and the settings of the storage in the setup directory. */
+bool site_backups_write(struct setup *s, struct fault *why);
+/* Append the keys of a daemon's configuration. M is NULL for a daemon that is no member. */
+void site_backups_add_keys(struct setup *s, const struct setup_member *m, struct buffer *to);
+/* Add the key to the folder of HOST, if its daemons need it. */
+bool site_backups_add_key_file(struct setup *s, struct setup_folder *f, const char *host, struct fault *why);
+/* When all hosts run: prove that a new storage works, and save this host's files. */
+bool site_backups_make(struct setup *s, struct fault *why);
+/* Print the items about backups in the list of what setup cannot do. */
+void site_backups_print_advice(struct setup *s);
+
+/* site_copy.c */
+
+/* The setup directory as one text. */
+bool site_copy_pack(struct setup *s, struct bytes *text_r, struct fault *why);
+/* Make that text this host's setup directory. One with another plan is saved. */
+bool site_copy_install(struct setup *s, struct bytes text, struct fault *why);
+/* Continue in a temporary copy of the setup directory, which is removed with the arena. */
+bool site_copy_enter(struct setup *s, struct fault *why);
+
+/* site_growth.c */
+
+/* Take a value of --add-host. */
+bool site_add_host(struct setup *s, const char *host, struct fault *why);
+/* When all hosts run: let three mupdate servers take over from the single one, if that is this host's. */
+bool site_convert_directory(struct setup *s, struct fault *why);
+
+/* site_preview.c */
+
+/* Print how setup_folder_write() would change F. */
+void site_preview_folder(struct setup *s, const struct setup_folder *f);
+/* Whether the site was last set up by a release that configured only Postfix and OpenDKIM. */
+bool site_needs_upgrade(struct setup *s);
+/* Ask the person at the terminal whether to continue. Without a terminal, the answer is yes. */
+bool site_preview_confirm(struct fault *why);
+
+/* site_smarthost.c */
+
+/* Take HOST[:PORT] or "none". */
+bool site_smarthost_set(struct setup *s, const char *value, struct fault *why);
+/* Store the login in the file PATH, which may be NULL, in the setup directory. */
+bool site_smarthost_write(struct setup *s, const char *path, struct fault *why);
+/* Add the login to the folder of a frontend's HOST, and return the settings for Postfix, which may be empty. */
+const char *site_smarthost_add(struct setup *s, struct setup_folder *f, const char *host, struct fault *why);
+
+/* site_resolver.c */
+
+/* Let Postfix use this host's Unbound, or stop that. After a change, the unit postfix is marked for a restart. */
+bool site_resolver_apply(struct setup *s, struct fault *why);
+
+#endif

@@ -35,7 +35,7 @@ void lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 	struct lmtp_session *s = lmtp_session_of(line);
 
 	(void)cmd;
-	if (!s->has_mail || s->recipient_count == 0) {
+	if (!s->has_mail || (s->recipient_count == 0 && !s->is_probe)) {
 		lmtp_say(s, "503 5.5.1 no valid recipients");
 		return;
 	}
@@ -321,6 +321,10 @@ void lmtp_body_ended(struct lmtp_session *s)
 		s->size = got.n;
 	if (s->is_refused) {
 		/* It has had its reply. */
+	} else if (s->is_probe) {
+		lmtp_say(s, !backend_may_serve(s->backend) ? "450 4.3.2 not the master any more"
+		            : s->is_over || s->is_tight    ? "452 4.3.1 no room for the probe"
+		                                           : "250 2.0.0 the probe is discarded");
 	} else if (s->is_over) {
 		atomic_fetch_add(&s->backend->counters.limits_hit, 1);
 		reply_all(s, "552 5.3.4 the message is larger than maxmessagesize");

@@ -126,6 +126,11 @@ void lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 
 	if (!s->has_mail) {
 		lmtp_say(s, "503 5.5.1 MAIL first");
+	} else if (s->is_probe || (cmd->is_probe && s->recipient_count > 0)) {
+		lmtp_say(s, "503 5.5.1 a probe has only one recipient");
+	} else if (cmd->is_probe) {
+		s->is_probe = true;
+		lmtp_say(s, "250 2.1.5 ok");
 	} else if (cmd->is_check) {
 		check_recipient(s, cmd->address);
 	} else if (s->recipient_count >= config_number(b->cfg, "lmtp_max_recipients")) {

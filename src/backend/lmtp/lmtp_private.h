@@ -28,6 +28,7 @@ struct lmtp_session {
 	/* the transaction, from MAIL on */
 	struct arena arena;
 	bool has_mail;
+	bool is_probe; /* it has no recipients, and its message is discarded */
 	struct bytes from;
 	struct bytes origin;    /* the IP address of a frontend's client; empty: not told, or local */
 	uint64_t size;          /* as MAIL said (0: it did not), then as it has come */

@@ -38,7 +38,7 @@ void lmtp_say_notice(struct lmtp_session *s)
 void lmtp_reset(struct lmtp_session *s)
 {
 	lmtp_drop_body(s);
-	s->has_mail = s->has_op_id = false;
+	s->has_mail = s->has_op_id = s->is_probe = false;
 	s->from = BYTES_NONE;
 	s->recipient_count = 0;
 	arena_fini(&s->arena);
@@ -66,7 +66,7 @@ static void cmd_lhlo(struct line_session *line, const struct lmtp_command *cmd)
 		lmtp_add_login_extensions(line, &out);
 	buffer_add_str(
 		&out,
-		"250-IGNOREQUOTA\r\n250-XROOST-ALIAS\r\n250-XROOST-CHECK\r\n250-XROOST-CLIENT\r\n250-XROOST-DATA\r\n250-XROOST-FOLDER\r\n250 XROOST-OP\r\n");
+		"250-IGNOREQUOTA\r\n250-XROOST-ALIAS\r\n250-XROOST-CHECK\r\n250-XROOST-CLIENT\r\n250-XROOST-DATA\r\n250-XROOST-FOLDER\r\n250-XROOST-PROBE\r\n250 XROOST-OP\r\n");
 	conn_write(line->conn, buffer_bytes(&out));
 	buffer_fini(&out);
 }

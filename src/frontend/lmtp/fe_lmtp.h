@@ -103,7 +103,7 @@ struct lmtp_link {
 	struct timer *again; /* reports that a reused link is ready */
 	struct buffer mechanisms;
 	struct lmtp_extensions {
-		bool op, check, folder, alias, client, data_at_once, utf8, tls;
+		bool op, check, folder, alias, client, data_at_once, probe, utf8, tls;
 	} has;
 };
 struct lmtp_link_events {

@@ -75,6 +75,7 @@ static void lhlo_reply(struct lmtp_link *l, const struct lmtp_reply *r)
 	l->has.alias |= bytes_equal_nocase_str(r->text, "XROOST-ALIAS");
 	l->has.client |= bytes_equal_nocase_str(r->text, "XROOST-CLIENT");
 	l->has.data_at_once |= bytes_equal_nocase_str(r->text, "XROOST-DATA");
+	l->has.probe |= bytes_equal_nocase_str(r->text, "XROOST-PROBE");
 	l->has.utf8 |= bytes_equal_nocase_str(r->text, "SMTPUTF8");
 	l->has.tls |= bytes_equal_nocase_str(r->text, "STARTTLS");
 	if (r->is_last && !fe_link_log_in(&l->base, l->has.tls, buffer_bytes(&l->mechanisms)))

@@ -137,6 +137,10 @@ static enum lmtp_parse parse_rcpt_parameter(struct bytes word, struct arena *a, 
 		cmd->is_check = true;
 		return LMTP_PARSE_OK;
 	}
+	if (bytes_equal_nocase(word, BYTES_LIT("XROOST-PROBE"))) {
+		cmd->is_probe = true;
+		return LMTP_PARSE_OK;
+	}
 	if (bytes_starts_nocase(word, BYTES_LIT("XROOST-FOLDER=")))
 		return read_hex_value(word, a, &cmd->folder) ? LMTP_PARSE_OK
 		                                             : syntax(why, "XROOST-FOLDER= wants hex digits");

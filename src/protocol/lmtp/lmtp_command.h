@@ -42,6 +42,8 @@ struct lmtp_command {
 	bool ignores_quota;
 	/* RCPT: XROOST-CHECK, which asks whether the mailbox is full and adds no recipient. */
 	bool is_check;
+	/* RCPT: XROOST-PROBE, after which the message is confirmed and discarded. */
+	bool is_probe;
 	/* RCPT: XROOST-FOLDER=, decoded. In the arena. */
 	struct bytes folder;
 	/* RCPT: XROOST-ALIAS=, decoded: the address that the sender has used. In the arena. */

@@ -19,6 +19,7 @@
 #include "domains.h"
 #include "ending.h"
 #include "event_queue.h"
+#include "folder_expiry.h"
 #include "holds.h"
 #include "imap_session.h"
 #include "indexer.h"
@@ -36,6 +37,7 @@
 #include "provisioner.h"
 #include "push_service.h"
 #include "quota_setter.h"
+#include "quota_warnings.h"
 #include "renewal.h"
 #include "role.h"
 #include "salvage_forward.h"
@@ -58,6 +60,7 @@ static void on_serving(void *arg, bool may_serve)
 
 	catch_up_set_serving(b->catch_up, may_serve);
 	push_service_set_serving(b->push_service, may_serve);
+	quota_warnings_set_serving(may_serve);
 	for (size_t i = 0; !may_serve && i < b->loops.count; i++)
 		shard_notice(&b->shards[i], NOTICE_NOT_MASTER);
 	if (may_serve)
@@ -76,6 +79,7 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	domains_changed(b->domains, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
 	push_service_changed(b->push_service, partition, changes);
+	quota_warnings_changed(partition, changes);
 	script_watch_changed(b->script_watch, partition, changes);
 	if (b->mail.indexers[partition] != NULL)
 		indexer_changed(b->mail.indexers[partition], changes);
@@ -315,7 +319,9 @@ static bool begin(void *arg, struct fault *why)
 	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
 	b->quota_setter = quota_setter_new(b);
-	upload_expiry_start(b);
+	upkeep_start(&upload_expiry, b);
+	upkeep_start(&folder_expiry, b);
+	upkeep_start(&quota_warnings, b);
 	for (size_t i = 0; i < b->stores->count; i++) {
 		b->partitions[i].renewal = renewal_new(b, i);
 		b->partitions[i].conversion = type_conversion_new(b, i);
@@ -385,6 +391,7 @@ static void reloaded(void *arg, const struct fault *tls_why)
 		log_event(LOG_ERROR, "backend.tls.unreadable", LOG_FAULT(tls_why));
 	backend_take_limits(b);
 	scripts_reload(b);
+	upkeep_wake(&folder_expiry);
 	log_event(LOG_INFO, "backend.role.reloaded");
 }
 
@@ -408,7 +415,9 @@ static void stop(void *arg)
 	push_service_stop(b->push_service);
 	provisioner_stop(b->provisioner);
 	quota_setter_stop(b->quota_setter);
-	upload_expiry_stop();
+	upkeep_stop(&upload_expiry);
+	upkeep_stop(&folder_expiry);
+	upkeep_stop(&quota_warnings);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
 	for (size_t i = 0; i < b->stores->count && b->partitions[i].renewal != NULL; i++) {

@@ -11,6 +11,7 @@
 #include "outbox.h"
 #include "placement.h"
 #include "push_target.h"
+#include "quota_warnings.h"
 #include "scripts.h"
 #include "server_entries.h"
 
@@ -37,6 +38,7 @@ config_check_fn *const backend_checks[] = {
 	outbox_check,
 	check_imap_listen,
 	autocreate_check,
+	quota_warnings_check_config,
 	mail_check_default_acl,
 	member_check_config,
 	converter_check,

@@ -4,7 +4,7 @@ import imaplib
 import threading
 
 from local import LocalMurder
-from roost import wait_for
+from roost import SMALL_SEGMENTS, wait_for
 
 LIMIT = 400
 
@@ -56,7 +56,7 @@ class Crowd:
 
 
 def test_limits_hold_through_failovers():
-    with LocalMurder(["fred", "mary"], pairs=1, restart=False) as m:
+    with LocalMurder(["fred", "mary"], pairs=1, restart=False, settings={**SMALL_SEGMENTS, "quota_warnings": 0}) as m:
         admin = m.imap("admin")
         typ, data = admin._simple_command("SETQUOTA", "user/fred", f"(MESSAGE {LIMIT} MAILBOX 4)")
         assert typ == "OK", data

@@ -2,7 +2,7 @@
  * could lose. Whatever fails is left to the next walk. */
 #include "upload_expiry.h"
 
-#include <string.h>
+#include <sys/param.h>
 
 #include "hidden_mailbox.h"
 #include "move_gate.h"
@@ -12,13 +12,6 @@
 #define EXPIRY_MAX_NAMES 5000   /* in one view */
 #define EXPIRY_MAX_UPLOADS 1024 /* in one change */
 #define EXPIRY_MAX_PAUSE_MS (30 * 60 * 1000)
-
-static struct {
-	struct backend *backend; /* NULL: it has not started */
-	struct timer *timer;     /* NULL: it has stopped */
-	struct mail_task task;
-	bool is_running;
-} upload_expiry;
 
 struct expired_uploads {
 	mailbox_id_t mailbox; /* 0: the batch has found no mailbox for uploads */
@@ -103,66 +96,19 @@ static bool expire_some_uploads(struct mail_task *t, struct buffer *from)
 	return has_more;
 }
 
-static void expire_uploads(void *arg)
+static void expire_uploads(struct backend *b, struct mail_task *t)
 {
-	struct mail_task *t = arg;
 	struct buffer from = { 0 };
 
+	(void)b;
 	while (!atomic_load(&t->is_abandoned) && expire_some_uploads(t, &from))
 		continue;
 	buffer_fini(&from);
 }
 
-static void schedule_upload_expiry(void)
+static uint64_t upload_expiry_pause_ms(const struct backend *b)
 {
-	const uint64_t ms = config_number(upload_expiry.backend->cfg, "jmap_upload_expiry") * 1000 / 4;
-
-	if (upload_expiry.timer != NULL)
-		timer_start(upload_expiry.timer, ms < EXPIRY_MAX_PAUSE_MS ? ms : EXPIRY_MAX_PAUSE_MS, 0);
+	return MIN(config_number(b->cfg, "jmap_upload_expiry") * 1000 / 4, EXPIRY_MAX_PAUSE_MS);
 }
 
-static void end_upload_expiry(void *task)
-{
-	mail_task_fini(task);
-	upload_expiry.is_running = false;
-	schedule_upload_expiry();
-}
-
-static void begin_upload_expiry(void *arg)
-{
-	struct mail_task *t = &upload_expiry.task;
-
-	if (!backend_may_serve(upload_expiry.backend)) {
-		schedule_upload_expiry();
-		return;
-	}
-	memset(t, 0, sizeof(*t));
-	mail_task_init(t, &upload_expiry.backend->shards[0], BYTES_NONE, "expiry", "");
-	upload_expiry.is_running = true;
-	mail_task_start(t, expire_uploads, end_upload_expiry, t);
-}
-
-static void arm_upload_expiry(void *arg)
-{
-	upload_expiry.timer = timer_new(loop_current(), begin_upload_expiry, NULL);
-	schedule_upload_expiry();
-}
-
-static void disarm_upload_expiry(void *arg)
-{
-	timer_free(&upload_expiry.timer);
-	if (upload_expiry.is_running)
-		atomic_store(&upload_expiry.task.is_abandoned, true);
-}
-
-void upload_expiry_start(struct backend *b)
-{
-	upload_expiry.backend = b;
-	loop_post(b->shards[0].loop, arm_upload_expiry, NULL);
-}
-
-void upload_expiry_stop(void)
-{
-	if (upload_expiry.backend != NULL)
-		loop_post(upload_expiry.backend->shards[0].loop, disarm_upload_expiry, NULL);
-}
+struct upkeep upload_expiry = { .via = "expiry", .run = expire_uploads, .pause_ms = upload_expiry_pause_ms };

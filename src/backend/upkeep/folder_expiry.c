@@ -1,0 +1,149 @@
+/* folder_expiry.c - walks the names of all mailboxes in batches, so it needs no state that a failover or a move could
+ * lose. Whatever fails is left to the next walk. */
+#include "folder_expiry.h"
+
+#include <sys/param.h>
+
+#include "clock.h"
+#include "log.h"
+#include "mail_metadata.h"
+#include "move_gate.h"
+#include "time_trust.h"
+
+#define FOLDER_EXPIRY_MAX_NAMES 1000    /* in one view */
+#define FOLDER_EXPIRY_MAX_MESSAGES 1024 /* in one change, besides those of an unknown age */
+#define FOLDER_EXPIRY_MAX_PAUSE_MS (3600 * 1000)
+
+struct expiry_batch {
+	struct backend *backend;
+	struct buffer owner;      /* of the last name */
+	struct special_uses uses; /* of that owner */
+	mailbox_id_t mailbox;
+	struct uid_range uids[FOLDER_EXPIRY_MAX_MESSAGES];
+	size_t count;
+};
+
+/* The shorter of the ages that apply to USES; 0: none does. */
+static uint64_t expiry_age_s(const struct config *c, unsigned uses)
+{
+	const uint64_t trash = (uses & SPECIAL_USE_TRASH) != 0 ? config_number(c, "trash_expire") : 0;
+	const uint64_t junk = (uses & SPECIAL_USE_JUNK) != 0 ? config_number(c, "junk_expire") : 0;
+
+	return trash == 0 || junk == 0 ? trash + junk : MIN(trash, junk);
+}
+
+static unsigned owners_use_of(struct expiry_batch *x, struct store_view *v, struct bytes name)
+{
+	struct names names = mail_names(&x->backend->mail, BYTES_NONE, false);
+	struct buffer owner = { 0 };
+	unsigned uses = 0;
+
+	if (names_owner(&names, name, &owner) && !names_is_user_root(name)) {
+		names = mail_names(&x->backend->mail, buffer_bytes(&owner), false);
+		if (!bytes_equal(buffer_bytes(&owner), buffer_bytes(&x->owner))) {
+			special_uses_fini(&x->uses);
+			x->uses = (struct special_uses){ 0 };
+			mail_special_uses(&names, v, &x->uses);
+			buffer_clear(&x->owner);
+			buffer_add(&x->owner, buffer_bytes(&owner));
+		}
+		uses = special_use_of(&x->uses, &names, name);
+	}
+	buffer_fini(&owner);
+	return uses;
+}
+
+/* UIDs rise in the order of arrival. So the first message that is too young ends the search, and one whose time of
+ * arrival was not recorded is at least as old as the next. A time in the future comes from a wrong clock. */
+static void find_expired_messages(struct expiry_batch *x, struct store_view *v, mailbox_id_t mailbox, int64_t before)
+{
+	const int64_t now = clock_wall_s();
+	uint32_t first_undated = 0;
+	struct view_messages it;
+	struct message m;
+
+	x->mailbox = mailbox;
+	store_view_messages(v, mailbox, 1, &it);
+	while (x->count < FOLDER_EXPIRY_MAX_MESSAGES && view_messages_next(&it, &m)) {
+		if (m.savedate == 0) {
+			first_undated = first_undated != 0 ? first_undated : m.uid;
+			continue;
+		}
+		if (m.savedate < before)
+			x->uids[x->count++] = (struct uid_range){ first_undated != 0 ? first_undated : m.uid, m.uid };
+		else if (m.savedate <= now)
+			break;
+		first_undated = 0;
+	}
+	view_messages_end(&it);
+}
+
+/* Examine the names from FROM on, up to the first mailbox with expired messages, and set NEXT to the last one. */
+static void examine_folder_names(struct expiry_batch *x, struct store_view *v, struct bytes from, struct buffer *next)
+{
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+
+	store_view_names_from(v, BYTES_NONE, from, &it);
+	for (size_t n = 1; next->n == 0 && view_names_next(&it, &name, &id); n++) {
+		const uint64_t age_s = expiry_age_s(x->backend->cfg, owners_use_of(x, v, name));
+
+		if (age_s > 0 && !move_gate_has_moved(x->backend, name))
+			find_expired_messages(x, v, id, time_trust_cutoff((int64_t)age_s));
+		if (x->count > 0 || n == FOLDER_EXPIRY_MAX_NAMES)
+			buffer_add(next, name);
+	}
+	view_names_end(&it);
+}
+
+static bool expunge_expired(struct mail_task *t, const struct expiry_batch *x)
+{
+	struct intent in = {
+		.op = INTENT_EXPUNGE,
+		.expunge = { .mailbox = x->mailbox, .uids = x->uids, .uid_count = x->count, .most = x->count }
+	};
+	struct mail_step step = { .start = mail_step_submit, .arg = &in };
+
+	return mail_task_run(t, &(struct mail_step *){ &step }, 1);
+}
+
+/* Handle one batch, and advance FROM. False: it was the last. */
+static bool expire_some_folders(struct backend *b, struct mail_task *t, struct buffer *from)
+{
+	struct expiry_batch x = { .backend = b };
+	struct buffer next = { 0 };
+	struct fault why;
+	struct store_view *v = backend_view(b, &why);
+
+	if (v != NULL)
+		examine_folder_names(&x, v, buffer_bytes(from), &next);
+	store_view_close(&v);
+	if (next.n > 0 && (x.count == 0 || !expunge_expired(t, &x) || x.count < FOLDER_EXPIRY_MAX_MESSAGES))
+		buffer_add_u8(&next, '\0'); /* continue after this name, not with it */
+	special_uses_fini(&x.uses);
+	buffer_fini(&x.owner);
+	buffer_fini(from);
+	*from = next;
+	return next.n > 0;
+}
+
+static void expire_folders(struct backend *b, struct mail_task *t)
+{
+	struct buffer from = { 0 };
+
+	if (!time_is_trusted()) {
+		log_event(LOG_DEBUG, "backend.expiry.waits");
+		return;
+	}
+	while (!atomic_load(&t->is_abandoned) && backend_may_serve(b) && expire_some_folders(b, t, &from))
+		continue;
+	buffer_fini(&from);
+}
+
+static uint64_t folder_expiry_pause_ms(const struct backend *b)
+{
+	return MIN(expiry_age_s(b->cfg, SPECIAL_USE_TRASH | SPECIAL_USE_JUNK) * 1000 / 4, FOLDER_EXPIRY_MAX_PAUSE_MS);
+}
+
+struct upkeep folder_expiry = { .via = "expiry", .run = expire_folders, .pause_ms = folder_expiry_pause_ms };

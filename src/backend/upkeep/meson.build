@@ -1,0 +1,5 @@
+layer_sources += files(
+  'folder_expiry.c',
+  'quota_warnings.c',
+  'upkeep.c',
+)

@@ -1,0 +1,291 @@
+/* quota_warnings.c - examines the quota of each mailbox shortly after a commit has changed its messages, by whichever
+ * protocol.
+ *
+ * An attribute of the INBOX has the percentage of the last warning, and counts the warnings. It is written after the
+ * message, whose operation id contains both numbers, so the next master does not repeat a warning. */
+#include "quota_warnings.h"
+
+#include <pthread.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "account_records.h"
+#include "clock.h"
+#include "compose_field.h"
+#include "import.h"
+#include "move_gate.h"
+#include "new_message.h"
+#include "own_address.h"
+#include "quota.h"
+#include "registry.h"
+#include "words.h"
+
+#define QUOTA_WARNING_DELAY_MS 500
+#define QUOTA_WARNING_MAX_WAITING 100000 /* mailboxes; others are examined after their next change */
+#define QUOTA_WARNING_MARGIN 5           /* percent by which the usage must fall before a warning is repeated */
+#define QUOTA_WARNING_MIN_LIMIT 100      /* KiB or messages; of less, a warning would take more than one percent */
+
+static struct {
+	pthread_mutex_t lock;
+	struct map mailboxes; /* by tagged id */
+	bool is_serving;
+} quota_watch = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+struct quota_state {
+	struct bytes inbox, user;     /* in the arena */
+	enum quota_resource resource; /* the fuller one */
+	uint64_t used, limit, percent;
+	uint64_t warned_percent, warnings; /* as recorded */
+};
+
+bool quota_warnings_check_config(const struct config *c, struct fault *why)
+{
+	struct bytes rest = config_words(c, "quota_warnings"), word;
+	uint64_t percent;
+
+	while (words_next(&rest, &word)) {
+		if (!bytes_to_u64(word, 100, &percent))
+			return config_fault(c, "quota_warnings", why, "needs numbers from 0 to 100, such as: 80 95");
+	}
+	return true;
+}
+
+/* The highest threshold that is at most PERCENT; 0: there is none. */
+static uint64_t quota_threshold(const struct config *c, uint64_t percent)
+{
+	struct bytes rest = config_words(c, "quota_warnings"), word;
+	uint64_t threshold, highest = 0;
+
+	while (words_next(&rest, &word)) {
+		if (bytes_to_u64(word, percent, &threshold))
+			highest = MAX(highest, threshold);
+	}
+	return highest;
+}
+
+/* ---- reading ---- */
+
+/* False: no limit is large enough for warnings. */
+static bool find_fuller_resource(const struct quota *q, struct quota_state *s)
+{
+	for (enum quota_resource r = QUOTA_STORAGE; r <= QUOTA_MESSAGE; r++) {
+		const uint64_t limit = q->limits.limit[r], used = quota_used(q, r);
+
+		if (!q->limits.is_limited[r] || limit < QUOTA_WARNING_MIN_LIMIT ||
+		    (s->limit > 0 && used * 100 / limit <= s->percent))
+			continue;
+		s->resource = r;
+		s->used = used;
+		s->limit = limit;
+		s->percent = used * 100 / limit;
+	}
+	return s->limit > 0;
+}
+
+/* Empty if there is none. False: it cannot be read. */
+static bool read_inbox_record(struct store_view *v, mailbox_id_t inbox, const char *user, const char *name,
+                              struct bytes *value_r)
+{
+	const struct attribute of = { .user = bytes_of(user), .name = bytes_of(name) };
+	struct fault why;
+	const enum store_result result = store_view_attribute(v, inbox, &of, value_r, &why);
+
+	if (result != STORE_OK)
+		*value_r = BYTES_NONE;
+	return result == STORE_OK || result == STORE_NO_MAILBOX;
+}
+
+/* While an INBOX has only imported mail, a warning would take a UID that the next pass of the import may need. */
+static bool read_warning_record(struct store_view *v, const struct mailbox *inbox, struct quota_state *s)
+{
+	struct bytes value, word;
+	uint64_t last_imported;
+
+	if (!read_inbox_record(v, inbox->id, IMPORT_USER, IMPORT_LAST_UID, &value) ||
+	    (bytes_to_u64(value, UINT32_MAX, &last_imported) && inbox->uidnext <= last_imported + 1) ||
+	    !read_inbox_record(v, inbox->id, ACCOUNT_USER, QUOTA_WARNED, &value))
+		return false;
+	if (!words_next(&value, &word) || !bytes_to_u64(word, 100, &s->warned_percent) || !words_next(&value, &word) ||
+	    !bytes_to_u64(word, UINT32_MAX, &s->warnings))
+		s->warned_percent = s->warnings = 0;
+	return true;
+}
+
+/* False: MAILBOX does not count towards a quota whose user can be warned now. */
+static bool read_quota_state(struct backend *b, mailbox_id_t mailbox, struct arena *a, struct quota_state *s)
+{
+	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
+	struct buffer user = { 0 };
+	struct mailbox m, inbox;
+	struct fault why;
+	struct quota q;
+	struct store_view *v = backend_view(b, &why);
+	const bool ok = v != NULL && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK &&
+	                !names_is_moving(m.name) && store_view_quota_of(v, m.name, &q, &why) == STORE_OK &&
+	                find_fuller_resource(&q, s) && names_is_user_root(q.root) &&
+	                names_owner(&names, q.root, &user) && !move_gate_has_moved(b, q.root) &&
+	                store_view_mailbox(v, q.root, &inbox, &why) == STORE_OK && read_warning_record(v, &inbox, s);
+
+	if (ok) {
+		s->inbox = arena_copy(a, q.root);
+		s->user = arena_copy(a, buffer_bytes(&user));
+	}
+	store_view_close(&v);
+	buffer_fini(&user);
+	return ok;
+}
+
+/* ---- warning ---- */
+
+static const char *quota_amount_text(enum quota_resource r, uint64_t n, struct arena *a)
+{
+	const char *unit = "KMGTPE";
+	double size = (double)n;
+
+	if (r == QUOTA_MESSAGE)
+		return arena_printf(a, "%llu messages", (unsigned long long)n);
+	for (; size >= 1024 && unit[1] != '\0'; unit++)
+		size /= 1024;
+	return arena_printf(a, "%.*f %cB", *unit != 'K', size, *unit);
+}
+
+static struct bytes quota_warning_text(struct backend *b, const struct quota_state *s, struct arena *a)
+{
+	struct registry_txn *t = registry_read();
+	const struct bytes to = arena_copy(a, own_address_main(b, t, s->user, a));
+	const struct bytes domain = bytes_from(to, bytes_rfind(to, '@') + 1);
+	struct buffer date = { 0 };
+	const char *text;
+
+	registry_end(&t);
+	compose_date(&date, clock_wall_s(), 0);
+	text = arena_printf(
+		a,
+		"Date: %.*s\r\nFrom: Mail System <postmaster@%.*s>\r\nTo: <%.*s>\r\nSubject: Your mailbox is %s\r\n"
+		"Message-ID: <quota.%llx.%llx@%.*s>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
+		"Content-Type: text/plain; charset=utf-8\r\n\r\n"
+		"Your mailbox uses %s, and its limit is %s.\r\nA full mailbox receives no new mail.\r\n\r\n"
+		"To make room, delete messages that you no longer need, and then empty the\r\n"
+		"Trash folder. Your administrator can also raise the limit.\r\n",
+		BYTES_FMT(buffer_bytes(&date)), BYTES_FMT(domain), BYTES_FMT(to),
+		s->percent >= 100 ? "full" : arena_printf(a, "%llu%% full", (unsigned long long)s->percent),
+		(unsigned long long)clock_wall_us(), (unsigned long long)map_hash(s->inbox), BYTES_FMT(domain),
+		quota_amount_text(s->resource, s->used, a), quota_amount_text(s->resource, s->limit, a));
+	buffer_fini(&date);
+	return bytes_of(text);
+}
+
+static bool commit_for_warning(struct mail_task *t, struct intent *in)
+{
+	struct mail_step step = { .start = mail_step_submit, .arg = in };
+
+	return mail_task_run(t, &(struct mail_step *){ &step }, 1);
+}
+
+static bool store_quota_warning(struct backend *b, struct mail_task *t, const struct quota_state *s, const char *record,
+                                struct arena *a)
+{
+	const struct new_message m = new_message_prepare(&b->mail, quota_warning_text(b, s, a), &message_as_text, a);
+	struct append_target target = {
+		.mailbox = s->inbox, .owner = s->user, .internaldate = clock_wall_s(), .quota = QUOTA_CHECK_NONE
+	};
+	struct intent in = { .op = INTENT_APPEND,
+		             .append = { .targets = &target,
+		                         .target_count = 1,
+		                         .op_id = bytes_of(arena_printf(a, "quota %s", record)),
+		                         .body = m.body,
+		                         .structure = m.structure } };
+
+	return commit_for_warning(t, &in);
+}
+
+static void record_quota_warning(struct mail_task *t, struct bytes inbox, const char *record)
+{
+	const struct attribute_change change = { .user = BYTES_LIT(ACCOUNT_USER),
+		                                 .name = BYTES_LIT(QUOTA_WARNED),
+		                                 .value = bytes_of(record),
+		                                 .is_set = true };
+	struct intent in = { .op = INTENT_ATTRIBUTE, .attribute = { .name = inbox, .changes = { &change, 1 } } };
+
+	(void)commit_for_warning(t, &in); /* the next change of the user's mail tries again */
+}
+
+static void examine_quota_of(struct backend *b, struct mail_task *t, mailbox_id_t mailbox)
+{
+	struct quota_state s = { 0 };
+	struct arena a = { 0 };
+
+	if (read_quota_state(b, mailbox, &a, &s)) {
+		const uint64_t reached = quota_threshold(b->cfg, s.percent);
+		const uint64_t near = quota_threshold(b->cfg, s.percent + QUOTA_WARNING_MARGIN);
+		const bool is_due = reached > s.warned_percent;
+		const char *record = arena_printf(&a, "%llu %llu", (unsigned long long)(is_due ? reached : near),
+		                                  (unsigned long long)s.warnings + is_due);
+
+		if (is_due ? store_quota_warning(b, t, &s, record, &a) : near < s.warned_percent)
+			record_quota_warning(t, s.inbox, record);
+	}
+	arena_fini(&a);
+}
+
+/* ---- the mailboxes that have changed ---- */
+
+static void examine_changed_quotas(struct backend *b, struct mail_task *t)
+{
+	struct map_iter it = { 0 };
+	struct map changed;
+	struct bytes key;
+	void *value;
+
+	(void)pthread_mutex_lock(&quota_watch.lock);
+	changed = quota_watch.mailboxes;
+	quota_watch.mailboxes = (struct map){ 0 };
+	(void)pthread_mutex_unlock(&quota_watch.lock);
+	while (!atomic_load(&t->is_abandoned) && map_next(&changed, &it, &key, &value)) {
+		mailbox_id_t mailbox;
+
+		memcpy(&mailbox, key.p, sizeof(mailbox));
+		examine_quota_of(b, t, mailbox);
+	}
+	map_fini(&changed);
+}
+
+static uint64_t quota_warnings_pause_ms(const struct backend *b)
+{
+	bool has_work;
+
+	(void)b;
+	(void)pthread_mutex_lock(&quota_watch.lock);
+	has_work = quota_watch.mailboxes.n > 0;
+	(void)pthread_mutex_unlock(&quota_watch.lock);
+	return has_work ? QUOTA_WARNING_DELAY_MS : 0;
+}
+
+struct upkeep quota_warnings = { .via = "quota", .run = examine_changed_quotas, .pause_ms = quota_warnings_pause_ms };
+
+void quota_warnings_set_serving(bool may_serve)
+{
+	(void)pthread_mutex_lock(&quota_watch.lock);
+	quota_watch.is_serving = may_serve;
+	if (!may_serve)
+		map_fini(&quota_watch.mailboxes);
+	(void)pthread_mutex_unlock(&quota_watch.lock);
+}
+
+void quota_warnings_changed(size_t partition, const struct store_changes *changes)
+{
+	bool was_idle;
+
+	(void)pthread_mutex_lock(&quota_watch.lock);
+	was_idle = quota_watch.mailboxes.n == 0;
+	for (size_t i = 0; quota_watch.is_serving && i < changes->n; i++) {
+		const mailbox_id_t id = tagged(partition, changes->of[i].mailbox);
+
+		if ((changes->of[i].what & (STORE_CHANGE_MESSAGES | STORE_CHANGE_DELETED)) == STORE_CHANGE_MESSAGES &&
+		    quota_watch.mailboxes.n < QUOTA_WARNING_MAX_WAITING)
+			(void)map_put(&quota_watch.mailboxes, bytes_make(&id, sizeof(id)), &quota_watch);
+	}
+	if (was_idle && quota_watch.mailboxes.n > 0)
+		upkeep_wake(&quota_warnings);
+	(void)pthread_mutex_unlock(&quota_watch.lock);
+}

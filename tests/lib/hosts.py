@@ -72,7 +72,7 @@ class Host:
         copy = self.root / "copy"
         copy.mkdir(exist_ok=True)
         for file in self.folder.glob("[a-z]*"):
-            (copy / file.name).write_text(file.read_text().replace(": /var/", f": {var or self.root}/"))
+            (copy / file.name).write_text(file.read_text().replace(": /var/", f": {var or self.root}/").replace(": /run/roost/", f": {self.root}/"))
         return self.roost("setup", "install", copy, *options, **more)
 
     def start(self, name, before=(), **more):

@@ -3,15 +3,21 @@
 
 #include "names.h"
 
-/* False: ADDRESS is no alias. A user wins over an alias, and an alias without a domain is valid only in ours. */
-static bool expand_alias_address(struct registry_txn *t, const struct config *config, struct bytes address,
-                                 struct address_targets *targets)
+/* A user wins over an alias, and an alias without a domain is valid only in ours. */
+bool account_alias_targets(struct registry_txn *t, const struct config *config, struct bytes address,
+                           struct address_targets *targets)
 {
-	const struct bytes key = address_key(config, address, targets->arena), name = alias_find(t, key);
+	const struct bytes real = address_follow_domain(t, config, address, targets->arena);
+	const struct bytes key = address_key(config, real, targets->arena), name = alias_find(t, key);
 	struct account account;
 
-	if (name.n == 0 || address_account(t, config, address, &account) ||
-	    (name.n < key.n && !address_domain_is_ours(t, config, address_split(key).domain)))
+	if (address_account(t, config, real, &account)) {
+		if (bytes_equal(real, address))
+			return false;
+		address_targets_add(targets, (struct address_target){ TARGET_ACCOUNT, account.id, account.name });
+		return true;
+	}
+	if (name.n == 0 || (name.n < key.n && !address_domain_is_ours(t, config, address_split(key).domain)))
 		return false;
 	(void)alias_expand(t, name, targets, NULL);
 	return true;
@@ -22,7 +28,7 @@ enum alias_owner account_alias_owner(struct registry_txn *t, const struct config
 {
 	struct address_targets targets = { .arena = a };
 
-	if (!expand_alias_address(t, config, address, &targets))
+	if (!account_alias_targets(t, config, address, &targets))
 		return NOT_AN_ALIAS;
 	for (size_t i = 0; i < targets.count; i++) {
 		if (names_same_user(config, bytes_of(targets.at[i].user), user))
@@ -127,8 +133,12 @@ size_t account_addresses(struct registry_txn *t, const struct config *config, co
 	(void)add_to_address_set(&names, user);
 	for (size_t d = 0; d < domains.count && found->count < ACCOUNT_MAX_LISTED_ADDRESSES; d++) {
 		for (size_t i = 0; i < names.count; i++) {
-			if (d == 0 || bytes_find(names.at[i], '@') == names.at[i].n)
+			const struct address parts = address_split(names.at[i]);
+
+			if (d == 0 || parts.domain.n == 0)
 				offer_account_address(t, config, account, names.at[i], domains.at[d], found);
+			if (parts.domain.n > 0 && bytes_equal(parts.domain, alias_domain_target(t, domains.at[d])))
+				offer_account_address(t, config, account, parts.local, domains.at[d], found);
 		}
 	}
 	*list_r = found->at;
@@ -145,6 +155,6 @@ bool account_at_address(struct registry_txn *t, const struct config *config, str
 		return false;
 	if (address_account(t, config, address, account))
 		return account_has_domain(t, config, account, domain, a);
-	return expand_alias_address(t, config, address, &targets) && targets.count == 1 &&
+	return account_alias_targets(t, config, address, &targets) && targets.count == 1 &&
 	       targets.at[0].kind == TARGET_ACCOUNT && account_by_id(t, bytes_of(targets.at[0].value), account);
 }

@@ -9,7 +9,10 @@
 
 enum alias_owner { NOT_AN_ALIAS, ALIAS_OF_USER, ALIAS_OF_OTHERS };
 
-/* Whether ADDRESS is an alias, and whether that reaches USER. */
+/* Add the targets of ADDRESS. False: it is neither an alias, nor a user's address in an alias domain. */
+bool account_alias_targets(struct registry_txn *t, const struct config *config, struct bytes address,
+                           struct address_targets *targets);
+/* Whether ADDRESS is such an address, and whether it reaches USER. */
 enum alias_owner account_alias_owner(struct registry_txn *t, const struct config *config, struct bytes user,
                                      struct bytes address, struct arena *a);
 /* The address of USER. A user without a domain has the default one, else the first of the cluster, else the name of

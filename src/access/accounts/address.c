@@ -5,14 +5,37 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "group.h"
 #include "names.h"
 #include "user_name.h"
 
 const char *target_field(enum target_kind kind)
 {
-	static const char *const fields[TARGET_KINDS] = { "accounts", "folders", "aliases", "forwards" };
+	static const char *const fields[TARGET_KINDS] = { "accounts", "folders", "aliases",
+		                                          "forwards", "groups",  "domains" };
 
 	return fields[kind];
+}
+
+const char *alias_target_at(const json_t *record, enum target_kind kind, size_t index)
+{
+	const json_t *values = json_object_get(record, target_field(kind));
+	const bool has_guard = kind == TARGET_ACCOUNT &&
+	                       bytes_equal_str(bytes_of(json_string_value(json_array_get(values, 0))), ALIAS_GUARD);
+
+	return json_string_value(json_array_get(values, has_guard ? index + 1 : index));
+}
+
+struct bytes target_group_name(struct bytes value)
+{
+	return bytes_from(value, bytes_find(value, '/') + 1);
+}
+
+const json_t *target_group(struct registry_txn *t, struct bytes value)
+{
+	const json_t *group = registry_peek(t, GROUP_RECORDS, target_group_name(value));
+
+	return bytes_equal_str(bytes_sub(value, 0, bytes_find(value, '/')), registry_text(group, "id")) ? group : NULL;
 }
 
 struct address address_split(struct bytes text)
@@ -131,13 +154,40 @@ static const json_t *peek_alias(struct registry_txn *t, struct bytes name)
 	return name.n > 0 && name.n <= ADDRESS_MAX_LENGTH ? registry_peek(t, ALIAS_RECORDS, name) : NULL;
 }
 
+struct bytes alias_domain_target(struct registry_txn *t, struct bytes domain)
+{
+	struct buffer name = { 0 };
+	const json_t *record;
+
+	buffer_add_u8(&name, '@');
+	buffer_add(&name, domain);
+	record = domain.n > 0 ? peek_alias(t, buffer_bytes(&name)) : NULL;
+	buffer_fini(&name);
+	return bytes_of(alias_target_at(record, TARGET_DOMAIN, 0));
+}
+
+struct bytes address_follow_domain(struct registry_txn *t, const struct config *config, struct bytes address,
+                                   struct arena *a)
+{
+	const struct bytes key = address_key(config, address, a);
+	const struct bytes target = alias_domain_target(t, address_split(key).domain);
+	struct account user;
+
+	if (target.n == 0 || alias_find(t, key).n > 0 || address_account(t, config, address, &user))
+		return address;
+	return bytes_of(arena_printf(a, "%.*s@%.*s", BYTES_FMT(bytes_sub(address, 0, bytes_rfind(address, '@'))),
+	                             BYTES_FMT(target)));
+}
+
 struct bytes alias_find(struct registry_txn *t, struct bytes key)
 {
-	const struct bytes local = address_split(key).local;
+	const struct address parts = address_split(key);
 
-	if (local.n > 0 && peek_alias(t, key) != NULL)
+	if (parts.local.n > 0 && peek_alias(t, key) != NULL)
 		return key;
-	return local.n < key.n && peek_alias(t, local) != NULL ? local : BYTES_NONE;
+	if (parts.local.n == key.n || peek_alias(t, parts.local) == NULL || alias_domain_target(t, parts.domain).n > 0)
+		return BYTES_NONE;
+	return parts.local;
 }
 
 struct bytes alias_find_catch_all(struct registry_txn *t, struct bytes key)
@@ -163,27 +213,46 @@ static bool add_account(struct registry_txn *t, const char *id, struct address_t
 static bool expand_record(struct registry_txn *t, const json_t *record, unsigned depth, struct address_targets *targets,
                           struct fault *why);
 
-static bool expand_values(struct registry_txn *t, enum target_kind kind, const json_t *values, unsigned depth,
+static bool expand_group(struct registry_txn *t, const char *value, struct address_targets *targets, struct fault *why);
+
+static bool expand_target(struct registry_txn *t, enum target_kind kind, const char *value, unsigned depth,
                           struct address_targets *targets, struct fault *why)
 {
-	bool ok = true;
+	if (value == NULL || kind == TARGET_DOMAIN || !see(targets, kind, value))
+		return true;
+	if (targets->seen->n > ADDRESS_MAX_TARGETS)
+		return fault_set(why, FAULT_LIMIT, "the alias has too many targets (limit: %d)", ADDRESS_MAX_TARGETS);
+	if (kind == TARGET_ACCOUNT)
+		return add_account(t, value, targets, why);
+	if (kind == TARGET_ALIAS)
+		return expand_record(t, peek_alias(t, bytes_of(value)), depth + 1, targets, why);
+	if (kind == TARGET_GROUP)
+		return expand_group(t, value, targets, why);
+	append_target(targets, (struct address_target){ kind, value, "" });
+	return true;
+}
 
-	for (size_t i = 0; ok && i < json_array_size(values); i++) {
-		const char *value = json_string_value(json_array_get(values, i));
+struct group_expansion {
+	struct registry_txn *t;
+	struct address_targets *targets;
+	struct fault *why;
+	bool ok;
+};
 
-		if (value == NULL || !see(targets, kind, value))
-			continue;
-		if (targets->seen->n > ADDRESS_MAX_TARGETS)
-			ok = fault_set(why, FAULT_LIMIT, "the alias has too many targets (limit: %d)",
-			               ADDRESS_MAX_TARGETS);
-		else if (kind == TARGET_ACCOUNT)
-			ok = add_account(t, value, targets, why);
-		else if (kind == TARGET_ALIAS)
-			ok = expand_record(t, peek_alias(t, bytes_of(value)), depth + 1, targets, why);
-		else
-			append_target(targets, (struct address_target){ kind, value, "" });
-	}
-	return ok;
+static bool expand_member(void *arg, const char *account)
+{
+	struct group_expansion *e = arg;
+
+	e->ok = expand_target(e->t, TARGET_ACCOUNT, account, 1, e->targets, e->why);
+	return e->ok;
+}
+
+static bool expand_group(struct registry_txn *t, const char *value, struct address_targets *targets, struct fault *why)
+{
+	struct group_expansion e = { t, targets, why, true };
+
+	group_each_member(t, target_group(t, bytes_of(value)), expand_member, &e);
+	return e.ok;
 }
 
 static bool expand_record(struct registry_txn *t, const json_t *record, unsigned depth, struct address_targets *targets,
@@ -192,8 +261,12 @@ static bool expand_record(struct registry_txn *t, const json_t *record, unsigned
 	if (record != NULL && depth > ADDRESS_MAX_DEPTH)
 		return fault_set(why, FAULT_LIMIT, "the aliases are nested too deeply (limit: %d)", ADDRESS_MAX_DEPTH);
 	for (enum target_kind kind = 0; kind < TARGET_KINDS; kind++) {
-		if (!expand_values(t, kind, json_object_get(record, target_field(kind)), depth, targets, why))
-			return false;
+		const char *value;
+
+		for (size_t i = 0; (value = alias_target_at(record, kind, i)) != NULL; i++) {
+			if (!expand_target(t, kind, value, depth, targets, why))
+				return false;
+		}
 	}
 	return true;
 }
@@ -208,22 +281,28 @@ bool address_postmasters(struct registry_txn *t, struct bytes domain, struct add
 {
 	const struct bytes key = bytes_of(arena_printf(targets->arena, "postmaster@%.*s", BYTES_FMT(domain)));
 	const size_t before = targets->count;
+	const json_t *admins;
 
 	/* An alias whose users were all deleted does not hide the next choice. */
 	if (!alias_expand(t, key, targets, why) ||
 	    (targets->count == before && !alias_expand(t, address_split(key).local, targets, why)))
 		return false;
-	return targets->count > before || domain.n == 0 ||
-	       expand_values(t, TARGET_ACCOUNT, json_object_get(registry_peek(t, DOMAIN_RECORDS, domain), "admins"), 1,
-	                     targets, why);
+	if (targets->count > before || domain.n == 0)
+		return true;
+	admins = json_object_get(registry_peek(t, DOMAIN_RECORDS, domain), "admins");
+	for (size_t i = 0; i < json_array_size(admins); i++) {
+		if (!expand_target(t, TARGET_ACCOUNT, json_string_value(json_array_get(admins, i)), 1, targets, why))
+			return false;
+	}
+	return true;
 }
 
 bool address_has_postmaster(struct registry_txn *t, const struct config *config, struct bytes domain)
 {
 	struct arena a = { 0 };
 	struct address_targets targets = { .arena = &a };
-	const struct bytes key = address_key(config, bytes_of(arena_printf(&a, "postmaster@%.*s", BYTES_FMT(domain))),
-	                                     &a);
+	const struct bytes address = bytes_of(arena_printf(&a, "postmaster@%.*s", BYTES_FMT(domain)));
+	const struct bytes key = address_key(config, address_follow_domain(t, config, address, &a), &a);
 	struct account user;
 	bool found;
 
@@ -257,8 +336,9 @@ void alias_add_index_prefix(struct buffer *key, enum target_kind kind, struct by
 		buffer_addf(key, "%s-%016llx/", target_field(kind), (unsigned long long)XXH3_64bits(value.p, value.n));
 }
 
-static void walk_alias_index(struct registry_txn *t, enum target_kind kind, struct bytes value, struct index_walk w)
+void aliases_of_target(struct registry_txn *t, enum target_kind kind, struct bytes value, alias_name_fn *fn, void *arg)
 {
+	struct index_walk w = { fn, arg };
 	struct buffer prefix = { 0 };
 
 	alias_add_index_prefix(&prefix, kind, value);
@@ -268,12 +348,12 @@ static void walk_alias_index(struct registry_txn *t, enum target_kind kind, stru
 
 void aliases_of_account(struct registry_txn *t, struct bytes id, alias_name_fn *fn, void *arg)
 {
-	walk_alias_index(t, TARGET_ACCOUNT, id, (struct index_walk){ fn, arg });
+	aliases_of_target(t, TARGET_ACCOUNT, id, fn, arg);
 }
 
 void aliases_of_alias(struct registry_txn *t, struct bytes name, alias_name_fn *fn, void *arg)
 {
-	walk_alias_index(t, TARGET_ALIAS, name, (struct index_walk){ fn, arg });
+	aliases_of_target(t, TARGET_ALIAS, name, fn, arg);
 }
 
 bool alias_has_local_part(struct registry_txn *t, struct bytes local)

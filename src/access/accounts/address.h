@@ -9,9 +9,13 @@
 #include "arena.h"
 #include "map.h"
 
-/* One record for each account, folder or alias that is a target of an alias. It is named "ACCOUNT-ID/ALIAS",
- * "folders-HASH/ALIAS" or "aliases-HASH/ALIAS", and its `target` is the value of which HASH is the hash. */
+/* One record for each target of an alias, except outside addresses. It is named "ACCOUNT-ID/ALIAS",
+ * or "FIELD-HASH/ALIAS" with the target_field(), and its `target` is the value of which HASH is the hash. */
 #define ALIAS_INDEX_RECORDS "alias-of/"
+
+/* An entry among the accounts of an alias that has a group or a domain as a target. Earlier releases cannot find this
+ * account, so they defer the mail instead of ignoring those targets. */
+#define ALIAS_GUARD "needs-roost-0.4.0"
 
 #define ADDRESS_MAX_LENGTH 320  /* bytes */
 #define ADDRESS_MAX_DEPTH 8     /* aliases in one chain */
@@ -42,10 +46,17 @@ enum target_kind {
 	TARGET_FOLDER,  /* the internal name of a shared folder */
 	TARGET_ALIAS,   /* the name of another alias */
 	TARGET_FORWARD, /* an outside address */
+	TARGET_GROUP,   /* "GROUP-ID/NAME", so that a new group of that name inherits nothing */
+	TARGET_DOMAIN,  /* the only target of the alias "@DOMAIN", which makes that an alias domain */
 	TARGET_KINDS,
 };
 /* The array's field in the record. */
 const char *target_field(enum target_kind kind);
+/* The value of RECORD's target number INDEX of that KIND. NULL after the last. */
+const char *alias_target_at(const json_t *record, enum target_kind kind, size_t index);
+/* The name in the VALUE of a TARGET_GROUP, and the record of that group, which is NULL if it was deleted. */
+struct bytes target_group_name(struct bytes value);
+const json_t *target_group(struct registry_txn *t, struct bytes value);
 
 struct address_target {
 	enum target_kind kind;
@@ -53,8 +64,8 @@ struct address_target {
 	const char *user; /* the current name of a TARGET_ACCOUNT; else empty */
 };
 
-/* Where mail ends up: no aliases, no deleted accounts, and each target once. Starts as { .arena = A }, which owns all
- * of it. It must not move. */
+/* Where mail ends up: no aliases, groups, domains or deleted accounts, and each target once. Starts as { .arena = A },
+ * which owns all of it. It must not move. */
 struct address_targets {
 	struct arena *arena;
 	struct address_target *at;
@@ -63,7 +74,15 @@ struct address_targets {
 };
 void address_targets_add(struct address_targets *targets, struct address_target target);
 
-/* The name of the alias for KEY, part of KEY: KEY itself, else its local part. Empty: there is none. */
+/* The domain of which DOMAIN, as in an address_key(), is an alias. It belongs to T. Empty: there is none. */
+struct bytes alias_domain_target(struct registry_txn *t, struct bytes domain);
+/* The address, in A, that ADDRESS stands for because it is in an alias domain, and no user or alias has it there.
+ * Otherwise the result is ADDRESS itself. */
+struct bytes address_follow_domain(struct registry_txn *t, const struct config *config, struct bytes address,
+                                   struct arena *a);
+
+/* The name of the alias for KEY, part of KEY: KEY itself, else its local part, except in an alias domain. Empty: there
+ * is none. */
 struct bytes alias_find(struct registry_txn *t, struct bytes key);
 /* The name of the catch-all of KEY's domain, part of KEY. Empty: there is none. */
 struct bytes alias_find_catch_all(struct registry_txn *t, struct bytes key);
@@ -85,6 +104,8 @@ typedef bool alias_name_fn(void *arg, struct bytes name);
 void aliases_of_account(struct registry_txn *t, struct bytes id, alias_name_fn *fn, void *arg);
 /* The same for the alias NAME as a target. */
 void aliases_of_alias(struct registry_txn *t, struct bytes name, alias_name_fn *fn, void *arg);
+/* The same for any target. A command of an earlier release may have deleted the alias and left its index. */
+void aliases_of_target(struct registry_txn *t, enum target_kind kind, struct bytes value, alias_name_fn *fn, void *arg);
 /* Append the start of the names of the ALIAS_INDEX_RECORDS of a target. */
 void alias_add_index_prefix(struct buffer *key, enum target_kind kind, struct bytes value);
 /* Whether an alias "LOCAL@..." exists in any domain. An update is repeated if an alias is added meanwhile. */

@@ -67,9 +67,28 @@ static size_t count_targets(const json_t *record)
 {
 	size_t count = 0;
 
-	for (enum target_kind kind = 0; kind < TARGET_KINDS; kind++)
-		count += json_array_size(json_object_get(record, target_field(kind)));
+	for (enum target_kind kind = 0; kind < TARGET_KINDS; kind++) {
+		for (size_t i = 0; alias_target_at(record, kind, i) != NULL; i++)
+			count++;
+	}
 	return count;
+}
+
+static json_t *edit_targets(json_t *record, enum target_kind kind)
+{
+	if (!json_is_array(json_object_get(record, target_field(kind))))
+		(void)json_object_set_new(record, target_field(kind), json_array());
+	return json_object_get(record, target_field(kind));
+}
+
+/* ALIAS_GUARD is the first account for as long as it is needed. */
+static void update_guard(json_t *record)
+{
+	json_t *accounts = json_object_get(record, target_field(TARGET_ACCOUNT));
+
+	(void)json_array_remove(accounts, position_of(accounts, ALIAS_GUARD));
+	if (alias_target_at(record, TARGET_GROUP, 0) != NULL || alias_target_at(record, TARGET_DOMAIN, 0) != NULL)
+		(void)json_array_insert_new(edit_targets(record, TARGET_ACCOUNT), 0, json_string(ALIAS_GUARD));
 }
 
 static void set_indexed(struct registry_txn *t, enum target_kind kind, const char *value, struct bytes name,
@@ -128,7 +147,8 @@ struct loop_search {
 /* The alias that gets the mail if the MTA sends it back to ADDRESS. Empty: there is none. */
 static struct bytes alias_of_forward(struct loop_search *s, const char *address)
 {
-	const struct bytes key = address_key(s->config, bytes_of(address), &s->arena);
+	const struct bytes real = address_follow_domain(s->t, s->config, bytes_of(address), &s->arena);
+	const struct bytes key = address_key(s->config, real, &s->arena);
 	const struct bytes name = alias_find(s->t, key);
 	struct account user;
 
@@ -212,15 +232,94 @@ static bool check_expansions(struct registry_txn *t, struct bytes name, struct f
 
 static void add_target(struct registry_txn *t, struct bytes name, json_t *record, const struct address_target *target)
 {
-	json_t *values = json_object_get(record, target_field(target->kind));
+	json_t *values = edit_targets(record, target->kind);
 
-	if (!json_is_array(values)) {
-		values = json_array();
-		(void)json_object_set_new(record, target_field(target->kind), values);
-	}
 	if (position_of(values, target->value) == json_array_size(values))
 		(void)json_array_append_new(values, json_string(target->value));
 	set_indexed(t, target->kind, target->value, name, true);
+	update_guard(record);
+}
+
+struct alias_domain_search {
+	struct registry_txn *t;
+	struct bytes domain, found;
+};
+
+static bool note_alias_domain(void *arg, struct bytes name)
+{
+	struct alias_domain_search *s = arg;
+
+	if (bytes_equal(alias_domain_target(s->t, bytes_from(name, 1)), s->domain))
+		s->found = bytes_of(registry_copy(s->t, name));
+	return s->found.n == 0;
+}
+
+struct bytes alias_domain_of(struct registry_txn *t, struct bytes domain)
+{
+	struct alias_domain_search s = { t, domain, BYTES_NONE };
+
+	aliases_of_target(t, TARGET_DOMAIN, domain, note_alias_domain, &s);
+	return s.found;
+}
+
+/* Without chains, one step resolves an address, and no loop is possible. */
+static bool check_alias_domain(struct registry_txn *t, struct bytes name, const json_t *record, struct fault *why)
+{
+	const struct bytes target = bytes_of(alias_target_at(record, TARGET_DOMAIN, 0));
+	struct bytes other;
+
+	if (target.n == 0)
+		return true;
+	if (name.p[0] != '@')
+		return fault_set(why, FAULT_CLIENT,
+		                 "only an alias of the form @DOMAIN can have a domain as its target");
+	if (count_targets(record) > 1)
+		return fault_set(why, FAULT_CLIENT,
+		                 "%.*s can be a catch-all, or an alias of one domain; delete it first to change that",
+		                 BYTES_FMT(name));
+	if (bytes_equal(bytes_from(name, 1), target))
+		return fault_set(why, FAULT_CLIENT, "that would be a loop: %.*s cannot be its own target",
+		                 BYTES_FMT(name));
+	if ((other = alias_domain_target(t, target)).n > 0)
+		return fault_set(why, FAULT_CLIENT, "%.*s is an alias domain itself; use @%.*s as the target",
+		                 BYTES_FMT(target), BYTES_FMT(other));
+	other = alias_domain_of(t, bytes_from(name, 1));
+	return other.n == 0 ||
+	       fault_set(why, FAULT_CLIENT, "%.*s is the target of %.*s, so it cannot be an alias domain",
+	                 BYTES_FMT(name), BYTES_FMT(other));
+}
+
+const char *alias_group_value(struct registry_txn *t, struct bytes name, const json_t *group)
+{
+	struct buffer value = { 0 };
+	const char *kept;
+
+	buffer_addf(&value, "%s/%.*s", registry_text(group, "id"), BYTES_FMT(name));
+	kept = registry_copy(t, buffer_bytes(&value));
+	buffer_fini(&value);
+	return kept;
+}
+
+struct group_check {
+	struct registry_txn *t;
+	struct fault *why;
+	bool ok;
+};
+
+static bool check_alias_of_group(void *arg, struct bytes name)
+{
+	struct group_check *c = arg;
+
+	c->ok = check_expansions(c->t, name, c->why);
+	return c->ok;
+}
+
+bool alias_check_group(struct registry_txn *t, const char *value, struct fault *why)
+{
+	struct group_check c = { t, why, true };
+
+	aliases_of_target(t, TARGET_GROUP, bytes_of(value), check_alias_of_group, &c);
+	return c.ok;
 }
 
 void alias_begin_addition(struct registry_txn *t)
@@ -256,7 +355,8 @@ bool alias_add(struct registry_txn *t, const struct config *config, struct bytes
 	if (count_targets(record) > ALIAS_MAX_TARGETS)
 		return fault_set(why, FAULT_LIMIT, "%.*s would have too many targets (limit: %d)", BYTES_FMT(name),
 		                 ALIAS_MAX_TARGETS);
-	return check_no_loop(t, config, name, why) && check_expansions(t, name, why);
+	return check_alias_domain(t, name, record, why) && check_no_loop(t, config, name, why) &&
+	       check_expansions(t, name, why);
 }
 
 bool alias_remove(struct registry_txn *t, struct bytes name, const struct address_target *target)
@@ -271,6 +371,7 @@ bool alias_remove(struct registry_txn *t, struct bytes name, const struct addres
 	set_indexed(t, target->kind, target->value, name, false);
 	record = registry_edit(t, ALIAS_RECORDS, name);
 	(void)json_array_remove(json_object_get(record, field), position);
+	update_guard(record);
 	if (count_targets(record) == 0)
 		registry_remove(t, ALIAS_RECORDS, name);
 	return true;
@@ -293,10 +394,10 @@ bool alias_delete(struct registry_txn *t, struct bytes name)
 	if (record == NULL)
 		return false;
 	for (enum target_kind kind = 0; kind < TARGET_KINDS; kind++) {
-		const json_t *values = json_object_get(record, target_field(kind));
+		const char *value;
 
-		for (size_t i = 0; i < json_array_size(values); i++)
-			set_indexed(t, kind, json_string_value(json_array_get(values, i)), name, false);
+		for (size_t i = 0; (value = alias_target_at(record, kind, i)) != NULL; i++)
+			set_indexed(t, kind, value, name, false);
 	}
 	registry_remove(t, ALIAS_RECORDS, name);
 	return true;

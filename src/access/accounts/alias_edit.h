@@ -16,7 +16,8 @@ bool alias_check_forward(struct bytes text, struct fault *why);
  * adds to an alias meanwhile. */
 void alias_begin_addition(struct registry_txn *t);
 /* Add TARGETS, whose `user` is ignored, to the alias, and create it if necessary. The caller has found the targets in
- * T. False with WHY: NAME is a user's, mail would loop, or NAME or an alias above it would exceed a limit. */
+ * T. False with WHY: NAME is a user's, mail would loop, NAME or an alias above it would exceed a limit, or
+ * an alias domain would have a further target, or be part of a chain. */
 bool alias_add(struct registry_txn *t, const struct config *config, struct bytes name,
                const struct address_target *targets, size_t count, struct fault *why);
 /* False: the alias has no such target. An alias without targets is deleted. */
@@ -25,6 +26,13 @@ bool alias_remove(struct registry_txn *t, struct bytes name, const struct addres
 void alias_replace_folder(struct registry_txn *t, struct bytes name, const char *from, const char *to);
 /* False: there is no such alias. */
 bool alias_delete(struct registry_txn *t, struct bytes name);
+
+/* The value of a TARGET_GROUP for the group NAME, a group_name(), with the record GROUP. It belongs to T. */
+const char *alias_group_value(struct registry_txn *t, struct bytes name, const json_t *group);
+/* False with WHY: an alias that leads to that target exceeds a limit. */
+bool alias_check_group(struct registry_txn *t, const char *value, struct fault *why);
+/* An alias domain "@NAME" of DOMAIN, which belongs to T. Empty: there is none. */
+struct bytes alias_domain_of(struct registry_txn *t, struct bytes domain);
 
 /* Both are lent for the call. */
 typedef void alias_folder_fn(void *arg, struct bytes alias, struct bytes folder);

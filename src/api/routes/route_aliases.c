@@ -59,12 +59,10 @@ static json_t *describe_alias(struct api_call *call, const char *key)
 	json_t *targets = json_array();
 
 	for (enum target_kind kind = 0; kind < TARGET_KINDS; kind++) {
-		const json_t *values = json_object_get(record, target_field(kind));
+		const char *value;
 
-		for (size_t i = 0; i < json_array_size(values); i++)
-			(void)json_array_append_new(targets,
-			                            describe_target(call, kind,
-			                                            json_string_value(json_array_get(values, i))));
+		for (size_t i = 0; (value = alias_target_at(record, kind, i)) != NULL; i++)
+			(void)json_array_append_new(targets, describe_target(call, kind, value));
 	}
 	return json_pack("{s:s s:o}", "address", key, "targets", targets);
 }
@@ -108,6 +106,10 @@ static bool add_domain_admins_target(struct api_call *call, const char *text, js
 	const char *key = key_of_address(call, text);
 	struct account user;
 
+	if (text[0] == '@')
+		return api_fail(call, 403, "only the cluster's administrator can make a domain an alias of another");
+	if (bytes_starts_nocase(bytes_of(text), BYTES_LIT(GROUP_TARGET_PREFIX)))
+		return route_check_domain(call, text) && json_array_append_new(operands, json_string(text)) == 0;
 	if (address_split(bytes_of(key)).domain.n > 0 &&
 	    !route_is_in_domain(call, bytes_of(key), call->caller.domain)) {
 		route_add_option(options, "--forward", text);
@@ -184,11 +186,11 @@ static json_t *delete_target(struct api_call *call)
 
 /* clang-format off */
 #define ALIAS_TYPE \
-	"{address:string targets:[{kind:'user'|'alias'|'folder'|'forward' target:string|null deleted:boolean}]}"
-#define ALIAS_HELP "`local@domain`, `local` for every domain, or `@domain` for a catch-all."
+	"{address:string targets:[{kind:'user'|'alias'|'folder'|'forward'|'group'|'domain' target:string|null deleted:boolean}]}"
+#define ALIAS_HELP "`local@domain`, `local` for every domain, or `@domain` for a catch-all or an alias domain."
 #define INPUT_ALIAS { "alias", .help = ALIAS_HELP, .resolve = existing_alias, .as = API_OPERAND }
 #define INPUTS_OF_TARGETS \
-	{ "targets", "[string]", .help = "Users, other aliases, or addresses at other sites." }, \
+	{ "targets", "[string]", .help = "Users, other aliases, `group:NAME`, addresses at other sites, or `@domain` for an alias domain." }, \
 	{ "folders", "[string]", .help = "Shared folders.", .resolve = folder_any }, \
 	{ "forwards", "[string]", .help = "Addresses that the MTA gets, even if they are in the site's domains." }
 #define TARGETS_HELP \

@@ -79,6 +79,13 @@ bool filter_find_internal(struct filter *f, struct bytes internal, struct filter
 	return find_with_acl(f, internal, m_r, &acl);
 }
 
+bool filter_find_acl(void *filter, struct bytes internal, struct bytes *acl_r)
+{
+	struct filter_mailbox m;
+
+	return find_with_acl(filter, internal, &m, acl_r);
+}
+
 bool filter_may_exist(struct filter *f, struct bytes internal)
 {
 	const struct absent_mailbox *a;

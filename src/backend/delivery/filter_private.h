@@ -22,6 +22,8 @@ bool filter_find_target(struct filter *f, const struct sieve_action *action, str
 bool filter_find_named(struct filter *f, struct bytes name, struct filter_mailbox *m_r);
 /* False only if it is certain that no server has the mailbox INTERNAL. */
 bool filter_may_exist(struct filter *f, struct bytes internal);
+/* A folder_acl_fn (own_address.h) for a filter. */
+bool filter_find_acl(void *filter, struct bytes internal, struct bytes *acl_r);
 /* For struct sieve_host. */
 bool filter_forbids_sender(void *filter, struct bytes address);
 bool filter_wants_rules(void *filter, const struct sieve_action *actions, size_t count);

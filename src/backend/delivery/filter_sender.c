@@ -62,7 +62,8 @@ bool filter_forbids_sender(void *filter, struct bytes address)
 	lower = inbox_of_address(f, plain, true);
 	alias = own_address_alias(f->backend->cfg, f->user, plain, &f->scratch);
 	if (alias != NOT_AN_ALIAS) {
-		if (alias == ALIAS_OF_USER)
+		if (alias == ALIAS_OF_USER ||
+		    own_address_is_shared(f->backend->cfg, f->user, plain, filter_find_acl, f, &f->scratch))
 			return false;
 	} else if (bytes_equal_str(policy, "own")) {
 		if (bytes_equal(exact, f->decision.inbox) &&

@@ -1,6 +1,9 @@
 /* own_address.c - aliases come from the registry and from the external list ":senders". */
 #include "own_address.h"
 
+#include <semaphore.h>
+
+#include "folder_senders.h"
 #include "lists.h"
 #include "mime_syntax.h"
 #include "registry.h"
@@ -36,6 +39,83 @@ bool own_address_is_listed(struct backend *b, struct bytes user, struct bytes ad
 	return is_in_senders_list(b, user, address, a, &why);
 }
 
+bool own_address_is_shared(const struct config *config, struct bytes user, struct bytes address, folder_acl_fn *find,
+                           void *arg, struct arena *a)
+{
+	struct address_targets *targets = arena_zalloc(a, sizeof(*targets));
+	struct registry_txn *t = registry_read();
+	bool is_shared = false;
+	struct bytes acl;
+
+	targets->arena = a;
+	(void)account_alias_targets(t, config, address, targets);
+	registry_end(&t);
+	for (size_t i = 0; i < targets->count && !is_shared; i++) {
+		if (targets->at[i].kind != TARGET_FOLDER || !find(arg, bytes_of(targets->at[i].value), &acl))
+			continue;
+		t = registry_read();
+		is_shared = folder_has_sender(t, config, acl, user);
+		registry_end(&t);
+	}
+	return is_shared;
+}
+
+struct acl_question {
+	struct backend *backend;
+	struct loop *loop;
+	struct arena *arena;
+	struct fault *why; /* is set only by a failure */
+	struct member_directory_request request;
+	sem_t is_answered;
+};
+
+static void send_acl_question(void *arg)
+{
+	struct acl_question *q = arg;
+
+	backend_call_directory(q->backend, &q->request);
+}
+
+static void end_acl_question(void *arg)
+{
+	(void)sem_post(&((struct acl_question *)arg)->is_answered);
+}
+
+static bool ask_directory_for_acl(struct acl_question *q, struct bytes folder, struct bytes *acl_r)
+{
+	struct member_directory_request *r = &q->request;
+
+	*r = (struct member_directory_request){
+		.verb = MEMBER_FIND, .name = folder, .done = end_acl_question, .arg = q
+	};
+	(void)sem_init(&q->is_answered, 0, 0);
+	loop_post(q->loop, send_acl_question, q);
+	while (sem_wait(&q->is_answered) != 0)
+		continue;
+	(void)sem_destroy(&q->is_answered);
+	*acl_r = arena_copy(q->arena, buffer_bytes(&r->found_acl));
+	buffer_fini(&r->found_name);
+	buffer_fini(&r->found_server);
+	buffer_fini(&r->found_acl);
+	if (r->outcome != MUPDATE_OUTCOME_OK)
+		return fault_set(q->why, FAULT_TRANSIENT, "the rights of a shared folder cannot be looked up now");
+	return r->is_found;
+}
+
+static bool find_acl_blocking(void *arg, struct bytes folder, struct bytes *acl_r)
+{
+	struct acl_question *q = arg;
+	struct fault ignored;
+	struct store_view *v = store_set_view(q->backend->stores, &ignored);
+	struct mailbox m;
+	const bool is_here = v != NULL && store_view_mailbox(v, folder, &m, &ignored) == STORE_OK;
+
+	if (is_here)
+		*acl_r = arena_copy(q->arena, m.acl);
+	store_view_close(&v);
+	return is_here || ask_directory_for_acl(q, folder, acl_r);
+}
+
 struct bytes own_address_main(const struct backend *b, struct registry_txn *t, struct bytes user, struct arena *a)
 {
 	return account_main_address(t, b->cfg, user, b->server, a);
@@ -65,13 +145,15 @@ static bool is_address_of_account(struct backend *b, struct bytes user, const ch
 	return is_own;
 }
 
-bool own_address_is_allowed(struct backend *b, struct bytes user, const char *id, struct bytes address,
-                            struct fault *why)
+bool own_address_is_allowed(struct backend *b, struct loop *loop, struct bytes user, const char *id,
+                            struct bytes address, struct fault *why)
 {
 	struct arena a = { 0 };
+	struct acl_question q = { .backend = b, .loop = loop, .arena = &a, .why = why };
 	const bool is_allowed = is_address_of_account(b, user, id, address, &a) ||
 	                        own_address_alias(b->cfg, user, address, &a) == ALIAS_OF_USER ||
-	                        is_in_senders_list(b, user, address, &a, why);
+	                        is_in_senders_list(b, user, address, &a, why) ||
+	                        own_address_is_shared(b->cfg, user, address, find_acl_blocking, &q, &a);
 
 	arena_fini(&a);
 	return is_allowed;

@@ -51,7 +51,8 @@ static bool is_vacant_former_address(const struct job_sender *s, struct bytes ad
 
 static enum attempt check_sender_address(const struct job_sender *s, struct bytes address, struct fault *why)
 {
-	if (is_vacant_former_address(s, address) || own_address_is_allowed(s->backend, s->user, s->id, address, why))
+	if (is_vacant_former_address(s, address) ||
+	    own_address_is_allowed(s->backend, s->backend->shards[0].loop, s->user, s->id, address, why))
 		return ATTEMPT_DONE;
 	if (why->kind != FAULT_NONE)
 		return ATTEMPT_LATER;

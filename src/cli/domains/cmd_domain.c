@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "address.h"
+#include "alias_edit.h"
 #include "api_token.h"
 #include "cluster.h"
 #include "command.h"
@@ -198,12 +199,16 @@ static bool revoke_token_of_domain(void *arg, struct bytes id, const json_t *rec
 static bool delete_domain(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct domain_command *c = arg;
+	struct bytes alias;
 
 	if (is_default_domain(c))
 		return fault_set(why, FAULT_CLIENT, "the default domain cannot be deleted");
 	if (!domain_check_exists(t, c->domain, why) || !check_unused(c, t, NAME_RECORDS, "users", why) ||
 	    !check_unused(c, t, ALIAS_RECORDS, "aliases", why))
 		return false;
+	if ((alias = alias_domain_of(t, c->domain)).n > 0)
+		return fault_set(why, FAULT_CLIENT, "%.*s is still the target of the alias %.*s", BYTES_FMT(c->domain),
+		                 BYTES_FMT(alias));
 	c->txn = t;
 	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, revoke_token_of_domain, c);
 	dkim_keys_remove(t, c->domain);

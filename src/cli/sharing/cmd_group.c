@@ -1,8 +1,10 @@
 /* cmd_group.c - `roost group`: the groups in the registry. Rights name a group and not its id, so creating and deleting
  * one looks for the folders that name it. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "alias_edit.h"
 #include "arena_grow.h"
 #include "folder_admin.h"
 #include "group.h"
@@ -184,11 +186,24 @@ static bool apply_members(struct group_command *c, struct fault *why)
 	return true;
 }
 
+static bool warn_about_aliases(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct group_command *c = arg;
+	const json_t *group = registry_peek(t, GROUP_RECORDS, bytes_of(c->name));
+	struct fault problem;
+
+	(void)why;
+	if (!alias_check_group(t, alias_group_value(t, bytes_of(c->name), group), &problem))
+		(void)fprintf(stderr, "warning: mail is now deferred for %s\n", problem.what);
+	return true;
+}
+
 static int run_change(const struct args *a, bool adds)
 {
 	struct group_command c = { .f.args = a, .adds = adds };
 	struct fault why;
-	const bool ok = open_registry(&c, &why) && find_all_named_members(&c, &why) && apply_members(&c, &why);
+	const bool ok = open_registry(&c, &why) && find_all_named_members(&c, &why) && apply_members(&c, &why) &&
+	                (!adds || registry_remote_run(c.registry, warn_about_aliases, &c, &why));
 
 	return finish_group_command(&c, ok, &why);
 }

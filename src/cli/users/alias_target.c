@@ -1,11 +1,15 @@
 /* alias_target.c - a record has the ids of users and the internal names of folders. */
 #include "alias_target.h"
 
+#include "cluster.h"
 #include "names.h"
+#include "naming.h"
+#include "registry_remote.h"
+#include "user_name.h"
 
 const char *alias_target_kind(enum target_kind kind)
 {
-	static const char *const kinds[TARGET_KINDS] = { "user", "folder", "alias", "forward" };
+	static const char *const kinds[TARGET_KINDS] = { "user", "folder", "alias", "forward", "group", "domain" };
 
 	return kinds[kind];
 }
@@ -28,9 +32,53 @@ bool alias_target_name(struct registry_txn *t, const struct config *config, enum
 	names.is_utf8 = true;
 	if (kind == TARGET_ACCOUNT)
 		return add_account_name(t, value, to);
+	if (kind == TARGET_GROUP) {
+		buffer_add_str(to, GROUP_TARGET_PREFIX);
+		buffer_add(to, target_group_name(value));
+		return target_group(t, value) != NULL;
+	}
+	if (kind == TARGET_DOMAIN)
+		buffer_add_u8(to, '@');
 	if (kind == TARGET_FOLDER)
 		names_to_external(&names, value, to);
 	else
 		buffer_add(to, value);
 	return kind != TARGET_ALIAS || registry_peek(t, ALIAS_RECORDS, value) != NULL;
+}
+
+static bool check_daemon_release(struct registry_txn *t, const struct cluster_node *node, struct fault *why)
+{
+	struct buffer name = { 0 };
+	bool knows;
+
+	user_name_lower(bytes_of(node->server), &name);
+	buffer_addf(&name, "/%s", node->name);
+	knows = registry_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&name)), NAMING_KNOWS_GROUPS_AND_DOMAINS);
+	buffer_fini(&name);
+	/* A Cyrus backend has no addresses here, and never looks up aliases. */
+	return knows || services_empty(&node->at) ||
+	       fault_set(why, FAULT_LIMIT,
+	                 "a group or a domain can be a target only after all daemons are upgraded, and %s is not",
+	                 node->name);
+}
+
+static bool check_daemon_releases(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct cluster *c = arg;
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < c->front_count; i++)
+		ok = check_daemon_release(t, &c->fronts[i], why);
+	for (size_t i = 0; ok && i < c->member_count; i++)
+		ok = check_daemon_release(t, &c->members[i], why);
+	return ok;
+}
+
+bool alias_check_daemons(const struct config *config, struct fault *why)
+{
+	struct cluster c;
+	const bool ok = cluster_read(config, &c, why) && registry_remote_once(config, check_daemon_releases, &c, why);
+
+	cluster_fini(&c);
+	return ok;
 }

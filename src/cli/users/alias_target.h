@@ -4,9 +4,13 @@
 
 #include "address.h"
 
+#define GROUP_TARGET_PREFIX "group:"
+
 const char *alias_target_kind(enum target_kind kind);
-/* Append the name of the target that an alias's record has as VALUE. False: that user or alias was deleted. */
+/* Append the name of the target that an alias's record has as VALUE. False: that user, alias or group was deleted. */
 bool alias_target_name(struct registry_txn *t, const struct config *config, enum target_kind kind, struct bytes value,
                        struct buffer *to);
+/* False with WHY: a backend or a frontend of the cluster may not know groups and domains as targets. Blocks. */
+bool alias_check_daemons(const struct config *config, struct fault *why);
 
 #endif

@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "alias_edit.h"
+#include "alias_target.h"
 #include "cluster.h"
 #include "command.h"
+#include "group.h"
 #include "names.h"
 #include "registry_remote.h"
 #include "tree_home.h"
@@ -116,9 +118,47 @@ static bool no_such_target(struct alias_change *c, struct registry_txn *t, const
 	return fault_set(why, FAULT_CLIENT, "there is no user or alias %s", word);
 }
 
+static bool is_group_word(const char *word)
+{
+	return bytes_starts_nocase(bytes_of(word), BYTES_LIT(GROUP_TARGET_PREFIX));
+}
+
+static bool find_group_target(struct alias_change *c, struct registry_txn *t, const char *word,
+                              struct address_target *target_r, struct fault *why)
+{
+	const struct bytes given = bytes_of(word + strlen(GROUP_TARGET_PREFIX));
+	const json_t *group = group_find(t, c->args->config, given);
+	const char *value;
+
+	if (group == NULL)
+		return fault_set(why, FAULT_CLIENT, "there is no group %.*s; see `roost group list`", BYTES_FMT(given));
+	value = alias_group_value(t, group_name(t, c->args->config, given), group);
+	*target_r = (struct address_target){ TARGET_GROUP, arena_str(&c->arena, bytes_of(value)), word };
+	return true;
+}
+
+/* Reading the record makes the update depend on it, so the domain cannot be deleted meanwhile. */
+static bool check_own_domain(struct alias_change *c, struct registry_txn *t, struct bytes domain, struct fault *why)
+{
+	return domain.n == 0 || registry_get(t, DOMAIN_RECORDS, domain) != NULL ||
+	       address_domain_is_ours(t, c->args->config, domain) ||
+	       fault_set(why, FAULT_CLIENT, "the cluster has no domain %.*s; `roost domain create` adds it",
+	                 BYTES_FMT(domain));
+}
+
+static bool find_domain_target(struct alias_change *c, struct registry_txn *t, const char *word,
+                               struct address_target *target_r, struct fault *why)
+{
+	if (!alias_check_name(bytes_of(word), why))
+		return false;
+	*target_r = (struct address_target){ TARGET_DOMAIN, key_of(c, word) + 1, word };
+	return check_own_domain(c, t, address_split(c->name).domain, why) &&
+	       check_own_domain(c, t, bytes_of(target_r->value), why);
+}
+
 /* WORD is a user, else an alias, else an address at another site. */
-static bool find_target(struct alias_change *c, struct registry_txn *t, const char *word,
-                        struct address_target *target_r, struct fault *why)
+static bool find_address_target(struct alias_change *c, struct registry_txn *t, const char *word,
+                                struct address_target *target_r, struct fault *why)
 {
 	const struct config *config = c->args->config;
 	const bool is_local = may_be_local(c, t, word);
@@ -145,6 +185,28 @@ static bool find_target(struct alias_change *c, struct registry_txn *t, const ch
 	return target_r->kind != TARGET_FORWARD || alias_check_forward(bytes_of(word), why);
 }
 
+static bool find_target(struct alias_change *c, struct registry_txn *t, const char *word,
+                        struct address_target *target_r, struct fault *why)
+{
+	struct bytes real;
+
+	if (is_group_word(word))
+		return find_group_target(c, t, word, target_r, why);
+	if (word[0] == '@')
+		return find_domain_target(c, t, word, target_r, why);
+	real = address_follow_domain(t, c->args->config, bytes_of(word), &c->arena);
+	return find_address_target(c, t, arena_str(&c->arena, real), target_r, why);
+}
+
+static bool check_daemons_know_targets(const struct args *a, struct fault *why)
+{
+	for (size_t i = 1; i < a->count; i++) {
+		if (is_group_word(a->operands[i]) || a->operands[i][0] == '@')
+			return alias_check_daemons(a->config, why);
+	}
+	return true;
+}
+
 static bool add_alias_targets(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct alias_change *c = arg;
@@ -165,14 +227,14 @@ static bool add_alias_targets(void *arg, struct registry_txn *t, struct fault *w
 /* A deleted account no longer has its name, so the name is looked for among the targets. */
 static bool remove_account_named(struct alias_change *c, struct registry_txn *t, const char *word)
 {
-	const json_t *ids = json_object_get(registry_get(t, ALIAS_RECORDS, c->name), target_field(TARGET_ACCOUNT));
+	const json_t *record = registry_get(t, ALIAS_RECORDS, c->name);
 	const struct config *config = c->args->config;
 	struct bytes name = bytes_of(word);
 
 	if (!user_names_have_domains(config) && may_be_local(c, t, word))
 		name = bytes_sub(name, 0, bytes_rfind(name, '@'));
-	for (size_t i = 0; i < json_array_size(ids); i++) {
-		const char *id = arena_str(&c->arena, bytes_of(json_string_value(json_array_get(ids, i))));
+	for (size_t i = 0; alias_target_at(record, TARGET_ACCOUNT, i) != NULL; i++) {
+		const char *id = arena_str(&c->arena, bytes_of(alias_target_at(record, TARGET_ACCOUNT, i)));
 		const struct bytes user = bytes_of(
 			registry_text(registry_peek(t, ACCOUNT_RECORDS, bytes_of(id)), "name"));
 
@@ -183,8 +245,28 @@ static bool remove_account_named(struct alias_change *c, struct registry_txn *t,
 	return false;
 }
 
+/* The group may have been deleted. */
+static bool remove_group_named(struct alias_change *c, struct registry_txn *t, const char *word)
+{
+	const struct bytes name = group_name(t, c->args->config, bytes_of(word + strlen(GROUP_TARGET_PREFIX)));
+	const json_t *record = registry_get(t, ALIAS_RECORDS, c->name);
+	const char *value;
+
+	for (size_t i = 0; (value = alias_target_at(record, TARGET_GROUP, i)) != NULL; i++) {
+		if (bytes_equal(target_group_name(bytes_of(value)), name))
+			return alias_remove(t, c->name,
+			                    &(struct address_target){ TARGET_GROUP,
+			                                              arena_str(&c->arena, bytes_of(value)), word });
+	}
+	return false;
+}
+
 static bool remove_target_named(struct alias_change *c, struct registry_txn *t, const char *word)
 {
+	if (is_group_word(word))
+		return remove_group_named(c, t, word);
+	if (word[0] == '@')
+		return alias_remove(t, c->name, &(struct address_target){ TARGET_DOMAIN, key_of(c, word) + 1, word });
 	return alias_remove(t, c->name, &(struct address_target){ TARGET_FORWARD, word, word }) ||
 	       remove_account_named(c, t, word) ||
 	       alias_remove(t, c->name, &(struct address_target){ TARGET_ALIAS, key_of(c, word), word });
@@ -245,6 +327,7 @@ static void print_alias_change(struct alias_change *c, bool is_addition)
 	for (size_t i = 0; is_addition && i < c->count; i++)
 		printer_text(out, "%.*s %s %s\n", BYTES_FMT(c->name),
 		             c->targets[i].kind == TARGET_FORWARD  ? "is forwarded to the outside address"
+		             : c->targets[i].kind == TARGET_DOMAIN ? "has the same addresses as"
 		             : c->targets[i].kind == TARGET_FOLDER ? "is delivered to the shared folder"
 		                                                   : "is delivered to",
 		             c->targets[i].user);
@@ -265,7 +348,8 @@ static int change_alias(const struct args *a, registry_update_fn *fn)
 	c.name = address_key(a->config, bytes_of(a->operands[0]), &c.arena);
 	ok = alias_check_name(bytes_of(a->operands[0]), &why) &&
 	     (fn == delete_alias || read_target_options(&c, is_addition, &why)) &&
-	     (!is_addition || check_no_inbox(&c, &why)) && registry_remote_once(a->config, fn, &c, &why);
+	     (!is_addition || (check_no_inbox(&c, &why) && check_daemons_know_targets(a, &why))) &&
+	     registry_remote_once(a->config, fn, &c, &why);
 	if (ok)
 		print_alias_change(&c, is_addition);
 	arena_fini(&c.arena);
@@ -320,11 +404,14 @@ const struct cli_command roost_alias_add = {
 	.name = "alias add",
 	.summary = "Create an alias, or add targets to it",
 	.operands = "ALIAS [TARGET...]",
-	.description = "A TARGET is a user, another alias, or an address in a domain of another site. The command "
-	               "refuses loops, and an ALIAS that is a user's address.",
+	.description = "A TARGET is a user, another alias, `group:NAME`, or an address in a domain of another site. With "
+	               "the TARGET `@DOMAIN`, the ALIAS `@OTHER` gives every address of DOMAIN a twin in OTHER. The "
+	               "command refuses loops, and an ALIAS that is a user's address.",
 	.example = "roost alias add sales@example.org fred anna\n"
 	           "roost alias add support@example.org --folder Support\n"
+	           "roost alias add all@example.org group:staff\n"
 	           "roost alias add postmaster fred\n"
+	           "roost alias add @example.com @example.org\n"
 	           "roost alias add @example.org fred",
 	.options = OPTIONS(TARGET_OPTIONS, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

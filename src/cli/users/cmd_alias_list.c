@@ -37,10 +37,10 @@ static void print_alias_target(struct alias_listing *l, struct bytes alias, enum
 static void print_alias(struct alias_listing *l, struct bytes name, const json_t *record)
 {
 	for (enum target_kind kind = 0; kind < TARGET_KINDS; kind++) {
-		const json_t *values = json_object_get(record, target_field(kind));
+		const char *value;
 
-		for (size_t i = 0; i < json_array_size(values); i++)
-			print_alias_target(l, name, kind, bytes_of(json_string_value(json_array_get(values, i))));
+		for (size_t i = 0; (value = alias_target_at(record, kind, i)) != NULL; i++)
+			print_alias_target(l, name, kind, bytes_of(value));
 	}
 }
 

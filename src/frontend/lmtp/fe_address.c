@@ -134,6 +134,7 @@ static enum fe_address_result ask_source(struct fe_lookup *l, struct registry_tx
 
 static enum fe_address_result expand_alias(struct fe_lookup *l, struct registry_txn *t, struct bytes name)
 {
+	l->has_alias = true;
 	if (!alias_expand(t, name, &l->targets, &l->why))
 		return FE_ADDRESS_DEFERRED;
 	return l->targets.count > 0 ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
@@ -172,12 +173,23 @@ static enum fe_address_result find_postmaster(struct fe_lookup *l, struct regist
 	               : FE_ADDRESS_FOUND;
 }
 
+/* For abuse@, which RFC 2142 asks for, and root@, to which the programs of a host write. */
+static enum fe_address_result pass_to_postmaster(struct fe_lookup *l, struct registry_txn *t, struct bytes key,
+                                                 unsigned depth)
+{
+	const struct bytes suffix = bytes_from(key, bytes_rfind(key, '@'));
+
+	l->is_catch_all = true;
+	return resolve_address(l, t, bytes_of(arena_printf(&l->arena, "postmaster%.*s", BYTES_FMT(suffix))), depth + 1);
+}
+
 /* Neither an alias nor the source has the address. PLACE is the result of its route. ACCOUNT may be NULL. */
 static enum fe_address_result resolve_without_alias(struct fe_lookup *l, struct registry_txn *t, struct bytes address,
                                                     enum locations_result place, const struct account *account,
                                                     unsigned depth)
 {
 	const struct bytes key = address_key(l->fe->config, address, &l->arena);
+	struct bytes real;
 
 	if (place == LOCATIONS_FOUND || (account != NULL && account->state != ACCOUNT_EMPTY)) {
 		l->is_direct = depth == 1;
@@ -186,10 +198,19 @@ static enum fe_address_result resolve_without_alias(struct fe_lookup *l, struct 
 	}
 	if (place == LOCATIONS_FAILED)
 		return fe_address_defer(l, "the mailbox is not ready, try again later");
+	real = address_follow_domain(t, l->fe->config, address, &l->arena);
+	if (!bytes_equal(real, address)) {
+		const enum fe_address_result result = resolve_address(l, t, real, depth);
+
+		l->is_direct = false; /* backends know no alias domains */
+		return result;
+	}
 	if (place == LOCATIONS_UNKNOWN)
 		return fe_address_defer(l, "that mailbox is not known now, try again later");
 	if (account != NULL)
 		return FE_ADDRESS_UNKNOWN;
+	if (bytes_equal_str(address_split(key).local, "abuse") || bytes_equal_str(address_split(key).local, "root"))
+		return pass_to_postmaster(l, t, key, depth);
 	return bytes_equal_str(address_split(key).local, "postmaster") ? find_postmaster(l, t, key, depth)
 	                                                               : find_catch_all(l, t, key, depth);
 }
@@ -246,7 +267,7 @@ static void forget_results(struct fe_lookup *l)
 	map_fini(&l->visited);
 	arena_fini(&l->arena);
 	l->targets = (struct address_targets){ .arena = &l->arena };
-	l->is_catch_all = l->is_local_only = l->is_direct = l->has_owner = false;
+	l->is_catch_all = l->is_local_only = l->is_direct = l->has_owner = l->has_alias = false;
 }
 
 /* ADDRESS without ADDRESS_LOCAL_ONLY. */

@@ -3,6 +3,7 @@
 
 #include "fe_map_private.h"
 #include "fe_srs.h"
+#include "folder_senders.h"
 #include "registry.h"
 
 enum fe_address_result fe_map_domains(struct fe_lookup *l, struct bytes key, struct buffer *value)
@@ -75,18 +76,49 @@ enum fe_address_result fe_map_aliases(struct fe_lookup *l, struct bytes key, str
 	return result;
 }
 
+static enum fe_address_result add_folder_senders(struct fe_lookup *l, const char *folder,
+                                                 struct address_targets *senders)
+{
+	struct registry_txn *t;
+	struct place place;
+	bool has_failed;
+
+	switch (locations_find(l->fe->locations, bytes_of(folder), senders->arena, &place)) {
+	case LOCATIONS_NONE:
+		return FE_ADDRESS_FOUND;
+	case LOCATIONS_FOUND:
+		break;
+	default:
+		return fe_address_defer(l, "the rights of the shared folder are not known now, try again later");
+	}
+	t = registry_read();
+	folder_senders(t, l->fe->config, place.acl, senders);
+	has_failed = registry_has_failed(t, NULL);
+	registry_end(&t);
+	return has_failed ? fe_address_defer(l, "the accounts cannot be read now, try again later") : FE_ADDRESS_FOUND;
+}
+
 /* Postfix would split a name with a space or a comma into the names of other users. */
 enum fe_address_result fe_map_senders(struct fe_lookup *l, struct bytes key, struct buffer *value)
 {
-	const enum fe_address_result result = resolve_own_address(l, key);
+	enum fe_address_result result = resolve_own_address(l, key);
+	struct arena a = { 0 };
+	struct address_targets senders = { .arena = &a };
 
-	if (result != FE_ADDRESS_FOUND || l->is_catch_all || l->is_local_only)
+	if (l->is_catch_all || l->is_local_only)
 		return result;
-	for (size_t i = 0; i < (l->has_owner ? 1 : l->targets.count); i++) {
+	for (size_t i = 0; result == FE_ADDRESS_FOUND && i < (l->has_owner ? 1 : l->targets.count); i++) {
 		const struct address_target *target = &l->targets.at[i];
 
-		if (target->kind == TARGET_ACCOUNT && strpbrk(target->user, " ,") == NULL)
-			add_to_list(value, target->user);
+		if (target->kind == TARGET_ACCOUNT)
+			address_targets_add(&senders, *target);
+		else if (target->kind == TARGET_FOLDER && l->has_alias)
+			result = add_folder_senders(l, target->value, &senders);
 	}
+	for (size_t i = 0; i < senders.count; i++) {
+		if (strpbrk(senders.at[i].user, " ,") == NULL)
+			add_to_list(value, senders.at[i].user);
+	}
+	arena_fini(&a);
 	return result;
 }

@@ -9,11 +9,11 @@ import { rememberQuery } from "../shared/shell.js";
 import { badge, button, card, heading, quiet, table } from "../shared/widgets.js";
 import { addButton, change, commas, go, link, qualified, rowButton, userLink } from "./parts.js";
 
-const KINDS = { user: "User", alias: "Alias", folder: "Shared folder", forward: "Outside address" };
+const KINDS = { user: "User", alias: "Alias", folder: "Shared folder", forward: "Outside address", group: "Group", domain: "Domain" };
 const MAX_LISTED = 4;
 
 function targetFields(value) {
-	return [textArea("Deliver to", "targets", { value, rows: 3, spellcheck: "false", hint: "Users, other aliases or outside addresses, one in each line." }),
+	return [textArea("Deliver to", "targets", { value, rows: 3, spellcheck: "false", hint: "Users, other aliases, group:NAME or outside addresses, one in each line." }),
 		field("Shared folder", "folder", { hint: "Optional. It also gets a copy of each message." })];
 }
 
@@ -28,7 +28,7 @@ function targetsOf({ targets, folder }, caller) {
 export function createAlias(caller, { address, target }, after) {
 	return change({
 		title: "New alias",
-		fields: [field("Address", "address", { value: address, required: true, hint: "For example sales@example.com, or @example.com for a catch-all." }),
+		fields: [field("Address", "address", { value: address, required: true, hint: "For example sales@example.com, or @example.com for a catch-all. If that is delivered to @example.org, it gets all addresses of that domain." }),
 			targetFields(target)],
 		action: "Create alias",
 		submit: values => post("/aliases", { address: qualified(values.address, caller), ...targetsOf(values, caller) }),
@@ -39,14 +39,20 @@ export function createAlias(caller, { address, target }, after) {
 
 function targetName({ kind, target, deleted }) {
 	if (target === null)
-		return quiet(deleted ? "A deleted user" : "Outside your domain");
+		return quiet(deleted ? `A deleted ${kind}` : "Outside your domain");
 	if (deleted)
 		return [target, " ", badge("warning", "Deleted")];
+	if (kind === "group")
+		return link(path`/groups/${target.slice("group:".length)}`, target);
 	return kind === "user" ? userLink(target) : kind === "alias" ? link(path`/aliases/${target}`, target) : target;
 }
 
 function someTargets({ targets }) {
 	return [commas(targets.slice(0, MAX_LISTED).map(targetName)), targets.length > MAX_LISTED && quiet(` and ${targets.length - MAX_LISTED} more`)];
+}
+
+function domainBadge({ address, targets }) {
+	return address[0] === "@" && [" ", badge("notice", targets[0]?.kind === "domain" ? "Alias domain" : "Catch-all")];
 }
 
 export function aliasesPage({ caller, query }) {
@@ -58,7 +64,7 @@ export function aliasesPage({ caller, query }) {
 		onSearch: q => rememberQuery({ q }),
 		none: "There are no aliases. An alias is a further address for one or more users.",
 		columns: [
-			{ title: "Address", cell: ({ address }) => [link(path`/aliases/${address}`, address), address[0] === "@" && [" ", badge("notice", "Catch-all")]] },
+			{ title: "Address", cell: alias => [link(path`/aliases/${alias.address}`, alias.address), domainBadge(alias)] },
 			{ title: "Delivered to", cell: someTargets },
 		],
 	}))];

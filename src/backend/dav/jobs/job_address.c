@@ -122,6 +122,7 @@ const char *job_resolve(struct job_run *r, struct bytes address, struct bytes **
 	if (!imip_is_address(address))
 		return ITIP_BAD_USER;
 	t = registry_read();
+	address = address_follow_domain(t, l.config, address, &r->arena);
 	state = look_up_in_registry(&l, t, address);
 	registry_end(&t);
 	if (l.needs_directory)

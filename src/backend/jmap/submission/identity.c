@@ -30,8 +30,12 @@ bool identity_is_allowed(struct jmap_call *c, struct bytes address)
 {
 	struct fault why;
 
-	return is_plain_sender(address) &&
-	       own_address_is_allowed(c->backend, bytes_of(c->head.user), c->head.user_id, address, &why);
+	if (!is_plain_sender(address))
+		return false;
+	return own_address_is_allowed(c->backend, c->task.shard->loop, bytes_of(c->head.user), c->head.user_id, address,
+	                              &why) ||
+	       (why.kind == FAULT_TRANSIENT &&
+	        jmap_fail(c, "serverUnavailable", "the user's addresses cannot be checked now"));
 }
 
 bool identity_has_address(const json_t *identity, struct bytes address)

@@ -2,6 +2,7 @@
  * frontend from starting or from using the others. */
 #include "frontend_private.h"
 
+#include "fe_mx.h"
 #include "log.h"
 #include "reload_state.h"
 #include "tls_public.h"
@@ -21,6 +22,7 @@ void frontend_load_certificates(struct frontend *fe)
 		log_event(LOG_ERROR, "tls.certificate.unusable", LOG_FAULT(&problems.at[i]));
 	reload_state_set(RELOAD_PUBLIC_CERTIFICATES, problems.count > 0 ? problems.at[0].what : NULL);
 	fault_list_fini(&problems);
+	fe_mx_examine(fe);
 }
 
 static void load_in_background(void *fe)

@@ -21,6 +21,7 @@ layer_sources += files(
   'folder_senders.c',
   'group.c',
   'missing.c',
+  'mx_hosts.c',
   'naming.c',
   'new_accounts.c',
   'principal_list.c',

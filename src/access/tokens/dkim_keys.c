@@ -44,9 +44,9 @@ static struct dkim_keys dkim_keys_of(const json_t *record)
 
 struct dkim_keys dkim_keys_read(struct registry_txn *t, struct bytes domain)
 {
-	const json_t *record = registry_get(t, DKIM_RECORDS, domain);
+	const json_t *record = registry_peek(t, DKIM_RECORDS, domain);
 
-	return dkim_keys_of(belongs_to_domain(record, registry_get(t, DOMAIN_RECORDS, domain)) ? record : NULL);
+	return dkim_keys_of(belongs_to_domain(record, registry_peek(t, DOMAIN_RECORDS, domain)) ? record : NULL);
 }
 
 const struct dkim_key *dkim_keys_find(const struct dkim_keys *keys, enum dkim_state state)

@@ -1,28 +1,31 @@
-/* cmd_dns.c - `roost dns`: prints the records that domains need, from a frontend's public name and ports. */
+/* cmd_dns.c - `roost dns`: prints or checks the records that domains need, from a frontend's names and ports, and from
+ * the keys and certificates in the registry. */
 #include <errno.h>
 #include <string.h>
 
 #include "cluster.h"
 #include "command.h"
-#include "dns_records.h"
+#include "dns_report.h"
 #include "domain_edit.h"
 #include "file.h"
 #include "http_get.h"
 #include "ical.h"
+#include "local_account.h"
 #include "registry_remote.h"
+#include "words.h"
 
 #define FRONTEND_TIMEOUT_MS 3000
 #define MAX_DKIM_SIZE 4096
 
 struct dns_command {
-	struct printer *out;
 	const struct config *config;
 	struct arena arena;
+	struct bytes operand; /* normalized; empty: all domains */
 	struct public_site site;
-	struct buffer dkim;
-	json_t *domains;     /* an array of strings */
-	const char *domain;  /* that is being printed */
-	const char *purpose; /* of the previous record */
+	struct buffer shared_key, policy;
+	struct registry_txn *txn; /* NULL: the records do not depend on the registry */
+	struct dns_report report;
+	const char *domain; /* whose records are being collected */
 };
 
 static struct bytes copy_member(struct dns_command *c, const json_t *object, const char *key)
@@ -42,6 +45,10 @@ static bool ask_frontend(struct dns_command *c, const struct cluster_node *front
 	public = json_object_get(page, "public");
 	c->site.name = copy_member(c, public, "name");
 	c->site.submission_server = copy_member(c, public, "submission_server");
+	c->site.mx_hosts = copy_member(c, public, "mx_hosts");
+	c->site.spf_includes = copy_member(c, public, "spf_include");
+	c->site.mta_sts = copy_member(c, public, "mta_sts");
+	c->site.has_signer = json_is_true(json_object_get(public, "signer"));
 	c->site.has_caldav = json_is_true(json_object_get(public, "caldav"));
 	c->site.has_carddav = json_is_true(json_object_get(public, "carddav"));
 	for (enum public_service s = 0; s < PUBLIC_SERVICE_COUNT; s++)
@@ -60,6 +67,7 @@ static bool find_public_site(struct dns_command *c, struct fault *why)
 	if (config_is_set(c->config, "proxy_authname") && !config_is_set(c->config, "servername")) {
 		c->site = public_site_of(c->config);
 		c->site.has_caldav = c->site.has_caldav && ical_is_built();
+		c->site.has_signer = local_account_exists(config_string(c->config, "dkim_signer"));
 		return public_site_check_config(c->config, why);
 	}
 	if (!cluster_read(c->config, &cluster, why))
@@ -72,43 +80,15 @@ static bool find_public_site(struct dns_command *c, struct fault *why)
 	                          "its configuration with -C");
 }
 
-static bool read_dkim_key(struct dns_command *c, struct fault *why)
+/* OpenDKIM signs with this key until setup has replaced it. */
+static bool read_shared_key(struct dns_command *c, struct fault *why)
 {
 	int error;
 
-	return file_read_all(arena_printf(&c->arena, "%s/dkim.txt", installed_dir()), MAX_DKIM_SIZE, &c->dkim, &error,
-	                     why) ||
+	return c->site.has_signer ||
+	       file_read_all(arena_printf(&c->arena, "%s/dkim.txt", installed_dir()), MAX_DKIM_SIZE, &c->shared_key,
+	                     &error, why) ||
 	       error == ENOENT;
-}
-
-static bool collect_domain(void *domains, struct bytes domain, const json_t *record)
-{
-	(void)record;
-	(void)json_array_append_new(domains, json_stringn((const char *)domain.p, domain.n));
-	return true;
-}
-
-static bool collect_domains(void *arg, struct registry_txn *t, struct fault *why)
-{
-	struct dns_command *c = arg;
-	const char *main = config_string(c->config, "defaultdomain");
-	struct bytes domain;
-
-	(void)json_array_clear(c->domains);
-	if (main != NULL && domain_operand(main, &c->arena, &domain, NULL) && !domain_exists(t, domain))
-		(void)collect_domain(c->domains, domain, NULL);
-	registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, collect_domain, c->domains);
-	return json_array_size(c->domains) > 0 ||
-	       fault_set(why, FAULT_CLIENT, "the cluster has no domain yet; name one, as in `roost dns example.org`");
-}
-
-static bool choose_domains(struct dns_command *c, const struct args *a, struct fault *why)
-{
-	struct bytes domain;
-
-	if (a->count == 0)
-		return registry_remote_once(c->config, collect_domains, c, why);
-	return domain_operand(a->operands[0], &c->arena, &domain, why) && collect_domain(c->domains, domain, NULL);
 }
 
 static bool can_be_target(struct bytes host)
@@ -116,81 +96,122 @@ static bool can_be_target(struct bytes host)
 	return public_host_is_valid(host) && !public_host_is_address(host);
 }
 
-static void print_note(struct dns_command *c, const char *text)
-{
-	PRINTER_ROW(c->out, cell_str(text));
-	printer_text(c->out, "; %s\n", text);
-}
-
-/* What the records cannot say. */
-static void print_notes(struct dns_command *c)
-{
-	static const struct table_column columns[] = { { "text", NULL, 0, false }, { 0 } };
-
-	printer_list(c->out, "notes", columns);
-	if (can_be_target(c->site.name))
-		print_note(c, arena_printf(&c->arena,
-		                           "%.*s also needs an A or AAAA record, and a PTR record for its address.",
-		                           BYTES_FMT(c->site.name)));
-	else
-		print_note(c, "The frontends have no host name in public_name, so these records assume mail.DOMAIN.");
-	if (c->dkim.n == 0)
-		print_note(c, arena_printf(&c->arena, "There is no DKIM record, because this host has no %s/dkim.txt.",
-		                           installed_dir()));
-}
-
-static void print_record(void *arg, const struct dns_record *r)
+static void collect_record(void *arg, const struct dns_record *record)
 {
 	struct dns_command *c = arg;
-	struct buffer value = { 0 };
 
-	PRINTER_ROW(c->out, cell_str(c->domain), cell_str(r->name), cell_str(r->type), cell_str(r->value),
-	            cell_str(r->purpose));
-	if (strcmp(r->purpose, c->purpose) != 0)
-		printer_text(c->out, "; %s\n", r->purpose);
-	c->purpose = r->purpose;
-	dns_record_write_value(r, &value);
-	printer_text(c->out, "%-*s IN %-5s %.*s\n", (int)(strlen(c->domain) + strlen("_autodiscover._tcp..")), r->name,
-	             r->type, BYTES_FMT(buffer_bytes(&value)));
-	buffer_fini(&value);
+	dns_report_add(&c->report, c->domain, record);
 }
 
-static void print_records(struct dns_command *c)
+static bool collect_domain(void *arg, struct bytes name, const json_t *record)
 {
-	static const struct table_column columns[] = {
-		{ "domain", NULL, 0, false }, { "name", NULL, 0, false },    { "type", NULL, 0, false },
-		{ "value", NULL, 0, false },  { "purpose", NULL, 0, false }, { 0 },
-	};
+	struct dns_command *c = arg;
+	struct dns_domain d = { .site = c->site,
+		                .name = name,
+		                .shared_key = bytes_trim(buffer_bytes(&c->shared_key)),
+		                .policy = buffer_bytes(&c->policy) };
 
-	printer_list(c->out, "records", columns);
-	for (size_t i = 0; i < json_array_size(c->domains); i++) {
-		struct public_site site = c->site;
+	c->domain = arena_str(&c->arena, name);
+	if (!can_be_target(d.site.name))
+		d.site.name = bytes_of(arena_printf(&c->arena, "mail.%s", c->domain));
+	if (!can_be_target(d.site.submission_server))
+		d.site.submission_server = BYTES_NONE;
+	if (d.site.has_signer)
+		d.keys = dkim_keys_read(c->txn, name);
+	if (d.site.has_signer && d.keys.count == 0)
+		dns_report_note(&c->report,
+		                domain_exists(c->txn, name) ? "%s has no DKIM key. Run `roost dkim create`."
+		                                            : "%s has no DKIM key, because it has not been created.",
+		                c->domain);
+	dns_records_list(&c->arena, &d, collect_record, c);
+	dns_report_add_host(&c->report, d.site.name, d.site.mx_hosts.n == 0);
+	return true;
+}
 
-		c->domain = json_string_value(json_array_get(c->domains, i));
-		c->purpose = "";
-		if (!can_be_target(site.name))
-			site.name = bytes_of(arena_printf(&c->arena, "mail.%s", c->domain));
-		if (!can_be_target(site.submission_server))
-			site.submission_server = BYTES_NONE;
-		printer_text(c->out, "\n");
-		dns_records_list(&site, bytes_of(c->domain), bytes_trim(buffer_bytes(&c->dkim)), print_record, c);
+static void collect_mx_host(void *arg, const struct mx_host *host)
+{
+	struct dns_command *c = arg;
+	const struct dns_record record = dns_record_of_mx(&c->arena, host);
+
+	dns_report_add(&c->report, NULL, &record);
+}
+
+/* What concerns all domains. */
+static void collect_site(struct dns_command *c)
+{
+	const struct public_site *site = &c->site;
+	const char *mode = NULL;
+	struct bytes host;
+
+	if (!can_be_target(site->name))
+		dns_report_note(&c->report,
+		                "The frontends have no host name in public_name, so these records assume mail.DOMAIN.");
+	else if (site->mx_hosts.n > 0 && !words_have(site->mx_hosts, site->name))
+		dns_report_note(&c->report, "%.*s also needs an A or AAAA record for each frontend.",
+		                BYTES_FMT(site->name));
+	for (struct bytes rest = site->mx_hosts.n == 0 && can_be_target(site->name) ? site->name : site->mx_hosts;
+	     words_next(&rest, &host);) {
+		dns_report_note(&c->report, "%.*s also needs an A or AAAA record, and a PTR record for its address.",
+		                BYTES_FMT(host));
+		dns_report_add_host(&c->report, host, true);
 	}
+	if (!site->has_signer && c->shared_key.n == 0)
+		dns_report_note(
+			&c->report,
+			"There is no DKIM record, because the frontend has no dkim_signer, or its host has no such account.");
+	buffer_clear(&c->policy);
+	if (site->mta_sts.n > 0 && can_be_target(site->name))
+		mode = mx_hosts_policy(c->txn, site->mta_sts, site->mx_hosts, site->name, &c->policy);
+	if (mode != NULL)
+		dns_report_note(&c->report, "The MTA-STS policy is in the mode %s.", mode);
+	for (struct bytes rest = site->mx_hosts; words_next(&rest, &host);) {
+		if (!mx_hosts_is_trusted(c->txn, host))
+			dns_report_note(&c->report,
+			                "No public certificate is known for %.*s, so the policy cannot be enforced.",
+			                BYTES_FMT(host));
+		mx_hosts_each(c->txn, host, collect_mx_host, c);
+	}
+}
+
+static bool collect_records(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct dns_command *c = arg;
+	const char *main = config_string(c->config, "defaultdomain");
+	struct bytes domain;
+
+	c->txn = t;
+	c->domain = NULL;
+	c->report = (struct dns_report){ .arena = &c->arena };
+	collect_site(c);
+	if (c->operand.n > 0)
+		return collect_domain(c, c->operand, NULL);
+	if (main != NULL && domain_operand(main, &c->arena, &domain, NULL) && !domain_exists(t, domain))
+		(void)collect_domain(c, domain, NULL);
+	registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, collect_domain, c);
+	return c->domain != NULL ||
+	       fault_set(why, FAULT_CLIENT, "the cluster has no domain yet; name one, as in `roost dns example.org`");
 }
 
 static int run_dns(const struct args *a)
 {
-	struct dns_command c = { .out = a->out, .config = a->config, .domains = json_array() };
+	struct dns_command c = { .config = a->config };
 	struct fault why;
-	const bool ok = choose_domains(&c, a, &why) && find_public_site(&c, &why) && read_dkim_key(&c, &why);
+	int status = 0;
+	bool ok = (a->count == 0 || domain_operand(a->operands[0], &c.arena, &c.operand, &why)) &&
+	          find_public_site(&c, &why) && read_shared_key(&c, &why);
 
-	if (ok) {
-		print_notes(&c);
-		print_records(&c);
-	}
-	json_decref(c.domains);
-	buffer_fini(&c.dkim);
+	if (ok && c.operand.n > 0 && !c.site.has_signer && c.site.mx_hosts.n == 0)
+		ok = collect_records(&c, NULL, &why);
+	else if (ok)
+		ok = registry_remote_once(a->config, collect_records, &c, &why);
+	if (ok && args_has(a, "--check"))
+		ok = dns_report_check(&c.report, a->config, a->out, &status, &why);
+	else if (ok)
+		dns_report_print(&c.report, a->out);
+	buffer_fini(&c.shared_key);
+	buffer_fini(&c.policy);
 	arena_fini(&c.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok ? status : command_failed(&why);
 }
 
 /* clang-format off */
@@ -199,13 +220,18 @@ const struct cli_command roost_dns = {
 	.summary = "Print the DNS records that a domain needs",
 	.operands = "[DOMAIN]",
 	.description = "Prints the records for DOMAIN, or for all domains of the cluster, as lines of a zone file: MX, "
-	               "SPF, DKIM, DMARC, and those by which mail clients find their settings. It does not check which "
-	               "records exist.\n\n"
+	               "SPF, DKIM, DMARC, MTA-STS, and those by which mail clients find their settings. TLSA records are "
+	               "printed as comments, which say when they are safe to publish.\n\n"
 	               "The names and ports are those of a running frontend, or of a frontend's configuration that `-C` "
-	               "names. The DKIM key is read from `/etc/roost/dkim.txt`.",
-	.example = "roost dns example.org",
-	.manual = "clients.md",
-	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	               "names.",
+	.example = "roost dns example.org\nroost dns --check",
+	.manual = "clients.md reference/dns.md",
+	.options = OPTIONS(
+		{ .name = "--check",
+		  .help = "Compare them, and the hosts' addresses and reverse DNS, with what is published. The exit status "
+		          "is 0 if all are right, 1 if one is missing or different, and otherwise 3 if one could not be "
+		          "checked." },
+		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_dns,
 };

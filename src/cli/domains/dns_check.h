@@ -1,4 +1,4 @@
-/* dns_check.h - compares a needed DNS record with those that are published. It blocks. */
+/* dns_check.h - compares a needed DNS record with those that are published (docs/reference/dns.md). It blocks. */
 #ifndef ROOST_CLI_DOMAINS_DNS_CHECK_H
 #define ROOST_CLI_DOMAINS_DNS_CHECK_H
 
@@ -17,5 +17,11 @@ struct dns_verdict {
 
 const char *dns_state_name(enum dns_state state);
 struct dns_verdict dns_check_record(struct dns_resolver *r, const struct dns_record *needed);
+/* Whether HOST, a name without a final dot, has an address that other sites can reach. */
+struct dns_verdict dns_check_addresses(struct dns_resolver *r, const char *host);
+/* Whether each address of HOST leads back to its name. */
+struct dns_verdict dns_check_reverse(struct dns_resolver *r, const char *host);
+/* The TXT records of NAME that begin with VERSION, such as "v=spf1". */
+struct dns_answer dns_check_select(struct dns_resolver *r, const char *name, const char *version);
 
 #endif

@@ -94,3 +94,20 @@ const struct dns_answer *dns_lookup(struct dns_resolver *r, const char *name, co
 		run_dns_group(r);
 	return &wanted->answer;
 }
+
+struct dns_answer dns_lookup_addresses(struct dns_resolver *r, const char *name)
+{
+	const struct dns_answer *four, *six;
+	struct dns_answer both = { 0 };
+
+	dns_lookup_announce(r, name, "AAAA");
+	four = dns_lookup(r, name, "A");
+	six = dns_lookup(r, name, "AAAA");
+	if (four->failure != NULL || six->failure != NULL)
+		return four->failure != NULL ? *four : *six;
+	both.values = arena_array(&r->arena, four->count + six->count, sizeof(char *));
+	for (; both.count < four->count + six->count; both.count++)
+		both.values[both.count] = both.count < four->count ? four->values[both.count]
+		                                                   : six->values[both.count - four->count];
+	return both;
+}

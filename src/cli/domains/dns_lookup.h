@@ -24,5 +24,7 @@ void dns_resolver_fini(struct dns_resolver *r);
 void dns_lookup_announce(struct dns_resolver *r, const char *name, const char *type);
 /* As dns_query(). The result belongs to R. */
 const struct dns_answer *dns_lookup(struct dns_resolver *r, const char *name, const char *type);
+/* The A and AAAA records of NAME together. */
+struct dns_answer dns_lookup_addresses(struct dns_resolver *r, const char *name);
 
 #endif

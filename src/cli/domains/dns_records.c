@@ -1,12 +1,15 @@
-/* dns_records.c - the policies are mild, because other hosts may send mail for a domain too. */
+/* dns_records.c - SPF ends with a soft failure, so that receivers still look at the signature of forwarded mail. */
 #include "dns_records.h"
 
+#include <openssl/sha.h>
 #include <string.h>
+
+#include "words.h"
 
 #define MAX_TXT_STRING 255
 
 struct zone {
-	struct arena arena;
+	struct arena *arena;
 	const struct public_site *site;
 	const char *domain, *host; /* with a final dot */
 	dns_record_fn *fn;
@@ -16,7 +19,10 @@ struct zone {
 /* PREFIX is empty, or ends with a dot. */
 static void add_record(struct zone *z, const char *prefix, const char *type, const char *value, const char *purpose)
 {
-	z->fn(z->arg, &(struct dns_record){ arena_printf(&z->arena, "%s%s", prefix, z->domain), type, value, purpose });
+	z->fn(z->arg, &(struct dns_record){ .name = arena_printf(z->arena, "%s%s", prefix, z->domain),
+	                                    .type = type,
+	                                    .value = value,
+	                                    .purpose = purpose });
 }
 
 struct dns_record dns_record_of_key(struct arena *a, struct bytes domain, const struct dkim_key *key)
@@ -30,23 +36,88 @@ struct dns_record dns_record_of_key(struct arena *a, struct bytes domain, const 
 	return (struct dns_record){ .name = arena_printf(a, "%s._domainkey.%.*s.", key->selector, BYTES_FMT(domain)),
 		                    .type = "TXT",
 		                    .value = arena_printf(a, "v=DKIM1; k=rsa; p=%s", key->public_key),
-		                    .purpose = purposes[key->state] };
+		                    .purpose = purposes[key->state],
+		                    .is_optional = key->state == DKIM_RETIRED };
 }
 
-static void add_mail_records(struct zone *z, struct bytes dkim)
+struct dns_record dns_record_of_mx(struct arena *a, const struct mx_host *host)
 {
-	const struct bytes sender = public_site_host(z->site, PUBLIC_SUBMISSION);
-	const char *spf = bytes_equal_nocase(sender, z->site->name)
-	                          ? "v=spf1 mx ~all"
-	                          : arena_printf(&z->arena, "v=spf1 mx a:%.*s ~all", BYTES_FMT(sender));
-	const char *dmarc = arena_printf(&z->arena, "v=DMARC1; p=none; rua=mailto:postmaster@%.*s",
-	                                 (int)strlen(z->domain) - 1, z->domain);
+	return (struct dns_record){
+		.name = arena_printf(a, "_25._tcp.%s.", host->name),
+		.type = "TLSA",
+		.value = arena_printf(a, "3 1 1 %s", host->key_digest),
+		.purpose =
+			host->trusted_until_s > 0
+				? "DANE: publish it only with DNSSEC, and if renewals keep the key (certbot --reuse-key)"
+				: "DANE: do not publish it yet, because a public certificate will change the key",
+		.is_optional = true,
+	};
+}
 
-	add_record(z, "", "MX", arena_printf(&z->arena, "10 %s", z->host), "The host that receives mail");
-	add_record(z, "", "TXT", spf, "SPF: the hosts that may send mail");
-	if (dkim.n > 0)
-		add_record(z, "roost._domainkey.", "TXT", arena_str(&z->arena, dkim), "DKIM: the key that signs mail");
-	add_record(z, "_dmarc.", "TXT", dmarc, "DMARC: the policy for mail that fails both checks");
+static struct bytes mx_hosts_of(const struct public_site *site)
+{
+	return site->mx_hosts.n > 0 ? site->mx_hosts : site->name;
+}
+
+/* MECHANISMS stand for HOSTS. */
+static void add_spf_record(struct zone *z, const char *name, const char *mechanisms, const char *hosts,
+                           const char *purpose)
+{
+	struct bytes include;
+
+	for (struct bytes rest = z->site->spf_includes; words_next(&rest, &include);)
+		mechanisms = arena_printf(z->arena, "%s include:%.*s", mechanisms, BYTES_FMT(include));
+	z->fn(z->arg, &(struct dns_record){ .name = name,
+	                                    .type = "TXT",
+	                                    .value = arena_printf(z->arena, "v=spf1 %s ~all", mechanisms),
+	                                    .purpose = purpose,
+	                                    .hosts = hosts });
+}
+
+static void add_host_records(struct zone *z)
+{
+	const struct bytes sender = z->site->submission_server;
+	const char *hosts = arena_str(z->arena, mx_hosts_of(z->site)), *spf = "SPF: the hosts that may send mail";
+	struct bytes host;
+
+	for (struct bytes rest = bytes_of(hosts); words_next(&rest, &host);)
+		z->fn(z->arg,
+		      &(struct dns_record){ .name = z->domain,
+		                            .type = "MX",
+		                            .value = arena_printf(z->arena, "10 %.*s.", BYTES_FMT(host)),
+		                            .purpose = strchr(hosts, ' ') != NULL ? "The hosts that receive mail"
+		                                                                  : "The host that receives mail",
+		                            .hosts = hosts });
+	if (sender.n == 0 || words_have(bytes_of(hosts), sender))
+		add_spf_record(z, z->domain, "mx", hosts, spf);
+	else
+		add_spf_record(z, z->domain, arena_printf(z->arena, "mx a:%.*s", BYTES_FMT(sender)),
+		               arena_printf(z->arena, "%s %.*s", hosts, BYTES_FMT(sender)), spf);
+	for (struct bytes rest = z->site->mx_hosts; words_next(&rest, &host);) {
+		const char *name = arena_printf(z->arena, "%.*s.", BYTES_FMT(host));
+
+		if (bytes_ends(bytes_of(name), bytes_of(arena_printf(z->arena, ".%s", z->domain))))
+			add_spf_record(z, name, "a", arena_str(z->arena, host),
+			               "SPF for bounces, which have no sender");
+	}
+}
+
+/* OpenDKIM leaves some of the site's mail unsigned, so DMARC enforces only with the domain's own key. */
+static void add_signing_records(struct zone *z, const struct dns_domain *d)
+{
+	if (d->shared_key.n > 0)
+		add_record(z, "roost._domainkey.", "TXT", arena_str(z->arena, d->shared_key),
+		           "DKIM: the key that signs mail");
+	for (size_t i = 0; i < d->keys.count; i++) {
+		const struct dns_record record = dns_record_of_key(z->arena, d->name, &d->keys.at[i]);
+
+		z->fn(z->arg, &record);
+	}
+	add_record(z, "_dmarc.", "TXT",
+	           arena_printf(z->arena, "v=DMARC1; p=%s; rua=mailto:postmaster@%.*s",
+	                        dkim_keys_find(&d->keys, DKIM_ACTIVE) != NULL ? "quarantine" : "none",
+	                        BYTES_FMT(d->name)),
+	           "DMARC: the policy for mail that fails both checks");
 }
 
 /* RFC 6186, RFC 8314, RFC 5804 and RFC 8620. A lower priority is preferred. */
@@ -59,14 +130,14 @@ static void add_service_records(struct zone *z)
 
 	for (enum public_service s = 0; s <= PUBLIC_SIEVE; s++) {
 		if (z->site->ports[s] != 0)
-			add_record(z, arena_printf(&z->arena, "_%s._tcp.", public_service_name(s)), "SRV",
-			           arena_printf(&z->arena, "%u 1 %u %.*s.", priorities[s], z->site->ports[s],
+			add_record(z, arena_printf(z->arena, "_%s._tcp.", public_service_name(s)), "SRV",
+			           arena_printf(z->arena, "%u 1 %u %.*s.", priorities[s], z->site->ports[s],
 			                        BYTES_FMT(public_site_host(z->site, s))),
 			           "The servers for mail clients");
 	}
 	if (z->site->ports[PUBLIC_HTTPS] != 0)
 		add_record(z, "_jmap._tcp.", "SRV",
-		           arena_printf(&z->arena, "0 1 %u %s", z->site->ports[PUBLIC_HTTPS], z->host),
+		           arena_printf(z->arena, "0 1 %u %s", z->site->ports[PUBLIC_HTTPS], z->host),
 		           "The servers for mail clients");
 }
 
@@ -77,14 +148,14 @@ static void add_dav_records(struct zone *z, const char *prefix)
 
 	if (z->site->ports[PUBLIC_HTTPS] == 0)
 		return;
-	add_record(z, prefix, "SRV", arena_printf(&z->arena, "0 1 %u %s", z->site->ports[PUBLIC_HTTPS], z->host),
+	add_record(z, prefix, "SRV", arena_printf(z->arena, "0 1 %u %s", z->site->ports[PUBLIC_HTTPS], z->host),
 	           purpose);
 	add_record(z, prefix, "TXT", "path=" PUBLIC_DAV_PATH, purpose);
 }
 
 static void add_alias_record(struct zone *z, const char *prefix, const char *purpose)
 {
-	if (!bytes_equal_nocase_str(bytes_of(z->host), arena_printf(&z->arena, "%s%s", prefix, z->domain)))
+	if (!bytes_equal_nocase_str(bytes_of(z->host), arena_printf(z->arena, "%s%s", prefix, z->domain)))
 		add_record(z, prefix, "CNAME", z->host, purpose);
 }
 
@@ -98,25 +169,43 @@ static void add_autoconfig_records(struct zone *z)
 	add_alias_record(z, "autoconfig.", "Automatic set-up of Thunderbird");
 	add_alias_record(z, "autodiscover.", "Automatic set-up of Outlook");
 	if (https != 0)
-		add_record(z, "_autodiscover._tcp.", "SRV", arena_printf(&z->arena, "0 1 %u %s", https, z->host),
+		add_record(z, "_autodiscover._tcp.", "SRV", arena_printf(z->arena, "0 1 %u %s", https, z->host),
 		           "Automatic set-up of Outlook");
 }
 
-void dns_records_list(const struct public_site *site, struct bytes domain, struct bytes dkim, dns_record_fn *fn,
-                      void *arg)
+/* RFC 8461 and RFC 8460. Senders fetch the policy again when its id changes. */
+static void add_policy_records(struct zone *z, const struct dns_domain *d)
 {
-	struct zone z = { .site = site, .fn = fn, .arg = arg };
+	const char *purpose = "MTA-STS: the policy for TLS from other servers, and the address for their reports";
+	uint8_t digest[SHA256_DIGEST_LENGTH] = { 0 };
+	const char *value = "v=STSv1; id=";
 
-	z.domain = arena_printf(&z.arena, "%.*s.", BYTES_FMT(domain));
-	z.host = arena_printf(&z.arena, "%.*s.", BYTES_FMT(site->name));
-	add_mail_records(&z, dkim);
+	if (d->policy.n == 0 || (z->site->ports[PUBLIC_HTTPS] == 0 && z->site->ports[PUBLIC_HTTP] == 0))
+		return;
+	(void)SHA256(d->policy.p, d->policy.n, digest);
+	for (size_t i = 0; i < 8; i++)
+		value = arena_printf(z->arena, "%s%02x", value, digest[i]);
+	add_alias_record(z, "mta-sts.", purpose);
+	add_record(z, "_mta-sts.", "TXT", value, purpose);
+	add_record(z, "_smtp._tls.", "TXT",
+	           arena_printf(z->arena, "v=TLSRPTv1; rua=mailto:postmaster@%.*s", BYTES_FMT(d->name)), purpose);
+}
+
+void dns_records_list(struct arena *a, const struct dns_domain *d, dns_record_fn *fn, void *arg)
+{
+	struct zone z = { .arena = a, .site = &d->site, .fn = fn, .arg = arg };
+
+	z.domain = arena_printf(a, "%.*s.", BYTES_FMT(d->name));
+	z.host = arena_printf(a, "%.*s.", BYTES_FMT(d->site.name));
+	add_host_records(&z);
+	add_signing_records(&z, d);
+	add_policy_records(&z, d);
 	add_service_records(&z);
-	if (site->has_caldav)
+	if (d->site.has_caldav)
 		add_dav_records(&z, "_caldavs._tcp.");
-	if (site->has_carddav)
+	if (d->site.has_carddav)
 		add_dav_records(&z, "_carddavs._tcp.");
 	add_autoconfig_records(&z);
-	arena_fini(&z.arena);
 }
 
 void dns_record_write_value(const struct dns_record *record, struct buffer *to)

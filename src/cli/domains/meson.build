@@ -7,6 +7,8 @@ layer_sources += files(
   'dns_check.c',
   'dns_lookup.c',
   'dns_records.c',
+  'dns_report.c',
+  'dns_spf.c',
   'domain_edit.c',
   'quota_remote.c',
   'quota_size.c',

@@ -3,16 +3,25 @@
 
 #include "cluster.h"
 #include "command.h"
+#include "mx_hosts.h"
+#include "registry_remote.h"
 
 #define FORGET_MS 20000
 
+static bool forget_mx_record(void *name, struct registry_txn *t, struct fault *why)
+{
+	mx_hosts_write(t, *(struct bytes *)name, &(struct mx_host){ .name = "" });
+	return true;
+}
+
 static int run_frontend_forget(const struct args *a)
 {
-	const struct bytes name = bytes_of(a->operands[0]);
+	struct bytes name = bytes_of(a->operands[0]);
 	struct fault why;
 
 	if (!cluster_command(a->config, "XFORGET", &name, 1, FORGET_MS, NULL, NULL, &why))
 		return command_failed(&why);
+	(void)registry_remote_note(a->config, forget_mx_record, &name, &why);
 	(void)printf("the frontend %s is forgotten\n", a->operands[0]);
 	return 0;
 }

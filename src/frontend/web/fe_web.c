@@ -8,6 +8,7 @@
 #include "fe_api.h"
 #include "fe_dav.h"
 #include "fe_jmap_service.h"
+#include "fe_mx.h"
 #include "fe_push.h"
 #include "role.h"
 
@@ -50,6 +51,7 @@ static const struct web_mount {
 	{ WEB_USERS | WEB_READS_BODY, DAV_PREFIX, fe_dav_serve },
 	{ WEB_USERS | WEB_READS_BODY, DAV_PREFIX "/*", fe_dav_serve },
 	{ WEB_USERS, "/.well-known/acme-challenge/*", fe_web_serve_acme_challenge },
+	{ WEB_USERS, "/.well-known/mta-sts.txt", fe_web_serve_mta_sts },
 	{ WEB_USERS, "/.well-known/autoconfig/mail/config-v1.1.xml", fe_web_serve_autoconfig },
 	{ WEB_USERS, "/mail/config-v1.1.xml", fe_web_serve_autoconfig },
 	{ WEB_USERS, "/mail.mobileconfig", fe_web_serve_apple_profile },
@@ -96,6 +98,7 @@ static void route_web_request(void *arg, struct http_exchange *x)
 
 	if (role_is_draining(fe->role))
 		http_connection_retire(s->http);
+	fe_web_add_hsts(fe, x);
 	for (size_t i = 0; i < sizeof(mounts) / sizeof(mounts[0]); i++) {
 		if (!is_mounted_at(&mounts[i], http_request_of(x)->path))
 			continue;
@@ -184,4 +187,5 @@ void fe_web_begin(struct frontend *fe)
 	fe->http.closed = free_web_session;
 	fe->http_port = listening_port(fe, "http_listen");
 	fe->https_port = listening_port(fe, "https_listen");
+	fe_mx_begin(fe);
 }

@@ -28,6 +28,10 @@ void fe_web_serve_account(struct frontend *fe, struct http_exchange *x);
 void fe_web_serve_root(struct frontend *fe, struct http_exchange *x);
 void fe_web_redirect_to_dav(struct frontend *fe, struct http_exchange *x);
 
+/* fe_web_tls.c */
+void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x);
+void fe_web_add_hsts(const struct frontend *fe, struct http_exchange *x);
+
 /* fe_acme.c */
 void fe_web_serve_acme_challenge(struct frontend *fe, struct http_exchange *x);
 

@@ -3,8 +3,10 @@ layer_sources += files(
   'fe_api.c',
   'fe_api_worker.c',
   'fe_autoconfig.c',
+  'fe_mx.c',
   'fe_web.c',
   'fe_web_origin.c',
   'fe_web_pages.c',
+  'fe_web_tls.c',
 )
 layer_deps += dep_web_files

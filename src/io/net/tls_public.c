@@ -252,6 +252,63 @@ bool tls_public_is_default(const struct tls_context *t)
 	return is_valid;
 }
 
+bool tls_public_covers(const struct tls_context *t, struct bytes host)
+{
+	struct tls_public *p = tls_public_of(t);
+	const struct tls_certificate *c;
+	bool is_valid;
+
+	(void)pthread_mutex_lock(&p->lock);
+	c = tls_certificates_find(&p->set, host, true);
+	is_valid = c != NULL && tls_certificate_is_valid(c);
+	(void)pthread_mutex_unlock(&p->lock);
+	return is_valid;
+}
+
+static bool is_trusted_as(const struct tls_certificate *c, const char *host)
+{
+	X509_STORE *store = X509_STORE_new();
+	X509_STORE_CTX *check = X509_STORE_CTX_new();
+	const bool is_trusted = store != NULL && check != NULL && X509_STORE_set_default_paths(store) == 1 &&
+	                        X509_STORE_CTX_init(check, store, c->leaf, c->chain) == 1 &&
+	                        X509_STORE_CTX_set_purpose(check, X509_PURPOSE_SSL_SERVER) == 1 &&
+	                        X509_VERIFY_PARAM_set1_host(X509_STORE_CTX_get0_param(check), host, 0) == 1 &&
+	                        X509_verify_cert(check) == 1;
+
+	X509_STORE_CTX_free(check);
+	X509_STORE_free(store);
+	ERR_clear_error();
+	return is_trusted;
+}
+
+static bool digest_public_key(const X509 *leaf, struct tls_public_facts *facts)
+{
+	uint8_t *der = NULL, digest[SHA256_DIGEST_LENGTH];
+	const int size = leaf != NULL ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(leaf), &der) : 0;
+	const bool ok = size > 0 && SHA256(der, (size_t)size, digest) != NULL;
+
+	for (size_t i = 0; ok && i < sizeof(digest); i++)
+		(void)snprintf(facts->key_digest + 2 * i, 3, "%02x", digest[i]);
+	OPENSSL_free(der);
+	return ok;
+}
+
+bool tls_public_examine(struct tls_context *t, const char *host, struct tls_public_facts *facts_r)
+{
+	const struct tls_public *p = tls_public_of(t);
+	const struct tls_certificate *c = tls_certificates_find(&p->set, bytes_of(host), true);
+	SSL *own = tls_session_new(t, NULL, NULL);
+	bool ok;
+
+	if (c == NULL)
+		c = tls_certificates_find(&p->set, p->default_name, true);
+	*facts_r = (struct tls_public_facts){ .trusted_until_s = c != NULL && is_trusted_as(c, host) ? c->expires_s
+		                                                                                     : 0 };
+	ok = own != NULL && digest_public_key(c != NULL ? c->leaf : SSL_get_certificate(own), facts_r);
+	SSL_free(own);
+	return ok;
+}
+
 void tls_public_metrics(struct tls_public *p, struct buffer *to)
 {
 	(void)pthread_mutex_lock(&p->lock);

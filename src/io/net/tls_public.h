@@ -23,6 +23,16 @@ void tls_public_load(struct tls_context *t, const struct tls_public_options *o, 
 void tls_public_check(const char *dir, struct fault_list *problems);
 /* Whether the clients of T get a valid public certificate by default, and so do not depend on the server's own. */
 bool tls_public_is_default(const struct tls_context *t);
+/* Whether T has a valid public certificate for HOST. */
+bool tls_public_covers(const struct tls_context *t, struct bytes host);
+
+struct tls_public_facts {
+	char key_digest[65];     /* SHA-256 of the public key, in hexadecimal, as in a TLSA record "3 1 1" */
+	int64_t trusted_until_s; /* 0 unless it is a public one that the system's CAs vouch for as the host's */
+};
+/* Describe the certificate that an MTA with the same files presents as HOST. On the thread that loads; this blocks. */
+bool tls_public_examine(struct tls_context *t, const char *host, struct tls_public_facts *facts_r);
+
 /* Append "public_certificates" to a JSON object: of many, only the default one and those that are invalid or expire
  * soon. T may be NULL. */
 void tls_public_json(const struct tls_context *t, struct buffer *to);

@@ -1,4 +1,5 @@
 """What mail clients and an ACME CA fetch from a frontend, and the records of `roost dns`."""
+import hashlib
 import http.client
 import json
 import os
@@ -188,6 +189,8 @@ def test_dns_records(m, tmp_path):
     records = json.loads(dns("Example.ORG", "--json"))["records"]
     assert [(r["name"].removesuffix("example.org."), r["type"], r["value"].replace("mail.example.org.", "@")) for r in records] == [
         ("", "MX", "10 @"), ("", "TXT", "v=spf1 mx ~all"), ("roost._domainkey.", "TXT", key), ("_dmarc.", "TXT", "v=DMARC1; p=none; rua=mailto:postmaster@example.org"),
+        ("mta-sts.", "CNAME", "@"), ("_mta-sts.", "TXT", "v=STSv1; id=" + hashlib.sha256(fetch(m.front, "/.well-known/mta-sts.txt", Host="mta-sts.example.org")[1]).hexdigest()[:16]),
+        ("_smtp._tls.", "TXT", "v=TLSRPTv1; rua=mailto:postmaster@example.org"),
         ("_imaps._tcp.", "SRV", f"0 1 {m.imaps} @"), ("_imap._tcp.", "SRV", f"10 1 {m.front.imap} @"), ("_pop3._tcp.", "SRV", f"30 1 {m.front.pop3} @"),
         ("_submissions._tcp.", "SRV", "0 1 465 @"), ("_submission._tcp.", "SRV", "10 1 587 @"), ("_jmap._tcp.", "SRV", f"0 1 {m.front.https} @"),
         *((f"_{name}._tcp.", *record) for name in ("caldavs", "carddavs") for record in (("SRV", f"0 1 {m.front.https} @"), ("TXT", "path=/dav/"))),

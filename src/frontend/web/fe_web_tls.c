@@ -1,0 +1,47 @@
+/* fe_web_tls.c - asks other mail servers (MTA-STS, RFC 8461) and browsers (HSTS, RFC 6797) to insist on TLS. */
+#include "fe_web.h"
+#include "mx_hosts.h"
+#include "net_address.h"
+#include "public_site.h"
+#include "registry.h"
+#include "registry_link.h"
+#include "tls_public.h"
+
+void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x)
+{
+	const struct http_request *r = http_request_of(x);
+	const struct public_site site = public_site_of(fe->config);
+	struct buffer policy = { 0 };
+	struct registry_txn *t;
+	bool is_known;
+
+	if (!bytes_equal_str(r->method, "GET") && !bytes_equal_str(r->method, "HEAD")) {
+		http_add_field(x, "Allow", BYTES_LIT("GET, HEAD"));
+		http_respond_problem(x, 405, "Use GET here.");
+		return;
+	}
+	if (site.name.n == 0 || public_host_is_address(site.name) ||
+	    !bytes_starts_nocase(r->host, BYTES_LIT("mta-sts."))) {
+		http_respond_problem(x, 404, "A site with a public_name has its policy at mta-sts.DOMAIN.");
+		return;
+	}
+	t = registry_read();
+	(void)mx_hosts_policy(t, site.mta_sts, site.mx_hosts, site.name, &policy);
+	is_known = !registry_is_loading() && registry_is_complete() && !registry_has_failed(t, NULL);
+	registry_end(&t);
+	/* After an error, senders keep the policy that they have. */
+	if (is_known)
+		http_respond(x, 200, "text/plain", buffer_bytes(&policy));
+	else
+		http_respond_problem(x, 503, "The policy is not known here yet.");
+	buffer_fini(&policy);
+}
+
+/* With the cluster's certificate, the field would keep users from accepting their browser's warning. */
+void fe_web_add_hsts(const struct frontend *fe, struct http_exchange *x)
+{
+	const struct http_request *r = http_request_of(x);
+
+	if (r->is_tls && fe->tls != NULL && tls_public_covers(fe->tls, net_address_host(r->host)))
+		http_add_field(x, "Strict-Transport-Security", BYTES_LIT("max-age=31536000"));
+}

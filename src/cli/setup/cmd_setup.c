@@ -9,6 +9,7 @@
 #include "installed.h"
 #include "net_address.h"
 #include "setup_dkim.h"
+#include "site_programs.h"
 #include "site_setup.h"
 
 #define SETUP_DAYS 730
@@ -78,6 +79,8 @@ static bool gather_plan(struct setup *s, const struct args *a, struct fault *why
 	for (size_t i = 0; i < a->given_count; i++)
 		asks = asks && plan_kind(&a->given[i]) == NULL;
 	if (!setup_plan_read(s, why) || !add_to_plan(s, a, false, why) ||
+	    (args_has(a, "--webmail") && !setup_site_set_web(s, "webmail", why)) ||
+	    (args_has(a, "--behind-proxy") && !setup_site_set_web(s, "proxy", why)) ||
 	    !setup_site_complete(s, args_text(a, "--host"), !args_has(a, "--files-only"), why) ||
 	    !add_site_options(s, a, why) || !add_to_plan(s, a, true, why) ||
 	    (asks && s->domain == NULL && !setup_ask(s, why)))
@@ -266,7 +269,8 @@ static bool start_site(struct setup *s, struct setup_folder *folders, struct fau
 		return fault_set(why, FAULT_CLIENT,
 		                 "%s is a link, or others than root can change it, so nothing was installed from it",
 		                 s->dir);
-	if ((has_role && setup_list_has(&s->frontends, s->hosts.at[own]) && !setup_has_postfix(s, why)) ||
+	if ((has_role && setup_list_has(&s->frontends, s->hosts.at[own]) &&
+	     (!setup_has_postfix(s, why) || (webmail_is_planned(s) && !webmail_check_packages(s, why)))) ||
 	    !write_folders(s, folders, why))
 		return false;
 	if (s->is_dry_run)
@@ -463,6 +467,10 @@ const struct cli_command roost_setup = {
 		{ .name = "--spf-include", .value = "DOMAIN", .flags = SETUP_VALUE | OPTION_REPEATS,
 		  .help = "Let the SPF record of `roost dns` include this one, such as that of the smarthost." },
 		OPTION_DRY_RUN,
+		{ .name = "--webmail",
+		  .help = "Serve Roundcube at the public name, on each frontend's host. nginx gets ports 80 and 443." },
+		{ .name = "--behind-proxy", .excludes = "--webmail",
+		  .help = "Leave ports 80 and 443 to your own web server, which forwards to " SETUP_HTTP_BEHIND_PROXY "." },
 		{ .name = "--files-only", .excludes = "--dry-run",
 		  .help = "Only write the folders of a site with a domain. This needs neither root nor systemd." },
 		OPTION_SETUP_DIR,

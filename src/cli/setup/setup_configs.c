@@ -80,18 +80,24 @@ static void add_daemon_keys(struct host_files *h, const char *accounts)
 /* Without metadata_server a later server with an earlier name would take that task. */
 static void add_node_keys(struct host_files *h)
 {
-	if (h->s->domain != NULL)
+	if (h->s->domain != NULL) {
 		buffer_addf(&h->text, "virtdomains: userid\ndefaultdomain: %s\npublic_name: %s\n", h->s->domain,
 		            h->s->public_names.at[0]);
+		buffer_add_str(&h->text, "maxmessagesize: " SETUP_MAX_MESSAGE "\n");
+	}
 	buffer_addf(&h->text, "metadata_server: %s\n\nadvertised_host: %s\n", h->s->servers.at[0],
 	            setup_bracketed(h->s, h->host));
 }
 
 static void add_site_services(struct host_files *h)
 {
+	buffer_add_str(&h->text, "\n# The users' pages, and the administrators' console and API.\n");
+	buffer_add_str(&h->text, h->s->web == SETUP_WEB_DIRECT
+	                                 ? "http_listen: *:80\nhttps_listen: *:443\n"
+	                                 : "http_listen: " SETUP_HTTP_BEHIND_PROXY "\n"
+	                                   "public_ports: http=80 https=443\ntrusted_proxies: 127.0.0.1\n");
 	buffer_add_str(&h->text,
-	               "\n# The users' pages, and the administrators' console and API.\n"
-	               "http_listen: *:80\nhttps_listen: *:443\napi_listen: *:" SETUP_CONSOLE_PORT "\n"
+	               "api_listen: *:" SETUP_CONSOLE_PORT "\n"
 	               "tls_public_dir: " SETUP_PUBLIC_DIR "\nacme_challenge_dir: " SETUP_ACME_DIR "\n"
 	               "\n# Postfix looks up addresses and checks logins here.\n"
 	               "socketmap_listen: " SETUP_SOCKETMAP "\ndovecot_auth_listen: " SETUP_MTA_LOGINS "\n\n");

@@ -70,20 +70,30 @@ static const char *frontend_url(struct setup *s, const char *key, const char *pa
 static void print_site_summary(struct setup *s, bool is_new)
 {
 	const char *name = s->public_names.at[0];
+	const char *origin = arena_printf(&s->arena, "https://%s", setup_bracketed(s, name));
 
 	(void)printf("\nThe site for %s is running.\n\n", s->domain);
 	if (is_new)
 		(void)printf("    First user    %s, who receives the postmaster's mail\n"
 		             "                  The password is in %s/passwords/%s\n",
 		             first_address(s), s->dir, first_address(s));
+	if (s->web == SETUP_WEBMAIL)
+		(void)printf("    Webmail       %s/\n", origin);
 	(void)printf("    Mail clients  %s with TLS: IMAP at port 993, SMTP at port 465\n"
 	             "    Users' page   %s\n"
 	             "    Console       %s\n"
 	             "                  Log in as admin. The password is in %s/passwords/admin\n",
-	             name, frontend_url(s, "https_listen", "/account/"), frontend_url(s, "api_listen", "/"), s->dir);
+	             name,
+	             s->web == SETUP_WEB_DIRECT ? frontend_url(s, "https_listen", "/account/")
+	                                        : arena_printf(&s->arena, "%s/account/", origin),
+	             frontend_url(s, "api_listen", "/"), s->dir);
 	(void)printf("\nSetup cannot do the following for you:\n"
 	             "  - Publish the DNS records that `roost dns %s` prints. Mail from other sites needs them.\n",
 	             s->domain);
+	if (s->web == SETUP_BEHIND_PROXY)
+		(void)printf("  - Let your web server forward %s to " SETUP_HTTP_BEHIND_PROXY
+		             " (see reference/proxies.md).\n",
+		             name);
 	if (!setup_exists(arena_printf(&s->arena, SETUP_PUBLIC_DIR "/%s/fullchain.pem", name)))
 		(void)printf(
 			"  - Get a public certificate for %s (see certificates.md). Until then, clients warn about it.\n",

@@ -163,7 +163,7 @@ bool setup_plan_takes(const char *kind)
 {
 	return bytes_has_word(
 		BYTES_LIT(
-			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include"),
+			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web"),
 		bytes_of(kind));
 }
 
@@ -186,6 +186,8 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return site_smarthost_set(s, value, why);
 	if (strcmp(kind, "spf-include") == 0)
 		return plan_spf_include(s, value, why);
+	if (strcmp(kind, "web") == 0)
+		return setup_site_set_web(s, value, why);
 	if (strcmp(kind, "accounts") == 0) {
 		s->has_strict_accounts = strcmp(value, "strict") == 0;
 		return s->has_strict_accounts ||
@@ -275,6 +277,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 	               "# Read and written by `roost setup`. Members and frontends are numbered in this order.\n");
 	if (s->domain != NULL)
 		buffer_addf(&text, "domain %s\nuser %s\n", s->domain, s->first_user);
+	if (s->web != SETUP_WEB_DIRECT)
+		buffer_addf(&text, "web %s\n", s->web == SETUP_WEBMAIL ? "webmail" : "proxy");
 	if (s->has_strict_accounts)
 		buffer_add_str(&text, "accounts strict\n");
 	if (s->has_encrypted_backups)

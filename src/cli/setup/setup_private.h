@@ -25,6 +25,10 @@
 #define SETUP_SIEVE_SMTP "127.0.0.1:2525" /* Postfix accepts the mail of this host's members */
 #define SETUP_RELAY_PORT "2587"           /* and that of members on other hosts, */
 #define SETUP_RELAY_ACCOUNT "sieve_relay" /* which log in with this account */
+#define SETUP_HTTP_BEHIND_PROXY "127.0.0.1:2580"
+#define SETUP_WEBMAIL_STATUS "127.0.0.1:2581"
+#define SETUP_MAX_MESSAGE "50000000"     /* bytes, for Roost, Postfix and webmail */
+#define SETUP_MAX_ATTACHMENTS "35500000" /* which fit into that in base64, beside a text */
 #define SETUP_POSTFIX_FILE "postfix.settings"
 #define SETUP_PUBLIC_DIR INSTALLED_DIR "/public"
 #define SETUP_ACME_DIR "/var/lib/roost-acme"
@@ -44,6 +48,9 @@ struct setup_member {
 /* What is done with a file that both the operator and setup have changed. */
 enum setup_conflict { SETUP_REFUSE, SETUP_KEEP, SETUP_REPLACE };
 
+/* Who has ports 80 and 443 on the frontends' hosts: the frontend, the operator's web server, or nginx with webmail. */
+enum setup_web { SETUP_WEB_DIRECT, SETUP_BEHIND_PROXY, SETUP_WEBMAIL };
+
 struct setup {
 	struct arena arena;
 	const char *dir;
@@ -60,6 +67,7 @@ struct setup {
 	size_t member_count;
 	const char *domain; /* NULL: a bare cluster, without Postfix, HTTP and virtual domains */
 	const char *first_user;
+	enum setup_web web;
 	bool has_strict_accounts; /* as new sites do; those of earlier releases keep their rules */
 	bool has_encrypted_backups;
 	const char *backup_storage;  /* the lines of configuration that describe it; NULL: a directory of one host */
@@ -220,6 +228,8 @@ bool setup_install(struct setup *s, const char *from, struct fault *why);
 /* Take the value of --domain or --user. */
 bool setup_site_set_domain(struct setup *s, const char *value, struct fault *why);
 bool setup_site_set_user(struct setup *s, const char *value, struct fault *why);
+/* Take the value of the plan's line "web": "proxy" or "webmail". */
+bool setup_site_set_web(struct setup *s, const char *value, struct fault *why);
 /* Give this host the roles that a new site lacks. HOST is its name, or NULL for the machine's. */
 bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, struct fault *why);
 

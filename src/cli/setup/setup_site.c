@@ -69,6 +69,19 @@ bool setup_site_set_user(struct setup *s, const char *value, struct fault *why)
 	return true;
 }
 
+bool setup_site_set_web(struct setup *s, const char *value, struct fault *why)
+{
+	const enum setup_web web = strcmp(value, "webmail") == 0 ? SETUP_WEBMAIL : SETUP_BEHIND_PROXY;
+
+	if (web != SETUP_WEBMAIL && strcmp(value, "proxy") != 0)
+		return fault_set(why, FAULT_CLIENT, "write \"web webmail\" or \"web proxy\", or remove the line");
+	if (s->web == SETUP_WEBMAIL && web != SETUP_WEBMAIL)
+		return fault_set(why, FAULT_CLIENT,
+		                 "this site has webmail, whose nginx can serve your other pages too; see webmail.md");
+	s->web = web;
+	return true;
+}
+
 static bool give_missing_roles(struct setup *s, const char *host, bool must_resolve, struct fault *why)
 {
 	const size_t hosts_before = s->hosts.count;
@@ -90,7 +103,9 @@ bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, s
 	struct fault reason;
 
 	if (s->domain == NULL)
-		return true;
+		return s->web == SETUP_WEB_DIRECT ||
+		       fault_set(why, FAULT_CLIENT,
+		                 "--webmail and --behind-proxy need a site with a domain; add --domain");
 	/* A user called postmaster would rule out the alias that serves every domain. */
 	if (s->first_user == NULL)
 		s->first_user = "owner";

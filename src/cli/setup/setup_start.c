@@ -93,7 +93,8 @@ static bool examine_host(struct setup *s, struct host_start *h, const char *from
 	const struct setup_file *file = h->folder.files;
 	struct installed_file *c;
 
-	if (!setup_install_prepare(s, from, &h->folder, &c, &h->missing, why))
+	if ((setup_exists(arena_printf(&s->arena, "%s/" WEBMAIL_FILE, from)) && !webmail_check_packages(s, why)) ||
+	    !setup_install_prepare(s, from, &h->folder, &c, &h->missing, why))
 		return false;
 	for (; c != NULL; c = c->next, file++) {
 		if (strcmp(c->role, "admin") != 0 && !add_host_daemon(s, h, c, file, why))

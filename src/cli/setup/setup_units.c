@@ -79,7 +79,10 @@ static bool check_daemon_ports(struct setup *s, const struct setup_daemon *d, st
 	for (const struct config_key *key = config_keys; key->name != NULL; key++) {
 		if (bytes_ends(bytes_of(key->name), BYTES_LIT("_listen")) && config_is_set(d->config, key->name) &&
 		    !setup_port_is_free(config_string(d->config, key->name), why))
-			return fault_context(why, "%s of %s", key->name, d->unit);
+			return fault_context(why, "%s of %s%s", key->name, d->unit,
+			                     bytes_starts(bytes_of(key->name), BYTES_LIT("http"))
+			                             ? " (beside a web server, add --webmail or --behind-proxy)"
+			                             : "");
 	}
 	return true;
 }

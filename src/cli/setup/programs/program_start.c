@@ -10,7 +10,8 @@ static bool folder_has_program(const struct setup_folder *f, const struct site_p
 	return setup_folder_find(f, p->files[0].name) != NULL;
 }
 
-static void place_program_file(struct setup_folder *f, const struct program_file *wanted, bool is_installed)
+static void place_program_file(struct setup *s, struct setup_folder *f, const struct program_file *wanted,
+                               bool is_installed)
 {
 	size_t i = 0;
 
@@ -18,7 +19,7 @@ static void place_program_file(struct setup_folder *f, const struct program_file
 		i++;
 	if (i == f->count)
 		return;
-	f->files[i].path = wanted->path;
+	f->files[i].path = program_local_name(s, wanted->path);
 	f->files[i].group = wanted->group;
 	if (!is_installed)
 		memmove(&f->files[i], &f->files[i + 1], (--f->count - i) * sizeof(f->files[0]));
@@ -28,7 +29,7 @@ void programs_place_files(struct setup *s, struct setup_folder *f, const char **
 {
 	*missing_r = "";
 	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
-		const bool is_installed = setup_find_program(s, p->executable) != NULL;
+		const bool is_installed = setup_find_program(s, program_local_name(s, p->executable)) != NULL;
 
 		if (!is_installed && folder_has_program(f, p))
 			*missing_r = arena_printf(&s->arena,
@@ -36,7 +37,7 @@ void programs_place_files(struct setup *s, struct setup_folder *f, const char **
 			                          "repeat this command.\n",
 			                          *missing_r, p->name, p->loss, p->packages);
 		for (const struct program_file *file = p->files; file->name != NULL; file++)
-			place_program_file(f, file, is_installed);
+			place_program_file(s, f, file, is_installed);
 	}
 }
 
@@ -46,7 +47,8 @@ bool programs_mark(struct setup *s, const struct setup_folder *f, struct fault *
 		for (const struct program_file *wanted = p->files; wanted->name != NULL; wanted++) {
 			const struct setup_file *file = setup_folder_find(f, wanted->name);
 
-			if (file != NULL && setup_file_changes(s, file) && !setup_unit_mark(s, p->unit, why))
+			if (file != NULL && setup_file_changes(s, file) &&
+			    !setup_unit_mark(s, program_local_name(s, p->unit), why))
 				return false;
 		}
 	}
@@ -68,13 +70,15 @@ static bool await_program(struct setup *s, const struct site_program *p, struct 
 bool programs_start(struct setup *s, const struct setup_folder *f, struct fault *why)
 {
 	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
+		const char *unit = program_local_name(s, p->unit);
+
 		if (!folder_has_program(f, p))
 			continue;
 		if ((p->prepare != NULL && !p->prepare(s, p, why)) ||
-		    !setup_unit_start(s, setup_unit_is_marked(s, p->unit) ? "restart" : "start", p->unit, why) ||
-		    !await_program(s, p, why) || !setup_unit_unmark(s, p->unit, why))
+		    !setup_unit_start(s, setup_unit_is_marked(s, unit) ? "restart" : "start", unit, why) ||
+		    !await_program(s, p, why) || !setup_unit_unmark(s, unit, why))
 			return false;
-		(void)printf("%s: running\n", p->unit);
+		(void)printf("%s: running\n", unit);
 	}
 	return true;
 }

@@ -47,6 +47,18 @@ const struct site_program site_programs[] = {
 		{ "rspamd-bayes.lua", RSPAMD_DIR "lua/roost-bayes.lua", NULL },
 		{ "rspamd-incoming.lua", RSPAMD_DIR "roost.d/incoming.lua", NULL }),
 	  .prepare = reload_units, .address = "127.0.0.1:11332" },
+	{ .name = "PHP", .executable = "php-fpm@PHP@", .packages = WEBMAIL_PACKAGES, .unit = "php@PHP@-fpm",
+	  .loss = "Webmail does not work.",
+	  .files = PROGRAM_FILES({ "php-pool.settings", "/etc/php/@PHP@/fpm/pool.d/roost-webmail.conf", NULL },
+	                         { "roundcube-config.php", "/etc/roundcube/roost/config.inc.php", "www-data" },
+	                         { "roundcube-plugin.php", "/var/lib/roundcube/plugins/roost/roost.php", NULL }),
+	  .is_planned = webmail_is_planned },
+	{ .name = "nginx", .executable = "nginx", .packages = WEBMAIL_PACKAGES, .unit = "nginx",
+	  .loss = "Webmail, the account page, JMAP and DAV cannot be reached.",
+	  .files = PROGRAM_FILES({ WEBMAIL_FILE, "/etc/nginx/conf.d/roost.conf", NULL },
+	                         { "nginx-https.settings", "/etc/nginx/snippets/roost-https.conf", NULL },
+	                         { "nginx-proxy.settings", "/etc/nginx/snippets/roost-proxy.conf", NULL }),
+	  .is_planned = webmail_is_planned, .prepare = webmail_prepare_nginx, .address = SETUP_WEBMAIL_STATUS },
 	{ 0 },
 };
 /* clang-format on */

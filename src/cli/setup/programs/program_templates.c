@@ -15,10 +15,14 @@ static const char *template_variable(const struct setup *s, struct bytes name, c
 	} variables[] = {
 		{ "DOMAIN", s->domain },
 		{ "HOST", host },
+		{ "HTTP_BEHIND_PROXY", SETUP_HTTP_BEHIND_PROXY },
+		{ "MAX_ATTACHMENTS", SETUP_MAX_ATTACHMENTS },
+		{ "MAX_MESSAGE", SETUP_MAX_MESSAGE },
 		{ "MTA_LOGINS", SETUP_MTA_LOGINS },
 		{ "MX_NAME", setup_is_address(setup_mx_name(s, host)) ? "$myhostname" : setup_mx_name(s, host) },
 		{ "PUBLIC_NAME", s->public_names.at[0] },
 		{ "SOCKETMAP", SETUP_SOCKETMAP },
+		{ "WEBMAIL_STATUS", SETUP_WEBMAIL_STATUS },
 	};
 
 	for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++) {

@@ -50,4 +50,17 @@ bool programs_mark(struct setup *s, const struct setup_folder *f, struct fault *
 /* Start each program that has files in F, or restart it if they have changed. */
 bool programs_start(struct setup *s, const struct setup_folder *f, struct fault *why);
 
+/* program_webmail.c */
+
+/* In this order, apt chooses neither Apache nor MySQL. */
+#define WEBMAIL_PACKAGES "nginx php-fpm roundcube-sqlite3 roundcube-plugins"
+#define WEBMAIL_FILE "nginx.settings" /* a host's folder has it if the plan has webmail */
+
+/* TEXT, which is an executable, a unit or a path of a row, with this host's version of PHP in the place of @PHP@. */
+const char *program_local_name(struct setup *s, const char *text);
+bool webmail_is_planned(const struct setup *s);
+/* Whether all of webmail is installed. Otherwise the frontend must not give up its ports. */
+bool webmail_check_packages(struct setup *s, struct fault *why);
+bool webmail_prepare_nginx(struct setup *s, const struct site_program *p, struct fault *why);
+
 #endif

@@ -1,0 +1,90 @@
+<?php
+// From `roost setup --webmail`: what Roundcube needs to work with Roost, and has no setting for.
+
+class roost extends rcube_plugin
+{
+    const LOGINS_PER_ADDRESS = 2;
+
+    private $login_lock;
+
+    public function init()
+    {
+        $this->add_hook('authenticate', [$this, 'limit_logins']);
+        $this->add_hook('storage_connect', [$this, 'name_browser']);
+        $this->add_hook('login_after', [$this, 'check_owner']);
+        $this->add_hook('settings_actions', [$this, 'link_account_page']);
+    }
+
+    // A login that Roost delays occupies a process, so one address could otherwise occupy them all. An IPv6 network counts
+    // as one address. Addresses share 256 groups of lock files, and a lock ends with its request.
+    public function limit_logins($args)
+    {
+        $group = crc32(substr((string) inet_pton(rcube_utils::remote_addr()), 0, 8)) & 255;
+        $directory = rcmail::get_instance()->config->get('temp_dir');
+
+        for ($i = 0; $i < self::LOGINS_PER_ADDRESS; $i++) {
+            $this->login_lock = fopen("$directory/roost-login-$group-$i", 'c');
+            if (!$this->login_lock || flock($this->login_lock, LOCK_EX | LOCK_NB)) {
+                return $args;
+            }
+        }
+        return ['abort' => true, 'error' => rcmail::ERROR_RATE_LIMIT] + $args;
+    }
+
+    // Each request of a session logs in again with the password that it has proved. Those logins do not name the browser,
+    // because one mistyped password would otherwise delay every click.
+    public function name_browser($args)
+    {
+        if (empty($_SESSION['user_id'])) {
+            $args['preauth_ident'] = ['name' => 'Roundcube', 'x-originating-ip' => rcube_utils::remote_addr()];
+        }
+        return $args;
+    }
+
+    // Roundcube knows users only by name, and would give a deleted user's address book to the next user of that name. The
+    // id of the INBOX distinguishes them. The former user's data is kept under the name NAME#ID.
+    public function check_owner($args)
+    {
+        $rcmail = rcmail::get_instance();
+        $inbox = $rcmail->get_storage()->conn->status('INBOX', ['MAILBOXID'])['MAILBOXID'][0] ?? null;
+        $known = $rcmail->user->get_prefs()['roost_inbox'] ?? null;
+
+        if ($known !== null && $inbox !== $known && ($inbox === null || !$this->replace_user($known))) {
+            $rcmail->kill_session();
+            return ['_task' => 'login'];
+        }
+        if ($inbox !== $known) {
+            $rcmail->user->save_prefs(['roost_inbox' => $inbox]);
+        }
+        return $args;
+    }
+
+    private function replace_user($old_inbox)
+    {
+        $rcmail = rcmail::get_instance();
+        $db = $rcmail->get_dbh();
+        $old = $rcmail->user->data;
+
+        $db->query('UPDATE ' . $db->table_name('users', true) . ' SET `username` = ? WHERE `user_id` = ?',
+            "{$old['username']}#$old_inbox", $old['user_id']);
+        $user = $db->is_error() ? null : rcube_user::create($old['username'], $old['mail_host']);
+        if ($user) {
+            $rcmail->set_user($user);
+            $_SESSION['user_id'] = $user->ID;
+        }
+        return (bool) $user;
+    }
+
+    public function link_account_page($args)
+    {
+        $args['actions'][] = [
+            'action' => 'plugin.roost',
+            'class' => 'password',
+            'label' => 'password',
+            'href' => '/account/',
+            'target' => '_blank',
+            'onclick' => 'return true',
+        ];
+        return $args;
+    }
+}

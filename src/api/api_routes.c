@@ -14,6 +14,7 @@ extern const struct api_route collections_routes[];
 extern const struct api_route dns_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
 	trace_routes[];
+extern const struct api_route queue_routes[];
 extern const struct api_route rules_routes[];
 
 static const struct {
@@ -33,6 +34,7 @@ static const struct {
 	{ "Scripts", scripts_routes },
 	{ "Logins and tokens", access_routes },
 	{ "Status", status_routes },
+	{ "Mail queue", queue_routes },
 	{ "Servers", servers_routes },
 	{ "Archive", archive_routes },
 	{ "Moves", moves_routes },

@@ -22,6 +22,7 @@
 #include "fe_mta.h"
 #include "fe_pop3.h"
 #include "fe_push.h"
+#include "fe_queue.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "log.h"
@@ -408,6 +409,7 @@ static void retire(void *arg)
 	struct frontend *fe = arg;
 
 	locations_retire(fe->locations);
+	fe_queue_stop();
 }
 
 static void dismiss(void *arg, size_t count)
@@ -427,6 +429,7 @@ static void started(void *arg)
 	struct frontend *fe = arg;
 
 	config_advise(fe->config, ADVICE_FRONTEND);
+	fe_queue_start(fe->config);
 	log_event(LOG_INFO, "frontend.role.started", LOG_STR("imap", role_address(fe->role, "imap_listen")),
 	          LOG_STR("lmtp", role_address(fe->role, "lmtp_listen")),
 	          LOG_STR("pop3", role_address(fe->role, "pop3_listen")));
@@ -459,6 +462,7 @@ static void stop(void *arg)
 	for (size_t i = 0; i < fe->loops.count; i++)
 		loop_post(fe->loops.at[i], end_shard, &fe->shards[i]);
 	probes_stop(fe);
+	fe_queue_stop();
 	frontend_names_stop(fe);
 	account_placer_stop(fe->placer);
 	reach_stop(fe->reach);

@@ -2,6 +2,7 @@
 #include "capabilities.h"
 #include "fe_dav.h"
 #include "fe_jmap_service.h"
+#include "fe_queue.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "json.h"
@@ -55,6 +56,7 @@ void frontend_status_json(void *arg, struct buffer *to)
 	locations_status_json(fe->locations, to);
 	json_key_u64(to, "waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	reach_json(fe->reach, to);
+	fe_queue_json(to);
 	public_site_json(&site, to);
 	role_facts_json(fe->role, to);
 	buffer_add_u8(to, '}');
@@ -85,6 +87,7 @@ void frontend_metrics(void *arg, struct buffer *to)
 	login_service_metrics(fe->login_service, to);
 	metric_add(to, "roost_frontend_waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	reach_metrics(fe->reach, to);
+	fe_queue_metrics(to);
 	role_facts_metrics(fe->role, to);
 	tls_metrics(fe->tls, to);
 }

@@ -23,6 +23,7 @@ web_files = files(
   'console/jobs.js',
   'console/main.js',
   'console/parts.js',
+  'console/queue.js',
   'console/restore.js',
   'console/rooms.js',
   'console/tokens.js',

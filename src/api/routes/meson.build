@@ -16,6 +16,7 @@ layer_sources += files(
   'route_logins.c',
   'route_mailboxes.c',
   'route_moves.c',
+  'route_queue.c',
   'route_quotas.c',
   'route_rules.c',
   'route_scripts.c',

@@ -77,11 +77,11 @@ const struct api_route trace_routes[] = {
 	  .inputs = API_INPUTS(
 		{ .name = "id", .help = "A Message-ID, the MTA's queue id, or a delivery id.", .as = API_OPERAND },
 		{ .name = "mailbox", .help = "The name of a mailbox, such as `user/fred/Work`.", .as = "--mailbox" },
-		{ .name = "user", .help = "A user who has received mail or changed it.", .as = "--user" },
+		{ .name = "user", .help = "A user who has received, sent or changed mail.", .as = "--user" },
 		{ .name = "from", .help = "The envelope sender. It can be combined with `user`.", .as = "--from" }),
 	  .result = "{events:[{time:time host:string event:string text:string message_id?:string queue_id?:string "
 	            "delivery_id?:string from?:string to?:string user?:string mailbox?:string uid?:integer "
-	            "bytes?:integer reason?:string}] last_seen:[{mailbox:string uid:integer}] "
+	            "bytes?:integer server?:string reason?:string}] last_seen:[{mailbox:string uid:integer}] "
 	            "hosts:[{name:string state:'answered'|'failed'|'too_old' reason?:string since?:time}] "
 	            "complete:boolean}",
 	  .command = "trace", .handle = trace },

@@ -1,6 +1,7 @@
 /* lmtp_verdict.c - the last word on a recipient carries the delivery's id. Refusals are logged here; what is stored is
  * logged by the writer. */
 #include "lmtp_private.h"
+#include "lmtp_route.h"
 
 #include <stdlib.h>
 #include <sys/random.h>
@@ -45,24 +46,29 @@ const struct intent_origin *lmtp_origin(const struct lmtp_session *s, struct are
 
 void lmtp_verdict(struct lmtp_session *s, const struct intent_origin *o, struct bytes recipient, const char *text)
 {
+	struct buffer user = { 0 };
 	struct arena a = { 0 };
 
 	text = naming_guard_reply(s->backend->cfg, text);
 	if (o == NULL)
 		o = lmtp_origin(s, &a);
-	if (text[0] != '2')
+	if (text[0] != '2') {
+		lmtp_route_user(s->backend, recipient, config_switch(s->backend->cfg, "lmtp_downcase_rcpt"), &user);
 		trace_tell(&(struct trace_line){
 			.kind = text[0] == '5' ? TRACE_REFUSED : TRACE_DEFERRED,
 			.text = { [TRACE_ID] = o->id,
 		                  [TRACE_MSGID] = o->msgid,
 		                  [TRACE_FROM] = o->sender,
 		                  [TRACE_TO] = recipient,
+		                  [TRACE_USER] = buffer_bytes(&user),
 		                  [TRACE_QUEUE] = o->queue,
 		                  [TRACE_CLIENT] = o->client,
 		                  [TRACE_VIA] = o->via,
 		                  [TRACE_WHY] = bytes_of(text) },
 			.number = { [TRACE_SIZE] = s->size, [TRACE_DUR] = (clock_mono_ns() - o->began_ns) / 1000 },
 		});
+		buffer_fini(&user);
+	}
 	deferrals_note(recipient, bytes_of(text));
 	lmtp_say(s, trace_reply(&a, text, o->id));
 	arena_fini(&a);

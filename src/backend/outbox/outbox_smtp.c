@@ -13,7 +13,9 @@
 #include "mime.h"
 #include "net_address.h"
 #include "outbox_private.h"
+#include "postfix_ident.h"
 #include "utf8.h"
+#include "words.h"
 
 #define SMTP_LOGIN_NEEDED 530 /* the operator's to repair, and no verdict on the message */
 #define SMTP_CLOSING 421
@@ -25,7 +27,7 @@ struct smtp_client {
 	struct outbox *outbox;
 	struct arena *arena;
 	struct client_stream *stream;
-	bool offers_8bitmime, offers_smtputf8;
+	bool offers_8bitmime, offers_smtputf8, offers_ident;
 	bool has_sent_all;
 	unsigned code;       /* of the reply to the transaction's last command; 0: it has none */
 	char reply[256];     /* that reply, as one line of printable ASCII */
@@ -109,6 +111,9 @@ static void note_opening_line(void *arg, struct bytes line)
 		                     (s->offers_8bitmime || bytes_equal_nocase_str(reply.text, "8BITMIME"));
 		s->offers_smtputf8 = reply.code != 220 &&
 		                     (s->offers_smtputf8 || bytes_equal_nocase_str(reply.text, "SMTPUTF8"));
+		s->offers_ident = reply.code != 220 &&
+		                  (s->offers_ident || (bytes_starts(reply.text, BYTES_LIT("XFORWARD ")) &&
+		                                       words_have(reply.text, BYTES_LIT("IDENT"))));
 	}
 }
 
@@ -307,9 +312,23 @@ static bool send_smtp_text(struct smtp_client *s, struct bytes text)
 	return write_smtp(s, bytes_make(chunk, n));
 }
 
+/* This lets `roost queue` and `roost trace` find the message by its user. The server may refuse it. */
+static bool send_smtp_ident(struct smtp_client *s, const struct outgoing *mail)
+{
+	const char *ident = postfix_ident_write(s->arena, (struct postfix_ident){ mail->trace_id, mail->user });
+
+	if (!s->offers_ident || mail->user.n == 0 || ident == NULL ||
+	    run_smtp_command(s, arena_printf(s->arena, "XFORWARD IDENT=%s\r\n", ident), 2))
+		return true;
+	if (s->code < 500)
+		return false;
+	s->refusal[0] = '\0';
+	return true;
+}
+
 static bool send_smtp_message(struct smtp_client *s, const struct outgoing *mail)
 {
-	if (!send_smtp_envelope(s, mail) || !run_smtp_command(s, "DATA\r\n", 3))
+	if (!send_smtp_ident(s, mail) || !send_smtp_envelope(s, mail) || !run_smtp_command(s, "DATA\r\n", 3))
 		return false;
 	if (mail->may_send(mail->arg))
 		return send_smtp_text(s, mail->message) && expect_smtp_reply(s, 2);

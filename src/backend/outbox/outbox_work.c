@@ -205,6 +205,8 @@ static enum attempt attempt_sending(struct job_work *w)
 
 	if (!load_job_text(w))
 		return ATTEMPT_LATER;
+	mail.user = w->job.user;
+	mail.trace_id = bytes_of(w->at->id);
 	mail.message = buffer_bytes(&w->text);
 	return outbox_send(w->outbox, &mail, &w->arena, &w->why);
 }

@@ -215,7 +215,12 @@ static void log_submission(struct submission_run *r, const struct bytes examples
 static bool attempt_submission(struct submission_run *r, const struct outbox_job *envelope)
 {
 	struct recipient_result *results = arena_array(&r->arena, envelope->recipient_count, sizeof(*results));
-	struct outgoing mail = { .job = envelope, .may_send = claim_submission, .arg = r, .results = results };
+	struct outgoing mail = { .job = envelope,
+		                 .may_send = claim_submission,
+		                 .arg = r,
+		                 .results = results,
+		                 .user = r->user,
+		                 .trace_id = jmap_bytes(json_object_get(r->object, "id")) };
 	const bool was_claimed = registry_flag(r->value, SUBMISSION_CLAIMED);
 	const enum attempt result = send_submission(r, &mail);
 	struct bytes examples[ATTEMPT_NO_MAILBOX] = { { NULL, 0 } };

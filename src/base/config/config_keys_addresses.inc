@@ -43,6 +43,8 @@
 	  "Path of a UNIX socket for the same; the permissions of its directory decide who may connect" },
 	{ "policy_listen", "F", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "Address of the policy service at which Postfix checks SMTP sessions, limits on sending and full mailboxes" },
+	{ "queue_socket", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "Path of the UNIX socket of `roost queue serve`, for the queue and the log of this host's Postfix" },
 	{ "mta_networks", "F", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Addresses or networks that may use socketmap_listen, dovecot_auth_listen and policy_listen, besides loopback. None has TLS" },
 	{ "pop3_listen", "BF", CONFIG_STRING, NULL, 0, 0, NULL,

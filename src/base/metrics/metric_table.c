@@ -161,6 +161,12 @@ const struct metric_row metric_rows[] = {
 	/* Health */
 	{ "roost_frontend_waiting_deliveries", "gauge",
 	  "deliveries that wait for a master after an attempt that failed" },
+	{ "roost_queue_service_up", "gauge", "1 if the frontend receives the figures of its host's mail queue" },
+	{ "roost_queue_waiting_messages", "gauge", "messages that Postfix is delivering, or is about to" },
+	{ "roost_queue_deferred_messages", "gauge", "messages that Postfix will try again later" },
+	{ "roost_queue_held_messages", "gauge", "messages on hold" },
+	{ "roost_queue_oldest_seconds", "gauge", "age of the oldest message that is not on hold" },
+	{ "roost_queue_disk_free_bytes", "gauge", "free space on the disk of the mail queue" },
 	{ "roost_frontend_reaches", "gauge",
 	  "for each server, as target: 1 if the last attempts at its master's IMAP and LMTP succeeded" },
 	{ "roost_problem", "gauge", "1 for each problem that the status page shows, by kind, severity and subject" },

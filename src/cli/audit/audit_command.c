@@ -29,7 +29,8 @@ static const char *const audited_commands[] = {
 	"user passwd",    "user rebind",       "user recreate",      "user rename",        "user set",
 	"sieve activate", "sieve deactivate",  "sieve delete",       "sieve put",          "user forward",
 	"user vacation",  "archive recall",    "archive resume",     "archive init",       "archive drop-holds",
-	"adopt-storage",  "dkim create",       "dkim import",        "dkim rotate",        "dkim activate",
+	"adopt-storage",  "queue retry",       "queue hold",         "queue release",      "queue delete",
+	"dkim create",    "dkim import",       "dkim rotate",        "dkim activate",
 };
 
 /* These commands show a setting unless they are given a change. */

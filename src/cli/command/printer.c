@@ -22,6 +22,11 @@ struct cell cell_number(uint64_t number)
 	return (struct cell){ .type = CELL_NUMBER, .number = number };
 }
 
+struct cell cell_json(const char *text)
+{
+	return (struct cell){ .type = CELL_JSON, .text = bytes_of(text) };
+}
+
 struct cell cell_bool(bool value)
 {
 	return (struct cell){ .type = CELL_BOOL, .number = value };
@@ -48,7 +53,7 @@ static void add_cell(struct buffer *to, struct cell c, bool is_json)
 		buffer_add_u64(to, c.number);
 	else if (c.type == CELL_BOOL)
 		buffer_add_str(to, is_json ? (c.number != 0 ? "true" : "false") : (c.number != 0 ? "yes" : "no"));
-	else if (is_json)
+	else if (is_json && c.type != CELL_JSON)
 		json_add_text(to, c.text);
 	else
 		buffer_add(to, c.text);

@@ -25,7 +25,7 @@ struct table_column {
 };
 
 struct cell {
-	enum { CELL_NULL, CELL_TEXT, CELL_NUMBER, CELL_BOOL } type;
+	enum { CELL_NULL, CELL_TEXT, CELL_NUMBER, CELL_BOOL, CELL_JSON } type;
 	struct bytes text; /* borrowed */
 	uint64_t number;
 };
@@ -45,6 +45,8 @@ struct cell cell_text(struct bytes text);
 struct cell cell_str(const char *text);
 struct cell cell_number(uint64_t number);
 struct cell cell_bool(bool value);
+/* TEXT is valid JSON. It is for a column without a heading. */
+struct cell cell_json(const char *text);
 
 /* Start the list KEY. It ends at the next list or field. COLUMNS is borrowed until the list's last row. */
 void printer_list(struct printer *p, const char *key, const struct table_column *columns);

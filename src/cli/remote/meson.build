@@ -1,4 +1,5 @@
 layer_sources += files(
+  'admin_link.c',
   'cluster.c',
   'http_get.c',
   'imap_admin.c',

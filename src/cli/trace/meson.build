@@ -4,5 +4,6 @@ layer_sources += files(
   'story_hosts.c',
   'story_http.c',
   'story_legacy.c',
+  'story_mta.c',
   'story_print.c',
 )

@@ -4,12 +4,9 @@
 
 #include <pthread.h>
 
-#include "cluster.h"
+#include "admin_link.h"
 #include "map.h"
 #include "trace_line.h"
-
-#define STORY_CONNECT_MS 5000
-#define STORY_MAX_ANSWER (16u << 20)
 
 struct story_host {
 	const struct cluster_node *node;
@@ -22,7 +19,8 @@ struct story_host {
 
 	/* For the search: */
 	const struct story *story;
-	enum { STORY_UNKNOWN, STORY_HTTP, STORY_HTTPS, STORY_LEGACY } protocol;
+	enum { STORY_UNKNOWN, STORY_HTTP, STORY_LEGACY } protocol;
+	struct admin_link link;
 	struct client_stream *stream; /* of STORY_LEGACY */
 	struct buffer answer;
 	pthread_t thread;
@@ -77,6 +75,10 @@ void story_add_mailbox(struct story *s, struct bytes mailbox);
 void story_add_people(struct story *s, struct bytes user, struct bytes sender);
 /* Ask until nothing new turns up. */
 void story_follow(struct story *s);
+
+/* story_mta.c. Postfix's events have only what their lines contain. Complete each from the others of its queue id, and
+ * hide those that add nothing. */
+void story_join_mta_events(struct story *s);
 
 /* story_print.c */
 void story_write_text(const struct story *s, struct buffer *to);

@@ -84,8 +84,10 @@ static void follow_names(struct story *s, struct story_event *e)
 	story_add_name(s, text[TRACE_MSGID]);
 	story_add_name(s, text[TRACE_JOB]);
 	/* The id of an IMAP command is also that of other messages. */
-	if (bytes_equal_str(text[TRACE_VIA], "LMTP"))
+	if (bytes_equal_str(text[TRACE_VIA], "LMTP") || trace_is_of_mta(&e->line))
 		story_add_name(s, text[TRACE_ID]);
+	if (trace_is_of_mta(&e->line))
+		story_add_name(s, text[TRACE_QUEUE]);
 	note_place(s, &e->line, true, e->line.number[TRACE_OLD_UID]);
 	note_place(s, &e->line, false, e->line.number[TRACE_UID]);
 }
@@ -153,14 +155,47 @@ static void replay_story(struct story *s)
 	}
 }
 
+/* Of the events of one queue id, only one names the user who has submitted the message, and only some the sender. */
+static void follow_queue_ids(struct story *s)
+{
+	for (size_t i = s->event_count; i-- > 0;) {
+		const struct trace_line *l = &s->events[i].line;
+
+		if (trace_is_of_mta(l) && (s->user.n == 0 || l->kind == TRACE_MTA_OPENED))
+			story_add_name(s, l->text[TRACE_QUEUE]);
+	}
+}
+
+/* The queue ids have also found the deliveries to other users. */
+static void keep_events_of_people(struct story *s)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < s->event_count; i++) {
+		const struct trace_line *l = &s->events[i].line;
+
+		if ((s->sender.n == 0 || bytes_equal_nocase(l->text[TRACE_FROM], s->sender)) &&
+		    (s->user.n == 0 || trace_is_of_mta(l) || bytes_equal(l->text[TRACE_USER], s->user)))
+			s->events[kept++] = s->events[i];
+	}
+	s->event_count = kept;
+}
+
 void story_follow(struct story *s)
 {
+	const bool is_of_people = s->user.n + s->sender.n > 0;
+
 	for (size_t round = 0; s->terms.n > 0 && round < STORY_ROUNDS_MAX; round++) {
 		story_ask(s);
 		if (s->event_count > 0)
 			qsort(s->events, s->event_count, sizeof(*s->events), compare_story_events);
 		if (!s->is_of_mailbox)
 			replay_story(s);
+		else if (is_of_people && round == 0)
+			follow_queue_ids(s);
 	}
+	story_join_mta_events(s);
+	if (is_of_people)
+		keep_events_of_people(s);
 	s->is_cut = s->is_cut || s->terms.n > 0;
 }

@@ -7,9 +7,6 @@
 
 static bool search_at_host(struct story_host *h)
 {
-	if (h->node->at.at[SERVICE_ADMIN][0] == '\0')
-		return fault_set(&h->why, FAULT_OPERATOR, "%s",
-		                 h->node->is_up ? "it has no admin_listen" : "it is down");
 	if (h->protocol == STORY_UNKNOWN && !story_choose_protocol(h))
 		return false;
 	return h->protocol == STORY_LEGACY ? story_search_legacy(h) : story_search_http(h);
@@ -35,8 +32,6 @@ static void take_story_line(struct story *s, struct story_host *h, struct bytes 
 		h->gap_us = e.line.time_us;
 		return;
 	}
-	if (s->sender.n > 0 && !bytes_equal_nocase(e.line.text[TRACE_FROM], s->sender))
-		return;
 	e.uid = e.line.number[TRACE_UID];
 	e.old_uid = e.line.number[TRACE_OLD_UID];
 	e.is_told = s->is_of_mailbox;

@@ -35,8 +35,8 @@ static bool open_legacy_trace(struct story_host *h)
 	const struct client_stream_options plain = { .scheme = "http",
 		                                     .address = h->node->at.at[SERVICE_ADMIN],
 		                                     .is_plain = true,
-		                                     .open_timeout_ms = STORY_CONNECT_MS,
-		                                     .idle_timeout_ms = STORY_CONNECT_MS };
+		                                     .open_timeout_ms = ADMIN_LINK_CONNECT_MS,
+		                                     .idle_timeout_ms = ADMIN_LINK_CONNECT_MS };
 	struct client_stream_options login = imap_admin_options(h->story->config, plain.address);
 	struct client_stream *http = client_stream_new(&plain);
 	bool ok = upgrade_to_trace(h, http);
@@ -85,7 +85,7 @@ bool story_search_legacy(struct story_host *h)
 	for (;;) {
 		const size_t at = h->answer.n;
 
-		if (!client_stream_read_line(h->stream, STORY_MAX_ANSWER - at, &h->answer, &h->why))
+		if (!client_stream_read_line(h->stream, ADMIN_LINK_MAX_RESPONSE - at, &h->answer, &h->why))
 			return false;
 		if (!ascii_is_digit(h->answer.p[at]))
 			return parse_search_status(h, bytes_trim(bytes_from(buffer_bytes(&h->answer), at)));

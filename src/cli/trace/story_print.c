@@ -38,6 +38,22 @@ static const char *const story_sentences[TRACE_KINDS] = {
 	[TRACE_DELETED] = "mailbox {mbox} deleted" BY_WHOM OF_MANY,
 	[TRACE_PURGED] = "the deleted mailbox {mbox} was removed permanently",
 	[TRACE_DEPARTED] = "mailbox {mbox} moved to another server or partition",
+	[TRACE_MTA_OPENED] = "Postfix began to receive {queue}" BY_WHOM,
+	[TRACE_MTA_NAMED] = "Postfix read the header of {queue}",
+	[TRACE_MTA_ACCEPTED] = "Postfix queued it as {queue}[, from {from}][, sent by {user}][ at {client}][ ({via})]"
+			       "[, {size} bytes]",
+	[TRACE_MTA_REFUSED] = "Postfix refused it" ENVELOPE "[ at {client}][: {why}]",
+	[TRACE_MTA_POSTPONED] = "Postfix refused it for now" ENVELOPE "[ at {client}][: {why}]",
+	[TRACE_MTA_FILTERED] = "the filter added {why}",
+	[TRACE_MTA_DISCARDED] = "Postfix discarded it[ for {to}][: {why}]",
+	[TRACE_MTA_SENT] = "Postfix sent it[ for {to}][ to {server}][: {why}]",
+	[TRACE_MTA_DEFERRED] = "Postfix deferred it[ for {to}][: {why}]",
+	[TRACE_MTA_BOUNCED] = "Postfix gave up[ for {to}][: {why}]",
+	[TRACE_MTA_EXPIRED] = "Postfix gave up, because {queue} has waited too long",
+	[TRACE_MTA_RETURNED] = "Postfix queued a notice of non-delivery as {why}",
+	[TRACE_MTA_HELD] = "{queue} was put on hold[: {why}]",
+	[TRACE_MTA_RELEASED] = "{queue} was released",
+	[TRACE_MTA_DELETED] = "{queue} was deleted from the queue",
 };
 
 static void add_shown(struct buffer *to, struct bytes value)
@@ -216,7 +232,8 @@ void story_write_text(const struct story *s, struct buffer *to)
 	else if (!s->is_of_mailbox)
 		write_story_places(s, to);
 	if (s->is_cut)
-		buffer_add_str(to, "It has been in too many places: not all were followed.\n");
+		buffer_add_str(to, s->is_of_mailbox ? "Only the newest messages were followed through Postfix.\n"
+		                                    : "It has been in too many places: not all were followed.\n");
 	buffer_add_str(to, "\nRecords:\n");
 	for (size_t i = 0; i < s->host_count; i++) {
 		buffer_addf(to, "  %-*s  ", width, s->hosts[i].node->name);

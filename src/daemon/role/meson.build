@@ -7,6 +7,7 @@ layer_sources += files(
   'drain.c',
   'init.c',
   'monitoring.c',
+  'queue_link.c',
   'role.c',
   'role_config.c',
   'role_facts.c',

@@ -1,4 +1,5 @@
-/* trace_http.c - POST /trace: one authenticated request on each connection (docs/internals/formats.md "Trace record").
+/* trace_http.c - POST /trace and POST /queue: one authenticated request on each connection (docs/internals/formats.md
+ * "Trace record" and "Queue requests").
  *
  * The request is served here and not by the admin port's HTTP library, because a login needs a connection on an event
  * loop: that gives it the accounts, TLS, throttle and deadline of the mail ports. The body is read only after the
@@ -11,6 +12,7 @@
 #include "http_url.h"
 #include "login.h"
 #include "policy.h"
+#include "queue_link.h"
 #include "trace_private.h"
 #include "user_name.h"
 
@@ -24,6 +26,7 @@ struct trace_request {
 	bool is_at_frontend, acts_as_admin;
 	struct login login;
 	uint64_t body_left;
+	struct queue_request queue; /* borrows from the arena of the session's search */
 };
 
 /* FIELDS are further header fields, each with its line end. */
@@ -70,10 +73,51 @@ static void send_trace_result(struct trace_session *s)
 	buffer_fini(&fields);
 }
 
+static void ask_queue_service(struct trace_session *s)
+{
+	struct trace_request *q = (struct trace_request *)s;
+
+	s->is_read = queue_link_ask(q->config, &q->queue, &s->is_aborted, &s->search.found, &s->why);
+}
+
+static void send_queue_result(struct trace_session *s)
+{
+	struct trace_request *q = (struct trace_request *)s;
+
+	if (s->is_read)
+		send_trace_response(q, "200 OK", "", buffer_bytes(&s->search.found));
+	else
+		reject_trace_request(q, "503 Service Unavailable", s->why.what);
+}
+
+static void read_queue_request(struct trace_request *q)
+{
+	struct trace_session *s = &q->session;
+	const struct bytes body = bytes_sub(conn_input(s->conn), 0, (size_t)q->body_left);
+
+	if (body.n < q->body_left && q->body_left <= QUEUE_MAX_REQUEST)
+		return;
+	if (body.n < q->body_left || !queue_request_parse(arena_copy(&s->search.arena, body), &q->queue, NULL) ||
+	    q->queue.action > QUEUE_DELETE) {
+		reject_trace_request(q, "400 Bad Request", "the request is not valid");
+	} else if (!q->is_at_frontend || config_string(q->config, "queue_socket") == NULL) {
+		reject_trace_request(q, "404 Not Found", "this daemon has no queue_socket");
+	} else {
+		conn_consume(s->conn, body.n);
+		conn_set_timeout(s->conn, 2 * QUEUE_TIMEOUT_S * 1000);
+		q->state = TRACE_HAS_ALL;
+		trace_session_search(s);
+	}
+}
+
 static void read_trace_terms(struct trace_request *q)
 {
 	struct conn *c = q->session.conn;
 
+	if (q->session.work == ask_queue_service) {
+		read_queue_request(q);
+		return;
+	}
 	while (q->body_left > 0) {
 		const struct bytes in = bytes_sub(conn_input(c), 0, (size_t)q->body_left);
 		const struct bytes line = bytes_sub(in, 0, bytes_find(in, '\n') + 1);
@@ -116,8 +160,12 @@ static void handle_trace_head(struct trace_request *q, struct bytes head)
 	struct bytes user, password;
 	struct buffer secret = { 0 };
 
-	if (!http_head_is_request(head, "POST", "/trace")) {
-		reject_trace_request(q, "400 Bad Request", "only POST /trace is served here");
+	if (http_head_is_request(head, "POST", "/queue")) {
+		q->session.work = ask_queue_service;
+		q->session.searched = send_queue_result;
+	}
+	if (q->session.work == NULL && !http_head_is_request(head, "POST", "/trace")) {
+		reject_trace_request(q, "400 Bad Request", "only POST /trace and POST /queue are served here");
 	} else if (!login_takes_passwords(&q->login)) {
 		if (auth_may_send_plain(q->config, conn_is_tls(c), conn_is_loopback(c)))
 			reject_trace_request(q, "501 Not Implemented", "PLAIN is not in sasl_mech_list");

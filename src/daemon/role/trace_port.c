@@ -29,6 +29,10 @@ static void search_record(void *arg)
 	struct trace_session *s = arg;
 	const char *dir = trace_directory();
 
+	if (s->work != NULL) {
+		s->work(s);
+		return;
+	}
 	s->lost = trace_flush();
 	s->is_read = dir != NULL ? trace_search_run(&s->search, dir, &s->why)
 	                         : fault_set(&s->why, FAULT_OPERATOR, "it keeps no record: trace_size is 0");

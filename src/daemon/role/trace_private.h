@@ -16,6 +16,7 @@ struct trace_session {
 	struct conn *conn;
 	struct trace_search search;                /* the protocol adds the terms; the pool owns it during a search */
 	void (*searched)(struct trace_session *s); /* not called once the connection is ending */
+	void (*work)(struct trace_session *s);     /* if set, it runs on the pool instead of the search */
 
 	/* Results for SEARCHED, beside those in SEARCH: */
 	uint64_t lost;
@@ -24,7 +25,8 @@ struct trace_session {
 
 	/* trace_port.c's: */
 	struct list in_port;
-	bool is_waiting, is_on_pool, is_aborted, is_closed;
+	bool is_waiting, is_on_pool, is_closed;
+	atomic_bool is_aborted;
 };
 
 /* Each serves the connection C, on which the request with HEAD (borrowed) has arrived. */

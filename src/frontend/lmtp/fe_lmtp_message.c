@@ -34,7 +34,7 @@ static void finish(struct fe_lmtp *s)
 		count = fe_recipients_of_rcpt(&s->rcpts[i], s->rcpt_count - i);
 		r = fe_recipients_verdict(&s->rcpts[i], count);
 		(void)atomic_fetch_add(r->reply[0] == '2' ? &s->fe->accepted : &s->fe->refused, 1);
-		fe_lmtp_verdict(s, fe_recipient_rcpt(r), r->server, r->reply);
+		fe_lmtp_verdict(s, fe_recipient_rcpt(r), r, r->reply);
 	}
 	free(s->deliveries);
 	free(s->waiters);
@@ -113,7 +113,7 @@ static void end_of_data(struct fe_lmtp *s)
 	}
 	for (size_t i = 0; i < s->rcpt_count; i++) {
 		if (!s->rcpts[i].shares_rcpt)
-			fe_lmtp_verdict(s, fe_recipient_rcpt(&s->rcpts[i]), "", text);
+			fe_lmtp_verdict(s, fe_recipient_rcpt(&s->rcpts[i]), &s->rcpts[i], text);
 	}
 	fe_lmtp_reset(s);
 }

@@ -25,7 +25,7 @@ static void recipient_checked(void *arg, const char *refusal, bool is_late)
 	line_session_enter(&s->line, LINE_COMMAND);
 	s->skips_checks = is_late;
 	if (refusal != NULL) {
-		fe_lmtp_verdict(s, fe_recipient_rcpt(r), r->server, refusal);
+		fe_lmtp_verdict(s, fe_recipient_rcpt(r), r, refusal);
 		fe_lmtp_drop_recipients(s, s->rcpt_count - 1);
 	} else {
 		line_session_reply(&s->line, "250 2.1.5 ok");
@@ -95,10 +95,10 @@ static bool look_up_rcpt(struct fe_lmtp *s, struct bytes address, bool ignores_q
 	if (result == FE_ADDRESS_FOUND) {
 		accept_rcpt(s, first, ignores_quota);
 	} else if (result == FE_ADDRESS_UNKNOWN) {
-		fe_lmtp_verdict(s, address, "", naming_guard_reply(s->fe->config, "550 5.1.1 no such mailbox"));
+		fe_lmtp_verdict(s, address, NULL, naming_guard_reply(s->fe->config, "550 5.1.1 no such mailbox"));
 	} else {
 		(void)snprintf(text, sizeof(text), "451 4.3.0 %s", s->lookup.why.what);
-		fe_lmtp_verdict(s, address, "", text);
+		fe_lmtp_verdict(s, address, NULL, text);
 	}
 	fe_lookup_end(&s->lookup);
 	return true;
@@ -122,7 +122,7 @@ void fe_lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 	} else if (s->rcpt_count >= config_number(s->fe->config, "lmtp_max_recipients")) {
 		line_session_reply(&s->line, TOO_MANY_RECIPIENTS);
 	} else if (naming_misreads(s->fe->config, cmd->address)) {
-		fe_lmtp_verdict(s, cmd->address, "", NAMING_DEFERRAL);
+		fe_lmtp_verdict(s, cmd->address, NULL, NAMING_DEFERRAL);
 	} else if (!look_up_rcpt(s, cmd->address, cmd->ignores_quota)) {
 		buffer_clear(&s->waiting);
 		buffer_add(&s->waiting, cmd->address);

@@ -44,13 +44,17 @@ static void name_delivery(struct fe_lmtp *s, const struct lmtp_command *mail)
 	s->size = mail->size;
 }
 
-void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const char *server, const char *text)
+void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const struct fe_recipient *target, const char *text)
 {
+	struct buffer user = { 0 }, folder = { 0 };
 	struct bytes why = bytes_of(text);
 	struct arena a = { 0 };
 
 	if (bytes_ends(why, bytes_of(s->id)))
 		why.n = bytes_rfind(why, ' ');
+	if (target != NULL && text[0] != '2')
+		names_recipient(s->fe->config, &s->fe->mailbox_names, bytes_of(target->address),
+		                config_switch(s->fe->config, "lmtp_downcase_rcpt"), &user, &folder);
 	trace_tell(&(struct trace_line){
 		.kind = text[0] == '2'   ? TRACE_RELAYED
 	                : text[0] == '5' ? TRACE_REFUSED
@@ -59,13 +63,16 @@ void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const char *serv
 	                  [TRACE_MSGID] = buffer_bytes(&s->msgid),
 	                  [TRACE_FROM] = s->from.n > 0 ? buffer_bytes(&s->from) : BYTES_LIT("<>"),
 	                  [TRACE_TO] = recipient,
+	                  [TRACE_USER] = buffer_bytes(&user),
 	                  [TRACE_QUEUE] = buffer_bytes(&s->queue),
 	                  [TRACE_CLIENT] = bytes_of(conn_peer(s->line.conn)),
 	                  [TRACE_VIA] = BYTES_LIT("LMTP"),
-	                  [TRACE_SERVER] = bytes_of(server),
+	                  [TRACE_SERVER] = bytes_of(target != NULL ? target->server : NULL),
 	                  [TRACE_WHY] = text[0] == '2' ? BYTES_NONE : why },
 		.number = { [TRACE_SIZE] = s->size, [TRACE_DUR] = (clock_mono_ns() - s->mail_ns) / 1000 },
 	});
+	buffer_fini(&user);
+	buffer_fini(&folder);
 	deferrals_note(recipient, why);
 	reply_final(s, trace_reply(&a, text, bytes_of(s->id)));
 	arena_fini(&a);
@@ -100,7 +107,7 @@ static void cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 		line_session_reply(&s->line, "503 5.5.1 there is a transaction already");
 	} else if (cmd->size > s->fe->max_message) {
 		name_delivery(s, cmd);
-		fe_lmtp_verdict(s, BYTES_NONE, "", "552 5.3.4 the message is larger than maxmessagesize");
+		fe_lmtp_verdict(s, BYTES_NONE, NULL, "552 5.3.4 the message is larger than maxmessagesize");
 		fe_lmtp_reset(s);
 	} else {
 		name_delivery(s, cmd);

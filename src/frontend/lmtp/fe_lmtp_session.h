@@ -51,8 +51,8 @@ static inline struct fe_lmtp *fe_lmtp_of(struct line_session *line)
 
 /* End the transaction. */
 void fe_lmtp_reset(struct fe_lmtp *s);
-/* Log and send TEXT, the final reply for RECIPIENT. SERVER is "" if none was asked. */
-void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const char *server, const char *text);
+/* Log and send TEXT, the final reply for RECIPIENT. TARGET is NULL if no mailbox was found for it. */
+void fe_lmtp_verdict(struct fe_lmtp *s, struct bytes recipient, const struct fe_recipient *target, const char *text);
 /* End the session because the frontend is stopping. */
 void fe_lmtp_say_notice(struct fe_lmtp *s);
 

@@ -34,6 +34,7 @@ void judge_registry(struct health *h, struct health_daemon *d);
 /* A sentence about the daemons that delay or ignore accounts, without its period; "" if there are none. */
 const char *judge_account_upgrade(struct health *h);
 void judge_frontends(struct health *h);
+void judge_queues(struct health *h);
 void judge_hosts(struct health *h);
 void judge_files(struct health *h);
 

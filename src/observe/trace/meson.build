@@ -1,4 +1,5 @@
 layer_sources += files(
+  'postfix_log.c',
   'trace.c',
   'trace_files.c',
   'trace_header.c',

@@ -70,7 +70,8 @@ static void log_trace_lines(struct bytes lines, bool to_listeners)
 		struct arena a = { 0 };
 		struct trace_line l;
 
-		if (trace_line_read(trace_take(&lines, '\n'), &a, &l))
+		/* Postfix has logged its own events. */
+		if (trace_line_read(trace_take(&lines, '\n'), &a, &l) && !trace_is_of_mta(&l))
 			log_trace_line(&l, to_listeners);
 		arena_fini(&a);
 	}
@@ -183,7 +184,8 @@ void trace_add(struct buffer *lines, const struct trace_line *l)
 {
 	struct trace_line told = *l;
 
-	told.time_us = (uint64_t)clock_wall_us();
+	if (!trace_is_of_mta(l))
+		told.time_us = (uint64_t)clock_wall_us();
 	if (hides_addresses()) {
 		told.text[TRACE_MSGID] = told.text[TRACE_FROM] = told.text[TRACE_TO] = BYTES_NONE;
 		told.text[TRACE_WHY] = trace_censor(told.text[TRACE_WHY]);

@@ -14,7 +14,7 @@ bool trace_start(const struct config *config, const char *fallback_dir, struct f
 void trace_stop(void);
 bool trace_is_on(void);
 
-/* L has happened just now; its time is not looked at. */
+/* L has happened just now. Only an event of the MTA has a time of its own. */
 void trace_tell(const struct trace_line *l);
 /* The same in two steps. trace_send() frees LINES. */
 void trace_add(struct buffer *lines, const struct trace_line *l);

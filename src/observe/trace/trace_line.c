@@ -27,6 +27,21 @@ const char *const trace_events[TRACE_KINDS] = {
 	[TRACE_PURGED] = "mail.mailbox.purged",
 	[TRACE_DEPARTED] = "mail.mailbox.departed",
 	[TRACE_GAP] = "mail.record.gap",
+	[TRACE_MTA_OPENED] = "mail.mta.opened",
+	[TRACE_MTA_NAMED] = "mail.mta.named",
+	[TRACE_MTA_ACCEPTED] = "mail.mta.accepted",
+	[TRACE_MTA_REFUSED] = "mail.mta.refused",
+	[TRACE_MTA_POSTPONED] = "mail.mta.postponed",
+	[TRACE_MTA_FILTERED] = "mail.mta.filtered",
+	[TRACE_MTA_DISCARDED] = "mail.mta.discarded",
+	[TRACE_MTA_SENT] = "mail.mta.sent",
+	[TRACE_MTA_DEFERRED] = "mail.mta.deferred",
+	[TRACE_MTA_BOUNCED] = "mail.mta.bounced",
+	[TRACE_MTA_EXPIRED] = "mail.mta.expired",
+	[TRACE_MTA_RETURNED] = "mail.mta.returned",
+	[TRACE_MTA_HELD] = "mail.mta.held",
+	[TRACE_MTA_RELEASED] = "mail.mta.released",
+	[TRACE_MTA_DELETED] = "mail.mta.deleted",
 };
 
 const char *const trace_text_keys[TRACE_TEXTS] = {
@@ -160,6 +175,11 @@ bool trace_line_read(struct bytes text, struct arena *a, struct trace_line *l_r)
 			return false;
 	}
 	return l_r->kind != TRACE_KINDS;
+}
+
+bool trace_is_of_mta(const struct trace_line *l)
+{
+	return l->kind >= TRACE_MTA_OPENED;
 }
 
 bool trace_is_of_mailbox(const struct trace_line *l)

@@ -32,6 +32,22 @@ enum trace_kind {
 	TRACE_PURGED,
 	TRACE_DEPARTED,
 	TRACE_GAP,
+	/* From Postfix's log (postfix_log.h): */
+	TRACE_MTA_OPENED,
+	TRACE_MTA_NAMED,
+	TRACE_MTA_ACCEPTED,
+	TRACE_MTA_REFUSED,
+	TRACE_MTA_POSTPONED,
+	TRACE_MTA_FILTERED,
+	TRACE_MTA_DISCARDED,
+	TRACE_MTA_SENT,
+	TRACE_MTA_DEFERRED,
+	TRACE_MTA_BOUNCED,
+	TRACE_MTA_EXPIRED,
+	TRACE_MTA_RETURNED,
+	TRACE_MTA_HELD,
+	TRACE_MTA_RELEASED,
+	TRACE_MTA_DELETED,
 	TRACE_KINDS,
 };
 
@@ -88,6 +104,7 @@ bool trace_line_read(struct bytes text, struct arena *a, struct trace_line *l_r)
 /* Take from *REST what stands before the next SEPARATOR, and that. */
 struct bytes trace_take(struct bytes *rest, uint8_t separator);
 
+bool trace_is_of_mta(const struct trace_line *l);
 /* Whether L is about a mailbox with all its messages. */
 bool trace_is_of_mailbox(const struct trace_line *l);
 /* The position of UID among those of L, from 1; with IS_OLD among those of the source. 0: it is not there. */

@@ -10,6 +10,7 @@ import { eventsPage } from "./events.js";
 import { folderPage, foldersPage } from "./folders.js";
 import { groupPage, groupsPage } from "./groups.js";
 import { jobPage, jobsPage } from "./jobs.js";
+import { queuePage } from "./queue.js";
 import { restorePage } from "./restore.js";
 import { roomsPage } from "./rooms.js";
 import { tokensPage } from "./tokens.js";
@@ -38,6 +39,7 @@ function pages(caller) {
 
 		{ path: "/folders", show: foldersPage, title: "Shared folders", symbol: "folder", group: "Mail" },
 		isAdmin && { path: "/trace", show: tracePage, title: "Find a message", symbol: "search", group: "Mail" },
+		isAdmin && { path: "/queue", show: queuePage, title: "Mail queue", symbol: "mail", group: "Mail" },
 		{ path: "/restore", show: restorePage, title: "Restore", symbol: "restore", group: "Mail" },
 
 		!isAdmin && { path: "/jobs", show: jobsPage, title: "Jobs", symbol: "move", group: "Administration" },

@@ -28,8 +28,8 @@ function reach({ hosts }) {
 	return since && ["The records of all hosts reach back to ", time(since), "."];
 }
 
-function followLink({ message_id, delivery_id }) {
-	const id = message_id ?? delivery_id;
+function followLink({ message_id, delivery_id, queue_id }) {
+	const id = message_id ?? delivery_id ?? queue_id;
 	return id && link(path`/trace?id=${id}`, "Follow");
 }
 
@@ -56,6 +56,6 @@ export function tracePage({ query }) {
 	if (given)
 		submit({ by: given, text: query[given] });
 	const fields = [select("Search by", "by", SEARCHES, { value: given }), field("Search for", "text", { value: query[given], required: true })];
-	return [heading("Find a message", { about: "See when a message arrived, where it was filed, and who moved or deleted it." }),
+	return [heading("Find a message", { about: "See when a message arrived, where it was filed, who moved or deleted it, and what another server answered." }),
 		card(null, {}, h("div.inline", form({ fields, action: "Search", submit }))), results];
 }

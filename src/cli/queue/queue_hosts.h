@@ -1,0 +1,45 @@
+/* queue_hosts.h - sends a request to the mail queues of all frontends' hosts concurrently. The functions block. */
+#ifndef ROOST_CLI_QUEUE_HOSTS_H
+#define ROOST_CLI_QUEUE_HOSTS_H
+
+#include <jansson.h>
+#include <pthread.h>
+
+#include "cluster.h"
+#include "queue_request.h"
+
+struct queue_host {
+	const struct cluster_node *node;
+	/* QUEUE_HOST_INCOMPLETE: not all messages were examined or changed. QUEUE_HOST_ABSENT: no `queue_socket`. */
+	enum { QUEUE_HOST_ANSWERED, QUEUE_HOST_INCOMPLETE, QUEUE_HOST_FAILED, QUEUE_HOST_ABSENT } state;
+	struct fault why; /* if it is incomplete or has failed */
+	uint64_t count;   /* of the messages that match a list, or that were changed */
+	json_t *messages; /* of a list; may be NULL */
+
+	/* Private. */
+	const struct queue_hosts *all;
+	pthread_t thread;
+	bool has_thread;
+};
+
+struct queue_hosts {
+	const struct config *config;
+	const struct queue_request *request;
+	struct cluster cluster;
+	struct queue_host *at;
+	size_t count;
+};
+
+/* Ask all frontends, or only the one named HOST unless that is NULL. R must be valid. Returns false with WHY if the
+ * frontends are not known; otherwise the caller calls queue_hosts_fini(). */
+bool queue_hosts_ask(struct queue_hosts *hosts_r, const struct config *config, const struct queue_request *r,
+                     const char *host, struct fault *why);
+void queue_hosts_fini(struct queue_hosts *hosts);
+/* Whether every host with a queue has done all of the work. If not, WHY names the others. */
+bool queue_hosts_are_complete(const struct queue_hosts *hosts, struct fault *why);
+
+/* Hold the mail that USER has submitted, or that members have sent for them. *HELD_R is always set. Returns false with
+ * WHY if some host may have more. A cluster without Postfix has nothing to hold, which is a success. */
+bool queue_hold_user(const struct config *config, const char *user, uint64_t *held_r, struct fault *why);
+
+#endif

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'fe_postfix_log.c',
+  'fe_queue.c',
+)

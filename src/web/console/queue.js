@@ -1,0 +1,87 @@
+// The mail that waits in Postfix on the frontends' hosts.
+
+import { beginNewChange, get, path, post } from "../shared/api.js";
+import { h, replace } from "../shared/dom.js";
+import { field, form, select } from "../shared/form.js";
+import { count, duration, size } from "../shared/format.js";
+import { loaded } from "../shared/load.js";
+import { notify } from "../shared/notice.js";
+import { rememberQuery } from "../shared/shell.js";
+import { banner, button, card, empty, heading, quiet, state, table } from "../shared/widgets.js";
+import { change, link, rowButton, withoutEmpty } from "./parts.js";
+
+const STATES = { waiting: ["notice", "Waiting"], deferred: ["warning", "Deferred"], held: ["critical", "Held"] };
+const OUTCOMES = { retry: "Postfix will now retry", hold: "Held", release: "Released", delete: "Deleted" };
+
+const problemsOf = ({ hosts }) => hosts.filter(host => host.reason).map(host => `${host.name}: ${host.reason}`);
+
+// SELECTION has the inputs of the route. A change that some host has not made is an error.
+async function changeQueue(action, selection, reload) {
+	beginNewChange();
+	const result = await post(`/queue/${action}`, selection).finally(reload);
+	const outcome = `${OUTCOMES[action]} ${count(result.count, "message")}.`;
+	if (!result.complete)
+		throw new Error(`${outcome} Others may remain. ${problemsOf(result).join("; ")}`);
+	notify(outcome);
+}
+
+function confirmDeletion(subject, selection, reload) {
+	return change({
+		title: `Delete ${subject}?`,
+		text: "Deleted mail is lost for all of its remaining recipients. It cannot be restored, and its sender is not notified.",
+		action: "Delete",
+		danger: true,
+		submit: () => changeQueue("delete", selection, reload),
+	});
+}
+
+function recipientsOf({ recipients, recipient_count: total }) {
+	return [recipients.map(({ address, reason }) => h("p", address, reason && [h("br"), quiet(reason)])),
+		total > recipients.length && h("p", quiet(`and ${total - recipients.length} more`))];
+}
+
+function messageActions({ id, host, state: current }, reload) {
+	const selection = { ids: [id], host };
+	const action = (text, name) => rowButton(text, id, () => changeQueue(name, selection, reload));
+	return [current === "held" ? action("Release", "release") : [action("Retry", "retry"), action("Hold", "hold")],
+		rowButton("Delete", id, () => confirmDeletion(`the message ${id}`, selection, reload))];
+}
+
+function listActions(filters, reload) {
+	const isFiltered = Object.keys(filters).length > 0;
+	const selection = isFiltered ? filters : { all: true };
+	const action = (text, name) => button(text, () => changeQueue(name, selection, reload), { kind: "small" });
+	return [action("Retry all", "retry"), action("Hold all", "hold"), action("Release all", "release"),
+		isFiltered && button("Delete all", () => confirmDeletion("all messages that match these filters", selection, reload), { kind: "small danger" })];
+}
+
+function render(filters, queue, reload) {
+	const { messages } = queue;
+	const about = messages.length < queue.count && `The oldest ${messages.length} are shown.`;
+	return [!queue.complete && banner("warning", h("strong", "This list is incomplete."), problemsOf(queue).map(text => h("p", text))),
+		card(count(queue.count, "message"), { about, actions: messages.length > 0 && listActions(filters, reload) },
+			!messages.length ? empty("No messages were found.") : table([
+				{ title: "Message", kind: "tight", cell: m => [h("p", link(path`/trace?id=${m.id}`, m.id)), h("p", quiet(`${m.host}, ${size(m.size)}`))] },
+				{ title: "State", kind: "tight", cell: m => [state(...STATES[m.state]), h("p", quiet(`${duration(m.age_s)} old`))] },
+				{ title: "Sender", cell: m => [h("p", m.sender), m.user && h("p", quiet(`sent by ${m.user}`))] },
+				{ title: "Recipients", kind: "long", cell: recipientsOf },
+				{ kind: "actions", cell: m => messageActions(m, reload) },
+			], messages))];
+}
+
+export function queuePage({ query }) {
+	const results = h("div", { "aria-live": "polite" });
+	const { user = "", from = "", to = "", state: wanted = "" } = query;
+
+	function submit(values) {
+		const filters = withoutEmpty(values);
+		rememberQuery(filters);
+		replace(results, loaded(() => get("/queue", filters), (queue, reload) => render(filters, queue, reload)));
+	}
+	submit({ user, from, to, state: wanted });
+	const fields = [field("User", "user", { value: user }), field("Sender", "from", { value: from }),
+		field("Recipient or @domain", "to", { value: to }),
+		select("State", "state", [["", "Any"], ...Object.entries(STATES).map(([name, [, text]]) => [name, text])], { value: wanted })];
+	return [heading("Mail queue", { about: "The mail that Postfix has accepted and not yet delivered, on all hosts." }),
+		card(null, {}, h("div.inline", form({ fields, action: "Show", submit }))), results];
+}

@@ -150,6 +150,8 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 	if (h->has_etcd &&
 	    !setup_unit_start(s, setup_is_updated(s, &h->folder, "ca.pem") ? "restart" : "start", "roost-etcd", why))
 		return false;
+	if (h->postfix != NULL && !setup_unit_start(s, "start", "roost-queue", why))
+		return false;
 	for (size_t i = 0; i < h->count; i++) {
 		if (!setup_daemon_start(s, daemon_to_start(h, i), why))
 			return false;

@@ -26,6 +26,7 @@ layer_sources += files(
   'new_accounts.c',
   'principal_list.c',
   'private_entries.c',
+  'sender_lists.c',
   'site_table.c',
   'strict_accounts.c',
   'user_data.c',

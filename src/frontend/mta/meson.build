@@ -1,6 +1,7 @@
 layer_sources += files(
   'fe_dovecot_auth.c',
   'fe_map_addresses.c',
+  'fe_map_allowed.c',
   'fe_map_authors.c',
   'fe_map_dane.c',
   'fe_map_dkim.c',

@@ -7,6 +7,8 @@ local roost = require 'roost'
 
 local MAX_DOMAIN_LABELS = 6 -- of the parent domains that are looked up
 local MAX_DOMAIN_LENGTH = 253
+local MAX_ADDRESS_LENGTH = 320
+local MAX_ASKED_RECIPIENTS = 50
 
 local function is_judged(task)
   return roost.way(task) == 'incoming' and not roost.is_probe(task)
@@ -94,7 +96,8 @@ local function check_author(task)
     return task:cache_set('roost_is_suspect', (task:get_header('From') or ''):find('@') ~= nil)
   end
   if is_verified(task, author.domain) then
-    task:cache_set('roost_verified_from', author.user .. '@' .. author.domain)
+    local address = author.user .. '@' .. author.domain
+    task:cache_set('roost_verified_from', #address <= MAX_ADDRESS_LENGTH and not address:find('[%c ]') and address)
   elseif task:has_symbol('DMARC_POLICY_REJECT') then
     roost.refuse(task, "The message fails the DMARC policy of its From domain")
   elseif task:has_symbol('DMARC_DNSFAIL') then
@@ -117,15 +120,40 @@ local function accept(task, is_spam)
   end
 end
 
+-- Calls CALLBACK with whether some, and whether all, of the users who get the message have allowed SENDER.
+local function ask_recipients(task, sender, callback)
+  local recipients = task:get_recipients { 'smtp', 'orig' } or {}
+  local waiting, some, all = math.min(#recipients, MAX_ASKED_RECIPIENTS), false, #recipients <= MAX_ASKED_RECIPIENTS
+  if waiting == 0 then
+    return callback(false, false)
+  end
+  for i = 1, waiting do
+    roost.lookup(task, 'allowed', sender .. ' ' .. recipients[i].addr, function(value)
+      waiting, some, all = waiting - 1, some or value ~= nil, all and value == 'all'
+      if waiting == 0 then
+        callback(some, all)
+      end
+    end)
+  end
+end
+
+-- If only some recipients allow the sender, the message is marked, and their backends ignore the mark.
 local function judge(task)
   local action, verified = task:get_metric_action(), task:cache_get('roost_verified_from')
+  local is_spam = action == 'reject' or action == 'add header' or action == 'rewrite subject'
 
   add_field(task, 'X-Spam-Score', string.format('%.2f', task:get_metric_score()[1]))
-  if verified and not verified:find('[%c ]') then
+  if verified then
     add_field(task, 'X-Roost-Verified-From', verified)
   end
-  if action ~= 'reject' and action ~= 'soft reject' then
-    accept(task, action == 'add header' or action == 'rewrite subject' or task:cache_get('roost_is_suspect') == true)
+  if is_spam and verified and not task:has_pre_result() then
+    ask_recipients(task, verified, function(some, all)
+      if some or action ~= 'reject' then
+        accept(task, not all)
+      end
+    end)
+  elseif action ~= 'reject' and action ~= 'soft reject' then
+    accept(task, is_spam or task:cache_get('roost_is_suspect') == true)
   end
 end
 

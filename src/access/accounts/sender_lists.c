@@ -1,0 +1,112 @@
+/* sender_lists.c - checks, stores and matches the entries. */
+#include "sender_lists.h"
+
+#include "utf8.h"
+
+enum sender_action sender_action_of(const json_t *value)
+{
+	const struct bytes word = bytes_of(json_string_value(value));
+
+	return bytes_equal_str(word, "allow")   ? SENDER_ALLOWED
+	       : bytes_equal_str(word, "block") ? SENDER_BLOCKED
+	                                        : SENDER_UNLISTED;
+}
+
+/* Whether TEXT consists of letters, digits, the characters in MARKS, and printable characters outside ASCII. */
+static bool has_only_address_characters(struct bytes text, struct bytes marks)
+{
+	for (size_t length; text.n > 0; text = bytes_from(text, length)) {
+		length = utf8_valid(text);
+		if (length == 0 || (length > 1 && utf8_value(text, length) <= 0xa0) ||
+		    (length == 1 && !ascii_is_alnum(text.p[0]) && bytes_find(marks, text.p[0]) == marks.n))
+			return false;
+	}
+	return true;
+}
+
+static bool is_sender_entry(struct bytes entry)
+{
+	const size_t at = bytes_find(entry, '@');
+	const struct bytes domain = at < entry.n ? bytes_from(entry, at + 1) : entry;
+
+	return at > 0 && domain.n > 0 && entry.n <= MAX_LISTED_SENDER_LENGTH && domain.p[0] != '.' &&
+	       domain.p[domain.n - 1] != '.' && has_only_address_characters(domain, BYTES_LIT(".-_")) &&
+	       (at == entry.n ||
+	        has_only_address_characters(bytes_sub(entry, 0, at), BYTES_LIT(".!#$%&'+-/=?^_`{|}~")));
+}
+
+bool sender_lists_set(json_t *record, struct bytes text, enum sender_action action, struct fault *why)
+{
+	json_t *lists = json_object_get(record, SENDER_LISTS_MEMBER);
+	char entry[MAX_LISTED_SENDER_LENGTH + 1] = "";
+
+	text = bytes_from(text, bytes_starts(text, BYTES_LIT("@")));
+	if (!is_sender_entry(text))
+		return fault_set(why, FAULT_CLIENT, "a sender has the form name@example.org or example.org");
+	bytes_lower((uint8_t *)entry, text);
+	if (action == SENDER_UNLISTED) {
+		if (json_object_del(lists, entry) != 0)
+			return fault_set(why, FAULT_CLIENT, "%s is neither allowed nor blocked", entry);
+		if (json_object_size(lists) == 0)
+			(void)json_object_del(record, SENDER_LISTS_MEMBER);
+		return true;
+	}
+	if (json_object_get(lists, entry) == NULL && json_object_size(lists) >= MAX_LISTED_SENDERS)
+		return fault_set(why, FAULT_LIMIT, "at most %d senders can be allowed or blocked", MAX_LISTED_SENDERS);
+	if (!json_is_object(lists))
+		(void)json_object_set_new(record, SENDER_LISTS_MEMBER, lists = json_object());
+	(void)json_object_set_new(lists, entry, json_string(action == SENDER_ALLOWED ? "allow" : "block"));
+	return true;
+}
+
+const json_t *sender_lists_of(struct registry_txn *t, struct bytes user)
+{
+	const char *id = registry_text(registry_peek(t, NAME_RECORDS, user), "account");
+	const json_t *record = id[0] != '\0' ? registry_peek(t, RULES_RECORDS, bytes_of(id)) : NULL;
+	const json_t *lists = json_object_get(record, SENDER_LISTS_MEMBER);
+	struct account account;
+
+	return lists != NULL && account_by_exact_name(t, user, &account) ? lists : NULL;
+}
+
+static bool is_listed_as(const json_t *lists, struct bytes text, enum sender_action action)
+{
+	char entry[MAX_LISTED_SENDER_LENGTH + 1] = "";
+
+	if (text.n > MAX_LISTED_SENDER_LENGTH)
+		return false;
+	bytes_lower((uint8_t *)entry, text);
+	return sender_action_of(json_object_get(lists, entry)) == action;
+}
+
+/* How specific the best entry with ACTION for ADDRESS is. 0: there is none. */
+static size_t sender_match_rank(const json_t *lists, struct bytes address, enum sender_action action)
+{
+	const size_t at = bytes_rfind(address, '@');
+
+	if (at >= address.n)
+		return 0;
+	if (is_listed_as(lists, address, action))
+		return SIZE_MAX;
+	for (struct bytes domain = bytes_from(address, at + 1); domain.n > 0;
+	     domain = bytes_from(domain, bytes_find(domain, '.') + 1)) {
+		if (is_listed_as(lists, domain, action))
+			return domain.n;
+	}
+	return 0;
+}
+
+enum sender_action sender_lists_judge(const json_t *lists, struct bytes verified, struct bytes claimed)
+{
+	const size_t allowed = sender_match_rank(lists, verified, SENDER_ALLOWED);
+
+	while (lists != NULL && claimed.n > 0) {
+		const struct bytes address = bytes_sub(claimed, 0, bytes_find(claimed, '\n'));
+		const size_t blocked = sender_match_rank(lists, address, SENDER_BLOCKED);
+
+		if (blocked > 0 && blocked >= allowed)
+			return SENDER_BLOCKED;
+		claimed = bytes_from(claimed, address.n + 1);
+	}
+	return allowed > 0 ? SENDER_ALLOWED : SENDER_UNLISTED;
+}

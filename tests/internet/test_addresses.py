@@ -1,0 +1,66 @@
+"""The addresses that a company expects, as Postfix sees them: alias domains, groups, shared addresses, abuse@ and root."""
+import smtplib
+
+import pytest
+
+from internet import message, new_subject
+
+
+def new_user(site):
+    site.add_user(name := new_subject().replace("note", "staff"))
+    return name
+
+
+def send_locally(site, recipient):
+    """As cron does."""
+    site.sh(f"printf 'To: {recipient}\\nSubject: {(subject := new_subject())}\\n\\nA job has failed.\\n' | sendmail -i -t")
+    return subject
+
+
+def is_accepted(site, recipient):
+    with site.smtp() as smtp:
+        smtp.mail("")
+        return smtp.rcpt(recipient)[0] == 250
+
+
+def test_a_second_domain_receives_and_sends(site):
+    site.add_domain(twin := new_subject() + ".org")
+    site.sh(f"roost alias add @{twin} @example.org")
+    user = new_user(site)
+    assert site.stored(user, site.deliver(f"{user}@{twin}"))[0] == "INBOX"
+    assert not is_accepted(site, f"nobody@{twin}")
+    assert site.provider.received("pat@example.net", site.submit(user, "pat@example.net", f"{user}@{twin}"))
+    with pytest.raises(smtplib.SMTPRecipientsRefused, match="not owned"):
+        site.submit(user, "pat@example.net", f"fred@{twin}")
+
+
+def test_a_team_receives_and_answers(site):
+    member, outsider, team = new_user(site), new_user(site), new_subject()
+    site.sh(f"""roost group create {team} {member}; roost alias add all-{team}@example.org group:{team}
+                roost folder create {team}; roost acl set {team} group:{team} write; roost alias add {team}@example.org --folder {team}""")
+    subject = site.deliver(f"all-{team}@example.org")
+    assert site.stored(member, subject)[0] == "INBOX" and not site.folders(outsider, subject)
+    assert site.stored(member, site.deliver(f"{team}@example.org"))[0].endswith(team)
+    assert site.provider.received("pat@example.net", site.submit(member, "pat@example.net", f"{team}@example.org"))
+    with pytest.raises(smtplib.SMTPRecipientsRefused, match="not owned"):
+        site.submit(outsider, "pat@example.net", f"{team}@example.org")
+
+
+def test_the_postmaster_gets_complaints_and_the_mail_of_the_host(site):
+    subjects = [site.deliver("abuse@example.org"), *(send_locally(site, to) for to in ("root", "postmaster", "root@localhost", "postmaster@localhost"))]
+    with site.smtp(source=site.provider.address, helo="mx.example.net") as smtp:
+        smtp.sendmail("pat@example.net", "Postmaster", message("pat@example.net", "Postmaster", subject := new_subject()))
+    for subject in *subjects, subject:
+        site.stored("fred", subject)
+    assert site.sh("ls /var/mail") == ""
+
+
+def test_the_operators_alias_for_root_wins(site):
+    user = new_user(site)
+    site.sh(f"cp /etc/aliases /root/aliases; echo 'root: {user}@example.org' >> /etc/aliases; newaliases; roost setup")
+    try:
+        assert site.sh("postconf -h alias_maps").count("inline:") == 1
+        for recipient in "root", "root@localhost":
+            site.stored(user, send_locally(site, recipient))
+    finally:
+        site.sh("mv /root/aliases /etc/aliases; newaliases; postconf -X recipient_canonical_maps; postfix reload")

@@ -9,6 +9,7 @@
 #include "cluster_common.h"
 #include "drained.h"
 #include "event_history.h"
+#include "health_figures.h"
 #include "utc.h"
 
 /* A new reference to the member KEY of OBJECT if it has the TYPE, and otherwise null. Another daemon may have sent it.
@@ -202,6 +203,65 @@ static json_t *list_backups(struct api_call *call)
 	return as_items(servers);
 }
 
+/* The state follows the daemon's own clock. */
+static void add_certificate(json_t *items, const json_t *daemon, const char *kind, const char *name, int64_t from_s,
+                            int64_t to_s, bool ends_soon)
+{
+	const int64_t now_s = (int64_t)registry_number(json_object_get(daemon, "status"), "time");
+	char end[UTC_TEXT];
+
+	if (to_s == 0)
+		return;
+	utc_text(to_s, UTC_READABLE, end);
+	(void)json_array_append_new(items, json_pack("{s:s s:s s:s? s:s s:s}", "daemon", registry_text(daemon, "name"),
+	                                             "kind", kind, "name", name, "expires", end, "state",
+	                                             !health_certificate_is_valid(from_s, to_s, now_s) ? "invalid"
+	                                             : ends_soon                                       ? "expiring"
+	                                                                                               : "valid"));
+}
+
+static void add_certificates_of(json_t *items, const json_t *daemon)
+{
+	const json_t *page = json_object_get(daemon, "status"), *own = json_object_get(page, "certificate");
+	const json_t *public = json_object_get(page, "public_certificates");
+	const int64_t now_s = health_number(page, "time"), own_s = health_number(own, "not_after"),
+		      authority_s = health_number(own, "authority_not_after");
+
+	if (json_object_size(page) == 0)
+		(void)json_array_append_new(items,
+		                            json_pack("{s:s s:s s:n s:n s:s}", "daemon", registry_text(daemon, "name"),
+		                                      "kind", "cluster", "name", "expires", "state", "unknown"));
+	for (size_t i = 0; i < json_array_size(public); i++) {
+		const json_t *c = json_array_get(public, i);
+
+		add_certificate(items, daemon, "public", health_string(c, "name"), health_number(c, "not_before"),
+		                health_number(c, "not_after"), health_flag(c, "expires_soon"));
+	}
+	add_certificate(items, daemon, "cluster", NULL, health_number(own, "not_before"), own_s,
+	                own_s - now_s < HEALTH_CERTIFICATE_SOON_S);
+	add_certificate(items, daemon, "authority", NULL, 0, authority_s,
+	                authority_s - now_s < HEALTH_AUTHORITY_SOON_S);
+}
+
+static json_t *list_certificates(struct api_call *call)
+{
+	json_t *status = run_status(call), *items = json_array(), *daemon, *server;
+	size_t i, j;
+
+	json_array_foreach (json_object_get(status, "frontends"), i, daemon)
+		add_certificates_of(items, daemon);
+	json_array_foreach (json_object_get(status, "servers"), i, server) {
+		json_array_foreach (json_object_get(server, "members"), j, daemon)
+			add_certificates_of(items, daemon);
+	}
+	if (json_array_size(items) == 0 && !registry_flag(json_object_get(status, "directory"), "up")) {
+		json_decref(items);
+		items = api_fail(call, 503, "the directory is down");
+	}
+	json_decref(status);
+	return as_items(items);
+}
+
 #define DAEMON_MEMBERS "name:string version:string|null uptime_seconds:integer|null address:string|null "
 #define MEMBER_TYPE \
 	"{" DAEMON_MEMBERS "role:'master'|'replica'|'unknown' state:'in-sync'|'behind'|'down'|'unknown' " \
@@ -234,6 +294,14 @@ const struct api_route status_routes[] = {
 	  .inputs = API_INPUTS({ .name = "frontend", .help = "The name of the frontend.", .flags = API_REQUIRED,
 	                         .resolve = known_frontend, .as = API_OPERAND }),
 	  .command = "frontend forget", .handle = run_or_conflict },
+	{ "GET", "/certificates", "listCertificates", "List the certificates of the frontends and members",
+	  .description = "`cluster` is a daemon's own certificate, and `authority` the CA that has issued it. A daemon "
+	                 "that does not answer has one item with the state `unknown`. Of more than 20 public "
+	                 "certificates, only the default one and up to 20 that need renewal are listed.",
+	  .scope = "cluster",
+	  .result = "{items:[{daemon:string kind:'public'|'cluster'|'authority' name:string|null expires:time|null "
+	            "state:'valid'|'expiring'|'invalid'|'unknown'}]}",
+	  .command = "status", .handle = list_certificates },
 	{ "GET", "/events", "listEvents", "List the cluster's failovers, outages and moves",
 	  .description = "The newest event comes first.",
 	  .scope = "cluster",

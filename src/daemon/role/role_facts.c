@@ -96,6 +96,8 @@ static void certificate_json(const struct role *r, struct buffer *to)
 	json_key(to, "certificate");
 	buffer_addf(to, "{\"not_before\":%lld,\"not_after\":%lld", (long long)from_s, (long long)to_s);
 	json_key_bool(to, "needed", depends_on_own_certificate(r));
+	if (tls_authority_expiry(r->tls_server, r->tls_client, &to_s))
+		json_key_u64(to, "authority_not_after", (uint64_t)to_s);
 	buffer_add_u8(to, '}');
 }
 

@@ -267,6 +267,62 @@ bool tls_validity(const struct tls_context *t, int64_t *from_r, int64_t *to_r)
 	return true;
 }
 
+/* A reference of the caller's own, or NULL. */
+static SSL_CTX *hold_context(struct tls_context *t)
+{
+	SSL_CTX *ctx = NULL;
+
+	if (t == NULL)
+		return NULL;
+	(void)pthread_mutex_lock(&t->lock);
+	if (t->ctx != NULL && SSL_CTX_up_ref(t->ctx) == 1)
+		ctx = t->ctx;
+	(void)pthread_mutex_unlock(&t->lock);
+	return ctx;
+}
+
+/* Of several that fit, as after the renewal of a CA, the last one counts. INT64_MAX: there is none. */
+static int64_t issuer_expiry(X509_STORE *store, X509 *cert)
+{
+	STACK_OF(X509) *all = X509_STORE_get1_all_certs(store);
+	int64_t latest_s = 0;
+
+	for (int i = 0; i < sk_X509_num(all); i++) {
+		X509 *ca = sk_X509_value(all, i);
+
+		if (X509_check_issued(ca, cert) == X509_V_OK && tls_seconds(X509_get0_notAfter(ca)) > latest_s)
+			latest_s = tls_seconds(X509_get0_notAfter(ca));
+	}
+	sk_X509_pop_free(all, X509_free);
+	return latest_s > 0 ? latest_s : INT64_MAX;
+}
+
+bool tls_authority_expiry(struct tls_context *server, struct tls_context *client, int64_t *to_r)
+{
+	SSL_CTX *own = hold_context(server), *trusting = hold_context(client);
+	STACK_OF(X509) *chain = NULL;
+
+	*to_r = INT64_MAX;
+	if (own != NULL && trusting != NULL && SSL_CTX_get0_chain_certs(own, &chain) == 1) {
+		X509 *cert = SSL_CTX_get0_certificate(own);
+		int64_t chain_s = INT64_MAX;
+
+		/* The part of the chain above a trusted CA does not matter. */
+		for (int i = 0; (*to_r = issuer_expiry(SSL_CTX_get_cert_store(trusting), cert)) == INT64_MAX &&
+		                i < sk_X509_num(chain);
+		     i++) {
+			cert = sk_X509_value(chain, i);
+			if (tls_seconds(X509_get0_notAfter(cert)) < chain_s)
+				chain_s = tls_seconds(X509_get0_notAfter(cert));
+		}
+		if (chain_s < *to_r)
+			*to_r = chain_s;
+	}
+	SSL_CTX_free(own);
+	SSL_CTX_free(trusting);
+	return *to_r != INT64_MAX;
+}
+
 void tls_metrics(const struct tls_context *t, struct buffer *to)
 {
 	if (t == NULL)

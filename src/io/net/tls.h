@@ -29,6 +29,9 @@ struct tls_context *tls_client_new(const char *ca_file, struct fault *why);
 bool tls_reload(struct tls_context *t, const char *cert, const char *key, const char *ca_file, struct fault *why);
 /* From when to when the certificate of T is valid, in seconds since 1970. False: T is NULL. Any thread. */
 bool tls_validity(const struct tls_context *t, int64_t *from_r, int64_t *to_r);
+/* When the first of the CAs above SERVER's certificate expires: those in its chain, and the one among CLIENT's that has
+ * signed the chain. False: none is known, or one of the two is NULL. Any thread. */
+bool tls_authority_expiry(struct tls_context *server, struct tls_context *client, int64_t *to_r);
 /* Append metrics for the expiry of the certificates of T. NULL: nothing. Any thread. */
 void tls_metrics(const struct tls_context *t, struct buffer *to);
 void tls_free(struct tls_context **t);

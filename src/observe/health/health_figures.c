@@ -69,7 +69,7 @@ struct health_certificate health_certificate(const struct health_daemon *d)
 	return (struct health_certificate){ .is_known = is_known,
 		                            .is_invalid = is_invalid,
 		                            .locks_out = is_invalid && health_flag(c, "needed"),
-		                            .ends_soon = is_known && end - now < 14 * 24 * 3600,
+		                            .ends_soon = is_known && end - now < HEALTH_CERTIFICATE_SOON_S,
 		                            .left_s = end - now };
 }
 

@@ -4,6 +4,9 @@
 
 #include "health.h"
 
+#define HEALTH_CERTIFICATE_SOON_S (14 * 86400)
+#define HEALTH_AUTHORITY_SOON_S (90 * 86400) /* replacing a CA takes three rounds over all hosts */
+
 /* What a member's PAGE says of the partner NAME; NULL: nothing. */
 const json_t *health_peer(const json_t *page, const char *name);
 /* Entries that M lacks; below 0: not known, or it is the master. */

@@ -83,6 +83,35 @@ static void judge_public_certificates(struct health *h, struct health_daemon *d)
 		judge_public_certificate(h, d, json_array_get(all, i));
 }
 
+/* A CA that lasts as long as the daemon's own certificate is not the first thing to renew. */
+static void judge_authorities(struct health *h)
+{
+	struct health_problem p = { HEALTH_WARNING, "certificate_expiring", "",
+		                    .advice = "Replace the CA, as certificates.md describes. Renewing the hosts' "
+		                              "certificates does not help." };
+	int64_t least_s = HEALTH_AUTHORITY_SOON_S;
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		const json_t *c = json_object_get(d->page, "certificate");
+		const int64_t end = health_number(c, "authority_not_after");
+		const int64_t left_s = end - (health_number(d->page, "time") - d->ahead_s);
+
+		if (end == 0 || left_s >= HEALTH_AUTHORITY_SOON_S || end > health_number(c, "not_after") - 3600)
+			continue;
+		least_s = left_s < least_s ? left_s : least_s;
+		p.subject = health_join(h, p.subject, health_name(h, d));
+		if (left_s <= 0 && health_flag(c, "needed")) {
+			p.severity = HEALTH_CRITICAL;
+			p.kind = "certificate_invalid";
+		}
+		health_raise(&d->severity, p.severity);
+	}
+	p.text = health_say(h, least_s > 0 ? "The CA of %s will expire in %s" : "The CA of %s expired %s ago",
+	                    p.subject, health_duration(h, least_s));
+	if (p.subject[0] != '\0')
+		health_add(h, p);
+}
+
 void judge_certificates(struct health *h)
 {
 	struct certificate_group for_users = { 0 }, for_daemons = { 0 }, for_tools = { 0 }, unused = { 0 },
@@ -104,6 +133,7 @@ void judge_certificates(struct health *h)
 	report_group(h, &for_tools, "Commands and MTAs are locked out");
 	report_group(h, &unused, NULL);
 	report_group(h, &soon, NULL);
+	judge_authorities(h);
 }
 
 /* As are the partitions of `writers`. */

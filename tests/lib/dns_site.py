@@ -5,7 +5,8 @@ import socket
 import dns.zonefile
 
 from addresses import AliasSite, exchange, netstring
-from roost import free_port
+from api import Api, basic
+from roost import PASSWORD, free_port
 from signed_dns import SignedDns
 
 
@@ -14,7 +15,9 @@ class DnsSite(AliasSite):
         port = free_port()
         self.dns = SignedDns("127.0.0.1", port=port)
         shared = {"dkim_signer": getpass.getuser(), "dns_resolver": f"127.0.0.1:{port}"}
-        super().open({}, **{**shared, **frontend})
+        self.api_address = f"127.0.0.1:{free_port()}"
+        super().open({}, **{**shared, "api_listen": self.api_address, **frontend})
+        self.api = Api(self.api_address, basic("admin", PASSWORD))
         with open(self.cli, "a") as f:
             f.writelines(f"{key}: {value}\n" for key, value in shared.items())
         return self

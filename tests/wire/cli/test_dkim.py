@@ -132,3 +132,25 @@ def test_the_next_owner_of_a_name_inherits_no_key(m):
     m.registry.put("domain/sold.example", {"created": 1})  # release 0.3.0 has deleted and created it
     wait_for(lambda: m.ask_locally("dkim", "sold.example") == "NOTFOUND", "the end of the key")
     assert keys(m, "sold.example") == {}
+
+
+def test_the_api_manages_keys_and_shows_no_private_one(m, tmp_path):
+    key, path = rsa.generate_private_key(65537, 1024), "/domains/api.example/dkim"
+    write_key(tmp_path / "key", key)
+    pem = (tmp_path / "key").read_text()
+    m.api.post("/domains", {"name": "api.example"})
+    [first] = m.api.get(path)["items"]
+    assert m.api.post(path)["items"] == [first]
+    assert m.api.request("POST", path + "/import", {"selector": "mail", "private_key": pem[:200]}).status == 422
+    replies = [m.api.post(path + "/import", {"selector": "mail", "private_key": pem}), m.api.post(path + "/rotate")]
+    assert [(key["selector"], key["state"]) for key in replies[1]["items"]] == [(first["selector"], "active"), ("mail", "waiting")]
+    assert m.api.request("POST", path + "/activate", {}).status == 422
+    m.publish(m.roost("dkim", "show", "api.example"))
+    replies.append(m.api.post(path + "/activate", {}))
+    assert_signs(m, "api.example", {"selector": "mail", "value": record_of(key)})
+    check = m.api.get("/domains/api.example/dns/check")
+    assert {r["name"] for r in check["items"] if r["state"] == "right"} == {key["name"] for key in replies[2]["items"]} and check["missing"] > 0
+
+    audit = json.dumps(m.registry.all("audit"))
+    assert "importDkimKey" in audit and pem.splitlines()[1] not in audit + json.dumps(replies) + m.front.text()
+    assert "PRIVATE" not in audit + json.dumps(replies)

@@ -20,6 +20,16 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: "Check the host, and `systemctl status 'roost*'` on it."
 
+      # A part that fails is a RoostProblem. This also catches one that fails too briefly each time to be reported.
+      - alert: RoostMailPathUnproved
+        expr: avg_over_time(roost_mail_path_proved[15m]) < 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Probes do not pass through the host of {{ $labels.instance }}"
+          description: "`roost status` shows each part of the mail path."
+
       - alert: RoostNotMonitored
         expr: absent(up{job=~"roost.*"})
         for: 5m

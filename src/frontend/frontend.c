@@ -28,6 +28,7 @@
 #include "log.h"
 #include "login_admins.h"
 #include "smtp_sessions.h"
+#include "mail_path.h"
 #include "source_driver.h"
 #include "sources_host.h"
 #include "names.h"
@@ -408,6 +409,7 @@ static void retire(void *arg)
 {
 	struct frontend *fe = arg;
 
+	mail_path_stop(fe->mail_path);
 	locations_retire(fe->locations);
 	fe_queue_stop();
 }
@@ -429,6 +431,7 @@ static void started(void *arg)
 	struct frontend *fe = arg;
 
 	config_advise(fe->config, ADVICE_FRONTEND);
+	mail_path_start(fe->mail_path);
 	fe_queue_start(fe->config);
 	log_event(LOG_INFO, "frontend.role.started", LOG_STR("imap", role_address(fe->role, "imap_listen")),
 	          LOG_STR("lmtp", role_address(fe->role, "lmtp_listen")),
@@ -442,6 +445,7 @@ static void reloaded(void *arg, const struct fault *tls_why)
 	if (tls_why != NULL)
 		log_event(LOG_ERROR, "frontend.tls.unreadable", LOG_FAULT(tls_why));
 	take_limits(fe);
+	mail_path_start(fe->mail_path);
 	frontend_reload_certificates(fe);
 }
 
@@ -461,6 +465,7 @@ static void stop(void *arg)
 		log_event(LOG_INFO, "frontend.role.stopping");
 	for (size_t i = 0; i < fe->loops.count; i++)
 		loop_post(fe->loops.at[i], end_shard, &fe->shards[i]);
+	mail_path_stop(fe->mail_path);
 	probes_stop(fe);
 	fe_queue_stop();
 	frontend_names_stop(fe);
@@ -477,6 +482,7 @@ static bool close_all(void *arg, struct fault *why)
 	struct frontend *fe = arg;
 
 	(void)why;
+	mail_path_join(fe->mail_path);
 	sources_close();
 	fe_push_free(&fe->push);
 	smtp_sessions_free(&fe->smtp_sessions);
@@ -565,10 +571,12 @@ bool frontend_run(const struct config *config, struct fault *why)
 	fe->name = config_string(config, "member");
 	list_init(&fe->probes);
 	fe->reach = reach_new(fe);
+	fe->mail_path = mail_path_new(fe);
 	fe->jmap = fe_jmap_new();
 	take_limits(fe);
 	ok = role_run(&frontend_class, fe, config, why);
 	reach_free(&fe->reach);
+	mail_path_free(&fe->mail_path);
 	fe_jmap_free(&fe->jmap);
 	free(fe);
 	return ok;

@@ -61,6 +61,7 @@ struct frontend {
 	struct name_check *name_check;     /* frontend_names.c */
 	struct capabilities *capabilities;
 	struct reach *reach;
+	struct mail_path *mail_path;
 	struct domain_watch *domain_watch;
 	uint64_t seen_change; /* the last one of the log for which sessions were ended; on the registry's thread */
 	struct list probes;   /* probe.c */

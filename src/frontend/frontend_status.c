@@ -6,6 +6,7 @@
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "json.h"
+#include "mail_path.h"
 #include "metric.h"
 #include "on_demand.h"
 #include "public_site.h"
@@ -56,6 +57,7 @@ void frontend_status_json(void *arg, struct buffer *to)
 	locations_status_json(fe->locations, to);
 	json_key_u64(to, "waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	reach_json(fe->reach, to);
+	mail_path_json(fe->mail_path, to);
 	fe_queue_json(to);
 	public_site_json(&site, to);
 	role_facts_json(fe->role, to);
@@ -87,6 +89,7 @@ void frontend_metrics(void *arg, struct buffer *to)
 	login_service_metrics(fe->login_service, to);
 	metric_add(to, "roost_frontend_waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	reach_metrics(fe->reach, to);
+	mail_path_metrics(fe->mail_path, to);
 	fe_queue_metrics(to);
 	role_facts_metrics(fe->role, to);
 	tls_metrics(fe->tls, to);

@@ -77,6 +77,31 @@ static void describe_server(struct api_call *call, json_t *server)
 	}
 }
 
+static const char *path_state_of(const json_t *object)
+{
+	const char *state = registry_text(object, "state");
+
+	return strcmp(state, "passed") == 0 || strcmp(state, "failed") == 0 ? state : "unknown";
+}
+
+static json_t *describe_mail_path(const json_t *path)
+{
+	const json_t *reported = json_object_get(path, "parts");
+	json_t *parts = json_array();
+
+	for (size_t i = 0; i < json_array_size(reported); i++) {
+		const json_t *p = json_array_get(reported, i);
+
+		(void)json_array_append_new(parts, json_pack("{s:s, s:s, s:s, s:o, s:o, s:o}", "name",
+		                                             registry_text(p, "name"), "title",
+		                                             registry_text(p, "title"), "state", path_state_of(p),
+		                                             "address", text_or_null(p, "address"), "server",
+		                                             text_or_null(p, "server"), "why", text_or_null(p, "why")));
+	}
+	return json_pack("{s:s, s:I, s:o}", "state", path_state_of(path), "age_seconds",
+	                 (json_int_t)registry_number(path, "age_s"), "parts", parts);
+}
+
 static void describe_frontend(json_t *frontend)
 {
 	const json_t *page = json_object_get(frontend, "status");
@@ -84,6 +109,9 @@ static void describe_frontend(json_t *frontend)
 	                          registry_number(page, "managesieve_sessions");
 
 	describe_daemon(frontend);
+	if (json_object_get(page, "mail_path") != NULL)
+		(void)json_object_set_new(frontend, "mail_path",
+		                          describe_mail_path(json_object_get(page, "mail_path")));
 	(void)json_object_set_new(frontend, "deliveries", member_or_null(page, "accepted", JSON_INTEGER));
 	(void)json_object_set_new(frontend, "sessions",
 	                          json_object_size(page) > 0 ? json_integer((json_int_t)sessions) : json_null());
@@ -269,7 +297,12 @@ static json_t *list_certificates(struct api_call *call)
 #define SERVER_TYPE \
 	"{name:string epoch:integer master:string|null serving:boolean|null drained:boolean awaited:boolean " \
 	"mailboxes:integer|null archived_bytes:integer|null members:[" MEMBER_TYPE "]}"
-#define FRONTEND_TYPE "{" DAEMON_MEMBERS "up:boolean sessions:integer|null deliveries:integer|null}"
+#define PATH_STATE_TYPE "'passed'|'failed'|'unknown'"
+#define MAIL_PATH_TYPE \
+	"{state:" PATH_STATE_TYPE " age_seconds:integer parts:[{name:string title:string state:" PATH_STATE_TYPE \
+	" address:string|null server:string|null why:string|null}]}"
+#define FRONTEND_TYPE \
+	"{" DAEMON_MEMBERS "up:boolean sessions:integer|null deliveries:integer|null mail_path?:" MAIL_PATH_TYPE "}"
 #define SEVERITY_TYPE "'ok'|'notice'|'warning'|'critical'"
 
 /* clang-format off */

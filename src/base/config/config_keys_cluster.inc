@@ -117,6 +117,11 @@
 	{ "duplicatesuppression", "B", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "Deliver a message to a mailbox only once, by its Message-ID; the same on all members" },
 
+	/* The mail path */
+	{ "mail_programs_file", "F", CONFIG_STRING, NULL, 0, 0, NULL,
+	  "List of this host's mail programs, which `roost setup` writes. If it is set, the frontend [checks them and sends probes](mail-path.md)" },
+	{ "mail_probe_interval_s", "F", CONFIG_NUMBER, "60", 1, 3600, NULL, "Seconds between these checks" },
+
 	/* Log and threads */
 	{ "log_level", "MBF", CONFIG_CHOICE, "info", 0, 0, "error warning info debug", "Lowest level that is logged" },
 	{ "log_logins", "BF", CONFIG_SWITCH, "yes", 0, 0, NULL, "Log the successful logins of users" },

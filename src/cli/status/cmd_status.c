@@ -14,6 +14,7 @@
 #include "node_line.h"
 #include "registry_remote.h"
 #include "health_archive.h"
+#include "status_path.h"
 
 /* Without the mupdate server its last word on D is out of date. */
 static bool is_shown_up(const struct health *h, const struct health_daemon *d)
@@ -451,6 +452,7 @@ static void print_all(struct health *h, const json_t *all, struct printer *out)
 	}
 	(void)putchar('\n');
 	print_frontend_table(json_object_get(all, "frontends"), out);
+	status_print_paths(h);
 }
 
 static void print_status(const struct args *a, struct health *h, bool has_directory)

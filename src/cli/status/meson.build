@@ -5,5 +5,6 @@ layer_sources += files(
   'cmd_top.c',
   'cmd_wait.c',
   'murder_health.c',
+  'status_path.c',
   'top_screen.c',
 )

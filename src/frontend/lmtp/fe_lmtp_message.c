@@ -104,6 +104,10 @@ static void end_of_data(struct fe_lmtp *s)
 	char text[160] = "552 5.3.4 the message is larger than maxmessagesize";
 
 	line_session_enter(&s->line, LINE_COMMAND);
+	if (s->probe_id[0] != '\0') {
+		fe_lmtp_probe_end(s);
+		return;
+	}
 	name_message(s);
 	if (s->no_room != NULL) {
 		(void)snprintf(text, sizeof(text), "452 4.3.1 %s", s->no_room);
@@ -123,7 +127,7 @@ void fe_lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 	struct fe_lmtp *s = fe_lmtp_of(line);
 
 	(void)cmd;
-	if (!s->has_mail || s->rcpt_count == 0) {
+	if (!s->has_mail || (s->rcpt_count == 0 && s->probe_id[0] == '\0')) {
 		line_session_reply(&s->line, s->has_mail ? "503 5.5.1 no recipient is valid" : "503 5.5.1 MAIL first");
 		return;
 	}

@@ -117,6 +117,8 @@ void fe_lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 {
 	struct fe_lmtp *s = fe_lmtp_of(line);
 
+	if (s->has_mail && fe_lmtp_probe_rcpt(s, cmd->address))
+		return;
 	if (!s->has_mail) {
 		line_session_reply(&s->line, "503 5.5.1 MAIL first");
 	} else if (s->rcpt_count >= config_number(s->fe->config, "lmtp_max_recipients")) {

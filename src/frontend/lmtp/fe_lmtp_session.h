@@ -30,8 +30,9 @@ struct fe_lmtp {
 	struct fe_lookup lookup;
 	struct buffer waiting; /* the address, while FLMTP_LOOKING_UP */
 	bool waiting_ignores_quota;
-	struct fe_check *check; /* while FLMTP_CHECKING */
-	bool skips_checks;      /* for the rest of this transaction */
+	struct fe_check *check;          /* while FLMTP_CHECKING */
+	bool skips_checks;               /* for the rest of this transaction */
+	char probe_id[FRONTEND_ID_SIZE]; /* of the transaction's only recipient, if that is a probe's; else empty */
 	struct fe_delivery **deliveries;
 	struct fe_lmtp_waiter *waiters; /* one for each of them */
 	size_t delivery_count, deliveries_left;
@@ -63,6 +64,13 @@ void fe_lmtp_cmd_rcpt(struct line_session *line, const struct lmtp_command *cmd)
 void fe_lmtp_source_answered(void *session);
 /* Free the recipients from FIRST on. */
 void fe_lmtp_drop_recipients(struct fe_lmtp *s, size_t first);
+
+/* fe_lmtp_probe.c */
+
+/* Answer a RCPT if ADDRESS is a probe's, or if the transaction is one. False: it is an ordinary recipient. */
+bool fe_lmtp_probe_rcpt(struct fe_lmtp *s, struct bytes address);
+/* The probe's message is complete: pass it on, and answer it. */
+void fe_lmtp_probe_end(struct fe_lmtp *s);
 
 /* fe_lmtp_message.c */
 

@@ -4,6 +4,8 @@
 #include "fe_map_private.h"
 #include "fe_srs.h"
 #include "folder_senders.h"
+#include "mail_path.h"
+#include "probe_address.h"
 #include "registry.h"
 
 enum fe_address_result fe_map_domains(struct fe_lookup *l, struct bytes key, struct buffer *value)
@@ -12,10 +14,12 @@ enum fe_address_result fe_map_domains(struct fe_lookup *l, struct bytes key, str
 	return key.n > 0 && bytes_find(key, '@') == key.n ? fe_address_domain(l, key) : FE_ADDRESS_UNKNOWN;
 }
 
-/* Postfix also looks up the addresses of other sites, which must not match a user or an alias by their local part. */
+/* Postfix also looks up the addresses of other sites, which must not match a user or an alias by their local part.
+ * No catch-all applies to a probe. */
 static enum fe_address_result resolve_own_address(struct fe_lookup *l, struct bytes address)
 {
-	const enum fe_address_result result = fe_address_is_ours(l, address);
+	const enum fe_address_result result = probe_address_id(address, NULL) ? FE_ADDRESS_UNKNOWN
+	                                                                      : fe_address_is_ours(l, address);
 
 	return result == FE_ADDRESS_FOUND ? fe_address_resolve(l, address) : result;
 }
@@ -27,8 +31,13 @@ enum fe_address_result fe_map_recipients(struct fe_lookup *l, struct bytes key, 
 	struct registry_txn *t = registry_read();
 	const bool has_domains = address_has_domain_records(t);
 	enum fe_address_result result;
+	struct bytes probe;
 
 	registry_end(&t);
+	if (probe_address_id(key, &probe)) {
+		(void)lmtp_address_write(value, key);
+		return mail_path_awaits(l->fe->mail_path, probe) ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
+	}
 	if (fe_srs_is_reserved(l->fe->config, key))
 		return FE_ADDRESS_UNKNOWN; /* the alias map has the valid ones */
 	result = has_domains ? resolve_own_address(l, key) : fe_address_resolve(l, key);

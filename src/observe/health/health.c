@@ -52,6 +52,7 @@ void health_judge(json_t *facts, struct health *h)
 		judge_buckets(h);
 		judge_missing_accounts(h);
 		judge_frontends(h);
+		judge_mail_paths(h);
 		judge_queues(h);
 	}
 	judge_hosts(h);

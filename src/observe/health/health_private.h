@@ -5,6 +5,9 @@
 #include "health_figures.h"
 #include "health_words.h"
 
+/* The kind of the one notice with which all is not known to be well. */
+#define HEALTH_PATH_UNPROVED "mail_path_unproved"
+
 void health_read_facts(struct health *h);
 /* Whether D says that it is connected to the mupdate server. */
 bool health_has_directory(const struct health_daemon *d);
@@ -35,6 +38,7 @@ void judge_registry(struct health *h, struct health_daemon *d);
 const char *judge_account_upgrade(struct health *h);
 void judge_frontends(struct health *h);
 void judge_queues(struct health *h);
+void judge_mail_paths(struct health *h);
 void judge_hosts(struct health *h);
 void judge_files(struct health *h);
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "buffer.h"
-#include "health_figures.h"
+#include "health_private.h"
 
 #define TEXT_MAX 2000
 
@@ -166,5 +166,9 @@ const char *health_failover_text(struct health *h, const struct health_server *s
 
 const char *health_headline(const struct health *h)
 {
-	return h->severity >= HEALTH_WARNING ? h->problems[0].text : "All is well";
+	HEALTH_EACH (p, h->problems, h->problem_count) {
+		if (p->severity >= HEALTH_WARNING || strcmp(p->kind, HEALTH_PATH_UNPROVED) == 0)
+			return p->text;
+	}
+	return "All is well";
 }

@@ -10,6 +10,7 @@ layer_sources += files(
   'judge_files.c',
   'judge_hosts.c',
   'judge_queue.c',
+  'judge_mail_path.c',
   'judge_routes.c',
   'judge_servers.c',
 )

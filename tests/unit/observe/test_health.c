@@ -35,6 +35,10 @@
 	"'f1':{'self':true}", SAYS("f1", "'joining':true,'directory':false,'uptime_s':" #uptime), \
 		"'mupdate':{'up':false,'status':null},'a1':null,'a2':null,'f2':null,'a':null"
 #define RESTARTED(uptime) "'a1':null,'a2':null", SAYS("mupdate", "'uptime_s':" #uptime)
+#define PATH(state, parts) SAYS("f1", "'mail_path':{'state':'" state "','parts':[" parts "]}")
+#define PORT(name, address) \
+	"{'name':'" name "','title':'Postfix','state':'failed','unit':'postfix','address':'" address "'}"
+#define UNDELIVERED(epoch) PATH("failed", "{'name':'delivery','state':'failed','server':'a','epoch':" #epoch "}")
 #define NEW_RULES "'site_naming':'virtdomains: off'"
 #define ALONE "'a':{'in_sync':'a1'}"
 #define NO_FRONTEND "'f1':null,'f2':null", SAYS("a2", "'user_logins':0")
@@ -238,6 +242,19 @@ static const struct row {
 	  { SAYS("f1", NO_A), SAYS("f1", "'reaches':{'c':{'ok':false}}") },
 	  "c frontend_isolated f1;",
 	  "" },
+	{ "proved path", { PATH("passed", "") }, "", "All is well" },
+	{ "unproved path", { PATH("unknown", "") }, "n mail_path_unproved f1;", "OK: The mail path of f1" },
+	{ "overdue path",
+	  { SAYS("f1", "'mail_path':{'overdue':true,'age_s':600}") },
+	  "w mail_path_overdue f1;",
+	  "10 min" },
+	{ "ports of one program",
+	  { PATH("failed", PORT("smtp", "h:25") "," PORT("submission", "h:587")) },
+	  "c mail_program_down f1/postfix;",
+	  "h:25, h:587" },
+	{ "undelivered probe", { UNDELIVERED(2) }, "c mail_path_broken f1/delivery/a;", "not delivered to a" },
+	{ "probe of an earlier term", { UNDELIVERED(1) }, "n mail_path_unproved f1;", "" },
+	{ "probe without a master", { UNDELIVERED(2), NO_MASTER }, "c no_master a;n mail_path_unproved f1;", "" },
 	{ "dead frontend", { DEAD("f1") }, "w frontend_down f1;", "1 of 2" },
 	{ "the last one", { DEAD("f1"), "'f2':null" }, "c frontend_down f1;", "no frontend is left" },
 	{ "starting", { SAYS("f1", "'ready':false") }, "w frontend_not_ready f1;", "" },

@@ -1,0 +1,70 @@
+/* status_path.c - each part that has not passed gets a line of its own. */
+#include "status_path.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "health_words.h"
+
+#define PATH_ROW "%-15s %-7s %-10s %s\n"
+
+static bool has_part_passed(const json_t *part)
+{
+	return strcmp(health_string(part, "state"), "passed") == 0;
+}
+
+/* The ports of Postfix have one title. */
+static const char *titles_of_passed(struct health *h, const json_t *parts)
+{
+	const char *titles = "", *last = "";
+	const json_t *part, *other;
+	size_t i, k;
+
+	json_array_foreach (parts, i, part) {
+		const char *title = health_string(part, "title");
+		bool is_listed = strcmp(title, last) != 0;
+
+		json_array_foreach (parts, k, other)
+			is_listed = is_listed &&
+			            (has_part_passed(other) || strcmp(health_string(other, "title"), title) != 0);
+		if (is_listed)
+			titles = health_join(h, titles, title);
+		last = title;
+	}
+	return health_say(h, "%s", titles[0] != '\0' ? titles : "-");
+}
+
+static void print_path_of(struct health *h, const struct health_daemon *f, const json_t *path)
+{
+	const json_t *parts = json_object_get(path, "parts"), *part;
+	const char *age = health_say(h, "%s ago", health_duration(h, health_number(path, "age_s")));
+	size_t i;
+
+	(void)printf(PATH_ROW, f->name, health_say(h, "%s", health_string(path, "state")),
+	             json_array_size(parts) > 0 ? age : "not yet", titles_of_passed(h, parts));
+	json_array_foreach (parts, i, part) {
+		const char *address = health_string(part, "address");
+
+		if (!has_part_passed(part))
+			(void)printf("%16s%s\n", "",
+			             health_say(h, "%-7s %s%s%s: %s", health_string(part, "state"),
+			                        health_string(part, "title"), address[0] != '\0' ? " at " : "", address,
+			                        health_string(part, "why")));
+	}
+}
+
+void status_print_paths(struct health *h)
+{
+	bool has_heading = false;
+
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		const json_t *path = json_object_get(f->page, "mail_path");
+
+		if (path == NULL)
+			continue;
+		if (!has_heading)
+			(void)printf("\n" PATH_ROW, "MAIL PATH", "STATE", "CHECKED", "PASSED");
+		has_heading = true;
+		print_path_of(h, f, path);
+	}
+}

@@ -1,0 +1,197 @@
+/* mail_path.c - the thread that runs the rounds, and decides which failures are reported.
+ *
+ * A program that restarts fails briefly, so a failure is reported only when a later round confirms it. Until then the
+ * part is unknown, and rounds follow each other more quickly. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "log.h"
+#include "path_private.h"
+#include "thread.h"
+
+#define PATH_MIN_TIMEOUT_MS 5000
+#define PATH_MAX_TIMEOUT_MS 15000
+#define PATH_MIN_RETRY_MS 500
+#define PATH_MAX_RETRY_MS 10000
+
+static uint64_t path_interval_ms(const struct mail_path *p)
+{
+	return config_number(p->fe->config, "mail_probe_interval_s") * 1000;
+}
+
+uint64_t path_timeout_ms(const struct mail_path *p)
+{
+	return MAX(PATH_MIN_TIMEOUT_MS, MIN(path_interval_ms(p) / 4, PATH_MAX_TIMEOUT_MS));
+}
+
+bool path_is_stopping(void *arg)
+{
+	const struct mail_path *p = arg;
+
+	return p->is_stopping;
+}
+
+static const struct path_part *same_part_in(const struct path_round *r, const struct path_part *part)
+{
+	for (size_t i = 0; r != NULL && i < r->count; i++) {
+		const struct path_part *other = &r->parts[i];
+
+		if (strcmp(other->name, part->name) == 0 && strcmp(other->address, part->address) == 0 &&
+		    strcmp(other->server, part->server) == 0)
+			return other;
+	}
+	return NULL;
+}
+
+/* A part that has never passed gets longer, because the host may be booting. */
+static void confirm_failure(const struct mail_path *p, struct path_part *part, const struct path_part *before,
+                            uint64_t began_ms)
+{
+	const bool has_failed_before = before != NULL && before->failing_since_ms != 0 && before->epoch == part->epoch;
+	const uint64_t patience_ms = path_interval_ms(p) / (part->has_ever_passed ? 4 : 1);
+
+	part->failing_since_ms = has_failed_before ? before->failing_since_ms : began_ms;
+	if (!has_failed_before || (before->state != PATH_FAILED && began_ms - part->failing_since_ms < patience_ms))
+		part->state = PATH_UNKNOWN;
+}
+
+static void compare_with_last_round(const struct mail_path *p, struct path_round *r)
+{
+	for (struct path_part *part = r->parts; part < r->parts + r->count; part++) {
+		const struct path_part *before = same_part_in(p->round, part);
+		const bool was_failed = before != NULL && before->state == PATH_FAILED;
+
+		part->has_ever_passed = part->state == PATH_PASSED || (before != NULL && before->has_ever_passed);
+		if (part->state == PATH_FAILED)
+			confirm_failure(p, part, before, r->began_ms);
+		if (part->state == PATH_FAILED && !was_failed)
+			log_event(LOG_WARNING, "frontend.path.failed", LOG_STR("part", part->name),
+			          LOG_STR("server", part->server), LOG_STR("why", part->why));
+		else if (part->state == PATH_PASSED && was_failed)
+			log_event(LOG_INFO, "frontend.path.recovered", LOG_STR("part", part->name),
+			          LOG_STR("server", part->server));
+	}
+}
+
+/* While probes are known to stay in Postfix's queue, more of them would only fill it. */
+static uint64_t pause_after_round(const struct mail_path *p, const struct path_round *r, uint64_t *retry_ms)
+{
+	enum path_state worst = PATH_PASSED;
+
+	for (size_t i = 0; i < r->count; i++)
+		worst = MAX(worst, r->parts[i].state);
+	*retry_ms = worst == PATH_PASSED ? 0 : MAX(PATH_MIN_RETRY_MS, MIN(2 * *retry_ms, PATH_MAX_RETRY_MS));
+	if (worst == PATH_PASSED || (worst == PATH_FAILED && r->has_lost_probe))
+		return path_interval_ms(p);
+	return MIN(*retry_ms, path_interval_ms(p));
+}
+
+/* NULL: the key is not set, or the file does not exist. */
+static const char *find_program_list(struct mail_path *p)
+{
+	const char *list = config_string(p->fe->config, "mail_programs_file");
+
+	p->has_list = list != NULL && (access(list, F_OK) == 0 || errno != ENOENT);
+	return p->has_list ? list : NULL;
+}
+
+/* Returns the time until the next one. */
+static uint64_t run_and_publish_round(struct mail_path *p, uint64_t *retry_ms)
+{
+	const char *list = find_program_list(p);
+	struct path_round *r = list != NULL && frontend_is_ready(p->fe) ? path_round_run(p, list) : NULL, *old;
+
+	if (p->is_stopping) {
+		path_round_free(&r);
+		return 0;
+	}
+	if (r != NULL)
+		compare_with_last_round(p, r);
+	(void)pthread_mutex_lock(&p->lock);
+	old = p->round;
+	p->round = r;
+	p->wanted_ms = clock_mono_ms();
+	(void)pthread_mutex_unlock(&p->lock);
+	path_round_free(&old);
+	if (r == NULL)
+		return list != NULL ? PATH_MIN_RETRY_MS : path_interval_ms(p);
+	return pause_after_round(p, r, retry_ms);
+}
+
+static void *run_rounds(void *arg)
+{
+	struct mail_path *p = arg;
+	uint64_t retry_ms = 0;
+
+	while (!p->is_stopping) {
+		const struct timespec next = clock_deadline(run_and_publish_round(p, &retry_ms));
+
+		(void)pthread_mutex_lock(&p->lock);
+		while (!p->wants_round && !p->is_stopping && pthread_cond_timedwait(&p->changed, &p->lock, &next) == 0)
+			continue;
+		if (p->wants_round)
+			retry_ms = 0;
+		p->wants_round = false;
+		(void)pthread_mutex_unlock(&p->lock);
+	}
+	return NULL;
+}
+
+struct mail_path *mail_path_new(struct frontend *fe)
+{
+	struct mail_path *p = must_calloc(1, sizeof(*p));
+	pthread_condattr_t monotonic;
+
+	p->fe = fe;
+	p->wanted_ms = clock_mono_ms();
+	list_init(&p->probes);
+	(void)pthread_mutex_init(&p->lock, NULL);
+	(void)pthread_condattr_init(&monotonic);
+	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+	(void)pthread_cond_init(&p->changed, &monotonic);
+	(void)pthread_condattr_destroy(&monotonic);
+	return p;
+}
+
+/* If the thread cannot be started, the status reports that the rounds are overdue. */
+void mail_path_start(struct mail_path *p)
+{
+	if (p->is_stopping || find_program_list(p) == NULL)
+		return;
+	(void)pthread_mutex_lock(&p->lock);
+	p->wants_round = p->has_thread;
+	p->wanted_ms = clock_mono_ms();
+	(void)pthread_cond_broadcast(&p->changed);
+	(void)pthread_mutex_unlock(&p->lock);
+	if (!p->has_thread)
+		p->has_thread = thread_start(&p->thread, "mail-path", run_rounds, p, NULL);
+}
+
+void mail_path_stop(struct mail_path *p)
+{
+	(void)pthread_mutex_lock(&p->lock);
+	p->is_stopping = true;
+	(void)pthread_cond_broadcast(&p->changed);
+	(void)pthread_mutex_unlock(&p->lock);
+}
+
+void mail_path_join(struct mail_path *p)
+{
+	if (p->has_thread)
+		(void)pthread_join(p->thread, NULL);
+	p->has_thread = false;
+}
+
+void mail_path_free(struct mail_path **p)
+{
+	path_round_free(&(*p)->round);
+	(void)pthread_cond_destroy(&(*p)->changed);
+	(void)pthread_mutex_destroy(&(*p)->lock);
+	free(*p);
+	*p = NULL;
+}

@@ -1,0 +1,29 @@
+/* mail_path.h - proves that mail can pass through this host (docs/reference/mail-path.md).
+ *
+ * While mail_programs_file is set, a thread runs rounds. A round checks each program of that file, and sends one probe
+ * message each way through Postfix. A probe returns by LMTP, and is relayed to the master of each server. */
+#ifndef ROOST_FRONTEND_PATH_MAIL_PATH_H
+#define ROOST_FRONTEND_PATH_MAIL_PATH_H
+
+#include "frontend_private.h"
+
+struct mail_path *mail_path_new(struct frontend *fe);
+/* Begin a round now, if the configuration asks for rounds. On the home loop. */
+void mail_path_start(struct mail_path *p);
+/* No round begins after this, and the running one is cancelled. On the home loop. */
+void mail_path_stop(struct mail_path *p);
+/* Wait for the thread. Call it after mail_path_stop(), before freeing the frontend's list. */
+void mail_path_join(struct mail_path *p);
+/* Sets *P to NULL. */
+void mail_path_free(struct mail_path **p);
+
+/* Whether the probe ID is under way. Any thread. */
+bool mail_path_awaits(struct mail_path *p, struct bytes id);
+/* The probe ID has come back as MESSAGE, which is borrowed. One that is not awaited is ignored. On SH's loop. */
+void mail_path_receive(struct fe_shard *sh, struct bytes id, struct bytes message);
+
+/* Append "mail_path" to a JSON object, or the metrics; nothing unless mail_programs_file exists. Any thread. */
+void mail_path_json(struct mail_path *p, struct buffer *to);
+void mail_path_metrics(struct mail_path *p, struct buffer *to);
+
+#endif

@@ -1,0 +1,9 @@
+layer_sources += files(
+  'mail_path.c',
+  'path_probe.c',
+  'path_programs.c',
+  'path_relay.c',
+  'path_report.c',
+  'path_round.c',
+  'path_signature.c',
+)

@@ -1,0 +1,120 @@
+/* path_private.h - what the files of frontend/path share. */
+#ifndef ROOST_FRONTEND_PATH_PATH_PRIVATE_H
+#define ROOST_FRONTEND_PATH_PATH_PRIVATE_H
+
+#include <pthread.h>
+
+#include "client_stream.h"
+#include "mail_path.h"
+
+#define PATH_WHY_SIZE 256
+
+enum path_state {
+	PATH_PASSED,
+	PATH_UNKNOWN, /* it was not checked, or it has failed too briefly to be reported */
+	PATH_FAILED,
+};
+
+/* A program's port, a stage of the probes, or the delivery to one server. The strings are in the round's arena. */
+struct path_part {
+	const char *name, *title;
+	const char *address, *unit; /* of a program; otherwise "" */
+	const char *server;         /* of a delivery; otherwise "" */
+	uint64_t epoch;             /* of that server */
+	enum path_state state;
+	char why[PATH_WHY_SIZE]; /* unless it has passed */
+	bool has_ever_passed;
+	uint64_t failing_since_ms; /* 0: its last check has not failed */
+};
+
+struct path_round {
+	struct arena arena;
+	struct path_part *parts;
+	size_t count;
+	uint64_t began_ms;
+	int64_t list_changed_us; /* the modification time of mail_programs_file */
+	bool has_lost_probe;     /* Postfix has accepted a probe, and has not delivered it */
+};
+
+/* What a master has answered to a probe. */
+struct path_delivery {
+	char server[LOCATIONS_SERVER_MAX];
+	uint64_t epoch;
+	char why[PATH_WHY_SIZE]; /* empty: it has confirmed the probe */
+};
+
+struct path_probe {
+	struct list in_path;
+	char id[FRONTEND_ID_SIZE];
+	bool is_accepted, has_returned;
+	char why[PATH_WHY_SIZE];          /* unless it has returned */
+	struct buffer message;            /* as it has returned */
+	struct path_delivery *deliveries; /* owned */
+	size_t delivery_count, unanswered;
+};
+
+struct mail_path {
+	struct frontend *fe;
+	pthread_t thread;
+	bool has_thread; /* on the home loop */
+	atomic_bool is_stopping;
+	atomic_bool has_list; /* without one, setup has started no program on this host, and nothing is reported */
+
+	pthread_mutex_t lock; /* guards what follows, and the probes in the list */
+	pthread_cond_t changed;
+	bool wants_round;
+	uint64_t wanted_ms;       /* since when rounds could have run */
+	struct list probes;       /* struct path_probe, under way */
+	struct path_round *round; /* the last one; NULL: none has ended */
+};
+
+/* How long a round waits for a program, for a probe to return, and then for the masters. */
+uint64_t path_timeout_ms(const struct mail_path *p);
+/* The `is_cancelled` of clients; ARG is the mail_path. */
+bool path_is_stopping(void *arg);
+
+/* path_round.c: check everything once. Each part is passed or failed, or unknown if another part is the cause. */
+struct path_round *path_round_run(struct mail_path *p, const char *list);
+/* Sets *R to NULL; NULL is allowed. */
+void path_round_free(struct path_round **r);
+
+/* path_programs.c: the checks block, and run concurrently. */
+
+enum path_way { PATH_NO_PROBE, PATH_INCOMING, PATH_OUTGOING };
+
+struct path_check {
+	struct mail_path *path;
+	const struct path_program *program;
+	const char *address, *unit;
+	char why[PATH_WHY_SIZE]; /* empty: the program has answered */
+	bool is_listening;       /* although it has failed: it accepts connections */
+	struct path_probe probe; /* if the program has a way */
+};
+
+struct path_program {
+	const char *name, *title;
+	void (*check)(struct path_check *c);
+	const char
+		*field; /* instead of CHECK: only the filter can reach it, and writes "ok" into this field of a probe */
+	enum path_way way;    /* of the probe that is sent to this port */
+	const char *waits_on; /* the name of a program without which this one cannot answer; may be NULL */
+	bool carries_probes;
+};
+/* NULL: NAME is not known. */
+const struct path_program *path_program_find(struct bytes name);
+
+/* path_probe.c: send PROBE over SMTP, which has been greeted, and wait for its return and for the masters. */
+void path_probe_send(struct mail_path *p, struct client_stream *smtp, struct path_probe *probe);
+void path_probe_fini(struct path_probe *probe);
+/* Record the answer of the probe ID's delivery number INDEX, unless that probe is over. WHY NULL: it is confirmed. */
+void path_probe_answered(struct mail_path *p, const char *id, size_t index, uint64_t epoch, const char *why);
+
+/* path_relay.c: send MESSAGE to SERVER's master. path_probe_answered() follows, unless the frontend stops. */
+void path_relay(struct fe_shard *sh, const char *id, size_t index, const char *server, struct bytes message);
+
+/* path_signature.c: whether MESSAGE has a valid DKIM signature of DOMAIN, by the key SELECTOR. PUBLIC_KEY is
+ * in base64. Any thread. */
+bool path_signature_check(struct bytes message, const char *domain, const char *selector, const char *public_key,
+                          struct fault *why);
+
+#endif

@@ -1,0 +1,158 @@
+/* judge_mail_path.c - the programs on each frontend's host, and the probes that pass through them. The frontend has
+ * already left out failures that are brief, or that another one explains. */
+#include <string.h>
+
+#include "health_private.h"
+
+static const struct path_effect {
+	const char *part;
+	enum health_severity severity;
+	const char *effect;
+	const char *advice; /* NULL: it is a program, which is restarted */
+} path_effects[] = {
+	{ "smtp", HEALTH_CRITICAL, "the host accepts no mail", NULL },
+	{ "site-smtp", HEALTH_CRITICAL, "mail from JMAP and Sieve waits", NULL },
+	{ "submission", HEALTH_CRITICAL, "users cannot send mail there", NULL },
+	{ "submissions", HEALTH_CRITICAL, "users cannot send mail there", NULL },
+	{ "rspamd", HEALTH_CRITICAL, "incoming and outgoing mail is deferred", NULL },
+	{ "redis", HEALTH_WARNING, "the spam filter cannot learn, or use what it has learned", NULL },
+	{ "unbound", HEALTH_CRITICAL, "mail from and to other sites is deferred", NULL },
+	{ "mta-sts", HEALTH_CRITICAL, "mail to other sites waits", NULL },
+	{ "nginx", HEALTH_CRITICAL, "webmail is down", NULL },
+	{ "php", HEALTH_CRITICAL, "webmail is down", NULL },
+	{ "incoming", HEALTH_CRITICAL, "Incoming mail does not pass",
+	  "Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`." },
+	{ "outgoing", HEALTH_CRITICAL, "Outgoing mail does not pass",
+	  "Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`." },
+	{ "filter", HEALTH_CRITICAL, "Incoming mail is not filtered",
+	  "Run `roost setup` there, which shows how the settings of Postfix and Rspamd differ from Roost's." },
+	{ "signing", HEALTH_CRITICAL, "Outgoing mail is not signed correctly",
+	  "Check the key with `roost dkim show`, and read `journalctl -u rspamd` there. `roost setup` shows changed settings." },
+	{ "delivery", HEALTH_CRITICAL, "Mail is not delivered",
+	  "Read the log of that server's master, and check the network to its LMTP port." },
+	{ "list", HEALTH_WARNING, "The mail programs are not checked", "Run `roost setup` there." },
+};
+
+/* A frontend of a later release may report other parts. */
+static const struct path_effect *effect_of_part(const json_t *part)
+{
+	static const struct path_effect other = { "", HEALTH_WARNING, "A check of the mail path fails",
+		                                  "Read the frontend's log." };
+
+	HEALTH_EACH (e, path_effects, sizeof(path_effects) / sizeof(path_effects[0])) {
+		if (strcmp(e->part, health_string(part, "name")) == 0)
+			return e;
+	}
+	return &other;
+}
+
+static bool has_part_failed(const json_t *part)
+{
+	return strcmp(health_string(part, "state"), "failed") == 0;
+}
+
+/* One problem names all failing ports of a program. */
+static void blame_program(struct health *h, struct health_daemon *f, const json_t *parts, const json_t *part)
+{
+	const struct path_effect *e = effect_of_part(part);
+	const char *unit = health_string(part, "unit"), *addresses = "";
+	const json_t *other;
+	size_t i;
+
+	json_array_foreach (parts, i, other) {
+		if (has_part_failed(other) && strcmp(health_string(other, "unit"), unit) == 0)
+			addresses = health_join(h, addresses, health_string(other, "address"));
+	}
+	health_raise(&f->severity, e->severity);
+	health_add(h, (struct health_problem){
+			      e->severity, "mail_program_down", health_say(h, "%s/%s", f->name, unit),
+			      health_say(h, "%s does not work on %s (%s): %s", health_string(part, "title"),
+	                                 health_host(h, f), f->name, e->effect),
+			      health_say(h, "Read `journalctl -u '%s*'` there, then run: systemctl restart %s (%s: %s)",
+	                                 unit, unit, addresses, health_string(part, "why")) });
+}
+
+/* Otherwise the server has its problem already, or the failure is that of a former master. */
+static bool should_deliver(const struct health *h, const struct health_daemon *f, const json_t *part)
+{
+	const char *why;
+
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (strcasecmp(s->name, health_string(part, "server")) == 0)
+			return health_reach(f, s, &why) != HEALTH_DOWN &&
+			       (s->is_cyrus || (s->serving != NULL && !s->serving->is_stopping &&
+			                        s->successor == NULL && s->epoch == health_number(part, "epoch")));
+	}
+	return false;
+}
+
+static void blame_stage(struct health *h, struct health_daemon *f, const json_t *part)
+{
+	const struct path_effect *e = effect_of_part(part);
+	const char *server = health_string(part, "server");
+
+	health_raise(&f->severity, e->severity);
+	health_add(h, (struct health_problem){ e->severity, "mail_path_broken",
+	                                       health_say(h, "%s/%s%s%s", f->name, health_string(part, "name"),
+	                                                  server[0] != '\0' ? "/" : "", server),
+	                                       health_say(h, "%s %s%s%s %s (%s): %s", e->effect,
+	                                                  server[0] != '\0' ? "to " : "", server,
+	                                                  server[0] != '\0' ? " from" : "on", health_host(h, f),
+	                                                  f->name, health_string(part, "why")),
+	                                       e->advice });
+}
+
+/* Returns whether a problem was found. */
+static bool judge_path_parts(struct health *h, struct health_daemon *f, const json_t *parts)
+{
+	const size_t before = h->problem_count;
+	const json_t *part;
+	size_t i;
+
+	json_array_foreach (parts, i, part) {
+		if (!has_part_failed(part))
+			continue;
+		if (effect_of_part(part)->advice == NULL)
+			blame_program(h, f, parts, part);
+		else if (health_string(part, "server")[0] == '\0' || should_deliver(h, f, part))
+			blame_stage(h, f, part);
+	}
+	return h->problem_count > before;
+}
+
+static const char *first_open_part(struct health *h, const json_t *parts)
+{
+	const json_t *part;
+	size_t i;
+
+	json_array_foreach (parts, i, part) {
+		if (strcmp(health_string(part, "state"), "passed") != 0)
+			return health_say(h, " (%s: %s)", health_string(part, "title"), health_string(part, "why"));
+	}
+	return "";
+}
+
+static void judge_path_of(struct health *h, struct health_daemon *f, const json_t *path)
+{
+	const json_t *parts = json_object_get(path, "parts");
+
+	if (health_flag(path, "overdue"))
+		health_blame(h, f, HEALTH_WARNING, "mail_path_overdue",
+		             health_say(h, "The mail path of %s has not been checked for %s", f->name,
+		                        health_duration(h, health_number(path, "age_s"))),
+		             "Read its log, and restart it if this lasts.");
+	else if (!judge_path_parts(h, f, parts) && strcmp(health_string(path, "state"), "passed") != 0)
+		health_blame(h, f, HEALTH_NOTICE, HEALTH_PATH_UNPROVED,
+		             health_say(h, "The mail path of %s is being checked", f->name),
+		             health_say(h, "Ask again in a moment%s.", first_open_part(h, parts)));
+}
+
+void judge_mail_paths(struct health *h)
+{
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		const json_t *path = json_object_get(f->page, "mail_path");
+
+		if (path != NULL && !f->is_stopping)
+			judge_path_of(h, f, path);
+	}
+}

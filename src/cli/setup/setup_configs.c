@@ -85,6 +85,8 @@ static void add_node_keys(struct host_files *h)
 		            h->s->public_names.at[0]);
 		buffer_add_str(&h->text, "maxmessagesize: " SETUP_MAX_MESSAGE "\n");
 	}
+	if (h->s->domain != NULL)
+		buffer_add_str(&h->text, "user_max_sent_per_hour: 500\ndomain_max_sent_per_hour: 5000\n");
 	buffer_addf(&h->text, "metadata_server: %s\n\nadvertised_host: %s\n", h->s->servers.at[0],
 	            setup_bracketed(h->s, h->host));
 }
@@ -96,11 +98,11 @@ static void add_site_services(struct host_files *h)
 	                                 ? "http_listen: *:80\nhttps_listen: *:443\n"
 	                                 : "http_listen: " SETUP_HTTP_BEHIND_PROXY "\n"
 	                                   "public_ports: http=80 https=443\ntrusted_proxies: 127.0.0.1\n");
-	buffer_add_str(&h->text,
-	               "api_listen: *:" SETUP_CONSOLE_PORT "\n"
-	               "tls_public_dir: " SETUP_PUBLIC_DIR "\nacme_challenge_dir: " SETUP_ACME_DIR "\n"
-	               "\n# Postfix looks up addresses and checks logins here.\n"
-	               "socketmap_listen: " SETUP_SOCKETMAP "\ndovecot_auth_listen: " SETUP_MTA_LOGINS "\n\n");
+	buffer_add_str(&h->text, "api_listen: *:" SETUP_CONSOLE_PORT "\n"
+	                         "tls_public_dir: " SETUP_PUBLIC_DIR "\nacme_challenge_dir: " SETUP_ACME_DIR "\n"
+	                         "\n# Postfix looks up addresses and checks logins here.\n"
+	                         "socketmap_listen: " SETUP_SOCKETMAP "\ndovecot_auth_listen: " SETUP_MTA_LOGINS
+	                         "\npolicy_listen: 127.0.0.1:2529\nqueue_socket: /run/roost-queue/socket\n\n");
 	buffer_addf(&h->text,
 	            "# Only Rspamd gets the DKIM keys, at this socket.\n"
 	            "socketmap_socket: /run/roost/maps\n" DKIM_SIGNER_SETTING "\n%s\n",

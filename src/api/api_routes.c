@@ -16,6 +16,7 @@ extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes
 	trace_routes[];
 extern const struct api_route queue_routes[];
 extern const struct api_route rules_routes[];
+extern const struct api_route sending_routes[];
 
 static const struct {
 	const char *tag; /* groups the routes in openapi.json */
@@ -31,6 +32,7 @@ static const struct {
 	{ "Quotas", quotas_routes },
 	{ "Folders and rights", folders_routes },
 	{ "Sessions", sessions_routes },
+	{ "Locks and limits on sending", sending_routes },
 	{ "Scripts", scripts_routes },
 	{ "Logins and tokens", access_routes },
 	{ "Status", status_routes },

@@ -26,6 +26,7 @@ web_files = files(
   'console/queue.js',
   'console/restore.js',
   'console/rooms.js',
+  'console/sending.js',
   'console/tokens.js',
   'console/trace.js',
   'console/user-calendars.js',

@@ -1,6 +1,7 @@
-/* fuzz_mta_request.c - a socketmap request, and a command of Dovecot's authentication protocol. */
+/* fuzz_mta_request.c - a socketmap request, a policy request, and a command of Dovecot's authentication protocol. */
 #include "dovecot_auth.h"
 #include "fuzz.h"
+#include "policy_request.h"
 #include "socketmap.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -8,6 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const struct bytes input = bytes_make(data, size);
 	struct dovecot_auth_command command;
 	struct socketmap_request request;
+	struct policy_request policy;
 	struct buffer out = { 0 };
 
 	if (socketmap_parse(input, &request) == SOCKETMAP_COMPLETE) {
@@ -15,6 +17,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_touch(request.map);
 		fuzz_touch(request.key);
 		FUZZ_CHECK(socketmap_parse(bytes_sub(input, 0, request.size - 1), &request) == SOCKETMAP_PARTIAL);
+	}
+	if (policy_request_parse(input, &policy) == POLICY_COMPLETE) {
+		FUZZ_CHECK(policy.size <= size && policy.size <= POLICY_MAX_REQUEST);
+		fuzz_touch(policy.user);
+		fuzz_touch(policy.recipient);
+		FUZZ_CHECK(policy_request_parse(bytes_sub(input, 0, policy.size - 1), &policy) == POLICY_PARTIAL);
 	}
 	if (dovecot_auth_parse(input, &command)) {
 		fuzz_touch(command.mechanism);

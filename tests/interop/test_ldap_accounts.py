@@ -199,6 +199,17 @@ def test_an_entry_that_is_created_again_inherits_nothing(site, cure, messages):
     assert site.messages(name) == messages
 
 
+def test_a_lock_overrides_the_entry_until_its_password_is_declared_changed(site):
+    site.add("robbed")
+    assert "kept outside the cluster" in site.user("lock", "robbed")
+    wait_for(lambda: site.login("robbed") == REFUSED, "the frontend has the lock")
+    assert site.deliver("robbed@example.org") == 250
+    status, text = tool(site.m, "unlock", "robbed")
+    assert status == 1 and "--password-changed" in text
+    site.user("unlock", "robbed", "--password-changed")
+    wait_for(lambda: site.login("robbed") == "OK", "the entry decides again")
+
+
 def test_a_renamed_entry_keeps_its_account(site):
     site.add("miller")
     site.rename("miller", "baker")

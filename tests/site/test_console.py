@@ -220,6 +220,24 @@ def test_move_a_user(m, page):
     page.look("jobs")
 
 
+def test_limit_lock_and_unlock_a_user(m, page):
+    m.add_user("robbed")
+    m.run("sieve", "put", "robbed", "main", "-", "--activate", text=f'redirect "thief@example.net"; # {MARKUP}\n')
+    page.open("/users/robbed")
+    page.click("Change the limit on sending")
+    submit(page, "Save", {"Recipients an hour": "40"})
+    page.wait_text("main", "40 recipients an hour")
+    page.click("Lock stolen account")
+    page.click("Lock account")
+    page.wait_text("dialog pre", MARKUP)
+    page.look("user-locked")
+    submit(page, "Close")
+    assert not m.accepts("robbed", password_of("robbed"))
+    page.click("Unlock the user")
+    submit(page, "Unlock", {"New password": "a new long password"})
+    assert m.accepts("robbed", "a new long password")
+
+
 def test_disable_rename_delete_and_restore_a_user(m, page):
     m.add_user("old")
     m.deliver("old@example.org", "Kept")

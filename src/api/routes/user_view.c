@@ -15,7 +15,7 @@ static json_t *summarize_account(struct api_call *call, const struct account *a)
 
 	utc_text((int64_t)(a->created_us / 1000000), UTC_READABLE, created);
 	/* clang-format off */
-	return json_pack("{s:s s:s s:o s:o s:s s:o s:b s:b s:b s:s?}",
+	return json_pack("{s:s s:s s:o s:o s:s s:o s:b s:b s:b s:b s:s?}",
 		"name", a->name,
 		"id", a->id,
 		"display_name", route_text_or_null(bytes_of(registry_text(a->record, "display_name"))),
@@ -23,6 +23,7 @@ static json_t *summarize_account(struct api_call *call, const struct account *a)
 		"state", account_state_name(a->state),
 		"server", route_text_or_null(bytes_of(a->server)),
 		"disabled", registry_flag(a->record, "disabled"),
+		"locked", account_is_locked(a),
 		"held", registry_flag(a->record, "held"),
 		"room", account_is_room(a),
 		"created", a->created_us > 0 ? created : NULL);

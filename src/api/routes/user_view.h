@@ -6,7 +6,7 @@
 
 #define USER_MEMBERS \
 	"name:string id:string display_name:string|null domain:string|null state:'empty'|'new'|'active' " \
-	"server:string|null disabled:boolean held:boolean room:boolean created:time|null"
+	"server:string|null disabled:boolean locked:boolean held:boolean room:boolean created:time|null"
 #define USER_DETAIL \
 	"{" USER_MEMBERS " login:string|null domain_admin:boolean aliases:[string] quota?:integer|null " \
 	"used?:integer|null problem?:string}"

@@ -29,8 +29,9 @@ static const char *const audited_commands[] = {
 	"user passwd",    "user rebind",       "user recreate",      "user rename",        "user set",
 	"sieve activate", "sieve deactivate",  "sieve delete",       "sieve put",          "user forward",
 	"user vacation",  "archive recall",    "archive resume",     "archive init",       "archive drop-holds",
-	"adopt-storage",  "queue retry",       "queue hold",         "queue release",      "queue delete",
-	"dkim create",    "dkim import",       "dkim rotate",        "dkim activate",
+	"adopt-storage",  "user lock",         "user unlock",        "user limit",         "domain limit",
+	"queue retry",    "queue hold",        "queue release",      "queue delete",       "dkim create",
+	"dkim import",    "dkim rotate",       "dkim activate",
 };
 
 /* These commands show a setting unless they are given a change. */
@@ -43,7 +44,8 @@ static bool only_shows(const struct args *a)
 			return false;
 	}
 	return a->count == 1 &&
-	       (strcmp(a->command->name, "user vacation") == 0 || strcmp(a->command->name, "user forward") == 0);
+	       (strcmp(a->command->name, "user vacation") == 0 || strcmp(a->command->name, "user forward") == 0 ||
+	        bytes_ends(bytes_of(a->command->name), BYTES_LIT(" limit")));
 }
 
 static bool is_audited(const struct args *a)

@@ -40,9 +40,11 @@ extern const struct cli_command roost_user_search;
 extern const struct cli_command roost_user_set;
 extern const struct cli_command roost_user_vacation;
 extern const struct cli_command roost_user_forward;
+extern const struct cli_command roost_user_lock, roost_user_unlock, roost_user_limit, roost_domain_limit;
 static const struct cli_command *const user_commands[] = {
 	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list, &roost_user_search,
 	&roost_user_disable, &roost_user_enable, &roost_user_blocked, &roost_user_confirm,
+	&roost_user_lock, &roost_user_unlock, &roost_user_limit,
 	&roost_user_app_password, &roost_user_import_logins,
 	&roost_user_set,
 	&roost_user_vacation,
@@ -67,7 +69,7 @@ extern const struct cli_command
 	roost_quota, roost_quota_show, roost_quota_set, roost_quota_remove, roost_quota_list, roost_dkim,
 	roost_dkim_show, roost_dkim_create, roost_dkim_import, roost_dkim_rotate, roost_dkim_activate, roost_dns;
 static const struct cli_command *const domain_commands[] = {
-	&roost_domain, &roost_domain_create, &roost_domain_set, &roost_domain_delete, &roost_domain_list,
+	&roost_domain, &roost_domain_create, &roost_domain_set, &roost_domain_limit, &roost_domain_delete, &roost_domain_list,
 	&roost_domain_show, &roost_quota, &roost_quota_show, &roost_quota_set, &roost_quota_remove, &roost_quota_list,
 	&roost_dkim, &roost_dkim_show, &roost_dkim_create, &roost_dkim_import, &roost_dkim_rotate, &roost_dkim_activate,
 	&roost_dns, NULL

@@ -1,6 +1,12 @@
-/* cmd_sieve.h - the option that the Sieve commands share when they work without a cluster. */
+/* cmd_sieve.h - what the Sieve commands share with each other and with `roost user lock`. */
 #ifndef ROOST_CLI_CMD_SIEVE_H
 #define ROOST_CLI_CMD_SIEVE_H
+
+#include "config.h"
+#include "printer.h"
+
+/* Print the list "scripts" of USER, with the text of the active one. False with WHY. */
+bool sieve_print_for_review(const struct config *config, const char *user, struct printer *out, struct fault *why);
 
 /* clang-format off */
 #define OPTION_SIEVE_CONFIG \

@@ -7,6 +7,7 @@
 
 #include "arena_grow.h"
 #include "cluster.h"
+#include "cmd_sieve.h"
 #include "command.h"
 #include "imap_admin.h"
 #include "imap_lex.h"
@@ -29,6 +30,7 @@ static const struct table_column failure_columns[] = {
 struct script_listing {
 	struct printer *out;
 	const char *only; /* whose text is printed; NULL: all are listed */
+	bool is_review;   /* all are listed, with the text of the active one */
 	size_t count;
 	struct fault failure; /* why the active script cannot run */
 };
@@ -56,6 +58,17 @@ static void note_script_failure(void *arg, struct bytes line)
 	arena_fini(&a);
 }
 
+/* No line of the script can pass for one of the command's. */
+static void print_indented_script(struct printer *out, struct bytes text)
+{
+	for (size_t end; text.n > 0; text = bytes_from(text, end + 1)) {
+		struct bytes line = bytes_sub(text, 0, end = bytes_find(text, '\n'));
+
+		line.n -= bytes_ends(line, BYTES_LIT("\r"));
+		printer_text(out, "    %.*s\n", BYTES_FMT(line));
+	}
+}
+
 static void print_script(void *arg, struct bytes line)
 {
 	struct script_listing *l = arg;
@@ -68,7 +81,15 @@ static void print_script(void *arg, struct bytes line)
 	          imap_take_atom(&c, &state, &why);
 
 	note_script_failure(l, line);
-	if (ok && l->only == NULL) {
+	if (ok && l->is_review) {
+		const bool is_active = bytes_equal_str(state, "ACTIVE");
+
+		PRINTER_ROW(l->out, cell_text(name), cell_bool(is_active),
+		            is_active ? cell_text(text) : cell_str(NULL));
+		printer_text(l->out, "script: %.*s%s\n", BYTES_FMT(name), is_active ? ", active" : "");
+		if (is_active)
+			print_indented_script(l->out, text);
+	} else if (ok && l->only == NULL) {
 		const bool is_active = bytes_equal_str(state, "ACTIVE");
 		const char *label = !is_active ? "no" : l->failure.kind != FAULT_NONE ? "fails" : "yes";
 
@@ -101,10 +122,10 @@ static bool ask_for_scripts(struct imap_client *asker, struct bytes user, imap_u
 	return ok;
 }
 
-static bool list_scripts(const struct config *config, const char *user, const char *only, struct printer *out,
-                         struct fault *why)
+/* COLUMNS is NULL if no list is printed. */
+static bool read_user_scripts(const struct config *config, const char *user, const struct table_column *columns,
+                              struct script_listing *l, struct fault *why)
 {
-	struct script_listing l = { .out = out, .only = only };
 	struct imap_client *asker;
 	struct cluster c;
 	char separator;
@@ -112,12 +133,31 @@ static bool list_scripts(const struct config *config, const char *user, const ch
 
 	if (!cluster_read(config, &c, why))
 		return false;
-	if (only == NULL)
-		printer_list(out, "scripts", script_columns);
+	if (columns != NULL)
+		printer_list(l->out, "scripts", columns);
 	asker = imap_admin_at_frontend(config, &c, &separator, why);
-	ok = asker != NULL && ask_for_scripts(asker, bytes_of(user), print_script, &l, why);
+	ok = asker != NULL && ask_for_scripts(asker, bytes_of(user), print_script, l, why);
 	imap_client_free(&asker);
 	cluster_fini(&c);
+	return ok;
+}
+
+bool sieve_print_for_review(const struct config *config, const char *user, struct printer *out, struct fault *why)
+{
+	static const struct table_column columns[] = {
+		{ .key = "name" }, { .key = "active" }, { .key = "text" }, { 0 }
+	};
+	struct script_listing l = { .out = out, .is_review = true };
+
+	return read_user_scripts(config, user, columns, &l, why);
+}
+
+static bool list_scripts(const struct config *config, const char *user, const char *only, struct printer *out,
+                         struct fault *why)
+{
+	struct script_listing l = { .out = out, .only = only };
+	const bool ok = read_user_scripts(config, user, only == NULL ? script_columns : NULL, &l, why);
+
 	if (ok && l.count == 0 && only != NULL)
 		return fault_set(why, FAULT_CLIENT, "%s has no script \"%s\"", user, only);
 	if (ok && l.count == 0)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "account_login.h"
+#include "account_rules.h"
 #include "address.h"
 #include "registry_remote.h"
 
@@ -30,11 +31,31 @@ static void print_login(struct summary *s, struct registry_txn *t, const struct 
 
 	printer_field(s->out, "login", cell_str(login));
 	printer_field(s->out, "disabled", cell_bool(is_disabled));
+	printer_field(s->out, "locked", cell_bool(account_is_locked(a)));
 	printer_field(s->out, "held", cell_bool(is_held));
 	printer_text(s->out, "login: %s%s\n", login != NULL ? login : "not in the cluster",
-	             is_disabled ? ", disabled"
-	             : is_held   ? ", held after a restore"
-	                         : "");
+	             account_is_locked(a) ? ", locked"
+	             : is_disabled        ? ", disabled"
+	             : is_held            ? ", held after a restore"
+	                                  : "");
+}
+
+json_t *account_summary_copy_rules(struct registry_txn *t, const struct account *a)
+{
+	return json_deep_copy(registry_peek(t, RULES_RECORDS, bytes_of(a->id)));
+}
+
+bool account_summary_print_forwarding(const json_t *rules, struct printer *out)
+{
+	static const struct table_column columns[] = { { .key = "address" }, { 0 } };
+	const struct forwarding f = forwarding_from_record(rules);
+
+	printer_list(out, "forwarding", columns);
+	for (size_t i = 0; i < f.count; i++) {
+		PRINTER_ROW(out, cell_str(f.addresses[i]));
+		printer_text(out, "forwarding: %s%s\n", f.addresses[i], f.keeps_copy ? "" : ", without a copy");
+	}
+	return f.count > 0;
 }
 
 static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
@@ -59,6 +80,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	if (account_is_room(&a))
 		printer_text(s->out, "room: accepts invitations while it is free\n");
 	print_login(s, t, &a);
+	(void)account_summary_print_forwarding(registry_peek(t, RULES_RECORDS, bytes_of(a.id)), s->out);
 	printer_list(s->out, "aliases", alias_columns);
 	aliases_of_account(t, bytes_of(a.id), print_alias, s);
 	return true;

@@ -2,11 +2,15 @@
 #ifndef ROOST_CLI_ACCOUNT_SUMMARY_H
 #define ROOST_CLI_ACCOUNT_SUMMARY_H
 
-#include "config.h"
-#include "fault.h"
+#include "account.h"
 #include "printer.h"
 
 /* Prints nothing if the cluster keeps no accounts, or none for USER. False with WHY: the registry cannot be read. */
 bool account_summary_print(const struct config *config, struct bytes user, struct printer *out, struct fault *why);
+
+/* A's record of account_rules.h, which the caller owns; NULL if there is none. */
+json_t *account_summary_copy_rules(struct registry_txn *t, const struct account *a);
+/* Print the list "forwarding" of RULES, which may be NULL. Returns whether it has an address. */
+bool account_summary_print_forwarding(const json_t *rules, struct printer *out);
 
 #endif

@@ -3,77 +3,64 @@
 #include <string.h>
 
 #include "account_login.h"
+#include "account_summary.h"
 #include "app_password.h"
 #include "clock.h"
 #include "cmd_session.h"
 #include "command.h"
-#include "names.h"
 #include "registry_remote.h"
-#include "user_logins.h"
+#include "user_access.h"
 #include "web_session.h"
 #include "utc.h"
 #include "words.h"
 
 struct access_change {
 	const struct args *args;
-	const char *user;
-	bool is_in_file;
-	char account_name[REGISTRY_MAX_KEY + 1]; /* a result */
-	bool is_held;                            /* likewise */
+	struct accessed_user user;
 	bool disables;
 	struct app_password password;
+	bool is_held;  /* a result */
+	json_t *rules; /* likewise; owned */
 };
-
-/* A user of users_file may have neither an INBOX nor an account yet. */
-static bool find_user(struct registry_txn *t, struct access_change *c, struct account *account_r, struct fault *why)
-{
-	const struct config *config = c->args->config;
-	const bool ok = c->is_in_file ? login_account_make(t, config, bytes_of(c->user), account_r, why)
-	                              : (!names_is_mutf7(bytes_of(c->user)) &&
-	                                 login_account_find(t, config, bytes_of(c->user), account_r)) ||
-	                                        registry_remote_account(t, config, c->user, account_r, why);
-
-	if (ok)
-		(void)snprintf(c->account_name, sizeof(c->account_name), "%s", account_r->name);
-	return ok;
-}
-
-static bool change_access(struct access_change *c, registry_update_fn *fn, struct fault *why)
-{
-	const struct config *config = c->args->config;
-	struct users_key key;
-
-	return login_name_check_ordinary(config, bytes_of(c->user), why) &&
-	       login_file_lookup(config, c->user, &c->is_in_file, &key, why) &&
-	       registry_remote_once(config, fn, c, why);
-}
 
 static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct access_change *c = arg;
 	struct account a;
 
-	if (!find_user(t, c, &a, why))
+	if (!user_access_find(t, &c->user, &a, why))
 		return false;
 	c->is_held = registry_flag(a.record, "held");
-	if (c->disables)
+	if (!c->disables && account_is_locked(&a))
+		return fault_set(why, FAULT_CLIENT, "%s is locked; `roost user unlock` sets a new password", a.name);
+	if (c->disables) {
 		web_session_end_all(t, a.name); /* or they would continue when the user is enabled again */
+		json_decref(c->rules);
+		c->rules = account_is_locked(&a) ? NULL : account_summary_copy_rules(t, &a);
+	}
 	account_set_disabled(t, &a, c->disables);
 	return true;
 }
 
 static int run_user_disable(const struct args *a)
 {
-	struct access_change c = { .args = a, .user = a->operands[0], .disables = true };
+	struct access_change c = { .args = a,
+		                   .user = { .config = a->config, .name = a->operands[0] },
+		                   .disables = true };
 	struct fault why;
 	int status;
 
-	if (!change_access(&c, set_disabled, &why))
+	if (!user_access_change(&c.user, set_disabled, &c, &why)) {
+		json_decref(c.rules);
 		return command_failed(&why);
-	printer_field(a->out, "user", cell_str(c.account_name));
+	}
+	printer_field(a->out, "user", cell_str(c.user.account_name));
 	printer_field(a->out, "disabled", cell_bool(true));
-	printer_text(a->out, "%s is disabled, and still receives mail.\n", c.account_name);
-	status = session_end_all(a, c.account_name);
+	printer_text(a->out, "%s is disabled, and still receives mail.\n", c.user.account_name);
+	if (account_summary_print_forwarding(c.rules, a->out))
+		printer_text(a->out, "The mail is still forwarded; `roost user forward NAME --off` stops that.\n");
+	json_decref(c.rules);
+	status = session_end_all(a, c.user.account_name);
 	if (status != 0)
 		(void)fputs("roost user: some sessions may continue; end them with `roost session end`\n", stderr);
 	return status;
@@ -81,14 +68,14 @@ static int run_user_disable(const struct args *a)
 
 static int run_user_enable(const struct args *a)
 {
-	struct access_change c = { .args = a, .user = a->operands[0] };
+	struct access_change c = { .args = a, .user = { .config = a->config, .name = a->operands[0] } };
 	struct fault why;
 
-	if (!change_access(&c, set_disabled, &why))
+	if (!user_access_change(&c.user, set_disabled, &c, &why))
 		return command_failed(&why);
-	printer_field(a->out, "user", cell_str(c.account_name));
+	printer_field(a->out, "user", cell_str(c.user.account_name));
 	printer_field(a->out, "disabled", cell_bool(false));
-	printer_text(a->out, "%s is enabled.\n", c.account_name);
+	printer_text(a->out, "%s is enabled.\n", c.user.account_name);
 	if (c.is_held)
 		(void)fputs(
 			"The login came from a backup, and is held until `roost user confirm` or `roost user passwd`.\n",
@@ -122,7 +109,7 @@ static bool store_app_password(void *arg, struct registry_txn *t, struct fault *
 	struct access_change *c = arg;
 	struct account a;
 
-	return find_user(t, c, &a, why) && account_add_app_password(t, &a, &c->password, why);
+	return user_access_find(t, &c->user, &a, why) && account_add_app_password(t, &a, &c->password, why);
 }
 
 /* Standard output gets only the password, so that a script can use it. */
@@ -139,7 +126,7 @@ static bool add_app_password(struct access_change *c, struct fault *why)
 	c->password.hash = (const char *)hash.p;
 	c->password.protocols = (const char *)protocols.p;
 	c->password.created_us = (uint64_t)clock_wall_us();
-	ok = ok && change_access(c, store_app_password, why);
+	ok = ok && user_access_change(&c->user, store_app_password, c, why);
 	if (ok) {
 		(void)fprintf(stderr, "This password is valid for %s, and will not be shown again:\n",
 		              c->password.protocols);
@@ -158,14 +145,14 @@ static bool remove_app_password(void *arg, struct registry_txn *t, struct fault 
 	struct access_change *c = arg;
 	struct account a;
 
-	return find_user(t, c, &a, why) && account_revoke_app_password(t, &a, c->password.name, why);
+	return user_access_find(t, &c->user, &a, why) && account_revoke_app_password(t, &a, c->password.name, why);
 }
 
 static bool revoke_app_password(struct access_change *c, struct fault *why)
 {
-	if (!change_access(c, remove_app_password, why))
+	if (!user_access_change(&c->user, remove_app_password, c, why))
 		return false;
-	printer_field(c->args->out, "user", cell_str(c->account_name));
+	printer_field(c->args->out, "user", cell_str(c->user.account_name));
 	printer_field(c->args->out, "revoked", cell_str(c->password.name));
 	printer_text(c->args->out, "The password is revoked. Open sessions continue until `roost session end`.\n");
 	return true;
@@ -185,7 +172,7 @@ static bool print_app_passwords(void *arg, struct registry_txn *t, struct fault 
 	struct app_password p;
 	struct account a;
 
-	if (!find_user(t, c, &a, why))
+	if (!user_access_find(t, &c->user, &a, why))
 		return false;
 	printer_list(c->args->out, "app_passwords", columns);
 	for (size_t i = 0; account_app_password(t, &a, i, &p); i++) {
@@ -218,7 +205,9 @@ static bool check_app_password(const struct args *a, struct fault *why)
 
 static int run_user_app_password(const struct args *a)
 {
-	struct access_change c = { .args = a, .user = a->operands[1], .password.name = a->operands[2] };
+	struct access_change c = { .args = a,
+		                   .user = { .config = a->config, .name = a->operands[1] },
+		                   .password.name = a->operands[2] };
 	struct fault why;
 	bool ok;
 
@@ -235,7 +224,8 @@ const struct cli_command roost_user_disable = {
 	.summary = "Refuse a user's logins, but keep delivering their mail",
 	.operands = "NAME",
 	.description = "Refuses the user's logins with any password, token or certificate, and ends and lists their "
-	               "sessions. Administrators can still act as the user.",
+	               "sessions. Administrators can still act as the user. Their forwarding and Sieve scripts continue; "
+	               "`roost user lock` suspends those too.",
 	.example = "roost user disable fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -52,17 +52,16 @@ static bool ask_master(struct masters *m, const char *user, const char *server, 
 	return ok;
 }
 
-/* False also if that is not known. */
-static bool is_old_member(const struct cluster_node *member)
+bool rules_support_lacks_field(const struct cluster_node *n, const char *field)
 {
-	const char *address = member->at.at[SERVICE_ADMIN];
+	const char *address = n->at.at[SERVICE_ADMIN];
 	struct buffer text = { 0 };
 	json_t *status = NULL;
 	bool is_old;
 
-	if (member->is_up && address[0] != '\0' && http_get(address, "/status.json", STATUS_TIMEOUT_MS, &text) == 200)
+	if (n->is_up && address[0] != '\0' && http_get(address, "/status.json", STATUS_TIMEOUT_MS, &text) == 200)
 		status = json_loadb((const char *)text.p, text.n, 0, NULL);
-	is_old = status != NULL && json_object_get(status, "user_rules") == NULL;
+	is_old = status != NULL && json_object_get(status, field) == NULL;
 	json_decref(status);
 	buffer_fini(&text);
 	return is_old;
@@ -75,7 +74,8 @@ static bool has_old_replica(const struct masters *m, const char *server)
 	for (size_t i = 0; i < m->cluster.member_count; i++) {
 		const struct cluster_node *n = &m->cluster.members[i];
 
-		if (bytes_equal_nocase_str(bytes_of(n->server), server) && &n->at != master && is_old_member(n))
+		if (bytes_equal_nocase_str(bytes_of(n->server), server) && &n->at != master &&
+		    rules_support_lacks_field(n, "user_rules"))
 			return true;
 	}
 	return false;

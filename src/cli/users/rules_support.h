@@ -2,6 +2,7 @@
 #ifndef ROOST_CLI_RULES_SUPPORT_H
 #define ROOST_CLI_RULES_SUPPORT_H
 
+#include "cluster.h"
 #include "config.h"
 #include "fault.h"
 
@@ -17,5 +18,8 @@ struct rules_support rules_support_vacation(const struct config *config, const c
 /* COUNT is the number of addresses. */
 struct rules_support rules_support_forwarding(const struct config *config, const char *user, const char *server,
                                               size_t count);
+
+/* Whether the status of the daemon N has no FIELD, because it is of an earlier release. False if that is not known. */
+bool rules_support_lacks_field(const struct cluster_node *n, const char *field);
 
 #endif

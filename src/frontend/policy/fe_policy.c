@@ -26,6 +26,7 @@ struct fe_policy {
 	struct fe_check *check;
 	struct fe_recipient recipient;
 	size_t recipient_count;
+	struct buffer sender;
 	char op_id[FRONTEND_ID_SIZE];
 };
 
@@ -36,6 +37,7 @@ static void forget_policy_request(struct fe_policy *s)
 	if (s->recipient_count > 0)
 		fe_recipient_fini(&s->recipient);
 	s->recipient_count = 0;
+	buffer_fini(&s->sender);
 }
 
 /* Always true. */
@@ -128,12 +130,19 @@ static void on_quota_checked(void *arg, const char *refusal, bool is_late)
 	resume_policy(s);
 }
 
+static void begin_quota_check(struct fe_policy *s, const struct policy_request *r)
+{
+	fe_choose_id(s->op_id);
+	buffer_add(&s->sender, r->sender);
+	s->check = fe_check_begin(s->base.shard,
+	                          &(struct fe_check_request){ buffer_bytes(&s->sender), r->message_size, s->op_id,
+	                                                      &s->recipient, on_quota_checked, s });
+}
+
 /* Whatever is not known to be full is accepted. So is an alias with several targets, for the sake of the others. */
 static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 {
 	const uint64_t mark = on_demand_mark();
-	const struct fe_check_request check = { BYTES_NONE,    r->message_size,  s->op_id,
-		                                &s->recipient, on_quota_checked, s };
 	enum fe_address_result result;
 
 	if (!bytes_equal_str(r->state, "RCPT") || r->recipient.n == 0 || r->recipient.n > ADDRESS_MAX_LENGTH)
@@ -141,10 +150,9 @@ static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 	result = fe_address_is_ours(&s->lookup, r->recipient);
 	if (result == FE_ADDRESS_FOUND)
 		result = fe_address_route(&s->lookup, r->recipient, keep_first_recipient, s);
-	fe_choose_id(s->op_id);
 	if (result == FE_ADDRESS_FOUND && on_demand_mark() == mark && s->recipient_count == 1 &&
 	    s->recipient.folder == NULL)
-		s->check = fe_check_begin(s->base.shard, &check);
+		begin_quota_check(s, r);
 	return s->check == NULL && answer_policy(s, NO_OBJECTION);
 }
 

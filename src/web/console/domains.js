@@ -10,6 +10,7 @@ import { rememberQuery } from "../shared/shell.js";
 import { badge, banner, button, card, copyable, empty, facts, heading, quiet, table, usage } from "../shared/widgets.js";
 import { createAlias } from "./aliases.js";
 import { addButton, change, commas, go, link, parseSize, qualified, rowButton, serverField, sizeField, userField, userLink, withoutEmpty } from "./parts.js";
+import { sendLimit } from "./sending.js";
 import { createUser } from "./users.js";
 
 function settingFields(domain) {
@@ -105,7 +106,7 @@ function settingsCard(domain, isAdmin, reload) {
 	return card("Settings", { actions: isAdmin && rowButton("Change", "the settings", () => editSettings(domain, reload)) }, facts([
 		["Quota", storage(domain)],
 		["New users", [domain.user_quota === null ? "No quota" : `${size(domain.user_quota)} each`, `, on ${domain.server ?? "any server"}`]],
-	]));
+	]), sendLimit(path`/domains/${domain.name}`, isAdmin));
 }
 
 function adminCard(domain, isAdmin, reload) {

@@ -9,6 +9,7 @@ import { badge, banner, button, card, facts, quiet, usage } from "../shared/widg
 import { createAlias } from "./aliases.js";
 import { change, commas, go, link, newPasswordField, parseSize, qualified, rowButton, serverField, showJob, sizeField } from "./parts.js";
 import { toggleRoom } from "./rooms.js";
+import { lockUser, sendLimit, unlockUser } from "./sending.js";
 import { userTabs } from "./user-tabs.js";
 import { userBadges } from "./users.js";
 
@@ -53,7 +54,7 @@ function setDisabled(user, reload) {
 	const action = user.disabled ? "Enable" : "Disable";
 	return change({
 		title: `${action} ${user.name}?`,
-		text: user.disabled ? "The user can log in again." : "The user is disconnected and cannot log in. Mail is still delivered.",
+		text: user.disabled ? "The user can log in again." : "The user is disconnected and cannot log in. Mail is still delivered, and their forwarding and scripts continue.",
 		action,
 		danger: !user.disabled,
 		submit: () => save(user, { disabled: !user.disabled }),
@@ -127,7 +128,8 @@ function loginCard(user, caller, reload) {
 		["Display name", user.display_name ?? quiet("None"), rowButton("Change", "the display name", () => setDisplayName(user, reload))],
 		["Password", LOGINS[user.login] ?? user.login ?? quiet("Not stored in the cluster"), rowButton("Change", "the password", () => setPassword(user, reload))],
 		["State", badges.length ? badges : badge("ok", "Active"), [user.held && rowButton("Release", "the user", () => release(user, reload)),
-			rowButton(user.disabled ? "Enable" : "Disable", "the user", () => setDisabled(user, reload))]],
+			user.locked ? rowButton("Unlock", "the user", () => unlockUser(user, reload))
+				: rowButton(user.disabled ? "Enable" : "Disable", "the user", () => setDisabled(user, reload))]],
 		["Room", user.room ? "Accepts invitations while it is free" : quiet("No"), rowButton("Change", "the use as a room", () => toggleRoom(user, reload))],
 		["Created", time(user.created)],
 	]));
@@ -142,13 +144,14 @@ function mailCard(user, caller, reload) {
 		["Server", user.server, isAdmin && rowButton("Move", "the user", () => move(user))],
 		["Domain", user.domain && link(path`/domains/${user.domain}`, user.domain)],
 		["History", commas([isAdmin && link(path`/trace?user=${user.name}`, "Recent mail"), link(path`/audit?q=${user.name}`, "Changes")].filter(Boolean))],
-	]));
+	]), sendLimit(path`/users/${user.name}`, isAdmin || !user.domain_admin));
 }
 
 export function userPage({ caller, names: [name] }) {
 	return [userTabs(name, ""), loaded(() => get(path`/users/${name}`), (user, reload) => [
 		user.problem && banner("warning", user.problem),
 		h("div.columns", loginCard(user, caller, reload), mailCard(user, caller, reload)),
-		h("div.actions", button("Delete user", () => deleteUser(user), { kind: "danger" })),
+		h("div.actions", button(user.locked ? "Repeat the lock" : "Lock stolen account", () => lockUser(user, reload), { kind: "danger" }),
+			button("Delete user", () => deleteUser(user), { kind: "danger" })),
 	])];
 }

@@ -10,7 +10,7 @@ import { badge, card, heading } from "../shared/widgets.js";
 import { addButton, change, go, link, newPasswordField, parseSize, qualified, serverField, sizeField, userLink, withoutEmpty } from "./parts.js";
 
 export function userBadges(user) {
-	return [user.disabled && badge("critical", "Disabled"), user.held && badge("warning", "Held"),
+	return [user.disabled && badge("critical", user.locked ? "Locked" : "Disabled"), user.held && badge("warning", "Held"),
 		user.state === "new" && badge("warning", "Waiting for its server"), user.state === "empty" && badge("unknown", "No INBOX")]
 		.filter(Boolean).map(element => [" ", element]);
 }

@@ -313,3 +313,14 @@ def test_a_failure_is_not_an_empty_list(site):
     assert (done.returncode, done.stdout) == (1, b"") and b"has no mailbox" in done.stderr
     with open("/dev/full", "wb") as full:
         assert subprocess.run([ROOST, "user", "list", "--json", "-C", site.admin_conf], stdout=full, timeout=60, check=False).returncode == 1
+
+
+def test_limits_and_locks(site):
+    assert run(site, "user", "create", "robbed", "--no-password").returncode == 0
+    assert result(site, "user", "limit", "robbed", 5) == {"limit": 5, "sent": 0}
+    assert result(site, "user", "lock", "robbed")["locked"]
+    assert not result(site, "user", "unlock", "robbed", "--password-changed")["locked"]
+    assert run(site, "user", "delete", "robbed").returncode == 0
+    config = pathlib.Path(site.dir, "domains.conf")
+    config.write_text(site.admin_conf.read_text() + "virtdomains: userid\ndefaultdomain: example.org\n")
+    assert result(site, "domain", "limit", "example.org", config=config) == {"limit": None, "sent": 0}

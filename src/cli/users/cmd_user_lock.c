@@ -1,0 +1,313 @@
+/* cmd_user_lock.c - `roost user lock|unlock NAME`. One update of the registry locks the account. The other steps are
+ * all tried even if one fails, and the command can be repeated. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "account_login.h"
+#include "account_summary.h"
+#include "api_token.h"
+#include "app_password.h"
+#include "clock.h"
+#include "cluster.h"
+#include "cmd_session.h"
+#include "cmd_sieve.h"
+#include "command.h"
+#include "password_hash.h"
+#include "password_prompt.h"
+#include "queue_hosts.h"
+#include "rules_support.h"
+#include "source_account.h"
+#include "user_access.h"
+#include "web_session.h"
+
+struct account_locking {
+	struct accessed_user user;
+	struct buffer hash; /* the new one; empty: the password is kept outside the cluster */
+
+	struct registry_txn *t;
+	const char *id;
+	char server[REGISTRY_MAX_KEY + 1];
+	json_t *rules; /* owned; may be NULL */
+	bool has_revoked_password, is_disabled;
+	size_t app_passwords, tokens;
+};
+
+static bool find_locked_user(struct account_locking *l, struct registry_txn *t, struct account *a, struct fault *why)
+{
+	if (!user_access_find(t, &l->user, a, why))
+		return false;
+	(void)snprintf(l->server, sizeof(l->server), "%s", a->state == ACCOUNT_ACTIVE ? a->server : "");
+	json_decref(l->rules);
+	l->rules = account_summary_copy_rules(t, a);
+	return true;
+}
+
+/* A login in the cluster replaces the line of users_file at all frontends. */
+static void replace_password(struct account_locking *l, struct registry_txn *t, const struct account *a)
+{
+	account_set_login(t, a, buffer_bytes(&l->hash));
+	if (l->user.is_in_file)
+		account_note_imported(t, l->user.config, bytes_of(l->user.name),
+		                      bytes_make(l->user.file_key.stored, USERS_KEY_SIZE));
+}
+
+static bool show_scripts(const struct args *a, const struct account_locking *l, struct fault *why)
+{
+	return l->server[0] == '\0' || sieve_print_for_review(a->config, l->user.account_name, a->out, why) ||
+	       fault_context(why, "the scripts cannot be shown");
+}
+
+static int end_locking(struct account_locking *l, int status)
+{
+	json_decref(l->rules);
+	buffer_fini(&l->hash);
+	return status;
+}
+
+/* ---- lock ---- */
+
+static bool revoke_token(void *arg, struct bytes name, const json_t *record)
+{
+	struct account_locking *l = arg;
+
+	if (strcmp(registry_text(record, "account"), l->id) == 0) {
+		registry_remove(l->t, TOKEN_RECORDS, name);
+		l->tokens++;
+	}
+	return true;
+}
+
+static bool store_lock(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct account_locking *l = arg;
+	struct account a;
+
+	if (!find_locked_user(l, t, &a, why))
+		return false;
+	l->has_revoked_password = l->user.is_in_file || account_login_hash(t, &a)[0] != '\0';
+	if (l->has_revoked_password)
+		replace_password(l, t, &a);
+	l->app_passwords = account_revoke_app_passwords(t, &a);
+	l->t = t;
+	l->id = a.id;
+	l->tokens = 0;
+	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, revoke_token, l);
+	web_session_end_all(t, a.name);
+	account_lock(t, &a);
+	return true;
+}
+
+static bool make_unknown_password(struct buffer *hash, struct fault *why)
+{
+	char password[APP_PASSWORD_LENGTH + 1];
+	bool ok;
+
+	app_password_make(password);
+	ok = password_hash_make(bytes_of(password), hash, why);
+	explicit_bzero(password, sizeof(password));
+	return ok;
+}
+
+static void print_revocations(struct printer *out, const struct account_locking *l)
+{
+	printer_field(out, "user", cell_str(l->user.account_name));
+	printer_field(out, "locked", cell_bool(true));
+	printer_field(out, "password_revoked", cell_bool(l->has_revoked_password));
+	printer_field(out, "app_passwords_revoked", cell_number(l->app_passwords));
+	printer_field(out, "tokens_revoked", cell_number(l->tokens));
+	printer_text(out, "%s is locked, and still receives mail. Their forwarding and scripts are suspended.\n",
+	             l->user.account_name);
+	printer_text(out, "password: %s\napplication passwords revoked: %zu\ntokens revoked: %zu\n",
+	             l->has_revoked_password ? "revoked" : "kept outside the cluster; change it there",
+	             l->app_passwords, l->tokens);
+}
+
+/* Adds the daemons that may ignore the lock to PROBLEMS. CONSEQUENCE is that of an earlier release. */
+static void check_lock_at(const struct cluster_node *n, bool must_be_up, const char *consequence,
+                          struct buffer *problems)
+{
+	if (!n->is_up && must_be_up)
+		buffer_addf(problems, "; %s cannot be reached", n->name);
+	else if (rules_support_lacks_field(n, "sending_limited"))
+		buffer_addf(problems, "; %s runs an earlier release, which %s", n->name, consequence);
+}
+
+static bool is_master_of_its_server(const struct cluster *c, const struct cluster_node *member)
+{
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (strcmp(c->servers[i].name, member->server) == 0)
+			return strcmp(c->servers[i].master, member->name) == 0;
+	}
+	return false;
+}
+
+static void check_lock_in_cluster(const struct account_locking *l, struct buffer *problems)
+{
+	struct cluster c;
+	struct fault why;
+
+	if (!cluster_read(l->user.config, &c, &why)) {
+		buffer_addf(problems, "; %s", why.what);
+		return;
+	}
+	for (size_t i = 0; i < c.front_count; i++)
+		check_lock_at(&c.fronts[i], true, "does not end SMTP sessions", problems);
+	for (const struct cluster_node *m = c.members; m < c.members + c.member_count; m++) {
+		if (bytes_equal_nocase_str(bytes_of(m->server), l->server))
+			check_lock_at(m, is_master_of_its_server(&c, m), "keeps forwarding", problems);
+	}
+	cluster_fini(&c);
+}
+
+static int complete_lock(const struct args *a, const struct account_locking *l)
+{
+	const char *user = l->user.account_name;
+	struct buffer problems = { 0 };
+	struct fault why;
+	uint64_t held;
+	int status = session_end_all(a, user);
+
+	if (!queue_hold_user(a->config, user, &held, &why))
+		buffer_addf(&problems, "; %s", why.what);
+	printer_field(a->out, "messages_held", cell_number(held));
+	printer_text(a->out, "queued messages held: %llu\n", (unsigned long long)held);
+	(void)account_summary_print_forwarding(l->rules, a->out);
+	check_lock_in_cluster(l, &problems);
+	if (!show_scripts(a, l, &why))
+		buffer_addf(&problems, "; %s", why.what);
+	if (problems.n > 0) {
+		(void)fault_set(&why, FAULT_TRANSIENT, "the lock is incomplete, so repeat it later: %.*s",
+		                BYTES_FMT(bytes_from(buffer_bytes(&problems), 2)));
+		status = command_failed(&why);
+	}
+	buffer_fini(&problems);
+	return status;
+}
+
+static int run_user_lock(const struct args *a)
+{
+	struct account_locking l = { .user = { .config = a->config, .name = a->operands[0] } };
+	struct fault why;
+
+	if (!make_unknown_password(&l.hash, &why) || !user_access_change(&l.user, store_lock, &l, &why))
+		return end_locking(&l, command_failed(&why));
+	print_revocations(a->out, &l);
+	return end_locking(&l, complete_lock(a, &l));
+}
+
+/* ---- unlock ---- */
+
+static bool find_unlockable_user(struct account_locking *l, struct registry_txn *t, bool sets_password,
+                                 struct account *a, struct fault *why)
+{
+	bool has_login;
+
+	if (!find_locked_user(l, t, a, why))
+		return false;
+	if (!account_is_locked(a))
+		return fault_set(why, FAULT_CLIENT, "%s is not locked", a->name);
+	has_login = account_login_hash(t, a)[0] != '\0';
+	if (!sets_password)
+		return !has_login ||
+		       fault_set(why, FAULT_CLIENT, "the password of %s is kept in the cluster, and must be set now",
+		                 a->name);
+	return has_login || !source_account_is_bound(a) ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "the password of %s is kept in LDAP or SQL; change it there, and then add --password-changed",
+	                 a->name);
+}
+
+static bool check_unlock(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct account a;
+
+	return find_unlockable_user(arg, t, true, &a, why);
+}
+
+static bool store_unlock(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct account_locking *l = arg;
+	struct account a;
+
+	if (!find_unlockable_user(l, t, l->hash.n > 0, &a, why))
+		return false;
+	if (l->hash.n > 0)
+		replace_password(l, t, &a);
+	l->is_disabled = registry_flag(a.record, "stays_disabled");
+	account_confirm_login(t, &a);
+	account_unlock(t, &a, (uint64_t)clock_wall_s());
+	return true;
+}
+
+/* No connection stays open while the operator types. */
+static bool unlock_account(const struct args *a, struct account_locking *l, struct fault *why)
+{
+	if (!args_has(a, "--password-changed") &&
+	    !(user_access_change(&l->user, check_unlock, l, why) &&
+	      password_prompt_hash(a->config, args_has(a, "--hash"), &l->hash, why)))
+		return false;
+	/* Waiting mail has its time in seconds, and all that is from before the lock must be older than its end. */
+	(void)usleep((useconds_t)(1000000 - clock_wall_us() % 1000000));
+	return user_access_change(&l->user, store_unlock, l, why);
+}
+
+static int run_user_unlock(const struct args *a)
+{
+	struct account_locking l = { .user = { .config = a->config, .name = a->operands[0] } };
+	struct fault why;
+
+	if (!unlock_account(a, &l, &why))
+		return end_locking(&l, command_failed(&why));
+	printer_field(a->out, "user", cell_str(l.user.account_name));
+	printer_field(a->out, "locked", cell_bool(false));
+	printer_field(a->out, "disabled", cell_bool(l.is_disabled));
+	printer_text(a->out, "%s is unlocked%s. Their forwarding and scripts apply again.\n", l.user.account_name,
+	             l.is_disabled ? ", but stays disabled" : "");
+	(void)account_summary_print_forwarding(l.rules, a->out);
+	if (!show_scripts(a, &l, &why))
+		(void)fprintf(stderr, "warning: %s\n", why.what);
+	printer_text(a->out, "Held mail stays in the queue. List it with `roost queue list --user NAME`, and then run\n"
+	                     "`roost queue release --user NAME` or `roost queue delete --user NAME --yes`.\n");
+	return end_locking(&l, 0);
+}
+
+static bool check_unlock_options(const struct args *a, struct fault *why)
+{
+	return !args_has(a, "--hash") || !args_has(a, "--password-changed") ||
+	       fault_set(why, FAULT_CLIENT, "give either --hash or --password-changed");
+}
+
+/* clang-format off */
+const struct cli_command roost_user_lock = {
+	.name = "user lock",
+	.summary = "Stop all use of a stolen account",
+	.operands = "NAME",
+	.description = "Ends the user's sessions, revokes their password, application passwords and API tokens, and holds "
+	               "their mail in the queues of all hosts. It suspends and shows their forwarding and Sieve "
+	               "scripts. Incoming mail is still stored.\n"
+	               "\n"
+	               "If a host cannot be reached, the command names it and fails. It can be repeated.",
+	.example = "roost user lock fred",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_user_lock,
+};
+
+const struct cli_command roost_user_unlock = {
+	.name = "user unlock",
+	.summary = "Give a locked account a new password",
+	.operands = "NAME",
+	.description = "Reads the new password from standard input, and ends the lock. The user's forwarding and "
+	               "scripts apply again, so remove an intruder's first. Held mail stays in the queue.",
+	.example = "roost user unlock fred",
+	.options = OPTIONS(
+		{ .name = "--hash", .help = "Read a password hash instead." },
+		{ .name = "--password-changed",
+		  .help = "Read no password, because you have changed it in LDAP, SQL or another place outside the cluster." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_unlock_options,
+	.run = run_user_unlock,
+};
+/* clang-format on */

@@ -105,8 +105,8 @@ def objects_in(s3, bucket):
 
 
 def test_the_manual_restores_a_cluster_from_the_bucket_and_the_key(tmp_path):
-    make_key, settings, *_ = blocks("backup.md", "Back up the cluster")
-    configure, *back_up = steps("backup.md")
+    make_key, settings, *_ = blocks("reference/install-by-hand.md", "Backups")
+    configure, *back_up = steps("reference/install-by-hand.md") + steps("backup.md")
     recovery = steps("disaster.md")
     start = recovery[2:-1]
     messages = [b"Subject: %d\r\n\r\n%s\r\n" % (i, os.urandom(300).hex().encode()) for i in range(40)]

@@ -139,6 +139,12 @@ class Host:
         self.container = self.init = None
         self.mounts.close()
 
+    def erase(self):
+        """It stops, and will boot as a new host."""
+        self.cut_power()
+        os.unlink(f"{self.disk}.img")
+        run("mkfs.ext4", "-q", f"{self.disk}.img", "8G")
+
     def sh(self, script):
         """Its output. Each command must succeed."""
         return run("nsenter", "--all", f"--target={self.init}", "bash", "-eo", "pipefail", "-c", "cd\n" + script, env=ENVIRONMENT).strip()

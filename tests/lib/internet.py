@@ -76,12 +76,16 @@ def new_subject():
 
 
 class Internet:
-    """Without a PACKAGE, hosts have this machine's release of Debian, and get the executable under test as `make install` would install it."""
+    """Hosts have the programs, and get the executable under test as `make install` would install it. Their release of Debian is $ROOST_DEBIAN, or this
+    machine's. With a PACKAGE, they are bare hosts of RELEASE instead, which have its file, and can install it and the programs without a mirror."""
 
     def __init__(self, folder, release=None, package=None, ttl=1):
-        self.folder, self.package = folder, package
-        system = debian_hosts.installed_image(PROGRAMS + (self.package_needs() if package else library_packages()), release or own_release())
-        self.compiled = Path(f"{system}-hyperscan")
+        self.folder, self.package, self.release = folder, package, release or os.environ.get("ROOST_DEBIAN") or own_release()
+        if package:
+            system = debian_hosts.image(", ".join([run("dpkg-deb", "--show", "--showformat=${Depends}, ${Recommends}", package), *PROGRAMS]), self.release)
+        else:
+            system = debian_hosts.installed_image(PROGRAMS + library_packages() * (self.release == own_release()), self.release)
+        self.compiled = debian_hosts.CACHE / f"{self.release}-mail-hyperscan"
         with contextlib.ExitStack() as self.undo:
             self.hosts = self.closing(debian_hosts.Site(folder, system, {}, self.prepare))
             self.network, self.ca = self.hosts.network, PublicCa(folder)
@@ -98,9 +102,6 @@ class Internet:
     def closing(self, thing):
         return self.undo.enter_context(contextlib.closing(thing))
 
-    def package_needs(self):
-        return re.findall(r"(?:^|, )([^\s,]+)", run("dpkg-deb", "--field", self.package, "Depends"))
-
     def add_address(self, address):
         run("ip", "-n", self.hosts.netns, "address", "replace", f"{address}/24", "dev", "switch")
 
@@ -116,7 +117,10 @@ class Internet:
         files = {"etc/machine-id": uuid.uuid4().hex + "\n", "etc/unbound/root.hints": self.dns.hints, "etc/unbound/unbound.conf.d/test-network.conf": UNBOUND,
                  "usr/share/dns/root.key": self.dns.anchor,
                  "etc/ssl/certs/public-ca.pem": self.ca.file.read_text(), "etc/ssl/certs/ca-certificates.crt": self.ca.file.read_text()}
+        files["usr/local/share/ca-certificates/public-ca.crt"] = self.ca.file.read_text()
+        (host.root / "var/lib/rspamd").mkdir(exist_ok=True)
         for name, text in files.items():
+            (host.root / name).parent.mkdir(parents=True, exist_ok=True)
             (host.root / name).write_text(text)
         (host.root / f"etc/ssl/certs/{run('openssl', 'x509', '-hash', '-noout', '-in', self.ca.file).strip()}.0").symlink_to("public-ca.pem")
         for file in self.compiled.glob("*.hsmp"):
@@ -142,9 +146,12 @@ class Internet:
     def install(self, host, program=ROOST):
         if self.package:
             copy_package(host, self.package)
-            host.sh("apt-get install -y --no-install-recommends ./roost_*.deb")
+            host.sh("dpkg-divert --local --no-rename --add /usr/share/dns/root.key")
             return
         run(Path(ROOT, "packaging/install-files"), "install", program, env={**os.environ, "DESTDIR": str(host.root), "PREFIX": "/usr"})
+        while lacking := re.findall(r"(\S+) => not found", host.sh("ldconfig; ldd /usr/bin/roost")):  # in another release
+            for name in lacking:
+                shutil.copy(re.search(rf"{re.escape(name)} => (\S+)", run("ldd", program))[1], host.root / "usr/local/lib")
         host.sh("systemd-sysusers; systemd-tmpfiles --create roost.conf; systemctl daemon-reload")
 
     def publish_host(self, name, *addresses):
@@ -223,10 +230,15 @@ class Internet:
 class Site(Internet):
     """The site example.org, whose first host is HOST. Users are named as in commands, and have the password PASSWORD."""
 
-    def set_up(self, options=""):
-        self.host = self.add_host("first", "192.0.2.1")
-        self.sh = self.host.sh
+    def add_first_host(self, program=ROOST):
+        self.host = self.add_host("first", "192.0.2.1", program)
         self.publish_host(PUBLIC_NAME, self.host.address)
+
+    def sh(self, script):
+        return self.host.sh(script)
+
+    def set_up(self, options=""):
+        self.add_first_host()
         self.printed = self.sh(f"roost setup --domain example.org --user fred {options}; echo '{PASSWORD}' | roost user passwd fred")
         self.confirm_key()
         self.publish_domain("example.org")

@@ -57,6 +57,12 @@ def manual(page):
     return Path(ROOT, "docs", page).read_text()
 
 
+def blocks(page, heading):
+    """The blocks of commands or output in a section."""
+    section = manual(page).split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return [textwrap.dedent(block) for block in re.findall(r"^    .*\n(?:\n?    .*\n)*", section, re.M)]
+
+
 def steps(page):
     """(hosts, commands) of each block that follows "On HOSTS:"."""
     return [(where, textwrap.dedent(block)) for where, block in re.findall(r"^On ([^:\n]+):\n\n((?:    .*\n)+)", manual(page), re.M)]

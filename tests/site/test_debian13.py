@@ -1,4 +1,5 @@
 """Debian 13, in folders from debootstrap: the Containerfile's steps, the package that they build, and some of the other tests."""
+import contextlib
 import os
 import re
 import shutil
@@ -10,10 +11,12 @@ import pytest
 
 import containerfile
 import debian_hosts
+import internet
 import scratch
 from container import children
 from debian_hosts import CACHE, run
 from packaged import UNITS, WITHOUT_DOMAIN, assert_has_once, deliver, follow, fresh_site, load, main_pid, master_and_replica, steps
+from quickstart import follow_quickstart
 from roost import ROOT, wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can run debootstrap")
@@ -88,3 +91,8 @@ def test_the_manual_works_on_hosts_with_systemd(builder, tmp_path):
             site["front1"].sh("/usr/share/roost/restart")
             master.sh(f"kill -KILL {main_pid(master)}")
         assert_has_once(site, [deliver(site)])
+
+
+def test_the_quick_start_leads_to_a_public_site(builder, tmp_path):
+    with contextlib.closing(internet.Site(tmp_path, RELEASE, builder.package)) as site:
+        follow_quickstart(site)

@@ -16,8 +16,7 @@ import scratch
 import seaweed
 from debian_hosts import run
 from hosts import add_address, own_network
-from mail_site import blocks
-from packaged import steps
+from packaged import blocks, steps
 from roost import ROOST, wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not seaweed.available() or not shutil.which("etcd"), reason="needs root, SeaweedFS and etcd")

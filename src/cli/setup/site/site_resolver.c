@@ -14,10 +14,11 @@
 
 static const char resolver_text[] =
 	"# From `roost setup`: Postfix asks this host's Unbound.\nnameserver 127.0.0.1\noptions edns0 trust-ad\n";
-/* Debian 12 changes the mode of the file before each start, so the mount cannot be read-only. */
+/* Before each start, Debian 12 changes the mode of the copy, so the mount cannot be read-only. Debian 13 replaces the
+ * copy if it differs from /etc/resolv.conf, so that file is covered too. */
 static const char drop_in_text[] =
 	"# From `roost setup`.\n[Unit]\nAfter=unbound.service\n\n[Service]\nBindPaths=" POSTFIX_RESOLVER
-	":/var/spool/postfix/etc/resolv.conf\n";
+	":/var/spool/postfix/etc/resolv.conf " POSTFIX_RESOLVER ":/etc/resolv.conf\n";
 
 static bool set_resolver_drop_in(struct setup *s, const char *unit, bool is_wanted, bool *has_changed_r,
                                  struct fault *why)

@@ -7,6 +7,7 @@
 #include "frontend_private.h"
 #include "json.h"
 #include "mail_path.h"
+#include "local_account.h"
 #include "metric.h"
 #include "on_demand.h"
 #include "public_site.h"
@@ -39,8 +40,9 @@ void frontend_probe(void *arg)
 void frontend_status_json(void *arg, struct buffer *to)
 {
 	struct frontend *fe = arg;
-	const struct public_site site = fe_dav_public_site(fe);
+	struct public_site site = fe_dav_public_site(fe);
 
+	site.has_signer = local_account_exists(config_string(fe->config, "dkim_signer"));
 	buffer_add_u8(to, '{');
 	json_key_string(to, "role", BYTES_LIT("frontend"));
 	json_key_string(to, "name", bytes_of(fe->name));

@@ -31,13 +31,13 @@ const char *setup_mx_name(const struct setup *s, const char *host)
 
 const char *setup_mx_setting(struct setup *s)
 {
-	const char *line = "mx_hosts:";
+	const char *hosts = "";
 
 	if (!has_mx_for_each(s))
 		return setup_is_address(s->public_names.at[0])
 		               ? ""
-		               : arena_printf(&s->arena, "%s %s\n", line, s->public_names.at[0]);
+		               : arena_printf(&s->arena, "mx_hosts: %s\n", s->public_names.at[0]);
 	for (size_t i = 0; i < s->frontends.count; i++)
-		line = arena_printf(&s->arena, "%s %s", line, s->frontends.at[i]);
-	return arena_printf(&s->arena, "%s\n", line);
+		hosts = arena_printf(&s->arena, "%s %s", hosts, s->frontends.at[i]);
+	return arena_printf(&s->arena, "mx_hosts:%s\nacme_peers:%s\n", hosts, hosts);
 }

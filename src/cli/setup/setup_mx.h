@@ -7,7 +7,7 @@
 /* HOST's own name if the site has several frontends, and their names can all be in the public DNS. Otherwise the public
  * name. */
 const char *setup_mx_name(const struct setup *s, const char *host);
-/* The line `mx_hosts` of frontend.conf. It is empty if the public name is an address. */
+/* The lines `mx_hosts` and `acme_peers` of frontend.conf, as far as the site needs them. */
 const char *setup_mx_setting(struct setup *s);
 
 #endif

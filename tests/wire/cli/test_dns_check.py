@@ -79,7 +79,7 @@ def test_the_records_cover_every_host(m):
 
 def test_dmarc_does_not_enforce_without_a_signer(m):
     signer = m.front.values["dkim_signer"]
-    reload(m.front, dkim_signer=None)
+    reload(m.front, dkim_signer="no-such-account")
     printed = m.roost("dns")
     reload(m.front, dkim_signer=signer)
     assert "p=none" in printed and "_domainkey" not in printed and "There is no DKIM record" in printed

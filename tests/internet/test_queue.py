@@ -35,7 +35,7 @@ def traced(site, search, *kinds):
 
 
 def problems(site):
-    return {p["kind"]: p for p in json.loads(site.sh("roost status --json || true"))["problems"] if p["kind"].startswith("queue_")}
+    return {p["kind"]: p for p in json.loads(site.sh("roost status --json || true"))["health"]["problems"] if p["kind"].startswith("queue_")}
 
 
 def test_mail_is_listed_held_released_and_deleted(site, user):

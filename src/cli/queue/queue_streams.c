@@ -13,6 +13,7 @@
 #define MAX_SAMPLED_FILES 10000 /* further ones are only counted */
 #define OLD_MESSAGE_S 3600
 #define GROWTH_MINUTES 10
+#define MAX_MACHINE_ID 64
 
 struct queue_sample {
 	uint64_t counts[QUEUED_HELD + 1], files_read, old, oldest_s;
@@ -104,22 +105,40 @@ bool queue_stream_status(const struct postfix_queue *q, int fd, struct fault *wh
 	return true;
 }
 
-/* Any account can log under Postfix's name, so the sender's uid is checked. journalctl exits when FD is closed. */
-bool queue_stream_log(const struct postfix_queue *q, struct bytes cursor, int fd, struct fault *why)
+/* Without -m, journalctl follows only the current boot, and the last lines before a reboot would be lost. That option
+ * also adds other hosts' journals, and any account can log under Postfix's name, so the host and the uid are checked.
+ */
+static pid_t spawn_journalctl(const struct postfix_queue *q, struct bytes machine, struct bytes cursor, int fd,
+                              struct fault *why)
 {
 	struct arena a = { 0 };
 	const char *const argv[] = { "journalctl",
-		                     "-afq", /* complete entries, continuously, and no notices */
+		                     "-afmq",
 		                     "--output=json",
 		                     "--output-fields=MESSAGE,SYSLOG_IDENTIFIER",
+		                     "--lines=all",
+		                     cursor.n > 0 ? arena_printf(&a, "--cursor=%.*s", BYTES_FMT(cursor))
+		                                  : "--since=-1h",
 		                     "SYSLOG_FACILITY=2",
 		                     "_UID=0",
 		                     arena_printf(&a, "_UID=%u", q->owner),
-		                     cursor.n > 0 ? "--lines=all" : "--lines=1000",
-		                     cursor.n > 0 ? arena_printf(&a, "--cursor=%.*s", BYTES_FMT(cursor)) : NULL,
+		                     machine.n > 0 ? arena_printf(&a, "_MACHINE_ID=%.*s", BYTES_FMT(machine)) : NULL,
 		                     NULL };
-	const pid_t pid = queue_drop_privileges(q, true, why) ? queue_spawn(argv, -1, fd, why) : -1;
+	const pid_t pid = queue_spawn(argv, -1, fd, why);
 
 	arena_fini(&a);
+	return pid;
+}
+
+bool queue_stream_log(const struct postfix_queue *q, struct bytes cursor, int fd, struct fault *why)
+{
+	struct buffer machine = { 0 };
+	pid_t pid = -1;
+
+	(void)file_read_all("/etc/machine-id", MAX_MACHINE_ID, &machine, NULL, NULL);
+	if (queue_drop_privileges(q, true, why))
+		pid = spawn_journalctl(q, bytes_trim(buffer_bytes(&machine)), cursor, fd, why);
+	buffer_fini(&machine);
+	/* journalctl exits when the frontend disconnects. */
 	return pid > 0 && (queue_await(pid) || fault_set(why, FAULT_OPERATOR, "journalctl has failed"));
 }

@@ -114,9 +114,12 @@ static bool read_delivery_line(struct bytes rest, struct bytes daemon, struct tr
 	return true;
 }
 
-/* Read the end of a line, "; from=<A> to=<A> proto=P helo=<H>", and return the text before it. */
-static struct bytes read_logged_envelope(struct bytes text, struct trace_line *l)
+/* Read up to the " proto=" of "TEXT; from=<A> to=<A> proto=P helo=<H>", or else all of *LINE. Returns TEXT. */
+static struct bytes read_logged_envelope(struct bytes *line, struct trace_line *l)
 {
+	const struct bytes text = *line;
+
+	*line = BYTES_NONE;
 	for (size_t at = 0; (at += bytes_search(bytes_from(text, at), BYTES_LIT("; from=<"))) < text.n; at++) {
 		struct bytes rest = bytes_from(text, at), from, to = BYTES_NONE;
 
@@ -126,6 +129,7 @@ static struct bytes read_logged_envelope(struct bytes text, struct trace_line *l
 		if (bytes_starts(rest, BYTES_LIT(" proto="))) {
 			l->text[TRACE_FROM] = from;
 			l->text[TRACE_TO] = to;
+			*line = rest;
 			return bytes_sub(text, 0, at);
 		}
 	}
@@ -135,7 +139,7 @@ static struct bytes read_logged_envelope(struct bytes text, struct trace_line *l
 /* "STAGE from NAME[ADDRESS]: REPLY; from=...". */
 static bool read_smtp_decision(struct bytes rest, enum trace_kind kind, struct trace_line *l)
 {
-	const struct bytes text = read_logged_envelope(rest, l);
+	const struct bytes text = read_logged_envelope(&rest, l);
 	const struct bytes peer = bytes_from(text, bytes_search(text, BYTES_LIT(" from ")) + 6);
 
 	l->text[TRACE_CLIENT] = bytes_sub(peer, 0, bytes_search(peer, BYTES_LIT(": ")));
@@ -145,16 +149,24 @@ static bool read_smtp_decision(struct bytes rest, enum trace_kind kind, struct t
 	return l->text[TRACE_QUEUE].n > 0 || l->text[TRACE_FROM].n > 0; /* otherwise no search would find it */
 }
 
-/* "FIELD from NAME[ADDRESS]; from=...". */
-static bool read_filter_field(struct bytes rest, struct trace_line *l)
+/* "BEGINNING-OF-FIELD from NAME[ADDRESS]; from=... helo=<H>: FIELD". Postfix logs the field's line breaks as "??". */
+static bool read_filter_field(struct bytes rest, struct arena *a, struct trace_line *l)
 {
 	struct trace_line envelope;
-	struct bytes field = read_logged_envelope(rest, &envelope);
+	struct buffer field = { 0 };
 
-	field.n = bytes_rfind(field, ' ');
+	(void)read_logged_envelope(&rest, &envelope);
+	rest = bytes_from(rest, bytes_search(rest, BYTES_LIT(": ")) + 2);
+	while (rest.n > 0) {
+		const size_t n = bytes_search(rest, BYTES_LIT("??"));
+
+		buffer_addf(&field, "%s%.*s", field.n > 0 ? " " : "", BYTES_FMT(bytes_sub(rest, 0, n)));
+		rest = bytes_from(rest, n + 2);
+	}
 	l->kind = TRACE_MTA_FILTERED;
-	l->text[TRACE_WHY] = bytes_sub(field, 0, field.n - (bytes_ends(field, BYTES_LIT(" from")) ? 5 : 0));
-	return true;
+	l->text[TRACE_WHY] = arena_copy(a, buffer_bytes(&field));
+	buffer_fini(&field);
+	return l->text[TRACE_WHY].n > 0;
 }
 
 static bool read_receiver_line(struct bytes rest, struct arena *a, struct trace_line *l)
@@ -165,7 +177,7 @@ static bool read_receiver_line(struct bytes rest, struct arena *a, struct trace_
 		return l->text[TRACE_MSGID].n > 0;
 	}
 	if (skip_log_text(&rest, "milter-header-info: header "))
-		return read_filter_field(rest, l);
+		return read_filter_field(rest, a, l);
 	(void)skip_log_text(&rest, "milter-");
 	if (skip_log_text(&rest, "reject: "))
 		return read_smtp_decision(rest, TRACE_MTA_REFUSED, l);

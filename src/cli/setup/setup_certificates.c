@@ -6,14 +6,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base64.h"
 #include "file.h"
 #include "setup_private.h"
 
 #define AUTHORITY_DAYS 7300
 #define BACKDATED_DAYS 1 /* for hosts whose clock is behind, or in the wrong zone */
 #define RENEW_WITHIN_DAYS 30
-#define DKIM_KEY_BITS 2048 /* RSA, because many receivers verify nothing else */
 
 struct signer {
 	X509 *cert;
@@ -76,7 +74,7 @@ static bool save_pem(const char *path, BIO *out, struct fault *why)
 }
 
 /* The key at PATH, which is made if it is missing. */
-static bool provide_key_of_kind(struct setup *s, const char *path, bool is_rsa, EVP_PKEY **key_r, struct fault *why)
+static bool provide_key(struct setup *s, const char *path, EVP_PKEY **key_r, struct fault *why)
 {
 	BIO *bio;
 
@@ -87,42 +85,10 @@ static bool provide_key_of_kind(struct setup *s, const char *path, bool is_rsa, 
 		return *key_r != NULL || openssl_failed(path, "is not a private key in PEM", why);
 	}
 	bio = until_setup_ends(s, release_bio, BIO_new(BIO_s_secmem()));
-	*key_r = until_setup_ends(s, release_pkey,
-	                          is_rsa ? EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)DKIM_KEY_BITS)
-	                                 : EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"));
+	*key_r = until_setup_ends(s, release_pkey, EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"));
 	if (*key_r == NULL || PEM_write_bio_PrivateKey(bio, *key_r, NULL, NULL, 0, NULL, NULL) != 1)
 		return openssl_failed(path, "cannot create a key", why);
 	return save_pem(path, bio, why);
-}
-
-static bool provide_key(struct setup *s, const char *path, EVP_PKEY **key_r, struct fault *why)
-{
-	return provide_key_of_kind(s, path, false, key_r, why);
-}
-
-const char *setup_provide_dkim_key(struct setup *s, struct fault *why)
-{
-	const char *path = arena_printf(&s->arena, "%s/private/dkim.key", s->dir), *record;
-	struct buffer encoded = { 0 };
-	EVP_PKEY *key = NULL;
-	uint8_t *der = NULL;
-	int size;
-
-	if (s->old_hosts > 0 && !setup_exists(path)) {
-		(void)fault_set(why, FAULT_OPERATOR, "%s is missing; put it back: every frontend has a copy", path);
-		return NULL;
-	}
-	if (!provide_key_of_kind(s, path, true, &key, why))
-		return NULL;
-	if (EVP_PKEY_is_a(key, "RSA") != 1 || (size = i2d_PUBKEY(key, &der)) <= 0) {
-		(void)fault_set(why, FAULT_OPERATOR, "%s is not an RSA key", path);
-		return NULL;
-	}
-	base64_encode(&encoded, bytes_make(der, (size_t)size));
-	record = arena_printf(&s->arena, "v=DKIM1; k=rsa; p=%.*s\n", BYTES_FMT(buffer_bytes(&encoded)));
-	buffer_fini(&encoded);
-	OPENSSL_free(der);
-	return record;
 }
 
 static bool add_x509_extension(X509 *cert, X509 *issuer, int nid, const char *value)

@@ -154,7 +154,7 @@ static bool add_smtp_keys(struct host_files *h, struct fault *why)
 	buffer_add_str(&h->text, "\n# The MTA that sends Sieve's redirects and replies.\nsmtp_backend: host\n");
 	if (s->domain == NULL || setup_list_has(&s->frontends, h->host)) {
 		buffer_addf(&h->text, "smtp_host: %s\n", s->domain == NULL ? "localhost:25" : SETUP_SIEVE_SMTP);
-		return true;
+		return s->domain == NULL || add_login_keys(h, "smtp_auth", SETUP_RELAY_ACCOUNT, why);
 	}
 	buffer_addf(&h->text, "smtp_host: %s:" SETUP_RELAY_PORT "/tls\nsmtp_ca_file: " INSTALLED_DIR "/ca.pem\n",
 	            setup_bracketed(s, s->frontends.at[0]));

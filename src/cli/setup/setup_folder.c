@@ -149,7 +149,7 @@ static bool give_program_rights(const struct setup_file *file, const char *path,
 static bool give_setup_rights(const struct setup_folder *f, const struct setup_file *file, const char *path,
                               struct fault *why)
 {
-	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem dkim.txt"), bytes_of(file->name));
+	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem"), bytes_of(file->name));
 	bool is_shared = f->has_group &&
 	                 !bytes_has_word(BYTES_LIT("admin.conf " SITE_SMARTHOST_FILE), bytes_of(file->name));
 

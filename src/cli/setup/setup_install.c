@@ -58,9 +58,7 @@ static bool take_optional_file(struct setup *s, struct setup_folder *f, const ch
 static bool take_mail_files(struct setup *s, struct setup_folder *f, const char *from, struct fault *why)
 {
 	return !setup_exists(arena_printf(&s->arena, "%s/" SETUP_POSTFIX_FILE, from)) ||
-	       (take_host_file(s, f, from, SETUP_POSTFIX_FILE, why) &&
-	        take_host_file(s, f, from, "opendkim.conf", why) && take_host_file(s, f, from, "dkim.key", why) &&
-	        take_host_file(s, f, from, "dkim.txt", why) && programs_load_files(s, f, from, why));
+	       (take_host_file(s, f, from, SETUP_POSTFIX_FILE, why) && programs_load_files(s, f, from, why));
 }
 
 bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,

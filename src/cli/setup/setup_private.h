@@ -21,7 +21,6 @@
 #define SETUP_CONSOLE_PORT "8443"
 #define SETUP_SOCKETMAP "127.0.0.1:2526"
 #define SETUP_MTA_LOGINS "127.0.0.1:2527"
-#define SETUP_DKIM_PORT "2528"
 #define SETUP_SIEVE_SMTP "127.0.0.1:2525" /* Postfix accepts the mail of this host's members */
 #define SETUP_RELAY_PORT "2587"           /* and that of members on other hosts, */
 #define SETUP_RELAY_ACCOUNT "sieve_relay" /* which log in with this account */
@@ -145,8 +144,6 @@ const char *setup_password(struct setup *s, const char *account, struct fault *w
 
 /* Make the CA, and the certificates that are missing, do not fit or are to be renewed. */
 bool setup_make_certificates(struct setup *s, struct fault *why);
-/* Make private/dkim.key if it is missing, and return the text of its DNS record. */
-const char *setup_provide_dkim_key(struct setup *s, struct fault *why);
 
 /* setup_renew.c */
 

@@ -8,11 +8,19 @@
 #include "site_setup.h"
 #include "words.h"
 
+/* A site of 0.3.0 signs with OpenDKIM, and continues to do so until it has Rspamd. Without an envelope sender, OpenDKIM
+ * would sign for any domain that the header names; the prepended field keeps it from signing. */
+#define OPENDKIM_UNIT "roost-dkim"
+#define OPENDKIM_SETTINGS \
+	"\noutgoing_milters = inet:127.0.0.1:2528\n" \
+	"null_sender_check = check_sender_access inline:{{<> = PREPEND X-Roost-Redirected-By: <>}}\n"
+
 struct host_start {
 	struct setup_folder folder;
 	struct setup_daemon daemons[SETUP_HOST_MEMBERS_MAX + 2]; /* in the order in which they start */
 	size_t count;
-	bool has_etcd, has_dkim;
+	bool has_etcd;
+	bool replaces_opendkim;
 	const char *missing;          /* the warnings about programs that are not installed */
 	struct postfix_plan *postfix; /* NULL: the folder has no settings for it */
 };
@@ -80,12 +88,14 @@ static bool examine_mail_programs(struct setup *s, struct host_start *h, struct 
 	public_name = config_string(h->daemons[h->count - 1].config, "public_name");
 	if (domain == NULL || public_name == NULL)
 		return fault_set(why, FAULT_CLIENT, "frontend.conf needs defaultdomain and public_name for Postfix");
-	h->has_dkim = setup_find_program(s, "opendkim") != NULL;
-	if (h->has_dkim && !setup_unit_is(s, "is-active", "roost-dkim") &&
-	    !setup_port_is_free("127.0.0.1:" SETUP_DKIM_PORT, why))
-		return fault_context(why, "the port for OpenDKIM");
-	return setup_has_postfix(s, why) && setup_file_outcome(s, &h->folder, file, &settings, why) &&
-	       (h->postfix = setup_postfix_plan(s, settings, domain, public_name, why)) != NULL;
+	if (!setup_has_postfix(s, why) || !setup_file_outcome(s, &h->folder, file, &settings, why))
+		return false;
+	if (setup_unit_is(s, "is-enabled", OPENDKIM_UNIT)) {
+		h->replaces_opendkim = setup_find_program(s, "rspamd") != NULL;
+		if (!h->replaces_opendkim)
+			settings = bytes_of(arena_printf(&s->arena, "%.*s" OPENDKIM_SETTINGS, BYTES_FMT(settings)));
+	}
+	return (h->postfix = setup_postfix_plan(s, settings, domain, public_name, why)) != NULL;
 }
 
 static bool examine_host(struct setup *s, struct host_start *h, const char *from, struct fault *why)
@@ -116,19 +126,21 @@ static bool install_host_files(struct setup *s, const struct host_start *h, stru
 	       setup_run(s, SETUP_ARGS("roost", "config", "check"), NULL, why) != NULL;
 }
 
-static bool start_dkim(struct setup *s, const struct host_start *h, struct fault *why)
+/* The operator's own settings may still name its port, and all outgoing mail would then be deferred. */
+static bool retire_opendkim(struct setup *s, struct fault *why)
 {
-	const bool is_changed = setup_is_updated(s, &h->folder, "opendkim.conf") ||
-	                        setup_is_updated(s, &h->folder, "dkim.key");
+	const char *used = setup_run(s, SETUP_ARGS("postconf", "-nx"), NULL, why);
 
-	if (!h->has_dkim) {
-		(void)printf("warning: outgoing mail is not signed, and large providers may refuse it. Run "
-		             "`apt-get install opendkim`, and repeat this command.\n");
+	if (used == NULL)
+		return false;
+	if (strstr(used, "127.0.0.1:2528") != NULL) {
+		(void)printf("warning: your settings of Postfix still use OpenDKIM, which also signs forwarded mail. "
+		             "Remove inet:127.0.0.1:2528 from them, and repeat this command.\n");
 		return true;
 	}
-	if (!setup_unit_start(s, is_changed ? "restart" : "start", "roost-dkim", why))
+	if (setup_run(s, SETUP_ARGS("systemctl", "disable", "--now", OPENDKIM_UNIT), NULL, why) == NULL)
 		return false;
-	(void)printf("roost-dkim: running\n");
+	(void)printf(OPENDKIM_UNIT ": stopped and disabled, because Rspamd signs now\n");
 	return true;
 }
 
@@ -157,8 +169,8 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 			return false;
 	}
 	(void)fputs(h->missing, stdout);
-	return h->postfix == NULL ||
-	       (programs_start(s, &h->folder, why) && start_dkim(s, h, why) && setup_postfix_apply(s, h->postfix, why));
+	return h->postfix == NULL || (programs_start(s, &h->folder, why) && setup_postfix_apply(s, h->postfix, why) &&
+	                              (!h->replaces_opendkim || retire_opendkim(s, why)));
 }
 
 /* Add those of REST that do not answer. Its words are HOST, HOST:PORT or NAME=HOST:PORT. */

@@ -37,11 +37,12 @@ def test_a_site_that_cannot_be_started_is_refused(site, tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
-def test_only_the_frontends_host_gets_postfix_and_the_dkim_key(site):
+def test_only_the_frontends_host_gets_postfix(site):
     assert {f.name for f in site.glob("hosts/b.test/[a-z]*")} == {"backend-backenda2.conf", "archive.key", "daemons", "key.pem", "cert.pem", "ca.pem"}
     assert "smtp_host: a.test:2587/tls" in (site / "hosts/b.test/backend-backenda2.conf").read_text()
     assert "\n2587/inet" in (site / "hosts/a.test/postfix.settings").read_text()
-    assert (site / "hosts/a.test/dkim.key").stat().st_mode & 0o77 == 0
+    assert "smtp_auth_authname: sieve_relay" in (site / "hosts/a.test/backend-backenda1.conf").read_text()
+    assert not list(site.rglob("dkim.key")), "the keys are in the registry"
     assert "nothing has changed" in roost("setup", "--dir", site, *SITE)
 
 

@@ -19,6 +19,9 @@ local STAGES = {
   final = { type = 'postfilter', priority = 22 },
 }
 
+-- This rule adds a copy of each address without its +detail, which would look like a further author or recipient.
+rspamd_config:set_symbol_callback('EMAIL_PLUS_ALIASES', function() end)
+
 -- Answers with 554 and TEXT, which is one line of ASCII.
 function roost.refuse(task, text)
   task:set_pre_result { action = 'reject', message = text, module = 'roost', priority = REFUSE_PRIORITY }
@@ -117,10 +120,20 @@ function roost.is_spam(task)
   return task:cache_get('roost_is_spam') == true
 end
 
+-- Whether LIST, a value of the map `senders`, names USER. Either may be nil.
+function roost.list_has(list, user)
+  return list ~= nil and user ~= nil and (',' .. list:lower() .. ','):find(',' .. user:lower() .. ',', 1, true) ~= nil
+end
+
+local generate_results = lua_auth_results.gen_auth_results
+
 -- The value of an Authentication-Results field, not folded. Rspamd would use the daemon name as the site's name.
 function roost.authentication_results(task)
-  local results = lua_auth_results.gen_auth_results(task)
+  local results = generate_results(task)
   return (results:gsub('roost%-%l+([;:] )', function(after) return roost.public_name .. after end))
 end
+
+-- The module arc puts the same value into its seal.
+lua_auth_results.gen_auth_results = roost.authentication_results
 
 return roost

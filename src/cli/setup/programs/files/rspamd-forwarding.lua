@@ -1,0 +1,207 @@
+-- From `roost setup`: gives forwarded mail an envelope sender of this site (SRS), and keeps spam, forgeries and loops
+-- from being forwarded. The frontend restores the sender of the copies that it delivers.
+
+local rspamd_util = require 'rspamd_util'
+local roost = require 'roost'
+
+local MAX_OWN_SEALS = 3 -- a message that has arrived here more often is in a loop
+local MAX_FIELD_BYTES = 4096
+local LOCAL_ONLY = '=roost-local'
+
+-- Postfix may route any other form, such as a%b@c, to an address that is not looked up here.
+local function plain_address(recipient)
+  local address = recipient.raw:match('^<(.*)>$') or recipient.raw
+  return address:find('^[^%s"\\%%!@:,;()<>]+@[^%s"\\%%!@:,;()<>]*[^%s.]$') and address or nil
+end
+
+-- Calls CALLBACK with the recipients that forward. Each has its `address`, and the `mailbox` that stands for its local
+-- targets if it has any. The lookups follow one another, because a message can have a thousand recipients.
+local function with_forwarders(task, callback)
+  local recipients, found = task:get_recipients { 'smtp', 'orig' } or { { raw = '' } }, {}
+
+  local function look_up(index)
+    if index > #recipients then
+      return callback(found)
+    end
+    local address = plain_address(recipients[index])
+    if not address then
+      table.insert(found, {})
+      return look_up(index + 1)
+    end
+    roost.lookup(task, 'aliases', address, function(targets)
+      if targets and not address:lower():find(LOCAL_ONLY .. '@', 1, true) then
+        local last = targets:match('[^,]*$')
+        table.insert(found, { address = address, mailbox = last:find(LOCAL_ONLY .. '@', 1, true) and last or nil })
+      end
+      look_up(index + 1)
+    end)
+  end
+  look_up(1)
+end
+
+-- Calls CALLBACK with the sender for forwarded copies: '' for a bounce, and nil if the sender cannot be rewritten.
+local function with_new_sender(task, callback)
+  local sender = (task:get_from { 'smtp', 'orig' } or {})[1]
+  if not sender or sender.addr == '' then
+    return callback(sender and '')
+  end
+  roost.lookup(task, 'srs', sender.raw:match('^<(.*)>$') or sender.raw, callback)
+end
+
+local function change_sender(task, sender)
+  if not sender then
+    roost.refuse(task, 'The message cannot be forwarded, because its envelope sender is invalid or too long')
+  elseif sender ~= '' then
+    task:set_milter_reply { change_from = '<' .. sender .. '>' }
+  end
+end
+
+local function count_own_seals(task)
+  local key, count = task:cache_get('roost_arc_key'), 0
+  for _, seal in ipairs(key and task:get_header_full('ARC-Seal') or {}) do
+    count = count + ((';' .. (seal.value or ''):gsub('%s', '')):find(';d=' .. key.domain .. ';', 1, true) and 1 or 0)
+  end
+  return count
+end
+
+-- SMTP has one answer for all recipients of a message. Accepting it for some would lose the others' copies silently.
+local function keep_spam_here(task, forwarders)
+  local removed, added = {}, {}
+  for _, forwarder in ipairs(forwarders) do
+    if not forwarder.mailbox then
+      return roost.refuse(task, 'The message looks like spam, and a recipient has no mailbox here to keep it')
+    end
+    table.insert(removed, '<' .. forwarder.address .. '>')
+    table.insert(added, '<' .. forwarder.mailbox .. '>')
+  end
+  task:set_milter_reply { del_rcpt = removed, add_rcpt = added }
+end
+
+-- The plan_ functions make their lookups, and then pass FINISH a function that acts when the verdict is known.
+
+local function plan_incoming(task, finish)
+  with_forwarders(task, function(forwarders)
+    if #forwarders == 0 then
+      return finish(function() end)
+    end
+    with_new_sender(task, function(sender)
+      finish(function()
+        if roost.is_spam(task) then
+          keep_spam_here(task, forwarders)
+        elseif count_own_seals(task) >= MAX_OWN_SEALS then
+          roost.refuse(task, 'The message is in a forwarding loop')
+        else
+          change_sender(task, sender)
+        end
+      end)
+    end)
+  end)
+end
+
+local function registered_domain(name)
+  return rspamd_util.get_tld(((name or ''):lower():gsub('%.+$', '')))
+end
+
+-- Calls CALLBACK with whether the redirect leaves the site. It has one recipient.
+local function with_destination(task, callback)
+  with_forwarders(task, function(forwarders)
+    if #forwarders > 0 then
+      return callback(true)
+    end
+    roost.lookup(task, 'domains', task:get_recipients('smtp')[1].domain, function(domain) callback(domain == nil) end)
+  end)
+end
+
+-- Calls CALLBACK with whether the user who redirects may send as ADDRESS.
+local function with_ownership(task, address, callback)
+  roost.lookup(task, 'senders', task:get_header_full('X-Roost-Redirected-By')[1].value, function(users)
+    roost.lookup(task, 'senders', address, function(owners)
+      callback(roost.list_has(owners, users and users:match('^[^,]*')))
+    end)
+  end)
+end
+
+-- Calls CALLBACK with whether a recipient may find an author in DOMAIN, and with the author if there is only one.
+local function with_author_in(task, domain, callback)
+  local fields = {}
+  for _, field in ipairs(task:get_header_full('From') or {}) do
+    table.insert(fields, field.value or '')
+  end
+  local text = table.concat(fields, ',')
+  if #text > MAX_FIELD_BYTES then
+    return callback(true)
+  end
+  roost.lookup(task, 'authors', text, function(lines)
+    local is_found = not lines and text:lower():gsub('%b()', ''):gsub('%s', ''):find(domain, 1, true) ~= nil
+    for other in (lines or ''):gmatch('@([^@\n]+)') do
+      is_found = is_found or registered_domain(other) == domain
+    end
+    callback(is_found, lines and lines:match('^[^\n]+$'))
+  end)
+end
+
+-- The new sender passes SPF, and thereby DMARC for any author in its domain. This calls CALLBACK with that domain if an
+-- author other than the redirecting user would gain this, and otherwise with nil.
+local function with_exposed_domain(task, callback)
+  roost.lookup(task, 'srs-domain', '', function(name)
+    local domain = registered_domain(name)
+    with_author_in(task, domain, function(is_found, author)
+      if not is_found then
+        return callback(nil)
+      end
+      with_destination(task, function(leaves)
+        with_ownership(task, author or '', function(is_own) callback(leaves and not is_own and domain or nil) end)
+      end)
+    end)
+  end)
+end
+
+local function require_signature(task, domain)
+  local is_unknown = false
+  for _, signature in ipairs(task:get_dkim_results()) do
+    if registered_domain(signature.domain) == domain then
+      if signature.result == 'allow' then
+        return
+      end
+      is_unknown = is_unknown or signature.result == 'tempfail'
+    end
+  end
+  if is_unknown then
+    roost.defer(task, 'The DNS lookup for DKIM has failed; try again later')
+  else
+    roost.refuse(task, "The message is not forwarded, because it names an author of this site but lacks the site's signature")
+  end
+end
+
+local function plan_redirect(task, finish)
+  with_new_sender(task, function(sender)
+    with_exposed_domain(task, function(domain)
+      finish(function()
+        if domain then
+          require_signature(task, domain)
+        end
+        change_sender(task, sender)
+      end)
+    end)
+  end)
+end
+
+local function planner(task)
+  local way = roost.way(task)
+  return way == 'incoming' and plan_incoming or way == 'site' and task:has_header('X-Roost-Redirected-By') and plan_redirect
+end
+
+roost.rule('ROOST_FORWARDING_PLAN', 'first', function(task)
+  if planner(task) then
+    planner(task)(task, function(act) task:cache_set('roost_forwarding', { act = act }) end)
+  end
+end)
+
+roost.rule('ROOST_FORWARDING', 'last', function(task)
+  local plan = task:cache_get('roost_forwarding')
+  if plan then
+    plan.act()
+  elseif planner(task) then
+    roost.defer(task, 'The mail system cannot look up the recipients now; try again later')
+  end
+end)

@@ -1,0 +1,122 @@
+-- From `roost setup`: checks the authors of submitted mail, and signs the mail that the site's users have written or that
+-- the site has generated. Incoming mail gets an ARC seal instead, which it keeps if it is forwarded later.
+
+local rspamd_util = require 'rspamd_util'
+local roost = require 'roost'
+
+local BACKENDS_ACCOUNT = 'sieve_relay'
+local MAX_FIELD_BYTES = 4096
+local MAX_AUTHORS = 10
+local MAX_SHOWN_BYTES = 100
+
+local function domain_of(address)
+  return address:match('@([^@]+)$') or ''
+end
+
+local function refuse_author(task, address)
+  local shown = address:sub(1, MAX_SHOWN_BYTES):gsub('[^%w@.+_=-]', '?')
+  roost.refuse(task, shown .. ' is not one of your addresses, so it cannot be in the From or Sender field')
+end
+
+-- Calls CALLBACK with the addresses in the field NAME, or with nil unless there is exactly one such field that is valid.
+local function with_authors(task, name, callback)
+  local fields = task:get_header_full(name) or {}
+  if #fields ~= 1 or #(fields[1].value or '') > MAX_FIELD_BYTES then
+    return callback(nil)
+  end
+  roost.lookup(task, 'authors', fields[1].value or '', function(lines)
+    local addresses = {}
+    for address in (lines or ''):gmatch('[^\n]+') do
+      table.insert(addresses, address)
+    end
+    callback(#addresses > 0 and #addresses <= MAX_AUTHORS and addresses or nil)
+  end)
+end
+
+-- Calls CALLBACK with the parameters for signing, or with nil if DOMAIN has no key.
+local function with_key(task, domain, callback)
+  roost.lookup(task, 'dkim', domain, function(value)
+    local selector, key = (value or ''):match('^(%S+) (.+)$')
+    callback(value and { domain = domain:lower(), selector = assert(selector), rawkey = key })
+  end, '/run/roost/maps')
+end
+
+-- The host's own name has no key. With MAY_USE_PARENT, that of the nearest domain above it signs.
+local function sign(task, domain, may_use_parent)
+  with_key(task, domain, function(key)
+    local parent = domain:match('^[^.]*%.(.+)$')
+    if key then
+      assert(rspamd_plugins.dkim.sign(task, key), 'the key of ' .. domain .. ' cannot sign')
+    elseif may_use_parent and parent and #parent >= #rspamd_util.get_tld(domain) then
+      sign(task, parent, true)
+    end
+  end)
+end
+
+-- Calls CALLBACK with the addresses in the field NAME if all are the user's, and otherwise refuses the message.
+local function with_own_authors(task, name, callback)
+  with_authors(task, name, function(addresses)
+    if not addresses then
+      return roost.refuse(task, 'The message needs exactly one ' .. name .. ' field, of the form "Name" <name@domain>')
+    end
+    local unchecked = #addresses
+    for _, address in ipairs(addresses) do
+      roost.lookup(task, 'senders', address, function(users)
+        if not roost.list_has(users, task:get_user()) then
+          return refuse_author(task, address)
+        end
+        unchecked = unchecked - 1
+        if unchecked == 0 then
+          callback(addresses)
+        end
+      end)
+    end
+  end)
+end
+
+local function sign_submission(task)
+  if task:has_header('Sender') then
+    with_own_authors(task, 'Sender', function() end)
+  end
+  with_own_authors(task, 'From', function(addresses) sign(task, domain_of(addresses[1])) end)
+end
+
+-- The backend has checked the authors, and only a redirect can have its field. Any local account can reach the port.
+local function sign_backend_mail(task)
+  if task:get_user() ~= BACKENDS_ACCOUNT and not roost.is_probe(task) then
+    roost.defer(task, 'This port is for backends, which log in as ' .. BACKENDS_ACCOUNT .. ' (smtp_auth_authname)')
+  elseif not task:has_header('X-Roost-Redirected-By') then
+    with_authors(task, 'From', function(addresses)
+      if addresses then
+        sign(task, domain_of(addresses[1]))
+      end
+    end)
+  end
+end
+
+-- Bounces, root's mail, and mail whose author is its envelope sender, which local_login_sender_maps restricts.
+local function sign_local_mail(task)
+  local sender = (task:get_from { 'smtp', 'orig' } or { { addr = '' } })[1]
+  with_authors(task, 'From', function(addresses)
+    if addresses and #addresses == 1 and
+        (sender.addr == '' or sender.user == 'root' or sender.addr:lower() == addresses[1]:lower()) then
+      sign(task, domain_of(addresses[1]), true)
+    end
+  end)
+end
+
+-- The module arc seals with this key (local.d/arc.conf).
+local function prepare_seal(task)
+  roost.lookup(task, 'srs-domain', '', function(domain)
+    if domain then
+      with_key(task, domain, function(key) task:cache_set('roost_arc_key', key or false) end)
+    end
+  end)
+end
+
+local HANDLERS = { submission = sign_submission, site = sign_backend_mail, ['local'] = sign_local_mail, incoming = prepare_seal }
+
+-- This runs before the verdict, so that a message that runs out of time is deferred.
+roost.rule('ROOST_SIGNING', 'first', function(task)
+  HANDLERS[roost.way(task)](task)
+end)

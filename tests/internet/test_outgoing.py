@@ -1,0 +1,170 @@
+"""What leaves the site: who may be the author, what is signed, and how mail is forwarded (docs/sending.md)."""
+import shlex
+import smtplib
+
+import pytest
+
+from internet import CLIENT, message, new_subject
+from roost import wait_for
+
+
+@pytest.fixture(scope="module", autouse=True)
+def accounts(site):
+    site.add_domain("customer.example.com")
+    for user in "olga", "omar", "oleg@customer.example.com":
+        site.add_user(user)
+    site.sh("""roost alias add o-team@example.org olga
+        roost alias add o-away@example.org away@example.net
+        roost alias add o-both@example.org omar both@example.net""")
+
+
+def refusal(send, *args, **fields):
+    with pytest.raises(smtplib.SMTPDataError) as refused:
+        send(*args, **fields)
+    return refused.value.smtp_code, refused.value.smtp_error.decode()
+
+
+def send_as_boss(site, recipients, subject):
+    """The filter takes a forged author of the site for spam."""
+    site.provider.send("pat@example.net", recipients, message("pat@example.net", recipients[0], subject, From="olga@example.org"))
+
+
+def await_empty_queue(site, subject):
+    wait_for(lambda: not site.sh(f"grep -rls {subject} /var/spool/postfix/{{incoming,active,deferred}} || true"), "the queue")
+
+
+def test_port_25_relays_nothing(site):
+    with site.smtp() as smtp:
+        assert not smtp.has_extn("auth")
+        smtp.mail("olga@example.org")
+        for recipient in "nobody@example.org", "a@example.net", "a%example.net@example.org", "proxy@example.org", "sieve_relay@example.org":
+            assert smtp.rcpt(recipient)[0] // 100 == 5, recipient
+
+
+@pytest.mark.parametrize("port", [465, 587])
+def test_submission_needs_a_login_and_an_own_envelope_sender(site, port):
+    with site.smtp(port=port) as smtp:
+        assert smtp.has_extn("auth") == (port == 465)
+        assert max(smtp.mail("olga@example.org")[0], smtp.rcpt("a@example.net")[0]) >= 500
+    with pytest.raises(smtplib.SMTPRecipientsRefused):
+        site.submit("olga", "a@example.net", "omar@example.org", port, From="olga@example.org")
+    mail = site.provider.received("a@example.net", site.submit("olga", "a@example.net", port=port))
+    assert (mail.sender, mail.spf, mail.signers, mail.sealers) == ("olga@example.org", "pass", ["example.org"], [])
+
+
+@pytest.mark.parametrize("fields, text", [
+    ({"From": "omar@example.org"}, "omar@example.org is not one of your addresses"),
+    ({"From": '"olga@example.org" <oleg@customer.example.com>'}, "oleg@customer.example.com is not one"),
+    ({"From": "olga@example.net"}, "olga@example.net is not one"),
+    ({"From": "olga@example.org, omar@example.org"}, "omar@example.org is not one"),
+    ({"Sender": "omar@example.org"}, "omar@example.org is not one"),
+    ({"From": "omar@example.org <olga@example.org>"}, "exactly one From field"),
+    ({"FROM": "omar@example.org"}, "exactly one From field")])
+def test_the_author_must_be_the_user(site, fields, text):
+    code, answer = refusal(site.submit, "olga", "a@example.net", **fields)
+    assert code == 554 and text in answer
+
+
+def test_the_domain_of_the_author_signs(site):
+    for user, sender, author in (("olga", "", "Team <o-team+x@example.org>"), ("oleg@customer.example.com", None, "oleg@customer.example.com")):
+        subject = site.submit(user, "a@example.net", sender, From=author, X_Roost_Redirected_By="a@example.org")
+        assert site.provider.received("a@example.net", subject).signers == [author.strip(">").partition("@")[2]]
+
+
+def test_submitted_mail_is_completed_and_hides_the_client(site):
+    mail = site.provider.received("a@example.net", site.submit("olga", "a@example.net", Date=None, Message_ID=None))
+    assert mail.signers == ["example.org"] and mail.message["Date"] and mail.message["Message-ID"].endswith("example.org>")
+    assert CLIENT.encode() not in mail.text and b"laptop" not in mail.text
+    subject = site.submit("olga", "omar@example.org")
+    queue_id = site.stored("omar", subject)[1].get_all("Received")[-1].partition(" id ")[2].split()[0].strip(";")
+    wait_for(lambda: subject in site.sh(f"roost trace {queue_id} || true"), "the trace")
+
+
+def test_generated_mail_is_signed_and_a_redirect_is_sealed(site):
+    site.add_user("otto@customer.example.com")
+    site.put_script("otto@customer.example.com", """require ["vacation", "copy", "enotify"]; vacation :from "olga@example.org" "Away.";
+        redirect :copy "copy@example.net"; notify "mailto:pager@example.net";""")
+    subject = site.deliver("otto@customer.example.com")
+    for recipient in "pat@example.net", "pager@example.net":
+        mail = site.provider.received(recipient, subject)
+        assert mail.signers == ["customer.example.com"] and mail.message["Message-ID"].endswith("@customer.example.com>")
+    mail = site.provider.received("copy@example.net", subject)
+    assert mail.sender.startswith("SRS0=") and (mail.spf, mail.signers, mail.sealers) == ("pass", ["example.net"], ["example.org"])
+
+
+def test_an_alias_forwards_with_srs_and_a_bounce_returns(site):
+    subject = site.deliver("o-both@example.org", "Pat+x@example.net")
+    mail = site.provider.received("both@example.net", subject)
+    assert mail.sender.startswith("SRS0=") and (mail.spf, mail.signers, mail.sealers) == ("pass", ["example.net"], ["example.org"])
+    assert mail.message["ARC-Authentication-Results"].split()[:2] == ["i=1;", "mail.example.org;"]
+    assert site.stored("omar", subject)[1]["Return-Path"] == "<Pat+x@example.net>"
+    site.provider.send("", mail.sender, message("", mail.sender, bounce := new_subject(), From="mailer-daemon@example.net"))
+    assert site.provider.received("Pat+x@example.net", bounce).sender == ""
+    with pytest.raises(smtplib.SMTPRecipientsRefused, match="550"):
+        site.provider.send("", mail.sender.replace("=Pat", "=Sam"), message("", mail.sender, bounce, From="mailer-daemon@example.net"))
+
+
+def test_the_sites_own_bounce_is_signed(site):
+    site.sh("roost alias add o-gone@example.org never@example.net")
+    assert site.provider.received("pat@example.net", site.deliver("o-gone@example.org")).signers == ["example.org"]
+
+
+def test_a_forged_envelope_sender_is_not_passed_on(site):
+    site.provider.send("oleg@customer.example.com", "o-away@example.org", message("pat@example.net", "o-away@example.org", subject := new_subject()))
+    assert site.provider.received("away@example.net", subject).sender.startswith("SRS0=")
+
+
+def test_spam_is_not_forwarded(site):
+    send_as_boss(site, ["o-both@example.org", "olga@example.org"], subject := new_subject())
+    assert [site.stored(user, subject)[1]["X-Spam-Flag"] for user in ("omar", "olga")] == ["YES", "YES"]
+    await_empty_queue(site, subject)
+    assert not site.provider.mails(subject)
+    for recipients in ["o-away@example.org"], ["olga@example.org", "o-away@example.org"], ["o-away@example.org."], ["o-away+x@example.org"]:
+        code, answer = refusal(send_as_boss, site, recipients, new_subject())
+        assert code == 554 and "no mailbox" in answer
+
+
+def test_a_redirect_needs_the_signature_of_an_author_of_the_site(site):
+    site.add_user("opal")
+    site.put_script("opal", 'redirect "opal@example.net";')
+    assert site.provider.received("opal@example.net", site.submit("olga", "opal@example.org")).signers == ["example.org"]
+    subject = new_subject()
+    site.sh(f"printf 'From: olga@example.org\\nSubject: {subject}\\n\\nHello.\\n' | runuser -u www-data -- /usr/sbin/sendmail opal@example.org")
+    assert site.stored("opal", subject)[0] == "INBOX" and not site.provider.mails(subject)
+
+
+def test_a_forwarding_loop_is_refused(site):
+    text = site.provider.received("away@example.net", site.deliver("o-away@example.org")).text
+    for seals in 2, 3:
+        known = len(site.provider.server.mails())
+        site.provider.send("pat@example.net", "o-away@example.org", text)
+        [mail] = wait_for(lambda: [mail for mail in site.provider.server.mails()[known:] if "away@example.net" in mail.recipients], "the next round")
+        assert len(mail.message.get_all("ARC-Seal")) == seals
+        text = mail.text
+    assert "forwarding loop" in refusal(site.provider.send, "pat@example.net", "o-away@example.org", text)[1]
+
+
+def test_the_web_server_gets_no_signature(site):
+    def sendmail(account, options=""):
+        text = shlex.quote(f"From: olga@example.org\nSubject: {(subject := new_subject())}\n\nHello.")
+        return subject, site.sh(f"echo {text} | runuser -u {account} -- /usr/sbin/sendmail {options} omar@example.org 2>&1 || echo refused")
+    assert site.stored("omar", sendmail("root")[0])[1]["DKIM-Signature"]
+    assert not site.stored("omar", sendmail("www-data")[0])[1]["DKIM-Signature"]
+    for sender in "olga@example.org", "root", "'<>'":
+        assert sendmail("www-data", f"-f {sender}")[1].endswith("refused")
+
+
+def test_the_port_of_the_backends_needs_their_login(site):
+    answer = site.sh("""exec 3<>/dev/tcp/127.0.0.1/2525; read -r reply <&3
+        for line in 'HELO x' 'MAIL FROM:<>' 'RCPT TO:<omar@example.org>' DATA 'From: olga@example.org\\r\\n\\r\\nHello.\\r\\n.'; do
+            printf "$line\\r\\n" >&3; read -r reply <&3
+        done; echo $reply""")
+    assert answer.startswith("451") and "sieve_relay" in answer
+
+
+def test_mail_waits_while_the_key_cannot_be_looked_up(site):
+    site.sh("mv /run/roost/maps /run/roost/maps.away")
+    try:
+        assert refusal(site.submit, "olga", "a@example.net")[0] == 451
+    finally:
+        site.sh("mv /run/roost/maps.away /run/roost/maps")

@@ -1,8 +1,8 @@
 /* cmd_user_lock.c - `roost user lock|unlock NAME`. One update of the registry locks the account. The other steps are
  * all tried even if one fails, and the command can be repeated. */
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "account_login.h"
 #include "account_summary.h"
@@ -248,7 +248,7 @@ static bool unlock_account(const struct args *a, struct account_locking *l, stru
 	      password_prompt_hash(a->config, args_has(a, "--hash"), &l->hash, why)))
 		return false;
 	/* Waiting mail has its time in seconds, and all that is from before the lock must be older than its end. */
-	(void)usleep((useconds_t)(1000000 - clock_wall_us() % 1000000));
+	(void)poll(NULL, 0, (int)(1000 - clock_wall_us() / 1000 % 1000));
 	return user_access_change(&l->user, store_unlock, l, why);
 }
 

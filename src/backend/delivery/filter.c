@@ -14,6 +14,7 @@
 #include "scripts.h"
 #include "server_entries.h"
 #include "sieve_records.h"
+#include "spam.h"
 #include "user_rules.h"
 #include "version.h"
 
@@ -288,9 +289,22 @@ static bool find_folder_script(struct filter *f, const struct sieve_script *scri
 	return scripts_r[SCRIPT_OWN] != NULL;
 }
 
+/* sieve_after would see spam only after filing it has failed, and might send it on. */
+static bool find_spam_script(struct filter *f, const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY])
+{
+	const char *key;
+
+	scripts_r[SCRIPT_BEFORE] = folder_of_user(f->user).n > 0 ? NULL
+	                                                         : scripts_of_operator(f->backend, SCRIPT_BEFORE, &key);
+	scripts_r[SCRIPT_OWN] = spam_script(f->user, &f->scratch, &f->why);
+	scripts_r[SCRIPT_AFTER] = NULL;
+	return scripts_r[SCRIPT_OWN] != NULL;
+}
+
 static bool find_filter_scripts(struct filter *f, const struct sieve_script *scripts_r[SCRIPTS_AT_DELIVERY])
 {
-	const bool has_own = folder_of_user(f->user).n > 0
+	const bool has_own = f->is_spam ? find_spam_script(f, scripts_r)
+	                     : folder_of_user(f->user).n > 0
 	                             ? find_folder_script(f, scripts_r)
 	                             : scripts_for_delivery(f->backend, f->view, f->inbox, compile_deferral(f),
 	                                                    &f->scratch, scripts_r, &f->why);
@@ -312,7 +326,7 @@ static bool find_rules(struct filter *f)
 	const struct rules_owner owner = { f->user, f->view, f->inbox };
 	const bool must_keep = f->failures[SCRIPT_OWN] != NULL || f->failures[SCRIPT_AFTER] != NULL;
 
-	if (f->event != NULL || folder_of_user(f->user).n > 0 || f->failures[SCRIPT_RULES] != NULL)
+	if (f->event != NULL || f->is_spam || folder_of_user(f->user).n > 0 || f->failures[SCRIPT_RULES] != NULL)
 		return true;
 	if (!user_rules_script(f->backend, &owner, (uint64_t)f->input.now, must_keep, &f->scratch, &f->input.closing,
 	                       &f->why)) {
@@ -341,7 +355,8 @@ static bool run_scripts(struct filter *f)
 	if (!find_own_mailboxes(f) || !find_rules(f) ||
 	    !(f->event != NULL ? filter_event_scripts(f, scripts) : find_filter_scripts(f, scripts)))
 		return false;
-	leave_out_if_locked(f, scripts);
+	if (!f->is_spam)
+		leave_out_if_locked(f, scripts);
 	complete_input(f);
 	outcome = sieve_run(scripts, SCRIPTS_AT_DELIVERY, &f->input, &f->scratch, &f->result, &f->why);
 	if (outcome != SIEVE_DONE)

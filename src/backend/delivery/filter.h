@@ -50,6 +50,7 @@ struct filter {
 	struct bytes keeps_in;            /* the internal name of the mailbox that `keep` means */
 	struct bytes target; /* the address to which the envelope's recipient has led; empty at an IMAP event */
 	enum quota_check quota;
+	bool is_spam;             /* the script of spam.h replaces the user's script and rules */
 	bool may_be_invitation;   /* is_wanted has to be set */
 	struct sieve_input input; /* message, envelope and time */
 

@@ -558,6 +558,7 @@ void filtered_delivery_submit(struct client *c, struct submission *sub, struct b
 			.keeps_in = recipients[i].folder.n > 0 ? recipients[i].folder : in->targets[i].mailbox,
 			.target = recipients[i].address,
 			.quota = in->targets[i].quota,
+			.is_spam = recipients[i].is_spam,
 			.may_be_invitation = in->targets[i].extra != NULL,
 			.input = { .message = in->body,
 			           .sender = sender,

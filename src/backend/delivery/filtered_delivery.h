@@ -10,6 +10,7 @@ struct filtered_recipient {
 	struct bytes address;
 	struct bytes alias;  /* the address that the sender has used; empty: ADDRESS */
 	struct bytes folder; /* on another server: `keep` means it instead of the target; empty: none */
+	bool is_spam;
 
 	/* answered: the message is not delivered now, since the user's groups cannot be looked up */
 	bool is_deferred;

@@ -16,5 +16,6 @@ layer_sources += files(
   'script_cache.c',
   'script_watch.c',
   'scripts.c',
+  'spam.c',
   'user_rules.c',
 )

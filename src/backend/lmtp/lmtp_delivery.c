@@ -16,6 +16,7 @@
 #include "mime_line_ends.h"
 #include "new_message.h"
 #include "pool.h"
+#include "spam.h"
 #include "role.h"
 #include "trace_header.h"
 
@@ -182,17 +183,23 @@ static void drop_first_return_path(struct lmtp_session *s)
 	s->body_start = 0;
 }
 
-/* NULL: none of them has a script. */
-static struct filtered_recipient *filtered_recipients(const struct lmtp_session *s, struct arena *a)
+/* NULL: none of them has a script, or gets MESSAGE as spam. */
+static struct filtered_recipient *filtered_recipients(const struct lmtp_session *s, struct bytes message,
+                                                      struct arena *a)
 {
+	const struct spam_facts facts = spam_facts_of(s->backend->cfg, message, s->from, a);
 	struct filtered_recipient *all = NULL;
 
 	for (size_t i = 0; i < s->recipient_count; i++) {
-		if (s->recipients[i].filtering_user.n == 0)
+		const struct bytes spam_user = s->recipients[i].spam_user;
+		const bool is_spam = spam_user.n > 0 && spam_is_for(&facts, spam_user);
+
+		if (!is_spam && s->recipients[i].filtering_user.n == 0)
 			continue;
 		if (all == NULL)
 			all = arena_array(a, s->recipient_count, sizeof(*all));
-		all[i].user = arena_copy(a, s->recipients[i].filtering_user);
+		all[i].user = arena_copy(a, is_spam ? spam_user : s->recipients[i].filtering_user);
+		all[i].is_spam = is_spam;
 		all[i].folder = arena_copy(a, s->recipients[i].folder);
 		all[i].address = arena_copy(a, s->recipients[i].address);
 		all[i].alias = arena_copy(a, s->recipients[i].alias);
@@ -306,7 +313,7 @@ static void deliver(struct lmtp_session *s)
 		in->targets[i].quota = lmtp_quota_check(b, r->ignores_quota);
 	}
 	atomic_fetch_add(&b->counters.lmtp_bytes, in->body.n);
-	s->filtered = filtered_recipients(s, &sub->arena);
+	s->filtered = filtered_recipients(s, in->body, &sub->arena);
 	parse_and_submit(s, sub);
 	lmtp_reset(s);
 	line_session_enter(&s->line, LMTP_COMMITTING);

@@ -88,6 +88,8 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, struct 
 		return;
 	}
 	if (folder.n > 0 && r.mailbox.n > 0 && names_is_below(folder, r.mailbox)) {
+		if (config_switch(s->backend->cfg, "spam_to_junk"))
+			r.filtering_user = r.spam_user;
 		if (r.filtering_user.n == 0) {
 			lmtp_say(s, "450 4.3.2 [XUNFILTERED] no script runs, deliver to the folder's server");
 			return;

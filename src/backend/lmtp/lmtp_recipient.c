@@ -27,8 +27,10 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 	while (names_above(root).n > 0)
 		root = names_above(root);
 	if (!names_is_user_root(root)) {
+		if (store_set_level(b->stores) >= STORE_LEVEL_FOLDER_SCRIPTS)
+			r->spam_user = bytes_of(arena_printf(a, FOLDER_USER "%.*s", BYTES_FMT(r->mailbox)));
 		if (filter_folder_script(b, v, r->id, &script))
-			r->filtering_user = bytes_of(arena_printf(a, FOLDER_USER "%.*s", BYTES_FMT(r->mailbox)));
+			r->filtering_user = r->spam_user;
 		return;
 	}
 	if (root.n < r->mailbox.n)
@@ -37,9 +39,10 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 		return;
 	names = mail_names(&b->mail, BYTES_NONE, false);
 	(void)names_owner(&names, root, &user);
+	r->spam_user = arena_copy(a, buffer_bytes(&user));
 	if (scripts_apply(b, v, inbox) ||
 	    user_rules_apply(b, &(struct rules_owner){ buffer_bytes(&user), v, inbox }, (uint64_t)clock_wall_s()))
-		r->filtering_user = arena_copy(a, buffer_bytes(&user));
+		r->filtering_user = r->spam_user;
 	buffer_fini(&user);
 }
 

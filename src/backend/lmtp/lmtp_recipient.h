@@ -9,6 +9,7 @@ struct lmtp_recipient {
 	struct bytes mailbox;        /* in the transaction's arena */
 	struct bytes address;        /* there, too */
 	struct bytes filtering_user; /* there, too; empty: no script runs for him */
+	struct bytes spam_user;      /* the same if the message turns out to be spam */
 	struct bytes folder;         /* there, too: the address's folder on another server; empty: none */
 	struct bytes alias;          /* there, too: the address that the sender has used; empty: ADDRESS */
 	mailbox_id_t id;

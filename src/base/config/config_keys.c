@@ -31,7 +31,7 @@ const char config_keys_of_start[] =
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url "
 	"http_listen https_listen api_listen archive_url archive_key_file "
 	"lmtpsocket socketmap_listen socketmap_socket dovecot_auth_listen dovecot_auth_socket queue_socket policy_listen expunge_mode "
-	"log_target log_facility log_socket "
+	"spam_filter_socket log_target log_facility log_socket "
 	"account_source account_source_threads account_sql_host account_sql_port account_sql_database account_sql_user "
 	"account_sql_password account_sql_ca_file ldap_key_attribute "
 	"groups_file auth_mech pts_module ptscache_timeout ldap_uri ldap_start_tls ldap_ca_file ldap_timeout ldap_bind_dn ldap_password "

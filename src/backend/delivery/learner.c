@@ -35,8 +35,8 @@ void learner_note_arrival(const struct backend *b, struct bytes user, mailbox_id
 	const size_t size = sizeof(struct noted_arrival) + a->new_uid_count * sizeof(*a->new_uids);
 	struct outbox *o = b->outbox;
 
-	if (a->new_uid_count == 0 ||
-	    (config_string(b->cfg, "sieve_learn_spam") == NULL && config_string(b->cfg, "sieve_learn_ham") == NULL))
+	if (a->new_uid_count == 0 || (config_string(b->cfg, "sieve_learn_spam") == NULL &&
+	                              config_string(b->cfg, "sieve_learn_ham") == NULL && !outbox_has_filters()))
 		return;
 	(void)pthread_mutex_lock(&o->lock);
 	if (o->arrival_bytes < ARRIVALS_BYTES_MAX) {
@@ -80,16 +80,22 @@ static bool lesson_of_arrival(const struct backend *b, const struct noted_arriva
 	store_view_close(&v);
 	*kind_r = (to & SPECIAL_USE_JUNK) != 0 ? OUTBOX_LEARN_SPAM : OUTBOX_LEARN_HAM;
 	if (*kind_r == OUTBOX_LEARN_SPAM)
-		return (from & SPECIAL_USE_JUNK) == 0 && config_string(b->cfg, "sieve_learn_spam") != NULL;
-	return n->is_move && (from & SPECIAL_USE_JUNK) != 0 && (to & SPECIAL_USE_TRASH) == 0 &&
-	       config_string(b->cfg, "sieve_learn_ham") != NULL;
+		return (from & SPECIAL_USE_JUNK) == 0;
+	return (from & SPECIAL_USE_JUNK) != 0 && (to & SPECIAL_USE_TRASH) == 0;
+}
+
+/* The filters also learn from a copy, with which some clients begin a move. The program for ham does not. */
+static bool is_lesson_for_program(const struct backend *b, const struct noted_arrival *n, enum outbox_kind kind)
+{
+	return kind == OUTBOX_LEARN_SPAM ? config_string(b->cfg, "sieve_learn_spam") != NULL
+	                                 : n->is_move && config_string(b->cfg, "sieve_learn_ham") != NULL;
 }
 
 static struct bytes new_lesson_id(struct arena *a)
 {
 	unsigned long long random[2] = { 0 };
 
-	(void)!getrandom(random, sizeof(random), 0); /* its message has no other job, so any id would do */
+	(void)!getrandom(random, sizeof(random), 0); /* so few bytes come complete (getrandom(2)) */
 	return bytes_of(arena_printf(a, "%016llx%016llx", random[0], random[1]));
 }
 
@@ -110,14 +116,15 @@ static enum body_result read_lesson(struct outbox *o, const struct body_handle *
 }
 
 /* OK also if the message is gone. */
-static enum store_result queue_lesson(struct outbox *o, const struct noted_arrival *n, uint32_t uid, struct bytes job)
+static enum store_result queue_lesson(struct outbox *o, const struct noted_arrival *n, uint32_t uid,
+                                      const struct buffer *jobs, size_t job_count)
 {
 	const mailbox_id_t mailbox = n->to;
 	struct arena a = { 0 };
-	const struct attribute_change change = { .name = new_lesson_id(&a), .value = job, .is_set = true };
+	struct attribute_change *changes = arena_array(&a, job_count, sizeof(*changes));
 	struct append_target t = { .mailbox = BYTES_LIT(OUTBOX_NAME),
 		                   .quota = QUOTA_CHECK_NONE,
-		                   .attributes = { &change, 1, 0 } };
+		                   .attributes = { changes, job_count, 0 } };
 	struct intent in = { .op = INTENT_APPEND, .append = { .targets = &t, .target_count = 1 } };
 	enum store_result result = STORE_OK;
 	enum body_result read = BODY_GONE;
@@ -128,6 +135,10 @@ static enum store_result queue_lesson(struct outbox *o, const struct noted_arriv
 	struct fault why;
 	struct store_view *v = backend_view(o->backend, &why);
 
+	for (size_t i = 0; i < job_count; i++)
+		changes[i] = (struct attribute_change){ .name = new_lesson_id(&a),
+			                                .value = buffer_bytes(&jobs[i]),
+			                                .is_set = true };
 	if (v != NULL && store_view_message(v, mailbox, uid, &m, &why) == STORE_OK &&
 	    (read = body_result_of(store_view_summary(v, &m, &structure, &why))) == BODY_OK) {
 		t.internaldate = m.internaldate;
@@ -153,19 +164,25 @@ static void queue_lessons(struct outbox *o, const struct noted_arrival *n)
 {
 	struct outbox_job job = { .user = bytes_of(n->user) };
 	enum store_result result = STORE_OK;
-	struct buffer value = { 0 };
+	struct buffer jobs[2] = { { 0 } };
+	size_t count = 0;
 
 	if (!lesson_of_arrival(o->backend, n, &job.kind))
 		return;
-	outbox_job_write(&value, &job);
-	for (const struct uid_range *r = n->uids; r < n->uids + n->count; r++) {
+	if (is_lesson_for_program(o->backend, n, job.kind))
+		outbox_job_write(&jobs[count++], &job);
+	job.mailbox = BYTES_LIT(OUTBOX_FILTERS);
+	if (outbox_has_filters())
+		outbox_job_write(&jobs[count++], &job);
+	for (const struct uid_range *r = n->uids; count > 0 && r < n->uids + n->count; r++) {
 		for (uint32_t uid = r->first; uid <= r->last && result == STORE_OK; uid++)
-			result = queue_lesson(o, n, uid, buffer_bytes(&value));
+			result = queue_lesson(o, n, uid, jobs, count);
 	}
 	if (result != STORE_OK)
 		log_event(LOG_WARNING, "outbox.learner.skipped", LOG_STR("user", n->user),
 		          LOG_STR("why", store_result_name(result)));
-	buffer_fini(&value);
+	while (count > 0)
+		buffer_fini(&jobs[--count]);
 }
 
 bool learner_queue_next(struct outbox *o)

@@ -1,4 +1,5 @@
-/* learner.h - what users put into their \Junk folder, or take out of it, goes to the operator's programs. */
+/* learner.h - what users put into their \Junk folder, or take out of it, goes to the frontends' spam filters and to the
+ * operator's programs. */
 #ifndef ROOST_BACKEND_SIEVE_LEARNER_H
 #define ROOST_BACKEND_SIEVE_LEARNER_H
 

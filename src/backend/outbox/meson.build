@@ -3,6 +3,7 @@ layer_sources += files(
   'outbox.c',
   'outbox_calls.c',
   'outbox_file.c',
+  'outbox_filters.c',
   'outbox_inbox.c',
   'outbox_job.c',
   'outbox_lane.c',

@@ -237,6 +237,10 @@ static uint64_t oldest_job_s(const struct outbox *o)
 
 void outbox_status_json(struct outbox *o, struct buffer *to)
 {
+	struct fault why;
+
+	if (outbox_learner_fails(o, &why))
+		json_key_string(to, "learner_failure", bytes_of(why.what));
 	json_key_u64(to, "outbox_jobs", waiting_jobs(o));
 	json_key_u64(to, "outbox_oldest_s", oldest_job_s(o));
 	json_key_u64(to, "outbox_warn_s", config_number(o->backend->cfg, "outbox_warn_s"));

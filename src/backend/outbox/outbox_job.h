@@ -10,11 +10,13 @@ enum outbox_kind {
 	OUTBOX_REDIRECT = 1,   /* to the MTA, at least once */
 	OUTBOX_REPLY = 2,      /* to the MTA, at most once: of vacation and notify */
 	OUTBOX_FILE = 3,       /* into MAILBOX, on whichever server that is, exactly once; else into USER's INBOX */
-	OUTBOX_LEARN_SPAM = 4, /* to the program sieve_learn_spam */
+	OUTBOX_LEARN_SPAM = 4, /* to the program sieve_learn_spam, or see OUTBOX_FILTERS */
 	OUTBOX_LEARN_HAM = 5,
 };
 
 #define OUTBOX_KEPT "kept"
+/* The mailbox of a lesson for the frontends' spam filters. Its recipients are the frontends that have learned it. */
+#define OUTBOX_FILTERS "-filters"
 /* Followed by an internal name: the user that a shared folder's script runs as. Its INBOX is that folder. */
 #define FOLDER_USER "-folder:"
 

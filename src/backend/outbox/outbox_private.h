@@ -20,6 +20,8 @@ enum lane_kind { LANE_MTA, LANE_FILE, LANE_LEARN, LANE_KINDS };
 /* For the jobs that are stored in users' own mailboxes. */
 enum queue_kind { QUEUE_SUBMISSIONS, QUEUE_CALENDAR_LOCAL, QUEUE_CALENDAR_MAIL, QUEUE_KINDS };
 
+enum learner { LEARNER_FILTERS, LEARNER_SPAM_PROGRAM, LEARNER_HAM_PROGRAM, LEARNERS };
+
 /* What came of an attempt. All but the first come with a fault. */
 enum attempt {
 	ATTEMPT_DONE,
@@ -90,6 +92,10 @@ struct outbox {
 	pthread_cond_t woken;
 	atomic_uint wakes;
 	struct fault last_deferral;
+	struct {
+		struct fault failure;
+		uint64_t shown_until_ms;
+	} learners[LEARNERS];
 	struct map called_masters; /* outbox_calls.c's, by address, in ARENA */
 	struct arena arena;
 	struct list arrivals; /* learner.c's; owned */
@@ -182,6 +188,16 @@ struct outgoing {
 enum attempt outbox_send(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
 /* outbox_smtp.c: the same by smtp_host, for an envelope without control characters. */
 enum attempt outbox_send_by_smtp(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
+
+/* outbox_filters.c: whether any frontend has announced a spam filter. */
+bool outbox_has_filters(void);
+/* Send TEXT, the message M, to the filters that have not learned it yet. Those that do are added to JOB, in A. */
+enum attempt outbox_train_filters(struct outbox *o, struct outbox_job *job, const struct message *m, struct bytes text,
+                                  struct arena *a, struct fault *why);
+/* Record the result of LEARNER's latest attempt. WHY is NULL after a success. */
+void outbox_note_learning(struct outbox *o, enum learner learner, const struct fault *why);
+/* True with WHY: the latest attempt of a learner has failed, less than an hour ago. */
+bool outbox_learner_fails(struct outbox *o, struct fault *why);
 
 /* learner.c: make jobs of the next arrival, or only free it if the outbox stops. False: there is none. */
 bool learner_queue_next(struct outbox *o);

@@ -188,15 +188,44 @@ static enum attempt attempt_filing_between_renames(struct job_work *w)
 	return outbox_name_is_stable(w->outbox, w->job.mailbox, &w->arena, &w->why) ? attempt_filing(w) : ATTEMPT_LATER;
 }
 
+/* The job records the filters that have learned, so that they are spared while another one is down. */
+static enum attempt attempt_training_filters(struct job_work *w)
+{
+	const size_t known = w->job.recipient_count;
+	const enum attempt result = outbox_train_filters(w->outbox, &w->job, &w->message, buffer_bytes(&w->text),
+	                                                 &w->arena, &w->why);
+	struct buffer value = { 0 };
+
+	outbox_note_learning(w->outbox, LEARNER_FILTERS, result == ATTEMPT_DONE ? NULL : &w->why);
+	if (result != ATTEMPT_DONE && w->job.recipient_count > known) {
+		outbox_job_write(&value, &w->job);
+		(void)set_job_value(w, buffer_bytes(&value), true);
+		buffer_fini(&value);
+	}
+	w->job.recipient_count = 0; /* the log would show the first as the one that has failed */
+	return result;
+}
+
 static enum attempt attempt_learning(struct job_work *w)
 {
-	const char *key = w->job.kind == OUTBOX_LEARN_SPAM ? "sieve_learn_spam" : "sieve_learn_ham";
+	const bool is_spam = w->job.kind == OUTBOX_LEARN_SPAM;
+	const char *key = is_spam ? "sieve_learn_spam" : "sieve_learn_ham";
 	const char *argv[] = { config_string(w->outbox->backend->cfg, key), arena_str(&w->arena, w->job.user), NULL };
+	struct fault shown;
+	enum attempt result;
 
-	if (argv[0] != NULL)
-		return outbox_run(w->outbox, argv, buffer_bytes(&w->text), &w->why);
-	(void)fault_set(&w->why, FAULT_OPERATOR, "%s is not set", key);
-	return ATTEMPT_REFUSED;
+	if (bytes_equal_str(w->job.mailbox, OUTBOX_FILTERS))
+		return attempt_training_filters(w);
+	if (argv[0] == NULL) {
+		(void)fault_set(&w->why, FAULT_OPERATOR, "%s is not set", key);
+		return ATTEMPT_REFUSED;
+	}
+	result = outbox_run(w->outbox, argv, buffer_bytes(&w->text), &w->why);
+	/* The program's output may quote the message, and the status needs no login. */
+	(void)fault_set(&shown, FAULT_OPERATOR, "%s: %s has failed", key, argv[0]);
+	outbox_note_learning(w->outbox, is_spam ? LEARNER_SPAM_PROGRAM : LEARNER_HAM_PROGRAM,
+	                     result == ATTEMPT_DONE ? NULL : &shown);
+	return result;
 }
 
 static enum attempt attempt_sending(struct job_work *w)

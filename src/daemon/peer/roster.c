@@ -289,6 +289,21 @@ bool roster_may_have(struct roster *r, struct bytes daemon)
 	return may;
 }
 
+bool roster_frontend_is_up(struct roster *r, struct bytes name, struct services *at_r)
+{
+	const struct roster_daemon *d;
+	struct buffer key = { 0 };
+	bool is_up;
+
+	buffer_addf(&key, "/%.*s", BYTES_FMT(name));
+	(void)pthread_mutex_lock(&r->lock);
+	d = map_get(&r->daemons, buffer_bytes(&key));
+	is_up = d != NULL && d->is_up && services_parse(buffer_bytes(&d->at), at_r);
+	(void)pthread_mutex_unlock(&r->lock);
+	buffer_fini(&key);
+	return is_up;
+}
+
 bool roster_is_first_server(struct roster *r, struct bytes server)
 {
 	struct bytes name;

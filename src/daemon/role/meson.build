@@ -6,6 +6,7 @@ layer_sources += files(
   'deferrals.c',
   'drain.c',
   'init.c',
+  'lesson_port.c',
   'monitoring.c',
   'queue_link.c',
   'role.c',

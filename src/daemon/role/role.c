@@ -15,6 +15,7 @@
 #include "confirmed_time.h"
 #include "events.h"
 #include "inherited.h"
+#include "lesson_port.h"
 #include "log.h"
 #include "login_limits.h"
 #include "registry.h"
@@ -200,6 +201,8 @@ void role_begin_serving(struct role *r)
 	r->class->started(r->arg);
 	role_naming_start(r);
 	backup_agent_start(r);
+	if (r->class->kind == ROSTER_FRONTEND)
+		lesson_port_start(r->config);
 	confirmed_time_watch();
 	if (r->class->has_successors)
 		successor_await(r);

@@ -1,5 +1,5 @@
-/* trace_http.c - POST /trace and POST /queue: one authenticated request on each connection (docs/internals/formats.md
- * "Trace record" and "Queue requests").
+/* trace_http.c - POST /trace, /queue and /learn: one authenticated request on each connection
+ * (docs/internals/formats.md "Trace record" and "Queue requests").
  *
  * The request is served here and not by the admin port's HTTP library, because a login needs a connection on an event
  * loop: that gives it the accounts, TLS, throttle and deadline of the mail ports. The body is read only after the
@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "http_head.h"
 #include "http_url.h"
+#include "lesson_port.h"
 #include "login.h"
 #include "policy.h"
 #include "queue_link.h"
@@ -20,12 +21,13 @@
 
 struct trace_request {
 	struct trace_session session; /* first */
-	enum { TRACE_READS_HEAD, TRACE_LOGS_IN, TRACE_READS_TERMS, TRACE_HAS_ALL } state;
+	enum { TRACE_READS_HEAD, TRACE_LOGS_IN, TRACE_READS_TERMS, TRACE_READS_LESSON, TRACE_HAS_ALL } state;
 	const struct config *config;
 	struct identity identity;
 	bool is_at_frontend, acts_as_admin;
 	struct login login;
 	uint64_t body_left;
+	struct lesson lesson;       /* its message is collected in the buffer of the session's search */
 	struct queue_request queue; /* borrows from the arena of the session's search */
 };
 
@@ -80,7 +82,7 @@ static void ask_queue_service(struct trace_session *s)
 	s->is_read = queue_link_ask(q->config, &q->queue, &s->is_aborted, &s->search.found, &s->why);
 }
 
-static void send_queue_result(struct trace_session *s)
+static void send_work_result(struct trace_session *s)
 {
 	struct trace_request *q = (struct trace_request *)s;
 
@@ -108,6 +110,45 @@ static void read_queue_request(struct trace_request *q)
 		q->state = TRACE_HAS_ALL;
 		trace_session_search(s);
 	}
+}
+
+static void teach_filter(struct trace_session *s)
+{
+	struct trace_request *q = (struct trace_request *)s;
+
+	s->is_read = lesson_port_teach(q->config, &q->lesson, buffer_bytes(&s->search.found), &s->is_aborted, &s->why);
+	buffer_fini(&s->search.found);
+}
+
+static void read_lesson_body(struct trace_request *q)
+{
+	const struct bytes piece = bytes_sub(conn_input(q->session.conn), 0, (size_t)q->body_left);
+
+	buffer_add(&q->session.search.found, piece);
+	conn_consume(q->session.conn, piece.n);
+	if ((q->body_left -= piece.n) > 0)
+		return;
+	q->state = TRACE_HAS_ALL;
+	trace_session_search(&q->session);
+}
+
+static void handle_lesson_head(struct trace_request *q, struct bytes head)
+{
+	const char *refusal = q->is_at_frontend ? lesson_port_admit(q->config, head, &q->lesson) : "404 Not Found";
+
+	if (refusal == NULL &&
+	    (!bytes_to_u64(http_head_field(head, "Content-Length"), LESSON_MAX_BYTES, &q->body_left) ||
+	     !bytes_equal_nocase_str(http_head_field(head, "Expect"), "100-continue")))
+		refusal = "400 Bad Request";
+	if (refusal != NULL) {
+		reject_trace_request(q, refusal, refusal);
+		return;
+	}
+	q->session.work = teach_filter;
+	q->session.searched = send_work_result;
+	q->state = TRACE_READS_LESSON;
+	conn_write(q->session.conn, BYTES_LIT("HTTP/1.1 100 Continue\r\n\r\n"));
+	read_lesson_body(q);
 }
 
 static void read_trace_terms(struct trace_request *q)
@@ -160,9 +201,13 @@ static void handle_trace_head(struct trace_request *q, struct bytes head)
 	struct bytes user, password;
 	struct buffer secret = { 0 };
 
+	if (http_head_is_request(head, "POST", "/learn")) {
+		handle_lesson_head(q, head);
+		return;
+	}
 	if (http_head_is_request(head, "POST", "/queue")) {
 		q->session.work = ask_queue_service;
-		q->session.searched = send_queue_result;
+		q->session.searched = send_work_result;
 	}
 	if (q->session.work == NULL && !http_head_is_request(head, "POST", "/trace")) {
 		reject_trace_request(q, "400 Bad Request", "only POST /trace and POST /queue are served here");
@@ -215,6 +260,8 @@ static void on_trace_request_input(struct conn *c, void *arg)
 		read_trace_head(q);
 	else if (q->state == TRACE_READS_TERMS)
 		read_trace_terms(q);
+	else if (q->state == TRACE_READS_LESSON)
+		read_lesson_body(q);
 }
 
 static void on_trace_request_closed(struct conn *c, void *arg, const struct fault *why)

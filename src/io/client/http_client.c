@@ -175,6 +175,8 @@ static void set_request_options(struct http_transfer *t)
 		(void)curl_easy_setopt(t->curl, CURLOPT_CUSTOMREQUEST, r->method);
 	if (r->avoids_http2)
 		(void)curl_easy_setopt(t->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	if (r->unix_socket != NULL)
+		(void)curl_easy_setopt(t->curl, CURLOPT_UNIX_SOCKET_PATH, r->unix_socket);
 	if (r->tunnel != NULL)
 		set_tunnel_options(t);
 	if (r->may_connect != NULL) {

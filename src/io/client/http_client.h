@@ -23,6 +23,7 @@ struct http_request {
 	/* HOST:PORT. If set, the client first sends CONNECT with this target to the URL's own host and port, in plain
 	 * text. This starts TLS on a port that otherwise serves plain HTTP. */
 	const char *tunnel;
+	const char *unix_socket; /* connect to this path instead of the URL's host; NULL: do not */
 
 	const char *method; /* NULL: GET, or POST with IS_POST */
 	bool is_post;       /* BODY is sent */

@@ -133,7 +133,7 @@ static bool is_trace_request(struct MHD_Connection *conn, const char *method, co
 
 	if (strcmp(method, "CONNECT") == 0)
 		return strcmp(url, ADMIN_TRACE_TUNNEL) == 0;
-	if (strcmp(url, "/queue") == 0)
+	if (strcmp(url, "/queue") == 0 || strcmp(url, "/learn") == 0)
 		return strcmp(method, "POST") == 0;
 	return strcmp(url, "/trace") == 0 &&
 	       (strcmp(method, "POST") == 0 || bytes_equal_str(bytes_of(upgrade), "roost-trace"));

@@ -514,6 +514,12 @@ static void judge_master(struct health *h, struct health_server *s)
 		                    health_say(h, "%s: %lld jobs of Sieve scripts wait, the oldest for %s", s->name,
 		                               jobs, health_duration(h, oldest_s)),
 		                    "The master's log says why. Check the MTA that takes redirects and replies.");
+	if (health_string(page, "learner_failure")[0] != '\0')
+		health_blame_server(
+			h, s, HEALTH_WARNING, "learner_failing",
+			health_say(h, "%s cannot train a spam filter: %s", s->name,
+		                   health_string(page, "learner_failure")),
+			"Start the frontend, rspamd and redis-server@roost on that host, or repair the program. The lessons wait for outbox_expire_s.");
 	if (xfers > 0)
 		health_blame_server(
 			h, s, HEALTH_WARNING, "xfer_unfinished",

@@ -1,0 +1,30 @@
+/* lesson_port.h - POST /learn on a frontend's admin port, with which masters train the spam filter of that frontend's
+ * host (docs/internals/formats.md "Lessons"). trace_http.c serves the connection. */
+#ifndef ROOST_ROLE_LESSON_PORT_H
+#define ROOST_ROLE_LESSON_PORT_H
+
+#include <stdatomic.h>
+
+#include "config.h"
+#include "fault.h"
+
+/* A site record with one member for each frontend that has a filter: its name, and the token that it requires. */
+#define LESSON_TOKENS_RECORD "spam-filters"
+#define LESSON_MAX_BYTES (4u << 20) /* masters send only this much of a message */
+#define LESSON_TIMEOUT_MS 20000
+
+struct lesson {
+	bool is_spam;
+	uint64_t order; /* greater for a later decision of the user */
+};
+
+/* If this frontend has spam_filter_socket, keep its token in the registry. CONFIG is lent until registry_stop(). */
+void lesson_port_start(const struct config *config);
+/* Read the HEAD of a request. Returns NULL, or the HTTP status with which it is refused. Any thread. */
+const char *lesson_port_admit(const struct config *config, struct bytes head, struct lesson *lesson_r);
+/* Pass MESSAGE to the filter. This blocks, and gives up soon after *IS_CANCELLED is set. False with WHY: the lesson
+ * has to be repeated. */
+bool lesson_port_teach(const struct config *config, const struct lesson *lesson, struct bytes message,
+                       atomic_bool *is_cancelled, struct fault *why);
+
+#endif

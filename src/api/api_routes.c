@@ -16,6 +16,7 @@ extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes
 	trace_routes[];
 extern const struct api_route queue_routes[];
 extern const struct api_route rules_routes[];
+extern const struct api_route sender_routes[];
 extern const struct api_route sending_routes[];
 
 static const struct {
@@ -45,6 +46,7 @@ static const struct {
 	{ "Trace", trace_routes },
 	{ "Jobs and the audit log", audit_routes },
 	{ "Replies and forwarding", rules_routes },
+	{ "Allowed and blocked senders", sender_routes },
 	{ "Calendars and contacts", collections_routes },
 	{ "Your own account", account_routes },
 };

@@ -48,6 +48,7 @@ web_files = files(
   'shared/list.js',
   'shared/load.js',
   'shared/notice.js',
+  'shared/senders.js',
   'shared/session.js',
   'shared/shell.js',
   'shared/style.css',

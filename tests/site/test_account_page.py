@@ -177,6 +177,20 @@ def test_forwarding(m, page):
     page.wait_text("main", "not forwarded")
 
 
+def test_senders(m, page):
+    visit(page, "bob", "/senders")
+    page.fill({"Address or domain": "not an address"})
+    page.click("Add")
+    page.wait_text("form", "name@example.org")
+    page.fill({"Address or domain": "example.com"})
+    page.click("Add")
+    page.wait_text("dl", "Blocked")
+    page.look("account-senders")
+    assert roost(m, "user", "senders", "bob") == "block example.com\n"
+    page.click("Remove example.com")
+    page.wait_text("main", "No sender is allowed or blocked")
+
+
 def test_restoring_a_folder_and_a_message_with_markup_in_its_subject(m, page):
     subjects = [MARKUP, "Invoice 2041", "Invoice 2042", "Minutes of the meeting about the new roof, with the three offers that we received " * 3]
     with m.imap("ann") as c:

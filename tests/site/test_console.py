@@ -327,6 +327,10 @@ def test_filters(m, page):
     page.fill({"Message": "I am away."})
     submit(page, "Save")
     assert "I am away." in m.run("user", "vacation", "fay")
+    page.fill({"Address or domain": "example.com"})
+    page.click("Add")
+    page.wait_text("main", "Blocked")
+    assert "block example.com" in m.run("user", "senders", "fay")
     page.look("user-filters")
 
 

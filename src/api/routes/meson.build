@@ -20,6 +20,7 @@ layer_sources += files(
   'route_quotas.c',
   'route_rules.c',
   'route_scripts.c',
+  'route_senders.c',
   'route_sending.c',
   'route_servers.c',
   'route_sessions.c',

@@ -40,6 +40,7 @@ extern const struct cli_command roost_user_search;
 extern const struct cli_command roost_user_set;
 extern const struct cli_command roost_user_vacation;
 extern const struct cli_command roost_user_forward;
+extern const struct cli_command roost_user_senders;
 extern const struct cli_command roost_user_lock, roost_user_unlock, roost_user_limit, roost_domain_limit;
 static const struct cli_command *const user_commands[] = {
 	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list, &roost_user_search,
@@ -49,6 +50,7 @@ static const struct cli_command *const user_commands[] = {
 	&roost_user_set,
 	&roost_user_vacation,
 	&roost_user_forward,
+	&roost_user_senders,
 	&roost_user_show, &roost_user_rename, &roost_user_delete, &roost_user_move, &roost_user_jobs,
 	&roost_user_gather, &roost_user_missing, &roost_user_recreate,
 	&roost_user_lookup, &roost_user_rebind,

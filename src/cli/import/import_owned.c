@@ -14,6 +14,7 @@
 #include "import_tree.h"
 #include "registry_remote.h"
 #include "rules_support.h"
+#include "sender_lists.h"
 #include "sieve.h"
 #include "user_data.h"
 #include "user_data_remote.h"
@@ -98,6 +99,7 @@ struct rules_import {
 	struct import_user *user;
 	struct vacation vacation;
 	struct forwarding forwarding;
+	json_t *senders;
 	const char *server;
 	bool has_rules; /* already */
 };
@@ -117,12 +119,19 @@ static bool find_present_rules(void *arg, struct registry_txn *t, struct fault *
 static bool store_imported_rules(void *arg, struct registry_txn *t, struct fault *why)
 {
 	const struct rules_import *r = arg;
+	const char *sender;
+	json_t *action;
 	struct account a;
 
 	if (!registry_remote_account(t, r->user->job->config, r->user->name, &a, why))
 		return false;
 	vacation_to_record(&r->vacation, registry_edit(t, RULES_RECORDS, bytes_of(a.id)));
 	forwarding_to_record(&r->forwarding, registry_edit(t, RULES_RECORDS, bytes_of(a.id)));
+	json_object_foreach (r->senders, sender, action) {
+		if (!sender_lists_set(registry_edit(t, RULES_RECORDS, bytes_of(a.id)), bytes_of(sender),
+		                      sender_action_of(action), why))
+			return false;
+	}
 	return true;
 }
 
@@ -137,7 +146,12 @@ static bool import_rules(struct account_import *x, json_t *record, struct bytes 
 {
 	struct import_user *u = x->user;
 	const struct config *config = u->job->config;
-	struct rules_import r = { u, vacation_from_record(record), forwarding_from_record(record), "", false };
+	struct rules_import r = { u,
+		                  vacation_from_record(record),
+		                  forwarding_from_record(record),
+		                  json_object_get(record, SENDER_LISTS_MEMBER),
+		                  "",
+		                  false };
 
 	(void)unused;
 	for (size_t i = 0; i < r.forwarding.count; i++) {

@@ -17,6 +17,7 @@ layer_sources += files(
   'cmd_user_passwd.c',
   'cmd_user_rules.c',
   'cmd_user_search.c',
+  'cmd_user_senders.c',
   'cmd_user_set.c',
   'cmd_user_source.c',
   'last_logins.c',

@@ -6,7 +6,7 @@ import { showDeleted } from "./deleted.js";
 import { showDevices } from "./devices.js";
 import { showOverview } from "./overview.js";
 import { showAppPasswords, showPassword } from "./passwords.js";
-import { showForwarding, showVacation } from "./rules.js";
+import { showForwarding, showSenders, showVacation } from "./rules.js";
 import { showSetup } from "./setup.js";
 
 start({
@@ -17,6 +17,7 @@ start({
 		{ path: "/calendars", title: "Calendars and contacts", symbol: "calendar", show: showCalendars },
 		{ path: "/out-of-office", title: "Out of office", symbol: "clock", group: "Mail", show: showVacation },
 		{ path: "/forwarding", title: "Forwarding", symbol: "forward", group: "Mail", show: showForwarding },
+		{ path: "/senders", title: "Senders", symbol: "group", group: "Mail", show: showSenders },
 		{ path: "/deleted", title: "Deleted mail", symbol: "restore", group: "Mail", show: showDeleted },
 		{ path: "/setup", title: "Set up a mail app", symbol: "mail", group: "Mail", show: showSetup },
 		{ path: "/password", title: "Password", symbol: "key", group: "Security", show: showPassword },

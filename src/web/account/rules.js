@@ -1,4 +1,4 @@
-// The views for the out-of-office reply and for forwarding. The API has times; the user chooses days in their own time zone.
+// The views for the out-of-office reply, forwarding, and allowed and blocked senders. The API has times; the user chooses days in their own time zone.
 
 import { get, put } from "../shared/api.js";
 import { h, replace } from "../shared/dom.js";
@@ -6,6 +6,7 @@ import { checkbox, field, form, listOf, textArea } from "../shared/form.js";
 import { day } from "../shared/format.js";
 import { loaded } from "../shared/load.js";
 import { notify } from "../shared/notice.js";
+import { SENDERS_HELP, sendersView } from "../shared/senders.js";
 import { badge, banner, card, heading } from "../shared/widgets.js";
 
 const PROBLEMS = {
@@ -120,4 +121,8 @@ export function showForwarding() {
 		route: "/account/forwarding", isOn: setting => setting.addresses.length > 0, summarize: forwardingSummary,
 		switchLabel: "Forward my mail", fields: forwardingFields, bodyOf: forwardingBody,
 	})];
+}
+
+export function showSenders() {
+	return [heading("Senders", { about: SENDERS_HELP }), card(null, {}, sendersView("/account/senders"))];
 }

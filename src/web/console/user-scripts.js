@@ -1,4 +1,4 @@
-// A user's out-of-office reply, forwarding and Sieve scripts.
+// A user's out-of-office reply, forwarding, senders and Sieve scripts.
 
 import { get, getAll, patch, path, put, remove } from "../shared/api.js";
 import { h } from "../shared/dom.js";
@@ -7,6 +7,7 @@ import { size, time } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
 import { notify } from "../shared/notice.js";
+import { SENDERS_HELP, sendersView } from "../shared/senders.js";
 import { badge, button, card, facts, quiet, state } from "../shared/widgets.js";
 import { change, rowButton, watchPage } from "./parts.js";
 import { userTabs } from "./user-tabs.js";
@@ -123,5 +124,5 @@ export function userFiltersPage({ names: [user] }) {
 	return [userTabs(user, "/filters"), settingsCard(user), card("Sieve scripts", {
 		about: "The active script filters the user's new mail.",
 		actions: button("New script", () => create(user, list.reload), { kind: "small", symbol: "plus" }),
-	}, list)];
+	}, list), card("Allowed and blocked senders", { about: SENDERS_HELP }, sendersView(path`/users/${user}/senders`))];
 }

@@ -113,6 +113,7 @@ class Person:
         roost("quota", "set", self.name, "50M")
         roost("user", "vacation", self.name, "--on", "--subject", "Away", "--text", "Back in May.")
         roost("user", "forward", self.name, "elsewhere@example.net")
+        roost("user", "senders", self.name, "--block", "example.com")
         roost("alias", "add", f"{self.name}-sales@example.org", self.name)
         self.app_password = json.JSONDecoder().raw_decode(roost("user", "app-password", "add", self.name, "phone", "--json"))[0]["password"]
 
@@ -189,7 +190,8 @@ class Person:
         return self.own.imap('GETMETADATA "" /private/comment')
 
     def rules(self) -> Any:
-        return self.own.call("VacationResponse/get")["list"], json.loads(self.site.roost("user", "forward", self.name, "--json"))["addresses"]
+        shown = [json.loads(self.site.roost("user", command, self.name, "--json"))[key] for command, key in (("forward", "addresses"), ("senders", "senders"))]
+        return self.own.call("VacationResponse/get")["list"], *shown
 
     def aliases(self) -> Any:
         return f"{self.name}-sales" in self.site.roost("alias", "list", "--user", self.name)

@@ -125,3 +125,15 @@ def test_users_restore_only_their_own_mail(m):
     with m.imap("cy") as c:
         for name in "INBOX", "Work":
             wait_for(lambda: re.search(rb"MESSAGES 1\b", c.status(name, "(MESSAGES)")[1][0]), f"{name} has the message")
+
+
+def test_users_and_administrators_allow_and_block_senders(m):
+    own, admin, odd = user_api(m, "fred"), admin_api(m), "-a/b%c@example.net"
+    assert own.put(f"/account/senders/{segment(odd)}", {"action": "allow"}) == {"senders": [{"sender": odd, "action": "allow"}]}
+    admin.put("/users/fred/senders/Example.COM", {"action": "block"})
+    assert "has the form" in own.refused(422, "PUT", "/account/senders/a%20b", {"action": "block"})
+    own.refused(400, "PUT", "/account/senders/example.com", {"action": "discard"})
+    user_api(m, "mary").refused(403, "GET", "/users/fred/senders")
+    own.delete(f"/account/senders/{segment(odd)}")
+    assert own.get("/account/senders") == admin.get("/users/fred/senders") == {"senders": [{"sender": "example.com", "action": "block"}]}
+    assert admin.delete("/users/fred/senders/example.com") == {"senders": []}

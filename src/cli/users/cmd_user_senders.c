@@ -1,0 +1,99 @@
+/* cmd_user_senders.c - `roost user senders`: show or change the senders that a user allows or blocks. */
+#include "command.h"
+#include "registry_remote.h"
+#include "sender_lists.h"
+
+struct senders_edit {
+	const struct args *args;
+	json_t *record; /* the result; owned */
+	struct buffer user;
+};
+
+static enum sender_action chosen_sender_action(const struct args *a)
+{
+	return args_has(a, "--allow") ? SENDER_ALLOWED : args_has(a, "--block") ? SENDER_BLOCKED : SENDER_UNLISTED;
+}
+
+static bool check_user_senders(const struct args *a, struct fault *why)
+{
+	const int actions = args_has(a, "--allow") + args_has(a, "--block") + args_has(a, "--remove");
+
+	return actions == (a->count > 1) ||
+	       fault_set(why, FAULT_CLIENT, "a change needs a SENDER, and one of --allow, --block and --remove");
+}
+
+static bool edit_user_senders(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct senders_edit *e = arg;
+	const struct args *a = e->args;
+	struct account account;
+	struct bytes id;
+
+	if (!registry_remote_account(t, a->config, a->operands[0], &account, why))
+		return false;
+	id = bytes_of(account.id);
+	for (size_t i = 1; i < a->count; i++) {
+		if (!sender_lists_set(registry_edit(t, RULES_RECORDS, id), bytes_of(a->operands[i]),
+		                      chosen_sender_action(a), why))
+			return a->count > 2 && fault_context(why, "sender %zu", i);
+	}
+	buffer_clear(&e->user);
+	buffer_add_str(&e->user, account.name);
+	json_decref(e->record);
+	e->record = json_deep_copy(registry_get(t, RULES_RECORDS, id));
+	return true;
+}
+
+static void print_user_senders(const struct senders_edit *e)
+{
+	static const struct table_column columns[] = { { .key = "action" }, { .key = "sender" }, { 0 } };
+	json_t *lists = json_object_get(e->record, SENDER_LISTS_MEMBER), *action;
+	struct printer *out = e->args->out;
+	const char *sender;
+
+	printer_list(out, "senders", columns);
+	json_object_foreach (lists, sender, action) {
+		const bool is_allowed = sender_action_of(action) == SENDER_ALLOWED;
+
+		PRINTER_ROW(out, cell_str(is_allowed ? "allow" : "block"), cell_str(sender));
+		printer_text(out, "%s %s\n", is_allowed ? "allow" : "block", sender);
+	}
+	if (json_object_size(lists) == 0)
+		printer_text(out, "%.*s has not allowed or blocked any sender.\n", BYTES_FMT(buffer_bytes(&e->user)));
+}
+
+static int run_user_senders(const struct args *a)
+{
+	struct senders_edit e = { .args = a };
+	struct fault why;
+	const bool ok = registry_remote_once(a->config, edit_user_senders, &e, &why);
+
+	if (ok)
+		print_user_senders(&e);
+	json_decref(e.record);
+	buffer_fini(&e.user);
+	return ok ? 0 : command_failed(&why);
+}
+
+/* clang-format off */
+const struct cli_command roost_user_senders = {
+	.name = "user senders",
+	.summary = "Show or change the senders that a user allows or blocks",
+	.operands = "NAME [SENDER...]",
+	.description = "Changes each SENDER as the option requires, and shows the user's list. A SENDER is an address, or "
+	               "a domain with its subdomains. The most specific entry decides.\n"
+	               "\n"
+	               "Mail from a blocked sender goes to the user's Junk folder. Mail from an allowed sender is not "
+	               "treated as spam, if SPF or DKIM shows that it is not forged.",
+	.example = "roost user senders fred --allow news@example.net\n"
+	           "roost user senders fred --block example.com",
+	.options = OPTIONS(
+		{ .name = "--allow", .help = "Allow each SENDER." },
+		{ .name = "--block", .help = "Block each SENDER." },
+		{ .name = "--remove", .help = "Remove each SENDER from the list." },
+		OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.check = check_user_senders,
+	.run = run_user_senders,
+};
+/* clang-format on */

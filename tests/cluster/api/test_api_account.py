@@ -132,7 +132,7 @@ def test_users_and_administrators_allow_and_block_senders(m):
     assert own.put(f"/account/senders/{segment(odd)}", {"action": "allow"}) == {"senders": [{"sender": odd, "action": "allow"}]}
     admin.put("/users/fred/senders/Example.COM", {"action": "block"})
     assert "has the form" in own.refused(422, "PUT", "/account/senders/a%20b", {"action": "block"})
-    own.refused(400, "PUT", "/account/senders/example.com", {"action": "discard"})
+    own.refused(422, "PUT", "/account/senders/example.com", {"action": "discard"})
     user_api(m, "mary").refused(403, "GET", "/users/fred/senders")
     own.delete(f"/account/senders/{segment(odd)}")
     assert own.get("/account/senders") == admin.get("/users/fred/senders") == {"senders": [{"sender": "example.com", "action": "block"}]}

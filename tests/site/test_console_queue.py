@@ -44,6 +44,8 @@ def test_hold_release_trace_and_delete(queue, page):
     page.wait_text("tbody", "Held")
     page.look("queue")
     page.click("Release all")
+    page.click("Release")
+    page.wait_closed()
     page.wait_text("main", "Deferred 3")
     assert (queue.dir / "retries").read_text() == "-i 4YLq2M0cJbz6tWx\n"
 

@@ -12,6 +12,11 @@ import { change, link, rowButton, withoutEmpty } from "./parts.js";
 
 const STATES = { waiting: ["notice", "Waiting"], deferred: ["warning", "Deferred"], held: ["critical", "Held"] };
 const OUTCOMES = { retry: "Postfix will now retry", hold: "Held", release: "Released", delete: "Deleted" };
+const CONFIRMATIONS = {
+	hold: ["Hold", "The mail is not delivered until you release it. This includes mail for your own users."],
+	release: ["Release", "Postfix sends the mail immediately, also that of locked accounts."],
+	delete: ["Delete", "Deleted mail is lost for all of its remaining recipients. It cannot be restored, and its sender is not notified."],
+};
 
 const problemsOf = ({ hosts }) => hosts.filter(host => host.reason).map(host => `${host.name}: ${host.reason}`);
 
@@ -25,18 +30,14 @@ async function changeQueue(action, selection, reload) {
 	notify(outcome);
 }
 
-function confirmDeletion(subject, selection, reload) {
-	return change({
-		title: `Delete ${subject}?`,
-		text: "Deleted mail is lost for all of its remaining recipients. It cannot be restored, and its sender is not notified.",
-		action: "Delete",
-		danger: true,
-		submit: () => changeQueue("delete", selection, reload),
-	});
+function confirmChange(action, subject, selection, reload) {
+	const [verb, text] = CONFIRMATIONS[action];
+	return change({ title: `${verb} ${subject}?`, text, action: verb, danger: action === "delete", submit: () => changeQueue(action, selection, reload) });
 }
 
-function recipientsOf({ recipients, recipient_count: total }) {
-	return [recipients.map(({ address, reason }) => h("p", address, reason && [h("br"), quiet(reason)])),
+function envelopeOf({ sender, user, recipients, recipient_count: total }) {
+	return [h("p", quiet("From "), sender, user && quiet(`, sent by ${user}`)),
+		recipients.map(({ address, reason }) => h("p", quiet("To "), address, reason && [h("br"), quiet(reason)])),
 		total > recipients.length && h("p", quiet(`and ${total - recipients.length} more`))];
 }
 
@@ -44,15 +45,16 @@ function messageActions({ id, host, state: current }, reload) {
 	const selection = { ids: [id], host };
 	const action = (text, name) => rowButton(text, id, () => changeQueue(name, selection, reload));
 	return [current === "held" ? action("Release", "release") : [action("Retry", "retry"), action("Hold", "hold")],
-		rowButton("Delete", id, () => confirmDeletion(`the message ${id}`, selection, reload))];
+		rowButton("Delete", id, () => confirmChange("delete", `the message ${id}`, selection, reload))];
 }
 
 function listActions(filters, reload) {
 	const isFiltered = Object.keys(filters).length > 0;
 	const selection = isFiltered ? filters : { all: true };
-	const action = (text, name) => button(text, () => changeQueue(name, selection, reload), { kind: "small" });
-	return [action("Retry all", "retry"), action("Hold all", "hold"), action("Release all", "release"),
-		isFiltered && button("Delete all", () => confirmDeletion("all messages that match these filters", selection, reload), { kind: "small danger" })];
+	const subject = isFiltered ? "all messages that match these filters" : "all messages";
+	const confirmed = (text, action) => button(text, () => confirmChange(action, subject, selection, reload), { kind: "small" });
+	return [button("Retry all", () => changeQueue("retry", selection, reload), { kind: "small" }),
+		confirmed("Hold all", "hold"), confirmed("Release all", "release"), isFiltered && confirmed("Delete all", "delete")];
 }
 
 function render(filters, queue, reload) {
@@ -63,8 +65,7 @@ function render(filters, queue, reload) {
 			!messages.length ? empty("No messages were found.") : table([
 				{ title: "Message", kind: "tight", cell: m => [h("p", link(path`/trace?id=${m.id}`, m.id)), h("p", quiet(`${m.host}, ${size(m.size)}`))] },
 				{ title: "State", kind: "tight", cell: m => [state(...STATES[m.state]), h("p", quiet(`${duration(m.age_s)} old`))] },
-				{ title: "Sender", cell: m => [h("p", m.sender), m.user && h("p", quiet(`sent by ${m.user}`))] },
-				{ title: "Recipients", kind: "long", cell: recipientsOf },
+				{ title: "Envelope", kind: "long", cell: envelopeOf },
 				{ kind: "actions", cell: m => messageActions(m, reload) },
 			], messages))];
 }

@@ -42,6 +42,7 @@ fuzz_targets = {
   'pack_copy': ['base', 'kv', 'store'],
   'pop3_command': ['base', 'pop3'],
   'pop3_message': ['base', 'pop3'],
+  'postfix': ['base', 'postfix', 'trace'],
   'proxy_header': ['base', 'net'],
   'record_block': ['base', 'mime', 'imap', 'kv', 'store'],
   'record_codec': ['base', 'mupdate', 'net', 'auth', 'kv', 'admin', 'etcd', 'peer', 'directory'],

@@ -70,7 +70,7 @@ def test_mail_is_listed_held_released_and_deleted(site, user):
 def test_all_mail_of_a_user_is_found_whatever_its_sender(site, user):
     site.sh(f"roost alias add shop-{user}@example.org {user}")
     site.put_script(user, 'redirect "later-forwarded@example.net";')
-    site.submit(user, "later@example.net", sender=f"shop-{user}@example.org")
+    site.submit(f"{user.upper()}@Example.org", "later@example.net", sender=f"shop-{user}@example.org")
     site.submit(user, "later@example.net", sender="", From=f"{user}@example.org", port=465)
     site.deliver(f"{user}@example.org")
     site.submit("fred", f"later-{user}@example.net")

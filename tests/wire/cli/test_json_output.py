@@ -12,6 +12,7 @@ import dav
 import recovering
 from managesieve import install
 from mupdate import Mupdate
+from postfix_queue import PostfixQueue
 from receiving import Receiving, Sender, mail
 from registry import connect
 from restoring import World, master
@@ -26,7 +27,8 @@ def start():
     m = Receiving(["ann"]).start().wait_receiving()
     with contextlib.closing(Mupdate(m, "admin")) as directory:
         directory.ok("XTOLD", "backendb")  # it never starts, and a new shared folder would wait for it
-    m.add_frontend({"altnamespace": "no"})
+    m.queue = PostfixQueue(f"{m.dir}/queue")
+    m.add_frontend({"altnamespace": "no", "queue_socket": m.queue.socket})
     m.create_user("ann")
     m.secret = pathlib.Path(m.dir, "secret")
     m.secret.write_text(PASSWORD + "\n")
@@ -43,6 +45,7 @@ def start():
         sender.push("user.bob", mail("y"))
     yield m
     m.client.close()
+    m.queue.close()
     m.stop()
 
 
@@ -306,6 +309,15 @@ def test_any_bytes_give_valid_json(site):
     finally:
         directory.ok("DELETE", "odd")
         directory.close()
+
+
+def test_queue(site):
+    site.queue.add("QUEUED1", reason=ODD.decode("latin-1"))
+    for listing in result(site, "queue"), result(site, "queue", "list"):
+        assert [message["recipients"] for message in listing["messages"]] == [[{"address": "pat@example.net", "reason": 'a"\\\x01\xff\xe9'}]]
+    changes = [result(site, "queue", "retry", "--all"), result(site, "queue", "hold", "--all"), result(site, "queue", "release", "--all"),
+               result(site, "queue", "delete", "QUEUED1")]
+    assert pick(changes, "count", "complete") == [(1, True)] * 4
 
 
 def test_a_failure_is_not_an_empty_list(site):

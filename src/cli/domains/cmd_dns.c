@@ -119,10 +119,7 @@ static bool collect_domain(void *arg, struct bytes name, const json_t *record)
 	if (d.site.has_signer)
 		d.keys = dkim_keys_read(c->txn, name);
 	if (d.site.has_signer && d.keys.count == 0)
-		dns_report_note(&c->report,
-		                domain_exists(c->txn, name) ? "%s has no DKIM key. Run `roost dkim create`."
-		                                            : "%s has no DKIM key, because it has not been created.",
-		                c->domain);
+		dns_report_add_keyless(&c->report, c->domain, domain_exists(c->txn, name));
 	dns_records_list(&c->arena, &d, collect_record, c);
 	dns_report_add_host(&c->report, d.site.name, d.site.mx_hosts.n == 0);
 	return true;

@@ -21,7 +21,6 @@ struct domain_command {
 	struct buffer server; /* --server, in lower case; empty for none */
 	struct registry_txn *txn;
 	bool has_postmaster;
-	struct dkim_key key; /* of a new domain; without a selector if it gets none */
 };
 
 /* ---- create and set ---- */
@@ -117,13 +116,6 @@ static bool edit_settings(struct domain_command *c, struct registry_txn *t, stru
 	return !args_has(a, "--quota") || domain_edit_quota(t, c->config, c->domain, args_number(a, "--quota", 0), why);
 }
 
-static bool provide_first_key(struct domain_command *c, struct registry_txn *t, struct fault *why)
-{
-	return !config_is_set(c->config, "dkim_signer") ||
-	       ((c->key.selector != NULL || dkim_material_create(&c->arena, &c->key, why)) &&
-	        dkim_keys_add(t, c->domain, &c->key, why));
-}
-
 static bool create_domain(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct domain_command *c = arg;
@@ -132,7 +124,7 @@ static bool create_domain(void *arg, struct registry_txn *t, struct fault *why)
 		return fault_set(why, FAULT_CLIENT, "the domain %.*s already exists", BYTES_FMT(c->domain));
 	domain_ensure(t, c->domain);
 	dkim_keys_remove(t, c->domain);
-	return edit_settings(c, t, why) && provide_first_key(c, t, why);
+	return edit_settings(c, t, why) && dkim_material_provide(t, c->config, c->domain, why);
 }
 
 static bool set_domain(void *arg, struct registry_txn *t, struct fault *why)

@@ -91,6 +91,17 @@ bool dkim_material_read(struct arena *a, struct bytes pem, const char *selector,
 	return ok;
 }
 
+bool dkim_material_provide(struct registry_txn *t, const struct config *config, struct bytes domain, struct fault *why)
+{
+	struct arena a = { .is_secret = true };
+	struct dkim_key key = { 0 };
+	const bool ok = !config_is_set(config, "dkim_signer") || dkim_keys_read(t, domain).count > 0 ||
+	                (dkim_material_create(&a, &key, why) && dkim_keys_add(t, domain, &key, why));
+
+	arena_fini(&a);
+	return ok;
+}
+
 struct dkim_keys dkim_material_public(struct arena *a, struct registry_txn *t, struct bytes domain)
 {
 	struct dkim_keys keys = dkim_keys_read(t, domain);

@@ -3,6 +3,7 @@
 #define ROOST_CLI_DOMAINS_DKIM_MATERIAL_H
 
 #include "arena.h"
+#include "config.h"
 #include "dkim_keys.h"
 
 #define DKIM_MAX_PEM 16384 /* bytes */
@@ -12,6 +13,8 @@ bool dkim_material_create(struct arena *a, struct dkim_key *key_r, struct fault 
 /* False with WHY, which quotes nothing of PEM. */
 bool dkim_material_read(struct arena *a, struct bytes pem, const char *selector, struct dkim_key *key_r,
                         struct fault *why);
+/* In an update: give DOMAIN its first key, if it has none and CONFIG has `dkim_signer`. False with WHY. */
+bool dkim_material_provide(struct registry_txn *t, const struct config *config, struct bytes domain, struct fault *why);
 /* dkim_keys_read(), without the private keys. */
 struct dkim_keys dkim_material_public(struct arena *a, struct registry_txn *t, struct bytes domain);
 

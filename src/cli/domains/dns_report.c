@@ -6,7 +6,7 @@
 
 #include "dns_check.h"
 
-/* A note has only a purpose, and a host a name. */
+/* A note has only a purpose, a domain without a key its cure there, and a host a name. */
 struct dns_item {
 	struct dns_item *next;
 	const char *domain;
@@ -45,6 +45,15 @@ void dns_report_add(struct dns_report *r, const char *domain, const struct dns_r
 {
 	append_dns_item(r, domain != NULL ? &r->records : &r->optional,
 	                (struct dns_item){ .domain = domain, .record = *record });
+}
+
+void dns_report_add_keyless(struct dns_report *r, const char *domain, bool exists)
+{
+	const char *cure = arena_printf(r->arena, "%s has no DKIM key. Run `roost %s create %s`.", domain,
+	                                exists ? "dkim" : "domain", domain);
+
+	dns_report_note(r, "%s", cure);
+	append_dns_item(r, &r->keyless, (struct dns_item){ .domain = domain, .record.purpose = cure });
 }
 
 void dns_report_add_host(struct dns_report *r, struct bytes host, bool sends)
@@ -169,6 +178,13 @@ static void check_dns_report(struct dns_tally *t, const struct dns_report *r)
 	for (const struct dns_item *i = r->hosts.first; i != NULL; i = i->next)
 		check_dns_host(t, i);
 	check_dns_records(t, &r->records);
+	for (const struct dns_item *i = r->keyless.first; i != NULL; i = i->next)
+		print_verdict(t, i->domain,
+		              &(struct dns_record){ .name = arena_printf(r->arena, "_domainkey.%s.", i->domain),
+		                                    .type = "TXT",
+		                                    .value = "",
+		                                    .purpose = "DKIM" },
+		              (struct dns_verdict){ DNS_MISSING, "", i->record.purpose });
 	check_dns_records(t, &r->optional);
 }
 

@@ -15,12 +15,14 @@ struct dns_items {
 /* Set ARENA, which gets all memory, and leave the rest zero. */
 struct dns_report {
 	struct arena *arena;
-	struct dns_items notes, records, optional, hosts;
+	struct dns_items notes, records, optional, hosts, keyless;
 };
 
 void dns_report_note(struct dns_report *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The texts must be in the arena. Without a DOMAIN, it is a record that must not be published unread. */
 void dns_report_add(struct dns_report *r, const char *domain, const struct dns_record *record);
+/* The site signs mail, but DOMAIN has no key. The check reports its record as missing. */
+void dns_report_add_keyless(struct dns_report *r, const char *domain, bool exists);
 /* HOST needs an address, and reverse DNS if it SENDS mail. Only the first call for a host counts. */
 void dns_report_add_host(struct dns_report *r, struct bytes host, bool sends);
 

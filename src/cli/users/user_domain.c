@@ -5,8 +5,10 @@
 #include <stdio.h>
 
 #include "cluster.h"
-#include "domain.h"
+#include "dkim_material.h"
+#include "domain_edit.h"
 #include "names.h"
+#include "registry_remote.h"
 #include "user_name.h"
 
 #define FIND_MS 20000
@@ -27,10 +29,30 @@ bool user_check_address(struct bytes name, struct fault *why)
 	                 "a user name must not contain '+', which precedes a folder's name in an address");
 }
 
+struct added_domain {
+	const struct config *config;
+	struct buffer name;
+};
+
+static bool give_key_to_domain(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct added_domain *d = arg;
+
+	return domain_check_exists(t, buffer_bytes(&d->name), why) &&
+	       dkim_material_provide(t, d->config, buffer_bytes(&d->name), why);
+}
+
 void user_report_new_domain(const struct config *config, struct bytes user)
 {
+	struct added_domain d = { .config = config };
+	struct fault why;
+
 	(void)fprintf(stderr, "note: added the domain %.*s for %.*s\n", BYTES_FMT(domain_of_user(config, user)),
 	              BYTES_FMT(user));
+	if (config_is_set(config, "dkim_signer") && !(domain_normalize(domain_of_user(config, user), &d.name, &why) &&
+	                                              registry_remote_once(config, give_key_to_domain, &d, &why)))
+		(void)fprintf(stderr, "warning: the domain has no DKIM key (%s); run `roost dkim create`\n", why.what);
+	buffer_fini(&d.name);
 }
 
 bool user_check_owner_in_domain(const struct config *config, struct bytes internal, struct fault *why)

@@ -9,7 +9,7 @@
 
 /* False with WHY: mail cannot be addressed to NAME. Only for new names, because existing users keep theirs. */
 bool user_check_address(struct bytes name, struct fault *why);
-/* Print a note that the domain of USER was added. */
+/* Print a note that the domain of USER was added, and give that domain a DKIM key if the site signs mail. */
 void user_report_new_domain(const struct config *config, struct bytes user);
 
 /* False with WHY, which names the remedy: the owner of the mailbox INTERNAL is outside the domain. */

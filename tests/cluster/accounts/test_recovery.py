@@ -428,12 +428,13 @@ def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
         s.roost("user", "disable", "lea")
         r.put("domain/example.org", {"quota_kb": 5})
         r.put("alias/info@example.org", {"accounts": [ids[1]]})
+        s.roost("dkim", "create", "example.org")
         s.roost("token", "create", "billing", "all:write")
         audit = s.roost("audit")
-        before = {kind: r.all(kind) for kind in ("site/id", "name/", "login/", "domain/", "alias/", "audit/")}
+        before = {kind: r.all(kind) for kind in ("site/id", "name/", "login/", "domain/", "dkim/", "alias/", "audit/")}
         secret = before["login/"][f"login/{ids[0]}"]["hash"]
-        backups = s.back_up(s.a, secret, "roost token create", '"name":"billing"', "info@example.org", '"disabled":true'), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@example.org")
-        assert secret not in dump(s.a)
+        backups = s.back_up(s.a, secret, "PRIVATE KEY", "roost token create", '"name":"billing"', "info@example.org", '"disabled":true'), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@example.org")
+        assert secret not in dump(s.a) and "PRIVATE KEY" not in dump(s.a)
         assert secret not in "".join(must(s.at("admin", s.a), 'GETMETADATA (DEPTH infinity) "" (/shared /private)'))
         for d in s.front, s.m.mupdate:
             d.kill()

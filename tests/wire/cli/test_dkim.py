@@ -1,19 +1,22 @@
 """The DKIM keys in the registry: `roost dkim`, and the map that gives them to the signer."""
 import base64
 import json
+import subprocess
 
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from dns_site import DnsSite
-from roost import reload, wait_for
+from roost import PASSWORD, ROOST, reload, wait_for
 from signed_dns import quoted
+
+NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
 
 @pytest.fixture(scope="module")
 def m():
-    m = DnsSite().open()
+    m = DnsSite(limits=NAMING).open(**NAMING)
     yield m
     m.close()
 
@@ -79,6 +82,11 @@ def test_a_new_key_signs_only_when_its_record_is_published(m):
     record["retired"][0]["since"] -= 15 * 86400
     m.registry.put("dkim/turn.example", record)
     assert list(keys(m, "turn.example")) == ["active"]
+
+
+def test_a_domain_that_comes_with_its_first_user_gets_a_key(m):
+    subprocess.run([ROOST, "user", "create", "ann@added.example", "-C", m.cli], input=PASSWORD + "\n", text=True, check=True, timeout=90)
+    assert_signs(m, "added.example", keys(m, "added.example")["active"])
 
 
 def test_import(m, tmp_path):

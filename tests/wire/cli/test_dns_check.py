@@ -164,6 +164,14 @@ def test_records_are_judged_by_their_effect(m, published, name, kind, texts, sta
     assert problems(m, {None: 0, "unknown": 3}.get(state, 1)) == ({(name + ".", kind, state)} if state else set())
 
 
+def test_a_domain_without_a_key_fails_the_check(m, published):
+    m.registry.put("domain/bare.example", {"created": 1})
+    m.publish(m.roost("dns", "bare.example"))
+    found = problems(m, 1)
+    m.registry.put("domain/bare.example", None)
+    assert found == {("_domainkey.bare.example.", "TXT", "missing")}
+
+
 def test_addresses_and_reverse_dns(m, published):
     m.dns.set("autoconfig.example.org", "CNAME")
     m.dns.set("autoconfig.example.org", "A", "192.0.2.1")

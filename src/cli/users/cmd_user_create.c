@@ -402,7 +402,8 @@ const struct cli_command roost_user_create = {
 	.options = OPTIONS(
 		{ .name = "--csv", .value = "FILE",
 		  .help = "Create the users of this table. Its first row names the columns: name, and any of "
-		          "password, hash, display_name, quota and server." },
+		          "password, hash, display_name, quota and server. A title above it is skipped, and other columns "
+		          "are ignored with a warning." },
 		{ .name = "--display-name", .value = "TEXT", .excludes = "--csv", .help = "The user's full name." },
 		{ .name = "--quota", .value = "SIZE", .excludes = "--csv", .help = "Limit the user's mail, as in 2G." },
 		{ .name = "--room", .excludes = "--csv",

@@ -1,11 +1,15 @@
 /* new_users_csv.c - reads the list for `roost user create --csv`. All rows are checked before any user is created. */
+#include <stdio.h>
+
 #include "file.h"
 #include "map.h"
 #include "new_users.h"
 #include "password_hash.h"
 #include "typed_table.h"
+#include "utf8.h"
 
 #define MAX_FILE_BYTES (512u << 20)
+#define MAX_SHOWN_TITLE 60 /* bytes */
 
 enum column { C_NAME, C_PASSWORD, C_HASH, C_DISPLAY_NAME, C_QUOTA, C_SERVER, C_COUNT };
 
@@ -23,7 +27,9 @@ static bool set_login(struct new_users *users, struct new_user *u, struct bytes 
 	struct buffer stored = { 0 };
 	bool ok = true;
 
-	if (password.n > 0 && hash.n > 0)
+	if (bytes_find(password, '\n') < password.n || bytes_find(password, '\r') < password.n)
+		ok = fault_set(why, FAULT_CLIENT, "the password has a line break; is a quote not closed?");
+	else if (password.n > 0 && hash.n > 0)
 		ok = fault_set(why, FAULT_CLIENT, "a user can have a password or a hash, but not both");
 	else if (password.n > 0 && password_hash_check(password, NULL))
 		ok = fault_set(why, FAULT_CLIENT, "the password is a hash; name that column \"hash\" in the first row");
@@ -36,14 +42,39 @@ static bool set_login(struct new_users *users, struct new_user *u, struct bytes 
 	return ok;
 }
 
-/* Spreadsheets export rows that were once used as separators alone. */
+/* Spreadsheets export rows that were once used as separators alone. A table that was copied from a chat ends with
+ * the fence of its code block. */
 static bool is_empty_row(const struct bytes *cells)
 {
 	for (size_t i = 0; i < C_COUNT; i++) {
-		if (typed_trim(cells[i]).n > 0)
+		if (typed_trim(cells[i]).n > 0 && !bytes_equal_str(cells[i], "```"))
 			return false;
 	}
 	return true;
+}
+
+/* A spreadsheet breaks a long name into lines. */
+static struct bytes on_one_line(struct bytes text, struct arena *a)
+{
+	uint8_t *joined = arena_alloc(a, text.n + 1);
+	size_t n = 0;
+
+	for (size_t i = 0; i < text.n; i++) {
+		if (text.p[i] != '\r' && text.p[i] != '\n')
+			joined[n++] = text.p[i];
+		else if (n > 0 && joined[n - 1] != ' ')
+			joined[n++] = ' ';
+	}
+	return typed_trim(bytes_make(joined, n));
+}
+
+static void warn_of_ignored_column(void *text, size_t number, struct bytes title)
+{
+	const bool is_shown = title.n > 0 && title.n <= MAX_SHOWN_TITLE && utf8_is_printable(title);
+
+	(void)fprintf(stderr, "warning: %s: column %zu%s%.*s%s is not known, and is ignored\n",
+	              ((const struct typed_text *)text)->path, number, is_shown ? " (" : "",
+	              BYTES_FMT(is_shown ? title : BYTES_NONE), is_shown ? ")" : "");
 }
 
 static bool read_row(struct new_users *users, const struct bytes *cells, unsigned line, struct map *seen,
@@ -57,7 +88,7 @@ static bool read_row(struct new_users *users, const struct bytes *cells, unsigne
 		return fault_set(why, FAULT_CLIENT, "an earlier line has the same user");
 	u->line = line;
 	u->where = arena_str(&users->arena, typed_trim(cells[C_SERVER]));
-	return new_user_set_display_name(users, u, typed_trim(cells[C_DISPLAY_NAME]), why) &&
+	return new_user_set_display_name(users, u, on_one_line(cells[C_DISPLAY_NAME], &users->arena), why) &&
 	       new_user_set_quota(u, typed_trim(cells[C_QUOTA]), why) &&
 	       set_login(users, u, cells[C_PASSWORD], typed_trim(cells[C_HASH]), why);
 }
@@ -67,7 +98,8 @@ static bool read_rows(struct new_users *users, struct typed_text *text, struct f
 	struct typed_table table;
 	struct map seen = { 0 };
 	struct bytes line, cells[TYPED_COLUMNS_MAX];
-	bool ok = typed_table_begin(&table, text, titles, why);
+	unsigned title_rows;
+	bool ok = typed_table_find_header(&table, text, titles, warn_of_ignored_column, text, &title_rows, why);
 
 	/* Without titles, a list of "name password" or of display names would give users the wrong passwords. */
 	if (ok && !table.has_header)
@@ -75,7 +107,10 @@ static bool read_rows(struct new_users *users, struct typed_text *text, struct f
 		                 "%s: the first row must name the columns: name, and at least one of password, hash, "
 		                 "display_name, quota and server",
 		                 text->path);
-	while (ok && typed_text_entry(text, &line))
+	if (ok && title_rows > 0)
+		(void)fprintf(stderr, "note: %s: the header is in line %u, and the text above it is skipped\n",
+		              text->path, text->line);
+	while (ok && typed_table_next(&table, text, &line))
 		ok = typed_table_row(&table, &users->arena, line, cells, why) &&
 		     (is_empty_row(cells) || read_row(users, cells, text->line, &seen, why));
 	map_fini(&seen);

@@ -116,13 +116,27 @@ def test_a_table_is_checked_before_anybody_is_created(site, tmp_path):
     site.roost("alias", "add", "desk", "mary", "--murder", site.dir)
     for rows, cause in [("tom,summer2020\n", "first row"), ("name,password\ntom,summer2020\nTom,x\n", "line 3: an earlier line"),
                         (f"name,password\ntom,{SHA512}\n", "is a hash"), ("name,hash\ntom,summer2020\n", "line 2: "),
-                        ("name,password,colour\ntom,summer2020,red\n", "column 3"),
+                        ("name,password,user\ntom,summer2020,red\n", "column 3 repeats"), ('name,password\ntom,"summer2020\nuli,x\n', "line 2: a quote is not"),
+                        ('name,password\ntom,"summer2020\nuli,x"\n', "has a line break"),
                         ("name,server\ntom,\nuli,backendz\n", "line 3: the cluster has no server"), ("name,quota\ntom,\n,1G\n", "line 3: a user name"),
                         ("name,quota\ntom,\ndesk,\n", "line 3: desk is an alias"), ("name,password\ntom,grün\n", "UTF-8")]:
         table.write_text(rows, encoding="latin-1")
         r = create(site, "--csv", str(table), check=False)
         assert r.returncode == 1 and cause in r.stderr and "summer2020" not in r.stderr
     assert "tom" not in site.roost("user", "list", "--murder", site.dir).stdout
+
+
+@pytest.mark.parametrize("user, separator, end", [("comma", ",", "\n"), ("semicolon", ";", "\r\n"), ("tab", "\t", "\r")])
+def test_a_spreadsheet_may_have_a_title_further_columns_and_line_breaks(site, tmp_path, user, separator, end):
+    display_name = "Ann Lee" if separator == "\t" else '"Ann\nLee"'
+    rows = ["Staff list, by department|||", "|||", "Name|Department|Display name|Password",
+            f'{user}1|"Sales\n\n# north|""east"""|{display_name}|secret', f"{user}2|||", "```"]
+    (table := tmp_path / "users.csv").write_bytes("\n".join(rows).replace("|", separator).replace("\n", end).encode())
+    r = create(site, "--csv", str(table))
+    assert r.stdout.startswith("2 created") and "column 2 (Department) is not known" in r.stderr and "the header is in line 3" in r.stderr
+    found = json.loads(site.roost("user", "search", user, "--json", "--murder", site.dir).stdout)["users"]
+    assert [(u["name"], u["display_name"]) for u in found] == [(user + "1", "Ann Lee"), (user + "2", None)]
+    log_in(site, user + "1")
 
 
 def test_a_table_is_created_through_a_failover(site, tmp_path):

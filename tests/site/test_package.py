@@ -46,7 +46,7 @@ def test_the_units_are_sound_and_confined(site):
 def test_etcd_is_confined_and_survives_a_reload(site):
     host = site["dir"]
     assert host.sh("systemd-analyze verify --man=no roost-etcd.service") == ""
-    host.sh("systemd-analyze security --threshold=29 roost-etcd; systemctl reload 'roost-*'")
+    host.sh("systemd-analyze security --threshold=29 roost-etcd; systemctl reload 'roost-*.service'")
     host.until("roost status | grep 'All is well'")
     assert host.sh("systemctl show --value -p NRestarts roost-etcd; ps -o user= -C etcd").split() == ["0", "roost"]
 

@@ -172,7 +172,7 @@ static const struct {
 
 const struct cli_command roost_program = {
 	.name = "",
-	.summary = "Roost is a replicated IMAP, POP3 and LMTP mail cluster",
+	.summary = "Roost is a replicated server for mail, calendars and contacts",
 	.usage = "COMMAND [ARGUMENT...]\n"
 	         "--help | --version",
 	.description = "A cluster has three kinds of daemons. Backends store mail. The backends that hold the same "

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "cluster.h"
 #include "file.h"
 #include "ical.h"
 #include "murder_private.h"
@@ -73,8 +74,26 @@ bool murder_write_json(const struct murder *m, struct fault *why)
 	return ok;
 }
 
+/* The member of the first pair that is not its master now. */
+static const struct daemon *first_replica(const struct murder *m)
+{
+	const struct daemon *replica = &m->daemons[2];
+	struct fault ignored;
+	struct cluster c;
+
+	if (!cluster_read(m->client, &c, &ignored))
+		return replica;
+	for (size_t i = 0; i < c.server_count; i++) {
+		if (strcmp(c.servers[i].master, m->daemons[2].name) == 0)
+			replica = &m->daemons[1];
+	}
+	cluster_fini(&c);
+	return replica;
+}
+
 static void print_tries(const struct murder *m, const struct daemon *front)
 {
+	const struct daemon *next_master = first_replica(m);
 	const struct murder_user *u = NULL;
 
 	for (size_t i = 0; u == NULL && i < m->user_count; i++) {
@@ -98,8 +117,8 @@ static void print_tries(const struct murder *m, const struct daemon *front)
 	}
 	(void)printf("  %s status --murder %s\n  %s failover %s --murder %s\n", m->program, m->dir, m->program,
 	             m->daemons[1].server, m->dir);
-	(void)printf("  kill -9 %d   # %s; the pair continues without it until it rejoins\n\n", (int)m->daemons[1].pid,
-	             m->daemons[1].name);
+	(void)printf("  kill -9 %d   # %s, the master after that failover; its partner takes over\n\n",
+	             (int)next_master->pid, next_master->name);
 }
 
 static void print_pages(const struct daemon *front)

@@ -1,6 +1,7 @@
 """`roost murder` itself: what it keeps, what it refuses, what it leaves behind; and the verbs around it."""
 import json
 import os
+import re
 import signal
 import subprocess
 import urllib.request
@@ -22,6 +23,17 @@ def refused(*args, words=()):
     for w in words:
         assert w in line[0], line
     return line[0]
+
+
+def test_the_suggested_kill_hits_the_master_after_the_suggested_failover():
+    m = LocalMurder([], settings={}).start()
+    try:
+        with open(m.output.name) as printed:
+            pid, name = wait_for(lambda: printed.seek(0) or re.search(r"kill -9 (\d+) +# (\w+)", printed.read()), "the suggestions").groups()
+        assert f"{name} is the master now" in m.roost("failover", "backenda", "--murder", m.dir).stdout
+        assert m.daemon(name)["pid"] == int(pid)
+    finally:
+        m.stop()
 
 
 def test_interrupt_leaves_nothing_and_the_mail_stays():

@@ -4,7 +4,7 @@ import smtplib
 
 import pytest
 
-from internet import CLIENT, message, new_subject
+from internet import CLIENT, OUTSIDE, message, new_subject
 from roost import wait_for
 
 
@@ -122,6 +122,18 @@ def test_spam_is_not_forwarded(site):
     for recipients in ["o-away@example.org"], ["olga@example.org", "o-away@example.org"], ["o-away@example.org."], ["o-away+x@example.org"]:
         code, answer = refusal(send_as_boss, site, recipients, new_subject())
         assert code == 554 and "no mailbox" in answer
+
+
+@pytest.mark.parametrize("form", ["<o-away(x)@example.org>", "<<o-away@example.org>>", '<"o-away"@example.org>'])
+def test_an_unusual_recipient_does_not_escape_the_rules(site, form):
+    def send(author):
+        with site.smtp(source=OUTSIDE, helo=site.provider.mx) as smtp:
+            assert [smtp.mail("pat@example.net")[0], smtp.rcpt("olga@example.org")[0], smtp.docmd("RCPT TO:" + form)[0]] == [250] * 3
+            return smtp.data(site.provider.signed(message("pat@example.net", "olga@example.org", subject, From=author)))[0]
+    subject = new_subject()
+    assert (send("omar@example.org"), send("pat@example.net")) == (554, 250)
+    mail = site.provider.received("away@example.net", subject)
+    assert mail.sender.startswith("SRS0=") and b"x-roost-forwards" not in mail.text.lower()
 
 
 def test_a_redirect_needs_the_signature_of_an_author_of_the_site(site):

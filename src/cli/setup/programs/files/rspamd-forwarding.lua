@@ -15,12 +15,16 @@ local function plain_address(recipient)
 end
 
 -- Calls CALLBACK with the recipients that forward. Each has its `address`, and the `mailbox` that stands for its local
--- targets if it has any. The lookups follow one another, because a message can have a thousand recipients.
+-- targets if it has any. One that only Postfix has understood has neither.
+-- The lookups follow one another, because a message can have a thousand recipients.
 local function with_forwarders(task, callback)
   local recipients, found = task:get_recipients { 'smtp', 'orig' } or { { raw = '' } }, {}
 
   local function look_up(index)
     if index > #recipients then
+      if task:get_header_count('X-Roost-Forwards') > #found then
+        table.insert(found, {})
+      end
       return callback(found)
     end
     local address = plain_address(recipients[index])
@@ -29,8 +33,8 @@ local function with_forwarders(task, callback)
       return look_up(index + 1)
     end
     roost.lookup(task, 'aliases', address, function(targets)
-      if targets and not address:lower():find(LOCAL_ONLY .. '@', 1, true) then
-        local last = targets:match('[^,]*$')
+      if targets then
+        local last = targets:match(',([^,]*)$') or ''
         table.insert(found, { address = address, mailbox = last:find(LOCAL_ONLY .. '@', 1, true) and last or nil })
       end
       look_up(index + 1)

@@ -115,7 +115,7 @@ def test_logins(site):
     logins = pathlib.Path(site.dir, "logins")
     logins.write_text("lena:{PLAIN}secret\n")
     assert result(site, "user", "import-logins", logins) == {"problems": [], "imported": 1, "kept": 0, "privileged": 0, "external": 0, "failed": 0}
-    assert result(site, "user", "disable", "lena") == {"user": "lena", "disabled": True, "sessions": []}
+    assert result(site, "user", "disable", "lena") == {"user": "lena", "disabled": True, "forwarding": [], "sessions": []}
     assert result(site, "user", "blocked") == {"users": [{"name": "lena", "held": False, "disabled": True}]}
     assert result(site, "user", "confirm", "--all") == {"confirmed": 0, "disabled": 0}
     assert result(site, "user", "enable", "lena") == {"user": "lena", "disabled": False}

@@ -301,6 +301,7 @@ static const struct row {
 	  { SAYS("a1", "'outbox_jobs':2,'outbox_oldest_s':9,'outbox_warn_s':5,'contested':1") },
 	  "w mailbox_conflict a;w outbox_stuck a;",
 	  "" },
+	{ "learner", { SAYS("a1", "'learner_failure':'f1: it is down'") }, "w learner_failing a;", "f1: it is down" },
 	{ "other types",
 	  { SAYS("a1", "'disks':[7,{'size':-1}],'peers':[],'certificate':3,'history':{'timed':'x'}") },
 	  "",

@@ -30,7 +30,7 @@ static const struct path_effect {
 	  "Check the key with `roost dkim show`, and read `journalctl -u rspamd` there. `roost setup` shows changed settings." },
 	{ "delivery", HEALTH_CRITICAL, "Mail is not delivered",
 	  "Read the log of that server's master, and check the network to its LMTP port." },
-	{ "list", HEALTH_WARNING, "The mail programs are not checked", "Run `roost setup` there." },
+	{ "list", HEALTH_WARNING, "The mail path is not checked", "Run `roost setup` there." },
 };
 
 /* A frontend of a later release may report other parts. */

@@ -119,7 +119,7 @@
 
 	/* The mail path */
 	{ "mail_programs_file", "F", CONFIG_STRING, NULL, 0, 0, NULL,
-	  "List of this host's mail programs, which `roost setup` writes. If it is set, the frontend [checks them and sends probes](mail-path.md)" },
+	  "List of the programs on this host's mail path, which `roost setup` writes. If it is set, the frontend [checks them and sends probes](mail-path.md)" },
 	{ "mail_probe_interval_s", "F", CONFIG_NUMBER, "60", 1, 3600, NULL, "Seconds between these checks" },
 
 	/* Log and threads */

@@ -103,6 +103,8 @@ static void add_site_services(struct host_files *h)
 	                         "\n# Postfix looks up addresses and checks logins here.\n"
 	                         "socketmap_listen: " SETUP_SOCKETMAP "\ndovecot_auth_listen: " SETUP_MTA_LOGINS
 	                         "\npolicy_listen: 127.0.0.1:2529\nqueue_socket: /run/roost-queue/socket\n\n");
+	buffer_add_str(&h->text, "# The programs that setup has started on this host, which the frontend checks.\n"
+	                         "mail_programs_file: " SETUP_PROGRAM_LIST "\n\n");
 	buffer_addf(&h->text,
 	            "# Only Rspamd gets the DKIM keys, at this socket.\n"
 	            "socketmap_socket: /run/roost/maps\n" DKIM_SIGNER_SETTING "\n%s\n",

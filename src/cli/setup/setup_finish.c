@@ -5,6 +5,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "site_programs.h"
 #include "site_setup.h"
 
 static const char *finished_path(struct setup *s)
@@ -110,7 +111,8 @@ bool setup_finish(struct setup *s, struct fault *why)
 		return true;
 	}
 	if (!site_convert_directory(s, why) || (is_new && !create_domain_and_user(s, why)) ||
-	    !site_backups_make(s, why) || (is_new && !file_replace(finished_path(s), BYTES_NONE, 0600, why)))
+	    !site_backups_make(s, why) || (is_new && !file_replace(finished_path(s), BYTES_NONE, 0600, why)) ||
+	    !programs_prove(s, why))
 		return false;
 	print_site_summary(s, is_new);
 	return true;

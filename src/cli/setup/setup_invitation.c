@@ -10,6 +10,7 @@
 #include "base64.h"
 #include "file.h"
 #include "partition_files.h"
+#include "site_programs.h"
 #include "site_setup.h"
 
 #define INVITATION_START "roost-invitation 1 "
@@ -118,7 +119,7 @@ bool setup_join(struct setup *s, struct fault *why)
 		                 host);
 	if (!file_make_dirs(INSTALLED_DIR, 0755, why) || !setup_lock_dir(INSTALLED_DIR "/.setup", &lock, why))
 		return false;
-	ok = unpack_and_start(s, lines, why);
+	ok = unpack_and_start(s, lines, why) && (s->is_dry_run || programs_prove(s, why));
 	file_close(&lock);
 	return ok;
 }

@@ -25,6 +25,7 @@
 #define SETUP_RELAY_PORT "2587"           /* and that of members on other hosts, */
 #define SETUP_RELAY_ACCOUNT "sieve_relay" /* which log in with this account */
 #define SETUP_HTTP_BEHIND_PROXY "127.0.0.1:2580"
+#define SETUP_PROGRAM_LIST INSTALLED_DIR "/mail-programs"
 #define SETUP_WEBMAIL_STATUS "127.0.0.1:2581"
 #define SETUP_MAX_MESSAGE "50000000"     /* bytes, for Roost, Postfix and webmail */
 #define SETUP_MAX_ATTACHMENTS "35500000" /* which fit into that in base64, beside a text */
@@ -274,6 +275,8 @@ struct setup_daemon {
 	bool inherits_ports; /* a daemon that is restarted before it may still have them */
 };
 
+/* Where the status of the daemon with CONFIG can be read on its own host, or NULL. */
+const char *setup_status_address(struct setup *s, const struct config *config);
 bool setup_unit_is(struct setup *s, const char *state_command, const char *unit);
 /* Enable UNIT, and run `systemctl ACTION` for it. */
 bool setup_unit_start(struct setup *s, const char *action, const char *unit, struct fault *why);

@@ -123,6 +123,7 @@ static bool install_host_files(struct setup *s, const struct host_start *h, stru
 			return false;
 	}
 	return programs_mark(s, &h->folder, why) && setup_install_write(s, &h->folder, why) &&
+	       programs_list(s, &h->folder, why) &&
 	       setup_run(s, SETUP_ARGS("roost", "config", "check"), NULL, why) != NULL;
 }
 

@@ -53,10 +53,9 @@ bool setup_unit_unmark(struct setup *s, const char *unit, struct fault *why)
 	       fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot remove", restart_marker(s, unit));
 }
 
-/* Where the daemon's status can be read, or NULL. */
-static const char *own_status_address(struct setup *s, const struct setup_daemon *d)
+const char *setup_status_address(struct setup *s, const struct config *config)
 {
-	const char *all = config_string(d->config, "admin_listen"), *first;
+	const char *all = config_string(config, "admin_listen"), *first;
 
 	if (all == NULL)
 		return NULL;
@@ -66,7 +65,7 @@ static const char *own_status_address(struct setup *s, const struct setup_daemon
 
 static bool daemon_is_ready(struct setup *s, const struct setup_daemon *d)
 {
-	const char *address = own_status_address(s, d);
+	const char *address = setup_status_address(s, d->config);
 
 	return address != NULL ? http_get(address, "/readyz", SETUP_ASK_MS, NULL) == 200
 	                       : setup_unit_is(s, "is-active", d->unit);

@@ -151,21 +151,18 @@ static void read_filter_report(const struct round_work *w, const struct path_pro
 		set_part_state(part, PATH_FAILED, "the filter gets no answer from it");
 }
 
-static void add_program_parts(struct round_work *w, const struct path_probe *incoming)
+static void add_program_part(struct round_work *w, const struct path_check *c, const struct path_probe *incoming)
 {
-	for (struct path_check *c = w->checks; c < w->checks + w->count; c++) {
-		struct path_part *part = add_path_part(w->round, c->program->name, c->program->title, c->why);
-		const struct path_check *cause = c->program->waits_on != NULL ? check_named(w, c->program->waits_on)
-		                                                              : NULL;
+	struct path_part *part = add_path_part(w->round, c->program->name, c->program->title, c->why);
+	const struct path_check *cause = c->program->waits_on != NULL ? check_named(w, c->program->waits_on) : NULL;
 
-		part->address = c->address;
-		part->unit = c->unit;
-		if (c->program->field != NULL)
-			read_filter_report(w, incoming, c->program->field, part);
-		if (part->state == PATH_FAILED && c->is_listening && cause != NULL && cause->why[0] != '\0')
-			set_part_state(part, PATH_UNKNOWN,
-			               arena_printf(&w->round->arena, "it waits for %s", cause->program->title));
-	}
+	part->address = c->address;
+	part->unit = c->unit;
+	if (c->program->field != NULL)
+		read_filter_report(w, incoming, c->program->field, part);
+	if (part->state == PATH_FAILED && c->is_listening && cause != NULL && cause->why[0] != '\0')
+		set_part_state(part, PATH_UNKNOWN,
+		               arena_printf(&w->round->arena, "it waits for %s", cause->program->title));
 }
 
 static void add_way_part(struct round_work *w, const struct path_check *port, const char *name, const char *title)
@@ -263,7 +260,10 @@ static void add_round_parts(struct round_work *w)
 		max += c->probe.delivery_count;
 	}
 	w->round->parts = arena_array(&w->round->arena, max, sizeof(*w->round->parts));
-	add_program_parts(w, &in->probe);
+	for (const struct path_check *c = w->checks; c < w->checks + w->count; c++) {
+		if (has_filter || c->program->field == NULL)
+			add_program_part(w, c, &in->probe);
+	}
 	add_way_part(w, in, "incoming", "Incoming mail");
 	if (has_filter)
 		add_filter_part(w, &in->probe);

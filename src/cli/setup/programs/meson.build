@@ -1,4 +1,5 @@
 layer_sources += files(
+  'program_checks.c',
   'program_start.c',
   'program_table.c',
   'program_templates.c',
@@ -25,6 +26,7 @@ setup_files = files(
   'files/rspamd-incoming.lua',
   'files/rspamd-load.lua',
   'files/rspamd-options.conf',
+  'files/rspamd-probe.lua',
   'files/rspamd-redis-unit.conf',
   'files/rspamd-resolver.conf',
   'files/rspamd-roost.lua',

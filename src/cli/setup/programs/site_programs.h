@@ -24,6 +24,7 @@ struct site_program {
 	/* Runs after the files are installed, and before the unit starts. May be NULL. */
 	bool (*prepare)(struct setup *s, const struct site_program *p, struct fault *why);
 	const char *address; /* that accepts connections once it has started; NULL: the state of the unit shows that */
+	const char *check;   /* "NAME ADDRESS", by which the frontend checks it (docs/reference/mail-path.md) */
 };
 
 #define PROGRAM_FILES(...) ((const struct program_file[]){ __VA_ARGS__, { 0 } })
@@ -39,6 +40,13 @@ const char *setup_template(struct setup *s, const char *name, const char *host, 
 bool programs_add_files(struct setup *s, struct setup_folder *f, const char *host, struct fault *why);
 /* Add those that the host's folder FROM has. */
 bool programs_load_files(struct setup *s, struct setup_folder *f, const char *from, struct fault *why);
+
+/* program_checks.c */
+
+/* After F is installed: write the list of its programs for the frontend. */
+bool programs_list(struct setup *s, const struct setup_folder *f, struct fault *why);
+/* Wait until a new probe has passed through this host, unless it has no frontend or that waits for other hosts. */
+bool programs_prove(struct setup *s, struct fault *why);
 
 /* program_start.c */
 

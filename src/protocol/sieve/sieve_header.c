@@ -136,14 +136,14 @@ struct sieve_list sieve_field_addresses(struct sieve_state *r, struct sieve_fiel
 	return f->addresses;
 }
 
-void sieve_header_write(struct sieve_state *r, struct buffer *to, const char *without)
+void sieve_header_write(struct sieve_state *r, struct buffer *to, sieve_omit_fn *omits)
 {
 	const struct sieve_header *h = sieve_header_of(r, 0);
 
 	for (size_t i = 0; i < h->count && sieve_spend(r, 2); i++) {
 		const struct sieve_field *f = &h->fields[i];
 
-		if (without != NULL && bytes_equal_nocase_str(f->name, without))
+		if (omits != NULL && omits(r, f->name))
 			continue;
 		buffer_add(to, bytes_make(f->name.p, (size_t)(f->body.p - f->name.p) + f->body.n));
 		buffer_add_str(to, "\r\n");

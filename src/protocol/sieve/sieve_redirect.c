@@ -1,5 +1,6 @@
 /* sieve_redirect.c - redirect (RFC 5228 section 4.2), and how its loops are found. */
 #include "sieve_run_private.h"
+#include "site_fields.h"
 
 #define RECEIVED_MAX 50
 
@@ -76,6 +77,13 @@ static bool redirect_to(struct sieve_state *r, const struct sieve_node *n, struc
 	return sieve_act(r, action);
 }
 
+/* The message of an IMAP event may be one that the user has uploaded, so none of its fields can be trusted. */
+static bool redirect_omits(const struct sieve_state *r, struct bytes name)
+{
+	return bytes_equal_nocase_str(name, "Return-Path") ||
+	       (r->in->is_imap_event && is_site_field(name) && !bytes_equal_nocase_str(name, SIEVE_LOOP_FIELD));
+}
+
 static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
 {
 	struct bytes target = sieve_string(r, n->at[0]), header;
@@ -89,7 +97,7 @@ static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
 	if (!check_added_senders(r))
 		return false;
 	sieve_write_field(&b, BYTES_LIT(SIEVE_LOOP_FIELD), r->in->address);
-	sieve_header_write(r, &b, "Return-Path");
+	sieve_header_write(r, &b, redirect_omits);
 	header = sieve_settle(r, &b);
 	if (!HAS_TAG(n, LIST))
 		return redirect_to(r, n, target, header);

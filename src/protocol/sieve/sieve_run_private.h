@@ -158,8 +158,9 @@ struct bytes sieve_field_text(struct sieve_state *r, struct sieve_field *f);
 /* The same of the message's first field NAME; p NULL: it has none. */
 struct bytes sieve_first_text(struct sieve_state *r, struct bytes name);
 struct sieve_list sieve_field_addresses(struct sieve_state *r, struct sieve_field *f);
-/* Append the message's header but for the fields WITHOUT (may be NULL), and the empty line. */
-void sieve_header_write(struct sieve_state *r, struct buffer *to, const char *without);
+typedef bool sieve_omit_fn(const struct sieve_state *r, struct bytes name);
+/* Append the message's header without the fields that OMITS (may be NULL) selects, and the empty line. */
+void sieve_header_write(struct sieve_state *r, struct buffer *to, sieve_omit_fn *omits);
 
 /* sieve_parts.c: the index behind the last part within PART; 0: the run is over. */
 size_t sieve_parts_end(struct sieve_state *r, size_t part);

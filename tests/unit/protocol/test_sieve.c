@@ -140,6 +140,14 @@ static void scripts_cannot_add_the_fields_of_the_site(void **state)
 	       "addheader 'Authentication-Results' 'mx; dmarc=pass';",
 	       "keep");
 	assert_string_equal(arena_str(&w.arena, w.result.actions[0].header), "B: 2\r\nA: 1\r\n\r\n");
+
+	w.in.message = BYTES_LIT("Authentication-Results: mx\r\nX-Roost-Verified-From: a@b\r\n\r\nbody\r\n");
+	expect("redirect 'x@y';", "redirect 'x@y'");
+	assert_non_null(mime_field(w.result.actions[0].header, "X-Roost-Verified-From").p);
+	w.in.is_imap_event = true;
+	expect("redirect 'x@y';", "redirect 'x@y'");
+	assert_null(mime_field(w.result.actions[0].header, "X-Roost-Verified-From").p);
+	assert_null(mime_field(w.result.actions[0].header, "Authentication-Results").p);
 }
 
 static void a_generated_message_id_has_the_domain_of_the_author(void **state)

@@ -145,7 +145,7 @@ static void scripts_cannot_add_the_fields_of_the_site(void **state)
 	expect("redirect 'x@y';", "redirect 'x@y'");
 	assert_non_null(mime_field(w.result.actions[0].header, "X-Roost-Verified-From").p);
 	w.in.is_imap_event = true;
-	expect("redirect 'x@y';", "redirect 'x@y'");
+	expect("!redirect 'x@y';", "redirect 'x@y'");
 	assert_null(mime_field(w.result.actions[0].header, "X-Roost-Verified-From").p);
 	assert_null(mime_field(w.result.actions[0].header, "Authentication-Results").p);
 }

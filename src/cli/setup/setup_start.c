@@ -12,7 +12,7 @@
  * would sign for any domain that the header names; the prepended field keeps it from signing. */
 #define OPENDKIM_UNIT "roost-dkim"
 #define OPENDKIM_SETTINGS \
-	"\noutgoing_milters = inet:127.0.0.1:2528\n" \
+	"\noutgoing_milters = $filter_milter inet:127.0.0.1:2528\n" \
 	"null_sender_check = check_sender_access inline:{{<> = PREPEND X-Roost-Redirected-By: <>}}\n"
 
 struct host_start {

@@ -166,6 +166,13 @@ def test_domains_and_quotas(site):
     assert result(site, "domain", "show", "new.example") == {**row, "admins": []}
     assert ("MX", "10 mail.new.example.") in pick(result(site, "dns", "new.example")["records"], "type", "value")
     assert result(site, "domain", "list") == {"domains": [row]}
+    assert result(site, "dkim", "show") == {"keys": []}
+    assert pick(result(site, "dkim", "create")["keys"], "domain", "state") == [("new.example", "active")]
+    assert pick(result(site, "dkim", "rotate", "new.example")["keys"], "state") == [("active",), ("waiting",)]
+    key = pathlib.Path(site.dir, "dkim.key")
+    subprocess.run(["openssl", "genrsa", "-out", key, "1024"], check=True)
+    assert result(site, "dkim", "import", "new.example", "--key", key, "--selector", "mail")["keys"][1]["name"] == "mail._domainkey.new.example."
+    assert pick(result(site, "dkim", "activate", "new.example", "--force")["keys"], "selector", "state")[0] == ("mail", "active")
     assert result(site, "domain", "delete", "new.example") == {"domain": "new.example", "result": "deleted"}
     assert pick(result(site, "quota", "remove", "ann")["quotas"], "name", "quota_kb") == [("ann", None)]
     quotas = result(site, "quota", "set", "ann", "5000K")["quotas"]

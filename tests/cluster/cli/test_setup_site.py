@@ -46,6 +46,23 @@ def test_only_the_frontends_host_gets_postfix(site):
     assert "nothing has changed" in roost("setup", "--dir", site, *SITE)
 
 
+def test_webmail_is_recorded_for_every_frontend(tmp_path):
+    def setup(*options, **more):
+        return roost("setup", "--dir", tmp_path, "--files-only", *options, **more)
+
+    assert "add --domain" in setup("--webmail", "--frontend", "a.test", status=1)
+    setup(*SITE[:-1], "--behind-proxy")
+    assert not list(tmp_path.glob("hosts/*/nginx*")) and "\nhttp_listen: 127.0.0.1:2580\n" in (tmp_path / "hosts/a.test/frontend.conf").read_text()
+    setup("--webmail")
+    setup("--frontend", "b.test")
+    for host in "a.test", "b.test":
+        frontend = (tmp_path / "hosts" / host / "frontend.conf").read_text()
+        assert "https_listen" not in frontend and "\ntrusted_proxies: 127.0.0.1\n" in frontend and "\nmaxmessagesize: 50000000\n" in frontend
+        assert "server 127.0.0.1:2580;" in (tmp_path / "hosts" / host / "nginx.settings").read_text()
+        assert "message_size_limit ?= 50000000\n" in (tmp_path / "hosts" / host / "postfix.settings").read_text()
+    assert "has webmail" in setup("--behind-proxy", status=1)
+
+
 def test_only_a_new_site_gets_strict_accounts(tmp_path):
     def are_strict():
         roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")

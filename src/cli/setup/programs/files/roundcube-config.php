@@ -2,7 +2,7 @@
 // Roundcube's settings from `roost setup --webmail`. They override those of ../config.inc.php, which has the database
 // and the secret key. You may change both files.
 
-$config['plugins'] = array_unique(array_merge($config['plugins'] ?? [], ['archive', 'managesieve', 'markasjunk', 'roost', 'zipdownload']));
+$config['plugins'] = array_unique(array_merge($config['plugins'] ?? [], ['archive', 'managesieve', 'markasjunk', 'roost']));
 
 // The frontend and Postfix on this host. Postfix requires TLS, and no certificate has its loopback address.
 $config['imap_host'] = '127.0.0.1:143';

@@ -11,6 +11,7 @@ class roost extends rcube_plugin
     {
         $this->add_hook('authenticate', [$this, 'limit_logins']);
         $this->add_hook('storage_connect', [$this, 'name_browser']);
+        $this->add_hook('storage_connect', [$this, 'end_refused_session']);
         $this->add_hook('login_after', [$this, 'check_owner']);
         $this->add_hook('settings_actions', [$this, 'link_account_page']);
     }
@@ -39,6 +40,22 @@ class roost extends rcube_plugin
             $args['preauth_ident'] = ['name' => 'Roundcube', 'x-originating-ip' => rcube_utils::remote_addr()];
         }
         return $args;
+    }
+
+    // After a new password or a lock, Roundcube would keep the session and show errors. It calls this hook a second time
+    // after a failure, if the first call has asked for that.
+    public function end_refused_session($args)
+    {
+        $rcmail = rcmail::get_instance();
+
+        if (empty($_SESSION['user_id'])) {
+            return $args;
+        }
+        if ($args['attempt'] > 1 && $rcmail->get_storage()->conn->resultcode === 'AUTHENTICATIONFAILED') {
+            $rcmail->kill_session();
+            $rcmail->output->redirect(['_task' => 'login', '_err' => 'session']);
+        }
+        return ['retry' => $args['attempt'] == 1] + $args;
     }
 
     // Roundcube knows users only by name, and would give a deleted user's address book to the next user of that name. The

@@ -29,7 +29,7 @@ function restoreTest({ restore_test: test }) {
 const watch = render => loaded(() => get("/backups"), ({ items }) => render(items), { everyMs: 30000 });
 
 export function backupSummary() {
-	return watch(backups => h("ul.lines", backups.map(backup => h("li", h("strong", backup.server), age(backup)))));
+	return watch(backups => h("ul.lines", backups.map(backup => h("li", h("strong", backups.length > 1 ? backup.server : "All mail"), age(backup)))));
 }
 
 function run(details) {
@@ -39,7 +39,7 @@ function run(details) {
 export function backupsPage() {
 	const about = ["Replication also copies mistakes, so each server needs backups. They are made by ", h("code", "roost backup"), " on a member."];
 	return [heading("Backups", { about }), card(null, {}, watch(backups => table([
-		{ title: "Server", kind: "tight", cell: backup => h("strong", backup.server) },
+		backups.length > 1 && { title: "Server", kind: "tight", cell: backup => h("strong", backup.server) },
 		{ title: "Age", kind: "tight", cell: age },
 		{ title: "Restore test", cell: restoreTest },
 		{ title: "Last success", cell: backup => run(backup.last_success) ?? quiet("None") },

@@ -5,7 +5,7 @@ import { h } from "../shared/dom.js";
 import { clock, count, duration, number, size } from "../shared/format.js";
 import { icon } from "../shared/icons.js";
 import { loaded } from "../shared/load.js";
-import { badge, card, heading, quiet, state, table } from "../shared/widgets.js";
+import { badge, card, facts, heading, quiet, state, table } from "../shared/widgets.js";
 import { backupSummary } from "./backups.js";
 import { recentEvents } from "./events.js";
 import { change, link, rowButton, showJob } from "./parts.js";
@@ -20,13 +20,17 @@ const advice = problem => problem.advice && h("p", quiet("Next: "), problem.advi
 // A single problem that is also the headline is not listed again.
 const isOnlyProblem = ({ problems, headline }) => problems.length === 1 && problems[0].text === headline;
 
+// A site on one host has nothing to tell apart, so it is described without the cluster's terms.
+const isSingle = ({ servers, frontends }) => servers.length === 1 && servers[0].members.length === 1 && frontends.length === 1;
+
 function verdict(status) {
 	const { severity, headline, time, servers, frontends, directory } = status;
+	const extent = isSingle(status) ? "One copy of the mail" : `${count(servers.length, "server")} and ${count(frontends.length, "frontend")}`;
 	return h("section.verdict", { class: severity }, icon(severity),
 		h("div", h("span.unseen", { role: "status" }, `State of the cluster: ${severity}`), h("h2", headline),
 			isOnlyProblem(status) && advice(status.problems[0]),
-			h("p.quiet", `${count(servers.length, "server")} and ${count(frontends.length, "frontend")}, checked at ${clock(time)}`)),
-		state(directory.up ? "ok" : "critical", directory.up ? "Directory is up" : "Directory is down"));
+			h("p.quiet", `${extent}, checked at ${clock(time)}`)),
+		!(isSingle(status) && directory.up) && state(directory.up ? "ok" : "critical", directory.up ? "Directory is up" : "Directory is down"));
 }
 
 function problemList(problems) {
@@ -124,10 +128,26 @@ function frontendCard({ frontends, directory }, reload) {
 	], frontends, frontend => frontend.name));
 }
 
+function singleCard({ servers: [server], frontends: [frontend] }) {
+	const [member] = server.members;
+	const running = isUp => isUp === null ? state("unknown", "Unknown") : isUp ? state("ok", "Running") : state("critical", "Not running");
+	const detail = (value, format) => value !== null && quiet(`, ${format(value)}`);
+
+	return card("Your site", {}, facts([
+		["Mail storage", [running(server.serving), detail(server.mailboxes, n => count(n, "mailbox", "mailboxes"))]],
+		["Access for clients", [running(frontend.up), detail(frontend.sessions, n => count(n, "session"))]],
+		["Free disk", freeDisk(member)],
+		server.archived_bytes > 0 && ["Archived", size(server.archived_bytes)],
+		["Up for", optional(member.uptime_seconds, duration)],
+		["Version", optional(member.version, String)],
+	]));
+}
+
 function render(status, reload) {
 	return [verdict(status), problemList(isOnlyProblem(status) ? [] : status.problems),
-		h("div.columns.servers", status.servers.map(server => serverCard(server, status, reload))),
-		status.frontends.length > 0 && frontendCard(status, reload)];
+		isSingle(status) ? singleCard(status) : [
+			h("div.columns.servers", status.servers.map(server => serverCard(server, status, reload))),
+			status.frontends.length > 0 && frontendCard(status, reload)]];
 }
 
 export function clusterPage() {

@@ -165,7 +165,8 @@ class Site:
         self.folder, self.image, self.prepare, self.netns = folder, system, prepare, f"roost{os.getpid()}-{next(self.numbers)}"
         with contextlib.ExitStack() as self.undo:
             self.add_netns(self.netns)
-            run("ip", "-n", self.netns, "link", "add", "switch", "up", "type", "bridge")
+            # Without an address of its own, a bridge changes it when a host is added.
+            run("ip", "-n", self.netns, "link", "add", "switch", "up", "address", "02:00:00:00:00:99", "type", "bridge")
             run("ip", "-n", self.netns, "address", "add", "192.0.2.99/24", "dev", "switch")
             self.hosts = {name: Host(self, name, address) for name, address in addresses.items()}
             for host in self:

@@ -106,6 +106,7 @@ bench: deps-test all
 	@bench/api
 	@bench/jmap
 	@bench/dav
+	@if [ -n "$(MAIL_DIR)" ]; then bench/site --mail "$(MAIL_DIR)"; else echo "bench/site is skipped: it needs real messages in MAIL_DIR"; fi
 
 clean:
 	rm -rf build build-*

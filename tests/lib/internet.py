@@ -148,7 +148,8 @@ class Internet:
             copy_package(host, self.package)
             host.sh("dpkg-divert --local --no-rename --add /usr/share/dns/root.key")
             return
-        run(Path(ROOT, "packaging/install-files"), "install", program, env={**os.environ, "DESTDIR": str(host.root), "PREFIX": "/usr"})
+        sources = ROOT if program == ROOST else program.parents[2]  # a release has units of its own
+        run(Path(sources, "packaging/install-files"), "install", program, env={**os.environ, "DESTDIR": str(host.root), "PREFIX": "/usr"})
         while lacking := re.findall(r"(\S+) => not found", host.sh("ldconfig; ldd /usr/bin/roost")):  # in another release
             for name in lacking:
                 shutil.copy(re.search(rf"{re.escape(name)} => (\S+)", run("ldd", program))[1], host.root / "usr/local/lib")

@@ -102,6 +102,8 @@ def test_another_host_can_replace_the_first(site):
     site.host = site.hosts["second"]
     site.sh("rm -f .ssh/known_hosts; roost setup invite first.example.org | ssh root@first.example.org roost setup join")
     site.host.until("[ $(roost status | grep -c ' in-sync ') = 3 ]", 180)
+    site.hosts["first"].sh("roost wait ready 180 -C /etc/roost/mupdate.conf; roost backup --init")
+    site.host.until("roost status --check", 180)
     assert_nothing_is_lost(site, "first.example.org")
 
 

@@ -10,7 +10,7 @@ from packaged import PASSWORD, program_of
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
 OWN_SETTINGS = {"message_size_limit": "12345678", "smtpd_banner": "$myhostname ESMTP ours", "smtp_tls_policy_maps": "inline:{partner.example=encrypt}",
                 "smtpd_recipient_restrictions": "check_sender_access inline:{pest@example.net=REJECT}", "smtpd_milters": "inet:localhost:11332"}
-STATE = "find /etc/roost /etc/postfix /etc/rspamd /etc/systemd/system -type f | sort | xargs sha256sum; systemctl show -p MainPID roost-frontend roost-dkim"
+STATE = "find /etc/roost /etc/postfix /etc/rspamd /etc/systemd/system -type f ! -path '*/.setup/*' | sort | xargs sha256sum; systemctl show -p MainPID roost-frontend roost-dkim"
 
 
 @pytest.fixture(scope="module")

@@ -32,13 +32,29 @@ static bool rewrite_for_drill(struct buffer *config, const char *archive_url)
 			is_separate = false;
 		if (bytes_equal_nocase_str(key, "archive_url"))
 			buffer_addf(&changed, "archive_url: %s\n", archive_url);
-		else if (!bytes_equal_nocase_str(key, "backup_url"))
+		else if (!bytes_equal_nocase_str(key, "backup_url") && !bytes_equal_nocase_str(key, "backup_member"))
 			buffer_add(&changed, line);
 		rest = bytes_from(rest, line.n);
 	}
 	buffer_fini(config);
 	*config = changed;
 	return is_separate;
+}
+
+/* A restored directory starts empty, so it must not wait for the conversion of a single mupdate server. Setup's record
+ * of that server would bring the key back. */
+static void forget_conversion(const char *path, const json_t *file, struct buffer *content)
+{
+	const size_t at = bytes_search(buffer_bytes(content), BYTES_LIT("\ndirectory_conversion:"));
+
+	if (bytes_ends(bytes_of(path), BYTES_LIT("setup/private/etcd"))) {
+		buffer_clear(content);
+	} else if (registry_flag(file, "is_config") && at < content->n) {
+		const size_t end = at + 1 + bytes_find(bytes_from(buffer_bytes(content), at + 1), '\n');
+
+		memmove(content->p + at, content->p + end, content->n - end);
+		content->n -= end - at;
+	}
 }
 
 static bool read_bundled_content(const struct repository *r, const struct host_restore *h, const json_t *file,
@@ -85,6 +101,7 @@ static bool restore_host_file(struct repository *r, const struct host_restore *h
 	struct stat st;
 	bool ok = read_bundled_content(r, h, file, &content, why);
 
+	forget_conversion(path, file, &content);
 	if (ok && lstat(path, &st) != 0)
 		ok = create_host_file(r, path, file, buffer_bytes(&content), why);
 	else if (ok && !registry_flag(file, "is_directory") &&

@@ -54,15 +54,24 @@ static bool add_to_plan(struct setup *s, const struct args *a, bool are_writers,
 	return true;
 }
 
+static bool is_site_option(const char *name)
+{
+	static const char *const names[] = { "--add-host",  "--backups",         "--dry-run",
+		                             "--smarthost", "--smarthost-login", "--spf-include" };
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (strcmp(name, names[i]) == 0)
+			return true;
+	}
+	return false;
+}
+
 static bool add_site_options(struct setup *s, const struct args *a, struct fault *why)
 {
 	for (size_t i = 0; i < a->given_count; i++) {
 		const char *name = a->given[i].option->name, *value = a->given[i].text;
 
-		if (s->domain == NULL &&
-		    bytes_has_word(
-			    BYTES_LIT("--add-host --backups --smarthost --smarthost-login --spf-include --dry-run"),
-			    bytes_of(name)))
+		if (s->domain == NULL && is_site_option(name))
 			return fault_set(why, FAULT_CLIENT, "%s is only for a site that was set up with --domain",
 			                 name);
 		if ((strcmp(name, "--add-host") == 0 && !site_add_host(s, value, why)) ||

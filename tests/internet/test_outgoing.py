@@ -1,10 +1,12 @@
 """What leaves the site: who may be the author, what is signed, and how mail is forwarded (docs/sending.md)."""
+import base64
+import json
 import shlex
 import smtplib
 
 import pytest
 
-from internet import CLIENT, OUTSIDE, message, new_subject
+from internet import CLIENT, OUTSIDE, PASSWORD, PUBLIC_NAME, message, new_subject
 from roost import wait_for
 
 
@@ -69,6 +71,20 @@ def test_the_domain_of_the_author_signs(site):
     for user, sender, author in (("olga", "", "Team <o-team+x@example.org>"), ("oleg@customer.example.com", None, "oleg@customer.example.com")):
         subject = site.submit(user, "a@example.net", sender, From=author, X_Roost_Redirected_By="a@example.org")
         assert site.provider.received("a@example.net", subject).signers == [author.strip(">").partition("@")[2]]
+
+
+def test_mail_from_jmap_is_signed_for_its_author(site):
+    login = {"Authorization": "Basic " + base64.b64encode(f"oleg@customer.example.com:{PASSWORD}".encode()).decode(), "Content-Type": "application/json"}
+    session = json.loads(site.get(f"https://{PUBLIC_NAME}/jmap/session", headers=login).body)
+
+    def call(method, **arguments):
+        request = {"using": list(session["capabilities"]), "methodCalls": [[method, {"accountId": next(iter(session["accounts"])), **arguments}, "0"]]}
+        return json.loads(site.get(session["apiUrl"], "POST", json.dumps(request), login).body)["methodResponses"][0][1]
+    draft = {"mailboxIds": {call("Mailbox/get")["list"][0]["id"]: True}, "from": [{"email": "oleg@customer.example.com"}], "to": [{"email": "a@example.net"}],
+             "subject": (subject := new_subject()), "header:X-Roost-Redirected-By": " olga@example.org"}
+    submission = {"emailId": call("Email/set", create={"k": draft})["created"]["k"]["id"], "identityId": call("Identity/get")["list"][0]["id"]}
+    assert call("EmailSubmission/set", create={"k": submission})["created"]
+    assert site.provider.received("a@example.net", subject).signers == ["customer.example.com"]
 
 
 def test_submitted_mail_is_completed_and_hides_the_client(site):

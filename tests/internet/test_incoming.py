@@ -1,4 +1,5 @@
 """Incoming mail passes Rspamd: its sender is checked, spam goes to Junk, and users train the filter."""
+import random
 import smtplib
 
 import pytest
@@ -8,6 +9,8 @@ from roost import wait_for
 from signed_dns import quoted
 
 GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
+# Together these score more than 15.
+SPAMMY = {"X_Spam_Flag": "YES", "X_KLMS_AntiSpam_Status": "spam", "X_UI_Filterresults": "junk:10", "X_Forefront_Antispam_Report": "SFV:SPM"}
 
 
 @pytest.fixture
@@ -40,7 +43,8 @@ def new_domain(site, spf="v=spf1 -all", policy=None):
 
 def is_spam(site, user, subject):
     folder, found = site.stored(user, subject)
-    return found["X-Spam-Flag"] == "YES"
+    assert (folder, found["X-Spam-Flag"]) in (("Junk", "YES"), ("INBOX", None))
+    return folder == "Junk"
 
 
 def test_good_mail_arrives_with_our_results_alone(site, user):
@@ -99,7 +103,7 @@ def test_mail_waits_while_the_filter_is_down(site, user):
             site.submit("fred", user)
         site.sh(f"printf 'Subject: {(subject := new_subject())}\\nX-Spam-Status: made.up\\n\\nA job has failed.\\n' | sendmail {user}")
         assert not site.folders(user, subject)
-    wait_for(lambda: "11332" in site.sh("cat /proc/net/tcp | awk '$4 == \"0A\" && $2 ~ /:2C44/ { print 11332 }'"), "the filter", 60)
+    wait_for(lambda: site.sh("curl -s --unix-socket /run/roost-filter/controller http://localhost/ping || true") == "pong", "the filter has started", 60)
     site.sh("postkick public pickup W")
     folder, found = site.stored(user, subject)
     assert (folder, found["X-Spam-Status"], found["X-Spam-Score"]) == ("INBOX", None, None)
@@ -111,3 +115,48 @@ def test_other_local_accounts_reach_neither_redis_nor_the_controller(site):
     assert (site.sh(f"runuser -u roost -- {controller}").strip(), site.sh(redis).strip()) == ("pong", "PONG")
     for command in controller, redis, "curl -s http://127.0.0.1:11334/ping", "curl -s http://127.0.0.1:11333/ping":
         assert site.sh(f"runuser -u www-data -- {command} >/dev/null 2>&1 || echo refused").strip() == "refused"
+
+
+def test_an_allowed_sender_is_not_refused_but_a_forgery_is(site, user):
+    site.add_user(other := f"other-{user}")
+    author = f"news@{new_domain(site, 'v=spf1 mx ~all')}"
+    site.sh(f"roost user senders {user} --allow {author}")
+    wait_for(lambda: site.sh(f"postmap -q '{author} {user}' socketmap:inet:127.0.0.1:2526:allowed || true") == "all", "the frontend has the entry")
+    assert refusal(site, author, other, OUTSIDE, **SPAMMY).startswith("554 5.7.1 Spam")
+    assert refusal(site, author, user, **SPAMMY).startswith("554 5.7.1 Spam")
+    assert not is_spam(site, user, send(site, author, user, OUTSIDE, **SPAMMY))
+    subject = send(site, author, [user, other], OUTSIDE, To=f"{user}, {other}", **SPAMMY)
+    assert (site.stored(user, subject)[0], site.stored(other, subject)[0]) == ("INBOX", "Junk")
+
+
+def learned(site):
+    return {kind: int(site.sh(f"redis-cli -s /run/redis-roost/redis.sock hget RS learns_{kind}") or 0) for kind in ("spam", "ham")}
+
+
+def test_the_filter_learns_from_the_junk_folder(site, user):
+    def text(words):
+        return "\r\n".join(" ".join(rng.choices(words.split(), k=8)) for _ in range(12))
+
+    def move(source, target):
+        with site.imap(user) as client:
+            client.select(source)
+            assert client.uid("MOVE", "1:*", target)[0] == "OK"
+    rng, before = random.Random(1), learned(site)
+    offers, minutes = "cheap replica watches bargain luxury discount casino jackpot", "agenda budget committee minutes quarter review schedule meeting"
+    for _ in range(20):
+        site.deliver(user, body=text(minutes))
+    with site.imap(user) as client:
+        for _ in range(20):
+            client.append("Sent", None, None, message("pat@example.net", user, new_subject(), text(offers)))
+    move("Sent", "Junk")
+    wait_for(lambda: learned(site)["spam"] >= before["spam"] + 20, "the spam is learned", 60)
+    assert not is_spam(site, user, site.deliver(user, body=text(minutes)))
+    assert is_spam(site, user, site.deliver(user, body=text(offers)))
+
+    before = learned(site)
+    with site.stopped("redis-server@roost"):
+        assert not is_spam(site, user, site.deliver(user, body=text(minutes)))
+        move("Junk", "Archive")
+        wait_for(lambda: "cannot train a spam filter: front1: Rspamd" in site.sh("roost status || true"), "the status names the filter", 60)
+    wait_for(lambda: learned(site)["ham"] >= before["ham"] + 21, "the lessons have arrived", 90)
+    assert not is_spam(site, user, site.deliver(user, body=text(offers)))

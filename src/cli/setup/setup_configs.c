@@ -109,6 +109,9 @@ static void add_site_services(struct host_files *h)
 	            "# Only Rspamd gets the DKIM keys, at this socket.\n"
 	            "socketmap_socket: /run/roost/maps\n" DKIM_SIGNER_SETTING "\n%s\n",
 	            setup_mx_setting(h->s));
+	buffer_add_str(
+		&h->text,
+		"# The users' Junk folders train Rspamd here.\nspam_filter_socket: /run/roost-filter/controller\n\n");
 }
 
 static bool add_frontend_conf(struct host_files *h, size_t number, struct fault *why)
@@ -187,6 +190,8 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	buffer_addf(&h->text, "sync_listen: %s:%u\n", h->inner, planned_sync_port(s, m));
 	add_daemon_keys(h, "daemons");
 	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
+	if (s->domain != NULL)
+		buffer_add_str(&h->text, "spam_to_junk: yes\n\n");
 	if (!add_client_keys(h, m->server, why) || !add_smtp_keys(h, why))
 		return false;
 	site_backups_add_keys(s, m, &h->text);

@@ -11,6 +11,7 @@ import uuid
 import pytest
 
 from addresses import AliasSite
+from jmap import Client
 from local import Lmtp
 from managesieve import install
 from mta import Program
@@ -50,9 +51,11 @@ def site():
     m.filters = [Controller(f"{m.dir}/filter{n}") for n in (1, 2)]
     m.open({user: "backenda" for user in USERS}, spam_filter_socket=m.filters[0].server_address, defaultdomain="example.org")
     m.second = m.add_frontend({"spam_filter_socket": m.filters[1].server_address, "defaultdomain": "example.org"})
-    m.add_frontend({"spam_filter_socket": f"{m.dir}/not-installed/controller", "defaultdomain": "example.org"})
+    m.web = m.add_frontend({"spam_filter_socket": f"{m.dir}/not-installed/controller", "defaultdomain": "example.org"}, web=True)
     wait_for(lambda: len(m.registry.get("site/spam-filters") or {}) == 3, "the frontends have announced their filters")
     settle(m)
+    with m.imap("gus", member=m.front) as c:
+        assert c.create("Junk")[0] == c.create("Trash")[0] == "OK"
     yield m
     m.stop()
     for controller in m.filters:
@@ -147,8 +150,6 @@ def test_bad_entries_change_nothing(m):
 
 def carry(m, verb, subject, source, target):
     with m.imap("gus", member=m.front, mailbox=source) as c:
-        for name in "Junk", "Trash":
-            c.create(name)
         assert c.uid(verb, c.uid("SEARCH", "SUBJECT", subject)[1][0].split()[-1], target)[0] == "OK"
 
 
@@ -175,6 +176,16 @@ def test_each_filter_learns_each_decision_once(m):
     carry(m, "COPY", first, "Junk", "INBOX")
     wait_for(lambda: all(len(lessons(f, first)) == 2 for f in m.filters) and not status(m.first)["outbox_jobs"], "ham is learned")
     assert [(lessons(f, first), lessons(f, large)) for f in m.filters] == [(["spam", "ham"], ["spam"])] * 2
+
+
+def test_jmap_trains_too(m):
+    with contextlib.closing(Client(m.web, "gus")) as c:
+        subject = append(m)
+        [email] = c.call("Email/query", filter={"subject": subject})["ids"]
+        for count, folder in enumerate(("Junk", "INBOX"), 1):
+            assert email in c.call("Email/set", update={email: {"mailboxIds": {c.mailbox_id(folder): True}}})["updated"]
+            wait_for(lambda: all(len(lessons(f, subject)) == count for f in m.filters), "the filters have learned")
+    assert [lessons(f, subject) for f in m.filters] == [["spam", "ham"]] * 2
 
 
 def test_a_host_that_was_down_learns_the_last_decision(m):

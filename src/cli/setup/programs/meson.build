@@ -32,7 +32,7 @@ setup_files = files(
   'files/rspamd-roost.lua',
   'files/rspamd-signing.lua',
   'files/rspamd-statistics-group.conf',
-  'files/rspamd-unit.conf',
+  'files/rspamd-tmpfiles.conf',
   'files/rspamd-worker-controller.conf',
   'files/rspamd-worker-normal.conf',
   'files/rspamd-worker-proxy.conf',

@@ -2,6 +2,7 @@
 #include "site_programs.h"
 
 #define RSPAMD_DIR "/etc/rspamd/"
+#define RSPAMD_TMPFILES "/etc/tmpfiles.d/roost-filter.conf"
 
 /* For a program that has a file of Rspamd's among its own. */
 static bool restart_rspamd_too(struct setup *s, const struct site_program *p, struct fault *why)
@@ -13,6 +14,12 @@ static bool reload_units(struct setup *s, const struct site_program *p, struct f
 {
 	return !setup_unit_is_marked(s, p->unit) ||
 	       setup_run(s, SETUP_ARGS("systemctl", "daemon-reload"), NULL, why) != NULL;
+}
+
+static bool prepare_rspamd(struct setup *s, const struct site_program *p, struct fault *why)
+{
+	return setup_run(s, SETUP_ARGS("systemd-tmpfiles", "--create", RSPAMD_TMPFILES), NULL, why) != NULL &&
+	       reload_units(s, p, why);
 }
 
 /* clang-format off */
@@ -37,7 +44,7 @@ const struct site_program site_programs[] = {
 	{ .name = "Rspamd", .executable = "rspamd", .packages = "rspamd", .unit = "rspamd",
 	  .loss = "Spam and forged mail reach the users, From is not checked, and outgoing mail is not signed with the domains' keys.",
 	  .files = PROGRAM_FILES(
-		{ "rspamd-unit.conf", "/etc/systemd/system/rspamd.service.d/roost.conf", NULL },
+		{ "rspamd-tmpfiles.conf", RSPAMD_TMPFILES, NULL },
 		{ "rspamd-options.conf", RSPAMD_DIR "local.d/options.inc", NULL },
 		{ "rspamd-statistics-group.conf", RSPAMD_DIR "local.d/statistics_group.conf", NULL },
 		{ "rspamd-worker-controller.conf", RSPAMD_DIR "local.d/worker-controller.inc", NULL },
@@ -52,7 +59,7 @@ const struct site_program site_programs[] = {
 		{ "rspamd-roost.lua", RSPAMD_DIR "lua/roost.lua", NULL },
 		{ "rspamd-bayes.lua", RSPAMD_DIR "lua/roost-bayes.lua", NULL },
 		{ "rspamd-incoming.lua", RSPAMD_DIR "roost.d/incoming.lua", NULL }),
-	  .prepare = reload_units, .address = "127.0.0.1:11332", .check = "rspamd 127.0.0.1:11332" },
+	  .prepare = prepare_rspamd, .address = "127.0.0.1:11332", .check = "rspamd 127.0.0.1:11332" },
 	{ .name = "PHP", .executable = "php-fpm@PHP@", .packages = WEBMAIL_PACKAGES, .unit = "php@PHP@-fpm",
 	  .loss = "Webmail does not work.",
 	  .files = PROGRAM_FILES({ "php-pool.settings", "/etc/php/@PHP@/fpm/pool.d/roost-webmail.conf", NULL },

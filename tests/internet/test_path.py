@@ -22,12 +22,12 @@ def wait_until_proved(site):
     wait_for(lambda: path(site)["state"] == "passed", "the path is proved", 90)
 
 
-def named(site, subject):
-    """Waits until the status has that problem of the path, and no other one."""
+def named(site, *subjects):
+    """Waits until the status has those problems of the path, and no others. Returns the first."""
     def find():
         found = [p for p in status(site)["health"]["problems"] if p["kind"].startswith("mail_p") and p["severity"] != "notice"]
-        return [p["subject"] for p in found] == [f"front1/{subject}"] and found[0]
-    return wait_for(find, f"the status names {subject}", 90, pause=0.5)
+        return [p["subject"] for p in found] == [f"front1/{subject}" for subject in subjects] and found[0]
+    return wait_for(find, f"the status names {subjects}", 90, pause=0.5)
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -68,12 +68,13 @@ def test_a_stopped_program_is_named_and_the_advice_repairs_it(site, unit, words)
         wait_until_proved(site)
 
 
-def test_a_hanging_filter_is_named_and_not_postfix_which_waits_for_it(site):
-    site.sh("systemctl kill --signal=STOP rspamd")
+@pytest.mark.parametrize("unit", ["rspamd", "redis-server@roost"])
+def test_a_hanging_program_is_named_and_not_those_that_wait_for_it(site, unit):
+    site.sh(f"systemctl kill --signal=STOP {unit}")
     try:
-        assert "did not answer in time" in named(site, "rspamd")["advice"]
+        assert named(site, unit)["kind"] == "mail_program_down"
     finally:
-        site.sh("systemctl kill --signal=CONT rspamd")
+        site.sh(f"systemctl kill --signal=CONT {unit}")
 
 
 def test_a_filter_that_postfix_bypasses_is_named(site):
@@ -83,3 +84,11 @@ def test_a_filter_that_postfix_bypasses_is_named(site):
         assert "is not filtered" in named(site, "filter")["text"]
     finally:
         site.sh(f"postconf 'smtpd_milters={milters}'; postfix reload")
+
+
+def test_a_signer_without_its_keys_stops_both_ways(site):
+    site.sh("mv /run/roost/maps /run/roost/maps.away")
+    try:
+        assert "451" in named(site, "incoming", "outgoing")["text"]
+    finally:
+        site.sh("mv /run/roost/maps.away /run/roost/maps")

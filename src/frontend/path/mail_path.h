@@ -17,7 +17,7 @@ void mail_path_join(struct mail_path *p);
 /* Sets *P to NULL. */
 void mail_path_free(struct mail_path **p);
 
-/* Whether the probe ID is under way. Any thread. */
+/* Whether the probe ID is being sent, and its recipient has yet to be accepted. Any thread. */
 bool mail_path_awaits(struct mail_path *p, struct bytes id);
 /* The probe ID has come back as MESSAGE, which is borrowed. One that is not awaited is ignored. On SH's loop. */
 void mail_path_receive(struct fe_shard *sh, struct bytes id, struct bytes message);

@@ -46,6 +46,7 @@ struct path_delivery {
 struct path_probe {
 	struct list in_path;
 	char id[FRONTEND_ID_SIZE];
+	atomic_bool has_envelope; /* Postfix has accepted its recipient */
 	bool is_accepted, has_returned;
 	char why[PATH_WHY_SIZE];          /* unless it has returned */
 	struct buffer message;            /* as it has returned */

@@ -1,7 +1,7 @@
 /* path_probe.c - sends a probe message, and takes it back.
  *
  * A probe has no envelope sender, so it never causes a bounce. Its id is random, and Postfix accepts its recipient
- * only while it is awaited, so nobody else can send one. */
+ * only once, before the id appears in the queue or a log, so nobody else can send one. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,7 +48,8 @@ static bool run_probe_command(struct client_stream *smtp, const char *command, u
 	return ok;
 }
 
-static bool submit_probe(const struct frontend *fe, struct client_stream *smtp, const char *id, struct fault *why)
+static bool submit_probe(const struct frontend *fe, struct client_stream *smtp, struct path_probe *probe,
+                         struct fault *why)
 {
 	const char *domain = config_string(fe->config, "defaultdomain"), *to, *text;
 	struct buffer date = { 0 };
@@ -58,15 +59,16 @@ static bool submit_probe(const struct frontend *fe, struct client_stream *smtp, 
 	if (domain == NULL)
 		return fault_set(why, FAULT_OPERATOR, "the frontend has no defaultdomain");
 	compose_date(&date, clock_wall_s(), 0);
-	to = arena_printf(&a, PROBE_ADDRESS_PREFIX "%s@%s", id, domain);
+	to = arena_printf(&a, PROBE_ADDRESS_PREFIX "%s@%s", probe->id, domain);
 	text = arena_printf(&a,
 	                    "From: <postmaster@%s>\r\nTo: <%s>\r\nSubject: Probe of the mail path\r\nDate: %.*s\r\n"
 	                    "Message-ID: <%s>\r\nAuto-Submitted: auto-generated\r\nX-Roost-Probe: %s\r\n\r\n"
 	                    "Roost sends this message to check that mail can pass, and then discards it.\r\n.\r\n",
 	                    domain, to, BYTES_FMT(buffer_bytes(&date)), to, fe->name);
 	ok = run_probe_command(smtp, "MAIL FROM:<>\r\n", 2, why) &&
-	     run_probe_command(smtp, arena_printf(&a, "RCPT TO:<%s>\r\n", to), 2, why) &&
-	     run_probe_command(smtp, "DATA\r\n", 3, why) && run_probe_command(smtp, text, 2, why);
+	     run_probe_command(smtp, arena_printf(&a, "RCPT TO:<%s>\r\n", to), 2, why);
+	probe->has_envelope = true;
+	ok = ok && run_probe_command(smtp, "DATA\r\n", 3, why) && run_probe_command(smtp, text, 2, why);
 	buffer_fini(&date);
 	arena_fini(&a);
 	return ok;
@@ -95,7 +97,7 @@ void path_probe_send(struct mail_path *p, struct client_stream *smtp, struct pat
 	list_push(&p->probes, &probe->in_path);
 	(void)pthread_mutex_unlock(&p->lock);
 
-	probe->is_accepted = submit_probe(p->fe, smtp, probe->id, &why);
+	probe->is_accepted = submit_probe(p->fe, smtp, probe, &why);
 
 	(void)pthread_mutex_lock(&p->lock);
 	await_probe(p, probe, probe->is_accepted ? deadline_ms : 0);
@@ -115,10 +117,12 @@ void path_probe_fini(struct path_probe *probe)
 
 bool mail_path_awaits(struct mail_path *p, struct bytes id)
 {
+	const struct path_probe *probe;
 	bool is_awaited;
 
 	(void)pthread_mutex_lock(&p->lock);
-	is_awaited = awaited_probe(p, id) != NULL;
+	probe = awaited_probe(p, id);
+	is_awaited = probe != NULL && !probe->has_envelope;
 	(void)pthread_mutex_unlock(&p->lock);
 	return is_awaited;
 }

@@ -146,6 +146,8 @@ def test_a_refusal_is_quoted_unless_a_hanging_program_explains_it(host):
 
 def test_probes_that_stay_in_the_queue_are_reported_and_later_discarded(host):
     host.incoming.is_stuck = True
+    queued = wait_for(lambda: host.incoming.queue[-1:], "a probe is in the queue")[0]
+    assert look_up(host.socketmap, "recipients", queued.recipients[0]) == "NOTFOUND "
     assert "has not delivered it" in host.reports("mail_path_broken", "incoming")["text"]
     host.incoming.is_stuck = False
     host.wait_until_proved()

@@ -21,6 +21,7 @@ web_files = files(
   'console/groups.js',
   'console/index.html',
   'console/jobs.js',
+  'console/mail-path.js',
   'console/main.js',
   'console/parts.js',
   'console/queue.js',

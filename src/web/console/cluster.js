@@ -8,6 +8,7 @@ import { loaded } from "../shared/load.js";
 import { badge, card, facts, heading, quiet, state, table } from "../shared/widgets.js";
 import { backupSummary } from "./backups.js";
 import { recentEvents } from "./events.js";
+import { mailPathCard } from "./mail-path.js";
 import { change, link, rowButton, showJob } from "./parts.js";
 
 const EVERY_MS = 3000;
@@ -147,7 +148,8 @@ function render(status, reload) {
 	return [verdict(status), problemList(isOnlyProblem(status) ? [] : status.problems),
 		isSingle(status) ? singleCard(status) : [
 			h("div.columns.servers", status.servers.map(server => serverCard(server, status, reload))),
-			status.frontends.length > 0 && frontendCard(status, reload)]];
+			status.frontends.length > 0 && frontendCard(status, reload),
+		mailPathCard(status)]];
 }
 
 export function clusterPage() {

@@ -36,6 +36,6 @@ def test_the_overview_shows_each_part():
         unused = f"127.0.0.1:{free_port()}"
         m.list.write_text(f"smtp {postfix.address} postfix\nnginx {unused}/ nginx\n")
         page.wait_text("main", f"nginx at {unused}/")
-        page.wait_text(".verdict", "webmail is down")
+        page.wait_text(".verdict", "nginx does not work")
         page.look("mail-path")
         page.assert_clean()

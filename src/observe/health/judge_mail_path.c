@@ -18,7 +18,7 @@ static const struct path_effect {
 	{ "redis", HEALTH_WARNING, "the spam filter cannot learn, or use what it has learned", NULL },
 	{ "unbound", HEALTH_CRITICAL, "mail from and to other sites is deferred", NULL },
 	{ "mta-sts", HEALTH_CRITICAL, "mail to other sites waits", NULL },
-	{ "nginx", HEALTH_CRITICAL, "webmail is down", NULL },
+	{ "nginx", HEALTH_CRITICAL, "webmail, JMAP and DAV cannot be reached", NULL },
 	{ "php", HEALTH_CRITICAL, "webmail is down", NULL },
 	{ "incoming", HEALTH_CRITICAL, "Incoming mail does not pass",
 	  "Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`." },

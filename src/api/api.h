@@ -101,7 +101,8 @@ struct api_route {
 	 * member and cut. A handler may also return the page instead. Several members are separated by spaces.
 	 */
 	const char *page_key;
-	unsigned status;     /* of a success; 0: 200, or 204 without RESULT */
+	const char *page_members; /* further members of a page that the handler returns, or NULL */
+	unsigned status;          /* of a success; 0: 200, or 204 without RESULT */
 	bool is_job;         /* the response is 202 with a job, which gets the commands' output and later the result */
 	bool needs_password; /* a session or token is not enough */
 	bool is_unaudited;   /* it changes nothing in the cluster, although its method is not GET */

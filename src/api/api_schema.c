@@ -125,6 +125,13 @@ json_t *api_result_schema(const struct api_route *route)
 	if (route->page_key == NULL)
 		return result;
 	page = api_schema("{items:[any] next:string|null}", false);
+	if (route->page_members != NULL) {
+		json_t *more = api_schema(route->page_members, false);
+
+		(void)json_object_update(json_object_get(page, "properties"), json_object_get(more, "properties"));
+		(void)json_array_extend(json_object_get(page, "required"), json_object_get(more, "required"));
+		json_decref(more);
+	}
 	(void)json_object_set_new(json_object_get(json_object_get(page, "properties"), "items"), "items", result);
 	return page;
 }

@@ -341,13 +341,17 @@ def test_search_and_paging(m, page, tmp_path):
     page.click("Users")
     page.look("users")
     page.fill({"Search users": "pupil"})
-    page.wait_text(".list [role=status]", "More than 50 results")
+    page.wait_text(".list [role=status]", "60 results")
     page.click("Next")
-    page.wait_text(".pager", "51–60")
+    page.wait_text(".pager", "51–60 of 60")
     page.click("pupil059")
     page.wait_text("h1", "pupil059")
     page.driver.back()
     assert page.control("Search users").get_property("value") == "pupil"
+    for first in "pupil059", "pupil000":
+        page.click("Name")
+        page.wait_text("tbody tr", first)
+    page.wait_text("tbody tr", "of 1\u00a0GiB")
     page.fill({"Search users": "nobody"})
     page.wait_text("main", "Nothing matches “nobody”.")
 

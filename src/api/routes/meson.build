@@ -30,6 +30,7 @@ layer_sources += files(
   'route_users.c',
   'route_values.c',
   'user_checks.c',
+  'user_page.c',
   'user_update.c',
   'user_view.c',
 )

@@ -7,6 +7,7 @@
 #include "password_hash.h"
 #include "route_values.h"
 #include "user_checks.h"
+#include "user_page.h"
 #include "user_update.h"
 #include "user_view.h"
 
@@ -118,13 +119,18 @@ static json_t *get_user_usage(struct api_call *call)
 
 const struct api_route users_routes[] = {
 	{ "GET", "/users", "listUsers", "List or search the users",
-	  .description = "`q` finds a part of the name or the display name, in any case.",
+	  .description = "`q` finds a part of the name, the address or the display name, in any case, and the users whom an "
+	                 "alias reaches. `total` counts the users of all pages. `used` and `quota` are in bytes. They and "
+	                 "`last_login` are missing for the users of a server that cannot be asked, and `problem` has the reason.",
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_DOMAIN_FILTER,
 		{ "blocked", "boolean", .help = "List only the users who are disabled, or whose logins are held." },
-		{ "rooms", "boolean", .help = "List only rooms." }),
-	  .result = "{" USER_MEMBERS "}", .page_key = "name",
-	  .command = "user search", .handle = user_view_page },
+		{ "rooms", "boolean", .help = "List only rooms." },
+		{ "usage", "boolean", .help = "Add `used`, `quota` and `last_login`, as sorting by a figure does." },
+		{ "sort", "'name'|'used'|'last_login'", .help = "The order: by name, the largest first, or the latest first." },
+		{ "reverse", "boolean", .help = "Reverse the order." }),
+	  .result = "{" USER_MEMBERS " " USER_USAGE_MEMBERS "}", .page_key = "name", .page_members = "{" USER_PAGE_MEMBERS "}",
+	  .command = "user search", .handle = user_page },
 	{ "POST", "/users", "createUser", "Create a user",
 	  .description = "Without a password, the user logs in by another means, such as OAuth. If the user's server "
 	                 "is down, `state` is `new`, and the server creates the INBOX when it returns.",

@@ -6,10 +6,9 @@
 #include "domain.h"
 #include "route_values.h"
 #include "user_checks.h"
-#include "user_search.h"
 #include "utc.h"
 
-static json_t *summarize_account(struct api_call *call, const struct account *a)
+json_t *user_view_summary(struct api_call *call, const struct account *a)
 {
 	char created[UTC_TEXT];
 
@@ -28,33 +27,6 @@ static json_t *summarize_account(struct api_call *call, const struct account *a)
 		"room", account_is_room(a),
 		"created", a->created_us > 0 ? created : NULL);
 	/* clang-format on */
-}
-
-json_t *user_view_page(struct api_call *call)
-{
-	const size_t limit = api_page_limit(call);
-	const struct user_query query = { .text = bytes_of(api_text(call, "q")),
-		                          .domain = bytes_of(route_listed_domain(call)),
-		                          .after = bytes_of(api_text(call, "after")),
-		                          .only_blocked = route_is_true(call, "blocked"),
-		                          .only_rooms = route_is_true(call, "rooms"),
-		                          .limit = limit + 1 };
-	struct arena arena = { 0 };
-	struct found_user *users;
-	const size_t count = user_search(call->registry, call->config, &query, &arena, &users);
-	json_t *page = json_pack("{s:[] s:s?}", "items", "next", count > limit ? users[limit - 1].name : NULL);
-	struct account a;
-	struct fault why;
-
-	for (size_t i = 0; i < count && i < limit; i++) {
-		if (account_by_id(call->registry, bytes_of(users[i].id), &a))
-			(void)json_array_append_new(json_object_get(page, "items"), summarize_account(call, &a));
-	}
-	arena_fini(&arena);
-	if (!registry_has_failed(call->registry, &why))
-		return page;
-	json_decref(page);
-	return api_fail_with(call, &why);
 }
 
 struct visible_aliases {
@@ -96,7 +68,7 @@ json_t *user_view_detail(struct api_call *call, const char *name)
 
 	if (!account_by_name(call->registry, call->config, bytes_of(name), &a))
 		return route_fail_stale(call);
-	user = summarize_account(call, &a);
+	user = user_view_summary(call, &a);
 	login = account_login_hash(call->registry, &a)[0] != '\0' ? "cluster" : registry_text(a.record, "source");
 	aliases.list = json_array();
 	aliases_of_account(call->registry, bytes_of(a.id), add_visible_alias, &aliases);

@@ -2,6 +2,7 @@
 #ifndef ROOST_API_USER_VIEW_H
 #define ROOST_API_USER_VIEW_H
 
+#include "account.h"
 #include "api.h"
 
 #define USER_MEMBERS \
@@ -11,8 +12,8 @@
 	"{" USER_MEMBERS " login:string|null domain_admin:boolean aliases:[string] quota?:integer|null " \
 	"used?:integer|null problem?:string}"
 
-/* The requested page of users, with USER_MEMBERS. */
-json_t *user_view_page(struct api_call *call);
+/* USER_MEMBERS for A. */
+json_t *user_view_summary(struct api_call *call, const struct account *a);
 /* USER_DETAIL for NAME, whom the caller has found or created. NULL after api_fail(). */
 json_t *user_view_detail(struct api_call *call, const char *name);
 

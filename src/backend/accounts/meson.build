@@ -28,4 +28,5 @@ layer_sources += files(
   'user_plan.c',
   'user_remains.c',
   'user_remains_sweep.c',
+  'user_usage_call.c',
 )

@@ -10,6 +10,7 @@
 #include "registry.h"
 #include "registry_link.h"
 #include "user_data_call.h"
+#include "user_usage_call.h"
 
 static const struct jmap_handler *const handler_tables[] = {
 	jmap_history_handlers,    jmap_objects_handlers,
@@ -17,7 +18,7 @@ static const struct jmap_handler *const handler_tables[] = {
 	jmap_writing_handlers,    jmap_search_handlers,
 	jmap_submission_handlers, jmap_push_handlers,
 	jmap_contacts_handlers,   dav_calls,
-	user_data_calls,
+	user_data_calls,          user_usage_calls,
 };
 #define HANDLER_TABLE_COUNT (sizeof(handler_tables) / sizeof(handler_tables[0]))
 

@@ -45,15 +45,26 @@ static bool find_called_root(struct master_call *r, struct fault *why)
 	return ok;
 }
 
-bool master_call_open(struct master_call *r, const struct config *config, const char *user, struct fault *why)
+void master_call_open_server(struct master_call *r, const struct config *config, const char *server)
 {
 	char lane[ACCOUNT_ID_LENGTH + 1];
+
+	*r = (struct master_call){ .config = config,
+		                   .user = "",
+		                   .patience_ms = CALL_PATIENCE_MS,
+		                   .server = server,
+		                   .head = { .user = "", .user_id = "", .account_id = "", .peer = "" } };
+	account_new_id(lane);
+	(void)bytes_read_hex(bytes_of(lane), r->head.lane, sizeof(r->head.lane));
+}
+
+bool master_call_open(struct master_call *r, const struct config *config, const char *user, struct fault *why)
+{
 	struct registry_remote *registry;
 	bool ok;
 
-	*r = (struct master_call){ .config = config, .user = user, .patience_ms = CALL_PATIENCE_MS, .head.peer = "" };
-	account_new_id(lane);
-	(void)bytes_read_hex(bytes_of(lane), r->head.lane, sizeof(r->head.lane));
+	master_call_open_server(r, config, NULL);
+	r->user = user;
 	registry = registry_remote_open(config, &r->is_too_old, why);
 	ok = registry != NULL && registry_remote_run(registry, find_called_account, r, why);
 	registry_remote_close(&registry);

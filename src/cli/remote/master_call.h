@@ -24,6 +24,8 @@ struct master_call {
 
 /* Find the account of USER. The caller closes R in either case. */
 bool master_call_open(struct master_call *r, const struct config *config, const char *user, struct fault *why);
+/* Instead of that, for calls to SERVER that are about no particular user. SERVER is borrowed. */
+void master_call_open_server(struct master_call *r, const struct config *config, const char *server);
 void master_call_close(struct master_call *r);
 /* The following calls go to SERVER, which is borrowed, and have an empty root. With NULL they go to the user's home, as
  * they do at first. */

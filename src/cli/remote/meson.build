@@ -10,4 +10,5 @@ layer_sources += files(
   'site_naming.c',
   'tree_home.c',
   'user_data_remote.c',
+  'user_usage.c',
 )

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "account_summary.h"
 #include "alloc.h"
@@ -19,6 +20,10 @@
 #include "mailbox_type.h"
 #include "map.h"
 #include "names.h"
+#include "quota_size.h"
+#include "registry_remote.h"
+#include "user_search.h"
+#include "user_usage.h"
 #include "words.h"
 #include "user_domain.h"
 #include "user_name.h"
@@ -57,11 +62,15 @@ struct user {
 };
 
 struct user_list {
+	const struct args *args;
 	const struct config *config;
 	struct map by_name; /* place in AT plus 1, as a pointer */
 	struct user *at;
 	size_t count, room;
 	bool shows_partitions;
+	struct user_usages usages;
+	struct map found; /* the names that --search has found */
+	struct arena arena;
 };
 
 static struct user *user_of(struct user_list *l, struct bytes name)
@@ -128,7 +137,83 @@ static void read_logins(const struct config *config, const struct cluster *c, st
 	imap_client_free(&frontend);
 }
 
-static void print_users(const struct user_list *l, struct printer *out)
+/* Returns whether every server has answered. Cyrus and earlier releases cannot, which is no reason for a warning. */
+static bool read_usages(const struct cluster *c, struct user_list *l)
+{
+	bool is_complete = true;
+	struct fault why;
+
+	for (size_t i = 0; i < c->server_count; i++) {
+		const struct cluster_server *server = &c->servers[i];
+
+		if (server->master[0] != '\0' && user_usages_read(&l->usages, l->config, server->name, NULL, &why))
+			continue;
+		if (server->master[0] != '\0' && !l->usages.is_too_old)
+			(void)fprintf(stderr, "warning: %s\n", why.what);
+		is_complete = false;
+	}
+	for (size_t i = 0; i < l->count; i++) {
+		const struct user_usage *usage = map_get(&l->usages.by_name, bytes_of(l->at[i].name));
+
+		if (usage != NULL && usage->last_login != NULL)
+			l->at[i].last_login = must_strdup(usage->last_login);
+	}
+	return is_complete;
+}
+
+static bool search_listed_users(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct user_list *l = arg;
+	const struct user_query query = { .text = bytes_of(args_text(l->args, "--search")) };
+	struct found_user *users;
+	size_t total;
+	const size_t count = user_search(t, l->config, &query, &l->arena, &users, &total);
+
+	for (size_t i = 0; i < count; i++)
+		(void)map_put(&l->found, bytes_of(users[i].name), l);
+	return !registry_has_failed(t, why);
+}
+
+/* Sets *RANKS_R to the users to print. Without --sort, they keep the directory's order, which is by domain. */
+static size_t rank_users(struct user_list *l, struct user_rank **ranks_r)
+{
+	const enum user_order order = (enum user_order)args_number(l->args, "--sort", USERS_BY_NAME);
+	struct user_rank *ranks = *ranks_r = arena_array(&l->arena, l->count + 1, sizeof(*ranks));
+	size_t count = 0;
+
+	for (size_t i = 0; i < l->count; i++) {
+		const struct user *u = &l->at[i];
+		const struct user_usage *usage = map_get(&l->usages.by_name, bytes_of(u->name));
+
+		if (!args_has(l->args, "--search") || map_get(&l->found, bytes_of(u->name)) != NULL)
+			ranks[count++] = (struct user_rank){ user_rank_figure(order, usage, u->last_login, &l->arena),
+				                             u->name, u };
+	}
+	if (args_has(l->args, "--sort"))
+		qsort(ranks, count, sizeof(*ranks), user_rank_compare);
+	return count;
+}
+
+static struct cell size_cell(struct arena *a, uint64_t bytes)
+{
+	return quota_size_cell(a, bytes / 1024 + (bytes % 1024 > 0));
+}
+
+/* Returns the user's bytes. */
+static uint64_t print_user(struct user_list *l, const struct user *u)
+{
+	const struct user_usage *usage = map_get(&l->usages.by_name, bytes_of(u->name));
+	const uint64_t quota_kb = usage != NULL ? usage->quota_kb : QUOTA_NONE;
+
+	PRINTER_ROW(l->args->out, cell_str(u->name), cell_str(u->server), cell_number(u->mailboxes),
+	            cell_number(u->elsewhere), cell_str(u->last_login),
+	            usage != NULL ? size_cell(&l->arena, usage->used) : cell_str(NULL),
+	            quota_size_cell(&l->arena, quota_kb), usage != NULL ? cell_number(usage->used) : cell_str(NULL),
+	            quota_number_cell(quota_kb), cell_str(u->partition));
+	return usage != NULL ? usage->used : 0;
+}
+
+static void print_users(struct user_list *l)
 {
 	const struct table_column columns[] = {
 		{ .key = "name", .heading = "USER", .width = -24 },
@@ -136,40 +221,58 @@ static void print_users(const struct user_list *l, struct printer *out)
 		{ .key = "mailboxes", .heading = "MAILBOXES", .width = 9 },
 		{ .key = "elsewhere", .heading = "ELSEWHERE", .width = 9 },
 		{ .key = "last_login", .heading = "LAST-LOGIN", .width = -20 },
+		{ .heading = "USED", .width = 7 },
+		{ .heading = "QUOTA", .width = 7 },
+		{ .key = "bytes" },
+		{ .key = "quota_kb" },
 		{ .key = "partition", .heading = l->shows_partitions ? "PARTITION" : NULL },
 		{ 0 },
 	};
+	struct printer *out = l->args->out;
+	struct user_rank *ranks;
+	const size_t count = rank_users(l, &ranks);
+	uint64_t bytes = 0;
 
 	printer_list(out, "users", columns);
-	for (size_t i = 0; i < l->count; i++) {
-		const struct user *u = &l->at[i];
+	for (size_t i = 0; i < count; i++)
+		bytes += print_user(l, ranks[args_has(l->args, "--reverse") ? count - 1 - i : i].user);
+	printer_field(out, "total", cell_number(count));
+	/* Scripts take every line after the first for a user. */
+	if (args_has(l->args, "--total") || isatty(STDOUT_FILENO))
+		printer_text(out, "%zu user%s, %.*s\n", count, count == 1 ? "" : "s",
+		             BYTES_FMT(size_cell(&l->arena, bytes).text));
+}
 
-		PRINTER_ROW(out, cell_str(u->name), cell_str(u->server), cell_number(u->mailboxes),
-		            cell_number(u->elsewhere), cell_str(u->last_login), cell_str(u->partition));
-	}
+static bool parse_user_order(const char *text, uint64_t *order_r)
+{
+	*order_r = strcmp(text, "used") == 0         ? USERS_BY_USED
+	           : strcmp(text, "last-login") == 0 ? USERS_BY_LAST_LOGIN
+	                                             : USERS_BY_NAME;
+	return *order_r != USERS_BY_NAME || strcmp(text, "name") == 0;
 }
 
 static int list_users(const struct args *a)
 {
 	const struct config *config = a->config;
-	struct user_list l = { .config = config };
+	struct user_list l = { .args = a, .config = config };
 	struct cluster c;
 	struct fault why;
 	/* Cyrus's mupdate server refuses this. */
 	const bool has_cluster = cluster_read(config, &c, &why);
 	bool ok = (has_cluster || why.kind == FAULT_CLIENT) &&
-	          cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why);
+	          cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why) &&
+	          (!args_has(a, "--search") || registry_remote_once(config, search_listed_users, &l, &why));
 
 	if (ok && has_cluster && c.awaited != NULL && c.awaited[0] != '\0')
 		(void)fprintf(
 			stderr,
 			"warning: users may be missing, because these servers have not reported their mailboxes: %s\n",
 			c.awaited);
-	if (ok && has_cluster && l.count > 0)
+	if (ok && has_cluster && l.count > 0 && !read_usages(&c, &l))
 		read_logins(config, &c, &l);
 	cluster_fini(&c);
 	if (ok)
-		print_users(&l, a->out);
+		print_users(&l);
 	for (size_t i = 0; i < l.count; i++) {
 		free(l.at[i].partition);
 		free(l.at[i].name);
@@ -178,6 +281,9 @@ static int list_users(const struct args *a)
 	}
 	free(l.at);
 	map_fini(&l.by_name);
+	map_fini(&l.found);
+	user_usages_fini(&l.usages);
+	arena_fini(&l.arena);
 	return ok ? 0 : command_failed(&why);
 }
 
@@ -405,13 +511,23 @@ static void show_login(struct shown *s)
 static void show_quotas(struct shown *s)
 {
 	struct bytes rest = buffer_bytes(&s->quotas), resource, word;
+	struct arena a = { 0 };
 	uint64_t used, limit;
 
-	printer_text(s->out, "quota (used, limit): %.*s\n", BYTES_FMT(rest.n > 0 ? rest : BYTES_LIT("none")));
+	if (rest.n == 0)
+		printer_text(s->out, "quota: none\n");
 	printer_list(s->out, "quotas", quota_columns);
 	while (words_next(&rest, &resource) && words_next(&rest, &word) && bytes_to_u64(word, UINT64_MAX, &used) &&
-	       words_next(&rest, &word) && bytes_to_u64(word, UINT64_MAX, &limit))
+	       words_next(&rest, &word) && bytes_to_u64(word, UINT64_MAX, &limit)) {
 		PRINTER_ROW(s->out, cell_text(resource), cell_number(used), cell_number(limit));
+		if (bytes_equal_str(resource, "STORAGE"))
+			printer_text(s->out, "quota: %.*s used of %.*s\n", BYTES_FMT(quota_size_cell(&a, used).text),
+			             BYTES_FMT(quota_size_cell(&a, limit).text));
+		else
+			printer_text(s->out, "quota: %" PRIu64 " of %" PRIu64 " %s\n", used, limit,
+			             bytes_equal_str(resource, "MESSAGE") ? "messages" : "mailboxes");
+	}
+	arena_fini(&a);
 }
 
 static bool show_rest(struct shown *s, const struct cluster *c, struct fault *why)
@@ -489,10 +605,18 @@ static int show_user(const struct args *a)
 const struct cli_command roost_user_list = {
 	.name = "user list",
 	.summary = "List the users who have mailboxes",
-	.description = "Prints each user's server, number of mailboxes and last login. The column ELSEWHERE counts "
-	               "the mailboxes that are on a different server than the INBOX.",
-	.example = "roost user list",
-	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.description = "Prints each user's server, number of mailboxes, last login, used storage and quota. The column "
+	               "ELSEWHERE counts the mailboxes that are on a different server than the INBOX, which USED omits.",
+	.example = "roost user list --sort used\n"
+	           "roost user list --search sales@example.org",
+	.options = OPTIONS(
+		{ .name = "--search", .value = "TEXT", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List only the users whom `roost user search` finds." },
+		{ .name = "--sort", .value = "KEY", .parse = parse_user_order, .expects = "name, used or last-login",
+		  .help = "Sort by `name`, by `used` with the largest first, or by `last-login` with the latest first." },
+		{ .name = "--reverse", .help = "Reverse the order." },
+		{ .name = "--total", .help = "End with the number of users and their storage, as on a terminal." },
+		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = list_users,
 };

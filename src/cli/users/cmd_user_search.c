@@ -27,7 +27,8 @@ static bool print_found_users(void *arg, struct registry_txn *t, struct fault *w
 	};
 	struct search_command *c = arg;
 	struct found_user *users;
-	const size_t count = user_search(t, c->args->config, &c->query, &c->arena, &users);
+	size_t total;
+	const size_t count = user_search(t, c->args->config, &c->query, &c->arena, &users, &total);
 
 	if (registry_has_failed(t, why))
 		return false;
@@ -38,6 +39,7 @@ static bool print_found_users(void *arg, struct registry_txn *t, struct fault *w
 		PRINTER_ROW(c->args->out, cell_str(users[i].name), text_or_null_cell(registry_text(record, "server")),
 		            text_or_null_cell(registry_text(record, "display_name")), cell_str(users[i].id));
 	}
+	printer_field(c->args->out, "total", cell_number(total));
 	return true;
 }
 
@@ -58,11 +60,12 @@ static int run_user_search(const struct args *a)
 /* clang-format off */
 const struct cli_command roost_user_search = {
 	.name = "user search",
-	.summary = "Find users by a part of their name or display name",
+	.summary = "Find users by their name, address or display name",
 	.operands = "[TEXT]",
-	.description = "Lists the accounts whose name or display name contains TEXT, in any case. It includes users who "
-	               "have no mailbox yet.",
-	.example = "roost user search flint",
+	.description = "Lists the accounts whose name, address or display name contains TEXT, in any case, and those "
+	               "that the alias TEXT reaches. It includes users who have no mailbox yet.",
+	.example = "roost user search flint\n"
+	           "roost user search sales@example.org",
 	.options = OPTIONS(
 		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "List only the users of this domain." },

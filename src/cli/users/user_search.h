@@ -1,13 +1,17 @@
-/* user_search.h - finds users in the registry by a part of their names. It parses only the records that it returns. */
+/* user_search.h - finds users in the registry by their names and addresses. It parses only the records that it returns.
+ */
 #ifndef ROOST_CLI_USER_SEARCH_H
 #define ROOST_CLI_USER_SEARCH_H
 
 #include "account.h"
 #include "arena.h"
 
+#define USER_SEARCH_MAX_ALIASES 100 /* that one search follows */
+
 /* An empty member selects all users. */
 struct user_query {
-	struct bytes text;   /* a part of the name or the display name, in any case */
+	struct bytes text;   /* a part of the name, the address or the display name, in any case; or an alias, whose
+ domain may be incomplete or missing */
 	struct bytes domain; /* normalized */
 	struct bytes after;  /* only greater names */
 	bool only_blocked;   /* disabled or held */
@@ -17,10 +21,12 @@ struct user_query {
 
 struct found_user {
 	const char *name, *id;
+	const char *server; /* empty without a home */
 };
 
-/* Sets *USERS_R, which belongs to A, to the first users in the order of their names. Returns their number. */
+/* Sets *USERS_R, which belongs to A, to the first users in the order of their names. Returns their number.
+ * *TOTAL_R is the number of all that match, whatever AFTER and LIMIT are. */
 size_t user_search(struct registry_txn *t, const struct config *config, const struct user_query *query, struct arena *a,
-                   struct found_user **users_r);
+                   struct found_user **users_r, size_t *total_r);
 
 #endif

@@ -3,10 +3,10 @@
 import { path, post } from "../shared/api.js";
 import { h } from "../shared/dom.js";
 import { checkbox, field } from "../shared/form.js";
-import { day } from "../shared/format.js";
+import { ago, day } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { rememberQuery } from "../shared/shell.js";
-import { badge, card, heading } from "../shared/widgets.js";
+import { badge, card, heading, quiet, usage } from "../shared/widgets.js";
 import { addButton, change, go, link, newPasswordField, parseSize, qualified, serverField, sizeField, userLink, withoutEmpty } from "./parts.js";
 
 export function userBadges(user) {
@@ -34,9 +34,19 @@ export function createUser(caller, domain = caller.domain) {
 }
 
 export function usersPage({ caller, query }) {
-	const filter = { domain: query.domain, blocked: query.blocked };
-	const remember = () => rememberQuery({ ...filter, q: query.q });
+	const filter = { domain: query.domain, blocked: query.blocked, sort: query.sort, reverse: query.reverse, usage: true };
+	const remember = () => rememberQuery({ ...filter, usage: null, q: query.q });
 
+	// The API sorts names in ascending order, and figures in descending order.
+	function sortable(key) {
+		const isChosen = () => (filter.sort ?? "name") === key;
+		function onSort() {
+			Object.assign(filter, { reverse: isChosen() && !filter.reverse || null, sort: key });
+			remember();
+			list.restart();
+		}
+		return { onSort, sorted: () => isChosen() ? (key === "name") === !filter.reverse ? "ascending" : "descending" : null };
+	}
 	function onchange({ target }) {
 		filter.blocked = target.checked || null;
 		remember();
@@ -55,8 +65,10 @@ export function usersPage({ caller, query }) {
 		tools: checkbox("Only disabled or held", "blocked", { checked: Boolean(query.blocked), onchange }),
 		none: "There are no such users.",
 		columns: [
-			{ title: "Name", cell: user => [userLink(user.name), userBadges(user)] },
+			{ title: "Name", ...sortable("name"), cell: user => [userLink(user.name), userBadges(user)] },
 			{ title: "Display name", cell: user => user.display_name && h("bdi", user.display_name) },
+			{ title: "Storage", kind: "tight", ...sortable("used"), cell: user => user.used !== undefined && usage(user.used, user.quota) },
+			{ title: "Last login", kind: "tight", ...sortable("last_login"), cell: user => user.last_login === null ? quiet("None noted") : user.last_login && ago(user.last_login) },
 			{ title: "Server", kind: "tight minor", cell: user => user.server },
 			{ title: "Created", kind: "number minor", cell: user => day(user.created) },
 		],

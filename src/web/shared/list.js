@@ -5,7 +5,7 @@ import { h } from "./dom.js";
 import { count, number } from "./format.js";
 import { icon } from "./icons.js";
 import { loaded } from "./load.js";
-import { button, empty, table } from "./widgets.js";
+import { banner, button, empty, table } from "./widgets.js";
 
 const TYPING_MS = 150;
 
@@ -28,20 +28,20 @@ export function pagedList({ route, query, columns, keyOf, none, search, q = "", 
 		element.scrollIntoView();
 	}
 
-	function pager({ items, next, asked }) {
+	function pager({ items, next, asked, total }) {
 		const first = (asked.length - 1) * limit + 1;
-		return h("div.pager", h("span.quiet", items.length > 0 && `${number(first)}–${number(first + items.length - 1)}`),
+		return h("div.pager", h("span.quiet", items.length > 0 && `${number(first)}–${number(first + items.length - 1)}`, total > 0 && ` of ${number(total)}`),
 			asked.length > 1 && button("Previous", () => turn(asked.slice(0, -1)), { kind: "small" }),
 			next && button("Next", () => turn([...asked, next]), { kind: "small" }));
 	}
 
 	function render(page) {
-		const { items, next, asked } = page;
-		const found = q ? (next ? "More than " : "") + count(items.length, "result") : "";
+		const { items, next, asked, total, problem } = page;
+		const found = q ? (next && !total ? "More than " : "") + count(total ?? items.length, "result") : "";
 		if (announcement.textContent !== found)
 			announcement.textContent = found;
-		return [items.length ? table(columns, items, keyOf) : empty(q ? `Nothing matches “${q}”.` : asked.length > 1 ? "There are no more." : none),
-			(next || asked.length > 1) && pager(page)];
+		return [problem && banner("warning", problem), items.length ? table(columns, items, keyOf) : empty(q ? `Nothing matches “${q}”.` : asked.length > 1 ? "There are no more." : none),
+			(next || asked.length > 1 || total > 0) && pager(page)];
 	}
 
 	function restart() {

@@ -63,10 +63,12 @@ export function copyable(text, subject) {
 }
 
 // A column is {title, cell(item), kind}. KIND is "number", "actions" or "tight", which does not wrap.
+// A column that sorts the table also has onSort(), and while it does so, SORTED() returns "ascending" or "descending".
 // On a phone, each row becomes a block, without the columns whose KIND includes "minor". A "long" cell has no label there.
 export function table(columns, items, keyOf) {
 	const shown = columns.filter(Boolean);
-	const header = ({ title, kind }) => h("th", { scope: "col", class: kind }, kind === "actions" ? h("span.unseen", "Actions") : title);
+	const header = ({ title, kind, onSort, sorted }) => h("th", { scope: "col", class: kind, "aria-sort": sorted?.() },
+		kind === "actions" ? h("span.unseen", "Actions") : onSort ? h("button.sort", { type: "button", onclick: onSort }, title) : title);
 	const row = item => h("tr", { "data-key": keyOf?.(item) },
 		shown.map(({ title, cell, kind }) => {
 			const content = h("div", [cell(item)]);

@@ -59,7 +59,7 @@ def test_one_user_with_all_that_he_has(m):
     assert rows == {f"user{m.sep}karl": [2, 1, 2 * size], f"user{m.sep}karl{m.sep}Archive": [0, 0, 0],
                     f"user{m.sep}karl{m.sep}Entwürfe": [1, 1, size]}, r.stdout
     assert re.search(rf"^ +3 +{3 * size}  in all 3$", r.stdout, re.M), r.stdout
-    assert "INBOX: backenda\n" in r.stdout and "sessions: 1\n" in r.stdout and re.search(r"STORAGE \d+ 5000", r.stdout), r.stdout
+    assert "INBOX: backenda\n" in r.stdout and "sessions: 1\n" in r.stdout and re.search(r"^quota: \dK used of 4.9M$", r.stdout, re.M), r.stdout
 
 
 def test_nobody(m):

@@ -14,6 +14,7 @@
 #include "policy.h"
 #include "server_addresses.h"
 #include "user_data_wire.h"
+#include "user_usage_wire.h"
 
 #define MAX_HEAD_ON_LOOP (16u << 10) /* a longer head takes too long to parse there */
 #define XJMAP_WATCH_MS 250
@@ -138,8 +139,8 @@ static bool is_server_session(const struct session *s)
 static bool session_may_call(const struct session *s, const char *method)
 {
 	return is_frontend_session(s) ||
-	       (s->identity.is_admin &&
-	        (strcmp(method, DAV_MANAGE_CALL) == 0 || strcmp(method, USER_DATA_CALL) == 0)) ||
+	       (s->identity.is_admin && (strcmp(method, DAV_MANAGE_CALL) == 0 || strcmp(method, USER_DATA_CALL) == 0 ||
+	                                 strcmp(method, USER_USAGE_CALL) == 0)) ||
 	       (strcmp(method, DAV_SCHEDULE_CALL) == 0 && is_server_session(s));
 }
 

@@ -1,0 +1,115 @@
+/* user_usage_call.c - reads each user's figures from the records of mailboxes and quotas, and never from messages. */
+#include "user_usage_call.h"
+
+#include <inttypes.h>
+
+#include "hidden_names.h"
+#include "mail_metadata.h"
+#include "move_gate.h"
+#include "user_usage_wire.h"
+
+/* Sets *BYTES_R to the size of the mailboxes below INBOX. */
+static bool measure_folders(struct store_view *v, struct bytes inbox, uint64_t *bytes_r)
+{
+	struct buffer prefix = { 0 };
+	struct view_names it;
+	struct bytes name;
+	struct mailbox m;
+	mailbox_id_t id;
+	bool ok = true;
+
+	*bytes_r = 0;
+	buffer_add(&prefix, inbox);
+	buffer_add_u8(&prefix, '.');
+	for (store_view_names(v, buffer_bytes(&prefix), &it); ok && view_names_next(&it, &name, &id);) {
+		ok = store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK;
+		if (ok && !hidden_is_mailbox(m.name, m.acl))
+			*bytes_r += m.bytes;
+	}
+	view_names_end(&it);
+	buffer_fini(&prefix);
+	return ok && it.result == STORE_OK;
+}
+
+/* Adds nothing if INBOX is not here. False: the store cannot be read. */
+static bool add_usage_line(struct jmap_call *c, struct store_view *v, struct bytes inbox, struct bytes user)
+{
+	const struct attribute login = { .user = user, .name = BYTES_LIT(LAST_LOGIN_ATTRIBUTE) };
+	struct quota quota = { 0 };
+	struct bytes last_login;
+	struct fault why;
+	struct mailbox m;
+	uint64_t used;
+	const enum store_result found = store_view_mailbox(v, inbox, &m, &why);
+
+	if (found != STORE_OK || move_gate_has_moved(c->backend, inbox))
+		return found == STORE_OK || found == STORE_NO_MAILBOX;
+	if (!measure_folders(v, inbox, &used))
+		return false;
+	buffer_addf(&c->data_out, "%" PRIu64 "\t", m.bytes + used);
+	if (store_view_quota(v, inbox, &quota, &why) == STORE_OK && quota.limits.is_limited[QUOTA_STORAGE])
+		buffer_addf(&c->data_out, "%" PRIu64, quota.limits.limit[QUOTA_STORAGE]);
+	if (store_view_attribute(v, 0, &login, &last_login, &why) != STORE_OK)
+		last_login = BYTES_NONE;
+	buffer_addf(&c->data_out, "\t%.*s\t%.*s\n", BYTES_FMT(last_login), BYTES_FMT(user));
+	return true;
+}
+
+static bool add_usage_of_named(struct jmap_call *c, struct store_view *v, const json_t *users)
+{
+	const struct names names = mail_names(&c->backend->mail, BYTES_NONE, false);
+	struct buffer inbox = { 0 };
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < json_array_size(users); i++) {
+		const struct bytes user = jmap_bytes(json_array_get(users, i));
+
+		buffer_clear(&inbox);
+		names_inbox(&names, user, &inbox);
+		ok = inbox.n > NAMES_MAX || add_usage_line(c, v, buffer_bytes(&inbox), user);
+	}
+	buffer_fini(&inbox);
+	return ok;
+}
+
+static bool add_usage_of_all(struct jmap_call *c, struct store_view *v)
+{
+	const struct names names = { .virt = true };
+	struct buffer user = { 0 }, inbox = { 0 };
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+	bool ok = true;
+
+	for (store_view_names(v, BYTES_NONE, &it); ok && view_names_next(&it, &name, &id);) {
+		buffer_clear(&user);
+		if (!names_is_user_root(name) || !names_owner(&names, name, &user))
+			continue;
+		buffer_clear(&inbox);
+		buffer_add(&inbox, name);
+		ok = !atomic_load(&c->task.is_abandoned) &&
+		     add_usage_line(c, v, buffer_bytes(&inbox), buffer_bytes(&user));
+	}
+	view_names_end(&it);
+	buffer_fini(&user);
+	buffer_fini(&inbox);
+	return ok && it.result == STORE_OK;
+}
+
+static bool serve_user_usage(struct jmap_call *c, const struct jmap_type *unused)
+{
+	const json_t *users = json_object_get(c->head.arguments, "users");
+	struct fault why;
+	struct store_view *v = store_set_view(c->backend->stores, &why);
+	const bool ok = v != NULL && (users != NULL ? add_usage_of_named(c, v, users) : add_usage_of_all(c, v));
+
+	(void)unused;
+	store_view_close(&v);
+	return ok ? jmap_respond(c, NULL, json_object())
+	          : jmap_fail(c, "serverUnavailable", "a partition cannot be read");
+}
+
+const struct jmap_handler user_usage_calls[] = {
+	{ USER_USAGE_CALL, serve_user_usage, NULL, false },
+	{ NULL, NULL, NULL, false },
+};

@@ -7,8 +7,9 @@ import { size } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
 import { rememberQuery } from "../shared/shell.js";
-import { badge, banner, button, card, copyable, empty, facts, heading, quiet, table, usage } from "../shared/widgets.js";
+import { badge, banner, button, card, empty, facts, heading, quiet, usage } from "../shared/widgets.js";
 import { createAlias } from "./aliases.js";
+import { dnsCards } from "./domain-dns.js";
 import { addButton, change, commas, go, link, parseSize, qualified, rowButton, serverField, sizeField, userField, userLink, withoutEmpty } from "./parts.js";
 import { sendLimit } from "./sending.js";
 import { createUser } from "./users.js";
@@ -115,22 +116,13 @@ function adminCard(domain, isAdmin, reload) {
 		domain.admins.length ? h("ul.lines", domain.admins.map(line)) : empty("Only the cluster's administrators manage this domain."));
 }
 
-function dnsTable({ items, notes }) {
-	return [...notes.map(note => h("p.hint", note)), table([
-		{ title: "Name", cell: record => [h("code", record.name), h("p.hint", record.purpose)] },
-		{ title: "Type", kind: "tight", cell: record => h("code", record.type) },
-		{ title: "Value", kind: "long", cell: record => copyable(record.value, `the ${record.type} record of ${record.name}`) },
-	], items)];
-}
-
 export function domainPage({ caller, names: [name] }) {
 	const isAdmin = caller.role === "admin";
 	const render = (domain, reload) => [
 		!domain.has_postmaster && banner("warning", h("p", `Nobody receives the mail to postmaster@${domain.name}, so it is deferred.`),
 			button("Add an alias", () => createAlias(caller, { address: `postmaster@${domain.name}` }, reload), { kind: "small" })),
 		h("div.columns.even", settingsCard(domain, isAdmin, reload), adminCard(domain, isAdmin, reload)),
-		h("div.dns", card("DNS records", { about: "Publish these records in the domain's zone. Roost does not check them." },
-			loaded(() => get(path`/domains/${domain.name}/dns`), dnsTable))),
+		dnsCards(domain.name),
 		isAdmin && h("div.actions", button("Delete domain", () => deleteDomain(domain), { kind: "danger" })),
 	];
 	const actions = [h("a.button", { href: path`#/users?domain=${name}` }, "Show users"), addButton("New user", () => createUser(caller, name))];

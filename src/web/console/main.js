@@ -4,6 +4,7 @@ import { start } from "../shared/shell.js";
 import { aliasesPage, aliasPage } from "./aliases.js";
 import { auditPage } from "./audit.js";
 import { backupsPage } from "./backups.js";
+import { certificatesPage } from "./certificates.js";
 import { clusterPage } from "./cluster.js";
 import { domainPage, domainsPage } from "./domains.js";
 import { eventsPage } from "./events.js";
@@ -30,6 +31,7 @@ function pages(caller) {
 		isAdmin && { path: "/events", show: eventsPage, title: "Events", symbol: "clock", group: "Cluster" },
 		isAdmin && { path: "/jobs", show: jobsPage, title: "Moves and jobs", symbol: "move", group: "Cluster" },
 		isAdmin && { path: "/backups", show: backupsPage, title: "Backups", symbol: "archive", group: "Cluster" },
+		isAdmin && { path: "/certificates", show: certificatesPage, title: "Certificates", symbol: "shield", group: "Cluster" },
 
 		{ path: "/users", show: usersPage, title: "Users", symbol: "user", group: "Accounts" },
 		{ path: "/domains", show: domainsPage, title: "Domains", symbol: "globe", group: "Accounts" },

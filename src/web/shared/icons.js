@@ -19,6 +19,7 @@ const PATHS = {
 	archive: "M3 4.5h18v4.5h-18zM5 9v10.5h14v-10.5M10 13h4",
 	list: "M9 6h11M9 12h11M9 18h11M4 6h1M4 12h1M4 18h1",
 	key: "M3.5 16a4.5 4.5 0 1 0 9 0a4.5 4.5 0 1 0 -9 0M11.3 12.7l8.7 -8.7M16.5 7.5l3 3",
+	shield: "M12 3l8 3v6q0 6 -8 9q-8 -3 -8 -9v-6z",
 	folder: "M3 5.5h6.5l2 2.5h9.5v11h-18z",
 	mail: "M3 5.5h18v13h-18zM3 7l9 6.5l9 -6.5",
 	calendar: "M4 5.5h16v15h-16zM4 10h16M8 3v4M16 3v4",

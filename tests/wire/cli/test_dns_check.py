@@ -13,6 +13,7 @@ from certificates import PublicCa, certificate, unverified
 from dns_site import DnsSite
 from roost import free_port, reload, wait_for
 from signed_dns import quoted
+from tools import roost
 
 HOSTS = {"one.example.org": "192.0.2.1", "two.example.org": "192.0.2.2"}
 
@@ -190,3 +191,12 @@ def test_a_failing_resolver_leaves_everything_unknown(m, published, how):
     with m.dns.failing("org", how):
         result = m.roost("dns", "--check", "--json", status=3)
     assert {r["state"] for r in result["records"]} == {"unknown"} and result["unknown"] == len(result["records"])
+
+
+@pytest.mark.parametrize("hosts, expected", [(["a.example.org"], "mail.example.org"), (["a.example.org", "b.example.org"], "a.example.org b.example.org"),
+                                             (["a.example.org", "192.0.2.2"], "mail.example.org"), (["a.internal", "b.internal"], "mail.example.org")])
+def test_setup_names_an_mx_for_each_host_with_a_public_name(tmp_path, hosts, expected):
+    roost("setup", "--dir", tmp_path, "--domain", "example.org", "--files-only", "--mupdate", hosts[0], "--server", f"backenda={hosts[0]}",
+          *(word for host in hosts for word in ("--frontend", host)))
+    for host in hosts:
+        assert f"\nmx_hosts: {expected}\n" in (tmp_path / "hosts" / host / "frontend.conf").read_text()

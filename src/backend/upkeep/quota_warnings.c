@@ -205,7 +205,8 @@ static void record_quota_warning(struct mail_task *t, struct bytes inbox, const 
 		                                 .name = BYTES_LIT(QUOTA_WARNED),
 		                                 .value = bytes_of(record),
 		                                 .is_set = true };
-	struct intent in = { .op = INTENT_ATTRIBUTE, .attribute = { .name = inbox, .changes = { &change, 1 } } };
+	struct intent in = { .op = INTENT_ATTRIBUTE,
+		             .attribute = { .name = inbox, .changes = { .at = &change, .count = 1 } } };
 
 	(void)commit_for_warning(t, &in); /* the next change of the user's mail tries again */
 }

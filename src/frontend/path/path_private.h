@@ -7,7 +7,7 @@
 #include "client_stream.h"
 #include "mail_path.h"
 
-#define PATH_WHY_SIZE 256
+#define PATH_WHY_SIZE FAULT_WHAT_MAX
 
 enum path_state {
 	PATH_PASSED,

@@ -71,7 +71,7 @@ def test_all_mail_of_a_user_is_found_whatever_its_sender(site, user):
     site.sh(f"roost alias add shop-{user}@example.org {user}")
     site.put_script(user, 'redirect "later-forwarded@example.net";')
     site.submit(f"{user.upper()}@Example.org", "later@example.net", sender=f"shop-{user}@example.org")
-    site.submit(user, "later@example.net", sender="", From=f"{user}@example.org", port=465)
+    site.submit(user, "later@example.net", body="A long text.\r\n" * 5000, sender="", From=f"{user}@example.org", port=465)
     site.deliver(f"{user}@example.org")
     site.submit("fred", f"later-{user}@example.net")
     senders = {m["sender"] for m in deferred(site, user, 3)}
@@ -147,3 +147,14 @@ def test_with_a_full_disk_mail_is_refused_for_now_and_none_is_lost(site, user):
     assert site.stored(user, site.deliver(address))[0] == "INBOX"
     assert [m["id"] for m in queued(site, f"--user {user}")] == [waiting["id"]]
     wait_for(lambda: "queue_disk_full" not in problems(site), "the alarm ends")
+
+
+def test_a_new_frontend_process_continues_the_log_without_the_probes(site, user):
+    old = site.sh("systemctl show -P MainPID roost-frontend")
+    site.sh("systemctl kill --kill-whom=main --signal=SIGUSR2 roost-frontend")
+    site.host.until(f"[ $(systemctl show -P MainPID roost-frontend) != {old} ]")
+    site.host.until("journalctl --facility mail -g 'to=<roost-probe=.*status=sent'")
+    subject = site.submit(user, "pat@example.net")
+    assert len(traced(site, f"{subject}@example.org", "mta.sent")["mta.sent"]) == 1
+    probes = site.sh("journalctl --facility mail -q -o cat -g 'to=<roost-probe=.*status=sent' | cut -d : -f 1").split()
+    assert json.loads(site.sh(f"roost trace --json {probes[-1]} || true"))["events"] == []

@@ -18,7 +18,7 @@
 
 #define LIST_SCAN_MS 20000
 #define CHANGE_SCAN_MS 60000
-#define MAX_CHANGED 100000
+#define MAX_CHANGED 25000      /* postsuper must finish well within QUEUE_TIMEOUT_S */
 #define MAX_SINGLE_RETRIES 100 /* each needs a process, so for more the complete queue is retried */
 #define MAX_LISTED_RECIPIENTS 20
 #define MAX_LISTED_TEXT 500

@@ -10,6 +10,8 @@
 #include "file.h"
 #include "queue_service.h"
 
+#define MAX_READ_FILE 32768
+
 const char *const queued_states[] = { "waiting", "deferred", "held" };
 
 struct queue_walk {
@@ -79,28 +81,42 @@ static void unmap_queue_file(void *arg)
 	(void)munmap((void *)(uintptr_t)content->p, content->n);
 }
 
-/* The content of a regular file that has all bits of MODE, until A is freed. Empty: there is no such file. */
-static struct bytes map_queue_file(int directory, const char *name, mode_t mode, struct arena *a)
+/* Mapping a file costs more than reading a small one, but lets the text of a large one be skipped. */
+static struct bytes load_open_file(int fd, size_t size, struct arena *a)
 {
-	int fd = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-	struct bytes *content = arena_zalloc(a, sizeof(*content));
-	struct stat st;
+	struct bytes *content;
 	void *p;
 
-	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & mode) == mode &&
-	    (p = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0)) != MAP_FAILED) {
-		*content = bytes_make(p, (size_t)st.st_size);
-		(void)madvise(p, content->n, MADV_RANDOM); /* the message itself is skipped */
-		arena_on_free(a, unmap_queue_file, content);
+	if (size <= MAX_READ_FILE) {
+		p = arena_alloc(a, size + 1);
+		return file_pread(fd, p, size, 0, "", NULL) ? bytes_make(p, size) : BYTES_NONE;
 	}
-	file_close(&fd);
+	if ((p = mmap(NULL, size, PROT_READ, MAP_PRIVATE, fd, 0)) == MAP_FAILED)
+		return BYTES_NONE;
+	(void)madvise(p, size, MADV_RANDOM);
+	content = arena_alloc(a, sizeof(*content));
+	*content = bytes_make(p, size);
+	arena_on_free(a, unmap_queue_file, content);
 	return *content;
+}
+
+/* The content of a regular file that has all bits of MODE, until A is freed. Empty: there is no such file. */
+static struct bytes load_queue_file(int directory, const char *name, mode_t mode, struct arena *a)
+{
+	int fd = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	struct bytes content = BYTES_NONE;
+	struct stat st;
+
+	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & mode) == mode)
+		content = load_open_file(fd, (size_t)st.st_size, a);
+	file_close(&fd);
+	return content;
 }
 
 bool queued_file_read(const struct queued_file *file, struct arena *a, struct postfix_envelope *envelope_r)
 {
 	/* Postfix marks a complete file as executable. */
-	const struct bytes content = map_queue_file(file->directory, file->id, S_IXUSR, a);
+	const struct bytes content = load_queue_file(file->directory, file->id, S_IXUSR, a);
 
 	(void)postfix_file_read(content, a, envelope_r); /* a damaged message can still be listed and deleted */
 	return content.n > 0;
@@ -111,7 +127,7 @@ struct bytes queue_read_deferrals(const struct postfix_queue *q, const char *id,
 	struct bytes log = BYTES_NONE;
 
 	for (const char *part = ".0123456789ABCDEF"; *part != '\0' && log.n == 0; part++)
-		log = map_queue_file(AT_FDCWD, arena_printf(a, "%s/defer/%c/%s", q->directory, *part, id), 0, a);
+		log = load_queue_file(AT_FDCWD, arena_printf(a, "%s/defer/%c/%s", q->directory, *part, id), 0, a);
 	return log;
 }
 

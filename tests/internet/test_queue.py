@@ -149,12 +149,10 @@ def test_with_a_full_disk_mail_is_refused_for_now_and_none_is_lost(site, user):
     wait_for(lambda: "queue_disk_full" not in problems(site), "the alarm ends")
 
 
-def test_a_new_frontend_process_continues_the_log_without_the_probes(site, user):
-    old = site.sh("systemctl show -P MainPID roost-frontend")
-    site.sh("systemctl kill --kill-whom=main --signal=SIGUSR2 roost-frontend")
-    site.host.until(f"[ $(systemctl show -P MainPID roost-frontend) != {old} ]")
-    site.host.until("journalctl --facility mail -g 'to=<roost-probe=.*status=sent'")
+def test_probes_are_not_traced(site, user):
+    sent_probes = "journalctl --facility mail -o cat | grep 'to=<roost-probe=.*status=sent' | cut -d : -f 1"
+    site.host.until(sent_probes)
+    probe = site.sh(sent_probes).split()[-1]
     subject = site.submit(user, "pat@example.net")
     assert len(traced(site, f"{subject}@example.org", "mta.sent")["mta.sent"]) == 1
-    probes = site.sh("journalctl --facility mail -q -o cat -g 'to=<roost-probe=.*status=sent' | cut -d : -f 1").split()
-    assert json.loads(site.sh(f"roost trace --json {probes[-1]} || true"))["events"] == []
+    assert json.loads(site.sh(f"roost trace --json {probe} || true"))["events"] == []

@@ -26,14 +26,15 @@ CONTROLS = "a[href], button, summary, input, select, textarea"
 
 
 @contextlib.contextmanager
-def chromium():
-    """A browser that can reach only 127.0.0.1."""
+def chromium(hosts={}):
+    """A browser that can reach only 127.0.0.1, and the names in HOSTS at their addresses."""
+    rules = "".join(f"MAP {name} {address}, " for name, address in hosts.items())
     options = webdriver.ChromeOptions()
     options.binary_location = shutil.which("chromium")
     options.accept_insecure_certs = True
     options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
     for flag in ["headless", "disable-gpu", "disable-quic", "no-first-run", "disable-background-networking", "disable-sync",
-                 "disable-component-update", "no-proxy-server", "hide-scrollbars", "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+                 "disable-component-update", "no-proxy-server", "hide-scrollbars", f"host-resolver-rules={rules}MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
                  "disable-lcd-text", *(["no-sandbox"] if os.geteuid() == 0 else [])]:
         options.add_argument("--" + flag)
     with webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options) as driver:

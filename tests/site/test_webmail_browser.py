@@ -113,7 +113,7 @@ def test_the_junk_button_moves_mail_and_trains_the_filter(site, fred):
 
     # The filter does not learn very short texts.
     subject, _ = arrive(site, body="Cheap watches, miracle pills, golden rings, lottery tickets and instant loans await everybody who answers today.\r\n"
-                                   "Our friendly couriers deliver parcels overnight, without customs, paperwork or awkward questions.")
+                                   "Our friendly couriers deliver packages overnight, without customs, paperwork or awkward questions.")
     before = learned()
     fred.read(subject, "Cheap watches")
     fred.click("#toolbar-menu a.junk")

@@ -172,7 +172,7 @@ const struct metric_row metric_rows[] = {
 	{ "roost_mail_path_proved", "gauge", "1 if every part of the mail path has passed a recent check" },
 	{ "roost_mail_path_age_seconds", "gauge", "time since that check began" },
 	{ "roost_mail_path_part_up", "gauge", "1 or 0 for each part and target whose state is known" },
-	{ "roost_mail_path_proved", "gauge", "frontends: 1 if every part of the mail path has passed a recent check" },
+	{ "roost_mail_path_proved", "gauge", "1 if every part of the mail path has passed a recent check" },
 	{ "roost_mail_path_age_seconds", "gauge", "time since that check began" },
 	{ "roost_mail_path_part_up", "gauge", "1 or 0 for each part and target whose state is known" },
 	{ "roost_problem", "gauge", "1 for each problem that the status page shows, by kind, severity and subject" },

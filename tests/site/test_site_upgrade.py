@@ -40,6 +40,7 @@ def test_the_new_package_alone_changes_nothing(site):
 
 def test_the_changes_are_shown_first(site):
     site.sh("systemctl start rspamd; postconf " + " ".join(f"'{name}={value}'" for name, value in OWN_SETTINGS.items()) + "; postfix reload")
+    site.sh("echo 'sieve_max_redirects: 3' >/etc/roost/own; echo '@include: own' >>/etc/roost/backend-backenda1.conf; echo 'jmap: no' >>/etc/roost/frontend.conf")
     before = site.sh(STATE)
     preview = site.sh("roost setup --dry-run")
     print(preview)
@@ -56,6 +57,7 @@ def test_setup_adds_the_rest_and_keeps_the_key_and_the_settings(site):
     assert_signs_with_the_published_key(site)
     assert site.stored("fred", site.early)[0] == "INBOX"
     assert "dmarc=pass" in site.stored("fred", site.deliver("fred@example.org"))[1]["Authentication-Results"]
+    site.sh("grep -x 'jmap: no' /etc/roost/frontend.conf; grep -x '@include: own' /etc/roost/backend-backenda1.conf")
     for name, value in OWN_SETTINGS.items():
         assert value in site.sh(f"postconf -h {name}") or name == "smtpd_milters"
     assert site.sh("postconf -xh smtpd_milters").count("11332") == 1

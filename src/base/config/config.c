@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "config_inherit.h"
 #include "config_private.h"
+#include "config_proposed.h"
 #include "file.h"
 #include "words.h"
 #include "writers.h"
@@ -169,6 +170,11 @@ static struct config *unless_refused(struct config *c, struct fault *why)
 struct config *config_parse(struct bytes text, const char *path, struct fault *why)
 {
 	return unless_refused(examine_text(text, path, false), why);
+}
+
+struct config *config_read_proposed(struct bytes text, const char *path, struct fault *why)
+{
+	return unless_refused(examine_text(text, path, true), why);
 }
 
 struct config *config_examine(const char *path, struct fault *why)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "file.h"
+#include "site_merge.h"
 #include "site_setup.h"
 
 #define SETUP_FILE_MAX (256u << 20) /* as large as a users_file may be */
@@ -86,7 +87,9 @@ static bool compare_setup_file(struct setup *s, const struct setup_folder *f, st
 		file->action = SETUP_SAME;
 	else if (bytes_equal(offered, content_digest(s, file->content)))
 		file->action = SETUP_EDITED;
-	else if (bytes_equal(offered, content_digest(s, present)))
+	else if (bytes_equal(offered, content_digest(s, present)) ||
+	         (s->conflict != SETUP_REPLACE && bytes_equal(offered, content_digest(s, file->previous)) &&
+	          site_merge(s, path, file->previous, present, file->content, &file->merged)))
 		file->action = SETUP_UPDATE;
 	else
 		file->action = SETUP_BOTH_CHANGED;
@@ -111,6 +114,11 @@ bool setup_folder_compare(struct setup *s, struct setup_folder *f, struct fault 
 		       f->path, names);
 }
 
+struct bytes setup_file_next(const struct setup_file *file)
+{
+	return file->merged.n > 0 ? file->merged : file->content;
+}
+
 bool setup_file_changes(const struct setup *s, const struct setup_file *file)
 {
 	return file->action == SETUP_NEW || file->action == SETUP_UPDATE ||
@@ -129,7 +137,7 @@ const struct setup_file *setup_folder_find(const struct setup_folder *f, const c
 bool setup_file_outcome(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
                         struct bytes *content_r, struct fault *why)
 {
-	*content_r = file->content;
+	*content_r = setup_file_next(file);
 	return setup_file_changes(s, file) || setup_read(s, setup_file_path(s, f, file), content_r, why);
 }
 
@@ -179,6 +187,19 @@ static bool save_other_version(struct setup *s, const struct setup_folder *f, co
 	return true;
 }
 
+/* The host needs it to merge the operator's changes. */
+static bool keep_previous_version(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
+                                  const char *path, struct fault *why)
+{
+	struct bytes present;
+
+	if (s->domain == NULL || file->action != SETUP_UPDATE || strcmp(f->path, installed_dir()) == 0 ||
+	    !bytes_ends(bytes_of(file->name), BYTES_LIT(".conf")))
+		return true;
+	return setup_read(s, path, &present, why) &&
+	       file_replace(arena_printf(&s->arena, "%s" SITE_PREVIOUS_ENDING, path), present, 0600, why);
+}
+
 static bool write_setup_file(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
                              struct fault *why)
 {
@@ -190,7 +211,9 @@ static bool write_setup_file(struct setup *s, const struct setup_folder *f, cons
 	if (changes && file->path != NULL &&
 	    !file_make_dirs(arena_str(&s->arena, bytes_make(path, bytes_rfind(bytes_of(path), '/'))), 0755, why))
 		return false;
-	if (changes && !file_replace(path, file->content, 0600, why))
+	if (changes && !keep_previous_version(s, f, file, path, why))
+		return false;
+	if (changes && !file_replace(path, setup_file_next(file), 0600, why))
 		return false;
 	if ((changes || file->action == SETUP_SAME) && !give_setup_rights(f, file, path, why))
 		return false;

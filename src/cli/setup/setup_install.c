@@ -7,8 +7,10 @@
 #include <unistd.h>
 
 #include "config.h"
+#include "config_proposed.h"
 #include "file.h"
 #include "installed.h"
+#include "site_merge.h"
 #include "site_programs.h"
 #include "site_setup.h"
 
@@ -49,6 +51,19 @@ static bool take_host_file(struct setup *s, struct setup_folder *f, const char *
 	return setup_folder_copy(s, f, name, arena_printf(&s->arena, "%s/%s", from, name), why);
 }
 
+static bool take_configuration(struct setup *s, struct setup_folder *f, const char *from, const char *name,
+                               struct fault *why)
+{
+	struct setup_file *file = &f->files[f->count];
+
+	if (!take_host_file(s, f, from, name, why))
+		return false;
+	(void)setup_read(s, arena_printf(&s->arena, "%s/%s" SITE_PREVIOUS_ENDING, from, name), &file->previous, NULL);
+	file->content = with_paths_in(s, file->content, f->path);
+	file->previous = with_paths_in(s, file->previous, f->path);
+	return true;
+}
+
 static bool take_optional_file(struct setup *s, struct setup_folder *f, const char *from, const char *name,
                                struct fault *why)
 {
@@ -73,9 +88,8 @@ bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f
 		                 "%s holds no configuration; name this host's folder, such as roost-setup/hosts/HOST",
 		                 from);
 	for (const struct installed_file *c = *confs_r; c != NULL; c = c->next) {
-		if (!take_host_file(s, f, from, arena_printf(&s->arena, "%s.conf", c->name), why))
+		if (!take_configuration(s, f, from, arena_printf(&s->arena, "%s.conf", c->name), why))
 			return false;
-		f->files[f->count - 1].content = with_paths_in(s, f->files[f->count - 1].content, f->path);
 		has_users |= strcmp(c->role, "frontend") == 0;
 		has_daemons |= strcmp(c->role, "backend") == 0 || strcmp(c->role, "mupdate") == 0;
 	}
@@ -108,8 +122,8 @@ static bool check_same_host(const struct setup *s, struct setup_folder *f, const
 static bool takes_restart(const char *path, const struct setup_file *file)
 {
 	struct fault why;
-	struct config *running = config_read(path, &why), *next = config_parse(file->content, path, &why),
-		      *merged = NULL;
+	struct config *running = config_read(path, &why),
+		      *next = config_read_proposed(setup_file_next(file), path, &why), *merged = NULL;
 	struct buffer taken = { 0 }, left = { 0 };
 	bool is_needed;
 

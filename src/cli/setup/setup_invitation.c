@@ -11,6 +11,7 @@
 #include "file.h"
 #include "partition_files.h"
 #include "site_programs.h"
+#include "site_merge.h"
 #include "site_setup.h"
 
 #define INVITATION_START "roost-invitation 1 "
@@ -47,6 +48,10 @@ bool setup_invite(struct setup *s, const char *host, struct fault *why)
 	for (size_t i = 0; i < f.count; i++) {
 		buffer_addf(&text, "\n%s ", f.files[i].name);
 		base64_encode(&text, f.files[i].content);
+		if (f.files[i].previous.n > 0) {
+			buffer_addf(&text, "\n%s" SITE_PREVIOUS_ENDING " ", f.files[i].name);
+			base64_encode(&text, f.files[i].previous);
+		}
 	}
 	buffer_add_str(&text, INVITATION_END);
 	ok = fwrite(text.p, 1, text.n, stdout) == text.n && fflush(stdout) == 0;

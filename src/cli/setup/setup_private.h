@@ -161,8 +161,11 @@ struct setup_file {
 	const char *name;
 	struct bytes content;
 	enum setup_action action; /* set by setup_folder_compare() */
-	const char *path;         /* of another program's file outside the folder; NULL: it is in the folder */
-	const char *group;        /* that alone may read the file at PATH; NULL: everybody may */
+	struct bytes previous;    /* the version of a site's configuration that setup offered before; may be empty */
+	struct bytes
+		merged;    /* CONTENT with the operator's changes, from setup_folder_compare(); empty: there are none */
+	const char *path;  /* of another program's file outside the folder; NULL: it is in the folder */
+	const char *group; /* that alone may read the file at PATH; NULL: everybody may */
 };
 
 /* What a folder is to hold. */
@@ -186,6 +189,8 @@ bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name
 bool setup_folder_compare(struct setup *s, struct setup_folder *f, struct fault *why);
 /* Do what was decided, and print it. */
 bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fault *why);
+/* The content that setup_folder_write() gives FILE if it changes it. */
+struct bytes setup_file_next(const struct setup_file *file);
 /* Whether setup_folder_write() gives FILE new content. */
 bool setup_file_changes(const struct setup *s, const struct setup_file *file);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "config_proposed.h"
 #include "site_programs.h"
 #include "site_setup.h"
 #include "words.h"
@@ -64,7 +65,7 @@ static bool add_host_daemon(struct setup *s, struct host_start *h, const struct 
 	d->role = c->role;
 	d->path = arena_printf(&s->arena, "%s/%s", h->folder.path, file->name);
 	if (!setup_file_outcome(s, &h->folder, file, &content, why) ||
-	    (config = config_parse(content, d->path, why)) == NULL)
+	    (config = config_read_proposed(content, d->path, why)) == NULL)
 		return false;
 	arena_on_free(&s->arena, release_setup_config, config);
 	d->config = config;

@@ -45,8 +45,8 @@ void site_preview_folder(struct setup *s, const struct setup_folder *f)
 		if (file->path != NULL || !bytes_ends(bytes_of(file->name), BYTES_LIT(".conf")) ||
 		    !setup_read(s, path, &present, NULL))
 			continue;
-		print_other_lines(s, '-', present, file->content);
-		print_other_lines(s, '+', file->content, present);
+		print_other_lines(s, '-', present, setup_file_next(file));
+		print_other_lines(s, '+', setup_file_next(file), present);
 	}
 }
 

@@ -87,6 +87,51 @@ def test_mail_from_jmap_is_signed_for_its_author(site):
     assert site.provider.received("a@example.net", subject).signers == ["customer.example.com"]
 
 
+def test_an_invitation_is_signed_for_its_organizer(site):
+    login = {"Authorization": "Basic " + base64.b64encode(f"oleg@customer.example.com:{PASSWORD}".encode()).decode(), "Content-Type": "text/calendar"}
+    home = f"https://{PUBLIC_NAME}/dav/calendars/user/oleg@customer.example.com"
+    event = ["BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:test", "BEGIN:VEVENT", "UID:lunch", "DTSTAMP:20260101T000000Z", "DTSTART:20990101T120000Z",
+             f"SUMMARY:{(subject := new_subject())}", "ORGANIZER:mailto:oleg@customer.example.com", "ATTENDEE;RSVP=TRUE:mailto:guest@example.net",
+             "END:VEVENT", "END:VCALENDAR", ""]
+    assert site.get(f"{home}/Lunch/", "MKCALENDAR", None, login).status == 201
+    assert site.get(f"{home}/Lunch/lunch.ics", "PUT", "\r\n".join(event), login).status == 201
+    mail = site.provider.received("guest@example.net", subject)
+    assert (mail.signers, mail.dmarc) == (["customer.example.com"], "pass")
+
+
+def test_the_port_for_other_hosts_signs_only_for_backends(site):
+    def connect(user, password):
+        return site.submission(user, 2587, password)
+    site.sh("""roost setup --files-only --dir two-hosts --domain example.org --host first.example.org --server backenda=first.example.org,other.test
+        cp /etc/roost/postfix.settings one-host.settings
+        sed -n '/^2587/,/^$/p' two-hosts/hosts/first.example.org/postfix.settings >>/etc/roost/postfix.settings; roost setup""")
+    try:
+        with connect("olga", PASSWORD) as smtp, pytest.raises(smtplib.SMTPRecipientsRefused):
+            smtp.sendmail("olga@example.org", "a@example.net", message("olga@example.org", "a@example.net", new_subject()))
+        with connect("sieve_relay", site.sh("cat /etc/roost/setup/passwords/sieve_relay")) as smtp:
+            smtp.sendmail("", "a@example.net", message("oleg@customer.example.com", "a@example.net", reply := new_subject()))
+            smtp.sendmail("pat@example.net", "a@example.net",
+                          site.provider.signed(message("pat@example.net", "olga@example.org", copy := new_subject(), X_Roost_Redirected_By="olga@example.org")))
+        assert site.provider.received("a@example.net", reply).signers == ["customer.example.com"]
+        mail = site.provider.received("a@example.net", copy)
+        assert mail.sender.startswith("SRS0=") and mail.signers == ["example.net"]
+    finally:
+        site.sh("cat one-host.settings >/etc/roost/postfix.settings; rm -r one-host.settings two-hosts; roost setup")
+    assert not site.sh("postconf -M 2587/inet 2>/dev/null")
+
+
+def test_the_operators_lists_are_merged(site):
+    saved = site.sh("postconf header_checks milter_header_checks").splitlines()
+    try:
+        site.sh("postconf 'header_checks = regexp:{{/^X-Mailer:/ IGNORE}}' 'milter_header_checks = regexp:{{/^X-Other:/ INFO}}'; roost setup")
+        assert "main.cf" not in site.sh("roost setup")
+        assert all(word in site.sh("postconf -h milter_header_checks") for word in ("X-Other", "X-Spam"))
+        mail = site.provider.received("a@example.net", site.submit("olga", "a@example.net", X_Mailer="Pigeon"))
+        assert CLIENT.encode() not in mail.text and b"Pigeon" not in mail.text
+    finally:
+        site.sh(f"postconf {shlex.join(saved)}; postfix reload")
+
+
 def test_submitted_mail_is_completed_and_hides_the_client(site):
     mail = site.provider.received("a@example.net", site.submit("olga", "a@example.net", Date=None, Message_ID=None))
     assert mail.signers == ["example.org"] and mail.message["Date"] and mail.message["Message-ID"].endswith("example.org>")
@@ -172,22 +217,46 @@ def test_a_forwarding_loop_is_refused(site):
     assert "forwarding loop" in refusal(site.provider.send, "pat@example.net", "o-away@example.org", text)[1]
 
 
-def test_the_web_server_gets_no_signature(site):
-    def sendmail(account, options=""):
-        text = shlex.quote(f"From: olga@example.org\nSubject: {(subject := new_subject())}\n\nHello.")
-        return subject, site.sh(f"echo {text} | runuser -u {account} -- /usr/sbin/sendmail {options} omar@example.org 2>&1 || echo refused")
-    assert site.stored("omar", sendmail("root")[0])[1]["DKIM-Signature"]
-    assert not site.stored("omar", sendmail("www-data")[0])[1]["DKIM-Signature"]
-    for sender in "olga@example.org", "root", "'<>'":
-        assert sendmail("www-data", f"-f {sender}")[1].endswith("refused")
+def sendmail(site, account, author, options=""):
+    """Returns the subject, or None if the command has failed."""
+    text = shlex.quote(f"From: {author}\nSubject: {(subject := new_subject())}\n\nHello.")
+    return None if site.sh(f"echo {text} | runuser -u {account} -- /usr/sbin/sendmail {options} a@example.net 2>/dev/null || echo refused") else subject
+
+
+@pytest.mark.parametrize("account, author, options, shown, signers", [
+    ("root", "olga@example.org", "", "olga@example.org", ["example.org"]),
+    ("root", "oleg@customer.example.com", "-f oleg@customer.example.com", "oleg@customer.example.com", ["customer.example.com"]),
+    ("root", "olga@example.org", "-f bounces@example.org", "olga@example.org", []),
+    ("backup", "backup@example.org", "-f backup@example.org", "backup@example.org", ["example.org"]),
+    ("backup", "root (Cron Daemon)", "-FCronDaemon -i -B8BITMIME -oem", "backup@example.org", []),
+    ("www-data", "olga@example.org", "", "www-data@example.org", []),
+    ("www-data", "olga@example.org\nFROM: omar@example.org", "", "www-data@example.org", [])])
+def test_only_root_chooses_the_author_of_local_mail(site, account, author, options, shown, signers):
+    mail = site.provider.received("a@example.net", sendmail(site, account, author, options))
+    assert (mail.message.get_all("From"), mail.signers) == ([shown], signers)
+
+
+@pytest.mark.parametrize("account", ["www-data", "backup"])
+def test_only_root_chooses_the_envelope_sender(site, account):
+    for sender in "olga@example.org", f"{account}@customer.example.com", "root", "'<>'":
+        assert not sendmail(site, account, "olga@example.org", f"-f {sender}"), sender
 
 
 def test_the_port_of_the_backends_needs_their_login(site):
-    answer = site.sh("""exec 3<>/dev/tcp/127.0.0.1/2525; read -r reply <&3
-        for line in 'HELO x' 'MAIL FROM:<>' 'RCPT TO:<omar@example.org>' DATA 'From: olga@example.org\\r\\n\\r\\nHello.\\r\\n.'; do
-            printf "$line\\r\\n" >&3; read -r reply <&3
-        done; echo $reply""")
+    answer = site.answer_on_loopback(2525, "omar@example.org", "DATA", "From: olga@example.org\r\n\r\nHello.\r\n.")
     assert answer.startswith("451") and "sieve_relay" in answer
+    for recipient in "a@example.net", "roost-probe=1@example.net":
+        assert site.answer_on_loopback(2525, recipient).startswith("454")
+
+
+def test_this_host_relays_only_with_the_operators_mynetworks(site):
+    assert site.answer_on_loopback(25, "a@example.net").startswith("554")
+    saved = site.sh("postconf mynetworks")
+    try:
+        site.sh("postconf mynetworks=127.0.0.1; postfix reload")
+        wait_for(lambda: site.answer_on_loopback(25, "a@example.net").startswith("250"), "the reload")
+    finally:
+        site.sh(f"postconf '{saved}'; postfix reload")
 
 
 def test_mail_waits_while_the_key_cannot_be_looked_up(site):

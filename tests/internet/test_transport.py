@@ -115,7 +115,11 @@ def test_a_smarthost_gets_the_login_only_over_verified_tls(site):
     relay.use_certificate("other.example")
     assert "NAME:PASSWORD" in site.host.fails("echo site >login; roost setup --smarthost mx.relay.example --smarthost-login login")
     try:
-        site.sh("echo 'site:pass: word' >login; roost setup --smarthost mx.relay.example --smarthost-login login --spf-include _spf.relay.example")
+        site.sh("echo 'site:pass: word' >login; postconf smtp_sasl_password_maps=inline:{partner.example=a:b}")
+        assert "libsasl2-modules" in site.host.fails("""unshare --mount sh -ec 'mount -t tmpfs none /usr/lib/*/sasl2
+            roost setup --smarthost mx.relay.example --smarthost-login login'""")
+        assert not site.sh("postconf -h relayhost")
+        site.sh("roost setup --smarthost mx.relay.example --smarthost-login login --spf-include _spf.relay.example")
         assert "include:_spf.relay.example" in site.sh("roost dns example.org")
         assert site.sh("stat -c %a:%G /etc/roost/smarthost-login") == "600:root"
         subject = deferred(site, "relayed@example.net", "certificate not verified")
@@ -128,3 +132,4 @@ def test_a_smarthost_gets_the_login_only_over_verified_tls(site):
         site.sh("roost setup --smarthost none")
     site.provider.received("pat@example.net", site.submit("fred", "pat@example.net"))
     assert site.sh("postconf -h relayhost smtp_sasl_auth_enable smtp_tls_security_level").split() == ["no", "may"]
+    assert site.sh("postconf -h smtp_sasl_password_maps; postconf -X smtp_sasl_password_maps") == "inline:{partner.example=a:b}"

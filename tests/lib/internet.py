@@ -274,6 +274,12 @@ class Site(Internet):
             smtp.sendmail(sender, recipient, message(sender, recipient, subject := new_subject(), **fields))
         return subject
 
+    def answer_on_loopback(self, port, recipient, *lines):
+        """Postfix's last reply to a program on the host that names RECIPIENT without a login, and then sends LINES."""
+        commands = shlex.join(["HELO localhost", "MAIL FROM:<fred@example.org>", f"RCPT TO:<{recipient}>", *lines])
+        return self.sh(f"""exec 3<>/dev/tcp/127.0.0.1/{port}; read -r reply <&3
+            for line in {commands}; do printf '%s\\r\\n' "$line" >&3; read -r reply <&3; done; echo $reply""")
+
     def folders(self, user, subject, name=PUBLIC_NAME):
         """The user's messages with SUBJECT in their text, by folder."""
         found = collections.defaultdict(list)

@@ -20,7 +20,7 @@ struct postfix_setting {
 		*present; /* WANTED is NULL for a setting that an earlier run has made and this one removes */
 	char mode;        /* the character before the =, if that is ?, ^ or + */
 	enum setup_action action;
-	const char *merged; /* WANTED with the operator's own words; NULL: there are none */
+	const char *merged; /* WANTED, if any, with the operator's own words; NULL: there are none */
 };
 
 struct postfix_plan {
@@ -146,23 +146,38 @@ static void merge_postfix_list(struct setup *s, struct postfix_setting *x, const
 	                         x->mode == '^' ? own : x->wanted);
 }
 
+/* A list into which an earlier run has merged OFFERED keeps the operator's own words. */
+static enum setup_action retire_postfix_setting(struct setup *s, struct postfix_setting *x, const char *preset,
+                                                const char *offered)
+{
+	const struct bytes present = bytes_of(x->present);
+	const char *first = arena_printf(&s->arena, "%s ", offered), *last = arena_printf(&s->arena, " %s", offered);
+
+	if (is_same_value(s, x->present, offered))
+		return is_same_value(s, x->present, preset) ? SETUP_SAME : SETUP_UPDATE;
+	if (is_postfix_service(x))
+		return SETUP_SAME;
+	if (bytes_starts(present, bytes_of(first)))
+		x->merged = x->present + strlen(first);
+	else if (bytes_ends(present, bytes_of(last)))
+		x->merged = arena_str(&s->arena, bytes_sub(present, 0, present.n - strlen(last)));
+	return x->merged != NULL ? SETUP_UPDATE : SETUP_SAME;
+}
+
 static enum setup_action choose_postfix_action(struct setup *s, struct postfix_setting *x, const char *preset,
                                                const char *offered)
 {
 	if (x->wanted == NULL)
-		return is_same_value(s, x->present, offered) && !is_same_value(s, x->present, preset) ? SETUP_UPDATE
-		                                                                                      : SETUP_SAME;
+		return offered != NULL ? retire_postfix_setting(s, x, preset, offered) : SETUP_SAME;
 	if (is_same_value(s, x->present, x->wanted))
 		return SETUP_SAME;
 	if (x->present == NULL || is_same_value(s, x->present, preset) || is_same_value(s, x->present, offered) ||
 	    is_debian_default(s, x))
 		return x->present == NULL ? SETUP_NEW : SETUP_UPDATE;
-	if ((x->mode == '^' || x->mode == '+') && strstr(x->present, x->wanted) != NULL)
+	if (x->mode != '^' && x->mode != '+')
+		return x->mode == '?' || is_same_value(s, offered, x->wanted) ? SETUP_EDITED : SETUP_BOTH_CHANGED;
+	if (strstr(x->present, x->wanted) != NULL)
 		return SETUP_SAME;
-	if (x->mode == '?' || is_same_value(s, offered, x->wanted))
-		return SETUP_EDITED;
-	if (x->mode == '\0')
-		return SETUP_BOTH_CHANGED;
 	merge_postfix_list(s, x, offered);
 	return SETUP_UPDATE;
 }
@@ -381,7 +396,7 @@ static bool edit_postfix_file(struct setup *s, const struct postfix_plan *p, boo
 	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
 		if (is_postfix_service(x) != is_master || !postfix_setting_changes(s, x))
 			continue;
-		if (x->wanted == NULL) {
+		if (new_postfix_value(x) == NULL) {
 			removing[removed++] = x->name;
 			report = arena_printf(&s->arena, "%s    removed %s\n", report, x->name);
 			continue;
@@ -410,11 +425,11 @@ void setup_postfix_preview(const struct postfix_plan *p)
 		             x->action == SETUP_EDITED ? "your value stays"
 		             : x->action == SETUP_BOTH_CHANGED
 		                     ? "changed by you and by setup; choose --keep or --replace"
-		             : x->wanted == NULL ? "removed"
-		                                 : "changed");
+		             : new_postfix_value(x) == NULL ? "removed"
+		                                            : "changed");
 		if (x->action != SETUP_EDITED && x->present != NULL && x->present[0] != '\0')
 			(void)printf("    - %s\n", x->present);
-		if (x->action != SETUP_EDITED && x->wanted != NULL)
+		if (x->action != SETUP_EDITED && new_postfix_value(x) != NULL)
 			(void)printf("    + %s\n", new_postfix_value(x));
 	}
 }

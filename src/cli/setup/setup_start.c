@@ -89,7 +89,8 @@ static bool examine_mail_programs(struct setup *s, struct host_start *h, struct 
 	public_name = config_string(h->daemons[h->count - 1].config, "public_name");
 	if (domain == NULL || public_name == NULL)
 		return fault_set(why, FAULT_CLIENT, "frontend.conf needs defaultdomain and public_name for Postfix");
-	if (!setup_has_postfix(s, why) || !setup_file_outcome(s, &h->folder, file, &settings, why))
+	if (!setup_has_postfix(s, why) || !site_smarthost_check(&h->folder, why) ||
+	    !setup_file_outcome(s, &h->folder, file, &settings, why))
 		return false;
 	if (setup_unit_is(s, "is-enabled", OPENDKIM_UNIT)) {
 		h->replaces_opendkim = setup_find_program(s, "rspamd") != NULL;

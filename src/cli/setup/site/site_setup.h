@@ -57,6 +57,8 @@ bool site_smarthost_set(struct setup *s, const char *value, struct fault *why);
 bool site_smarthost_write(struct setup *s, const char *path, struct fault *why);
 /* Add the login to the folder of a frontend's HOST, and return the settings for Postfix, which may be empty. */
 const char *site_smarthost_add(struct setup *s, struct setup_folder *f, const char *host, struct fault *why);
+/* Whether this host's Postfix can use the login in F, if there is one. */
+bool site_smarthost_check(const struct setup_folder *f, struct fault *why);
 
 /* site_resolver.c */
 

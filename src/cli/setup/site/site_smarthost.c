@@ -1,6 +1,7 @@
 /* site_smarthost.c - a provider's server that takes all outgoing mail, for hosts that may not use port 25 or whose
  * address has a poor reputation. Postfix sends it the login only over verified TLS. */
 #include <errno.h>
+#include <glob.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -77,8 +78,11 @@ const char *site_smarthost_add(struct setup *s, struct setup_folder *f, const ch
 	struct bytes login = BYTES_NONE;
 	const char *settings;
 
-	if (s->smarthost == NULL)
-		return "";
+	if (s->smarthost == NULL) /* an empty file erases an earlier login from the host */
+		return !setup_exists(arena_printf(&s->arena, "%s/" SITE_SMARTHOST_FILE, f->path)) ||
+		                       setup_folder_add(f, SITE_SMARTHOST_FILE, BYTES_LIT(""), why)
+		               ? ""
+		               : NULL;
 	if ((setup_exists(smarthost_login_path(s)) && !setup_read(s, smarthost_login_path(s), &login, why)) ||
 	    !setup_folder_add(f, SITE_SMARTHOST_FILE, login, why) ||
 	    (settings = setup_template(s, "postfix-smarthost.settings", host, why)) == NULL)
@@ -86,4 +90,23 @@ const char *site_smarthost_add(struct setup *s, struct setup_folder *f, const ch
 	return arena_printf(&s->arena, "%srelayhost = %s\n%s", settings, s->smarthost,
 	                    bytes_ends(bytes_of(s->smarthost), BYTES_LIT(":465")) ? "smtp_tls_wrappermode = yes\n"
 	                                                                          : "");
+}
+
+static bool has_sasl_modules(void)
+{
+	glob_t found = { 0 };
+	const bool has_modules = glob("/usr/lib*{,/*}/sasl2/libplain.so*", GLOB_BRACE, NULL, &found) == 0;
+
+	globfree(&found);
+	return has_modules;
+}
+
+bool site_smarthost_check(const struct setup_folder *f, struct fault *why)
+{
+	const struct setup_file *login = setup_folder_find(f, SITE_SMARTHOST_FILE);
+
+	return login == NULL || login->content.n == 0 || has_sasl_modules() ||
+	       fault_set(why, FAULT_OPERATOR,
+	                 "Postfix cannot log in at the smarthost; run `apt-get install libsasl2-modules`, and repeat "
+	                 "this command");
 }

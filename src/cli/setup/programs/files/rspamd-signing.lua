@@ -1,6 +1,7 @@
 -- From `roost setup`: checks the authors of submitted mail, and signs the mail that the site's users have written or that
 -- the site has generated. Incoming mail gets an ARC seal instead, which it keeps if it is forwarded later.
 
+local lua_mime = require 'lua_mime'
 local rspamd_util = require 'rspamd_util'
 local roost = require 'roost'
 
@@ -94,13 +95,23 @@ local function sign_backend_mail(task)
   end
 end
 
--- Bounces, root's mail, and mail whose author is its envelope sender, which local_login_sender_maps restricts.
+local function is_host_account(name)
+  local file = assert(io.open('/etc/passwd'))
+  local accounts = '\n' .. file:read('*a')
+  file:close()
+  return accounts:lower():find('\n' .. name:lower() .. ':', 1, true) ~= nil
+end
+
+-- Signs bounces, root's mail, and mail whose author is its envelope sender, which local_login_sender_maps restricts.
+-- SPF would vouch for any other author that an account names. A refusal would lose cron's mail, whose author is root.
 local function sign_local_mail(task)
   local sender = (task:get_from { 'smtp', 'orig' } or { { addr = '' } })[1]
   with_authors(task, 'From', function(addresses)
     if addresses and #addresses == 1 and
         (sender.addr == '' or sender.user == 'root' or sender.addr:lower() == addresses[1]:lower()) then
       sign(task, domain_of(addresses[1]), true)
+    elseif sender.addr ~= '' and sender.user ~= 'root' and is_host_account(sender.user) then
+      lua_mime.modify_headers(task, { remove = { From = 0 }, add = { From = { value = sender.addr, order = -1 } } })
     end
   end)
 end

@@ -3,6 +3,7 @@ import base64
 import http.client
 import os
 import pty
+import re
 import signal
 import subprocess
 
@@ -61,6 +62,84 @@ def test_webmail_is_recorded_for_every_frontend(tmp_path):
         assert "server 127.0.0.1:2580;" in (tmp_path / "hosts" / host / "nginx.settings").read_text()
         assert "message_size_limit ?= 50000000\n" in (tmp_path / "hosts" / host / "postfix.settings").read_text()
     assert "has webmail" in setup("--behind-proxy", status=1)
+
+
+@pytest.fixture
+def setup(tmp_path):
+    """Runs setup again on a site of one host. TMP_PATH is its working directory."""
+    def again(*options, **more):
+        return roost("setup", "--dir", tmp_path, "--files-only", *options, cwd=tmp_path, **more)
+    again(*SITE[:-1])
+    return again
+
+
+def test_added_hosts_get_every_role(setup, tmp_path):
+    def roles():
+        return {host.name: sorted(f.stem for f in host.glob("[bfm]*.conf")) for host in tmp_path.glob("hosts/*")}
+
+    setup("--add-host", "b.test")
+    assert roles()["b.test"] == ["backend-backenda2", "frontend"]
+    setup("--add-host", "C.test", "--add-host", "b.test")
+    assert roles() == {f"{name}.test": [f"backend-backenda{number}", "frontend", "mupdate"] for number, name in enumerate("abc", 1)}
+    assert "\ndirectory_conversion: source\n" in (tmp_path / "hosts/a.test/mupdate.conf").read_text()
+    assert "\nsmtp_helo_name ?= c.test\n" in (tmp_path / "hosts/c.test/postfix.settings").read_text()
+    assert "nothing has changed" in setup("--add-host", "c.test")
+    assert "has three hosts" in setup("--add-host", "d.test", status=1)
+
+
+def test_backups_move_from_the_first_host_to_a_storage_and_back(setup, tmp_path):
+    def places():
+        return {f.stem: re.findall(r"^backup_(?:url|member): (.*)", f.read_text(), re.M) for f in tmp_path.glob("hosts/*/backend-*.conf")}
+
+    setup("--add-host", "b.test")
+    local, key = places(), (tmp_path / "hosts/a.test/archive.key").read_text()
+    assert local == {"backend-backenda1": ["/var/backups/roost/site", "backenda1"], "backend-backenda2": ["backenda1"]}
+    (tmp_path / "storage").write_text("\ufeffbackup_url: /mnt/backups")
+    setup("--backups", "storage")
+    (tmp_path / "storage").unlink()
+    assert "nothing has changed" in setup() and list(places().values()) == [["/mnt/backups"]] * 2
+    setup("--backups", "local")
+    assert places() == local and {f.read_text() for f in tmp_path.glob("hosts/*/archive.key")} == {key}
+
+
+def test_a_smarthost_leaves_nothing_behind(setup, tmp_path):
+    def files():
+        return [(tmp_path / "hosts/a.test" / name).read_text() for name in ("postfix.settings", "frontend.conf")]
+
+    before = files()
+    (tmp_path / "login").write_text("site:a secret\r\n")
+    setup("--smarthost", "relay.test:465", "--smarthost-login", "login", "--spf-include", "_spf.Relay.test", "--spf-include", "other.test")
+    (tmp_path / "login").unlink()
+    assert "nothing has changed" in setup()
+    assert files()[0].endswith("\nrelayhost = [relay.test]:465\nsmtp_tls_wrappermode = yes\n") and "\nspf_include: _spf.relay.test other.test\n" in files()[1]
+    assert (tmp_path / "hosts/a.test/smarthost-login").read_text() == "[relay.test]:465 site:a secret\n"
+    assert "another smarthost" in setup("--smarthost", "relay.test", status=1)
+    setup("--smarthost", "none")
+    assert files() == before and not [f for f in tmp_path.rglob("*") if f.is_file() and b"a secret" in f.read_bytes()]
+
+
+def test_bad_options_change_no_file_of_a_site(setup, tmp_path):
+    def files():
+        return {f: f.read_bytes() for f in tmp_path.rglob("*") if f.is_file()}
+
+    for name, text in {"no-url": "backup_keep_s: 60", "other-key": "backup_url: /mnt\nadmins: eve", "own-key": "backup_url: /mnt\narchive_key_file: /key",
+                       "no-password": "site:", "two-lines": "a:b\nc:d", "login": "a:b"}.items():
+        (tmp_path / name).write_text(text + "\n")
+    before = files()
+    for options, message in [
+            ("--add-host b/c", "--add-host b/c"), ("--add-host b.test,c.test,d.test", "three hosts"),
+            ("--backups missing", "missing"), ("--backups no-url", "does not set backup_url"), ("--backups other-key", "does not describe the storage"),
+            ("--backups own-key", "remove the line"), ("--spf-include include:a.test", 'without "include:"'),
+            *((f"--smarthost {host}", "HOST:PORT") for host in ("a.test:0", "a.test:99999", "smtp://a.test", "a.test,b.test", "$myhostname")),
+            ("--smarthost-login login", "needs a smarthost"),
+            *((f"--smarthost a.test --smarthost-login {name}", "NAME:PASSWORD") for name in ("no-password", "two-lines"))]:
+        assert message in setup(*options.split(), status=1), options
+        assert files() == before, options
+
+
+@pytest.mark.parametrize("option", ["--add-host=b.test", "--backups=local", "--smarthost=b.test", "--spf-include=b.test"])
+def test_a_cluster_without_a_domain_refuses_the_options_of_a_site(tmp_path, option):
+    assert "only for a site" in roost("setup", "--dir", tmp_path, "--mupdate", "a.test", "--server", "a=a.test", "--frontend", "a.test", option, status=1)
 
 
 def test_only_a_new_site_gets_strict_accounts(tmp_path):

@@ -164,6 +164,8 @@ static enum fe_address_result find_postmaster(struct fe_lookup *l, struct regist
 		return FE_ADDRESS_DEFERRED;
 	if (l->targets.count > 0)
 		return FE_ADDRESS_FOUND;
+	if (l->is_passed_to_postmaster)
+		return FE_ADDRESS_UNKNOWN;
 	if ((result = find_catch_all(l, t, key, depth)) != FE_ADDRESS_UNKNOWN || !address_has_domain_records(t))
 		return result;
 	if (domain.n > 0 && (result = find_domain(l, t, domain)) != FE_ADDRESS_FOUND)
@@ -173,13 +175,17 @@ static enum fe_address_result find_postmaster(struct fe_lookup *l, struct regist
 	               : FE_ADDRESS_FOUND;
 }
 
-/* For abuse@, which RFC 2142 asks for, and root@, to which the programs of a host write. */
+/* For abuse@, which RFC 2142 asks for, and root@, to which the programs of a host write. A catch-all keeps their
+ * mail, and without any recipient they are unknown, so that the MTA does not accept what it would bounce later. */
 static enum fe_address_result pass_to_postmaster(struct fe_lookup *l, struct registry_txn *t, struct bytes key,
                                                  unsigned depth)
 {
 	const struct bytes suffix = bytes_from(key, bytes_rfind(key, '@'));
+	const enum fe_address_result result = find_catch_all(l, t, key, depth);
 
-	l->is_catch_all = true;
+	if (result != FE_ADDRESS_UNKNOWN || depth > 1)
+		return result;
+	l->is_catch_all = l->is_passed_to_postmaster = true;
 	return resolve_address(l, t, bytes_of(arena_printf(&l->arena, "postmaster%.*s", BYTES_FMT(suffix))), depth + 1);
 }
 
@@ -268,6 +274,7 @@ static void forget_results(struct fe_lookup *l)
 	arena_fini(&l->arena);
 	l->targets = (struct address_targets){ .arena = &l->arena };
 	l->is_catch_all = l->is_local_only = l->is_direct = l->has_owner = l->has_alias = false;
+	l->is_passed_to_postmaster = false;
 }
 
 /* ADDRESS without ADDRESS_LOCAL_ONLY. */

@@ -1,6 +1,6 @@
 /* fe_address.h - who gets the mail for an address: a mailbox, or the targets of an alias (docs/addresses.md). The order
- * is the user, the registry's aliases, LDAP or SQL, the alias domain, the postmaster with abuse@, and the catch-all. On
- * a loop's thread. */
+ * is the user, the registry's aliases, LDAP or SQL, the alias domain, the postmaster, and the catch-all. On a loop's
+ * thread. */
 #ifndef ROOST_FRONTEND_LMTP_FE_ADDRESS_H
 #define ROOST_FRONTEND_LMTP_FE_ADDRESS_H
 
@@ -24,7 +24,8 @@ struct fe_lookup {
 
 	struct bytes address;           /* without ADDRESS_LOCAL_ONLY */
 	struct address_targets targets; /* an account's `value` may be its name */
-	bool is_catch_all;              /* abuse@ or root@: the targets get the mail, but the address is not theirs */
+	bool is_catch_all;              /* the targets get the mail, but the address is not theirs */
+	bool is_passed_to_postmaster;   /* the address is an undefined abuse@ or root@ */
 	bool is_local_only;
 	bool has_alias; /* one of the registry's aliases was followed */
 	bool has_owner; /* the address is that of the first target, a user who also forwards to the others */

@@ -148,13 +148,85 @@ def test_those_who_work_in_a_folder_may_answer_for_it(m):
         allow("-group:helpers", "r", set())
 
 
+def test_the_addresses_follow_the_account_and_not_its_name(m):
+    """Through a rename, a deletion and a restore, while strangers take the free names."""
+    def change(*words):
+        m.roost(*words)
+        wait_for(lambda: not m.roost("user", "jobs", "--json")["jobs"], "the job has ended")
+        m.wait_for_frontend()
+
+    def check(member, strangers):
+        expected = {member} if member else set()
+        wait_for(lambda: m.senders("desk@second.test") == expected, "the folder's rights")
+        assert m.senders("crew@second.test") == expected
+        message, [(code, _)] = m.send("crew@second.test")
+        assert code == (250 if member else 550)
+        assert {name for name in [*expected, *strangers] if m.copies(message, f"user/{name}")} == expected
+        for name in *expected, *strangers:
+            message, _ = m.send(f"{name}@second.test")
+            assert m.copies(message, f"user/{name}") == 1 and m.senders(f"{name}@second.test") == {name}
+
+    new_alias_domain(m, "second.test")
+    m.add_user("carl")
+    m.roost("group", "create", "crew", "carl")
+    m.alias("add", "crew@example.org", "group:crew")
+    m.roost("folder", "create", "Desk")
+    m.roost("acl", "set", "Desk", "carl", "write")
+    m.alias("add", "desk@example.org", "--folder", "Desk")
+    check("carl", [])
+
+    change("user", "rename", "carl", "dave")
+    assert m.codes("carl@second.test") == [550] and m.senders("carl@second.test") == set()
+    m.add_user("carl")
+    check("dave", ["carl"])
+
+    change("user", "delete", "dave")
+    m.add_user("dave")
+    check(None, ["carl", "dave"])
+
+    change("undelete", "user.dave", "--as", "user.emil")
+    check("emil", ["carl", "dave"])
+
+
+def test_a_shared_address_follows_its_folder_and_no_new_group(m):
+    def expect(senders):
+        wait_for(lambda: m.senders("orders@example.org") == senders, f"the senders {senders}")
+
+    m.roost("group", "create", "clerks", "bob")
+    m.roost("folder", "create", "Orders")
+    m.roost("acl", "set", "Orders", "group:clerks", "write")
+    m.alias("add", "orders@example.org", "--folder", "Orders")
+    expect({"bob"})
+
+    m.change("folder", "rename", "Orders", "Sales")
+    m.roost("folder", "create", "Orders")
+    m.roost("acl", "set", "Orders", "fred", "write")
+    expect({"bob"})
+    assert not may_send(m, "fred", "orders@example.org")
+
+    with m.imap("admin", member=m.front) as admin:
+        assert admin.setacl("Sales", "admin", "lrax")[0] == admin.delete("Sales")[0] == "OK"
+    expect(set())
+    assert not may_send(m, "bob", "orders@example.org") and m.codes("orders@example.org") == [451]
+    m.roost("undelete", "Sales")
+    expect({"bob"})
+
+    m.roost("group", "delete", "clerks")
+    expect(set())
+    assert "still in the rights of Sales" in m.roost("group", "create", "clerks", "fred", status=1)
+
+
 def test_abuse_and_root_reach_the_postmaster_unless_they_are_defined(m):
     new_alias_domain(m, "two.test", "one.test")
-    assert m.receivers("abuse@one.test") == 451
+    assert m.receivers("abuse@one.test") == 550 and m.ask("recipients", "root@two.test") == "NOTFOUND"
+    assert m.receivers("postmaster@one.test") == 451
     m.alias("add", "postmaster@one.test", "anna@one.test")
     for address in "Abuse@one.test", "root@one.test", "abuse@two.test", "postmaster@two.test":
         assert m.receivers(address) == ["anna@one.test"] and m.ask("recipients", address) == "OK " + address
     assert m.senders("abuse@one.test") == set() and m.ask("recipients", "abuse@elsewhere.test") == "NOTFOUND"
+    m.alias("add", "@one.test", "bob")
+    assert m.receivers("abuse@one.test") == m.receivers("root@two.test") == ["bob"] and m.senders("root@one.test") == set()
+    m.alias("delete", "@one.test")
     m.alias("add", "abuse@one.test", "fred")
     assert m.receivers("abuse@one.test") == m.receivers("abuse@two.test") == ["fred"]
 

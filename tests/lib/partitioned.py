@@ -163,4 +163,4 @@ def admin(s, *words, status=0):
 
 
 def homes(s):
-    return dict(re.findall(r"(?m)^(\w+) +backenda .* (default\S*)$", admin(s, "user", "list")))
+    return dict(re.findall(r"(?m)^(\w+) +backenda(?: +\S+){3} +(default\S*)", admin(s, "user", "list")))

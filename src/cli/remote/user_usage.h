@@ -18,8 +18,7 @@ struct user_usage {
 
 /* Zero-initialise. */
 struct user_usages {
-	struct map
-		by_name; /* struct user_usage; a user who is missing has no INBOX, or their server has not answered */
+	struct map by_name; /* struct user_usage, for those who have an INBOX on a server that has answered */
 	struct arena arena;
 	bool is_too_old; /* the last server has failed because it runs an earlier release */
 };

@@ -199,18 +199,18 @@ static struct cell size_cell(struct arena *a, uint64_t bytes)
 	return quota_size_cell(a, bytes / 1024 + (bytes % 1024 > 0));
 }
 
-/* Returns the user's bytes. */
-static uint64_t print_user(struct user_list *l, const struct user *u)
+/* Returns the user's figures, or NULL if they are not known. */
+static const struct user_usage *print_user(struct user_list *l, const struct user *u)
 {
 	const struct user_usage *usage = map_get(&l->usages.by_name, bytes_of(u->name));
 	const uint64_t quota_kb = usage != NULL ? usage->quota_kb : QUOTA_NONE;
 
 	PRINTER_ROW(l->args->out, cell_str(u->name), cell_str(u->server), cell_number(u->mailboxes),
-	            cell_number(u->elsewhere), cell_str(u->last_login),
+	            cell_number(u->elsewhere), cell_str(u->last_login), cell_str(u->partition),
 	            usage != NULL ? size_cell(&l->arena, usage->used) : cell_str(NULL),
 	            quota_size_cell(&l->arena, quota_kb), usage != NULL ? cell_number(usage->used) : cell_str(NULL),
-	            quota_number_cell(quota_kb), cell_str(u->partition));
-	return usage != NULL ? usage->used : 0;
+	            quota_number_cell(quota_kb));
+	return usage;
 }
 
 static void print_users(struct user_list *l)
@@ -221,25 +221,31 @@ static void print_users(struct user_list *l)
 		{ .key = "mailboxes", .heading = "MAILBOXES", .width = 9 },
 		{ .key = "elsewhere", .heading = "ELSEWHERE", .width = 9 },
 		{ .key = "last_login", .heading = "LAST-LOGIN", .width = -20 },
+		{ .key = "partition", .heading = l->shows_partitions ? "PARTITION" : NULL, .width = -12 },
 		{ .heading = "USED", .width = 7 },
 		{ .heading = "QUOTA", .width = 7 },
 		{ .key = "bytes" },
 		{ .key = "quota_kb" },
-		{ .key = "partition", .heading = l->shows_partitions ? "PARTITION" : NULL },
 		{ 0 },
 	};
 	struct printer *out = l->args->out;
 	struct user_rank *ranks;
 	const size_t count = rank_users(l, &ranks);
+	const bool is_reversed = args_has(l->args, "--reverse");
+	bool is_complete = true;
 	uint64_t bytes = 0;
 
 	printer_list(out, "users", columns);
-	for (size_t i = 0; i < count; i++)
-		bytes += print_user(l, ranks[args_has(l->args, "--reverse") ? count - 1 - i : i].user);
+	for (size_t i = 0; i < count; i++) {
+		const struct user_usage *usage = print_user(l, ranks[is_reversed ? count - 1 - i : i].user);
+
+		bytes += usage != NULL ? usage->used : 0;
+		is_complete = is_complete && usage != NULL;
+	}
 	printer_field(out, "total", cell_number(count));
 	/* Scripts take every line after the first for a user. */
 	if (args_has(l->args, "--total") || isatty(STDOUT_FILENO))
-		printer_text(out, "%zu user%s, %.*s\n", count, count == 1 ? "" : "s",
+		printer_text(out, "%zu user%s, %s%.*s\n", count, count == 1 ? "" : "s", is_complete ? "" : "at least ",
 		             BYTES_FMT(size_cell(&l->arena, bytes).text));
 }
 

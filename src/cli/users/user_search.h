@@ -10,8 +10,7 @@
 
 /* An empty member selects all users. */
 struct user_query {
-	struct bytes text;   /* a part of the name, the address or the display name, in any case; or an alias, whose
- domain may be incomplete or missing */
+	struct bytes text;   /* a part of the name, the address or the display name, in any case; or an alias */
 	struct bytes domain; /* normalized */
 	struct bytes after;  /* only greater names */
 	bool only_blocked;   /* disabled or held */

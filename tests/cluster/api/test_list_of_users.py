@@ -78,3 +78,8 @@ def test_a_server_that_hangs_leaves_only_its_figures_unknown(site):
     finally:
         send_signal(pid, signal.SIGCONT)
     assert "backendb" in page["problem"] and names(page["items"]) == ALL and "used" not in page["items"][-1]
+
+
+def test_the_total_says_that_a_server_is_missing(site):
+    site.m.members["backendb1"].kill()
+    assert "\n7 users, at least " in site.roost("user", "list", "--total")

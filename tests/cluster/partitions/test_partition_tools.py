@@ -65,7 +65,7 @@ def start_cluster():
 
 
 def test_lists_show_the_partition(m):
-    assert re.search(r"^bob +backenda +1 +0 - +\S+ +\S+ +fast$", run_on(m.cli, "user", "list"), re.M)
+    assert re.search(r"^bob +backenda +1 +0 - +fast +\S+ +\S+$", run_on(m.cli, "user", "list"), re.M)
     assert "partition of the INBOX: fast\n" in run_on(m.cli, "user", "show", "bob")
     assert re.search(r"backenda!fast +1 +1\nbackenda!slow +0 +0\n", run_on(m.cli, "partition", "list"))
     wait_for(lambda: re.search(r"master +in-sync +0 +\d+ +2 ", run_on(m.cli, "status")), "mailboxes of all partitions are counted")

@@ -63,7 +63,7 @@ def test_users_are_spread_evenly_and_disks_keep_their_shares():
     s.mupdate.start()
     s.all_in_sync()
     create(s, [f"{letter}{i}" for letter in "uv" for i in range(90)])
-    counts = collections.Counter(re.findall(r"(?m)^([uv])\d+ .* (\S+)$", admin(s, "user", "list")))
+    counts = collections.Counter(re.findall(r"(?m)^([uv])\d+(?: +\S+){4} +(\S+)", admin(s, "user", "list")))
     shares = {("u", "far"): 45, **{(letter, name): share for letter, share in (("u", 15), ("v", 30)) for name in names(3)}}
     assert counts.keys() == shares.keys() and all(share / 2 < counts[key] < share * 1.5 for key, share in shares.items()), counts
     s.stop()

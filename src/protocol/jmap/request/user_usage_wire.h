@@ -1,5 +1,5 @@
 /* user_usage_wire.h - the call that reads the figures for a list of users. It is sent like any other (jmap_wire.h),
- *with an empty user and root, and administrators may send it too.
+ * with an empty user and root, and administrators may send it too.
  *
  * The arguments are { users: [NAME] }, or {} for all. The response is {}, and its data has one line for each of those
  * users whose INBOX is on this server:

@@ -7,26 +7,27 @@
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <pthread.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "account.h"
+#include "file.h"
 #include "http_client.h"
 #include "http_head.h"
 #include "map.h"
 #include "registry.h"
 
 #define RECENT_LESSONS 4096
+#define MAX_PROGRAM_LIST_BYTES 65536
 
 static struct {
 	const struct config *config;
-	pthread_mutex_t lock; /* guards all below */
+	atomic_bool can_learn; /* true until it is known, so that masters keep their lessons */
+	pthread_mutex_t lock;  /* guards all below */
 	char token[ACCOUNT_ID_LENGTH + 1];
 	struct recent_lesson {
 		uint64_t hash, order;
 	} recent[RECENT_LESSONS];
-} lesson_port = { .lock = PTHREAD_MUTEX_INITIALIZER };
+} lesson_port = { .can_learn = true, .lock = PTHREAD_MUTEX_INITIALIZER };
 
 /* If the commit fails, no master learns of the token, so it does no harm to accept it. */
 static bool publish_lesson_token(void *arg, struct registry_txn *t, struct fault *why)
@@ -52,18 +53,69 @@ static bool publish_lesson_token(void *arg, struct registry_txn *t, struct fault
 	return true;
 }
 
+static bool withdraw_lesson_token(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const char *name = config_string(lesson_port.config, "member");
+
+	(void)arg;
+	(void)why;
+	if (json_object_get(registry_get(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)), name) != NULL)
+		registry_set_text(registry_edit(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)), name, BYTES_NONE);
+	return true;
+}
+
+/* A change of the record causes no withdrawal, or this process and its successor might undo each other's for ever. */
 static void check_lesson_token(void *arg, struct bytes name)
 {
 	(void)arg;
-	if (name.n == 0 || bytes_equal_str(name, "id") || bytes_equal_str(name, LESSON_TOKENS_RECORD))
+	if (!lesson_port.can_learn) {
+		if (name.n == 0)
+			registry_update(withdraw_lesson_token, NULL, NULL);
+	} else if (name.n == 0 || bytes_equal_str(name, "id") || bytes_equal_str(name, LESSON_TOKENS_RECORD)) {
 		registry_update(publish_lesson_token, NULL, NULL);
+	}
+}
+
+static bool list_has_program(const struct buffer *list, const char *line_start)
+{
+	return bytes_search(buffer_bytes(list), bytes_of(line_start)) < list->n;
+}
+
+/* Setup writes spam_filter_socket for every host, and lists the programs that are installed there. */
+static bool host_can_learn(const struct config *config)
+{
+	const char *path = config_string(config, "mail_programs_file");
+	struct buffer list = { 0 };
+	bool can_learn;
+	struct fault why;
+	int error;
+
+	if (config_string(config, "spam_filter_socket") == NULL)
+		return false;
+	if (path == NULL)
+		return true;
+	buffer_add_u8(&list, '\n');
+	if (file_read_all(path, MAX_PROGRAM_LIST_BYTES, &list, &error, &why))
+		can_learn = list_has_program(&list, "\nrspamd ") && list_has_program(&list, "\nredis ");
+	else
+		can_learn = error != ENOENT;
+	buffer_fini(&list);
+	return can_learn;
 }
 
 void lesson_port_start(const struct config *config)
 {
 	lesson_port.config = config;
-	if (config_string(config, "spam_filter_socket") != NULL)
-		registry_watch(SITE_RECORDS, check_lesson_token, NULL);
+	lesson_port.can_learn = host_can_learn(config);
+	registry_watch(SITE_RECORDS, check_lesson_token, NULL);
+}
+
+void lesson_port_reload(void)
+{
+	if (lesson_port.config == NULL)
+		return;
+	lesson_port.can_learn = host_can_learn(lesson_port.config);
+	check_lesson_token(NULL, BYTES_NONE);
 }
 
 static bool is_lesson_token(struct bytes given)
@@ -77,22 +129,11 @@ static bool is_lesson_token(struct bytes given)
 	return is_right;
 }
 
-/* Setup writes the key also for a host without Rspamd, but creates the socket's directory only for Rspamd. */
-static bool host_has_filter(const struct config *config)
-{
-	const struct bytes path = bytes_of(config_string(config, "spam_filter_socket"));
-	char *directory = bytes_to_str(bytes_sub(path, 0, bytes_rfind(path, '/') + 1));
-	const bool has_filter = path.n > 0 && (access(directory, F_OK) == 0 || errno != ENOENT);
-
-	free(directory);
-	return has_filter;
-}
-
-const char *lesson_port_admit(const struct config *config, struct bytes head, struct lesson *lesson_r)
+const char *lesson_port_admit(struct bytes head, struct lesson *lesson_r)
 {
 	const struct bytes kind = http_head_field(head, "Roost-Lesson");
 
-	if (!host_has_filter(config))
+	if (!lesson_port.can_learn)
 		return "404 Not Found";
 	if (!is_lesson_token(http_head_field(head, "Roost-Token")))
 		return "403 Forbidden";

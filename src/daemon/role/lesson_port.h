@@ -18,10 +18,13 @@ struct lesson {
 	uint64_t order; /* greater for a later decision of the user */
 };
 
-/* If this frontend has spam_filter_socket, keep its token in the registry. CONFIG is lent until registry_stop(). */
+/* Keep a token in the registry while this frontend's host has a filter that can learn. CONFIG is lent until
+ * registry_stop(). */
 void lesson_port_start(const struct config *config);
+/* Check again whether it has one. Does nothing before lesson_port_start(). On the same thread. */
+void lesson_port_reload(void);
 /* Read the HEAD of a request. Returns NULL, or the HTTP status with which it is refused. Any thread. */
-const char *lesson_port_admit(const struct config *config, struct bytes head, struct lesson *lesson_r);
+const char *lesson_port_admit(struct bytes head, struct lesson *lesson_r);
 /* Pass MESSAGE to the filter. This blocks, and gives up soon after *IS_CANCELLED is set. False with WHY: the lesson
  * has to be repeated. */
 bool lesson_port_teach(const struct config *config, const struct lesson *lesson, struct bytes message,

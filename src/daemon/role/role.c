@@ -253,6 +253,7 @@ static void on_reload_signal(void *arg)
 	for (size_t i = 0; i < ROLE_SERVICES_MAX; i++)
 		listener_set_max(r->listeners[i], (size_t)config_number(r->config, "max_connections"));
 	login_service_reload(r->login_service);
+	lesson_port_reload();
 	login_service_refresh(r->login_service);
 	r->class->reloaded(r->arg, has_tls ? NULL : &why);
 }

@@ -134,8 +134,11 @@ static void read_lesson_body(struct trace_request *q)
 
 static void handle_lesson_head(struct trace_request *q, struct bytes head)
 {
-	const char *refusal = q->is_at_frontend ? lesson_port_admit(q->config, head, &q->lesson) : "404 Not Found";
+	const struct conn *c = q->session.conn;
+	const char *refusal = q->is_at_frontend ? lesson_port_admit(head, &q->lesson) : "404 Not Found";
 
+	if (refusal == NULL && !auth_may_send_plain(q->config, conn_is_tls(c), conn_is_loopback(c)))
+		refusal = "403 Forbidden";
 	if (refusal == NULL &&
 	    (!bytes_to_u64(http_head_field(head, "Content-Length"), LESSON_MAX_BYTES, &q->body_left) ||
 	     !bytes_equal_nocase_str(http_head_field(head, "Expect"), "100-continue")))
@@ -210,7 +213,7 @@ static void handle_trace_head(struct trace_request *q, struct bytes head)
 		q->session.searched = send_work_result;
 	}
 	if (q->session.work == NULL && !http_head_is_request(head, "POST", "/trace")) {
-		reject_trace_request(q, "400 Bad Request", "only POST /trace and POST /queue are served here");
+		reject_trace_request(q, "400 Bad Request", "only POST /trace, /queue and /learn are served here");
 	} else if (!login_takes_passwords(&q->login)) {
 		if (auth_may_send_plain(q->config, conn_is_tls(c), conn_is_loopback(c)))
 			reject_trace_request(q, "501 Not Implemented", "PLAIN is not in sasl_mech_list");

@@ -18,6 +18,7 @@ setup_files = files(
   'files/roundcube-config.php',
   'files/roundcube-plugin.php',
   'files/rspamd-arc.conf',
+  'files/rspamd-asn.conf',
   'files/rspamd-bayes.lua',
   'files/rspamd-classifier-bayes.conf',
   'files/rspamd-dkim-signing.conf',

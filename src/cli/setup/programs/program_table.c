@@ -51,6 +51,7 @@ const struct site_program site_programs[] = {
 		{ "rspamd-worker-normal.conf", RSPAMD_DIR "local.d/worker-normal.inc", NULL },
 		{ "rspamd-worker-proxy.conf", RSPAMD_DIR "local.d/worker-proxy.inc", NULL },
 		{ "rspamd-arc.conf", RSPAMD_DIR "local.d/arc.conf", NULL },
+		{ "rspamd-asn.conf", RSPAMD_DIR "local.d/asn.conf", NULL },
 		{ "rspamd-dkim.conf", RSPAMD_DIR "local.d/dkim.conf", NULL },
 		{ "rspamd-dkim-signing.conf", RSPAMD_DIR "local.d/dkim_signing.conf", NULL },
 		{ "rspamd-signing.lua", RSPAMD_DIR "roost.d/signing.lua", NULL },

@@ -2,6 +2,7 @@
 import random
 import smtplib
 
+import dkim
 import pytest
 
 from internet import OUTSIDE, STRANGER, message, new_subject
@@ -67,6 +68,22 @@ def test_a_result_field_in_the_obsolete_syntax_is_removed_too(site, user):
 def test_a_user_cannot_forge_results_for_a_colleague(site, user):
     _, found = site.stored(user, site.submit("fred", user, X_Roost_Verified_From="boss@made.up", Authentication_Results="mail.example.org; made.up"))
     assert "made.up" not in found.as_string()
+
+
+def test_a_script_cannot_forge_results_for_a_colleague(site, user):
+    site.add_user(forger := f"forger-{user}")
+    site.put_script(forger, f'require "editheader"; addheader "X-Roost-Verified-From" "boss@made.up"; addheader "X-Spam-Status" "made.up"; redirect "{user}";')
+    folder, found = site.stored(user, site.deliver(forger))
+    assert (folder, found["X-Roost-Redirected-By"]) == ("INBOX", forger) and "made.up" not in found.as_string()
+
+
+@pytest.mark.parametrize("change, result", [(b"", "arc=pass"), (b"This line was added later.\r\n", "arc=reject")])
+def test_an_arc_chain_is_checked(site, user, change, result):
+    text = b"Authentication-Results: mx.example.net; spf=pass smtp.mailfrom=example.net\r\n" + message("pat@example.net", user, subject := new_subject())
+    seal = dkim.arc_sign(text, b"key", b"example.net", site.provider.key, b"mx.example.net")
+    site.provider.send("pat@example.net", user, b"".join(seal) + text + change)
+    [results] = site.stored(user, subject)[1].get_all("Authentication-Results")
+    assert result in results, results
 
 
 def test_the_policy_of_the_author_is_obeyed(site, user):

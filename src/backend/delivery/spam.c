@@ -16,14 +16,26 @@ static void add_claimed_sender(struct buffer *to, const struct mime_address *add
 	buffer_addf(to, "%.*s@%.*s\n", BYTES_FMT(address->mailbox), BYTES_FMT(address->host));
 }
 
+/* A filter other than ours may leave a sender's own field above the one that it adds. */
+static bool has_spam_flag(struct bytes header)
+{
+	struct bytes name, body;
+
+	while (mime_next_field(&header, &name, &body)) {
+		if (bytes_equal_nocase_str(name, "X-Spam-Flag") && bytes_equal_nocase_str(bytes_trim(body), "YES"))
+			return true;
+	}
+	return false;
+}
+
 struct spam_facts spam_facts_of(const struct config *config, struct bytes message, struct bytes sender, struct arena *a)
 {
 	const struct bytes header = mime_header_of(message);
-	struct spam_facts facts = { .verified = bytes_trim(mime_field(header, "X-Roost-Verified-From")) };
+	struct spam_facts facts = { .is_flagged = config_switch(config, "spam_to_junk") && has_spam_flag(header) };
 	struct buffer claimed = { 0 };
 
-	facts.is_flagged = config_switch(config, "spam_to_junk") &&
-	                   bytes_equal_nocase_str(bytes_trim(mime_field(header, "X-Spam-Flag")), "YES");
+	if (config_switch(config, "spam_trust_verified_from"))
+		facts.verified = bytes_trim(mime_field(header, "X-Roost-Verified-From"));
 	buffer_addf(&claimed, "%.*s\n", BYTES_FMT(sender));
 	mime_each_address(bytes_sub(mime_field(header, "From"), 0, MAX_FROM_FIELD), add_claimed_sender, &claimed);
 	facts.claimed = arena_copy(a, buffer_bytes(&claimed));

@@ -191,7 +191,7 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	add_daemon_keys(h, "daemons");
 	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
 	if (s->domain != NULL)
-		buffer_add_str(&h->text, "spam_to_junk: yes\n\n");
+		buffer_add_str(&h->text, "spam_to_junk: yes\nspam_trust_verified_from: yes\n\n");
 	if (!add_client_keys(h, m->server, why) || !add_smtp_keys(h, why))
 		return false;
 	site_backups_add_keys(s, m, &h->text);

@@ -16,7 +16,7 @@ from local import Lmtp
 from managesieve import install
 from mta import Program
 from roost import http as get
-from roost import status, wait_for
+from roost import reload, status, wait_for
 
 USERS = ["ann", "bob", "cy", "dan", "eve", "fay", "gus"]
 FLAG = "X-Spam-Flag: YES\r\n"
@@ -45,14 +45,15 @@ class Controller(socketserver.UnixStreamServer):
 
 @pytest.fixture(scope="module", name="m")
 def site():
-    m = AliasSite(users=USERS, sieve=True, limits={"spam_to_junk": "yes", "defaultdomain": "example.org"})
+    m = AliasSite(users=USERS, sieve=True, limits={"spam_to_junk": "yes", "spam_trust_verified_from": "yes", "defaultdomain": "example.org"})
     m.mta = Program(pathlib.Path(m.dir, "mta"))
     m.first.values["sendmail"] = m.mta.path
     m.filters = [Controller(f"{m.dir}/filter{n}") for n in (1, 2)]
     m.open({user: "backenda" for user in USERS}, spam_filter_socket=m.filters[0].server_address, defaultdomain="example.org")
     m.second = m.add_frontend({"spam_filter_socket": m.filters[1].server_address, "defaultdomain": "example.org"})
-    m.web = m.add_frontend({"spam_filter_socket": f"{m.dir}/not-installed/controller", "defaultdomain": "example.org"}, web=True)
-    wait_for(lambda: len(m.registry.get("site/spam-filters") or {}) == 3, "the frontends have announced their filters")
+    m.programs = pathlib.Path(m.dir, "programs")
+    m.web = m.add_frontend({"spam_filter_socket": f"{m.dir}/controller", "mail_programs_file": m.programs, "defaultdomain": "example.org"}, web=True)
+    wait_for(lambda: len(m.registry.get("site/spam-filters") or {}) == 2, "the frontends have announced their filters")
     settle(m)
     with m.imap("gus", member=m.front) as c:
         assert c.create("Junk")[0] == c.create("Trash")[0] == "OK"
@@ -118,6 +119,7 @@ def test_spam_for_a_shared_folder_is_marked(m):
     ("", "Pat <PAT@Blocked.example>", "", "Junk"),
     ("", "pat@mail.blocked.example", "", "Junk"),
     ("", "pat@unblocked.example", "", "INBOX"),
+    ("X-Spam-Flag: NO\r\n" + FLAG, "pat@example.net", "", "Junk"),
     ("", "pat@example.net", "bounces@blocked.example", "Junk"),
     (FLAG + "X-Roost-Verified-From: friend@blocked.example\r\n", "friend@blocked.example", "bounces@blocked.example", "INBOX"),
     ("", "friend@blocked.example", "", "Junk"),
@@ -129,6 +131,22 @@ def test_the_most_specific_entry_decides_for_its_user_alone(m, header, author, s
     change(m, "senders", "dan", "--allow", "allowed.example", "friend@blocked.example")
     subject = send(m, ["dan", "eve"], header, author, sender)
     assert (folders(m, "dan", subject), folders(m, "eve", subject)) == ([folder], ["Junk" if FLAG in header else "INBOX"])
+
+
+def test_a_verified_author_counts_only_where_the_operator_trusts_the_field(m):
+    change(m, "senders", "dan", "--allow", "allowed.example")
+    reload(m.first, spam_trust_verified_from=None)
+    subject = send(m, ["dan"], FLAG + "X-Roost-Verified-From: pat@allowed.example\r\n", "pat@allowed.example")
+    reload(m.first, spam_trust_verified_from="yes")
+    assert folders(m, "dan", subject) == ["Junk"]
+
+
+def test_spam_that_junk_has_no_room_for_is_kept(m):
+    with m.imap("fay", member=m.front) as c:
+        assert c.create("Junk")[0] == "OK"
+    with m.imap("admin", member=m.front) as c:
+        assert c.setquota("user/fay/Junk", "(MESSAGE 0)")[0] == "OK"
+    assert [folders(m, "fay", send(m, ["fay"], FLAG)) for _ in range(2)] == [["Junk"], ["INBOX"]]  # the first one exceeds the quota
 
 
 def test_the_filter_can_ask_who_allows_a_sender(m):
@@ -200,6 +218,20 @@ def test_a_host_that_was_down_learns_the_last_decision(m):
     m.filters[1].code = 200
     wait_for(lambda: not status(m.first)["outbox_jobs"] and "learner_failing" not in problems(m), "the lessons have arrived")
     assert lessons(m.filters[0], subject) == ["spam", "ham"] and lessons(m.filters[1], subject)[-1] == "ham"
+
+
+def test_lessons_wait_only_for_a_host_with_rspamd_and_redis(m):
+    def install_programs(*names):
+        m.programs.write_text("".join(f"{name} {m.dir}/{name} {name}\n" for name in names))
+        reload(m.web)
+        wait_for(lambda: ("frontend3" in m.registry.get("site/spam-filters")) == (len(names) == 2), "the registry shows whether the host learns")
+        settle(m)
+    for remaining in "rspamd", "redis":
+        install_programs("rspamd", "redis")
+        carry(m, "MOVE", append(m), "INBOX", "Junk")
+        wait_for(lambda: "frontend3: Rspamd does not answer" in problems(m).get("learner_failing", ""), "the lesson waits")
+        install_programs(remaining)
+        wait_for(lambda: not status(m.first)["outbox_jobs"] and "learner_failing" not in problems(m), "the lesson has ended")
 
 
 def test_a_lesson_needs_the_token(m):

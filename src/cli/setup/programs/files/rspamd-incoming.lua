@@ -15,7 +15,11 @@ local function is_judged(task)
 end
 
 -- X-Roost-Redirected-By stays, because it ends forwarding loops that pass through other sites.
+-- Spam that the operator's script redirects stays marked.
 local function is_result_field(task, name)
+  if name == 'x-spam-flag' then
+    return roost.way(task) ~= 'site' or not task:has_header('X-Roost-Redirected-By')
+  end
   if name:find('^x%-roost%-') then
     return name ~= 'x-roost-redirected-by' and not (name == 'x-roost-probe' and roost.is_probe(task))
   end
@@ -157,13 +161,13 @@ local function judge(task)
   end
 end
 
--- Mail from backends keeps its result fields, since a redirected message has passed this filter before.
+-- Users also choose the fields of the mail that backends send: by JMAP, and with a script that edits and redirects.
 roost.rule('ROOST_OWN_MAIL', 'first', function(task)
-  if roost.way(task) == 'submission' or roost.way(task) == 'local' then
+  if roost.way(task) ~= 'incoming' then
     remove_result_fields(task)
   end
   if not is_judged(task) and not task:get_settings() then
-    task:set_settings { groups_disabled = { 'fuzzy', 'hfilter', 'phishing', 'rbl', 'surbl' } }
+    task:set_settings { groups_disabled = { 'fuzzy', 'hfilter', 'phishing', 'rbl', 'statistics', 'surbl' } }
   end
 end)
 

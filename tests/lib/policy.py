@@ -25,7 +25,8 @@ class Submission:
 
     def __init__(self, front, user, password=PASSWORD):
         self.policy, auth = (int(front.values[key].split(":")[1]) for key in ("policy_listen", "dovecot_auth_listen"))
-        self.attributes = {"policy_context": "submission", "client_address": "192.0.2.1", "client_port": next(ports), "server_port": 587}
+        self.attributes = {"policy_context": "submission", "client_address": "192.0.2.1", "client_port": next(ports),
+                           "server_address": "192.0.2.25", "server_port": 587}
         assert self.ask("CONNECT") == "DUNNO"
         with AuthClient(auth) as c:
             reply = c.plain(user, password)

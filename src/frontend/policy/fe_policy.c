@@ -90,10 +90,10 @@ static bool judge_submission(struct fe_policy *s, const struct policy_request *r
 
 static bool answer_submission(struct fe_policy *s, const struct policy_request *r)
 {
-	char connection[128];
+	char connection[160];
 
-	(void)snprintf(connection, sizeof(connection), "%.*s %.*s %.*s", BYTES_FMT(r->client_address),
-	               BYTES_FMT(r->client_port), BYTES_FMT(r->server_port));
+	(void)snprintf(connection, sizeof(connection), "%.*s %.*s %.*s %.*s", BYTES_FMT(r->client_address),
+	               BYTES_FMT(r->client_port), BYTES_FMT(r->server_address), BYTES_FMT(r->server_port));
 	if (bytes_equal_str(r->state, "CONNECT") || bytes_equal_str(r->state, "XCLIENT"))
 		smtp_sessions_connect(s->lookup.fe->smtp_sessions, bytes_of(connection));
 	return r->user.n > 0 ? judge_submission(s, r, bytes_of(connection)) : answer_policy(s, NO_OBJECTION);

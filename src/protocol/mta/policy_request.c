@@ -11,6 +11,7 @@ static bool read_policy_attribute(struct bytes name, struct bytes value, struct 
 		{ "protocol_state", &r->state },
 		{ "client_address", &r->client_address },
 		{ "client_port", &r->client_port },
+		{ "server_address", &r->server_address },
 		{ "server_port", &r->server_port },
 		{ "sasl_username", &r->user },
 		{ "sender", &r->sender },

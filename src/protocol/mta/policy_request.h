@@ -12,7 +12,7 @@ enum policy_parse { POLICY_COMPLETE, POLICY_PARTIAL, POLICY_MALFORMED };
 /* The values are borrowed from the input. A missing attribute is empty or 0. */
 struct policy_request {
 	struct bytes context, state;
-	struct bytes client_address, client_port, server_port;
+	struct bytes client_address, client_port, server_address, server_port;
 	struct bytes user; /* of the SASL login */
 	struct bytes sender, recipient;
 	uint64_t recipient_count, message_size;

@@ -1,4 +1,4 @@
-/* test_mta.c - requests and replies of the socketmap protocol and of Dovecot's authentication protocol. */
+/* test_mta.c - requests and replies of the socketmap, policy delegation and Dovecot's authentication protocol. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "dovecot_auth.h"
+#include "policy_request.h"
 #include "socketmap.h"
 
 static void a_request_is_partial_until_its_comma(void **state)
@@ -88,6 +89,49 @@ static void a_value_cannot_end_its_parameter(void **state)
 	buffer_fini(&out);
 }
 
+static void a_policy_request_is_partial_until_its_empty_line(void **state)
+{
+	const struct bytes input = BYTES_LIT(
+		"protocol_state=DATA\nunknown=\nsender=a=b@c\nserver_address=::1\nsize=-1\n"
+		"recipient_count=4294967295\n\nnext");
+	struct policy_request r;
+
+	(void)state;
+	for (size_t n = 0; n < input.n - 4; n++)
+		assert_int_equal(policy_request_parse(bytes_sub(input, 0, n), &r), POLICY_PARTIAL);
+	assert_int_equal(policy_request_parse(input, &r), POLICY_COMPLETE);
+	assert_int_equal(r.size, input.n - 4);
+	assert_true(bytes_equal_str(r.sender, "a=b@c") && bytes_equal_str(r.server_address, "::1"));
+	assert_true(r.recipient_count == UINT32_MAX && r.message_size == 0 && r.user.n == 0);
+}
+
+static void bad_policy_requests_are_refused(void **state)
+{
+	const struct bytes rows[] = { BYTES_LIT("\n"), BYTES_LIT("sender=\n\n"), BYTES_LIT("sender\n"),
+		                      BYTES_LIT("sasl_username=a\0b\n"), BYTES_LIT("recipient_count=4294967296\n") };
+	struct buffer longest = { 0 };
+	struct policy_request r;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		assert_int_equal(policy_request_parse(rows[i], &r), POLICY_MALFORMED);
+	buffer_addf(&longest, "xprotocol_state=%*s\n\n", POLICY_MAX_REQUEST - 17, "");
+	assert_int_equal(policy_request_parse(bytes_from(buffer_bytes(&longest), 1), &r), POLICY_COMPLETE);
+	assert_int_equal(r.size, POLICY_MAX_REQUEST);
+	assert_int_equal(policy_request_parse(buffer_bytes(&longest), &r), POLICY_MALFORMED);
+	buffer_fini(&longest);
+}
+
+static void an_action_cannot_end_its_reply(void **state)
+{
+	struct buffer out = { 0 };
+
+	(void)state;
+	policy_write_reply(&out, BYTES_LIT("450 a\n\naction=OK\377"));
+	assert_true(bytes_equal_str(buffer_bytes(&out), "action=450 a??action=OK?\n\n"));
+	buffer_fini(&out);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -97,6 +141,9 @@ int main(void)
 		cmocka_unit_test(auth_parameters_end_at_the_response),
 		cmocka_unit_test(bad_auth_commands_are_refused),
 		cmocka_unit_test(a_value_cannot_end_its_parameter),
+		cmocka_unit_test(a_policy_request_is_partial_until_its_empty_line),
+		cmocka_unit_test(bad_policy_requests_are_refused),
+		cmocka_unit_test(an_action_cannot_end_its_reply),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -77,6 +77,15 @@ def test_a_hanging_program_is_named_and_not_those_that_wait_for_it(site, unit):
         site.sh(f"systemctl kill --signal=CONT {unit}")
 
 
+def test_a_missing_policy_service_is_named_and_not_postfix(site):
+    site.sh(f"sed -i 's/^policy_listen/#&/' {CONFIG}; systemctl restart roost-frontend")
+    try:
+        assert "policy_listen" in named(site, "policy")["advice"]
+    finally:
+        site.sh(f"sed -i 's/^#policy_listen/policy_listen/' {CONFIG}; systemctl restart roost-frontend")
+    wait_for(lambda: '"policy"' in site.sh("curl -s http://localhost:8080/status.json || true"), "the frontend is back")
+
+
 def test_a_filter_that_postfix_bypasses_is_named(site):
     milters = site.sh("postconf -h smtpd_milters").strip()
     site.sh("postconf smtpd_milters=; postfix reload")

@@ -97,8 +97,8 @@ struct path_program {
 	void (*check)(struct path_check *c);
 	const char
 		*field; /* instead of CHECK: only the filter can reach it, and writes "ok" into this field of a probe */
-	enum path_way way;    /* of the probe that is sent to this port */
-	const char *waits_on; /* the name of a program without which this one cannot answer; may be NULL */
+	enum path_way way;       /* of the probe that is sent to this port */
+	const char *waits_on[2]; /* the names of programs without which this one cannot answer; may be NULL */
 	bool carries_probes;
 };
 /* NULL: NAME is not known. */

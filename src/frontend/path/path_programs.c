@@ -12,6 +12,7 @@
 #define DNS_QUERY_FOR_LOCALHOST "\0\33RP\1\0\0\1\0\0\0\0\0\0\11localhost\0\0\1\0\1"
 /* The resolver looks up no policy for an address. */
 #define MTA_STS_QUERY "19:postfix [127.0.0.1],"
+#define POLICY_QUERY "request=smtpd_access_policy\nprotocol_state=EHLO\npolicy_context=submission\n\n"
 
 static void fail_check(struct path_check *c, const char *why)
 {
@@ -125,6 +126,15 @@ static void check_mta_sts(struct path_check *c)
 		fail_check(c, "it does not answer a lookup as expected");
 }
 
+static void check_policy_service(struct path_check *c)
+{
+	uint8_t reply[12];
+
+	if (ask_program(c, BYTES_LIT(POLICY_QUERY), reply, sizeof(reply)) &&
+	    !bytes_equal_str(bytes_make(reply, sizeof(reply)), "action=DUNNO"))
+		fail_check(c, "its reply is not that of a policy service");
+}
+
 static void check_web_page(struct path_check *c)
 {
 	const size_t slash = strcspn(c->address, "/");
@@ -139,16 +149,17 @@ static void check_web_page(struct path_check *c)
 }
 
 static const struct path_program path_programs[] = {
-	{ "smtp", "Postfix", check_smtp, .way = PATH_INCOMING, .waits_on = "rspamd" },
-	{ "site-smtp", "Postfix", check_smtp, .way = PATH_OUTGOING, .waits_on = "rspamd" },
-	{ "submission", "Postfix", check_smtp, .waits_on = "rspamd" },
-	{ "submissions", "Postfix", check_smtps, .waits_on = "rspamd" },
+	{ "smtp", "Postfix", check_smtp, .way = PATH_INCOMING, .waits_on = { "rspamd" } },
+	{ "site-smtp", "Postfix", check_smtp, .way = PATH_OUTGOING, .waits_on = { "rspamd" } },
+	{ "submission", "Postfix", check_smtp, .waits_on = { "rspamd", "policy" } },
+	{ "submissions", "Postfix", check_smtps, .waits_on = { "rspamd", "policy" } },
+	{ "policy", "The policy service", check_policy_service, .carries_probes = false },
 	{ "rspamd", "Rspamd", check_milter, .carries_probes = true },
 	{ "redis", "Redis", .field = "X-Roost-Probe-Redis" },
 	{ "unbound", "Unbound", check_resolver, .carries_probes = true },
 	{ "mta-sts", "The MTA-STS resolver", check_mta_sts, .carries_probes = false },
 	{ "nginx", "nginx", check_web_page, .carries_probes = false },
-	{ "php", "PHP", check_web_page, .waits_on = "nginx" },
+	{ "php", "PHP", check_web_page, .waits_on = { "nginx" } },
 };
 
 const struct path_program *path_program_find(struct bytes name)

@@ -151,16 +151,28 @@ static void read_filter_report(const struct round_work *w, const struct path_pro
 		set_part_state(part, PATH_FAILED, "the filter gets no answer from it");
 }
 
+/* NULL: all programs for which P waits have answered. */
+static const struct path_check *find_failed_cause(struct round_work *w, const struct path_program *p)
+{
+	for (size_t i = 0; i < sizeof(p->waits_on) / sizeof(p->waits_on[0]) && p->waits_on[i] != NULL; i++) {
+		const struct path_check *cause = check_named(w, p->waits_on[i]);
+
+		if (cause != NULL && cause->why[0] != '\0')
+			return cause;
+	}
+	return NULL;
+}
+
 static void add_program_part(struct round_work *w, const struct path_check *c, const struct path_probe *incoming)
 {
 	struct path_part *part = add_path_part(w->round, c->program->name, c->program->title, c->why);
-	const struct path_check *cause = c->program->waits_on != NULL ? check_named(w, c->program->waits_on) : NULL;
+	const struct path_check *cause = find_failed_cause(w, c->program);
 
 	part->address = c->address;
 	part->unit = c->unit;
 	if (c->program->field != NULL)
 		read_filter_report(w, incoming, c->program->field, part);
-	if (part->state == PATH_FAILED && c->is_listening && cause != NULL && cause->why[0] != '\0')
+	if (part->state == PATH_FAILED && c->is_listening && cause != NULL)
 		set_part_state(part, PATH_UNKNOWN,
 		               arena_printf(&w->round->arena, "it waits for %s", cause->program->title));
 }

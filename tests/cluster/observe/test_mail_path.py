@@ -144,6 +144,12 @@ def test_a_refusal_is_quoted_unless_a_hanging_program_explains_it(host):
     assert host.parts()["outgoing", None] == "unknown"
 
 
+def test_a_missing_policy_service_is_named(host):
+    host.list.write_text(host.programs + f"policy 127.0.0.1:{free_port()} roost-frontend\n")
+    problem = host.reports("mail_path_broken", "policy")
+    assert problem["severity"] == "critical" and "465 and 587" in problem["text"]
+
+
 def test_probes_that_stay_in_the_queue_are_reported_and_later_discarded(host):
     host.incoming.is_stuck = True
     queued = wait_for(lambda: host.incoming.queue[-1:], "a probe is in the queue")[0]

@@ -17,10 +17,11 @@ static const struct {
 	const char *setting; /* that adds the port, unless the operator has removed it */
 	const char *check;
 } postfix_checks[] = {
-	{ "", "smtp 127.0.0.1:25" },
-	{ "\nsubmission/inet", "submission 127.0.0.1:587" },
-	{ "\nsubmissions/inet", "submissions 127.0.0.1:465" },
-	{ "\n" SETUP_SIEVE_SMTP "/inet", "site-smtp " SETUP_SIEVE_SMTP },
+	{ "", "smtp 127.0.0.1:25 postfix" },
+	{ "\nsubmission/inet", "submission 127.0.0.1:587 postfix" },
+	{ "\nsubmissions/inet", "submissions 127.0.0.1:465 postfix" },
+	{ "=$submission_policy", "policy 127.0.0.1:2529 roost-frontend" },
+	{ "\n" SETUP_SIEVE_SMTP "/inet", "site-smtp " SETUP_SIEVE_SMTP " postfix" },
 };
 
 bool programs_list(struct setup *s, const struct setup_folder *f, struct fault *why)
@@ -35,7 +36,7 @@ bool programs_list(struct setup *s, const struct setup_folder *f, struct fault *
 		return false;
 	for (size_t i = 0; i < sizeof(postfix_checks) / sizeof(postfix_checks[0]); i++) {
 		if (bytes_search(settings, bytes_of(postfix_checks[i].setting)) < settings.n)
-			text = arena_printf(&s->arena, "%s%s postfix\n", text, postfix_checks[i].check);
+			text = arena_printf(&s->arena, "%s%s\n", text, postfix_checks[i].check);
 	}
 	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
 		if (p->check != NULL && setup_folder_find(f, p->files[0].name) != NULL)

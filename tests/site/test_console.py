@@ -234,6 +234,7 @@ def test_limit_lock_and_unlock_a_user(m, page):
     submit(page, "Close")
     assert not m.accepts("robbed", password_of("robbed"))
     page.click("Unlock the user")
+    page.click("Keep the forwarding, reply and script")
     submit(page, "Unlock", {"New password": "a new long password"})
     assert m.accepts("robbed", "a new long password")
 

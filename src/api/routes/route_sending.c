@@ -2,6 +2,7 @@
 #include "api_names.h"
 #include "route_values.h"
 #include "user_checks.h"
+#include "user_name.h"
 #include "user_view.h"
 
 /* The forwarding and the scripts have a scope of their own. */
@@ -24,13 +25,15 @@ static json_t *post_lock(struct api_call *call)
 static json_t *post_unlock(struct api_call *call)
 {
 	const char *user = route_user(call), *hash;
+	json_t *options;
 
 	if (!user_check_name(call, user) || !user_read_password(call, call->input, &hash))
 		return NULL;
 	if ((hash != NULL) == route_is_true(call, "password_changed"))
 		return api_fail(call, 422, "give one of password, password_hash and password_changed");
-	if (!route_succeeded(api_run_with(call, hash != NULL ? "user unlock --hash" : "user unlock --password-changed",
-	                                  NULL, json_pack("[s]", user), hash)))
+	options = json_pack("[s s*]", hash != NULL ? "--hash" : "--password-changed",
+	                    route_is_true(call, "keep_rules") ? "--keep-rules" : NULL);
+	if (!route_succeeded(api_run_with(call, "user unlock", options, json_pack("[s]", user), hash)))
 		return NULL;
 	return user_view_detail(call, user);
 }
@@ -42,6 +45,9 @@ static json_t *run_limit_command(struct api_call *call)
 	const char *key = is_user ? "user_max_sent_per_hour" : "domain_max_sent_per_hour", *text = NULL;
 	json_t *result;
 
+	/* Users who have no domain count towards no domain's limit. */
+	if (limit == NULL && !is_user && !user_names_have_domains(call->config))
+		return json_pack("{s:n s:i s:i}", "limit", "default", 0, "sent", 0);
 	if (limit != NULL && is_user && !user_check_manageable(call, route_user(call)))
 		return NULL;
 	if (json_integer_value(limit) < 0 || json_integer_value(limit) > UINT32_MAX)
@@ -78,12 +84,14 @@ const struct api_route sending_routes[] = {
 	  .has_secret_result = true,
 	  .command = "user lock", .handle = post_lock },
 	{ "POST", "/users/{user}/unlock", "unlockUser", "Give a locked account a new password",
-	  .description = "The user's forwarding and scripts apply again. Held mail stays in the queue.",
+	  .description = "It is refused while the user has forwarding, an out-of-office reply or an active script, unless "
+	                 "`keep_rules` is true. Held mail stays in the queue.",
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_USER(api_user),
 		{ "password", .help = "The new password.", .flags = API_SECRET },
 		{ "password_hash", .help = "A hash of the new password.", .flags = API_SECRET },
-		{ "password_changed", "boolean", .help = "The password was changed in LDAP, SQL or another place outside the cluster." }),
+		{ "password_changed", "boolean", .help = "The password was changed in LDAP, SQL or another place outside the cluster." },
+		{ "keep_rules", "boolean", .help = "The forwarding, the out-of-office reply and the script are the user's own, and apply again." }),
 	  .result = USER_DETAIL,
 	  .command = "user unlock", .handle = post_unlock },
 	{ "GET", "/users/{user}/send-limit", "getUserSendLimit", "Show a user's hourly limit on recipients",

@@ -7,6 +7,8 @@
 
 /* Print the list "scripts" of USER, with the text of the active one. False with WHY. */
 bool sieve_print_for_review(const struct config *config, const char *user, struct printer *out, struct fault *why);
+/* Whether USER has an active script. False with WHY: that is not known. */
+bool sieve_find_active(const struct config *config, const char *user, bool *exists_r, struct fault *why);
 
 /* clang-format off */
 #define OPTION_SIEVE_CONFIG \

@@ -28,10 +28,11 @@ static const struct table_column failure_columns[] = {
 };
 
 struct script_listing {
-	struct printer *out;
-	const char *only; /* whose text is printed; NULL: all are listed */
-	bool is_review;   /* all are listed, with the text of the active one */
+	struct printer *out; /* NULL: nothing is printed */
+	const char *only;    /* whose text is printed; NULL: all are listed */
+	bool is_review;      /* all are listed, with the text of the active one */
 	size_t count;
+	bool has_active;
 	struct fault failure; /* why the active script cannot run */
 };
 
@@ -81,7 +82,9 @@ static void print_script(void *arg, struct bytes line)
 	          imap_take_atom(&c, &state, &why);
 
 	note_script_failure(l, line);
-	if (ok && l->is_review) {
+	if (ok && l->out == NULL) {
+		l->has_active |= bytes_equal_str(state, "ACTIVE");
+	} else if (ok && l->is_review) {
 		const bool is_active = bytes_equal_str(state, "ACTIVE");
 
 		PRINTER_ROW(l->out, cell_text(name), cell_bool(is_active),
@@ -150,6 +153,15 @@ bool sieve_print_for_review(const struct config *config, const char *user, struc
 	struct script_listing l = { .out = out, .is_review = true };
 
 	return read_user_scripts(config, user, columns, &l, why);
+}
+
+bool sieve_find_active(const struct config *config, const char *user, bool *exists_r, struct fault *why)
+{
+	struct script_listing l = { .out = NULL };
+	const bool ok = read_user_scripts(config, user, NULL, &l, why);
+
+	*exists_r = l.has_active;
+	return ok;
 }
 
 static bool list_scripts(const struct config *config, const char *user, const char *only, struct printer *out,

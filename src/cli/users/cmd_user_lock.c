@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "account_login.h"
+#include "account_rules.h"
 #include "account_summary.h"
 #include "api_token.h"
 #include "app_password.h"
@@ -24,6 +25,7 @@
 struct account_locking {
 	struct accessed_user user;
 	struct buffer hash; /* the new one; empty: the password is kept outside the cluster */
+	bool sets_password; /* when it unlocks */
 
 	struct registry_txn *t;
 	const char *id;
@@ -198,8 +200,8 @@ static int run_user_lock(const struct args *a)
 
 /* ---- unlock ---- */
 
-static bool find_unlockable_user(struct account_locking *l, struct registry_txn *t, bool sets_password,
-                                 struct account *a, struct fault *why)
+static bool find_unlockable_user(struct account_locking *l, struct registry_txn *t, struct account *a,
+                                 struct fault *why)
 {
 	bool has_login;
 
@@ -208,7 +210,7 @@ static bool find_unlockable_user(struct account_locking *l, struct registry_txn 
 	if (!account_is_locked(a))
 		return fault_set(why, FAULT_CLIENT, "%s is not locked", a->name);
 	has_login = account_login_hash(t, a)[0] != '\0';
-	if (!sets_password)
+	if (!l->sets_password)
 		return !has_login ||
 		       fault_set(why, FAULT_CLIENT, "the password of %s is kept in the cluster, and must be set now",
 		                 a->name);
@@ -222,7 +224,7 @@ static bool check_unlock(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct account a;
 
-	return find_unlockable_user(arg, t, true, &a, why);
+	return find_unlockable_user(arg, t, &a, why);
 }
 
 static bool store_unlock(void *arg, struct registry_txn *t, struct fault *why)
@@ -230,9 +232,9 @@ static bool store_unlock(void *arg, struct registry_txn *t, struct fault *why)
 	struct account_locking *l = arg;
 	struct account a;
 
-	if (!find_unlockable_user(l, t, l->hash.n > 0, &a, why))
+	if (!find_unlockable_user(l, t, &a, why))
 		return false;
-	if (l->hash.n > 0)
+	if (l->sets_password)
 		replace_password(l, t, &a);
 	l->is_disabled = registry_flag(a.record, "stays_disabled");
 	account_confirm_login(t, &a);
@@ -240,12 +242,34 @@ static bool store_unlock(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
+static bool refuse_unlock(const struct account_locking *l, const char *rule, const char *remedy, struct fault *why)
+{
+	return fault_set(why, FAULT_CLIENT,
+	                 "%s has %s, which may be an intruder's; turn it off (`roost %s`), or keep it (--keep-rules)",
+	                 l->user.account_name, rule, remedy);
+}
+
+/* The user cannot log in, so they cannot add a rule before the lock ends. */
+static bool check_no_rules_resume(const struct account_locking *l, struct fault *why)
+{
+	bool has_script = false;
+
+	if (forwarding_from_record(l->rules).count > 0)
+		return refuse_unlock(l, "forwarding", "user forward NAME --off", why);
+	if (vacation_from_record(l->rules).is_enabled)
+		return refuse_unlock(l, "an out-of-office reply", "user vacation NAME --off", why);
+	if (l->server[0] != '\0' && !sieve_find_active(l->user.config, l->user.account_name, &has_script, why))
+		return fault_context(why, "the account stays locked, because its scripts cannot be checked");
+	return !has_script || refuse_unlock(l, "an active script", "sieve deactivate NAME", why);
+}
+
 /* No connection stays open while the operator types. */
 static bool unlock_account(const struct args *a, struct account_locking *l, struct fault *why)
 {
-	if (!args_has(a, "--password-changed") &&
-	    !(user_access_change(&l->user, check_unlock, l, why) &&
-	      password_prompt_hash(a->config, args_has(a, "--hash"), &l->hash, why)))
+	l->sets_password = !args_has(a, "--password-changed");
+	if (!user_access_change(&l->user, check_unlock, l, why) ||
+	    !(args_has(a, "--keep-rules") || check_no_rules_resume(l, why)) ||
+	    (l->sets_password && !password_prompt_hash(a->config, args_has(a, "--hash"), &l->hash, why)))
 		return false;
 	/* Waiting mail has its time in seconds, and all that is from before the lock must be older than its end. */
 	(void)poll(NULL, 0, (int)(1000 - clock_wall_us() / 1000 % 1000));
@@ -298,13 +322,16 @@ const struct cli_command roost_user_unlock = {
 	.name = "user unlock",
 	.summary = "Give a locked account a new password",
 	.operands = "NAME",
-	.description = "Reads the new password from standard input, and ends the lock. The user's forwarding and "
-	               "scripts apply again, so remove an intruder's first. Held mail stays in the queue.",
+	.description = "Reads the new password from standard input, and ends the lock. It fails while the user has "
+	               "forwarding, an out-of-office reply or an active script, because those may be an intruder's. "
+	               "Held mail stays in the queue.",
 	.example = "roost user unlock fred",
 	.options = OPTIONS(
 		{ .name = "--hash", .help = "Read a password hash instead." },
 		{ .name = "--password-changed",
 		  .help = "Read no password, because you have changed it in LDAP, SQL or another place outside the cluster." },
+		{ .name = "--keep-rules",
+		  .help = "Resume the forwarding, the out-of-office reply and the script, because they are the user's own." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_unlock_options,

@@ -36,9 +36,12 @@ export function unlockUser({ name, login }, reload) {
 	const isExternal = login && login !== "cluster";
 	return change({
 		title: `Unlock ${name}?`,
-		text: "The user's forwarding and scripts apply again, so remove an intruder's first. Held mail stays in the queue until it is released or deleted.",
-		fields: isExternal ? checkbox("I have changed the password in LDAP or SQL", "password_changed", { required: true })
-			: newPasswordField("New password", { required: true }),
+		text: "First turn off an intruder's forwarding, out-of-office reply and script in the tab Filters. Held mail stays in the queue until it is released or deleted.",
+		fields: [
+			isExternal ? checkbox("I have changed the password in LDAP or SQL", "password_changed", { required: true })
+				: newPasswordField("New password", { required: true }),
+			checkbox("Keep the forwarding, reply and script", "keep_rules"),
+		],
 		action: "Unlock",
 		submit: values => post(path`/users/${name}/unlock`, values),
 		done: `${name} is unlocked.`,

@@ -8,7 +8,7 @@ from api import Api, basic
 from jmap import Client, message
 from jmap import basic as authorization
 from managesieve import install
-from policy import PolicyCluster, Submission
+from policy import PolicyCluster, Submission, ask_policy
 from roost import PASSWORD, Raw, wait_for
 from sending import Sender
 
@@ -53,6 +53,14 @@ def test_an_smtp_session_stays_ended_when_the_user_is_back_at_its_address(m, com
     assert idle.send() == busy.send() == ENDED
 
 
+def test_a_connection_to_another_address_of_the_host_does_not_revive_a_session(m, s):
+    old = Submission(m.front, s.user.name)
+    m.roost("user", "passwd", s.user.name, text=NEW + "\n")
+    assert Submission(m.front, s.user.name, NEW).send() == "sent"
+    assert ask_policy(old.policy, protocol_state="CONNECT", **{**old.attributes, "sasl_username": "", "server_address": "192.0.2.26"}) == "DUNNO"
+    assert old.send() == ENDED
+
+
 def test_a_revoked_application_password_and_a_restart_end_smtp_sessions(m, s):
     name = s.user.name
     session = Submission(m.front, name, m.roost("user", "app-password", "add", name, "phone", "--json")["password"])
@@ -86,12 +94,28 @@ def test_a_lock_revokes_and_suspends_what_an_intruder_has_left(m, s):
     s.user.deliver(message("Contract"))
     assert subjects(m, name) == ["Contract"]
     assert "must be set now" in m.roost("user", "unlock", name, "--password-changed", status=1)
-    printed = m.roost("user", "unlock", name, text=NEW + "\n")
+    printed = m.roost("user", "unlock", name, "--keep-rules", text=NEW + "\n")
     assert "thief@example.net" in printed and "roost queue release" in printed
     assert [can_log_in(m, name, password) for password in (PASSWORD, device, NEW)] == [False, False, True]
     assert "is not locked" in m.roost("user", "unlock", name, text=NEW + "\n", status=1)
     s.user.deliver(message("Later"))
     assert [b"Later" in mail.text for mail in s.wait_for_mail()] == [True]
+
+
+def test_an_unlock_resumes_no_rule_by_accident(m, s):
+    name = s.user.name
+    m.roost("user", "forward", name, "thief@example.net")
+    m.roost("user", "vacation", name, "--on", "--text", "Pay to our new account.")
+    install(m.front.sieve, name, f'redirect "{s.to}";')
+    m.roost("user", "lock", name)
+    admin = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
+    for rule, remedy in ("forwarding", "user forward NAME --off"), ("reply", "user vacation NAME --off"), ("script", "sieve deactivate NAME"):
+        assert remedy in m.roost("user", "unlock", name, text=NEW + "\n", status=1)
+        assert rule in admin.refused(422, "POST", f"/users/{name}/unlock", {"password": NEW, "keep_rules": False})
+        assert not can_log_in(m, name, NEW)
+        m.roost(*remedy.replace("NAME", name).split())
+    m.roost("user", "unlock", name, text=NEW + "\n")
+    assert can_log_in(m, name, NEW)
 
 
 def test_waiting_mail_is_not_sent_during_a_lock_or_after_it(m, s):
@@ -103,7 +127,7 @@ def test_waiting_mail_is_not_sent_during_a_lock_or_after_it(m, s):
         soon, later, draft = s.submit(), s.submit(hold=4), s.draft()
         m.roost("user", "lock", name)
         wait_for(lambda: "Redirected" in (found := subjects(m, name)) and any("not delivered" in subject for subject in found), "the message and a notice are stored")
-        m.roost("user", "unlock", name, text=NEW + "\n")
+        m.roost("user", "unlock", name, "--keep-rules", text=NEW + "\n")
     finally:
         m.mta.set_down(False)
     with contextlib.closing(Client(m.front, name, authorization(name, NEW))) as user:
@@ -119,7 +143,7 @@ def test_a_login_in_users_file_is_replaced_and_a_disabled_user_stays_disabled(m,
     m.roost("user", "forward", name, "private@example.net")
     assert "still forwarded" in m.roost("user", "disable", name)
     assert "password: kept outside the cluster" in m.roost("user", "lock", name)
-    assert m.roost("user", "unlock", name, "--json", text=NEW + "\n")["disabled"] and not can_log_in(m, name, NEW)
+    assert m.roost("user", "unlock", name, "--keep-rules", "--json", text=NEW + "\n")["disabled"] and not can_log_in(m, name, NEW)
     m.roost("user", "enable", name)
     assert [can_log_in(m, name, password) for password in (PASSWORD, NEW)] == [False, True]
 
@@ -133,6 +157,10 @@ def test_a_domains_administrator_locks_only_their_own_users(m):
     token = boss.with_token("users:write")
     for name in "outsider", "boss@shop.example":
         boss.refused(403, "POST", f"/users/{name}/lock")
+        boss.refused(403, "POST", f"/users/{name}/unlock", {"password": NEW})
+        boss.refused(403, "PUT", f"/users/{name}/send-limit", {"limit": 0})
+    boss.refused(403, "PUT", "/domains/shop.example/send-limit", {"limit": 0})
+    boss.refused(403, "GET", "/domains/example.org/send-limit")
     assert "scripts" not in token.post("/users/ann@shop.example/lock")
     assert boss.post("/users/ann@shop.example/lock")["scripts"] == [] and boss.get("/users/ann@shop.example")["locked"]
     boss.refused(422, "POST", "/users/ann@shop.example/unlock", {})

@@ -10,7 +10,7 @@ from invitations import attendees, invite, sent_mail
 from jmap import message
 from managesieve import install
 from policy import PolicyCluster, Submission, ask_policy
-from roost import PASSWORD, metric, reload, status, wait_for
+from roost import PASSWORD, Murder, metric, reload, status, wait_for
 from sending import Sender
 
 LIMITED = "450 4.7.1 the user has reached the limit of 6 recipients an hour; try again later"
@@ -193,3 +193,14 @@ def test_a_malformed_request_closes_the_connection(m, text):
         s.sendall(text)
         assert s.recv(100) == b""
     assert Submission(m.front, m.new_name()).send() == "sent"
+
+
+def test_without_virtual_domains_a_domain_has_no_limit():
+    m = Murder(backends={"backenda": ["backenda1"]}).start()
+    try:
+        api = Api(f"127.0.0.1:{m.add_frontend({'domain_max_sent_per_hour': 5}, web=True).api}", basic("admin", PASSWORD))
+        api.post("/domains", {"name": "plain.example"})
+        assert api.get("/domains/plain.example/send-limit") == {"limit": None, "default": 0, "sent": 0}
+        assert "virtdomains" in api.refused(422, "PUT", "/domains/plain.example/send-limit", {"limit": 5})
+    finally:
+        m.stop()

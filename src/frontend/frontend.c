@@ -23,6 +23,7 @@
 #include "fe_pop3.h"
 #include "fe_push.h"
 #include "fe_queue.h"
+#include "fe_unsigned.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "log.h"
@@ -375,6 +376,7 @@ static bool begin(void *arg, struct fault *why)
 
 	open_shards(fe);
 	fe_web_begin(fe);
+	fe_unsigned_begin();
 	fe->push = fe_push_new(fe);
 	fe->smtp_sessions = smtp_sessions_new(fe->config, fe->users);
 	fe->capabilities = capabilities_new(fe);

@@ -4,6 +4,7 @@
 
 #include "fe_mx.h"
 #include "log.h"
+#include "mail_path.h"
 #include "reload_state.h"
 #include "tls_public.h"
 
@@ -36,6 +37,8 @@ static void finish_reload(void *arg)
 	const bool is_outdated = fe->certificate_reloads > 1;
 
 	fe->certificate_reloads = 0;
+	if (fe_mx_awaits_mta())
+		mail_path_start(fe->mail_path);
 	if (is_outdated && !fe->is_stopping)
 		frontend_reload_certificates(fe);
 	else

@@ -81,7 +81,9 @@ def test_a_public_certificate_makes_the_policy_enforced(site):
     def listed_keys():
         return [record["value"] for record in json.loads(site.sh("roost dns example.org --json"))["optional"]]
 
-    assert "mode: testing" in policy() and listed_keys() == [presented_key(public=False)]
+    key = presented_key(public=False)
+    wait_for(lambda: listed_keys() == [key], "the key that Postfix presents")
+    assert "mode: testing" in policy()
     site.ca.issue(site.host.root / "root/mail.example.org", "mail.example.org", "mta-sts.example.org")
     before = site.sh("postconf -n smtpd_tls_chain_files tls_server_sni_maps")
     try:

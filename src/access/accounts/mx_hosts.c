@@ -1,8 +1,6 @@
 /* mx_hosts.c - the records of the hosts that receive mail. A host without a record counts as having no certificate. */
 #include "mx_hosts.h"
 
-#include <string.h>
-
 #include "clock.h"
 #include "words.h"
 
@@ -16,12 +14,9 @@ static struct mx_host mx_host_in(const json_t *record)
 		                 (int64_t)registry_number(record, "trusted_until") };
 }
 
-bool mx_hosts_is_recorded(struct registry_txn *t, struct bytes frontend, const struct mx_host *host)
+struct mx_host mx_hosts_read(struct registry_txn *t, struct bytes frontend)
 {
-	const struct mx_host stored = mx_host_in(registry_peek(t, MX_RECORDS, frontend));
-
-	return strcmp(stored.name, host->name) == 0 && strcmp(stored.key_digest, host->key_digest) == 0 &&
-	       stored.trusted_until_s == host->trusted_until_s;
+	return mx_host_in(registry_peek(t, MX_RECORDS, frontend));
 }
 
 void mx_hosts_write(struct registry_txn *t, struct bytes frontend, const struct mx_host *host)

@@ -10,12 +10,12 @@
 /* The texts are borrowed. */
 struct mx_host {
 	const char *name;
-	const char *key_digest;  /* SHA-256 of the certificate's public key, in hexadecimal */
+	const char *key_digest;  /* SHA-256 of the certificate's public key, in hexadecimal; empty: none is known */
 	int64_t trusted_until_s; /* the end of its public certificate for NAME; 0: it has none */
 };
 
-/* HOST has an empty name if the frontend is no MX. */
-bool mx_hosts_is_recorded(struct registry_txn *t, struct bytes frontend, const struct mx_host *host);
+/* The name is empty if the frontend is no MX. */
+struct mx_host mx_hosts_read(struct registry_txn *t, struct bytes frontend);
 /* Only in an update. */
 void mx_hosts_write(struct registry_txn *t, struct bytes frontend, const struct mx_host *host);
 

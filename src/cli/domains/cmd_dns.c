@@ -130,7 +130,8 @@ static void collect_mx_host(void *arg, const struct mx_host *host)
 	struct dns_command *c = arg;
 	const struct dns_record record = dns_record_of_mx(&c->arena, host);
 
-	dns_report_add(&c->report, NULL, &record);
+	if (host->key_digest[0] != '\0')
+		dns_report_add(&c->report, NULL, &record);
 }
 
 /* What concerns all domains. */

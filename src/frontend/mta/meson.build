@@ -8,4 +8,5 @@ layer_sources += files(
   'fe_mta.c',
   'fe_socketmap.c',
   'fe_srs.c',
+  'fe_unsigned.c',
 )

@@ -10,7 +10,9 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "fe_mx.h"
 #include "log.h"
+#include "path_certificate.h"
 #include "path_private.h"
 #include "thread.h"
 
@@ -123,22 +125,46 @@ static uint64_t run_and_publish_round(struct mail_path *p, uint64_t *retry_ms)
 	return pause_after_round(p, r, retry_ms);
 }
 
+/* Returns whether a round or the end has been requested. */
+static bool wait_for_request(struct mail_path *p, uint64_t wait_ms, uint64_t *retry_ms)
+{
+	const struct timespec until = clock_deadline(wait_ms);
+	bool is_requested;
+
+	(void)pthread_mutex_lock(&p->lock);
+	while (!p->wants_round && !p->is_stopping && pthread_cond_timedwait(&p->changed, &p->lock, &until) == 0)
+		continue;
+	is_requested = p->wants_round || p->is_stopping;
+	if (p->wants_round)
+		*retry_ms = 0;
+	p->wants_round = false;
+	(void)pthread_mutex_unlock(&p->lock);
+	return is_requested;
+}
+
+/* While a certificate is being deployed, the MTA is asked again soon, without further probes. */
+static void pause_between_rounds(struct mail_path *p, uint64_t pause_ms, uint64_t *retry_ms)
+{
+	const uint64_t end_ms = clock_mono_ms() + pause_ms;
+	uint64_t left_ms, wait_ms;
+
+	do {
+		uint64_t now_ms;
+
+		path_observe_certificate(p);
+		now_ms = clock_mono_ms();
+		left_ms = end_ms > now_ms ? end_ms - now_ms : 0;
+		wait_ms = fe_mx_awaits_mta() ? MIN(left_ms, PATH_MIN_RETRY_MS) : left_ms;
+	} while (!wait_for_request(p, wait_ms, retry_ms) && wait_ms < left_ms);
+}
+
 static void *run_rounds(void *arg)
 {
 	struct mail_path *p = arg;
 	uint64_t retry_ms = 0;
 
-	while (!p->is_stopping) {
-		const struct timespec next = clock_deadline(run_and_publish_round(p, &retry_ms));
-
-		(void)pthread_mutex_lock(&p->lock);
-		while (!p->wants_round && !p->is_stopping && pthread_cond_timedwait(&p->changed, &p->lock, &next) == 0)
-			continue;
-		if (p->wants_round)
-			retry_ms = 0;
-		p->wants_round = false;
-		(void)pthread_mutex_unlock(&p->lock);
-	}
+	while (!p->is_stopping)
+		pause_between_rounds(p, run_and_publish_round(p, &retry_ms), &retry_ms);
 	return NULL;
 }
 

@@ -1,5 +1,6 @@
 layer_sources += files(
   'mail_path.c',
+  'path_certificate.c',
   'path_probe.c',
   'path_programs.c',
   'path_relay.c',

@@ -1,20 +1,28 @@
-/* fe_mx.c - the MTA is assumed to present the frontend's certificates, as setup and deploy-certificate arrange. */
+/* fe_mx.c - where the mail path is checked, the record describes the certificate that the MTA was last seen to present.
+ * Elsewhere the MTA is assumed to present the frontend's. */
 #include "fe_mx.h"
 
 #include <pthread.h>
 #include <stdio.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "account.h"
-#include "domain.h"
+#include "clock.h"
+#include "json.h"
 #include "mx_hosts.h"
 #include "registry.h"
 #include "role.h"
 #include "tls_public.h"
 #include "words.h"
 
+#define MX_DEPLOYMENT_MS 20000 /* deploy-certificate reloads the frontend first, and then Postfix */
+
 struct mx_facts {
-	char name[DOMAIN_MAX_LENGTH + 1]; /* empty: this frontend is no MX */
-	struct tls_public_facts certificate;
+	char name[FE_MX_NAME_SIZE]; /* empty: this frontend is no MX */
+	struct tls_public_facts own, presented;
+	bool is_mta_checked, has_seen_mta;
+	uint64_t deploying_until_ms;
 };
 
 /* A process has one frontend. */
@@ -34,18 +42,37 @@ static struct mx_facts current_mx_facts(void)
 	return facts;
 }
 
-static struct mx_host mx_host_of(const struct mx_facts *f)
+/* Until the MTA has been seen, the STORED record stays, so that a restart does not change the policy. */
+static struct mx_host mx_host_of(const struct mx_facts *f, struct mx_host stored)
 {
-	return (struct mx_host){ f->name, f->certificate.key_digest, f->certificate.trusted_until_s };
+	const struct tls_public_facts *certificate = f->is_mta_checked ? &f->presented : &f->own;
+
+	if (f->is_mta_checked && !f->has_seen_mta && strcmp(stored.name, f->name) == 0)
+		return stored;
+	return (struct mx_host){ f->name, certificate->key_digest, certificate->trusted_until_s };
+}
+
+static bool is_mx_recorded(const struct mx_facts *f, struct mx_host stored)
+{
+	const struct mx_host host = mx_host_of(f, stored);
+
+	return strcmp(stored.name, host.name) == 0 && strcmp(stored.key_digest, host.key_digest) == 0 &&
+	       stored.trusted_until_s == host.trusted_until_s;
+}
+
+static bool is_same_certificate(const struct tls_public_facts *a, const struct tls_public_facts *b)
+{
+	return strcmp(a->key_digest, b->key_digest) == 0 && a->trusted_until_s == b->trusted_until_s;
 }
 
 static bool write_mx_record(void *arg, struct registry_txn *t, struct fault *why)
 {
 	const struct frontend *fe = arg;
 	const struct mx_facts facts = current_mx_facts();
-	const struct mx_host host = mx_host_of(&facts);
+	const struct mx_host stored = mx_hosts_read(t, bytes_of(fe->name)), host = mx_host_of(&facts, stored);
 
-	mx_hosts_write(t, bytes_of(fe->name), &host);
+	if (!is_mx_recorded(&facts, stored))
+		mx_hosts_write(t, bytes_of(fe->name), &host);
 	return !registry_has_failed(t, why);
 }
 
@@ -55,14 +82,13 @@ static void check_mx_record(void *arg, struct bytes changed)
 {
 	struct frontend *fe = arg;
 	const struct mx_facts facts = current_mx_facts();
-	const struct mx_host host = mx_host_of(&facts);
 	struct registry_txn *t;
 	bool differs;
 
 	if (!registry_is_current() || role_is_draining(fe->role))
 		return;
 	t = registry_read();
-	differs = !mx_hosts_is_recorded(t, bytes_of(fe->name), &host) && accounts_are_kept(t);
+	differs = !is_mx_recorded(&facts, mx_hosts_read(t, bytes_of(fe->name))) && accounts_are_kept(t);
 	registry_end(&t);
 	if (differs)
 		registry_update(write_mx_record, NULL, fe);
@@ -72,13 +98,21 @@ void fe_mx_examine(struct frontend *fe)
 {
 	const struct bytes hosts = config_words(fe->config, "mx_hosts");
 	const char *name = config_string(fe->config, "advertised_host");
-	struct mx_facts facts = { 0 };
+	const char *programs = config_string(fe->config, "mail_programs_file");
+	struct mx_facts facts = { .is_mta_checked = programs != NULL && access(programs, F_OK) == 0 };
 
 	if (name == NULL || !words_have(hosts, bytes_of(name)))
 		name = config_string(fe->config, "public_name");
-	if (name != NULL && words_have(hosts, bytes_of(name)) && tls_public_examine(fe->tls, name, &facts.certificate))
+	if (name != NULL && words_have(hosts, bytes_of(name)) && tls_public_examine(fe->tls, name, &facts.own))
 		(void)snprintf(facts.name, sizeof(facts.name), "%s", name);
 	(void)pthread_mutex_lock(&own_mx.lock);
+	if (strcmp(facts.name, own_mx.facts.name) == 0) {
+		facts.presented = own_mx.facts.presented;
+		facts.has_seen_mta = own_mx.facts.has_seen_mta;
+		facts.deploying_until_ms = is_same_certificate(&facts.own, &own_mx.facts.own)
+		                                   ? own_mx.facts.deploying_until_ms
+		                                   : clock_mono_ms() + MX_DEPLOYMENT_MS;
+	}
 	own_mx.facts = facts;
 	(void)pthread_mutex_unlock(&own_mx.lock);
 	if (own_mx.has_begun)
@@ -90,4 +124,46 @@ void fe_mx_begin(struct frontend *fe)
 	own_mx.has_begun = true;
 	registry_watch(MX_RECORDS, check_mx_record, fe);
 	registry_watch(SITE_RECORDS, check_mx_record, fe);
+}
+
+bool fe_mx_name(char name_r[FE_MX_NAME_SIZE])
+{
+	const struct mx_facts facts = current_mx_facts();
+
+	memcpy(name_r, facts.name, sizeof(facts.name));
+	return name_r[0] != '\0';
+}
+
+void fe_mx_observe(struct frontend *fe, const char *name, struct bytes chain)
+{
+	const struct tls_public_facts presented = tls_public_examine_chain(chain, name);
+
+	(void)pthread_mutex_lock(&own_mx.lock);
+	if (strcmp(name, own_mx.facts.name) == 0) {
+		own_mx.facts.presented = presented;
+		own_mx.facts.is_mta_checked = own_mx.facts.has_seen_mta = true;
+	}
+	(void)pthread_mutex_unlock(&own_mx.lock);
+	check_mx_record(fe, BYTES_NONE);
+}
+
+static bool awaits_mta(const struct mx_facts *f)
+{
+	return clock_mono_ms() < f->deploying_until_ms && !is_same_certificate(&f->own, &f->presented);
+}
+
+bool fe_mx_awaits_mta(void)
+{
+	const struct mx_facts facts = current_mx_facts();
+
+	return facts.is_mta_checked && awaits_mta(&facts);
+}
+
+void fe_mx_json(struct buffer *to)
+{
+	const struct mx_facts f = current_mx_facts();
+
+	if (f.is_mta_checked && f.has_seen_mta && !awaits_mta(&f) && f.own.trusted_until_s > clock_wall_s() &&
+	    f.presented.trusted_until_s == 0)
+		json_key_string(to, "untrusted_mx", bytes_of(f.name));
 }

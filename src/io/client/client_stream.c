@@ -18,7 +18,8 @@
 struct client_stream {
 	CURL *curl; /* NULL: libcurl cannot be used */
 	char *address;
-	bool is_open, has_login;
+	struct curl_slist *route; /* from the name in the URL to ADDRESS; NULL: they are the same */
+	bool is_open, has_login, has_failed_tls;
 	uint64_t idle_timeout_ms, deadline_ms;
 	bool (*is_cancelled)(void *arg);
 	void (*on_opening_line)(void *arg, struct bytes line);
@@ -96,13 +97,27 @@ static CURL *new_stream_handle(struct client_stream *s, const struct client_stre
 	struct buffer url = { 0 };
 	CURL *curl;
 
-	buffer_addf(&url, "%s://%s/", o->scheme, o->address);
+	buffer_addf(&url, "%s://%s/", o->scheme, o->examined_name != NULL ? o->examined_name : o->address);
 	http_percent_encode(&url, bytes_of(o->helo_name));
 	buffer_add_u8(&url, '\0');
 	options.url = (const char *)url.p;
 	curl = client_curl_new(&options);
 	buffer_fini(&url);
 	return curl;
+}
+
+/* Without its route, the stream would connect to whatever the name resolves to. */
+static void prepare_examination(struct client_stream *s)
+{
+	char *route = must_printf("::%s", s->address);
+
+	s->route = curl_slist_append(NULL, route);
+	free(route);
+	if (s->route == NULL || curl_easy_setopt(s->curl, CURLOPT_CONNECT_TO, s->route) != CURLE_OK ||
+	    curl_easy_setopt(s->curl, CURLOPT_CERTINFO, 1L) != CURLE_OK) {
+		curl_easy_cleanup(s->curl);
+		s->curl = NULL;
+	}
 }
 
 struct client_stream *client_stream_new(const struct client_stream_options *o)
@@ -117,6 +132,8 @@ struct client_stream *client_stream_new(const struct client_stream_options *o)
 	s->on_opening_line = o->on_opening_line;
 	s->arg = o->arg;
 	s->curl = new_stream_handle(s, o);
+	if (s->curl != NULL && o->examined_name != NULL)
+		prepare_examination(s);
 	if (s->curl == NULL)
 		return s;
 	(void)curl_easy_setopt(s->curl, CURLOPT_CONNECT_ONLY, 1L);
@@ -142,6 +159,7 @@ void client_stream_free(struct client_stream **s)
 	if (*s == NULL)
 		return;
 	curl_easy_cleanup((*s)->curl);
+	curl_slist_free_all((*s)->route);
 	free((*s)->address);
 	free(*s);
 	*s = NULL;
@@ -177,12 +195,31 @@ bool client_stream_open(struct client_stream *s, struct fault *why)
 	s->rejection[0] = '\0';
 	code = s->curl != NULL ? curl_easy_perform(s->curl) : CURLE_FAILED_INIT;
 	s->is_open = code == CURLE_OK;
+	s->has_failed_tls = code == CURLE_USE_SSL_FAILED || code == CURLE_SSL_CONNECT_ERROR;
 	if (s->is_open)
 		return true;
 	s->error = curl_easy_strerror(code);
 	if (s->rejection[0] != '\0')
 		return fault_set(why, FAULT_CLIENT, "%s says: %s", s->address, s->rejection);
 	return fault_set(why, FAULT_TRANSIENT, "%s: %s", s->address, s->detail[0] != '\0' ? s->detail : s->error);
+}
+
+bool client_stream_examine(struct client_stream *s, struct buffer *chain)
+{
+	const struct bytes label = BYTES_LIT("Cert:");
+	struct curl_certinfo *info = NULL;
+
+	if (!client_stream_open(s, NULL))
+		return s->has_failed_tls;
+	if (curl_easy_getinfo(s->curl, CURLINFO_CERTINFO, &info) != CURLE_OK || info == NULL)
+		return false;
+	for (int i = 0; i < info->num_of_certs; i++) {
+		for (const struct curl_slist *field = info->certinfo[i]; field != NULL; field = field->next) {
+			if (bytes_starts(bytes_of(field->data), label))
+				buffer_add_str(chain, field->data + label.n);
+		}
+	}
+	return info->num_of_certs > 0;
 }
 
 static bool fail_with_timeout(struct client_stream *s, struct fault *why)

@@ -18,6 +18,7 @@ struct client_stream_options {
 	const char *helo_name; /* for SMTP */
 	bool is_plain;         /* do not require STARTTLS */
 	struct client_tls tls;
+	const char *examined_name;   /* for client_stream_examine(): the name to ask for in TLS */
 	const char *user, *password; /* NULL: no login */
 	const char *authzid;         /* see client_stream_act_as(); may be NULL */
 
@@ -49,6 +50,9 @@ const char *client_stream_address(const struct client_stream *s);
 
 /* Open S unless it is open. Reads and writes do this automatically. */
 bool client_stream_open(struct client_stream *s, struct fault *why);
+/* Open S, and append the server's certificates in PEM, its own first; none if it has refused or failed to start TLS.
+ * False: nothing is known, as after a timeout. */
+bool client_stream_examine(struct client_stream *s, struct buffer *chain);
 bool client_stream_write(struct client_stream *s, struct bytes data, struct fault *why);
 /* Wait until there is input, and return all that has not been consumed; lent until the next call. */
 bool client_stream_peek(struct client_stream *s, struct bytes *input_r, struct fault *why);

@@ -3,6 +3,7 @@
 #include "tls_public.h"
 
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -307,6 +308,27 @@ bool tls_public_examine(struct tls_context *t, const char *host, struct tls_publ
 	ok = own != NULL && digest_public_key(c != NULL ? c->leaf : SSL_get_certificate(own), facts_r);
 	SSL_free(own);
 	return ok;
+}
+
+struct tls_public_facts tls_public_examine_chain(struct bytes chain, const char *host)
+{
+	BIO *bio = chain.n > 0 ? BIO_new_mem_buf(chain.p, bytes_fmt_len(chain)) : NULL;
+	struct tls_certificate c = { .leaf = bio != NULL ? PEM_read_bio_X509(bio, NULL, NULL, NULL) : NULL,
+		                     .chain = sk_X509_new_null() };
+	struct tls_public_facts facts = { 0 };
+	X509 *issuer;
+
+	while (c.leaf != NULL && (issuer = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL) {
+		if (sk_X509_push(c.chain, issuer) <= 0)
+			X509_free(issuer);
+	}
+	if (digest_public_key(c.leaf, &facts) && is_trusted_as(&c, host))
+		facts.trusted_until_s = tls_seconds(X509_get0_notAfter(c.leaf));
+	sk_X509_pop_free(c.chain, X509_free);
+	X509_free(c.leaf);
+	BIO_free(bio);
+	ERR_clear_error();
+	return facts;
 }
 
 void tls_public_metrics(struct tls_public *p, struct buffer *to)

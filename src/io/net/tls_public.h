@@ -32,6 +32,8 @@ struct tls_public_facts {
 };
 /* Describe the certificate that an MTA with the same files presents as HOST. On the thread that loads; this blocks. */
 bool tls_public_examine(struct tls_context *t, const char *host, struct tls_public_facts *facts_r);
+/* The same for the CHAIN, in PEM, that an MTA has presented. Without a certificate, the digest is empty. Any thread. */
+struct tls_public_facts tls_public_examine_chain(struct bytes chain, const char *host);
 
 /* Append "public_certificates" to a JSON object: of many, only the default one and those that are invalid or expire
  * soon. T may be NULL. */

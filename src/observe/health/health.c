@@ -54,6 +54,7 @@ void health_judge(json_t *facts, struct health *h)
 		judge_frontends(h);
 		judge_mail_paths(h);
 		judge_queues(h);
+		judge_site(h);
 	}
 	judge_hosts(h);
 	judge_files(h);

@@ -39,6 +39,7 @@ const char *judge_account_upgrade(struct health *h);
 void judge_frontends(struct health *h);
 void judge_queues(struct health *h);
 void judge_mail_paths(struct health *h);
+void judge_site(struct health *h);
 void judge_hosts(struct health *h);
 void judge_files(struct health *h);
 

@@ -13,5 +13,6 @@ layer_sources += files(
   'judge_mail_path.c',
   'judge_routes.c',
   'judge_servers.c',
+  'judge_site.c',
 )
 layer_deps = [dep_jansson]

@@ -126,6 +126,25 @@ def test_domains_without_a_key_can_share_an_imported_one(m, tmp_path):
     assert keys(m, "keyed.example") == own and keys(m, "c.example")["active"]["value"] != record_of(key)
 
 
+def test_the_status_warns_while_a_domain_has_no_key(m):
+    def warnings():
+        return [problem["text"] for problem in m.roost("status", "--json")["health"]["problems"] if problem["kind"] == "dkim_key_missing"]
+
+    m.roost("dkim", "create")
+    wait_for(lambda: warnings() == [], "no warning")
+    m.add_user("bea@unsigned.example")
+    wait_for(lambda: warnings() == ["The mail of unsigned.example is not signed: it has no DKIM key"], "the warning")
+    m.registry.put("domain/zero.example", {"created": 1})
+    wait_for(lambda: "2 domains, such as unsigned.example" in "".join(warnings()), "the warning about both")
+    signer = m.front.values["dkim_signer"]
+    reload(m.front, dkim_signer=None)
+    without_signer = warnings()
+    reload(m.front, dkim_signer=signer)
+    assert without_signer == []
+    m.roost("dkim", "create")
+    wait_for(lambda: warnings() == [], "the end of the warning")
+
+
 def test_the_next_owner_of_a_name_inherits_no_key(m):
     m.roost("domain", "create", "sold.example")
     m.roost("dkim", "rotate", "sold.example")

@@ -1,0 +1,50 @@
+/* path_certificate.c - finds out which certificate Postfix presents to other sites. The site's MTA-STS policy and its
+ * TLSA records depend on it, and an operator may have given Postfix another one than the frontend has. */
+#include "path_certificate.h"
+
+#include <string.h>
+
+#include "clock.h"
+#include "fe_mx.h"
+#include "path_private.h"
+
+/* Postfix refuses STARTTLS while its filter is down, so it is asked only after the incoming probe has passed. */
+static const char *working_mx_address(const struct path_round *r)
+{
+	const char *address = NULL;
+
+	for (size_t i = 0; r != NULL && i < r->count; i++) {
+		if (strcmp(r->parts[i].name, "smtp") == 0)
+			address = r->parts[i].address;
+		if (strcmp(r->parts[i].name, "incoming") == 0 && r->parts[i].state != PATH_PASSED)
+			return NULL;
+	}
+	return address;
+}
+
+void path_observe_certificate(struct mail_path *p)
+{
+	char name[FE_MX_NAME_SIZE];
+	const struct client_stream_options options = { .scheme = "smtp",
+		                                       .address = working_mx_address(p->round),
+		                                       .helo_name = name,
+		                                       .tls = { .is_unverified = true },
+		                                       .examined_name = name,
+		                                       .open_timeout_ms = path_timeout_ms(p),
+		                                       .is_cancelled = path_is_stopping,
+		                                       .arg = p };
+	struct buffer chain = { 0 };
+	struct client_stream *s;
+	struct bytes reply;
+
+	if (options.address == NULL || p->is_stopping || !fe_mx_name(name))
+		return;
+	s = client_stream_new(&options);
+	if (client_stream_examine(s, &chain))
+		fe_mx_observe(p->fe, name, buffer_bytes(&chain));
+	client_stream_set_deadline(s, clock_mono_ms() + 1000);
+	if (chain.n > 0 && client_stream_write(s, BYTES_LIT("QUIT\r\n"), NULL))
+		(void)client_stream_peek(s, &reply, NULL);
+	client_stream_free(&s);
+	buffer_fini(&chain);
+}

@@ -1,0 +1,41 @@
+/* judge_site.c - what other sites need in order to trust this one: signatures, and a public certificate at each MX. */
+#include "health_private.h"
+
+static void judge_unsigned_domains(struct health *h, const json_t *domains)
+{
+	const long long count = health_number(domains, "count");
+	const char *first = health_string(domains, "first");
+	struct health_problem p = { HEALTH_WARNING, "dkim_key_missing", "dkim",
+		                    .advice = "Run `roost dkim create`, or import an existing key, and publish the "
+		                              "records that `roost dns` prints." };
+
+	if (count <= 0)
+		return;
+	if (count == 1)
+		p.text = health_say(h, "The mail of %s is not signed: it has no DKIM key", first);
+	else
+		p.text = health_say(h, "The mail of %lld domains, such as %s, is not signed: they have no DKIM key",
+		                    count, first);
+	health_add(h, p);
+}
+
+static void judge_mx_certificate(struct health *h, struct health_daemon *f)
+{
+	const char *name = health_string(f->page, "untrusted_mx");
+
+	if (name[0] == '\0')
+		return;
+	health_blame(h, f, HEALTH_WARNING, "mx_certificate_untrusted",
+	             health_say(h, "Postfix on %s (%s) presents no public certificate for %s", health_host(h, f),
+	                        f->name, name),
+	             "Senders that have cached an enforced MTA-STS policy cannot deliver there. Run deploy-certificate "
+	             "there again. It keeps a certificate that you have given to Postfix, so renew or remove that.");
+}
+
+void judge_site(struct health *h)
+{
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		judge_unsigned_domains(h, json_object_get(f->page, "unsigned_domains"));
+		judge_mx_certificate(h, f);
+	}
+}

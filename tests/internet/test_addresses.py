@@ -55,12 +55,17 @@ def test_the_postmaster_gets_complaints_and_the_mail_of_the_host(site):
     assert site.sh("ls /var/mail") == ""
 
 
-def test_the_operators_alias_for_root_wins(site):
-    user = new_user(site)
-    site.sh(f"cp /etc/aliases /root/aliases; echo 'root: {user}@example.org' >> /etc/aliases; newaliases; roost setup")
+def test_each_alias_for_root_keeps_its_mail(site):
+    """The host's programs write to root@example.org, because that is the domain in /etc/mailname."""
+    operator, user = new_user(site), new_user(site)
+    site.sh(f"""cp /etc/aliases /root/aliases; echo 'root: {operator}@example.org, root@example.org' >> /etc/aliases; newaliases
+                roost alias add root@example.org {user}; roost setup""")
     try:
         assert site.sh("postconf -h alias_maps").count("inline:") == 1
-        for recipient in "root", "root@localhost":
-            site.stored(user, send_locally(site, recipient))
+        for_host, for_domain = send_locally(site, "root@localhost"), [send_locally(site, "root"), site.deliver("root@example.org")]
+        site.stored(operator, for_host)
+        for subject in for_host, *for_domain:
+            site.stored(user, subject)
+        assert not any(site.folders(operator, subject) for subject in for_domain)
     finally:
-        site.sh("mv /root/aliases /etc/aliases; newaliases; postconf -X recipient_canonical_maps; postfix reload")
+        site.sh("mv /root/aliases /etc/aliases; newaliases; roost alias delete root@example.org")

@@ -200,8 +200,7 @@ static bool add_retired_settings(struct setup *s, struct postfix_plan *p, struct
 		const char *name = arena_str(&s->arena, bytes_make(line, strcspn(line, " ")));
 
 		if (name[0] != '\0' && !has_postfix_setting(p, name) &&
-		    !words_have(BYTES_LIT("myhostname mydestination alias_maps recipient_canonical_maps"),
-		                bytes_of(name)) &&
+		    !words_have(BYTES_LIT("myhostname mydestination alias_maps"), bytes_of(name)) &&
 		    !add_postfix_setting(p, (struct postfix_setting){ .name = name }, why))
 			return false;
 	}
@@ -277,29 +276,13 @@ static bool append_postfix_map(struct setup *s, struct postfix_plan *p, const ch
 	                           why);
 }
 
-/* Whether programs write to root@DOMAIN, for which Postfix would not read the operator's alias. */
-static bool bypasses_root_alias(struct setup *s, const char *domain)
-{
-	const char *origin = setup_run(s, SETUP_ARGS("postconf", "-xh", "myorigin"), NULL, NULL);
-	const char *aliases = setup_run(s, SETUP_ARGS("postconf", "-xh", "alias_database"), NULL, NULL);
-	struct bytes name = bytes_of(origin);
-
-	if (bytes_starts(name, BYTES_LIT("/")) && !setup_read(s, origin, &name, NULL))
-		return false;
-	return bytes_equal_nocase_str(bytes_trim(bytes_sub(name, 0, bytes_find(name, '\n'))), domain) &&
-	       aliases != NULL && setup_run(s, SETUP_ARGS("postalias", "-q", "root", aliases), NULL, NULL) != NULL;
-}
-
 /* The host's own mail for root and the postmaster would stay in /var/mail, where nobody reads it. */
 static bool add_postfix_aliases(struct setup *s, struct postfix_plan *p, const char *domain, struct fault *why)
 {
 	const char *root = setup_exists("/root/.forward") ? "" : arena_printf(&s->arena, ",root=postmaster@%s", domain);
 
 	return append_postfix_map(s, p, "alias_maps",
-	                          arena_printf(&s->arena, "inline:{postmaster=postmaster@%s%s}", domain, root), why) &&
-	       (!bypasses_root_alias(s, domain) ||
-	        append_postfix_map(s, p, "recipient_canonical_maps",
-	                           arena_printf(&s->arena, "inline:{root@%s=root@localhost}", domain), why));
+	                          arena_printf(&s->arena, "inline:{postmaster=postmaster@%s%s}", domain, root), why);
 }
 
 static bool check_postfix_conflicts(const struct setup *s, const struct postfix_plan *p, struct fault *why)

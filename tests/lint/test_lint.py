@@ -192,6 +192,7 @@ def test_metrics_are_documented():
     assert len(served) > 50
     found = [f"{at}: {m} is not in {table}" for m, at in {**served, **used}.items() if m not in rows]
     found += [f"{m}: {page} has {told.get(m)}, {table} has {rows.get(m)}" for m in {*told, *rows} if told.get(m) != rows.get(m)]
+    found += [f"{table} has {m} twice" for m in rows if read(table).count(f'{{ "{m}",') > 1]
     found += [f"{table}: nothing serves {m}" for m in rows if m not in served]
     found += [f"{table}: {m}: counters, and only they, end in _total" for m in rows if m.endswith("_total") != (rows[m][0] == "counter")]
     fail_on(found)

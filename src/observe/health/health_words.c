@@ -164,10 +164,20 @@ const char *health_failover_text(struct health *h, const struct health_server *s
 	                  health_string(last, "from"), did, health_string(last, "to"));
 }
 
+/* Only a frontend knows whether it checks its mail path, and with which result. */
+static bool leaves_path_unproved(const struct health *h, const struct health_problem *p)
+{
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		if (f->page == NULL && strcmp(p->kind, "status_unreadable") == 0 && strcmp(p->subject, f->name) == 0)
+			return true;
+	}
+	return strcmp(p->kind, HEALTH_PATH_UNPROVED) == 0;
+}
+
 const char *health_headline(const struct health *h)
 {
 	HEALTH_EACH (p, h->problems, h->problem_count) {
-		if (p->severity >= HEALTH_WARNING || strcmp(p->kind, HEALTH_PATH_UNPROVED) == 0)
+		if (p->severity >= HEALTH_WARNING || leaves_path_unproved(h, p))
 			return p->text;
 	}
 	return "All is well";

@@ -114,6 +114,7 @@ static const struct row {
 	  "c cut_off f1;",
 	  "" },
 	{ "closed status port", { SILENT("a1") }, "n status_unreadable a1;", "All is well" },
+	{ "unreadable frontend", { SILENT("f1") }, "n status_unreadable f1;", "OK: f1 is connected, but" },
 	{ "another's page", { SAYS("a1", "'member':'x','no_room':'x'") }, "n status_unreadable a1;", "another" },
 	{ "nobody was asked", { "'a1':{'status':null},'a2':{'status':null},'f1':{'status':null}" }, "", "" },
 	{ "behind", { ALONE }, "w member_behind a2;", "no second copy" },

@@ -1,15 +1,22 @@
 /* folder_expiry.c - walks the names of all mailboxes in batches, so it needs no state that a failover or a move could
- * lose. Whatever fails is left to the next walk. */
+ * lose. Whatever fails is left to the next walk.
+ *
+ * A folder with old mail can become the Trash by a rename or a new special use. So a walk notes in an attribute when it
+ * first finds that a folder expires, and no message counts as older than that note. */
 #include "folder_expiry.h"
 
+#include <stdio.h>
 #include <sys/param.h>
 
 #include "clock.h"
 #include "log.h"
 #include "mail_metadata.h"
 #include "move_gate.h"
+#include "store_records.h"
 #include "time_trust.h"
+#include "words.h"
 
+#define EXPIRING_SINCE "expiring"       /* ACCOUNT_USER's attribute of a folder: "USES TIME" */
 #define FOLDER_EXPIRY_MAX_NAMES 1000    /* in one view */
 #define FOLDER_EXPIRY_MAX_MESSAGES 1024 /* in one change, besides those of an unknown age */
 #define FOLDER_EXPIRY_MAX_PAUSE_MS (3600 * 1000)
@@ -21,7 +28,16 @@ struct expiry_batch {
 	mailbox_id_t mailbox;
 	struct uid_range uids[FOLDER_EXPIRY_MAX_MESSAGES];
 	size_t count;
+	bool changes_note; /* of MAILBOX, which then has no expired messages */
+	char note[48];     /* empty: it is removed */
 };
+
+/* Those of USES for which an age is set. */
+static unsigned expiring_uses(const struct config *c, unsigned uses)
+{
+	return uses & ((config_number(c, "trash_expire") > 0 ? SPECIAL_USE_TRASH : 0u) |
+	               (config_number(c, "junk_expire") > 0 ? SPECIAL_USE_JUNK : 0u));
+}
 
 /* The shorter of the ages that apply to USES; 0: none does. */
 static uint64_t expiry_age_s(const struct config *c, unsigned uses)
@@ -62,7 +78,6 @@ static void find_expired_messages(struct expiry_batch *x, struct store_view *v, 
 	struct view_messages it;
 	struct message m;
 
-	x->mailbox = mailbox;
 	store_view_messages(v, mailbox, 1, &it);
 	while (x->count < FOLDER_EXPIRY_MAX_MESSAGES && view_messages_next(&it, &m)) {
 		if (m.savedate == 0) {
@@ -78,7 +93,34 @@ static void find_expired_messages(struct expiry_batch *x, struct store_view *v, 
 	view_messages_end(&it);
 }
 
-/* Examine the names from FROM on, up to the first mailbox with expired messages, and set NEXT to the last one. */
+static void examine_folder(struct expiry_batch *x, struct store_view *v, struct bytes name, mailbox_id_t id)
+{
+	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(EXPIRING_SINCE) };
+	const unsigned uses = expiring_uses(x->backend->cfg, owners_use_of(x, v, name));
+	const uint64_t age_s = expiry_age_s(x->backend->cfg, uses), now = (uint64_t)clock_wall_s();
+	uint64_t noted_uses, since;
+	struct bytes note, word;
+	struct fault why;
+	const bool has_note = store_view_attribute(v, id, &of, &note, &why) == STORE_OK;
+
+	if ((age_s == 0 && !has_note) || move_gate_has_moved(x->backend, name))
+		return;
+	x->mailbox = id;
+	if (age_s == 0) {
+		x->changes_note = true;
+	} else if (!has_note || !words_next(&note, &word) || !bytes_to_u64(word, UINT32_MAX, &noted_uses) ||
+	           (uses & ~noted_uses) != 0 || !words_next(&note, &word) || !bytes_to_u64(word, now, &since)) {
+		x->changes_note = true;
+		(void)snprintf(x->note, sizeof(x->note), "%u %llu", uses, (unsigned long long)now);
+	} else {
+		const int64_t before = time_trust_cutoff((int64_t)age_s);
+
+		if ((int64_t)since < before)
+			find_expired_messages(x, v, id, before);
+	}
+}
+
+/* Examine the names from FROM on, up to the first mailbox that needs a change, and set NEXT to the last one. */
 static void examine_folder_names(struct expiry_batch *x, struct store_view *v, struct bytes from, struct buffer *next)
 {
 	struct view_names it;
@@ -87,11 +129,8 @@ static void examine_folder_names(struct expiry_batch *x, struct store_view *v, s
 
 	store_view_names_from(v, BYTES_NONE, from, &it);
 	for (size_t n = 1; next->n == 0 && view_names_next(&it, &name, &id); n++) {
-		const uint64_t age_s = expiry_age_s(x->backend->cfg, owners_use_of(x, v, name));
-
-		if (age_s > 0 && !move_gate_has_moved(x->backend, name))
-			find_expired_messages(x, v, id, time_trust_cutoff((int64_t)age_s));
-		if (x->count > 0 || n == FOLDER_EXPIRY_MAX_NAMES)
+		examine_folder(x, v, name, id);
+		if (x->count > 0 || x->changes_note || n == FOLDER_EXPIRY_MAX_NAMES)
 			buffer_add(next, name);
 	}
 	view_names_end(&it);
@@ -108,6 +147,21 @@ static bool expunge_expired(struct mail_task *t, const struct expiry_batch *x)
 	return mail_task_run(t, &(struct mail_step *){ &step }, 1);
 }
 
+static void write_expiry_note(struct mail_task *t, const struct expiry_batch *x)
+{
+	const struct attribute_change change = { .user = BYTES_LIT(ACCOUNT_USER),
+		                                 .name = BYTES_LIT(EXPIRING_SINCE),
+		                                 .value = bytes_of(x->note),
+		                                 .is_set = x->note[0] != '\0' };
+	struct intent in = {
+		.op = INTENT_ATTRIBUTE,
+		.attribute = { .mailbox = x->mailbox, .is_of_mailbox = true, .changes = { .at = &change, .count = 1 } }
+	};
+	struct mail_step step = { .start = mail_step_submit, .arg = &in };
+
+	(void)mail_task_run(t, &(struct mail_step *){ &step }, 1);
+}
+
 /* Handle one batch, and advance FROM. False: it was the last. */
 static bool expire_some_folders(struct backend *b, struct mail_task *t, struct buffer *from)
 {
@@ -119,6 +173,8 @@ static bool expire_some_folders(struct backend *b, struct mail_task *t, struct b
 	if (v != NULL)
 		examine_folder_names(&x, v, buffer_bytes(from), &next);
 	store_view_close(&v);
+	if (x.changes_note)
+		write_expiry_note(t, &x);
 	if (next.n > 0 && (x.count == 0 || !expunge_expired(t, &x) || x.count < FOLDER_EXPIRY_MAX_MESSAGES))
 		buffer_add_u8(&next, '\0'); /* continue after this name, not with it */
 	special_uses_fini(&x.uses);

@@ -1,4 +1,6 @@
 """trash_expire and junk_expire expunge what has been in those folders for too long, and nothing else."""
+import time
+
 import pytest
 
 from imap_commands import messages, must
@@ -60,3 +62,16 @@ def test_the_age_counts_from_the_move_and_a_doubted_clock_expires_nothing(m):
         wait_for(lambda: messages(c, "Junk") == 0, "a walk has passed")
         add(c, "Junk")
     assert messages(c, "Trash") == 1
+
+
+@pytest.mark.parametrize("command, folder", [("RENAME Old Trash", "Trash"), ('SETMETADATA Old (/private/specialuse "\\\\Trash")', "Old")], ids=["name", "use"])
+def test_old_mail_gets_the_whole_time_when_its_folder_becomes_the_trash(m, command, folder):
+    c = m.raw().login("fred")
+    add(c, "Old")
+    add(c, "Junk")
+    reload(m.first, trash_expire="2s", junk_expire="2s")
+    wait_for(lambda: messages(c, "Junk") == 0, "the mail is old enough")
+    began = time.monotonic()
+    must(c, command)
+    wait_for(lambda: messages(c, folder) == 0, "the trash is empty")
+    assert time.monotonic() - began >= 2

@@ -9,6 +9,7 @@ local roost = { public_name = '@PUBLIC_NAME@' }
 
 local MAP_HOST, MAP_PORT = ('@SOCKETMAP@'):match('^(.*):(%d+)$')
 local MAP_TIMEOUT_S = 10
+local PROBE_LOCAL_PART = '^roost%-probe=' .. ('%x'):rep(32) .. '$'
 local DEFER_PRIORITY, REFUSE_PRIORITY = 2, 3
 local WAYS = { ['roost-submission'] = 'submission', ['roost-site'] = 'site' }
 local STAGES = {
@@ -109,10 +110,10 @@ function roost.way(task)
   return WAYS[daemon_name(task)] or is_from_loopback(task) and task:get_from_ip():get_port() == 0 and 'local' or 'incoming'
 end
 
--- Postfix accepts such a recipient only while the frontend waits for it.
+-- Postfix accepts such a recipient only while the frontend waits for it. A catch-all may accept similar ones.
 function roost.is_probe(task)
   local recipients = task:get_recipients('smtp') or {}
-  return #recipients == 1 and recipients[1].user:find('^roost%-probe=') ~= nil and is_from_loopback(task)
+  return #recipients == 1 and recipients[1].user:find(PROBE_LOCAL_PART) ~= nil and is_from_loopback(task)
 end
 
 -- Whether the message goes to Junk. This is known from the stage 'last' on.

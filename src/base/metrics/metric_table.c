@@ -105,8 +105,6 @@ const struct metric_row metric_rows[] = {
 	{ "roost_outbox_failed_total", "counter", "jobs that were given up" },
 	{ "roost_sending_limited_total", "counter",
 	  "attempts to send that a user's or a domain's hourly limit has refused or delayed" },
-	{ "roost_sending_limited_total", "counter",
-	  "attempts to send that a user's or a domain's hourly limit has refused or delayed" },
 
 	/* Frontends */
 	{ "roost_frontend_imap_sessions", "gauge", "open IMAP sessions" },

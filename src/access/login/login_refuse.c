@@ -40,6 +40,8 @@ void login_note_failure(struct login *l, enum login_reason reason, const struct 
 	bool is_genuine = reason == REASON_EXPIRED || reason == REASON_SCOPE;
 	unsigned there = is_genuine ? 0 : throttle_failed(s->throttle, &l->address, clock_mono_ms(), l->what);
 
+	if (l->given_name != 0)
+		throttle_forget_proof(s->throttle, &l->address, l->given_name);
 	l->is_counted = true;
 	l->accepted = 0;
 	l->failures++;

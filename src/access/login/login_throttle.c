@@ -306,6 +306,17 @@ bool throttle_is_proved(struct throttle *g, const struct throttle_address *a, ui
 	return is_proved;
 }
 
+void throttle_forget_proof(struct throttle *g, const struct throttle_address *a, uint64_t who)
+{
+	struct proof *p;
+
+	(void)pthread_mutex_lock(&g->lock);
+	p = find_proof(map_get(&g->entries, bytes_make(a->bytes, a->n)), proof_of(who, 0).who);
+	if (p != NULL)
+		p->what = 0;
+	(void)pthread_mutex_unlock(&g->lock);
+}
+
 void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64_t now)
 {
 	struct entry *e;

@@ -52,6 +52,7 @@ unsigned throttle_failed(struct throttle *g, const struct throttle_address *a, u
  * secret for that name ends this, or the missing delay would mark the right one among many guesses. */
 void throttle_prove(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what);
 bool throttle_is_proved(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what);
+void throttle_forget_proof(struct throttle *g, const struct throttle_address *a, uint64_t who);
 /* One of `proxyservers` has authenticated from there, so that many users' attempts will come from there: trusted for a
  * day. */
 void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64_t now_ms);

@@ -1,5 +1,6 @@
 """Behind reverse proxies and webmail: whose word about a client's address and scheme is believed, and where it counts."""
 import contextlib
+import functools
 import json
 import re
 import subprocess
@@ -21,8 +22,8 @@ def start_cluster():
     return m
 
 
-def roost(m, *words):
-    return subprocess.run([ROOST, *words, "-C", m.dir + "/admin.conf"], capture_output=True, text=True, check=True).stdout
+def roost(m, *words, text=""):
+    return subprocess.run([ROOST, *words, "-C", m.dir + "/admin.conf"], input=text + "\n", capture_output=True, text=True, check=True).stdout
 
 
 def forwarded(client, scheme="https"):
@@ -83,23 +84,40 @@ def test_clients_that_share_a_connection_do_not_share_failures(m):
         assert refusal(m, "direct") == (PROXY, 0)
 
 
-def test_a_proved_password_is_not_delayed_on_new_connections(m):
-    def ask(password):
-        with Http1(m.front.http, source=PROXY) as c:
-            return c.get(LOGIN, authorization("fred", password), *forwarded("192.0.2.12")).status
+def ask_anew(m, client, name, password):
+    with Http1(m.front.http, source=PROXY) as c:
+        return c.get(LOGIN, authorization(name, password), *forwarded(client)).status
 
-    def turned_away():
-        return len(re.findall(r"turned_away .*address=192\.0\.2\.12", m.front.text()))
 
-    assert (ask("mistyped"), ask(PASSWORD)) == (401, 200)
+@contextlib.contextmanager
+def turned_away(m, client):
+    """CLIENT, which has failed before, has so many waiting logins that each further one is refused."""
     reload(m.front, login_delay_ms=60000, login_delay_max_ms=60000)
     with contextlib.ExitStack() as stack:
         stack.callback(reload, m.front, login_delay_ms=10, login_delay_max_ms=None)
         for i in range(6):
-            stack.enter_context(Http1(m.front.http, source=PROXY)).send(head(LOGIN, authorization(f"other{i}"), *forwarded("192.0.2.12")))
-        wait_for(turned_away, "the address has too many waiting logins")
+            stack.enter_context(Http1(m.front.http, source=PROXY)).send(head(LOGIN, authorization(f"other{i}"), *forwarded(client)))
+        wait_for(lambda: re.search(rf"turned_away .*address={re.escape(client)}", m.front.text()), "the address has too many waiting logins")
+        yield
+
+
+def test_a_proved_password_is_not_delayed_on_new_connections(m):
+    ask = functools.partial(ask_anew, m, "192.0.2.12", "fred")
+    assert (ask("mistyped"), ask(PASSWORD)) == (401, 200)
+    with turned_away(m, "192.0.2.12"):
         assert [ask(PASSWORD) for _ in range(3)] == [200] * 3
         assert (ask("guess"), ask(PASSWORD)) == (429, 429), "the right password must not stand out among guesses"
+
+
+def test_a_proved_password_is_delayed_once_it_has_failed(m):
+    ask = functools.partial(ask_anew, m, "192.0.2.13", "ann")
+    roost(m, "user", "create", "ann", text=PASSWORD)
+    wait_for(lambda: m.imap("ann", member=m.front), "the frontend knows her").logout()
+    assert (ask("mistyped"), ask(PASSWORD)) == (401, 200)
+    roost(m, "user", "passwd", "ann", text="second")
+    wait_for(lambda: ask(PASSWORD) == 401, "the frontend has the new password")
+    with turned_away(m, "192.0.2.13"):
+        assert ask(PASSWORD) == 429
 
 
 def test_each_stream_has_its_own_client(m):

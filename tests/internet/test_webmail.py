@@ -8,7 +8,7 @@ import pytest
 
 from api import basic
 from internet import PUBLIC_NAME, new_subject
-from packaged import PASSWORD
+from packaged import PASSWORD, blocks
 from roost import wait_for
 from webmail import ORIGIN, Roundcube, check_proxy, refused_logins
 
@@ -26,11 +26,14 @@ def presented(site, name):
 
 @pytest.fixture(scope="module")
 def site(site):
-    """Webmail stays, because other tests must pass with it too."""
+    """Afterwards, webmail is removed as the manual says."""
     site.earlier_certificate = deploy(site, "earlier", "earlier.webmail.example")
     assert f"Webmail       {ORIGIN}/" in site.sh("roost setup --webmail")
     yield site
-    site.sh("rm -rf /etc/roost/public/{earlier,later}; systemctl reload nginx roost-frontend")
+    site.sh("rm -rf /etc/roost/public/{earlier,later}")
+    site.sh("".join(blocks("reference/webmail.md", "Remove webmail")))
+    assert site.get(ORIGIN + "/").headers["Location"] == "/account/"
+    assert "nginx" not in site.sh("cat /etc/roost/mail-programs")
 
 
 def logged_in(site, user):
@@ -47,14 +50,15 @@ def test_only_roundcubes_public_files_are_served(site):
     assert site.get(ORIGIN + "/").headers["Location"] == "/webmail/"
     assert site.get(f"http://{PUBLIC_NAME}/webmail/").headers["Location"] == ORIGIN + "/webmail/"
     assert site.get(ORIGIN + "/webmail/skins/elastic/images/logo.svg").status == 200
-    for path in "config/config.inc.php", "plugins/roost/roost.php", "plugins/managesieve/composer.json", "installer/", "logs/errors.log", "index.php/x":
+    for path in "config/config.inc.php", "plugins/roost/roost.php", "plugins/managesieve/composer.json", "installer/", "logs/errors.log", "index.php/x", \
+            "temp/", "skins/../config/debian-db.php", "skins/..%2f..%2fwebmail/config/x.css", "plugins/managesieve/config.inc.php":
         assert site.get(f"{ORIGIN}/webmail/{path}").status == 404
 
 
 def test_a_wrong_password_counts_against_the_browsers_address(site):
     site.add_user("walter")
     site.add_address("192.0.2.122")
-    browser = Roundcube(site, "192.0.2.122")
+    browser = Roundcube(site, "192.0.2.122", {"X-Forwarded-For": "198.51.100.1", "X-Real-IP": "198.51.100.2"})
     assert not browser.log_in("walter", "mistyped") and browser.log_in("walter@example.org")
     assert wait_for(lambda: refused_logins(site, "walter"), "the log line") == [("imap", "192.0.2.122", "1")]
     assert 'href="/account/"' in browser.request("_task=settings").text
@@ -140,6 +144,24 @@ def test_old_tls_is_refused(site):
 
     site.sh(handshake("tls1_2"))
     assert "alert protocol version" in site.host.fails(handshake("tls1_1"))
+
+
+@pytest.fixture
+def frequent_checks(site):
+    site.sh("echo 'mail_probe_interval_s: 1' >>/etc/roost/frontend.conf; systemctl reload roost-frontend")
+    yield
+    site.sh("sed -i /^mail_probe_interval_s/d /etc/roost/frontend.conf; systemctl reload roost-frontend")
+
+
+def test_the_status_names_a_stopped_program(site, frequent_checks):
+    def problems():
+        return {p["subject"]: p for p in json.loads(site.sh("roost status --json"))["health"]["problems"] if p["kind"] == "mail_program_down"}
+
+    for unit in "nginx", site.sh("cd /usr/lib/systemd/system; basename php*-fpm.service .service").strip():
+        with site.stopped(unit):
+            [(subject, problem)] = wait_for(problems, f"the status names {unit}", 90, pause=0.5).items()
+        assert subject == f"front1/{unit}" and "webmail" in problem["text"] and f"systemctl restart {unit} " in problem["advice"]
+        wait_for(lambda: not problems(), f"the status sees {unit} again", 90, pause=0.5)
 
 
 def test_setup_names_the_missing_packages(site):

@@ -14,14 +14,14 @@ ORIGIN = f"https://{PUBLIC_NAME}"
 
 
 class Roundcube:
-    """A browser without JavaScript, at the address SOURCE."""
+    """A browser without JavaScript, at the address SOURCE. It adds HEADERS to each request."""
 
-    def __init__(self, site, source=CLIENT):
-        self.site, self.source, self.cookies, self.token = site, source, {}, ""
+    def __init__(self, site, source=CLIENT, headers={}):
+        self.site, self.source, self.headers, self.cookies, self.token = site, source, headers, {}, ""
 
     def request(self, query, body=None, type="application/x-www-form-urlencoded"):
         """With a BODY, which may be a dictionary, it is a POST."""
-        headers = {"Cookie": "; ".join(map("=".join, self.cookies.items())), "X-Roundcube-Request": self.token, "Content-Type": type}
+        headers = {"Cookie": "; ".join(map("=".join, self.cookies.items())), "X-Roundcube-Request": self.token, "Content-Type": type, **self.headers}
         if isinstance(body, dict):
             body = urllib.parse.urlencode({"_token": self.token, **body})
         r = self.site.get(f"{ORIGIN}/webmail/?{query}", "GET" if body is None else "POST", body, headers, source=self.source)

@@ -227,6 +227,7 @@ static size_t find_own_host(struct setup *s)
 /* Print the command for each other host that has new files or does not run, and return their number. */
 static size_t print_invitations(struct setup *s, const struct setup_folder *folders, size_t own)
 {
+	bool needs_webmail = false;
 	size_t count = 0;
 
 	for (size_t i = 0; i < s->hosts.count; i++) {
@@ -241,7 +242,11 @@ static size_t print_invitations(struct setup *s, const struct setup_folder *fold
 			(void)printf(
 				"\nThese hosts have new files, or do not run yet. Install the package on each, and run here:\n");
 		print_invitation(s, host);
+		needs_webmail |= webmail_is_planned(s) && setup_list_has(&s->frontends, host);
 	}
+	if (needs_webmail)
+		(void)printf("Before that, each frontend's host needs the packages of webmail:\n    " WEBMAIL_INSTALL
+		             "\n");
 	return count;
 }
 

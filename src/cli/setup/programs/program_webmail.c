@@ -43,8 +43,8 @@ bool webmail_check_packages(struct setup *s, struct fault *why)
 
 	return missing == NULL ||
 	       fault_set(why, FAULT_OPERATOR,
-	                 "webmail needs %s; run `DEBIAN_FRONTEND=noninteractive apt-get install " WEBMAIL_PACKAGES "`",
-	                 missing);
+	                 "webmail needs %s on %s; run `" WEBMAIL_INSTALL "` there, and repeat this command", missing,
+	                 setup_machine_name(s));
 }
 
 /* Public certificates may be older than webmail. */

@@ -62,6 +62,7 @@ bool programs_start(struct setup *s, const struct setup_folder *f, struct fault 
 
 /* In this order, apt chooses neither Apache nor MySQL. */
 #define WEBMAIL_PACKAGES "nginx php-fpm roundcube-sqlite3 roundcube-plugins"
+#define WEBMAIL_INSTALL "DEBIAN_FRONTEND=noninteractive apt-get install " WEBMAIL_PACKAGES
 #define WEBMAIL_FILE "nginx.settings" /* a host's folder has it if the plan has webmail */
 
 /* TEXT, which is an executable, a unit or a path of a row, with this host's version of PHP in the place of @PHP@. */

@@ -93,6 +93,15 @@ def test_roost_and_postfix_have_one_limit(site):
     assert 0.9 * limit < attachments * 78 / 57 < limit - 100_000
 
 
+def test_setup_warns_if_postfix_accepts_more_than_roost(site):
+    limit = site.sh("postconf -h message_size_limit").strip()
+    site.sh("postconf message_size_limit=60000000")
+    try:
+        assert "Postfix accepts larger messages (message_size_limit = 60000000)" in site.sh("roost setup")
+    finally:
+        site.sh(f"postconf message_size_limit={limit}; postfix reload")
+
+
 @pytest.mark.parametrize("user, command", [("wade", "echo 'another long password' | roost user passwd"), ("wanda", "roost user disable")])
 def test_a_session_ends_with_its_password(site, user, command):
     site.add_user(user)
@@ -172,6 +181,6 @@ def test_setup_names_the_missing_packages(site):
 
 def test_setup_can_be_repeated(site):
     printed = site.sh("roost setup")
-    assert "nginx: running" in printed and "wrote" not in printed and "updated" not in printed
+    assert "nginx: running" in printed and "wrote" not in printed and "updated" not in printed and "larger messages" not in printed
     assert "has webmail" in site.host.fails("roost setup --behind-proxy")
     logged_in(site, "fred")

@@ -80,11 +80,11 @@ static void add_daemon_keys(struct host_files *h, const char *accounts)
 /* Without metadata_server a later server with an earlier name would take that task. */
 static void add_node_keys(struct host_files *h)
 {
-	if (h->s->domain != NULL) {
+	if (h->s->domain != NULL)
 		buffer_addf(&h->text, "virtdomains: userid\ndefaultdomain: %s\npublic_name: %s\n", h->s->domain,
 		            h->s->public_names.at[0]);
+	if (h->s->has_shared_size_limit)
 		buffer_add_str(&h->text, "maxmessagesize: " SETUP_MAX_MESSAGE "\n");
-	}
 	if (h->s->domain != NULL)
 		buffer_add_str(&h->text, "user_max_sent_per_hour: 500\ndomain_max_sent_per_hour: 5000\n");
 	buffer_addf(&h->text, "metadata_server: %s\n\nadvertised_host: %s\n", h->s->servers.at[0],

@@ -163,7 +163,7 @@ bool setup_plan_takes(const char *kind)
 {
 	return bytes_has_word(
 		BYTES_LIT(
-			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web"),
+			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit"),
 		bytes_of(kind));
 }
 
@@ -192,6 +192,11 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		s->has_strict_accounts = strcmp(value, "strict") == 0;
 		return s->has_strict_accounts ||
 		       fault_set(why, FAULT_CLIENT, "write \"accounts strict\", or remove the line");
+	}
+	if (strcmp(kind, "size-limit") == 0) {
+		s->has_shared_size_limit = strcmp(value, "shared") == 0;
+		return s->has_shared_size_limit ||
+		       fault_set(why, FAULT_CLIENT, "write \"size-limit shared\", or remove the line");
 	}
 	for (char *comma = text; (comma = strchr(comma, ',')) != NULL;)
 		*comma = ' ';
@@ -281,6 +286,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_addf(&text, "web %s\n", s->web == SETUP_WEBMAIL ? "webmail" : "proxy");
 	if (s->has_strict_accounts)
 		buffer_add_str(&text, "accounts strict\n");
+	if (s->has_shared_size_limit)
+		buffer_add_str(&text, "size-limit shared\n");
 	if (s->has_encrypted_backups)
 		buffer_addf(&text, "backup %s\n", s->backup_storage != NULL ? "shared" : "local");
 	if (s->smarthost != NULL)

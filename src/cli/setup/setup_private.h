@@ -70,6 +70,7 @@ struct setup {
 	enum setup_web web;
 	bool has_strict_accounts; /* as new sites do; those of earlier releases keep their rules */
 	bool has_encrypted_backups;
+	bool has_shared_size_limit;  /* maxmessagesize is lowered to the limit that Postfix gets */
 	const char *backup_storage;  /* the lines of configuration that describe it; NULL: a directory of one host */
 	const char *smarthost;       /* as Postfix writes it; NULL: there is none */
 	const char *smarthost_login; /* the file that this run was given; NULL: none */

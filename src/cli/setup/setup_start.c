@@ -1,5 +1,6 @@
 /* setup_start.c - installs a host's folder and starts everything in it. All checks that are possible beforehand come
  * before the first change, and a run that has failed is completed by the next. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -159,6 +160,20 @@ static const struct setup_daemon *daemon_to_start(const struct host_start *h, si
 	return &h->daemons[i >= first && i < end ? first + end - 1 - i : i];
 }
 
+/* The operator may have changed either limit. For Postfix, 0 means that there is none. */
+static void compare_size_limits(struct setup *s, const struct config *frontend)
+{
+	const char *text = setup_run(s, SETUP_ARGS("postconf", "-xh", "message_size_limit"), NULL, NULL);
+	const uint64_t own = config_number(frontend, "maxmessagesize");
+	uint64_t limit;
+
+	if (bytes_to_u64(bytes_of(text), UINT64_MAX, &limit) && (limit == 0 || limit > own))
+		(void)printf("warning: Postfix accepts larger messages (message_size_limit = %s) than Roost "
+		             "(maxmessagesize: %" PRIu64 "), so they are bounced. Lower the first, or raise the second "
+		             "on all frontends and backends.\n",
+		             text, own);
+}
+
 /* etcd reads its CA only when it starts. */
 static bool start_host_units(struct setup *s, const struct host_start *h, struct fault *why)
 {
@@ -172,8 +187,12 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 			return false;
 	}
 	(void)fputs(h->missing, stdout);
-	return h->postfix == NULL || (programs_start(s, &h->folder, why) && setup_postfix_apply(s, h->postfix, why) &&
-	                              (!h->replaces_opendkim || retire_opendkim(s, why)));
+	if (h->postfix == NULL)
+		return true;
+	if (!programs_start(s, &h->folder, why) || !setup_postfix_apply(s, h->postfix, why))
+		return false;
+	compare_size_limits(s, h->daemons[h->count - 1].config);
+	return !h->replaces_opendkim || retire_opendkim(s, why);
 }
 
 /* Add those of REST that do not answer. Its words are HOST, HOST:PORT or NAME=HOST:PORT. */

@@ -151,6 +151,15 @@ def test_only_a_new_site_gets_strict_accounts(tmp_path):
     assert are_strict() == {False}
 
 
+def test_only_a_new_site_gets_a_lower_size_limit(tmp_path):
+    def are_limited():
+        roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")
+        return {"maxmessagesize" in f.read_text() for f in tmp_path.glob("hosts/a.test/[bf]*.conf")}
+    assert are_limited() == are_limited() == {True}
+    edit(tmp_path / "plan", "size-limit shared\n", "")
+    assert are_limited() == are_limited() == {False}
+
+
 def test_a_cluster_without_a_domain_gets_no_new_port(tmp_path):
     roost("setup", "--dir", tmp_path, "--mupdate", "a.test", "--server", "a=a.test", "--frontend", "a.test")
     roost("setup", "--dir", tmp_path, "--renew")

@@ -65,6 +65,23 @@ def test_a_result_field_in_the_obsolete_syntax_is_removed_too(site, user):
     assert "made.up" not in found.as_string()
 
 
+def reconfigure_postfix(site, command):
+    """Returns when no process with the former settings is left to take a message."""
+    site.sh(command)
+    former = site.sh("pidof smtpd cleanup lmtp || true").split()
+    site.sh("postfix reload")
+    wait_for(lambda: not set(former) & set(site.sh("ls /proc").split()), "Postfix has replaced its processes", 60)
+
+
+def test_a_host_without_the_filter_removes_the_field_that_backends_trust(site, user):
+    reconfigure_postfix(site, "cp /etc/postfix/main.cf /root/with-filter.cf; postconf filter_milter=")
+    try:
+        _, found = site.stored(user, send(site, "pat@example.net", user, above=b"x-roost-verified-from : boss@made.up\r\nX-Roost-Verified-From:\r\n boss@made.up\r\n"))
+    finally:
+        reconfigure_postfix(site, "cp /root/with-filter.cf /etc/postfix/main.cf")
+    assert found["Authentication-Results"] is None and "made.up" not in found.as_string()
+
+
 def test_a_user_cannot_forge_results_for_a_colleague(site, user):
     _, found = site.stored(user, site.submit("fred", user, X_Roost_Verified_From="boss@made.up", Authentication_Results="mail.example.org; made.up"))
     assert "made.up" not in found.as_string()

@@ -90,7 +90,32 @@ static bool spf_count_lookup(struct spf_run *run)
 	return ++run->lookups <= SPF_MAX_LOOKUPS;
 }
 
-/* TERM has no qualifier. */
+static bool spf_is_modifier(struct bytes term)
+{
+	return bytes_find(term, '=') < bytes_find(term, ':');
+}
+
+/* One invalid term spoils the record for all hosts, even behind the term that matches (RFC 7208 section 4.6). */
+static struct bytes spf_first_invalid(struct bytes terms)
+{
+	struct bytes word;
+
+	while (words_next(&terms, &word)) {
+		const struct bytes term = bytes_from(word, strchr("+-~?", word.p[0]) != NULL);
+		const struct bytes head = bytes_sub(term, 0, bytes_find(term, '/'));
+		const struct bytes name = bytes_sub(head, 0, bytes_find(head, ':'));
+		struct ip_network network;
+
+		if (!spf_is_modifier(word) && !bytes_equal_nocase_str(term, "all") &&
+		    !words_have(BYTES_LIT("a mx include ptr exists"), name) &&
+		    !(words_have(BYTES_LIT("ip4 ip6"), name) &&
+		      ip_network_parse(bytes_from(term, name.n + 1), &network)))
+			return word;
+	}
+	return BYTES_NONE;
+}
+
+/* TERM is valid, and has no qualifier. */
 static int spf_match(struct spf_run *run, const char *domain, struct bytes term)
 {
 	const struct bytes head = bytes_sub(term, 0, bytes_find(term, '/')), lengths = bytes_from(term, head.n);
@@ -104,9 +129,6 @@ static int spf_match(struct spf_run *run, const char *domain, struct bytes term)
 	if (words_have(BYTES_LIT("ip4 ip6"), name) && ip_network_parse(bytes_from(term, name.n + 1), &network))
 		return (run->client.n > 0 ? ip_network_has(&network, &run->client) : network.bits == 0) ? '+'
 		                                                                                        : SPF_NO_MATCH;
-	if (!words_have(BYTES_LIT("a mx include ptr exists"), name))
-		return spf_stop(run, SPF_INVALID,
-		                arena_printf(&run->resolver->arena, "\"%.*s\" is not valid", BYTES_FMT(term)));
 	if (!spf_count_lookup(run))
 		return SPF_INVALID;
 	if (words_have(BYTES_LIT("ptr exists"), name) || bytes_find(term, '%') < term.n) {
@@ -124,14 +146,18 @@ static int spf_match(struct spf_run *run, const char *domain, struct bytes term)
 static int spf_evaluate(struct spf_run *run, const char *domain, const char *record)
 {
 	struct bytes rest = bytes_from(bytes_of(record), strlen("v=spf1")), term, redirect = BYTES_NONE;
+	const struct bytes invalid = spf_first_invalid(rest);
 
+	if (invalid.n > 0)
+		return spf_stop(run, SPF_INVALID,
+		                arena_printf(&run->resolver->arena, "\"%.*s\" is not valid", BYTES_FMT(invalid)));
 	while (words_next(&rest, &term)) {
 		const bool has_qualifier = strchr("+-~?", term.p[0]) != NULL;
 		int outcome;
 
 		if (bytes_starts_nocase(term, BYTES_LIT("redirect=")))
 			redirect = bytes_from(term, strlen("redirect="));
-		if (bytes_find(term, '=') < bytes_find(term, ':'))
+		if (spf_is_modifier(term))
 			continue;
 		outcome = spf_match(run, domain, bytes_from(term, has_qualifier));
 		if (outcome != SPF_NO_MATCH)

@@ -144,6 +144,7 @@ def test_the_published_records_are_right(m, published):
     ("example.org", "TXT", ["v=spf1 mx include:relay.example.net +all"], "different"),
     ("example.org", "TXT", ["v=spf1 mx include:relay.example.net include:example.org ~all"], "different"),
     ("example.org", "TXT", ["v=spf1 mx include:relay.example.net ip:1 ~all"], "different"),
+    ("example.org", "TXT", ["v=spf1 mx include:relay.example.net ~all ip4:192.0.2"], "different"),
     ("example.org", "TXT", ["v=spf1 mx include:relay.example.net ~all", "v=spf1 -all"], "different"),
     ("example.org", "TXT", ["v=spf1 exists:%{i}.example.org include:relay.example.net ~all"], "unknown"),
     ("example.org", "TXT", ["verification=1"], "missing"),

@@ -1,11 +1,12 @@
 """`roost queue`, the status of the queue, and `roost trace` with the real Postfix."""
+import base64
 import json
 import shlex
 import smtplib
 
 import pytest
 
-from internet import message, new_subject
+from internet import PASSWORD, PUBLIC_NAME, message, new_subject
 from roost import wait_for
 
 
@@ -80,6 +81,26 @@ def test_all_mail_of_a_user_is_found_whatever_its_sender(site, user):
     [other] = queued(site, f"--to later-{user}@example.net")
     assert other["user"] == "fred" and other["state"] != "held"
     site.sh(f"roost queue delete {other['id']}")
+
+
+def test_mail_from_jmap_is_found_by_its_user(site, user):
+    login = {"Authorization": "Basic " + base64.b64encode(f"{user}:{PASSWORD}".encode()).decode(), "Content-Type": "application/json"}
+    session = json.loads(site.get(f"https://{PUBLIC_NAME}/jmap/session", headers=login).body)
+
+    def call(method, **arguments):
+        request = {"using": list(session["capabilities"]), "methodCalls": [[method, {"accountId": next(iter(session["accounts"])), **arguments}, "0"]]}
+        return json.loads(site.get(session["apiUrl"], "POST", json.dumps(request), login).body)["methodResponses"][0][1]
+    draft = {"mailboxIds": {call("Mailbox/get")["list"][0]["id"]: True}, "from": [{"email": f"{user}@example.org"}], "to": [{"email": "later@example.net"}]}
+    submission = {"emailId": call("Email/set", create={"k": draft})["created"]["k"]["id"], "identityId": call("Identity/get")["list"][0]["id"]}
+    assert call("EmailSubmission/set", create={"k": submission})["created"]
+    [waiting] = deferred(site, user, 1)
+    assert [e["queue"] for e in traced(site, f"--user {user}", "mta.accepted", "mta.deferred")["mta.accepted"]] == [waiting["id"]]
+    assert site.sh(f"roost queue hold --user {user}") == "Held 1 message."
+
+
+def test_the_journal_keeps_every_line_of_postfix(site):
+    unit = site.sh("ps -o unit= $(cat /var/spool/postfix/pid/master.pid)")
+    assert int(site.sh(f"readlink /run/systemd/units/log-rate-limit-burst:{unit}")) >= 1000000
 
 
 def test_outgoing_mail_is_traced_to_the_answer_of_the_other_server(site, user):

@@ -12,28 +12,49 @@
 #include "json.h"
 #include "local_socket.h"
 #include "queue_service.h"
+#include "trace_line.h"
 
 #define MAX_QUEUE_PROCESSES 16
 #define QUEUE_REQUEST_S 10
 #define QUEUE_REAP_MS 10000
 #define MAX_CGROUP_FILE 65536
 
+/* A line feed, and then a line for each hierarchy of control groups, in A. After an error, there are no lines. */
+static struct bytes control_groups_of(pid_t pid, struct arena *a)
+{
+	struct buffer text = { 0 };
+	const bool ok = file_read_all(arena_printf(a, "/proc/%d/cgroup", pid), MAX_CGROUP_FILE, &text, NULL, NULL);
+	const char *lines = ok ? arena_printf(a, "\n%.*s", BYTES_FMT(buffer_bytes(&text))) : "\n";
+
+	buffer_fini(&text);
+	return bytes_of(lines);
+}
+
+/* The unit's group must be next to this service's own. A user's session or a container can give any name to a group
+ * that is further down. */
+static bool is_in_unit(pid_t pid, const char *unit)
+{
+	struct arena a = { 0 };
+	const struct bytes groups = control_groups_of(pid, &a);
+	bool is_found = false;
+
+	for (struct bytes own = bytes_from(control_groups_of(getpid(), &a), 1); own.n > 0 && !is_found;) {
+		const struct bytes line = trace_take(&own, '\n'), slice = bytes_sub(line, 0, bytes_rfind(line, '/'));
+		const char *wanted = arena_printf(&a, "\n%.*s/%s\n", BYTES_FMT(slice), unit);
+
+		is_found = bytes_search(groups, bytes_of(wanted)) < groups.n;
+	}
+	arena_fini(&a);
+	return is_found;
+}
+
 /* All of Roost's daemons have the same account, so the frontend is recognized by its control group. */
 static bool is_peer_admitted(int fd, const char *unit)
 {
-	struct buffer groups = { 0 };
-	struct arena a = { 0 };
 	pid_t pid = 0;
-	bool is_admitted = local_is_ours(fd, &pid);
+	const bool is_ours = local_is_ours(fd, &pid);
 
-	if (unit != NULL)
-		is_admitted = file_read_all(arena_printf(&a, "/proc/%d/cgroup", pid), MAX_CGROUP_FILE, &groups, NULL,
-		                            NULL) &&
-		              bytes_search(buffer_bytes(&groups),
-		                           bytes_of(arena_printf(&a, "/system.slice/%s\n", unit))) < groups.n;
-	buffer_fini(&groups);
-	arena_fini(&a);
-	return is_admitted;
+	return unit != NULL ? is_in_unit(pid, unit) : is_ours;
 }
 
 static void send_queue_error(int fd, const char *text)

@@ -32,7 +32,8 @@ def page(m, queue):
         page.assert_clean()
 
 
-def test_hold_release_trace_and_delete(queue, page):
+def test_hold_release_trace_and_delete(m, queue, page):
+    m.add_frontend({})
     queue.add("4YLq2M0cJbz6tWx", age=11000, reason="connect to mx.example.net[192.0.2.9]:25: Connection timed out", sasl_username="ann")
     queue.add("4YLq7R3dKfz6tXb", "", ["kim@example.com", "lee@example.com"], reason=f"host mx.example.com said: 451 {MARKUP}")
     queue.log("submission/smtpd 4YLq2M0cJbz6tWx: client=laptop[192.0.2.7], sasl_method=PLAIN, sasl_username=ann",
@@ -40,6 +41,7 @@ def test_hold_release_trace_and_delete(queue, page):
               "smtp 4YLq2M0cJbz6tWx: to=<pat@example.net>, relay=none, dsn=4.4.1, status=deferred (Connection timed out)")
     page.click("Mail queue")
     page.wait_text("tbody", MARKUP)
+    page.wait_text("main", "frontend2 has no queue_socket")
     page.click("Hold 4YLq2M0cJbz6tWx")
     page.wait_text("tbody", "Held")
     page.look("queue")

@@ -194,7 +194,8 @@ static int report_queue_result(const struct args *a, const struct queue_hosts *h
 		queues += h->state != QUEUE_HOST_ABSENT;
 	}
 	if (queues == 0) {
-		(void)fault_set(&why, FAULT_LIMIT, "no frontend has a queue_socket; `roost setup --domain` adds it");
+		(void)fault_set(&why, FAULT_LIMIT, "%s queue_socket; `roost setup --domain` adds it",
+		                args_has(a, "--host") ? "that frontend has no" : "no frontend has a");
 		return command_failed(&why);
 	}
 	if (r->action != QUEUE_LIST)

@@ -20,6 +20,8 @@ const CONFIRMATIONS = {
 
 const problemsOf = ({ hosts }) => hosts.filter(host => host.reason).map(host => `${host.name}: ${host.reason}`);
 
+const omissionsOf = ({ hosts }) => hosts.filter(host => host.state === "no_queue").map(host => `${host.name} has no queue_socket, so its MTA is not included.`);
+
 // SELECTION has the inputs of the route. A change that some host has not made is an error.
 async function changeQueue(action, selection, reload) {
 	beginNewChange();
@@ -27,7 +29,7 @@ async function changeQueue(action, selection, reload) {
 	const outcome = `${OUTCOMES[action]} ${count(result.count, "message")}.`;
 	if (!result.complete)
 		throw new Error(`${outcome} Others may remain. ${problemsOf(result).join("; ")}`);
-	notify(outcome);
+	notify([outcome, ...omissionsOf(result)].join(" "));
 }
 
 function confirmChange(action, subject, selection, reload) {
@@ -59,7 +61,7 @@ function listActions(filters, reload) {
 
 function render(filters, queue, reload) {
 	const { messages } = queue;
-	const about = messages.length < queue.count && `The oldest ${messages.length} are shown.`;
+	const about = [messages.length < queue.count && `The oldest ${messages.length} are shown.`, ...omissionsOf(queue)].filter(Boolean).join(" ");
 	return [!queue.complete && banner("warning", h("strong", "This list is incomplete."), problemsOf(queue).map(text => h("p", text))),
 		card(count(queue.count, "message"), { about, actions: messages.length > 0 && listActions(filters, reload) },
 			!messages.length ? empty("No messages were found.") : table([

@@ -181,6 +181,36 @@ static void keep_events_of_people(struct story *s)
 	s->event_count = kept;
 }
 
+/* The delivery's id and the reply's class if E defers or refuses a delivery; otherwise empty. */
+static struct bytes verdict_key(struct story *s, const struct story_event *e)
+{
+	const struct trace_line *l = &e->line;
+
+	if ((l->kind != TRACE_DEFERRED && l->kind != TRACE_REFUSED) || l->text[TRACE_ID].n == 0)
+		return BYTES_NONE;
+	return bytes_of(arena_printf(&s->arena, "%s %.*s", trace_events[l->kind], BYTES_FMT(l->text[TRACE_ID])));
+}
+
+/* A member and the frontend that passes on its reply both record it. A user's list shows what the MTA was told. */
+static void hide_repeated_verdicts(struct story *s)
+{
+	struct map passed_on = { 0 };
+
+	for (size_t i = 0; i < s->event_count; i++) {
+		struct story_event *e = &s->events[i];
+
+		if (e->host->node->server[0] == '\0' && verdict_key(s, e).n > 0)
+			(void)map_put(&passed_on, verdict_key(s, e), e);
+	}
+	for (size_t i = 0; i < s->event_count; i++) {
+		struct story_event *e = &s->events[i];
+
+		if (e->host->node->server[0] != '\0' && map_get(&passed_on, verdict_key(s, e)) != NULL)
+			e->is_told = false;
+	}
+	map_fini(&passed_on);
+}
+
 void story_follow(struct story *s)
 {
 	const bool is_of_people = s->user.n + s->sender.n > 0;
@@ -197,5 +227,7 @@ void story_follow(struct story *s)
 	story_join_mta_events(s);
 	if (is_of_people)
 		keep_events_of_people(s);
+	if (s->user.n > 0)
+		hide_repeated_verdicts(s);
 	s->is_cut = s->is_cut || s->terms.n > 0;
 }

@@ -210,3 +210,5 @@ def test_the_trace_of_a_user_has_the_mail_that_has_not_arrived(m):
     found = wait_for(lambda: (found := events(m, 1, user="hans"))[-1]["event"] == "mail.mta.refused" and found, "the refusal")
     assert found[-1]["reason"] == "554 5.7.1 blocked"
     assert "frontend1" in {e["host"] for e in found if e["event"] == "mail.message.deferred" and "quota" in e["reason"]}
+    [deferral] = [e for e in found if e["event"] == "mail.message.deferred"]
+    assert kinds(events(m, 2, id=deferral["delivery_id"])) == ["mail.message.deferred"] * 2

@@ -1,6 +1,8 @@
 /* account_history.c - the log says which account gave up a name, and that account's record says where it is now. */
 #include "account_history.h"
 
+#include <string.h>
+
 #include "account_address.h"
 #include "change.h"
 #include "names.h"
@@ -31,6 +33,41 @@ bool history_former_holder(struct registry_txn *t, const struct config *config, 
 	    account_r->state == ACCOUNT_DELETED)
 		return false;
 	return account_has_domain(t, config, account_r, parts.domain, a);
+}
+
+struct rename_search {
+	struct registry_txn *t;
+	const struct config *config;
+	const struct account *account;
+	struct buffer *own, *reused;
+};
+
+static bool note_former_name(void *arg, const struct change *c)
+{
+	const struct rename_search *s = arg;
+	const struct bytes inbox = bytes_of(c->mailbox);
+	struct names names = names_of(s->config, BYTES_NONE, true);
+	struct buffer user = { 0 }, lower = { 0 };
+
+	names.virt = bytes_find(inbox, '!') < inbox.n; /* an administrator's configuration need not set `virtdomains` */
+	if (c->kind == CHANGE_RENAME && strcmp(c->account, s->account->id) == 0 && names_owner(&names, inbox, &user) &&
+	    !bytes_equal_nocase_str(buffer_bytes(&user), s->account->name)) {
+		const char *holder;
+
+		user_name_lower(buffer_bytes(&user), &lower);
+		holder = registry_text(registry_peek(s->t, FORMER_NAME_RECORDS, buffer_bytes(&lower)), "account");
+		buffer_addf(strcmp(holder, s->account->id) == 0 ? s->own : s->reused, "%.*s\n",
+		            BYTES_FMT(buffer_bytes(&user)));
+	}
+	buffer_fini(&user);
+	buffer_fini(&lower);
+	return true;
+}
+
+void history_former_names(struct registry_txn *t, const struct config *config, const struct account *a,
+                          struct buffer *own, struct buffer *reused)
+{
+	change_each(t, 0, note_former_name, &(struct rename_search){ t, config, a, own, reused });
 }
 
 struct release_search {

@@ -19,6 +19,10 @@ bool history_owner(struct registry_txn *t, const struct config *config, struct b
 /* The account whose own address was ADDRESS until a rename, unless a user or an alias has that now. */
 bool history_former_holder(struct registry_txn *t, const struct config *config, struct bytes address, struct arena *a,
                            struct account *account_r);
+/* Append the names that A had before its renames, each with a line feed: to REUSED those that another account has had
+ * since, and the others to OWN. */
+void history_former_names(struct registry_txn *t, const struct config *config, const struct account *a,
+                          struct buffer *own, struct buffer *reused);
 /* The last account that was deleted after AFTER as the owner of INBOX. It may have been revived or purged. */
 bool history_last_deleted(struct registry_txn *t, struct bytes inbox, uint64_t after, struct account *account_r);
 /* The same for the whole log, if that account has not been revived. */

@@ -21,8 +21,9 @@ static const char resolver_text[] =
 static const char resolver_drop_in[] =
 	"# From `roost setup`.\n[Unit]\nAfter=unbound.service\n\n[Service]\nBindPaths=" POSTFIX_RESOLVER
 	":/var/spool/postfix/etc/resolv.conf " POSTFIX_RESOLVER ":/etc/resolv.conf\n";
-static const char log_drop_in[] = "# From `roost setup`: by default, the journal drops lines that `roost trace` needs.\n"
-				  "[Service]\nLogRateLimitIntervalSec=30s\nLogRateLimitBurst=10000000\n";
+static const char log_drop_in[] =
+	"# From `roost setup`: by default, the journal drops lines that `roost trace` needs.\n"
+	"[Service]\nLogRateLimitIntervalSec=30s\nLogRateLimitBurst=10000000\n";
 
 /* Writes the drop-in NAME, or removes it if TEXT is NULL. Postfix runs in postfix@-.service on Debian 12, and in
  * postfix.service on Debian 13. */

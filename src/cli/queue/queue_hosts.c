@@ -120,19 +120,23 @@ bool queue_hosts_are_complete(const struct queue_hosts *hosts, struct fault *why
 	return is_complete;
 }
 
-bool queue_hold_user(const struct config *config, const char *user, uint64_t *held_r, struct fault *why)
+bool queue_hold_user(const struct config *config, struct bytes user, uint64_t *held, struct buffer *unasked,
+                     struct fault *why)
 {
-	const struct queue_request r = { .action = QUEUE_HOLD, .user = bytes_of(user) };
+	const struct queue_request r = { .action = QUEUE_HOLD, .user = user };
 	struct queue_hosts hosts;
 	bool ok;
 
-	*held_r = 0;
+	buffer_clear(unasked);
 	if (r.user.n == 0) /* that would select all mail */
 		return fault_set(why, FAULT_CLIENT, "the user's name is empty");
 	if (!queue_request_check(&r, why) || !queue_hosts_ask(&hosts, config, &r, NULL, why))
 		return false;
-	for (size_t i = 0; i < hosts.count; i++)
-		*held_r += hosts.at[i].count;
+	for (const struct queue_host *h = hosts.at; h < hosts.at + hosts.count; h++) {
+		*held += h->count;
+		if (h->state == QUEUE_HOST_ABSENT)
+			buffer_addf(unasked, "%s%s", unasked->n > 0 ? ", " : "", h->node->name);
+	}
 	ok = queue_hosts_are_complete(&hosts, why);
 	queue_hosts_fini(&hosts);
 	return ok;

@@ -38,8 +38,10 @@ void queue_hosts_fini(struct queue_hosts *hosts);
 /* Whether every host with a queue has done all of the work. If not, WHY names the others. */
 bool queue_hosts_are_complete(const struct queue_hosts *hosts, struct fault *why);
 
-/* Hold the mail that USER has submitted, or that members have sent for them. *HELD_R is always set. Returns false with
- * WHY if some host may have more. A cluster without Postfix has nothing to hold, which is a success. */
-bool queue_hold_user(const struct config *config, const char *user, uint64_t *held_r, struct fault *why);
+/* Hold the mail that USER has submitted, or that members have sent for them, and add its number to *HELD. UNASKED is
+ * set to the names of the frontends without a queue, which is no failure. Returns false with WHY if a host with a queue
+ * may have more. */
+bool queue_hold_user(const struct config *config, struct bytes user, uint64_t *held, struct buffer *unasked,
+                     struct fault *why);
 
 #endif

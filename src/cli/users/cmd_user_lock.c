@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "account_history.h"
 #include "account_login.h"
 #include "account_rules.h"
 #include "account_summary.h"
@@ -19,6 +20,7 @@
 #include "queue_hosts.h"
 #include "rules_support.h"
 #include "source_account.h"
+#include "trace_line.h"
 #include "user_access.h"
 #include "web_session.h"
 
@@ -33,6 +35,7 @@ struct account_locking {
 	json_t *rules; /* owned; may be NULL */
 	bool has_revoked_password, is_disabled;
 	size_t app_passwords, tokens;
+	struct buffer former_names, reused_names; /* lines */
 };
 
 static bool find_locked_user(struct account_locking *l, struct registry_txn *t, struct account *a, struct fault *why)
@@ -64,6 +67,8 @@ static int end_locking(struct account_locking *l, int status)
 {
 	json_decref(l->rules);
 	buffer_fini(&l->hash);
+	buffer_fini(&l->former_names);
+	buffer_fini(&l->reused_names);
 	return status;
 }
 
@@ -96,6 +101,9 @@ static bool store_lock(void *arg, struct registry_txn *t, struct fault *why)
 	l->tokens = 0;
 	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, revoke_token, l);
 	web_session_end_all(t, a.name);
+	buffer_clear(&l->former_names);
+	buffer_clear(&l->reused_names);
+	history_former_names(t, l->user.config, &a, &l->former_names, &l->reused_names);
 	account_lock(t, &a);
 	return true;
 }
@@ -162,18 +170,60 @@ static void check_lock_in_cluster(const struct account_locking *l, struct buffer
 	cluster_fini(&c);
 }
 
+/* Queued mail has the name that the user had when they sent it. Returns false with WHY if a host may have more. */
+static bool hold_mail_of_former_names(const struct account_locking *l, uint64_t *held, struct buffer *notice,
+                                      struct fault *why)
+{
+	struct buffer unasked = { 0 };
+	bool ok = true;
+
+	for (struct bytes rest = buffer_bytes(&l->former_names); rest.n > 0;) {
+		const struct bytes name = trace_take(&rest, '\n');
+		const uint64_t before = *held;
+
+		ok = queue_hold_user(l->user.config, name, held, &unasked, why) && ok;
+		if (*held > before)
+			buffer_addf(notice, "Held mail is also listed under the former name %.*s.\n", BYTES_FMT(name));
+	}
+	for (struct bytes rest = buffer_bytes(&l->reused_names); rest.n > 0;) {
+		const struct bytes name = trace_take(&rest, '\n');
+
+		buffer_addf(notice,
+		            "Mail under the former name %.*s was not held, because that name has been reused.\n",
+		            BYTES_FMT(name));
+	}
+	buffer_fini(&unasked);
+	return ok;
+}
+
+static void hold_queued_mail(struct printer *out, const struct account_locking *l, struct buffer *problems)
+{
+	struct buffer unasked = { 0 }, notice = { 0 };
+	struct fault why;
+	uint64_t held = 0;
+	const bool ok = queue_hold_user(l->user.config, bytes_of(l->user.account_name), &held, &unasked, &why);
+
+	if (!hold_mail_of_former_names(l, &held, &notice, &why) || !ok)
+		buffer_addf(problems, "; %s", why.what);
+	if (unasked.n > 0)
+		buffer_addf(&notice, "No mail was held at frontends without queue_socket: %.*s.\n",
+		            BYTES_FMT(buffer_bytes(&unasked)));
+	printer_field(out, "messages_held", cell_number(held));
+	printer_field(out, "queue_notice", cell_text(bytes_trim(buffer_bytes(&notice))));
+	printer_text(out, "queued messages held: %llu\n%.*s", (unsigned long long)held,
+	             BYTES_FMT(buffer_bytes(&notice)));
+	buffer_fini(&unasked);
+	buffer_fini(&notice);
+}
+
 static int complete_lock(const struct args *a, const struct account_locking *l)
 {
 	const char *user = l->user.account_name;
 	struct buffer problems = { 0 };
 	struct fault why;
-	uint64_t held;
 	int status = session_end_all(a, user);
 
-	if (!queue_hold_user(a->config, user, &held, &why))
-		buffer_addf(&problems, "; %s", why.what);
-	printer_field(a->out, "messages_held", cell_number(held));
-	printer_text(a->out, "queued messages held: %llu\n", (unsigned long long)held);
+	hold_queued_mail(a->out, l, &problems);
 	(void)account_summary_print_forwarding(l->rules, a->out);
 	check_lock_in_cluster(l, &problems);
 	if (!show_scripts(a, l, &why))

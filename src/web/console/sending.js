@@ -14,7 +14,7 @@ function lockReport(result) {
 	return [facts([
 		["Password", result.password_revoked ? "Revoked" : "Kept outside the cluster. Change it there."],
 		["Also revoked", `${count(result.app_passwords_revoked, "application password")} and ${count(result.tokens_revoked, "token")}`],
-		["Held in the queue", count(result.messages_held, "message")],
+		["Held in the queue", [count(result.messages_held, "message"), result.queue_notice && h("p", result.queue_notice)]],
 		["Forwarding", result.forwarding.map(({ address }) => address).join(", ") || quiet("Off")],
 		["Scripts", result.scripts?.map(({ name }) => name).join(", ") || quiet("None")],
 	]), active && [h("p", "The active script:"), h("pre", active.text)]];

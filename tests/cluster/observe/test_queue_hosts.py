@@ -109,6 +109,20 @@ def test_changes_reach_all_hosts_and_are_audited(m):
     assert {"roost queue hold", "deleteQueuedMail"} <= {entry["operation"] for entry in m.api.items("/audit")}
 
 
+def test_a_lock_holds_the_mail_from_before_a_rename_and_says_what_it_has_skipped(m):
+    m.api.post("/users", {"name": "ida", "password": PASSWORD})
+    m.tool("user", "rename", "ida", "ivy")
+    m.tool("user", "rename", "ivy", "iris")
+    m.api.post("/users", {"name": "ida", "password": PASSWORD})
+    for n, name in enumerate(["ida", "ivy", "iris"]):
+        m.queues[n % 2].add(f"NAMED{n}", sasl_username=name, age=600 - 100 * n)
+    result = m.api.post("/users/iris/lock", {})
+    assert (result["messages_held"], listed(m, state="held")) == (2, ["NAMED1", "NAMED2"])
+    assert result["queue_notice"].splitlines() == ["Held mail is also listed under the former name ivy.",
+                                                   "Mail under the former name ida was not held, because that name has been reused.",
+                                                   "No mail was held at frontends without queue_socket: frontend3."]
+
+
 def test_a_change_that_postfix_has_not_made_is_no_success(m):
     m.queues[1].add("STAYS1")
     (marker := m.queues[1].dir / "stubborn").touch()

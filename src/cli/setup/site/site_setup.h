@@ -62,7 +62,8 @@ bool site_smarthost_check(const struct setup_folder *f, struct fault *why);
 
 /* site_resolver.c */
 
-/* Let Postfix use this host's Unbound, or stop that. After a change, the unit postfix is marked for a restart. */
+/* Let Postfix use this host's Unbound, or stop that, and raise its rate limit in the journal. After a change, the unit
+ * postfix is marked for a restart. */
 bool site_resolver_apply(struct setup *s, struct fault *why);
 
 #endif

@@ -86,6 +86,14 @@ def test_a_missing_policy_service_is_named_and_not_postfix(site):
     wait_for(lambda: '"policy"' in site.sh("curl -s http://localhost:8080/status.json || true"), "the frontend is back")
 
 
+def test_a_resolver_that_gets_wrong_signatures_is_named(site):
+    try:
+        with site.dns.failing(".", "bogus"):
+            assert "root zone" in wait_for(lambda: [p for p in status(site)["health"]["problems"] if p["subject"] == "front1/dns"], "the status names DNS", 90, pause=0.5)[0]["text"]
+    finally:
+        site.sh("systemctl restart unbound")
+
+
 def test_a_filter_that_postfix_bypasses_is_named(site):
     milters = site.sh("postconf -h smtpd_milters").strip()
     site.sh("postconf smtpd_milters=; postfix reload")

@@ -1,5 +1,5 @@
 /* path_programs.c - asks each program a question in its own protocol, because one that hangs still accepts
- * connections. No question changes anything, or leaves the host. */
+ * connections. No question changes anything, and only that for the root zone can leave the host. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +10,9 @@
 
 #define MILTER_OFFER "\0\0\0\15O\0\0\0\6\0\0\1\377\0\37\377\377" /* version 6, with all actions and options */
 #define DNS_QUERY_FOR_LOCALHOST "\0\33RP\1\0\0\1\0\0\0\0\0\0\11localhost\0\0\1\0\1"
+/* Its SOA record, with the flag AD. Unbound needs the root servers for any mail to or from another site. */
+#define DNS_QUERY_FOR_ROOT "\0\21RP\1\40\0\1\0\0\0\0\0\0\0\0\6\0\1"
+#define DNS_FLAG_AD 0x20
 /* The resolver looks up no policy for an address. */
 #define MTA_STS_QUERY "19:postfix [127.0.0.1],"
 #define POLICY_QUERY "request=smtpd_access_policy\nprotocol_state=EHLO\npolicy_context=submission\n\n"
@@ -117,6 +120,19 @@ static void check_resolver(struct path_check *c)
 		fail_check(c, "it does not resolve localhost");
 }
 
+static void check_root_zone(struct path_check *c)
+{
+	uint8_t reply[6]; /* as above */
+
+	c->is_listening = true; /* the port is Unbound's */
+	if (!ask_program(c, BYTES_LIT(DNS_QUERY_FOR_ROOT), reply, sizeof(reply)))
+		return;
+	if ((reply[5] & 0x0f) != 0)
+		fail_check(c, "Unbound gets no valid answer for the root zone");
+	else if ((reply[5] & DNS_FLAG_AD) == 0)
+		fail_check(c, "Unbound does not validate DNSSEC");
+}
+
 static void check_mta_sts(struct path_check *c)
 {
 	uint8_t reply[10]; /* "9:NOTFOUND" */
@@ -157,6 +173,7 @@ static const struct path_program path_programs[] = {
 	{ "rspamd", "Rspamd", check_milter, .carries_probes = true },
 	{ "redis", "Redis", .field = "X-Roost-Probe-Redis" },
 	{ "unbound", "Unbound", check_resolver, .carries_probes = true },
+	{ "dns", "DNS", check_root_zone, .waits_on = { "unbound" } },
 	{ "mta-sts", "The MTA-STS resolver", check_mta_sts, .carries_probes = false },
 	{ "nginx", "nginx", check_web_page, .carries_probes = false },
 	{ "php", "PHP", check_web_page, .waits_on = { "nginx" } },

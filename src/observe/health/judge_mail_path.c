@@ -23,6 +23,8 @@ static const struct path_effect {
 	{ "policy", HEALTH_CRITICAL,
 	  "Users cannot send mail at ports 465 and 587, because the policy service does not answer",
 	  "Check that the frontend has policy_listen as `roost setup` writes it, and then restart the frontend." },
+	{ "dns", HEALTH_WARNING, "Names of other sites cannot be resolved securely",
+	  "Check the clock there, that the firewall lets DNS out, and `journalctl -u unbound`." },
 	{ "incoming", HEALTH_CRITICAL, "Incoming mail does not pass",
 	  "Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`." },
 	{ "outgoing", HEALTH_CRITICAL, "Outgoing mail does not pass",

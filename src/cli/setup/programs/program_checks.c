@@ -42,6 +42,8 @@ bool programs_list(struct setup *s, const struct setup_folder *f, struct fault *
 		if (p->check != NULL && setup_folder_find(f, p->files[0].name) != NULL)
 			text = arena_printf(&s->arena, "%s%s %s\n", text, p->check, program_local_name(s, p->unit));
 	}
+	if (setup_folder_find(f, "unbound.settings") != NULL)
+		text = arena_printf(&s->arena, "%sdns 127.0.0.1:53 unbound\n", text);
 	return file_replace(SETUP_PROGRAM_LIST, bytes_of(text), 0644, why);
 }
 
@@ -52,7 +54,8 @@ struct path_wait {
 	const char *undelivered; /* those of them that have not confirmed a probe */
 };
 
-/* While servers wait for other hosts, the cluster may have no keys either, so more cannot be proved. */
+/* While servers wait for other hosts, the cluster may have no keys either, so more cannot be proved.
+ * DNS is left to the status, so that a host can be set up before it reaches the Internet. */
 static bool are_parts_proved(struct setup *s, struct path_wait *w, const json_t *parts, struct fault *why)
 {
 	const json_t *part, *open = NULL;
@@ -60,7 +63,8 @@ static bool are_parts_proved(struct setup *s, struct path_wait *w, const json_t 
 
 	w->undelivered = "";
 	json_array_foreach (parts, i, part) {
-		if (strcmp(health_string(part, "state"), "passed") == 0)
+		if (strcmp(health_string(part, "state"), "passed") == 0 ||
+		    strcmp(health_string(part, "name"), "dns") == 0)
 			continue;
 		if (w->has_other_hosts && health_string(part, "server")[0] != '\0')
 			w->undelivered = arena_printf(&s->arena, "%s %s", w->undelivered,

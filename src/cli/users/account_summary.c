@@ -7,6 +7,7 @@
 #include "account_rules.h"
 #include "address.h"
 #include "registry_remote.h"
+#include "sender_lists.h"
 
 struct summary {
 	const struct config *config;
@@ -96,4 +97,20 @@ bool account_summary_print(const struct config *config, struct bytes user, struc
 	registry_remote_close(&r);
 	free(s.user);
 	return ok;
+}
+
+bool account_summary_print_senders(const json_t *rules, const char *label, struct printer *out)
+{
+	static const struct table_column columns[] = { { .key = "action" }, { .key = "sender" }, { 0 } };
+	json_t *lists = json_object_get(rules, SENDER_LISTS_MEMBER), *value;
+	const char *sender;
+
+	printer_list(out, "senders", columns);
+	json_object_foreach (lists, sender, value) {
+		const char *action = sender_action_of(value) == SENDER_ALLOWED ? "allow" : "block";
+
+		PRINTER_ROW(out, cell_str(action), cell_str(sender));
+		printer_text(out, "%s%s %s\n", label, action, sender);
+	}
+	return json_object_size(lists) > 0;
 }

@@ -12,5 +12,7 @@ bool account_summary_print(const struct config *config, struct bytes user, struc
 json_t *account_summary_copy_rules(struct registry_txn *t, const struct account *a);
 /* Print the list "forwarding" of RULES, which may be NULL. Returns whether it has an address. */
 bool account_summary_print_forwarding(const json_t *rules, struct printer *out);
+/* The same for the list "senders". Each line of text begins with LABEL. */
+bool account_summary_print_senders(const json_t *rules, const char *label, struct printer *out);
 
 #endif

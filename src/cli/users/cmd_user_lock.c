@@ -19,6 +19,7 @@
 #include "password_prompt.h"
 #include "queue_hosts.h"
 #include "rules_support.h"
+#include "setup_private.h"
 #include "source_account.h"
 #include "trace_line.h"
 #include "user_access.h"
@@ -225,6 +226,7 @@ static int complete_lock(const struct args *a, const struct account_locking *l)
 
 	hold_queued_mail(a->out, l, &problems);
 	(void)account_summary_print_forwarding(l->rules, a->out);
+	(void)account_summary_print_senders(l->rules, "senders: ", a->out);
 	check_lock_in_cluster(l, &problems);
 	if (!show_scripts(a, l, &why))
 		buffer_addf(&problems, "; %s", why.what);
@@ -235,6 +237,14 @@ static int complete_lock(const struct args *a, const struct account_locking *l)
 	}
 	buffer_fini(&problems);
 	return status;
+}
+
+static bool check_lock(const struct args *a, struct fault *why)
+{
+	return !bytes_equal_nocase_str(bytes_of(a->operands[0]), SETUP_RELAY_ACCOUNT) ||
+	       fault_set(why, FAULT_CLIENT,
+	                 SETUP_RELAY_ACCOUNT
+	                 " is the backends' login at Postfix, so a lock would stop all replies and forwarding");
 }
 
 static int run_user_lock(const struct args *a)
@@ -365,6 +375,7 @@ const struct cli_command roost_user_lock = {
 	.example = "roost user lock fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.check = check_lock,
 	.run = run_user_lock,
 };
 

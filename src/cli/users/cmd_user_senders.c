@@ -1,4 +1,5 @@
 /* cmd_user_senders.c - `roost user senders`: show or change the senders that a user allows or blocks. */
+#include "account_summary.h"
 #include "command.h"
 #include "registry_remote.h"
 #include "sender_lists.h"
@@ -44,32 +45,14 @@ static bool edit_user_senders(void *arg, struct registry_txn *t, struct fault *w
 	return true;
 }
 
-static void print_user_senders(const struct senders_edit *e)
-{
-	static const struct table_column columns[] = { { .key = "action" }, { .key = "sender" }, { 0 } };
-	json_t *lists = json_object_get(e->record, SENDER_LISTS_MEMBER), *action;
-	struct printer *out = e->args->out;
-	const char *sender;
-
-	printer_list(out, "senders", columns);
-	json_object_foreach (lists, sender, action) {
-		const bool is_allowed = sender_action_of(action) == SENDER_ALLOWED;
-
-		PRINTER_ROW(out, cell_str(is_allowed ? "allow" : "block"), cell_str(sender));
-		printer_text(out, "%s %s\n", is_allowed ? "allow" : "block", sender);
-	}
-	if (json_object_size(lists) == 0)
-		printer_text(out, "%.*s has not allowed or blocked any sender.\n", BYTES_FMT(buffer_bytes(&e->user)));
-}
-
 static int run_user_senders(const struct args *a)
 {
 	struct senders_edit e = { .args = a };
 	struct fault why;
 	const bool ok = registry_remote_once(a->config, edit_user_senders, &e, &why);
 
-	if (ok)
-		print_user_senders(&e);
+	if (ok && !account_summary_print_senders(e.record, "", a->out))
+		printer_text(a->out, "%.*s has not allowed or blocked any sender.\n", BYTES_FMT(buffer_bytes(&e.user)));
 	json_decref(e.record);
 	buffer_fini(&e.user);
 	return ok ? 0 : command_failed(&why);

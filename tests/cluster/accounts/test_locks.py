@@ -89,7 +89,9 @@ def test_a_lock_revokes_and_suspends_what_an_intruder_has_left(m, s):
     assert result["scripts"] == [{"name": "main", "active": True, "text": script}]
     assert not can_log_in(m, name, PASSWORD) and browser.request("GET", "/account").status == 401
     assert "is locked" in m.roost("user", "enable", name, status=1)
-    assert f'    redirect "{s.to}";\n' in m.roost("user", "lock", name)
+    m.roost("user", "senders", name, "--block", "bank.example")
+    printed = m.roost("user", "lock", name)
+    assert f'    redirect "{s.to}";\n' in printed and "senders: block bank.example\n" in printed
 
     s.user.deliver(message("Contract"))
     assert subjects(m, name) == ["Contract"]
@@ -146,6 +148,10 @@ def test_a_login_in_users_file_is_replaced_and_a_disabled_user_stays_disabled(m,
     assert m.roost("user", "unlock", name, "--keep-rules", "--json", text=NEW + "\n")["disabled"] and not can_log_in(m, name, NEW)
     m.roost("user", "enable", name)
     assert [can_log_in(m, name, password) for password in (PASSWORD, NEW)] == [False, True]
+
+
+def test_the_backends_login_cannot_be_locked(m):
+    assert "backends' login" in m.roost("user", "lock", "sieve_relay", status=2)
 
 
 def test_a_domains_administrator_locks_only_their_own_users(m):

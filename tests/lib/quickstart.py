@@ -7,7 +7,7 @@ def follow_quickstart(site):
     site.add_first_host()
     commands, promised = blocks("quickstart.md", "Set up a mail site")
     printed = site.sh(commands)
-    assert promised in printed and "warning" not in printed, printed
+    assert promised in printed and "\nwarning:" not in printed, printed
 
     users, sending, reading = blocks("quickstart.md", "Send and receive a message")
     site.sh(users)

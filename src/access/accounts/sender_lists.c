@@ -1,6 +1,9 @@
 /* sender_lists.c - checks, stores and matches the entries. */
 #include "sender_lists.h"
 
+#include <string.h>
+
+#include "domain.h"
 #include "utf8.h"
 
 enum sender_action sender_action_of(const json_t *value)
@@ -35,15 +38,31 @@ static bool is_sender_entry(struct bytes entry)
 	        has_only_address_characters(bytes_sub(entry, 0, at), BYTES_LIT(".!#$%&'+-/=?^_`{|}~")));
 }
 
+/* An international domain has two spellings. This returns TEXT with the ASCII one, which may be stored in ROOM. */
+static struct bytes with_ascii_domain(struct bytes text, char room[MAX_LISTED_SENDER_LENGTH])
+{
+	const size_t at = bytes_rfind(text, '@'), start = at < text.n ? at + 1 : 0;
+	struct buffer domain = { 0 };
+
+	if (!bytes_is_ascii(bytes_from(text, start)) && domain_normalize(bytes_from(text, start), &domain, NULL) &&
+	    start + domain.n <= MAX_LISTED_SENDER_LENGTH) {
+		memcpy(room, text.p, start);
+		memcpy(room + start, domain.p, domain.n);
+		text = bytes_make(room, start + domain.n);
+	}
+	buffer_fini(&domain);
+	return text;
+}
+
 bool sender_lists_set(json_t *record, struct bytes text, enum sender_action action, struct fault *why)
 {
 	json_t *lists = json_object_get(record, SENDER_LISTS_MEMBER);
-	char entry[MAX_LISTED_SENDER_LENGTH + 1] = "";
+	char entry[MAX_LISTED_SENDER_LENGTH + 1] = "", room[MAX_LISTED_SENDER_LENGTH];
 
 	text = bytes_from(text, bytes_starts(text, BYTES_LIT("@")));
 	if (!is_sender_entry(text))
 		return fault_set(why, FAULT_CLIENT, "a sender has the form name@example.org or example.org");
-	bytes_lower((uint8_t *)entry, text);
+	bytes_lower((uint8_t *)entry, with_ascii_domain(text, room));
 	if (action == SENDER_UNLISTED) {
 		if (json_object_del(lists, entry) != 0)
 			return fault_set(why, FAULT_CLIENT, "%s is neither allowed nor blocked", entry);
@@ -80,8 +99,10 @@ static bool is_listed_as(const json_t *lists, struct bytes text, enum sender_act
 }
 
 /* How specific the best entry with ACTION for ADDRESS is. 0: there is none. */
-static size_t sender_match_rank(const json_t *lists, struct bytes address, enum sender_action action)
+static size_t sender_match_rank(const json_t *lists, struct bytes given, enum sender_action action)
 {
+	char room[MAX_LISTED_SENDER_LENGTH];
+	const struct bytes address = with_ascii_domain(given, room);
 	const size_t at = bytes_rfind(address, '@');
 
 	if (at >= address.n)

@@ -51,6 +51,8 @@ static bool address_matches(struct bytes filter, struct bytes address)
 		address = bytes_from(address, bytes_rfind(address, '@'));
 	else if (address.n == 0)
 		address = BYTES_LIT("<>");
+	else if (bytes_find(filter, '@') == filter.n && bytes_find(address, '@') < address.n)
+		address = bytes_from(address, bytes_rfind(address, '@') + 1); /* a domain without its @ */
 	return filter.n == 0 || bytes_equal_nocase(filter, address);
 }
 

@@ -119,6 +119,8 @@ def test_spam_for_a_shared_folder_is_marked(m):
     ("", "Pat <PAT@Blocked.example>", "", "Junk"),
     ("", "pat@mail.blocked.example", "", "Junk"),
     ("", "pat@unblocked.example", "", "INBOX"),
+    ("", "pat@xn--bcher-kva.example", "", "Junk"),
+    ("", "pat@Bücher.example", "", "Junk"),
     ("X-Spam-Flag: NO\r\n" + FLAG, "pat@example.net", "", "Junk"),
     ("", "pat@example.net", "bounces@blocked.example", "Junk"),
     (FLAG + "X-Roost-Verified-From: friend@blocked.example\r\n", "friend@blocked.example", "bounces@blocked.example", "INBOX"),
@@ -127,7 +129,7 @@ def test_spam_for_a_shared_folder_is_marked(m):
     (FLAG, "pat@allowed.example", "pat@allowed.example", "Junk"),
     ("X-Roost-Verified-From: foe@allowed.example\r\n", "foe@allowed.example", "", "Junk")])
 def test_the_most_specific_entry_decides_for_its_user_alone(m, header, author, sender, folder):
-    change(m, "senders", "dan", "--block", "@Blocked.example", "foe@allowed.example")
+    change(m, "senders", "dan", "--block", "@Blocked.example", "foe@allowed.example", "bücher.example")
     change(m, "senders", "dan", "--allow", "allowed.example", "friend@blocked.example")
     subject = send(m, ["dan", "eve"], header, author, sender)
     assert (folders(m, "dan", subject), folders(m, "eve", subject)) == ([folder], ["Junk" if FLAG in header else "INBOX"])

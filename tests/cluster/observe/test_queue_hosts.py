@@ -72,7 +72,7 @@ def test_the_oldest_mail_of_all_hosts_is_listed(m):
     text = m.tool("queue", "list")
     assert "    and 10 more\n" in text and "2 h" in text and "\x1b" not in text
     assert "oldest 1 of 3 messages" in m.tool("queue", "--limit", "1")
-    assert listed(m, user="ann") == listed(m, host="frontend1", to="PAT@example.net") == listed(m, **{"from": "@example.org"}) == ["AAAAA1"]
+    assert listed(m, user="ann") == listed(m, host="frontend1", to="PAT@example.net") == listed(m, **{"from": "@example.org"}) == listed(m, **{"from": "example.org"}) == ["AAAAA1"]
     assert listed(m, older_than="1h") == listed(m, **{"from": "<>"}) == ["BBBBB2"]
     assert listed(m, to="done@example.net") == listed(m, state="held") == []
 

@@ -90,6 +90,18 @@ def test_so_do_pop3_and_managesieve(site):
     assert site.account("pop")["state"] == site.account("sieve")["state"] == "active"
 
 
+def test_a_lock_overrides_the_entry_until_its_password_is_declared_changed(site):
+    """It precedes the tests that leave a stopped frontend, at which a lock is incomplete."""
+    site.add("robbed")
+    assert "kept outside the cluster" in site.user("lock", "robbed")
+    wait_for(lambda: site.login("robbed") == REFUSED, "the frontend has the lock")
+    assert site.deliver("robbed@example.org") == 250
+    status, text = tool(site.m, "unlock", "robbed")
+    assert status == 1 and "--password-changed" in text
+    site.user("unlock", "robbed", "--password-changed")
+    wait_for(lambda: site.login("robbed") == "OK", "the entry decides again")
+
+
 def test_concurrent_first_uses_create_one_account(site):
     names = [f"rush{i}" for i in range(10)]
     site.change("\n".join(map(user, names)))
@@ -197,17 +209,6 @@ def test_an_entry_that_is_created_again_inherits_nothing(site, cure, messages):
     wait_for(lambda: site.problem() == "", "the status is clear")
     wait_for(lambda: site.deliver(f"{name}@example.org") == 250, "the mail is accepted")
     assert site.messages(name) == messages
-
-
-def test_a_lock_overrides_the_entry_until_its_password_is_declared_changed(site):
-    site.add("robbed")
-    assert "kept outside the cluster" in site.user("lock", "robbed")
-    wait_for(lambda: site.login("robbed") == REFUSED, "the frontend has the lock")
-    assert site.deliver("robbed@example.org") == 250
-    status, text = tool(site.m, "unlock", "robbed")
-    assert status == 1 and "--password-changed" in text
-    site.user("unlock", "robbed", "--password-changed")
-    wait_for(lambda: site.login("robbed") == "OK", "the entry decides again")
 
 
 def test_a_renamed_entry_keeps_its_account(site):

@@ -210,10 +210,13 @@ static bool add_retired_settings(struct setup *s, struct postfix_plan *p, struct
 static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct fault *why)
 {
 	const char *own = setup_run(s, SETUP_ARGS("postconf", "-n"), NULL, why), *presets;
-	struct bytes record;
+	struct bytes record, main_cf;
 
-	if (own == NULL || (presets = setup_run(s, SETUP_ARGS("postconf", "-d"), NULL, why)) == NULL)
+	if (own == NULL || (presets = setup_run(s, SETUP_ARGS("postconf", "-d"), NULL, why)) == NULL ||
+	    !setup_read(s, arena_printf(&s->arena, "%s/main.cf", p->dir), &main_cf, why))
 		return false;
+	/* postconf omits a parameter of our own to which no setting refers, so the file's lines follow its list. */
+	own = arena_printf(&s->arena, "%s\n%.*s", own, BYTES_FMT(main_cf));
 	(void)setup_read(s, POSTFIX_RECORD, &record, NULL);
 	if (!add_retired_settings(s, p, record, why))
 		return false;

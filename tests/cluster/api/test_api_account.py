@@ -133,7 +133,7 @@ def test_users_and_administrators_allow_and_block_senders(m):
     admin.put("/users/fred/senders/Example.COM", {"action": "block"})
     assert "has the form" in own.refused(422, "PUT", "/account/senders/a%20b", {"action": "block"})
     own.refused(422, "PUT", "/account/senders/example.com", {"action": "discard"})
-    assert user_api(m, "mary").get("/account/senders") == {"senders": []}
+    assert admin.get("/users/mary/senders") == {"senders": []}
     own.delete(f"/account/senders/{segment(odd)}")
     assert own.get("/account/senders") == admin.get("/users/fred/senders") == {"senders": [{"sender": "example.com", "action": "block"}]}
     assert admin.delete("/users/fred/senders/example.com") == {"senders": []}

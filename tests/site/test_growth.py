@@ -28,6 +28,11 @@ def assert_nothing_is_lost(site, name=PUBLIC_NAME):
     wait_for(lambda: sorted(mail["Subject"] for mail in site.folders("fred", "note-", name).get("INBOX", [])) == sorted(site.subjects), "each message once", 120)
 
 
+def make_master(site, member):
+    if f"{member} master" not in " ".join(site.sh("roost status || true").split()):
+        site.sh(f"roost promote backenda {member}")
+
+
 def test_it_grows_while_mail_arrives_and_a_client_reads(site):
     stop = threading.Event()
 
@@ -72,7 +77,7 @@ def test_each_host_is_an_mx_with_a_public_certificate(site):
 def test_it_loses_a_host(site, name):
     lost, others = site.hosts[name], [host for host in site.hosts if host.name != name]
     site.host, survivor = others[0], f"{others[0].name}.example.org"
-    site.sh(f"roost promote backenda backenda{NAMES.index(name) + 1} || roost status | grep 'backenda{NAMES.index(name) + 1} *master'")
+    make_master(site, f"backenda{NAMES.index(name) + 1}")
     lost.sh("sync")
     lost.cut_power()
     site.subjects.append(site.deliver("fred@example.org"))
@@ -90,6 +95,7 @@ def test_it_loses_a_host(site, name):
 
 def test_a_replica_on_the_first_host_makes_the_backups(site):
     site.host = site.hosts["first"]
+    make_master(site, "backenda2")
     assert "by backenda1" in site.sh("roost status | grep 'backenda1 *replica'; roost backup; roost backup --test")
 
 

@@ -20,6 +20,7 @@ web_files = files(
   'console/domains.js',
   'console/events.js',
   'console/folders.js',
+  'console/graphs.js',
   'console/groups.js',
   'console/index.html',
   'console/jobs.js',

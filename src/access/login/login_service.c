@@ -10,6 +10,7 @@
 #include "json.h"
 #include "log.h"
 #include "login_cache.h"
+#include "login_counts.h"
 #include "login_private.h"
 #include "metric.h"
 #include "policy.h"
@@ -209,6 +210,15 @@ uint64_t login_service_user_logins(const struct login_service *s)
 void login_service_lookups_json(struct buffer *to)
 {
 	groups_problems_json(to);
+}
+
+uint64_t login_service_refusals(struct login_service *s)
+{
+	uint64_t total = atomic_load(&s->turned_away);
+
+	for (size_t i = 0; i < REASON_COUNT; i++)
+		total += atomic_load(&s->refused[i]);
+	return total;
 }
 
 void login_service_metrics(struct login_service *s, struct buffer *to)

@@ -9,6 +9,7 @@
 #include "cluster_common.h"
 #include "drained.h"
 #include "event_history.h"
+#include "graphs.h"
 #include "health_figures.h"
 #include "utc.h"
 
@@ -335,6 +336,15 @@ const struct api_route status_routes[] = {
 	  .result = "{items:[{daemon:string kind:'public'|'cluster'|'authority' name:string|null expires:time|null "
 	            "state:'valid'|'expiring'|'invalid'|'unknown'}]}",
 	  .command = "status", .handle = list_certificates },
+	{ "GET", "/graphs", "getGraphs", "Show deliveries, sessions, refused logins and queued mail for each minute",
+	  .description = "`values` has the sums over the frontends, the oldest minute first, and null for a minute that "
+	                 "no frontend knows. `notes` names the frontends whose figures are incomplete.",
+	  .scope = "cluster",
+	  .inputs = API_INPUTS({ .name = "minutes", .type = "integer", .as = "--minutes", .max = GRAPHS_MINUTES,
+	                         .help = "The number of minutes, from 1 to 1440. The default is 60." }),
+	  .result = "{figures:[{name:string latest:integer|null peak:integer|null total:integer|null "
+	            "values:[integer|null]}] notes:[{frontend:string text:string}]}",
+	  .command = "graphs" },
 	{ "GET", "/events", "listEvents", "List the cluster's failovers, outages and moves",
 	  .description = "The newest event comes first.",
 	  .scope = "cluster",

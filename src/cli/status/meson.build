@@ -1,4 +1,5 @@
 layer_sources += files(
+  'cmd_graphs.c',
   'cmd_history.c',
   'cmd_session.c',
   'cmd_status.c',

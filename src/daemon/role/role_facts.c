@@ -8,9 +8,11 @@
 #include "deferrals.h"
 #include "descriptors.h"
 #include "file.h"
+#include "graphs.h"
 #include "health.h"
 #include "damaged_files.h"
 #include "json.h"
+#include "login_counts.h"
 #include "metric.h"
 #include "peer_link.h"
 #include "registry.h"
@@ -191,6 +193,8 @@ static void sample_traffic(void *arg)
 		    strcmp(s->key, "policy_listen") != 0 && !s->is_http)
 			sessions += role_connections(r, s->key);
 	}
+	if (r->class->kind == ROSTER_FRONTEND)
+		graphs_sample(r->traffic.delivered, sessions, login_service_refusals(r->login_service));
 	traffic_sample(&r->traffic, sessions);
 }
 
@@ -217,6 +221,8 @@ void role_facts_begin(struct role *r)
 	r->needs_certificate = needs_certificate(r);
 	if (r->admin == NULL || !r->class->serves_people)
 		return;
+	if (r->class->kind == ROSTER_FRONTEND)
+		graphs_start();
 	r->sampler = timer_new(r->home, sample_traffic, r);
 	timer_start(r->sampler, TRAFFIC_STEP_S * 1000, TRAFFIC_STEP_S * 1000);
 }

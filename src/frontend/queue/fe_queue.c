@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "fe_postfix_log.h"
 #include "file.h"
+#include "graphs.h"
 #include "json.h"
 #include "metric.h"
 #include "queue_link.h"
@@ -133,6 +134,18 @@ static void maintain_queue_streams(struct queue_stream *status, struct queue_str
 		                                              .cursor = buffer_bytes(&queue_watch.log.cursor) });
 }
 
+/* On the thread that sets the figures. */
+static int64_t known_queue_length(void)
+{
+	const json_t *figures = queue_watch.figures;
+
+	if (figures == NULL || queue_watch.status.failed_ms != 0)
+		return GRAPH_UNKNOWN;
+	return json_integer_value(json_object_get(figures, "waiting")) +
+	       json_integer_value(json_object_get(figures, "deferred")) +
+	       json_integer_value(json_object_get(figures, "held"));
+}
+
 static void *follow_queue_service(void *arg)
 {
 	struct queue_stream *const streams[] = { &queue_watch.status, &queue_watch.journal };
@@ -143,6 +156,7 @@ static void *follow_queue_service(void *arg)
 	fe_postfix_log_init(&queue_watch.log, queue_watch.config);
 	while (fds[2].revents == 0) {
 		maintain_queue_streams(streams[0], streams[1]);
+		graphs_set_queue_length(known_queue_length());
 		for (size_t i = 0; i < 2; i++)
 			fds[i] = (struct pollfd){ .fd = streams[i]->fd, .events = POLLIN };
 		(void)poll(fds, 3, STREAM_RETRY_MS);
@@ -159,6 +173,7 @@ static void *follow_queue_service(void *arg)
 		file_close(&streams[i]->fd);
 		buffer_fini(&streams[i]->input);
 	}
+	graphs_set_queue_length(GRAPH_UNKNOWN);
 	fe_postfix_log_fini(&queue_watch.log);
 	return NULL;
 }

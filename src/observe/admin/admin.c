@@ -14,6 +14,7 @@
 #include "admin_clients.h"
 #include "alloc.h"
 #include "file.h"
+#include "graphs.h"
 #include "local_socket.h"
 #include "overview.h"
 #include "status_page.h"
@@ -195,6 +196,8 @@ static enum MHD_Result answer(const struct admin *a, struct MHD_Connection *conn
 		buffer_add_u8(&body, '\n');
 		return reply(a, conn, MHD_HTTP_OK, "application/json", &body);
 	}
+	if (strcmp(url, GRAPHS_PATH) == 0 && graphs_json(&body))
+		return reply(a, conn, MHD_HTTP_OK, "application/json", &body);
 	return answer_of_murder(a, conn, url);
 }
 

@@ -36,6 +36,8 @@ static void note_response(json_t *daemon, const struct http_response *r)
 		(void)json_object_set_new(daemon, "silence", json_string(r->error));
 	else if (r->status != 200 || !gather_note(daemon, buffer_bytes(&r->body)))
 		(void)json_object_set_new(daemon, "silence", json_string("the answer is no status"));
+	if (r->result == HTTP_ANSWERED && r->status == 404)
+		(void)json_object_set_new(daemon, "lacks_path", json_true());
 }
 
 void gather_ask(struct gather *g, json_t *daemons, const char *path)

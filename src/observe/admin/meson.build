@@ -2,6 +2,7 @@ layer_sources += files(
   'admin.c',
   'admin_clients.c',
   'gather.c',
+  'graphs.c',
   'overview.c',
   'page_parts.c',
   'status_page.c',

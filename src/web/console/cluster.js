@@ -8,6 +8,7 @@ import { loaded } from "../shared/load.js";
 import { badge, card, facts, heading, quiet, state, table } from "../shared/widgets.js";
 import { backupSummary } from "./backups.js";
 import { recentEvents } from "./events.js";
+import { graphsCard } from "./graphs.js";
 import { mailPathCard } from "./mail-path.js";
 import { change, link, rowButton, showJob } from "./parts.js";
 
@@ -155,6 +156,7 @@ function render(status, reload) {
 export function clusterPage() {
 	return [heading("Overview"),
 		loaded(() => get("/status", {}, { timeoutMs: 20000 }), render, { everyMs: EVERY_MS }),
+		graphsCard(),
 		h("div.columns.uneven",
 			card("Latest events", { actions: link("/events", "All events") }, recentEvents()),
 			card("Last backups", { actions: link("/backups", "Details") }, backupSummary()))];

@@ -136,6 +136,11 @@ def test_servers(site):
     assert result(site, "trace", "<unknown@example.org>", status=1)["events"] == []
 
 
+def test_graphs(site):
+    figures = result(site, "graphs", "--minutes", 3)["figures"]
+    assert [(figure["name"], len(figure["values"])) for figure in figures] == [("delivered", 3), ("sessions", 3), ("refused_logins", 3), ("queued", 3)]
+
+
 def test_sharing(site):
     assert result(site, "folder", "create", "news") == {"created": "news"}
     assert result(site, "folder", "rename", "news", "team") == {"from": "news", "to": "team", "aliases": []}

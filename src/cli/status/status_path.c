@@ -13,23 +13,23 @@ static bool has_part_passed(const json_t *part)
 	return strcmp(health_string(part, "state"), "passed") == 0;
 }
 
-/* The ports of Postfix have one title. */
+/* The ports of Postfix share a title, which is listed once, and only if all of them have passed. */
 static const char *titles_of_passed(struct health *h, const json_t *parts)
 {
-	const char *titles = "", *last = "";
+	const char *titles = "";
 	const json_t *part, *other;
 	size_t i, k;
 
 	json_array_foreach (parts, i, part) {
 		const char *title = health_string(part, "title");
-		bool is_listed = strcmp(title, last) != 0;
+		bool is_listed = true;
 
-		json_array_foreach (parts, k, other)
-			is_listed = is_listed &&
-			            (has_part_passed(other) || strcmp(health_string(other, "title"), title) != 0);
+		json_array_foreach (parts, k, other) {
+			if (strcmp(health_string(other, "title"), title) == 0 && (k < i || !has_part_passed(other)))
+				is_listed = false;
+		}
 		if (is_listed)
 			titles = health_join(h, titles, title);
-		last = title;
 	}
 	return health_say(h, "%s", titles[0] != '\0' ? titles : "-");
 }

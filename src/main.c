@@ -1,4 +1,5 @@
 /* main.c - connects the command line to the three daemons. The commands are listed in cli/command/commands.c. */
+#include <openssl/crypto.h>
 #include <string.h>
 
 #include "api_message.h"
@@ -44,6 +45,8 @@ int main(int argc, char **argv)
 {
 	init_split(argc, argv);
 	terminal_protect();
+	/* libuv's pool ends after the exit handlers have run, and its threads may have used OpenSSL. */
+	(void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
 	/* A backend starts its witness process this way. It is not a command for operators. */
 	if (argc >= 2 && strcmp(argv[1], "witness") == 0)
 		return backend_witness(argc - 1, argv + 1);

@@ -77,9 +77,12 @@ static struct dir_change *first_term_change(const struct server *s, const struct
 bool dir_awaits_first_members(const struct directory *d, const struct server *s)
 {
 	struct term_claim claims[SERVER_MEMBERS_MAX];
+	size_t count;
 
-	return s->epoch == 0 && config_switch(d->config, "new_servers_wait") &&
-	       term_may_hide_data(claims, server_claims(s, claims));
+	if (s->epoch != 0 || !config_switch(d->config, "new_servers_wait"))
+		return false;
+	count = server_claims(s, claims);
+	return term_may_hide_data(claims, count);
 }
 
 void dir_try_first(struct directory *d, struct server *s)

@@ -221,8 +221,10 @@ static bool refusal_needs_attention(const struct config *config, const struct re
 	if (r->limit.max == 0 || clock_mono_ms() - r->at_ms >= REFUSAL_MEMORY_MS)
 		return false;
 	t = registry_read();
-	(r->limit.scope == SENDING_USER ? find_user_limit : find_domain_limit)(t, config, bytes_of(r->limit.name),
-	                                                                       &now);
+	if (r->limit.scope == SENDING_USER)
+		find_user_limit(t, config, bytes_of(r->limit.name), &now);
+	else
+		find_domain_limit(t, config, bytes_of(r->limit.name), &now);
 	registry_end(&t);
 	return now.max == r->limit.max && !now.is_locked && strcmp(now.subject, r->limit.subject) == 0;
 }

@@ -109,5 +109,5 @@ def test_the_timer_renews_the_clusters_certificate(host):
     host.sh("systemctl is-enabled roost-renew.timer; systemctl is-active roost-renew.timer; systemctl start roost-renew")
     wait_for(lambda: min(expiry()) > max(before) + 700 * 86400, "all daemons have the new certificate")
     assert host.sh("pgrep -f '^/usr/bin/roost (frontend|backend|mupdate) '") == pids
-    host.sh("roost backup --confirm-key - </etc/roost/archive.key")
+    host.sh("cat /etc/roost/archive.key | roost backup --confirm-key -")
     host.until("roost status --check")

@@ -119,7 +119,7 @@ static json_t *get_user_usage(struct api_call *call)
 
 const struct api_route users_routes[] = {
 	{ "GET", "/users", "listUsers", "List or search the users",
-	  .description = "`q` finds a part of the name, the address or the display name, in any case, and the users whom an "
+	  .description = "`q` finds a part of the name, the address or the display name, in any case, and the users that an "
 	                 "alias reaches. `total` counts the users of all pages. `used` and `quota` are in bytes. They and "
 	                 "`last_login` are missing for the users of a server that cannot be asked, and `problem` has the reason.",
 	  .scope = "users", .role = API_DOMAIN_ADMIN,

@@ -183,7 +183,7 @@ struct outgoing {
 	void *arg;
 	/* One for each recipient, zeroed. NULL: a recipient that is refused stops the message for all. */
 	struct recipient_result *results;
-	struct bytes user, trace_id; /* for whom it is sent, and its `job` in the trace; either may be empty */
+	struct bytes user, trace_id; /* the sending user, and its `job` in the trace; either may be empty */
 };
 enum attempt outbox_send(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
 /* outbox_smtp.c: the same by smtp_host, for an envelope without control characters. */

@@ -617,7 +617,7 @@ const struct cli_command roost_user_list = {
 	           "roost user list --search sales@example.org",
 	.options = OPTIONS(
 		{ .name = "--search", .value = "TEXT", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
-		  .help = "List only the users whom `roost user search` finds." },
+		  .help = "List only the users that `roost user search` finds." },
 		{ .name = "--sort", .value = "KEY", .parse = parse_user_order, .expects = "name, used or last-login",
 		  .help = "Sort by `name`, by `used` with the largest first, or by `last-login` with the latest first." },
 		{ .name = "--reverse", .help = "Reverse the order." },

@@ -19,7 +19,7 @@ struct user_scan {
 	bool wants_short_names;      /* the domain is the default one, which names omit */
 	struct bytes bound;          /* LIMIT smaller names have been found; empty until then */
 	struct bytes default_domain; /* to complete short names; empty unless the text has an '@' */
-	struct map addressees;       /* the ids of the users whom the text reaches as an address */
+	struct map addressees;       /* the ids of the users that the text reaches as an address */
 	size_t aliases;              /* that were followed */
 	size_t total;
 	struct buffer name, display_name, address;

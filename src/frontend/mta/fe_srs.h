@@ -6,10 +6,10 @@
 
 /* Whether ADDRESS is reserved for rewritten senders. No user, alias or catch-all receives its mail. */
 bool fe_srs_is_reserved(const struct config *config, struct bytes address);
-/* Append, quoted as in SMTP, the sender to whom a bounce to the reserved ADDRESS goes. A forged or expired address is
+/* Append, quoted as in SMTP, the sender who gets a bounce to the reserved ADDRESS. A forged or expired address is
  * FE_ADDRESS_UNKNOWN. */
 enum fe_address_result fe_srs_resolve(struct fe_lookup *l, struct bytes address, struct buffer *value);
-/* Append the sender for whom SENDER stands if this site has rewritten it, and otherwise SENDER. Any thread. */
+/* Append the original sender if this site has rewritten SENDER, and otherwise SENDER. Any thread. */
 void fe_srs_restore_sender(const struct config *config, struct bytes sender, struct buffer *to);
 
 #endif

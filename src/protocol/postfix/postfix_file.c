@@ -29,7 +29,7 @@ static uint64_t number_in_record(struct bytes text, size_t index)
 	return bytes_to_u64(word, INT64_MAX, &value) ? value : 0;
 }
 
-/* A member's own login is replaced by the user for whom it sends. */
+/* A member's own login is replaced by the user it sends for. */
 static void read_file_attribute(struct bytes text, struct arena *a, struct postfix_envelope *e)
 {
 	const struct bytes name = bytes_sub(text, 0, bytes_find(text, '=')), value = bytes_from(text, name.n + 1);

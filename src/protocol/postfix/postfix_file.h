@@ -9,7 +9,7 @@ struct postfix_envelope {
 	uint64_t arrival_s; /* since 1970 */
 	uint64_t size;
 	struct bytes sender;
-	struct bytes user;        /* who has logged in, or for whom a member has sent it; may be empty */
+	struct bytes user;        /* the login, or the user a member has sent it for; may be empty */
 	struct bytes *recipients; /* those that still wait */
 	size_t recipient_count;
 };

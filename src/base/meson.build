@@ -20,6 +20,7 @@ layer_sources += files(
   'pace.c',
   'radix.c',
   'services.c',
+  'test_points.c',
   'thread.c',
   'time_trust.c',
   'user_name.c',

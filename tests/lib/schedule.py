@@ -1,0 +1,34 @@
+"""What a test can ask of the scheduler that runs it (tests/scheduler). In real time, requests have no effect."""
+import contextlib
+import os
+import types
+
+CONTROL_FD = -7000  # as in tests/scheduler/shared.h: the scheduler takes a write to it as a request
+FIRED_FILE = "/dev/shm/scheduler/fired"
+IS_ACTIVE = "ROOST_SCHEDULED" in os.environ
+
+
+def request(text):
+    """Returns the scheduler's answer, which is a number. A request that it refuses raises OSError."""
+    return os.write(CONTROL_FD, text.encode()) if IS_ACTIVE else 0
+
+
+def fired():
+    """One line for each fault that has happened in this run."""
+    if not IS_ACTIVE:
+        return []
+    with open(FIRED_FILE) as f:
+        return f.read().splitlines()
+
+
+@contextlib.contextmanager
+def faults(*more):
+    """A window in which stalls, crashes, failing calls and cuts may happen: those of the command line, and MORE. Stalls and cuts end with
+    the window. The result's `fired` then lists the faults that have happened in it."""
+    window, before = types.SimpleNamespace(fired=[]), len(fired())
+    request(" ".join(["open", *more]))
+    try:
+        yield window
+    finally:
+        request("close")
+        window.fired = fired()[before:]

@@ -13,6 +13,7 @@
 #include "kv_cache.h"
 #include "log.h"
 #include "map.h"
+#include "registry_position.h"
 #include "registry_store.h"
 #include "thread.h"
 
@@ -24,6 +25,9 @@
 #define ERASURE_RETRY_MS 5000
 /* Updates wait during an erasure, so a series of purges gets only a part of the thread's time. */
 #define ERASURE_PAUSE_FACTOR 4
+/* How long a position is awaited, once in each outage: for a new connection, and for the comparison after it. */
+#define RECONNECTION_MS 1000
+#define COMPARISON_MS 4000
 
 enum job_kind { JOB_UPDATE, JOB_COMMIT, JOB_MERGE, JOB_OFFER, JOB_ANSWER, JOB_STATE, JOB_WATCH };
 
@@ -58,6 +62,10 @@ static struct {
 	atomic_uint_fast64_t outdated_since_ms; /* the last connection, or the end of REGISTRY_CURRENT */
 	_Atomic(const struct registry_link *) link;
 	_Atomic(const struct registry_stand_in *) stand_in;
+	atomic_uint_fast64_t highest;   /* the highest version in the copy; 0 while a commit may be raising it */
+	atomic_uint_fast64_t fetched;   /* the highest version from a stand-in */
+	atomic_uint_fast64_t reached;   /* the copy and its watchers have all changes up to this version */
+	atomic_uint_fast64_t missed_ms; /* when a position was first missed while the copy was not current; or 0 */
 
 	/* The thread's own. */
 	struct map sent;      /* struct job by id */
@@ -125,6 +133,54 @@ bool registry_is_loading(void)
 void registry_set_link(const struct registry_link *link)
 {
 	atomic_store(&registry.link, link);
+}
+
+/* Positions. */
+
+static uint64_t read_highest_version(void)
+{
+	struct kv_txn *t = registry.kv != NULL ? kv_read(registry.kv, NULL) : NULL;
+	const uint64_t highest = t != NULL ? registry_store_highest(t) : 0;
+
+	kv_end(&t);
+	return highest;
+}
+
+uint64_t registry_position(void)
+{
+	const uint64_t known = atomic_load(&registry.highest), fetched = atomic_load(&registry.fetched);
+	const uint64_t highest = known != 0 ? known : read_highest_version();
+
+	return highest > fetched ? highest : fetched;
+}
+
+/* Only one thread fetches. */
+void registry_position_fetched(uint64_t version)
+{
+	if (version > atomic_load(&registry.fetched))
+		atomic_store(&registry.fetched, version);
+}
+
+bool registry_is_approaching(uint64_t position)
+{
+	const enum registry_state state = atomic_load(&registry.state);
+	uint_fast64_t missed_ms = 0;
+
+	if (registry.kv == NULL || position <= atomic_load(&registry.reached) || registry_is_stuck())
+		return false;
+	if (state == REGISTRY_CURRENT ||
+	    atomic_compare_exchange_strong(&registry.missed_ms, &missed_ms, clock_mono_ms()))
+		return true;
+	return clock_mono_ms() - missed_ms < (state == REGISTRY_LOADING ? COMPARISON_MS : RECONNECTION_MS);
+}
+
+/* After the watchers. While the copies are compared, records arrive in any order. */
+static void advance_position(void)
+{
+	if (atomic_load(&registry.state) != REGISTRY_CURRENT)
+		return;
+	atomic_store(&registry.reached, atomic_load(&registry.highest));
+	atomic_store(&registry.missed_ms, 0);
 }
 
 /* Submitting jobs. */
@@ -396,7 +452,10 @@ static void run_turn(struct list *jobs)
 
 	for (m = jobs->next; ok && m != jobs; m = m->next)
 		run_job(&turn, LIST_OBJECT(m, struct job, in_list));
+	if (turn.changed.n > 0)
+		atomic_store(&registry.highest, 0);
 	ok = ok && kv_commit(&turn.view.txn, &why);
+	atomic_store(&registry.highest, read_highest_version());
 	if (!ok || (turn.changed.n > 0 && !registry.is_temporary))
 		set_problem(ok ? NULL : &why);
 	link = atomic_load(&registry.link);
@@ -414,6 +473,7 @@ static void run_turn(struct list *jobs)
 		}
 		conclude(j);
 	}
+	advance_position();
 }
 
 /* While the copies are compared, the records of a purge may arrive in any order. */
@@ -520,6 +580,8 @@ bool registry_open(const char *directory, size_t map_size, bool is_shared, struc
 	t = kv_read(registry.kv, NULL);
 	atomic_store(&registry.is_complete, t != NULL && registry_store_is_complete(t));
 	kv_end(&t);
+	atomic_store(&registry.highest, read_highest_version());
+	atomic_store(&registry.reached, atomic_load(&registry.is_complete) ? atomic_load(&registry.highest) : 0);
 	atomic_store(&registry.state, REGISTRY_DETACHED);
 	atomic_store(&registry.outdated_since_ms, clock_mono_ms());
 	list_init(&registry.queue);

@@ -187,6 +187,11 @@ bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer 
 	return true;
 }
 
+uint64_t registry_store_highest(struct kv_txn *t)
+{
+	return get_number(t, HIGHEST);
+}
+
 bool registry_store_is_complete(struct kv_txn *t)
 {
 	return get_number(t, COMPLETE) != 0;

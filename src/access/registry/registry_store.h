@@ -34,6 +34,8 @@ void registry_store_merge(struct kv_txn *t, struct bytes batch, bool only_new, s
 /* Whether the versions in REQUEST are the copy's. If so, append its changes to BATCH with a new version. */
 bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer *batch);
 
+/* The highest version of a record. */
+uint64_t registry_store_highest(struct kv_txn *t);
 bool registry_store_is_complete(struct kv_txn *t);
 void registry_store_set_complete(struct kv_txn *t);
 /* The version of REGISTRY_ERASURE_KEY, and the one for which the file was erased last. */

@@ -8,6 +8,7 @@ layer_sources += files(
   'mupdate_follow.c',
   'mupdate_login.c',
   'peer_link.c',
+  'position_line.c',
   'registry_sync.c',
   'reload.c',
   'roster.c',

@@ -3,6 +3,7 @@
 #include "drained.h"
 #include "interim_private.h"
 #include "key_ranges.h"
+#include "registry_position.h"
 
 static bool get_line(struct kv_txn *t, struct bytes key, struct registry_line *line_r)
 {
@@ -20,6 +21,7 @@ void interim_put_registry(struct kv_txn *t, struct bytes batch)
 	while (!kv_has_failed(t) && registry_batch_next(&batch, &line) && registry_key_is_valid(line.key)) {
 		if (get_line(t, line.key, &stored) && stored.version >= line.version)
 			continue;
+		registry_position_fetched(line.version);
 		buffer_clear(&text);
 		registry_batch_add(&text, &line);
 		(void)kv_put(t, T_REGISTRY, line.key, buffer_bytes(&text));

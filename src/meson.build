@@ -148,4 +148,4 @@ endforeach
 foreach name : ['directory', 'backend', 'frontend', 'cli', 'api']
   role_deps += layer_dep_of[name]
 endforeach
-executable('roost', 'main.c', include_directories: role_dirs, dependencies: role_deps, install: true)
+roost = executable('roost', 'main.c', include_directories: role_dirs, dependencies: role_deps, install: true)

@@ -14,10 +14,12 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 
+import schedule  # noqa: E402
 import scratch  # noqa: E402
 from dav import ann, bob, dav_cluster, new_dav_user  # noqa: E402, F401
 from fixtures import backend, c, fronted, m, murder, port, session, team  # noqa: E402, F401
 from jmap import jmap_cluster, new_user, user  # noqa: E402, F401
+from roost import SEED  # noqa: E402
 
 # No test finds the configurations of a Roost that is installed on this machine.
 os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"
@@ -79,6 +81,10 @@ class ScratchHooks:
 def pytest_configure(config):
     if not config.pluginmanager.has_plugin("scratch-hooks"):
         config.pluginmanager.register(ScratchHooks(), "scratch-hooks")
+
+
+def pytest_collection_finish():
+    schedule.begin(SEED)
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -7,6 +7,7 @@ short_tests = []
 subdir('unit')
 subdir('sim')
 subdir('fuzz')
+subdir('scheduler')
 executable('object-client', 'lib/object_client.c', include_directories: layer_visible_dirs_of['objects'], dependencies: layer_dep_of['objects'],
   link_args: test_link_args, override_options: test_options)
 alias_target('short-tests', short_tests)

@@ -1,10 +1,10 @@
-/* Places in the code that the search for races (docs/internals/testing.md) steers or has to reach.
+/* test_points.h - places in the code that the search for races (docs/internals/testing.md) steers or has to reach.
  *
  * Both functions call the library that the tests' scheduler preloads. Without it they cost a load and a comparison.
  * NAME is a string literal of the form "part.branch", because the search collects the names from the sources. Any
  * thread. */
-#ifndef TEST_POINTS_H
-#define TEST_POINTS_H
+#ifndef ROOST_BASE_TEST_POINTS_H
+#define ROOST_BASE_TEST_POINTS_H
 
 #include <stdbool.h>
 

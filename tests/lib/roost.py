@@ -22,6 +22,7 @@ import sys
 import time
 from http.client import HTTPException
 
+import schedule
 import scratch
 from stacks import stacks
 
@@ -48,7 +49,8 @@ class Ports:
 
     def lock(self, port):
         if self.locks is None:
-            self.locks = os.open(f"/tmp/roost-test-ports.{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+            directory = os.environ["TMPDIR"] if schedule.IS_ACTIVE else "/tmp"  # the scheduler gives each run its own network
+            self.locks = os.open(f"{directory}/roost-test-ports.{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
             fcntl.lockf(self.locks, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
         except OSError:

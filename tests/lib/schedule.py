@@ -1,6 +1,8 @@
 """What a test can ask of the scheduler that runs it (tests/scheduler). In real time, requests have no effect."""
 import contextlib
+import gc
 import os
+import random
 import types
 
 CONTROL_FD = -7000  # as in tests/scheduler/shared.h: the scheduler takes a write to it as a request
@@ -13,9 +15,17 @@ def request(text):
     return os.write(CONTROL_FD, text.encode()) if IS_ACTIVE else 0
 
 
+def begin(seed):
+    """From here on, the run does not depend on how Python has loaded its modules."""
+    if IS_ACTIVE:
+        gc.collect()
+        random.seed(seed)
+        request("begin")
+
+
 def fired():
     """One line for each fault that has happened in this run."""
-    if not IS_ACTIVE:
+    if not IS_ACTIVE or not os.path.exists(FIRED_FILE):
         return []
     with open(FIRED_FILE) as f:
         return f.read().splitlines()

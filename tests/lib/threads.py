@@ -5,6 +5,7 @@ import functools
 import os
 import pathlib
 
+import schedule
 from roost import wait_for
 
 SEIZE, INTERRUPT, DETACH = 0x4206, 0x4207, 17  # ptrace(2)
@@ -36,13 +37,27 @@ def is_polling(pid, thread):
         return False
 
 
-def stop(pid, thread, anywhere):
+def hold(thread):
+    if schedule.IS_ACTIVE:
+        schedule.request(f"hold {thread}")
+        return
     ptrace(SEIZE, thread)
     ptrace(INTERRUPT, thread)
     os.waitpid(thread, ALL)
+
+
+def release(thread):
+    if schedule.IS_ACTIVE:
+        schedule.request(f"release {thread}")
+    else:
+        ptrace(DETACH, thread)
+
+
+def stop(pid, thread, anywhere):
+    hold(thread)
     if anywhere or is_polling(pid, thread):
         return True
-    ptrace(DETACH, thread)
+    release(thread)
     return False
 
 
@@ -54,5 +69,5 @@ def stopped(pid, name, anywhere=False):
     with contextlib.ExitStack() as cleanup:
         for thread in found:
             wait_for(functools.partial(stop, pid, thread, anywhere), f"{name} waits for events")
-            cleanup.callback(ptrace, DETACH, thread)
+            cleanup.callback(release, thread)
         yield

@@ -1,0 +1,272 @@
+#include "faults.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MAX_FAULTS 64
+#define MAX_NUMBER UINT64_C(1000000000)
+#define FIRED_FILE STATE_DIR "/fired"
+
+/* Every thread of the product pauses this long now and then, so that the others can run until they all wait. */
+#define NOISE_NS MS
+#define NOISE_ONE_IN 64
+
+/* A slow thread is delayed at most of its wake-ups, and at a few of its other steps. */
+#define SLOW_WAKEUP_ONE_IN 2
+#define SLOW_STEP_ONE_IN 32
+
+/* In chaos, this share of the threads is slow, and the set changes after up to MAX_CHAOS_PERIOD_NS. */
+#define CHAOS_ONE_IN 7
+#define MAX_CHAOS_PERIOD_NS (4 * SECOND)
+
+enum kind { SLOW, CHAOS, STALL, CRASH, FAIL, DELAY, CUT, RESET, RARE };
+
+/* The letters are the fields after the name: a Glob of threads or processes, a Peer's glob, Milliseconds, a Number, an
+ * Errno, and optionally a glob of points (Where). */
+static const struct {
+	const char *name, *fields, *usage;
+} kinds[] = {
+	[SLOW] = { "slow", "GM", "the form is slow,THREADS,MS" },
+	[CHAOS] = { "chaos", "M", "the form is chaos,MS" },
+	[STALL] = { "stall", "GMN", "the form is stall,THREADS,MS,N" },
+	[CRASH] = { "crash", "GNW", "the form is crash,THREADS,N[,CALL:PATH]" },
+	[FAIL] = { "fail", "GNEW", "the form is fail,THREADS,N,EIO|ENOSPC[,CALL:PATH]" },
+	[DELAY] = { "delay", "GPM", "the form is delay,PROCESSES,PROCESSES,MS" },
+	[CUT] = { "cut", "GPMN", "the form is cut,PROCESSES,PROCESSES,MS,N" },
+	[RESET] = { "reset", "GPN", "the form is reset,PROCESSES,PROCESSES,N" },
+	[RARE] = { "rare", "N", "the form is rare,PERCENT" },
+};
+
+struct fault {
+	enum kind kind;
+	char text[256];
+	char glob[96], peer[96], where[96];
+	uint64_t duration_ns, number;
+	int error;
+
+	bool belongs_to_window;
+	uint64_t opportunities;
+	uint64_t cut_until_ns;
+};
+
+static struct fault faults[MAX_FAULTS];
+static size_t fault_count;
+static bool is_window_open;
+
+#define EACH_FAULT(f) for (struct fault *f = faults; f < faults + fault_count; f++)
+
+static bool matches(const char *glob, const char *name)
+{
+	return fnmatch(glob, name, 0) == 0;
+}
+
+static bool parse_field(struct fault *f, char type, const char *text)
+{
+	char *end;
+	const uint64_t number = strtoull(text, &end, 10);
+	const bool is_number = *end == '\0' && number > 0 && number <= MAX_NUMBER;
+
+	switch (type) {
+	case 'M':
+		f->duration_ns = number * MS;
+		return is_number;
+	case 'N':
+		f->number = number;
+		return is_number;
+	case 'E':
+		f->error = strcmp(text, "EIO") == 0 ? EIO : strcmp(text, "ENOSPC") == 0 ? ENOSPC : 0;
+		return f->error != 0;
+	default:
+		return *text != '\0' && snprintf(type == 'G'   ? f->glob
+		                                 : type == 'P' ? f->peer
+		                                               : f->where,
+		                                 sizeof f->glob, "%s", text) < (int)sizeof f->glob;
+	}
+}
+
+static void select_everywhere(void)
+{
+	EACH_THREAD (t)
+		faults_select(t);
+}
+
+const char *faults_add(const char *text)
+{
+	struct fault f = { .glob = "*", .where = "*", .belongs_to_window = is_window_open };
+	char copy[sizeof f.text], *rest = copy;
+	const char *name, *type;
+
+	if (fault_count == MAX_FAULTS || strlen(text) >= sizeof f.text)
+		return "there are too many faults, or this one is too long";
+	memcpy(f.text, text, strlen(text) + 1);
+	memcpy(copy, f.text, sizeof copy);
+	name = strsep(&rest, ",");
+	while (f.kind < COUNT_OF(kinds) && strcmp(kinds[f.kind].name, name) != 0)
+		f.kind++;
+	if (f.kind == COUNT_OF(kinds))
+		return "the kinds are slow, chaos, stall, crash, fail, delay, cut, reset and rare";
+	for (type = kinds[f.kind].fields; *type != '\0' && rest != NULL; type++)
+		if (!parse_field(&f, *type, strsep(&rest, ",")))
+			return kinds[f.kind].usage;
+	if (rest != NULL || (*type != '\0' && *type != 'W'))
+		return kinds[f.kind].usage;
+	faults[fault_count++] = f;
+	select_everywhere();
+	return NULL;
+}
+
+void faults_open_window(void)
+{
+	is_window_open = true;
+}
+
+void faults_close_window(void)
+{
+	is_window_open = false;
+	while (fault_count > 0 && faults[fault_count - 1].belongs_to_window)
+		fault_count--;
+	EACH_FAULT (f)
+		f->cut_until_ns = 0;
+	EACH_THREAD (t)
+		t->stalled_until_ns = 0;
+	select_everywhere();
+}
+
+bool faults_window_is_open(void)
+{
+	return is_window_open;
+}
+
+void faults_select(struct thread *t)
+{
+	t->faults = 0;
+	EACH_FAULT (f)
+		if (t->process->is_product && matches(f->glob, t->label))
+			t->faults |= UINT64_C(1) << (f - faults);
+}
+
+static bool selects(const struct fault *f, const struct thread *t)
+{
+	return (t->faults >> (f - faults) & 1) != 0;
+}
+
+static void append_to_fired(const char *line)
+{
+	FILE *out = fopen(FIRED_FILE, "ae");
+
+	if (out == NULL || fprintf(out, "%s\n", line) < 0 || fclose(out) != 0)
+		die(EXIT_BROKEN, "cannot write " FIRED_FILE ":");
+}
+
+/* Counts an opportunity. If it is the chosen one, the test, the report and the trace learn of it. */
+static bool happens(struct fault *f, const char *subject, const char *detail)
+{
+	char line[1024];
+
+	if (!is_window_open || ++f->opportunities != f->number)
+		return false;
+	snprintf(line, sizeof line, "%s at %.3f s: %.100s %.500s", f->text, elapsed_s(), subject, detail);
+	append_to_fired(line);
+	counter("fired %s", line)->value++;
+	if (trace != NULL)
+		fprintf(trace, "fault %s\n", line);
+	return true;
+}
+
+/* The longest delay of T at the moment, or 0. */
+static uint64_t slowness_ns(const struct thread *t)
+{
+	EACH_FAULT (f) {
+		if (f->kind == SLOW && selects(f, t))
+			return f->duration_ns;
+		if (f->kind == CHAOS) {
+			const uint64_t period = (MAX_CHAOS_PERIOD_NS >> random_for("period", 0) % 6);
+			const uint64_t draw = random_for(t->label, now() / period);
+
+			if (draw % CHAOS_ONE_IN == 0)
+				return f->duration_ns >> (draw >> 32) % 4;
+		}
+	}
+	return 0;
+}
+
+uint64_t faults_delay_ns(const struct thread *t, bool is_wakeup)
+{
+	uint64_t longest;
+
+	if (!t->process->is_product)
+		return 0;
+	longest = slowness_ns(t);
+	if (longest > 0 && random_one_in(is_wakeup ? SLOW_WAKEUP_ONE_IN : SLOW_STEP_ONE_IN))
+		return random_below(longest);
+	return random_one_in(NOISE_ONE_IN) ? random_below(NOISE_NS) : 0;
+}
+
+bool faults_stall(struct thread *t)
+{
+	EACH_FAULT (f) {
+		if (f->kind != STALL || !selects(f, t) || !happens(f, t->label, "stalls"))
+			continue;
+		EACH_THREAD (other)
+			if (other->process == t->process && selects(f, other))
+				other->stalled_until_ns = now() + f->duration_ns;
+		return true;
+	}
+	return false;
+}
+
+int faults_at_disk(const struct thread *t, const char *point)
+{
+	counter("changes %s", t->label)->value++;
+	EACH_FAULT (f)
+		if ((f->kind == CRASH || f->kind == FAIL) && selects(f, t) && matches(f->where, point) &&
+		    happens(f, t->label, point))
+			return f->kind == CRASH ? FAULT_CRASH : f->error;
+	return 0;
+}
+
+bool faults_concern_network(void)
+{
+	EACH_FAULT (f)
+		if (f->kind == DELAY)
+			return true;
+	return is_window_open;
+}
+
+static bool connects(const struct fault *f, const char *a, const char *b)
+{
+	return (f->kind == DELAY || f->kind == CUT || f->kind == RESET) &&
+	       ((matches(f->glob, a) && matches(f->peer, b)) || (matches(f->glob, b) && matches(f->peer, a)));
+}
+
+bool faults_at_send(const char *from, const char *to, uint64_t *due_ns)
+{
+	if (is_window_open)
+		counter("sends %s %s", strcmp(from, to) < 0 ? from : to, strcmp(from, to) < 0 ? to : from)->value++;
+	EACH_FAULT (f) {
+		uint64_t due;
+
+		if (!connects(f, from, to))
+			continue;
+		if (f->kind != DELAY && happens(f, from, to)) {
+			if (f->kind == RESET)
+				return false;
+			f->cut_until_ns = now() + f->duration_ns;
+		}
+		due = f->kind == DELAY ? now() + random_below(f->duration_ns) : f->cut_until_ns;
+		*due_ns = due > *due_ns ? due : *due_ns;
+	}
+	return true;
+}
+
+bool faults_take_rare_path(const char *name)
+{
+	EACH_FAULT (f)
+		if (f->kind == RARE && random_below(100) < f->number) {
+			counter("reached %s", name)->value++;
+			return true;
+		}
+	return false;
+}

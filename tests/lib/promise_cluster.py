@@ -1,0 +1,220 @@
+"""The cluster of tests/cluster/promises. A supervisor restarts its daemons, and its time limits are longer than any stall of the scheduler."""
+import itertools
+import json
+import os
+import re
+import signal
+import subprocess
+import threading
+import time
+
+import schedule
+import scratch
+from roost import PASSWORD, ROOST, SMALL_SEGMENTS, Daemon, agreed_master, free_port, http, scram_line
+
+PATIENCE = 1800 if schedule.IS_ACTIVE else 120  # seconds after which silence is a hang
+HEALING = 300 if schedule.IS_ACTIVE else 120  # seconds after the last fault
+RESTART_S = 1  # as in the systemd units
+DOMAIN = "example.org"
+PAIR_AND_SINGLE = {"backenda": 2, "backendb": 1}
+SERVICES = {"mupdate": ("mupdate", "admin"),
+            "backend": ("imap", "lmtp", "pop3", "sieve", "sync", "admin"),
+            "frontend": ("imap", "lmtp", "pop3", "sieve", "http", "api", "socketmap", "admin")}
+# These warnings outlast their cause, or wait for an operator. A test machine may also be short of space.
+LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed"}
+
+
+def pauses():
+    """The pauses of a loop that acts often at first, but is cheap during a stall of minutes."""
+    began = time.monotonic()
+    while True:
+        yield min(max(0.001 if schedule.IS_ACTIVE else 0.01, (time.monotonic() - began) / 8), 20 if schedule.IS_ACTIVE else 0.5)
+
+
+def until_empty(find_obstacles, what, timeout=PATIENCE):
+    deadline = time.monotonic() + timeout
+    for pause in pauses():
+        if not (obstacles := find_obstacles()):
+            return
+        assert time.monotonic() < deadline, f"{what}: not within {timeout} s: {obstacles}"
+        time.sleep(pause)
+
+
+def is_disturbed():
+    """Whether the scheduler has injected a fault so far."""
+    return bool(schedule.fired())
+
+
+class Service(Daemon):
+    """A daemon that is started again when it ends, until the test ends it. It has an attribute with the port of each of its services."""
+
+    def __init__(self, directory, role, name, values):
+        ports = {service: free_port() for service in SERVICES[role]}
+        super().__init__(directory, role, name, {"configdirectory": f"{directory}/{name}", **values,
+                                                 **{f"{service}_listen": f"127.0.0.1:{port}" for service, port in ports.items()}})
+        vars(self).update(ports)
+        self.lock, self.is_ended = threading.Lock(), threading.Event()
+        self.is_ended.set()
+        self.supervisor = None
+        self.exits = []  # of the processes that ended without a signal from the test
+
+    def start(self):
+        self.is_ended.clear()
+        super().start()
+        self.supervisor = threading.Thread(target=self.supervise, daemon=True)
+        self.supervisor.start()
+        return self
+
+    def supervise(self):
+        while True:
+            code = self.process.wait()
+            if self.is_ended.is_set():
+                return
+            self.exits.append(code)
+            self.is_ended.wait(RESTART_S)
+            with self.lock:
+                if self.is_ended.is_set():
+                    return
+                super().start()
+
+    def send(self, signo):
+        """Ask it to end for good."""
+        with self.lock:
+            self.is_ended.set()
+            self.process.send_signal(signo)
+
+    def end(self, signo=signal.SIGTERM):
+        self.send(signo)
+        self.wait_for_end()
+
+    def wait_for_end(self):
+        self.supervisor.join(PATIENCE)
+        assert not self.supervisor.is_alive(), f"{self.name} does not stop:\n{self.tail(10)}"
+        code = self.process.returncode
+        if code not in (0, -signal.SIGKILL) and (code != -signal.SIGTERM or self.has_started()):
+            self.exits.append(code)
+
+    def get(self, path):
+        return http(f"127.0.0.1:{self.admin}", path, PATIENCE)
+
+    def page(self):
+        code, body = self.get("/status.json")
+        return json.loads(body) if code == 200 else {}
+
+    def wait_until_ready(self):
+        until_empty(lambda: (answer := self.get("/readyz"))[0] != 200 and answer, f"{self.name} is ready")
+
+
+class PromiseCluster:
+    """SERVERS has the number of members of each. VALUES are keys for the members and the frontends. As a context, it runs; a daemon that has
+    crashed or does not stop cleanly then fails the test."""
+
+    def __init__(self, servers=PAIR_AND_SINGLE, frontends=2, **values):
+        self.dir = scratch.directory("roost-promises.")
+        self.expected = set()  # error events that the test itself causes
+        users = f"{self.dir}/users"
+        with open(os.open(users, os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
+            f.writelines(scram_line(name, PASSWORD) for name in ("admin", "frontend", *servers))
+        common = {"users_file": users, "admins": "admin", "proxyservers": "frontend", "virtdomains": "userid", "defaultdomain": DOMAIN,
+                  "index_map_size": "64M", "login_delay_ms": 0}
+        self.mupdate = Service(self.dir, "mupdate", "mupdate", {**common, "servers": " ".join(servers)})
+        common.update({"mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate.mupdate, "mupdate_password": PASSWORD, "loops": 1, **values})
+        self.servers = {server: self.new_members(server, count, common) for server, count in servers.items()}
+        self.members = list(itertools.chain(*self.servers.values()))
+        self.frontends = [Service(self.dir, "frontend", f"frontend{n}", {**common, "member": f"frontend{n}", "mupdate_authname": "frontend",
+                                                                         "proxy_authname": "frontend", "proxy_password": PASSWORD})
+                          for n in range(1, frontends + 1)]
+        self.daemons = [self.mupdate, *self.members, *self.frontends]
+        self.tools = Daemon(self.dir, "tools", "tools", {**common, "mupdate_authname": "admin"})
+        self.tools.write()
+
+    def new_members(self, server, count, common):
+        # A busy machine must not cause a failover. No MTA listens at smtp_host.
+        values = {**SMALL_SEGMENTS, "lease_ms": 1000 if schedule.IS_ACTIVE else 5000, "smtp_backend": "host", "smtp_host": f"127.0.0.1:{free_port()}",
+                  "smtp_helo_name": f"mail.{DOMAIN}", **common, "servername": server, "mupdate_authname": server}
+        members = [Service(self.dir, "backend", name, {**values, "member": name, "partition-default": f"{self.dir}/{name}/mail"})
+                   for name in (f"{server}{n}" for n in range(1, count + 1))]
+        for member in members:
+            member.values["sync_peers"] = " ".join(f"{peer.name}=127.0.0.1:{peer.sync}" for peer in members)
+        return members
+
+    def __enter__(self):
+        try:
+            for group in [self.mupdate], self.members, self.frontends:
+                for daemon in group:
+                    daemon.start()
+                for daemon in group:
+                    daemon.wait_until_ready()
+            until_empty(self.unpaired_servers, "all members are in sync")
+        except BaseException:
+            self.kill()
+            raise
+        return self
+
+    def __exit__(self, kind, *_):
+        try:
+            if kind is None:
+                for daemon in reversed(self.daemons):
+                    daemon.end()
+        finally:
+            self.kill()
+        problems = [problem for daemon in self.daemons for problem in self.problems_of(daemon)]
+        if kind is None:
+            assert not problems, "\n".join(problems)
+        else:
+            print("faults:", *schedule.fired(), "problems:", *problems, sep="\n")
+
+    def kill(self):
+        for daemon in self.daemons:
+            if daemon.supervisor:
+                daemon.end(signal.SIGKILL)
+
+    def problems_of(self, daemon):
+        """A fault may kill a daemon, or make it log an error and give up. No fault excuses another signal."""
+        excused = (-signal.SIGKILL, 1) if is_disturbed() else ()
+        found = [f"{daemon.name} ended with {code}" for code in daemon.exits if code not in excused]
+        for line in daemon.text().splitlines() if daemon.supervisor else ():
+            error = re.match(r"\S+ error (\S+)", line)
+            if re.search("Sanitizer|runtime error:|ssertion", line) or (error and error[1] not in self.expected and not is_disturbed()):
+                found.append(f"{daemon.name}: {line}")
+        return found
+
+    def run(self, *words, text="", at=None):
+        """A command, with the configuration of the administrator or of the daemon AT."""
+        done = subprocess.run([ROOST, *words, "-C", (at or self.tools).config], input=text, capture_output=True, text=True, timeout=PATIENCE, check=False)
+        assert done.returncode >= 0 or done.returncode == -signal.SIGKILL, f"a command has crashed: {done}"
+        return done
+
+    def health(self):
+        """What `roost status` reports, or None if it was killed."""
+        output = self.run("status", "--json").stdout
+        return json.loads(output)["health"] if output else None
+
+    def alarms(self):
+        """The texts of the status's warnings and critical problems, by their kind."""
+        health = self.health() or {"problems": []}
+        return {p["kind"]: p["text"] for p in health["problems"] if p["severity"] != "notice" and p["kind"] != "disk_low"}
+
+    def master(self, server):
+        """The member that reports being the master, or None."""
+        return next((member for member in self.servers[server] if member.get("/role")[0] == 200), None)
+
+    def running_frontends(self):
+        return [frontend for frontend in self.frontends if not frontend.is_ended.is_set()]
+
+    def unpaired_servers(self):
+        return [server for server, members in self.servers.items() if not agreed_master([member.page() for member in members], len(members))]
+
+    def open_jobs(self):
+        done = self.run("user", "jobs", "--json")
+        return json.loads(done.stdout)["jobs"] if done.returncode == 0 else done.stderr
+
+    def heal(self):
+        """After the last fault, the cluster must recover without an operator."""
+        for daemon in self.daemons:
+            if daemon.is_ended.is_set():
+                daemon.start()
+        until_empty(lambda: [daemon.name for daemon in self.daemons if daemon.get("/readyz")[0] != 200], "all daemons are ready", HEALING)
+        until_empty(self.unpaired_servers, "all members are in sync", HEALING)
+        until_empty(self.open_jobs, "no job is left", HEALING)
+        until_empty(lambda: {kind: text for kind, text in self.alarms().items() if kind not in LASTING_PROBLEMS}, "the status is clean", HEALING)

@@ -14,6 +14,7 @@
 #include "mail_access.h"
 #include "mime.h"
 #include "names.h"
+#include "readiness.h"
 #include "recent.h"
 #include "store_identity.h"
 #include "store_view.h"
@@ -152,9 +153,11 @@ void backend_end_user(struct backend *b, struct bytes user);
  * nobody's). Frontends bring their sessions there. */
 void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *ids, size_t count);
 
+/* backend_ready.c */
+readiness_fn backend_conditions;
+
 /* backend_status.c: the functions of its struct admin_source. */
-const char *backend_role_name(void *arg);
-bool backend_is_ready(void *arg);
+const char *backend_role_name(const struct readiness *r);
 void backend_status_json(void *arg, struct buffer *to);
 void backend_metrics(void *arg, struct buffer *to);
 

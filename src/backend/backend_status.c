@@ -15,20 +15,9 @@
 #include "scripts.h"
 #include "store_erase.h"
 
-const char *backend_role_name(void *arg)
+const char *backend_role_name(const struct readiness *r)
 {
-	struct backend *b = arg;
-
-	return backend_may_serve(b) ? "master" : "replica";
-}
-
-bool backend_is_ready(void *arg)
-{
-	struct backend *b = arg;
-	const struct local_member *d = atomic_load(&b->local_member);
-
-	/* A script may start the next member of a new server only when this one is ready. */
-	return d != NULL && !role_is_draining(b->role) && (member_is_ready(d) || member_awaits_first_members(d));
+	return readiness_allows(r, GATE_CLIENTS) ? "master" : "replica";
 }
 
 static uint64_t imap_connections(struct backend *b)
@@ -99,10 +88,11 @@ void backend_status_json(void *arg, struct buffer *to)
 {
 	struct backend *b = arg;
 	struct local_member *d = atomic_load(&b->local_member);
+	const struct readiness now = role_readiness(b->role);
 
 	buffer_add_u8(to, '{');
-	json_key_string(to, "role", bytes_of(backend_role_name(b)));
-	json_key_bool(to, "ready", backend_is_ready(b));
+	json_key_string(to, "role", bytes_of(backend_role_name(&now)));
+	readiness_json(&now, to);
 	json_key_bool(to, "draining", role_is_draining(b->role));
 	json_key_u64(to, "writers", config_number(b->cfg, "writers"));
 	partitions_json(b, d, to);

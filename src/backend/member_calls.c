@@ -1,6 +1,5 @@
 /* member_calls.c - what sessions ask of the store and the member, which may be stopped meanwhile. */
 #include "backend_private.h"
-#include "holds.h"
 #include "learner.h"
 #include "login_canonical.h"
 #include "move_gate.h"
@@ -11,18 +10,6 @@
 struct store_view *backend_view(const struct backend *b, struct fault *why)
 {
 	return store_set_view(b->stores, why);
-}
-
-bool backend_may_serve(struct backend *b)
-{
-	const struct local_member *d;
-	bool may;
-
-	(void)pthread_rwlock_rdlock(&b->member_lock);
-	d = atomic_load(&b->local_member);
-	may = d != NULL && member_may_serve(d) && !holds_everything(b->holds);
-	(void)pthread_rwlock_unlock(&b->member_lock);
-	return may;
 }
 
 static void submit(struct backend *b, size_t partition, struct member_request *r, bool is_of_move)

@@ -1,6 +1,7 @@
 layer_sources += files(
   'backend.c',
   'backend_config.c',
+  'backend_ready.c',
   'backend_status.c',
   'clients.c',
   'member_calls.c',

@@ -35,9 +35,9 @@
 #include "record_store.h"
 #include "role.h"
 
-static const char *role(void *arg)
+static const char *role(const struct readiness *r)
 {
-	(void)arg;
+	(void)r;
 	return "mupdate";
 }
 
@@ -56,11 +56,13 @@ static const char *role_of(void *arg, const char *member)
 	return role != NULL && !atomic_load(&d->is_in_reach) ? "unknown" : role;
 }
 
-static bool is_ready(void *arg)
+static void list_conditions(void *arg, struct readiness *r)
 {
 	struct directory *d = arg;
 
-	return atomic_load(&d->is_ready) && atomic_load(&d->is_in_reach);
+	readiness_require(r, GATE_CLIENTS | GATE_READY, "store", atomic_load(&d->is_in_reach),
+	                  d->is_follower ? "the list of mailboxes is not here yet"
+	                                 : "the directory's store is out of reach");
 }
 
 static bool names_etcd(const struct config *c)
@@ -76,13 +78,14 @@ static bool awaits_conversion(const struct directory *d)
 static void status_json(void *arg, struct buffer *to)
 {
 	struct directory *d = arg;
+	const struct readiness now = role_readiness(d->role);
 	uint64_t commits, changes;
 	struct bytes word;
 
 	dir_writer_counts(d->writer, &commits, &changes);
 	buffer_add_u8(to, '{');
 	json_key_string(to, "role", BYTES_LIT("mupdate"));
-	json_key_bool(to, "ready", atomic_load(&d->is_ready));
+	readiness_json(&now, to);
 	json_key_u64(to, "mailboxes", atomic_load(&d->records));
 	json_key_u64(to, "followers", atomic_load(&d->follower_count));
 	json_key_u64(to, "sessions", atomic_load(&d->session_count));
@@ -98,7 +101,7 @@ static void status_json(void *arg, struct buffer *to)
 		dir_etcd_surveyor_json(d->surveyor, to);
 	if (d->etcd != NULL)
 		dir_etcd_refusal_json(d->etcd, to);
-	json_key_bool(to, "store_in_reach", atomic_load(&d->is_in_reach));
+	json_key_bool(to, "store_in_reach", readiness_allows(&now, GATE_CLIENTS));
 	/* With etcd, Cyrus frontends may follow another mupdate server, which this one cannot see. */
 	json_key_bool(to, "expects_frontends",
 	              !d->is_follower && !d->is_on_etcd && config_word(d->config, "proxyservers", 0, &word));
@@ -166,7 +169,6 @@ static void on_followed(void *arg)
 {
 	struct directory *d = arg;
 
-	d->is_out_of_reach = false;
 	atomic_store(&d->is_in_reach, true);
 }
 
@@ -176,7 +178,6 @@ static void on_reach(void *arg, bool is_in_reach)
 {
 	struct directory *d = arg;
 
-	d->is_out_of_reach = !is_in_reach;
 	atomic_store(&d->is_in_reach, is_in_reach);
 	dir_registry_reach_changed(d);
 	if (is_in_reach) {
@@ -222,7 +223,6 @@ static struct kv *open_records(struct directory *d, struct fault *why)
 		(void)fault_context(why, "the directory's records");
 	else if (!d->is_on_etcd)
 		history_begin_run(kv);
-	d->is_out_of_reach = !is_whole;
 	atomic_store(&d->is_in_reach, is_whole);
 	return kv;
 }
@@ -292,7 +292,6 @@ static void started(void *arg)
 {
 	struct directory *d = arg;
 
-	atomic_store(&d->is_ready, true);
 	config_advise(d->config, ADVICE_MUPDATE);
 	log_event(LOG_INFO, "directory.role.started", LOG_STR("listen", role_address(d->role, "mupdate_listen")),
 	          LOG_U64("mailboxes", atomic_load(&d->records)));
@@ -312,7 +311,6 @@ static void stop(void *arg)
 	struct directory *d = arg;
 
 	d->is_stopping = true;
-	atomic_store(&d->is_ready, false);
 	if (d->role != NULL && d->role->has_started)
 		log_event(LOG_INFO, "directory.role.stopping");
 	timer_free(&d->settling);
@@ -369,11 +367,8 @@ static const struct role_class directory_class = {
 	.needed_keys = "configdirectory mupdate_listen users_file",
 	.fixed_keys = "mupdate_server mupdate_port", /* whom it follows, if anybody */
 	.services = services,
-	.admin = { .role = role,
-	           .role_of = role_of,
-	           .is_ready = is_ready,
-	           .status_json = status_json,
-	           .metrics = metrics },
+	.admin = { .role = role, .role_of = role_of, .status_json = status_json, .metrics = metrics },
+	.conditions = list_conditions,
 	.checks = directory_checks,
 	.check_host = dir_etcd_member_check_host,
 	.open = open_store,

@@ -392,14 +392,6 @@ static bool begin(void *arg, struct fault *why)
 	return frontend_open_sources(fe, why);
 }
 
-/* The process that it replaces serves from complete copies, so an interim copy is not enough. */
-static bool can_succeed(void *arg)
-{
-	struct frontend *fe = arg;
-
-	return frontend_is_ready(fe) && locations_is_followed(fe->locations) && !registry_is_loading();
-}
-
 static void succeed(void *arg)
 {
 	struct frontend *fe = arg;
@@ -535,14 +527,13 @@ static const struct role_class frontend_class = {
 	.serves_people = true,
 	.has_successors = true,
 	.admin = { .role = frontend_role,
-	           .is_ready = frontend_is_ready,
 	           .status_json = frontend_status_json,
 	           .metrics = frontend_metrics,
 	           .probe = frontend_probe },
+	.conditions = frontend_conditions,
 	.checks = frontend_checks,
 	.open = open_role,
 	.begin = begin,
-	.can_succeed = can_succeed,
 	.succeed = succeed,
 	.retire = retire,
 	.dismiss = dismiss,

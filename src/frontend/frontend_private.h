@@ -14,6 +14,7 @@
 #include "locations.h"
 #include "master_loss.h"
 #include "names.h"
+#include "readiness.h"
 #include "users.h"
 
 /* How long a command or delivery waits for a server that has no master now. */
@@ -122,8 +123,8 @@ void fe_session_begin(struct fe_session *s, const struct fe_session_class *class
 void fe_session_notice(struct fe_session *s, enum fe_notice why);
 
 /* frontend_status.c: for struct admin_source. */
-const char *frontend_role(void *arg);
-bool frontend_is_ready(void *arg);
+const char *frontend_role(const struct readiness *r);
+readiness_fn frontend_conditions;
 void frontend_probe(void *arg);
 void frontend_status_json(void *arg, struct buffer *to);
 void frontend_metrics(void *arg, struct buffer *to);

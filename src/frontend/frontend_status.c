@@ -17,19 +17,29 @@
 #include "role.h"
 #include "registry_link.h"
 
-const char *frontend_role(void *arg)
+const char *frontend_role(const struct readiness *r)
 {
-	(void)arg;
+	(void)r;
 	return "frontend";
 }
 
-bool frontend_is_ready(void *arg)
+void frontend_conditions(void *arg, struct readiness *r)
 {
+	const unsigned gates = GATE_READY | GATE_TAKEOVER;
 	struct frontend *fe = arg;
+	const bool awaits_registry = role_awaits_registry(fe->role);
 
-	return !role_is_draining(fe->role) && locations_is_ready(fe->locations) &&
-	       !locations_lacks_servers(fe->locations) && capabilities_is_settled(fe->capabilities) &&
-	       (on_demand_is_active() || !registry_is_loading());
+	readiness_require(r, gates | GATE_CLIENTS, "mailboxes", locations_is_ready(fe->locations),
+	                  "it is waiting for the mailbox list from the mupdate server");
+	readiness_require(r, gates, "servers", !locations_lacks_servers(fe->locations),
+	                  "it is waiting for the backends' addresses from the mupdate server");
+	readiness_require(r, gates, "accounts", !awaits_registry || on_demand_is_active(),
+	                  "it is waiting for the accounts from the mupdate server");
+	readiness_require(r, gates, "capabilities", capabilities_is_settled(fe->capabilities),
+	                  "it has not tried every server yet");
+	/* The process that it replaces serves from complete copies, so an interim copy is not enough. */
+	readiness_require(r, GATE_TAKEOVER, "copies", !awaits_registry && locations_is_followed(fe->locations),
+	                  "its own copies are still loading");
 }
 
 void frontend_probe(void *arg)
@@ -42,13 +52,14 @@ void frontend_probe(void *arg)
 void frontend_status_json(void *arg, struct buffer *to)
 {
 	struct frontend *fe = arg;
+	const struct readiness now = role_readiness(fe->role);
 	struct public_site site = fe_dav_public_site(fe);
 
 	site.has_signer = local_account_exists(config_string(fe->config, "dkim_signer"));
 	buffer_add_u8(to, '{');
 	json_key_string(to, "role", BYTES_LIT("frontend"));
 	json_key_string(to, "name", bytes_of(fe->name));
-	json_key_bool(to, "ready", frontend_is_ready(fe));
+	readiness_json(&now, to);
 	json_key_bool(to, "draining", role_is_draining(fe->role));
 	json_key_u64(to, "imap_sessions", atomic_load(&fe->imap_sessions));
 	json_key_u64(to, "lmtp_sessions", atomic_load(&fe->lmtp_sessions));

@@ -126,6 +126,16 @@ static enum backup_state stale(const struct source *s, const char *reason)
 	return BACKUP_STALE;
 }
 
+/* Earlier releases report only "ready". */
+static bool follows_master(const json_t *page)
+{
+	const json_t *unmet = json_object_get(page, "unmet");
+
+	if (unmet == NULL)
+		return json_is_true(json_object_get(page, "ready"));
+	return json_object_get(unmet, "term") == NULL && json_object_get(unmet, "running") == NULL;
+}
+
 /* A replica's own account may be out of date, so it counts as following at best. */
 static enum backup_state state_by_own_account(const struct source *s)
 {
@@ -136,7 +146,7 @@ static enum backup_state state_by_own_account(const struct source *s)
 		state = stale(s, "does not report its state at admin_listen");
 	else if (page_lists(page, "role", "master"))
 		state = BACKUP_IN_SYNC;
-	else if (!json_is_true(json_object_get(page, "ready")) || json_object_get(page, "failed") != NULL)
+	else if (!follows_master(page) || json_object_get(page, "failed") != NULL)
 		state = stale(s, "follows no master");
 	else if (json_is_true(json_object_get(page, "diverged")) ||
 	         (!is_remote(s, bytes_of(s->member)) && !page_lists(page, "in_sync", s->member)))

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "backup_agent.h"
+#include "clock.h"
 #include "config_lines.h"
 #include "confirmed_time.h"
 #include "events.h"
@@ -192,6 +193,15 @@ static bool start_loops(struct role *r, struct fault *why)
 
 /* Signals. */
 
+static void notify_supervisor(struct role *r)
+{
+	const struct readiness now = role_readiness(r);
+
+	/* Nothing would send the notice later. */
+	assert(readiness_allows(&now, GATE_START));
+	supervisor_tell("READY=1");
+}
+
 void role_begin_serving(struct role *r)
 {
 	for (size_t i = 0; i < ROLE_SERVICES_MAX; i++) {
@@ -206,7 +216,8 @@ void role_begin_serving(struct role *r)
 	confirmed_time_watch();
 	if (r->class->has_successors)
 		successor_await(r);
-	supervisor_tell("READY=1");
+	atomic_store(&r->is_accepting, true);
+	notify_supervisor(r);
 	watchdog_start(r);
 }
 
@@ -303,9 +314,11 @@ static bool open_all(struct role *r, struct fault *why)
 	    !start_time_trust(r, why))
 		return false;
 	r->login_service = login_service_open(c, r->users, r->class->serves_people, why);
-	return r->login_service != NULL && r->class->open(r->arg, r, why) && start_loops(r, why) &&
-	       open_listeners(r, why) && bind_admin(r, why) && take_signals(r, why) && r->class->begin(r->arg, why) &&
-	       (r->takeover != NULL || role_serve_admin(r, why));
+	if (r->login_service == NULL || !r->class->open(r->arg, r, why))
+		return false;
+	r->opened_ms = clock_mono_ms();
+	return start_loops(r, why) && open_listeners(r, why) && bind_admin(r, why) && take_signals(r, why) &&
+	       r->class->begin(r->arg, why) && (r->takeover != NULL || role_serve_admin(r, why));
 }
 
 /* The main thread's loop has ended. False with WHY, which may be NULL: the role has failed. */

@@ -82,6 +82,7 @@ struct role_class {
 	 */
 	bool has_successors;
 	struct admin_source admin; /* without its ARG, which is the role's */
+	readiness_fn *conditions;  /* beyond those of every daemon; any thread, from the end of BEGIN on */
 
 	/* What the role wants of its configuration beyond what all do, ended by NULL. Needed keys may be missing. */
 	config_check_fn *const *checks;
@@ -91,9 +92,7 @@ struct role_class {
 	bool (*open)(void *arg, struct role *r, struct fault *why);
 	/* Begin to work. All addresses are bound, the loops run, and nobody is accepted yet. */
 	bool (*begin)(void *arg, struct fault *why);
-	/* With HAS_SUCCESSORS. Whether this process has all that it needs to take another one's place. */
-	bool (*can_succeed)(void *arg);
-	/* The other process accepts nobody any more: what it had alone is this one's now. STARTED follows. */
+	/* With HAS_SUCCESSORS. The other process accepts nobody any more, and this one takes over. STARTED follows. */
 	void (*succeed)(void *arg);
 	/* Another process takes over what this one had alone. Sessions go on; STOP comes later. */
 	void (*retire)(void *arg);
@@ -145,6 +144,8 @@ struct role {
 	struct listener *listeners[ROLE_SERVICES_MAX]; /* by row of class->services; NULL: not offered */
 	struct admin *admin;
 	struct admin_source source;
+	atomic_uint_fast64_t opened_ms; /* when OPEN returned */
+	atomic_bool is_accepting;       /* on its ports, or about to; it stays true during a stop */
 	atomic_bool is_stopping;
 	struct timer *watchdog;      /* NULL: the supervisor expects no signs of life */
 	struct takeover *takeover;   /* of another process's place, which this one has yet to take; NULL: none */
@@ -178,6 +179,10 @@ uint64_t role_connections(struct role *r, const char *key);
 /* Append what all roles tell alike: to the object of /status.json, and to /metrics. Any thread. */
 void role_facts_json(struct role *r, struct buffer *to);
 void role_facts_metrics(const struct role *r, struct buffer *to);
+/* A snapshot of all conditions of the daemon. Any thread. */
+struct readiness role_readiness(struct role *r);
+/* For CONDITIONS: whether the process is still making its first attempt to bring the registry up to date. */
+bool role_awaits_registry(const struct role *r);
 /* Another process still serves with this configuration. From OPEN until SUCCEED. */
 bool role_is_successor(const struct role *r);
 /* For WIND_DOWN: with drain_at_stop, give balancers time to notice /readyz, then drain. */

@@ -15,13 +15,16 @@
 #include "login_counts.h"
 #include "metric.h"
 #include "peer_link.h"
-#include "registry.h"
+#include "registry_link.h"
 #include "reload_state.h"
 #include "role_naming.h"
 #include "role_private.h"
 #include "sending.h"
 #include "tls_public.h"
 #include "version.h"
+
+/* A daemon serves from its stored copies if the mupdate server has neither answered nor refused it for this long. */
+#define FIRST_CONTACT_MS 5000
 
 struct disk {
 	const char *name, *path;
@@ -205,18 +208,44 @@ static void tell_roster(void *arg, struct buffer *to)
 	roster_json(r->roster, to);
 }
 
-static bool locks_out(void *arg)
+static bool locks_out(const struct role *r)
 {
-	const struct role *r = arg;
 	int64_t from_s, to_s;
 
 	return tls_validity(r->tls_server, &from_s, &to_s) &&
 	       !health_certificate_is_valid(from_s, to_s, clock_wall_s()) && depends_on_own_certificate(r);
 }
 
+static void list_conditions(void *arg, struct readiness *to)
+{
+	const struct role *r = arg;
+
+	readiness_require(to, GATE_START | GATE_READY, "started", atomic_load(&r->is_accepting), "it is starting");
+	r->class->conditions(r->arg, to);
+	readiness_require(to, GATE_READY, "certificate", !locks_out(r), "its certificate is expired or not valid yet");
+	readiness_require(to, GATE_READY, "running", !role_is_draining(r) && !r->is_stopping, "it is stopping");
+}
+
+struct readiness role_readiness(struct role *r)
+{
+	struct readiness now = { 0 };
+
+	list_conditions(r, &now);
+	return now;
+}
+
+bool role_awaits_registry(const struct role *r)
+{
+	/* In the order of a start, so that no moment between the connection and the synchronization is missed. */
+	const bool is_connecting = !registry_is_current() && roster_is_joining(r->roster) &&
+	                           clock_mono_ms() < r->opened_ms + FIRST_CONTACT_MS;
+
+	return is_connecting || registry_is_loading();
+}
+
 void role_facts_begin(struct role *r)
 {
-	r->source.daemon = (struct admin_daemon){ tell_roster, locks_out, r };
+	r->source.daemon = (struct admin_daemon){ tell_roster, list_conditions, r };
 	r->began_ms = clock_mono_ms();
 	r->needs_certificate = needs_certificate(r);
 	if (r->admin == NULL || !r->class->serves_people)

@@ -86,9 +86,10 @@ static void relieve(const struct takeover *t)
 static void look(void *arg)
 {
 	struct role *r = arg;
+	const struct readiness now = role_readiness(r);
 	struct fault why;
 
-	if (!r->class->can_succeed(r->arg)) {
+	if (!readiness_allows(&now, GATE_TAKEOVER)) {
 		if (loop_now_ms(r->home) - r->takeover->since_ms < PATIENCE_MS)
 			return;
 		(void)cannot_begin(
@@ -99,6 +100,7 @@ static void look(void *arg)
 		return;
 	}
 	timer_stop(r->takeover->look);
+	atomic_store(&r->is_accepting, true); /* /readyz stays 200 while the sockets change hands */
 	if (!role_serve_admin(r, &why)) {
 		ending_begin(&why);
 		return;

@@ -301,7 +301,7 @@ void dir_registry_put(struct dir_session *s, const struct mupdate_line *line)
 
 void dir_registry_reach_changed(struct directory *d)
 {
-	registry_set_state(server.has_compared && !d->is_out_of_reach ? REGISTRY_CURRENT : REGISTRY_DETACHED);
+	registry_set_state(server.has_compared && atomic_load(&d->is_in_reach) ? REGISTRY_CURRENT : REGISTRY_DETACHED);
 }
 
 void dir_registry_compared(struct directory *d)

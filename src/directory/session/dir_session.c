@@ -18,6 +18,7 @@
 #include "policy.h"
 #include "pulse.h"
 #include "registry_link.h"
+#include "role.h"
 #include "user_name.h"
 #include "version.h"
 #include "words.h"
@@ -501,6 +502,20 @@ static const struct conn_events events = {
 	.on_closed = on_closed,
 };
 
+static void greet_if_ready(struct dir_session *s)
+{
+	const struct readiness now = role_readiness(s->dir->role);
+	char *text;
+
+	if (readiness_allows(&now, GATE_CLIENTS)) {
+		send_banner(s);
+		return;
+	}
+	text = must_printf("%s; try another mupdate server", readiness_problem(&now, GATE_CLIENTS));
+	end_with(s, text);
+	free(text);
+}
+
 void dir_session_accept(struct conn *c, void *arg)
 {
 	struct directory *d = arg;
@@ -524,9 +539,6 @@ void dir_session_accept(struct conn *c, void *arg)
 	conn_set_events(c, &events, s);
 	if (d->is_stopping)
 		conn_abort(c);
-	else if (d->is_out_of_reach)
-		end_with(s, d->is_follower ? "the list of mailboxes is not here yet; try another mupdate server"
-		                           : "the directory's store is out of reach; try another mupdate server");
 	else
-		send_banner(s);
+		greet_if_ready(s);
 }

@@ -65,7 +65,6 @@ struct directory {
 	bool is_follower;               /* of another mupdate server: */
 	struct dir_follow *follow;      /* else NULL */
 	char *url;                      /* the banner's last string: "(master)", or where that is */
-	bool is_out_of_reach;           /* the shared store is, or there is no whole list yet: nobody is served here */
 	struct map sessions;            /* struct dir_session by id */
 	struct list followers;          /* sessions in UPDATE */
 	struct list resumers;           /* sessions in XUPDATE */
@@ -90,7 +89,8 @@ struct directory {
 	struct timer *refusals;      /* of those */
 
 	/* For the admin's thread. */
-	atomic_bool is_ready, is_in_reach;
+	atomic_bool
+		is_in_reach; /* the shared store is, and there is a complete list: otherwise nobody is served here */
 	atomic_uint_fast64_t user_jobs, records, moves, ignored, commands, logins, follower_count, session_count;
 	atomic_uint_fast64_t full_lists, resumptions; /* answers to XUPDATE */
 	struct dir_told told;

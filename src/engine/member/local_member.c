@@ -23,11 +23,6 @@ bool member_may_serve(const struct local_member *m)
 	return true;
 }
 
-const char *member_role(const struct local_member *m)
-{
-	return member_may_serve(m) ? "master" : "replica";
-}
-
 bool member_has_successor(const struct local_member *m)
 {
 	return atomic_load(&m->writers[0]->has_successor);
@@ -45,6 +40,20 @@ bool member_is_ready(const struct local_member *m)
 			return false;
 	}
 	return true;
+}
+
+bool member_follows_master(const struct local_member *m)
+{
+	for (size_t i = 0; i < m->count; i++) {
+		if (atomic_load(&m->writers[i]->act_until) != 0)
+			return false;
+	}
+	return member_is_ready(m);
+}
+
+bool member_owes_first_report(const struct local_member *m)
+{
+	return !atomic_load(&m->is_established);
 }
 
 void member_submit(struct local_member *m, size_t partition, struct member_request *request)
@@ -184,6 +193,8 @@ static void stop_tick(struct local_member *m)
 
 void member_tick(struct local_member *m)
 {
+	if (member_owes_first_report(m) && (m->is_serving ? !member_has_joined(m) : member_follows_master(m)))
+		atomic_store(&m->is_established, true);
 	member_term_tick(m);
 	member_join_tick(m);
 	member_roll_call_tick(m);

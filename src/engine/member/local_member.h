@@ -95,12 +95,15 @@ bool member_is_ending(const struct local_member *m);
 /* Whether this member is the master, has applied everything of earlier terms, and holds its lease now. Any thread;
  * costs a clock reading. */
 bool member_may_serve(const struct local_member *m);
-/* "master" while member_may_serve(), else "replica". Any thread. */
-const char *member_role(const struct local_member *m);
 /* Whether another member could take over at once. Any thread. */
 bool member_has_successor(const struct local_member *m);
-/* Connected to the directory, and either serving or following a master. Any thread. */
+/* Whether each partition either serves or follows a master. Any thread. */
 bool member_is_ready(const struct local_member *m);
+/* The same, and none of them serves. Any thread. */
+bool member_follows_master(const struct local_member *m);
+/* Whether the directory has yet to accept this process's first report of its mailboxes. A member that has followed a
+ * master or has served without the directory owes none, so neither a failover nor an outage restarts it. Any thread. */
+bool member_owes_first_report(const struct local_member *m);
 /* Whether this empty member has joined a new server, which starts when its other members have joined. Any thread. */
 bool member_awaits_first_members(const struct local_member *m);
 

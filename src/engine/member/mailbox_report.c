@@ -34,6 +34,7 @@ static void end_answered(void *arg, enum mupdate_outcome outcome, struct bytes t
 	struct local_member *m = arg;
 
 	(void)text;
+	atomic_store(&m->is_established, true);
 	if (outcome != MUPDATE_OUTCOME_OK)
 		m->mailboxes->report.is_compared = false; /* it begins again with the next connection */
 }
@@ -51,6 +52,8 @@ static void end_if_settled(struct local_member *m)
 	if (level > 1)
 		(void)mupdate_client_send(m->directory, "XTOLD", args,
 		                          r->is_partial && level >= MUPDATE_LEVEL_HOLDS ? 2 : 1, NULL, end_answered, m);
+	else
+		atomic_store(&m->is_established, true);
 }
 
 void mailbox_report_fini(struct mailbox_report *r)

@@ -37,6 +37,7 @@ struct local_member {
 
 	/* For other threads. */
 	atomic_bool has_left;                /* member_leave() */
+	atomic_bool is_established;          /* see member_owes_first_report() */
 	atomic_bool is_ending;               /* the process */
 	atomic_uint_fast64_t paced_until_ns; /* copy_rate.c: it is used up until then */
 	pthread_mutex_t lock;

@@ -14,6 +14,7 @@
 #include "log.h"
 #include "path_certificate.h"
 #include "path_private.h"
+#include "role.h"
 #include "thread.h"
 
 #define PATH_MIN_TIMEOUT_MS 5000
@@ -106,7 +107,9 @@ static const char *find_program_list(struct mail_path *p)
 static uint64_t run_and_publish_round(struct mail_path *p, uint64_t *retry_ms)
 {
 	const char *list = find_program_list(p);
-	struct path_round *r = list != NULL && frontend_is_ready(p->fe) ? path_round_run(p, list) : NULL, *old;
+	/* An invalid certificate does not prevent a round, which reports it. */
+	const bool is_ready = !role_is_draining(p->fe->role) && readiness_check(frontend_conditions, p->fe, GATE_READY);
+	struct path_round *r = list != NULL && is_ready ? path_round_run(p, list) : NULL, *old;
 
 	if (p->is_stopping) {
 		path_round_free(&r);

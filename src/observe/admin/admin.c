@@ -77,14 +77,31 @@ static bool has_argument(struct MHD_Connection *conn, const char *name)
 	return MHD_lookup_connection_value_n(conn, MHD_GET_ARGUMENT_KIND, name, strlen(name), NULL, NULL) == MHD_YES;
 }
 
+static struct readiness take_snapshot(const struct admin *a)
+{
+	struct readiness r = { 0 };
+
+	a->source->daemon.conditions(a->source->daemon.arg, &r);
+	return r;
+}
+
+static enum MHD_Result reply_own_role(const struct admin *a, struct MHD_Connection *conn)
+{
+	const struct readiness r = take_snapshot(a);
+
+	return reply_role(a, conn, a->source->role(&r));
+}
+
 static enum MHD_Result reply_ready(const struct admin *a, struct MHD_Connection *conn)
 {
-	const struct admin_source *s = a->source;
+	const struct readiness r = take_snapshot(a);
 	/* In this order: a process that has left is not ready any more. */
-	bool is_ready = (s->is_ready(s->arg) && !s->daemon.locks_out(s->daemon.arg)) || atomic_load(&a->has_left);
+	const bool is_ready = readiness_allows(&r, GATE_READY) || atomic_load(&a->has_left);
 	struct buffer body = { 0 };
 
 	buffer_add_str(&body, is_ready ? "ready\n" : "not ready\n");
+	if (!is_ready)
+		readiness_text(&r, &body);
 	if (has_argument(conn, "verbose"))
 		(void)overview_read(a->overview, OVERVIEW_TEXT, &body);
 	return reply(a, conn, is_ready ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE, TYPE_TEXT, &body);
@@ -180,7 +197,7 @@ static enum MHD_Result answer(const struct admin *a, struct MHD_Connection *conn
 	if (strcmp(url, "/trace") == 0 && s->trace != NULL)
 		return reply_text(a, conn, MHD_HTTP_FORBIDDEN, "the record is for administrators: use `roost trace`");
 	if (strcmp(url, "/role") == 0)
-		return reply_role(a, conn, s->role(s->arg));
+		return reply_own_role(a, conn);
 	if (strncmp(url, "/role/", 6) == 0 && s->role_of != NULL && (role = s->role_of(s->arg, url + 6)) != NULL)
 		return reply_role(a, conn, role);
 	if (strcmp(url, "/metrics") == 0) {

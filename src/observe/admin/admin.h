@@ -7,6 +7,7 @@
 #include "config.h"
 #include "fault.h"
 #include "net_address.h"
+#include "readiness.h"
 
 /* The target of the CONNECT request that starts TLS for POST /trace, and the challenge with which that path asks for
  * credentials (docs/internals/formats.md "Trace record"). */
@@ -17,20 +18,16 @@
 struct admin_daemon {
 	/* Append the murder's daemons, as health.h wants them. */
 	void (*roster_json)(void *arg, struct buffer *to);
-	/* Whether clients refuse its certificate. */
-	bool (*locks_out)(void *arg);
+	readiness_fn *conditions; /* all of them: those of every daemon, and those of its role */
 	void *arg;
 };
 
 struct admin_source {
-	/* "master" or "replica" on a backend; else the role's name. A fixed text, read from an atomic: it never waits.
-	 */
-	const char *(*role)(void *arg);
+	/* "master" or "replica" on a backend; else the role's name. A fixed text. */
+	const char *(*role)(const struct readiness *r);
 	/* The role of another: GET /role/MEMBER, MEMBER as it stands in the request. As role(), or "unknown"; NULL: it
 	 * knows no such one. NULL itself where nobody else's role is known. */
 	const char *(*role_of)(void *arg, const char *member);
-	/* Whether it serves: GET /readyz. */
-	bool (*is_ready)(void *arg);
 	/* Append one JSON object. */
 	void (*status_json)(void *arg, struct buffer *to);
 	/* Append Prometheus text lines. */

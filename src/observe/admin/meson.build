@@ -5,6 +5,7 @@ layer_sources += files(
   'graphs.c',
   'overview.c',
   'page_parts.c',
+  'readiness.c',
   'status_page.c',
 )
 layer_sources += configure_file(input: ['status.css', 'status.js'], output: 'page_files.c', capture: true,

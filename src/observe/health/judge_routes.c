@@ -249,6 +249,20 @@ static void judge_reach(struct health *h, struct health_server *s)
 		                               s->is_cyrus ? "See whether Cyrus runs there. " : "", reason));
 }
 
+static void judge_unready_frontend(struct health *h, struct health_daemon *f)
+{
+	json_t *unmet = json_object_get(f->page, "unmet");
+	/* Earlier releases name no condition. */
+	const char *problem = unmet != NULL ? json_string_value(json_object_iter_value(json_object_iter(unmet)))
+	                                    : "it needs the mailbox list from the mupdate server";
+
+	/* A certificate has a problem of its own. */
+	if (problem == NULL || (json_object_size(unmet) == 1 && json_object_get(unmet, "certificate") != NULL))
+		return;
+	health_blame(h, f, HEALTH_WARNING, "frontend_not_ready", health_say(h, "%s does not serve yet", f->name),
+	             health_say(h, "It reports that %s. If this lasts, read its log.", problem));
+}
+
 static void judge_frontend(struct health *h, struct health_daemon *f, size_t living)
 {
 	const char *why = "";
@@ -268,9 +282,7 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
 		health_blame(h, f, HEALTH_CRITICAL, "frontend_isolated", health_say(h, "%s reaches no server", f->name),
 		             health_say(h, CHECK_ROUTE " %s", why));
 	} else if (json_is_false(json_object_get(f->page, "ready")) && !f->is_stopping) {
-		health_blame(h, f, HEALTH_WARNING, "frontend_not_ready",
-		             health_say(h, "%s does not serve yet", f->name),
-		             "It needs the mailbox list from the mupdate server. If this lasts, read its log.");
+		judge_unready_frontend(h, f);
 	}
 }
 

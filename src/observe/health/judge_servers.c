@@ -3,6 +3,8 @@
 
 #include "health_private.h"
 
+#define SLOW_START_S 10
+
 static bool is_in_sync(const struct health_server *s, const struct health_daemon *m)
 {
 	return bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name));
@@ -354,11 +356,30 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 			"Apply or discard those that wait for a decision.");
 }
 
+/* The other conditions of a backend have problems of their own. */
+static void judge_slow_start(struct health *h, struct health_daemon *m)
+{
+	static const char *const conditions[] = { "changes", "accounts", "report" };
+
+	if (m->is_stopping || health_number(m->page, "uptime_s") < SLOW_START_S)
+		return;
+	for (size_t i = 0; i < sizeof(conditions) / sizeof(conditions[0]); i++) {
+		const char *problem = health_string(json_object_get(m->page, "unmet"), conditions[i]);
+
+		if (problem[0] == '\0')
+			continue;
+		health_blame(h, m, HEALTH_WARNING, "backend_not_ready", health_say(h, "%s is not ready yet", m->name),
+		             health_say(h, "It reports that %s. If this lasts, read its log.", problem));
+		return;
+	}
+}
+
 static void judge_member(struct health *h, struct health_daemon *m)
 {
 	json_t *partitions = json_object_get(m->page, "partitions"), *page;
 	const char *name;
 
+	judge_slow_start(h, m);
 	if (health_number(m->page, "lacks_copies") > 0)
 		health_blame(
 			h, m, HEALTH_CRITICAL, "too_few_copies",

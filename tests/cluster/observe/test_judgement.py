@@ -118,7 +118,7 @@ def test_a_frontend_that_is_refused_or_locks_users_out(m):
     front.start()
     found = wait_problems(m.first, ("certificate_invalid", front.name), ("server_unreachable", "backenda"))
     assert "Users are locked out: the certificate of frontend1 expired 3 h ago" in found.values()
-    assert get(front, "/readyz") == (503, "not ready\n")
+    assert get(front, "/readyz") == (503, "not ready\ncertificate: its certificate is expired or not valid yet\n")
     wait_for(lambda: m.roost("status", "--check").returncode == 2, "the check is critical")
     front.values["proxy_password"] = password
     front.write()

@@ -24,7 +24,7 @@ def begin(seed):
 
 
 def fired():
-    """One line for each fault that has happened in this run."""
+    """One line for each fault that has happened in this run, or that acts during all of it. Each line begins with the fault."""
     if not IS_ACTIVE or not os.path.exists(FIRED_FILE):
         return []
     with open(FIRED_FILE) as f:

@@ -152,12 +152,20 @@ static bool selects(const struct fault *f, const struct thread *t)
 	return (t->faults >> (f - faults) & 1) != 0;
 }
 
-static void append_to_fired(const char *line)
+static void announce(const char *line)
 {
 	FILE *out = fopen(FIRED_FILE, "ae");
 
 	if (out == NULL || fprintf(out, "%s\n", line) < 0 || fclose(out) != 0)
 		die(EXIT_BROKEN, "cannot write " FIRED_FILE ":");
+	counter("fired %s", line)->value++;
+}
+
+void faults_start(void)
+{
+	EACH_FAULT (f)
+		if (f->kind == SLOW || f->kind == CHAOS || f->kind == DELAY || f->kind == RARE)
+			announce(f->text);
 }
 
 /* Counts an opportunity. If it is the chosen one, the test, the report and the trace learn of it. */
@@ -168,8 +176,7 @@ static bool happens(struct fault *f, const char *subject, const char *detail)
 	if (!is_window_open || ++f->opportunities != f->number)
 		return false;
 	snprintf(line, sizeof line, "%s at %.3f s: %.100s %.500s", f->text, elapsed_s(), subject, detail);
-	append_to_fired(line);
-	counter("fired %s", line)->value++;
+	announce(line);
 	if (trace != NULL)
 		fprintf(trace, "fault %s\n", line);
 	return true;

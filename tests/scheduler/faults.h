@@ -13,6 +13,9 @@
 /* Returns NULL, or the reason why TEXT is no fault. A fault that is added in a window ends with it. */
 const char *faults_add(const char *text);
 
+/* Notifies the test and the report of the faults that act during the complete run. */
+void faults_start(void);
+
 void faults_open_window(void);
 void faults_close_window(void);
 bool faults_window_is_open(void);

@@ -123,6 +123,7 @@ int main(int argc, char **argv)
 
 	sandbox_enter(o.slot);
 	set_environment();
+	faults_start();
 	schedule_set_seed(o.seed);
 	sandbox_set_next_pid(COMMAND_PID);
 	processes_start(argv + optind);

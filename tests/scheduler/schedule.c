@@ -17,6 +17,7 @@
 #define MAX_TRACED_BYTES 160
 
 static uint64_t seed;
+static struct counter *total_steps;
 
 /* A thread that need not wait keeps running, except once in this many steps. Each seed has its own value. */
 static uint64_t switch_one_in;
@@ -27,6 +28,8 @@ static uint64_t mutexes_per_switch;
 void schedule_set_seed(uint64_t value)
 {
 	seed = value;
+	total_steps = counter("total_steps");
+	total_steps->value = 0;
 	random_start(seed);
 	switch_one_in = UINT64_C(2) << random_below(5);
 	mutexes_per_switch = UINT64_C(16) << random_below(4);
@@ -176,6 +179,7 @@ static bool take_step(struct thread *t)
 	t->may_have_signal = false;
 	shared->now_ns += STEP_NS;
 	t->process->used_ns += STEP_NS;
+	total_steps->value++;
 	t->steps->value += t->process->is_product && faults_window_is_open();
 	if (trace != NULL)
 		trace_step(t);

@@ -77,6 +77,7 @@ void thread_set_name(struct thread *t, const char *name)
 {
 	snprintf(t->label, sizeof t->label, "%s/%s", t->process->name, name);
 	t->steps = counter("steps %s", t->label);
+	counter("threads %s", t->label)->value += t->process->is_product;
 	faults_select(t);
 }
 

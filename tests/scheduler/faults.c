@@ -9,9 +9,9 @@
 #define MAX_NUMBER UINT64_C(1000000000)
 #define FIRED_FILE STATE_DIR "/fired"
 
-/* Every thread of the product pauses this long now and then, so that the others can run until they all wait. */
-#define NOISE_NS MS
-#define NOISE_ONE_IN 64
+/* With any fault, every thread of the product also pauses now and then, so that the others can run until all wait. */
+#define NOISE_NS (3 * MS)
+#define NOISE_ONE_IN 100
 
 /* A slow thread is delayed at most of its wake-ups, and at a few of its other steps. */
 #define SLOW_WAKEUP_ONE_IN 2
@@ -203,7 +203,7 @@ uint64_t faults_delay_ns(const struct thread *t, bool is_wakeup)
 {
 	uint64_t longest;
 
-	if (!t->process->is_product)
+	if (!t->process->is_product || fault_count == 0)
 		return 0;
 	longest = slowness_ns(t);
 	if (longest > 0 && random_one_in(is_wakeup ? SLOW_WAKEUP_ONE_IN : SLOW_STEP_ONE_IN))

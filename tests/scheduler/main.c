@@ -131,7 +131,7 @@ int main(int argc, char **argv)
 	code = schedule_run(o.limit_s * SECOND);
 	processes_kill_all();
 	if (o.report != NULL) {
-		counter("virtual_ms")->value = (now() - BOOT_NS) / MS;
+		counter("virtual_ms")->value = (now() - earlier(now(), BEGIN_NS)) / MS;
 		counter("processor_ms")->value = processor_ms(RUSAGE_SELF) + processor_ms(RUSAGE_CHILDREN);
 		counters_write(o.report);
 	}

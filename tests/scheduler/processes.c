@@ -97,23 +97,26 @@ static void note_exit(struct thread *t, int status)
 		other->wait.is_woken |= other->wait.ends_with_any_exit;
 }
 
-/* Waits for the next event of the thread ID, and removes other threads that end meanwhile. The first stop of a new
- * thread is not lost, because add_child() does not need it. */
-static int next_event(pid_t id)
+/* Waits for the next event of the thread ID. If its process MAY_END, the other threads have to be reaped first. Waiting
+ * for any thread is much slower, so otherwise that begins only after a second. */
+static int next_event(pid_t id, bool may_end)
 {
-	for (int blocked_s = 0;;) {
+	for (int blocked_s = 0;; may_end = true) {
 		int status;
-		const pid_t reported = waitpid(-1, &status, __WALL);
-		struct thread *t = thread_find(reported > 0 ? reported : id);
+		const pid_t reported = waitpid(may_end ? -1 : id, &status, __WALL);
+		struct thread *t;
 
 		if (reported == id)
 			return status;
-		if (reported > 0 && t != NULL && !WIFSTOPPED(status))
-			note_exit(t, status);
 		if (reported < 0 && errno != EINTR)
 			die(EXIT_BROKEN, "waitpid:");
-		if (reported < 0 && t != NULL &&
-		    (blocked_s = kernel_view_of(t).state == 'S' ? blocked_s + 1 : 0) > MAX_BLOCKED_S)
+		if ((t = thread_find(reported > 0 ? reported : id)) == NULL)
+			continue;
+		if (reported > 0 && !WIFSTOPPED(status))
+			note_exit(t, status);
+		else if (reported < 0)
+			blocked_s = kernel_view_of(t).state == 'S' ? blocked_s + 1 : 0;
+		if (blocked_s > MAX_BLOCKED_S)
 			die(EXIT_BROKEN, "%s is blocked in a system call that the scheduler does not handle", t->label);
 	}
 }
@@ -121,7 +124,7 @@ static int next_event(pid_t id)
 static void await_exit(pid_t process_id)
 {
 	while (thread_find(process_id) != NULL) {
-		const int status = next_event(process_id);
+		const int status = next_event(process_id, true);
 
 		if (!WIFSTOPPED(status))
 			note_exit(thread_find(process_id), status);
@@ -146,6 +149,8 @@ static void follow_exits(void)
 			if (v.pending != 0)
 				interrupt_a_thread(t->process);
 		}
+		while (!has_process_ended && waitpid(-1, NULL, WNOHANG) > 0) /* the scheduler inherits orphans */
+			continue;
 	}
 }
 
@@ -213,7 +218,7 @@ static void add_child(struct thread *parent, int event)
 
 	ptrace(PTRACE_GETEVENTMSG, parent->id, 0, &id);
 	child = thread_add((pid_t)id, event == PTRACE_EVENT_CLONE ? parent->process : NULL, parent->process);
-	/* The request fails until the child has stopped, which next_event() may have seen already. */
+	/* The request fails until the child has stopped. next_event() may have consumed that event already. */
 	while (ptrace(PTRACE_GETREGS, child->id, 0, &child->regs) != 0)
 		(void)waitpid(child->id, &status, __WALL);
 	if (event == PTRACE_EVENT_VFORK) {
@@ -239,7 +244,7 @@ bool processes_continue(struct thread *t)
 		int status;
 
 		ptrace(PTRACE_CONT, t->id, 0, signal);
-		status = next_event(t->id);
+		status = next_event(t->id, signal != 0 || t->process->is_exiting);
 		if (!WIFSTOPPED(status)) {
 			end_thread(t, status);
 			return false;
@@ -295,7 +300,7 @@ void processes_start(char **command)
 	close(is_traced[0]);
 	close(is_traced[1]);
 	for (struct thread *t = thread_add(command_id, NULL, NULL);; ptrace(PTRACE_CONT, command_id, 0, 0)) {
-		const int status = next_event(command_id);
+		const int status = next_event(command_id, false);
 
 		if (!WIFSTOPPED(status))
 			exit(WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_BROKEN);

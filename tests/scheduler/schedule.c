@@ -11,8 +11,8 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#define STEP_NS (2 * US)
-#define BEGIN_NS (BOOT_NS + 10 * SECOND)
+/* This is about the speed of one real core, so a test with a constant load does a similar amount of work. */
+#define STEP_NS (20 * US)
 #define FIRST_PID 1000
 #define MAX_TRACED_BYTES 160
 

@@ -7,9 +7,11 @@
 
 #include "world.h"
 
+#define BEGIN_NS (BOOT_NS + 100 * MS)
+
 void schedule_set_seed(uint64_t seed);
 
-/* Resets the random numbers, the process ids and the trace, and moves the clock to a fixed time. */
+/* Resets the random numbers, the process ids and the trace, and moves the clock to BEGIN_NS. */
 void schedule_begin(void);
 
 /* Returns the command's exit code, or EXIT_HUNG if it can never end or has not ended after LIMIT_NS of virtual time. */

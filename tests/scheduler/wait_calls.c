@@ -11,7 +11,7 @@
  * are treated as one, which is correct because their users allow for spurious wake-ups. */
 #define SHARED_FUTEX 1
 
-#define LOCK_RETRY_NS MS
+#define LOCK_RETRY_NS (10 * MS)
 
 static int futex_operation(const struct thread *t)
 {

@@ -1,0 +1,226 @@
+"""The scheduler itself: virtual time, repeatable runs, each kind of fault, and the commands around it."""
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+import textwrap
+
+import pytest
+
+from scheduled_run import ROOST, ROOT, Run, find_scheduler, why_unavailable
+
+HUNG, USAGE = 71, 64
+ENVIRONMENT = {**Run(()).environment(), "PYTHONPATH": str(ROOT / "tests/lib")}
+FAILING_TEST = "tests/scheduler/example.py::test_fails_with_a_random_text"
+IMPORTS = "import os, signal, socket, subprocess, sys, threading, time, schedule\n"
+
+pytestmark = pytest.mark.skipif(bool(why_unavailable()), reason="the scheduler does not work here")
+
+
+@pytest.fixture(scope="module")
+def product(tmp_path_factory):
+    """Python under a name that makes its threads subject to faults."""
+    return shutil.copy(os.path.realpath(sys.executable), tmp_path_factory.mktemp("product") / "roost-python")
+
+
+@pytest.fixture
+def run(product):
+    def run(program, *options):
+        return subprocess.run([find_scheduler(), *options, "--", product, "-c", IMPORTS + textwrap.dedent(program)], env=ENVIRONMENT,
+                              capture_output=True, text=True)
+    return run
+
+
+def output(done):
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout.strip()
+
+
+@pytest.mark.parametrize("wait", [
+    "time.sleep(100)",
+    "threading.Event().wait(100)",
+    "import select; select.select([os.pipe()[0]], [], [], 100)",
+    "import select; select.epoll().poll(100)",
+    "subprocess.run(['sh', '-c', 'sleep 100 & wait'])",
+    "signal.sigtimedwait([signal.SIGUSR1], 100)",
+    "signal.signal(signal.SIGALRM, lambda *_: None); signal.alarm(100); signal.pause()",
+    "p = subprocess.Popen(['flock', '/dev/shm/l', 'sh', '-c', 'echo; sleep 100'], stdout=-1); p.stdout.readline(); os.system('flock /dev/shm/l true')",
+])
+def test_waiting_takes_virtual_time(run, wait):
+    assert 99.9 < float(output(run(f"began = time.time(); {wait}; print(time.time() - began)"))) < 100.5
+
+
+def test_files_have_virtual_times(run):
+    program = """
+        for path, data in ("/dev/shm/empty", b""), ("/dev/shm/written", b"x"):
+            fd = os.open(path, os.O_CREAT | os.O_WRONLY)
+            if data:
+                time.sleep(100)
+                os.write(fd, data)
+            assert abs(time.time() - os.fstat(fd).st_mtime) < 0.1, path
+    """
+    output(run(program))
+
+
+RACE = """
+    order = []
+    def work(name):
+        for _ in range(20):
+            os.sched_yield()
+            order.append(name)
+    threads = [threading.Thread(target=work, args=name) for name in "abc"]
+    [thread.start() for thread in threads]
+    [thread.join() for thread in threads]
+    with socket.create_server(("127.0.0.1", 0)) as server, open("/dev/urandom", "rb") as device:
+        print("".join(order), os.urandom(8), device.read(8), server.getsockname(), os.getpid(), time.time_ns(), id(order))
+"""
+
+
+def test_a_seed_decides_everything(run):
+    outputs = [output(run(RACE, "--seed", seed)) for seed in "11234"]
+    assert outputs[0] == outputs[1]
+    assert len({text.split()[0] for text in outputs}) == 4
+
+
+def test_a_failover_has_the_same_trace_twice(tmp_path):
+    run = Run(("tests/cluster/faults/test_kills.py::test_master_dies_and_its_partner_takes_over",), 7, ("chaos,20", "delay,*,*,5"))
+    for name in "ab":
+        assert (result := run.execute("--trace", str(tmp_path / name))).code == 0, result.output
+    first, second = ((tmp_path / name).read_text().splitlines() for name in "ab")
+    assert len(first) > 5000 and any("/writer" in line for line in first)
+    assert next(((a, b) for a, b in zip(first, second, strict=True) if a != b), None) is None
+
+
+def test_a_stopped_process_continues_only_when_asked(run):
+    program = """
+        child = subprocess.Popen(["sleep", "1"])
+        child.send_signal(signal.SIGSTOP)
+        time.sleep(60)
+        print(child.poll())
+        child.send_signal(signal.SIGCONT)
+        print(child.wait())
+    """
+    assert output(run(program)).split() == ["None", "0"]
+
+
+def test_a_hang_names_the_waiting_threads(run):
+    done = run("threading.Event().wait()")
+    assert done.returncode == HUNG and "no thread can continue" in done.stderr and "/main[100] futex" in done.stderr
+    done = run("while True: time.sleep(1)", "--limit", "50")
+    assert done.returncode == HUNG and "the limit is reached" in done.stderr
+
+
+def test_a_stall_happens_once_and_only_in_a_window(run):
+    program = """
+        def timed():
+            began = time.monotonic()
+            os.sched_yield()
+            return round(time.monotonic() - began)
+        before = timed()
+        with schedule.faults() as window:
+            print(before, timed(), timed(), timed())
+        print(len(window.fired))
+    """
+    assert output(run(program, "--fault", "stall,*/main,90000,2")).split() == ["0", "0", "90", "0", "1"]
+
+
+def test_a_slow_thread_is_often_late(run):
+    program = "began = time.monotonic(); [time.sleep(0.001) for _ in range(100)]; print(time.monotonic() - began)"
+    assert float(output(run(program, "--fault", "slow,*/other,400"))) < 0.2
+    assert 5 < float(output(run(program, "--fault", "slow,*/main,400"))) < 20
+
+
+WRITER = """
+    with schedule.faults():
+        fd = os.open("/dev/shm/file", os.O_CREAT | os.O_WRONLY)
+        for step in lambda: os.write(fd, b"a"), lambda: os.fsync(fd), lambda: os.rename("/dev/shm/file", "/dev/shm/new"):
+            try:
+                step()
+                print("done", flush=True)
+            except OSError as error:
+                print(error.errno, flush=True)
+"""
+
+
+@pytest.mark.parametrize("fault, code, printed", [
+    ("crash,*,2", 137, ""),
+    ("crash,*,4", 137, "done done"),
+    ("crash,*,5", 0, "done done done"),
+    ("crash,*,1,fsync:*/file", 137, "done"),
+    ("fail,*,2,ENOSPC", 0, "28 done done"),
+    ("fail,*,1,EIO,rename:*", 0, "done done 5"),
+])
+def test_disk_faults_hit_the_named_call(run, fault, code, printed):
+    done = run(WRITER, "--fault", fault)
+    assert (done.returncode, done.stdout.split()) == (code, printed.split()), done.stderr
+
+
+SENDER = """
+    server = socket.create_server(("127.0.0.1", 0))
+    client = socket.create_connection(server.getsockname())
+    peer, _ = server.accept()
+    began, received = time.monotonic(), b""
+    with schedule.faults():
+        try:
+            for byte in b"abcdefgh":
+                client.send(bytes([byte]))
+            client.shutdown(socket.SHUT_WR)
+            client.close()
+            while data := peer.recv(100):
+                received += data
+        except ConnectionError as error:
+            received = type(error).__name__.encode()
+    print(received.decode(), round(time.monotonic() - began))
+"""
+
+
+def test_network_faults_keep_the_order_of_data(run):
+    assert output(run(SENDER, "--fault", "cut,*,*,70000,3")) == "abcdefgh 70"
+    assert output(run(SENDER, "--fault", "cut,frontend:*,*,70000,3")) == "abcdefgh 0"
+    assert output(run(SENDER, "--fault", "reset,*,*,3")) == "ConnectionResetError 0"
+    text, seconds = output(run(SENDER, "--fault", "delay,*,*,20000")).split()
+    assert text == "abcdefgh" and 5 < int(seconds) <= 20
+
+
+def test_marked_branches_are_steered_and_reported(run, tmp_path):
+    program = """
+        import ctypes
+        point = ctypes.CDLL(None).roost_scheduler_point
+        point.restype = ctypes.c_bool
+        point(b"reached", b"a.branch")
+        print(sum(point(b"rare", b"a.path") for _ in range(100)))
+    """
+    assert output(run(program)) == "0"
+    taken = int(output(run(program, "--fault", "rare,50", "--report", str(tmp_path / "report"))))
+    assert 25 < taken < 75 and {"reached a.branch 1", f"reached a.path {taken}"} <= set((tmp_path / "report").read_text().splitlines())
+
+
+@pytest.mark.parametrize("fault", ["", "sleep,1", "slow,*", "slow,*,0", "stall,*,5,x", "fail,*,1,EPERM", "chaos,5,5", "crash," + "x" * 300 + ",1"])
+def test_a_wrong_fault_is_refused(run, fault):
+    done = run("print('ran')", "--fault", fault)
+    assert done.returncode == USAGE and "is not a fault" in done.stderr and not done.stdout
+
+
+def test_a_failure_prints_the_command_that_repeats_it(tmp_path):
+    def explanation(done):
+        assert done.returncode == 1, done.stdout + done.stderr
+        return [line for line in done.stdout.splitlines() if line.startswith("E ")]
+    options = {"cwd": ROOT, "capture_output": True, "text": True, "env": {**os.environ, "TMPDIR": str(tmp_path)}}
+    first = subprocess.run(["tests/schedule", "--seed", "5", "--fault", "slow,frontend*/*,5", FAILING_TEST], **options)
+    command = first.stdout.splitlines()[-1].removeprefix("replay: ")
+    assert shlex.split(command)[1:4] == ["tests/schedule", "--seed", "5"]
+    assert explanation(subprocess.run(command, shell=True, **options)) == explanation(first) != []
+    assert explanation(subprocess.run(["tests/schedule", "--seed", "6", FAILING_TEST], **options)) != explanation(first)
+
+
+def test_a_search_reports_a_failure():
+    done = subprocess.run(["tests/explore", "--seed", "3", "--runs", "1", FAILING_TEST], cwd=ROOT, capture_output=True, text=True)
+    assert done.returncode == 1 and f"tests/schedule --seed 3 -- {FAILING_TEST}" in done.stdout and "0 passed, 1 failed" in done.stdout, done
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give up the capability")
+def test_without_permission_tests_run_in_real_time():
+    done = subprocess.run(["setpriv", "--bounding-set", "-sys_admin", "tests/schedule", "tests/scheduler/example.py::test_is_in_real_time"],
+                          cwd=ROOT, capture_output=True, text=True, env={**os.environ, "ROOST": str(ROOST)})
+    assert done.returncode == 0 and "These tests run in real time" in done.stdout and "1 passed" in done.stdout, done

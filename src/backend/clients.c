@@ -71,7 +71,7 @@ void shard_notice(struct shard *s, enum notice why)
 	struct notice_message *m = must_alloc(sizeof(*m));
 
 	*m = (struct notice_message){ s, why };
-	loop_post(s->loop, notice_here, m);
+	loop_post_behind_input(s->loop, notice_here, m);
 }
 
 struct end_message {

@@ -60,7 +60,7 @@ static void survey_clients(struct backend *b, void (*visit)(struct client *c))
 		struct client_survey *s = must_alloc(sizeof(*s));
 
 		*s = (struct client_survey){ &b->shards[i], visit };
-		loop_post(b->shards[i].loop, survey_shard, s);
+		loop_post_behind_input(b->shards[i].loop, survey_shard, s);
 	}
 }
 

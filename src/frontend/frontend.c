@@ -416,7 +416,7 @@ static void dismiss(void *arg, size_t count)
 		struct dismissal *d = must_alloc(sizeof(*d));
 
 		*d = (struct dismissal){ &fe->shards[i], 1 + count / fe->loops.count };
-		loop_post(fe->loops.at[i], dismiss_here, d);
+		loop_post_behind_input(fe->loops.at[i], dismiss_here, d);
 	}
 }
 
@@ -458,7 +458,7 @@ static void stop(void *arg)
 	if (fe->role != NULL && fe->role->has_started)
 		log_event(LOG_INFO, "frontend.role.stopping");
 	for (size_t i = 0; i < fe->loops.count; i++)
-		loop_post(fe->loops.at[i], end_shard, &fe->shards[i]);
+		loop_post_behind_input(fe->loops.at[i], end_shard, &fe->shards[i]);
 	mail_path_stop(fe->mail_path);
 	probes_stop(fe);
 	fe_queue_stop();

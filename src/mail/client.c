@@ -1,4 +1,5 @@
 /* client.c - the clients of a shard, and the ways of their requests to the writer's thread and back. */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -7,6 +8,10 @@
 #include "mail_call.h"
 #include "mail_client.h"
 #include "pool.h"
+#include "test_points.h"
+
+/* How long a dismissed client still waits for its commit, for the disk may hang. */
+#define NOTICE_MS 5000
 
 struct client_working {
 	struct list in_client;
@@ -38,6 +43,19 @@ void client_fini(struct client *c)
 	client_watch(c, 0);
 	(void)map_take_u64(&c->shard->clients, c->id);
 	c->conn = NULL;
+}
+
+void client_end_wait(struct client *c)
+{
+	assert(c->waiting > 0); /* else an operation has completed twice */
+	c->waiting--;
+}
+
+void client_leave_after_command(struct client *c)
+{
+	test_reached("client.leaves_after_command");
+	c->is_leaving = true;
+	conn_set_deadline(c->conn, NOTICE_MS);
 }
 
 bool client_will_resend(const struct client *c)
@@ -78,7 +96,7 @@ void submission_answer(void *arg)
 	if (c != NULL) {
 		const struct crash_suspect outer = crash_enter(c->shard, c->id);
 
-		c->waiting--;
+		client_end_wait(c);
 		if (c->class->committed != NULL)
 			c->class->committed(c, s);
 		s->answered(c, s);
@@ -134,7 +152,7 @@ static void repair_back(void *arg)
 	if (!m->repair.is_repaired)
 		atomic_store(&m->shard->server->has_lasting_damage, true);
 	if (c != NULL)
-		c->waiting--;
+		client_end_wait(c);
 	if (m->is_lost_r != NULL)
 		*m->is_lost_r = m->repair.is_lost;
 	m->told(c, m->repair.is_repaired, m->arg);
@@ -177,7 +195,7 @@ static void worked(void *arg)
 
 	list_remove(&w->in_client);
 	if (c != NULL)
-		c->waiting--;
+		client_end_wait(c);
 	w->told(c, w->arg);
 	crash_leave(outer);
 	free(w);

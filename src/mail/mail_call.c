@@ -51,7 +51,7 @@ void *mail_call_new(size_t size, const struct mail_user *u, mail_done_fn *done)
 static void detach_call(struct mail_call *call)
 {
 	call->is_resent = client_will_resend(call->user.client);
-	call->user.client->waiting--;
+	client_end_wait(call->user.client);
 	call->user.client = NULL;
 	list_remove(&call->in_client);
 }
@@ -75,7 +75,6 @@ static void deliver_result(void *arg)
 	struct mail_call *call = arg;
 	struct client *c = call->user.client;
 
-	loop_release(call->loop);
 	if (c != NULL) {
 		const struct crash_suspect outer = crash_enter(c->shard, c->id);
 
@@ -88,7 +87,6 @@ static void deliver_result(void *arg)
 
 void mail_call_end(struct mail_call *call)
 {
-	loop_hold(call->loop); /* a loop that is stopping could drop the post */
 	loop_post(call->loop, deliver_result, call);
 }
 

@@ -22,9 +22,6 @@ enum notice {
 	NOTICE_USER,       /* the user has another name, or was deleted */
 };
 
-/* How long one that waits for its commit then still waits, for the disk may hang. */
-#define NOTICE_MS 5000
-
 struct client_class {
 	/* Say good-bye and close, at once or when the command that waits for a commit has its answer. */
 	void (*notice)(struct client *c, enum notice why);
@@ -76,6 +73,10 @@ struct client {
 void client_init(struct client *c, struct shard *s, uint64_t id);
 /* Remove C from its shard. Its callbacks are not called any more, but changes that it has begun continue. */
 void client_fini(struct client *c);
+/* One of the operations that C->waiting counts has completed. */
+void client_end_wait(struct client *c);
+/* Let the current command end before the session does. If that takes too long, the connection reports a deadline. */
+void client_leave_after_command(struct client *c);
 /* Whether C is leaving in a way that makes its frontend send the current command again. */
 bool client_will_resend(const struct client *c);
 /* Let SHARE hold N bytes in all of the memory budget (inflight.h). Error: LIMIT. */

@@ -154,7 +154,7 @@ static void delivered(struct client *c, struct submission *sub)
 	if (s->line.state == LINE_ENDING)
 		return;
 	await_command(s);
-	if (s->is_leaving) {
+	if (c->is_leaving) {
 		lmtp_say_notice(s);
 		return;
 	}

@@ -155,7 +155,7 @@ static void created(struct client *c, const struct mail_result *r)
 	if (s->line.state != LMTP_CREATING)
 		return;
 	line_session_enter(&s->line, LINE_COMMAND);
-	if (s->is_leaving) {
+	if (c->is_leaving) {
 		lmtp_say_notice(s);
 		return;
 	}

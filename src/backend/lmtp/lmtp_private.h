@@ -22,8 +22,6 @@ struct lmtp_session {
 	struct line_session line;
 	struct prefetcher prefetcher; /* of a RCPT that is still in the input */
 	char *helo;                   /* owned; NULL before LHLO */
-	bool is_leaving;              /* 421 once the commit under way is answered */
-	enum notice notice;
 
 	/* the transaction, from MAIL on */
 	struct arena arena;

@@ -31,8 +31,9 @@ void lmtp_say(struct lmtp_session *s, const char *text)
 
 void lmtp_say_notice(struct lmtp_session *s)
 {
-	line_session_end(&s->line, s->notice == NOTICE_STOPPING ? "421 4.3.2 shutting down"
-	                                                        : "421 4.3.2 not the master, try the other member");
+	line_session_end(&s->line, s->client.notice == NOTICE_STOPPING
+	                                   ? "421 4.3.2 shutting down"
+	                                   : "421 4.3.2 not the master, try the other member");
 }
 
 void lmtp_reset(struct lmtp_session *s)
@@ -164,17 +165,20 @@ static void on_input(struct conn *c, void *arg)
 	crash_leave(outer);
 }
 
+/* The delivery's end, if it comes, finds the connection closed. */
+static void on_lmtp_deadline(struct conn *c, void *arg)
+{
+	conn_write(c, BYTES_LIT("421 4.3.2 not the master any more\r\n"));
+	conn_close(c);
+}
+
 static void on_timeout(struct conn *c, void *arg)
 {
 	struct lmtp_session *s = arg;
 	unsigned state = s->line.state;
 
-	if (s->is_leaving) {
-		/* The delivery's end, if it comes, finds the connection closed. */
-		conn_write(c, BYTES_LIT("421 4.3.2 not the master any more\r\n"));
-		conn_close(c);
-	} else if (state == LMTP_COMMITTING || state == LMTP_CREATING || state == LINE_LOGIN ||
-	           prefetcher_is_pending(&s->prefetcher)) {
+	if (state == LMTP_COMMITTING || state == LMTP_CREATING || state == LINE_LOGIN ||
+	    prefetcher_is_pending(&s->prefetcher)) {
 		/* It is we who are slow. */
 		conn_set_timeout(c, config_number(s->backend->cfg, "lmtp_timeout_s") * 1000);
 	} else {
@@ -209,13 +213,11 @@ static void notice(struct client *c, enum notice why)
 {
 	struct lmtp_session *s = (struct lmtp_session *)c;
 
-	s->notice = why;
-	if (s->line.state == LMTP_COMMITTING || s->line.state == LMTP_CREATING) {
-		s->is_leaving = true;
-		conn_set_timeout(c->conn, NOTICE_MS);
-	} else {
+	s->client.notice = why;
+	if (s->line.state == LMTP_COMMITTING || s->line.state == LMTP_CREATING)
+		client_leave_after_command(c);
+	else
 		lmtp_say_notice(s);
-	}
 }
 
 static const struct login_class logins = { .protocol = "lmtp",
@@ -255,6 +257,7 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 	static const struct conn_events events = {
 		.on_input = on_input,
 		.on_timeout = on_timeout,
+		.on_deadline = on_lmtp_deadline,
 		.on_closed = on_closed,
 	};
 	static const struct client_class class = {
@@ -280,8 +283,8 @@ void lmtp_session_accept(struct conn *conn, void *arg)
 	line_session_init(&s->line, &class_of_lmtp.line, &server, conn);
 	s->backend = b;
 	if (!client_enter(&s->client, b, conn))
-		s->notice = NOTICE_STOPPING;
-	if (s->notice == NOTICE_STOPPING || !backend_may_serve(b)) {
+		s->client.notice = NOTICE_STOPPING;
+	if (s->client.notice == NOTICE_STOPPING || !backend_may_serve(b)) {
 		lmtp_say_notice(s);
 		return;
 	}

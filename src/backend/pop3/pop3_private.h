@@ -36,9 +36,6 @@ struct pop3_session {
 	struct client client; /* first: client_class functions get this */
 	struct backend *backend;
 	struct pop3_auth auth;
-	bool is_eof;
-	enum notice notice;
-	bool is_leaving;   /* the answer to QUIT is all that is awaited */
 	bool is_resumable; /* a frontend will go on at the next master, which it learns by an end without words */
 	struct pop3_drop drop;
 	uint32_t last_retrieved; /* the number in the latest RETR */

@@ -55,9 +55,9 @@ static void say_notice(struct pop3_session *s)
 	/* Words would be taken for the message's, or for the answer to a command. */
 	if (s->sending.has_begun || s->is_resumable)
 		line_session_end(&s->auth.line, NULL);
-	else if (s->notice == NOTICE_STOPPING)
+	else if (s->client.notice == NOTICE_STOPPING)
 		line_session_end(&s->auth.line, "-ERR [SYS/TEMP] shutting down");
-	else if (s->notice == NOTICE_USER)
+	else if (s->client.notice == NOTICE_USER)
 		line_session_end(&s->auth.line, "-ERR this user has another name now, or was deleted");
 	else
 		line_session_end(&s->auth.line, "-ERR [SYS/TEMP] this member is not the master");
@@ -104,7 +104,7 @@ void pop3_run(struct pop3_session *s)
 			goes_on = reads_lines(s) && line_session_has_time(line, until) && line_session_read(line);
 		}
 	}
-	if (s->is_eof && reads_lines(s) && !line_session_has_line(line))
+	if (conn_input_has_ended(line->conn) && reads_lines(s) && !line_session_has_line(line))
 		line_session_end(line, NULL);
 }
 
@@ -147,14 +147,10 @@ static void records_arrived(void *arg)
 	pop3_run(s);
 }
 
-/* The client will say no more, but may still read what it asked for. */
-static void on_eof(struct conn *c, void *arg)
+/* QUIT has not ended in time after a notice. No reply is sent, because it is not known what was deleted. */
+static void on_pop3_deadline(struct conn *c, void *arg)
 {
-	struct pop3_session *s = arg;
-
-	(void)c;
-	s->is_eof = true;
-	pop3_run(s);
+	conn_close(c);
 }
 
 static void on_timeout(struct conn *c, void *arg)
@@ -162,10 +158,8 @@ static void on_timeout(struct conn *c, void *arg)
 	struct pop3_session *s = arg;
 	unsigned state = s->auth.line.state;
 
-	if (state == POP3_UPDATE && s->is_leaving)
-		conn_close(c); /* what was deleted is not known */
-	else if (state == POP3_REPAIR || state == POP3_UPDATE || state == LINE_LOGIN ||
-	         body_read_is_pending(&s->reader) || prefetcher_is_pending(&s->prefetcher)) /* it is we who are slow */
+	if (state == POP3_REPAIR || state == POP3_UPDATE || state == LINE_LOGIN || body_read_is_pending(&s->reader) ||
+	    prefetcher_is_pending(&s->prefetcher)) /* it is we who are slow */
 		conn_set_timeout(c, config_number(s->backend->cfg, "pop3_timeout_s") * 1000);
 	else if (s->sending.has_begun || conn_pending(c) > 0)
 		conn_abort(c); /* it does not read */
@@ -199,13 +193,11 @@ static void notice(struct client *c, enum notice why)
 {
 	struct pop3_session *s = (struct pop3_session *)c;
 
-	s->notice = why;
-	if (s->auth.line.state == POP3_UPDATE) { /* the answer to QUIT ends it */
-		s->is_leaving = true;
-		conn_set_timeout(c->conn, NOTICE_MS);
-	} else {
+	s->client.notice = why;
+	if (s->auth.line.state == POP3_UPDATE) /* the answer to QUIT ends it */
+		client_leave_after_command(c);
+	else
 		say_notice(s);
-	}
 }
 
 static const char *user(const struct client *c)
@@ -230,7 +222,8 @@ void pop3_session_accept(struct conn *conn, void *arg)
 		.on_input = on_input,
 		.on_drained = on_input,
 		.on_timeout = on_timeout,
-		.on_eof = on_eof,
+		.on_deadline = on_pop3_deadline,
+		.on_eof = on_input,
 		.on_closed = on_closed,
 	};
 	static const struct client_class class = {
@@ -270,8 +263,8 @@ void pop3_session_accept(struct conn *conn, void *arg)
 	line_session_init(&s->auth.line, &lines, &server, conn);
 	s->backend = b;
 	if (!client_enter(&s->client, b, conn))
-		s->notice = NOTICE_STOPPING;
-	if (s->notice == NOTICE_STOPPING || !backend_may_serve(b))
+		s->client.notice = NOTICE_STOPPING;
+	if (s->client.notice == NOTICE_STOPPING || !backend_may_serve(b))
 		say_notice(s);
 	else
 		pop3_greet(&s->auth);

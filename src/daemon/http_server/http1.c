@@ -45,12 +45,12 @@ static void http1_proceed(struct http_connection *h)
 			return;
 		if (!list_is_empty(&h->streams)) {
 			http_streams_proceed(h);
-			if (h->has_eof)
+			if (conn_input_has_ended(h->conn))
 				http_connection_close(h);
 			return;
 		}
 		if (conn_input(h->conn).n == 0) {
-			if (h->has_eof)
+			if (conn_input_has_ended(h->conn))
 				http_connection_close(h);
 			return;
 		}
@@ -95,7 +95,7 @@ static void http1_send(struct http_exchange *x, unsigned status, struct bytes bo
 {
 	struct http_connection *h = x->connection;
 	const bool is_last = x->stage != HTTP_STAGE_HANDLED || x->parser.wants_close || h->is_retiring ||
-	                     (h->has_eof && conn_input(h->conn).n == 0);
+	                     (conn_input_has_ended(h->conn) && conn_input(h->conn).n == 0);
 
 	write_response_head(x, status, is_last);
 	if (body.n > 0 && x->body.n > 0) {
@@ -117,7 +117,7 @@ static void http1_open_stream(struct http_exchange *x, unsigned status, struct h
 	if (s->is_chunked)
 		http_add_field(x, "Transfer-Encoding", BYTES_LIT("chunked"));
 	write_response_head(x, status, s->is_last && !s->is_upgrade);
-	if (h->has_eof)
+	if (conn_input_has_ended(h->conn))
 		http_connection_close(h);
 	else
 		conn_kick(h->conn);

@@ -39,14 +39,9 @@ static bool choose_version(struct http_connection *h)
 		h->version = &http1_version;
 	else
 		return false;
+	conn_clear_deadline(h->conn);
 	conn_set_timeout(h->conn, http_timeout_ms(h, "http_idle_timeout_s"));
 	return true;
-}
-
-/* The first bytes have a deadline that traffic does not extend. */
-static void await_first_bytes(struct http_connection *h)
-{
-	conn_set_timeout(h->conn, conn_time_left(h->conn, http_timeout_ms(h, "http_request_timeout_s")) + 1);
 }
 
 static void on_http_traffic(struct conn *c, void *arg)
@@ -57,15 +52,12 @@ static void on_http_traffic(struct conn *c, void *arg)
 		return;
 	if (h->version != NULL || choose_version(h))
 		h->version->proceed(h);
-	else
-		await_first_bytes(h);
 }
 
 static void on_http_eof(struct conn *c, void *arg)
 {
 	struct http_connection *h = arg;
 
-	h->has_eof = true;
 	if (h->version == &http1_version)
 		on_http_traffic(c, h);
 	else
@@ -110,6 +102,7 @@ struct http_connection *http_connection_new(struct http_service *service, struct
 	static const struct conn_events events = { .on_input = on_http_traffic,
 		                                   .on_drained = on_http_traffic,
 		                                   .on_timeout = on_http_silence,
+		                                   .on_deadline = on_http_silence,
 		                                   .on_eof = on_http_eof,
 		                                   .on_closed = on_http_closed };
 	struct http_connection *h = must_alloc(sizeof(*h));
@@ -119,7 +112,7 @@ struct http_connection *http_connection_new(struct http_service *service, struct
 	list_init(&h->streams);
 	conn_set_events(c, &events, h);
 	conn_serve_client(c, service->inflight);
-	await_first_bytes(h);
+	conn_set_deadline(c, conn_time_left(c, http_timeout_ms(h, "http_request_timeout_s")));
 	return h;
 }
 

@@ -46,7 +46,7 @@ struct http_connection {
 	struct http_logins *logins;         /* NULL before the first login */
 	struct conn_client *proxy;          /* owned; the real peer, from the first forwarded request on */
 	struct http2 *http2;
-	bool is_retiring, has_eof, is_closing;
+	bool is_retiring, is_closing;
 };
 
 enum http_stage {

@@ -286,7 +286,7 @@ static void front_run(struct line_session *line)
 	while (!needs_input && front_may_read(f) && line_session_has_time(line, until) && !front_must_wait(f))
 		needs_input = !front_read(f);
 	f->is_reading = false;
-	if (f->is_eof && needs_input)
+	if (conn_input_has_ended(line->conn) && needs_input)
 		line_session_end(line, NULL);
 	if (line->state != LINE_ENDING)
 		front_set_timeout(f);
@@ -367,12 +367,6 @@ static void front_on_input(struct conn *c, void *arg)
 	front_run(arg);
 }
 
-static void front_on_eof(struct conn *c, void *arg)
-{
-	front_of(arg)->is_eof = true;
-	front_on_input(c, arg);
-}
-
 static void front_on_timeout(struct conn *c, void *arg)
 {
 	struct managesieve_front *f = front_of(arg);
@@ -421,7 +415,7 @@ void managesieve_init(struct managesieve_front *f, const struct managesieve_role
 		.on_input = front_on_input,
 		.on_drained = front_on_input,
 		.on_timeout = front_on_timeout,
-		.on_eof = front_on_eof,
+		.on_eof = front_on_input,
 		.on_closed = front_on_closed,
 	};
 	static const struct login_class people = { FRONT_LOGINS };

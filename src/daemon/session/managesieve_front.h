@@ -33,7 +33,7 @@ struct managesieve_front {
 	const char *refusal;         /* the answer to the command that is being skipped; NULL: none is */
 	const char *no_room;         /* instead: the memory budget's refusal of it */
 	uint64_t to_skip;            /* bytes of it, up to the end of a literal */
-	bool is_eof, is_reading, awaits_script;
+	bool is_reading, awaits_script;
 };
 
 /* F is zeroed; it takes the events of CONN. The role then greets, or ends the session with line_session_end(). */

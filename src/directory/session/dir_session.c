@@ -395,8 +395,6 @@ static void on_input(struct conn *c, void *arg)
 	}
 	if (s->account == NULL && !s->is_over && conn_input(s->conn).n > BEFORE_LOGIN_MAX)
 		end_with(s, "a line is too long");
-	if (s->has_eof && s->writes == 0 && may_take(s))
-		conn_close(s->conn); /* what is left is no whole line and will not become one */
 	s->left = conn_input(c).n;
 }
 
@@ -407,11 +405,6 @@ void dir_session_resume(struct dir_session *s)
 		free(s->noop_tag);
 		s->noop_tag = NULL;
 	}
-	if (s->has_eof) {
-		conn_want(s->conn, 0);
-		if (conn_input(s->conn).n == 0)
-			on_input(s->conn, s);
-	}
 	conn_kick(s->conn);
 }
 
@@ -419,9 +412,8 @@ static void on_eof(struct conn *c, void *arg)
 {
 	struct dir_session *s = arg;
 
-	(void)c;
-	s->has_eof = true;
-	dir_session_resume(s);
+	if (s->writes == 0 && may_take(s))
+		conn_close(c); /* what is left is no whole line and will not become one */
 }
 
 static void on_drained(struct conn *c, void *arg)

@@ -142,7 +142,6 @@ struct dir_session {
 	bool starts_tls, starts_compress; /* once the command is consumed */
 	unsigned failures;
 	bool is_over; /* told BYE: nothing more is taken */
-	bool has_eof; /* the client has ended its direction: answer what it asked, then close */
 
 	char *server, *member; /* after XJOIN; or of an account that a members- row names */
 	char *front;           /* after XFRONTEND; both also after XSERVE */

@@ -47,13 +47,13 @@ struct fe_imap {
 	struct fe_session base;
 	struct conn *conn;
 	uint64_t id;              /* of the connection: what waits for something finds the session by it */
+	uint8_t client_checks;    /* whether it is still there, after the end of its input */
 	bool is_leaving;          /* the client has its last words */
 	bool is_dead;             /* it is being freed */
 	struct fe_orphan *orphan; /* owned; not NULL: the client has left, and an operation is still being finished */
 
 	/* What comes from the client. */
 	struct imap_input input;
-	struct loop_step step; /* queued while pipelined commands wait for their turn */
 	struct imap_frame_limits limits;
 	unsigned failures; /* commands in a row that could not be read */
 

@@ -11,6 +11,9 @@
 #include "fe_imap_notify.h"
 #include "fe_imap_operation.h"
 
+#define CLIENT_CHECK_MS 20
+#define MAX_CHECK_DOUBLINGS 7
+
 struct frontend *fe_imap_frontend(const struct fe_imap *s)
 {
 	return s->base.shard->fe;
@@ -136,35 +139,46 @@ static bool read_input(struct fe_imap *s)
 	return imap_input_read(&s->input, limits, limits->literal);
 }
 
-static void continue_commands(void *arg);
-
-/* Pipelined commands that are answered here run for one slice, and then in the user's next turn. Input pauses
- * meanwhile, as its end would close the connection. */
-static void read_commands(struct fe_imap *s)
+/* Pipelined commands that are answered here run for one slice, and then in the user's next turn. */
+static void on_input(struct conn *c, void *arg)
 {
 	const uint64_t until = clock_mono_ns() + loop_slice_ns();
+	struct fe_imap *s = arg;
 
-	while (!s->is_leaving && conn_input(s->conn).n > 0 && read_input(s)) {
-		if (conn_input(s->conn).n > 0 && clock_mono_ns() > until) {
-			conn_pause(s->conn, true);
-			loop_step_queue(s->base.shard->loop, &s->step, s->user, continue_commands, s);
-			return;
-		}
-	}
+	while (!s->is_leaving && conn_input(c).n > 0 && read_input(s) && conn_has_time(c, until, s->user))
+		;
 }
 
-static void continue_commands(void *arg)
+static bool owes_answer(const struct fe_imap *s)
+{
+	if (s->auth.is_reading || s->cmd.is_idling)
+		return false;
+	return s->cmd.number != 0 || s->auth.is_waiting || s->output.is_awaited;
+}
+
+/* A client that has ended its input may still read, so its commands are answered. */
+static void on_client_eof(struct conn *c, void *arg)
+{
+	if (owes_answer(arg))
+		conn_set_deadline(c, CLIENT_CHECK_MS);
+	else
+		conn_close(c);
+}
+
+/* Usually such a client has gone, and its command should end. Its system reveals that only when it gets output. */
+static void check_client(struct conn *c, void *arg)
 {
 	struct fe_imap *s = arg;
 
-	conn_pause(s->conn, false);
-	read_commands(s);
-}
-
-static void on_input(struct conn *c, void *arg)
-{
-	(void)c;
-	read_commands(arg);
+	if (conn_is_hung_up(c, false)) {
+		conn_abort(c);
+		return;
+	}
+	if (s->client_checks == 0)
+		fe_imap_say(s, "* OK still working");
+	if (s->client_checks < MAX_CHECK_DOUBLINGS)
+		s->client_checks++;
+	conn_set_deadline(c, (uint64_t)CLIENT_CHECK_MS << s->client_checks);
 }
 
 static void on_drained(struct conn *c, void *arg)
@@ -206,7 +220,6 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 void fe_imap_free(struct fe_imap *s)
 {
 	s->is_dead = true;
-	loop_step_cancel(&s->step);
 	fe_ahead_free(s);
 	fe_imap_forget(s);
 	fe_watch_end(s);
@@ -226,7 +239,12 @@ void fe_imap_free(struct fe_imap *s)
 }
 
 static const struct conn_events events = {
-	.on_input = on_input, .on_drained = on_drained, .on_timeout = on_timeout, .on_closed = on_closed
+	.on_input = on_input,
+	.on_drained = on_drained,
+	.on_timeout = on_timeout,
+	.on_deadline = check_client,
+	.on_eof = on_client_eof,
+	.on_closed = on_closed,
 };
 
 void fe_imap_accept(struct conn *c, void *arg)

@@ -48,7 +48,10 @@ void fe_link_fail(struct fe_link *l, const char *why)
 void fe_link_set_timeout(struct fe_link *l, uint32_t ms)
 {
 	l->timeout_ms = ms;
-	conn_set_timeout(l->conn, ms);
+	if (l->is_former)
+		fe_link_check_master(l);
+	else
+		conn_set_timeout(l->conn, ms);
 }
 
 void fe_link_check_master(struct fe_link *l)

@@ -109,7 +109,7 @@ static inline bool fe_link_is_ready(const struct fe_link *l)
 bool fe_link_read_line(struct fe_link *l, size_t max, const char *too_long,
                        void (*handle)(struct fe_link *l, struct bytes line));
 
-/* Allow MS without traffic from now on; 0 is no limit. This replaces a former master's short timeout. */
+/* Allow MS without traffic from now on; 0 is no limit. A former master keeps its short timeout. */
 void fe_link_set_timeout(struct fe_link *l, uint32_t ms);
 /* Shorten the timeout if the backend is frozen or no longer the master, and restore it if the backend has recovered. */
 void fe_link_check_master(struct fe_link *l);

@@ -32,7 +32,6 @@ struct pop3_link {
 	bool asks_for_plain;     /* in the clear: the backend may refuse PLAIN before a password is sent */
 	bool is_paused;          /* the client reads slowly */
 	bool is_asked;           /* the client has said something, and nothing has come since */
-	bool is_eof;
 };
 
 /* The session's states after the login; before it, and at its end, it is in one of enum line_state. */
@@ -71,7 +70,7 @@ struct fe_pop3 {
 	struct fe_pop3_relay relay;
 	char server[LOCATIONS_SERVER_MAX];
 	bool has_synced; /* the mailbox list was brought up to date for this login */
-	bool is_syncing, is_dead, is_eof;
+	bool is_syncing, is_dead;
 };
 
 void fe_pop3_accept(struct conn *c, void *frontend);

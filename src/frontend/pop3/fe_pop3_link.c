@@ -18,14 +18,6 @@ static struct pop3_link *pop3_link_of(const struct fe_link *link)
 	return LIST_OBJECT(link, struct pop3_link, base);
 }
 
-/* A former master keeps its short timeout. */
-static void set_patience(struct pop3_link *l, uint32_t ms)
-{
-	fe_link_set_timeout(&l->base, ms);
-	if (l->base.is_former)
-		fe_link_check_master(&l->base);
-}
-
 /* In clear text, the password is held back until the backend has accepted the mechanism. */
 static bool pop3_defers_initial(struct fe_link *link, const char *mechanism, size_t size)
 {
@@ -82,7 +74,7 @@ static void maildrop_answered(struct pop3_link *l, const struct pop3_reply *r)
 	if (r->status == POP3_OK && s->relay.ticket == NULL)
 		s->relay.ticket = bytes_to_str(r->text);
 	fe_link_set_ready(&l->base);
-	set_patience(l, 0);
+	fe_link_set_timeout(&l->base, 0);
 	fe_pop3_link_ready(s, bytes_of(l->welcome));
 	free(l->welcome);
 	l->welcome = NULL;
@@ -136,7 +128,7 @@ static void setup_line(struct fe_link *link, struct bytes line)
 static void set_asked(struct pop3_link *l, bool is_asked)
 {
 	if (l->is_asked != is_asked)
-		set_patience(l, is_asked ? FE_LINK_REPLY_MS : 0);
+		fe_link_set_timeout(&l->base, is_asked ? FE_LINK_REPLY_MS : 0);
 	l->is_asked = is_asked;
 }
 
@@ -158,7 +150,7 @@ static void pass(struct pop3_link *l)
 		conn_consume(l->base.conn, used);
 		set_asked(l, l->session->relay.has_answer);
 	}
-	if (l->is_eof)
+	if (conn_input_has_ended(l->base.conn))
 		fe_link_fail(&l->base, NULL);
 }
 
@@ -172,7 +164,6 @@ static bool pop3_read(struct fe_link *link)
 
 static void pop3_eof(struct fe_link *link)
 {
-	pop3_link_of(link)->is_eof = true;
 	if (link->state == LINK_READY)
 		pass(pop3_link_of(link));
 	else
@@ -190,8 +181,6 @@ static void pop3_drained(struct fe_link *link)
 
 static void pop3_connected(struct fe_link *link)
 {
-	if (link->is_former)
-		fe_link_check_master(link);
 	if (link->state == LINK_STARTTLS)
 		(void)fe_link_log_in(link, false, POP3_MECHANISMS);
 }
@@ -253,12 +242,10 @@ void pop3_link_resume(struct pop3_link *l)
 		return;
 	l->is_paused = false;
 	conn_pause(l->base.conn, false);
-	if (l->is_eof) /* no input tells of it */
-		pass(l);
 }
 
 void pop3_link_eof(struct pop3_link *l)
 {
 	l->is_asked = false;
-	set_patience(l, LAST_WORDS_MS);
+	fe_link_set_timeout(&l->base, LAST_WORDS_MS);
 }

@@ -144,7 +144,7 @@ void fe_pop3_relay_run(struct fe_pop3 *s)
 		else
 			goes_on = s->relay.sent == 0 && line_session_has_time(line, until) && line_session_read(line);
 	}
-	if (s->is_eof && line->state == FPOP3_RELAY && !line_session_has_line(line))
+	if (conn_input_has_ended(line->conn) && line->state == FPOP3_RELAY && !line_session_has_line(line))
 		fe_pop3_end(s, NULL);
 }
 

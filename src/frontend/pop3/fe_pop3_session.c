@@ -313,7 +313,6 @@ static void on_eof(struct conn *c, void *arg)
 {
 	struct fe_pop3 *s = arg;
 
-	s->is_eof = true;
 	on_input(c, s);
 	if (s->auth.line.state == FPOP3_PIPE)
 		pop3_link_eof(s->link);

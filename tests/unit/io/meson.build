@@ -3,6 +3,7 @@ unit_tests = {
   'client': ['client'],
   'compress': ['net'],
   'end_of_input': ['net'],
+  'event_order': ['net'],
   'fulltext': ['fulltext'],
   'kv': ['kv'],
   'kv_cache': ['kv'],

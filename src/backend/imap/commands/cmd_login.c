@@ -100,7 +100,7 @@ void session_login_done(void *arg, enum login_result result)
 {
 	struct session *s = arg;
 
-	s->client.waiting--;
+	client_end_wait(&s->client);
 	session_resume(s, s->state == SESSION_ENDING ? CMD_DONE : took(s, s->cmd, result));
 }
 

@@ -98,7 +98,7 @@ static void end_xjmap(void *arg)
 
 	free_xjmap(x);
 	if (s != NULL) {
-		s->client.waiting--;
+		client_end_wait(&s->client);
 		session_resume(s, step);
 	}
 }

@@ -95,7 +95,7 @@ static void copy_ended(void *arg, const struct fault *why)
 	free(w);
 	if (s == NULL)
 		return;
-	s->client.waiting--;
+	client_end_wait(&s->client);
 	session_resume(s, why == NULL ? answer_ok(s->cmd, "done") : answer_fault(s, s->cmd, why));
 }
 

@@ -236,9 +236,7 @@ static void on_imap_eof(struct conn *c, void *arg)
 {
 	struct session *s = arg;
 
-	if (s->cmd != NULL && s->cmd->c.verb == IMAP_APPEND)
-		s->has_eof = true;
-	else
+	if (s->cmd == NULL || s->cmd->c.verb != IMAP_APPEND)
 		conn_close(c);
 }
 
@@ -281,21 +279,24 @@ static void on_ready(struct conn *c, void *arg)
 	session_run(arg);
 }
 
+/* The command that a leaving session waits for has not ended. */
+static void on_imap_deadline(struct conn *c, void *arg)
+{
+	struct session *s = arg;
+
+	if (s->cmd == NULL || s->cmd->step != CMD_WANT_COMMIT) {
+		session_say_notice(s);
+		return;
+	}
+	session_write_str(s,
+	                  "* BYE [UNAVAILABLE] not the master any more; whether the command was done is not known\r\n");
+	conn_close(c);
+}
+
 static void on_timeout(struct conn *c, void *arg)
 {
 	struct session *s = arg;
 
-	if (s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT && s->client.is_leaving) {
-		session_write_str(
-			s,
-			"* BYE [UNAVAILABLE] not the master any more; whether the command was done is not known\r\n");
-		conn_close(c);
-		return;
-	}
-	if (s->cmd != NULL && s->cmd->step == CMD_WANT_BODY && s->client.is_leaving) {
-		session_say_notice(s);
-		return;
-	}
 	if (s->cmd != NULL &&
 	    (s->cmd->step == CMD_WANT_COMMIT || s->cmd->step == CMD_WANT_BODY)) { /* it is we who are slow */
 		conn_set_timeout(c, config_number(s->backend->cfg, s->state == SESSION_NOT_AUTHED
@@ -345,12 +346,10 @@ static void notice(struct client *c, enum notice why)
 
 	s->client.notice = why;
 	/* A login is not waited for: a refusal may be held back for long. */
-	if (s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT && s->state != SESSION_NOT_AUTHED) {
-		s->client.is_leaving = true;
-		conn_set_timeout(c->conn, NOTICE_MS);
-	} else {
+	if (s->cmd != NULL && s->cmd->step == CMD_WANT_COMMIT && s->state != SESSION_NOT_AUTHED)
+		client_leave_after_command(c);
+	else
 		session_say_notice(s);
-	}
 }
 
 static const char *user(const struct client *c)
@@ -407,6 +406,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 		.on_eof = on_imap_eof,
 		.on_drained = on_drained,
 		.on_timeout = on_timeout,
+		.on_deadline = on_imap_deadline,
 		.on_closed = on_closed,
 	};
 	static const struct client_class class = {

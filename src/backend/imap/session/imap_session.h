@@ -99,7 +99,6 @@ struct session {
 	unsigned features;   /* enum imap_feature: what the client enabled */
 	bool is_ready;       /* greeted */
 	bool is_running;     /* session_run() is on the stack */
-	bool has_eof;        /* the client sends no more: close once it has its answers */
 	bool has_yielded;    /* the next command waits for the session's turn */
 	bool is_in_response; /* session_write_piece() has sent a part of one */
 	bool collects_news;  /* what is written goes to NEWS: ticket.h */

@@ -23,7 +23,7 @@ static void transferred(void *arg, enum user_part_result result)
 	free(t);
 	if (s == NULL)
 		return;
-	s->client.waiting--;
+	client_end_wait(&s->client);
 	session_resume(s, CMD_DONE);
 }
 

@@ -104,7 +104,7 @@ static void pace_input(struct session *s)
 
 	if (s->has_yielded)
 		conn_pause(s->client.conn, true);
-	else if (s->has_eof && !is_busy)
+	else if (conn_input_has_ended(s->client.conn) && !is_busy)
 		conn_close(s->client.conn);
 	else
 		conn_pause(s->client.conn, is_busy && !session_may_read_ahead(s));

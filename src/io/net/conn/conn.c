@@ -26,12 +26,14 @@ static void on_handle_closed(uv_handle_t *h)
 
 	if (--c->handles > 0)
 		return;
+	assert(c->state == CONN_CLOSED && !c->is_delivering);
 	loop_step_cancel(&c->turn);
 	conn_stage_free(&c->stage);
 	out_drop(&c->plain, c->plain.n);
 	out_drop(&c->wire, c->wire.n);
 	if (c->events->on_closed != NULL)
 		c->events->on_closed(c, c->arg, c->why);
+	assert(list_is_empty(&c->kicked) && list_is_empty(&c->timer.expired)); /* no event follows */
 	if (c->handles == 0)
 		free_conn(c);
 }
@@ -70,8 +72,8 @@ struct conn *conn_new(struct loop *l)
 	int rc = uv_tcp_init(loop_uv(l), &c->tcp);
 
 	assert(rc == 0);
-	(void)uv_timer_init(loop_uv(l), &c->timer);
-	c->tcp.data = c->timer.data = c->shutdown.data = c;
+	timer_init(&c->timer, l, conn_timer_fired, c);
+	c->tcp.data = c;
 	c->handles = 2;
 	c->loop = l;
 	c->id = atomic_fetch_add(&next_id, 1);
@@ -102,16 +104,28 @@ void conn_finish(struct conn *c, const struct fault *why)
 	list_remove(&c->kicked);
 	list_remove(&c->unacked);
 	conn_dial_detach(c);
+	timer_stop(&c->timer);
 	uv_close((uv_handle_t *)&c->tcp, on_handle_closed);
-	uv_close((uv_handle_t *)&c->timer, on_handle_closed);
+	uv_close((uv_handle_t *)&c->timer.uv, on_handle_closed);
 }
 
-void conn_finish_uv(struct conn *c, const char *doing, int rc)
+void conn_fail(struct conn *c, const struct fault *why)
+{
+	if (c->state != CONN_OPEN || c->is_handshaking) {
+		conn_finish(c, why);
+		return;
+	}
+	conn_note_why(c, why);
+	c->has_failed = true;
+	timer_expire(&c->timer);
+}
+
+void conn_fail_uv(struct conn *c, const char *doing, int rc)
 {
 	struct fault why;
 
 	(void)fault_set(&why, FAULT_TRANSIENT, "%s: %s: %s", c->peer, doing, uv_strerror(rc));
-	conn_finish(c, &why);
+	conn_fail(c, &why);
 }
 
 static void describe_peer(struct conn *c)
@@ -149,7 +163,7 @@ bool conn_adopt(struct conn *c, int fd)
 
 	if (rc != 0) {
 		(void)close(fd);
-		conn_finish_uv(c, "accept", rc);
+		conn_fail_uv(c, "accept", rc);
 		return false;
 	}
 	conn_opened(c);
@@ -215,7 +229,7 @@ bool conn_is_proxied(const struct conn *c)
 
 void conn_close(struct conn *c)
 {
-	if (c->state == CONN_DIALING || (c->state == CONN_OPEN && c->is_handshaking)) {
+	if (c->state == CONN_DIALING || (c->state == CONN_OPEN && (c->is_handshaking || c->has_failed))) {
 		conn_finish(c, NULL);
 		return;
 	}

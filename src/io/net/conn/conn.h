@@ -5,6 +5,9 @@
  * leaves in one write per turn of the loop. An idle connection holds neither buffer. All functions are for the loop's
  * thread only, and none of them calls an event from within itself: events come from the loop.
  *
+ * Order: events are never nested, and input comes first. Its end, an error, a time-out and a deadline are reported
+ * after the input that had arrived before them. Only the end of input also waits for a pause to end.
+ *
  * Life: made by conn_dial() or a listener; ends with exactly one on_closed, after which the connection is gone and no
  * other event comes. conn_close() and conn_abort() lead to that on_closed too. */
 #ifndef ROOST_NET_CONN_H
@@ -28,8 +31,11 @@ struct conn_events {
 	void (*on_drained)(struct conn *c, void *arg);
 	/* Nothing was read, nor written, for the time set by conn_set_timeout(). NULL: the connection is aborted. */
 	void (*on_timeout)(struct conn *c, void *arg);
-	/* The peer has ended its direction; input left may still be consumed. This waits for the end of a pause, and
-	 * for the on_input of a conn_kick(). NULL: the connection is closed. */
+	/* The time set by conn_set_deadline() has passed, and the deadline is cleared. NULL: the connection is aborted.
+	 */
+	void (*on_deadline)(struct conn *c, void *arg);
+	/* The peer has ended its direction; input left may still be consumed. An owner that is still busy leaves the
+	 * connection open, and is called again after each conn_kick() or pause. NULL: the connection is closed. */
 	void (*on_eof)(struct conn *c, void *arg);
 	/* Gone. WHY is NULL after conn_close() or the peer's orderly end; else the reason. WHY lives during the call.
 	 */
@@ -104,6 +110,8 @@ bool conn_is_compressed(const struct conn *c);
 struct bytes conn_input(struct conn *c);
 /* Whether the system has input that was not read yet, as when the loop had no turn for a while. */
 bool conn_has_unread(const struct conn *c);
+/* Whether on_eof has been reached: conn_input() is all that is left. */
+bool conn_input_has_ended(const struct conn *c);
 /* Take N bytes (at most what conn_input() showed) off the front. */
 void conn_consume(struct conn *c, size_t n);
 /* Do not call on_input before N bytes are buffered: for a literal's body. 0 or 1: at any. Memory is allocated only as
@@ -186,6 +194,9 @@ uint64_t conn_arrived(const struct conn *c);
 /* Milliseconds without traffic until on_timeout; 0: never. Counted again from this call and from each byte, also of one
  * large write; output that leaves while nobody writes may make it twice as long. */
 void conn_set_timeout(struct conn *c, uint64_t ms);
+/* Call on_deadline in MS, unless an earlier deadline is set. Neither traffic nor conn_set_timeout() postpones it. */
+void conn_set_deadline(struct conn *c, uint64_t ms);
+void conn_clear_deadline(struct conn *c);
 
 /* How much is left of MS, counted from when the connection was opened. */
 uint64_t conn_time_left(const struct conn *c, uint64_t ms);

@@ -103,7 +103,10 @@ static void connected(struct dial *d)
 		return;
 	/* A peer on the loopback address would otherwise be taken for a remote one without TLS. */
 	if (!c->has_peer_address) {
-		conn_finish_uv(c, "cannot connect", UV_ECONNRESET);
+		struct fault why;
+
+		(void)fault_set(&why, FAULT_TRANSIENT, "%s: cannot connect: %s", c->peer, uv_strerror(UV_ECONNRESET));
+		conn_finish(c, &why);
 		return;
 	}
 	if (tls != NULL) {

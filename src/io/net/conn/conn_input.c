@@ -9,6 +9,9 @@
 #include "clock.h"
 #include "conn_private.h"
 #include "loop_private.h"
+#include "test_points.h"
+
+#define RARE_READ_SIZE 16
 
 struct bytes conn_input(struct conn *c)
 {
@@ -32,6 +35,8 @@ bool conn_is_hung_up(const struct conn *c, bool counts_eof)
 void conn_consume(struct conn *c, size_t n)
 {
 	assert(n <= conn_input(c).n);
+	if (n > 0)
+		c->last_ms = loop_now_ms(c->loop); /* the input may have waited for longer than the time-out */
 	if (c->has_view) {
 		c->view = bytes_from(c->view, n);
 		return;
@@ -89,12 +94,22 @@ static bool is_input_pending(const struct conn *c)
 	return is_input_paused(c) || !list_is_empty(&c->kicked) || (c->stage != NULL && conn_stage_has_more(c->stage));
 }
 
+bool conn_is_input_due(const struct conn *c)
+{
+	return !is_input_paused(c) && (!list_is_empty(&c->kicked) || (c->is_reading && conn_has_unread(c)));
+}
+
+bool conn_input_has_ended(const struct conn *c)
+{
+	return c->has_reported_eof;
+}
+
 /* The end of the input must not overtake the input: most owners close the connection when it is reported. */
 static void report_eof_if_due(struct conn *c)
 {
-	if (!c->owes_eof || c->state != CONN_OPEN || is_input_pending(c))
+	if (!c->has_eof || c->has_failed || c->state != CONN_OPEN || is_input_pending(c))
 		return;
-	c->owes_eof = false;
+	c->has_reported_eof = true;
 	if (c->events->on_eof != NULL)
 		c->events->on_eof(c, c->arg);
 	else
@@ -124,6 +139,8 @@ void conn_deliver(struct conn *c)
 {
 	size_t n;
 
+	assert(!c->is_delivering && c->state != CONN_CLOSED);
+	c->is_delivering = true;
 	if (c->stage != NULL && may_deliver(c))
 		conn_stage_input(c, stage_room(c));
 	n = conn_input(c).n;
@@ -136,6 +153,7 @@ void conn_deliver(struct conn *c)
 	}
 	close_if_stage_is_broken(c);
 	report_eof_if_due(c);
+	c->is_delivering = false;
 	conn_count_buffers(c);
 	conn_update_reading(c);
 }
@@ -182,7 +200,8 @@ static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
 		return;
 	}
 	if (c->ssl != NULL || c->stage != NULL || c->state != CONN_OPEN || (have == 0 && c->want <= read_size(c))) {
-		*buf = uv_buf_init((char *)loop_scratch(c->loop), (unsigned)read_size(c));
+		room = test_takes_rare_path("conn.short_read") ? RARE_READ_SIZE : read_size(c);
+		*buf = uv_buf_init((char *)loop_scratch(c->loop), (unsigned)room);
 		return;
 	}
 	room = reserve_input(c, have);
@@ -204,7 +223,6 @@ void conn_ended(struct conn *c)
 		(void)fault_set(&why, FAULT_TRANSIENT, "%s: closed during the TLS handshake", c->peer);
 		conn_finish(c, &why);
 	} else {
-		c->owes_eof = true;
 		report_eof_if_due(c);
 	}
 }
@@ -226,10 +244,12 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 		return;
 	}
 	if (n < 0) {
-		conn_finish_uv(c, "read", (int)n);
+		c->has_eof = true;
+		conn_fail_uv(c, "read", (int)n);
+		conn_update_reading(c);
 		return;
 	}
-	c->last_ms = uv_now(loop_uv(c->loop));
+	conn_note_traffic(c);
 	if (c->state != CONN_OPEN)
 		return; /* thrown away while it closes */
 	if (c->budget.is_client)
@@ -274,7 +294,7 @@ void conn_update_reading(struct conn *c)
 		int rc = uv_read_start((uv_stream_t *)&c->tcp, on_alloc, on_read);
 
 		if (rc != 0)
-			conn_finish_uv(c, "read", rc);
+			conn_fail_uv(c, "read", rc);
 	} else {
 		(void)uv_read_stop((uv_stream_t *)&c->tcp);
 	}

@@ -14,6 +14,7 @@ static void on_shutdown(uv_shutdown_t *req, int status)
 {
 	struct conn *c = req->data;
 
+	free(req);
 	if (c->state == CONN_CLOSED)
 		return;
 	if (status != 0 || c->has_eof) {
@@ -25,13 +26,23 @@ static void on_shutdown(uv_shutdown_t *req, int status)
 	conn_update_reading(c);
 }
 
+static void begin_shutdown(struct conn *c)
+{
+	uv_shutdown_t *req = must_alloc(sizeof(*req));
+
+	req->data = c;
+	if (uv_shutdown(req, (uv_stream_t *)&c->tcp, on_shutdown) == 0)
+		return;
+	free(req);
+	conn_finish(c, NULL);
+}
+
 /* All output has left: say so to the owner, or go on closing. */
 static void flushed(struct conn *c)
 {
 	c->has_sent_part = c->is_past_boundary || conn_pending(c) > 0;
 	if (c->state == CONN_FLUSHING && conn_pending(c) == 0) {
-		if (uv_shutdown(&c->shutdown, (uv_stream_t *)&c->tcp, on_shutdown) != 0)
-			conn_finish(c, NULL);
+		begin_shutdown(c);
 		return;
 	}
 	conn_count_buffers(c);
@@ -55,10 +66,10 @@ static void on_written(uv_write_t *req, int status)
 	if (c->state == CONN_CLOSED)
 		return;
 	if (status != 0) {
-		conn_finish_uv(c, "write", status);
+		conn_fail_uv(c, "write", status);
 		return;
 	}
-	c->last_ms = uv_now(loop_uv(c->loop));
+	conn_note_traffic(c);
 	for (struct out_piece *p = c->wire.first; p != NULL && count < c->writing; p = p->next) {
 		n += p->left.n;
 		count++;
@@ -79,7 +90,7 @@ static unsigned gather(const struct conn *c, uv_buf_t *bufs)
 /* The system took N bytes at once. */
 static void count_written(struct conn *c, size_t n)
 {
-	c->last_ms = uv_now(loop_uv(c->loop));
+	conn_note_traffic(c);
 	c->life.handed += n;
 	conn_life_wrote(c);
 }
@@ -103,7 +114,7 @@ static void flush(struct conn *c)
 	unsigned count;
 	int rc;
 
-	if (c->state == CONN_CLOSED || c->state == CONN_DIALING || c->is_writing ||
+	if (c->state == CONN_CLOSED || c->state == CONN_DIALING || c->has_failed || c->is_writing ||
 	    (c->is_held && c->state == CONN_OPEN))
 		return;
 	if (c->stage != NULL)
@@ -111,7 +122,7 @@ static void flush(struct conn *c)
 	for (;;) {
 		if (c->ssl != NULL)
 			conn_tls_output(c);
-		if (c->state == CONN_CLOSED)
+		if (c->state == CONN_CLOSED || c->has_failed)
 			return;
 		if (c->wire.n == 0)
 			break;
@@ -120,7 +131,7 @@ static void flush(struct conn *c)
 		if (rc == UV_EAGAIN)
 			rc = 0;
 		if (rc < 0) {
-			conn_finish_uv(c, "write", rc);
+			conn_fail_uv(c, "write", rc);
 			return;
 		}
 		if (rc > 0)
@@ -131,7 +142,7 @@ static void flush(struct conn *c)
 		count = gather(c, bufs);
 		rc = begin_write(c, bufs, count);
 		if (rc != 0) {
-			conn_finish_uv(c, "write", rc);
+			conn_fail_uv(c, "write", rc);
 			return;
 		}
 		/* Pieces may be appended to while they are written: so many of them, as long as they are now, are held.
@@ -196,8 +207,8 @@ void conn_write_through(struct conn *c, struct bytes b)
 	uv_buf_t buf = uv_buf_init((char *)(uintptr_t)b.p, (unsigned)(b.n > 1u << 30 ? 1u << 30 : b.n));
 	int rc;
 
-	if (c->state == CONN_OPEN && c->ssl == NULL && c->stage == NULL && !c->is_writing && c->wire.n == 0 &&
-	    b.n > 0) {
+	if (c->state == CONN_OPEN && c->ssl == NULL && c->stage == NULL && !c->is_writing && !c->has_failed &&
+	    c->wire.n == 0 && b.n > 0) {
 		rc = uv_try_write((uv_stream_t *)&c->tcp, &buf, 1);
 		if (rc > 0) { /* an error comes again, and is told, at the flush */
 			c->is_past_boundary = c->has_sent_part = true;

@@ -11,6 +11,7 @@
 #include "conn.h"
 #include "inflight.h"
 #include "list.h"
+#include "loop_private.h"
 #include "loop_step.h"
 
 /* A piece of output: either DATA behind it (cap > 0, room for more at its end) or lent memory with its release. */
@@ -78,8 +79,7 @@ struct conn_budget {
 
 struct conn {
 	uv_tcp_t tcp;
-	uv_timer_t timer;
-	uv_shutdown_t shutdown;
+	struct timer timer;
 	struct loop *loop;
 	const struct conn_events *events;
 	void *arg;
@@ -94,8 +94,10 @@ struct conn {
 	size_t in_at;
 	size_t want;
 	bool is_paused, is_reading, has_eof;
-	bool owes_eof; /* on_eof is due when the owner has seen all input */
-	bool is_held;  /* conn_hold() */
+	bool has_reported_eof;
+	bool is_delivering;
+	bool has_failed; /* conn_fail() */
+	bool is_held;    /* conn_hold() */
 
 	struct conn_stage *stage; /* owned; NULL: not compressed */
 	struct out_queue plain;   /* waits for encryption; unused without TLS */
@@ -107,6 +109,7 @@ struct conn {
 	bool has_sent_part;    /* the output that has left may end within a response */
 
 	uint64_t timeout_ms, last_ms;
+	uint64_t deadline_ms; /* 0: none */
 	uint64_t opened_ms, closed_ms;
 	struct conn_life life;
 	struct conn_budget budget;
@@ -134,8 +137,10 @@ bool conn_adopt(struct conn *c, int fd);
 void conn_opened(struct conn *c);
 /* End it with WHY (NULL: orderly). Idempotent. */
 void conn_finish(struct conn *c, const struct fault *why);
-/* The same where libuv says RC while DOING. */
-void conn_finish_uv(struct conn *c, const char *doing, int rc);
+/* Nothing more can be sent. End it with WHY when the owner has seen the input that it is ready for. */
+void conn_fail(struct conn *c, const struct fault *why);
+/* The same if libuv has returned RC while DOING. */
+void conn_fail_uv(struct conn *c, const char *doing, int rc);
 /* Keep WHY for on_closed, unless there is a reason already. */
 void conn_note_why(struct conn *c, const struct fault *why);
 
@@ -146,6 +151,8 @@ void conn_keep_view(struct conn *c);
 void conn_deliver_kicked(struct list *m);
 /* Look whether reading should go on or stop. */
 void conn_update_reading(struct conn *c);
+/* Whether input has arrived that the next turns deliver without any action of the owner. */
+bool conn_is_input_due(const struct conn *c);
 /* The peer has ended its direction. */
 void conn_ended(struct conn *c);
 /* Call on_input if there is what it waits for. */
@@ -168,6 +175,10 @@ void conn_dial_detach(struct conn *c);
 
 /* conn_timer.c: the connection is flushing or lingering: end it in time. */
 void conn_timer_start(struct conn *c);
+/* The function of the connection's timer. */
+void conn_timer_fired(void *conn);
+/* The time-out counts from now. */
+void conn_note_traffic(struct conn *c);
 
 /* conn_life.c: the socket is there: have the system ask whether its machine is; something was written to the system. */
 void conn_life_begin(struct conn *c);

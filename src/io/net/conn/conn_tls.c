@@ -44,7 +44,8 @@ static void fail(struct conn *c, const char *doing)
 	else
 		(void)fault_set(&why, FAULT_TRANSIENT, "%s: %s: %s", c->peer, doing, tls_error(text, sizeof(text)));
 	ERR_clear_error();
-	conn_finish(c, &why);
+	c->has_eof = true; /* OpenSSL must not be used again */
+	conn_fail(c, &why);
 }
 
 /* OpenSSL keeps both keys of the key exchange until the connection ends, up to 5 kB, and needs them no more: there is
@@ -201,6 +202,7 @@ static void start(struct conn *c, struct tls_context *tls, const char *host)
 	}
 	if (!conn_bio_attach(c, c->ssl)) {
 		fail(c, "TLS session");
+		conn_finish(c, NULL);
 		return;
 	}
 	begin_handshake(c);

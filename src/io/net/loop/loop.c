@@ -1,6 +1,9 @@
-/* loop.c - a libuv loop with a mailbox. Order of a turn: timers, messages and sockets, then (in uv_prepare, just before
- * the loop would sleep) steps of long work, connections that asked for their input again, then one flush of each
- * connection with output. */
+/* loop.c - a libuv loop with a mailbox. Order of a turn: messages and sockets, then (in uv_prepare, just before the
+ * loop would sleep) steps of long work, connections that asked for their input again, timers, then one flush of each
+ * connection with output.
+ *
+ * libuv reports a timer without looking at the sockets first, so after a stall a time-out would overtake the answer
+ * that had arrived in time. An expired timer therefore waits for one more poll. */
 #include "loop.h"
 
 #include <assert.h>
@@ -52,6 +55,8 @@ struct loop {
 	struct fair_queue steps;
 	struct list dirty;
 	struct list kicked;
+	struct list expired;   /* timers that wait for the next poll */
+	struct list polled;    /* timers that fire after it */
 	struct list looked_at; /* what LOOK is called with when the timer fires */
 	uv_timer_t looker;
 	void (*look)(struct list *m);
@@ -67,8 +72,8 @@ struct loop {
 	bool is_ended;
 };
 
-struct timer {
-	uv_timer_t uv;
+struct notice_post {
+	struct timer *timer;
 	loop_fn *fn;
 	void *arg;
 };
@@ -120,7 +125,7 @@ static void on_idle(uv_idle_t *idle)
 
 void loop_wake(struct loop *l)
 {
-	if (!uv_is_active((uv_handle_t *)&l->idle) && !l->is_stopping)
+	if (!uv_is_active((uv_handle_t *)&l->idle) && !uv_is_closing((uv_handle_t *)&l->idle))
 		(void)uv_idle_start(&l->idle, on_idle);
 }
 
@@ -224,6 +229,23 @@ static void run_steps(struct loop *l)
 	loop_slice_spent(clock_mono_ns() - began);
 }
 
+static void fire_timers(struct loop *l)
+{
+	struct list *m;
+
+	while ((m = list_shift(&l->polled)) != NULL) {
+		const struct timer *t = LIST_OBJECT(m, struct timer, expired);
+
+		t->fn(t->uv.data);
+	}
+}
+
+static bool has_queued_events(struct loop *l)
+{
+	return !list_is_empty(&l->kicked) || !list_is_empty(&l->dirty) || !list_is_empty(&l->expired) ||
+	       !list_is_empty(&l->polled) || fair_queue_is_ready(&l->steps);
+}
+
 static void on_prepare(uv_prepare_t *prepare)
 {
 	struct loop *l = prepare->data;
@@ -237,6 +259,7 @@ static void on_prepare(uv_prepare_t *prepare)
 		list_push(&now, m);
 	while ((m = list_shift(&now)) != NULL)
 		l->kick(m);
+	fire_timers(l);
 	do {
 		while ((m = list_shift(&l->dirty)) != NULL)
 			list_push(&now, m);
@@ -245,7 +268,9 @@ static void on_prepare(uv_prepare_t *prepare)
 		/* What a flush has made dirty again waits for the next turn: a list that its reader takes as fast as it
 		 * is written would keep all others waiting. A stopping loop may have no other turn. */
 	} while (l->is_stopping && !list_is_empty(&l->dirty));
-	if (list_is_empty(&l->kicked) && list_is_empty(&l->dirty) && !fair_queue_is_ready(&l->steps))
+	while ((m = list_shift(&l->expired)) != NULL)
+		list_push(&l->polled, m);
+	if (!has_queued_events(l))
 		(void)uv_idle_stop(&l->idle);
 }
 
@@ -267,6 +292,8 @@ struct loop *loop_new(struct fault *why)
 	fair_queue_init(&l->steps, SIZE_MAX);
 	list_init(&l->dirty);
 	list_init(&l->kicked);
+	list_init(&l->expired);
+	list_init(&l->polled);
 	list_init(&l->looked_at);
 	(void)pthread_mutex_init(&l->lock, NULL);
 	l->scratch = must_alloc(LOOP_SCRATCH_SIZE);
@@ -282,15 +309,26 @@ struct loop *loop_new(struct fault *why)
 	return l;
 }
 
+static bool end_unless_posted(struct loop *l)
+{
+	bool is_ended;
+
+	(void)pthread_mutex_lock(&l->lock);
+	is_ended = l->is_ended = l->post_count == 0;
+	(void)pthread_mutex_unlock(&l->lock);
+	return is_ended;
+}
+
 void loop_run(struct loop *l)
 {
 	struct loop *before = current;
 
 	current = l;
 	(void)uv_run(&l->uv, UV_RUN_DEFAULT);
-	(void)pthread_mutex_lock(&l->lock);
-	l->is_ended = true;
-	(void)pthread_mutex_unlock(&l->lock);
+	while (!end_unless_posted(l)) {
+		run_posts(l);
+		(void)uv_run(&l->uv, UV_RUN_DEFAULT);
+	}
 	current = before;
 }
 
@@ -365,6 +403,7 @@ void loop_hold(struct loop *l)
 
 void loop_release(struct loop *l)
 {
+	assert(l->holds > 0); /* else an operation has completed twice */
 	if (--l->holds == 0 && l->is_stopping)
 		uv_unref((uv_handle_t *)&l->bell_watch);
 }
@@ -393,6 +432,7 @@ void loop_join(struct loop **lp)
 	(void)uv_run(&l->uv, UV_RUN_DEFAULT);
 	rc = uv_loop_close(&l->uv);
 	assert(rc == 0);
+	assert(l->holds == 0 && !has_queued_events(l)); /* else an operation has never completed */
 	(void)close(l->bell);
 	fair_queue_fini(&l->steps);
 	free(l->posts);
@@ -425,6 +465,31 @@ void loop_post(struct loop *l, loop_fn *fn, void *arg)
 	/* Without the lock, for which the loop would wait at once. */
 	(void)eventfd_write(l->bell, 1);
 	(void)atomic_fetch_sub(&l->ringing, 1);
+}
+
+static void deliver_notice_post(void *arg)
+{
+	struct notice_post *n = arg;
+
+	timer_free(&n->timer);
+	n->fn(n->arg);
+	free(n);
+}
+
+static void queue_notice_post(void *arg)
+{
+	struct notice_post *n = arg;
+
+	n->timer = timer_new(current, deliver_notice_post, n);
+	timer_expire(n->timer);
+}
+
+void loop_post_behind_input(struct loop *l, loop_fn *fn, void *arg)
+{
+	struct notice_post *n = must_alloc(sizeof(*n));
+
+	*n = (struct notice_post){ .fn = fn, .arg = arg };
+	loop_post(l, queue_notice_post, n);
 }
 
 static void work_run(uv_work_t *uv)
@@ -479,32 +544,54 @@ void loop_prefer(struct loop *l)
 	thread_set_name(l->name);
 }
 
+void timer_init(struct timer *t, struct loop *l, loop_fn *fn, void *arg)
+{
+	(void)uv_timer_init(&l->uv, &t->uv);
+	t->uv.data = arg;
+	t->fn = fn;
+	list_init(&t->expired);
+}
+
 struct timer *timer_new(struct loop *l, loop_fn *fn, void *arg)
 {
 	struct timer *t = must_calloc(1, sizeof(*t));
 
-	(void)uv_timer_init(&l->uv, &t->uv);
-	t->fn = fn;
-	t->arg = arg;
+	timer_init(t, l, fn, arg);
 	return t;
 }
 
-static void on_timer(uv_timer_t *uv)
+static void queue_expired(uv_timer_t *uv)
 {
 	struct timer *t = LIST_OBJECT(uv, struct timer, uv);
+	struct loop *l = LIST_OBJECT(uv->loop, struct loop, uv);
 
-	t->fn(t->arg);
+	if (list_is_empty(&t->expired))
+		list_push(&l->expired, &t->expired);
+	loop_wake(l);
+}
+
+static void fire_immediately(uv_timer_t *uv)
+{
+	LIST_OBJECT(uv, struct timer, uv)->fn(uv->data);
+}
+
+void timer_expire(struct timer *t)
+{
+	(void)uv_timer_stop(&t->uv);
+	queue_expired(&t->uv);
 }
 
 void timer_start(struct timer *t, uint64_t ms, uint64_t repeat_ms)
 {
+	list_remove(&t->expired);
 	/* uv_now() is the turn's start: a long turn would make the timer fire early. */
 	uv_update_time(t->uv.loop);
-	(void)uv_timer_start(&t->uv, on_timer, ms, repeat_ms);
+	(void)uv_timer_start(&t->uv, ms == 0 && repeat_ms == 0 ? fire_immediately : queue_expired, ms, repeat_ms);
 }
 
 void timer_stop(struct timer *t)
 {
+	list_remove(&t->expired);
 	(void)uv_timer_stop(&t->uv);
 }
 
@@ -515,8 +602,10 @@ static void free_timer(uv_handle_t *h)
 
 void timer_free(struct timer **t)
 {
-	if (*t != NULL)
-		uv_close((uv_handle_t *)&(*t)->uv, free_timer);
+	if (*t == NULL)
+		return;
+	timer_stop(*t);
+	uv_close((uv_handle_t *)&(*t)->uv, free_timer);
 	*t = NULL;
 }
 

@@ -33,8 +33,11 @@ struct loop *loop_current(void);
 uint64_t loop_now_ms(struct loop *l);
 
 /* Have FN(ARG) called on L's thread, in the order of the posts of one thread, never from within this call. Any thread.
- * Messages posted after loop_stop() are still run before the thread ends, or dropped if it has ended. */
+ * L does not end while a message waits, so one that L posts to itself always runs. After its end they are dropped. */
 void loop_post(struct loop *l, loop_fn *fn, void *arg);
+/* The same for a notice that must not overtake input: FN is called when L has delivered the input that had arrived
+ * before this call. Such messages keep their order, but those of loop_post() can pass them. */
+void loop_post_behind_input(struct loop *l, loop_fn *fn, void *arg);
 /* Between these calls L does not end, so a message that is posted to it is certain to run. On L's thread. */
 void loop_hold(struct loop *l);
 void loop_release(struct loop *l);
@@ -50,7 +53,8 @@ void loop_prefer(struct loop *l);
 struct timer;
 /* Make a stopped timer on the current loop; FN(ARG) is called when it fires. On the loop's thread, as all below. */
 struct timer *timer_new(struct loop *l, loop_fn *fn, void *arg);
-/* (Re)start: fire once after MS, then every REPEAT_MS unless that is 0. */
+/* (Re)start: fire once after MS, then every REPEAT_MS unless that is 0. Input and messages that have arrived by then
+ * are delivered first, and can still stop the timer. A single wait of 0 ms only means the start of the next turn. */
 void timer_start(struct timer *t, uint64_t ms, uint64_t repeat_ms);
 void timer_stop(struct timer *t);
 /* Stop and free; FN is not called again. Sets *T to NULL; NULL is allowed. */

@@ -11,6 +11,17 @@
 #define LOOP_SCRATCH_SIZE (512 * 1024)
 #define LOOP_PACKED_SIZE (64 * 1024) /* of it, for what has to be made clear before its owner sees it */
 
+struct timer {
+	uv_timer_t uv; /* its DATA is the argument of FN */
+	loop_fn *fn;
+	struct list expired; /* in one of the loop's lists while it waits behind input */
+};
+
+/* For a timer inside another object, which calls timer_stop() and then closes the handle. */
+void timer_init(struct timer *t, struct loop *l, loop_fn *fn, void *arg);
+/* Let T expire now. If it has expired already, it keeps its place. */
+void timer_expire(struct timer *t);
+
 uv_loop_t *loop_uv(struct loop *l);
 /* The thread of a loop that loop_start() made. Any thread. */
 pthread_t loop_thread(const struct loop *l);

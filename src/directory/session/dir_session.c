@@ -393,7 +393,7 @@ static void on_input(struct conn *c, void *arg)
 		if (!go_on)
 			break;
 	}
-	if (s->account == NULL && !s->is_over && conn_input(s->conn).n > BEFORE_LOGIN_MAX)
+	if (s->account == NULL && !s->is_over && !s->is_login_waiting && conn_input(s->conn).n > BEFORE_LOGIN_MAX)
 		end_with(s, "a line is too long");
 	s->left = conn_input(c).n;
 }

@@ -97,7 +97,7 @@ static void place_more(void *arg)
 	while (placer->retry != NULL && placer->running < MAX_RUNNING && new_accounts_are_waiting(placer->waiting)) {
 		struct placement *p;
 
-		if (!registry_is_current() || !locations_is_followed(placer->fe->locations)) {
+		if (!registry_can_update() || !locations_is_followed(placer->fe->locations)) {
 			timer_start(placer->retry, RETRY_MS, 0);
 			return;
 		}

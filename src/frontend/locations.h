@@ -149,7 +149,7 @@ bool locations_is_worth_trying(struct locations *p, const char *server);
 bool locations_any_server(struct locations *p, struct bytes key, char server_r[LOCATIONS_SERVER_MAX]);
 
 /* Have DONE(ARG) posted to the calling loop once everything that the directory had told anybody before this call is in
- * the list; at once where the directory cannot be reached. On a loop's thread. */
+ * the list and visible to reads of the registry; at once where the directory cannot be reached. On a loop's thread. */
 void locations_sync(struct locations *p, loop_fn *done, void *arg);
 /* The same for callers that can make do with the list as it is: they do not wait for a directory that has left a
  * request unanswered for two seconds. */

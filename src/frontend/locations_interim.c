@@ -38,7 +38,7 @@ static void look_at_copies(void *arg)
 		choose_copy(p);
 	} else if (p->is_behind) {
 		locations_sync(p, ignore_sync, NULL); /* locations_caught_up() follows */
-	} else if (registry_is_current()) {
+	} else if (registry_is_current() && !registry_is_behind()) {
 		interim_stop(p->interim);
 		timer_free(&p->interim_timer);
 		return;
@@ -46,9 +46,17 @@ static void look_at_copies(void *arg)
 	interim_run(p->interim);
 }
 
+static void start_for_reader(void *arg)
+{
+	struct locations *p = arg;
+
+	if (p->client != NULL)
+		locations_start_interim(p);
+}
+
 void locations_open_interim(struct locations *p)
 {
-	p->interim = interim_new(p->home, p->o.config, p->o.tls, choose_copy, p);
+	p->interim = interim_new(p->home, p->o.config, p->o.tls, choose_copy, start_for_reader, p);
 }
 
 /* The jobs end the answer to XWATCH, so the servers are known by then. */

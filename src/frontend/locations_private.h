@@ -135,7 +135,7 @@ void locations_set_grants(struct kv_txn *t, struct bytes name, struct bytes acl)
 /* Rebuild the index of grants if an earlier version has written the copy. */
 void locations_open_grants(struct locations *p);
 
-/* locations_interim.c, on the home loop. Start it whenever the list may be behind; it stops when both
+/* locations_interim.c, on the home loop. Start it whenever a copy may be behind; it stops when both
  * copies are current. */
 void locations_open_interim(struct locations *p);
 void locations_start_interim(struct locations *p);

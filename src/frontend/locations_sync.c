@@ -1,13 +1,18 @@
-/* locations_sync.c - waiting until the mailbox list has every change that the directory has acknowledged.
+/* locations_sync.c - the frontend's barrier: waiting until reads of the mailbox list and of the registry see every
+ * change that the directory has acknowledged.
  *
  * A NOOP in an update session is answered after all pending changes (RFC 3656 section 4.10). Only one is in flight at a
  * time, and the callers that arrive meanwhile share the next one, so the directory's load does not grow with the
- * number of clients. While the list is still arriving, it is sent on the connection of the interim copy. */
+ * number of clients. While the list is still arriving, it is sent on the connection of the interim copy. If that
+ * copy answers only for the registry, a second NOOP follows there. Finally, the registry's thread has to store what
+ * arrived before the answer. */
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "interim.h"
 #include "locations_private.h"
+#include "registry_sync.h"
+#include "test_points.h"
 
 #define REFRESH_PATIENCE_MS 2000
 
@@ -45,6 +50,13 @@ static void lose_patience(void *arg)
 	release(&sync->next, false);
 }
 
+static void release_all(void *arg)
+{
+	struct sync_waiter *list = arg;
+
+	release(&list, true);
+}
+
 static void ask(struct locations *p);
 
 static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
@@ -58,7 +70,8 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 	timer_free(&p->sync.patience);
 	p->sync.is_asking = p->sync.is_slow = false;
 	interim_commit(p->interim);
-	release(&p->sync.current, true);
+	registry_sync_await(release_all, p->sync.current);
+	p->sync.current = NULL;
 	if (outcome == MUPDATE_OUTCOME_LOST)
 		release(&p->sync.next, true);
 	if (p->sync.next != NULL)
@@ -77,6 +90,12 @@ static void stream_answered(void *arg, enum mupdate_outcome outcome, struct byte
 	locations_commit(p);
 	if (outcome == MUPDATE_OUTCOME_OK && locations_is_followed(p))
 		locations_caught_up(p);
+	if (outcome == MUPDATE_OUTCOME_OK && interim_is_active(p->interim) &&
+	    mupdate_client_send(interim_client(p->interim), "NOOP", NULL, 0, NULL, answered, p)) {
+		test_reached("frontend.barrier_on_both_connections");
+		p->sync.asks_stream = false;
+		return;
+	}
 	answered(p, outcome, text);
 }
 

@@ -71,13 +71,11 @@ bool group_has_member(const struct config *config, struct bytes group, struct by
 	struct account account;
 	bool has;
 
-	if (!registry_is_complete())
-		return if_unknown;
 	t = registry_read();
 	record = group_find(t, config, group);
 	has = record != NULL && login_account_find(t, config, user, &account) &&
 	      registry_peek(t, MEMBER_RECORDS, group_member_name(t, record, account.id)) != NULL;
-	if (registry_has_failed(t, NULL))
+	if (!registry_is_certain(t, REGISTRY_TO_READ))
 		has = if_unknown;
 	registry_end(&t);
 	return has;

@@ -101,7 +101,7 @@ static bool is_other_domain(struct bytes domain, struct bytes virtdomains, struc
 static void compare_with_site(void *config, struct bytes name)
 {
 	(void)name;
-	atomic_store(&is_known_to_agree, registry_is_complete() && !naming_disagrees(config, NULL));
+	atomic_store(&is_known_to_agree, registry_suits(REGISTRY_TO_READ) && !naming_disagrees(config, NULL));
 }
 
 void naming_watch(const struct config *config)

@@ -52,7 +52,8 @@ static bool are_cached(void *arg, struct bytes user)
 {
 	struct groups *g = arg;
 
-	return (g->cache == NULL || get_cached_groups(g, user, NULL, NULL) == CACHE_KNOWN) && registry_is_complete();
+	return (g->cache == NULL || get_cached_groups(g, user, NULL, NULL) == CACHE_KNOWN) &&
+	       registry_suits(REGISTRY_TO_READ);
 }
 
 static void find_membership(void *arg, struct bytes names)

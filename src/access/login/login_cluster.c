@@ -27,7 +27,7 @@ bool login_cluster_applies(const struct login *l, struct bytes name)
 
 bool login_cluster_check_complete(struct fault *why)
 {
-	return registry_is_complete() ||
+	return registry_suits(REGISTRY_TO_REFUSE) ||
 	       fault_set(why, FAULT_TRANSIENT, "this daemon has not yet received the accounts from the mupdate server");
 }
 
@@ -212,6 +212,8 @@ static bool admit_user(const struct login *l, struct bytes name, const struct lo
 	ok = (is_proof_current(proof, t, found ? &a : NULL) ||
 	      fault_set(why, FAULT_CLIENT, "the password is not this account's current one")) &&
 	     (!found || account_check_enabled(&a, why));
+	if (!registry_is_certain(t, REGISTRY_TO_ADMIT))
+		ok = fault_set(why, FAULT_TRANSIENT, "this daemon's copy of the accounts is behind");
 	return end_reading(l, t, why) && ok;
 }
 

@@ -5,6 +5,27 @@
 #include "login_cluster.h"
 #include "login_private.h"
 #include "names.h"
+#include "registry.h"
+#include "test_points.h"
+
+static bool needs_fetch(void)
+{
+	return on_demand_is_active() || registry_is_behind();
+}
+
+static bool depends_on_registry(const struct login *l, struct bytes name)
+{
+	return name.n > 0 && name.n <= USERS_NAME_MAX && login_cluster_applies(l, name);
+}
+
+/* On a frontend, the question also requests the interim copy. */
+static void await_recent_copy(void)
+{
+	if (!registry_suits(REGISTRY_TO_ADMIT)) {
+		test_reached("login.waits_for_copy");
+		on_demand_count_miss();
+	}
+}
 
 static void read_user(struct login *l, struct bytes given)
 {
@@ -12,7 +33,7 @@ static void read_user(struct login *l, struct bytes given)
 	struct buffer name = { 0 }, stored = { 0 }, inbox = { 0 }, first = { 0 };
 	struct names n = names_of(s->config, given, false);
 
-	if (given.n == 0 || given.n > USERS_NAME_MAX || !login_cluster_applies(l, given))
+	if (!depends_on_registry(l, given))
 		return;
 	n.source = s->mailboxes;
 	login_canonical_spell(l, given, &name);
@@ -33,11 +54,16 @@ enum canonical_result login_fetch_users(struct login *l, struct bytes authcid, s
 {
 	const uint64_t mark = on_demand_mark();
 
-	if (!on_demand_is_active())
+	if (!needs_fetch())
 		return CANONICAL_DONE;
-	read_user(l, authcid);
-	if (!bytes_equal(authcid, authzid))
-		read_user(l, authzid);
+	if (on_demand_is_active()) {
+		read_user(l, authcid);
+		if (!bytes_equal(authcid, authzid))
+			read_user(l, authzid);
+	} else if (depends_on_registry(l, authcid) ||
+	           (l->class->daemons == LOGIN_NO_DAEMONS && depends_on_registry(l, authzid))) {
+		await_recent_copy();
+	}
 	switch (on_demand_check(&l->fetch, mark)) {
 	case ON_DEMAND_COMPLETE:
 		return CANONICAL_DONE;
@@ -55,7 +81,7 @@ enum canonical_result login_fetch_before_step(struct login *l, struct bytes resp
 	struct buffer authcid = { 0 }, authzid = { 0 };
 	enum canonical_result result;
 
-	if (!on_demand_is_active())
+	if (!needs_fetch())
 		return CANONICAL_DONE;
 	buffer_add(&authcid, sasl_server_authcid(l->sasl));
 	if (authcid.n == 0)

@@ -1,6 +1,8 @@
 layer_sources += files(
+  'copy_age.c',
   'on_demand.c',
   'registry.c',
+  'registry_age.c',
   'registry_batch.c',
   'registry_store.c',
   'registry_txn.c',

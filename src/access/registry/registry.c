@@ -57,11 +57,10 @@ static struct {
 	struct kv *kv;
 	bool is_temporary, is_shared;
 	pthread_t thread;
-	atomic_bool is_complete, was_current, is_stopping;
+	atomic_bool is_complete, was_current, is_stopping, has_problem;
 	_Atomic(enum registry_state) state;
 	atomic_uint_fast64_t outdated_since_ms; /* the last connection, or the end of REGISTRY_CURRENT */
 	_Atomic(const struct registry_link *) link;
-	_Atomic(const struct registry_stand_in *) stand_in;
 	atomic_uint_fast64_t highest;   /* the highest version in the copy; 0 while a commit may be raising it */
 	atomic_uint_fast64_t fetched;   /* the highest version from a stand-in */
 	atomic_uint_fast64_t reached;   /* the copy and its watchers have all changes up to this version */
@@ -83,31 +82,32 @@ static struct {
 	struct fault problem; /* FAULT_NONE: the copy can be written */
 } registry = { .lock = PTHREAD_MUTEX_INITIALIZER, .wake = PTHREAD_COND_INITIALIZER };
 
-void registry_set_stand_in(const struct registry_stand_in *stand_in)
+static void describe_copy(struct registry_view *v)
 {
-	atomic_store(&registry.stand_in, stand_in);
-}
-
-static const struct registry_stand_in *available_stand_in(void)
-{
-	const struct registry_stand_in *s = atomic_load(&registry.stand_in);
-
-	return s != NULL && !registry_is_current() && s->is_available(s->arg) ? s : NULL;
+	v->kv = registry.kv;
+	registry_describe_age(v);
+	v->is_complete = registry.kv == NULL || atomic_load(&registry.is_complete);
 }
 
 struct registry_txn *registry_read(void)
 {
 	struct registry_view *v = must_calloc(1, sizeof(*v));
 
-	v->kv = registry.kv;
-	v->stand_in = available_stand_in();
-	v->is_complete = atomic_load(&registry.is_complete);
+	describe_copy(v);
 	return registry_txn_new(&registry_snapshot_source, v);
+}
+
+bool registry_suits(enum registry_use use)
+{
+	struct registry_view v = { 0 };
+
+	describe_copy(&v);
+	return registry_snapshot_source.suits(&v, use);
 }
 
 bool registry_is_complete(void)
 {
-	return registry.kv == NULL || atomic_load(&registry.is_complete) || available_stand_in() != NULL;
+	return registry.kv == NULL || atomic_load(&registry.is_complete) || registry_available_stand_in() != NULL;
 }
 
 bool registry_is_current(void)
@@ -115,14 +115,15 @@ bool registry_is_current(void)
 	return registry.kv == NULL || atomic_load(&registry.state) == REGISTRY_CURRENT;
 }
 
+bool registry_can_update(void)
+{
+	return registry_is_current();
+}
+
 bool registry_is_stuck(void)
 {
-	bool has_problem;
-
-	(void)pthread_mutex_lock(&registry.lock);
-	has_problem = registry.problem.kind != FAULT_NONE;
-	(void)pthread_mutex_unlock(&registry.lock);
-	return has_problem && atomic_load(&registry.is_complete) && !registry_is_current();
+	return atomic_load(&registry.has_problem) && (atomic_load(&registry.is_complete) || !registry.is_temporary) &&
+	       !registry_is_current();
 }
 
 bool registry_is_loading(void)
@@ -432,11 +433,11 @@ static void conclude(struct job *j)
 /* WHY is NULL when a write has succeeded. */
 static void set_problem(const struct fault *why)
 {
-	bool is_new;
+	const bool is_new = why != NULL && !atomic_load(&registry.has_problem);
 
 	(void)pthread_mutex_lock(&registry.lock);
-	is_new = why != NULL && registry.problem.kind == FAULT_NONE;
 	registry.problem = why != NULL ? *why : (struct fault){ .kind = FAULT_NONE };
+	atomic_store(&registry.has_problem, why != NULL);
 	(void)pthread_mutex_unlock(&registry.lock);
 	if (is_new)
 		log_event(LOG_ERROR, "registry.copy.failed", LOG_FAULT(why));
@@ -575,6 +576,7 @@ bool registry_open(const char *directory, size_t map_size, bool is_shared, struc
 	/* It is logged later, because a daemon that cannot start for the same reason should report that only once. */
 	registry.problem = registry.is_temporary && directory != NULL ? failure : (struct fault){ .kind = FAULT_NONE };
 	registry.has_unlogged_problem = registry.problem.kind != FAULT_NONE;
+	atomic_store(&registry.has_problem, registry.has_unlogged_problem);
 	if (registry.is_temporary && (registry.kv = registry_store_open_temporary(map_size, why)) == NULL)
 		return fault_context(why, "the registry");
 	t = kv_read(registry.kv, NULL);
@@ -639,22 +641,29 @@ void registry_close(void)
 void registry_json(struct buffer *to)
 {
 	struct kv_txn *t = registry.kv != NULL ? kv_read(registry.kv, NULL) : NULL;
-	const bool is_current = registry_is_current();
-	const uint64_t since_ms = atomic_load(&registry.outdated_since_ms);
+	const bool is_behind = registry_is_behind(), is_current = registry_is_current();
+	const uint64_t since_ms = atomic_load(&registry.outdated_since_ms), now_ms = clock_mono_ms();
+	const uint64_t lag_ms = copy_age_lag_ms(registry_age(), now_ms);
 
 	json_key(to, "registry");
 	buffer_add_u8(to, '{');
-	json_key_bool(to, "current", is_current);
-	if (!is_current)
-		json_key_u64(to, "outdated_s", (clock_mono_ms() - since_ms) / 1000);
+	json_key_bool(to, "current", is_current && !is_behind);
+	if (!is_current || is_behind)
+		json_key_u64(to, "outdated_s", (is_current ? lag_ms : now_ms - since_ms) / 1000);
+	json_key_bool(to, "behind", is_behind);
+	if (lag_ms >= COPY_MAX_LAG_MS)
+		json_key_u64(to, "stalled_s", lag_ms / 1000);
 	json_key_u64(to, "records", t != NULL ? registry_store_count(t) : 0);
 	if (t != NULL)
 		json_key_u64(to, "erased",
 		             registry.is_temporary ? registry_store_wanted_erasure(t) : registry_store_last_erasure(t));
 	kv_end(&t);
-	(void)pthread_mutex_lock(&registry.lock);
-	if (registry.problem.kind != FAULT_NONE)
-		json_key_string(to, "problem", bytes_of(registry.problem.what));
-	(void)pthread_mutex_unlock(&registry.lock);
+	/* A stalled thread may hold the lock. */
+	if (atomic_load(&registry.has_problem)) {
+		(void)pthread_mutex_lock(&registry.lock);
+		if (registry.problem.kind != FAULT_NONE)
+			json_key_string(to, "problem", bytes_of(registry.problem.what));
+		(void)pthread_mutex_unlock(&registry.lock);
+	}
 	buffer_add_u8(to, '}');
 }

@@ -16,12 +16,23 @@ struct registry_txn *registry_read(void);
 /* Sets *T to NULL; NULL is allowed. */
 void registry_end(struct registry_txn **t);
 
+/* Like registry_is_certain(), for reads that are about to begin. */
+bool registry_suits(enum registry_use use);
+
+/* Whether an update can succeed now. Background work waits for this; watchers are called when it becomes true. */
+bool registry_can_update(void);
+
+/* The copy's state, only for the code that maintains or reports it; the lint has the list. All other code passes its
+ * reads to registry_certainty(). */
+
+/* Whether the copy may lack a change that a command has reported as done (copy_age.h). */
+bool registry_is_behind(void);
 /* Whether the copy has been synchronized at some time, or the cluster has no registry, or this thread's reads are
  * fetched on demand (on_demand.h). Otherwise a missing record proves nothing. */
 bool registry_is_complete(void);
 /* Whether the copy is synchronized and receives changes now, or the directory is of a release without a registry. */
 bool registry_is_current(void);
-/* Whether the copy is complete, but has fallen behind because it cannot be written, as on a full disk. */
+/* Whether the copy receives no changes because it cannot be written, as on a full disk. */
 bool registry_is_stuck(void);
 
 /* WHY is NULL after a success. A FAULT_TRANSIENT may leave the outcome open. */
@@ -63,5 +74,6 @@ void registry_stop(void);
 void registry_close(void);
 /* Append "registry" to a JSON object. */
 void registry_json(struct buffer *to);
+void registry_metrics(struct buffer *to);
 
 #endif

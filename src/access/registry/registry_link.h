@@ -3,6 +3,7 @@
 #ifndef ROOST_REGISTRY_REGISTRY_LINK_H
 #define ROOST_REGISTRY_REGISTRY_LINK_H
 
+#include "copy_age.h"
 #include "registry.h"
 #include "registry_batch.h"
 #include "registry_source.h"
@@ -24,10 +25,16 @@ void registry_set_state(enum registry_state state);
 /* Whether this process's first synchronization is in progress. */
 bool registry_is_loading(void);
 
-/* Answers reads while the copy is not current. A function that returns false does not know the answer yet, and has
- * counted a miss (on_demand.h). The read then fails, unless the copy is complete. */
+/* For the events of the connection to the directory. */
+struct copy_age *registry_age(void);
+
+/* Answers reads while the copy is loading or behind. A function that returns false does not know the answer yet, and
+ * has counted a miss (on_demand.h). The read then fails, unless the copy is complete. */
 struct registry_stand_in {
 	bool (*is_available)(void *arg); /* for the calling thread */
+	/* The copy is behind, and the stand-in is not available. Returns whether this thread's reads should count
+	 * misses until it is. */
+	bool (*request)(void *arg);
 	/* Append the record's line; nothing, or version 0, if there never was one. */
 	bool (*get)(void *arg, struct bytes key, struct buffer *line_r);
 	bool (*scan)(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg);
@@ -35,6 +42,7 @@ struct registry_stand_in {
 };
 /* STAND_IN is lent until the next call; NULL: none. */
 void registry_set_stand_in(const struct registry_stand_in *stand_in);
+bool registry_has_stand_in(void);
 
 struct registry_link {
 	/* Pass REQUEST on, and call registry_answer(ID). NULL: this copy is the master, and commits locally. */

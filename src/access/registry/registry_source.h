@@ -15,6 +15,8 @@ struct registry_source {
 	bool (*scan)(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
 	             struct fault *why);
 	void (*end)(void *arg); /* may be NULL */
+	/* Whether the answers so far are recent enough for USE. NULL: they always are. */
+	bool (*suits)(void *arg, enum registry_use use);
 };
 
 struct registry_txn *registry_txn_new(const struct registry_source *source, void *arg);

@@ -13,6 +13,7 @@
 #include "cursor.h"
 #include "kv_erase.h"
 #include "kv_verify.h"
+#include "on_demand.h"
 #include "registry_offline.h"
 
 enum table { T_RECORDS, T_BUCKETS, T_NUMBERS, T_COUNT };
@@ -288,15 +289,82 @@ static bool snapshot_get(void *arg, struct bytes key, struct registry_line *line
 
 	if (!view_get(v, key, line_r, why))
 		return false;
+	if (v->awaits_stand_in)
+		on_demand_count_miss();
 	if (v->stand_in == NULL)
 		return true;
 	buffer_clear(&v->line);
-	if (!v->stand_in->get(v->stand_in->arg, key, &v->line))
+	if (!v->stand_in->get(v->stand_in->arg, key, &v->line)) {
+		v->has_missed = true;
 		return v->is_complete || fail_unfetched(why);
+	}
 	text = buffer_bytes(&v->line);
 	if (registry_batch_next(&text, &fetched) && fetched.version > line_r->version)
 		*line_r = fetched;
 	return true;
+}
+
+/* A scan of the stand-in, into which the copy's own records are merged. */
+struct merged_scan {
+	struct registry_view *view;
+	struct bytes prefix;
+	struct buffer after;                 /* the last key that FN has received */
+	const struct registry_line *fetched; /* the stand-in's next record; NULL once FN has received that key */
+	registry_line_fn *fn;
+	void *fn_arg;
+	struct fault *why;
+	bool wants_more, ok;
+};
+
+static bool pass_merged_line(struct merged_scan *m, const struct registry_line *line)
+{
+	buffer_clear(&m->after);
+	buffer_add(&m->after, line->key);
+	m->wants_more = m->fn(m->fn_arg, line);
+	return m->wants_more;
+}
+
+static bool merge_own_line(void *arg, const struct registry_line *own)
+{
+	struct merged_scan *m = arg;
+	const int order = bytes_compare(own->key, m->fetched->key);
+
+	if (order < 0)
+		return pass_merged_line(m, own);
+	if (order == 0 && own->version > m->fetched->version) {
+		m->fetched = NULL;
+		(void)pass_merged_line(m, own);
+	}
+	return false;
+}
+
+static bool merge_fetched_line(void *arg, const struct registry_line *fetched)
+{
+	struct merged_scan *m = arg;
+	struct buffer after = { 0 };
+
+	m->fetched = fetched;
+	buffer_add(&after, buffer_bytes(&m->after));
+	m->ok = view_scan(m->view, m->prefix, buffer_bytes(&after), merge_own_line, m, m->why);
+	buffer_fini(&after);
+	return m->ok && m->wants_more && (m->fetched == NULL || pass_merged_line(m, fetched));
+}
+
+/* After a miss, the copy supplies the rest alone. */
+static bool scan_both(struct registry_view *v, struct bytes prefix, struct bytes after, registry_line_fn *fn,
+                      void *fn_arg, struct fault *why)
+{
+	struct merged_scan m = {
+		.view = v, .prefix = prefix, .fn = fn, .fn_arg = fn_arg, .why = why, .wants_more = true, .ok = true
+	};
+
+	buffer_add(&m.after, after);
+	if (!v->stand_in->scan(v->stand_in->arg, prefix, after, merge_fetched_line, &m))
+		v->has_missed = true;
+	if (m.ok && m.wants_more)
+		m.ok = view_scan(v, prefix, buffer_bytes(&m.after), fn, fn_arg, why);
+	buffer_fini(&m.after);
+	return m.ok;
 }
 
 static bool snapshot_scan(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
@@ -304,9 +372,32 @@ static bool snapshot_scan(void *arg, struct bytes prefix, struct bytes after, re
 {
 	struct registry_view *v = arg;
 
-	if (v->stand_in == NULL || v->is_complete)
+	if (v->awaits_stand_in)
+		on_demand_count_miss();
+	if (v->stand_in == NULL || (v->is_complete && !v->is_behind))
 		return view_scan(v, prefix, after, fn, fn_arg, why);
+	if (v->is_complete)
+		return scan_both(v, prefix, after, fn, fn_arg, why);
 	return v->stand_in->scan(v->stand_in->arg, prefix, after, fn, fn_arg) || fail_unfetched(why);
+}
+
+static bool snapshot_suits(void *arg, enum registry_use use)
+{
+	const struct registry_view *v = arg;
+	const bool is_complete = v->is_complete || v->stand_in != NULL;
+	const bool is_recent = !v->is_behind || (v->stand_in != NULL && !v->has_missed);
+
+	switch (use) {
+	case REGISTRY_TO_READ:
+		return is_complete;
+	case REGISTRY_TO_ADMIT:
+		return is_recent;
+	case REGISTRY_TO_REFUSE:
+		return is_complete && is_recent;
+	case REGISTRY_TO_DESTROY:
+		break;
+	}
+	return is_complete && is_recent && (v->is_current || v->stand_in != NULL);
 }
 
 static void free_view(void *arg)
@@ -319,9 +410,9 @@ static void free_view(void *arg)
 }
 
 const struct registry_source registry_store_source = { .get = view_get, .scan = view_scan };
-const struct registry_source registry_snapshot_source = { .get = snapshot_get,
-	                                                  .scan = snapshot_scan,
-	                                                  .end = free_view };
+const struct registry_source registry_snapshot_source = {
+	.get = snapshot_get, .scan = snapshot_scan, .end = free_view, .suits = snapshot_suits
+};
 
 char *registry_directory(const char *configdirectory, const char *role)
 {

@@ -16,11 +16,18 @@ struct registry_view {
 	/* Only of registry_snapshot_source. */
 	const struct registry_stand_in *stand_in; /* may be NULL */
 	struct buffer line;                       /* its last answer */
-	bool is_complete;
+	bool is_complete, is_behind, is_current;  /* of the copy, when the transaction began */
+	bool awaits_stand_in;                     /* it is behind, and each read counts a miss */
+	bool has_missed;                          /* the stand-in lacked an answer */
 };
 extern const struct registry_source registry_store_source;
 /* The same for a view that the transaction owns. */
 extern const struct registry_source registry_snapshot_source;
+
+/* registry_age.c. The stand-in, if this thread can use it now; else NULL. */
+const struct registry_stand_in *registry_available_stand_in(void);
+/* Fill in how recent V is, before it reads. */
+void registry_describe_age(struct registry_view *v);
 
 /* A damaged copy is set aside. NULL with WHY. */
 struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *why);

@@ -68,6 +68,16 @@ bool registry_has_failed(const struct registry_txn *t, struct fault *why)
 	return t->has_failed;
 }
 
+bool registry_is_certain(const struct registry_txn *t, enum registry_use use)
+{
+	return !t->has_failed && (t->source->suits == NULL || t->source->suits(t->arg, use));
+}
+
+enum certainty registry_certainty(const struct registry_txn *t, enum registry_use use, bool is_found)
+{
+	return !registry_is_certain(t, use) ? NOT_KNOWN_YET : is_found ? CERTAIN_YES : CERTAIN_NO;
+}
+
 static void release_json(void *value)
 {
 	json_decref(value);

@@ -10,6 +10,7 @@
 #include <jansson.h>
 
 #include "buffer.h"
+#include "certainty.h"
 #include "fault.h"
 
 #define REGISTRY_MAX_KEY 500            /* bytes; a key has no control characters */
@@ -56,6 +57,19 @@ const char *registry_copy(struct registry_txn *t, struct bytes text);
 
 /* True with WHY, which may be NULL, if a read has failed. A missing record then proves nothing. */
 bool registry_has_failed(const struct registry_txn *t, struct fault *why);
+
+/* What the caller will do with an answer. This decides how old a copy may be. */
+enum registry_use {
+	REGISTRY_TO_READ,    /* show or follow records: the copy has been complete at some time */
+	REGISTRY_TO_ADMIT,   /* accept credentials: it is not behind, although it may be incomplete */
+	REGISTRY_TO_REFUSE,  /* give a final answer because a record is missing: both */
+	REGISTRY_TO_DESTROY, /* bounce mail, or discard data: both, and the directory is connected */
+};
+/* The one way to turn reads into an answer. IS_FOUND is what the reads of T so far have shown. NOT_KNOWN_YET: one of
+ * them has failed, or the copy was too old for USE when T began. */
+enum certainty registry_certainty(const struct registry_txn *t, enum registry_use use, bool is_found);
+/* Whether that is not NOT_KNOWN_YET. */
+bool registry_is_certain(const struct registry_txn *t, enum registry_use use);
 
 /* Decides one update. It may be called several times, so it must have no other effect than on T and on its results in
  * ARG. Return false with WHY to change nothing. */

@@ -133,7 +133,7 @@ static enum source_result update_account(struct asking *k, bool needs_inbox)
 	if (p->update == NULL) {
 		struct buffer server = { 0 };
 
-		if (!registry_is_current())
+		if (!registry_can_update())
 			return needs_inbox ? end_with(k, SOURCE_UNAVAILABLE,
 			                              "the account cannot be created while the directory is down")
 			                   : SOURCE_FOUND;
@@ -263,7 +263,7 @@ static enum source_result answer_for_name(struct asking *k, bool checks_password
 
 	if (user.n > 0 && (has_special_rights(user) || has_own_login(k->t, user, has_account ? &named : NULL)))
 		return SOURCE_NOT_FOUND;
-	if (!registry_is_complete())
+	if (!registry_is_certain(k->t, REGISTRY_TO_READ))
 		return end_with(k, SOURCE_UNAVAILABLE, "the accounts are not known here yet");
 	if (checks_password && (k->query.password.n == 0 || k->query.password.n > SOURCE_MAX_PASSWORD))
 		return end_with(k, SOURCE_REFUSED, "the password is empty or too long");

@@ -261,7 +261,7 @@ static void publish(struct domains *d)
 {
 	struct publication *list = NULL;
 
-	if (atomic_load(&d->open_updates) > 0 || !backend_may_serve(d->backend) || !registry_is_current())
+	if (atomic_load(&d->open_updates) > 0 || !backend_may_serve(d->backend) || !registry_can_update())
 		return;
 	collect_figures(d, &list);
 	collect_new_domains(d, &list);

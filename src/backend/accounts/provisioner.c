@@ -307,7 +307,7 @@ static void create_more(void *arg)
 
 	if (p->is_stopped || !new_accounts_are_waiting(p->waiting))
 		return;
-	if (!backend_may_serve(p->backend) || !registry_is_current()) {
+	if (!backend_may_serve(p->backend) || !registry_can_update()) {
 		retry_later(p);
 		return;
 	}

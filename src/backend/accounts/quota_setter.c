@@ -123,7 +123,7 @@ static void set_next_quota(void *arg)
 
 	if (s->is_stopped || s->is_busy || !new_accounts_are_waiting(s->waiting))
 		return;
-	if (!backend_may_serve(s->backend) || !registry_is_current()) {
+	if (!backend_may_serve(s->backend) || !registry_can_update()) {
 		pause_quota_setter(s);
 		return;
 	}

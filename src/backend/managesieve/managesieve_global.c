@@ -16,10 +16,10 @@ struct global_change {
 bool global_scripts_are_the_sites(void)
 {
 	struct registry_txn *t = registry_read();
-	const bool are_kept = accounts_are_kept(t);
+	const enum certainty are_kept = registry_certainty(t, REGISTRY_TO_READ, accounts_are_kept(t));
 
 	registry_end(&t);
-	return are_kept || !registry_is_complete();
+	return are_kept != CERTAIN_NO;
 }
 
 static enum store_result apply_change(struct global_change *x, struct registry_txn *t, json_t *head)

@@ -156,7 +156,7 @@ struct salvage_route salvage_route_find(struct backend *b, size_t partition, con
 	s.t = registry_read();
 	if (accounts_are_kept(s.t) && !has_mailbox_here(&s)) {
 		route = names_is_user_root(s.root) ? route_personal(&s, is_forced) : route_shared(&s);
-		if (!registry_is_current() || registry_has_failed(s.t, NULL))
+		if (!registry_is_certain(s.t, REGISTRY_TO_DESTROY))
 			route.kind = SALVAGE_ROUTE_LATER;
 	}
 	registry_end(&s.t);

@@ -66,7 +66,8 @@ static bool plan_lesson_round(const struct backend *b, const struct outbox_job *
 	struct registry_txn *t = registry_read();
 	json_t *tokens = json_deep_copy(registry_peek(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD))), *token;
 	bool is_complete = !registry_has_failed(t, why) &&
-	                   (registry_is_complete() || fault_set(why, FAULT_TRANSIENT, "the registry is not known yet"));
+	                   (registry_is_certain(t, REGISTRY_TO_READ) ||
+	                    fault_set(why, FAULT_TRANSIENT, "the registry is not known yet"));
 	const char *name;
 
 	registry_end(&t);

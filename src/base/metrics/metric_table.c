@@ -175,6 +175,7 @@ const struct metric_row metric_rows[] = {
 	{ "roost_disk_free_bytes", "gauge",
 	  "free space for each partition of a backend; other roles have one, configdirectory" },
 	{ "roost_disk_size_bytes", "gauge", "size of the same file system" },
+	{ "roost_registry_behind", "gauge", "1 while this daemon's copy of the accounts is behind the directory" },
 	{ "roost_delivery_seconds", "histogram",
 	  "frontends and backends: time from the end of a message to its server's answer" },
 	/* Logins */

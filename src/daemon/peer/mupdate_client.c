@@ -64,6 +64,7 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 {
 	struct mupdate_client *c = arg;
 	const bool was_up = c->state == CLIENT_UP, is_absent = c->state == CLIENT_BANNER;
+	const bool is_down = (!was_up || c->was_silent) && !has_untried_server(c);
 	uint64_t now = clock_mono_ms(), pause_ms, times;
 
 	(void)conn;
@@ -91,11 +92,11 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 	}
 	if (!was_up && has_untried_server(c))
 		pause_ms = FIRST_PAUSE_MS;
-	c->failures = was_up ? 0 : c->failures + 1;
+	c->failures += !was_up;
 	timer_start(c->again, c->is_to_rest ? LAST_PAUSE_MS : pause_ms, 0);
-	c->is_to_rest = false;
+	c->is_to_rest = c->was_silent = false;
 	if (c->o.syncs_registry)
-		registry_sync_disconnected();
+		registry_sync_disconnected(is_down);
 	drop_commands(c);
 	roster_disconnected(c->o.roster, c->last);
 	if (was_up && c->o.events->on_down != NULL)
@@ -126,6 +127,8 @@ static void answer(struct mupdate_client *c, const struct mupdate_line *line)
 	}
 	list_remove(first);
 	roster_note_answer(c->o.roster);
+	if (c->o.syncs_registry)
+		registry_sync_answered(cmd->sent_ms);
 	if (cmd->done != NULL) {
 		enum mupdate_outcome outcome = bytes_equal_str(line->word, "OK")   ? MUPDATE_OUTCOME_OK
 		                               : bytes_equal_str(line->word, "NO") ? MUPDATE_OUTCOME_NO
@@ -176,9 +179,6 @@ static void on_input(struct conn *conn, void *arg)
 		pulse_heard(c->pulse);
 	else
 		conn_set_timeout(conn, LOGIN_MS);
-	/* The server's request for a sign of life waits behind a long list, so a slow reader gives one unasked. */
-	if (c->o.is_follower && c->offers_resume && clock_mono_ms() > c->sent_ms + conn_daemon_patience() / 4)
-		(void)mupdate_client_send(c, "NOOP", NULL, 0, NULL, NULL, NULL);
 	for (;;) {
 		struct bytes in = conn_input(conn);
 		struct mupdate_line line;
@@ -208,6 +208,11 @@ static void on_input(struct conn *conn, void *arg)
 		arena_fini(&a);
 	}
 	arena_fini(&a);
+	/* The server's request for a sign of life waits behind a long list, so a slow reader gives one unasked. The
+	 * answer also renews the registry's lease while pushes keep the pulse from asking. */
+	if (c->offers_resume && (c->o.is_follower || c->o.syncs_registry) &&
+	    clock_mono_ms() > c->sent_ms + conn_daemon_patience() / 4)
+		(void)mupdate_client_send(c, "NOOP", NULL, 0, NULL, NULL, NULL);
 }
 
 static void on_ready(struct conn *conn, void *arg)
@@ -230,7 +235,10 @@ static void ask(void *arg)
 
 static void is_silent(void *arg)
 {
-	client_fail(arg, "the mupdate server is silent");
+	struct mupdate_client *c = arg;
+
+	c->was_silent = true;
+	client_fail(c, "the mupdate server is silent");
 }
 
 static void on_timeout(struct conn *conn, void *arg)
@@ -267,6 +275,7 @@ void client_came_up(struct mupdate_client *c)
 	struct bytes server = BYTES_NONE;
 
 	c->state = CLIENT_UP;
+	c->failures = 0;
 	c->sent_ms = clock_mono_ms();
 	backoff_worked(&c->backoff, clock_mono_ms());
 	conn_set_timeout(c->conn, 0);
@@ -293,7 +302,7 @@ bool mupdate_client_send(struct mupdate_client *c, const char *verb, const struc
 	if (c->state != CLIENT_UP)
 		return false;
 	cmd = must_calloc(1, sizeof(*cmd));
-	c->sent_ms = clock_mono_ms();
+	cmd->sent_ms = c->sent_ms = clock_mono_ms();
 	cmd->tag = ++c->next_tag;
 	cmd->record = record;
 	cmd->done = done;

@@ -21,7 +21,7 @@ enum client_state {
 
 struct client_command {
 	struct list in_client; /* in the order sent */
-	uint64_t tag;
+	uint64_t tag, sent_ms;
 	mupdate_record_fn *record;
 	mupdate_done_fn *done;
 	void *arg;
@@ -35,6 +35,7 @@ struct mupdate_client {
 	struct timer *again;
 	struct backoff backoff;
 	bool is_to_rest; /* the longest pause comes next */
+	bool was_silent; /* that is why the connection ends */
 	size_t next_address;
 	size_t failures; /* attempts since it was last up */
 	char problem[FAULT_WHAT_MAX];

@@ -3,26 +3,51 @@
  * round's start on, the directory pushes each change. Commands: docs/internals/formats.md. */
 #include "registry_sync.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
+#include "clock.h"
+#include "conn.h"
 #include "list.h"
 #include "log.h"
 #include "registry_link.h"
+#include "test_points.h"
 
 #define RETRY_MS 1000
 #define DIGEST_DIGITS 16
+/* After this time, a daemon may confirm changes that it has not stored, because it is behind until it has. */
+#define CONFIRM_MS 2000
+/* Timers and the clock round to milliseconds separately. */
+#define TIMER_SLACK_MS 5
+
+_Static_assert(CONFIRM_MS >= COPY_MAX_LAG_MS, "a copy is behind before it confirms what it lacks");
 
 /* Work that passes between the loop and the registry's thread. It is void once its round is over. */
 struct step {
 	struct list in_list;
 	uint64_t round, id;
+	uint64_t received_ms;         /* of a pushed batch */
 	void (*next)(struct step *s); /* on the loop; may be NULL */
 	struct buffer text;
 	bool has_failed;
 	struct fault why;
+};
+
+/* Waits until the registry's thread has stored everything before it, or until its deadline. */
+struct marker {
+	struct list in_list;
+	struct timer *deadline;
+	bool is_queued; /* the registry's thread has it */
+	bool is_answered;
+	/* Of registry_sync_await(). */
+	loop_fn *done;
+	void *arg;
+	/* Of an XREGASK, without DONE. */
+	uint64_t connection;
+	struct buffer number;
 };
 
 static struct {
@@ -32,8 +57,10 @@ static struct {
 	/* The loop's own. */
 	struct mupdate_client *client;
 	struct timer *retry;
-	uint64_t round;
-	bool has_pulled, has_failed_before;
+	uint64_t round, connection;
+	uint64_t pushed_ms;  /* when the last change arrived */
+	struct list markers; /* in the order of the registry's queue */
+	bool is_connected, has_pulled, has_failed_before;
 	char wanted[REGISTRY_BUCKETS];
 	struct buffer position;
 	struct buffer since;       /* where the recent records begin; empty once they were asked for */
@@ -120,6 +147,8 @@ static void on_answer(void *arg, enum mupdate_outcome outcome, struct bytes text
 	buffer_add(&s->text, text);
 	if (outcome != MUPDATE_OUTCOME_OK)
 		s->has_failed = !fault_set(&s->why, FAULT_TRANSIENT, "the mupdate server: %.*s", BYTES_FMT(text));
+	if (s->has_failed && s->round == sync_state.round && registry_age()->needs_comparison)
+		copy_age_unreachable(registry_age());
 	run_step(s);
 }
 
@@ -131,6 +160,177 @@ static void send_command(const char *command, const struct bytes *args, size_t c
 	s->round = sync_state.round;
 	if (!mupdate_client_send(sync_state.client, command, args, count, NULL, on_answer, s))
 		free_step(s);
+}
+
+/* Markers. */
+
+static void answer_marker(struct marker *m)
+{
+	const struct bytes number = buffer_bytes(&m->number);
+
+	assert(m->done != NULL || m->connection != sync_state.connection || !registry_age()->needs_comparison ||
+	       registry_age()->is_in_debt || m->is_answered);
+	timer_free(&m->deadline);
+	if (m->is_answered)
+		return;
+	m->is_answered = true;
+	if (m->done != NULL)
+		m->done(m->arg);
+	else if (m->connection == sync_state.connection)
+		send_command("XREGACK", &number, 1, NULL);
+}
+
+static void free_marker(struct marker *m)
+{
+	list_remove(&m->in_list);
+	timer_free(&m->deadline);
+	buffer_fini(&m->number);
+	free(m);
+}
+
+/* A confirmation also waits for the comparison, which brings the changes from before this connection. */
+static void settle_markers(void)
+{
+	LIST_EACH(node, &sync_state.markers)
+	{
+		struct marker *m = LIST_OBJECT(node, struct marker, in_list);
+
+		if (m->is_queued)
+			continue;
+		if (m->done != NULL || m->connection != sync_state.connection || !registry_age()->needs_comparison)
+			answer_marker(m);
+		if (m->is_answered)
+			free_marker(m);
+	}
+}
+
+static void pass_marker(void *step)
+{
+	LIST_EACH(node, &sync_state.markers)
+	{
+		struct marker *m = LIST_OBJECT(node, struct marker, in_list);
+
+		if (m->is_queued) {
+			m->is_queued = false;
+			break;
+		}
+	}
+	free_step(step);
+	settle_markers();
+}
+
+static void on_marker_reached(void *step, const struct fault *why)
+{
+	(void)why; /* an earlier batch reports its own failure */
+	if (!post(pass_marker, step))
+		free_step(step);
+}
+
+/* A backend's other reads have no stand-in, so it confirms only what it has stored. The exception is a full disk, which
+ * commands must be able to relieve. */
+static void expire_marker(void *arg)
+{
+	struct marker *m = arg;
+	struct copy_age *age = registry_age();
+
+	if (m->done == NULL && !registry_has_stand_in() && !registry_is_stuck())
+		return;
+	if (m->done == NULL && m->connection == sync_state.connection && age->needs_comparison)
+		copy_age_missed(age, true);
+	test_reached("registry.marker_expired");
+	answer_marker(m);
+	settle_markers();
+}
+
+/* A copy that has stored everything does not wake its thread. */
+static void add_marker(struct marker *m, uint64_t deadline_ms)
+{
+	m->is_queued = registry_age()->unstored > 0;
+	m->deadline = timer_new(sync_state.loop, expire_marker, m);
+	timer_start(m->deadline, deadline_ms, CONFIRM_MS);
+	list_push(&sync_state.markers, &m->in_list);
+	if (m->is_queued)
+		registry_merge(BYTES_NONE, on_marker_reached, new_step(NULL, BYTES_NONE));
+	else
+		settle_markers();
+}
+
+void registry_sync_await(loop_fn *done, void *arg)
+{
+	const uint64_t now_ms = clock_mono_ms(), behind_ms = sync_state.pushed_ms + COPY_MAX_LAG_MS;
+	struct marker *m;
+
+	if (sync_state.client == NULL || registry_age()->unstored == 0 || now_ms >= behind_ms) {
+		done(arg);
+		return;
+	}
+	m = must_calloc(1, sizeof(*m));
+	assert(done != NULL);
+	m->done = done;
+	m->arg = arg;
+	add_marker(m, behind_ms - now_ms + TIMER_SLACK_MS);
+}
+
+static void confirm_changes(struct bytes number)
+{
+	struct marker *m = must_calloc(1, sizeof(*m));
+
+	m->connection = sync_state.connection;
+	buffer_add(&m->number, number);
+	add_marker(m, CONFIRM_MS);
+}
+
+/* Whether a change was confirmed that the registry's thread has not reached yet. */
+static bool has_confirmed_early(void)
+{
+	LIST_EACH(node, &sync_state.markers)
+	{
+		const struct marker *m = LIST_OBJECT(node, struct marker, in_list);
+
+		if (m->done == NULL && m->is_answered)
+			return true;
+	}
+	return false;
+}
+
+/* Pushed changes. */
+
+/* The batch counts as unstored until the copy is known to lack it. */
+static void drop_push(void *arg)
+{
+	struct step *s = arg;
+
+	copy_age_missed(registry_age(), has_confirmed_early());
+	copy_age_stored(registry_age(), s->received_ms);
+	run_step(s);
+}
+
+static void on_push_merged(void *arg, const struct fault *why)
+{
+	struct step *s = arg;
+
+	s->has_failed = why != NULL;
+	if (why != NULL)
+		s->why = *why;
+	else
+		copy_age_stored(registry_age(), s->received_ms);
+	if (why == NULL || !post(drop_push, s))
+		free_step(s);
+}
+
+void registry_sync_pushed(const struct mupdate_line *line)
+{
+	if (bytes_equal_str(line->word, "XREG") && line->count == 1) {
+		struct step *s = new_step(NULL, BYTES_NONE);
+
+		s->round = sync_state.round;
+		s->received_ms = sync_state.pushed_ms = clock_mono_ms();
+		/* First, because a stalled thread may hold the lock of its queue. */
+		copy_age_received(registry_age(), s->received_ms);
+		registry_merge(line->args[0], on_push_merged, s);
+	} else if (bytes_equal_str(line->word, "XREGASK") && line->count == 1) {
+		confirm_changes(line->args[0]);
+	}
 }
 
 /* A round. */
@@ -226,15 +426,25 @@ static bool find_differences(struct bytes theirs)
 
 static void compare(struct step *s)
 {
+	bool differs;
+
 	buffer_clear(&sync_state.position);
-	if (!find_differences(buffer_bytes(&s->text)))
+	if (!find_differences(buffer_bytes(&s->text))) {
 		fail_round(BYTES_LIT("this daemon's registry cannot be read"));
-	else if (memchr(sync_state.wanted, '1', REGISTRY_BUCKETS) == NULL)
-		end_round(NULL);
-	else if (!sync_state.has_pulled)
+		return;
+	}
+	differs = memchr(sync_state.wanted, '1', REGISTRY_BUCKETS) != NULL;
+	if (differs && !sync_state.has_pulled) {
 		pull_page(NULL);
-	else
+		return;
+	}
+	copy_age_connected(registry_age());
+	copy_age_compared(registry_age());
+	settle_markers();
+	if (differs)
 		upload_page(NULL);
+	else
+		end_round(NULL);
 }
 
 static void on_digests(struct step *s)
@@ -268,21 +478,6 @@ static void begin_round(void *unused)
 		registry_end(&t);
 	}
 	ask_for_digests();
-}
-
-static void acknowledge(struct step *s)
-{
-	const struct bytes number = buffer_bytes(&s->text);
-
-	send_command("XREGACK", &number, 1, NULL);
-}
-
-void registry_sync_pushed(const struct mupdate_line *line)
-{
-	if (bytes_equal_str(line->word, "XREG") && line->count == 1)
-		merge(line->args[0], NULL, BYTES_NONE);
-	else if (bytes_equal_str(line->word, "XREGASK") && line->count == 1)
-		merge(BYTES_NONE, acknowledge, line->args[0]);
 }
 
 /* Updates and offers. */
@@ -389,27 +584,59 @@ void registry_sync_start(struct mupdate_client *c, struct loop *l)
 	sync_state.retry = timer_new(l, begin_round, NULL);
 	list_init(&sync_state.waiting);
 	list_init(&sync_state.sent);
+	list_init(&sync_state.markers);
+	copy_age_missed(registry_age(), false);
+	copy_age_connecting(registry_age(), clock_mono_ms());
 	set_loop(l);
 	registry_set_link(&link);
 }
 
 void registry_sync_connected(void)
 {
+	if (has_registry()) {
+		copy_age_missed(registry_age(), false);
+		copy_age_connected(registry_age());
+	} else {
+		copy_age_unreachable(registry_age());
+		copy_age_compared(registry_age());
+	}
+	sync_state.is_connected = true;
 	registry_set_state(has_registry() ? REGISTRY_LOADING : REGISTRY_CURRENT);
 	begin_round(NULL);
 }
 
-void registry_sync_disconnected(void)
+void registry_sync_disconnected(bool is_down)
 {
+	if (is_down)
+		copy_age_unreachable(registry_age());
+	else if (sync_state.is_connected)
+		copy_age_connecting(registry_age(), clock_mono_ms());
+	sync_state.is_connected = false;
 	sync_state.round++;
+	sync_state.connection++;
 	timer_stop(sync_state.retry);
 	registry_set_state(REGISTRY_DETACHED);
+	settle_markers();
+}
+
+/* A running client renews its lease, or gives the connection up, within five quarters of its patience. So the lease
+ * ends only if the process or its loop has been stalled, or if the answers are late. */
+void registry_sync_answered(uint64_t sent_ms)
+{
+	copy_age_renew_lease(registry_age(), sent_ms + conn_daemon_patience() * 3 / 2);
 }
 
 void registry_sync_stop(void)
 {
-	registry_sync_disconnected();
+	registry_sync_disconnected(true);
 	set_loop(NULL);
+	LIST_EACH(node, &sync_state.markers)
+	{
+		struct marker *m = LIST_OBJECT(node, struct marker, in_list);
+
+		answer_marker(m);
+		free_marker(m);
+	}
 	sync_state.client = NULL;
 	timer_free(&sync_state.retry);
 	buffer_fini(&sync_state.position);

@@ -334,7 +334,7 @@ static void step_agent(void *arg)
 	(void)arg;
 	if (agent.timer == NULL)
 		return;
-	if (!is_busy && !atomic_exchange(&agent.has_update_failed, false) && registry_is_current()) {
+	if (!is_busy && !atomic_exchange(&agent.has_update_failed, false) && registry_can_update()) {
 		t = registry_read();
 		pending_agent_update = next_agent_update(t);
 		registry_end(&t);

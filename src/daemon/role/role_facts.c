@@ -176,6 +176,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 void role_facts_metrics(const struct role *r, struct buffer *to)
 {
 	conn_limit_metrics(to);
+	registry_metrics(to);
 	backup_agent_metrics(r, to);
 	disks_metric(r, "roost_disk_free_bytes", true, to);
 	disks_metric(r, "roost_disk_size_bytes", false, to);

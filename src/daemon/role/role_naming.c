@@ -129,7 +129,7 @@ static void check_naming(void *arg)
 		needs_update = !naming.is_published || should_adopt(t) || !has_published_strictness(t) ||
 		               should_switch_strictness(t);
 	registry_end(&t);
-	if (needs_update && registry_is_current() && !role_is_draining(naming.role)) {
+	if (needs_update && registry_can_update() && !role_is_draining(naming.role)) {
 		naming.is_updating = true;
 		registry_update(publish_rules, rules_published, NULL);
 	} else if (naming.is_published) {

@@ -22,7 +22,7 @@ struct update {
 
 bool accounts_are_ready(const struct dir_accounts *a)
 {
-	return a->are_kept && a->has_been_current && registry_is_current();
+	return a->are_kept && a->has_been_current && registry_can_update();
 }
 
 void accounts_wake(struct dir_accounts *a, uint64_t delay_ms)
@@ -233,7 +233,7 @@ static void work(void *arg)
 	a->due_ms = 0;
 	a->is_working = true;
 	accounts_read_news(a);
-	if (a->has_been_current && registry_is_current())
+	if (a->has_been_current && registry_can_update())
 		site_work(a);
 	if (accounts_are_ready(a)) {
 		(void)jobs_sync(a, false);

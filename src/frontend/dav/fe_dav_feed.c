@@ -51,7 +51,7 @@ static void find_feed_owner(struct fe_dav_request *r)
 	const bool is_served = account_by_id(t, f->account_id, &owner) &&
 	                       (owner.state == ACCOUNT_ACTIVE || owner.state == ACCOUNT_NEW) &&
 	                       account_check_enabled(&owner, &why);
-	const bool is_certain = registry_is_complete() && !registry_has_failed(t, NULL) && on_demand_mark() == mark;
+	const bool is_certain = registry_is_certain(t, REGISTRY_TO_REFUSE) && on_demand_mark() == mark;
 
 	if (is_served) {
 		(void)snprintf(r->user.name, sizeof(r->user.name), "%s", owner.name);

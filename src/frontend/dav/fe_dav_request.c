@@ -177,7 +177,7 @@ static void run_dav_work(void *arg)
 	r->txn = registry_read();
 	r->self = NULL;
 	r->work(r);
-	r->is_complete = registry_is_complete() && !registry_has_failed(r->txn, NULL) && on_demand_mark() == mark;
+	r->is_complete = registry_is_certain(r->txn, REGISTRY_TO_REFUSE) && on_demand_mark() == mark;
 	registry_end(&r->txn);
 }
 

@@ -149,7 +149,7 @@ static void unsubscribe(void *arg)
 }
 
 struct interim *interim_new(struct loop *home, const struct config *config, struct tls_context *tls, loop_fn *changed,
-                            void *arg)
+                            loop_fn *wanted, void *arg)
 {
 	static const struct mupdate_client_events interim_events = { .on_up = subscribe,
 		                                                     .on_down = unsubscribe,
@@ -164,6 +164,7 @@ struct interim *interim_new(struct loop *home, const struct config *config, stru
 		.config = config, .tls = tls, .is_watcher = true, .events = &interim_events, .arg = i
 	};
 	i->changed = changed;
+	i->wanted = wanted;
 	i->arg = arg;
 	i->stand_in = interim_stand_in(i);
 	(void)pthread_mutex_init(&i->lock, NULL);

@@ -1,5 +1,5 @@
 /* interim.h - the interim copy: the parts of the mailbox list and of the registry that a frontend's sessions have
- * needed while its complete copies are loading (docs/internals/frontend.md).
+ * needed while its complete copies are loading or behind (docs/internals/frontend.md).
  *
  * It has a connection of its own, on which it receives every change and the answers to its questions in one order. So
  * each record in it is current, and it remembers the ranges of keys in which a missing record does not exist. It is
@@ -20,10 +20,10 @@ enum interim_ranges {
 	KNOWN_REGISTRY,
 };
 
-/* On the home loop. CHANGED(ARG) is called when interim_is_active() or interim_has_awaited() may have changed. CONFIG
- * and TLS are lent. */
+/* On the home loop. CHANGED(ARG) is called when interim_is_active() or interim_has_awaited() may have changed, and
+ * WANTED(ARG) when a reader has found the registry's copy behind. CONFIG and TLS are lent. */
 struct interim *interim_new(struct loop *home, const struct config *config, struct tls_context *tls, loop_fn *changed,
-                            void *arg);
+                            loop_fn *wanted, void *arg);
 /* Connect unless it is connected, and drop a connection that has left a question unanswered for long. Call it
  * regularly. */
 void interim_run(struct interim *i);

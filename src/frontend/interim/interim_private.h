@@ -13,11 +13,12 @@
 struct interim {
 	struct loop *home;
 	struct mupdate_client_options client_options;
-	loop_fn *changed;
+	loop_fn *changed, *wanted;
 	void *arg;
 	struct registry_stand_in stand_in;
 	struct kv *kv; /* NULL until it is first run */
 	atomic_bool is_active, has_awaited;
+	atomic_bool is_requested; /* a call of WANTED has been posted */
 
 	/* The home loop's own. */
 	struct mupdate_client *client;

@@ -52,6 +52,25 @@ static bool is_available(void *arg)
 	return interim_is_active(arg) && loop_current() != NULL;
 }
 
+static void report_request(void *arg)
+{
+	struct interim *i = arg;
+
+	atomic_store(&i->is_requested, false);
+	i->wanted(i->arg);
+}
+
+static bool request_interim(void *arg)
+{
+	struct interim *i = arg;
+
+	if (loop_current() == NULL)
+		return false;
+	if (!atomic_exchange(&i->is_requested, true))
+		loop_post(i->home, report_request, i);
+	return true;
+}
+
 static bool get_record(void *arg, struct bytes key, struct buffer *line_r)
 {
 	struct kv_txn *t = interim_read(arg);
@@ -99,5 +118,5 @@ static bool scan_records(void *arg, struct bytes prefix, struct bytes after, reg
 
 struct registry_stand_in interim_stand_in(struct interim *i)
 {
-	return (struct registry_stand_in){ is_available, get_record, scan_records, i };
+	return (struct registry_stand_in){ is_available, request_interim, get_record, scan_records, i };
 }

@@ -17,7 +17,7 @@ enum fe_address_result fe_address_defer(struct fe_lookup *l, const char *why)
 /* A record that is missing or unreadable proves nothing. */
 static enum fe_address_result unknown_if_certain(struct fe_lookup *l, struct registry_txn *t)
 {
-	if (!registry_is_complete() || registry_has_failed(t, NULL))
+	if (registry_certainty(t, REGISTRY_TO_REFUSE, false) == NOT_KNOWN_YET)
 		return fe_address_defer(l, "the addresses are not known here yet, try again later");
 	return FE_ADDRESS_UNKNOWN;
 }
@@ -306,13 +306,12 @@ static void lookup_synced(void *arg)
 	l->asker.wake(l->asker.arg);
 }
 
-/* A bounce is final, so the directory must confirm that the list is current. This host may have been cut off a moment
- * ago, and the address created since. After a reconnection, the aliases catch up later than the list. */
-static enum fe_address_result confirm_unknown(struct fe_lookup *l, bool has_current_aliases)
+enum fe_address_result fe_lookup_confirm_unknown(struct fe_lookup *l)
 {
 	if (!locations_is_complete(l->fe->locations))
 		return FE_ADDRESS_UNKNOWN;
-	if (!has_current_aliases)
+	/* The directory may serve its list but not its registry. */
+	if (!registry_suits(REGISTRY_TO_DESTROY))
 		on_demand_count_miss();
 	if (l->has_synced)
 		return FE_ADDRESS_UNKNOWN;
@@ -326,7 +325,6 @@ static enum fe_address_result confirm_unknown(struct fe_lookup *l, bool has_curr
 
 enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes address)
 {
-	const bool has_current_aliases = registry_is_current() || on_demand_is_active();
 	struct registry_txn *t;
 	enum fe_address_result result;
 
@@ -339,7 +337,7 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	if (result != FE_ADDRESS_WAITS && registry_has_failed(t, NULL))
 		result = unknown_if_certain(l, t);
 	registry_end(&t);
-	return result == FE_ADDRESS_UNKNOWN ? confirm_unknown(l, has_current_aliases) : result;
+	return result == FE_ADDRESS_UNKNOWN ? fe_lookup_confirm_unknown(l) : result;
 }
 
 enum fe_address_result fe_address_domain(struct fe_lookup *l, struct bytes domain)

@@ -54,6 +54,9 @@ enum fe_address_result fe_address_domain(struct fe_lookup *l, struct bytes domai
 enum fe_address_result fe_address_is_ours(struct fe_lookup *l, struct bytes address);
 /* RESULT, or what replaces it if the lookup has missed something since MARK (on_demand.h). */
 enum fe_address_result fe_lookup_check(struct fe_lookup *l, uint64_t mark, enum fe_address_result result);
+/* Call this instead of returning an FE_ADDRESS_UNKNOWN that refuses mail. The lookup is repeated once after a barrier
+ * (locations_sync()), because this host may have been cut off a moment ago, and the address created since. */
+enum fe_address_result fe_lookup_confirm_unknown(struct fe_lookup *l);
 /* Set WHY, which the sender may see, and return FE_ADDRESS_DEFERRED. */
 enum fe_address_result fe_address_defer(struct fe_lookup *l, const char *why);
 /* Free the results and cancel the wake. L can be used again. */

@@ -17,7 +17,7 @@ enum fe_address_result fe_map_dkim(struct fe_lookup *l, struct bytes key, struct
 	active = dkim_keys_find(&keys, DKIM_ACTIVE);
 	if (active != NULL)
 		buffer_addf(value, "%s %s", active->selector, active->private_key);
-	else if (!registry_is_complete() || registry_has_failed(t, NULL))
+	else if (!registry_is_certain(t, REGISTRY_TO_REFUSE))
 		result = fe_address_defer(l, "the keys are not known here yet, try again later");
 	registry_end(&t);
 	buffer_fini(&domain);

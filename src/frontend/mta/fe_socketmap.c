@@ -31,7 +31,7 @@ static const struct map_row {
 	const char *name;
 	fe_map_fn *look_up;
 	bool takes_address; /* the key is unquoted first, and only a complete address is looked up */
-	bool needs_naming;  /* "not found" refuses mail, so it is only said under the site's naming rules */
+	bool needs_naming;  /* "not found" refuses mail, so it needs a barrier and the site's naming rules */
 	bool is_for_signer; /* only the account `dkim_signer` may ask, through the UNIX socket */
 	fe_slow_map_fn *look_up_slowly;
 } map_rows[] = {
@@ -165,6 +165,9 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 	}
 	result = map->takes_address ? look_up_address(map->look_up, &s->lookup, request->key, &value)
 	                            : map->look_up(&s->lookup, request->key, &value);
+	if (map->needs_naming && (result == FE_ADDRESS_UNKNOWN || (result == FE_ADDRESS_FOUND && value.n == 0)) &&
+	    fe_lookup_confirm_unknown(&s->lookup) == FE_ADDRESS_WAITS)
+		result = FE_ADDRESS_WAITS;
 	result = fe_lookup_check(&s->lookup, mark, result);
 	if (result == FE_ADDRESS_DEFERRED)
 		send_map_reply(s, SOCKETMAP_TEMP, bytes_of(s->lookup.why.what));

@@ -45,7 +45,7 @@ static bool create_srs_key(void *arg, struct registry_txn *t, struct fault *why)
 /* The miss makes the lookup repeat for a few seconds, until the key has arrived. */
 static enum fe_address_result await_srs_key(struct fe_lookup *l, struct registry_txn *t)
 {
-	if (registry_is_current() && accounts_are_kept(t)) {
+	if (registry_can_update() && accounts_are_kept(t)) {
 		if (l->fetch.since_ms == 0)
 			registry_update(create_srs_key, NULL, NULL);
 		on_demand_count_miss();
@@ -94,7 +94,7 @@ enum fe_address_result fe_srs_resolve(struct fe_lookup *l, struct bytes address,
 	enum fe_address_result result = FE_ADDRESS_UNKNOWN;
 	struct buffer sender = { 0 };
 
-	if (site.key.n == 0 && (!registry_is_current() || registry_has_failed(t, NULL)))
+	if (site.key.n == 0 && !registry_is_certain(t, REGISTRY_TO_DESTROY))
 		result = fe_address_defer(l, "the key for forwarded mail is not known here yet, try again later");
 	else if (srs_decode(&site, address, &sender) == SRS_VALID && lmtp_address_write(value, buffer_bytes(&sender)))
 		result = FE_ADDRESS_FOUND;

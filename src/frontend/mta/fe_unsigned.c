@@ -54,7 +54,7 @@ void fe_unsigned_json(struct buffer *to)
 	struct unsigned_domains domains;
 
 	(void)pthread_mutex_lock(&unsigned_cache.lock);
-	if (registry_is_current() && atomic_exchange(&unsigned_cache.is_outdated, false))
+	if (registry_can_update() && atomic_exchange(&unsigned_cache.is_outdated, false))
 		count_unsigned_domains();
 	domains = unsigned_cache.domains;
 	(void)pthread_mutex_unlock(&unsigned_cache.lock);

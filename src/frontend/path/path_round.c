@@ -208,7 +208,7 @@ static void check_signing(struct registry_txn *t, const char *domain, const stru
 	const struct dkim_key *key = dkim_keys_find(&keys, DKIM_ACTIVE);
 	struct fault why;
 
-	if (!registry_is_complete() || registry_has_failed(t, NULL))
+	if (!registry_is_certain(t, REGISTRY_TO_REFUSE))
 		set_part_state(part, PATH_UNKNOWN, "the keys are not known here yet");
 	else if (key == NULL)
 		set_part_state(part, PATH_FAILED, "the default domain has no DKIM key");
@@ -225,8 +225,8 @@ static void add_signing_part(struct round_work *w, const struct path_probe *prob
 	struct buffer domain = { 0 };
 
 	if (domain_normalize(bytes_of(config_string(w->path->fe->config, "defaultdomain")), &domain, NULL) &&
-	    (registry_get(t, DOMAIN_RECORDS, buffer_bytes(&domain)) != NULL || !registry_is_complete() ||
-	     registry_has_failed(t, NULL)))
+	    registry_certainty(t, REGISTRY_TO_READ, registry_get(t, DOMAIN_RECORDS, buffer_bytes(&domain)) != NULL) !=
+	            CERTAIN_NO)
 		check_signing(t, arena_str(&w->round->arena, buffer_bytes(&domain)), probe,
 		              add_path_part(w->round, "signing", "Signing", ""));
 	registry_end(&t);

@@ -9,6 +9,7 @@
 #include "fe_web.h"
 #include "http_url.h"
 #include "log.h"
+#include "on_demand.h"
 #include "policy.h"
 #include "registry.h"
 #include "web_session.h"
@@ -147,7 +148,7 @@ static void authenticate_by_token(struct frontend *fe, const struct api_port *po
 
 	if (who.at[API_FIELD_CALLER].n > 0) {
 		fe_api_forward(fe, x, &who, BYTES_NONE);
-	} else if (!registry_is_complete() || registry_has_failed(t, NULL)) {
+	} else if (!registry_is_certain(t, REGISTRY_TO_REFUSE)) {
 		http_respond_problem(x, 503, "this frontend has not loaded the tokens yet");
 	} else {
 		log_event(LOG_INFO, "api.token.refused", LOG_STR("peer", http_request_of(x)->peer),
@@ -198,7 +199,7 @@ static void authenticate_by_cookie(struct frontend *fe, const struct api_port *p
 	buffer_fini(&removal);
 }
 
-static void serve_api(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
+static void dispatch_api(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
 {
 	const struct http_request *r = http_request_of(x);
 	const struct bytes authorization = http_field(x, "Authorization"), bearer = BYTES_LIT("Bearer ");
@@ -220,6 +221,60 @@ static void serve_api(struct frontend *fe, const struct api_port *port, struct h
 		authenticate_by_cookie(fe, port, x, cookie);
 	else
 		refuse_unauthenticated(x, "send a password or a token in the field Authorization, or log in");
+}
+
+/* A request that waits while the copy of the registry is behind. The workers read that copy, so the interim copy cannot
+ * stand in for it. */
+struct held_request {
+	struct frontend *fe;
+	const struct api_port *port;
+	struct http_exchange *x;
+	struct on_demand_wait wait;
+	struct timer *retry;
+};
+
+static void free_held_request(void *arg)
+{
+	struct held_request *h = arg;
+
+	timer_free(&h->retry);
+	free(h);
+}
+
+static void try_held_request(void *arg)
+{
+	struct held_request *h = arg;
+	const uint64_t mark = on_demand_mark();
+	enum on_demand_result result;
+
+	if (registry_is_behind())
+		on_demand_count_miss();
+	result = on_demand_check(&h->wait, mark);
+	if (result == ON_DEMAND_RETRY) {
+		timer_start(h->retry, h->wait.delay_ms, 0);
+		return;
+	}
+	http_on_abort(h->x, NULL, NULL);
+	if (result == ON_DEMAND_COMPLETE)
+		dispatch_api(h->fe, h->port, h->x);
+	else
+		http_respond_problem(h->x, 503, "this frontend's copy of the accounts is behind; see `roost status`");
+	free_held_request(h);
+}
+
+static void serve_api(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
+{
+	struct held_request *h;
+
+	if (!registry_is_behind()) {
+		dispatch_api(fe, port, x);
+		return;
+	}
+	h = must_calloc(1, sizeof(*h));
+	*h = (struct held_request){ .fe = fe, .port = port, .x = x };
+	h->retry = timer_new(http_loop(x), try_held_request, h);
+	http_on_abort(x, free_held_request, h);
+	try_held_request(h);
 }
 
 void fe_api_serve_admin(struct frontend *fe, struct http_exchange *x)

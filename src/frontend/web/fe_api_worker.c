@@ -193,7 +193,7 @@ static void write_worker_request(const struct frontend *fe, struct http_exchange
 	config_pack(fe->config, &config);
 	m.at[API_FIELD_CONFIG_PATH] = bytes_of(config_path(fe->config));
 	m.at[API_FIELD_CONFIG] = buffer_bytes(&config);
-	m.at[API_FIELD_IS_CURRENT] = bytes_of(registry_is_current() ? "yes" : "");
+	m.at[API_FIELD_IS_CURRENT] = bytes_of(registry_can_update() ? "yes" : "");
 	m.at[API_FIELD_ADDRESS] = bytes_of(r->peer);
 	m.at[API_FIELD_METHOD] = r->method;
 	m.at[API_FIELD_PATH] = bytes_from(r->path, strlen(API_PREFIX));

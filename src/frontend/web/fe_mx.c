@@ -85,7 +85,7 @@ static void check_mx_record(void *arg, struct bytes changed)
 	struct registry_txn *t;
 	bool differs;
 
-	if (!registry_is_current() || role_is_draining(fe->role))
+	if (!registry_can_update() || role_is_draining(fe->role))
 		return;
 	t = registry_read();
 	differs = !is_mx_recorded(&facts, mx_hosts_read(t, bytes_of(fe->name))) && accounts_are_kept(t);

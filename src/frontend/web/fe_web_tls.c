@@ -4,7 +4,7 @@
 #include "net_address.h"
 #include "public_site.h"
 #include "registry.h"
-#include "registry_link.h"
+#include "registry.h"
 #include "tls_public.h"
 
 void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x)
@@ -27,7 +27,7 @@ void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x)
 	}
 	t = registry_read();
 	(void)mx_hosts_policy(t, site.mta_sts, site.mx_hosts, site.name, &policy);
-	is_known = !registry_is_loading() && registry_is_complete() && !registry_has_failed(t, NULL);
+	is_known = registry_is_certain(t, REGISTRY_TO_REFUSE);
 	registry_end(&t);
 	/* After an error, senders keep the policy that they have. */
 	if (is_known)

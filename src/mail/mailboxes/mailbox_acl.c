@@ -131,7 +131,7 @@ static bool change_acl(struct mailbox_call *c)
 		return false;
 	identifier = complete_identifier(&c->user->names, x->identifier, &c->call.arena);
 	if (grants && acl_is_unknown_group(server->names.groups, identifier))
-		return registry_is_complete()
+		return registry_suits(REGISTRY_TO_REFUSE)
 		               ? mail_fail(c->error, MAIL_CANNOT, ACL_NO_SUCH_GROUP)
 		               : mail_fail(c->error, MAIL_UNAVAILABLE, "the groups are not known yet: try again later");
 	/* An entry can always be removed by the name that it has. */

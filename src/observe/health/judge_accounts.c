@@ -4,6 +4,7 @@
 #include "health_private.h"
 
 #define MAX_NAMED 5
+#define STALLED_S 3   /* a busy disk delays a commit for less */
 #define OUTDATED_S 60 /* longer than it takes to load a large registry */
 
 static const char *join_names(struct health *h, const json_t *names, bool has_more)
@@ -57,9 +58,13 @@ void judge_registry(struct health *h, struct health_daemon *d)
 {
 	const json_t *copy = json_object_get(d->page, "registry");
 	const char *problem = health_string(copy, "problem");
-	const int64_t outdated_s = health_number(copy, "outdated_s");
-	const char *effect = d->role == HEALTH_MUPDATE ? "Accounts and passwords cannot be changed"
-	                                               : "It may accept old passwords and not know new users";
+	const int64_t outdated_s = health_number(copy, "outdated_s"), stalled_s = health_number(copy, "stalled_s");
+	const char *effect =
+		d->role == HEALTH_MUPDATE                        ? "Accounts and passwords cannot be changed"
+		: !json_is_true(json_object_get(copy, "behind")) ? "It may accept old passwords and not know new users"
+		: d->role == HEALTH_FRONTEND
+			? "Its logins and deliveries depend on the mupdate server, and its API is unavailable"
+			: "Logins directly at this member fail, and new users may have to wait";
 
 	judge_sending(h, d);
 	/* A full disk under a member's store has its own problem. */
@@ -70,6 +75,15 @@ void judge_registry(struct health *h, struct health_daemon *d)
 		                        "%s. Free space in its configdirectory, or raise index_map_size. Restart it if "
 		                        "this warning stays.",
 		                        effect));
+	else if (problem[0] == '\0' && stalled_s >= STALLED_S)
+		health_blame(
+			h, d, HEALTH_WARNING, "accounts_outdated",
+			health_say(h, "%s is behind: it has not stored changes of the accounts for %s",
+		                   health_name(h, d), health_duration(h, stalled_s)),
+			health_say(
+				h,
+				"%s. Check the disk of its configdirectory. It catches up automatically when the disk responds.",
+				effect));
 	else if (problem[0] == '\0' && outdated_s >= OUTDATED_S && d->role != HEALTH_MUPDATE && health_has_directory(d))
 		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",
 		             health_say(h, "%s has been unable to update its copy of the accounts for %s",

@@ -1,5 +1,6 @@
 unit_tests = {
   'auth': ['auth'],
+  'copy_age': ['registry'],
   'grants': ['store', 'index'],
   'groups_cache': ['imap', 'groups'],
   'login': ['login'],

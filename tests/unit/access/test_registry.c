@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "account.h"
+#include "alloc.h"
 #include "change.h"
 #include "registry_link.h"
 #include "registry_source.h"
@@ -271,6 +272,119 @@ static void changes_stay_in_order_when_the_clock_goes_back(void **state)
 	update(follow_changes, added);
 }
 
+/* A stand-in with the records of a batch. It has not fetched the key "k/z", nor anything after it. */
+static bool get_from_batch(void *batch, struct bytes key, struct buffer *line_r)
+{
+	struct registry_line line;
+
+	for (struct bytes rest = bytes_of(batch); registry_batch_next(&rest, &line);) {
+		if (bytes_equal(line.key, key))
+			registry_batch_add(line_r, &line);
+	}
+	return bytes_compare(key, BYTES_LIT("k/z")) < 0;
+}
+
+static bool scan_batch(void *batch, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg)
+{
+	struct registry_line line;
+
+	for (struct bytes rest = bytes_of(batch); registry_batch_next(&rest, &line);) {
+		if (bytes_equal_str(line.key, "k/z"))
+			return false;
+		if (bytes_compare(line.key, after) > 0 && !fn(fn_arg, &line))
+			break;
+	}
+	return true;
+}
+
+static struct registry_txn *read_view(struct registry_view view)
+{
+	struct registry_view *v = must_alloc(sizeof(*v));
+
+	*v = view;
+	v->kv = copy;
+	return registry_txn_new(&registry_snapshot_source, v);
+}
+
+static void each_use_needs_its_own_age(void **state)
+{
+	static const struct registry_stand_in stand_in = { .get = get_from_batch, .arg = "" };
+	static const struct {
+		struct registry_view view;
+		const char *name;
+		bool is_certain[4]; /* to read, admit, refuse and destroy */
+	} rows[] = {
+		{ { .is_complete = true, .is_current = true }, "a", { true, true, true, true } },
+		{ { .is_complete = true }, "a", { true, true, true, false } },
+		{ { .is_complete = false }, "a", { false, true, false, false } },
+		{ { .is_complete = true, .is_current = true, .is_behind = true }, "a", { true, false, false, false } },
+		{ { .is_complete = true, .is_behind = true, .stand_in = &stand_in }, "a", { true, true, true, true } },
+		{ { .is_complete = true, .is_behind = true, .stand_in = &stand_in },
+		  "z",
+		  { true, false, false, false } },
+		{ { .is_behind = true, .stand_in = &stand_in }, "a", { true, true, true, true } },
+		{ { .is_behind = true, .stand_in = &stand_in }, "z", { false, false, false, false } },
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct registry_txn *t = read_view(rows[i].view);
+
+		assert_null(registry_get(t, "k/", bytes_of(rows[i].name)));
+		for (enum registry_use use = REGISTRY_TO_READ; use <= REGISTRY_TO_DESTROY; use++) {
+			assert_int_equal(registry_certainty(t, use, false),
+			                 rows[i].is_certain[use] ? CERTAIN_NO : NOT_KNOWN_YET);
+			assert_int_equal(registry_certainty(t, use, true),
+			                 rows[i].is_certain[use] ? CERTAIN_YES : NOT_KNOWN_YET);
+		}
+		registry_end(&t);
+	}
+}
+
+struct listing {
+	struct buffer text;
+	size_t left;
+};
+
+static bool add_to_listing(void *arg, struct bytes name, const json_t *record)
+{
+	struct listing *l = arg;
+
+	buffer_addf(&l->text, "%.*s%u", BYTES_FMT(name), (unsigned)registry_number(record, "n"));
+	return --l->left > 0;
+}
+
+static void a_list_of_an_old_copy_has_the_highest_versions(void **state)
+{
+	static const char fetched[] = "k/a\t2\t{\"n\":2}\nk/c\t2\t{\"n\":2}\nk/d\t2\t{\"n\":2}\nk/e\t2\t\n";
+	static const struct {
+		const char *fetched, *after;
+		size_t max;
+		const char *want;
+		bool is_certain;
+	} rows[] = {
+		{ fetched, "", 9, "a2b1c2d3f1", true },
+		{ fetched, "b", 9, "c2d3f1", true },
+		{ fetched, "", 2, "a2b1", true },
+		{ fetched, "", 4, "a2b1c2d3", true },
+		{ "k/c\t2\t{\"n\":2}\nk/z\t2\t{}\n", "", 9, "b1c2d3e1f1", false },
+	};
+
+	(void)merge(BYTES_LIT(
+		"k/b\t1\t{\"n\":1}\nk/c\t1\t{\"n\":1}\nk/d\t3\t{\"n\":3}\nk/e\t1\t{\"n\":1}\nk/f\t1\t{\"n\":1}\n"));
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const struct registry_stand_in stand_in = { .scan = scan_batch, .arg = (void *)rows[i].fetched };
+		struct registry_txn *t = read_view(
+			(struct registry_view){ .is_complete = true, .is_behind = true, .stand_in = &stand_in });
+		struct listing l = { .left = rows[i].max };
+
+		registry_list(t, "k/", BYTES_NONE, bytes_of(rows[i].after), add_to_listing, &l);
+		assert_string_equal(registry_copy(t, buffer_bytes(&l.text)), rows[i].want);
+		assert_int_equal(registry_is_certain(t, REGISTRY_TO_REFUSE), rows[i].is_certain);
+		buffer_fini(&l.text);
+		registry_end(&t);
+	}
+}
+
 #define WITH_COPY(test) cmocka_unit_test_setup_teardown(test, open_copy, close_copy)
 
 int main(void)
@@ -282,6 +396,8 @@ int main(void)
 		WITH_COPY(an_update_depends_on_what_it_gets),
 		WITH_COPY(a_damaged_record_fails_the_update),
 		WITH_COPY(text_cannot_add_a_line),
+		WITH_COPY(each_use_needs_its_own_age),
+		WITH_COPY(a_list_of_an_old_copy_has_the_highest_versions),
 		WITH_COPY(only_one_creation_gets_a_name),
 		WITH_COPY(a_name_follows_its_account),
 		WITH_COPY(changes_stay_in_order_when_the_clock_goes_back),

@@ -114,14 +114,15 @@ const char *job_resolve(struct job_run *r, struct bytes address, struct bytes **
 	const char *state;
 
 	*count_r = 0;
-	if (!registry_is_complete()) {
-		(void)fault_set(&r->why, FAULT_TRANSIENT, "this server has not received the accounts yet");
-		return JOB_WAITS;
-	}
 	(void)fault_set(&r->why, FAULT_CLIENT, "no user has this address");
 	if (!imip_is_address(address))
 		return ITIP_BAD_USER;
 	t = registry_read();
+	if (!registry_is_certain(t, REGISTRY_TO_REFUSE)) {
+		registry_end(&t);
+		(void)fault_set(&r->why, FAULT_TRANSIENT, "this server has not received the accounts yet");
+		return JOB_WAITS;
+	}
 	address = address_follow_domain(t, l.config, address, &r->arena);
 	state = look_up_in_registry(&l, t, address);
 	registry_end(&t);

@@ -66,10 +66,11 @@ bool collection_find_sharee(struct mail_task *t, struct bytes name, struct bytes
 	struct principal p;
 	const bool is_found = mail_acl_is_identifier(name) &&
 	                      principal_find(txn, &t->user, principal_id_for(t, txn, name), &p);
+	const bool is_certain = is_found || registry_is_certain(txn, REGISTRY_TO_REFUSE);
 
 	*identifier_r = is_found ? arena_copy(&t->arena, p.identifier) : BYTES_NONE;
 	registry_end(&txn);
-	if (!is_found && !registry_is_complete())
+	if (!is_certain)
 		return mail_fail(e, MAIL_UNAVAILABLE, "this server has not received the list of users yet");
 	return is_found ||
 	       mail_fail(e, MAIL_CANNOT, "there is no user or group \"%.*s\"", BYTES_FMT(bytes_sub(name, 0, 100)));

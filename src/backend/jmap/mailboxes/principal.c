@@ -153,7 +153,7 @@ bool principals_hash(const struct mail_user *u, uint64_t *hash_r)
 	uint64_t generation;
 	bool is_cached;
 
-	if (!registry_is_complete())
+	if (!registry_suits(REGISTRY_TO_READ))
 		return false;
 	pthread_once(&principal_watch_once, watch_principals);
 	generation = principal_generation; /* before the records are read */

@@ -179,7 +179,7 @@ static json_t *list_share_notices(struct jmap_call *c)
 {
 	struct registry_txn *t = registry_read();
 	const json_t *list = json_object_get(registry_peek(t, SHARE_RECORDS, bytes_of(c->head.user_id)), "list");
-	json_t *all = !registry_has_failed(t, NULL) && registry_is_complete() ? json_array() : NULL;
+	json_t *all = registry_is_certain(t, REGISTRY_TO_READ) ? json_array() : NULL;
 
 	for (size_t i = 0; all != NULL && i < json_array_size(list); i++) {
 		if (is_notice_current(json_array_get(list, i)))

@@ -201,7 +201,7 @@ bool share_with_plan(struct jmap_call *c, const struct share_scope *t, struct by
 		return true;
 	if (!check_sharer(c, t, before, p))
 		return false;
-	if (!registry_is_complete())
+	if (!registry_suits(REGISTRY_TO_READ))
 		return jmap_fail(c, "serverUnavailable", "this server has not received the list of users yet");
 	return write_planned_acl(c, t, acl, p);
 }

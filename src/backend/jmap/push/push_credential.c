@@ -90,8 +90,9 @@ struct push_credential push_credential_read(struct jmap_call *c, const char *nam
 	struct push_credential result = { .holder = HELD_BY_REGISTRY };
 
 	result.validity = read_push_credential(c, t, name, &result);
-	if (!registry_is_complete() || registry_has_failed(t, NULL))
+	if (!registry_is_certain(t, REGISTRY_TO_READ))
 		result.validity = PUSH_DOUBTFUL;
+	result.is_current = registry_is_certain(t, REGISTRY_TO_DESTROY);
 	registry_end(&t);
 	return result;
 }

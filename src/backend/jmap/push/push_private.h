@@ -39,6 +39,7 @@ enum push_validity { PUSH_VALID, PUSH_DOUBTFUL, PUSH_REVOKED };
 
 /* The strings last as long as the call, and count only if it is valid. */
 struct push_credential {
+	bool is_current; /* it is recent enough to end a subscription */
 	enum push_validity validity;
 	const char *digest; /* of the account's id, the credential's name and the VAPID key */
 	const char *secret; /* a digest of the password's hash; NULL: none is known */

@@ -65,7 +65,6 @@ static bool review_subscription(struct push_round *r, json_t *subscription, json
 	struct jmap_call *c = &r->call;
 	const char *id = registry_text(subscription, "id"), *end = NULL;
 	const int64_t expires = (int64_t)registry_number(subscription, "expires"), now = clock_wall_s();
-	const bool is_registry_current = registry_is_current();
 	const struct push_credential credential = push_credential_read(c, registry_text(subscription, "credential"));
 	const enum push_validity validity = push_credential_check(&credential, subscription);
 
@@ -73,7 +72,7 @@ static bool review_subscription(struct push_round *r, json_t *subscription, json
 		end = "the push service no longer has it";
 	else if (expires <= now && time_is_trusted())
 		end = "it has expired";
-	else if (validity == PUSH_REVOKED && is_registry_current)
+	else if (validity == PUSH_REVOKED && credential.is_current)
 		end = "its credentials are no longer valid";
 	if (end != NULL) {
 		log_event(LOG_INFO, "backend.push.ended", LOG_STR("user", c->head.user), LOG_STR("id", id),

@@ -28,7 +28,7 @@ static json_t *list_vacation(struct jmap_call *c)
 	const struct vacation v = vacation_from_record(registry_peek(t, RULES_RECORDS, bytes_of(c->head.user_id)));
 	json_t *list = NULL;
 
-	if (!registry_is_complete() || registry_has_failed(t, NULL))
+	if (!registry_is_certain(t, REGISTRY_TO_READ))
 		(void)jmap_fail(c, "serverUnavailable", "the settings of the account cannot be read");
 	else
 		list = json_pack("[{sssbsososososo}]", "id", "singleton", "isEnabled", v.is_enabled, "fromDate",

@@ -109,7 +109,7 @@ static void read_site(struct archiver *a)
 /* `roost compact` may directly follow `roost archive resume`. */
 static void advance_master_jobs(struct archiver *a)
 {
-	if (a->is_recalling && !a->round_job.is_running && registry_is_complete())
+	if (a->is_recalling && !a->round_job.is_running && registry_suits(REGISTRY_TO_READ))
 		read_site(a);
 	archive_round_advance(a);
 	if (a->totals.borrowed == 0) {
@@ -166,7 +166,7 @@ void archiver_tick(struct member_partition *p)
 	struct archiver *a = p->archiver;
 
 	if (a->archive != NULL && (a->site == 0 || clock_mono_ms() >= a->site_ms + SITE_CHECK_MS) &&
-	    registry_is_complete())
+	    registry_suits(REGISTRY_TO_READ))
 		read_site(a);
 	if (!is_keeper_checking(a))
 		a->checked_ms = clock_mono_ms();

@@ -166,7 +166,8 @@ class Web(jmap.Client):
         """The arguments of the responses to these JMAP calls."""
         responses = self.responses(*calls)
         for name, arguments, _ in responses:
-            if name == "error" and arguments["type"] in TEMPORARY_JMAP:
+            errors = [arguments] if name == "error" else (arguments.get("notCreated") or {}).values()
+            if any(error["type"] in TEMPORARY_JMAP for error in errors):
                 raise Temporary(arguments)
             assert name != "error", responses
         return [arguments for _, arguments, _ in responses]

@@ -22,6 +22,8 @@ SERVICES = {"mupdate": ("mupdate", "admin"),
             "frontend": ("imap", "lmtp", "pop3", "sieve", "http", "api", "socketmap", "admin")}
 # These warnings outlast their cause, or wait for an operator. A test machine may also be short of space.
 LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed"}
+# Faults up to these durations only change the order of events.
+HARMLESS_MS = {"slow": 60, "chaos": 60, "delay": 20, "stall": 150, "cut": 150}
 
 
 def pauses():
@@ -41,8 +43,10 @@ def until_empty(find_obstacles, what, timeout=PATIENCE):
 
 
 def is_disturbed():
-    """Whether the scheduler has injected a fault so far."""
-    return bool(schedule.fired())
+    """Whether the scheduler has injected a fault so far that users or operators may notice."""
+    def is_harmless(kind, *fields):
+        return kind == "rare" or (kind in HARMLESS_MS and int(next(field for field in fields if field.isdigit())) <= HARMLESS_MS[kind])
+    return not all(is_harmless(*line.split()[0].split(",")) for line in schedule.fired())
 
 
 class Service(Daemon):
@@ -111,7 +115,7 @@ class PromiseCluster:
 
     def __init__(self, servers=PAIR_AND_SINGLE, frontends=2, **values):
         self.dir = scratch.directory("roost-promises.")
-        self.expected = set()  # error events that the test itself causes
+        self.commands = []
         users = f"{self.dir}/users"
         with open(os.open(users, os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
             f.writelines(scram_line(name, PASSWORD) for name in ("admin", "frontend", *servers))
@@ -174,16 +178,22 @@ class PromiseCluster:
         excused = (-signal.SIGKILL, 1) if is_disturbed() else ()
         found = [f"{daemon.name} ended with {code}" for code in daemon.exits if code not in excused]
         for line in daemon.text().splitlines() if daemon.supervisor else ():
-            error = re.match(r"\S+ error (\S+)", line)
-            if re.search("Sanitizer|runtime error:|ssertion", line) or (error and error[1] not in self.expected and not is_disturbed()):
+            if re.search("Sanitizer|runtime error:|ssertion", line) or (re.match(r"\S+ error ", line) and not is_disturbed()):
                 found.append(f"{daemon.name}: {line}")
         return found
 
     def run(self, *words, text="", at=None):
         """A command, with the configuration of the administrator or of the daemon AT."""
-        done = subprocess.run([ROOST, *words, "-C", (at or self.tools).config], input=text, capture_output=True, text=True, timeout=PATIENCE, check=False)
+        process = scratch.popen([ROOST, *words, "-C", (at or self.tools).config], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.commands.append(process)
+        output = process.communicate(text, PATIENCE)
+        done = subprocess.CompletedProcess(words, process.returncode, *output)
         assert done.returncode >= 0 or done.returncode == -signal.SIGKILL, f"a command has crashed: {done}"
         return done
+
+    def kill_commands(self):
+        for process in self.commands:
+            process.kill()
 
     def health(self):
         """What `roost status` reports, or None if it was killed."""

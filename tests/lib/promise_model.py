@@ -22,8 +22,9 @@ class Ledger:
     """The messages that were offered. All versions of a model share it."""
 
     def __init__(self):
-        self.numbers = itertools.count(1)
-        self.owners, self.acknowledged = {}, set()  # by subject: the numbers of the accounts of which one may have it
+        self.numbers = itertools.count(10000)  # no subject is a part of another
+        self.owners = {}  # by subject: the numbers of the accounts of which one may have it
+        self.acknowledged, self.copied = set(), set()
 
     def __deepcopy__(self, _):
         return self

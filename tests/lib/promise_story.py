@@ -7,6 +7,7 @@ import itertools
 import json
 import random
 import re
+import shutil
 import signal
 import threading
 import time
@@ -40,17 +41,23 @@ def answer_to(question, model, frontend):
 
 
 class Story:
-    def __init__(self, cluster):
-        self.cluster, self.rng, self.numbers = cluster, random.Random(SEED), itertools.count(1)
+    def __init__(self, cluster, seed=SEED, is_brief=False):
+        """A brief story uses no API, and asks its questions only after the window."""
+        self.cluster, self.rng, self.is_brief, self.numbers = cluster, random.Random(seed), is_brief, itertools.count(1)
         self.model = Model()
         self.unacknowledged = None  # the model with a change whose outcome is unknown
         self.questions = {}  # all that any model has had, as an ordered set
+        self.last_questions = []  # about the last acknowledged change
         self.background = None  # what runs beside the present change
-        self.is_asking = False  # changes before the window only prepare the cluster
+        self.is_in_window = False  # changes before it only prepare the cluster
         self.has_outage = False  # the story itself has stopped a daemon
 
     def report(self, text):
         print(f"{time.monotonic():.3f} {text}")
+
+    def may_fail(self):
+        """Whether a temporary error has a cause."""
+        return self.has_outage or is_disturbed()
 
     # Questions.
 
@@ -77,6 +84,11 @@ class Story:
         wrong = self.wrong_answers(self.model, self.rng.sample(asked, len(asked)), may_be_temporary=True)
         assert not wrong, "\n".join(["a promise is broken", *wrong, f"the status is: {(self.cluster.health() or {}).get('headline')}"])
 
+    def check_refusal(self, error):
+        self.report(f"not acknowledged: {error}")
+        assert self.may_fail(), f"nothing has disturbed the cluster, but: {error}"
+        assert not FALSE_CAUSES.search(str(error)), f"a refusal names a false cause: {error}"
+
     def check_status_knows(self, questions):
         """After a change that was not acknowledged, frontends may disagree. If that lasts, the status must not say that all is well."""
         def disagreement():
@@ -91,7 +103,7 @@ class Story:
     def check_outcome(self):
         """The cluster must agree with one model. Only a temporary error, or a change that was not acknowledged, may need time."""
         models = [model for model in (self.unacknowledged, self.model) if model]
-        changed = self.differences(models[-1], models[0]) + self.differences(models[0], models[-1])
+        changed = self.differences(models[-1], models[0]) + self.differences(models[0], models[-1]) or self.last_questions
         sample = self.rng.sample(list(self.questions), min(SAMPLED_QUESTIONS, len(self.questions)))
 
         def disagreements():
@@ -114,17 +126,15 @@ class Story:
     @contextlib.contextmanager
     def faults(self, *more):
         """The window for faults. Afterwards the cluster must heal and agree with the model."""
-        self.is_asking = True
+        self.is_in_window = True
         with schedule.faults(*more) as window:
             try:
                 yield window
             except Temporary as error:
-                self.report(f"not acknowledged: {error}")
-                assert is_disturbed() or self.has_outage, f"nothing has disturbed the cluster, but: {error}"
-                assert not FALSE_CAUSES.search(str(error)), f"a refusal names a false cause: {error}"
+                self.check_refusal(error)
                 if self.unacknowledged:
                     self.check_status_knows(self.differences(self.model, self.unacknowledged))
-        self.is_asking = False
+        self.is_in_window = False
         self.cluster.heal()
         self.check_outcome()
 
@@ -137,9 +147,9 @@ class Story:
         with contextlib.ExitStack() as self.background:
             yield after
             self.model, self.unacknowledged = after, None
-            questions = self.differences(before, after) + [q for q in more_questions if q.expected(after) is not None]
-            if self.is_asking:
-                self.ask(questions)
+            self.last_questions = self.differences(before, after) + [q for q in more_questions if q.expected(after) is not None]
+            if self.is_in_window and not self.is_brief:
+                self.ask(self.last_questions)
 
     @contextlib.contextmanager
     def in_background(self, action):
@@ -166,7 +176,7 @@ class Story:
                 is_accepted = before.deliver(rng.choice(self.cluster.running_frontends()), name, after)
                 assert is_accepted in (bool(before.recipient(name)), bool(after.recipient(name))), f"mail for {name}: accepted is {is_accepted}"
         before, rng = self.model, random.Random(self.rng.random())
-        if self.is_asking:
+        if self.is_in_window:
             self.background.enter_context(self.in_background(deliver))
 
     @contextlib.contextmanager
@@ -179,6 +189,20 @@ class Story:
         daemon.start().wait_until_ready()
         self.report(f"{daemon.name} is ready")
         self.ask(self.differences(before, self.model) + [q for q in self.questions if q.expected(self.model) not in (None, False)])
+
+    @contextlib.contextmanager
+    def directory_lost(self):
+        """Early in the block, the mupdate server is killed and starts again without its files."""
+        def lose():
+            time.sleep(delay)
+            mupdate.end(signal.SIGKILL)
+            shutil.rmtree(mupdate.values["configdirectory"])
+            mupdate.start()
+        mupdate, delay, self.has_outage = self.cluster.mupdate, self.rng.choice([0.003, 0.01, 0.03, 0.1]) * self.rng.uniform(1, 3), True
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            future = pool.submit(lose)
+            yield
+        future.result()
 
     def restart(self, daemon, signo=signal.SIGTERM):
         with self.down(daemon, signo):
@@ -215,7 +239,7 @@ class Story:
 
     def administer(self, words, request, text=""):
         """Run the command with these WORDS, or send the equivalent REQUEST to the API."""
-        if self.is_asking and self.rng.random() < 0.4:
+        if self.is_in_window and not self.is_brief and self.rng.random() < 0.4:
             self.api(*request)
         else:
             self.command(*words, text=text)
@@ -252,21 +276,28 @@ class Story:
             self.start_traffic([name], model)
             self.administer(["user", "delete", name], ("DELETE", f"/users/{name}"))
 
-    def move(self, name):
-        """To the other server."""
+    def move(self, name, attempts=1):
+        """To the other server. An impatient operator makes several ATTEMPTS."""
         with self.change(f"move {name}", [Delivery(name), Mail(name)]) as model:
             account = model.accounts[name]
             account.server = next(server for server in self.cluster.servers if server != account.server)
             self.start_traffic([name], model)
-            self.administer(["user", "move", name, account.server], ("POST", f"/users/{name}/move", {"server": account.server}))
+            for attempts_left in reversed(range(attempts)):
+                try:
+                    return self.administer(["user", "move", name, account.server], ("POST", f"/users/{name}/move", {"server": account.server}))
+                except Temporary as error:
+                    if not attempts_left:
+                        raise
+                    self.check_refusal(error)
+                    time.sleep(self.rng.choice([0.01, 0.1, 1]))
 
     def fail_over(self, server):
         names = [name for name, account in self.model.accounts.items() if account.server == server]
         with self.change(f"fail over {server}", [q for q in self.questions if getattr(q, "name", "") in names]) as model:
             former = self.cluster.master(server)
             self.start_traffic(names, model)
-            self.administer(["failover", server], ("POST", f"/servers/{server}/failover"))
-            assert is_disturbed() or self.cluster.master(server) not in (None, former), "the other member does not serve"
+            self.administer(["failover", server], ("POST", f"/servers/{server}/failover", {}))
+            assert self.cluster.master(server) not in (None, former) or is_disturbed(), "the other member does not serve"
 
     def set_password(self, name):
         with self.change(f"new password for {name}") as model:
@@ -290,7 +321,7 @@ class Story:
     def add_alias(self, alias, name):
         with self.change(f"alias {alias} for {name}") as model:
             model.aliases[alias] = model.accounts[name].number
-            self.administer(["alias", "add", address_of(alias), name], ("POST", "/aliases", {"alias": address_of(alias), "targets": [name]}))
+            self.administer(["alias", "add", address_of(alias), name], ("POST", "/aliases", {"address": address_of(alias), "targets": [name]}))
 
     def delete_alias(self, alias):
         with self.change(f"delete the alias {alias}") as model:
@@ -316,7 +347,7 @@ class Story:
         with self.change(f"{name} is in {group}: {is_member}") as model:
             (model.groups[group].add if is_member else model.groups[group].remove)(model.accounts[name].number)
             self.administer(["group", "add" if is_member else "remove", group, name],
-                            ("POST", f"/groups/{group}/members", {"users": [name]}) if is_member else ("DELETE", f"/groups/{group}/members/{name}"))
+                            ("POST", f"/groups/{group}/members", {"members": [name]}) if is_member else ("DELETE", f"/groups/{group}/members/{name}"))
 
     def in_folder(self, name, command, words):
         """The user's IMAP COMMAND, or the administrator's command with these WORDS."""

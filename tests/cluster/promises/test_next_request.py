@@ -93,7 +93,7 @@ def test_a_name_is_reused_after_a_move_and_a_failover(s):
 def test_members_miss_changes(s):
     s.create("ann", "backenda")
     with s.faults():
-        with s.down(s.rng.choice(s.cluster.servers["backenda"])):
+        with s.down(s.rng.choice(s.cluster.servers["backenda"]), s.rng.choice([signal.SIGTERM, signal.SIGKILL])):
             s.set_note("ann")
             s.create("bob", "backenda")
         with s.down(s.cluster.servers["backendb"][0], signal.SIGKILL):
@@ -109,3 +109,12 @@ def test_the_directory_restarts(small):
         small.add_alias("info", "ann")
         small.set_password("ann")
         small.create("bob", "backenda")
+
+
+def test_the_directory_is_lost_during_a_move():
+    with story({"backenda": 1, "backendb": 1}, frontends=1) as s:
+        s.create("ann", "backenda")
+        with s.faults():
+            with s.directory_lost():
+                s.move("ann", attempts=8)
+            s.move("ann", attempts=8)

@@ -32,6 +32,7 @@ struct mail_server {
 	struct indexer *indexers[PARTITIONS_MAX]; /* the host starts and stops them; NULL: no full-text index */
 	struct attachment_texts *attachment_texts[PARTITIONS_MAX]; /* likewise; may be NULL */
 	atomic_bool has_lasting_damage;                            /* a client_repair() has failed since the start */
+	atomic_bool keeps_server_entries; /* set by the host: its store has them until they are in the registry */
 };
 
 /* S is zeroed. STORES may be opened later. */

@@ -14,6 +14,7 @@ layer_sources += files(
   'part_reader.c',
   'prefetcher.c',
   'site_call.c',
+  'site_wait.c',
   'task_repair.c',
   'upload_pace.c',
   'watchers.c',

@@ -4,6 +4,8 @@
 #include "site_migration.h"
 
 #include "arena_grow.h"
+#include "catch_up.h"
+#include "change.h"
 #include "log.h"
 #include "private_entries.h"
 #include "registry.h"
@@ -36,6 +38,7 @@ static struct {
 	struct member_request request;
 	struct arena arena;
 	bool wants_scripts, wants_metadata, has_failed;
+	uint64_t applied_change;   /* the users' names in the store are those after this change */
 	struct stored_item *items; /* ordered by user */
 	size_t count, cap;
 	size_t next, reached; /* the first item of the current update, and of the one after it */
@@ -190,6 +193,19 @@ static size_t import_step(struct registry_txn *t, size_t i, size_t *bytes)
 	return i + 1;
 }
 
+/* Whether each user's name means the same account in T as in the store. */
+static bool have_names_stayed(struct registry_txn *t)
+{
+	const uint64_t last = change_last(t); /* the update depends on it */
+	struct change c = { .number = migration.applied_change };
+
+	while (c.number < last && change_after(t, c.number, &c)) {
+		if (c.kind != CHANGE_MOVE)
+			return false;
+	}
+	return true;
+}
+
 static bool import_batch(void *arg, struct registry_txn *t, struct fault *why)
 {
 	size_t i = migration.next, bytes = 0;
@@ -198,6 +214,8 @@ static bool import_batch(void *arg, struct registry_txn *t, struct fault *why)
 	/* Clients may already have changed what another member has migrated. */
 	if (migration.wants_metadata && registry_flag(site_table_head(t, &site_metadata), "migrated"))
 		return fault_set(why, FAULT_TRANSIENT, "the metadata has been migrated already");
+	if (migration.wants_metadata && !have_names_stayed(t))
+		return fault_set(why, FAULT_TRANSIENT, "a user has been renamed or deleted meanwhile");
 	migration.skipping = 0;
 	for (size_t steps = 0; i < migration.count && steps < BATCH_MAX_STEPS && bytes < BATCH_MAX_BYTES; steps++)
 		i = import_step(t, i, &bytes);
@@ -264,7 +282,8 @@ static bool has_kept_metadata(struct backend *b)
 
 	user_name_lower(bytes_of(b->server), &name);
 	has = home != NULL ? bytes_equal_nocase_str(bytes_of(home), b->server)
-	                   : roster_is_first_server(b->role->roster, buffer_bytes(&name));
+	                   : !roster_is_joining(b->role->roster) &&
+	                             roster_is_first_server(b->role->roster, buffer_bytes(&name));
 	buffer_fini(&name);
 	return has;
 }
@@ -283,10 +302,14 @@ static void migrate_if_due(void *arg)
 	registry_end(&t);
 	if (!migration.wants_scripts && site_metadata_is_migrated())
 		timer_stop(migration.timer);
-	migration.wants_metadata = !site_metadata_is_migrated() && has_kept_metadata(b);
+	atomic_store(&b->mail.keeps_server_entries, has_kept_metadata(b));
+	migration.wants_metadata = !site_metadata_is_migrated() && atomic_load(&b->mail.keeps_server_entries);
 	if (!are_kept || !(migration.wants_scripts || migration.wants_metadata) || !registry_is_current() ||
 	    !backend_may_serve(b))
 		return;
+	if (migration.wants_metadata && !catch_up_is_idle(b->catch_up))
+		return;
+	migration.applied_change = catch_up_cursor(b->catch_up);
 	migration.is_running = true;
 	loop_hold(b->role->home);
 	migration.barrier = (struct intent){ .op = INTENT_BARRIER };

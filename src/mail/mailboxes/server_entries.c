@@ -148,6 +148,20 @@ uint64_t server_entries_usage(const struct config *config, struct bytes user, st
 	return size;
 }
 
+bool server_entries_are_readable(const struct mail_user *u, struct bytes name)
+{
+	struct registry_txn *t = registry_read();
+	bool are_readable;
+
+	if (registry_flag(site_table_head(t, &site_metadata), "migrated"))
+		are_readable = !registry_has_failed(t, NULL);
+	else
+		are_readable = !accounts_are_kept(t) || atomic_load(&u->server->keeps_server_entries) ||
+		               bytes_equal_str(name, METADATA_EVENT_SCRIPT);
+	registry_end(&t);
+	return are_readable;
+}
+
 /* ---- changing ---- */
 
 struct entries_change {

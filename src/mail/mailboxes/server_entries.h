@@ -21,6 +21,9 @@ void server_entries_each(struct server_entries *e, bool is_private, server_entry
 /* For struct user_limits: the size of a user's private entries. Any thread. */
 uint64_t server_entries_usage(const struct config *config, struct bytes user, struct bytes mailbox);
 
+/* Whether this server can tell that an entry is missing: its store is the one that keeps them, or its copy of the
+ * registry has them all. A site_wait_fn; NAME is that of the only entry that is wanted, or empty. */
+bool server_entries_are_readable(const struct mail_user *u, struct bytes name);
 /* Whether a change of these entries belongs in the registry, perhaps after waiting for the migration. */
 bool server_entries_are_the_sites(const struct mail_entry *entries, size_t count);
 /* As mail_metadata_set(), after its checks. Errors: LIMIT, UNAVAILABLE. */

@@ -1,8 +1,13 @@
 /* CREATE (RFC 3501 section 6.3.3; RFC 6154 section 3). */
+#include <string.h>
+
 #include "answer.h"
 #include "dispatch.h"
+#include "inbox_audit.h"
 #include "mail_mailbox.h"
 #include "placement.h"
+#include "registry.h"
+#include "site_wait.h"
 
 /* RFC 8474 section 4.1; where the mailbox is gone again already the answer does without. */
 static void add_mailbox_id(struct session *s)
@@ -23,17 +28,40 @@ static void add_mailbox_id(struct session *s)
 	buffer_fini(&internal);
 }
 
-static void mailbox_created(struct client *c, const struct mail_result *r)
+/* The directory makes an account for each new INBOX, unless the cluster keeps none. */
+static bool has_account_arrived(const struct mail_user *u, struct bytes inbox)
+{
+	struct registry_txn *t = registry_read();
+	struct account account;
+	const bool has = !accounts_are_kept(t) ||
+	                 (account_of_inbox(t, (const struct backend *)u->server, inbox, &account) &&
+	                  account.state != ACCOUNT_EMPTY);
+
+	registry_end(&t);
+	return has;
+}
+
+/* The mailbox exists even if the wait for its account has failed. */
+static void answer_created(struct client *c, const struct mail_result *r)
 {
 	struct session *s = (struct session *)c;
 
-	if (r->error.code == MAIL_OK) {
-		(void)answer_ok(s->cmd, "made");
-		add_mailbox_id(s);
-	} else {
-		(void)answer_error(s, s->cmd, &r->error);
-	}
+	(void)answer_ok(s->cmd, r->error.code == MAIL_OK ? "made" : "made; the user's account follows later");
+	add_mailbox_id(s);
 	session_resume(s, CMD_DONE);
+}
+
+static void mailbox_created(struct client *c, const struct mail_result *r)
+{
+	struct session *s = (struct session *)c;
+	const struct bytes *name = s->cmd->state;
+
+	if (r->error.code != MAIL_OK)
+		answer_change(c, r);
+	else if (names_is_user_root(*name))
+		site_wait(&s->user, has_account_arrived, *name, answer_created);
+	else
+		answer_created(c, r);
 }
 
 enum cmd_step cmd_create(struct session *s, struct command *cmd)
@@ -44,6 +72,7 @@ enum cmd_step cmd_create(struct session *s, struct command *cmd)
 		return answer_no(cmd, "CANNOT", "no such server or partition here; a frontend reaches other servers");
 	if (!session_name(s, cmd, cmd->c.mailbox, &m.name))
 		return CMD_DONE;
+	cmd->state = memcpy(arena_alloc(&cmd->arena, sizeof(m.name)), &m.name, sizeof(m.name));
 	mail_create(&s->user, &m, mailbox_created);
 	return CMD_WANT_COMMIT;
 }

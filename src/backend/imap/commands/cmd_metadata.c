@@ -14,6 +14,8 @@
 #include "metadata.h"
 #include "metadata_cyrus.h"
 #include "metadata_pattern.h"
+#include "server_entries.h"
+#include "site_wait.h"
 
 /* In the command's arena. */
 struct metadata_command {
@@ -30,6 +32,7 @@ struct metadata_command {
 	struct mail_entry *entries; /* that the command names */
 	struct bytes *targets;      /* internal names of the mailboxes to be changed */
 	size_t cap, done;
+	bool is_in_store; /* the current change is of the server's entries, and precedes their migration */
 };
 
 static void free_command(void *arg)
@@ -175,19 +178,44 @@ static enum cmd_step send_responses(struct session *s, struct command *cmd)
 	return CMD_DONE;
 }
 
+static void server_entries_arrived(struct client *c, const struct mail_result *r)
+{
+	struct session *s = (struct session *)c;
+
+	if (r->error.code == MAIL_OK)
+		session_resume(s, cmd_getmetadata(s, s->cmd));
+	else
+		answer_change(c, r);
+}
+
+/* Whether the command has to wait, because it would answer NIL for an entry that exists. */
+static bool awaits_server_entries(struct session *s, const struct command *cmd)
+{
+	const struct metadata_args *args = cmd->c.metadata;
+	const struct bytes name = args->count == 1 ? args->entries[0].name : BYTES_NONE;
+
+	if (cmd->c.mailbox.n > 0 || server_entries_are_readable(&s->user, name))
+		return false;
+	site_wait(&s->user, server_entries_are_readable, name, server_entries_arrived);
+	return true;
+}
+
 enum cmd_step cmd_getmetadata(struct session *s, struct command *cmd)
 {
 	struct store_view *v = session_view(s, cmd);
 	struct bytes internal;
 	acl_rights_t rights;
 	mailbox_id_t id;
-	bool ok = true;
+	bool ok = true, waits = false;
 
 	if (v == NULL)
 		return CMD_DONE;
-	if (!begin(s, cmd, v, send_responses)->is_walking && (ok = find(s, cmd, v, &id, &internal, &rights)))
+	if (!begin(s, cmd, v, send_responses)->is_walking && (ok = find(s, cmd, v, &id, &internal, &rights)) &&
+	    !(waits = awaits_server_entries(s, cmd)))
 		collect_rows(s, cmd, v, id, internal, cmd->c.mailbox);
 	store_view_close(&v);
+	if (waits)
+		return CMD_WANT_COMMIT;
 	return ok ? send_responses(s, cmd) : CMD_DONE;
 }
 
@@ -213,6 +241,11 @@ static void entries_changed(struct client *c, const struct mail_result *r)
 	struct metadata_command *j = s->cmd->state;
 	const enum mail_code code = r->error.code;
 
+	/* The migration has begun meanwhile, and may have read the store before this change. */
+	if (code == MAIL_OK && j->is_in_store && server_entries_are_the_sites(j->entries, s->cmd->c.metadata->count)) {
+		session_resume(s, s->state == SESSION_ENDING ? CMD_DONE : change_next(s, s->cmd));
+		return;
+	}
 	if (code == MAIL_OK && j->done == 0)
 		warn_of_idle_entries(s, r->intent->attribute.name, &r->intent->attribute.changes);
 	/* A mailbox may have been deleted since the pattern selected it. */
@@ -226,8 +259,10 @@ static void entries_changed(struct client *c, const struct mail_result *r)
 
 static enum cmd_step change_next(struct session *s, struct command *cmd)
 {
-	const struct metadata_command *j = cmd->state;
+	struct metadata_command *j = cmd->state;
 
+	j->is_in_store = j->targets[j->done].n == 0 &&
+	                 !server_entries_are_the_sites(j->entries, cmd->c.metadata->count);
 	mail_metadata_set(&s->user, j->targets[j->done], j->entries, cmd->c.metadata->count, entries_changed);
 	return CMD_WANT_COMMIT;
 }

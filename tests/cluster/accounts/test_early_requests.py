@@ -1,0 +1,71 @@
+"""Requests that arrive before a record has reached the registry, or before a daemon has its copy."""
+import pytest
+
+from imap_commands import must, refused
+from mupdate import Mupdate
+from registry import connect, writes_blocked
+from roost import Murder, status, wait_for
+from site_cluster import Site
+
+GET = 'GETMETADATA "" /private/comment'
+
+
+def test_a_new_inbox_has_its_account():
+    m = Murder(users=["ann", "bob"]).start()
+    try:
+        wait_for(lambda: status(m.first)["keeps_accounts"], "the cluster keeps accounts")
+        admin, records = m.raw().login("admin"), connect(m)
+        with writes_blocked(m.mupdate.values["configdirectory"] + "/registry-mupdate"):
+            assert "account follows later" in admin.cmd("CREATE user/ann")[1]
+        done = admin.cmd("CREATE user/bob")[1]
+        assert done.startswith("OK") and ("account follows later" in done or records.account("bob")["state"] == "active")
+    finally:
+        m.stop()
+
+
+@pytest.fixture
+def site():
+    """A frontend of an earlier release holds the accounts back, so backenda has the server's entries in its store."""
+    m = Site(("ann", "bob", "cleo"))
+    m.mupdate.start()
+    old = wait_for(lambda: Mupdate(m, "frontend"), "the mupdate server listens")
+    old.ok("XFRONTEND", "old", "127.0.0.1:1", "", "127.0.0.1:2")
+    for member in m.members.values():
+        member.start()
+    m.wait_until_ready()
+    m.add_frontend()
+    for user in "ann", "bob":
+        m.place(user, "backendb")
+        must(m.login(user), f'SETMETADATA "" (/private/comment "of {user}")')
+    old.close()
+    m.other = m.members["backendb1"]
+    yield m
+    m.stop()
+
+
+def begin_accounts(m):
+    wait_for(lambda: Mupdate(m, "admin").do("XFORGET", "old")[1].startswith("OK"), "the frontend is forgotten")
+    wait_for(lambda: status(m.other)["keeps_accounts"], "the cluster keeps accounts")
+
+
+def test_a_server_that_lacks_the_entries_does_not_deny_them(site):
+    ann = site.raw(site.other.imap).login("ann")
+    with writes_blocked(site.first.values["configdirectory"] + "/registry-backend"):
+        begin_accounts(site)
+        assert "UNAVAILABLE" in refused(ann, GET)
+    lines = wait_for(lambda: ann.cmd(GET)[0], "the entries are in the registry")
+    assert "of ann" in lines[0]
+
+
+def test_entries_follow_users_who_changed_while_their_server_was_down(site):
+    wait_for(lambda: site.record("daemon/backenda/backenda1"), "the directory knows that backenda is upgraded")
+    site.first.stop()
+    begin_accounts(site)
+    wait_for(lambda: site.record("name/ann") and site.record("name/bob"), "the users have accounts")
+    site.run("user", "rename", "ann", "cleo")
+    site.run("user", "delete", "bob")
+    site.first.start()
+    wait_for(lambda: (site.record("site/metadata") or {}).get("migrated"), "the entries are in the registry")
+    assert site.record("name/ann") is None and site.record("name/bob") is None
+    assert "of ann" in must(site.login("cleo"), GET)[0]
+    assert all("NIL" in must(site.login(user), GET)[0] for user in ("ann", "bob"))

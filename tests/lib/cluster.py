@@ -9,7 +9,6 @@ import signal
 import socket
 import subprocess
 
-import damage
 import scratch
 from disk import Disk
 from local import Lmtp
@@ -141,24 +140,16 @@ class Cluster:
             m.start()
         try:
             self.wait_in_sync()
-            wait_for(lambda: all(f.http("/readyz")[0] == 200 for f in self.frontends), "the frontends have the directory's list")
-            wait_for(lambda: self.imap("admin").close() or True, "the frontend serves", 30)
+            wait_for(lambda: all(d.http("/readyz")[0] == 200 for d in (*self.members, *self.frontends)), "all daemons are ready")
             for u in self.users:
                 c = self.imap("admin")
                 lines, done = c.cmd(f"CREATE user/{u}")
                 assert done.startswith("OK"), done
                 c.close()
-            wait_for(self.has_journaled_accounts, "the accounts are in the journal")
         except AssertionError as e:
             self.destroy()
             raise AssertionError(f"{e}\n{self.tails()}") from None
         return self
-
-    def has_journaled_accounts(self):
-        """A new site and a new account cause journal entries in the background. A disk fault that is meant for a command must not hit those."""
-        master = self.wait_in_sync()
-        records = ["site/scripts", "site/metadata", *(f"name/{u}" for u in self.users)]
-        return all(damage.find(master, record.encode()) for record in records) and master.status()["registry_journaled"]
 
     # Looking.
 

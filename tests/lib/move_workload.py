@@ -15,12 +15,12 @@ def start(backends=None, **more):
     m = Murder(users=PEOPLE, notes_logins=True, backends=backends or SERVERS, **more)
     m.mupdate.start()
     m.first.start()
-    wait_for(lambda: m.imap("admin"), "the first serves").logout()
+    m.wait_until_ready()
     for d in list(m.members.values())[1:]:
         d.start()
     wait_for(lambda: all(f'"format_level":{FORMAT_LEVEL}' in http(f"127.0.0.1:{d.admin}", "/status.json")[1].replace(" ", "")
                          for d in m.members.values()), "the format level is in force")
-    m.wait_until_reported()
+    m.wait_until_ready()
     m.add_frontend()
     return m
 

@@ -62,13 +62,12 @@ class Server(Murder):
         return self
 
     def place_users(self):
-        def create(user):
-            with self.imap("admin", member=self.master()) as c:
-                typ, text = c._simple_command("CREATE", "user/" + user, HOMES[user])
-            return typ == "OK" or b"ALREADYEXISTS" in text[0]
+        self.wait_until_ready()
         for user, home in HOMES.items():
             if "partition-" + home in self.master().values and user not in self.acknowledged:
-                wait_for(lambda: create(user), f"{user} is made")
+                with self.imap("admin", member=self.master()) as c:
+                    typ, text = c._simple_command("CREATE", "user/" + user, home)
+                assert typ == "OK", text
                 self.acknowledged[user] = []
         self.deliver()
 

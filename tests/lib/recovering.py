@@ -54,7 +54,7 @@ class Site:
 
     def create(self, user, where="backenda", *subjects):
         """An INBOX with these messages, once it has its account. Returns the account's id."""
-        wait_for(lambda: self.at("admin").cmd(f"CREATE user/{user} {where}")[1].startswith("OK"), f"{user} can be created")
+        must(self.at("admin"), f"CREATE user/{user} {where}")
         for subject in subjects:
             append(self.at(user), "INBOX", subject)
         return wait_for(lambda: (a := self.account(user)) and a["state"] == "active" and a["id"], f"{user} has an account")

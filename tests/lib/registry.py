@@ -5,7 +5,7 @@ import ctypes.util
 import json
 
 from mupdate import Mupdate
-from roost import PASSWORD, wait_for
+from roost import PASSWORD, status, wait_for
 
 
 class Registry(Mupdate):
@@ -71,6 +71,14 @@ def wait_for_copies(m, user=None):
     with contextlib.closing(connect(m)) as r:
         wait_for(lambda: user is None or r.account(user), f"{user} has an account")
         wait_for(lambda: r.ask("XREGWAIT") == "done", "all daemons have the records")
+
+
+def wait_until_journaled(m, master, *users):
+    """A new site and the accounts of USERS cause journal entries in the background. This is for tests that count entries or fail a write."""
+    with contextlib.closing(connect(m)) as r:
+        wait_for(lambda: all(r.get(f"site/{table}") for table in ("scripts", "metadata")) and all(map(r.account, users)), "the site has its records")
+        records = r.count()
+    wait_for(lambda: (page := status(master))["registry"]["records"] >= records and page["registry_journaled"], "the records are in the journal")
 
 
 @contextlib.contextmanager

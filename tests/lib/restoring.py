@@ -23,7 +23,7 @@ class World:
                 wait_for(lambda name=name: self.m.is_master(name), f"{name} serves")
         for name in "backenda1", "backendb1":
             wait_for(lambda name=name: status(self.m.members[name])["format_level"] >= FORMAT_LEVEL, f"{name} may keep what is deleted")
-        self.m.wait_until_reported()
+        self.m.wait_until_ready()
         self.front = self.m.add_frontend(naming)
         self.admin = self.at("admin")
         must(self.admin, "CREATE user/fred backenda")

@@ -5,7 +5,6 @@ What a daemon logs goes to DIR/NAME.log. A test that ends with an error-level ev
 """
 import base64
 import fcntl
-import contextlib
 import hashlib
 import hmac
 import imaplib
@@ -256,18 +255,6 @@ def kill_together(*daemons):
         d.kill()
 
 
-@contextlib.contextmanager
-def account_written(page):
-    """For the creation of an INBOX at the master whose status PAGE returns. The new account causes a few journal entries in the background,
-    which must not disturb a test that counts entries or slows the disk. Where the cluster keeps no accounts, nothing is awaited."""
-    before = page()
-    yield
-    if before.get("keeps_accounts") and before.get("role") == "master":
-        with contextlib.suppress(AssertionError):  # a test may have filled the disk, or cut off the directory
-            # An account has two records, and the history may add one meanwhile.
-            wait_for(lambda: (now := page())["registry"]["records"] >= before["registry"]["records"] + 2 and now["registry_journaled"], "the account", 10)
-
-
 class Murder:
     """A mupdate server and backends. BACKENDS: {"backenda": ["backenda1"]}: members by server."""
 
@@ -337,37 +324,29 @@ class Murder:
         for m in self.members.values():
             m.start()
         try:
-            rivals = [n for n in next(iter(self.servers.values()))[1:] if n in self.members]  # one of them may be faster than the first
-            wait_for(lambda: self.imap("admin", member=next((self.members[n] for n in rivals if self.is_master(n)), None)), "the backend serves").logout()
-            wait_for(lambda: all(any(n in self.members and self.is_master(n) for n in names) for names in self.servers.values()), "all servers serve")
-            self.wait_until_reported()
+            self.wait_until_ready()
         except AssertionError as e:
             for d in [*self.members.values(), self.mupdate]:
                 d.kill()
             raise AssertionError(f"{e}\n{self.first.tail()}\n{self.mupdate.tail()}") from None
         return self
 
-    def wait_until_reported(self):
-        """A new master serves before it has the registry and has reported its mailboxes, but refuses some commands until then."""
-        def reported():
-            return {server for d in self.directories() for server in re.findall(r"directory\.server\.told .*server=(\S+)", d.text()[d.said:])}
-        started = {d.values["servername"].lower() for d in self.members.values() if d.process}
-        is_logged = self.mupdate.values.get("log_level", "info") in ("debug", "info")
-        if is_logged and all(d.executable == ROOST for d in (self.mupdate, *self.members.values())):
-            wait_for(lambda: reported() >= started, f"{started} have reported their mailboxes")
-
-    def directories(self):
-        return [self.mupdate]
+    def wait_until_ready(self):
+        """Until each server that has a running member has a master that is ready."""
+        def is_ready_master(name):
+            return name in self.members and self.is_master(name) and http(f"127.0.0.1:{self.members[name].admin}", "/readyz")[0] == 200
+        for server, names in self.servers.items():
+            if any(self.members[n].process for n in names if n in self.members):
+                wait_for(lambda: any(map(is_ready_master, names)), f"the master of {server} is ready")
 
     def start_pair(self):
         """Start the two members there are one after the other, so that the first is master, until both are in sync; and make fred."""
         one, two = self.members.values()
         self.mupdate.start()
         one.start()
-        wait_for(lambda: self.imap("admin"), "the first serves").logout()
+        self.wait_until_ready()
         two.start()
         wait_for(lambda: len(json.loads(http(f"127.0.0.1:{one.admin}", "/status.json")[1] or "{}")["in_sync"].split()) == 2, "in sync")
-        self.wait_until_reported()
         self.create_user("fred")
 
     def is_master(self, name):
@@ -394,9 +373,8 @@ class Murder:
 
     def create_user(self, name):
         c = self.imap("admin")
-        with account_written(lambda: status(self.first)):
-            typ, data = c.create("user/" + name)
-            assert typ == "OK", data
+        typ, data = c.create("user/" + name)
+        assert typ == "OK", data
         c.logout()
 
     def raw(self, port=None):

@@ -20,7 +20,7 @@ class Server(Murder):
             "mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate_port, "mupdate_authname": "frontend",
             "mupdate_password": PASSWORD, "log_level": "info"})
         os.mkdir(self.dir + "/front1")
-        for key in ("imap", "lmtp"):
+        for key in ("imap", "lmtp", "admin"):
             setattr(self.front, key, free_port())
             self.front.values[key + "_listen"] = f"127.0.0.1:{getattr(self.front, key)}"
 
@@ -29,12 +29,13 @@ class Server(Murder):
         self.mupdate.start()
         for m in members or (self.first,):
             m.start()
-        wait_for(self.master, "a member is master", 30)
-        self.wait_until_reported()
+        self.wait_until_ready()
         self.front.start()
-        wait_for(lambda: self.imap("admin"), "the frontend serves", 30).logout()
-        for u in USERS:
-            wait_for(lambda: self.imap("admin").create("user/" + u)[0] == "OK", f"{u} is created")
+        wait_for(lambda: http(self.front.values["admin_listen"], "/readyz")[0] == 200, "the frontend is ready")
+        with self.imap("admin") as c:
+            for u in USERS:
+                typ, text = c.create("user/" + u)
+                assert typ == "OK", text
         return self
 
     def imap(self, user, password=PASSWORD, member=None, mailbox=None):

@@ -169,8 +169,7 @@ class Site(LocalMurder):
     def heal(self):
         while self.down:
             self.revive(self.down.pop(0))
-        wait_for(lambda: all(self.http(f["admin"], "/readyz")[0] == 200 and self.own_status(f["name"])["registry"]["current"] for f in self.info["frontends"]),
-                 "the frontends are ready", PATIENCE)
+        wait_for(lambda: all(self.http(f["admin"], "/readyz")[0] == 200 for f in self.info["frontends"]), "the frontends are ready", PATIENCE)
         for server in SERVERS:
             self.wait_master(server)
         wait_for(lambda: self.ask("user", "jobs")["jobs"] == [], "no job is left", PATIENCE)

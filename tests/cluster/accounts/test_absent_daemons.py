@@ -64,7 +64,7 @@ def test_an_old_inbox_without_a_stamp_is_not_renamed_but_quarantined():
     try:
         for d in s.m.mupdate, s.a, s.b:
             d.start()
-        s.m.wait_until_reported()
+        s.m.wait_until_ready()
         s.front = s.m.add_frontend()
         must(s.at("admin", s.a), "CREATE user/ann")
         append(s.at("ann", s.a), "INBOX", "old")
@@ -95,7 +95,7 @@ def test_a_folder_in_conflict_is_renamed_at_its_master(s):
     must(s.at("admin"), "CREATE user/ann/Work backenda")
     append(s.at("ann"), "Work", "old")
     forget(s, s.a)
-    wait_for(lambda: s.at("ann").cmd("CREATE Work")[1].startswith("OK"), "the folder is created again")
+    must(s.at("ann"), "CREATE Work")
     append(s.at("ann"), "Work", "new")
     s.a.start()
     wait_for(lambda: status(s.a).get("contested"), "the name is contested")
@@ -117,10 +117,9 @@ def test_sessions_of_a_frozen_frontend_do_not_outlive_their_user(s):
     try:
         s.m.mupdate.stop()  # the frontend's connection would otherwise buffer the job
         s.m.mupdate.start()
-        s.m.wait_until_reported()
+        wait_for(lambda: s.m.mupdate.text()[s.m.mupdate.said:].count("directory.server.told") >= 2, "both servers are back")
         must(s.at("admin", s.a), "DELETE user/ann")
-        wait_for(lambda: s.at("admin", s.a).cmd("CREATE user/ann")[1].startswith("OK"), "the name is used again")
-        wait_for(lambda: s.account("ann"), "the new user has an account")
+        must(s.at("admin", s.a), "CREATE user/ann")
         append(s.at("ann", s.a), "INBOX", "secret")
         busy.send("a SELECT INBOX\r\nb FETCH 1 BODY[]\r\n")
     finally:

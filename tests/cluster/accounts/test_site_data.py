@@ -25,8 +25,7 @@ def site():
     old.ok("XFRONTEND", "old", "127.0.0.1:1", "", "127.0.0.1:2")
     for member in m.members.values():
         member.start()
-    wait_for(lambda: all(map(m.is_master, m.members)), "both servers serve")
-    m.wait_until_reported()
+    m.wait_until_ready()
     m.add_frontend({"imap_max_literal": "1M"})
     m.place("fred", "backenda")
     m.place("mary", "backendb")

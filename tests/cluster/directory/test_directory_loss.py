@@ -107,7 +107,9 @@ def test_an_empty_directory_learns_all(murder, late):
         if late != "nobody":
             m.kill(name, signal.SIGSTOP)
         m.revive("mupdate")
-        time.sleep(0.6)  # the others come meanwhile
+        others = [n for n in ("frontend1", *m.member_names("backenda"), *m.member_names("backendb")) if n != name]
+        wait_for(lambda: m.own_status("mupdate")["sessions"] >= len(others) and all(m.own_status(n)["registry"]["current"] for n in others),
+                 "the others have connected")
         if late != "nobody":
             m.kill(name, signal.SIGCONT)
         settles(m, before)

@@ -300,9 +300,6 @@ class SharedMurder(Murder):
             # Each its own first, so that they are connected to different ones.
             m.values["mupdate_server"] = " ".join(both[i:] + both[:i])
 
-    def directories(self):
-        return [self.mupdate, self.second]
-
     def start(self):
         """backenda1 first, so that it is master."""
         self.second.start()

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from fixtures import own_murder as m  # noqa: F401
 from imap_commands import must
+from registry import wait_until_journaled
 from roost import Murder, wait_for
 
 
@@ -58,6 +59,7 @@ def test_claims_share_commits():
     m = Murder(users=["fred"], limits={"journal_segment_size": "1M"}).start()
     try:
         m.create_user("fred")
+        wait_until_journaled(m, m.first, "fred")
         c, rounds = m.raw().login("fred"), 40
         first, began = wait_for(m.first.applied, "the index is read"), time.monotonic()
         for _ in range(rounds):

@@ -1,11 +1,10 @@
 """What goes on while something is away: the directory, a whole server, a client's backend."""
 import signal
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from local import Lmtp, LocalMurder
-from outages import MESSAGE, deliver, server_of
+from outages import MESSAGE, assert_no_takeover, deliver, server_of
 from roost import NO_WAIT_FOR_MASTER_S, wait_for
 
 
@@ -40,7 +39,7 @@ def test_mail_goes_on_without_the_directory():
         old = m.master(where)
         m.kill(old)
         other = next(n for n in m.member_names(where) if n != old)
-        time.sleep(3)  # three leases, in which nothing may happen
+        assert_no_takeover(lambda: m.own_status(other), 3)  # three leases
         assert m.http(m.daemon(other)["admin"], "/role")[0] == 503
         m.revive("mupdate")
         wait_for(lambda: m.master(where) == other, "the partner takes over once the directory is back", 30)

@@ -158,7 +158,7 @@ def test_sending_continues_without_the_directory(m, new_sender):
         assert Submission(m.second, name).send(3) == "sent"
     finally:
         m.mupdate.start()
-        m.wait_until_reported()
+        wait_for(lambda: m.mupdate.text()[m.mupdate.said:].count("directory.server.told") >= len(m.servers), "all servers have reported again")
         wait_for(lambda: all(status(d)["registry"]["current"] for d in [*m.frontends, *m.members.values()]), "all daemons are back")
     m.wait_for_count(name, 7)
     assert Submission(m.second, name).send() == LIMITED

@@ -83,7 +83,7 @@ def test_mail_is_deferred_until_its_recipient_gets_some(m):
     assert "1 recipient is being deferred by frontend1: 451" in wait_problems(m.first, ("mail_deferred", "murder"))["mail_deferred", "murder"]
     assert m.roost("status", "--check").returncode == 1
     directory.ok("DELETE", "user.fred")
-    wait_for(lambda: admin.create("user/fred")[0] == "OK", "the name is free")
+    assert admin.create("user/fred")[0] == "OK"
     wait_for(lambda: deliver("fred")[0] == 250, "fred gets mail")
     wait_problems(m.first)
 

@@ -5,10 +5,10 @@ ROOST_SEED replays a seed.
 import random
 import shutil
 import threading
-import time
 
 from load import USERS, Load, check
 from relay import Relay
+from outages import assert_no_takeover
 from roost import SEED, free_port, http, wait_for
 from server import Server
 
@@ -139,7 +139,7 @@ def test_a_remote_member_costs_nobody_anything():
         s.dumps_equal(two, three)
         wait_for(lambda: s.in_sync() == {"backenda2"}, "the partner is alone")
         two.kill()
-        time.sleep(3)  # three leases
+        assert_no_takeover(lambda: s.status(three), 3)  # three leases
         assert s.master() is None and http(f"127.0.0.1:{three.admin}", "/role") == (503, "replica\n")
         # Both are gone for good: what it has, in the name of who was in sync last, is the server.
         three.stop()

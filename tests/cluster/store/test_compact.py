@@ -8,23 +8,16 @@ import scratch
 from full_disk import LARGE, Server
 from imap_commands import must
 from local import Lmtp
-from registry import connect, wait_for_copies
+from registry import wait_until_journaled
 from roost import FORMAT_LEVEL, ROOST, Murder, status, wait_for
 from tools import run_on
-
-
-def wait_until_quiet(m):
-    """A journal entry that follows a compaction takes the reserved space again."""
-    wait_for_copies(m, "fred")
-    records = connect(m).count()
-    wait_for(lambda: (page := status(m.first))["registry"]["records"] >= records and page["registry_journaled"], "the account is in the journal")
 
 
 def start_cluster():
     m = Murder(backends={"backenda": ["backenda1", "backenda2"]}, partitions=["fast"], limits={"journal_segment_size": "4M"})
     m.start_pair()
     wait_for(lambda: all(page["format_level"] == FORMAT_LEVEL for page in status(m.first)["partitions"].values()), "the level is in force")
-    wait_until_quiet(m)
+    wait_until_journaled(m, m.first, "fred")  # an entry that follows a compaction takes the reserved space again
     return m
 
 
@@ -98,7 +91,7 @@ def test_full_disk(small_disk):
     disk = small_disk("24M")
     with Server(1, [disk], expunge_delay=0, search_index="no") as s:
         s.m.expect_event("store.index.no_room")
-        wait_until_quiet(s.m)
+        wait_until_journaled(s.m, s.m.first, "fred")
         s.deliver(LARGE, 5)
         c = s.m.raw().login("fred")
         must(c, "SELECT INBOX")

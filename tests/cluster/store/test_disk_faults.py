@@ -16,11 +16,20 @@ from roost import ROOT, wait_for
 MESSAGE = "Subject: x\r\n\r\nbody\r\n"
 
 
+def start_quiet(**options):
+    """A new site and a new account cause journal entries in the background. A disk fault that is meant for a command must not hit those."""
+    def is_quiet():
+        master = c.wait_in_sync()
+        return all(damage.find(master, key) for key in (b"site/scripts", b"site/metadata", b"name/fred")) and master.status()["registry_journaled"]
+    c = Cluster(["fred"], **options).start()
+    wait_for(is_quiet, "the account is in the journal")
+    return c
+
+
 @pytest.fixture
 def alone():
     """A server of one member, so that nobody else has what it loses."""
-    c = Cluster(["fred"], members=1)
-    c.start()
+    c = start_quiet(members=1)
     yield c
     problems = c.stop()
     assert not problems, "\n".join([*problems, c.interleaved()])
@@ -173,8 +182,7 @@ def calls_of(path):
 def test_a_large_message_on_a_slow_disk_costs_no_master():
     """The disk takes it for longer than one that hangs may, at some megabytes each second."""
     lease_ms = 1000  # with a shorter one a busy machine changes masters by itself
-    c = Cluster(["fred"], lease_ms=lease_ms)
-    c.start()
+    c = start_quiet(lease_ms=lease_ms)
     try:
         master = c.wait_in_sync()
         message, delay_s = b"Subject: x\r\n\r\n" + (b"x" * 78 + b"\r\n") * 400_000, 10 * lease_ms // 1000 + 1
@@ -193,8 +201,7 @@ def test_a_large_message_on_a_slow_disk_costs_no_master():
 def test_a_new_segment_on_a_slow_disk_costs_no_master():
     """Its file and its name need several syncs, and each of them takes longer than a lease."""
     lease_ms = 1000
-    c = Cluster(["fred"], lease_ms=lease_ms, journal_segment_size="1M")
-    c.start()
+    c = start_quiet(lease_ms=lease_ms, journal_segment_size="1M")
     try:
         master = c.wait_in_sync()
         segments = f"{master.values['partition-default']}/journal/*.seg"

@@ -6,6 +6,7 @@ import subprocess
 
 from full_disk import incompressible
 from local import Lmtp
+from registry import wait_until_journaled
 from roost import ROOST, Murder, kill_together, status, wait_for
 from tools import run
 
@@ -24,6 +25,7 @@ def pair(limits):
                limits={"journal_segment_size": "256K", "log_level": "info", "lease_ms": 3000, **limits})
     one, two = m.members.values()
     m.start_pair()
+    wait_until_journaled(m, one, "fred")  # the tests compare dumps and backups by their last entry
     return m, one, two
 
 

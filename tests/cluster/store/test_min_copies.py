@@ -5,6 +5,7 @@ import signal
 import pytest
 
 from local import Lmtp
+from registry import wait_until_journaled
 from roost import Murder, reload, send_signal, status, wait_for
 from tools import roost
 from watched import problems
@@ -30,6 +31,7 @@ def test_mail_is_deferred_from_the_moment_that_the_replica_stops(mode):
     m.start_pair()
     wait_for(lambda: status(master)["format_level"] > 0, "the format level is raised")
     assert deliver(m)[0] == 250
+    wait_until_journaled(m, master, "fred")
     before = status(master)["lsn"]
     send_signal(replica.process.pid, signal.SIGSTOP)
     with concurrent.futures.ThreadPoolExecutor() as pool:

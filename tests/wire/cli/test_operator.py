@@ -10,6 +10,7 @@ import pytest
 from full_disk import incompressible
 from imap_commands import ok
 from lmtp_commands import MESSAGE, deliver, say
+from registry import wait_until_journaled
 from roost import PASSWORD, ROOST, Murder, Raw, free_port, scram_line, wait_for
 
 
@@ -136,6 +137,7 @@ def own():
         made.append(m)
         m.start()
         m.create_user("fred")
+        wait_until_journaled(m, m.first, "fred")  # the tests compare dumps
         return m
     yield make
     for m in made:

@@ -3,7 +3,8 @@ import imaplib
 import subprocess
 
 from fixtures import own_murder as m  # noqa: F401
-from roost import PASSWORD, ROOST, Murder, account_written, status, wait_for
+from registry import wait_until_journaled
+from roost import PASSWORD, ROOST, Murder, wait_for
 from tools import write_admin_config
 
 FOLDERS = 450  # more than are asked for at once
@@ -31,9 +32,8 @@ def imap(m, user):
 def test_users_of_a_lost_server_begin_again_on_another(m):
     admin = imap(m, "admin")
     lost = m.members["backenda1"]
-    wait_for(lambda: status(lost)["keeps_accounts"], "the cluster keeps accounts")
-    with account_written(lambda: status(lost)):
-        assert admin.create("user/olga backenda")[0] == "OK"
+    assert admin.create("user/olga backenda")[0] == "OK"
+    wait_until_journaled(m, lost, "olga")  # only an INBOX with its account's stamp is known to be old later
     assert admin.create("user/piet backendab")[0] == "OK"
     olga = imap(m, "olga")
     for i in range(FOLDERS):
@@ -49,7 +49,7 @@ def test_users_of_a_lost_server_begin_again_on_another(m):
     assert r.returncode == 0 and r.stdout == f"{FOLDERS + 1} mailboxes of backenda are forgotten\n", r
     assert roost(m, "mailbox", "list").stdout.split("\t")[:2] == ["user.piet", "backendab!default"]
     admin = imap(m, "admin")
-    wait_for(lambda: admin.create("user/olga")[0] == "OK", "she has an INBOX again")
+    assert admin.create("user/olga")[0] == "OK"
     assert "backendab!" in roost(m, "mailbox", "find", "user.olga").stdout
     assert imap(m, "olga").select("INBOX")[1] == [b"0"]
     # The machine was not lost after all. Its copy of the account is the older one.

@@ -124,7 +124,7 @@ def test_it_counts_for_no_quota(session, admin):
         ok(admin.cmd(f"RENAME {name} {name[8:-9]}"))
     ok(admin.cmd("SETQUOTA user/fred ()"))
     for name in ("Work/Sub", "Work"):
-        wait_for(lambda name=name: c.cmd(f"DELETE {name}")[1].startswith("OK"), "the frontend knows it")
+        ok(c.cmd(f"DELETE {name}"))
 
 
 def test_sessions_hear_of_a_deletion(session, admin):

@@ -5,7 +5,7 @@ import time
 import pytest
 
 from imap_commands import fill, ok
-from roost import processor_time
+from roost import processor_time, wait_for
 
 DAY = 86400
 
@@ -48,7 +48,7 @@ def test_the_time_of_saving_is_not_the_internal_date(c):
     assert "1-Jan-2001" in ok(c.cmd("FETCH 3 INTERNALDATE"))[0]
     first = savedate(c, 1)
     assert abs(first - now) < 120
-    time.sleep(1.1)  # the times have seconds
+    wait_for(lambda: time.time() > first + 1.02, "the next second has begun, also by a coarse clock")
     ok(c.cmd("COPY 1 Box"))
     ok(c.cmd("NOOP"))
     assert savedate(c, 4) > first and savedate(c, 1) == first

@@ -491,7 +491,7 @@ def losing():
         m.create_user("fred")
         sessions = [m.raw(m.frontends[0].imap).login(u) for u in ("admin", "fred", "fred")]
         a, c, d = sessions
-        wait_for(lambda: a.cmd("CREATE team backendb")[1].startswith("OK"), "the other server takes mailboxes")
+        ok(a.cmd("CREATE team backendb"))
         ok(a.cmd("SETACL team fred lrswipkxtea"))
         ok(d.cmd("CREATE misc"))
         yield m, a, c, d

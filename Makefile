@@ -9,6 +9,7 @@
 # make format   lay the C sources out as .clang-format says
 # make threads  daemons with the thread sanitizer
 # make simulate the simulators, with more schedules than make test-all has time for
+# make explore  search for races under the deterministic scheduler for SECONDS (1800), with SEED (a new one)
 # make torture  hurt a murder under load for SECONDS (1800), with SEED (a new one), then check everything
 # make unnoticed: 200 mail clients live through 120 lost masters, with SEED, and must not notice
 # make year     renames, moves, deletions, restores and kills for SECONDS (1800), with SEED, checked against a model
@@ -19,7 +20,7 @@ MESON_FLAGS ?=
 RUN_DIR ?= $(HOME)/roost-murder
 PYTEST = /usr/bin/python3 -m pytest
 
-.PHONY: all deps deps-build deps-test run install uninstall deb test test-all check test-site threads simulate lint format torture unnoticed year bench clean
+.PHONY: all deps deps-build deps-test run install uninstall deb test test-all check test-site threads simulate explore lint format torture unnoticed year bench clean
 
 # A newer compiler's warnings must not stop a user's build. In the builds of the tests they are errors.
 all: deps-build
@@ -79,6 +80,9 @@ format: deps-test
 	@git ls-files -z '*.[ch]' | xargs -0 clang-format -i
 
 SECONDS ?= 1800
+explore: deps-test
+	@tests/run-all explore --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(TESTS)
+
 torture: deps-test all
 	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/torture.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED))
 

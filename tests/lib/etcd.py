@@ -6,6 +6,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
+import schedule
 import scratch
 from mupdate import Mupdate
 from roost import PASSWORD, Daemon, free_port, http, scram_line, send_signal, wait_for
@@ -14,6 +15,7 @@ from roost import PASSWORD, Daemon, free_port, http, scram_line, send_signal, wa
 class Etcd:
     def __init__(self, nodes=3, tls=None, options=()):
         """TLS: certificate and key files, for clients. OPTIONS of etcd's command line."""
+        schedule.require_real_time("a seed does not repeat a run of etcd")
         self.options = list(options)
         self.dir = scratch.directory("roost-etcd.")
         self.tls = tls

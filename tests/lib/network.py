@@ -14,6 +14,7 @@ import subprocess
 import threading
 import time
 
+import schedule
 import scratch
 from relay import Relay
 from roost import free_port
@@ -61,6 +62,7 @@ def has_ipv6():
 
 def own_address():
     """An address of this machine that is not loopback; None if it has none."""
+    schedule.require_real_time("this test needs an address beside loopback")
     words = subprocess.run(["hostname", "-I"], capture_output=True, text=True).stdout.split()
     return next((word for word in words if "." in word), None)
 
@@ -97,6 +99,7 @@ class Namespaces(Network):
     kind = "namespaces"
 
     def __init__(self, nodes):
+        schedule.require_real_time("TCP between namespaces uses the kernel's timers")
         super().__init__(nodes)
         self.lock = threading.Lock()
         self.process = scratch.popen([switch(), NETWORK, *self.nodes], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)

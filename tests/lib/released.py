@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+import schedule
 from roost import ROOT
 
 COMMIT = "812440402010dc22c861ac5167cccc05dc7952c6"
@@ -45,6 +46,7 @@ def build(commit, directory, log):
 
 def executable(commit=COMMIT):
     """The path of a release, by default of the first."""
+    schedule.require_real_time("this test builds a release")
     directory = f"{ROOT}/build/released-{commit[:7]}"
     path, done = f"{directory}/build/src/roost", f"{directory}/done"
     if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"], capture_output=True).returncode != 0:

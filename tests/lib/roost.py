@@ -234,6 +234,7 @@ class Daemon:
 
 def processor_time(daemon):
     """The seconds for which DAEMON has computed. Unlike elapsed time, they do not grow on a busy machine."""
+    schedule.require_real_time("this test measures processor time")
     return time.clock_gettime(~daemon.process.pid << 3 | 2)  # the result of clock_getcpuclockid(3)
 
 

@@ -15,6 +15,11 @@ def request(text):
     return os.write(CONTROL_FD, text.encode()) if IS_ACTIVE else 0
 
 
+def require_real_time(reason):
+    """A test that would otherwise be skipped, or check nothing, fails under the scheduler."""
+    assert not IS_ACTIVE, f"{reason}, so its file belongs in the section [real-time] of tests/plan"
+
+
 def begin(seed):
     """From here on, the run does not depend on how Python has loaded its modules."""
     if IS_ACTIVE:

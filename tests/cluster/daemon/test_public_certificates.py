@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 
 from certificates import PublicCa, certificate, presented, unverified
 from login import Client
-from roost import Murder, free_port, http, reload, status
+from roost import Murder, free_port, http, reload, status, wait_for
 from tools import roost
 
 

@@ -49,13 +49,17 @@ static void try_term(struct bytes value, struct bytes member, struct bytes maste
 	struct term now = { 0 }, again, first;
 	struct buffer b = { 0 };
 	struct term_claim claims[2];
+	struct bytes flag;
 	const char *refusal;
 
 	if (!term_decode(value, &now))
 		return;
 	term_encode(&b, &now);
-	FUZZ_CHECK(bytes_starts(value, buffer_bytes(&b)) && term_decode(buffer_bytes(&b), &again) &&
-	           again.epoch == now.epoch);
+	/* An unknown value of the flag counts as 0, and is written so. */
+	flag = bytes_sub(value, 16 + now.master.n + now.in_sync.n, 1);
+	FUZZ_CHECK(bytes_starts(value, buffer_bytes(&b)) || (flag.n == 1 && flag.p[0] > 1));
+	FUZZ_CHECK(term_decode(buffer_bytes(&b), &again) && again.epoch == now.epoch &&
+	           again.is_awaited == now.is_awaited && bytes_equal(again.partitions, now.partitions));
 	buffer_fini(&b);
 	refusal = term_refusal(&now, member, now.epoch, master, in_sync);
 	if (refusal == NULL)

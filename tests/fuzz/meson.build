@@ -63,6 +63,7 @@ fuzz_targets = {
 fuzz_main = get_option('fuzz') ? [] : static_library('replay_main', 'replay_main.c', include_directories: layer_visible_dirs_of['base'])
 fuzz_flags = get_option('fuzz') ? ['-fsanitize=fuzzer'] : []
 fuzz_before = get_option('fuzz') ? ['-runs=0'] : []
+fuzzers = []
 foreach name, layers : fuzz_targets
   dirs = []
   deps = []
@@ -74,4 +75,8 @@ foreach name, layers : fuzz_targets
     link_args: test_link_args + fuzz_flags, override_options: get_option('fuzz') ? [] : test_options, dependencies: deps + [dep_threads])
   short_tests += program
   test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: 'fuzz', timeout: 120)
+  # For tests/fuzz/briefly, in a build that measures coverage.
+  fuzzers += executable('libfuzzer_' + name, objects: program.extract_all_objects(recursive: false), build_by_default: false,
+    link_args: test_link_args + ['-fsanitize=fuzzer'], dependencies: deps + [dep_threads])
 endforeach
+alias_target('fuzzers', fuzzers)

@@ -43,6 +43,7 @@ bool moving_trees_told(struct moving_trees *t, const char *server, const struct 
 	bool is_target = location_same_server(job->target, bytes_of(server));
 	struct moving_tree *tree;
 
+	free_tree(map_take(&t->lost, job->from));
 	if (job->kind != USER_JOB_MOVE || (!is_target && !location_same_server(job->source, bytes_of(server))))
 		return false;
 	if (!job->is_moved && job->missing.n > 0)
@@ -71,6 +72,22 @@ void moving_trees_begin_list(struct moving_trees *t)
 	t->round++;
 }
 
+static struct moving_tree *copy_arriving_tree(const struct moving_tree *tree)
+{
+	struct moving_tree *copy = must_alloc(sizeof(*copy));
+
+	*copy = (struct moving_tree){ .attempt = tree->attempt,
+		                      .id = must_strdup(tree->id),
+		                      .source = must_strdup(tree->source),
+		                      .partition = must_strdup(tree->partition) };
+	return copy;
+}
+
+void moving_trees_report_refused(struct moving_trees *t, struct bytes name)
+{
+	free_tree(map_take(&t->lost, name));
+}
+
 void moving_trees_all_told(struct moving_trees *t, moving_lost_fn *lost, void *arg)
 {
 	struct map_iter it = { 0 };
@@ -83,8 +100,13 @@ void moving_trees_all_told(struct moving_trees *t, moving_lost_fn *lost, void *a
 		if (tree->round == t->round || tree->is_over)
 			continue;
 		if (tree->source != NULL)
-			lost(arg, &(struct lost_move){ name, tree->id, tree->source, tree->partition, tree->attempt });
+			free_tree(map_put(&t->lost, name, copy_arriving_tree(tree)));
 		end(t, name);
+	}
+	for (it = (struct map_iter){ 0 }; map_next(&t->lost, &it, &name, &value);) {
+		const struct moving_tree *tree = value;
+
+		lost(arg, &(struct lost_move){ name, tree->id, tree->source, tree->partition, tree->attempt });
 	}
 	it = (struct map_iter){ 0 };
 	while (map_next(&t->copied, &it, &name, &value)) {
@@ -138,6 +160,9 @@ void moving_trees_fini(struct moving_trees *t)
 
 	while (map_next(&t->all, &it, &name, &value))
 		free_tree(value);
+	for (it = (struct map_iter){ 0 }; map_next(&t->lost, &it, &name, &value);)
+		free_tree(value);
 	map_fini(&t->all);
+	map_fini(&t->lost);
 	map_fini(&t->copied);
 }

@@ -109,6 +109,31 @@ static void test_the_first_list_of_a_connection_ends_a_move_that_began_after_the
 	moving_trees_fini(&t);
 }
 
+static void test_a_lost_move_is_reported_until_the_directory_confirms_or_refuses_it(void **state)
+{
+	struct user_job_line mine = move("user.c", "two", "one", true, "two one");
+
+	mine.attempt = 7;
+	for (int is_refused = 0; is_refused < 2; is_refused++) {
+		struct moving_trees t = { .round = 0 };
+		int lost = 0;
+
+		assert_false(tell(&t, mine));
+		for (int connections = 1; connections <= 3; connections++) {
+			moving_trees_begin_list(&t);
+			moving_trees_all_told(&t, note_lost, &lost);
+			assert_int_equal(lost, connections);
+		}
+		if (is_refused)
+			moving_trees_report_refused(&t, mine.from);
+		else
+			assert_false(tell(&t, mine));
+		moving_trees_all_told(&t, note_lost, &lost);
+		assert_int_equal(lost, 3);
+		moving_trees_fini(&t);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -116,6 +141,7 @@ int main(void)
 		cmocka_unit_test(test_what_ends_while_a_list_comes_is_left_alone_until_it_is_compared),
 		cmocka_unit_test(test_what_the_directory_has_lost_is_told_to_it_again),
 		cmocka_unit_test(test_the_first_list_of_a_connection_ends_a_move_that_began_after_the_previous_list),
+		cmocka_unit_test(test_a_lost_move_is_reported_until_the_directory_confirms_or_refuses_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

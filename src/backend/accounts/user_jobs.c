@@ -220,9 +220,8 @@ static void drop_job(struct user_jobs *j, const char *id)
 	if (o->kind == USER_JOB_MOVE) {
 		if (!o->is_moved || is_reversed(o))
 			user_jobs_note_failure(j, o);
-		move_source_over(j->backend->move_source, bytes_of(id));
 		if (strcmp(o->target, j->server) == 0)
-			move_source_serve(j->backend->move_source, bytes_of(o->from));
+			move_target_over(j->backend, bytes_of(o->id), bytes_of(o->from));
 		j->wants_sweep = j->purge.is_wanted = true;
 	}
 	free_job(o);
@@ -290,14 +289,16 @@ static void tell(struct user_jobs *j, struct open_job *job)
 
 void user_jobs_told(struct user_jobs *j, const struct user_job_line *line)
 {
+	const bool is_source = line->kind == USER_JOB_MOVE && bytes_equal_str(line->source, j->server);
+	const bool is_target = line->kind == USER_JOB_MOVE && bytes_equal_str(line->target, j->server);
 	struct open_job *o = must_calloc(1, sizeof(*o));
 
 	/* At once: frontends hear of it at the same time. */
-	if (line->kind == USER_JOB_MOVE && line->missing.n > 0 && bytes_equal_str(line->source, j->server))
+	if (is_source)
 		move_source_told(j->backend->move_source, line);
-	else if (line->kind == USER_JOB_MOVE && bytes_equal_str(line->target, j->server))
+	if (is_target && (!is_source || line->missing.n == 0))
 		move_target_told(j->backend, line);
-	else if (line->kind != USER_JOB_MOVE && line->missing.n > 0)
+	if (line->kind != USER_JOB_MOVE && line->missing.n > 0)
 		move_source_returns(j->backend->move_source, line->from);
 	*o = (struct open_job){ .kind = line->kind,
 		                .source = bytes_to_str(line->source),
@@ -305,6 +306,7 @@ void user_jobs_told(struct user_jobs *j, const struct user_job_line *line)
 		                .note = bytes_to_str(line->note),
 		                .options = bytes_to_str(line->options),
 		                .is_moved = line->is_moved,
+		                .attempt = line->attempt,
 		                .id = bytes_to_str(line->id),
 		                .from = bytes_to_str(line->from),
 		                .to = bytes_to_str(line->to),
@@ -348,11 +350,13 @@ static void begin_round(void *arg)
 
 void user_jobs_expect_list(struct user_jobs *j)
 {
+	move_source_expect_list(j->backend->move_source);
 	loop_post(j->loop, begin_round, j);
 }
 
 void user_jobs_all_told(struct user_jobs *j)
 {
+	move_source_end_list(j->backend->move_source);
 	tell(j, NULL);
 }
 
@@ -400,7 +404,7 @@ void user_jobs_free(struct user_jobs **jp)
 	while (map_next(&j->all, &it, &key, &value))
 		free_job(value);
 	map_fini(&j->all);
-	map_fini(&j->arrivals);
+	map_fini(&j->moving);
 	map_fini(&j->finished);
 	user_jobs_free_failures(j);
 	remains_sweep_fini(&j->remains);

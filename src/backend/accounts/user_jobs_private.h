@@ -21,7 +21,7 @@ struct user_jobs {
 	char *server;        /* lower-cased */
 	struct map all;      /* struct open_job by id */
 	struct map finished; /* a set of the ids of recent moves that were reversed */
-	struct map arrivals; /* the running parts that bring a tree here, by its root */
+	struct map moving;   /* the running parts of moves, by the root of the tree */
 	struct list waiters;
 	struct job_failure failures[FAILURES_KEPT]; /* a ring of the newest */
 	size_t failure_count;
@@ -41,6 +41,7 @@ struct open_job {
 	uint64_t change; /* its number in the log of changes; 0: it has none */
 	bool purges, is_running;
 	char *source, *target, *note, *options; /* of a move */
+	uint64_t attempt;
 	bool is_moved;
 	bool is_closing;  /* of a move to here: its present attempt has been allowed to freeze */
 	size_t omissions; /* of this server's part */

@@ -43,8 +43,12 @@ static void run_over(struct running *r, bool is_reported)
 		o->pause_ms = is_reported || o->pause_ms * 2 > last_pause_ms(o) ? last_pause_ms(o) : o->pause_ms * 2;
 		o->again_ms = clock_mono_ms() + o->pause_ms;
 	}
-	if (map_get(&r->jobs->arrivals, bytes_of(r->from)) == r)
-		(void)map_take(&r->jobs->arrivals, bytes_of(r->from));
+	if (map_get(&r->jobs->moving, bytes_of(r->from)) == r) {
+		(void)map_take(&r->jobs->moving, bytes_of(r->from));
+		/* The attempt may have closed the gate after the end of its job. */
+		if (o == NULL)
+			move_target_over(r->jobs->backend, bytes_of(r->id), bytes_of(r->from));
+	}
 	free(r->id);
 	free(r->from);
 	free(r);
@@ -91,7 +95,7 @@ static void moved_out(void *arg, enum user_part_result result)
 	struct open_job *o = map_get(&r->jobs->all, bytes_of(r->id));
 
 	if (result == USER_PART_DONE)
-		move_removal_start(r->jobs->backend, bytes_of(r->from), PARTITION_NONE, part_over, r);
+		move_removal_start(r->jobs->backend, bytes_of(r->id), bytes_of(r->from), PARTITION_NONE, part_over, r);
 	else
 		run_over(r, false);
 	/* After the commit clients may wait for the next step. */
@@ -134,16 +138,11 @@ static bool has_part(const struct user_jobs *j, const struct open_job *o)
 	                                         : o->is_moved && !open_job_waits_for(o, o->target);
 }
 
-static bool is_arrival(const struct user_jobs *j, const struct open_job *o)
-{
-	return o->kind == USER_JOB_MOVE && strcmp(o->target, j->server) == 0;
-}
-
-/* An arrival whose job is over may still be running, and would share its mailboxes and its gate with the next. */
+/* The part of a move that is over may still be running, and would share its mailboxes with the next. */
 static bool is_due(const struct user_jobs *j, const struct open_job *o)
 {
 	return !o->is_running && clock_mono_ms() >= o->again_ms && has_part(j, o) && backend_may_serve(j->backend) &&
-	       !(is_arrival(j, o) && map_get(&j->arrivals, bytes_of(o->from)) != NULL);
+	       !(o->kind == USER_JOB_MOVE && map_get(&j->moving, bytes_of(o->from)) != NULL);
 }
 
 static void start_part(struct user_jobs *j, const struct open_job *o, struct running *r)
@@ -154,7 +153,9 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 		                            .source = bytes_of(o->source),
 		                            .target = bytes_of(o->target),
 		                            .options = bytes_of(o->options),
-		                            .is_moved = o->is_moved };
+		                            .is_moved = o->is_moved,
+		                            .attempt = o->attempt,
+		                            .note = bytes_of(o->note) };
 	const struct user_order order = { .from_root = line.from, .to_root = bytes_of(o->to), .purges = o->purges };
 
 	if (is_applied(j, o))
@@ -166,7 +167,7 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 	else if (acts_for_target(o))
 		move_out_start(j->backend, &line, moved_out, r);
 	else
-		move_removal_start(j->backend, bytes_of(o->from), PARTITION_NONE, part_over, r);
+		move_removal_start(j->backend, line.id, line.from, PARTITION_NONE, part_over, r);
 }
 
 /* ---- what moves have left that are over ---- */
@@ -240,8 +241,8 @@ void user_jobs_run(struct user_jobs *j)
 		r->jobs = j;
 		r->id = must_strdup(o->id);
 		r->from = must_strdup(o->from);
-		if (is_arrival(j, o))
-			(void)map_put(&j->arrivals, bytes_of(r->from), r);
+		if (o->kind == USER_JOB_MOVE)
+			(void)map_put(&j->moving, bytes_of(r->from), r);
 		start_part(j, o, r);
 	}
 	user_jobs_check_waiters(j);

@@ -1,6 +1,8 @@
 layer_sources += files(
   'kept_fetch.c',
   'move_archive.c',
+  'move_arrival.c',
+  'move_departure.c',
   'move_gate.c',
   'move_leftovers.c',
   'move_partition.c',
@@ -9,7 +11,7 @@ layer_sources += files(
   'move_removal.c',
   'move_source.c',
   'move_target.c',
-  'move_target_end.c',
+  'move_target_link.c',
   'salvage_forward.c',
   'salvage_route.c',
 )

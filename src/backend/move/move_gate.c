@@ -11,14 +11,18 @@
 #include "intent_subject.h"
 #include "store.h"
 
+struct gate_closure {
+	struct list in_tree;
+	char *job;
+	enum move_gate_reason reason;
+};
+
 struct gate_tree {
 	struct list in_gate;
-	char *root, *user; /* USER: whose INBOX ROOT is; NULL: it is shared */
-	bool has_moved;
-	bool is_restored;    /* HAS_MOVED is from before the restart */
-	size_t freezes;      /* by move_gate_freeze() */
-	bool is_held;        /* by move_gate_hold() */
-	struct list waiting; /* struct gate_waiter */
+	char *root, *user;                  /* USER: whose INBOX ROOT is; NULL: it is shared */
+	struct list closures;               /* struct gate_closure; never empty */
+	bool has_moved, is_frozen, is_held; /* follow from them */
+	struct list waiting;                /* struct gate_waiter */
 };
 
 struct gate_waiter {
@@ -49,8 +53,17 @@ struct move_gate *move_gate_new(struct backend *b)
 	return g;
 }
 
+static void free_closure(struct gate_closure *c)
+{
+	list_remove(&c->in_tree);
+	free(c->job);
+	free(c);
+}
+
 static void free_tree(struct gate_tree *t)
 {
+	LIST_EACH(at, &t->closures)
+	free_closure(LIST_OBJECT(at, struct gate_closure, in_tree));
 	list_remove(&t->in_gate);
 	free(t->root);
 	free(t->user);
@@ -176,7 +189,7 @@ static bool has_pass(struct move_gate *g, const struct member_request *r)
 		const struct move_gate_pass *p = LIST_OBJECT(at, struct move_gate_pass, in_gate);
 		const struct gate_tree *t = r == NULL ? tree_of_pass(g, p) : NULL;
 
-		if (p->request == r || (t != NULL && !t->has_moved && t->freezes > 0))
+		if (p->request == r || (t != NULL && !t->has_moved && t->is_frozen))
 			return true;
 	}
 	return false;
@@ -309,61 +322,111 @@ static struct gate_tree *add_tree(struct move_gate *g, struct bytes root)
 	if (names_is_user_root(root) && names_owner(&names, root, &user))
 		t->user = bytes_to_str(buffer_bytes(&user));
 	buffer_fini(&user);
+	list_init(&t->closures);
 	list_init(&t->waiting);
 	list_push(&g->trees, &t->in_gate);
 	atomic_fetch_add(&g->count, 1);
 	return t;
 }
 
-static void follow_state(struct move_gate *g, struct gate_tree *t)
+static void follow_closures(struct move_gate *g, struct gate_tree *t)
 {
+	t->has_moved = t->is_frozen = t->is_held = false;
+	LIST_EACH(at, &t->closures)
+	{
+		const enum move_gate_reason reason = LIST_OBJECT(at, struct gate_closure, in_tree)->reason;
+
+		if (reason == MOVE_GATE_FOR_FREEZE)
+			t->is_frozen = true;
+		else if (reason == MOVE_GATE_FOR_SETTLING)
+			t->is_held = true;
+		else
+			t->has_moved = true;
+	}
 	if (t->has_moved) {
 		end_waiting(t, true);
-	} else if (t->freezes == 0 && !t->is_held) {
+	} else if (list_is_empty(&t->closures)) {
 		end_waiting(t, false);
 		free_tree(t);
 		atomic_fetch_sub(&g->count, 1);
 	}
 }
 
-static void set_moved(struct move_gate *g, struct bytes root, bool has_moved, bool is_restored)
+/* T may be NULL. */
+static struct gate_closure *find_closure(struct gate_tree *t, struct bytes job, enum move_gate_reason reason)
+{
+	if (t == NULL)
+		return NULL;
+	LIST_EACH(at, &t->closures)
+	{
+		struct gate_closure *c = LIST_OBJECT(at, struct gate_closure, in_tree);
+
+		if (c->reason == reason && bytes_equal_str(job, c->job))
+			return c;
+	}
+	return NULL;
+}
+
+static void add_closure(struct move_gate *g, struct gate_tree *t, struct bytes job, enum move_gate_reason reason)
+{
+	struct gate_closure *c;
+
+	if (find_closure(t, job, reason) != NULL)
+		return;
+	c = must_alloc(sizeof(*c));
+	*c = (struct gate_closure){ .job = bytes_to_str(job), .reason = reason };
+	list_push(&t->closures, &c->in_tree);
+	follow_closures(g, t);
+}
+
+/* T may be NULL, and may be freed. */
+static void remove_closure(struct move_gate *g, struct gate_tree *t, struct bytes job, enum move_gate_reason reason)
+{
+	struct gate_closure *c = find_closure(t, job, reason);
+
+	if (c == NULL)
+		return;
+	free_closure(c);
+	follow_closures(g, t);
+}
+
+void move_gate_close(struct move_gate *g, struct bytes root, struct bytes job, enum move_gate_reason reason)
 {
 	struct gate_tree *t;
 
 	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
 	t = find_tree(g, root);
-	if (t == NULL && has_moved)
-		t = add_tree(g, root);
-	if (t != NULL) {
-		t->has_moved = has_moved;
-		t->is_restored = is_restored;
-		follow_state(g, t);
-	}
+	add_closure(g, t != NULL ? t : add_tree(g, root), job, reason);
 	(void)pthread_rwlock_unlock(&g->backend->member_lock);
 }
 
-void move_gate_set_moved(struct move_gate *g, struct bytes root, bool has_moved)
+void move_gate_open(struct move_gate *g, struct bytes root, struct bytes job, enum move_gate_reason reason)
 {
-	set_moved(g, root, has_moved, false);
+	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
+	remove_closure(g, find_tree(g, root), job, reason);
+	(void)pthread_rwlock_unlock(&g->backend->member_lock);
 }
 
-void move_gate_restore_moved(struct move_gate *g, struct bytes root)
+bool move_gate_hold(struct move_gate *g, struct bytes root, struct bytes job)
 {
-	set_moved(g, root, true, true);
+	struct gate_tree *t;
+	bool is_closed;
+
+	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
+	t = find_tree(g, root);
+	is_closed = find_closure(t, job, MOVE_GATE_FOR_FREEZE) != NULL ||
+	            find_closure(t, job, MOVE_GATE_FOR_DEPARTURE) != NULL;
+	if (is_closed)
+		add_closure(g, t, job, MOVE_GATE_FOR_SETTLING);
+	(void)pthread_rwlock_unlock(&g->backend->member_lock);
+	return is_closed;
 }
 
 void move_gate_open_restored(struct move_gate *g)
 {
 	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
 	LIST_EACH(at, &g->trees)
-	{
-		struct gate_tree *t = LIST_OBJECT(at, struct gate_tree, in_gate);
-
-		if (t->is_restored) {
-			t->is_restored = t->has_moved = false;
-			follow_state(g, t);
-		}
-	}
+	remove_closure(g, LIST_OBJECT(at, struct gate_tree, in_gate), BYTES_NONE, MOVE_GATE_FOR_RESTART);
 	(void)pthread_rwlock_unlock(&g->backend->member_lock);
 }
 
@@ -378,35 +441,6 @@ void move_gate_each_moved(struct move_gate *g, void (*fn)(void *arg, struct byte
 			fn(arg, bytes_of(t->root));
 	}
 	(void)pthread_rwlock_unlock(&g->backend->member_lock);
-}
-
-void move_gate_freeze(struct move_gate *g, struct bytes root, bool freezes)
-{
-	struct gate_tree *t;
-
-	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
-	t = find_tree(g, root);
-	if (t == NULL)
-		t = add_tree(g, root);
-	t->freezes = freezes ? t->freezes + 1 : t->freezes - 1;
-	follow_state(g, t);
-	(void)pthread_rwlock_unlock(&g->backend->member_lock);
-}
-
-bool move_gate_hold(struct move_gate *g, struct bytes root, bool holds)
-{
-	struct gate_tree *t;
-	bool is_set;
-
-	(void)pthread_rwlock_wrlock(&g->backend->member_lock);
-	t = find_tree(g, root);
-	is_set = t != NULL;
-	if (is_set) {
-		t->is_held = holds;
-		follow_state(g, t);
-	}
-	(void)pthread_rwlock_unlock(&g->backend->member_lock);
-	return is_set;
 }
 
 bool move_gate_is_idle(const struct move_gate *g)

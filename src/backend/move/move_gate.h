@@ -12,19 +12,26 @@ struct move_gate *move_gate_new(struct backend *b);
 /* When the loops have ended. Sets *G to NULL; NULL is allowed. */
 void move_gate_free(struct move_gate **g);
 
-/* Begin or end refusing the changes of ROOT and all below it, and of what belongs to its user, including those that
- * wait. What was let through before has been handed to the writer. */
-void move_gate_set_moved(struct move_gate *g, struct bytes root, bool has_moved);
-/* For move_record.h: refuse ROOT as the previous process did; stop refusing those that have not been set since; and
- * list all that are refused. FN must not call the gate. */
-void move_gate_restore_moved(struct move_gate *g, struct bytes root);
+/* Why a job has closed a tree. */
+enum move_gate_reason {
+	MOVE_GATE_FOR_FREEZE,    /* changes wait */
+	MOVE_GATE_FOR_SETTLING,  /* they wait, even those that have a pass */
+	MOVE_GATE_FOR_DEPARTURE, /* they are refused, including those that wait */
+	MOVE_GATE_FOR_ARRIVAL,   /* the same */
+	MOVE_GATE_FOR_RESTART,   /* the same, as in the previous process; there is no job */
+};
+
+/* Close ROOT and all below it, and what belongs to its user. What was let through before has been handed to the writer.
+ * The tree opens when each JOB has withdrawn each of its reasons, so the end of a move that the directory has lost does
+ * not affect the next one. Both calls may be repeated. */
+void move_gate_close(struct move_gate *g, struct bytes root, struct bytes job, enum move_gate_reason reason);
+void move_gate_open(struct move_gate *g, struct bytes root, struct bytes job, enum move_gate_reason reason);
+/* Close ROOT for settling. False: JOB has not kept it closed until now, and nothing has changed. */
+bool move_gate_hold(struct move_gate *g, struct bytes root, struct bytes job);
+/* For move_record.h: withdraw MOVE_GATE_FOR_RESTART from all trees; and list all that are refused. FN must not call the
+ * gate. */
 void move_gate_open_restored(struct move_gate *g);
 void move_gate_each_moved(struct move_gate *g, void (*fn)(void *arg, struct bytes root), void *arg);
-/* Begin or end a freeze, during which the same changes wait. Freezes are counted, because a tree can have one for a
- * move that the directory has lost and one for the next. */
-void move_gate_freeze(struct move_gate *g, struct bytes root, bool freezes);
-/* While ROOT is held it does not open, but stays as if frozen. False: it is open, and so is not held. */
-bool move_gate_hold(struct move_gate *g, struct bytes root, bool holds);
 
 /* For member_calls.c, under the backend's member_lock. Whether R is not to be handed in: it waits, or is answered. */
 bool move_gate_keeps(struct move_gate *g, size_t partition, struct member_request *r);

@@ -58,7 +58,7 @@ static void encode_frozen(const struct leaving *l, struct buffer *to)
 	buffer_add_bytes32(to, bytes_of(l->id));
 	buffer_add_bytes32(to, bytes_of(l->target));
 	buffer_add_bytes32(to, bytes_of(l->kept == PARTITION_NONE ? "" : l->moves->backend->stores->names[l->kept]));
-	buffer_add_u64le(to, l->attempt);
+	buffer_add_u64le(to, l->departure.attempt);
 }
 
 /* A tree that has left is also recorded as frozen, in case the directory loses the commit. Under the lock. */
@@ -72,7 +72,7 @@ static void encode_record(const struct move_record *r, struct buffer *to)
 	for (struct map_iter it = { 0 }; map_next(&r->backend->move_source->all, &it, &key, &value);) {
 		const struct leaving *l = value;
 
-		if (l->state != LEAVING_COPIED && !l->has_returned)
+		if (l->departure.state != DEPARTURE_COPYING)
 			encode_frozen(l, to);
 	}
 	move_gate_each_moved(r->backend->move_gate, encode_refused, to);
@@ -89,7 +89,7 @@ static bool restore_entry(struct move_record *r, struct cursor *c)
 		return false;
 	atomic_store(&r->is_unconfirmed, true);
 	if (kind == RECORD_REFUSED) {
-		move_gate_restore_moved(r->backend->move_gate, job.from);
+		move_gate_close(r->backend->move_gate, job.from, BYTES_NONE, MOVE_GATE_FOR_RESTART);
 		return true;
 	}
 	if (kind != RECORD_FROZEN || !cursor_bytes32(c, MAX_RECORD_BYTES, &job.id) ||
@@ -235,7 +235,6 @@ void move_record_note_term(struct move_record *r, uint64_t epoch, struct bytes m
 void move_record_note_jobs(struct move_record *r)
 {
 	if (atomic_load(&r->is_unconfirmed)) {
-		leaving_close_restored(r->backend->move_source);
 		move_gate_open_restored(r->backend->move_gate);
 		atomic_store(&r->is_unconfirmed, false);
 	}

@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "log.h"
+#include "move_source.h"
 #include "names.h"
 
 #define MAILBOXES_AT_ONCE 1000
@@ -16,7 +17,7 @@
 
 struct move_removal {
 	struct backend *backend;
-	char *root, *user; /* USER: whose INBOX ROOT is; "": it is shared */
+	char *job, *root, *user; /* USER: whose INBOX ROOT is; "": it is shared */
 	user_part_fn *done;
 	void *arg;
 	size_t kept; /* the partition that they have moved to; PARTITION_NONE: they have left the server */
@@ -46,6 +47,7 @@ static void finish(struct move_removal *r, enum user_part_result result)
 		log_event(LOG_INFO, "backend.move.removed", LOG_STR("mbox", r->root),
 		          LOG_U64("mailboxes", r->mailboxes));
 	arena_fini(&r->arena);
+	free(r->job);
 	free(r->root);
 	free(r->user);
 	free(r);
@@ -200,6 +202,12 @@ static void step(void *removal)
 		finish(r, USER_PART_DONE);
 		return;
 	}
+	if (r->kept == PARTITION_NONE && !move_source_has_left(r->backend->move_source, bytes_of(r->job))) {
+		log_event(LOG_WARNING, "backend.move.delayed", LOG_STR("mbox", r->root),
+		          LOG_STR("why", "the names no longer belong to this move, so nothing more is removed"));
+		finish(r, USER_PART_LEFT);
+		return;
+	}
 	v = store_view_open(r->backend->stores->stores[r->partition], &r->why);
 	if (v == NULL) {
 		log_event(LOG_ERROR, "backend.user.unreadable", LOG_STR("user", r->root), LOG_FAULT(&r->why));
@@ -229,7 +237,8 @@ static void pass_shards(void *removal)
 		loop_post(r->loop, step, r);
 }
 
-void move_removal_start(struct backend *b, struct bytes root, size_t kept, user_part_fn *done, void *arg)
+void move_removal_start(struct backend *b, struct bytes job, struct bytes root, size_t kept, user_part_fn *done,
+                        void *arg)
 {
 	const struct names names = names_of(b->cfg, BYTES_NONE, true);
 	struct move_removal *r = must_calloc(1, sizeof(*r));
@@ -240,6 +249,7 @@ void move_removal_start(struct backend *b, struct bytes root, size_t kept, user_
 	r->backend = b;
 	r->kept = kept;
 	r->messages_left = kept == PARTITION_NONE ? MAX_REMOVED_MESSAGES : 0;
+	r->job = bytes_to_str(job);
 	r->root = bytes_to_str(root);
 	r->user = bytes_to_str(buffer_bytes(&user));
 	r->done = done;

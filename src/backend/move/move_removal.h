@@ -6,8 +6,10 @@
 #include "backend_private.h"
 #include "user_part.h"
 
-/* Begin; ROOT, an internal name, is copied. DONE as of user_part_start(). On a shard's loop.
- * KEPT: the partition that the mailboxes have moved to; PARTITION_NONE: they are another server's. */
-void move_removal_start(struct backend *b, struct bytes root, size_t kept, user_part_fn *done, void *arg);
+/* Begin; JOB and ROOT, an internal name, are copied. DONE as of user_part_start(). On a shard's loop.
+ * KEPT: the partition that the mailboxes have moved to; PARTITION_NONE: they are another server's, and each step
+ * checks that JOB has taken them away. Otherwise the caller holds the gate. */
+void move_removal_start(struct backend *b, struct bytes job, struct bytes root, size_t kept, user_part_fn *done,
+                        void *arg);
 
 #endif

@@ -1,8 +1,5 @@
-/* move_source.c - the jobs by which trees leave this server.
- *
- * What goes wrong: the target is silent, or lost, while changes wait: the directory is asked whether it may still
- * commit, until it answers; another member becomes master here: it has nothing frozen, and its epoch is another one, so
- * that a commit that counts on the old one is refused; this member restarts: move_record.h. */
+/* move_source.c - the driver of move_departure.h. It keeps a machine for each job by which a tree leaves this server,
+ * gives it the events, and does its actions. The freezes survive a restart in move_record.h. */
 #include "move_source_private.h"
 
 #include <stdlib.h>
@@ -14,14 +11,12 @@
 #include "move_partition.h"
 #include "store.h"
 
-#define SILENT_MS 5000      /* the target is asked after */
-#define REMEMBERED_MS 60000 /* who has not heard that it moved is told so */
-
 struct move_source *move_source_new(struct backend *b)
 {
 	struct move_source *m = must_calloc(1, sizeof(*m));
 
 	m->backend = b;
+	list_init(&m->ended);
 	(void)pthread_mutex_init(&m->lock, NULL);
 	return m;
 }
@@ -48,13 +43,35 @@ void move_source_free(struct move_source **mp)
 	*mp = NULL;
 	while (map_next(&m->all, &it, &key, &value))
 		free_leaving(value);
+	LIST_EACH(at, &m->ended)
+	free_leaving(LIST_OBJECT(at, struct leaving, in_ended));
 	map_fini(&m->all);
 	map_fini(&m->outgoing);
 	(void)pthread_mutex_destroy(&m->lock);
 	free(m);
 }
 
-/* ---- what the directory tells ---- */
+static struct leaving *add_leaving(struct move_source *m, const struct user_job_line *line, size_t kept)
+{
+	const struct names names = names_of(m->backend->cfg, BYTES_NONE, true);
+	struct leaving *l = must_calloc(1, sizeof(*l));
+	struct buffer user = { 0 };
+
+	if (names_is_user_root(line->from))
+		(void)names_owner(&names, line->from, &user);
+	l->moves = m;
+	l->kept = kept;
+	l->departure.is_local = kept != PARTITION_NONE;
+	l->id = bytes_to_str(line->id);
+	l->root = bytes_to_str(line->from);
+	l->target = bytes_to_str(line->target);
+	l->user = bytes_to_str(buffer_bytes(&user));
+	buffer_fini(&user);
+	(void)map_put(&m->all, line->id, l);
+	return l;
+}
+
+/* ---- actions ---- */
 
 /* Have frontends bring the sessions of these mailboxes to the target. */
 static void end_sessions(const struct leaving *l)
@@ -99,261 +116,216 @@ static mailbox_id_t root_id(const struct leaving *l)
 	return id;
 }
 
-/* If the copy here has outlasted the job, the directory has lost the commit, and the target may still report it. */
-static bool awaits_verdict(const struct leaving *l)
+static enum departure_answer answer_to_question(const struct member_directory_request *r)
 {
-	return l->state == LEAVING_MOVED && !l->has_returned && !l->has_verdict && l->kept == PARTITION_NONE &&
-	       l->root_id != 0 && root_id(l) == l->root_id;
+	const bool is_ok = r->outcome == MUPDATE_OUTCOME_OK;
+
+	if (r->verb == MEMBER_FIND && is_ok)
+		return r->is_found      ? DEPARTURE_ELSEWHERE
+		       : r->is_reserved ? DEPARTURE_UNANSWERED
+		                        : DEPARTURE_NOT_ELSEWHERE;
+	if (r->outcome == MUPDATE_OUTCOME_NO && bytes_starts(bytes_of(r->text), BYTES_LIT("[XMOVED]")))
+		return DEPARTURE_ELSEWHERE;
+	return is_ok ? DEPARTURE_NOT_ELSEWHERE : DEPARTURE_UNANSWERED;
 }
 
-static void end_freeze(struct leaving *l)
+static void question_answered(void *arg)
 {
-	if (l->state != LEAVING_FROZEN)
-		return;
-	l->state = LEAVING_COPIED;
-	atomic_fetch_sub(&l->moves->frozen, 1);
-	move_gate_freeze(l->moves->backend->move_gate, bytes_of(l->root), false);
-}
+	struct leaving *l = arg;
+	struct move_source *m = l->moves;
+	struct member_directory_request *r = &l->request;
+	const struct departure_event event = { .kind = r->verb == MEMBER_FIND ? DEPARTURE_LOOKUP_ANSWERED
+		                                                              : DEPARTURE_THAW_ANSWERED,
+		                               .answer = answer_to_question(r) };
 
-void leaving_set(struct leaving *l, enum leaving_state state)
-{
-	struct backend *b = l->moves->backend;
-
-	if (l->state == state || l->state == LEAVING_MOVED || l->has_returned)
-		return;
-	log_event(LOG_INFO,
-	          state == LEAVING_FROZEN  ? "backend.move.frozen"
-	          : state == LEAVING_MOVED ? "backend.move.left"
-	                                   : "backend.move.thawed",
-	          LOG_STR("mbox", l->root), LOG_STR("to", l->target));
-	if (state == LEAVING_MOVED) {
-		move_gate_set_moved(b->move_gate, bytes_of(l->root), true);
-		l->root_id = root_id(l);
-	}
-	end_freeze(l);
-	if (state == LEAVING_FROZEN) {
-		atomic_fetch_add(&l->moves->frozen, 1);
-		recent_store(b);
-		move_gate_freeze(b->move_gate, bytes_of(l->root), true);
-	}
-	l->state = state;
-	if (state == LEAVING_MOVED)
-		end_sessions(l);
-}
-
-/* Stop refusing ROOT, unless one of the known jobs has taken it away. Under the lock. */
-static void serve_unless_left(struct move_source *m, struct bytes root)
-{
-	struct bytes key;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
-		const struct leaving *l = value;
-
-		if (l->state == LEAVING_MOVED && !l->has_returned && bytes_equal_str(root, l->root))
-			return;
-	}
-	move_gate_set_moved(m->backend->move_gate, root, false);
-}
-
-/* L no longer keeps its tree from being served. Under the lock. */
-static void dismiss_leaving(struct leaving *l)
-{
-	l->has_returned = true;
-	l->forget_ms = 1;
-	end_freeze(l);
-	serve_unless_left(l->moves, bytes_of(l->root));
-}
-
-static struct leaving *add_leaving(struct move_source *m, const struct user_job_line *line, size_t kept)
-{
-	const struct names names = names_of(m->backend->cfg, BYTES_NONE, true);
-	struct leaving *l = must_calloc(1, sizeof(*l));
-	struct buffer user = { 0 };
-
-	if (names_is_user_root(line->from))
-		(void)names_owner(&names, line->from, &user);
-	l->moves = m;
-	l->kept = kept;
-	l->id = bytes_to_str(line->id);
-	l->root = bytes_to_str(line->from);
-	l->target = bytes_to_str(line->target);
-	l->user = bytes_to_str(buffer_bytes(&user));
-	buffer_fini(&user);
-	(void)map_put(&m->all, line->id, l);
-	return l;
-}
-
-/* Dismiss the finished moves at, above or below ROOT. With NEEDS_VERDICT, the directory is asked first if in doubt. */
-static void forget_moves(struct move_source *m, struct bytes root, bool needs_verdict)
-{
-	struct bytes key;
-	void *value;
-
+	buffer_fini(&r->found_name);
+	buffer_fini(&r->found_server);
+	buffer_fini(&r->found_acl);
 	(void)pthread_mutex_lock(&m->lock);
-	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
-		struct leaving *l = value;
-		const struct bytes left = bytes_of(l->root);
-
-		if (l->has_returned || !l->is_over || l->state != LEAVING_MOVED ||
-		    !(names_is_in_tree(left, root) || names_is_below(root, left)))
-			continue;
-		if (needs_verdict && awaits_verdict(l))
-			l->forget_ms = 1;
-		else
-			dismiss_leaving(l);
+	if (l->departure.state == DEPARTURE_ENDED) {
+		list_remove(&l->in_ended);
+		free_leaving(l);
+	} else {
+		(void)leaving_step(l, event);
 	}
 	(void)pthread_mutex_unlock(&m->lock);
 }
 
+static void ask_question(struct leaving *l, enum member_directory_verb question)
+{
+	l->request = (struct member_directory_request){ .verb = question,
+		                                        .name = bytes_of(l->root),
+		                                        .acl = bytes_of(l->id),
+		                                        .attempt = l->departure.asked_attempt,
+		                                        .done = question_answered,
+		                                        .arg = l };
+	backend_call_directory(l->moves->backend, &l->request);
+}
+
+static void forget_leaving(struct leaving *l)
+{
+	(void)map_take(&l->moves->all, bytes_of(l->id));
+	if (l->departure.is_asking)
+		list_push(&l->moves->ended, &l->in_ended);
+	else
+		free_leaving(l);
+}
+
+static void do_departure_action(struct leaving *l, enum departure_action action)
+{
+	struct backend *b = l->moves->backend;
+	const struct bytes root = bytes_of(l->root), id = bytes_of(l->id);
+
+	switch (action) {
+	case DEPARTURE_DO_FREEZE:
+		log_event(LOG_INFO, "backend.move.frozen", LOG_STR("mbox", l->root), LOG_STR("to", l->target));
+		atomic_fetch_add(&l->moves->frozen, 1);
+		recent_store(b);
+		move_gate_close(b->move_gate, root, id, MOVE_GATE_FOR_FREEZE);
+		break;
+	case DEPARTURE_DO_THAW:
+		log_event(LOG_INFO, "backend.move.thawed", LOG_STR("mbox", l->root), LOG_STR("to", l->target));
+		move_gate_open(b->move_gate, root, id, MOVE_GATE_FOR_FREEZE);
+		break;
+	case DEPARTURE_DO_LEAVE:
+		log_event(LOG_INFO, "backend.move.left", LOG_STR("mbox", l->root), LOG_STR("to", l->target));
+		move_gate_close(b->move_gate, root, id, MOVE_GATE_FOR_DEPARTURE);
+		move_gate_open(b->move_gate, root, id, MOVE_GATE_FOR_FREEZE);
+		end_sessions(l);
+		break;
+	case DEPARTURE_DO_ASK_THAW:
+		ask_question(l, MEMBER_MOVE_THAW);
+		break;
+	case DEPARTURE_DO_LOOK_UP:
+		ask_question(l, MEMBER_FIND);
+		break;
+	case DEPARTURE_DO_END:
+		move_gate_open(b->move_gate, root, id, MOVE_GATE_FOR_FREEZE);
+		move_gate_open(b->move_gate, root, id, MOVE_GATE_FOR_DEPARTURE);
+		forget_leaving(l);
+		break;
+	}
+}
+
+/* ---- events ---- */
+
+static bool needs_root_id(const struct departure_event *e)
+{
+	return e->is_moved || e->kind == DEPARTURE_THAW_ANSWERED || e->kind == DEPARTURE_NEXT_MOVE ||
+	       e->kind == DEPARTURE_TICK;
+}
+
+enum departure_reply leaving_step(struct leaving *l, struct departure_event event)
+{
+	const bool was_frozen = l->departure.state == DEPARTURE_FROZEN;
+	struct departure_actions actions;
+
+	event.now_ms = clock_mono_ms();
+	event.root_id = needs_root_id(&event) ? root_id(l) : 0;
+	move_departure_step(&l->departure, &event, &actions);
+	if (was_frozen && l->departure.state != DEPARTURE_FROZEN)
+		atomic_fetch_sub(&l->moves->frozen, 1);
+	for (size_t i = 0; i < actions.count; i++)
+		do_departure_action(l, actions.of[i]);
+	return actions.reply;
+}
+
+/* Which jobs an event is for. */
+typedef bool leaving_filter_fn(struct bytes root, struct bytes name);
+
+static bool overlaps_tree(struct bytes root, struct bytes name)
+{
+	return names_is_in_tree(root, name) || names_is_below(name, root);
+}
+
+/* Give EVENT to the jobs whose root matches NAME, or to all if MATCHES is NULL. Returns whether any job is left. */
+static bool step_each(struct move_source *m, leaving_filter_fn *matches, struct bytes name,
+                      struct departure_event event)
+{
+	struct bytes key;
+	void *value;
+	bool has_any;
+
+	(void)pthread_mutex_lock(&m->lock);
+	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
+		struct leaving *l = value;
+
+		if (matches == NULL || matches(bytes_of(l->root), name))
+			(void)leaving_step(l, event);
+	}
+	has_any = m->all.n > 0;
+	(void)pthread_mutex_unlock(&m->lock);
+	return has_any;
+}
+
 void move_source_told(struct move_source *m, const struct user_job_line *line)
 {
+	const bool is_open = line->missing.n > 0;
 	const bool is_local = m->backend->stores->count > 1 && bytes_equal(line->source, line->target);
 	struct leaving *l;
 
 	/* An earlier move may still be remembered: Cyrus has sent the tree back, or the directory has lost the commit.
 	 */
-	if (!line->is_moved)
-		forget_moves(m, line->from, true);
+	if (is_open && !line->is_moved)
+		(void)step_each(m, overlaps_tree, line->from, (struct departure_event){ .kind = DEPARTURE_NEXT_MOVE });
 	(void)pthread_mutex_lock(&m->lock);
 	l = map_get(&m->all, line->id);
-	if (l == NULL)
+	if (l == NULL && is_open)
 		l = add_leaving(m, line, is_local ? move_partition_of_target(m->backend, line) : PARTITION_NONE);
-	l->is_restored = false;
-	if (!l->has_returned) {
-		l->is_over = false;
-		l->forget_ms = 0;
-	}
-	/* An old copy of the directory may have an earlier attempt, whose thaw would leave a commit possible. */
-	if (line->attempt > l->attempt)
-		l->attempt = line->attempt;
-	if (line->is_moved)
-		leaving_set(l, LEAVING_MOVED);
+	if (l != NULL)
+		(void)leaving_step(l,
+		                   (struct departure_event){ .kind = is_open ? DEPARTURE_JOB_OPEN : DEPARTURE_JOB_OVER,
+		                                             .attempt = line->attempt,
+		                                             .is_moved = line->is_moved });
 	(void)pthread_mutex_unlock(&m->lock);
 }
 
-static void forget_soon(struct leaving *l)
+void move_source_expect_list(struct move_source *m)
 {
-	l->forget_ms = clock_mono_ms() + (l->state == LEAVING_MOVED && l->kept == PARTITION_NONE ? REMEMBERED_MS : 0);
+	(void)step_each(m, NULL, BYTES_NONE, (struct departure_event){ .kind = DEPARTURE_LIST_BEGINS });
 }
 
-/* A mupdate server may not know yet what another has begun: as long as the target could commit nothing changes here. */
-void move_source_over(struct move_source *m, struct bytes id)
+void move_source_end_list(struct move_source *m)
 {
-	struct leaving *l;
-
-	(void)pthread_mutex_lock(&m->lock);
-	l = map_get(&m->all, id);
-	if (l != NULL && l->forget_ms == 0) {
-		l->is_over = true;
-		l->client = 0; /* the next tick asks for the thaw */
-		if (l->state != LEAVING_FROZEN)
-			forget_soon(l);
-	}
-	(void)pthread_mutex_unlock(&m->lock);
+	(void)step_each(m, NULL, BYTES_NONE, (struct departure_event){ .kind = DEPARTURE_LIST_ENDS });
 }
-
-/* ---- freezes of the previous process ---- */
 
 void leaving_restore(struct move_source *m, const struct user_job_line *job, size_t kept)
 {
-	struct leaving *l;
-
 	(void)pthread_mutex_lock(&m->lock);
-	l = add_leaving(m, job, kept);
-	l->attempt = job->attempt;
-	l->is_restored = true;
-	leaving_set(l, LEAVING_FROZEN);
+	if (map_get(&m->all, job->id) == NULL)
+		(void)leaving_step(add_leaving(m, job, kept),
+		                   (struct departure_event){ .kind = DEPARTURE_RESTORE, .attempt = job->attempt });
 	(void)pthread_mutex_unlock(&m->lock);
-}
-
-static void settle_restored(struct move_source *m, bool thaws)
-{
-	struct bytes key;
-	void *value;
-
-	(void)pthread_mutex_lock(&m->lock);
-	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
-		struct leaving *l = value;
-
-		if (!l->is_restored)
-			continue;
-		l->is_restored = false;
-		l->is_over = true;
-		if (thaws) {
-			end_freeze(l);
-			forget_soon(l);
-		}
-	}
-	(void)pthread_mutex_unlock(&m->lock);
-}
-
-void leaving_close_restored(struct move_source *m)
-{
-	settle_restored(m, false);
 }
 
 void leaving_end_restored(struct move_source *m)
 {
-	settle_restored(m, true);
+	(void)step_each(m, NULL, BYTES_NONE, (struct departure_event){ .kind = DEPARTURE_OTHER_MASTER });
 }
 
-/* ---- is the target still there? ---- */
-
-static void thaw_answered(void *arg)
+void move_source_left(struct move_source *m, uint64_t client)
 {
-	struct leaving *l = arg;
-	const bool has_moved = l->request.outcome == MUPDATE_OUTCOME_NO &&
-	                       bytes_starts(bytes_of(l->request.text), BYTES_LIT("[XMOVED]"));
-
-	(void)pthread_mutex_lock(&l->moves->lock);
-	l->is_asking = false;
-	if (has_moved || l->request.outcome == MUPDATE_OUTCOME_OK) {
-		l->has_verdict = l->state == LEAVING_MOVED && l->is_over;
-		leaving_set(l, has_moved ? LEAVING_MOVED : LEAVING_COPIED);
-	}
-	if (l->is_over && l->forget_ms == 0 && l->state != LEAVING_FROZEN)
-		forget_soon(l);
-	(void)pthread_mutex_unlock(&l->moves->lock);
+	if (client != 0 && atomic_load(&m->frozen) > 0)
+		(void)step_each(m, NULL, BYTES_NONE,
+		                (struct departure_event){ .kind = DEPARTURE_RELEASE, .client = client });
 }
 
-static void ask_to_thaw(struct leaving *l)
+void move_source_returns(struct move_source *m, struct bytes root)
 {
-	l->is_asking = true;
-	l->request = (struct member_directory_request){ .verb = MEMBER_MOVE_THAW,
-		                                        .name = bytes_of(l->root),
-		                                        .acl = bytes_of(l->id),
-		                                        .attempt = l->attempt,
-		                                        .epoch = l->epoch,
-		                                        .done = thaw_answered,
-		                                        .arg = l };
-	backend_call_directory(l->moves->backend, &l->request);
+	(void)step_each(m, bytes_equal, root, (struct departure_event){ .kind = DEPARTURE_SUPERSEDED });
 }
 
-static void lookup_answered(void *arg)
+void move_source_forget(struct move_source *m, struct bytes root)
 {
-	struct leaving *l = arg;
-	struct member_directory_request *r = &l->request;
-
-	(void)pthread_mutex_lock(&l->moves->lock);
-	l->is_asking = false;
-	l->is_elsewhere = r->outcome == MUPDATE_OUTCOME_OK && r->is_found;
-	if (r->outcome == MUPDATE_OUTCOME_OK && !r->is_found && !r->is_reserved && l->is_over)
-		l->forget_ms = 1;
-	buffer_fini(&r->found_name);
-	buffer_fini(&r->found_server);
-	buffer_fini(&r->found_acl);
-	(void)pthread_mutex_unlock(&l->moves->lock);
+	(void)step_each(m, overlaps_tree, root, (struct departure_event){ .kind = DEPARTURE_NAME_TAKEN });
 }
 
-static void look_up_root(struct leaving *l)
+bool move_source_tick(struct move_source *m)
 {
-	l->wants_lookup = false;
-	l->is_asking = true;
-	l->request = (struct member_directory_request){
-		.verb = MEMBER_FIND, .name = bytes_of(l->root), .done = lookup_answered, .arg = l
-	};
-	backend_call_directory(l->moves->backend, &l->request);
+	return step_each(m, NULL, BYTES_NONE,
+	                 (struct departure_event){ .kind = DEPARTURE_TICK,
+	                                           .may_serve = backend_may_serve(m->backend) });
 }
 
 bool move_source_check_name(struct move_source *m, struct bytes name)
@@ -366,106 +338,23 @@ bool move_source_check_name(struct move_source *m, struct bytes name)
 	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
 		struct leaving *l = value;
 
-		if (l->state == LEAVING_MOVED && l->is_over && !l->has_returned && l->kept == PARTITION_NONE &&
-		    names_is_in_tree(name, bytes_of(l->root))) {
-			l->wants_lookup = true;
-			is_elsewhere = is_elsewhere || l->is_elsewhere;
-		}
+		if (!names_is_in_tree(name, bytes_of(l->root)))
+			continue;
+		is_elsewhere = is_elsewhere || l->departure.is_elsewhere;
+		(void)leaving_step(l, (struct departure_event){ .kind = DEPARTURE_NAME_WANTED });
 	}
 	(void)pthread_mutex_unlock(&m->lock);
 	return is_elsewhere;
 }
 
-void move_source_left(struct move_source *m, uint64_t client)
+bool move_source_has_left(struct move_source *m, struct bytes id)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	if (atomic_load(&m->frozen) == 0)
-		return;
-	(void)pthread_mutex_lock(&m->lock);
-	while (map_next(&m->all, &it, &key, &value)) {
-		struct leaving *l = value;
-
-		if (l->client == client)
-			l->client = 0;
-	}
-	(void)pthread_mutex_unlock(&m->lock);
-}
-
-void move_source_returns(struct move_source *m, struct bytes root)
-{
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
+	const struct leaving *l;
+	bool has_left;
 
 	(void)pthread_mutex_lock(&m->lock);
-	while (map_next(&m->all, &it, &key, &value)) {
-		struct leaving *l = value;
-
-		/* Its job is over, as there is another. */
-		if (!l->has_returned && bytes_equal_str(root, l->root))
-			dismiss_leaving(l);
-	}
+	l = map_get(&m->all, id);
+	has_left = l != NULL && l->departure.state == DEPARTURE_LEFT;
 	(void)pthread_mutex_unlock(&m->lock);
-}
-
-void move_source_forget(struct move_source *m, struct bytes root)
-{
-	forget_moves(m, root, false);
-}
-
-void move_source_serve(struct move_source *m, struct bytes root)
-{
-	(void)pthread_mutex_lock(&m->lock);
-	serve_unless_left(m, root);
-	(void)pthread_mutex_unlock(&m->lock);
-}
-
-/* A replica applies no changes itself, so it may learn only from its store that the name has been given again. */
-static bool is_name_reused(const struct leaving *l)
-{
-	mailbox_id_t id;
-
-	if (l->state != LEAVING_MOVED || !l->is_over || l->has_returned || l->root_id == 0)
-		return false;
-	id = root_id(l);
-	return id != 0 && id != l->root_id;
-}
-
-bool move_source_tick(struct move_source *m)
-{
-	uint64_t now = clock_mono_ms();
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-	bool has_any;
-
-	(void)pthread_mutex_lock(&m->lock);
-	while (map_next(&m->all, &it, &key, &value)) {
-		struct leaving *l = value;
-		bool is_due;
-
-		if (is_name_reused(l))
-			dismiss_leaving(l);
-		is_due = l->forget_ms != 0 && now >= l->forget_ms && !l->is_asking;
-		if (is_due && awaits_verdict(l)) {
-			if (backend_may_serve(m->backend))
-				ask_to_thaw(l);
-		} else if (is_due) {
-			if (l->state == LEAVING_MOVED && !l->has_returned)
-				dismiss_leaving(l);
-			(void)map_take(&m->all, key);
-			free_leaving(l);
-		} else if (l->state == LEAVING_FROZEN && !l->is_asking && !l->is_restored &&
-		           (l->client == 0 || now >= l->heard_ms + SILENT_MS)) {
-			ask_to_thaw(l);
-		} else if (l->wants_lookup && !l->is_asking) {
-			look_up_root(l);
-		}
-	}
-	has_any = m->all.n > 0;
-	(void)pthread_mutex_unlock(&m->lock);
-	return has_any;
+	return has_left;
 }

@@ -1,159 +1,44 @@
-/* move_target.c - how mailboxes come here:
- *
- *  1. The source is told what has arrived so far, and sends what is missing or has changed since, in parcels. Each is
- *     journaled here while the next is read. That is repeated until little comes.
- *  2. Changes wait at the source, and the rest follows.
- *  3. The directory is asked to make the mailboxes this server's. That is the commit.
- *  4. They get their names, and are served. Where the source is another partition of this server, its copy loses them
- *     first, and the source lets changes through when the job is over.
- *
- * Whatever goes wrong before the third step ends this attempt: the connection is closed, by which the source learns of
- * it, and the job's next attempt goes on from what has arrived. What cannot get better by itself (no room, a quota, a
- * name that is taken) has the directory give the job up. Whether the commit was made the directory is asked until it
- * answers; a member that ceases to be master leaves that to the next. */
+/* move_target.c - the driver of move_arrival.h. It does the machine's actions on the store, the gate and the directory,
+ * and turns their results into events. move_target_link.c does the same for the connection to the source. */
 #include "move_target_private.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "alloc.h"
-#include "base64.h"
-#include "catch_up.h"
 #include "clock.h"
-#include "imap_peer.h"
 #include "job_note.h"
+#include "log.h"
 #include "move_archive.h"
 #include "move_gate.h"
 #include "move_partition.h"
+#include "move_record.h"
+#include "move_removal.h"
 #include "move_source.h"
 #include "parcel.h"
-#include "role.h"
-#include "server_addresses.h"
 #include "user_jobs.h"
 
-#define IN_FLIGHT_MOST 4        /* parcels that are being journaled; then the source waits */
-#define LITTLE_BYTES (1u << 20) /* after a round that brought no more, changes may wait */
-#define DROPPED_AT_ONCE 1000    /* messages */
-#define ROUNDS_MOST 20          /* nor are there more */
-#define PIECE_BYTES (36u << 10) /* of a position, in one command */
-#define AGAIN_MS 200            /* what was not answered is asked again */
-#define HOLD_MS 1000            /* the source is told that it is waited for */
-#define PROGRESS_MS 1000
-#define MAX_SOURCE_PAUSES 8 /* each twice as long as the one before, from 2 ms */
+#define MAX_DROPPED_MESSAGES 1000 /* in one turn */
 
-/* A parcel on its way to the journal. */
-struct arrived {
-	struct arriving *arriving;
-	struct buffer bytes;
-	struct arena arena;
-	struct intent intent;
-	struct member_request request;
-};
-
-/* ---- what the source is asked ---- */
-
-static void say(struct arriving *a, const char *what, const struct bytes *more, size_t count)
+static void complete_work(struct arriving *a, enum arrival_result result, const char *why)
 {
-	struct bytes words[4] = { bytes_of(what), bytes_of(a->id) };
-
-	for (size_t i = 0; i < count; i++)
-		words[2 + i] = more[i];
-	a->is_saying = true;
-	a->held_ms = clock_mono_ms();
-	imap_peer_command(a->link, "XCARRY", words, 2 + count);
+	arriving_complete(a, ARRIVAL_WORK_DONE, result, why);
 }
 
-static void freeze(struct arriving *a)
-{
-	struct buffer cursor = { 0 };
+/* ---- work on a pool thread ---- */
 
-	if (!user_jobs_begin_freeze(a->backend->user_jobs, a->id)) {
-		arriving_fail(a, "a user is being renamed or deleted, or the move was given up");
-		return;
-	}
-	a->phase = ARRIVING_FREEZES;
-	a->frozen_ms = clock_mono_ms();
-	buffer_add_u64(&cursor, catch_up_cursor(a->backend->catch_up));
-	say(a, "FREEZE", (const struct bytes[]){ buffer_bytes(&cursor) }, 1);
-	buffer_fini(&cursor);
-}
-
-static void ask_for_parcels(struct arriving *a)
-{
-	struct buffer level = { 0 }, archive = { 0 };
-
-	buffer_add_u64(&level, store_set_level(a->backend->stores));
-	buffer_add_u64(&archive, move_archive_identity(a->backend));
-	say(a, "READ", (const struct bytes[]){ buffer_bytes(&level), buffer_bytes(&archive) }, 2);
-	buffer_fini(&level);
-	buffer_fini(&archive);
-}
-
-/* The next piece of the position; behind the last the parcels are asked for. */
-static void tell_position(struct arriving *a)
-{
-	struct bytes piece = bytes_sub(buffer_bytes(&a->position), a->position_at, PIECE_BYTES);
-	struct buffer offset = { 0 }, text = { 0 };
-
-	/* An empty one is told, too. */
-	if (a->phase == ARRIVING_TELLS && piece.n == 0) {
-		a->phase = ARRIVING_READS;
-		a->is_read = false;
-		a->round_bytes = 0;
-		ask_for_parcels(a);
-		return;
-	}
-	a->phase = ARRIVING_TELLS;
-	buffer_add_u64(&offset, a->position_at);
-	base64_encode(&text, piece);
-	say(a, "HAVE", (const struct bytes[]){ buffer_bytes(&offset), buffer_bytes(&text) }, 2);
-	a->position_at += piece.n;
-	buffer_fini(&offset);
-	buffer_fini(&text);
-}
-
-static struct parcel_tree tree_of(const struct arriving *a)
-{
-	return (struct parcel_tree){ bytes_of(a->root), bytes_of(a->user), bytes_of(a->source), 0, 0 };
-}
-
-/* loop_fn on a pool thread. */
 static void find_position(void *arg)
 {
 	struct arriving *a = arg;
 	struct store_view *v = store_view_open(a->backend->stores->stores[a->partition], &a->why);
-	struct parcel_tree tree = tree_of(a);
+	struct parcel_tree tree = { bytes_of(a->root), bytes_of(a->user), bytes_of(a->source), 0, 0 };
 
+	buffer_clear(&a->position);
+	a->position_at = 0;
 	a->worked = v == NULL ? STORE_FAILED : parcel_position(v, &tree, &a->position, &a->why);
 	store_view_close(&v);
 }
 
-static void position_found(void *arg)
-{
-	struct arriving *a = arg;
-
-	a->open--;
-	if (!a->is_over && a->worked != STORE_OK)
-		arriving_fail(a, a->why.what);
-	else if (!a->is_over)
-		tell_position(a);
-	arriving_free_if_over(a);
-}
-
-static void begin_round(struct arriving *a)
-{
-	buffer_clear(&a->position);
-	a->position_at = 0;
-	a->phase = ARRIVING_LOOKS;
-	a->is_stale = false;
-	a->open++;
-	loop_work(loop_current(), find_position, position_found, a);
-}
-
-/* ---- parcels ---- */
-
-/* loop_fn on a pool thread. */
 static void check_arrived(void *arg)
 {
 	struct arriving *a = arg;
@@ -163,300 +48,304 @@ static void check_arrived(void *arg)
 	store_view_close(&v);
 }
 
-static void checked(void *arg)
+static void record_refusal(void *arg)
 {
 	struct arriving *a = arg;
 
-	a->open--;
-	if (!a->is_over && a->worked == STORE_OK)
-		freeze(a);
-	else if (!a->is_over && a->worked == STORE_FAILED)
-		arriving_fail(a, a->why.what);
-	else if (!a->is_over)
-		arriving_give_up(a, a->why.what);
-	arriving_free_if_over(a);
+	a->worked = move_record_sync(a->backend->move_record, &a->why) ? STORE_OK : STORE_FAILED;
 }
 
-static void drop_some(struct arriving *a);
-
-static void dropped_some(void *arg)
+static void pool_work_done(void *arg)
 {
 	struct arriving *a = arg;
 
-	a->open--;
-	if (a->request.answer.result == STORE_OK && a->request.answer.is_partial)
-		drop_some(a);
+	complete_work(a, a->worked == STORE_OK ? ARRIVAL_OK : ARRIVAL_FAILED, a->why.what);
+}
+
+static void arrived_checked(void *arg)
+{
+	struct arriving *a = arg;
+
+	if (a->worked != STORE_OK)
+		complete_work(a, a->worked == STORE_FAILED ? ARRIVAL_FAILED : ARRIVAL_HOPELESS, a->why.what);
+	else if (!user_jobs_begin_freeze(a->backend->user_jobs, a->id))
+		complete_work(a, ARRIVAL_FAILED, "a user is being renamed or deleted, or the move was given up");
 	else
-		arriving_fail(a, "what the source sends does not fit what has arrived: it is copied anew");
-	arriving_free_if_over(a);
+		complete_work(a, ARRIVAL_OK, NULL);
 }
 
-static void drop_some(struct arriving *a)
+static void begin_pool_work(struct arriving *a, loop_fn *work, loop_fn *done)
 {
-	a->settle =
-		(struct intent){ .op = INTENT_ARRIVE,
-		                 .arrive = { .how = ARRIVE_DROP, .root = bytes_of(a->root), .most = DROPPED_AT_ONCE } };
-	a->request =
-		(struct member_request){ .intent = &a->settle, .arena = &a->arena, .done = dropped_some, .arg = a };
+	a->open++;
+	loop_work(loop_current(), work, done, a);
+}
+
+/* ---- the store ---- */
+
+static void objects_claimed(void *arriving, const char *failure)
+{
+	complete_work(arriving, failure == NULL ? ARRIVAL_OK : ARRIVAL_HOPELESS, failure);
+}
+
+static void submit_arrival(struct arriving *a, struct intent_arrive arrive, loop_fn *done)
+{
+	arrive.root = bytes_of(a->root);
+	a->intent = (struct intent){ .op = INTENT_ARRIVE, .arrive = arrive };
+	a->request = (struct member_request){ .intent = &a->intent, .arena = &a->arena, .done = done, .arg = a };
 	a->open++;
 	backend_submit_to(a->backend, a->partition, &a->request);
 }
 
-/* move_archive_fn. */
-static void objects_claimed(void *arg, const char *failure)
+static void dropped_some(void *arg)
 {
 	struct arriving *a = arg;
+	const bool has_more = a->request.answer.result == STORE_OK && a->request.answer.is_partial;
 
-	a->open--;
-	if (a->is_over) {
-		/* The connection was lost meanwhile. */
-	} else if (failure != NULL && backend_may_serve(a->backend)) {
-		arriving_give_up(a, failure);
-	} else if (failure != NULL) {
-		arriving_fail(a, failure);
-	} else if (a->is_frozen) {
-		arriving_prepare_commit(a);
-	} else {
-		a->open++;
-		loop_work(loop_current(), check_arrived, checked, a);
-	}
-	arriving_free_if_over(a);
+	complete_work(a, has_more ? ARRIVAL_AGAIN : ARRIVAL_OK, NULL);
 }
 
-static void round_over(struct arriving *a)
+/* Whether the mailboxes have their names: an earlier attempt has settled them. */
+static bool is_in_place(const struct arriving *a)
 {
-	a->rounds++;
-	if (a->is_stale && a->rounds >= ROUNDS_MOST) {
-		imap_peer_free(&a->link);
-		drop_some(a);
-	} else if (a->is_stale || (!a->is_frozen && a->round_bytes > LITTLE_BYTES && a->rounds < ROUNDS_MOST)) {
-		begin_round(a);
-	} else {
-		a->open++;
-		move_archive_await(a->backend, a->partition, bytes_of(a->root), objects_claimed, a);
-	}
+	struct fault why;
+	struct store_view *v = store_view_open(a->backend->stores->stores[a->partition], &why);
+	struct bytes name, root = bytes_of(a->root);
+	struct view_names it;
+	mailbox_id_t id;
+	bool is_there = false;
+
+	if (v == NULL)
+		return false;
+	store_view_names(v, root, &it);
+	while (!is_there && view_names_next(&it, &name, &id))
+		is_there = names_is_in_tree(name, root);
+	view_names_end(&it);
+	store_view_close(&v);
+	return is_there;
 }
 
-static void tell_progress(struct arriving *a);
-
-static void parcel_journaled(void *arg)
-{
-	struct arrived *p = arg;
-	struct arriving *a = p->arriving;
-	enum store_result result = p->request.answer.result;
-
-	a->copied += p->bytes.n;
-	buffer_fini(&p->bytes);
-	arena_fini(&p->arena);
-	free(p);
-	a->open--;
-	a->in_flight--;
-	if (!a->is_over && a->link != NULL) {
-		if (result == STORE_CONFLICT)
-			a->is_stale = true;
-		else if (result == STORE_NO_SPACE)
-			arriving_give_up(a, "there is no room on the disk of the new server");
-		else if (result == STORE_LIMIT || result == STORE_BAD)
-			arriving_give_up(a, "the new server cannot take what it was sent");
-		else if (result != STORE_OK)
-			arriving_fail(a, store_result_name(result));
-	}
-	if (!a->is_over && a->link != NULL) {
-		tell_progress(a);
-		imap_peer_pause(a->link, a->in_flight >= IN_FLIGHT_MOST);
-		if (a->is_read && a->in_flight == 0)
-			round_over(a);
-	}
-	arriving_free_if_over(a);
-}
-
-static void parcel_came(struct arriving *a, struct buffer parcel)
-{
-	struct arrived *p = must_calloc(1, sizeof(*p));
-
-	p->arriving = a;
-	p->bytes = parcel;
-	p->intent = (struct intent){ .op = INTENT_ARRIVE,
-		                     .arrive = { .how = ARRIVE_PARCEL,
-		                                 .root = bytes_of(a->root),
-		                                 .parcel = buffer_bytes(&p->bytes),
-		                                 .partition = bytes_of(a->backend->stores->names[a->partition]),
-		                                 .holder = move_archive_holder(a->backend, a->partition) } };
-	p->request =
-		(struct member_request){ .intent = &p->intent, .arena = &p->arena, .done = parcel_journaled, .arg = p };
-	a->round_bytes += parcel.n;
-	a->open++;
-	a->in_flight++;
-	backend_submit_to(a->backend, a->partition, &p->request);
-	imap_peer_pause(a->link, a->in_flight >= IN_FLIGHT_MOST);
-}
-
-/* ---- progress ---- */
-
-static void progress_told(void *arg)
+/* Where there is nothing at all, as after a restore of an older state, the source has to keep what it has. */
+static void settled(void *arg)
 {
 	struct arriving *a = arg;
+	const enum store_result result = a->request.answer.result;
+	const bool is_ok = result == STORE_OK || (result == STORE_NO_MAILBOX && is_in_place(a));
 
-	a->open--;
-	a->is_telling = false;
-	arriving_free_if_over(a);
+	complete_work(a, is_ok ? ARRIVAL_OK : ARRIVAL_FAILED, store_result_name(result));
 }
 
-static void tell_progress(struct arriving *a)
+/* While two partitions have the names nothing may change, even if the directory loses the job. */
+static void settle_arrived(struct arriving *a)
 {
-	uint64_t now = clock_mono_ms();
-
-	if (a->is_telling || now < a->told_ms + PROGRESS_MS)
-		return;
-	a->told_ms = now;
-	a->is_telling = true;
-	a->open++;
-	a->progress = (struct member_directory_request){ .verb = MEMBER_MOVE_STATE,
-		                                         .name = bytes_of(a->root),
-		                                         .acl = bytes_of(a->id),
-		                                         .options = bytes_of(a->damage),
-		                                         .copied = a->copied,
-		                                         .total = a->total,
-		                                         .done = progress_told,
-		                                         .arg = a };
-	backend_call_directory(a->backend, &a->progress);
-}
-
-/* ---- the connection ---- */
-
-static void ready(void *arg)
-{
-	begin_round(arg);
-}
-
-static void note_damaged_message(struct arriving *a, struct bytes name)
-{
-	const size_t used = strlen(a->damage), room = sizeof(a->damage) - used;
-	const char *separator = used == 0 ? JOB_NOTE_DAMAGED " " : ", ";
-
-	if (bytes_ends(bytes_of(a->damage), BYTES_LIT("...")))
-		return;
-	if (strlen(separator) + name.n + sizeof(", ...") <= room)
-		(void)snprintf(a->damage + used, room, "%s%.*s", separator, BYTES_FMT(name));
+	if (!a->arrival.is_local || move_gate_hold(a->backend->move_gate, bytes_of(a->root), bytes_of(a->id)))
+		submit_arrival(a, (struct intent_arrive){ .how = ARRIVE_SETTLE }, settled);
 	else
-		(void)snprintf(a->damage + used, room, "%s...", separator);
+		arriving_step(a, (struct arrival_event){ .kind = ARRIVAL_WORK_DONE,
+		                                         .result = ARRIVAL_FAILED,
+		                                         .why = "the job is over" });
 }
 
-/* READ is answered with "* XCARRY TOTAL bytes", and then with "* XCARRY {n}" for each batch. Before a batch, "* XCARRY
- * DAMAGED text" names each of its damaged messages. */
-static void read_carried(void *arg, const struct imap_response *r)
+static void old_copy_removed(void *arriving, enum user_part_result result)
 {
-	const struct bytes total = BYTES_LIT("TOTAL "), damaged = BYTES_LIT("DAMAGED ");
-	struct arriving *a = arg;
-	uint64_t bytes;
-
-	if (!bytes_equal_nocase_str(r->word, "XCARRY"))
-		return;
-	if (bytes_starts(r->rest, BYTES_LIT("{")))
-		parcel_came(a, imap_peer_detach_literal(a->link));
-	else if (bytes_starts_nocase(r->rest, damaged))
-		note_damaged_message(a, bytes_from(r->rest, damaged.n));
-	else if (bytes_starts_nocase(r->rest, total) && bytes_to_u64(bytes_from(r->rest, total.n), UINT64_MAX, &bytes))
-		a->total = bytes;
+	complete_work(arriving, result == USER_PART_DONE ? ARRIVAL_OK : ARRIVAL_FAILED, NULL);
 }
 
-/* "XFROZEN attempt epoch" */
-static bool read_frozen(struct bytes code, uint64_t *attempt_r, uint64_t *epoch_r)
+/* ---- the directory ---- */
+
+static enum arrival_result result_of_request(const struct member_directory_request *r)
 {
-	struct bytes rest = bytes_from(code, strlen("XFROZEN "));
-	size_t n = bytes_find(rest, ' ');
-
-	return bytes_starts_nocase(code, BYTES_LIT("XFROZEN ")) &&
-	       bytes_to_u64(bytes_sub(rest, 0, n), UINT64_MAX, attempt_r) &&
-	       bytes_to_u64(bytes_from(rest, n + 1), UINT64_MAX, epoch_r);
+	if (r->outcome == MUPDATE_OUTCOME_OK)
+		return ARRIVAL_OK;
+	if (r->outcome == MUPDATE_OUTCOME_LOST)
+		return ARRIVAL_UNANSWERED;
+	return bytes_starts(bytes_of(r->text), BYTES_LIT("[XAGAIN]")) ? ARRIVAL_AGAIN : ARRIVAL_FAILED;
 }
 
-/* The directory announces a job to both servers at the same time, and this one may have been faster. */
-static bool is_source_behind(const struct arriving *a, struct bytes code)
-{
-	return a->phase == ARRIVING_TELLS && a->rounds == 0 && a->pauses < MAX_SOURCE_PAUSES &&
-	       bytes_equal_str(code, "NOPERM");
-}
-
-static void answered(void *arg, bool is_ok, struct bytes code, struct bytes text)
+static void directory_answered(void *arg)
 {
 	struct arriving *a = arg;
-	char *why = bytes_to_str(text);
 
-	a->is_saying = false;
-	if (a->phase == ARRIVING_COMMITS || a->phase == ARRIVING_SETTLES) {
-		/* That changes go on waiting; if they do not, the directory knows. */
-	} else if (!is_ok && bytes_equal_str(code, "CANNOT")) {
-		arriving_give_up(a, why);
-	} else if (!is_ok && is_source_behind(a, code)) {
-		a->phase = ARRIVING_PAUSES;
-		timer_start(a->timer, 2u << a->pauses++, AGAIN_MS);
-	} else if (!is_ok) {
-		arriving_fail(a, why);
-	} else if (a->phase == ARRIVING_TELLS) {
-		tell_position(a);
-	} else if (a->phase == ARRIVING_READS) {
-		a->is_read = true;
-		if (a->in_flight == 0)
-			round_over(a);
-	} else if (a->phase == ARRIVING_FREEZES) {
-		a->is_frozen = read_frozen(code, &a->attempt, &a->epoch);
-		if (a->is_frozen)
-			begin_round(a);
-		else
-			arriving_fail(a, "what it says is not understood");
+	complete_work(a, result_of_request(&a->directory), a->directory.text);
+}
+
+static void progress_answered(void *arg)
+{
+	struct arriving *a = arg;
+
+	arriving_complete(a, ARRIVAL_PROGRESS_ANSWERED, result_of_request(&a->progress), NULL);
+}
+
+/* R is A's DIRECTORY or PROGRESS. */
+static void send_to_directory(struct arriving *a, struct member_directory_request *r, enum member_directory_verb step,
+                              const char *note)
+{
+	*r = (struct member_directory_request){ .verb = step,
+		                                .name = bytes_of(a->root),
+		                                .acl = bytes_of(a->id),
+		                                .options = bytes_of(note),
+		                                .partition = a->partition,
+		                                .attempt = a->arrival.attempt,
+		                                .epoch = a->arrival.epoch,
+		                                .copied = a->copied,
+		                                .total = a->total,
+		                                .done = r == &a->progress ? progress_answered : directory_answered,
+		                                .arg = a };
+	a->open++;
+	backend_call_directory(a->backend, r);
+}
+
+/* ---- actions and events ---- */
+
+static void end_attempt(struct arriving *a, enum user_part_result result)
+{
+	a->result = result;
+	if (a->arrival.is_local)
+		move_gate_open(a->backend->move_gate, bytes_of(a->root), bytes_of(a->id), MOVE_GATE_FOR_SETTLING);
+	timer_free(&a->timer);
+	imap_peer_free(&a->link);
+}
+
+static void do_arrival_action(struct arriving *a, enum arrival_action action, const struct arrival_actions *all)
+{
+	struct backend *b = a->backend;
+	const struct bytes root = bytes_of(a->root), id = bytes_of(a->id);
+
+	switch (action) {
+	case ARRIVAL_DO_DIAL:
+		arriving_dial(a);
+		break;
+	case ARRIVAL_DO_SEND_POSITION:
+		arriving_send_position(a);
+		break;
+	case ARRIVAL_DO_READ:
+		arriving_read(a);
+		break;
+	case ARRIVAL_DO_FREEZE:
+		arriving_freeze(a);
+		break;
+	case ARRIVAL_DO_LOOK:
+		begin_pool_work(a, find_position, pool_work_done);
+		break;
+	case ARRIVAL_DO_CLAIM:
+		a->open++;
+		move_archive_await(b, a->partition, root, objects_claimed, a);
+		break;
+	case ARRIVAL_DO_CHECK:
+		begin_pool_work(a, check_arrived, arrived_checked);
+		break;
+	case ARRIVAL_DO_RECORD:
+		begin_pool_work(a, record_refusal, pool_work_done);
+		break;
+	case ARRIVAL_DO_NOTE_DAMAGE:
+		send_to_directory(a, &a->directory, MEMBER_MOVE_STATE, a->damage);
+		break;
+	case ARRIVAL_DO_COMMIT:
+		send_to_directory(a, &a->directory, MEMBER_MOVE_COMMIT, "");
+		break;
+	case ARRIVAL_DO_SETTLE:
+		settle_arrived(a);
+		break;
+	case ARRIVAL_DO_REMOVE_OLD_COPY:
+		atomic_fetch_add(&b->stores->moves, 1);
+		a->open++;
+		move_removal_start(b, id, root, a->partition, old_copy_removed, a);
+		break;
+	case ARRIVAL_DO_DROP:
+		submit_arrival(a, (struct intent_arrive){ .how = ARRIVE_DROP, .most = MAX_DROPPED_MESSAGES },
+		               dropped_some);
+		break;
+	case ARRIVAL_DO_NOTE_FAILURE:
+		log_event(LOG_WARNING, "backend.move.refused", LOG_STR("mbox", a->root), LOG_STR("why", all->why));
+		(void)snprintf(a->note, sizeof(a->note), "%s", all->why);
+		send_to_directory(a, &a->directory, MEMBER_MOVE_STATE, a->note);
+		break;
+	case ARRIVAL_DO_CANCEL:
+		send_to_directory(a, &a->directory, MEMBER_MOVE_CANCEL, "");
+		break;
+	case ARRIVAL_DO_STORE_BATCH:
+		arriving_store_batch(a);
+		break;
+	case ARRIVAL_DO_REPORT_PROGRESS:
+		send_to_directory(a, &a->progress, MEMBER_MOVE_STATE, a->damage);
+		break;
+	case ARRIVAL_DO_PAUSE:
+		timer_start(a->timer, all->pause_ms, ARRIVAL_TICK_MS);
+		break;
+	case ARRIVAL_DO_HANG_UP:
+		imap_peer_free(&a->link);
+		break;
+	case ARRIVAL_DO_CLOSE_GATE:
+		move_gate_close(b->move_gate, root, id, MOVE_GATE_FOR_ARRIVAL);
+		break;
+	case ARRIVAL_DO_OPEN_GATE:
+		move_gate_open(b->move_gate, root, id, MOVE_GATE_FOR_ARRIVAL);
+		break;
+	case ARRIVAL_DO_ANNOUNCE:
+		log_event(LOG_INFO, "backend.move.arrived", LOG_STR("mbox", a->root), LOG_STR("from", a->source),
+		          LOG_U64("size", a->copied),
+		          LOG_NS("frozen", a->frozen_ms == 0 ? 0 : (clock_mono_ms() - a->frozen_ms) * 1000000));
+		break;
+	case ARRIVAL_DO_FINISH:
+		end_attempt(a, USER_PART_DONE);
+		break;
+	case ARRIVAL_DO_LEAVE:
+		if (all->why != NULL)
+			log_event(LOG_WARNING, "backend.move.delayed", LOG_STR("mbox", a->root),
+			          LOG_STR("why", all->why));
+		end_attempt(a, backend_may_serve(b) ? USER_PART_LEFT : USER_PART_NOT_MASTER);
+		break;
 	}
-	free(why);
-	arriving_free_if_over(a);
 }
 
-static void lost(void *arg, const char *why)
+static void free_attempt(struct arriving *a)
 {
-	struct arriving *a = arg;
-
-	a->link = NULL;
-	a->is_saying = false;
-	if (a->phase != ARRIVING_COMMITS && a->phase != ARRIVING_SETTLES)
-		arriving_fail(a, why);
-	arriving_free_if_over(a);
+	buffer_fini(&a->position);
+	buffer_fini(&a->batch);
+	arena_fini(&a->arena);
+	free(a->id);
+	free(a->root);
+	free(a->user);
+	free(a->source);
+	a->done(a->arg, a->result);
+	free(a);
 }
 
-static const struct imap_peer_class source_class = {
-	.max_literal = PARCEL_MAX, .ready = ready, .untagged = read_carried, .answered = answered, .lost = lost
-};
-
-/* ---- the beginning ---- */
-
-static void tick(void *arg)
+void arriving_step(struct arriving *a, struct arrival_event event)
 {
-	struct arriving *a = arg;
+	const bool was_congested = move_arrival_is_congested(&a->arrival);
+	struct arrival_actions actions;
 
-	if (a->phase == ARRIVING_PAUSES)
-		begin_round(a);
-	if (a->phase == ARRIVING_COMMITS && !a->is_asking)
-		arriving_commit(a);
-	if (a->phase == ARRIVING_COMMITS && a->link != NULL && !a->is_saying && clock_mono_ms() >= a->held_ms + HOLD_MS)
-		say(a, "FREEZE", NULL, 0);
+	event.now_ms = clock_mono_ms();
+	event.may_serve = backend_may_serve(a->backend);
+	event.has_damage = a->damage[0] != '\0';
+	move_arrival_step(&a->arrival, &event, &actions);
+	a->open++;
+	for (size_t i = 0; i < actions.count; i++)
+		do_arrival_action(a, actions.of[i], &actions);
+	if (a->link != NULL && move_arrival_is_congested(&a->arrival) != was_congested)
+		imap_peer_pause(a->link, !was_congested);
+	if (--a->open == 0 && a->arrival.phase == ARRIVAL_ENDED)
+		free_attempt(a);
 }
 
-static void start(void *arg)
+void arriving_complete(struct arriving *a, enum arrival_event_kind kind, enum arrival_result result, const char *why)
 {
-	struct arriving *a = arg;
-	char address[SERVICE_ADDRESS_MAX + 1];
-
 	a->open--;
-	if (a->partition == PARTITION_NONE) {
-		arriving_give_up(a, "the new server has no such partition");
-	} else if (a->phase == ARRIVING_SETTLES) {
-		arriving_settle(a);
-	} else if (server_addresses_find(a->backend->server_addresses, a->source, address)) {
-		a->timer = timer_new(loop_current(), tick, a);
-		timer_start(a->timer, AGAIN_MS, AGAIN_MS);
-		a->link = imap_peer_new(&source_class, a->backend->cfg, a->backend->role->tls_client, address, a);
-	} else {
-		arriving_fail(a, "its server has no master now");
-	}
-	arriving_free_if_over(a);
+	arriving_step(a, (struct arrival_event){ .kind = kind, .result = result, .why = why });
+}
+
+static void tick_attempt(void *arriving)
+{
+	arriving_step(arriving, (struct arrival_event){ .kind = ARRIVAL_TICK });
+}
+
+static void start_attempt(void *arg)
+{
+	struct arriving *a = arg;
+
+	a->timer = timer_new(loop_current(), tick_attempt, a);
+	timer_start(a->timer, ARRIVAL_TICK_MS, ARRIVAL_TICK_MS);
+	arriving_step(a, a->start);
 }
 
 void move_target_start(struct backend *b, const struct user_job_line *job, user_part_fn *done, void *arg)
@@ -475,13 +364,23 @@ void move_target_start(struct backend *b, const struct user_job_line *job, user_
 	a->done = done;
 	a->arg = arg;
 	a->partition = move_partition_of_target(b, job);
-	a->is_local = bytes_equal(job->source, job->target);
-	a->phase = job->is_moved ? ARRIVING_SETTLES : ARRIVING_DIALS;
-	a->open = 1;
+	a->arrival.is_local = bytes_equal(job->source, job->target);
+	a->start = (struct arrival_event){ .kind = ARRIVAL_START,
+		                           .result = a->partition == PARTITION_NONE ? ARRIVAL_HOPELESS : ARRIVAL_OK,
+		                           .why = "the new server has no such partition",
+		                           .attempt = job->attempt,
+		                           .is_moved = job->is_moved };
 	if (bytes_starts(job->note, BYTES_LIT(JOB_NOTE_DAMAGED)))
 		(void)snprintf(a->damage, sizeof(a->damage), "%.*s", BYTES_FMT(job->note));
 	buffer_fini(&user);
-	loop_post(loop_current(), start, a);
+	loop_post(loop_current(), start_attempt, a);
+}
+
+/* ---- members that have no attempt ---- */
+
+void move_target_over(struct backend *b, struct bytes id, struct bytes root)
+{
+	move_gate_open(b->move_gate, root, id, MOVE_GATE_FOR_ARRIVAL);
 }
 
 void move_target_told(struct backend *b, const struct user_job_line *job)
@@ -498,12 +397,12 @@ void move_target_told(struct backend *b, const struct user_job_line *job)
 	if (!is_awaited) {
 		/* Also on members that were not master when the mailboxes got their names. */
 		if (job->is_moved || job->missing.n == 0)
-			move_source_serve(b->move_source, job->from);
+			move_target_over(b, job->id, job->from);
 		return;
 	}
 	partition = move_partition_of_target(b, job);
 	v = partition == PARTITION_NONE ? NULL : store_view_open(b->stores->stores[partition], &why);
 	if (v != NULL && parcel_arrived(v, job->from, &arrived, &why) == STORE_OK && arrived.mailboxes > 0)
-		move_gate_set_moved(b->move_gate, job->from, true);
+		move_gate_close(b->move_gate, job->from, job->id, MOVE_GATE_FOR_ARRIVAL);
 	store_view_close(&v);
 }

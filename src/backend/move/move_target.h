@@ -13,5 +13,7 @@ void move_target_start(struct backend *b, const struct user_job_line *job, user_
 /* What the directory tells of a job that brings mailboxes here: nobody is served any that are on their way. Any thread.
  */
 void move_target_told(struct backend *b, const struct user_job_line *job);
+/* The job ID is over, so ROOT is no longer refused on its account. Any thread. */
+void move_target_over(struct backend *b, struct bytes id, struct bytes root);
 
 #endif

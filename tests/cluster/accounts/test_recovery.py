@@ -284,7 +284,6 @@ def test_a_replica_serves_a_name_that_left_and_was_given_again():
         s.create("ann")
         master = wait_for(s.m.in_sync_master, "the pair is in sync")
         partner = s.m.members["a2" if master is s.a else "a"]
-        wait_for(lambda: "mailbox user.ann " in dump(partner), "the partner has the INBOX")
         s.roost("user", "move", "ann", "backendb")
         account = s.account("ann")["id"]
         Mupdate(s.m, "admin").ok("DELETE", "user.ann")

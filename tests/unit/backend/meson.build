@@ -1,5 +1,6 @@
 unit_tests = {
   'cyrus_fit': ['backend'],
+  'move_machines': ['backend', 'directory'],
   'push_target': ['backend'],
   'upload_pace': ['mail'],
 }

@@ -29,7 +29,7 @@
 #define OUT_COPIES_MOST 5 /* a message that ends Cyrus's process would be sent for ever */
 #define OUT_PROGRESS_MS 1000
 #define OUT_NOTE_MAX 250
-#define OUT_HOLDER UINT64_MAX /* as struct leaving's client */
+#define OUT_HOLDER UINT64_MAX /* as the client of the departure's events */
 
 struct move_out;
 typedef void move_out_fn(struct move_out *o);
@@ -72,26 +72,38 @@ static void unlock_leaving(const struct move_out *o)
 	(void)pthread_mutex_unlock(&o->backend->move_source->lock);
 }
 
+/* Take a step in the target's place. False: it is refused. */
+static bool out_step(const struct move_out *o, struct departure_event step)
+{
+	struct leaving *l = lock_leaving(o);
+	bool is_granted;
+
+	step.client = OUT_HOLDER;
+	is_granted = l != NULL && leaving_step(l, step) == DEPARTURE_GRANTED;
+	unlock_leaving(o);
+	return is_granted;
+}
+
 /* Keeps a freeze from running out. False: the job is over. */
 static bool touch_leaving(const struct move_out *o)
 {
-	struct leaving *l = lock_leaving(o);
-	const bool is_open = l != NULL && !l->is_over;
-
-	if (is_open)
-		l->heard_ms = clock_mono_ms();
-	unlock_leaving(o);
-	return is_open;
+	return out_step(o, (struct departure_event){ .kind = DEPARTURE_READ });
 }
 
 /* move_source_tick() asks for the thaw. */
 static void release_freeze(const struct move_out *o)
 {
-	struct leaving *l = lock_leaving(o);
+	(void)out_step(o, (struct departure_event){ .kind = DEPARTURE_RELEASE });
+}
 
-	if (l != NULL)
-		l->client = 0;
+/* 0: the job is forgotten. */
+static uint64_t out_latest_attempt(const struct move_out *o)
+{
+	const struct leaving *l = lock_leaving(o);
+	const uint64_t attempt = l == NULL ? 0 : l->departure.attempt;
+
 	unlock_leaving(o);
+	return attempt;
 }
 
 static void out_directory_answered(void *arg)
@@ -103,13 +115,16 @@ static void out_directory_answered(void *arg)
 
 static void out_tell(struct move_out *o, enum member_directory_verb verb, const char *options, move_out_fn *then)
 {
+	/* A failure thaws the tree, which ends the attempt before the failure is reported. */
+	const uint64_t attempt = o->note != NULL ? out_latest_attempt(o) : o->attempt;
+
 	o->after_directory = then;
 	o->directory = (struct member_directory_request){ .verb = verb,
 		                                          .name = o->copy.root,
 		                                          .acl = bytes_of(o->id),
 		                                          .options = bytes_sub(bytes_of(options), 0, OUT_NOTE_MAX),
 		                                          .partition = o->partition,
-		                                          .attempt = o->attempt,
+		                                          .attempt = attempt,
 		                                          .epoch = o->epoch,
 		                                          .copied = o->copy.copied,
 		                                          .total = o->copy.total,
@@ -362,16 +377,8 @@ static void out_freeze_recorded(void *arg)
 
 static bool out_freeze(struct move_out *o)
 {
-	struct leaving *l = lock_leaving(o);
-	const bool may = l != NULL && !l->is_over && !l->is_asking && l->state == LEAVING_COPIED &&
-	                 l->attempt == o->attempt;
-
-	if (may) {
-		l->client = OUT_HOLDER;
-		leaving_set(l, LEAVING_FROZEN);
-	}
-	unlock_leaving(o);
-	return may;
+	return out_step(o, (struct departure_event){
+				   .kind = DEPARTURE_FREEZE, .attempt = o->attempt, .may_freeze = true });
 }
 
 static void out_copy_more(struct move_out *o)
@@ -417,10 +424,7 @@ static void out_fenced(struct move_out *o)
 
 static void out_fence(struct move_out *o)
 {
-	const struct leaving *l = lock_leaving(o);
-
-	o->attempt = l == NULL ? 0 : l->attempt;
-	unlock_leaving(o);
+	o->attempt = out_latest_attempt(o);
 	out_tell(o, MEMBER_MOVE_THAW, "", out_fenced);
 }
 

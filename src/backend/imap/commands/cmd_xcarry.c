@@ -4,14 +4,15 @@
  *  - XCARRY "READ" "id" "level" "archive" is answered with "* XCARRY TOTAL bytes", then with parcels, "* XCARRY {n}";
  *  - XCARRY "FREEZE" "id" "cursor" with "OK [XFROZEN attempt epoch]": changes wait, if both servers have applied the
  *    same renames and deletions. It says so again while it is at work;
- *  - XCARRY "THAW" "id": it could not commit. */
+ *  - XCARRY "THAW" "id": it could not commit.
+ *
+ * After the freeze, READ and FREEZE have the attempt as a further word, and are refused once that attempt has ended. */
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "answer.h"
 #include "base64.h"
 #include "catch_up.h"
-#include "clock.h"
 #include "dispatch.h"
 #include "move_partition.h"
 #include "move_record.h"
@@ -22,29 +23,69 @@
 
 #define POSITION_MAX (64u << 20)
 
-/* The job that the command names, locked; NULL: answered. */
-static struct leaving *find_job(struct session *s, struct command *cmd)
+static void refuse_step(struct command *cmd, enum departure_reply reply)
+{
+	if (reply == DEPARTURE_NO_JOB)
+		(void)answer_no(cmd, "NOPERM", "no job gives these mailboxes to you");
+	else if (reply == DEPARTURE_WRONG_ATTEMPT)
+		(void)answer_no(cmd, "INUSE", "this attempt is over, or an earlier one is not over yet");
+	else
+		(void)answer_no(cmd, "INUSE",
+		                "one of the servers has yet to rename or delete a user, or to finish a backup");
+}
+
+/* The number in word AT; FALLBACK if there is none. */
+static uint64_t number_in_word(const struct command *cmd, size_t at, uint64_t fallback)
+{
+	uint64_t number;
+
+	return cmd->c.word_count > at && bytes_to_u64(cmd->c.words[at], UINT64_MAX, &number) ? number : fallback;
+}
+
+/* Give STEP to the job that the command names. Returns the job, locked; NULL: the step is refused, and answered. */
+static struct leaving *take_job_step(struct session *s, struct command *cmd, struct departure_event step)
 {
 	struct move_source *m = s->backend->move_source;
+	struct catch_up *catch_up = s->backend->catch_up;
+	enum departure_reply reply = DEPARTURE_NO_JOB;
 	struct leaving *l = NULL;
 
 	(void)pthread_mutex_lock(&m->lock);
 	if (cmd->c.word_count >= 2)
 		l = map_get(&m->all, cmd->c.words[1]);
-	/* Only the target's own daemons, and only while the directory says that it is theirs to take. */
-	if (l != NULL && !l->is_over && !l->is_restored && l->forget_ms == 0 &&
-	    (s->identity.is_admin || bytes_equal_nocase_str(bytes_of(s->identity.authcid), l->target))) {
-		l->heard_ms = clock_mono_ms();
-		return l;
+	/* Only the target's own daemons may ask. */
+	if (l != NULL && (s->identity.is_admin || bytes_equal_nocase_str(bytes_of(s->identity.authcid), l->target))) {
+		step.client = s->client.id;
+		step.may_freeze = step.kind == DEPARTURE_FREEZE &&
+		                  catch_up_may_move(catch_up, bytes_of(l->root),
+		                                    number_in_word(cmd, 2, catch_up_cursor(catch_up)));
+		reply = leaving_step(l, step);
 	}
+	if (reply == DEPARTURE_GRANTED)
+		return l;
 	(void)pthread_mutex_unlock(&m->lock);
-	(void)answer_no(cmd, "NOPERM", "no job gives these mailboxes to you");
+	refuse_step(cmd, reply);
 	return NULL;
+}
+
+static struct leaving *take_read_step(struct session *s, struct command *cmd)
+{
+	return take_job_step(s, cmd,
+	                     (struct departure_event){ .kind = DEPARTURE_READ, .attempt = number_in_word(cmd, 4, 0) });
 }
 
 static void release_job(struct leaving *l)
 {
 	(void)pthread_mutex_unlock(&l->moves->lock);
+}
+
+/* A late position of an earlier attempt may list mail that the target has lost since. False: answered. */
+static bool check_position_is_own(struct session *s, struct command *cmd, const struct leaving *l)
+{
+	if (l->position.n == 0 || l->position_client == s->client.id)
+		return true;
+	(void)answer_no(cmd, "INUSE", "another connection has sent a position since");
+	return false;
 }
 
 static enum cmd_step note_position(struct session *s, struct command *cmd)
@@ -55,11 +96,16 @@ static enum cmd_step note_position(struct session *s, struct command *cmd)
 
 	if (cmd->c.word_count != 4 || !bytes_to_u64(cmd->c.words[2], POSITION_MAX, &offset))
 		return answer_bad(cmd, "HAVE takes a job, an offset and base64");
-	l = find_job(s, cmd);
+	l = take_read_step(s, cmd);
 	if (l == NULL)
 		return CMD_DONE;
 	if (offset == 0)
 		buffer_clear(&l->position);
+	if (!check_position_is_own(s, cmd, l)) {
+		release_job(l);
+		return CMD_DONE;
+	}
+	l->position_client = s->client.id;
 	is_ok = offset == l->position.n && base64_decode(&l->position, cmd->c.words[3]);
 	release_job(l);
 	return is_ok ? answer_ok(cmd, "noted") : answer_bad(cmd, "that piece does not fit");
@@ -67,7 +113,7 @@ static enum cmd_step note_position(struct session *s, struct command *cmd)
 
 static bool is_job_open(struct session *s, struct command *cmd)
 {
-	struct leaving *l = find_job(s, cmd); /* this also notes that the target is alive */
+	struct leaving *l = take_read_step(s, cmd); /* this also notes that the target is alive */
 
 	if (l != NULL)
 		release_job(l);
@@ -157,7 +203,7 @@ static bool check_target_filters(struct session *s, struct command *cmd, const s
 static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 {
 	struct backend *b = s->backend;
-	struct leaving *l = find_job(s, cmd);
+	struct leaving *l = take_read_step(s, cmd);
 	struct parcel_tree tree;
 	struct parcel_source *source;
 	struct fault why;
@@ -166,12 +212,13 @@ static enum cmd_step read_parcels(struct session *s, struct command *cmd)
 
 	if (l == NULL)
 		return CMD_DONE;
-	if (!check_target_filters(s, cmd, l) || !find_tree_to_read(s, cmd, l, &tree, &partition) ||
+	if (!check_position_is_own(s, cmd, l) || !check_target_filters(s, cmd, l) ||
+	    !find_tree_to_read(s, cmd, l, &tree, &partition) ||
 	    !parcel_stream_check_target(s, cmd, b->stores->stores[partition], &tree)) {
 		release_job(l);
 		return CMD_DONE;
 	}
-	source = parcel_source_new(&tree, buffer_bytes(&l->position), l->state == LEAVING_FROZEN, &why);
+	source = parcel_source_new(&tree, buffer_bytes(&l->position), l->departure.state == DEPARTURE_FROZEN, &why);
 	line = arena_printf(&cmd->arena, "* XCARRY TOTAL %llu\r\n",
 	                    (unsigned long long)total_of(b->stores->stores[partition], bytes_of(l->root)));
 	release_job(l);
@@ -189,22 +236,19 @@ static void wait_for_writer(struct session *s, submission_fn *passed)
 	client_submit(&s->client, sub, passed);
 }
 
-static enum cmd_step answer_frozen(struct session *s, struct command *cmd)
+/* ATTEMPT is 0 for the present one. */
+static enum cmd_step answer_frozen(struct session *s, struct command *cmd, uint64_t attempt)
 {
+	const struct departure_event step = { .kind = DEPARTURE_CONFIRM, .attempt = attempt };
 	struct store_view *v = session_view(s, cmd);
-	struct leaving *l = v == NULL ? NULL : find_job(s, cmd);
+	struct leaving *l = v == NULL ? NULL : take_job_step(s, cmd, step);
 
-	/* While a thaw is requested, the attempt may already be the one that follows it. */
-	if (l != NULL && l->state == LEAVING_FROZEN && !l->is_asking && l->client == s->client.id) {
-		l->epoch = store_view_epoch(v);
+	if (l != NULL) {
 		(void)answer_ok(cmd, "changes wait");
-		buffer_addf(answer_code(cmd), "XFROZEN %llu %llu", (unsigned long long)l->attempt,
-		            (unsigned long long)l->epoch);
-	} else if (l != NULL) {
-		(void)answer_no(cmd, "INUSE", "changes do not wait any more");
-	}
-	if (l != NULL)
+		buffer_addf(answer_code(cmd), "XFROZEN %llu %llu", (unsigned long long)l->departure.attempt,
+		            (unsigned long long)store_view_epoch(v));
 		release_job(l);
+	}
 	store_view_close(&v);
 	return CMD_DONE;
 }
@@ -214,7 +258,7 @@ static void second_barrier_passed(struct client *c, struct submission *sub)
 {
 	struct session *s = (struct session *)c;
 
-	session_resume(s, sub->request.answer.result == STORE_OK ? answer_frozen(s, s->cmd)
+	session_resume(s, sub->request.answer.result == STORE_OK ? answer_frozen(s, s->cmd, 0)
 	                                                         : answer_result(s, s->cmd, sub));
 }
 
@@ -267,41 +311,27 @@ static enum cmd_step record_freeze(struct session *s)
 	return CMD_WANT_COMMIT;
 }
 
+/* An earlier release prolongs the freeze without naming the attempt, and so passes the barriers again. */
 static enum cmd_step freeze(struct session *s, struct command *cmd)
 {
-	struct leaving *l = find_job(s, cmd);
-	uint64_t cursor = catch_up_cursor(s->backend->catch_up);
-	bool is_again;
+	const uint64_t attempt = number_in_word(cmd, 3, 0);
+	struct leaving *l;
 
+	if (attempt != 0)
+		return answer_frozen(s, cmd, attempt);
+	l = take_job_step(s, cmd, (struct departure_event){ .kind = DEPARTURE_FREEZE });
 	if (l == NULL)
 		return CMD_DONE;
-	is_again = l->state == LEAVING_FROZEN && l->client == s->client.id;
-	if (l->state == LEAVING_FROZEN && !is_again) {
-		/* Another connection's, which is lost: its attempt has to end first. */
-		l->client = 0;
-		release_job(l);
-		return answer_no(cmd, "INUSE", "an earlier attempt is not over yet");
-	}
-	if (cmd->c.word_count > 2)
-		(void)bytes_to_u64(cmd->c.words[2], UINT64_MAX, &cursor);
-	if (!is_again && !catch_up_may_move(s->backend->catch_up, bytes_of(l->root), cursor)) {
-		release_job(l);
-		return answer_no(cmd, "INUSE",
-		                 "one of the servers has yet to rename or delete a user, or to finish a backup");
-	}
-	l->client = s->client.id;
-	leaving_set(l, LEAVING_FROZEN);
 	release_job(l);
-	return is_again ? answer_frozen(s, cmd) : record_freeze(s);
+	return record_freeze(s);
 }
 
 static enum cmd_step thaw(struct session *s, struct command *cmd)
 {
-	struct leaving *l = find_job(s, cmd);
+	struct leaving *l = take_job_step(s, cmd, (struct departure_event){ .kind = DEPARTURE_RELEASE });
 
 	if (l == NULL)
 		return CMD_DONE;
-	l->client = 0;
 	release_job(l);
 	return answer_ok(cmd, "the directory is asked");
 }

@@ -20,6 +20,7 @@ layer_sources += files(
   'event_history.c',
   'folder_senders.c',
   'group.c',
+  'job_outcome.c',
   'missing.c',
   'mx_hosts.c',
   'naming.c',

@@ -17,6 +17,7 @@
 #include "change_survey.h"
 #include "event_history.h"
 #include "format_levels.h"
+#include "job_outcome.h"
 #include "json.h"
 #include "log.h"
 #include "private_entries.h"
@@ -75,7 +76,8 @@ static bool is_volatile(struct bytes key)
 {
 	return bytes_starts(key, BYTES_LIT("usage/")) || bytes_starts(key, BYTES_LIT("daemon/")) ||
 	       bytes_starts(key, BYTES_LIT(HISTORY_RECORDS)) || bytes_starts(key, BYTES_LIT(BACKUP_RECORDS)) ||
-	       bytes_starts(key, BYTES_LIT(SHARE_RECORDS)) || bytes_starts(key, BYTES_LIT(SENT_RECORDS));
+	       bytes_starts(key, BYTES_LIT(SHARE_RECORDS)) || bytes_starts(key, BYTES_LIT(SENT_RECORDS)) ||
+	       bytes_starts(key, BYTES_LIT(JOB_OUTCOME_RECORDS));
 }
 
 static bool is_ours(const struct backend *b, const struct account *a)

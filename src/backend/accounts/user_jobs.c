@@ -37,6 +37,16 @@ bool open_job_waits_for(const struct open_job *o, const char *server)
 	return bytes_has_word(bytes_of(o->missing), bytes_of(server));
 }
 
+bool open_job_is_reversed(const struct open_job *o)
+{
+	return o->kind == USER_JOB_MOVE && option_words_find(bytes_of(o->options), "back").n > 0;
+}
+
+bool open_job_waits_for_cyrus(const struct open_job *o)
+{
+	return option_words_find(bytes_of(o->options), "foreign").n > 0 && open_job_waits_for(o, o->target);
+}
+
 bool user_jobs_have_closing_move(const struct user_jobs *j)
 {
 	struct map_iter it = { 0 };
@@ -205,12 +215,6 @@ struct told {
 	struct open_job *job; /* NULL: these were all */
 };
 
-static bool is_reversed(const struct open_job *o)
-{
-	return o->kind == USER_JOB_MOVE && option_words_find(bytes_of(o->options), "back").n > 0;
-}
-
-/* The source has a part after the commit, so a move that ends without it hearing of one has failed. */
 static void drop_job(struct user_jobs *j, const char *id)
 {
 	struct open_job *o = map_take(&j->all, bytes_of(id));
@@ -218,8 +222,6 @@ static void drop_job(struct user_jobs *j, const char *id)
 	if (o == NULL)
 		return;
 	if (o->kind == USER_JOB_MOVE) {
-		if (!o->is_moved || is_reversed(o))
-			user_jobs_note_failure(j, o);
 		if (strcmp(o->target, j->server) == 0)
 			move_target_over(j->backend, bytes_of(o->id), bytes_of(o->from));
 		j->wants_sweep = j->purge.is_wanted = true;
@@ -245,7 +247,8 @@ static void take_news(struct user_jobs *j, struct open_job *news)
 	(void)map_put(&j->all, bytes_of(news->id), news);
 	if (news->missing[0] != '\0')
 		return;
-	if (is_reversed(news))
+	user_jobs_note_end(j, news);
+	if (open_job_is_reversed(news))
 		note_finished(j, news);
 	drop_job(j, news->id);
 }
@@ -406,7 +409,7 @@ void user_jobs_free(struct user_jobs **jp)
 	map_fini(&j->all);
 	map_fini(&j->moving);
 	map_fini(&j->finished);
-	user_jobs_free_failures(j);
+	user_jobs_free_ends(j);
 	remains_sweep_fini(&j->remains);
 	free(j->server);
 	free(j);

@@ -7,6 +7,7 @@
 #define ROOST_BACKEND_USER_USER_JOBS_H
 
 #include "backend_private.h"
+#include "job_outcome.h"
 
 struct change;
 struct user_jobs;
@@ -55,12 +56,18 @@ bool user_jobs_is_moving(const struct user_jobs *j, struct bytes root);
 bool user_jobs_is_arriving(const struct user_jobs *j, struct bytes root);
 void user_jobs_add_omissions(struct user_jobs *j, uint64_t change, size_t omissions);
 
-/* MISSING: servers that have yet to do their part; "": it is over. ARE_DOWN: none of them is connected. FAILURE: why it
- * was given up, of a move; NULL: it was not. Lent during the call. OMISSIONS: what this server could not carry over
- * to the new name (user_part.h). */
-typedef void user_job_fn(void *arg, const char *missing, bool are_down, const char *failure, size_t omissions);
-/* Have FN(ARG) called on this loop when job ID is done, or only waits for servers that are down, or has taken as long
- * as a command should. Exactly once, never from within. */
+/* What a command may say of its job. The texts are lent during the call. */
+struct job_report {
+	enum job_outcome outcome;
+	const char *reason;  /* for which it was given up */
+	const char *missing; /* the servers that have yet to do their part; "" if it is not open */
+	bool are_down;       /* none of them is connected */
+	bool is_certain;     /* it is open, but can no longer be given up */
+	size_t omissions;    /* what this server could not carry over to the new name (user_part.h) */
+};
+typedef void user_job_fn(void *arg, const struct job_report *report);
+/* Have FN(ARG) called on this loop when the outcome of job ID is known, or it only waits for servers that are down, or
+ * has taken as long as a command should. Exactly once, never from within. */
 void user_jobs_wait(struct user_jobs *j, const char *id, user_job_fn *fn, void *arg);
 
 #endif

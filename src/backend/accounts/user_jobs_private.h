@@ -8,11 +8,13 @@
 
 #define USER_JOBS_TICK_MS 250
 
-#define FAILURES_KEPT 1024
+#define MAX_JOB_ENDS 1024
 
-/* A job can fail before the command that has begun it starts to wait. */
-struct job_failure {
+/* The end of a job, as the directory has announced it. That can precede the wait of the command that has begun it. */
+struct job_end {
 	char *id, *reason;
+	enum job_outcome outcome;
+	size_t omissions;
 };
 
 struct user_jobs {
@@ -23,8 +25,8 @@ struct user_jobs {
 	struct map finished; /* a set of the ids of recent moves that were reversed */
 	struct map moving;   /* the running parts of moves, by the root of the tree */
 	struct list waiters;
-	struct job_failure failures[FAILURES_KEPT]; /* a ring of the newest */
-	size_t failure_count;
+	struct job_end ends[MAX_JOB_ENDS]; /* a ring of the newest */
+	size_t end_count;
 	unsigned round; /* of the directory's lists: what is not in one is done */
 	bool are_known; /* a list has been complete */
 	struct timer *ticker;
@@ -50,6 +52,9 @@ struct open_job {
 };
 
 bool open_job_waits_for(const struct open_job *o, const char *server);
+/* Whether O is a move to Cyrus that has been taken back; and one in which the source has yet to do Cyrus's part. */
+bool open_job_is_reversed(const struct open_job *o);
+bool open_job_waits_for_cyrus(const struct open_job *o);
 /* Whether mailboxes are on their way here that neither their old server nor this one can change. */
 bool user_jobs_have_closing_move(const struct user_jobs *j);
 
@@ -58,8 +63,8 @@ void user_jobs_run(struct user_jobs *j);
 
 /* Answer the commands that need not wait any longer. */
 void user_jobs_check_waiters(struct user_jobs *j);
-/* O is over and was not done. The commands that wait for it, now or later, are told so. */
-void user_jobs_note_failure(struct user_jobs *j, const struct open_job *o);
-void user_jobs_free_failures(struct user_jobs *j);
+/* The directory has announced the end of O. The commands that wait for it, now or later, get its outcome. */
+void user_jobs_note_end(struct user_jobs *j, const struct open_job *o);
+void user_jobs_free_ends(struct user_jobs *j);
 
 #endif

@@ -12,7 +12,6 @@
 #include "move_removal.h"
 #include "move_source.h"
 #include "move_target.h"
-#include "option_words.h"
 #include "store.h"
 #include "user_jobs_private.h"
 #include "user_part.h"
@@ -103,12 +102,6 @@ static void moved_out(void *arg, enum user_part_result result)
 		o->again_ms = clock_mono_ms() + USER_JOBS_TICK_MS;
 }
 
-/* Whether the target is Cyrus, whose part the source has yet to do. */
-static bool acts_for_target(const struct open_job *o)
-{
-	return option_words_find(bytes_of(o->options), "foreign").n > 0 && open_job_waits_for(o, o->target);
-}
-
 static bool is_applied(const struct user_jobs *j, const struct open_job *o)
 {
 	return o->change != 0 && o->change <= catch_up_cursor(j->backend->catch_up);
@@ -134,7 +127,7 @@ static bool has_part(const struct user_jobs *j, const struct open_job *o)
 	if (o->kind != USER_JOB_MOVE)
 		return o->change == 0 && level >= STORE_LEVEL_USER && !user_jobs_have_closing_move(j);
 	return strcmp(o->target, j->server) == 0 ? level >= STORE_LEVEL_ARRIVE && !j->is_sweeping
-	       : acts_for_target(o)              ? may_give_away(j, o)
+	       : open_job_waits_for_cyrus(o)     ? may_give_away(j, o)
 	                                         : o->is_moved && !open_job_waits_for(o, o->target);
 }
 
@@ -164,7 +157,7 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 		user_part_start(j->backend, &order, &r->omissions, part_over, r);
 	else if (strcmp(o->target, j->server) == 0)
 		move_target_start(j->backend, &line, part_over, r);
-	else if (acts_for_target(o))
+	else if (open_job_waits_for_cyrus(o))
 		move_out_start(j->backend, &line, moved_out, r);
 	else
 		move_removal_start(j->backend, line.id, line.from, PARTITION_NONE, part_over, r);
@@ -217,7 +210,8 @@ static void look_after_moves(struct user_jobs *j)
 	const bool has_moves = move_source_tick(j->backend->move_source);
 	const bool is_recording = move_record_tick(j->backend->move_record);
 
-	if (j->is_stopping || (!is_purging && !has_moves && !is_recording && j->all.n == 0))
+	if (j->is_stopping ||
+	    (!is_purging && !has_moves && !is_recording && j->all.n == 0 && list_is_empty(&j->waiters)))
 		return;
 	if (j->ticker == NULL)
 		j->ticker = timer_new(j->loop, run_again, j);

@@ -22,6 +22,7 @@ struct asking {
 	uint64_t client;
 	struct buffer from, to, options;
 	cmd_fn *only_mailboxes;
+	enum cmd_step (*then)(struct session *s, struct asking *a);
 };
 
 struct waiting {
@@ -39,32 +40,39 @@ static struct session *take_back(struct shard *shard, uint64_t client)
 	return s;
 }
 
-static void job_over(void *arg, const char *missing, bool are_down, const char *failure, size_t omissions)
+static enum cmd_step answer_report(struct session *s, struct command *cmd, const struct job_report *r)
+{
+	if (r->outcome == JOB_OUTCOME_GIVEN_UP)
+		return answer_no(cmd, "CANNOT", r->reason);
+	if (r->outcome == JOB_OUTCOME_DONE && r->omissions > 0)
+		return answer_ok(
+			cmd,
+			arena_printf(
+				&cmd->arena,
+				"done on all servers, with exceptions: the log of %s lists %zu as backend.user.incomplete",
+				s->backend->server, r->omissions));
+	if (r->outcome == JOB_OUTCOME_DONE)
+		return answer_ok(cmd, "done on all servers");
+	if (r->is_certain)
+		return answer_ok(cmd, arena_printf(&cmd->arena,
+		                                   r->are_down ? "begun; it ends by itself when %s is back"
+		                                               : "begun, and still under way on %s",
+		                                   r->missing));
+	if (r->missing[0] != '\0')
+		return answer_no(
+			cmd, "UNAVAILABLE",
+			"the move has begun and continues, but is not done yet: repeat the command to wait for it");
+	return answer_no(cmd, "UNAVAILABLE", "the job has begun, but its outcome is not known: see roost user jobs");
+}
+
+static void job_over(void *arg, const struct job_report *report)
 {
 	struct waiting *w = arg;
 	struct session *s = take_back(w->shard, w->client);
 
 	free(w);
-	if (s == NULL)
-		return;
-	if (failure != NULL)
-		session_resume(s, answer_no(s->cmd, "CANNOT", failure));
-	else if (missing[0] == '\0' && omissions > 0)
-		session_resume(
-			s,
-			answer_ok(
-				s->cmd,
-				arena_printf(
-					&s->cmd->arena,
-					"done on all servers, with exceptions: the log of %s lists %zu as backend.user.incomplete",
-					s->backend->server, omissions)));
-	else if (missing[0] == '\0')
-		session_resume(s, answer_ok(s->cmd, "done on all servers"));
-	else
-		session_resume(s, answer_ok(s->cmd, arena_printf(&s->cmd->arena,
-		                                                 are_down ? "begun; it ends by itself when %s is back"
-		                                                          : "begun, and still under way on %s",
-		                                                 missing)));
+	if (s != NULL)
+		session_resume(s, answer_report(s, s->cmd, report));
 }
 
 static enum cmd_step wait_for_job(struct session *s, const char *id)
@@ -93,29 +101,64 @@ static enum cmd_step refused(struct session *s, struct command *cmd, const char 
 	return answer_no(cmd, code.n > 0 ? arena_str(&cmd->arena, code) : "INUSE", arena_str(&cmd->arena, all));
 }
 
+static enum cmd_step answer_unanswered(struct session *s, const struct member_directory_request *r)
+{
+	if (r->is_not_master)
+		return answer_store_result(s, s->cmd, STORE_NOT_MASTER);
+	return answer_no(s->cmd, "UNAVAILABLE", "the directory cannot be reached, try again later");
+}
+
+static enum cmd_step wait_if_begun(struct session *s, struct asking *a)
+{
+	const struct member_directory_request *r = &a->request;
+
+	if (r->outcome == MUPDATE_OUTCOME_OK)
+		return wait_for_job(s, r->text);
+	if (r->outcome == MUPDATE_OUTCOME_NO && !r->is_not_master)
+		return refused(s, s->cmd, r->text, a->only_mailboxes);
+	return answer_unanswered(s, r);
+}
+
 static void answered(void *arg)
 {
 	struct asking *a = arg;
 	struct session *s = take_back(a->shard, a->client);
-	const struct member_directory_request *r = &a->request;
-	enum cmd_step step = CMD_DONE;
+	const enum cmd_step step = s != NULL && s->state != SESSION_ENDING ? a->then(s, a) : CMD_DONE;
 
-	if (s != NULL && s->state != SESSION_ENDING) {
-		if (r->is_not_master)
-			step = answer_store_result(s, s->cmd, STORE_NOT_MASTER);
-		else if (r->outcome == MUPDATE_OUTCOME_OK)
-			step = wait_for_job(s, r->text);
-		else if (r->outcome == MUPDATE_OUTCOME_NO)
-			step = refused(s, s->cmd, r->text, a->only_mailboxes);
-		else
-			step = answer_no(s->cmd, "UNAVAILABLE", "the directory cannot be reached, try again later");
-	}
+	buffer_fini(&a->request.found_name);
+	buffer_fini(&a->request.found_server);
+	buffer_fini(&a->request.found_acl);
 	buffer_fini(&a->from);
 	buffer_fini(&a->to);
 	buffer_fini(&a->options);
 	free(a);
 	if (s != NULL)
 		session_resume(s, step);
+}
+
+static struct asking *new_asking(struct session *s, struct bytes from, cmd_fn *only_mailboxes,
+                                 enum cmd_step (*then)(struct session *s, struct asking *a))
+{
+	struct asking *a = must_alloc(sizeof(*a));
+
+	*a = (struct asking){
+		.shard = s->client.shard, .client = s->client.id, .only_mailboxes = only_mailboxes, .then = then
+	};
+	buffer_add(&a->from, from);
+	return a;
+}
+
+static enum cmd_step call_directory(struct session *s, struct asking *a, enum member_directory_verb verb)
+{
+	a->request = (struct member_directory_request){ .verb = verb,
+		                                        .name = buffer_bytes(&a->from),
+		                                        .acl = buffer_bytes(&a->to),
+		                                        .options = buffer_bytes(&a->options),
+		                                        .done = answered,
+		                                        .arg = a };
+	s->client.waiting++;
+	backend_call_directory(s->backend, &a->request);
+	return CMD_WANT_COMMIT;
 }
 
 /* By this the directory knows the command when a frontend sends it again to the next master. */
@@ -136,25 +179,13 @@ static void add_request(struct buffer *options, const struct client *c)
 static enum cmd_step ask(struct session *s, enum member_directory_verb verb, struct bytes from, struct bytes to,
                          cmd_fn *only_mailboxes)
 {
-	struct asking *a = must_calloc(1, sizeof(*a));
+	struct asking *a = new_asking(s, from, only_mailboxes, wait_if_begun);
 
-	a->shard = s->client.shard;
-	a->client = s->client.id;
-	a->only_mailboxes = only_mailboxes;
-	buffer_add(&a->from, from);
 	buffer_add(&a->to, verb == MEMBER_MOVE ? location_of(to).server : to);
 	if (verb == MEMBER_MOVE && location_of(to).partition.n > 0)
 		option_words_add(&a->options, "partition", location_of(to).partition);
 	add_request(&a->options, &s->client);
-	a->request = (struct member_directory_request){ .verb = verb,
-		                                        .name = buffer_bytes(&a->from),
-		                                        .acl = buffer_bytes(&a->to),
-		                                        .options = buffer_bytes(&a->options),
-		                                        .done = answered,
-		                                        .arg = a };
-	s->client.waiting++;
-	backend_call_directory(s->backend, &a->request);
-	return CMD_WANT_COMMIT;
+	return call_directory(s, a, verb);
 }
 
 /* False: answered. */
@@ -167,23 +198,33 @@ static bool user_command_may_move(struct session *s, struct command *cmd, struct
 	return false;
 }
 
-/* False: answered. What this server has under the name can only be an old copy, or folders. */
-static bool check_is_home(struct session *s, struct command *cmd, struct bytes inbox)
+/* The home of the owner of INBOX in this server's copy of the registry, in A. NULL: it has none, or it is here. */
+static const char *other_home(struct backend *b, struct bytes inbox, struct arena *a)
 {
 	struct registry_txn *t = registry_read();
 	struct account owner;
-	const bool is_elsewhere = account_of_inbox(t, s->backend, inbox, &owner) && owner.server[0] != '\0' &&
-	                          !bytes_equal_nocase_str(bytes_of(owner.server), s->backend->server);
+	const bool is_elsewhere = account_of_inbox(t, b, inbox, &owner) && owner.server[0] != '\0' &&
+	                          !bytes_equal_nocase_str(bytes_of(owner.server), b->server);
+	const char *home = is_elsewhere ? arena_str(a, bytes_of(owner.server)) : NULL;
 
-	if (is_elsewhere)
-		(void)answer_no(
-			cmd, "CANNOT",
-			arena_printf(
-				&cmd->arena,
-				"the user's home is %s; see roost user delete, or roost quarantine for an old copy",
-				owner.server));
 	registry_end(&t);
-	return !is_elsewhere;
+	return home;
+}
+
+/* If the home is elsewhere, what this server has under the name can only be an old copy, or folders. */
+static enum cmd_step delete_if_home(struct session *s, struct asking *a)
+{
+	const char *home = other_home(s->backend, buffer_bytes(&a->from), &s->cmd->arena);
+
+	if (a->request.outcome != MUPDATE_OUTCOME_OK)
+		return answer_unanswered(s, &a->request);
+	if (a->request.is_here || home == NULL)
+		return ask(s, MEMBER_USER, buffer_bytes(&a->from), BYTES_NONE, a->only_mailboxes);
+	return answer_no(
+		s->cmd, "CANNOT",
+		arena_printf(&s->cmd->arena,
+	                     "the user's home is %s; see roost user delete, or roost quarantine for an old copy",
+	                     home));
 }
 
 enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes from, struct bytes to,
@@ -194,8 +235,11 @@ enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes 
 	    (to.n > 0 && names_is_inbox(&s->user.names, from, bytes_of(s->identity.user))) ||
 	    store_set_level(s->backend->stores) < STORE_LEVEL_USER)
 		return only_mailboxes(s, cmd);
-	if (to.n > 0 ? !user_command_may_move(s, cmd, from) : !check_is_home(s, cmd, from))
+	if (to.n > 0 && !user_command_may_move(s, cmd, from))
 		return CMD_DONE;
+	/* The copy of the registry may not have a move that has just ended, so the directory is asked for the INBOX. */
+	if (to.n == 0 && other_home(s->backend, from, &cmd->arena) != NULL)
+		return call_directory(s, new_asking(s, from, only_mailboxes, delete_if_home), MEMBER_FIND);
 	return ask(s, MEMBER_USER, from, to, only_mailboxes);
 }
 

@@ -7,6 +7,7 @@
 #include "account_history.h"
 #include "change.h"
 #include "inbox_plan.h"
+#include "job_outcome.h"
 #include "location.h"
 #include "missing.h"
 #include "names.h"
@@ -264,6 +265,10 @@ void job_log_advance(struct registry_txn *t, const struct job *job)
 	}
 	next.missing = buffer_bytes(&missing);
 	store(t, &next);
+	if (next.missing.n == 0)
+		job_outcome_store(t, job->id,
+		                  !job_is_move(&next) || job_stage(&next) == 1 ? JOB_OUTCOME_DONE
+		                                                               : JOB_OUTCOME_GIVEN_UP);
 	buffer_fini(&missing);
 }
 

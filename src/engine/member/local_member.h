@@ -182,6 +182,7 @@ struct member_directory_request {
 	char text[128];               /* of the answer */
 	bool is_found;                /* FIND, BELOW; a directory of an older version finds nothing below */
 	bool is_reserved;             /* FIND: FOUND_SERVER has it, but not active */
+	bool is_here;                 /* FIND: it is active on this server, which counts as not found */
 	struct buffer found_name, found_server, found_acl; /* the asker's to free */
 	loop_fn *done;                                     /* as above */
 	void *arg;

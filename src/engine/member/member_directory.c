@@ -144,8 +144,12 @@ static void found(void *arg, struct bytes name, struct bytes location, bool is_a
 	struct member_directory_request *r = arg;
 	struct local_member *m = r->member;
 
-	if (r->is_found || location_same_server(location_of(location).server, bytes_of(m->server)))
+	if (r->is_found)
 		return;
+	if (location_same_server(location_of(location).server, bytes_of(m->server))) {
+		r->is_here = is_active;
+		return;
+	}
 	r->is_reserved = !is_active;
 	buffer_clear(&r->found_server);
 	buffer_add(&r->found_server, location_of(location).server);

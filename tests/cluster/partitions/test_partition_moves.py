@@ -10,7 +10,6 @@ from move_workload import Mta, Worker, deliver, idle, login, move_and_kill, pers
 from operation import Proxy, session_id
 from partitions import BATCH, SMALL_BATCHES, fill, hear, locations, numbers, said, status
 from pop3 import Pop3
-from registry import wait_for_copies
 from retrying import retried
 from roost import Murder, wait_for, wait_for_level
 from tools import tool
@@ -156,7 +155,6 @@ def test_user_changes_right_after_a_move(m, line, where):
     said(admin, "CREATE user/hal backenda")
     said(login(m, "hal"), 'SETMETADATA "" (/private/comment "mine")')
     said(admin, f"XFER user/hal {where}")
-    wait_for_copies(m)
     assert "done on all servers" in said(admin, line.format(where))
     assert not locations(m, "user.hal") and "mine" not in said(login(m, "hal"), 'GETMETADATA "" /private/comment')
 

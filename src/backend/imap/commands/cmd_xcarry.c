@@ -1,7 +1,7 @@
 /* XCARRY, which the master of another server says for the job that gives it mailboxes of this one:
  *
  *  - XCARRY "HAVE" "id" "offset" "base64": a piece of what it has (parcel_position());
- *  - XCARRY "READ" "id" "level" "archive" is answered with "* XCARRY TOTAL bytes", then with parcels, "* XCARRY {n}";
+ *  - XCARRY "READ" "id" "level" "archive" is answered with "* XCARRY TOTAL bytes", then with batches, "* XCARRY {n}";
  *  - XCARRY "FREEZE" "id" "cursor" with "OK [XFROZEN attempt epoch]": changes wait, if both servers have applied the
  *    same renames and deletions. It says so again while it is at work;
  *  - XCARRY "THAW" "id": it could not commit.

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'directory_find.c',
   'event_filter.c',
   'event_queue.c',
   'event_run.c',

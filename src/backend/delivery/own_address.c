@@ -3,6 +3,7 @@
 
 #include <semaphore.h>
 
+#include "directory_find.h"
 #include "folder_senders.h"
 #include "lists.h"
 #include "mime_syntax.h"
@@ -97,7 +98,7 @@ static bool ask_directory_for_acl(struct acl_question *q, struct bytes folder, s
 	buffer_fini(&r->found_name);
 	buffer_fini(&r->found_server);
 	buffer_fini(&r->found_acl);
-	if (r->outcome != MUPDATE_OUTCOME_OK)
+	if (!directory_find_is_certain(q->backend, r))
 		return fault_set(q->why, FAULT_TRANSIENT, "the rights of a shared folder cannot be looked up now");
 	return r->is_found;
 }

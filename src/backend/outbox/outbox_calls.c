@@ -1,5 +1,6 @@
 /* outbox_calls.c - a thread of the outbox has a loop ask the writer, the directory or another server, and waits. */
 #include "clock.h"
+#include "directory_find.h"
 #include "imap_peer.h"
 #include "outbox_private.h"
 #include "role.h"
@@ -85,9 +86,11 @@ enum attempt outbox_locate(struct outbox *o, struct bytes mailbox, struct arena 
 	buffer_fini(&c.request.found_name);
 	buffer_fini(&c.request.found_server);
 	buffer_fini(&c.request.found_acl);
-	if (c.request.outcome == MUPDATE_OUTCOME_OK)
+	if (directory_find_is_certain(o->backend, &c.request))
 		return c.request.is_found ? ATTEMPT_DONE : ATTEMPT_NO_MAILBOX;
-	(void)fault_set(why, FAULT_TRANSIENT, "the mupdate server does not answer");
+	(void)fault_set(why, FAULT_TRANSIENT, "%s",
+	                c.request.outcome == MUPDATE_OUTCOME_OK ? "a server has not reported its mailboxes yet"
+	                                                        : "the mupdate server does not answer");
 	return ATTEMPT_LATER;
 }
 

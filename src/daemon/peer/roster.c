@@ -304,6 +304,16 @@ bool roster_frontend_is_up(struct roster *r, struct bytes name, struct services 
 	return is_up;
 }
 
+bool roster_awaits_other_server(struct roster *r, struct bytes server)
+{
+	bool awaits;
+
+	(void)pthread_mutex_lock(&r->lock);
+	awaits = r->awaited.n > 0 && !bytes_equal_nocase(buffer_bytes(&r->awaited), server);
+	(void)pthread_mutex_unlock(&r->lock);
+	return awaits;
+}
+
 bool roster_is_first_server(struct roster *r, struct bytes server)
 {
 	struct bytes name;

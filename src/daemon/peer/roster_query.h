@@ -8,6 +8,8 @@
 bool roster_may_have(struct roster *r, struct bytes daemon);
 /* Whether the frontend NAME was up when the mupdate server last reported on it. Then *AT_R has its addresses. */
 bool roster_frontend_is_up(struct roster *r, struct bytes name, struct services *at_r);
+/* Whether a server other than SERVER has yet to report its mailboxes to the directory. */
+bool roster_awaits_other_server(struct roster *r, struct bytes server);
 /* Whether no known server's name sorts before SERVER. */
 bool roster_is_first_server(struct roster *r, struct bytes server);
 /* Whether MEMBER is up and in sync. SERVER is in lower case. */

@@ -1,0 +1,11 @@
+/* directory_find.h - what the directory's answer to MEMBER_FIND proves. Any thread. */
+#ifndef ROOST_BACKEND_DIRECTORY_FIND_H
+#define ROOST_BACKEND_DIRECTORY_FIND_H
+
+#include "backend_private.h"
+
+/* Whether R, which has been answered, shows that the mailbox exists or that it does not. A missing record shows nothing
+ * while another server has yet to report its mailboxes, as after the loss of the directory. */
+bool directory_find_is_certain(const struct backend *b, const struct member_directory_request *r);
+
+#endif

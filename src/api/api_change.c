@@ -8,6 +8,7 @@
 #include "api_private.h"
 #include "audit_log.h"
 #include "clock.h"
+#include "confirmation.h"
 #include "log.h"
 #include "registry.h"
 #include "registry_remote.h"
@@ -71,7 +72,7 @@ static bool run_at_directory(struct api_change *c, registry_update_fn *fn, struc
 		c->remote = registry_remote_open(c->request->config, NULL, why);
 	if (c->remote != NULL && registry_remote_run(c->remote, fn, c, why))
 		return true;
-	registry_remote_close(&c->remote);
+	registry_remote_abandon(&c->remote);
 	return false;
 }
 
@@ -437,7 +438,7 @@ void api_change_serve(struct api_request *r)
 			                          "updated", (json_int_t)clock_wall_s());
 
 			(void)json_object_update(entry, c.entry);
-			registry_remote_wait(c.remote);
+			confirmation_await(c.remote, r->config); /* so that every frontend that answers knows the job */
 			respond_with_job(r, entry);
 			json_decref(entry);
 		}

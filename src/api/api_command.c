@@ -8,7 +8,9 @@
 
 #include "api_private.h"
 #include "command.h"
+#include "confirmation.h"
 #include "json.h"
+#include "registry_position.h"
 #include "words.h"
 
 struct command_capture {
@@ -101,6 +103,23 @@ static json_t *parse_output(const struct command_capture *c)
 	                       : json_object();
 }
 
+/* A handler reads the result of a change from this frontend's copy, which would show the old state or none. A secret
+ * comes from the command. */
+static void note_unconfirmed(struct api_request *r, const struct command_embedding *e, uint64_t earlier_position)
+{
+	const struct api_route *route = r->call.route;
+	const bool reads_copy = route->handle != NULL && route->result != NULL && !route->has_secret_result &&
+	                        !route->is_job;
+	const uint64_t position = confirmation_position();
+
+	if (e->is_unconfirmed)
+		r->unconfirmed = e->why;
+	else if (reads_copy && position > earlier_position && registry_position() < position)
+		(void)fault_set(
+			&r->unconfirmed, FAULT_TRANSIENT,
+			"the change is stored, but this frontend has not received it yet, and cannot show the result");
+}
+
 json_t *api_run_with(struct api_call *call, const char *command, json_t *options, json_t *operands,
                      const char *stdin_text)
 {
@@ -109,6 +128,7 @@ json_t *api_run_with(struct api_call *call, const char *command, json_t *options
 		                     .is_download = call->route->download != NULL };
 	json_t *words = json_array(), *result;
 	struct bytes rest = bytes_of(command), word;
+	const uint64_t earlier_position = confirmation_position();
 	int status = -1;
 
 	while (words_next(&rest, &word))
@@ -119,6 +139,7 @@ json_t *api_run_with(struct api_call *call, const char *command, json_t *options
 	api_renew_registry(call);
 	if (replace_stdin(call->route->upload != NULL ? r->in.at[API_FIELD_BODY] : bytes_of(stdin_text)))
 		status = run_captured(&c, &r->arena, words);
+	note_unconfirmed(r, &c.embedding, earlier_position);
 	result = parse_output(&c);
 	buffer_fini(c.is_download ? &r->download : &c.output);
 	if (c.is_download)

@@ -24,7 +24,8 @@ struct api_request {
 	struct config *config;
 	struct arena arena;
 	json_t *failed_output;
-	struct buffer download; /* the body of the response, if the route has DOWNLOAD */
+	struct fault unconfirmed; /* why a stored change cannot be reported as done; FAULT_NONE if it can */
+	struct buffer download;   /* the body of the response, if the route has DOWNLOAD */
 	int socket;
 	bool is_answered;
 	struct api_message out; /* fields for the response; api_respond() adds the status and the body */

@@ -131,6 +131,10 @@ json_t *api_request_handle(struct api_request *r)
 	json_t *result = call->route->handle != NULL ? call->route->handle(call) : api_run_route(call), *schema;
 	struct fault why;
 
+	if (r->unconfirmed.kind != FAULT_NONE) {
+		json_decref(result);
+		result = api_fail_with(call, &r->unconfirmed);
+	}
 	if (result != NULL && call->route->page_key != NULL && json_is_array(result))
 		result = api_page_of(call, result);
 	if (result == NULL && call->error_status == 0)

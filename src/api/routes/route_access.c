@@ -4,7 +4,7 @@
 
 #include "api_names.h"
 #include "api_private.h"
-#include "registry_remote.h"
+#include "confirmation.h"
 #include "web_session.h"
 #include "words.h"
 
@@ -43,7 +43,9 @@ static json_t *log_out(struct api_call *call)
 {
 	struct fault why;
 
-	if (!registry_remote_once(call->config, end_callers_session, api_request_of(call), &why))
+	confirmation_begin(CONFIRM_REVOCATION);
+	if (!registry_remote_once(call->config, end_callers_session, api_request_of(call), &why) ||
+	    !confirmation_end(&why))
 		return api_fail(call, 503, "this browser is logged out, but a copy of its cookie would still work: %s",
 		                why.what);
 	return json_object();

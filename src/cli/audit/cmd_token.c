@@ -5,6 +5,7 @@
 #include "api_token.h"
 #include "clock.h"
 #include "command.h"
+#include "confirmation.h"
 #include "domain.h"
 #include "policy.h"
 #include "registry_remote.h"
@@ -130,7 +131,8 @@ static int run_token_revoke(const struct args *a)
 	if (!registry_remote_once(a->config, remove_token, &c, &why))
 		return command_failed(&why);
 	printer_field(a->out, "id", cell_str(a->operands[0]));
-	printer_text(a->out, "%s: revoked\n", a->operands[0]);
+	if (!confirmation_has_failed())
+		printer_text(a->out, "%s: revoked\n", a->operands[0]);
 	return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "audit_command.h"
 #include "commands.h"
+#include "confirmation.h"
 #include "help.h"
 #include "log.h"
 #include "site_naming.h"
@@ -159,19 +160,41 @@ static int start_error_status(const struct args *a, int status)
 	return status;
 }
 
+static int end_confirmation(int status)
+{
+	struct fault why;
+
+	if (status != 0) {
+		confirmation_abort();
+		return status;
+	}
+	if (confirmation_end(&why))
+		return 0;
+	if (embedding != NULL)
+		embedding->is_unconfirmed = true;
+	return command_failed(&why);
+}
+
 static int run_configured(struct args *a)
 {
 	struct printer out = { .is_json = args_find(a, "--json") != NULL, .copies_text = embedding != NULL };
+	const enum confirmation_need need = confirmation_need_of(a->command->name,
+	                                                         a->count > 0 ? a->operands[0] : NULL);
 	struct fault why;
+	bool keeps_output;
 	int status;
 
 	a->out = &out;
 	deferred_error.kind = FAULT_NONE;
+	confirmation_begin(need);
 	status = a->command->run(a);
+	/* The output of an unconfirmed change can have a new password, which is shown only once. */
+	keeps_output = status == 0 && deferred_error.kind == FAULT_NONE && need != CONFIRM_REVOCATION;
+	status = end_confirmation(status);
 	if (status == 0 && deferred_error.kind != FAULT_NONE)
 		status = command_failed(&deferred_error);
 	a->out = NULL;
-	if (!printer_finish(&out, status == 0)) {
+	if (!printer_finish(&out, status == 0 || keeps_output)) {
 		(void)fault_errno(&why, FAULT_OPERATOR, errno, "cannot write to standard output");
 		return command_failed(&why);
 	}

@@ -91,8 +91,9 @@ int command_parse(struct args *a, int argc, char **argv);
 struct command_embedding {
 	struct config *config;
 	void (*on_progress)(uint64_t done, uint64_t total);
-	bool is_json;     /* set before the command prints anything: it has --json, which is then given */
-	struct fault why; /* its last error; FAULT_NONE if it has reported none */
+	bool is_json;        /* set before the command prints anything: it has --json, which is then given */
+	bool is_unconfirmed; /* it has failed only because a frontend has not confirmed its change */
+	struct fault why;    /* its last error; FAULT_NONE if it has reported none */
 };
 /* Run the command that ARGV[0] names, and return its exit status. */
 int command_run_embedded(struct command_embedding *e, int argc, char **argv);

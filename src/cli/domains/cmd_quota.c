@@ -138,7 +138,7 @@ static bool find_root(struct quota_command *c, struct fault *why)
 	c->root = arena_copy(&c->arena, buffer_bytes(&root));
 	buffer_fini(&root);
 	ok = ok && user_check_owner_in_domain(a->config, c->root, why) &&
-	     cluster_command(a->config, "FIND", &c->root, 1, FIND_MS, note_active, c, why);
+	     cluster_find(a->config, c->root, note_active, c, why);
 	return ok && (c->count > 0 ||
 	              fault_set(why, FAULT_CLIENT, "there is no %s %s", is_folder ? "folder" : "user", a->operands[0]));
 }

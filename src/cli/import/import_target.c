@@ -63,14 +63,17 @@ static bool name_root(struct import_user *u, struct buffer *to)
 {
 	const struct import_job *j = u->job;
 	struct buffer name = { 0 };
+	bool ok = true;
 
 	if (j->is_shared)
 		buffer_add(&name, bytes_of(config_string(j->config, "mupdate_authname")));
 	else
-		cluster_spell_user(j->config, bytes_of(u->account->new_name), &name);
+		ok = cluster_spell_user(j->config, bytes_of(u->account->new_name), &name, &u->why);
 	u->name = arena_str(&u->arena, buffer_bytes(&name));
 	u->names = names_of(j->config, bytes_of(u->name), j->is_shared);
 	buffer_fini(&name);
+	if (!ok)
+		return false;
 	if (j->is_shared)
 		return tree_home_root(j->config, u->account->new_name, true, to, &u->why);
 	names_inbox(&u->names, u->names.user, to);

@@ -72,7 +72,7 @@ static bool move_user(const struct args *a, const char *root, struct fault *why)
 	if (a->count == 2)
 		buffer_add_str(&target, a->operands[1]);
 	else
-		ok = cluster_command(a->config, "FIND", &name, 1, FIND_MS, add_server_name, &target, why) &&
+		ok = cluster_find(a->config, name, add_server_name, &target, why) &&
 		     (target.n > 0 || fault_set(why, FAULT_CLIENT, "there is no mailbox %s", root));
 	if (args_has(a, "--partition"))
 		buffer_addf(&target, "!%s", args_text(a, "--partition"));

@@ -25,7 +25,7 @@
 struct move_visit {
 	struct mupdate_visit visit;
 	struct fault *why;
-	bool is_up, has_listed;
+	bool has_listed;
 
 	struct move_wishes *wishes;
 	size_t next, running, at_once, failed;
@@ -105,8 +105,9 @@ static void late(void *arg)
 		(void)fault_set(v->why, FAULT_TRANSIENT,
 		                "no progress has been reported for a long time; moves that have started continue: see "
 		                "`roost user jobs`");
-	else if (v->is_up)
-		(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server is too old to move users: upgrade it");
+	else if (mupdate_client_is_up(v->visit.client))
+		(void)fault_set(v->why, FAULT_TRANSIENT,
+		                "the mupdate server has not responded in time; nothing was changed");
 	else
 		(void)fault_set(v->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
 		                mupdate_client_problem(v->visit.client));
@@ -371,7 +372,10 @@ static void on_up(void *arg, bool is_roost)
 	struct move_visit *v = arg;
 
 	(void)is_roost;
-	v->is_up = true;
+	if (mupdate_client_level(v->visit.client) >= MUPDATE_LEVEL_JOBS || v->visit.is_over)
+		return;
+	(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server is too old to move users: upgrade it");
+	mupdate_visit_end(&v->visit, false);
 }
 
 static void on_down(void *arg)

@@ -224,13 +224,13 @@ static int run_queue_command(const struct args *a, enum queue_action action)
 	struct queue_hosts hosts;
 	struct fault why;
 	int status;
+	bool ok;
 
 	if (action == QUEUE_LIST)
 		r.limit = args_number(a, "--limit", DEFAULT_QUEUE_LIMIT);
-	if (r.user.n > 0)
-		cluster_spell_user(a->config, r.user, &user);
+	ok = r.user.n == 0 || cluster_spell_user(a->config, r.user, &user, &why);
 	r.user = user.n > 0 ? buffer_bytes(&user) : r.user;
-	if (queue_hosts_ask(&hosts, a->config, &r, args_text(a, "--host"), &why)) {
+	if (ok && queue_hosts_ask(&hosts, a->config, &r, args_text(a, "--host"), &why)) {
 		status = report_queue_result(a, &hosts);
 		queue_hosts_fini(&hosts);
 	} else {

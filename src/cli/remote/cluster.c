@@ -31,7 +31,8 @@ struct visit {
 	size_t open, refused;
 
 	struct fault *why;
-	bool is_asked;
+	bool is_asked, has_record;
+	bool is_cluster_optional; /* another mupdate server than Roost's gets only the command */
 };
 
 static void late(void *arg)
@@ -100,6 +101,7 @@ static void on_record(void *arg, struct bytes name, struct bytes location, bool 
 {
 	struct visit *v = arg;
 
+	v->has_record = true;
 	if (v->record != NULL)
 		v->record(v->arg, name, location, is_active, acl);
 }
@@ -134,6 +136,8 @@ static void on_up(void *arg, bool is_roost)
 
 	if (v->is_asked || v->visit.is_over)
 		return;
+	if (!is_roost && v->is_cluster_optional)
+		v->cluster = NULL;
 	if (!is_roost && v->cluster != NULL) {
 		(void)fault_set(v->why, FAULT_CLIENT,
 		                "this is not a Roost mupdate server, so it has no information on members and roles");
@@ -333,6 +337,31 @@ bool cluster_locate(const struct config *config, struct bytes name, struct buffe
 	return ok;
 }
 
+bool cluster_find(const struct config *config, struct bytes name, mupdate_record_fn *record, void *arg,
+                  struct fault *why)
+{
+	struct cluster c = { 0 };
+	struct visit v = { .cluster = &c,
+		           .is_cluster_optional = true,
+		           .verb = "FIND",
+		           .args = &name,
+		           .count = 1,
+		           .timeout_ms = FIND_MS,
+		           .record = record,
+		           .arg = arg,
+		           .why = why };
+	const bool ok =
+		run_visit(&v, config) &&
+		(v.has_record || bytes_of(c.awaited).n == 0 ||
+	         fault_set(
+			 why, FAULT_TRANSIENT,
+			 "it is not known whether %.*s exists, because these servers have not reported their mailboxes yet: %s",
+			 BYTES_FMT(name), c.awaited));
+
+	cluster_fini(&c);
+	return ok;
+}
+
 bool cluster_list(const struct config *config, struct bytes prefix, uint64_t timeout_ms, mupdate_record_fn *record,
                   void *arg, struct fault *why)
 {
@@ -389,18 +418,27 @@ static void note_name(void *arg, struct bytes name, struct bytes location, bool 
 	buffer_add(arg, name);
 }
 
+struct spelling_lookup {
+	const struct config *config;
+	struct fault *why;
+	bool has_failed;
+};
+
 /* The directory finds names as they are, and not their beginnings: that is enough for INBOXes. */
 static bool find_mailbox(void *arg, struct bytes name, struct buffer *found)
 {
+	struct spelling_lookup *l = arg;
 	size_t before = found->n;
-	struct fault ignored;
 
-	return cluster_command(arg, "FIND", &name, 1, FIND_MS, note_name, found, &ignored) && found->n > before;
+	l->has_failed = l->has_failed ||
+	                !cluster_command(l->config, "FIND", &name, 1, FIND_MS, note_name, found, l->why);
+	return found->n > before;
 }
 
-void cluster_spell_user(const struct config *config, struct bytes user, struct buffer *to)
+bool cluster_spell_user(const struct config *config, struct bytes user, struct buffer *to, struct fault *why)
 {
-	const struct names_source source = { .first = find_mailbox, .arg = (void *)(uintptr_t)config };
+	struct spelling_lookup lookup = { .config = config, .why = why };
+	const struct names_source source = { .first = find_mailbox, .arg = &lookup };
 	struct names n = names_of(config, user, true);
 	struct buffer stored = { 0 }, ascii = { 0 };
 
@@ -414,4 +452,5 @@ void cluster_spell_user(const struct config *config, struct bytes user, struct b
 		names_stored_user(&n, buffer_bytes(&ascii), to);
 	buffer_fini(&stored);
 	buffer_fini(&ascii);
+	return !lookup.has_failed;
 }

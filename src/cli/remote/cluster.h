@@ -50,13 +50,19 @@ bool cluster_list_tree(const struct config *config, struct bytes root, uint64_t 
 bool cluster_list_server(const struct config *config, struct bytes server, uint64_t timeout_ms,
                          mupdate_record_fn *record, void *arg, struct fault *why);
 
+/* Give RECORD the record of NAME, if there is one. False with WHY also if there is none while a server is awaited,
+ * which may have the mailbox. */
+bool cluster_find(const struct config *config, struct bytes name, mupdate_record_fn *record, void *arg,
+                  struct fault *why);
+
 /* Write the location of the active mailbox NAME, if there is one, to the empty buffer LOCATION. False with WHY also if
  * its server is awaited, because the record may then be from an old copy of the directory. */
 bool cluster_locate(const struct config *config, struct bytes name, struct buffer *location, struct fault *why);
 
 /* Append the name by which USER is called in the murder, whatever capitals he is written with: that under which the
- * directory has an INBOX, else the canonical one (user_name.h). */
-void cluster_spell_user(const struct config *config, struct bytes user, struct buffer *to);
+ * directory has an INBOX, else the canonical one (user_name.h). False with WHY: the directory has not answered, so the
+ * name is only a guess. */
+bool cluster_spell_user(const struct config *config, struct bytes user, struct buffer *to, struct fault *why);
 
 /* Send VERB with one argument again and again, many at a time: NEXT gives the next argument, which stays until it is
  * answered; false: that was the last. False with WHY: the connection was lost, or nothing was answered for TIMEOUT_MS;

@@ -1,6 +1,7 @@
 layer_sources += files(
   'admin_link.c',
   'cluster.c',
+  'confirmation.c',
   'http_get.c',
   'imap_admin.c',
   'master_call.c',

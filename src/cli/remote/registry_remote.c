@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "confirmation.h"
 #include "map.h"
 #include "mupdate_visit.h"
 #include "names.h"
@@ -32,7 +33,7 @@ struct registry_remote {
 
 	/* The call in progress. The loop owns these until it posts IS_ANSWERED. */
 	sem_t is_answered;
-	bool is_waiting, is_broken, ok, has_record;
+	bool is_waiting, is_broken, ok, has_record, is_unrecognized;
 	const char *command;
 	const struct bytes *args;
 	size_t count;
@@ -83,18 +84,33 @@ static void on_answer(void *arg, enum mupdate_outcome outcome, struct bytes text
 	if (!r->is_waiting)
 		return;
 	r->is_broken = outcome == MUPDATE_OUTCOME_LOST;
+	r->is_unrecognized = outcome == MUPDATE_OUTCOME_BAD;
 	buffer_add(&r->text, text);
 	end_call(r, outcome == MUPDATE_OUTCOME_OK ||
 	                    fault_set(&r->why, FAULT_TRANSIENT, "the mupdate server: %.*s", BYTES_FMT(text)));
 }
 
+static void ignore_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl) {}
+
+static void ignore_deletion(void *arg, struct bytes name) {}
+
+static void follow_changes(void *arg)
+{
+	struct registry_remote *r = arg;
+
+	if (mupdate_client_is_up(r->client))
+		mupdate_client_follow_changes(r->client);
+}
+
 static void begin_call(void *arg)
 {
-	static const struct mupdate_client_events events = { .on_up = on_up };
+	static const struct mupdate_client_events events = { .on_up = on_up,
+		                                             .on_record = ignore_record,
+		                                             .on_deleted = ignore_deletion };
 	struct registry_remote *r = arg;
 
 	r->is_waiting = true;
-	r->has_record = false;
+	r->has_record = r->is_unrecognized = false;
 	buffer_clear(&r->text);
 	if (r->command == NULL) {
 		const struct mupdate_client_options o = { .config = r->config,
@@ -198,10 +214,34 @@ static void empty_cache(struct registry_remote *r)
 	arena_fini(&r->arena);
 }
 
-void registry_remote_wait(struct registry_remote *r)
+enum daemons_answer registry_remote_ask_daemons(struct registry_remote *r, uint64_t wait_ms, uint64_t *position_r,
+                                                struct buffer *lines, struct fault *why)
 {
-	(void)call(r, "XREGWAIT", NULL, 0, NULL);
+	struct buffer time = { 0 };
+	bool is_listed;
+
+	buffer_add_u64(&time, wait_ms);
+	is_listed = call(r, "XREGWAIT", (struct bytes[]){ buffer_bytes(&time) }, 1, why);
+	buffer_fini(&time);
 	r->has_written = false;
+	if (is_listed) {
+		const struct bytes text = buffer_bytes(&r->text), first = bytes_sub(text, 0, bytes_find(text, '\n'));
+
+		if (!bytes_to_u64(first, UINT64_MAX, position_r))
+			*position_r = 0;
+		buffer_add(lines, bytes_from(text, first.n + 1));
+		return DAEMONS_LISTED;
+	}
+	if (!r->is_unrecognized || !call(r, "XREGWAIT", NULL, 0, why))
+		return DAEMONS_NOT_ASKED;
+	return bytes_equal_str(buffer_bytes(&r->text), "done") ? DAEMONS_CONFIRMED : DAEMONS_LATE;
+}
+
+void registry_remote_abandon(struct registry_remote **r)
+{
+	if (*r != NULL)
+		(*r)->has_written = false;
+	registry_remote_close(r);
 }
 
 void registry_remote_close(struct registry_remote **rp)
@@ -212,7 +252,7 @@ void registry_remote_close(struct registry_remote **rp)
 		return;
 	*rp = NULL;
 	if (r->has_written)
-		registry_remote_wait(r);
+		confirmation_await(r, r->config);
 	if (r->loop != NULL) {
 		loop_post(r->loop, disconnect, r);
 		loop_stop(r->loop);
@@ -377,14 +417,13 @@ bool registry_remote_once(const struct config *config, registry_update_fn *fn, v
 bool registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why)
 {
 	struct registry_remote *r = connect_remote(config, why);
-	struct fault ignored;
+	bool ok;
 
 	if (r == NULL)
 		return false;
-	if (mupdate_client_level(r->client) >= REGISTRY_LEVEL)
-		(void)registry_remote_run(r, fn, arg, &ignored);
+	ok = mupdate_client_level(r->client) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why);
 	registry_remote_close(&r);
-	return true;
+	return ok;
 }
 
 /* connect_remote() retries for seconds if the directory is down. */
@@ -404,18 +443,33 @@ bool registry_remote_note(const struct config *config, registry_update_fn *fn, v
 	if (r == NULL)
 		return false;
 	ok = mupdate_client_level(r->client) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why);
-	r->has_written = false;
-	registry_remote_close(&r);
+	registry_remote_abandon(&r);
 	return ok;
+}
+
+/* In an update stream, NOOP is answered when the server has everything that etcd had committed. */
+struct registry_remote *registry_remote_open_current(const struct config *config)
+{
+	struct fault ignored;
+	struct registry_remote *r = connect_if_listening(config, &ignored);
+	const bool is_usable = r != NULL && mupdate_client_level(r->client) >= MUPDATE_LEVEL_RANGES;
+
+	if (is_usable)
+		loop_post(r->loop, follow_changes, r);
+	if (!is_usable || !call(r, "NOOP", NULL, 0, NULL))
+		registry_remote_close(&r);
+	return r;
 }
 
 void registry_remote_wait_once(const struct config *config)
 {
-	struct fault ignored;
-	struct registry_remote *r = connect_if_listening(config, &ignored);
+	struct fault why;
+	struct registry_remote *r = connect_remote(config, &why);
 
-	if (r != NULL && mupdate_client_level(r->client) >= REGISTRY_LEVEL)
-		registry_remote_wait(r);
+	if (r == NULL)
+		confirmation_is_unknown(&why);
+	else if (mupdate_client_level(r->client) >= REGISTRY_LEVEL)
+		confirmation_await(r, config);
 	registry_remote_close(&r);
 }
 
@@ -478,18 +532,20 @@ static bool has_account(struct registry_remote *r, const struct config *config, 
 	return found;
 }
 
-bool registry_remote_has_inbox(struct registry_remote *r, const struct config *config, struct bytes user)
+bool registry_remote_find_inbox(struct registry_remote *r, const struct config *config, struct bytes user,
+                                bool *exists_r, struct fault *why)
 {
 	const struct names names = names_of(config, BYTES_NONE, true);
 	struct buffer inbox = { 0 };
 	struct bytes name;
-	bool found;
+	bool ok;
 
 	names_inbox(&names, user, &inbox);
 	name = buffer_bytes(&inbox);
-	found = call(r, "FIND", &name, 1, NULL) && r->has_record;
+	ok = call(r, "FIND", &name, 1, why);
+	*exists_r = ok && r->has_record;
 	buffer_fini(&inbox);
-	return found;
+	return ok;
 }
 
 bool registry_remote_account(struct registry_txn *t, const struct config *config, const char *name,
@@ -498,8 +554,16 @@ bool registry_remote_account(struct registry_txn *t, const struct config *config
 	struct registry_remote *r = registry_txn_source(t);
 	const uint64_t end = clock_mono_ms() + BRIEF_PATIENCE_MS;
 
-	while (!has_account(r, config, bytes_of(name)) && clock_mono_ms() < end &&
-	       registry_remote_has_inbox(r, config, bytes_of(name))) {
+	while (!has_account(r, config, bytes_of(name))) {
+		bool has_inbox;
+
+		if (!registry_remote_find_inbox(r, config, bytes_of(name), &has_inbox, why))
+			return false;
+		if (!has_inbox)
+			break;
+		if (clock_mono_ms() >= end)
+			return fault_set(why, FAULT_TRANSIENT, "%s has an INBOX, but no account yet; try again later",
+			                 name);
 		(void)poll(NULL, 0, PAUSE_MS);
 		map_fini(&r->cache);
 	}

@@ -11,9 +11,10 @@ struct registry_remote;
 /* Connect. NULL with WHY: the directory cannot be reached, or the cluster keeps no accounts yet because some daemons
  * are of an earlier release. *IS_OLD_R, which may be NULL, is true only in the second case. */
 struct registry_remote *registry_remote_open(const struct config *config, bool *is_old_r, struct fault *why);
-/* If there were updates, first wait up to a second until every connected daemon has them. Sets *R to NULL; NULL is
- * allowed. */
+/* If there were updates, first wait for the daemons (confirmation.h). Sets *R to NULL; NULL is allowed. */
 void registry_remote_close(struct registry_remote **r);
+/* The same without waiting. */
+void registry_remote_abandon(struct registry_remote **r);
 
 /* Call FN and commit its changes, again and again while other updates interfere. FN may also only read. False with WHY
  * if FN or a read has failed, or the commit. */
@@ -25,22 +26,36 @@ bool registry_remote_once(const struct config *config, registry_update_fn *fn, v
  * to learn what it reads, and must not call registry_remote_account(). After a failure, some may be committed. */
 bool registry_remote_run_all(struct registry_remote *r, registry_update_fn *fn, void *const *args, size_t count,
                              struct fault *why);
-/* Whether the directory lists USER's INBOX. */
-bool registry_remote_has_inbox(struct registry_remote *r, const struct config *config, struct bytes user);
-/* As registry_remote_once(), for optional work. It does not wait until accounts are kept, and fails only if it cannot
- * connect. */
+/* Ask whether the directory lists USER's INBOX. False with WHY: it has not answered. */
+bool registry_remote_find_inbox(struct registry_remote *r, const struct config *config, struct bytes user,
+                                bool *exists_r, struct fault *why);
+/* As registry_remote_once(), for optional work. It does not wait until accounts are kept, and does nothing if the
+ * directory has no registry. */
 bool registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
 /* As registry_remote_once(), for an update that nobody waits for. It fails quickly if the directory is down, and does
  * nothing if the directory has no registry. */
 bool registry_remote_note(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
-/* Wait up to a second until every connected daemon has the updates so far. */
-void registry_remote_wait(struct registry_remote *r);
-/* The same on a connection of its own, for updates that the directory has made on a command's behalf. It does nothing
- * if the directory is down or has no registry. */
+/* Wait for the daemons (confirmation.h) on a connection of its own, after updates that the directory has made on a
+ * command's behalf. */
 void registry_remote_wait_once(const struct config *config);
 
+enum daemons_answer {
+	DAEMONS_LISTED,
+	DAEMONS_CONFIRMED, /* all that are connected; this and the next come from a mupdate server that names none */
+	DAEMONS_LATE,
+	DAEMONS_NOT_ASKED, /* with WHY */
+};
+/* Wait up to WAIT_MS until the connected daemons have the updates so far. With DAEMONS_LISTED, their states
+ * (confirmation_line.h) are appended to LINES, and *POSITION_R is the directory's position. */
+enum daemons_answer registry_remote_ask_daemons(struct registry_remote *r, uint64_t wait_ms, uint64_t *position_r,
+                                                struct buffer *lines, struct fault *why);
+/* Connect, and wait until that mupdate server has the updates that others with the same etcd have committed. NULL: it
+ * does not answer. */
+struct registry_remote *registry_remote_open_current(const struct config *config);
+
 /* account_by_name() for a name that an operator has typed. It waits briefly for an INBOX that is about to get its
- * account. False with WHY: there is no such user. T is a transaction of registry_remote_run(). */
+ * account. False with WHY: there is no such user, or a FAULT_TRANSIENT if that is not known. T is a transaction of
+ * registry_remote_run(). */
 bool registry_remote_account(struct registry_txn *t, const struct config *config, const char *name,
                              struct account *account_r, struct fault *why);
 

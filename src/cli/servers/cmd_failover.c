@@ -24,8 +24,9 @@ static const struct cluster_server *find_server(const struct cluster *c, const c
 	return NULL;
 }
 
-/* The directory's word is given before the new master has taken it up: wait until it says so itself. */
-static void wait_serving(const struct cluster *c, const struct cluster_server *s)
+/* The directory's word is given before the new master has taken it up: wait until it says so itself. False: it
+ * has not done so in time. */
+static bool wait_serving(const struct cluster *c, const struct cluster_server *s)
 {
 	const struct timespec pause = { .tv_nsec = 2000000 };
 	uint64_t end = clock_mono_ms() + SERVING_MS;
@@ -36,9 +37,13 @@ static void wait_serving(const struct cluster *c, const struct cluster_server *s
 		if (strcmp(m->server, s->name) != 0 || strcmp(m->name, s->master) != 0 ||
 		    m->at.at[SERVICE_ADMIN][0] == '\0')
 			continue;
-		while (http_get(m->at.at[SERVICE_ADMIN], "/role", ASK_MS, NULL) != 200 && clock_mono_ms() < end)
+		while (http_get(m->at.at[SERVICE_ADMIN], "/role", ASK_MS, NULL) != 200) {
+			if (clock_mono_ms() >= end)
+				return false;
 			(void)nanosleep(&pause, NULL);
+		}
 	}
+	return true;
 }
 
 static int print_master(const struct args *a, const char *before, bool is_forced, uint64_t began_ms)
@@ -51,7 +56,11 @@ static int print_master(const struct args *a, const char *before, bool is_forced
 		return command_failed(&why);
 	s = find_server(&c, a->operands[0]);
 	if (s != NULL) {
-		wait_serving(&c, s);
+		if (!wait_serving(&c, s))
+			(void)fprintf(
+				stderr,
+				"warning: %s has the term, but has not confirmed that it serves; see `roost status`\n",
+				s->master);
 		printer_field(a->out, "server", cell_str(s->name));
 		printer_field(a->out, "master", cell_str(s->master));
 		printer_field(a->out, "previous_master", cell_str(before[0] != '\0' ? before : NULL));

@@ -47,13 +47,12 @@ static bool find_canonical(const struct config *config, struct bytes name, struc
 	const struct names names = names_of(config, BYTES_NONE, true);
 	struct buffer canonical = { 0 };
 	struct bytes arg;
-	bool ok = true;
+	bool ok;
 
 	buffer_add(&canonical, name);
 	names_spell_internal(&names, &canonical, 0);
 	arg = buffer_bytes(&canonical);
-	if (!bytes_equal(arg, name))
-		ok = cluster_command(config, "FIND", &arg, 1, LIST_MS, print_record, out, why);
+	ok = cluster_find(config, arg, print_record, out, why);
 	buffer_fini(&canonical);
 	return ok;
 }

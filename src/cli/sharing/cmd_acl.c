@@ -111,7 +111,6 @@ static bool look_up_identifier(void *arg, struct registry_txn *t, struct fault *
 	const struct config *config = c->f.args->config;
 	struct account account;
 
-	(void)why;
 	if (is_group(c->who)) {
 		const struct bytes name = group_name(t, config, bytes_of(c->who + strlen(GROUP_PREFIX)));
 
@@ -120,7 +119,7 @@ static bool look_up_identifier(void *arg, struct registry_txn *t, struct fault *
 		c->who = arena_str(&c->f.arena, bytes_of(account.name));
 		c->is_known = true;
 	} else {
-		c->is_known = registry_remote_has_inbox(c->registry, config, bytes_of(c->who));
+		return registry_remote_find_inbox(c->registry, config, bytes_of(c->who), &c->is_known, why);
 	}
 	return true;
 }
@@ -159,19 +158,21 @@ static bool check_same_domain(struct acl_command *c, struct bytes folder, struct
 	                 strchr(c->who, '@') == NULL ? "write the user as NAME@DOMAIN, or " : "");
 }
 
-/* Sets c->who, and returns the prefix of the entry. */
-static const char *parse_identifier(struct acl_command *c)
+/* Sets c->who, and *SIGN_R to the prefix of the entry. */
+static bool parse_identifier(struct acl_command *c, const char **sign_r, struct fault *why)
 {
 	const char *typed = c->f.args->operands[1];
 	struct buffer spelled = { 0 };
+	bool ok = true;
 
 	c->who = typed + (typed[0] == '-');
 	if (!is_group(c->who) && !bytes_is_ascii(user_name_domain(c->f.args->config, bytes_of(c->who)))) {
-		cluster_spell_user(c->f.args->config, bytes_of(c->who), &spelled);
+		ok = cluster_spell_user(c->f.args->config, bytes_of(c->who), &spelled, why);
 		c->who = arena_str(&c->f.arena, buffer_bytes(&spelled));
 	}
 	buffer_fini(&spelled);
-	return typed[0] == '-' || args_has(c->f.args, "--deny") ? "-" : "";
+	*sign_r = typed[0] == '-' || args_has(c->f.args, "--deny") ? "-" : "";
+	return ok;
 }
 
 static bool find_targets(struct acl_command *c, struct folder_list *list_r, struct fault *why)
@@ -207,12 +208,12 @@ static bool change_entry(struct acl_command *c, struct bytes name, const char *i
 
 static bool set_acl(struct acl_command *c, struct fault *why)
 {
-	const char *sign = parse_identifier(c);
 	struct folder_list targets;
+	const char *sign;
 	acl_rights_t rights = 0;
 
 	(void)parse_rights(c->f.args->operands[2], &rights);
-	if (!find_targets(c, &targets, why) ||
+	if (!parse_identifier(c, &sign, why) || !find_targets(c, &targets, why) ||
 	    (rights != 0 && (!check_same_domain(c, targets.at->name, why) || !check_identifier(c, why))))
 		return false;
 	printer_list(c->f.args->out, "changed", change_columns);
@@ -238,13 +239,13 @@ static int run_acl_set(const struct args *a)
 
 static bool remove_acl(struct acl_command *c, struct fault *why)
 {
-	const char *sign = parse_identifier(c);
-	const char *identifier = arena_printf(&c->f.arena, "%s%s", sign, c->who);
+	const char *sign, *identifier;
 	struct folder_list targets;
 	bool was_found = false;
 
-	if (!find_targets(c, &targets, why))
+	if (!parse_identifier(c, &sign, why) || !find_targets(c, &targets, why))
 		return false;
+	identifier = arena_printf(&c->f.arena, "%s%s", sign, c->who);
 	printer_list(c->f.args->out, "changed", change_columns);
 	for (size_t i = 0; i < targets.count; i++) {
 		if (!folder_get_acl(&c->f, targets.at[i].name, why))

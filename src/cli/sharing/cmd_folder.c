@@ -2,8 +2,6 @@
 #include "cluster.h"
 #include "folder_aliases.h"
 
-#define FOLDER_FIND_MS 10000
-
 static bool parse_folder(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why)
 {
 	if (!folder_parse(f, typed, name_r, why))
@@ -37,7 +35,7 @@ static bool check_owner(struct folder_admin *f, struct bytes name, struct fault 
 	bool exists = false;
 
 	return inbox.n == 0 ||
-	       (cluster_command(f->args->config, "FIND", &inbox, 1, FOLDER_FIND_MS, note_found, &exists, why) &&
+	       (cluster_find(f->args->config, inbox, note_found, &exists, why) &&
 	        (exists || fault_set(why, FAULT_CLIENT, "%s does not exist; create the user with `roost user create`",
 	                             folder_display(f, inbox))));
 }

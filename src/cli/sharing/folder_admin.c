@@ -33,12 +33,11 @@ bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_
 	struct names names;
 	bool ok;
 
-	if (owner != NULL)
-		cluster_spell_user(f->args->config, bytes_of(owner), &user);
+	ok = owner == NULL || cluster_spell_user(f->args->config, bytes_of(owner), &user, why);
 	names = names_of(f->args->config, buffer_bytes(&user), owner == NULL);
 	names.alt = owner != NULL;
 	names.is_utf8 = true;
-	ok = (owner == NULL || names_check_user(&names, names.user, why)) &&
+	ok = ok && (owner == NULL || names_check_user(&names, names.user, why)) &&
 	     (names_to_internal(&names, bytes_of(typed), &name, why) || fault_context(why, "%s", typed));
 	if (ok && needs_default_domain(&names, buffer_bytes(&name)) && names.default_domain == NULL)
 		ok = fault_set(why, FAULT_CLIENT,

@@ -10,12 +10,14 @@
 #include "imap_admin.h"
 #include "imap_lex.h"
 #include "imap_writer.h"
+#include "net_probe.h"
 #include "registry_remote.h"
 #include "user_name.h"
 #include "utc.h"
 #include "web_session.h"
 
 #define ASK_MS 30000L
+#define FRONTEND_PROBE_MS 1000
 
 static const struct table_column session_columns[] = {
 	{ .key = "user", .heading = "USER", .width = -20 },
@@ -58,7 +60,21 @@ static void print_session(void *arg, struct bytes line)
 	arena_fini(&a);
 }
 
-/* Ask each frontend that is up. Those that cannot be asked are named, and the others are asked all the same. */
+/* A frontend keeps its sessions when it loses its connection to the directory. */
+static bool may_be_asked(const struct cluster_node *f)
+{
+	const enum service service = f->at.at[SERVICE_IMAP][0] != '\0' ? SERVICE_IMAP : SERVICE_IMAPS;
+	const enum net_probe_result result = f->is_up ? NET_PROBE_RESPONDS
+	                                              : net_probe(f->at.at[service], FRONTEND_PROBE_MS);
+
+	if (result == NET_PROBE_UNREACHABLE || result == NET_PROBE_SILENT)
+		(void)fprintf(stderr,
+		              "warning: frontend %s is down or cannot be reached, so its sessions are not known\n",
+		              f->name);
+	return result == NET_PROBE_RESPONDS;
+}
+
+/* Ask each frontend that runs. Those that cannot be asked are named, and the others are asked all the same. */
 static int ask_frontends(const struct args *a, const char *command)
 {
 	const struct config *config = a->config;
@@ -74,7 +90,7 @@ static int ask_frontends(const struct args *a, const char *command)
 		const struct cluster_node *f = &c.fronts[i];
 
 		l.frontend = f->name;
-		if (!f->is_up || imap_admin_run(config, &f->at, command, ASK_MS, print_session, &l, &why))
+		if (!may_be_asked(f) || imap_admin_run(config, &f->at, command, ASK_MS, print_session, &l, &why))
 			continue;
 		why.kind = FAULT_TRANSIENT; /* a frontend of an earlier release refuses the API's account */
 		(void)fault_context(&why, "the sessions at %s cannot be reached", f->name);

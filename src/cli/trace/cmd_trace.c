@@ -26,9 +26,10 @@ static void begin_with_mailbox(struct story *s, struct bytes name)
 static void begin_with_people(struct story *s, const char *user, const char *sender)
 {
 	struct buffer name = { 0 };
+	struct fault why;
 
-	if (user != NULL)
-		cluster_spell_user(s->config, bytes_of(user), &name);
+	if (user != NULL && !cluster_spell_user(s->config, bytes_of(user), &name, &why))
+		(void)fprintf(stderr, "warning: the user's name may be stored in another spelling: %s\n", why.what);
 	story_add_people(s, arena_copy(&s->arena, name.n > 0 ? buffer_bytes(&name) : bytes_of(user)), bytes_of(sender));
 	buffer_fini(&name);
 }

@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "cmd_session.h"
 #include "command.h"
+#include "confirmation.h"
 #include "registry_remote.h"
 #include "user_access.h"
 #include "web_session.h"
@@ -56,7 +57,8 @@ static int run_user_disable(const struct args *a)
 	}
 	printer_field(a->out, "user", cell_str(c.user.account_name));
 	printer_field(a->out, "disabled", cell_bool(true));
-	printer_text(a->out, "%s is disabled, and still receives mail.\n", c.user.account_name);
+	if (!confirmation_has_failed())
+		printer_text(a->out, "%s is disabled, and still receives mail.\n", c.user.account_name);
 	if (account_summary_print_forwarding(c.rules, a->out))
 		printer_text(a->out, "The mail is still forwarded; `roost user forward NAME --off` stops that.\n");
 	json_decref(c.rules);
@@ -154,7 +156,9 @@ static bool revoke_app_password(struct access_change *c, struct fault *why)
 		return false;
 	printer_field(c->args->out, "user", cell_str(c->user.account_name));
 	printer_field(c->args->out, "revoked", cell_str(c->password.name));
-	printer_text(c->args->out, "The password is revoked. Open sessions continue until `roost session end`.\n");
+	if (!confirmation_has_failed())
+		printer_text(c->args->out,
+		             "The password is revoked. Open sessions continue until `roost session end`.\n");
 	return true;
 }
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "command.h"
+#include "confirmation.h"
 #include "purge_wait.h"
 #include "user_job.h"
 #include "user_logins.h"
@@ -46,7 +47,7 @@ static bool change_login(const struct config *config, const char *from, const ch
 	bool exists = false, ok;
 	char *old, *new;
 
-	if (is_in_cluster)
+	if (is_in_cluster && !confirmation_has_failed())
 		(void)printf("login in the cluster: %s\n",
 		             to != NULL ? "renamed, with the same password" : "no longer works");
 	if (file == NULL || access(file, F_OK) != 0) {

@@ -591,8 +591,7 @@ static int show_user(const struct args *a)
 	struct fault why;
 	bool ok = cluster_read(config, &c, &why) && user_check_reachable(config, bytes_of(a->operands[0]), &why);
 
-	if (ok)
-		cluster_spell_user(config, bytes_of(a->operands[0]), &spelled);
+	ok = ok && cluster_spell_user(config, bytes_of(a->operands[0]), &spelled, &why);
 	s.user = buffer_bytes(&spelled);
 	ok = ok && (s.frontend = imap_admin_at_frontend(config, &c, &s.separator, &why)) != NULL &&
 	     show_mailboxes(&s, &why) && show_rest(&s, &c, &why);

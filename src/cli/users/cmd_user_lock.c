@@ -15,6 +15,7 @@
 #include "cmd_session.h"
 #include "cmd_sieve.h"
 #include "command.h"
+#include "confirmation.h"
 #include "password_hash.h"
 #include "password_prompt.h"
 #include "queue_hosts.h"
@@ -127,6 +128,8 @@ static void print_revocations(struct printer *out, const struct account_locking 
 	printer_field(out, "password_revoked", cell_bool(l->has_revoked_password));
 	printer_field(out, "app_passwords_revoked", cell_number(l->app_passwords));
 	printer_field(out, "tokens_revoked", cell_number(l->tokens));
+	if (confirmation_has_failed())
+		return;
 	printer_text(out, "%s is locked, and still receives mail. Their forwarding and scripts are suspended.\n",
 	             l->user.account_name);
 	printer_text(out, "password: %s\napplication passwords revoked: %zu\ntokens revoked: %zu\n",

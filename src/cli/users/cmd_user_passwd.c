@@ -6,6 +6,7 @@
 #include "account_login.h"
 #include "cmd_user.h"
 #include "command.h"
+#include "confirmation.h"
 #include "password_prompt.h"
 #include "registry_remote.h"
 #include "user_logins.h"
@@ -94,7 +95,8 @@ static bool change_with_cluster(struct password_change *c, struct fault *why)
 		if (!password_prompt_hash(c->config, c->reads_hash, &c->hash, why) ||
 		    !registry_remote_once(c->config, store_hash, c, why))
 			return false;
-		(void)fprintf(stderr, "The password of %s was changed in the cluster.\n", c->name);
+		if (!confirmation_has_failed())
+			(void)fprintf(stderr, "The password of %s was changed in the cluster.\n", c->name);
 	} else {
 		if (!change_in_file(c, why))
 			return false;

@@ -81,31 +81,29 @@ static void note_inbox(void *exists, struct bytes name, struct bytes location, b
 	*(bool *)exists = true;
 }
 
-/* Whether the directory answers, and has INBOX exactly if IS_EXPECTED. */
-static bool is_listed_as(const struct config *config, struct bytes inbox, bool is_expected)
+static bool ask_for_inbox(const struct config *config, struct bytes inbox, bool *exists_r, struct fault *why)
 {
-	struct fault ignored;
-	bool exists = false;
-
-	return cluster_command(config, "FIND", &inbox, 1, FIND_MS, note_inbox, &exists, &ignored) &&
-	       exists == is_expected;
+	*exists_r = false;
+	return cluster_command(config, "FIND", &inbox, 1, FIND_MS, note_inbox, exists_r, why);
 }
 
 bool user_find_inbox(const struct config *config, struct bytes user, struct buffer *to, struct fault *why)
 {
 	struct names names = names_of(config, user, false);
 	struct buffer name = { 0 }, usual = { 0 }, other = { 0 };
-	bool is_other;
+	bool has_other = false, has_usual = false, is_other;
+	bool ok = cluster_spell_user(config, user, &name, why);
 
-	cluster_spell_user(config, user, &name);
 	names_inbox(&names, buffer_bytes(&name), &usual);
 	buffer_clear(&name);
 	user_name_canonical(config, user, &name);
 	names.virt = !names.virt;
 	names_inbox(&names, buffer_bytes(&name), &other);
-	is_other = bytes_find(user, '@') < user.n && is_listed_as(config, buffer_bytes(&other), true) &&
-	           is_listed_as(config, buffer_bytes(&usual), false);
-	buffer_add(to, buffer_bytes(is_other ? &other : &usual));
+	ok = ok && (bytes_find(user, '@') == user.n || ask_for_inbox(config, buffer_bytes(&other), &has_other, why)) &&
+	     (!has_other || ask_for_inbox(config, buffer_bytes(&usual), &has_usual, why));
+	is_other = ok && has_other && !has_usual;
+	if (ok)
+		buffer_add(to, buffer_bytes(is_other ? &other : &usual));
 	if (is_other && user_check_owner_in_domain(config, buffer_bytes(&other), why))
 		(void)fault_set(
 			why, FAULT_CLIENT,
@@ -114,7 +112,7 @@ bool user_find_inbox(const struct config *config, struct bytes user, struct buff
 	buffer_fini(&name);
 	buffer_fini(&usual);
 	buffer_fini(&other);
-	return !is_other;
+	return ok && !is_other;
 }
 
 bool user_check_reachable(const struct config *config, struct bytes user, struct fault *why)

@@ -19,7 +19,8 @@
 #include "user_domain.h"
 
 #define UNAVAILABLE "[UNAVAILABLE] " /* such a refusal may leave the outcome open */
-#define QUIET_MS 600000              /* without news of the job: a server may have a very large user */
+#define JOB_START_MS 30000
+#define QUIET_MS 600000 /* without news of the job: a server may have a very large user */
 
 struct job_visit {
 	struct mupdate_visit visit;
@@ -27,7 +28,7 @@ struct job_visit {
 	struct buffer missing, down;     /* who has yet to do its part, once it has begun */
 	struct fault *why;
 	struct printer *out; /* for the list */
-	bool is_up, has_asked, has_begun;
+	bool has_asked, has_begun;
 };
 
 static void late(void *arg)
@@ -38,9 +39,13 @@ static void late(void *arg)
 		(void)fault_set(v->why, FAULT_TRANSIENT,
 		                "no progress from %.*s for a long time; the job continues: see `roost user jobs`",
 		                BYTES_FMT(buffer_bytes(&v->missing)));
-	else if (v->is_up)
-		(void)fault_set(v->why, FAULT_CLIENT,
-		                "the mupdate server is too old to rename or delete users: upgrade it");
+	else if (v->has_asked)
+		(void)fault_set(
+			v->why, FAULT_TRANSIENT,
+			"the mupdate server has not responded in time: `roost user jobs` shows whether the job has started");
+	else if (mupdate_client_is_up(v->visit.client))
+		(void)fault_set(v->why, FAULT_TRANSIENT,
+		                "the mupdate server has not responded in time; nothing was changed");
 	else
 		(void)fault_set(v->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
 		                mupdate_client_problem(v->visit.client));
@@ -101,7 +106,10 @@ static void on_up(void *arg, bool is_roost)
 	struct job_visit *v = arg;
 
 	(void)is_roost;
-	v->is_up = true;
+	if (mupdate_client_level(v->visit.client) >= MUPDATE_LEVEL_JOBS || v->visit.is_over)
+		return;
+	(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server is too old to rename or delete users: upgrade it");
+	mupdate_visit_end(&v->visit, false);
 }
 
 static const struct table_column job_columns[] = {
@@ -171,6 +179,7 @@ static void on_user_jobs(void *arg)
 		mupdate_visit_end(&v->visit, true);
 	} else if (!v->has_asked) {
 		v->has_asked = true;
+		timer_start(v->visit.deadline, JOB_START_MS, 0);
 		(void)mupdate_client_send(v->visit.client, "XUSER", args, 3, NULL, answered, v);
 	}
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "dir_accounts.h"
+#include "dir_confirm.h"
 #include "dir_digests.h"
 #include "dir_frontends.h"
 #include "dir_jobs.h"
@@ -367,7 +368,7 @@ static const struct command_row rows[] = {
 	{ "XPREFIX", 1, 1, 0, cmd_prefix, NULL },
 	{ "XPROMOTE", 2, 2, T_STREAMING | T_MASTER, NULL, dir_promote },
 	{ "XRANGE", 3, 3, T_STREAMING, NULL, dir_range_of_names },
-	{ "XREGACK", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_ack },
+	{ "XREGACK", 1, 1, T_STREAMING | T_MASTER, NULL, dir_confirm_ack },
 	{ "XREGFOLLOW", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_follow },
 	{ "XREGGET", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_get },
 	{ "XREGLIST", 2, 2, T_STREAMING | T_MASTER, NULL, dir_registry_list },
@@ -377,7 +378,7 @@ static const struct command_row rows[] = {
 	{ "XREGPUT", 1, MUPDATE_ARGS_MAX, T_STREAMING | T_MASTER, NULL, dir_registry_put },
 	{ "XREGSINCE", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_since },
 	{ "XREGSYNCED", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_synced },
-	{ "XREGWAIT", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_wait },
+	{ "XREGWAIT", 0, 1, T_STREAMING | T_MASTER, NULL, dir_confirm_wait },
 	{ "XREIGN", 4, 4, T_STREAMING | T_MASTER, NULL, dir_term },
 	{ "XROWS", 3, 3, 0, NULL, dir_digests_send_rows },
 	{ "XSERVE", 7, 7, T_STREAMING | T_MASTER, NULL, dir_serve },

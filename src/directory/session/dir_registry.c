@@ -5,11 +5,10 @@
 
 #include "account.h"
 #include "alloc.h"
+#include "dir_confirm.h"
 #include "dir_etcd.h"
 #include "dir_etcd_registry.h"
 #include "registry_link.h"
-
-#define WAIT_MS 1000
 
 /* A command that the registry's thread works on. */
 struct pending {
@@ -23,20 +22,10 @@ struct pending {
 	} parts[MUPDATE_ARGS_MAX];
 };
 
-/* XREGWAIT. */
-struct barrier {
-	struct list in_list;
-	struct dir_session *session;
-	struct buffer tag;
-	uint64_t number;
-	struct timer *deadline;
-};
-
 /* The registry is the process's, and so is this. */
 static struct {
 	struct directory *dir;
-	struct list barriers;
-	uint64_t last_barrier;
+	uint64_t pushed_position;
 	bool has_compared; /* a daemon's copy, in this run */
 } server;
 
@@ -57,8 +46,7 @@ static void resume(struct dir_session *s)
 	dir_session_resume(s);
 }
 
-/* Returns the next session that follows the registry, or NULL. */
-static struct dir_session *next_follower(struct map_iter *it)
+struct dir_session *dir_registry_next_follower(struct map_iter *it)
 {
 	struct bytes key;
 	void *value;
@@ -72,7 +60,7 @@ static struct dir_session *next_follower(struct map_iter *it)
 	return NULL;
 }
 
-static void push(const char *word, struct bytes data)
+void dir_registry_push(const char *word, struct bytes data)
 {
 	struct buffer out = { 0 };
 	struct map_iter it = { 0 };
@@ -81,7 +69,7 @@ static void push(const char *word, struct bytes data)
 	buffer_addf(&out, "* %s", word);
 	mupdate_add_string(&out, data);
 	buffer_add_str(&out, "\r\n");
-	while ((s = next_follower(&it)) != NULL) {
+	while ((s = dir_registry_next_follower(&it)) != NULL) {
 		if (conn_pending(s->conn) > config_number(s->dir->config, "mupdate_max_pending")) {
 			s->follows_registry = false;
 			conn_abort(s->conn);
@@ -92,14 +80,22 @@ static void push(const char *word, struct bytes data)
 	buffer_fini(&out);
 }
 
+uint64_t dir_registry_pushed_position(void)
+{
+	return server.pushed_position;
+}
+
 static void push_changes(void *arg)
 {
 	struct buffer *batch = arg;
+	struct registry_line line;
 
+	for (struct bytes rest = buffer_bytes(batch); registry_batch_next(&rest, &line);)
+		server.pushed_position = line.version > server.pushed_position ? line.version : server.pushed_position;
 	for (struct bytes rest = buffer_bytes(batch); rest.n > 0;) {
 		const size_t size = REGISTRY_PAGE_BYTES + bytes_find(bytes_from(rest, REGISTRY_PAGE_BYTES), '\n') + 1;
 
-		push("XREG", bytes_sub(rest, 0, size));
+		dir_registry_push("XREG", bytes_sub(rest, 0, size));
 		rest = bytes_from(rest, size);
 	}
 	buffer_fini(batch);
@@ -323,81 +319,6 @@ void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line)
 	dir_answer(s, line->tag, "OK", "done");
 }
 
-/* Waiting for the daemons. */
-
-static void free_barrier(struct barrier *b)
-{
-	list_remove(&b->in_list);
-	timer_free(&b->deadline);
-	buffer_fini(&b->tag);
-	free(b);
-}
-
-static void end_barrier(struct barrier *b, const char *outcome)
-{
-	dir_answer(b->session, buffer_bytes(&b->tag), "OK", outcome);
-	resume(b->session);
-	free_barrier(b);
-}
-
-static void expire_barrier(void *barrier)
-{
-	end_barrier(barrier, "timed out");
-}
-
-static void check_barriers(void)
-{
-	struct map_iter it = { 0 };
-	const struct dir_session *s;
-	uint64_t reached = UINT64_MAX;
-
-	if (list_is_empty(&server.barriers))
-		return;
-	while ((s = next_follower(&it)) != NULL)
-		reached = s->registry_asked > s->registry_acked && s->registry_acked < reached ? s->registry_acked
-		                                                                               : reached;
-	LIST_EACH(m, &server.barriers)
-	{
-		struct barrier *b = LIST_OBJECT(m, struct barrier, in_list);
-
-		if (b->number <= reached)
-			end_barrier(b, "done");
-	}
-}
-
-void dir_registry_wait(struct dir_session *s, const struct mupdate_line *line)
-{
-	struct barrier *b = must_calloc(1, sizeof(*b));
-	struct buffer number = { 0 };
-	struct map_iter it = { 0 };
-	struct dir_session *follower;
-
-	b->session = s;
-	b->number = ++server.last_barrier;
-	b->deadline = timer_new(s->dir->loop, expire_barrier, b);
-	buffer_add(&b->tag, line->tag);
-	timer_start(b->deadline, WAIT_MS, 0);
-	list_push(&server.barriers, &b->in_list);
-	s->is_awaiting_registry = true;
-	while ((follower = next_follower(&it)) != NULL)
-		follower->registry_asked = b->number;
-	buffer_add_u64(&number, b->number);
-	push("XREGASK", buffer_bytes(&number));
-	buffer_fini(&number);
-	check_barriers();
-}
-
-/* XREGACK number */
-void dir_registry_ack(struct dir_session *s, const struct mupdate_line *line)
-{
-	if (!bytes_to_u64(line->args[0], server.last_barrier, &s->registry_acked)) {
-		dir_answer(s, line->tag, "BAD", "this number was not asked for");
-		return;
-	}
-	dir_answer(s, line->tag, "OK", "done");
-	check_barriers();
-}
-
 /* Life. */
 
 void dir_registry_left(struct dir_session *s)
@@ -405,14 +326,7 @@ void dir_registry_left(struct dir_session *s)
 	if (!s->uses_registry && !s->is_awaiting_registry)
 		return;
 	s->follows_registry = false;
-	LIST_EACH(m, &server.barriers)
-	{
-		struct barrier *b = LIST_OBJECT(m, struct barrier, in_list);
-
-		if (b->session == s)
-			free_barrier(b);
-	}
-	check_barriers();
+	dir_confirm_left(s);
 }
 
 void dir_registry_start(struct directory *d)
@@ -423,7 +337,7 @@ void dir_registry_start(struct directory *d)
 		                                      .changed = on_changed };
 
 	server.dir = d;
-	list_init(&server.barriers);
+	dir_confirm_start();
 	registry_index_recent();
 	registry_set_link(d->is_on_etcd ? &in_etcd : &in_lmdb);
 }

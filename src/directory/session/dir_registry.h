@@ -11,13 +11,18 @@ void dir_registry_reach_changed(struct directory *d);
 void dir_registry_compared(struct directory *d);
 /* S has ended. */
 void dir_registry_left(struct dir_session *s);
+/* Returns the next session that follows the registry, or NULL. IT starts zeroed. */
+struct dir_session *dir_registry_next_follower(struct map_iter *it);
+/* The highest version among the changes that they have been sent since the start. */
+uint64_t dir_registry_pushed_position(void);
+/* Send "* WORD DATA" to all of them. */
+void dir_registry_push(const char *word, struct bytes data);
 
 /* For daemons. */
 void dir_registry_follow(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_pull(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_offer(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line);
-void dir_registry_ack(struct dir_session *s, const struct mupdate_line *line);
 /* For daemons and commands. */
 void dir_registry_put(struct dir_session *s, const struct mupdate_line *line);
 /* For commands. */
@@ -25,6 +30,5 @@ void dir_registry_open(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_get(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_since(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_list(struct dir_session *s, const struct mupdate_line *line);
-void dir_registry_wait(struct dir_session *s, const struct mupdate_line *line);
 
 #endif

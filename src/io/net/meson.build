@@ -12,6 +12,7 @@ layer_sources += files(
   'local_socket.c',
   'net_address.c',
   'net_cure.c',
+  'net_probe.c',
   'proxy_header.c',
   'trusted_proxies.c',
   'pulse.c',

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'confirmation_line.c',
   'known_epochs.c',
   'list_digest.c',
   'location.c',

@@ -1,0 +1,355 @@
+/* confirmation.c - asks the directory for the state of each daemon, and judges those that have not confirmed.
+ *
+ * A backend causes only a warning, because it holds a frontend's request until it has the frontend's changes. A daemon
+ * without a connection to the directory is probed: one that is stopped reads the changes before it serves again, but
+ * one that is cut off serves from its old copy. */
+#include "confirmation.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "clock.h"
+#include "confirmation_line.h"
+#include "net_probe.h"
+#include "test_points.h"
+#include "thread.h"
+
+#define BRIEF_WAIT_MS 1000
+/* By then the directory has disconnected a frozen frontend, and that frontend knows, should it continue, that its copy
+ * is old. */
+#define FRONTEND_WAIT_MS 8000
+#define DAEMON_PROBE_MS 1000
+#define ROUND_PAUSE_US 50000
+
+/* The judgement of one round of questions. Both texts are lists of clauses, such as "frontend1 does not answer". */
+struct confirmation_verdict {
+	struct buffer failures, warnings;
+	uint64_t position;    /* the directory's; 0 if it is not known */
+	uint64_t patience_ms; /* another round is useful until this long after the first */
+};
+
+static struct {
+	pthread_mutex_t lock; /* guards the rest */
+	enum confirmation_need need;
+	struct confirmation_verdict verdict;
+	uint64_t position; /* the highest of all verdicts */
+} confirmation = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+/* The first row whose words begin the command applies. */
+static const struct {
+	const char *words;
+	enum confirmation_need need;
+} confirmation_needs[] = {
+	{ "user app-password revoke", CONFIRM_REVOCATION },
+	{ "user delete", CONFIRM_REVOCATION },
+	{ "user disable", CONFIRM_REVOCATION },
+	{ "user lock", CONFIRM_REVOCATION },
+	{ "user passwd", CONFIRM_REVOCATION },
+	{ "user rename", CONFIRM_REVOCATION },
+	{ "user unlock", CONFIRM_REVOCATION },
+	{ "token revoke", CONFIRM_REVOCATION },
+	{ "session end", CONFIRM_REVOCATION },
+	{ "acl", CONFIRM_CHANGE },
+	{ "alias", CONFIRM_CHANGE },
+	{ "calendar", CONFIRM_CHANGE },
+	{ "dkim", CONFIRM_CHANGE },
+	{ "domain", CONFIRM_CHANGE },
+	{ "folder", CONFIRM_CHANGE },
+	{ "group", CONFIRM_CHANGE },
+	{ "token", CONFIRM_CHANGE },
+	{ "undelete", CONFIRM_CHANGE },
+	{ "user", CONFIRM_CHANGE },
+};
+
+enum confirmation_need confirmation_need_of(const char *name, const char *operand)
+{
+	char command[100];
+
+	(void)snprintf(command, sizeof(command), "%s %s ", name, operand != NULL ? operand : "");
+	for (size_t i = 0; i < sizeof(confirmation_needs) / sizeof(confirmation_needs[0]); i++) {
+		const size_t size = strlen(confirmation_needs[i].words);
+
+		if (strncmp(command, confirmation_needs[i].words, size) == 0 && command[size] == ' ')
+			return confirmation_needs[i].need;
+	}
+	return CONFIRM_BRIEFLY;
+}
+
+static void add_clause(struct confirmation_verdict *v, bool is_failure, const struct confirmation_line *daemon,
+                       const char *text)
+{
+	struct buffer *to = is_failure ? &v->failures : &v->warnings;
+
+	buffer_addf(to, "%s%s %.*s %s", to->n > 0 ? "; " : "", daemon->server.n > 0 ? "backend" : "frontend",
+	            BYTES_FMT(daemon->name), text);
+}
+
+static void allow_rounds(struct confirmation_verdict *v, uint64_t patience_ms)
+{
+	v->patience_ms = patience_ms > v->patience_ms ? patience_ms : v->patience_ms;
+}
+
+static void judge_silent(struct confirmation_verdict *v, enum confirmation_need need,
+                         const struct confirmation_line *daemon)
+{
+	const bool is_critical = need != CONFIRM_BRIEFLY && daemon->server.n == 0;
+
+	add_clause(v, is_critical, daemon, "has not confirmed it in time");
+	if (is_critical)
+		allow_rounds(v, FRONTEND_WAIT_MS);
+}
+
+static void judge_absent(struct confirmation_verdict *v, enum confirmation_need need,
+                         const struct confirmation_line *daemon)
+{
+	const bool is_critical = need == CONFIRM_REVOCATION && daemon->server.n == 0;
+	char *address = bytes_to_str(daemon->address);
+	const enum net_probe_result result = net_probe(address, DAEMON_PROBE_MS);
+
+	free(address);
+	if (result == NET_PROBE_REFUSED)
+		return;
+	test_reached("confirmation.absent");
+	if (result == NET_PROBE_RESPONDS)
+		add_clause(v, is_critical, daemon, "runs without a connection to the mupdate server");
+	else
+		add_clause(v, false, daemon, "is down or cannot be reached");
+	/* It may be about to connect, as after a restart of the directory. */
+	if (result != NET_PROBE_UNREACHABLE)
+		allow_rounds(v, is_critical ? FRONTEND_WAIT_MS : BRIEF_WAIT_MS);
+}
+
+static void judge_daemons(struct confirmation_verdict *v, enum confirmation_need need, struct bytes lines)
+{
+	struct confirmation_line daemon;
+
+	while (confirmation_line_next(&lines, &daemon)) {
+		if (daemon.state == CONFIRMATION_SILENT)
+			judge_silent(v, need, &daemon);
+		else if (daemon.state == CONFIRMATION_ELSEWHERE && need != CONFIRM_BRIEFLY)
+			add_clause(v, false, &daemon, "uses a mupdate server that this command cannot reach");
+		else if (daemon.state == CONFIRMATION_ABSENT && need != CONFIRM_BRIEFLY)
+			judge_absent(v, need, &daemon);
+	}
+}
+
+/* With etcd. */
+
+static bool find_daemon(struct bytes lines, const struct confirmation_line *wanted, struct confirmation_line *line_r)
+{
+	while (confirmation_line_next(&lines, line_r)) {
+		if (bytes_equal(line_r->server, wanted->server) && bytes_equal(line_r->name, wanted->name))
+			return true;
+	}
+	return false;
+}
+
+static bool has_daemon_elsewhere(struct bytes lines)
+{
+	struct confirmation_line daemon;
+
+	while (confirmation_line_next(&lines, &daemon)) {
+		if (daemon.state == CONFIRMATION_ELSEWHERE)
+			return true;
+	}
+	return false;
+}
+
+/* Complete LINES with the answer of another mupdate server. */
+static void merge_answer(struct buffer *lines, struct bytes other)
+{
+	struct confirmation_line daemon, there;
+	struct buffer merged = { 0 };
+
+	for (struct bytes rest = buffer_bytes(lines); confirmation_line_next(&rest, &daemon);) {
+		const bool is_there = daemon.state == CONFIRMATION_ELSEWHERE && find_daemon(other, &daemon, &there);
+
+		confirmation_line_write(&merged, is_there ? &there : &daemon);
+	}
+	while (confirmation_line_next(&other, &there)) {
+		if (there.state == CONFIRMATION_SILENT && !find_daemon(buffer_bytes(lines), &there, &daemon))
+			confirmation_line_write(&merged, &there);
+	}
+	buffer_fini(lines);
+	*lines = merged;
+}
+
+static void ask_server(const struct config *config, struct bytes server, uint64_t wait_ms, struct buffer *lines)
+{
+	char *address = bytes_to_str(server);
+	struct buffer packed = { 0 }, other = { 0 };
+	struct registry_remote *r;
+	struct config *only;
+	uint64_t position;
+
+	config_pack_setting("mupdate_server", address, &packed);
+	config_pack(config, &packed);
+	only = config_unpack(buffer_bytes(&packed), config_path(config));
+	r = registry_remote_open_current(only);
+	if (r != NULL && registry_remote_ask_daemons(r, wait_ms, &position, &other, NULL) == DAEMONS_LISTED)
+		merge_answer(lines, buffer_bytes(&other));
+	registry_remote_close(&r);
+	config_free(&only);
+	explicit_bzero(packed.p, packed.n);
+	buffer_fini(&packed);
+	buffer_fini(&other);
+	free(address);
+}
+
+/* The server that has answered is usually the first, so the search begins with the last. */
+static void ask_other_servers(const struct config *config, uint64_t wait_ms, struct buffer *lines)
+{
+	struct bytes server;
+	size_t count = 0;
+
+	while (config_word(config, "mupdate_server", count, &server))
+		count++;
+	while (count > 0 && has_daemon_elsewhere(buffer_bytes(lines)) &&
+	       config_word(config, "mupdate_server", --count, &server))
+		ask_server(config, server, wait_ms, lines);
+}
+
+/* Rounds. */
+
+static void judge_unknown(struct confirmation_verdict *v, enum confirmation_need need, const struct fault *why)
+{
+	buffer_addf(need == CONFIRM_BRIEFLY ? &v->warnings : &v->failures, "the daemons could not be asked (%s)",
+	            why->what);
+}
+
+static struct confirmation_verdict run_round(struct registry_remote *r, const struct config *config,
+                                             enum confirmation_need need, uint64_t wait_ms)
+{
+	struct confirmation_verdict v = { 0 };
+	struct buffer lines = { 0 };
+	struct fault why;
+
+	switch (registry_remote_ask_daemons(r, wait_ms, &v.position, &lines, &why)) {
+	case DAEMONS_LISTED:
+		ask_other_servers(config, wait_ms, &lines);
+		judge_daemons(&v, need, buffer_bytes(&lines));
+		break;
+	case DAEMONS_CONFIRMED:
+		break;
+	case DAEMONS_LATE:
+		buffer_add_str(
+			need == CONFIRM_REVOCATION ? &v.failures : &v.warnings,
+			"a daemon has not confirmed it in time, and this release of the mupdate server does not name it");
+		allow_rounds(&v, need == CONFIRM_REVOCATION ? FRONTEND_WAIT_MS : CONFIRMATION_MAX_WAIT_MS);
+		break;
+	case DAEMONS_NOT_ASKED:
+		judge_unknown(&v, need, &why);
+		break;
+	}
+	buffer_fini(&lines);
+	return v;
+}
+
+static void free_verdict(struct confirmation_verdict *v)
+{
+	buffer_fini(&v->failures);
+	buffer_fini(&v->warnings);
+}
+
+/* Takes over V. */
+static void store_verdict(struct confirmation_verdict v)
+{
+	(void)pthread_mutex_lock(&confirmation.lock);
+	free_verdict(&confirmation.verdict);
+	confirmation.verdict = v;
+	confirmation.position = v.position > confirmation.position ? v.position : confirmation.position;
+	(void)pthread_mutex_unlock(&confirmation.lock);
+}
+
+static enum confirmation_need current_need(void)
+{
+	enum confirmation_need need;
+
+	(void)pthread_mutex_lock(&confirmation.lock);
+	need = confirmation.need;
+	(void)pthread_mutex_unlock(&confirmation.lock);
+	return need;
+}
+
+void confirmation_await(struct registry_remote *r, const struct config *config)
+{
+	const enum confirmation_need need = current_need();
+	/* A command with many steps does not wait long for the same frontend again and again. */
+	const bool is_brief = need == CONFIRM_BRIEFLY || confirmation_has_failed();
+	const uint64_t wait_ms = is_brief ? BRIEF_WAIT_MS : CONFIRMATION_MAX_WAIT_MS;
+	const uint64_t began_ms = clock_mono_ms();
+	struct confirmation_verdict v = run_round(r, config, need, wait_ms);
+
+	while (!is_brief && clock_mono_ms() - began_ms < v.patience_ms) {
+		free_verdict(&v);
+		thread_sleep_us(ROUND_PAUSE_US);
+		v = run_round(r, config, need, wait_ms);
+	}
+	store_verdict(v);
+}
+
+void confirmation_is_unknown(const struct fault *why)
+{
+	struct confirmation_verdict v = { 0 };
+
+	judge_unknown(&v, current_need(), why);
+	store_verdict(v);
+}
+
+bool confirmation_has_failed(void)
+{
+	bool has_failed;
+
+	(void)pthread_mutex_lock(&confirmation.lock);
+	has_failed = confirmation.verdict.failures.n > 0;
+	(void)pthread_mutex_unlock(&confirmation.lock);
+	return has_failed;
+}
+
+uint64_t confirmation_position(void)
+{
+	uint64_t position;
+
+	(void)pthread_mutex_lock(&confirmation.lock);
+	position = confirmation.position;
+	(void)pthread_mutex_unlock(&confirmation.lock);
+	return position;
+}
+
+void confirmation_begin(enum confirmation_need need)
+{
+	store_verdict((struct confirmation_verdict){ 0 });
+	(void)pthread_mutex_lock(&confirmation.lock);
+	confirmation.need = need;
+	(void)pthread_mutex_unlock(&confirmation.lock);
+}
+
+void confirmation_abort(void)
+{
+	const struct buffer *failures = &confirmation.verdict.failures;
+
+	if (failures->n > 0)
+		(void)fprintf(stderr, "warning: if a change was stored, it may not be in force yet: %.*s\n",
+		              BYTES_FMT(buffer_bytes(failures)));
+	confirmation_begin(CONFIRM_BRIEFLY);
+}
+
+bool confirmation_end(struct fault *why)
+{
+	const struct confirmation_verdict *v = &confirmation.verdict;
+	const bool ok = v->failures.n == 0;
+
+	(void)fflush(stdout);
+	if (v->warnings.n > 0)
+		(void)fprintf(stderr, "warning: the change is stored, but is not confirmed everywhere: %.*s\n",
+		              BYTES_FMT(buffer_bytes(&v->warnings)));
+	if (!ok)
+		(void)fault_set(why, FAULT_TRANSIENT, "the change is stored, but %s: %.*s; see `roost status`",
+		                confirmation.need == CONFIRM_REVOCATION ? "the old login may still be accepted"
+		                                                        : "may not be in force yet",
+		                BYTES_FMT(buffer_bytes(&v->failures)));
+	confirmation_begin(CONFIRM_BRIEFLY);
+	return ok;
+}

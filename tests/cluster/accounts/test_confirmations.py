@@ -1,0 +1,172 @@
+"""A command reports a change of the accounts as done only if no frontend can still act on the old records, and names the daemons that have
+not confirmed it. A missing answer is never reported as "no"."""
+import concurrent.futures
+import contextlib
+import signal
+import socket
+import subprocess
+
+import pytest
+
+import registry
+import threads
+from api import Api, basic
+from etcd import At
+from fixtures import directories_on_etcd, own_murder, single_etcd  # noqa: F401
+from imap_commands import must
+from mupdate import Mupdate, heard, serves
+from relay import Relay
+from roost import PASSWORD, ROOST, Murder, free_port, send_signal, status, wait_for
+from tools import write_admin_config
+
+
+def start_cluster():
+    m = Murder(users=()).start()
+    m.config = m.dir + "/admin.conf"
+    write_admin_config(m.config, m.mupdate_port)
+    m.front = m.add_frontend(web=True)
+    wait_for(lambda: status(m.first)["keeps_accounts"], "the cluster keeps accounts")
+    assert run(m, "user", "create", "ann", "--password-stdin", stdin=PASSWORD).returncode == 0
+    return m
+
+
+@pytest.fixture(name="m")
+def cluster(own_murder):  # noqa: F811
+    return own_murder
+
+
+def run(m, *words, stdin=""):
+    r = subprocess.run([ROOST, *words, "-C", m.config], input=stdin + "\n", capture_output=True, text=True, timeout=120, check=False)
+    print("$ roost", *words, "\n" + r.stdout + r.stderr)
+    return r
+
+
+def accepts(frontend, m, password=PASSWORD):
+    with contextlib.closing(m.raw(frontend.imap)) as c:
+        c.line()
+        return c.cmd(f"LOGIN ann {password}")[1].startswith("OK")
+
+
+def silent_frontend(directory, name="stalled"):
+    """A session that follows the registry and confirms nothing, like a frontend of an earlier release whose disk has stalled."""
+    c = Mupdate(directory, "frontend")
+    c.ok("XREGFOLLOW")
+    c.ok(*serves("", name, [f"127.0.0.1:{free_port()}"] * 3))
+    return c
+
+
+def states(answer):
+    return {name: state for state, _, name, _ in (line.split("\t") for line in answer.splitlines()[1:])}
+
+
+def test_a_silent_frontend_fails_every_kind_of_change(m):
+    changes = [("alias", "add", "info@example.org", "ann"), ("user", "passwd", "ann"), ("user", "disable", "ann"), ("group", "create", "staff")]
+    api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
+    with contextlib.closing(silent_frontend(m)), concurrent.futures.ThreadPoolExecutor(8) as pool:
+        created = pool.submit(api.request, "POST", "/users", {"name": "bob"})
+        for r in pool.map(lambda words: run(m, *words, stdin="another password"), changes):
+            assert r.returncode == 1 and "stored" in r.stderr and "frontend stalled has not confirmed" in r.stderr
+            assert "frontend1" not in r.stderr and "is disabled," not in r.stdout and "was changed" not in r.stderr
+        assert created.result().status == 503 and "frontend stalled" in created.result().json["detail"]
+        assert run(m, "user", "show", "ann").returncode == 0  # it changes nothing
+        r = run(m, "clock", "confirm", "--yes")
+        assert r.returncode == 0 and "warning" in r.stderr and "frontend stalled" in r.stderr
+    assert not accepts(m.front, m) and "ann" in run(m, "alias", "show", "info@example.org").stdout
+    r = run(m, "user", "disable", "ann")
+    assert (r.returncode, r.stderr) == (0, "") and "is disabled," in r.stdout
+
+
+def test_a_frontend_that_is_cut_off_fails_only_revocations(m):
+    with contextlib.closing(Relay(m.mupdate_port)) as relay:
+        cut_off = m.add_frontend({"mupdate_port": relay.port})
+        session = m.raw(cut_off.imap).login("ann")
+        relay.move(None)
+        with contextlib.closing(registry.connect(m)) as r:
+            wait_for(lambda: states(r.ask("XREGWAIT", "0"))["frontend2"] == "absent", "the directory has lost the frontend")
+        r = run(m, "alias", "add", "info@example.org", "ann")
+        assert r.returncode == 0 and "frontend frontend2 runs without a connection" in r.stderr
+        assert "frontend2" in run(m, "session", "list", "ann").stdout
+        r = run(m, "user", "disable", "ann")
+        assert r.returncode == 1 and "the old login may still be accepted" in r.stderr and "frontend2 runs without a connection" in r.stderr
+        assert "BYE" in "".join(iter(session.line, ""))
+        relay.move(m.mupdate_port)
+        assert run(m, "user", "disable", "ann").returncode == 0 and not accepts(cut_off, m)
+        cut_off.stop()
+
+
+def test_daemons_that_are_stopped_cause_no_failure(m):
+    m.add_frontend().kill()
+    m.first.stop()
+    r = run(m, "user", "passwd", "ann", stdin="another password")
+    assert r.returncode == 0 and "warning" not in r.stderr
+    assert not accepts(m.front, m)
+
+
+def test_a_frozen_frontend_is_named(m):
+    frozen = m.add_frontend()
+    send_signal(frozen.process.pid, signal.SIGSTOP)
+    try:
+        r = run(m, "user", "passwd", "ann", stdin="other-password")
+    finally:
+        send_signal(frozen.process.pid, signal.SIGCONT)
+    assert r.returncode == 0 and "not confirmed everywhere: frontend frontend2 is down" in r.stderr
+    assert accepts(m.front, m, "other-password")
+
+
+def test_a_stalled_backend_is_named(m):
+    with threads.stopped(m.first.process.pid, "registry", anywhere=True):
+        r = run(m, "alias", "add", "info@example.org", "ann")
+    assert r.returncode == 0 and "backend backenda1 has not confirmed" in r.stderr
+
+
+def test_the_directory_reports_each_daemon(m):
+    with contextlib.closing(registry.connect(m)) as r, contextlib.closing(silent_frontend(m)) as slow:
+        wait_for(lambda: states(r.ask("XREGWAIT", "100")) == {"backenda1": "stored", "frontend1": "stored", "stalled": "silent"}, "all answer")
+        assert r.ask("XREGWAIT") == "timed out"
+        for bad in ("1", "1"), ("x",), ("3001",), ("-1",):
+            assert r.do("XREGWAIT", *bad)[1].startswith("BAD")
+            r.ok("NOOP")
+        assert slow.do("XREGACK", "1000000")[1].startswith("BAD")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            slow.ok("NOOP")
+            answer = pool.submit(r.ask, "XREGWAIT", "3000")
+            heard(slow, "* XREGASK")
+            slow.close()
+            assert states(answer.result())["stalled"] == "absent"
+
+
+def test_frontends_of_other_mupdate_servers_are_asked(directories_on_etcd):  # noqa: F811
+    d = directories_on_etcd
+    d.config = d.dir + "/admin.conf"
+    with open(d.config, "w") as f:
+        f.write(f"mupdate_server: 127.0.0.1:{d.ports[0]} 127.0.0.1:{d.ports[1]}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+    with contextlib.closing(silent_frontend(At(d.ports[1]))) as far:
+        far.ok("XREGSYNCED")
+        with contextlib.closing(registry.connect(At(d.ports[0]))) as r:
+            if not r.get("site/id"):
+                r.ask("XREGPUT", registry.request("site/id", 0, {"id": "0" * 32}))
+            wait_for(lambda: states(r.ask("XREGWAIT", "0")).get("stalled") == "elsewhere", "both servers know the frontend")
+        r = run(d, "group", "create", "staff")
+    assert r.returncode == 1 and "frontend stalled has not confirmed" in r.stderr
+
+
+@pytest.mark.parametrize("words", [("user", "rename", "ann", "anne"), ("user", "delete", "ann"), ("user", "jobs")])
+def test_a_slow_mupdate_server_is_not_called_old(m, words):
+    with contextlib.closing(Relay(m.mupdate_port)) as relay:
+        write_admin_config(m.config, relay.port)
+        relay.hold(b"XWATCH")
+        r = run(m, *words)
+    assert r.returncode == 1 and "has not responded in time" in r.stderr and "too old" not in r.stderr
+
+
+def test_a_missing_mailbox_is_unknown_while_its_server_is_awaited(m):
+    must(m.raw().login("admin"), "CREATE news")
+    assert "has no mailbox" in run(m, "mailbox", "find", "other").stderr
+    m.first.stop()
+    m.mupdate.stop()
+    m.mupdate.values["configdirectory"] = m.dir + "/new-directory"
+    m.mupdate.start()
+    wait_for(lambda: socket.create_connection(("127.0.0.1", m.mupdate_port)), "the directory listens").close()
+    for words in ("mailbox", "find", "news"), ("quota", "show", "--folder", "news"):
+        r = run(m, *words)
+        assert r.returncode == 1 and "not known whether news exists" in r.stderr and "backenda" in r.stderr

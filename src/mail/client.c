@@ -40,6 +40,7 @@ void client_fini(struct client *c)
 		pool_cancel(LIST_OBJECT(m, struct client_working, in_client)->job);
 	mail_call_detach_all(c);
 	loop_step_cancel(&c->step);
+	timer_free(&c->position_wait.timer);
 	client_watch(c, 0);
 	(void)map_take_u64(&c->shard->clients, c->id);
 	c->conn = NULL;

@@ -20,6 +20,7 @@ enum notice {
 	NOTICE_NOT_MASTER, /* another member is master, or this one's lease is lost */
 	NOTICE_STOPPING,   /* the process ends */
 	NOTICE_USER,       /* the user has another name, or was deleted */
+	NOTICE_BEHIND,     /* the registry has not reached the frontend's position in time */
 };
 
 struct client_class {
@@ -66,7 +67,11 @@ struct client {
 	bool has_operation; /* the intents of the command at hand have the next id, and each the next step */
 	struct operation_id operation;
 	enum command_cause cause, next_cause; /* of the current command, and of the next one */
-	char peer[NET_ADDRESS_MAX];           /* the client behind a frontend; "": not told */
+	struct {
+		struct timer *timer; /* owned; NULL unless the next request waits for the registry */
+		uint64_t since_ms;
+	} position_wait;
+	char peer[NET_ADDRESS_MAX]; /* the client behind a frontend; "": not told */
 };
 
 /* Add C, which is zeroed but for its class and connection, to S. ID is unique in the process. */

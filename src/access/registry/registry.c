@@ -28,6 +28,8 @@
 /* How long a position is awaited, once in each outage: for a new connection, and for the comparison after it. */
 #define RECONNECTION_MS 1000
 #define COMPARISON_MS 4000
+/* Allows for a change that another mupdate server has committed to reach this daemon's. */
+#define ETCD_WATCH_MS 1000
 
 enum job_kind { JOB_UPDATE, JOB_COMMIT, JOB_MERGE, JOB_OFFER, JOB_ANSWER, JOB_STATE, JOB_WATCH };
 
@@ -61,10 +63,12 @@ static struct {
 	_Atomic(enum registry_state) state;
 	atomic_uint_fast64_t outdated_since_ms; /* the last connection, or the end of REGISTRY_CURRENT */
 	_Atomic(const struct registry_link *) link;
-	atomic_uint_fast64_t highest;   /* the highest version in the copy; 0 while a commit may be raising it */
-	atomic_uint_fast64_t fetched;   /* the highest version from a stand-in */
-	atomic_uint_fast64_t reached;   /* the copy and its watchers have all changes up to this version */
-	atomic_uint_fast64_t missed_ms; /* when a position was first missed while the copy was not current; or 0 */
+	atomic_uint_fast64_t highest;     /* the highest version in the copy; 0 while a commit may be raising it */
+	atomic_uint_fast64_t fetched;     /* the highest version from a stand-in */
+	atomic_uint_fast64_t reached;     /* the copy and its watchers have all changes up to this version */
+	atomic_uint_fast64_t beyond;      /* the last position that the directory has turned out not to have */
+	atomic_uint_fast64_t answered_ms; /* when the last command that it has answered was sent */
+	atomic_uint_fast64_t missed_ms;   /* when a position was first missed while the copy was not current; or 0 */
 
 	/* The thread's own. */
 	struct map sent;      /* struct job by id */
@@ -162,15 +166,30 @@ void registry_position_fetched(uint64_t version)
 		atomic_store(&registry.fetched, version);
 }
 
-bool registry_is_approaching(uint64_t position)
+void registry_position_answered(uint64_t sent_ms)
+{
+	atomic_store(&registry.answered_ms, sent_ms);
+}
+
+/* A frontend can have records that a restored directory lacks, until it has compared its copy. */
+static bool is_beyond_directory(uint64_t position, uint64_t since_ms)
+{
+	if (atomic_load(&registry.answered_ms) > since_ms + ETCD_WATCH_MS &&
+	    atomic_load(&registry_age()->unstored) == 0)
+		atomic_store(&registry.beyond, position);
+	return atomic_load(&registry.beyond) == position;
+}
+
+bool registry_is_approaching(uint64_t position, uint64_t since_ms)
 {
 	const enum registry_state state = atomic_load(&registry.state);
 	uint_fast64_t missed_ms = 0;
 
 	if (registry.kv == NULL || position <= atomic_load(&registry.reached) || registry_is_stuck())
 		return false;
-	if (state == REGISTRY_CURRENT ||
-	    atomic_compare_exchange_strong(&registry.missed_ms, &missed_ms, clock_mono_ms()))
+	if (state == REGISTRY_CURRENT)
+		return !is_beyond_directory(position, since_ms);
+	if (atomic_compare_exchange_strong(&registry.missed_ms, &missed_ms, clock_mono_ms()))
 		return true;
 	return clock_mono_ms() - missed_ms < (state == REGISTRY_LOADING ? COMPARISON_MS : RECONNECTION_MS);
 }

@@ -6,13 +6,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* A backend that accepts a frontend's position (position_line.h) announces this word. */
+#define POSITION_CAPABILITY "XROOST-POSITION"
+
 /* No record that this process has read so far has a higher version. */
 uint64_t registry_position(void);
 /* A stand-in (registry_link.h) calls this before a record with VERSION can be read from it. */
 void registry_position_fetched(uint64_t version);
+/* The directory has answered a command that was sent at SENT_MS, and so has sent all earlier changes. */
+void registry_position_answered(uint64_t sent_ms);
 
-/* Whether the copy lacks changes up to POSITION, and can be expected to receive them. That is not so if it cannot be
- * written, or if the directory does not return within a moment: the daemon has to serve from its old copy then. */
-bool registry_is_approaching(uint64_t position);
+/* Whether the copy lacks changes up to POSITION, which is awaited since SINCE_MS, and can be expected to receive them.
+ * That is not so if the directory lacks them too, if it does not return within a moment after a lost connection, or if
+ * the copy cannot be written. The daemon has to serve from its copy then. */
+bool registry_is_approaching(uint64_t position, uint64_t since_ms);
 
 #endif

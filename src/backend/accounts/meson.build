@@ -10,6 +10,7 @@ layer_sources += files(
   'inbox_audit.c',
   'intent_batch.c',
   'last_login.c',
+  'position_gate.c',
   'provisioner.c',
   'purge_erasure.c',
   'quarantine.c',

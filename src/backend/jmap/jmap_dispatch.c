@@ -85,8 +85,9 @@ bool jmap_states(struct jmap_call *c, const struct jmap_type *unused)
 	return ok;
 }
 
-/* The frontend can receive a new account before this server does, and handlers would then refuse the user's own
- * addresses. A copy that is cut off or cannot be written is not waited for. */
+/* A frontend of release 0.3.0 sends no position (position_gate.h), and can receive a new account before this server
+ * does. Handlers would then refuse the user's own addresses. A copy that is cut off or cannot be written is not waited
+ * for. */
 static bool check_user_has_arrived(struct jmap_call *c)
 {
 	const bool is_receiving = registry_is_current() || registry_is_loading();

@@ -18,6 +18,7 @@
 #include "lmtp_private.h"
 #include "lmtp_route.h"
 #include "log.h"
+#include "position_gate.h"
 
 struct lmtp_session *lmtp_session_of(struct line_session *line)
 {
@@ -31,8 +32,9 @@ void lmtp_say(struct lmtp_session *s, const char *text)
 
 void lmtp_say_notice(struct lmtp_session *s)
 {
-	line_session_end(&s->line, s->client.notice == NOTICE_STOPPING
-	                                   ? "421 4.3.2 shutting down"
+	line_session_end(&s->line, s->client.notice == NOTICE_STOPPING ? "421 4.3.2 shutting down"
+	                           : s->client.notice == NOTICE_BEHIND
+	                                   ? "421 4.3.2 " POSITION_BEHIND_TEXT
 	                                   : "421 4.3.2 not the master, try the other member");
 }
 
@@ -65,6 +67,7 @@ static void cmd_lhlo(struct line_session *line, const struct lmtp_command *cmd)
 		b->server, (unsigned long long)b->limits->max_message);
 	if (line->identity.user == NULL)
 		lmtp_add_login_extensions(line, &out);
+	buffer_add_str(&out, "250-" POSITION_CAPABILITY "\r\n");
 	buffer_add_str(
 		&out,
 		"250-IGNOREQUOTA\r\n250-XROOST-ALIAS\r\n250-XROOST-CHECK\r\n250-XROOST-CLIENT\r\n250-XROOST-DATA\r\n250-XROOST-FOLDER\r\n250-XROOST-PROBE\r\n250 XROOST-OP\r\n");
@@ -144,7 +147,9 @@ static void run(struct line_session *line)
 
 	while (goes_on) {
 		if (line->state == LINE_COMMAND || line->state == LINE_SASL) {
-			goes_on = line_session_has_time(line, until) && line_session_read(line);
+			goes_on = line_session_has_time(line, until) &&
+			          (line->state == LINE_SASL || position_gate_is_open(&s->client)) &&
+			          line_session_read(line);
 		} else if (line->state == LMTP_BODY) {
 			goes_on = lmtp_take_body(s);
 			if (goes_on)

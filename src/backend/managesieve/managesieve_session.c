@@ -8,6 +8,7 @@
 #include "autocreate.h"
 #include "log.h"
 #include "move_gate.h"
+#include "position_gate.h"
 #include "session_account.h"
 
 static struct managesieve_session *managesieve_session_of(struct managesieve_front *f)
@@ -81,6 +82,11 @@ static bool managesieve_must_wait(struct managesieve_front *f)
 	waits = prefetcher_wait(&s->prefetcher, &p);
 	store_view_close(&p.view);
 	return waits;
+}
+
+static bool managesieve_is_at_position(struct managesieve_front *f)
+{
+	return position_gate_is_open(&managesieve_session_of(f)->client);
 }
 
 static bool managesieve_waits_for_names(struct managesieve_front *f, struct bytes authcid, struct bytes authzid)
@@ -185,6 +191,8 @@ static void managesieve_notice(struct client *c, enum notice why)
 
 	if (why == NOTICE_STOPPING)
 		line_session_end(&s->front.line, "BYE (TRYLATER) \"shutting down\"");
+	else if (why == NOTICE_BEHIND)
+		line_session_end(&s->front.line, "BYE (TRYLATER) \"" POSITION_BEHIND_TEXT "\"");
 	else if (why == NOTICE_USER)
 		line_session_end(&s->front.line, "BYE \"this user was renamed or deleted\"");
 	else
@@ -213,6 +221,7 @@ void managesieve_session_accept(struct conn *conn, void *backend)
 		                                       .command = managesieve_on_command,
 		                                       .closed = managesieve_closed,
 		                                       .serves_frontends = true,
+		                                       .may_read = managesieve_is_at_position,
 		                                       .must_wait = managesieve_must_wait,
 		                                       .login_must_wait = managesieve_waits_for_names };
 	struct backend *b = backend;

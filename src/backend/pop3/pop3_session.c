@@ -20,6 +20,7 @@
 #include "crash.h"
 #include "log.h"
 #include "pop3_private.h"
+#include "position_gate.h"
 
 void pop3_enter(struct pop3_session *s, enum pop3_state state)
 {
@@ -57,6 +58,8 @@ static void say_notice(struct pop3_session *s)
 		line_session_end(&s->auth.line, NULL);
 	else if (s->client.notice == NOTICE_STOPPING)
 		line_session_end(&s->auth.line, "-ERR [SYS/TEMP] shutting down");
+	else if (s->client.notice == NOTICE_BEHIND)
+		line_session_end(&s->auth.line, "-ERR [SYS/TEMP] " POSITION_BEHIND_TEXT);
 	else if (s->client.notice == NOTICE_USER)
 		line_session_end(&s->auth.line, "-ERR this user has another name now, or was deleted");
 	else
@@ -101,7 +104,9 @@ void pop3_run(struct pop3_session *s)
 			pop3_send_more(s);
 			goes_on = line->state != POP3_SENDING;
 		} else {
-			goes_on = reads_lines(s) && line_session_has_time(line, until) && line_session_read(line);
+			goes_on = reads_lines(s) && line_session_has_time(line, until) &&
+			          (line->state == LINE_SASL || position_gate_is_open(&s->client)) &&
+			          line_session_read(line);
 		}
 	}
 	if (conn_input_has_ended(line->conn) && reads_lines(s) && !line_session_has_line(line))
@@ -267,5 +272,5 @@ void pop3_session_accept(struct conn *conn, void *arg)
 	if (s->client.notice == NOTICE_STOPPING || !backend_may_serve(b))
 		say_notice(s);
 	else
-		pop3_greet(&s->auth);
+		pop3_greet(&s->auth, " (" POSITION_CAPABILITY ")");
 }

@@ -51,6 +51,8 @@ static enum imap_login_result authenticate(struct imap_login *g, struct conn *c,
 	} else {
 		(void)snprintf(prefix, sizeof(prefix), "FA AUTHENTICATE %s ", mechanism);
 		g->state = IMAP_LOGIN_AUTH;
+		if (g->position != NULL)
+			position_line_send(g->position, c);
 		send_base64(c, prefix, buffer_bytes(&first));
 	}
 	buffer_fini(&first);
@@ -65,6 +67,8 @@ static enum imap_login_result on_greeting(struct imap_login *g, struct conn *c, 
 		            bytes_equal_nocase_str(r->word, "BYE") ? "it is not the master" : "it does not greet");
 	g->refuses_plain = bytes_search(r->code, BYTES_LIT("AUTH=")) < r->code.n &&
 	                   bytes_search(r->code, BYTES_LIT("AUTH=PLAIN")) == r->code.n;
+	if (g->position != NULL)
+		g->position->is_offered = bytes_has_word(r->code, BYTES_LIT(POSITION_CAPABILITY));
 	/* A greeting need not list capabilities: then STARTTLS is tried. */
 	if (!conn_is_tls(c) && !conn_is_loopback(c) && peer_link_uses_tls(g->config) &&
 	    (r->code.n == 0 || bytes_search(r->code, BYTES_LIT("STARTTLS")) < r->code.n)) {

@@ -7,6 +7,7 @@
 #include "buffer.h"
 #include "config.h"
 #include "conn.h"
+#include "position_line.h"
 #include "sasl.h"
 #include "tls.h"
 
@@ -25,6 +26,8 @@ struct imap_login {
 	const char *address, *user;     /* user "": for the daemon itself */
 	/* The backend refuses the account, with ANSWER: an operator has to know. */
 	void (*on_refused)(const struct imap_login *login, struct bytes answer);
+	/* Learns whether the backend accepts positions, and sends the first one before the login. May be NULL. */
+	struct position_sender *position;
 	enum imap_login_state state;
 	bool refuses_plain; /* the greeting names mechanisms, and PLAIN is not one of them: true until TLS is there */
 	struct sasl_client *sasl;

@@ -6,9 +6,7 @@
 #define ROOST_PEER_POSITION_LINE_H
 
 #include "conn.h"
-
-/* A backend that accepts the line has this word in its greeting or its capabilities. */
-#define POSITION_CAPABILITY "XROOST-POSITION"
+#include "registry_position.h"
 
 /* The state of one connection. Zero-initialize. */
 struct position_sender {

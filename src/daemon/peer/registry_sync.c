@@ -14,6 +14,7 @@
 #include "list.h"
 #include "log.h"
 #include "registry_link.h"
+#include "registry_position.h"
 #include "test_points.h"
 
 #define RETRY_MS 1000
@@ -623,6 +624,7 @@ void registry_sync_disconnected(bool is_down)
  * ends only if the process or its loop has been stalled, or if the answers are late. */
 void registry_sync_answered(uint64_t sent_ms)
 {
+	registry_position_answered(sent_ms);
 	copy_age_renew_lease(registry_age(), sent_ms + conn_daemon_patience() * 3 / 2);
 }
 

@@ -11,6 +11,7 @@
 #include "list.h"
 #include "names.h"
 #include "net_address.h"
+#include "registry_position.h"
 #include "sieve_config.h"
 #include "words.h"
 
@@ -104,6 +105,8 @@ void managesieve_greet(struct managesieve_front *f)
 		buffer_add_str(&out, "\"STARTTLS\"\r\n");
 	if (front_has_user(f))
 		add_capability(&out, "OWNER", names_decode_user(bytes_of(f->line.identity.user), &words));
+	if (f->role->serves_frontends)
+		buffer_add_str(&out, "\"" POSITION_CAPABILITY "\"\r\n");
 	buffer_add_str(&out, "\"UNAUTHENTICATE\"\r\nOK\r\n");
 	buffer_fini(&words);
 	front_send(f, &out);
@@ -270,6 +273,10 @@ static bool front_may_read(const struct managesieve_front *f)
 
 static bool front_must_wait(struct managesieve_front *f)
 {
+	const bool is_at_command = f->line.state == LINE_COMMAND && f->refusal == NULL && f->no_room == NULL;
+
+	if (is_at_command && f->role->may_read != NULL && !f->role->may_read(f))
+		return true;
 	return f->role->must_wait != NULL && front_has_user(f) && conn_input(f->line.conn).n > 0 &&
 	       f->role->must_wait(f);
 }

@@ -20,6 +20,9 @@ struct managesieve_role {
 	/* The connection is gone: free the session. */
 	void (*closed)(struct managesieve_front *f);
 	bool serves_frontends;
+	/* The input begins at a command, also before the login. It may consume lines that precede it. False: nothing is
+	 * read until the connection's next on_input. May be NULL. */
+	bool (*may_read)(struct managesieve_front *f);
 	/* Whether the next command has to stay in the input; the role calls line.class->resume later. May be NULL. */
 	bool (*must_wait)(struct managesieve_front *f);
 	/* As must_wait() of a login_class. May be NULL. */

@@ -20,10 +20,10 @@ size_t pop3_line_max(const struct line_session *s)
 	return (size_t)config_number(s->server.config, "pop3_max_line");
 }
 
-void pop3_greet(struct pop3_auth *a)
+void pop3_greet(struct pop3_auth *a, const char *suffix)
 {
 	conn_set_timeout(a->line.conn, config_number(a->line.server.config, "pop3_login_timeout_s") * 1000);
-	line_session_replyf(&a->line, "+OK %s Roost POP3 ready", a->line.server.name);
+	line_session_replyf(&a->line, "+OK %s Roost POP3 ready%s", a->line.server.name, suffix);
 }
 
 static void forget_name(struct pop3_auth *a)

@@ -20,8 +20,8 @@ size_t pop3_line_max(const struct line_session *s);
 	.too_many_logins = "-ERR too many failed logins", .too_many_errors = "-ERR too many errors", \
 	.too_long = "-ERR the line is too long", .too_late = "-ERR timeout (pop3_login_timeout_s)", .errors_max = 10
 
-/* Say +OK to one who has just connected; the time to log in begins. */
-void pop3_greet(struct pop3_auth *a);
+/* Say +OK to one who has just connected; the time to log in begins. SUFFIX ends the line. */
+void pop3_greet(struct pop3_auth *a, const char *suffix);
 void pop3_auth_fini(struct pop3_auth *a);
 
 /* Parse LINE, a command of any state. False: it is none, and was refused. */

@@ -65,6 +65,7 @@ static void send_more(struct imap_link *l)
 
 void imap_link_command(struct imap_link *l, struct bytes command)
 {
+	fe_link_send_position(&l->base);
 	if (l->has_literal_plus) {
 		conn_write(l->base.conn, command);
 		return;
@@ -370,6 +371,7 @@ struct imap_link *imap_link_get(struct fe_imap *s, const char *server, const cha
 	l->epoch = epoch;
 	l->login = must_alloc(sizeof(*l->login));
 	*l->login = frontend_imap_login(fe_imap_frontend(s), l->base.address, l->base.user);
+	l->login->position = &l->base.position;
 	list_push(&s->links, &l->in_session);
 	fe_watch_dialled(s, l);
 	if (is_again) {

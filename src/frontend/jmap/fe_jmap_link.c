@@ -53,6 +53,7 @@ static void send_jmap_command(struct jmap_link *l)
 	l->received = 0;
 	fe_link_set_timeout(&l->base, 0);
 	fe_link_check_master(&l->base);
+	fe_link_send_position(&l->base);
 	l->events->write(l->arg, l->base.conn);
 }
 
@@ -210,6 +211,7 @@ struct jmap_link *jmap_link_start(struct fe_shard *shard, const char *server, co
 		l = fe_link_dial(&jmap_link_protocol, shard, server, address, user);
 		l->epoch = epoch;
 		l->login = frontend_imap_login(shard->fe, l->base.address, l->base.user);
+		l->login.position = &l->base.position;
 		l->collector.limits = (struct imap_limits){ .line = JMAP_LINK_MAX_LINE,
 			                                    .literal = JMAP_LINK_MAX_RESPONSE,
 			                                    .response = JMAP_LINK_MAX_RESPONSE };

@@ -138,6 +138,8 @@ bool fe_link_log_in(struct fe_link *l, bool offers_tls, struct bytes mechanisms)
 	if (mechanism == NULL)
 		return false;
 	l->state = LINK_AUTH;
+	if (l->user[0] != '\0')
+		fe_link_send_position(l); /* some of a user's rights are decided at the login */
 	forget_initial(l);
 	sasl_client_free(&l->sasl);
 	l->sasl = sasl_client_new(mechanism, bytes_of(config_string(cfg, "proxy_authname")), bytes_of(l->user),

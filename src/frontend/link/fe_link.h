@@ -20,6 +20,7 @@
 #define ROOST_FRONTEND_LINK_FE_LINK_H
 
 #include "frontend_private.h"
+#include "position_line.h"
 
 #define FE_LINK_LOGIN_MS 10000
 #define FE_LINK_REPLY_MS 60000
@@ -40,12 +41,13 @@ struct fe_link {
 	struct list in_shard; /* in the shard's links, or in a protocol's pool of idle ones */
 	struct conn *conn;
 	const char *server, *address, *user;
-	struct sasl_client *sasl; /* during the login */
-	char *initial;            /* owned; a deferred initial response, as it is sent */
-	uint32_t timeout_ms;      /* see fe_link_set_timeout() */
-	enum fe_link_state state; /* keeps its last value after the end */
-	enum master_end end;      /* the protocol sets it if the backend announces the end */
-	bool is_former;           /* at the last check, the backend was frozen or no longer the master */
+	struct sasl_client *sasl;        /* during the login */
+	char *initial;                   /* owned; a deferred initial response, as it is sent */
+	struct position_sender position; /* the protocol notes whether the backend offers it */
+	uint32_t timeout_ms;             /* see fe_link_set_timeout() */
+	enum fe_link_state state;        /* keeps its last value after the end */
+	enum master_end end;             /* the protocol sets it if the backend announces the end */
+	bool is_former;                  /* at the last check, the backend was frozen or no longer the master */
 	bool is_ended;
 };
 
@@ -98,6 +100,12 @@ void fe_link_start_tls(struct fe_link *l);
 /* Returns false, having sent nothing, if the challenge is invalid. */
 bool fe_link_answer_challenge(struct fe_link *l, struct bytes base64);
 void fe_link_set_ready(struct fe_link *l);
+
+/* A protocol calls this before it writes a request, so that the backend's registry is at least as new as this one. */
+static inline void fe_link_send_position(struct fe_link *l)
+{
+	position_line_send(&l->position, l->conn);
+}
 
 static inline bool fe_link_is_ready(const struct fe_link *l)
 {

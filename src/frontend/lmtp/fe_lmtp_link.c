@@ -57,6 +57,7 @@ static void send_lhlo(struct lmtp_link *l)
 
 	buffer_clear(&l->mechanisms);
 	l->has = (struct lmtp_extensions){ 0 };
+	l->base.position.is_offered = false;
 	l->base.state = LINK_CAPABILITIES;
 	(void)snprintf(line, sizeof(line), "LHLO %.200s\r\n", l->base.shard->fe->name);
 	conn_write(l->base.conn, bytes_of(line));
@@ -76,6 +77,7 @@ static void lhlo_reply(struct lmtp_link *l, const struct lmtp_reply *r)
 	l->has.client |= bytes_equal_nocase_str(r->text, "XROOST-CLIENT");
 	l->has.data_at_once |= bytes_equal_nocase_str(r->text, "XROOST-DATA");
 	l->has.probe |= bytes_equal_nocase_str(r->text, "XROOST-PROBE");
+	l->base.position.is_offered |= bytes_equal_nocase_str(r->text, POSITION_CAPABILITY);
 	l->has.utf8 |= bytes_equal_nocase_str(r->text, "SMTPUTF8");
 	l->has.tls |= bytes_equal_nocase_str(r->text, "STARTTLS");
 	if (r->is_last && !fe_link_log_in(&l->base, l->has.tls, buffer_bytes(&l->mechanisms)))

@@ -55,6 +55,7 @@ void sieve_link_ask(struct sieve_link *l, struct sieve_request *r)
 	if (r->changes && l->takes_ids)
 		buffer_addf(&out, "XOPERATION \"%s\" %u\r\n", r->session, r->number);
 	buffer_add(&out, buffer_bytes(&r->line));
+	fe_link_send_position(&l->base);
 	conn_write(l->base.conn, buffer_bytes(&out));
 	fe_link_set_timeout(&l->base, FE_LINK_REPLY_MS);
 	buffer_fini(&out);
@@ -69,6 +70,7 @@ static void slink_greeted(struct sieve_link *l, struct bytes greeting)
 {
 	const char *mechanisms = slink_offers(greeting, "PLAIN") ? "PLAIN SCRAM-SHA-256" : "SCRAM-SHA-256";
 
+	l->base.position.is_offered = slink_offers(greeting, "\n\"" POSITION_CAPABILITY "\"");
 	(void)fe_link_log_in(&l->base, slink_offers(greeting, "\"STARTTLS\""), bytes_of(mechanisms));
 	l->takes_ids = l->base.state == LINK_AUTH && slink_offers(greeting, MANAGESIEVE_IMPLEMENTATION);
 }

@@ -108,6 +108,8 @@ static void setup_line(struct fe_link *link, struct bytes line)
 	struct pop3_link *l = pop3_link_of(link);
 	struct pop3_reply r;
 
+	if (link->state == LINK_GREETING)
+		link->position.is_offered = bytes_ends(line, BYTES_LIT(" (" POSITION_CAPABILITY ")"));
 	if (!pop3_reply_parse(line, &r))
 		fe_link_fail(link, "what it says is not POP3");
 	else if (link->state == LINK_GREETING && r.status != POP3_OK)

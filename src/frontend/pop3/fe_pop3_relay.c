@@ -119,6 +119,7 @@ static bool forward(struct fe_pop3 *s, const struct pop3_command *cmd, size_t le
 		find_backend(s);
 		return false;
 	}
+	fe_link_send_position(&s->link->base);
 	if (!pop3_link_write(s->link, bytes_sub(conn_input(s->auth.line.conn), r->sent, length)))
 		return false;
 	s->auth.line.errors = 0;

@@ -389,5 +389,5 @@ void fe_pop3_accept(struct conn *c, void *arg)
 	if (s->base.shard->is_ending)
 		fe_session_notice(&s->base, FE_NOTICE_STOPPING);
 	else
-		pop3_greet(&s->auth);
+		pop3_greet(&s->auth, "");
 }

@@ -7,7 +7,7 @@ import pytest
 
 import dav
 from full_disk import LARGE, Server, use_up
-from jmap import Client, JmapCluster, MethodError, message
+from jmap import Client, JmapCluster, MethodError, attempts, message
 from jmap_model import Replica
 from registry import connect, writes_blocked
 from roost import PASSWORD, ROOST, metric, status, wait_for
@@ -56,11 +56,15 @@ def test_states_outlive_compaction_and_restarts(cluster):
 
 def test_calls_wait_until_the_server_has_received_a_new_account(cluster):
     with contextlib.closing(Client(cluster.front, cluster.new_name())) as user, concurrent.futures.ThreadPoolExecutor() as pool:
-        resent = metric(cluster.front, RESENT)
         with writes_blocked(cluster.first.values["configdirectory"] + "/registry-backend"):
             cluster.admin(f"CREATE user/{user.name} backenda")
             call = pool.submit(user.call, "Identity/set", create={"work": {"email": f"{user.name}+work@backenda"}})
-            wait_for(lambda: metric(cluster.front, RESENT) > resent or call.done(), "the call is sent again")
+            with contextlib.closing(connect(cluster)) as r:
+                account = wait_for(lambda: r.account(user.name), "the directory has the account")["id"]
+            with attempts(cluster.first, user.name, account) as send:
+                with pytest.raises(AssertionError, match="XINDEXING"):  # a frontend of release 0.3.0 sends no position
+                    send("Identity/get", {})
+            wait_for(lambda: "backend.registry.behind" in cluster.first.text() or call.done(), "the call has waited for the limit")
         assert not call.result()["notCreated"] and list(call.result()["created"]) == ["work"]
 
 

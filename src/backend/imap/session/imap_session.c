@@ -19,6 +19,7 @@
 #include "managesieve_front.h"
 #include "notify.h"
 #include "policy.h"
+#include "position_gate.h"
 #include "receiver.h"
 #include "scripts.h"
 #include "selected.h"
@@ -105,6 +106,7 @@ void session_say_notice(struct session *s)
 {
 	session_bye(s, s->client.notice == NOTICE_STOPPING ? "[UNAVAILABLE] shutting down"
 	               : s->client.notice == NOTICE_USER   ? "this user has another name now, or was deleted"
+	               : s->client.notice == NOTICE_BEHIND ? "[UNAVAILABLE] " POSITION_BEHIND_TEXT
 	                                                   : "[UNAVAILABLE] this member is not the master");
 }
 
@@ -141,7 +143,7 @@ void session_capabilities(struct session *s, struct buffer *to)
 
 	buffer_add_str(to, "IMAP4rev1 IMAP4rev2 LITERAL+ SASL-IR ID ENABLE IDLE NAMESPACE");
 	if (s->state == SESSION_NOT_AUTHED) {
-		buffer_add_str(to, " " IMAP_CAPABILITIES_EARLY);
+		buffer_add_str(to, " " IMAP_CAPABILITIES_EARLY " " POSITION_CAPABILITY);
 		if (b->tls != NULL && !conn_is_tls(s->client.conn))
 			buffer_add_str(to, " STARTTLS");
 		write_mechanisms(s, to);

@@ -87,15 +87,15 @@ static void run_ahead(struct session *s, struct command *cmd)
 bool session_read_ahead(struct session *s)
 {
 	struct imap_framer framer = s->input.framer; /* a copy: a command that waits is framed again */
-	const struct bytes in = conn_input(s->client.conn);
 	struct fault why = { 0 };
 	struct command *cmd;
 	enum imap_frame found;
-	struct bytes tag;
+	struct bytes in, tag;
 	size_t n = 0;
 
-	if (in.n == 0 || !session_may_read_ahead(s))
+	if (conn_input(s->client.conn).n == 0 || !session_may_read_ahead(s) || !session_is_at_position(s))
 		return false;
+	in = conn_input(s->client.conn);
 	found = imap_framer_next(&framer, in, &s->backend->limits->frame, &n, &tag, &why);
 	if (found == FRAME_MORE && n <= CONN_INPUT_MAX) {
 		s->input.framer = framer;

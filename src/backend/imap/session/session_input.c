@@ -1,4 +1,5 @@
 /* session_input.c - what an IMAP client sends: commands, or lines for the command at hand. */
+#include "position_gate.h"
 #include "session_private.h"
 
 #include "clock.h"
@@ -65,6 +66,12 @@ static bool begins_with_xjmap(struct bytes input)
 	return bytes_starts_nocase(bytes_from(start, bytes_find(start, ' ')), BYTES_LIT(" XJMAP "));
 }
 
+/* The rest of a refused command is no position, whatever it looks like. */
+bool session_is_at_position(struct session *s)
+{
+	return s->input.framer.is_skipping || (position_gate_is_open(&s->client) && conn_input(s->client.conn).n > 0);
+}
+
 /* One step of framing; false: more input is needed. */
 static bool read_command(struct session *s)
 {
@@ -125,7 +132,7 @@ void session_run(struct session *s)
 			struct bytes in = conn_input(s->client.conn);
 
 			goes_on = in.n > 0 && !session_is_full(s) && session_has_time(s, until) &&
-			          !session_receive(s) && read_command(s);
+			          session_is_at_position(s) && !session_receive(s) && read_command(s);
 		} else if (s->cmd->step == CMD_WANT_INPUT) {
 			goes_on = read_line(s);
 		} else {

@@ -55,6 +55,8 @@ bool session_take_ahead(struct session *s);
 
 /* session_input.c */
 void session_input_init(struct session *s, struct backend *b, struct conn *conn);
+/* Whether there is input that may be read now (position_gate.h). */
+bool session_is_at_position(struct session *s);
 /* Take from the input what the session is ready for, until nothing is left or something is waited for. */
 void session_run(struct session *s);
 

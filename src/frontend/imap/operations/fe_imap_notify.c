@@ -159,6 +159,7 @@ void fe_notify_link(struct imap_link *l)
 	else
 		write_notify(s->notify, l->base.server, l->wants_status, &out);
 	l->wants_status = false;
+	fe_link_send_position(&l->base);
 	conn_write(l->base.conn, buffer_bytes(&out));
 	buffer_fini(&out);
 }

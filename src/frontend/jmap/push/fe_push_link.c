@@ -45,6 +45,7 @@ static void send_watch_command(const struct push_account *a, bool adds)
 		imap_write_string(&line, bytes_of(a->root), true);
 	}
 	buffer_add_str(&line, "\r\n");
+	fe_link_send_position(&a->server->link->base);
 	conn_write(a->server->link->base.conn, buffer_bytes(&line));
 	buffer_fini(&line);
 }
@@ -154,6 +155,7 @@ static void dial_push_server(struct push_server *s)
 	s->link = fe_link_dial(&protocol, shard, s->name, address, "");
 	s->link->server = s;
 	s->link->login = frontend_imap_login(shard->fe, s->link->base.address, "");
+	s->link->login.position = &s->link->base.position;
 	timer_start(s->timer, WATCH_HEARTBEAT_MS, WATCH_HEARTBEAT_MS);
 }
 

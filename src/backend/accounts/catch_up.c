@@ -36,6 +36,7 @@ struct catch_up {
 	/* Since this member began or ceased to serve. */
 	struct catch_up_term {
 		bool serves, is_surveyed, has_offered, is_audited;
+		bool is_offer_deferred; /* until the registry can be written again */
 		uint64_t since_ms;
 		struct change_position position;
 	} term;
@@ -142,8 +143,9 @@ static void registry_offered(void *arg, bool is_ok)
 	struct catch_up *c = arg;
 
 	c->term.has_offered = is_ok;
+	c->term.is_offer_deferred = !is_ok && c->survey.follows_jobs;
 	atomic_store(&c->wants_holds, true);
-	step_ended(c, is_ok);
+	step_ended(c, is_ok || c->term.is_offer_deferred);
 }
 
 static void change_ended(void *arg, enum change_step_result result)
@@ -207,10 +209,12 @@ static void take_step(struct catch_up *c)
 	c->step.news_ms = atomic_load(&c->news_ms);
 	if (s->position.unrecorded >= MAX_UNRECORDED_CHANGES)
 		record_marks(c);
-	else if (!c->term.has_offered)
+	else if (!c->term.has_offered && !(c->term.is_offer_deferred && s->follows_jobs))
 		registry_backup_offer(c->backend, s->is_recovering, registry_offered, c);
 	else if (s->has_next)
 		change_step_apply(&c->step, &s->next, change_ended, c);
+	else if (!c->term.has_offered || s->lacks_registry)
+		rest(c, 0); /* the audit and the journal need all accounts */
 	else if (!c->term.is_audited && s->are_kept)
 		change_step_audit(&c->step, audit_ended, c);
 	else if (s->is_recovering)

@@ -184,6 +184,7 @@ void change_survey_run(struct change_survey *s)
 	for (size_t i = 0; i < s->backend->stores->count; i++)
 		survey_partition(s, i);
 	s->follows_jobs = !s->is_current && !s->is_recovering && registry_is_stuck();
+	s->lacks_registry = s->follows_jobs && !registry_is_complete();
 	s->is_current = s->is_current || s->follows_jobs;
 	if (s->is_ok)
 		find_next(s, t);

@@ -37,7 +37,8 @@ struct change_survey {
 	/* The registry cannot be written, so the directory's jobs stand in for the changes that it lacks. Otherwise a
 	 * full disk could not be relieved by deleting or moving users. */
 	bool follows_jobs;
-	bool are_kept; /* the registry or the journal shows that the cluster keeps accounts */
+	bool lacks_registry; /* and the copy has never been complete */
+	bool are_kept;       /* the registry or the journal shows that the cluster keeps accounts */
 	bool is_recovering;
 	uint64_t last;   /* of the log */
 	uint64_t cursor; /* all partitions have applied the changes up to here */

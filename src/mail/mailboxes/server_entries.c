@@ -154,7 +154,7 @@ bool server_entries_are_readable(const struct mail_user *u, struct bytes name)
 	bool are_readable;
 
 	if (registry_flag(site_table_head(t, &site_metadata), "migrated"))
-		are_readable = !registry_has_failed(t, NULL);
+		are_readable = registry_is_certain(t, REGISTRY_TO_REFUSE);
 	else
 		are_readable = !accounts_are_kept(t) || atomic_load(&u->server->keeps_server_entries) ||
 		               bytes_equal_str(name, METADATA_EVENT_SCRIPT);

@@ -1,11 +1,16 @@
 """Requests that arrive before a record has reached the registry, or before a daemon has its copy."""
+import shutil
+import signal
+
 import pytest
 
+import recovering
 from imap_commands import must, refused
 from mupdate import Mupdate
 from registry import connect, writes_blocked
-from roost import Murder, status, wait_for
+from roost import Murder, send_signal, status, wait_for
 from site_cluster import Site
+from tools import dump
 
 GET = 'GETMETADATA "" /private/comment'
 
@@ -69,3 +74,32 @@ def test_entries_follow_users_who_changed_while_their_server_was_down(site):
     assert site.record("name/ann") is None and site.record("name/bob") is None
     assert "of ann" in must(site.login("cleo"), GET)[0]
     assert all("NIL" in must(site.login(user), GET)[0] for user in ("ann", "bob"))
+
+
+def test_a_member_whose_disk_fills_before_it_has_the_registry_deletes_users(small_disk):
+    s = recovering.Site(["ann", "bob"])
+    disk = small_disk("4M")
+    s.a.values["configdirectory"] = disk.path
+    s.m.expect_event("registry.copy.failed")
+    try:
+        s.start()
+        for user in "ann", "bob":
+            s.create(user, "backenda", user)
+        s.a.stop()
+        shutil.rmtree(f"{disk}/registry-backend")
+        send_signal(s.m.mupdate.process.pid, signal.SIGSTOP)
+        try:
+            s.a.start()
+            wait_for(s.a.has_started, "it has created an empty copy")
+            disk.fill()
+        finally:
+            send_signal(s.m.mupdate.process.pid, signal.SIGCONT)
+        s.m.wait_until_ready()
+        assert "problem" in status(s.a)["registry"]
+        s.roost("user", "delete", "ann", "--purge")
+        assert "user.ann" not in dump(s.a) and s.subjects("bob") == ["bob"]
+        disk.resize("64M")
+        s.wait_until_caught_up(s.a)
+        assert s.subjects("bob") == ["bob"] and not s.copies()
+    finally:
+        s.m.stop()

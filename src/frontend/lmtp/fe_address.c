@@ -328,7 +328,7 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	struct registry_txn *t;
 	enum fe_address_result result;
 
-	if (!locations_is_ready(l->fe->locations))
+	if (!readiness_check(frontend_conditions, l->fe, GATE_CLIENTS))
 		return fe_address_defer(l, "the mailbox list is not there yet");
 	forget_results(l);
 	l->address = unmarked_address(l, address);

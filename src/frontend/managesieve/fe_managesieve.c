@@ -296,7 +296,7 @@ static void fe_sieve_logged_in(struct managesieve_front *f)
 	sieve_link_drop(&s->link); /* of the user before UNAUTHENTICATE */
 	buffer_clear(&s->inbox);
 	s->request.account = f->line.identity.account;
-	if (!locations_is_ready(fe->locations)) {
+	if (!readiness_check(frontend_conditions, fe, GATE_CLIENTS)) {
 		managesieve_refuse_login(f, "NO (TRYLATER)", "the mailbox list is not there yet");
 	} else if (f->line.identity.is_admin) {
 		task_finish(s, BYTES_LIT("OK\r\n"));

@@ -9,7 +9,7 @@ from calendars import DAV, listed, types_of
 from cyrus_murder import available
 from mixed_cluster import mixed  # noqa: F401
 from mta import Smtp
-from registry import connect, wait_for_copies
+from registry import connect
 from roost import ROOST, reload, wait_for
 
 pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
@@ -30,8 +30,7 @@ def described_by_cyrus(m):
 
 
 def account_of(m, user):
-    wait_for_copies(m, user)
-    return connect(m).account(user)["id"]
+    return wait_for(lambda: connect(m).account(user), f"{user} has an account")["id"]
 
 
 def test_calendars_go_to_roost_and_back(mixed):  # noqa: F811

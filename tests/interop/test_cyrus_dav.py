@@ -11,7 +11,6 @@ from cyrus_murder import available, program
 from dav import Client, card, event, task, unfold
 from dav_sync import changes, etags, is_refused
 from mixed_cluster import Mixed
-from registry import wait_for_copies
 from relay import Relay
 from roost import PASSWORD, wait_for
 
@@ -55,7 +54,6 @@ def at_cyrus(m, name):
 
 def at_roost(m, name):
     m.say("cyrus", f"XFER user/{name} backenda", at_cyrus=True)
-    wait_for_copies(m, name)
     return contextlib.closing(Client(m.front, name))
 
 

@@ -17,7 +17,6 @@ from xml.etree import ElementTree
 import pytest
 
 import jmap
-from registry import wait_for_copies
 from roost import ROOST, Raw
 from tools import run
 
@@ -258,10 +257,8 @@ def busy_times(user, *attendees, organizer=None):
 
 
 def administer(cluster, *words):
-    """The output of `roost WORDS`. All daemons have its changes of the registry afterwards."""
-    output = run(*words, "-C", cluster.config)
-    wait_for_copies(cluster)
-    return output
+    """The output of `roost WORDS`."""
+    return run(*words, "-C", cluster.config)
 
 
 def grant(cluster, path, identifier, rights):

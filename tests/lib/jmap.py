@@ -14,7 +14,6 @@ import pytest
 
 from local import Lmtp
 from mta import Smtp
-from registry import wait_for_copies
 from roost import FORMAT_LEVEL, PASSWORD, Murder, Raw, status, wait_for
 from tools import write_admin_config
 
@@ -219,7 +218,6 @@ class JmapCluster(Murder):
         """The Client of a new user, who has only an INBOX."""
         name = self.new_name()
         self.admin(f"CREATE user/{name} {server}")
-        wait_for_copies(self, name)
         return Client(self.front, name)
 
 

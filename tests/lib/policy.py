@@ -6,7 +6,6 @@ import subprocess
 
 from addresses import AuthClient
 from jmap import JmapCluster
-from registry import wait_for_copies
 from roost import PASSWORD, ROOST, free_port, status, wait_for
 
 ports = itertools.count(1024)
@@ -54,10 +53,8 @@ class PolicyCluster(JmapCluster):
         return super().add_frontend({**limits, "policy_listen": f"127.0.0.1:{free_port()}", "dovecot_auth_listen": f"127.0.0.1:{free_port()}"}, **options)
 
     def roost(self, *words, text="", status=0):
-        """All daemons have its changes afterwards."""
         r = subprocess.run([ROOST, *map(str, words), "-C", self.config], input=text, capture_output=True, text=True, timeout=90)
         assert r.returncode == status, (words, r.stdout, r.stderr)
-        wait_for_copies(self)
         return json.loads(r.stdout) if "--json" in words else r.stdout + r.stderr
 
     def restart_frontend(self, front):

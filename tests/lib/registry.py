@@ -66,10 +66,9 @@ def connect(m):
     return wait_for(lambda: Registry(m), "the mupdate server listens").wait_until_current()
 
 
-def wait_for_copies(m, user=None):
-    """Wait until the connected daemons have the directory's records, including the account of USER."""
+def wait_for_copies(m):
+    """Wait until the connected daemons have the directory's records, as a command does. This is for tests that write records themselves."""
     with contextlib.closing(connect(m)) as r:
-        wait_for(lambda: user is None or r.account(user), f"{user} has an account")
         wait_for(lambda: r.ask("XREGWAIT") == "done", "all daemons have the records")
 
 

@@ -35,4 +35,3 @@ class Site(Murder):
     def wait_until_migrated(self):
         wait_for(lambda: (self.record("site/metadata") or {}).get("migrated"), "the metadata is in the registry")
         wait_for(lambda: len((self.record("site/scripts") or {}).get("migrated", ())) == 2, "the scripts are in the registry")
-        registry.wait_for_copies(self)

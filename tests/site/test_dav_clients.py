@@ -15,7 +15,6 @@ import thunderbird
 from dav import Client, card, create_user, document, event, task, unfold
 from jmap import JmapCluster
 from network import has_namespaces, loopback_only
-from registry import wait_for_copies
 from relay import Relay
 from roost import PASSWORD, scram_line, wait_for
 
@@ -67,7 +66,6 @@ def site():
         stack.callback(cluster.start().stop)
         for name, server in USERS.items():
             cluster.admin(f"CREATE user/{name} {server}")
-            wait_for_copies(cluster, name)
         users = [stack.enter_context(contextlib.closing(Client(cluster.front, name))) for name in USERS]
         yield stack.enter_context(contextlib.closing(Site(cluster, *users)))
 
@@ -99,7 +97,6 @@ def test_thunderbird_synchronizes(site, new_thunderbird):
     for path, access in shares.items():
         bob.add(card(uid="bob") if "Staff" in path else event(uid="bob"), path)
         assert bob.request("POST", path, document("CS:share", f"<CS:set><D:href>{ann.mailto}</D:href><CS:{access}/></CS:set>")).status == 200
-    wait_for_copies(site.cluster)
     readable, writable, staff = map(ann.guest_path, shares)
     found = bird.subscribe(site.url, ann)
     assert {path: is_read_only for path, (_, is_read_only) in found.items()} == {

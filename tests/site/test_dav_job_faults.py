@@ -7,7 +7,6 @@ from async_pair import Pair
 from dav import Client, create_user
 from invitations import CAROL, attendees, calendar_mail, invite, meeting, wait_for_attendees, with_calendars
 from jmap import JmapCluster
-from registry import wait_for_copies
 from roost import send_signal, status, wait_for
 
 STATUS = "SCHEDULE-STATUS"
@@ -62,7 +61,6 @@ def test_a_salvaged_job_is_not_sent():
     with pair as p:
         front = p.m.add_frontend({"defaultdomain": "example.org"}, web=True)
         p.m.create_user("fred")
-        wait_for_copies(p.m, "fred")
         with contextlib.closing(with_calendars(Client(front, "fred"))) as user:
             p.wait_in_sync(p.one, p.two)
             p.cut()

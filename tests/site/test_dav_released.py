@@ -5,7 +5,6 @@ import released
 from dav import Client, card, event
 from dav_sync import changes, etags, push
 from invitations import CAROL, calendar_mail, meeting
-from registry import wait_for_copies
 from roost import ROOST, Murder, wait_for
 from slow_reads import SlowReads
 from tools import dump
@@ -32,7 +31,6 @@ def test_collections_and_waiting_invitations_outlive_a_released_master():
         ann, bob = (stack.enter_context(contextlib.closing(Client(front, name))) for name in ("ann", "bob"))
         for user in ann, bob:
             m.create_user(user.name)
-            wait_for_copies(m, user.name)
             removed, kept = user.add(event()), user.add(event())
         push(m, bob, bob.outbox, [], [], 0)
         empty, contact, token = ann.make_addressbook("Empty"), ann.add(card()), bob.sync(bob.calendar).token

@@ -4,7 +4,6 @@ import contextlib
 from async_pair import Pair
 from dav import Client, card, event
 from dav_sync import changes, etags, is_refused
-from registry import wait_for_copies
 from roost import wait_for
 
 
@@ -12,7 +11,6 @@ def test_the_newest_version_wins_and_new_collections_keep_their_type():
     with Pair() as p:
         front = p.m.add_frontend(web=True)
         p.m.create_user("fred")
-        wait_for_copies(p.m, "fred")
         with contextlib.closing(Client(front, "fred")) as user:
             edited, removed = (user.add(event(uid=uid)) for uid in "ab")
             p.wait_in_sync(p.one, p.two)

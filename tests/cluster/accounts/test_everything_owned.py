@@ -16,7 +16,6 @@ from jmap import URN, USING, JmapCluster, message
 from jmap_push import PushHandler, PushService
 from local import Lmtp
 from managesieve import ManageSieve, install
-from registry import wait_for_copies
 from roost import PASSWORD, ROOST, Raw, wait_for
 from sending import Sender
 
@@ -48,7 +47,6 @@ class Site(JmapCluster):
 
     def create(self, name: str, server: str = "backenda") -> None:
         self.roost("user", "create", name, server, "--password-stdin", text=PASSWORD + "\n")
-        wait_for_copies(self, name)
 
 
 class Person:

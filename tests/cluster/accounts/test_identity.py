@@ -11,7 +11,7 @@ from etcd import At
 from fixtures import directories_on_etcd, single_etcd  # noqa: F401
 from local import Lmtp
 from mupdate import Directory, Mupdate, state
-from registry import connect, wait_for_copies, writes_blocked
+from registry import connect, writes_blocked
 from roost import ROOST, Murder, Raw, free_port, send_signal, status, wait_for, wait_for_level
 from tools import roost, write_admin_config
 
@@ -349,7 +349,6 @@ def test_a_stray_record_only_delays_a_new_user(site):
     with ThreadPoolExecutor() as pool:
         created = pool.submit(site.run, "user", "create", "patient", "backendb", "--no-password")
         site.account("patient", state="new")
-        wait_for_copies(site)
         assert site.deliver("patient") == 451
         admin.ok("DELETE", "user.patient.Sent")
         assert "INBOX created" in created.result()

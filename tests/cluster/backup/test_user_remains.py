@@ -10,7 +10,6 @@ import pytest
 import damage
 import dav
 from jmap import Client, JmapCluster, message
-from registry import wait_for_copies
 from roost import wait_for
 from tools import dump, roost
 
@@ -166,7 +165,6 @@ def test_a_restore_does_not_double_filed_messages(m: JmapCluster, tmp_path: Path
 def test_an_account_file_is_checked_like_a_request(m: JmapCluster, tmp_path: Path) -> None:
     name, other = new_user(m), new_user(m)
     run(m, "alias", "add", "taken@example.org", other)
-    wait_for_copies(m)
     run(m, "export", name, "--maildir", tmp_path / "out")
     account = tmp_path / "out" / "roost-account.json"
     command = "import", "--maildir", tmp_path / "out", name, "--state", tmp_path / "state"

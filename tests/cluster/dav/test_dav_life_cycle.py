@@ -10,7 +10,6 @@ from dav import Client, administer, card, create_user, document, event
 from dav_sync import changes, etags, is_refused
 from invitations import CAROL, invite
 from jmap import JmapCluster
-from registry import wait_for_copies
 from roost import PASSWORD, ROOST, wait_for
 from tools import run_on
 from traces import traces
@@ -86,7 +85,6 @@ def test_requests_follow_a_move(m):
 
 def create(m, name):
     subprocess.run([ROOST, "user", "create", name, "backendb", "-C", m.config], input=PASSWORD + "\n", text=True, check=True)
-    wait_for_copies(m, name)
     return contextlib.closing(Client(m.front, name))
 
 

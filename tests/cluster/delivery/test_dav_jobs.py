@@ -9,7 +9,6 @@ import pytest
 from dav import Client, administer, create_user, unfold
 from invitations import CAROL, attendees, calendar_mail, invite, meeting, sent_mail, wait_for_attendees, with_calendars
 from jmap import JmapCluster
-from registry import wait_for_copies
 from roost import PASSWORD, ROOST, reload, scram_line, status, wait_for
 from tools import run_on, tool
 
@@ -77,7 +76,6 @@ def test_a_dead_server_delays_only_its_users_and_a_restored_one_sends_nothing(m,
 def test_invitations_cross_the_walls_between_domains(m, new_user):
     ann = new_user("backenda")
     m.admin(f"CREATE user/{FOREIGNER} backendb")
-    wait_for_copies(m, FOREIGNER)
     with contextlib.closing(with_calendars(Client(m.front, FOREIGNER))) as eve:
         wait_for_attendees(ann, invite(ann, FOREIGNER.upper()), STATUS, {FOREIGNER.upper(): "1.2"})
         wait_for_attendees(eve, invite(eve, ann.address), STATUS, {ann.address: "1.2"})
@@ -96,7 +94,6 @@ def rename(m, user):
 
 def create(m, name):
     subprocess.run([ROOST, "user", "create", name, "backendb", "-C", m.config], input=PASSWORD + "\n", text=True, check=True)
-    wait_for_copies(m, name)
     return contextlib.closing(with_calendars(Client(m.front, name)))
 
 

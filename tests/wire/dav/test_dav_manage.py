@@ -10,7 +10,6 @@ import pytest
 import dav
 from api import PREFIX, Api, basic, exchange
 from jmap import JmapCluster
-from registry import wait_for_copies
 from roost import PASSWORD, ROOST, Raw, wait_for
 
 ICS = {"Content-Type": "text/calendar"}
@@ -201,7 +200,6 @@ def test_unread_exports_are_limited():
 def test_a_token_that_only_reads_gets_no_feed(dav_cluster, admin, ann):
     admin.put(f"/users/{ann.name}/calendars/Default/feed")
     reader = admin.with_token("calendars:read")
-    wait_for_copies(dav_cluster)
     assert "feed" not in reader.items(f"/users/{ann.name}/calendars")[0]
 
 
@@ -211,7 +209,6 @@ def test_rooms(dav_cluster, command, admin, ann):
     hall = f"hall-of-{ann.name}"
     assert "is not a room" in command("user", "create", ann.name, "--room", status=1)
     command("user", "create", hall, "--room")
-    wait_for_copies(dav_cluster, hall)
     (room,) = admin.items("/users", rooms=True, q=hall)
     assert rooms() == [hall] and room["room"]
     assert ann.mail.call("Principal/get", ids=[room["id"]])["list"][0]["type"] == "location"

@@ -7,7 +7,7 @@ import pytest
 from dav import Client, Multistatus, administer, busy_request, busy_times, document, event, prop
 from http_wire import Http1, head
 from jmap import URN, JmapCluster
-from registry import connect, wait_for_copies
+from registry import connect
 from roost import PASSWORD, metric, reload, scram_line, send_signal, wait_for
 
 NAMES = {"ann@a.example": "backenda", "bob.b@a.example": "backendb", "bob@b.example": "backenda"}
@@ -21,7 +21,6 @@ def site():
     cluster.start()
     for name, server in NAMES.items():
         cluster.admin(f"CREATE user/{name} {server}")
-        wait_for_copies(cluster, name)
     cluster.ann, cluster.bob, cluster.stranger = clients = [Client(cluster.front, name) for name in NAMES]
     yield cluster
     for client in clients:

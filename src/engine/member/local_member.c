@@ -44,11 +44,12 @@ bool member_is_ready(const struct local_member *m)
 
 bool member_follows_master(const struct local_member *m)
 {
-	for (size_t i = 0; i < m->count; i++) {
-		if (atomic_load(&m->writers[i]->act_until) != 0)
-			return false;
-	}
-	return member_is_ready(m);
+	/* This is read first, because a new master publishes it last. */
+	bool follows = member_is_ready(m);
+
+	for (size_t i = 0; follows && i < m->count; i++)
+		follows = atomic_load(&m->writers[i]->act_until) == 0;
+	return follows;
 }
 
 bool member_owes_first_report(const struct local_member *m)

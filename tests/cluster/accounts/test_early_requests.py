@@ -7,9 +7,10 @@ import pytest
 import recovering
 from imap_commands import must, refused
 from mupdate import Mupdate
-from registry import connect, writes_blocked
+from registry import connect
 from roost import Murder, send_signal, status, wait_for
 from site_cluster import Site
+from threads import stopped
 from tools import dump
 
 GET = 'GETMETADATA "" /private/comment'
@@ -20,7 +21,7 @@ def test_a_new_inbox_has_its_account():
     try:
         wait_for(lambda: status(m.first)["keeps_accounts"], "the cluster keeps accounts")
         admin, records = m.raw().login("admin"), connect(m)
-        with writes_blocked(m.mupdate.values["configdirectory"] + "/registry-mupdate"):
+        with stopped(m.first.process.pid, "registry", anywhere=True):
             assert "account follows later" in admin.cmd("CREATE user/ann")[1]
         done = admin.cmd("CREATE user/bob")[1]
         assert done.startswith("OK") and ("account follows later" in done or records.account("bob")["state"] == "active")
@@ -55,7 +56,7 @@ def begin_accounts(m):
 
 def test_a_server_that_lacks_the_entries_does_not_deny_them(site):
     ann = site.raw(site.other.imap).login("ann")
-    with writes_blocked(site.first.values["configdirectory"] + "/registry-backend"):
+    with stopped(site.first.process.pid, "registry", anywhere=True):
         begin_accounts(site)
         assert "UNAVAILABLE" in refused(ann, GET)
     lines = wait_for(lambda: ann.cmd(GET)[0], "the entries are in the registry")

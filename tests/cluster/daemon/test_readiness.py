@@ -5,8 +5,9 @@ import signal
 import pytest
 
 from imap_commands import must
-from registry import writes_blocked
+from mupdate import Mupdate
 from roost import Murder, http, send_signal, status, wait_for
+from threads import stopped
 
 
 @pytest.fixture
@@ -32,6 +33,11 @@ def assert_unmet(daemon, *names):
     wait_for(lambda: unmet(daemon) == list(names), f"{daemon.name} lacks exactly {names}")
     page = status(daemon)
     assert (page["ready"], list(page.get("unmet", {}))) == (not names, list(names))
+
+
+def has_all_reports(m):
+    with contextlib.closing(Mupdate(m, "admin")) as c:
+        return '* XAWAITED ""' in c.do("XWATCH")[0]
 
 
 @contextlib.contextmanager
@@ -60,7 +66,7 @@ def test_a_ready_master_has_the_accounts_and_has_reported(m):
     m.mupdate.start()
     m.first.start()
     wait_for(lambda: unmet(m.first) == [], "it is ready", pause=0.001)
-    assert status(m.first)["registry"]["current"] and "directory.server.told" in m.mupdate.text()
+    assert status(m.first)["registry"]["current"] and has_all_reports(m)
 
 
 def test_a_master_is_not_ready_before_the_directory_has_stored_its_report(m):
@@ -69,9 +75,10 @@ def test_a_master_is_not_ready_before_the_directory_has_stored_its_report(m):
     m.first.stop()
     m.mupdate.stop()
     m.mupdate.start()
+    wait_for(m.mupdate.has_started, "the directory listens")  # or the member would serve without it
     m.first.start()
     wait_for(lambda: unmet(m.first) == [], "it is ready", pause=0.001)
-    assert "directory.server.told" in m.mupdate.text()[m.mupdate.said:]
+    assert has_all_reports(m)
 
 
 def test_a_restarted_frontend_waits_for_a_silent_directory_only_briefly(m):
@@ -94,7 +101,7 @@ def test_a_new_master_does_not_wait_for_its_registry():
         m.start_pair()
         partner = m.members["backenda2"]
         wait_for(lambda: unmet(partner) == [], "the partner is ready")
-        with writes_blocked(partner.values["configdirectory"] + "/registry-backend"):
+        with stopped(partner.process.pid, "registry", anywhere=True):
             m.first.kill()
             wait_for(lambda: m.is_master(partner.name), "the partner takes over")
             assert_unmet(partner)

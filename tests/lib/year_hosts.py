@@ -6,11 +6,12 @@ import subprocess
 import types
 from pathlib import Path
 
+import schedule
 from packed_mail import flip
 from roost import ROOST, wait_for
 from wrong_clock import Clock, has_faketime
 
-PATIENCE = 90
+PATIENCE = 900 if schedule.IS_ACTIVE else 90
 DISK_SIZE = "4g"
 # What members log while their disk is full or a file is damaged. An unused entry cannot be repaired once the partner has compacted it.
 EVENTS = ("driver.turn.refused", "driver.follow.refused", "driver.sync.dropped", "driver.compaction.failed", "driver.checkpoint.failed", "store.index.no_room",
@@ -37,7 +38,7 @@ class Hosts:
     """The disks and clocks of the members of SITE. `disks` is empty where nothing can be mounted."""
 
     def __init__(self, site, members):
-        self.site, self.has_clocks = site, has_faketime()
+        self.site, self.has_clocks = site, has_faketime() and not schedule.IS_ACTIVE
         self.disks = {}
         for member in members:
             Path(site.dir, member).mkdir()

@@ -11,9 +11,10 @@ import dav
 import scratch
 from jmap import basic
 from jmap_model import connect
-from local import ADMIN, LocalMurder
+from local import ADMIN, LocalMurder, has_ended
 from managesieve import ManageSieve
-from roost import ROOST, Raw, wait_for
+from promise_cluster import is_disturbed
+from roost import ROOST, Raw, agreed_master, wait_for
 from year_hosts import PATIENCE, Hosts
 
 SERVERS = ("backenda", "backendb")
@@ -89,6 +90,10 @@ class Site(LocalMurder):
         """The directory is removed after the disks in it."""
         super().stop(keep)
 
+    def problems(self):
+        """The scheduler's faults excuse errors in the logs."""
+        return [line for line in super().problems() if not (re.match(r"\S+ \S+ error ", line) and "ssertion" not in line and is_disturbed())]
+
     def port(self, service, frontend=None):
         return int(self.info["frontends"][self.rng.randrange(2) if frontend is None else frontend][service].rsplit(":", 1)[1])
 
@@ -161,17 +166,31 @@ class Site(LocalMurder):
 
     # Accidents.
 
+    def note_deaths(self):
+        """The scheduler may have killed a daemon, or made it give up."""
+        daemons = ["mupdate", *(f["name"] for f in self.info["frontends"]), *(name for server in SERVERS for name in self.member_names(server))]
+        for name in daemons if is_disturbed() else ():
+            if name not in self.down and (self.own[name].poll() is not None if name in self.own else has_ended(self.daemon(name)["pid"])):
+                assert name not in self.own or self.own.pop(name).returncode in (-signal.SIGKILL, 1), f"{name} has crashed"
+                self.down.append(name)
+
     def crash(self, *names):
+        self.note_deaths()
         names = [name for name in names if name not in self.down]
         self.kill_together(*names)
         self.down += names
 
-    def heal(self):
+    def revive_all(self):
+        self.note_deaths()
         while self.down:
             self.revive(self.down.pop(0))
+
+    def heal(self):
+        def has_masters():
+            self.revive_all()
+            return all(agreed_master([self.own_status(name) for name in self.member_names(server)], 2) for server in SERVERS)
+        wait_for(has_masters, "each server has a master and a replica", PATIENCE)
         wait_for(lambda: all(self.http(f["admin"], "/readyz")[0] == 200 for f in self.info["frontends"]), "the frontends are ready", PATIENCE)
-        for server in SERVERS:
-            self.wait_master(server)
         wait_for(lambda: self.ask("user", "jobs")["jobs"] == [], "no job is left", PATIENCE)
 
     def folder_of(self, daemon):

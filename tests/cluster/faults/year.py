@@ -10,6 +10,7 @@ For each account, a JMAP client that follows only /changes must have what IMAP s
 Likewise, a device writes events and cards and follows only sync tokens. Its copy must equal a fresh listing, and have every acknowledged change.
 
 A new feature joins with a method of Year that @step marks, and its part of check_account(). The seed repeats the choices, but not their timing.
+Under the scheduler it repeats both, no clock jumps, and further faults happen during the operator's commands and the users' changes.
 """
 import argparse
 import base64
@@ -19,16 +20,19 @@ import http.client
 import os
 import random
 import re
+import subprocess
 import sys
 import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
+import schedule  # noqa: E402
 from dav_model import Device  # noqa: E402
 from jmap import MethodError  # noqa: E402
 from jmap_model import Replica  # noqa: E402
 from local import Lmtp, Refused as LmtpRefused  # noqa: E402
+from promise_cluster import is_disturbed  # noqa: E402
 from roost import wait_for  # noqa: E402
 from wrong_clock import DAY, YEAR  # noqa: E402
 from year_archive import ARCHIVES  # noqa: E402
@@ -37,6 +41,7 @@ from year_site import PATIENCE, SERVERS, Refused, Site, text_of  # noqa: E402
 
 ACCIDENT_RATE = 0.4
 CLIENT_OPERATIONS = 8  # of each client in one step, at most
+OUTAGE_S = 2  # for which the scheduler's faults continue after an accident
 COVERAGE_STEPS = 200  # a run of this length must have deleted objects, and have found mail unavailable
 FAILURES = (OSError, EOFError, LmtpRefused, http.client.HTTPException)
 MAX_LARGE_MESSAGES = 8  # that a full disk gets. They fill more than two segments
@@ -135,7 +140,7 @@ class Year:
         site, server = self.site, self.rng.choice(SERVERS)
         accidents = {
             "the command is killed": command.kill,
-            f"the master of {server} dies": lambda: site.crash(site.wait_master(server)),
+            f"the master of {server} dies": lambda: site.crash(site.master(server) or site.member_names(server)[0]),
             f"all of {server} dies": lambda: site.crash(*site.member_names(server)),
             "a frontend dies": lambda: site.crash(site.info["frontends"][SERVERS.index(server)]["name"]),
             "the directory dies": lambda: site.crash("mupdate"),
@@ -157,18 +162,38 @@ class Year:
     def interrupt_bucket(self):
         with self.archive.failing(self.bucket_fault()):
             time.sleep(self.rng.choice([0.1, 1, 3]))
-        self.site.wait_for_archive()
+
+    def endure(self, begin):
+        """Run the command that BEGIN starts, perhaps with an accident. Returns its exit status, its output, and whether it was disturbed."""
+        has_accident = self.rng.random() < ACCIDENT_RATE
+        with schedule.faults() as window:
+            command = begin()
+            if has_accident:
+                self.accident(command)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                command.wait(PATIENCE if not has_accident else OUTAGE_S if schedule.IS_ACTIVE else 0)
+        if has_accident or window.fired:
+            self.site.heal()
+            if self.archive:
+                self.site.wait_for_archive()
+        said = command.communicate(timeout=2 * PATIENCE)[0]
+        return command.returncode, said, has_accident or is_disturbed()
+
+    def persist(self, attempt, what):
+        """A user repeats ATTEMPT until its result is true."""
+        result = None
+        with schedule.faults() as window, contextlib.suppress(*FAILURES):
+            result = attempt()
+        if window.fired:
+            self.site.heal()
+        return result or wait_for(attempt, what, PATIENCE)
 
     def command(self, *args, text="", is_done=None):
         """Run a command, perhaps with an accident, and repeat it until it has had its effect, as an operator would."""
         self.report("  roost " + " ".join(args))
-        command = self.site.begin(*args, text=text)
-        if self.rng.random() < ACCIDENT_RATE:
-            self.accident(command)
-            self.site.heal()
-        said = command.communicate(timeout=2 * PATIENCE)[0]
+        code, said, _ = self.endure(lambda: self.site.begin(*args, text=text))
         self.site.heal()
-        if command.returncode == 0:
+        if code == 0:
             wait_for(is_done or (lambda: True), f"the effect of a command that has succeeded with {said!r}", PATIENCE)
         else:
             wait_for(lambda: (is_done and is_done()) or [self.site.run(*args, text=text)], f"the command succeeds after {said!r}", PATIENCE)
@@ -182,13 +207,13 @@ class Year:
             with self.site.session(account) as session:
                 return [session.ok(command) for command in commands]
         self.report(f"  {account}: {'; '.join(commands)}")
-        return wait_for(attempt, "the commands succeed", PATIENCE)
+        return self.persist(attempt, "the commands succeed")
 
     def add_team_folder(self, account):
         def attempt():
             with self.site.session(account) as session:
                 return session.subjects("Team") is not None or [session.ok("CREATE Team")]
-        wait_for(attempt, "the folder exists", PATIENCE)
+        self.persist(attempt, "the folder exists")
 
     def somebody(self):
         return self.rng.choice(self.model.live) if self.model.live else None
@@ -227,13 +252,8 @@ class Year:
         """One member archives and packs its mail, so that later steps meet packs on some members and journals on others."""
         member = member or self.rng.choice(self.site.member_names(self.rng.choice(SERVERS)))
         self.report(f"  roost compact on {member}")
-        command = self.site.begin_at(member, "compact")
-        has_accident = self.rng.random() < ACCIDENT_RATE
-        if has_accident:
-            self.accident(command)
-            self.site.heal()
-        said = command.communicate(timeout=2 * PATIENCE)[0]
-        assert command.returncode == 0 or has_accident, said
+        code, said, was_disturbed = self.endure(lambda: self.site.begin_at(member, "compact"))
+        assert code == 0 or was_disturbed, said
         check = self.site.begin_at(member, "verify")
         said = check.communicate(timeout=2 * PATIENCE)[0]
         assert check.returncode == 0, said

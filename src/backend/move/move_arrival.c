@@ -308,7 +308,7 @@ static void on_work_done(const struct arrival_turn *t)
 		leave(t, NULL);
 		break;
 	default:
-		assert(!"no work is in progress in this phase");
+		assert(false); /* the other phases have no such work */
 	}
 }
 

@@ -57,6 +57,7 @@ struct user_job_line {
 #define MUPDATE_LEVEL_HOLDS 5
 #define MUPDATE_LEVEL_DIGESTS 6
 #define MUPDATE_LEVEL_RANGES 6
+#define MUPDATE_LEVEL_ATTEMPTS 7
 
 /* Told without being asked; NULL where not wanted. Bytes are lent during the call. */
 struct mupdate_client_events {

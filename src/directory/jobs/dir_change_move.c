@@ -138,6 +138,13 @@ static bool is_partner(const struct dir_change *c, const struct job *now)
 	        bytes_equal(c->server, now->move.source));
 }
 
+/* Administrators and earlier releases name no attempt when they report progress or give up. The thaw of an earlier
+ * attempt has been granted already. */
+static bool is_of_earlier_attempt(const struct dir_change *c, const struct job *now)
+{
+	return c->kind != CHANGE_MOVE_THAW && c->said.attempt != 0 && c->said.attempt < now->move.attempt;
+}
+
 enum kv_result change_decide_move(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct job now;
@@ -158,6 +165,10 @@ enum kv_result change_decide_move(const struct dir_view *v, void *at, struct dir
 	now = job_copy(&c->arena, &now);
 	if (!is_partner(c, &now)) {
 		change_refuse(c, "this is not for that server to say");
+		return KV_OK;
+	}
+	if (is_of_earlier_attempt(c, &now)) {
+		change_refuse(c, "[XAGAIN] a later attempt has begun");
 		return KV_OK;
 	}
 	switch (c->kind) {

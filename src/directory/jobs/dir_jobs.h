@@ -8,10 +8,11 @@
 bool dir_jobs_load(struct directory *d, struct fault *why);
 void dir_jobs_fini(struct directory *d);
 
-/* XUSER from to options; XUSERDONE from id server */
+/* XUSER from to options; XUSERDONE from id server [attempt] */
 void dir_job_begin(struct dir_session *s, const struct mupdate_line *line);
 void dir_job_done(struct dir_session *s, const struct mupdate_line *line);
-/* XUSERSTATE from id copied total note; XUSERMOVED from id attempt epoch location; XUSERTHAW from id attempt */
+/* XUSERSTATE from id copied total note [attempt]; XUSERMOVED from id attempt epoch location;
+ * XUSERTHAW from id attempt */
 void dir_move_state(struct dir_session *s, const struct mupdate_line *line);
 void dir_move_commit(struct dir_session *s, const struct mupdate_line *line);
 void dir_move_thaw(struct dir_session *s, const struct mupdate_line *line);

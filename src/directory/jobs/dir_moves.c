@@ -284,7 +284,7 @@ void dir_move_cancel(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct dir_change *c = change_of(s, line, CHANGE_MOVE_CANCEL, true);
 
-	if (c != NULL)
+	if (c != NULL && (line->count < 4 || number(s, line, 3, &c, &c->said.attempt)))
 		dir_job_submit(s, line, c);
 }
 
@@ -292,7 +292,8 @@ void dir_move_state(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct dir_change *c = change_of(s, line, CHANGE_MOVE_STATE, false);
 
-	if (c == NULL || !number(s, line, 2, &c, &c->said.copied) || !number(s, line, 3, &c, &c->said.total))
+	if (c == NULL || !number(s, line, 2, &c, &c->said.copied) || !number(s, line, 3, &c, &c->said.total) ||
+	    (line->count > 5 && !number(s, line, 5, &c, &c->said.attempt)))
 		return;
 	c->said.note = arena_copy(&c->arena, bytes_sub(line->args[4], 0, NODE_TABLE_TEXT_MAX));
 	dir_job_submit(s, line, c);

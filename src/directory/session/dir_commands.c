@@ -385,9 +385,9 @@ static const struct command_row rows[] = {
 	{ "XTOLD", 1, 2, T_MASTER, NULL, dir_told },
 	{ "XUPDATE", 1, 1, 0, NULL, dir_resume_begin },
 	{ "XUSER", 3, 3, T_STREAMING | T_MASTER, NULL, dir_job_begin },
-	{ "XUSERDONE", 3, 3, T_STREAMING | T_MASTER, NULL, dir_job_done },
+	{ "XUSERDONE", 3, 4, T_STREAMING | T_MASTER, NULL, dir_job_done },
 	{ "XUSERMOVED", 5, 5, T_STREAMING | T_MASTER, NULL, dir_move_commit },
-	{ "XUSERSTATE", 5, 5, T_STREAMING | T_MASTER, NULL, dir_move_state },
+	{ "XUSERSTATE", 5, 6, T_STREAMING | T_MASTER, NULL, dir_move_state },
 	{ "XUSERTHAW", 3, 3, T_STREAMING | T_MASTER, NULL, dir_move_thaw },
 	{ "XWATCH", 0, 1, T_STREAMING | T_MASTER, NULL, dir_watch },
 };

@@ -249,8 +249,9 @@ static void send_command(void *arg)
 	struct member_directory_request *r = arg;
 	struct local_member *m = r->member;
 	const struct said *how = &said[r->verb];
-	struct bytes args[5] = { BYTES_NONE };
-	struct buffer numbers[2] = { { 0 }, { 0 } }, options = { 0 };
+	struct bytes args[6] = { BYTES_NONE };
+	struct buffer numbers[3] = { { 0 }, { 0 }, { 0 } }, options = { 0 };
+	size_t count = how->count;
 	unsigned level = !m->is_closed && member_has_joined(m) ? mupdate_client_level(m->directory) : UINT_MAX;
 
 	if (r->verb == MEMBER_ANNOUNCE) {
@@ -286,11 +287,16 @@ static void send_command(void *arg)
 		return;
 	}
 	fill_args(r, args, numbers, &options);
+	if ((r->verb == MEMBER_MOVE_STATE || r->verb == MEMBER_MOVE_CANCEL) && level >= MUPDATE_LEVEL_ATTEMPTS) {
+		buffer_add_u64(&numbers[2], r->attempt);
+		args[count++] = buffer_bytes(&numbers[2]);
+	}
 	if (m->is_closed || !member_has_joined(m) ||
-	    !mupdate_client_send(m->directory, how->word, args, how->count, found, command_answered, r))
+	    !mupdate_client_send(m->directory, how->word, args, count, found, command_answered, r))
 		command_answered(r, MUPDATE_OUTCOME_LOST, BYTES_LIT("the mupdate server cannot be reached"));
 	buffer_fini(&numbers[0]);
 	buffer_fini(&numbers[1]);
+	buffer_fini(&numbers[2]);
 	buffer_fini(&options);
 }
 

@@ -73,6 +73,24 @@ def test_of_a_commit_and_a_thaw_one_is_granted(moving, restarts):
     assert "XMOVED" in moving.admin.do("XUSERDONE", "user.fred", job, "")[1], "it cannot be given up any more"
 
 
+def test_the_steps_of_an_earlier_attempt_are_refused(moving):
+    job = moving.begin()
+    moving.b.ok("XUSERSTATE", "user.fred", job, "10", "30", "first", "1")
+    moving.a.ok("XUSERTHAW", "user.fred", job, "1")
+    moving.b.ok("XUSERSTATE", "user.fred", job, "20", "30", "second", "2")
+    assert "XAGAIN" in moving.b.do("XUSERSTATE", "user.fred", job, "15", "30", "late", "1")[1]
+    assert "XAGAIN" in moving.b.do("XUSERDONE", "user.fred", job, "", "1")[1]
+    assert moving.b.do("XUSERDONE", "user.fred", job, "", "two")[1].startswith("BAD")
+    assert moving.moves()[0][6:] == ["2", "0", "20", "30", "second"]
+    moving.b.ok("XUSERDONE", "user.fred", job, "", "2")
+    assert moving.moves() == []
+
+    job = moving.begin()
+    moving.a.ok("XUSERTHAW", "user.fred", job, "1")
+    moving.b.ok("XUSERMOVED", "user.fred", job, "2", "1", "backendb!default")
+    assert "XAGAIN" in moving.b.do("XUSERMOVED", "user.fred", job, "1", "1", "backendb!second")[1]
+
+
 def test_a_new_term_of_the_source_undoes_its_freeze(moving):
     job = moving.begin()
     moving.a.ok("XREIGN", "backenda", "1", "backenda1", "backenda1")

@@ -72,6 +72,8 @@ void move_wishes_fini(struct move_wishes *w)
 		free(w->at[i].target);
 		free(w->at[i].failure);
 		free(w->at[i].damaged);
+		free(w->at[i].job);
+		free(w->at[i].early_end);
 	}
 	free(w->at);
 }
@@ -179,6 +181,19 @@ static void end_wish(struct move_visit *v, struct move_wish *w, struct bytes tex
 	begin_more(v);
 }
 
+/* JOB is over. Until the directory has answered with the id, it may be an earlier move of the same tree. */
+static void note_job_end(struct move_visit *v, struct move_wish *w, const struct user_job_line *job, struct bytes text)
+{
+	if (w->state == MOVE_OPEN) {
+		end_wish(v, w, text);
+		return;
+	}
+	free(w->job);
+	free(w->early_end);
+	w->job = bytes_to_str(job->id);
+	w->early_end = bytes_to_str(text);
+}
+
 struct asked {
 	struct move_visit *visit;
 	struct move_wish *wish;
@@ -191,12 +206,19 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 	free(arg);
 	if (a.visit->visit.is_over || a.wish->state != MOVE_ASKED)
 		return;
-	if (outcome == MUPDATE_OUTCOME_OK)
+	/* A refusal does not matter if an earlier job has just moved the tree to the same place. */
+	if (a.wish->early_end != NULL &&
+	    (outcome == MUPDATE_OUTCOME_OK ? bytes_equal_str(text, a.wish->job) : a.wish->early_end[0] == '\0')) {
+		end_wish(a.visit, a.wish, bytes_of(a.wish->early_end));
+	} else if (outcome == MUPDATE_OUTCOME_OK) {
+		free(a.wish->job);
+		a.wish->job = bytes_to_str(text);
 		a.wish->state = MOVE_OPEN;
-	else if (a.wish->source != NULL && bytes_starts(text, BYTES_LIT("[NONEXISTENT]")))
+	} else if (a.wish->source != NULL && bytes_starts(text, BYTES_LIT("[NONEXISTENT]"))) {
 		pass_over(a.visit, a.wish);
-	else if (outcome != MUPDATE_OUTCOME_LOST) /* else on_down() follows */
+	} else if (outcome != MUPDATE_OUTCOME_LOST) { /* else on_down() follows */
 		end_wish(a.visit, a.wish, text_of(text));
+	}
 }
 
 static void ask(struct move_visit *v, struct move_wish *w)
@@ -242,9 +264,9 @@ static bool is_about(const struct move_wish *w, const struct user_job_line *job)
 {
 	const struct location to = location_of(bytes_of(w->target));
 
-	if (user_job_is_taken_back(job))
-		return w->state == MOVE_OPEN && bytes_equal_str(job->from, w->root);
-	return (w->state == MOVE_ASKED || w->state == MOVE_OPEN) && bytes_equal_str(job->from, w->root) &&
+	if (w->state == MOVE_OPEN)
+		return bytes_equal_str(job->id, w->job);
+	return w->state == MOVE_ASKED && !user_job_is_taken_back(job) && bytes_equal_str(job->from, w->root) &&
 	       location_same_server(job->target, to.server) &&
 	       (to.partition.n == 0 || bytes_equal(to.partition, option_words_find(job->options, "partition")));
 }
@@ -275,14 +297,15 @@ static void on_wish(struct move_visit *v, struct move_wish *w, const struct user
 		w->damaged = decode_root_in(text_of(job->note), w->root);
 	}
 	if (user_job_is_taken_back(job) || (job->missing.n == 0 && !job->is_moved)) {
-		end_wish(v, w, job->note.n > 0 && !names_damage ? job->note : BYTES_LIT("the move was given up"));
+		note_job_end(v, w, job,
+		             job->note.n > 0 && !names_damage ? job->note : BYTES_LIT("the move was given up"));
 	} else if (job->missing.n == 0) {
-		end_wish(v, w, BYTES_NONE);
+		note_job_end(v, w, job, BYTES_NONE);
 	} else if (job->is_moved && bytes_equal(job->missing, job->down)) {
 		(void)fprintf(v->wishes->is_quiet || v->wishes->out->is_json ? stderr : stdout,
 		              "%.*s is down, and will do its part automatically when it is back\n",
 		              BYTES_FMT(job->down));
-		end_wish(v, w, BYTES_NONE);
+		note_job_end(v, w, job, BYTES_NONE);
 	} else if (!job->is_moved) {
 		w->copied = job->copied;
 		w->total = job->total;

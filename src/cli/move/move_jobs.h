@@ -25,6 +25,8 @@ struct move_wish {
 	char *damaged;          /* owned; names the messages that have arrived damaged; NULL: none */
 	uint64_t copied, total; /* bytes, as last reported */
 	bool is_told;           /* what it waits for was printed */
+	char *job;              /* its id; while it is only asked for, that of the job that EARLY_END is about */
+	char *early_end;        /* why a job of this tree was not done, or "", if it has ended before the answer */
 };
 struct move_wishes {
 	struct move_wish *at;

@@ -26,6 +26,7 @@ struct job_visit {
 	struct mupdate_visit visit;
 	struct buffer from, to, options; /* internal names; FROM is empty: only list */
 	struct buffer missing, down;     /* who has yet to do its part, once it has begun */
+	struct buffer id, heard_id;      /* of the job that has begun; of the one that MISSING and DOWN belong to */
 	struct fault *why;
 	struct printer *out; /* for the list */
 	bool has_asked, has_begun;
@@ -68,7 +69,8 @@ static void end_if_settled(struct job_visit *v)
 {
 	struct bytes down = buffer_bytes(&v->down);
 
-	if (!v->has_begun || !bytes_equal(buffer_bytes(&v->missing), down))
+	if (!v->has_begun || !bytes_equal(buffer_bytes(&v->heard_id), buffer_bytes(&v->id)) ||
+	    !bytes_equal(buffer_bytes(&v->missing), down))
 		return;
 	print_words(down, BYTES_NONE, "is down, and will do its part automatically when it is back");
 	mupdate_visit_end(&v->visit, true);
@@ -82,6 +84,7 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 		return;
 	if (outcome == MUPDATE_OUTCOME_OK) {
 		v->has_begun = true;
+		buffer_add(&v->id, text);
 		timer_start(v->visit.deadline, QUIET_MS, 0);
 		end_if_settled(v);
 		return;
@@ -157,9 +160,15 @@ static void on_user_job(void *arg, const struct user_job_line *job)
 	}
 	if (!bytes_equal(job->from, buffer_bytes(&v->from)) || !bytes_equal(job->to, buffer_bytes(&v->to)))
 		return;
+	/* The directory may announce the job before it answers with the id, or an earlier job with the same names. */
+	if (v->has_begun && !bytes_equal(job->id, buffer_bytes(&v->id)))
+		return;
 	if (v->has_begun)
 		timer_start(v->visit.deadline, QUIET_MS, 0);
-	print_words(buffer_bytes(&v->missing), job->missing, "done");
+	if (bytes_equal(job->id, buffer_bytes(&v->heard_id)))
+		print_words(buffer_bytes(&v->missing), job->missing, "done");
+	buffer_clear(&v->heard_id);
+	buffer_add(&v->heard_id, job->id);
 	buffer_clear(&v->missing);
 	buffer_add(&v->missing, job->missing);
 	buffer_clear(&v->down);
@@ -249,6 +258,8 @@ static bool run_job(const struct config *config, struct bytes from, struct bytes
 	buffer_fini(&v.options);
 	buffer_fini(&v.missing);
 	buffer_fini(&v.down);
+	buffer_fini(&v.id);
+	buffer_fini(&v.heard_id);
 	return ok;
 }
 

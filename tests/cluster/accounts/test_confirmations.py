@@ -13,7 +13,9 @@ import threads
 from api import Api, basic
 from etcd import At
 from fixtures import directories_on_etcd, own_murder, single_etcd  # noqa: F401
-from imap_commands import must
+from imap_commands import messages, must
+from local import Lmtp
+from managesieve import install
 from mupdate import Mupdate, heard, serves
 from relay import Relay
 from roost import PASSWORD, ROOST, Murder, free_port, send_signal, status, wait_for
@@ -170,3 +172,41 @@ def test_a_missing_mailbox_is_unknown_while_its_server_is_awaited(m):
     for words in ("mailbox", "find", "news"), ("quota", "show", "--folder", "news"):
         r = run(m, *words)
         assert r.returncode == 1 and "not known whether news exists" in r.stderr and "backenda" in r.stderr
+
+
+def test_queued_mail_waits_for_a_folder_whose_server_is_awaited():
+    m = Murder(users=("ann",), backends={"backenda": ["a"], "backendb": ["b"]}, sieve=True).start()
+    try:
+        other = m.members["b"]
+        m.create_user("ann")
+        admin = m.raw(other.imap).login("admin")
+        must(admin, "CREATE news")
+        must(admin, "SETACL news anyone lrsip")
+        install(m.first.sieve, "ann", 'require "fileinto"; fileinto "Shared Folders/news";')
+        other.stop()
+        assert Lmtp(f"127.0.0.1:{m.first.lmtp}").deliver("bob@example.org", ["ann"], b"Subject: news\r\n\r\ntext\r\n")[0][0] == 250
+        m.mupdate.stop()
+        m.mupdate.values["configdirectory"] = m.dir + "/new-directory"
+        m.mupdate.start()
+        wait_for(lambda: "has not reported its mailboxes yet" in m.first.text(), "the outbox has asked the new directory")
+        other.start()
+        m.wait_until_ready()
+        wait_for(lambda: messages(m.raw(other.imap).login("admin"), "news") == 1, "the folder has the mail")
+        assert messages(m.raw().login("ann")) == 0
+    finally:
+        m.stop()
+
+
+def test_the_api_does_not_show_a_result_from_a_copy_that_lacks_the_change(m):
+    with contextlib.closing(Relay(m.mupdate_port)) as relay, concurrent.futures.ThreadPoolExecutor() as pool:
+        front = m.add_frontend({"mupdate_port": relay.port}, web=True)
+        api = Api(f"127.0.0.1:{front.api}", basic("admin", PASSWORD))
+        assert api.get("/users/ann")["display_name"] is None
+        relay.hold(b"audit/")  # the worker writes this record after the frontend has accepted the request
+        answer = pool.submit(api.request, "PATCH", "/users/ann", {"display_name": "Ann"})
+        wait_for(lambda: relay.holds, "the worker has begun")
+        with registry.writes_blocked(front.values["configdirectory"] + "/registry-frontend"):
+            relay.hold(None)
+            assert answer.result().status == 503 and "cannot show the result" in answer.result().json["detail"]
+        assert "display name: Ann" in run(m, "user", "show", "ann").stdout
+        front.stop()

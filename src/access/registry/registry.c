@@ -22,7 +22,7 @@
 /* Event loops read the copy at every login and delivery, so it is kept in memory. */
 #define MAX_LOCKED_BYTES (256u << 20)
 #define MAX_JOBS_PER_COMMIT 256
-#define ERASURE_RETRY_MS 5000
+#define WRITE_RETRY_MS 5000
 /* Updates wait during an erasure, so a series of purges gets only a part of the thread's time. */
 #define ERASURE_PAUSE_FACTOR 4
 /* How long a position is awaited, once in each outage: for a new connection, and for the comparison after it. */
@@ -512,21 +512,28 @@ static void erase_if_due(void)
 		return;
 	registry.is_erasure_due = !registry_store_erase(registry.kv, wanted, &registry.is_stopping, &why);
 	registry.next_erasure_ms = clock_mono_ms() + ERASURE_PAUSE_FACTOR * (clock_mono_ms() - began_ms) +
-	                           (registry.is_erasure_due ? ERASURE_RETRY_MS : 0);
+	                           (registry.is_erasure_due ? WRITE_RETRY_MS : 0);
 	if (registry.is_erasure_due && !registry.has_erasure_failed && !atomic_load(&registry.is_stopping))
 		log_event(LOG_WARNING, "registry.erasure.delayed", LOG_FAULT(&why));
 	registry.has_erasure_failed = registry.is_erasure_due;
 }
 
-/* The lock is held. False: it is time for an erasure. */
+/* Other copies write again in their next comparison, but the mupdate server's may get no further change. */
+static bool needs_trial_write(void)
+{
+	return atomic_load(&registry.has_problem) && !registry.is_temporary && registry_is_current();
+}
+
+/* The lock is held. False: it is time for an erasure or a trial write. */
 static bool await_job(void)
 {
 	const uint64_t now_ms = clock_mono_ms();
+	const uint64_t due_ms = registry.is_erasure_due ? registry.next_erasure_ms : now_ms + WRITE_RETRY_MS;
 	struct timespec deadline;
 
-	if (!registry.is_erasure_due)
+	if (!registry.is_erasure_due && !needs_trial_write())
 		return pthread_cond_wait(&registry.wake, &registry.lock) == 0;
-	deadline = clock_deadline(registry.next_erasure_ms > now_ms ? registry.next_erasure_ms - now_ms : 0);
+	deadline = clock_deadline(due_ms > now_ms ? due_ms - now_ms : 0);
 	return pthread_cond_clockwait(&registry.wake, &registry.lock, CLOCK_MONOTONIC, &deadline) == 0;
 }
 
@@ -571,6 +578,8 @@ static void *run(void *unused)
 	while (take_jobs(&jobs)) {
 		if (!list_is_empty(&jobs))
 			run_turn(&jobs);
+		else if (needs_trial_write() && registry_store_try_write(registry.kv))
+			set_problem(NULL);
 		erase_if_due();
 		kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
 	}

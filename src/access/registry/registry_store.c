@@ -203,6 +203,17 @@ void registry_store_set_complete(struct kv_txn *t)
 	put_number(t, COMPLETE, 1);
 }
 
+bool registry_store_try_write(struct kv *kv)
+{
+	struct fault why;
+	struct kv_txn *t = kv_write(kv, &why);
+
+	if (t == NULL)
+		return false;
+	put_number(t, LAST_ERASURE, registry_store_last_erasure(t));
+	return kv_commit(&t, &why);
+}
+
 uint64_t registry_store_wanted_erasure(struct kv_txn *t)
 {
 	return get_line(t, BYTES_LIT(REGISTRY_ERASURE_KEY)).version;

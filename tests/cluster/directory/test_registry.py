@@ -1,15 +1,17 @@
 """The registry: updates at the directory, the daemons' copies, and what remains when copies are lost or old."""
 import contextlib
+import errno
 import json
 import shutil
 
 import pytest
 
+from disk import Disk
 from etcd import At
 from fixtures import directories_on_etcd, single_etcd  # noqa: F401
 from registry import Registry, connect, request
 from relay import Relay
-from roost import Murder, http, wait_for
+from roost import Murder, free_port, http, wait_for
 
 
 @pytest.fixture
@@ -139,3 +141,23 @@ def test_mupdate_servers_share_the_registry_through_etcd(directories_on_etcd, si
     directories_on_etcd.daemons[0].stop()
     directories_on_etcd.daemons[0].start()
     wait_for(lambda: str(single_etcd.ctl("get", "--prefix", "--keys-only", prefix)).count(prefix + "0") >= 300, "etcd has all records again")
+
+
+def test_a_failed_write_is_no_longer_reported_when_the_disk_works_again(site, monkeypatch):
+    disk = Disk(site.dir + "/mupdate")
+    site.mupdate.admin = free_port()
+    site.mupdate.values["admin_listen"] = f"127.0.0.1:{site.mupdate.admin}"
+    site.mupdate.write()
+    site.mupdate.stop()
+    with monkeypatch.context() as patch:
+        for key, value in disk.environment().items():
+            patch.setenv(key, value)
+        site.mupdate.start()
+    r = connect(site)
+    site.expect_event("registry.copy.failed")
+    disk.rule("sync", error=errno.EIO, per_million=1_000_000, match="registry-mupdate")
+    assert r.ask("XREGPUT", request("test/a", 0, {"n": 1})).startswith("FAILED")
+    assert "problem" in copy_of(site.mupdate)
+    disk.heal()
+    wait_for(lambda: "problem" not in copy_of(site.mupdate), "it has written again")
+    assert r.get("test/a") is None

@@ -20,8 +20,8 @@ PAIR_AND_SINGLE = {"backenda": 2, "backendb": 1}
 SERVICES = {"mupdate": ("mupdate", "admin"),
             "backend": ("imap", "lmtp", "pop3", "sieve", "sync", "admin"),
             "frontend": ("imap", "lmtp", "pop3", "sieve", "http", "api", "socketmap", "admin")}
-# These warnings outlast their cause, or wait for an operator. A test machine may also be short of space.
-LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed"}
+# These warnings outlast their cause, or wait for an operator. A test machine may be short of space, and a test's certificate is short-lived.
+LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed", "certificate_expiring"}
 # Faults up to these durations only change the order of events.
 HARMLESS_MS = {"slow": 60, "chaos": 60, "delay": 20, "stall": 150, "cut": 150}
 

@@ -222,6 +222,15 @@ static bool copy_with_room(struct directory_run *r, struct fault *why)
 	}
 }
 
+/* A replica applies an entry after the master has acknowledged it, and only applied entries are copied. A partition
+ * that cannot be read is left to the copy, which reports the damage. */
+static void await_acknowledged_mail(struct directory_run *r, struct fault *reason)
+{
+	if (r->request.run.state == BACKUP_IN_SYNC && !backup_cut_await_applied(&r->partitions.all, reason) &&
+	    reason->kind == FAULT_TRANSIENT)
+		r->request.run.state = BACKUP_STALE;
+}
+
 /* What a stale member has is still copied: it may be more than the backup has. */
 static bool copy_member(struct directory_run *r, struct fault *why)
 {
@@ -232,6 +241,7 @@ static bool copy_member(struct directory_run *r, struct fault *why)
 	if (!chosen_partitions_read(r->config, NULL, &r->partitions, why))
 		return false;
 	backup_source_examine(r->config, r->partitions.all.at[0].dir, &r->request.run, &reason);
+	await_acknowledged_mail(r, &reason);
 	is_held = hold_archive_for(r->config, &r->partitions.all, r->dir, &not_held);
 	if (!copy_with_room(r, why))
 		return false;

@@ -37,11 +37,12 @@ def back_up(s, *words, at=None):
 
 @pytest.mark.parametrize("is_master", [True, False], ids=["master", "replica"])
 def test_the_backup_of_a_member_has_all_earlier_mail(is_master):
+    """Under the scheduler, the replica learns late that an entry is committed."""
     with story({"backenda": 2}, frontends=1) as s:
         s.create("ann", "backenda")
         member, = (member for member in s.cluster.members if (member is s.cluster.master("backenda")) == is_master)
         path, due = f"{s.cluster.dir}/backup", None
-        with s.faults():
+        with s.faults(*[] if is_master else ["delay,backend:*,backend:*,20"]):
             for _ in range(2):
                 due = back_up(s, path, at=member)
         if due is not None:

@@ -1,3 +1,4 @@
+/* test_points.c - looks for the scheduler's library once, and passes each point to it. */
 #include "test_points.h"
 
 #include <dlfcn.h>
@@ -9,7 +10,7 @@ static bool (*point_hook)(const char *request, const char *name);
 
 static void find_point_hook(void)
 {
-	*(void **)&point_hook = dlsym(RTLD_DEFAULT, "roost_scheduler_point");
+	*(void **)&point_hook = dlsym(RTLD_DEFAULT, "scheduler_test_point");
 }
 
 static bool report_point(const char *request, const char *name)

@@ -1,3 +1,4 @@
+/* calls.c - the table of traced calls, and the seccomp filter that is made from it. */
 #include "calls.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* control.c - the requests of tests. */
 #include "control.h"
 
 #include "faults.h"

@@ -1,3 +1,4 @@
+/* disk.c - crashes, errors and virtual times at changes of files. */
 #include "disk.h"
 
 #include "faults.h"

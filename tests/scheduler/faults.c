@@ -1,3 +1,4 @@
+/* faults.c - parses faults, and decides when they happen. */
 #include "faults.h"
 
 #include <errno.h>

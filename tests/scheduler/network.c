@@ -1,3 +1,4 @@
+/* network.c - assigns ports, and holds data that is on its way. */
 #include "network.h"
 
 #include "calls.h"

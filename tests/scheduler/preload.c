@@ -17,7 +17,7 @@
 
 typedef int mutex_fn(pthread_mutex_t *);
 
-bool roost_scheduler_point(const char *request, const char *name);
+bool scheduler_test_point(const char *request, const char *name);
 
 static struct shared *shared;
 
@@ -78,7 +78,7 @@ int pthread_mutex_unlock(pthread_mutex_t *mutex)
 }
 
 /* See src/base/test_points.h. */
-bool roost_scheduler_point(const char *request, const char *name)
+bool scheduler_test_point(const char *request, const char *name)
 {
 	const int saved_errno = errno;
 	char text[128];

@@ -1,3 +1,4 @@
+/* processes.c - ptrace events, signals and exits. */
 #include "processes.h"
 
 #include "calls.h"

@@ -1,3 +1,4 @@
+/* sandbox.c - namespaces, mounts and the loopback network. */
 #include "sandbox.h"
 
 #include "world.h"

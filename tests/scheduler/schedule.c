@@ -1,3 +1,4 @@
+/* schedule.c - the main loop. */
 #include "schedule.h"
 
 #include "calls.h"

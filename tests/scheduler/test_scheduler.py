@@ -186,7 +186,7 @@ def test_network_faults_keep_the_order_of_data(run):
 def test_marked_branches_are_steered_and_reported(run, tmp_path):
     program = """
         import ctypes
-        point = ctypes.CDLL(None).roost_scheduler_point
+        point = ctypes.CDLL(None).scheduler_test_point
         point.restype = ctypes.c_bool
         point(b"reached", b"a.branch")
         print(sum(point(b"rare", b"a.path") for _ in range(100)))

@@ -1,3 +1,4 @@
+/* tracee.c - the table of threads, and their registers and memory. */
 #include "tracee.h"
 
 #include "faults.h"

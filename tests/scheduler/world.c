@@ -1,3 +1,4 @@
+/* world.c - errors, random numbers and counters. */
 #include "world.h"
 
 #include <errno.h>

@@ -78,6 +78,14 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 		ask(p);
 }
 
+/* The main connection has answered, so the loss of the other one is no reason to let later callers pass unasked. That
+ * loss is normal: the interim copy stops whenever the registry has caught up. */
+static void both_answered(void *locations, enum mupdate_outcome outcome, struct bytes text)
+{
+	(void)outcome;
+	answered(locations, MUPDATE_OUTCOME_OK, text);
+}
+
 /* Only one NOOP counts at a time, so the list now has everything that anybody was promised by the interim copy. */
 static void stream_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 {
@@ -91,7 +99,7 @@ static void stream_answered(void *arg, enum mupdate_outcome outcome, struct byte
 	if (outcome == MUPDATE_OUTCOME_OK && locations_is_followed(p))
 		locations_caught_up(p);
 	if (outcome == MUPDATE_OUTCOME_OK && interim_is_active(p->interim) &&
-	    mupdate_client_send(interim_client(p->interim), "NOOP", NULL, 0, NULL, answered, p)) {
+	    mupdate_client_send(interim_client(p->interim), "NOOP", NULL, 0, NULL, both_answered, p)) {
 		test_reached("frontend.barrier_on_both_connections");
 		p->sync.asks_stream = false;
 		return;

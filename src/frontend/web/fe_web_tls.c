@@ -4,7 +4,6 @@
 #include "net_address.h"
 #include "public_site.h"
 #include "registry.h"
-#include "registry.h"
 #include "tls_public.h"
 
 void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x)

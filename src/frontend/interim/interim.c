@@ -25,13 +25,31 @@ static void set_active(struct interim *i, bool is_active)
 	i->changed(i->arg);
 }
 
+static struct kv *new_interim_store(struct fault *why)
+{
+	return kv_open_temporary("interim", MAP_SIZE, interim_tables, INTERIM_TABLES, why);
+}
+
+/* The disk may have filled since the store was opened. A new one is then in memory. This is tried only once. */
+static bool replace_interim_store(struct interim *i)
+{
+	struct fault why;
+	struct kv *fresh = i->failed_kv == NULL ? new_interim_store(&why) : NULL;
+
+	if (fresh != NULL)
+		i->failed_kv = atomic_exchange(&i->kv, fresh);
+	return fresh != NULL;
+}
+
 static void abandon_connection(struct interim *i, const struct fault *why)
 {
 	log_event(LOG_ERROR, "frontend.interim.unwritable", LOG_FAULT(why));
 	i->has_failed = true;
-	if (i->client != NULL)
-		mupdate_client_again(i->client, why->what);
 	set_active(i, false);
+	if (i->client != NULL && replace_interim_store(i))
+		mupdate_client_reconnect(i->client, why->what);
+	else if (i->client != NULL)
+		mupdate_client_again(i->client, why->what);
 }
 
 struct kv_txn *interim_writing(struct interim *i)
@@ -176,8 +194,7 @@ static bool open_store(struct interim *i)
 {
 	struct fault why;
 
-	if (i->kv == NULL && !i->has_failed &&
-	    (i->kv = kv_open_temporary("interim", MAP_SIZE, interim_tables, INTERIM_TABLES, &why)) == NULL)
+	if (i->kv == NULL && !i->has_failed && (i->kv = new_interim_store(&why)) == NULL)
 		abandon_connection(i, &why);
 	return i->kv != NULL;
 }
@@ -205,13 +222,16 @@ void interim_stop(struct interim *i)
 void interim_free(struct interim **ip)
 {
 	struct interim *i = *ip;
+	struct kv *kv;
 
 	if (i == NULL)
 		return;
 	*ip = NULL;
 	registry_set_stand_in(NULL);
 	interim_free_questions(i);
-	kv_close(&i->kv);
+	kv = i->kv;
+	kv_close(&kv);
+	kv_close(&i->failed_kv);
 	(void)pthread_mutex_destroy(&i->lock);
 	free(i);
 }

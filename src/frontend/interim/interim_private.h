@@ -16,12 +16,13 @@ struct interim {
 	loop_fn *changed, *wanted;
 	void *arg;
 	struct registry_stand_in stand_in;
-	struct kv *kv; /* NULL until it is first run */
+	_Atomic(struct kv *) kv; /* NULL until it is first run */
 	atomic_bool is_active, has_awaited;
 	atomic_bool is_requested; /* a call of WANTED has been posted */
 
 	/* The home loop's own. */
 	struct mupdate_client *client;
+	struct kv *failed_kv; /* its predecessor, which other threads may still be reading; or NULL */
 	struct kv_txn *txn;
 	struct timer *commit;
 	bool is_subscribed; /* this connection delivers all changes */

@@ -1,16 +1,30 @@
-/* kv_temporary.c - the files are removed as soon as they are open. */
+/* kv_temporary.c - the files are removed as soon as they are open. They are in memory if TMPDIR is full. */
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "alloc.h"
+#include "file.h"
 #include "kv.h"
+
+#define MEMORY_DIRECTORY "/dev/shm"
+#define MIN_TEMPORARY_ROOM (16u << 20)
+#define TEMPORARY_INODES 3 /* a directory and two files */
+
+/* A temporary store often stands in for one on a full disk, and TMPDIR is often on the same disk. */
+static const char *temporary_parent(void)
+{
+	const char *given = getenv("TMPDIR"), *parent = given != NULL && given[0] != '\0' ? given : "/tmp";
+	const struct file_space space = file_space(parent);
+	const bool is_full = space.available < MIN_TEMPORARY_ROOM || space.inodes < TEMPORARY_INODES;
+
+	return is_full && access(MEMORY_DIRECTORY, W_OK) == 0 ? MEMORY_DIRECTORY : parent;
+}
 
 struct kv *kv_open_temporary(const char *purpose, size_t map_size, const char *const *tables, size_t table_count,
                              struct fault *why)
 {
-	const char *parent = getenv("TMPDIR");
-	char *dir = must_printf("%s/roost-%s.XXXXXX", parent != NULL && parent[0] != '\0' ? parent : "/tmp", purpose);
+	char *dir = must_printf("%s/roost-%s.XXXXXX", temporary_parent(), purpose);
 	struct kv *kv = NULL;
 
 	if (mkdtemp(dir) == NULL) {

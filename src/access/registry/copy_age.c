@@ -20,7 +20,14 @@ void copy_age_unreachable(struct copy_age *a)
 
 void copy_age_renew_lease(struct copy_age *a, uint64_t end_ms)
 {
-	a->lease_end_ms = end_ms;
+	if (end_ms > a->lease_end_ms)
+		a->lease_end_ms = end_ms;
+}
+
+void copy_age_extend_lease(struct copy_age *a, uint64_t now_ms, uint64_t end_ms)
+{
+	if (now_ms < a->lease_end_ms)
+		copy_age_renew_lease(a, end_ms);
 }
 
 void copy_age_missed(struct copy_age *a, bool is_confirmed)

@@ -33,6 +33,9 @@ void copy_age_connected(struct copy_age *a);
 void copy_age_unreachable(struct copy_age *a);
 /* The directory has answered a command, and so has sent all earlier changes. END_MS counts from its sending. */
 void copy_age_renew_lease(struct copy_age *a, uint64_t end_ms);
+/* The directory has sent something. That cannot revive a lease, because it may have waited while the process was
+ * frozen. */
+void copy_age_extend_lease(struct copy_age *a, uint64_t now_ms, uint64_t end_ms);
 
 /* The copy may lack changes that will not be sent again. IS_CONFIRMED: the daemon has confirmed them. */
 void copy_age_missed(struct copy_age *a, bool is_confirmed);

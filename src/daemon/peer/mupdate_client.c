@@ -179,6 +179,8 @@ static void on_input(struct conn *conn, void *arg)
 		pulse_heard(c->pulse);
 	else
 		conn_set_timeout(conn, LOGIN_MS);
+	if (c->state == CLIENT_UP && c->o.syncs_registry)
+		registry_sync_heard();
 	for (;;) {
 		struct bytes in = conn_input(conn);
 		struct mupdate_line line;
@@ -209,7 +211,7 @@ static void on_input(struct conn *conn, void *arg)
 	}
 	arena_fini(&a);
 	/* The server's request for a sign of life waits behind a long list, so a slow reader gives one unasked. The
-	 * answer also renews the registry's lease while pushes keep the pulse from asking. */
+	 * answer also revives the registry's lease while pushes keep the pulse from asking. */
 	if (c->offers_resume && (c->o.is_follower || c->o.syncs_registry) &&
 	    clock_mono_ms() > c->sent_ms + conn_daemon_patience() / 4)
 		(void)mupdate_client_send(c, "NOOP", NULL, 0, NULL, NULL, NULL);

@@ -601,7 +601,8 @@ void registry_sync_connected(void)
 		copy_age_unreachable(registry_age());
 		copy_age_compared(registry_age());
 	}
-	sync_state.is_connected = true;
+	/* The loss of a directory without a registry is no reason to wait. */
+	sync_state.is_connected = has_registry();
 	registry_set_state(has_registry() ? REGISTRY_LOADING : REGISTRY_CURRENT);
 	begin_round(NULL);
 }
@@ -621,11 +622,24 @@ void registry_sync_disconnected(bool is_down)
 }
 
 /* A running client renews its lease, or gives the connection up, within five quarters of its patience. So the lease
- * ends only if the process or its loop has been stalled, or if the answers are late. */
+ * ends only if the process or its loop has been stalled. */
+static uint64_t lease_end_from(uint64_t start_ms)
+{
+	return start_ms + conn_daemon_patience() * 3 / 2;
+}
+
 void registry_sync_answered(uint64_t sent_ms)
 {
 	registry_position_answered(sent_ms);
-	copy_age_renew_lease(registry_age(), sent_ms + conn_daemon_patience() * 3 / 2);
+	copy_age_renew_lease(registry_age(), lease_end_from(sent_ms));
+}
+
+/* A directory whose disk is stalled answers nothing that follows a write, but still pushes every change. */
+void registry_sync_heard(void)
+{
+	const uint64_t now_ms = clock_mono_ms();
+
+	copy_age_extend_lease(registry_age(), now_ms, lease_end_from(now_ms));
 }
 
 void registry_sync_stop(void)

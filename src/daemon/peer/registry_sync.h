@@ -13,6 +13,8 @@ void registry_sync_connected(void);
 void registry_sync_disconnected(bool is_down);
 /* The directory has answered a command that was sent at SENT_MS. */
 void registry_sync_answered(uint64_t sent_ms);
+/* The directory has sent something. */
+void registry_sync_heard(void);
 /* An untagged line whose word begins with XREG. */
 void registry_sync_pushed(const struct mupdate_line *line);
 

@@ -77,6 +77,18 @@ static void a_lease_outlasts_the_connection_but_not_a_freeze(void **state)
 	assert_false(copy_age_is_behind(&a, LEASE_END_MS));
 }
 
+static void input_extends_only_a_running_lease(void **state)
+{
+	struct copy_age a = { 0 };
+
+	make_current(&a);
+	copy_age_extend_lease(&a, LEASE_END_MS - 1, LEASE_END_MS + 10);
+	copy_age_renew_lease(&a, 5); /* a late answer */
+	assert_false(copy_age_is_behind(&a, LEASE_END_MS + 9));
+	copy_age_extend_lease(&a, LEASE_END_MS + 10, LEASE_END_MS + 20);
+	assert_true(copy_age_is_behind(&a, LEASE_END_MS + 10));
+}
+
 static void a_confirmed_change_is_owed_even_without_the_directory(void **state)
 {
 	struct copy_age a = { 0 };
@@ -97,6 +109,7 @@ int main(void)
 		cmocka_unit_test(a_start_waits_for_the_comparison_or_for_a_failure),
 		cmocka_unit_test(the_oldest_unstored_batch_counts),
 		cmocka_unit_test(a_lease_outlasts_the_connection_but_not_a_freeze),
+		cmocka_unit_test(input_extends_only_a_running_lease),
 		cmocka_unit_test(a_confirmed_change_is_owed_even_without_the_directory),
 	};
 

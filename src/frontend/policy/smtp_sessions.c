@@ -12,13 +12,19 @@
 #include "user_name.h"
 #include "web_session.h"
 
+/* Hashes of everything whose change ends a user's sessions. */
+struct smtp_credentials {
+	uint64_t secrets; /* 0: they cannot log in */
+	uint64_t account; /* 0: they have none yet */
+};
+
 /* A connection, or a user. */
 struct smtp_entry {
 	struct list by_use;
 	char *key;
-	uint64_t latest;      /* the number of the connection, or of the user's latest login */
-	uint64_t credentials; /* the user's at that login; 0: they were revoked */
-	uint64_t void_until;  /* the number of the user's last login with other credentials */
+	uint64_t latest;                     /* the number of the connection, or of the user's latest login */
+	struct smtp_credentials credentials; /* the user's at that login */
+	uint64_t void_until;                 /* the number of the user's last login with other credentials */
 };
 
 struct smtp_table {
@@ -73,8 +79,7 @@ static struct smtp_entry *provide_smtp_entry(struct smtp_table *t, struct bytes 
 	return e;
 }
 
-/* A hash of everything whose change ends USER's sessions. 0: they cannot log in. */
-static uint64_t read_smtp_credentials(const struct smtp_sessions *s, struct bytes user)
+static struct smtp_credentials read_smtp_credentials(const struct smtp_sessions *s, struct bytes user)
 {
 	struct registry_txn *t = registry_read();
 	struct buffer all = { 0 };
@@ -82,10 +87,11 @@ static uint64_t read_smtp_credentials(const struct smtp_sessions *s, struct byte
 	struct users_key key;
 	struct account a;
 	const bool has_account = login_account_find(t, s->config, user, &a);
-	uint64_t hash;
+	struct smtp_credentials c = { 0 };
 
 	if (has_account) {
-		buffer_addf(&all, "%s %s ", a.id, account_login_hash(t, &a));
+		c.account = map_hash(bytes_of(a.id)) | 1;
+		buffer_add_str(&all, account_login_hash(t, &a));
 		for (size_t i = 0; account_app_password(t, &a, i, &p); i++)
 			buffer_add_str(&all, p.hash);
 	}
@@ -93,10 +99,18 @@ static uint64_t read_smtp_credentials(const struct smtp_sessions *s, struct byte
 		buffer_add(&all, bytes_make(key.server, sizeof(key.server)));
 	buffer_add_u64le(&all, registry_number(registry_peek(t, LOGOUT_RECORDS, has_account ? bytes_of(a.name) : user),
 	                                       "before"));
-	hash = !has_account || account_check_enabled(&a, NULL) ? map_hash(buffer_bytes(&all)) | 1 : 0;
+	c.secrets = !has_account || account_check_enabled(&a, NULL) ? map_hash(buffer_bytes(&all)) | 1 : 0;
 	registry_end(&t);
 	buffer_fini(&all);
-	return hash;
+	return c;
+}
+
+/* Whether the logins of the user E still hold. A user of users_file may get their first account at any moment. */
+static bool confirm_smtp_credentials(struct smtp_entry *e, struct smtp_credentials now)
+{
+	if (e->credentials.account == 0)
+		e->credentials.account = now.account;
+	return now.secrets != 0 && e->credentials.secrets == now.secrets && e->credentials.account == now.account;
 }
 
 static struct buffer key_of_smtp_user(const struct smtp_sessions *s, struct bytes user)
@@ -116,13 +130,13 @@ void smtp_sessions_connect(struct smtp_sessions *s, struct bytes connection)
 
 void smtp_sessions_login(struct smtp_sessions *s, struct bytes user)
 {
-	const uint64_t credentials = read_smtp_credentials(s, user);
+	const struct smtp_credentials credentials = read_smtp_credentials(s, user);
 	struct buffer key = key_of_smtp_user(s, user);
 	struct smtp_entry *e;
 
 	(void)pthread_mutex_lock(&s->lock);
 	e = provide_smtp_entry(&s->users, buffer_bytes(&key));
-	if (e->credentials != credentials)
+	if (!confirm_smtp_credentials(e, credentials))
 		e->void_until = e->latest;
 	e->credentials = credentials;
 	e->latest = ++s->counter;
@@ -138,23 +152,22 @@ void smtp_sessions_end(struct smtp_sessions *s, struct bytes user)
 	(void)pthread_mutex_lock(&s->lock);
 	e = find_smtp_entry(&s->users, buffer_bytes(&key));
 	if (e != NULL)
-		e->credentials = 0;
+		e->credentials.secrets = 0;
 	(void)pthread_mutex_unlock(&s->lock);
 	buffer_fini(&key);
 }
 
 bool smtp_sessions_is_valid(struct smtp_sessions *s, struct bytes connection, struct bytes user)
 {
-	const uint64_t credentials = read_smtp_credentials(s, user);
+	const struct smtp_credentials credentials = read_smtp_credentials(s, user);
 	struct buffer key = key_of_smtp_user(s, user);
-	const struct smtp_entry *c, *u;
+	struct smtp_entry *c, *u;
 	bool is_valid;
 
 	(void)pthread_mutex_lock(&s->lock);
 	c = find_smtp_entry(&s->connections, connection);
 	u = find_smtp_entry(&s->users, buffer_bytes(&key));
-	is_valid = c != NULL && u != NULL && credentials != 0 && u->credentials == credentials &&
-	           c->latest > u->void_until;
+	is_valid = c != NULL && u != NULL && confirm_smtp_credentials(u, credentials) && c->latest > u->void_until;
 	(void)pthread_mutex_unlock(&s->lock);
 	buffer_fini(&key);
 	return is_valid;

@@ -10,6 +10,7 @@ from invitations import attendees, invite, sent_mail
 from jmap import message
 from managesieve import install
 from policy import PolicyCluster, Submission, ask_policy
+from registry import wait_for_copies
 from roost import PASSWORD, Murder, metric, reload, status, wait_for
 from sending import Sender
 
@@ -32,6 +33,17 @@ def senders(m):
 
 def warnings(m):
     return {p["subject"] for p in m.roost("status", "--json")["health"]["problems"] if p["kind"] == "sending_limited"}
+
+
+def test_a_session_outlasts_the_arrival_of_its_account(m):
+    name = m.new_name()
+    session = Submission(m.front, name)
+    m.admin(f"CREATE user/{name} backenda")
+    m.roost("user", "limit", name)  # the account exists
+    wait_for_copies(m)
+    assert session.send() == "sent"
+    m.roost("user", "delete", name)
+    assert session.send().startswith("421 ")
 
 
 def test_smtp_jmap_and_sieve_share_one_limit(m, new_sender):

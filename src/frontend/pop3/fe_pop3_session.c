@@ -240,7 +240,7 @@ static void logged_in(struct line_session *line)
 	s->is_own_login = login_is_own(fe->config, bytes_of(line->identity.authcid), bytes_of(line->identity.user));
 	s->user = line->identity.user;
 	line->identity.user = NULL;
-	if (!locations_is_ready(fe->locations)) {
+	if (!readiness_check(frontend_conditions, fe, GATE_CLIENTS)) {
 		line_session_log_out(line);
 		free(s->user);
 		s->user = NULL;

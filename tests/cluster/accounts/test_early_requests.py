@@ -1,4 +1,5 @@
 """Requests that arrive before a record has reached the registry, or before a daemon has its copy."""
+import contextlib
 import shutil
 import signal
 
@@ -70,7 +71,16 @@ def test_entries_follow_users_who_changed_while_their_server_was_down(site):
     wait_for(lambda: site.record("name/ann") and site.record("name/bob"), "the users have accounts")
     site.run("user", "rename", "ann", "cleo")
     site.run("user", "delete", "bob")
-    site.first.start()
+    with contextlib.ExitStack() as stack:
+        send_signal(site.mupdate.process.pid, signal.SIGSTOP)
+        try:
+            site.first.values["lease_ms"] = 6000  # a loop may stand still for ten leases
+            wait_for(site.first.start().has_started, "it has started")
+            stack.enter_context(stopped(site.first.process.pid, "loop-"))  # which would apply the changes
+        finally:
+            send_signal(site.mupdate.process.pid, signal.SIGCONT)
+        began = wait_for(lambda: (page := status(site.first))["role"] == "master" and page["keeps_accounts"] and page, "it serves")["uptime_s"]
+        wait_for(lambda: status(site.first)["uptime_s"] >= began + 2, "it has had time for the migration")
     wait_for(lambda: (site.record("site/metadata") or {}).get("migrated"), "the entries are in the registry")
     assert site.record("name/ann") is None and site.record("name/bob") is None
     assert "of ann" in must(site.login("cleo"), GET)[0]

@@ -34,6 +34,9 @@ bool dir_accounts_has_owner(struct directory *d, const struct job *job);
 bool dir_accounts_awaits_target(struct directory *d, struct bytes mailbox, struct bytes id);
 /* Whether INBOX is that of an active account whose home is SERVER. */
 bool dir_accounts_is_home(struct directory *d, struct bytes inbox, struct bytes server);
+/* The home of the active account that INBOX belongs to, unless that is SERVER or an open job may have changed it.
+ * Otherwise NULL. */
+const struct server *dir_accounts_other_home(struct directory *d, struct bytes inbox, struct bytes server);
 /* A job was refused, so the server will rename the INBOX FROM to TO itself, or delete it if TO is empty. */
 void dir_accounts_expect(struct directory *d, struct bytes from, struct bytes to);
 

@@ -222,6 +222,20 @@ bool dir_accounts_is_home(struct directory *d, struct bytes inbox, struct bytes 
 	return home != NULL && location_same_server(bytes_of(home->name), server);
 }
 
+const struct server *dir_accounts_other_home(struct directory *d, struct bytes inbox, struct bytes server)
+{
+	struct registry_txn *t = registry_read();
+	struct buffer user = { 0 };
+	struct job job;
+	const bool is_busy = inbox_owner(inbox, &user) && job_log_find_by_user(t, buffer_bytes(&user), &job);
+	const struct server *home;
+
+	buffer_fini(&user);
+	registry_end(&t);
+	home = is_busy ? NULL : find_home_server(d, inbox);
+	return home != NULL && !location_same_server(bytes_of(home->name), server) ? home : NULL;
+}
+
 const struct server *dir_accounts_awaited_home(struct directory *d, struct bytes inbox)
 {
 	const struct server *home = find_home_server(d, inbox);

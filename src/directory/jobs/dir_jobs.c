@@ -179,13 +179,18 @@ static bool is_root(struct bytes name)
 	       bytes_find(name, '\0') == name.n;
 }
 
-/* The server of the INBOX ROOT, if that is not the server of the member S; else NULL. */
-static const char *other_server_of(struct dir_session *s, struct bytes root)
+/* The server of JOB's INBOX, if that is not the server of the member S; else NULL. An old copy of the directory may
+ * list the INBOX at a former server, so a deletion also needs the account's home. */
+static const char *other_server_of(struct dir_session *s, const struct job *job)
 {
+	const struct bytes root = job->from;
+	const struct server *home = s->has_joined && job->to.n == 0
+	                                    ? dir_accounts_other_home(s->dir, root, bytes_of(s->server))
+	                                    : NULL;
 	struct fault why;
 	struct record record;
 	struct kv_txn *t = s->has_joined ? kv_read(s->dir->kv, &why) : NULL;
-	const char *server = NULL;
+	const char *server = home != NULL ? home->name : NULL;
 
 	if (t != NULL && record_get(t, root, &record) == KV_OK && record.state == RECORD_ACTIVE &&
 	    !location_same_server(location_of(record.location).server, bytes_of(s->server)))
@@ -199,7 +204,7 @@ static const char *refusal(struct dir_session *s, const struct job *job)
 {
 	struct directory *d = s->dir;
 	const struct server *home = dir_accounts_awaited_home(d, job->from);
-	const char *other = other_server_of(s, job->from);
+	const char *other = other_server_of(s, job);
 	bool is_ok = true, is_elsewhere = false;
 
 	if (map_get(&d->jobs.open, job->from) != NULL)

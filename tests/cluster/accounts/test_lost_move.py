@@ -149,3 +149,10 @@ def test_a_freeze_waits_for_a_change_whose_pages_are_being_loaded(site):
         assert copier.is_unanswered() and site.source.is_unanswered()
     assert "XFROZEN" in site.source.until("f")[1]
     assert "MESSAGES 2" in must(site.source, "STATUS user/fred (MESSAGES)")[0]
+
+
+def test_a_former_server_cannot_delete_a_user_whom_an_old_record_lists_there(site):
+    """The record is what an old copy of the directory has until that server has reported."""
+    Mupdate(site.m, "admin").ok("ACTIVATE", "user.fred", "backendb!default", "fred\tlrswipkxtecdan\t")
+    assert "this is an old copy" in site.target.do("XUSER", "user.fred", "", "")[1]
+    assert site.account("fred")["state"] == "active"

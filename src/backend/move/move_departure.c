@@ -169,7 +169,7 @@ static enum departure_reply on_target_step(struct move_departure *d, const struc
 	if (d->is_over || d->is_restored)
 		return DEPARTURE_NO_JOB;
 	if (e->kind == DEPARTURE_RELEASE) {
-		if (e->client == 0 || e->client == d->holder)
+		if (e->client == d->holder)
 			d->holder = 0;
 		return DEPARTURE_GRANTED;
 	}

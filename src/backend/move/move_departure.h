@@ -55,7 +55,7 @@ enum departure_event_kind {
 	DEPARTURE_READ,    /* CLIENT, ATTEMPT */
 	DEPARTURE_FREEZE,  /* CLIENT, ATTEMPT, MAY_FREEZE */
 	DEPARTURE_CONFIRM, /* CLIENT, ATTEMPT: the target is about to be told that the tree is frozen */
-	DEPARTURE_RELEASE, /* CLIENT, or 0 for any: it will not commit */
+	DEPARTURE_RELEASE, /* CLIENT: it will not commit */
 
 	/* From this member. */
 	DEPARTURE_RESTORE,     /* ATTEMPT: the previous process had frozen the tree. Only as the first event */

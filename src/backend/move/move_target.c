@@ -313,7 +313,7 @@ static void free_attempt(struct arriving *a)
 void arriving_step(struct arriving *a, struct arrival_event event)
 {
 	const bool was_congested = move_arrival_is_congested(&a->arrival);
-	struct arrival_actions actions;
+	struct arrival_actions actions = { .count = 0 };
 
 	event.now_ms = clock_mono_ms();
 	event.may_serve = backend_may_serve(a->backend);

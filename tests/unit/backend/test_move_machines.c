@@ -878,9 +878,45 @@ static void no_acknowledged_write_is_lost_and_every_move_ends(void **state)
 	assert_true(seen.restored_freezes > 0 && seen.reported_commits > 0);
 }
 
+/* The one action that EVENT causes; -1 if there is none. */
+static int action_after(struct move_departure *d, struct departure_event event)
+{
+	struct departure_actions actions = { .count = 0 };
+
+	move_departure_step(d, &event, &actions);
+	assert_true(actions.count <= 1);
+	return actions.count == 0 ? -1 : (int)actions.of[0];
+}
+
+static void a_new_master_that_has_missed_the_old_root_asks_whose_name_it_is(void **state)
+{
+	const struct departure_event commit = { .kind = DEPARTURE_JOB_OPEN, .attempt = 1, .is_moved = true };
+
+	for (int is_reused = 0; is_reused < 2; is_reused++) {
+		const struct departure_event answer = { .kind = DEPARTURE_THAW_ANSWERED,
+			                                .root_id = 7,
+			                                .answer = is_reused ? DEPARTURE_NOT_ELSEWHERE
+			                                                    : DEPARTURE_ELSEWHERE };
+		struct departure_event tick = { .kind = DEPARTURE_TICK, .now_ms = 1000, .root_id = 7 };
+		struct move_departure d = { .is_local = false };
+
+		assert_int_equal(action_after(&d, commit), DEPARTURE_DO_LEAVE);
+		assert_int_equal(action_after(&d, (struct departure_event){ .kind = DEPARTURE_JOB_OVER }), -1);
+		assert_int_equal(action_after(&d, tick), -1);
+		tick.may_serve = true;
+		assert_int_equal(action_after(&d, tick), DEPARTURE_DO_ASK_THAW);
+		assert_int_equal(action_after(&d, answer), is_reused ? DEPARTURE_DO_END : -1);
+		if (!is_reused)
+			assert_int_equal(action_after(&d, tick), -1);
+	}
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(no_acknowledged_write_is_lost_and_every_move_ends) };
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(no_acknowledged_write_is_lost_and_every_move_ends),
+		cmocka_unit_test(a_new_master_that_has_missed_the_old_root_asks_whose_name_it_is),
+	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

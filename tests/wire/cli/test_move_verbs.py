@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from moving import Moving
+from relay import Relay
 from roost import ROOST, wait_for
 from tools import write_admin_config
 
@@ -22,9 +23,9 @@ def moving():
 class Tool:
     """`roost WORDS` of an administrator."""
 
-    def __init__(self, moving, *words):
+    def __init__(self, moving, *words, port=None):
         config = moving.m.dir + "/cli.conf"
-        write_admin_config(config, moving.m.mupdate_port)
+        write_admin_config(config, port or moving.m.mupdate_port)
         self.moving = moving
         self.process = subprocess.Popen([ROOST, *words, "-C", config], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
@@ -45,6 +46,21 @@ def servers(moving):
     """How many mailboxes each has."""
     lines = moving.admin.ok("LIST")
     return {s: sum(f'"{s}!default"' in line for line in lines) for s in ("backenda", "backendb", "backendc")}
+
+
+def test_the_end_of_an_earlier_move_is_not_taken_for_that_of_the_command(moving):
+    moving.a.ok("ACTIVATE", "user.fred", "backenda!default", "")
+    earlier, line = moving.begin(), Relay(moving.m.mupdate_port)
+    line.hold(b" XUSER ")
+    tool = Tool(moving, "user", "move", "fred", "backendb", port=line.port)
+    wait_for(lambda: line.holds, "the command asks for its move")
+    moving.admin.ok("XUSERDONE", "user.fred", earlier, "")
+    line.hold(None)
+    wait_for(moving.moves, "the second move has begun")
+    moving.carry_out()
+    status, out, err = tool.end()
+    line.close()
+    assert status == 0 and "user.fred is on backendb" in out, err
 
 
 def test_user_is_moved_and_waited_for(moving):

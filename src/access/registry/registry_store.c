@@ -26,6 +26,8 @@ static const char *const tables[T_COUNT] = { "records", "buckets", "numbers" };
 #define RECENT BYTES_LIT("v") /* begins the keys of that index: then the version, big-endian, and the record's key */
 /* Mupdate servers that share an etcd do not commit in the order of their versions. */
 #define RECENT_MARGIN_US 2000000
+/* A trial write fits into the file's free pages, so it would also succeed on a full disk or in a full map. */
+#define TRIAL_ROOM (512u << 10)
 /* LMDB extends a reader's map to the size of the data. This leaves room for the data to grow afterwards. */
 #define READER_MAP_SIZE ((size_t)16 << 30)
 
@@ -206,9 +208,11 @@ void registry_store_set_complete(struct kv_txn *t)
 bool registry_store_try_write(struct kv *kv)
 {
 	struct fault why;
-	struct kv_txn *t = kv_write(kv, &why);
+	struct kv_txn *t;
+	uint64_t used, room;
 
-	if (t == NULL)
+	kv_estimate(kv, &used, &room);
+	if (room < TRIAL_ROOM || (t = kv_write(kv, &why)) == NULL)
 		return false;
 	put_number(t, LAST_ERASURE, registry_store_last_erasure(t));
 	return kv_commit(&t, &why);

@@ -45,7 +45,7 @@ bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer 
 uint64_t registry_store_highest(struct kv_txn *t);
 bool registry_store_is_complete(struct kv_txn *t);
 void registry_store_set_complete(struct kv_txn *t);
-/* Whether a commit that changes no value succeeds. No transaction of this thread is open. */
+/* Whether the file can grow, and a commit that changes no value succeeds. No transaction of this thread is open. */
 bool registry_store_try_write(struct kv *kv);
 /* The version of REGISTRY_ERASURE_KEY, and the one for which the file was erased last. */
 uint64_t registry_store_wanted_erasure(struct kv_txn *t);

@@ -385,6 +385,18 @@ static void a_list_of_an_old_copy_has_the_highest_versions(void **state)
 	}
 }
 
+static void a_trial_write_needs_room_for_real_ones(void **state)
+{
+	struct buffer batch = { 0 };
+
+	assert_true(registry_store_try_write(copy));
+	for (unsigned i = 0; i < 6; i++)
+		buffer_addf(&batch, "k/%u\t1\t{\"text\":\"%0100000u\"}\n", i, i);
+	assert_int_equal(merge(buffer_bytes(&batch)), batch.n);
+	assert_false(registry_store_try_write(copy));
+	buffer_fini(&batch);
+}
+
 #define WITH_COPY(test) cmocka_unit_test_setup_teardown(test, open_copy, close_copy)
 
 int main(void)
@@ -396,6 +408,7 @@ int main(void)
 		WITH_COPY(an_update_depends_on_what_it_gets),
 		WITH_COPY(a_damaged_record_fails_the_update),
 		WITH_COPY(text_cannot_add_a_line),
+		WITH_COPY(a_trial_write_needs_room_for_real_ones),
 		WITH_COPY(each_use_needs_its_own_age),
 		WITH_COPY(a_list_of_an_old_copy_has_the_highest_versions),
 		WITH_COPY(only_one_creation_gets_a_name),

@@ -6,6 +6,7 @@ import pytest
 import damage
 import sync_peer as sync
 from pop3 import Pop3
+from registry import wait_until_journaled
 from repair import Pair, bodies
 from roost import http, status, wait_for
 from sync_peer import SyncPeer
@@ -113,9 +114,9 @@ def test_what_comes_for_mending_is_not_believed():
     try:
         p.mupdate.start()
         p.first.start()
-        wait_for(lambda: p.imap("admin"), "the master serves").logout()
-        wait_for(lambda: status(p.first)["keeps_accounts"], "the cluster keeps accounts")
+        p.wait_until_ready()
         p.create_user("fred")
+        wait_until_journaled(p, p.first, "fred")  # the journal is compared below
         c = p.fill(bodies(7))
         lsns = [damage.lsn_of(p.first, text) for text in bodies(7)]
         lsn = lsns[-1]

@@ -10,6 +10,7 @@
 #include "sandbox.h"
 #include "schedule.h"
 
+#include <fcntl.h>
 #include <getopt.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -27,7 +28,7 @@ struct options {
 	uint64_t seed, limit_s;
 	int slot;
 	FILE *report;
-	const char *keep;
+	int keep; /* a directory, or -1 */
 };
 
 static uint64_t parse_number(const char *text)
@@ -49,6 +50,15 @@ static FILE *create_output(const char *path)
 	return out;
 }
 
+static int open_directory(const char *path)
+{
+	const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd < 0)
+		die(EXIT_USAGE, "cannot open %s:", path);
+	return fd;
+}
+
 static struct options parse_options(int argc, char **argv)
 {
 	static const struct option known[] = {
@@ -57,7 +67,7 @@ static struct options parse_options(int argc, char **argv)
 		{ "trace", required_argument, NULL, 't' }, { "report", required_argument, NULL, 'r' },
 		{ "keep", required_argument, NULL, 'k' },  { NULL, 0, NULL, 0 },
 	};
-	struct options o = { .seed = 1, .limit_s = DEFAULT_LIMIT_S, .slot = -1 };
+	struct options o = { .seed = 1, .limit_s = DEFAULT_LIMIT_S, .slot = -1, .keep = -1 };
 	const char *problem;
 
 	for (int c; (c = getopt_long(argc, argv, "+", known, NULL)) != -1;) {
@@ -72,7 +82,7 @@ static struct options parse_options(int argc, char **argv)
 		else if (c == 'r')
 			o.report = create_output(optarg);
 		else if (c == 'k')
-			o.keep = optarg;
+			o.keep = open_directory(optarg);
 		else if (c != 'f')
 			die(EXIT_USAGE, USAGE);
 		else if ((problem = faults_add(optarg)) != NULL)
@@ -137,7 +147,7 @@ int main(int argc, char **argv)
 	}
 	if (fflush(NULL) != 0)
 		die(EXIT_BROKEN, "cannot write the trace or the report:");
-	if (o.keep != NULL && code != 0)
+	if (o.keep >= 0 && code != 0)
 		sandbox_keep_files(o.keep);
 	return code;
 }

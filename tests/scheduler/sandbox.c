@@ -179,14 +179,15 @@ void sandbox_set_next_pid(pid_t pid)
 	write_setting("/proc/sys/kernel/ns_last_pid", number);
 }
 
-void sandbox_keep_files(const char *directory)
+void sandbox_keep_files(int directory)
 {
 	const pid_t child = fork();
 
 	if (child == 0) {
-		execlp("cp", "cp", "-r", "--sparse=always", SANDBOX_TMPDIR "/.", directory, (char *)NULL);
+		if (fchdir(directory) == 0)
+			execlp("cp", "cp", "-r", "--sparse=always", SANDBOX_TMPDIR "/.", ".", (char *)NULL);
 		_exit(127);
 	}
 	if (exit_code_of(child) != 0)
-		fprintf(stderr, "scheduler: not all files were copied to %s\n", directory);
+		fputs("scheduler: not all files of the run could be kept\n", stderr);
 }

@@ -15,7 +15,7 @@ void sandbox_enter(int slot);
 
 void sandbox_set_next_pid(pid_t pid);
 
-/* Copies the temporary directory's content into DIRECTORY, which is outside. */
-void sandbox_keep_files(const char *directory);
+/* Copies the temporary directory's content into DIRECTORY, which was opened before sandbox_enter(). */
+void sandbox_keep_files(int directory);
 
 #endif

@@ -90,7 +90,7 @@ class Wire:
 
 
 class Pipeline:
-    """One session of the user NAME. A subclass has the port's name as `service`, a pattern for its `notice`, prepare(wire), script() and check(answers)."""
+    """One connection for the user NAME. A subclass has the port's name as `service`, a pattern for its `notice`, prepare(wire), script() and check(answers)."""
 
     def __init__(self, story, name, daemon, layer, rng):
         self.story, self.name, self.daemon, self.layer, self.rng = story, name, daemon, layer, rng

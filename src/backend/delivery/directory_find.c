@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "filter.h"
 #include "role.h"
 #include "roster_query.h"
 
@@ -11,4 +12,10 @@ bool directory_find_is_certain(const struct backend *b, const struct member_dire
 	assert(r->verb == MEMBER_FIND);
 	return r->outcome == MUPDATE_OUTCOME_OK &&
 	       (r->is_found || !roster_awaits_other_server(b->role->roster, bytes_of(b->server)));
+}
+
+bool directory_find_settles(const struct backend *b, const struct member_directory_request *r,
+                            const struct absent_mailbox *a)
+{
+	return a->is_own ? r->outcome == MUPDATE_OUTCOME_OK : directory_find_is_certain(b, r);
 }

@@ -39,7 +39,7 @@ static void absent_call_found(void *arg)
 	struct absent_call *c = arg;
 	struct member_directory_request *r = &c->request;
 
-	c->is_unavailable = !directory_find_is_certain(c->call.outbox->backend, r);
+	c->is_unavailable = !directory_find_settles(c->call.outbox->backend, r, c->absent);
 	c->absent->state = r->is_found ? ABSENT_ELSEWHERE : ABSENT_NOWHERE;
 	c->absent->acl = arena_copy(c->filter->kept, buffer_bytes(&r->found_acl));
 	buffer_fini(&r->found_name);

@@ -21,6 +21,7 @@ struct mailbox_op;
 struct absent_mailbox {
 	struct absent_mailbox *next;
 	struct bytes name; /* internal */
+	bool is_own;       /* it is below the INBOX of the script's owner, which is on this server */
 	enum {
 		ABSENT_TO_ASK,    /* wanted: what the directory says */
 		ABSENT_ELSEWHERE, /* with ACL */

@@ -43,6 +43,7 @@ static struct absent_mailbox *note_absent(struct filter *f, struct bytes interna
 	a = arena_alloc(f->kept, sizeof(*a));
 	*a = (struct absent_mailbox){ .next = f->absent,
 		                      .name = arena_copy(f->kept, internal),
+		                      .is_own = names_is_below(internal, f->decision.inbox),
 		                      .state = ABSENT_TO_ASK };
 	f->absent_count++;
 	return f->absent = a;

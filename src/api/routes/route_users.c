@@ -4,7 +4,6 @@
 #include "account_login.h"
 #include "api_names.h"
 #include "cluster_common.h"
-#include "confirmation.h"
 #include "password_hash.h"
 #include "route_values.h"
 #include "user_checks.h"
@@ -94,14 +93,10 @@ static json_t *remove_user(struct api_call *call)
 static json_t *delete_user(struct api_call *call)
 {
 	struct account a;
-	struct fault why;
 
 	if (account_by_name(call->registry, call->config, bytes_of(api_text(call, "user")), &a))
 		return remove_user(call);
-	/* This may repeat a deletion that another frontend had not confirmed. */
-	confirmation_begin(CONFIRM_REVOCATION);
-	registry_remote_wait_once(call->config);
-	return confirmation_end(&why) ? json_object() : api_fail_with(call, &why);
+	return user_check_revocation_confirmed(call) ? json_object() : NULL;
 }
 
 static json_t *get_user_usage(struct api_call *call)

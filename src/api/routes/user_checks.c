@@ -5,6 +5,7 @@
 
 #include "api_names.h"
 #include "cmd_user.h"
+#include "confirmation.h"
 #include "domain.h"
 #include "password_hash.h"
 #include "policy.h"
@@ -118,4 +119,13 @@ bool user_read_password(struct api_call *call, const json_t *input, const char *
 	*hash_r = hash.n > 0 ? registry_copy(call->registry, buffer_bytes(&hash)) : NULL;
 	buffer_fini(&hash);
 	return ok || route_refuse(call, 422, &why);
+}
+
+bool user_check_revocation_confirmed(struct api_call *call)
+{
+	struct fault why;
+
+	confirmation_begin(CONFIRM_REVOCATION);
+	registry_remote_wait_once(call->config);
+	return confirmation_end(&why) || api_fail_with(call, &why);
 }

@@ -25,6 +25,8 @@ bool user_check_new_name(struct api_call *call, const char *name);
 bool user_check_not_in_file(struct api_call *call, const char *name);
 /* Copy a login that NAME has in users_file into the cluster. The line is then void at all frontends. */
 bool user_import_file_login(struct api_call *call, const char *name);
+/* For a repeated request that finds its work done: no frontend may still accept the old login. */
+bool user_check_revocation_confirmed(struct api_call *call);
 /* Set *HASH_R to the hash for the member `password` or `password_hash` of INPUT, or to NULL if it has neither. */
 bool user_read_password(struct api_call *call, const json_t *input, const char **hash_r);
 

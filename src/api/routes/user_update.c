@@ -166,7 +166,9 @@ json_t *user_update(struct api_call *call)
 
 	/* Only a retry gets here without an account. Its earlier attempt may have renamed the user. */
 	if (!account_by_name(call->registry, call->config, bytes_of(u.user), &a))
-		return api_user(call, name != NULL ? name : u.user) != NULL ? user_view_detail(call, name) : NULL;
+		return api_user(call, name != NULL ? name : u.user) != NULL && user_check_revocation_confirmed(call)
+		               ? user_view_detail(call, name)
+		               : NULL;
 	if (!check_update(&u, &a) || !apply_update(&u))
 		return NULL;
 	return user_view_detail(call, u.new_name != NULL ? u.new_name : u.user);

@@ -79,6 +79,18 @@ static bool store_hash(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
+/* It also waits if the hash is stored already, as when an unconfirmed command is repeated. */
+static bool change_in_cluster(struct password_change *c, struct fault *why)
+{
+	struct registry_remote *r = registry_remote_open(c->config, NULL, why);
+	const bool ok = r != NULL && registry_remote_run(r, store_hash, c, why);
+
+	if (ok)
+		confirmation_await(r, c->config);
+	registry_remote_close(&r);
+	return ok;
+}
+
 static bool release_hold(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct password_change *c = arg;
@@ -92,8 +104,7 @@ static bool release_hold(void *arg, struct registry_txn *t, struct fault *why)
 static bool change_with_cluster(struct password_change *c, struct fault *why)
 {
 	if (c->is_for_cluster) {
-		if (!password_prompt_hash(c->config, c->reads_hash, &c->hash, why) ||
-		    !registry_remote_once(c->config, store_hash, c, why))
+		if (!password_prompt_hash(c->config, c->reads_hash, &c->hash, why) || !change_in_cluster(c, why))
 			return false;
 		if (!confirmation_has_failed())
 			(void)fprintf(stderr, "The password of %s was changed in the cluster.\n", c->name);

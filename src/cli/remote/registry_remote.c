@@ -414,6 +414,12 @@ bool registry_remote_once(const struct config *config, registry_update_fn *fn, v
 	return ok;
 }
 
+/* Such a directory may refuse all updates, because it has no daemon's copy to compare with. */
+static bool serves_daemons_without_registry(struct registry_remote *r)
+{
+	return call(r, "XREGOPEN", NULL, 0, NULL) && bytes_equal_str(buffer_bytes(&r->text), "no");
+}
+
 bool registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why)
 {
 	struct registry_remote *r = connect_remote(config, why);
@@ -421,7 +427,8 @@ bool registry_remote_try(const struct config *config, registry_update_fn *fn, vo
 
 	if (r == NULL)
 		return false;
-	ok = mupdate_client_level(r->client) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why);
+	ok = mupdate_client_level(r->client) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why) ||
+	     serves_daemons_without_registry(r);
 	registry_remote_close(&r);
 	return ok;
 }

@@ -29,8 +29,8 @@ bool registry_remote_run_all(struct registry_remote *r, registry_update_fn *fn, 
 /* Ask whether the directory lists USER's INBOX. False with WHY: it has not answered. */
 bool registry_remote_find_inbox(struct registry_remote *r, const struct config *config, struct bytes user,
                                 bool *exists_r, struct fault *why);
-/* As registry_remote_once(), for optional work. It does not wait until accounts are kept, and does nothing if the
- * directory has no registry. */
+/* As registry_remote_once(), for optional work. It does not wait until accounts are kept, and may do nothing if the
+ * directory or a daemon is of a release without a registry. */
 bool registry_remote_try(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
 /* As registry_remote_once(), for an update that nobody waits for. It fails quickly if the directory is down, and does
  * nothing if the directory has no registry. */

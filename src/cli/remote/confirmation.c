@@ -101,8 +101,9 @@ static void judge_silent(struct confirmation_verdict *v, enum confirmation_need 
 		allow_rounds(v, FRONTEND_WAIT_MS);
 }
 
-static void judge_absent(struct confirmation_verdict *v, enum confirmation_need need,
-                         const struct confirmation_line *daemon)
+/* IF_RUNNING describes the daemon if it responds. */
+static void judge_by_probe(struct confirmation_verdict *v, enum confirmation_need need,
+                           const struct confirmation_line *daemon, const char *if_running)
 {
 	const bool is_critical = need == CONFIRM_REVOCATION && daemon->server.n == 0;
 	char *address = bytes_to_str(daemon->address);
@@ -113,7 +114,7 @@ static void judge_absent(struct confirmation_verdict *v, enum confirmation_need 
 		return;
 	test_reached("confirmation.absent");
 	if (result == NET_PROBE_RESPONDS)
-		add_clause(v, is_critical, daemon, "runs without a connection to the mupdate server");
+		add_clause(v, is_critical, daemon, if_running);
 	else
 		add_clause(v, false, daemon, "is down or cannot be reached");
 	/* It may be about to connect, as after a restart of the directory. */
@@ -121,17 +122,37 @@ static void judge_absent(struct confirmation_verdict *v, enum confirmation_need 
 		allow_rounds(v, is_critical ? FRONTEND_WAIT_MS : BRIEF_WAIT_MS);
 }
 
-static void judge_daemons(struct confirmation_verdict *v, enum confirmation_need need, struct bytes lines)
+/* A probe would then reach the other daemon, as after a frontend was renamed or replaced. */
+static bool is_address_reused(struct bytes lines, const struct confirmation_line *daemon)
+{
+	struct confirmation_line other;
+
+	while (daemon->address.n > 0 && confirmation_line_next(&lines, &other)) {
+		if (other.state != CONFIRMATION_ABSENT && bytes_equal(other.address, daemon->address))
+			return true;
+	}
+	return false;
+}
+
+/* HAS_ALL_ANSWERS: no server of mupdate_server has failed to answer, so asking again reveals no more. */
+static void judge_daemons(struct confirmation_verdict *v, enum confirmation_need need, struct bytes lines,
+                          bool has_all_answers)
 {
 	struct confirmation_line daemon;
 
-	while (confirmation_line_next(&lines, &daemon)) {
+	for (struct bytes rest = lines; confirmation_line_next(&rest, &daemon);) {
 		if (daemon.state == CONFIRMATION_SILENT)
 			judge_silent(v, need, &daemon);
-		else if (daemon.state == CONFIRMATION_ELSEWHERE && need != CONFIRM_BRIEFLY)
+		else if (daemon.state == CONFIRMATION_STORED || need == CONFIRM_BRIEFLY)
+			continue;
+		else if (daemon.state == CONFIRMATION_ELSEWHERE && has_all_answers)
 			add_clause(v, false, &daemon, "uses a mupdate server that this command cannot reach");
-		else if (daemon.state == CONFIRMATION_ABSENT && need != CONFIRM_BRIEFLY)
-			judge_absent(v, need, &daemon);
+		else if (daemon.state == CONFIRMATION_ELSEWHERE)
+			judge_by_probe(v, need, &daemon, "uses another mupdate server, which has not confirmed it");
+		else if (is_address_reused(lines, &daemon))
+			add_clause(v, false, &daemon, "is not connected, and another daemon has its address");
+		else
+			judge_by_probe(v, need, &daemon, "runs without a connection to the mupdate server");
 	}
 }
 
@@ -176,19 +197,22 @@ static void merge_answer(struct buffer *lines, struct bytes other)
 	*lines = merged;
 }
 
-static void ask_server(const struct config *config, struct bytes server, uint64_t wait_ms, struct buffer *lines)
+/* False: it has not answered, or a daemon that it does not name has not. */
+static bool ask_server(const struct config *config, struct bytes server, uint64_t wait_ms, struct buffer *lines)
 {
 	char *address = bytes_to_str(server);
 	struct buffer packed = { 0 }, other = { 0 };
 	struct registry_remote *r;
 	struct config *only;
+	enum daemons_answer answer;
 	uint64_t position;
 
 	config_pack_setting("mupdate_server", address, &packed);
 	config_pack(config, &packed);
 	only = config_unpack(buffer_bytes(&packed), config_path(config));
 	r = registry_remote_open_current(only);
-	if (r != NULL && registry_remote_ask_daemons(r, wait_ms, &position, &other, NULL) == DAEMONS_LISTED)
+	answer = r != NULL ? registry_remote_ask_daemons(r, wait_ms, &position, &other, NULL) : DAEMONS_NOT_ASKED;
+	if (answer == DAEMONS_LISTED)
 		merge_answer(lines, buffer_bytes(&other));
 	registry_remote_close(&r);
 	config_free(&only);
@@ -196,19 +220,23 @@ static void ask_server(const struct config *config, struct bytes server, uint64_
 	buffer_fini(&packed);
 	buffer_fini(&other);
 	free(address);
+	return answer == DAEMONS_LISTED || answer == DAEMONS_CONFIRMED;
 }
 
-/* The server that has answered is usually the first, so the search begins with the last. */
-static void ask_other_servers(const struct config *config, uint64_t wait_ms, struct buffer *lines)
+/* The server that has answered is usually the first, so the search begins with the last. Returns whether all that
+ * were asked have answered. */
+static bool ask_other_servers(const struct config *config, uint64_t wait_ms, struct buffer *lines)
 {
 	struct bytes server;
 	size_t count = 0;
+	bool ok = true;
 
 	while (config_word(config, "mupdate_server", count, &server))
 		count++;
 	while (count > 0 && has_daemon_elsewhere(buffer_bytes(lines)) &&
 	       config_word(config, "mupdate_server", --count, &server))
-		ask_server(config, server, wait_ms, lines);
+		ok = ask_server(config, server, wait_ms, lines) && ok;
+	return ok;
 }
 
 /* Rounds. */
@@ -225,11 +253,12 @@ static struct confirmation_verdict run_round(struct registry_remote *r, const st
 	struct confirmation_verdict v = { 0 };
 	struct buffer lines = { 0 };
 	struct fault why;
+	bool has_all_answers;
 
 	switch (registry_remote_ask_daemons(r, wait_ms, &v.position, &lines, &why)) {
 	case DAEMONS_LISTED:
-		ask_other_servers(config, wait_ms, &lines);
-		judge_daemons(&v, need, buffer_bytes(&lines));
+		has_all_answers = ask_other_servers(config, wait_ms, &lines);
+		judge_daemons(&v, need, buffer_bytes(&lines), has_all_answers);
 		break;
 	case DAEMONS_CONFIRMED:
 		break;

@@ -60,12 +60,22 @@ static void print_session(void *arg, struct bytes line)
 	arena_fini(&a);
 }
 
-/* A frontend keeps its sessions when it loses its connection to the directory. */
-static bool may_be_asked(const struct cluster_node *f)
+/* Nothing is known of a frontend whose address now leads to another. */
+static enum net_probe_result probe_frontend(const struct cluster *c, const struct cluster_node *f)
 {
 	const enum service service = f->at.at[SERVICE_IMAP][0] != '\0' ? SERVICE_IMAP : SERVICE_IMAPS;
-	const enum net_probe_result result = f->is_up ? NET_PROBE_RESPONDS
-	                                              : net_probe(f->at.at[service], FRONTEND_PROBE_MS);
+
+	for (size_t i = 0; i < c->front_count; i++) {
+		if (c->fronts[i].is_up && services_same(&c->fronts[i].at, &f->at, service))
+			return NET_PROBE_UNREACHABLE;
+	}
+	return net_probe(f->at.at[service], FRONTEND_PROBE_MS);
+}
+
+/* A frontend keeps its sessions when it loses its connection to the directory. */
+static bool may_be_asked(const struct cluster *c, const struct cluster_node *f)
+{
+	const enum net_probe_result result = f->is_up ? NET_PROBE_RESPONDS : probe_frontend(c, f);
 
 	if (result == NET_PROBE_UNREACHABLE || result == NET_PROBE_SILENT)
 		(void)fprintf(stderr,
@@ -90,7 +100,7 @@ static int ask_frontends(const struct args *a, const char *command)
 		const struct cluster_node *f = &c.fronts[i];
 
 		l.frontend = f->name;
-		if (!may_be_asked(f) || imap_admin_run(config, &f->at, command, ASK_MS, print_session, &l, &why))
+		if (!may_be_asked(&c, f) || imap_admin_run(config, &f->at, command, ASK_MS, print_session, &l, &why))
 			continue;
 		why.kind = FAULT_TRANSIENT; /* a frontend of an earlier release refuses the API's account */
 		(void)fault_context(&why, "the sessions at %s cannot be reached", f->name);

@@ -12,6 +12,7 @@
 #include "clock.h"
 #include "confirmation_line.h"
 #include "dir_registry.h"
+#include "net_address.h"
 #include "test_points.h"
 #include "user_name.h"
 
@@ -47,14 +48,20 @@ static bool owes_answer(const struct dir_session *s, const struct confirm_wait *
 	return s->registry_asked >= w->number && s->registry_acked < w->number;
 }
 
-/* The mupdate server stores the addresses of frontends, but not those of members. */
+/* The mupdate server stores the addresses of frontends, but not those of members. A command on another host would
+ * take a refusal at its own loopback address for a stopped daemon. */
 static struct bytes address_to_probe(const struct node *n)
 {
+	struct bytes first = BYTES_NONE;
+
 	for (size_t i = 0; i < SERVICE_COUNT; i++) {
-		if (n->at.at[i][0] != '\0')
-			return bytes_of(n->at.at[i]);
+		const struct bytes address = bytes_of(n->at.at[i]);
+
+		if (address.n > 0 && !net_address_is_loopback(address))
+			return address;
+		first = first.n > 0 ? first : address;
 	}
-	return BYTES_NONE;
+	return first;
 }
 
 /* A replica serves nobody, so it matters only while it is connected. */

@@ -2,6 +2,7 @@
 not confirmed it. A missing answer is never reported as "no"."""
 import concurrent.futures
 import contextlib
+import json
 import signal
 import socket
 import subprocess
@@ -12,13 +13,13 @@ import registry
 import threads
 from api import Api, basic
 from etcd import At
-from fixtures import directories_on_etcd, own_murder, single_etcd  # noqa: F401
+from fixtures import directories_on_etcd, own_directory, own_murder, single_etcd  # noqa: F401
 from imap_commands import messages, must
 from local import Lmtp
 from managesieve import install
-from mupdate import Mupdate, heard, serves
+from mupdate import Directory, Mupdate, heard, serves
 from relay import Relay
-from roost import PASSWORD, ROOST, Murder, free_port, send_signal, status, wait_for
+from roost import PASSWORD, ROOST, Murder, free_port, http, scram_line, send_signal, status, wait_for
 from tools import write_admin_config
 
 
@@ -49,11 +50,11 @@ def accepts(frontend, m, password=PASSWORD):
         return c.cmd(f"LOGIN ann {password}")[1].startswith("OK")
 
 
-def silent_frontend(directory, name="stalled"):
+def silent_frontend(directory, name="stalled", port=None):
     """A session that follows the registry and confirms nothing, like a frontend of an earlier release whose disk has stalled."""
     c = Mupdate(directory, "frontend")
     c.ok("XREGFOLLOW")
-    c.ok(*serves("", name, [f"127.0.0.1:{free_port()}"] * 3))
+    c.ok(*serves("", name, [f"127.0.0.1:{port or free_port()}"] * 3))
     return c
 
 
@@ -94,6 +95,38 @@ def test_a_frontend_that_is_cut_off_fails_only_revocations(m):
         relay.move(m.mupdate_port)
         assert run(m, "user", "disable", "ann").returncode == 0 and not accepts(cut_off, m)
         cut_off.stop()
+
+
+def test_a_repeated_revocation_fails_until_it_is_confirmed(m):
+    def revoke():
+        renamed = pool.submit(api.request, "PATCH", "/users/bob", {"name": "robert"}, {"Idempotency-Key": "rename"})
+        return run(m, "user", "passwd", "ann", "--hash", stdin=hashed).returncode, renamed.result().status
+    api, hashed = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD)), scram_line("", "other-password").strip()[1:]
+    api.call("POST", "/users", {"name": "bob"})
+    with contextlib.closing(Relay(m.mupdate_port)) as relay, concurrent.futures.ThreadPoolExecutor() as pool:
+        cut_off = m.add_frontend({"mupdate_port": relay.port})
+        relay.move(None)
+        assert [revoke(), revoke()] == [(1, 503)] * 2
+        cut_off.stop()
+        assert revoke() == (0, 200)
+
+
+def test_a_frontend_whose_address_was_taken_over_causes_no_failure(m):
+    silent_frontend(m, "retired", m.front.imap).close()
+    with contextlib.closing(registry.connect(m)) as r:
+        wait_for(lambda: states(r.ask("XREGWAIT", "0"))["retired"] == "absent", "the directory has lost the frontend")
+    with contextlib.closing(m.raw(m.front.imap).login("ann")):
+        listed = run(m, "session", "list", "ann").stdout
+    assert "frontend1" in listed and "retired" not in listed
+    r = run(m, "user", "disable", "ann")
+    assert r.returncode == 0 and "frontend retired is not connected, and another daemon has its address" in r.stderr
+
+
+def test_the_address_for_a_probe_is_one_that_other_hosts_can_call(own_directory):  # noqa: F811
+    with contextlib.closing(Mupdate(own_directory, "frontend")) as c, contextlib.closing(registry.Registry(own_directory)) as r:
+        c.ok("XREGFOLLOW")
+        c.ok("XSERVE", "", "proxied", f"imap=127.0.0.1:{free_port()} pop3s=frontend.invalid:995", "0", "", "", "")
+        assert "proxied\tfrontend.invalid:995" in r.ask("XREGWAIT", "0")
 
 
 def test_daemons_that_are_stopped_cause_no_failure(m):
@@ -137,19 +170,39 @@ def test_the_directory_reports_each_daemon(m):
             assert states(answer.result())["stalled"] == "absent"
 
 
-def test_frontends_of_other_mupdate_servers_are_asked(directories_on_etcd):  # noqa: F811
-    d = directories_on_etcd
+def list_servers(d, *ports):
     d.config = d.dir + "/admin.conf"
     with open(d.config, "w") as f:
-        f.write(f"mupdate_server: 127.0.0.1:{d.ports[0]} 127.0.0.1:{d.ports[1]}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        f.write(f"mupdate_server: {' '.join(f'127.0.0.1:{port}' for port in ports)}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+
+
+def introduce(d, far):
+    """Make the first of the mupdate servers D keep accounts, and know FAR, a silent frontend of the second."""
+    far.ok("XREGSYNCED")
+    with contextlib.closing(registry.connect(At(d.ports[0]))) as r:
+        if not r.get("site/id"):
+            r.ask("XREGPUT", registry.request("site/id", 0, {"id": "0" * 32}))
+        wait_for(lambda: states(r.ask("XREGWAIT", "0")).get("stalled") == "elsewhere", "both servers know the frontend")
+
+
+def test_frontends_of_other_mupdate_servers_are_asked(directories_on_etcd):  # noqa: F811
+    d = directories_on_etcd
+    list_servers(d, *d.ports)
     with contextlib.closing(silent_frontend(At(d.ports[1]))) as far:
-        far.ok("XREGSYNCED")
-        with contextlib.closing(registry.connect(At(d.ports[0]))) as r:
-            if not r.get("site/id"):
-                r.ask("XREGPUT", registry.request("site/id", 0, {"id": "0" * 32}))
-            wait_for(lambda: states(r.ask("XREGWAIT", "0")).get("stalled") == "elsewhere", "both servers know the frontend")
+        introduce(d, far)
         r = run(d, "group", "create", "staff")
     assert r.returncode == 1 and "frontend stalled has not confirmed" in r.stderr
+
+
+def test_a_revocation_fails_if_a_frontends_mupdate_server_does_not_answer(directories_on_etcd):  # noqa: F811
+    d = directories_on_etcd
+    with contextlib.closing(silent_frontend(At(d.ports[1]), port=d.ports[1])) as far:  # that port responds to a probe
+        introduce(d, far)
+        list_servers(d, d.ports[0])
+        token = json.loads(run(d, "token", "create", "billing", "users:read", "--json").stdout)["id"]
+        list_servers(d, d.ports[0], free_port())
+        r = run(d, "token", "revoke", token)
+    assert r.returncode == 1 and "may still be accepted: frontend stalled uses another mupdate server" in r.stderr
 
 
 @pytest.mark.parametrize("words", [("user", "rename", "ann", "anne"), ("user", "delete", "ann"), ("user", "jobs")])
@@ -195,6 +248,38 @@ def test_queued_mail_waits_for_a_folder_whose_server_is_awaited():
         assert messages(m.raw().login("ann")) == 0
     finally:
         m.stop()
+
+
+def test_a_users_own_folder_is_created_while_another_server_is_awaited():
+    m = Murder(users=("ann",), backends={"backenda": ["a"], "backendb": ["b"]}, sieve=True).start()
+    try:
+        m.create_user("ann")
+        install(m.first.sieve, "ann", 'require ["fileinto", "mailbox"]; fileinto :create "Lists";')
+        m.members["b"].stop()
+        m.mupdate.stop()
+        m.mupdate.values["configdirectory"] = m.dir + "/new-directory"
+        m.mupdate.start()
+        wait_for(lambda: json.loads(http(f"127.0.0.1:{m.first.admin}", "/roster.json")[1] or "{}")["awaited"] == "backendb", "only the other server is awaited")
+        assert Lmtp(f"127.0.0.1:{m.first.lmtp}").deliver("bob@example.org", ["ann"], b"Subject: list\r\n\r\ntext\r\n")[0][0] == 250
+        assert messages(m.raw().login("ann"), "Lists") == 1
+    finally:
+        m.stop()
+
+
+def test_a_server_is_forgotten_while_no_daemon_has_a_registry():
+    d = Directory().start()
+    try:
+        d.config = d.dir + "/admin.conf"
+        write_admin_config(d.config, d.mupdate_port)
+        with contextlib.closing(Mupdate(d, "frontend")) as released:
+            released.ok(*serves("", "released", [f"127.0.0.1:{free_port()}"] * 3))
+            with contextlib.closing(Mupdate(d, "backendb", "backendb1")) as lost:
+                lost.ok(*serves("backendb", "backendb1", [f"127.0.0.1:{free_port()}"] * 4))
+            wait_for(lambda: run(d, "server", "forget", "backendb").returncode == 0, "the server is known to be down")
+            r = run(d, "server", "forget", "backendb", "--yes")
+        assert r.returncode == 0 and "mailboxes of backendb are forgotten" in r.stdout
+    finally:
+        d.stop()
 
 
 def test_the_api_does_not_show_a_result_from_a_copy_that_lacks_the_change(m):

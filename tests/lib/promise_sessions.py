@@ -119,7 +119,7 @@ class Pipeline:
             assert self.story.may_fail(), f"{self}: the end is within a message: {received[-300:]}"
             return
         has_notice = self.story.may_fail() and re.search(self.notice, received[-1000:])
-        is_cut = any(line.startswith(("crash", "fail", "reset")) for line in schedule.fired()) or len(self.daemon.exits) > crashes
+        is_cut = any(line.startswith(("crash", "fail", "cut", "reset")) for line in schedule.fired()) or len(self.daemon.exits) > crashes
         assert is_complete or has_notice or is_cut, f"{self}: commands are not answered, and there is no notice: {received[-300:]}"
 
     def exchange(self, wire, script, pause):

@@ -105,6 +105,10 @@ class Service(Daemon):
         code, body = self.get("/status.json")
         return json.loads(body) if code == 200 else {}
 
+    def has_lost_directory(self):
+        """At any time so far."""
+        return "peer.mupdate.lost" in self.text() or any(line.startswith(("cut", "reset")) for line in schedule.fired())
+
     def wait_until_ready(self):
         until_empty(lambda: (answer := self.get("/readyz"))[0] != 200 and answer, f"{self.name} is ready")
 

@@ -15,7 +15,7 @@ import time
 import schedule
 from promise_clients import Temporary, Web, imap, literal, managesieve
 from promise_cluster import HEALING, PromiseCluster, is_disturbed, pauses, until_empty
-from promise_model import NOTE, Account, Delivery, Login, Mail, Model, address_of
+from promise_model import NOTE, Account, Delivery, Home, Login, Mail, Model, address_of
 from roost import PASSWORD, SEED, scram_line
 
 # A story asks only for changes that are possible, so none of these causes can be true.
@@ -76,8 +76,11 @@ class Story:
         return list(zip(asked, concurrently([lambda q=q, f=f: answer_to(q, model, f) for q, f in asked])))
 
     def wrong_answers(self, model, asked, may_be_temporary):
+        def is_temporary(question, frontend, answer):
+            # Without the directory, the API still shows the server that it knows. No mail depends on that.
+            return isinstance(answer, Temporary) or (isinstance(question, Home) and answer and question.expected(model) and frontend.has_lost_directory())
         return [f"{frontend.name} answers {q} with {answer!r} instead of {q.expected(model)!r}" for (q, frontend), answer in self.answers(model, asked)
-                if answer != q.expected(model) and not (may_be_temporary and isinstance(answer, Temporary))]
+                if answer != q.expected(model) and not (may_be_temporary and is_temporary(q, frontend, answer))]
 
     def ask(self, questions, frontends=None):
         asked = [(q, frontend) for frontend in frontends or self.cluster.running_frontends() for q in self.one_of_each_kind(questions, self.model)]
@@ -233,7 +236,8 @@ class Story:
             if status == 202:
                 until_empty(is_running, "the job ends")
         assert status < 300 or status == 409, f"{method} {path}: {status} {result}"
-        if status == 409 or (status == 202 and result.get("state") != "succeeded"):
+        # A user who is still "new" gets the INBOX when the server returns.
+        if status == 409 or result.get("state") == "new" or (status == 202 and result.get("state") != "succeeded"):
             raise Temporary(f"{method} {path}: {result}")
         return result
 

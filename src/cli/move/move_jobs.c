@@ -16,6 +16,7 @@
 #include "mupdate_visit.h"
 #include "names.h"
 #include "option_words.h"
+#include "registry_remote.h"
 
 #define QUIET_MS 600000     /* without news of any: a source may have a very large mailbox to read */
 #define TELL_MS 2000        /* between two lines about one that is under way */
@@ -431,6 +432,9 @@ bool move_jobs_run(const struct config *config, struct move_wishes *w, size_t at
 
 	if (v.failed < v.next && v.running == 0)
 		kept_mail_follow(config, w);
+	/* A job waits only for backends, but the API shows a user's server from the frontend's copy of the accounts. */
+	if (ok && w->moved > 0)
+		registry_remote_wait_once(config);
 	return ok;
 }
 

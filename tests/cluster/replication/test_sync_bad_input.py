@@ -10,6 +10,7 @@ import time
 import pytest
 
 import sync_peer as sync
+from registry import wait_until_journaled
 from roost import Murder, status, wait_for
 from sync_peer import FakeMaster, SyncPeer, port
 from tools import dump, dump_without_lsn
@@ -23,8 +24,9 @@ def master():
     m.members["backendb1"].values["member"] = "backendb1"
     m.mupdate.start()
     m.first.start()
-    wait_for(lambda: m.imap("admin"), "the master serves").logout()
+    m.wait_until_ready()
     m.create_user("fred")
+    wait_until_journaled(m, m.first, "fred")  # the tests compare dumps, and acknowledge an entry after the last one
     c = m.imap("fred")
     for i in range(3):
         assert c.append("INBOX", None, None, b"Subject: %d\r\n\r\nbody\r\n" % i)[0] == "OK"

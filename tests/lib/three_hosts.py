@@ -133,7 +133,9 @@ class ThreeHosts:
 
     def etcd_members(self, host):
         """Their ids by host."""
-        return {m["peerURLs"][0][8:-5]: m["ID"] for m in json.loads(self.etcdctl(host, "member", "list").stdout)["members"]}
+        listing = self.etcdctl(host, "member", "list", "--dial-timeout=25s", "--command-timeout=25s")  # the defaults are too short for a busy machine
+        assert listing.returncode == 0, listing.stderr
+        return {m["peerURLs"][0][8:-5]: m["ID"] for m in json.loads(listing.stdout)["members"]}
 
     def make_etcd_leader(self, host):
         wanted = self.etcd_members(host)[host.name]

@@ -23,6 +23,10 @@ class Denied(Exception):
     """The login was refused for good."""
 
 
+class Unexpected(AssertionError):
+    """A request was refused for good, although it should succeed for every complete account."""
+
+
 @contextlib.contextmanager
 def connection_errors():
     """A lost connection is a temporary error. Silence for PATIENCE is a hang, which fails the test."""
@@ -59,7 +63,8 @@ class Imap:
 
     def must(self, command):
         text, done = self.attempt(command)
-        assert done.startswith("OK"), f"{command[:60]}: {done}"
+        if not done.startswith("OK"):
+            raise Unexpected(f"{command[:60]}: {done}")
         return text
 
     def subjects(self, folder):
@@ -162,6 +167,12 @@ class Web(jmap.Client):
             raise Denied(response.body)
         return response
 
+    def session(self):
+        response = self.http("GET", "/.well-known/jmap")
+        if response.status != 200 or jmap.MAIL not in (session := json.loads(response.body))["primaryAccounts"]:
+            raise Unexpected(f"JMAP shows no account: {response.status} {response.body[:200]}")
+        return session
+
     def results(self, *calls):
         """The arguments of the responses to these JMAP calls."""
         responses = self.responses(*calls)
@@ -169,7 +180,8 @@ class Web(jmap.Client):
             errors = [arguments] if name == "error" else (arguments.get("notCreated") or {}).values()
             if any(error["type"] in TEMPORARY_JMAP for error in errors):
                 raise Temporary(arguments)
-            assert name != "error", responses
+            if name == "error":
+                raise Unexpected(responses)
         return [arguments for _, arguments, _ in responses]
 
     def api(self, method, path, body=None):

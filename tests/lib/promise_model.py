@@ -5,7 +5,7 @@ import itertools
 import re
 
 from dav import has_libical
-from promise_clients import Denied, Web, deliver, imap, look_up, managesieve, pop3_login, text_of
+from promise_clients import Denied, Unexpected, Web, deliver, imap, look_up, managesieve, pop3_login, text_of
 from promise_cluster import DOMAIN
 from roost import PASSWORD
 from sending import envelope
@@ -127,12 +127,14 @@ class Login:
 
     def jmap(self, frontend):
         with Web(frontend.http, self.name, self.password) as client:
-            assert client.results(("Mailbox/get", {"properties": ["name"]}))[0]["list"]
+            if not client.results(("Mailbox/get", {}))[0]["list"]:
+                raise Unexpected("JMAP shows no mailbox")
 
     def dav(self, frontend):
         with Web(frontend.http, self.name, self.password) as client:
             response = client.http("PROPFIND", f"/dav/calendars/user/{self.name}/", fields={"Depth": "1"})
-            assert response.status == 207, response
+            if response.status != 207:
+                raise Unexpected(f"PROPFIND: {response.status}")
 
 
 @question
@@ -240,7 +242,8 @@ class Script(OwnQuestion):
 
     def read(self, _, ask):
         *scripts, last = ask("LISTSCRIPTS")
-        assert last.startswith("OK"), last
+        if not last.startswith("OK"):
+            raise Unexpected(last)
         return "".join(re.findall(r'"(\w+)" ACTIVE', " ".join(scripts)))
 
 
@@ -281,6 +284,8 @@ class SendAs(OwnQuestion):
     def read(self, _, client):
         address = address_of(self.sender)
         identities, inboxes = client.results(("Identity/get", {}), ("Mailbox/query", {"filter": {"role": "inbox"}}))
+        if not identities["list"] or not inboxes["ids"]:
+            raise Unexpected("JMAP shows no identity or no INBOX")
         identity = next((row for row in identities["list"] if row["email"] == address), identities["list"][0])
         draft = {"mailboxIds": {inboxes["ids"][0]: True}, "from": [{"email": address}], "subject": "draft"}
         submission = {"identityId": identity["id"], "emailId": "#draft", "envelope": envelope(address, "far@example.net", HOLDFOR="604800")}

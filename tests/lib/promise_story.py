@@ -13,7 +13,7 @@ import threading
 import time
 
 import schedule
-from promise_clients import Temporary, Web, imap, literal, managesieve
+from promise_clients import Temporary, Unexpected, Web, imap, literal, managesieve
 from promise_cluster import HEALING, PromiseCluster, is_disturbed, pauses, until_empty
 from promise_model import NOTE, Account, Delivery, Home, Login, Mail, Model, address_of
 from roost import PASSWORD, SEED, scram_line
@@ -33,10 +33,10 @@ def concurrently(calls):
 
 
 def answer_to(question, model, frontend):
-    """A Temporary is returned, not raised."""
+    """An error is an answer too. While a creation that was not acknowledged is still under way, even an Unexpected one can change."""
     try:
         return question.ask(model, frontend)
-    except Temporary as error:
+    except (Temporary, Unexpected) as error:
         return error
 
 

@@ -303,7 +303,7 @@ bool restore_mail(const struct restore_selection *a, struct fault *why)
 	bool ok = cluster_read(a->config, &c, why);
 
 	if (ok && (r.at = choose_daemon(&c, &r.is_frontend)) == NULL)
-		ok = fault_set(why, FAULT_TRANSIENT, "no frontend is up, and no server has a master");
+		ok = fault_set(why, FAULT_TRANSIENT, "no frontend is connected, and no server has a master");
 	ok = ok && restore_source_open(&backup, a, why);
 	r.archive = backup.archive;
 	r.server = backup.server;

@@ -61,7 +61,7 @@ struct imap_client *imap_admin_new(const struct config *config, const struct ser
 struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator_r,
                                            struct fault *why)
 {
-	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
+	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is connected to the mupdate server; see `roost status`");
 	for (size_t i = 0; i < c->front_count; i++) {
 		struct imap_client *to = c->fronts[i].is_up ? imap_admin_new(config, &c->fronts[i].at, why) : NULL;
 

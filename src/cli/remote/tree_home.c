@@ -68,7 +68,7 @@ static bool find_home(struct tree_home *h, const struct config *config, struct h
 		return fault_set(why, FAULT_CLIENT, "there is no mailbox %.*s", BYTES_FMT(s->root));
 	h->at = home_address(&h->cluster, s);
 	if (h->at == NULL && s->is_spread)
-		return fault_set(why, FAULT_TRANSIENT, "%.*s is on several servers, and no frontend is up",
+		return fault_set(why, FAULT_TRANSIENT, "%.*s is on several servers, and no frontend is connected",
 		                 BYTES_FMT(s->root));
 	return h->at != NULL ||
 	       fault_set(why, FAULT_TRANSIENT, "%.*s is on %.*s, which is down or is not a Roost server",

@@ -162,7 +162,7 @@ static bool connect_to_frontend(struct folder_admin *f, struct fault *why)
 	arena_on_free(&f->arena, free_cluster, c);
 	if (!cluster_read(f->args->config, c, why))
 		return false;
-	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
+	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is connected to the mupdate server; see `roost status`");
 	for (size_t i = 0; f->imap == NULL && i < c->front_count; i++) {
 		f->imap = c->fronts[i].is_up ? imap_admin_new(f->args->config, &c->fronts[i].at, why) : NULL;
 		if (f->imap != NULL && !check_separator(f, why))

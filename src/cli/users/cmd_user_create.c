@@ -313,7 +313,7 @@ static bool has_frontend(const struct cluster *c, struct fault *why)
 		if (c->fronts[i].is_up)
 			return true;
 	}
-	return fault_set(why, FAULT_TRANSIENT, "no frontend is up; start one, and see `roost status`");
+	return fault_set(why, FAULT_TRANSIENT, "no frontend is connected to the mupdate server; see `roost status`");
 }
 
 /* An INBOX that was just created may not have its account yet. */

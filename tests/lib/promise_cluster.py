@@ -223,6 +223,10 @@ class PromiseCluster:
         done = self.run("user", "jobs", "--json")
         return json.loads(done.stdout)["jobs"] if done.returncode == 0 else done.stderr
 
+    def passing_problems(self):
+        """The notice "starting" means that daemons have yet to connect to a restarted mupdate server."""
+        return [p["text"] for p in self.health()["problems"] if p["kind"] == "starting" or (p["severity"] != "notice" and p["kind"] not in LASTING_PROBLEMS)]
+
     def heal(self):
         """After the last fault, the cluster must recover without an operator."""
         for daemon in self.daemons:
@@ -231,4 +235,4 @@ class PromiseCluster:
         until_empty(lambda: [daemon.name for daemon in self.daemons if daemon.get("/readyz")[0] != 200], "all daemons are ready", HEALING)
         until_empty(self.unpaired_servers, "all members are in sync", HEALING)
         until_empty(self.open_jobs, "no job is left", HEALING)
-        until_empty(lambda: {kind: text for kind, text in self.alarms().items() if kind not in LASTING_PROBLEMS}, "the status is clean", HEALING)
+        until_empty(self.passing_problems, "the status is clean", HEALING)

@@ -69,7 +69,7 @@ class Wire:
             if (data := self.receive()) is None:
                 raise Temporary(f"{command}: {text}")
             text += data
-        if not re.match(success, found[0].decode()):
+        if not re.match(success, found[0].decode()) or text[found.end():]:  # only a notice can follow
             raise Temporary(f"{command}: {text}")
 
     def start_tls(self):

@@ -92,10 +92,10 @@ def pop3_login(daemon, name, password):
         for command in None, f"USER {name}", f"PASS {password}", "STAT":
             if command:
                 connection.send(command + "\r\n")
-            if not (line := connection.line()) or re.match(r"-ERR \[(SYS/TEMP|IN-USE)\]", line):
-                raise Temporary(line)
-            if not line.startswith("+OK"):
+            if (line := connection.line()).startswith(("-ERR [AUTH]", "-ERR [SYS/PERM]")):
                 raise Denied(line)
+            if not line.startswith("+OK"):
+                raise Temporary(line)
 
 
 @contextlib.contextmanager

@@ -139,7 +139,16 @@ class Story:
                     self.check_status_knows(self.differences(self.model, self.unacknowledged))
         self.is_in_window = False
         self.cluster.heal()
+        self.repeat_partial_creation()
         self.check_outcome()
+
+    def repeat_partial_creation(self):
+        """A creation that has failed may leave a login without an INBOX. The same command must then complete it."""
+        for name in set((self.unacknowledged or self.model).accounts) - set(self.model.accounts):
+            with Web(self.frontend().api, "admin", PASSWORD) as client, contextlib.suppress(Temporary):
+                if client.api("GET", f"/users/{name}")[1].get("state") == "empty":
+                    done = self.cluster.run("user", "create", name, self.unacknowledged.accounts[name].server)
+                    assert done.returncode == 0, done
 
     @contextlib.contextmanager
     def change(self, title, more_questions=()):

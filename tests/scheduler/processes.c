@@ -273,7 +273,7 @@ static _Noreturn void execute_command(char **command, int is_traced)
 	const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	char byte;
 
-	if (read(is_traced, &byte, 1) != 1 || dup2(nothing, STDIN_FILENO) < 0 || setsid() < 0)
+	if (read(is_traced, &byte, 1) != 1 || dup2(nothing, STDIN_FILENO) < 0 || setpgid(0, 0) < 0)
 		die(EXIT_BROKEN, "cannot start the command:");
 	if (personality(ADDR_NO_RANDOMIZE) < 0)
 		die(EXIT_NOT_PERMITTED, "cannot turn off address randomization:");

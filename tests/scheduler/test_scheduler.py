@@ -4,6 +4,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
 import textwrap
 
 import pytest
@@ -19,9 +20,10 @@ pytestmark = pytest.mark.skipif(bool(why_unavailable()), reason="the scheduler d
 
 
 @pytest.fixture(scope="module")
-def product(tmp_path_factory):
-    """Python under a name that makes its threads subject to faults."""
-    return shutil.copy(os.path.realpath(sys.executable), tmp_path_factory.mktemp("product") / "roost-python")
+def product():
+    """Python under a name that makes its threads subject to faults. A run cannot see the machine's /dev/shm, where TMPDIR may be."""
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory:
+        yield shutil.copy(os.path.realpath(sys.executable), f"{directory}/roost-python")
 
 
 @pytest.fixture

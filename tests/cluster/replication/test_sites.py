@@ -42,7 +42,7 @@ class Sites(Server):
         self.relay(self.far, self.two, self.lines[1])
         self.front1 = self.front
         self.front2 = Daemon(self.dir, "frontend", "front2", {**self.front.values, "member": "front2", "configdirectory": self.dir + "/front2"})
-        for service in ("imap", "lmtp"):
+        for service in ("imap", "lmtp", "admin"):
             setattr(self.front2, service, free_port())
             self.front2.values[service + "_listen"] = f"127.0.0.1:{getattr(self.front2, service)}"
         for d in (*self.members.values(), self.front1, self.front2):

@@ -194,7 +194,10 @@ static bool open_store(struct interim *i)
 {
 	struct fault why;
 
-	if (i->kv == NULL && !i->has_failed && (i->kv = new_interim_store(&why)) == NULL)
+	if (i->kv != NULL || i->has_failed)
+		return i->kv != NULL;
+	i->kv = new_interim_store(&why);
+	if (i->kv == NULL)
 		abandon_connection(i, &why);
 	return i->kv != NULL;
 }

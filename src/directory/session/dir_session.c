@@ -412,6 +412,7 @@ static void on_eof(struct conn *c, void *arg)
 {
 	struct dir_session *s = arg;
 
+	on_input(c, s); /* commands may have waited for output that has left since */
 	if (s->writes == 0 && may_take(s))
 		conn_close(c); /* what is left is no whole line and will not become one */
 }

@@ -61,6 +61,33 @@ struct delivery {
 	struct presence *heard;
 };
 
+static void free_changes(struct dir_change *first)
+{
+	while (first != NULL) {
+		struct dir_change *c = first;
+
+		first = c->next;
+		change_free(&c);
+	}
+}
+
+static void free_presences(struct presence *first)
+{
+	while (first != NULL) {
+		struct presence *p = first;
+
+		first = p->next;
+		presence_free(&p);
+	}
+}
+
+static void drop_delivery(struct delivery *d)
+{
+	free_changes(d->changes);
+	free_presences(d->heard);
+	free(d);
+}
+
 static void give(void *arg)
 {
 	struct delivery *d = arg;
@@ -99,7 +126,8 @@ void dir_etcd_deliver(struct dir_etcd *e, struct dir_change *changes, struct pre
 		struct delivery *d = must_alloc(sizeof(*d));
 
 		*d = (struct delivery){ e, changes, heard };
-		loop_post(e->loop, give, d);
+		if (!loop_try_post(e->loop, give, d))
+			drop_delivery(d);
 	}
 	if (revision > 0)
 		atomic_store(&e->copied, revision);
@@ -150,7 +178,8 @@ void dir_etcd_check_reach(struct dir_etcd *e)
 
 		e->is_in_reach = is_in_reach;
 		*r = (struct reach){ e, is_in_reach };
-		loop_post(e->loop, tell_reach, r);
+		if (!loop_try_post(e->loop, tell_reach, r))
+			free(r);
 	}
 	(void)pthread_mutex_unlock(&e->lock);
 }
@@ -347,20 +376,10 @@ void dir_etcd_stop(struct dir_etcd **ep)
 		struct waiting *at = e->waiting;
 
 		e->waiting = at->next;
-		while (at->first != NULL) {
-			struct dir_change *c = at->first;
-
-			at->first = c->next;
-			change_free(&c);
-		}
+		free_changes(at->first);
 		free(at);
 	}
-	while (e->heard != NULL) {
-		struct presence *p = e->heard;
-
-		e->heard = p->next;
-		presence_free(&p);
-	}
+	free_presences(e->heard);
 	free_sayings(e);
 	dir_etcd_forget(e, true);
 	dir_mirror_free(&e->mirror);

@@ -442,14 +442,14 @@ void loop_join(struct loop **lp)
 	free(l);
 }
 
-void loop_post(struct loop *l, loop_fn *fn, void *arg)
+bool loop_try_post(struct loop *l, loop_fn *fn, void *arg)
 {
 	bool is_first;
 
 	(void)pthread_mutex_lock(&l->lock);
 	if (l->is_ended) {
 		(void)pthread_mutex_unlock(&l->lock);
-		return;
+		return false;
 	}
 	if (l->post_count == l->post_cap) {
 		l->post_cap = l->post_cap == 0 ? 16 : l->post_cap * 2;
@@ -461,10 +461,16 @@ void loop_post(struct loop *l, loop_fn *fn, void *arg)
 		(void)atomic_fetch_add(&l->ringing, 1);
 	(void)pthread_mutex_unlock(&l->lock);
 	if (!is_first)
-		return;
+		return true;
 	/* Without the lock, for which the loop would wait at once. */
 	(void)eventfd_write(l->bell, 1);
 	(void)atomic_fetch_sub(&l->ringing, 1);
+	return true;
+}
+
+void loop_post(struct loop *l, loop_fn *fn, void *arg)
+{
+	(void)loop_try_post(l, fn, arg);
 }
 
 static void deliver_notice_post(void *arg)

@@ -35,6 +35,8 @@ uint64_t loop_now_ms(struct loop *l);
 /* Have FN(ARG) called on L's thread, in the order of the posts of one thread, never from within this call. Any thread.
  * L does not end while a message waits, so one that L posts to itself always runs. After its end they are dropped. */
 void loop_post(struct loop *l, loop_fn *fn, void *arg);
+/* The same for a thread that can outlive L. False: L has ended, and the caller still owns ARG. */
+bool loop_try_post(struct loop *l, loop_fn *fn, void *arg);
 /* The same for a notice that must not overtake input: FN is called when L has delivered the input that had arrived
  * before this call. Such messages keep their order, but those of loop_post() can pass them. */
 void loop_post_behind_input(struct loop *l, loop_fn *fn, void *arg);

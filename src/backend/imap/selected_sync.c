@@ -46,7 +46,7 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 	unsigned events = notify_selected(s) & NOTIFY_CHANGES;
 	bool is_all = true, has_contexts = contexts_are_there(selected);
 	uint64_t until = has_contexts ? clock_mono_ns() + SYNC_TURN_NS : 0;
-	size_t at = 0;
+	size_t at = 0, done = 0;
 
 	/* Nothing happened but what the command did and told itself: that may be much. */
 	if (cmd != NULL && cmd->is_told_own && cmd->told_modseq == m->highestmodseq &&
@@ -79,7 +79,7 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 			is_all = session_pending(s) < SYNC_OUTPUT_MAX;
 		}
 		if (has_contexts && is_all) /* one that goes is looked for in each of them, too */
-			is_all = clock_mono_ns() < until;
+			is_all = selected_has_time(++done, until);
 		selected->modseq = c.modseq - 1;
 		selected->modseq_uid = c.uid;
 	}

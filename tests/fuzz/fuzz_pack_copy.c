@@ -7,6 +7,7 @@
 #include "backup_packs.h"
 #include "file.h"
 #include "fuzz.h"
+#include "pack_check.h"
 #include "pack_file.h"
 #include "partition_files.h"
 
@@ -41,11 +42,15 @@ static bool receive(struct pack_target *t, struct bytes file, uint64_t id, size_
 	return ok;
 }
 
-static void restore(const char *dir)
+/* A block that is marked as lost is accepted, and a restore then needs --force. */
+static void restore(const char *dir, bool may_have_lost_block)
 {
+	FILE *warnings = may_have_lost_block ? fopen("/dev/null", "we") : NULL;
 	char *journal = must_printf("%s/journal", dir);
 
-	FUZZ_CHECK(backup_packs_restore(dir, journal, NULL, false, NULL));
+	FUZZ_CHECK(backup_packs_restore(dir, journal, warnings, false, NULL));
+	if (warnings != NULL)
+		(void)fclose(warnings);
 	free(journal);
 }
 
@@ -77,7 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	t = pack_target_open(staging, NULL);
 	if (receive(t, first == 0 ? in : buffer_bytes(&file), id, fuzz_chunk(first))) {
 		FUZZ_CHECK(pack_target_finish(t, dir, NULL));
-		restore(dir);
+		restore(dir, bytes_find(in, PACK_LOST_BYTE) < in.n);
 	}
 	pack_target_close(&t);
 	check_list(dir, in);

@@ -61,7 +61,7 @@ struct delivery {
 	struct presence *heard;
 };
 
-static void free_changes(struct dir_change *first)
+static void free_change_chain(struct dir_change *first)
 {
 	while (first != NULL) {
 		struct dir_change *c = first;
@@ -83,7 +83,7 @@ static void free_presences(struct presence *first)
 
 static void drop_delivery(struct delivery *d)
 {
-	free_changes(d->changes);
+	free_change_chain(d->changes);
 	free_presences(d->heard);
 	free(d);
 }
@@ -376,7 +376,7 @@ void dir_etcd_stop(struct dir_etcd **ep)
 		struct waiting *at = e->waiting;
 
 		e->waiting = at->next;
-		free_changes(at->first);
+		free_change_chain(at->first);
 		free(at);
 	}
 	free_presences(e->heard);

@@ -1,8 +1,11 @@
 """What a test can ask of the scheduler that runs it (tests/scheduler). In real time, requests have no effect."""
+import concurrent.futures
 import contextlib
 import gc
+import itertools
 import os
 import random
+import threading
 import types
 
 CONTROL_FD = -7000  # as in tests/scheduler/shared.h: the scheduler takes a write to it as a request
@@ -20,9 +23,15 @@ def require_real_time(reason):
     assert not IS_ACTIVE, f"{reason}, so its file belongs in the section [real-time] of tests/plan"
 
 
+def hash_by_first_use(self, numbers=itertools.count()):
+    """Python's own hash is the address, which depends on the history of the heap. A thread pool joins its threads in that order."""
+    return vars(self).setdefault("_hash", next(numbers))
+
+
 def begin(seed):
     """From here on, the run does not depend on how Python has loaded its modules."""
     if IS_ACTIVE:
+        threading.Thread.__hash__ = concurrent.futures.Future.__hash__ = hash_by_first_use
         gc.collect()
         random.seed(seed)
         request("begin")

@@ -155,6 +155,7 @@ void core_publish_role(struct writer *w)
 	atomic_store(&w->act_until, serves ? replica_act_until(w->core) : 0);
 	atomic_store(&w->is_ready,
 	             serves || (replica_role(w->core) == REPLICA_FOLLOWER && replica_master(w->core) >= 0 &&
+	                        (size_t)replica_master(w->core) != w->self &&
 	                        replica_is_connected(w->core, (size_t)replica_master(w->core))));
 	atomic_store(&w->is_used, replica_committed(w->core) > 0);
 	atomic_store(&w->has_successor, serves && writer_sees_successor(w));

@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 
 from certificates import PublicCa, certificate, presented, unverified
 from login import Client
-from roost import Murder, free_port, http, reload, status, wait_for
+from roost import Murder, free_port, http, reload, status
 from tools import roost
 
 
@@ -139,7 +139,7 @@ def test_expiry_is_reported_for_each(site):
     site.ca.issue(site.dir / "over", "over.example.org", days=(-91, -1))
     reload(site.front)
     assert presented(site.imaps, "over.example.org") == site.wildcard
-    assert wait_for(lambda: re.findall(r"expires_soon .*certificate=(\S+)", site.front.text()), "the warning is logged") == ["late"]
+    assert re.findall(r"expires_soon .*certificate=(\S+)", site.front.text()) == ["late"]
     assert problems(site.front, "public certificate") == {"The public certificate late", "The public certificate over"}
     assert http(f"127.0.0.1:{site.front.admin}", "/metrics")[1].count('\nroost_tls_public_certificate_expires_seconds{name="') == 6
     shutil.rmtree(site.dir)

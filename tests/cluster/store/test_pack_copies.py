@@ -69,8 +69,8 @@ def test_a_snapshot_sends_packs_resumes_and_keeps_damage_as_damage(world):
     assert received < sum(len(text) for folder in world.mail.values() for text in folder)
     lost = [re.findall("mailbox .*", roost("verify", "--rate", "0", member, status=1)) for member in (master, replica)]
     assert lost[0] and lost[0] == lost[1]
+    replica.stop()  # its first attempt at a repair may still be running
     flip(*damage)
-    replica.stop()
     replica.values["verify_rate"] = "100M"
     replica.start()
     wait_for(lambda: "driver.pack.repaired" in replica.text(), "the replica gets the messages after all", 60)

@@ -1,6 +1,7 @@
 layer_sources += files(
   'fair_queue.c',
   'loop.c',
+  'loop_group.c',
   'loop_slice.c',
   'loop_watch.c',
   'pool.c',

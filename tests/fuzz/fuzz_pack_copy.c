@@ -47,8 +47,9 @@ static void restore(const char *dir, bool may_have_lost_block)
 {
 	FILE *warnings = may_have_lost_block ? fopen("/dev/null", "we") : NULL;
 	char *journal = must_printf("%s/journal", dir);
+	struct fault why;
 
-	FUZZ_CHECK(backup_packs_restore(dir, journal, warnings, false, NULL));
+	FUZZ_CHECK(backup_packs_restore(dir, journal, warnings, false, &why));
 	if (warnings != NULL)
 		(void)fclose(warnings);
 	free(journal);

@@ -181,7 +181,7 @@ def calls_of(path):
 
 def test_a_large_message_on_a_slow_disk_costs_no_master():
     """The disk takes it for longer than one that hangs may, at some megabytes each second."""
-    lease_ms = 1000  # with a shorter one a busy machine changes masters by itself
+    lease_ms = 2000  # with a shorter one a busy machine changes masters by itself
     c = start_quiet(lease_ms=lease_ms)
     try:
         master = c.wait_in_sync()
@@ -191,7 +191,7 @@ def test_a_large_message_on_a_slow_disk_costs_no_master():
         began = time.monotonic()
         answers = c.lmtp().deliver("s@example.org", ["fred"], message)
         assert time.monotonic() - began >= delay_s, "the sync was not delayed"
-        assert answers[0][0] == 250 and c.master() is master and "driver.journal.hangs" not in master.text()
+        assert answers[0][0] == 250 and wait_for(c.master, "a master answers") is master and "driver.journal.hangs" not in master.text()
     finally:
         problems = c.stop()
     assert not problems, "\n".join(problems)

@@ -55,6 +55,7 @@ class Run:
 
     def environment(self):
         values = {**os.environ, "ROOST": str(ROOST), "ROOST_SEED": str(self.seed), "PYTHONHASHSEED": "0", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+        values.pop("PYTHONDONTWRITEBYTECODE", None)  # or each run compiles tests/lib again
         return values | dict(variable.split("=", 1) for variable in self.variables)
 
     def in_real_time(self):

@@ -19,8 +19,9 @@ class InvalidToken(Exception):
 def multistatus(response):
     if response.refusal[1] == "D:valid-sync-token":
         raise InvalidToken(response)
-    if response.status != 207:
+    if response.status >= 500:
         raise Unavailable(response)
+    assert response.status == 207, response
     return dav.Multistatus(response)
 
 
@@ -54,8 +55,7 @@ class Copy:
         self.follow(client, path)
         listed = multistatus(client.request("PROPFIND", path, dav.document("D:propfind", dav.prop("D:getetag")), depth=1))
         fresh = {href.removeprefix(path): entry["D:getetag"] for href, entry in listed.items() if href != path}
-        if fresh != {name: etag for name, (etag, _) in self.resources.items()}:
-            raise Unavailable(f"the copy of {path} has {self.resources}, and a fresh listing {fresh}")
+        assert fresh == {name: etag for name, (etag, _) in self.resources.items()}, f"the copy of {path} has {self.resources}, and a fresh listing {fresh}"
 
 
 class Device:
@@ -99,6 +99,5 @@ class Device:
         found = {name: version for name, (_, version) in {**self.events.resources, **self.cards.resources}.items()}
         for name in {*NAMES, *found}:
             assert found.get(name) in self.history[name], f"{client.name} has version {found[name]} of {name}, which is another account's"
-            if found.get(name) not in self.possible[name]:
-                raise Unavailable(f"{client.name} has version {found.get(name)} of {name}, instead of {self.possible[name]}")
+            assert found.get(name) in self.possible[name], f"{client.name} has version {found.get(name)} of {name}, instead of {self.possible[name]}"
         self.may_forget = False

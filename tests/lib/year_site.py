@@ -13,6 +13,7 @@ from jmap import basic
 from jmap_model import connect
 from local import ADMIN, LocalMurder, has_ended
 from managesieve import ManageSieve
+from promise_clients import TEMPORARY_IMAP
 from promise_cluster import is_disturbed
 from roost import ROOST, Raw, agreed_master, wait_for
 from year_hosts import PATIENCE, Hosts
@@ -22,6 +23,10 @@ SERVERS = ("backenda", "backendb")
 
 class Refused(OSError):
     pass
+
+
+class Denied(Refused):
+    """A final refusal."""
 
 
 def text_of(subject):
@@ -37,7 +42,7 @@ class Session(Raw):
     def ok(self, command):
         lines, done = self.cmd(command)
         if not done.startswith("OK"):
-            raise Refused(f"{command[:60]}: {done}")
+            raise (Refused if TEMPORARY_IMAP.match(done) else Denied)(f"{command[:60]}: {done}")
         return "\n".join(lines)
 
     def append(self, folder, subject):
@@ -45,8 +50,10 @@ class Session(Raw):
         self.ok(f"APPEND {folder} {{{len(text)}+}}\r\n{text}")
 
     def subjects(self, folder):
-        """None if the folder cannot be opened."""
-        if not self.cmd(f'EXAMINE "{folder}"')[1].startswith("OK"):
+        """None if the folder does not exist for this user."""
+        try:
+            self.ok(f'EXAMINE "{folder}"')
+        except Denied:
             return None
         return self.read("1:*")
 
@@ -144,12 +151,20 @@ class Site(LocalMurder):
         return json.loads(self.roost(*args, "--json", "--murder", self.dir, check=False).stdout or "{}")
 
     def show(self, name):
-        return self.ask("user", "show", name)
+        """Empty if the user does not exist."""
+        if not (shown := self.ask("user", "show", name)) and name in self.user_names():
+            raise Refused(f"{name} cannot be shown")
+        return shown
 
-    def lacks(self, name):
+    def user_names(self):
         """The list proves nothing while it warns of a server that has not reported."""
-        listed = self.roost("user", "list", "--json", "--murder", self.dir)
-        return not listed.stderr and name not in [row["name"] for row in json.loads(listed.stdout)["users"]]
+        listed = self.roost("user", "list", "--json", "--murder", self.dir, check=False)
+        if listed.returncode != 0 or listed.stderr:
+            raise Refused(listed.stderr)
+        return {row["name"] for row in json.loads(listed.stdout)["users"]}
+
+    def terms(self):
+        return {name: self.own_status(name)["epoch"] for server in SERVERS for name in self.member_names(server)}
 
     def has_problem(self, *kinds):
         return any(problem["kind"] in kinds for problem in self.ask("status")["health"]["problems"])

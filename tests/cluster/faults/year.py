@@ -16,13 +16,11 @@ import argparse
 import base64
 import collections
 import contextlib
-import http.client
 import os
 import random
 import re
 import subprocess
 import sys
-import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
@@ -31,20 +29,20 @@ import schedule  # noqa: E402
 from dav_model import Device  # noqa: E402
 from jmap import MethodError  # noqa: E402
 from jmap_model import Replica  # noqa: E402
-from local import Lmtp, Refused as LmtpRefused  # noqa: E402
+from local import Lmtp  # noqa: E402
 from promise_cluster import is_disturbed  # noqa: E402
 from roost import wait_for  # noqa: E402
 from wrong_clock import DAY, YEAR  # noqa: E402
 from year_archive import ARCHIVES  # noqa: E402
+from year_clients import FAILURES, Clients  # noqa: E402
 from year_model import ALIAS, GROUP, NAMES, Message, Model  # noqa: E402
-from year_site import PATIENCE, SERVERS, Refused, Site, text_of  # noqa: E402
+from year_site import PATIENCE, SERVERS, Denied, Refused, Site, text_of  # noqa: E402
 
 ACCIDENT_RATE = 0.4
-CLIENT_OPERATIONS = 8  # of each client in one step, at most
 OUTAGE_S = 2  # for which the scheduler's faults continue after an accident
 COVERAGE_STEPS = 200  # a run of this length must have deleted objects, and have found mail unavailable
-FAILURES = (OSError, EOFError, LmtpRefused, http.client.HTTPException)
 MAX_LARGE_MESSAGES = 8  # that a full disk gets. They fill more than two segments
+QUIET_S = (20, 70, 130, 400)  # in virtual time
 STEPS = []
 
 
@@ -56,69 +54,14 @@ def step(weight):
     return register
 
 
-class Clients:
-    """They work during one step. Their sessions are opened before it, so each belongs to a known account."""
-
-    def __init__(self, year):
-        self.model, self.is_over = year.model, threading.Event()
-        self.holders = {name: self.model.holder(name) for name in (*NAMES, ALIAS)}
-        self.delivered, self.read = [], []
-        self.sessions = contextlib.ExitStack()
-        work = [(self.deliver, Lmtp(f"127.0.0.1:{year.site.port('lmtp')}", PATIENCE), None)]
-        self.sessions.callback(work[0][1].s.close)
-        for method in (self.append, self.browse) if self.model.live else ():
-            account = year.rng.choice(self.model.live)
-            work.append((method, self.sessions.enter_context(year.site.session(account)), account))
-        if account := year.somebody():
-            work.append((self.write_resource, self.sessions.enter_context(year.site.dav(account)), year.devices[account]))
-        self.threads = [threading.Thread(target=self.repeat, args=(*row, random.Random(year.rng.random())), daemon=True) for row in work]
-        for thread in self.threads:
-            thread.start()
-
-    def repeat(self, method, connection, account, rng):
-        for _ in range(CLIENT_OPERATIONS):
-            with contextlib.suppress(*FAILURES):
-                method(connection, account, rng)
-            if self.is_over.wait(rng.choice([0, 0.002, 0.01, 0.05])):
-                break
-
-    def new_message(self, owners):
-        subject = f"m{next(self.model.numbers)}"
-        self.model.messages[subject] = Message(owners)
-        return subject, self.model.messages[subject]
-
-    def deliver(self, lmtp, _, rng):
-        name = rng.choice(list(self.holders))
-        subject, message = self.new_message(set())
-        outcome = [name, message, 0]
-        self.delivered.append(outcome)
-        outcome[2] = lmtp.deliver("sender@example.org", [name], text_of(subject).encode())[0][0]
-        message.is_due = outcome[2] == 250
-        lmtp.say("RSET")
-        lmtp.reply()
-
-    def append(self, session, account, rng):
-        subject, message = self.new_message({account})
-        session.append(rng.choice(["INBOX", "Team"]), subject)
-        message.is_due = True
-
-    def browse(self, session, account, rng):
-        folder = rng.choice(["INBOX", *(f"Other Users/{name}{below}" for name in NAMES for below in ("", "/Team"))])
-        self.read += [(account, subject) for subject in session.subjects(folder) or ()]
-
-    def write_resource(self, client, device, rng):
-        device.write(client, rng)
-
-    def finish(self):
-        self.is_over.set()
-        for thread in self.threads:
-            thread.join()
-        self.sessions.close()
-        for name, message, code in self.delivered:
-            before, after = self.holders[name], self.model.holder(name)
-            message.owners = {before, after} - {None}
-            assert message.owners or code != 250, f"mail for {name}, who does not exist, was accepted"
-            assert code < 500 or before is None or before is not after, f"mail for {before} was rejected with {code}"
+def final_answer(attempt, what):
+    """Repeats ATTEMPT after temporary errors only."""
+    def once():
+        try:
+            return [attempt()]
+        except Denied as refusal:
+            raise AssertionError(f"{what}: {refusal}") from None
+    return wait_for(once, what, PATIENCE)[0]
 
 
 class Year:
@@ -186,7 +129,7 @@ class Year:
             result = attempt()
         if window.fired:
             self.site.heal()
-        return result or wait_for(attempt, what, PATIENCE)
+        return result or final_answer(attempt, what)
 
     def command(self, *args, text="", is_done=None):
         """Run a command, perhaps with an accident, and repeat it until it has had its effect, as an operator would."""
@@ -194,7 +137,7 @@ class Year:
         code, said, _ = self.endure(lambda: self.site.begin(*args, text=text))
         self.site.heal()
         if code == 0:
-            wait_for(is_done or (lambda: True), f"the effect of a command that has succeeded with {said!r}", PATIENCE)
+            assert not is_done or final_answer(is_done, "the command's effect is shown"), f"no effect of a command that has succeeded with {said!r}"
         else:
             wait_for(lambda: (is_done and is_done()) or [self.site.run(*args, text=text)], f"the command succeeds after {said!r}", PATIENCE)
             self.site.heal()
@@ -266,12 +209,12 @@ class Year:
         self.pause_clients()
         for member in self.site.member_names(account.server):
             self.compact(member)
-        before = wait_for(lambda: [self.read_inbox(account)], "the INBOX is read", PATIENCE)[0]
+        before = final_answer(lambda: self.read_inbox(account), "the INBOX is read")
         with self.archive.failing(fault := self.bucket_fault()):
             if self.rng.random() < 0.7:  # the other member has nothing in its cache
                 self.site.crash(self.site.wait_master(account.server))
                 self.site.heal()
-            with wait_for(lambda: self.site.session(account), "the user logs in", PATIENCE) as session:
+            with final_answer(lambda: self.site.session(account), "the user logs in") as session:
                 self.deliver_and_read(account, session)
                 uids = session.listing("INBOX")
                 assert set(before) <= set(uids), f"{account} has {uids}, instead of {before}"
@@ -334,7 +277,7 @@ class Year:
         if not (account := self.somebody()):
             return False
         is_purged = self.rng.random() < 0.4
-        self.command("user", "delete", account.name, *["--purge"] * is_purged, is_done=lambda: self.site.lacks(account.name))
+        self.command("user", "delete", account.name, *["--purge"] * is_purged, is_done=lambda: account.name not in self.site.user_names())
         self.model.delete(account, is_purged)
         if is_purged and self.model.alias is account:
             wait_for(lambda: ALIAS not in self.site.run("alias", "list"), "the purge has removed the alias", PATIENCE)
@@ -401,8 +344,7 @@ class Year:
         def attempt():
             with self.site.sieve(account) as sieve:
                 sieve.put(account.settings.script, 'require "fileinto";\nif header :matches "subject" "*0" { fileinto "Team"; }\n', activate=True)
-                return True
-        wait_for(attempt, "the script is stored", PATIENCE)
+        final_answer(attempt, "the script is stored")
 
     @step(1)
     def set_quota(self, account=None):
@@ -430,7 +372,7 @@ class Year:
     def expunged_inbox(self, account):
         """The user empties the INBOX, and gets its messages back afterwards."""
         self.pause_clients()
-        if subjects := wait_for(lambda: [self.read_inbox(account)], "the INBOX is read", PATIENCE)[0]:
+        if subjects := final_answer(lambda: self.read_inbox(account), "the INBOX is read"):
             self.as_user(account, "SELECT INBOX", "STORE 1:* +FLAGS.SILENT (\\Deleted)", "CLOSE")
         yield
         if subjects:
@@ -457,7 +399,7 @@ class Year:
         member, seconds, is_master = self.some_member(account.server), self.rng.choice([YEAR, 8 * DAY, -7200, -YEAR]), self.rng.random() < 0.7
         self.report(f"  the clock of {member}, the {'master' if is_master else 'replica'}, jumps by {seconds} s")
         with self.expunged_inbox(account), self.site.hosts.wrong_clock(member, seconds, is_master):
-            with wait_for(lambda: self.site.session(account), "the user logs in", PATIENCE) as session:
+            with final_answer(lambda: self.site.session(account), "the user logs in") as session:
                 self.deliver_and_read(account, session)
 
     @step(2)
@@ -532,6 +474,19 @@ class Year:
             self.model.messages[subject].is_due |= self.model.messages[subject].owners == {account}
         self.set_everything(account)
 
+    @step(4)
+    def stay_quiet(self):
+        """Timers and background work run without any request. No master changes, and an open session still works afterwards."""
+        if not schedule.IS_ACTIVE or not (account := self.somebody()):
+            return False
+        self.pause_clients()
+        seconds, terms = self.rng.choice(QUIET_S), self.site.terms()
+        self.report(f"  nothing happens for {seconds} s")
+        with final_answer(lambda: self.site.session(account), "the user logs in") as session:
+            time.sleep(seconds)
+            self.deliver_and_read(account, session)
+        assert self.site.terms() == terms or is_disturbed()
+
     @step(1)
     def save_directory(self):
         self.site.save_directory()
@@ -565,7 +520,7 @@ class Year:
         self.add_team_folder(account)
         self.set_everything(account)
 
-    # Checks. An assertion is a fault; an exception of FAILURES may pass, because daemons learn of a change a moment apart.
+    # Checks. They are repeated after a temporary error, but the first final answer must be right.
 
     def check_read(self, account, subject):
         assert self.model.could_ever_read(account, subject), f"{account} has read {subject} of {self.model.messages[subject].owners}"
@@ -583,13 +538,13 @@ class Year:
                 for subject in subjects or ():
                     self.check_read(account, subject)
                 is_regained = subjects is not None and self.model.may_regain_right(account, other)
-                if other is not account and (subjects is not None) != self.model.may_read(account, other) and not is_regained:
-                    raise Refused(f"{account} {'cannot' if subjects is None else 'can'} read the folder of {other}")
+                is_right = other is account or (subjects is not None) == self.model.may_read(account, other) or is_regained
+                assert is_right, f"{account} {'cannot' if subjects is None else 'can'} read the folder of {other}"
             limit = re.search(r"STORAGE \d+ (\d+)", session.ok("GETQUOTAROOT INBOX"))
         with self.site.sieve(account) as sieve:
             script = "".join(re.findall(r'"(\w+)" ACTIVE', " ".join(sieve.names())))
-        if (int(limit[1]) if limit else 0, script) != (account.settings.quota_kb, account.settings.script):
-            raise Refused(f"{account} has the quota {limit} and the script {script!r}, instead of {account.settings}")
+        assert (int(limit[1]) if limit else 0, script) == (account.settings.quota_kb, account.settings.script), \
+            f"{account} has the quota {limit} and the script {script!r}, instead of {account.settings}"
 
     def check_jmap(self, account, subjects):
         with self.site.jmap(account) as client:
@@ -603,14 +558,13 @@ class Year:
                     del self.replicas[account]
                 raise Refused(error) from None
         self.may_forget.discard(account)
-        if self.replicas[account].subjects() != sorted(subjects):
-            raise Refused(f"JMAP shows {self.replicas[account].subjects()} to {account}, and IMAP {sorted(subjects)}")
+        assert self.replicas[account].subjects() == sorted(subjects), f"JMAP shows {self.replicas[account].subjects()} to {account}, and IMAP {subjects}"
 
     def check_site(self):
         found = {}
         for account in self.model.live:
-            if (subjects := self.read_own_mail(account)) is None:
-                raise Refused(f"a folder of {account} cannot be opened")
+            subjects = self.read_own_mail(account)
+            assert subjects is not None, f"a folder of {account} cannot be opened"
             for subject in subjects:
                 assert account in self.model.messages[subject].owners, f"{account} has {subject} of {self.model.messages[subject].owners}"
                 assert subject not in found, f"{subject} is doubled: {found[subject]} and {account} have it"
@@ -619,13 +573,12 @@ class Year:
             self.check_jmap(account, subjects)
             with self.site.dav(account) as client:
                 self.devices[account].check(client)
-        if lost := self.model.due() - set(found):
-            raise Refused(f"lost: { {subject: self.model.messages[subject].owners for subject in lost} }")
-        if (listed := {row["name"] for row in self.site.ask("user", "list")["users"]} & set(NAMES)) != {a.name for a in self.model.live}:
-            raise Refused(f"the users are {listed}, instead of {self.model.live}")
+        lost = {subject: self.model.messages[subject].owners for subject in self.model.due() - set(found)}
+        assert not lost, f"lost: {lost}"
+        listed = self.site.user_names() & set(NAMES)
+        assert listed == {account.name for account in self.model.live}, f"the users are {listed}, instead of {self.model.live}"
         for subject, account in found.items():
             self.model.messages[subject] = Message({account}, True)
-        return True
 
     def pause_clients(self):
         if self.clients:
@@ -635,13 +588,13 @@ class Year:
         self.clients = None
 
     def run_step(self, number, favoured):
-        self.clients = wait_for(lambda: Clients(self), "the clients log in", PATIENCE)
+        self.clients = final_answer(lambda: Clients(self), "the clients log in")
         while True:
             method = self.rng.choices([row[0] for row in STEPS], [row[1] * (50 if row[0].__name__ in favoured else 1) for row in STEPS])[0]
             if method(self) is not False:
                 break
         self.pause_clients()
-        wait_for(self.check_site, "the site is as the model", PATIENCE)
+        final_answer(self.check_site, "the site is as the model")
         self.steps[method.__name__] += 1
         self.report(f"step {number}: {method.__name__}; {len(self.model.due())} messages of {self.model.live}")
 

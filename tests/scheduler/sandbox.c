@@ -93,6 +93,20 @@ static void mount_file_systems(void)
 	shared->now_ns = BOOT_NS;
 }
 
+/* sysconf() counts the processors in this file, and the daemons size their pools by it. */
+static void show_two_processors(void)
+{
+	static const char online[] = "/sys/devices/system/cpu/online", replacement[] = STATE_DIR "/processors";
+
+	if (access(online, F_OK) != 0)
+		return;
+	if (mknod(replacement, S_IFREG | 0644, 0) != 0)
+		die(EXIT_BROKEN, "cannot create %s:", replacement);
+	write_setting(replacement, "0-1\n");
+	if (mount(replacement, online, NULL, MS_BIND, NULL) != 0)
+		die(EXIT_NOT_PERMITTED, "cannot mount %s:", online);
+}
+
 struct route_attribute {
 	struct rtattr header;
 	uint32_t value;
@@ -168,6 +182,7 @@ void sandbox_enter(int slot)
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	use_one_processor(slot);
 	mount_file_systems();
+	show_two_processors();
 	set_up_network();
 }
 

@@ -65,6 +65,11 @@ def test_files_have_virtual_times(run):
     output(run(program))
 
 
+def test_every_machine_has_two_processors(run):
+    program = "print(os.cpu_count(), len(os.sched_getaffinity(0)), os.path.samefile('/sys/devices/system/cpu/online', '/dev/shm/scheduler/processors'))"
+    assert output(run(program)) == "2 2 True"
+
+
 RACE = """
     order = []
     def work(name):

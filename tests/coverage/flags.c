@@ -29,16 +29,19 @@ void __sanitizer_cov_pcs_init(const struct block *start, const struct block *sto
 
 void __sanitizer_cov_pcs_init(const struct block *start, const struct block *stop) {}
 
-/* A process that cannot open the file, as in a sandbox, runs without being counted. */
+/* A process that cannot open the file, as in a sandbox, runs without being counted. None of these calls is a step of
+ * the scheduler, so a run with coverage can be replayed without it. */
 static void share_flags(const char *path, uint8_t *flags, size_t size)
 {
-	const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
 	struct stat st;
+	int fd;
 
+	(void)mknod(path, S_IFREG | 0666, 0);
+	fd = open(path, O_RDWR | O_CLOEXEC);
 	if (fd < 0)
 		return;
 	(void)fchmod(fd, 0666); /* some daemons run as other users */
-	if (fstat(fd, &st) == 0 && ((size_t)st.st_size == size || ftruncate(fd, (off_t)size) == 0) &&
+	if (fstat(fd, &st) == 0 && ((size_t)st.st_size == size || truncate(path, (off_t)size) == 0) &&
 	    mmap(flags, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, fd, 0) == MAP_FAILED) {
 		perror(path);
 		abort();

@@ -3,6 +3,7 @@
  * A value may be replaced if it is Postfix's or Debian's default, or if setup has written it. The file .setup/postfix
  * records what setup offered last time, so a value that the operator has changed since then is kept. */
 #include <netdb.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -279,10 +280,17 @@ static bool append_postfix_map(struct setup *s, struct postfix_plan *p, const ch
 	                           why);
 }
 
+static bool root_forwards_mail(struct setup *s)
+{
+	const struct passwd *root = getpwnam("root");
+
+	return root != NULL && setup_exists(arena_printf(&s->arena, "%s/.forward", root->pw_dir));
+}
+
 /* The host's own mail for root and the postmaster would stay in /var/mail, where nobody reads it. */
 static bool add_postfix_aliases(struct setup *s, struct postfix_plan *p, const char *domain, struct fault *why)
 {
-	const char *root = setup_exists("/root/.forward") ? "" : arena_printf(&s->arena, ",root=postmaster@%s", domain);
+	const char *root = root_forwards_mail(s) ? "" : arena_printf(&s->arena, ",root=postmaster@%s", domain);
 
 	return append_postfix_map(s, p, "alias_maps",
 	                          arena_printf(&s->arena, "inline:{postmaster=postmaster@%s%s}", domain, root), why);

@@ -42,16 +42,19 @@ static bool receive(struct pack_target *t, struct bytes file, uint64_t id, size_
 	return ok;
 }
 
-/* A block that is marked as lost is accepted, and a restore then needs --force. */
-static void restore(const char *dir, bool may_have_lost_block)
+/* A block that is marked as lost is accepted. The verification then reports it, and a restore needs --force. */
+static void restore(const char *dir, bool has_lost_byte)
 {
-	FILE *warnings = may_have_lost_block ? fopen("/dev/null", "we") : NULL;
+	FILE *ignored = fopen("/dev/null", "we");
 	char *journal = must_printf("%s/journal", dir);
+	struct number_set bodies = { 0 };
+	const bool has_lost_block = backup_packs_verify(dir, &bodies, ignored) > 0;
 	struct fault why;
 
-	FUZZ_CHECK(backup_packs_restore(dir, journal, warnings, false, &why));
-	if (warnings != NULL)
-		(void)fclose(warnings);
+	FUZZ_CHECK(has_lost_byte || !has_lost_block);
+	FUZZ_CHECK(backup_packs_restore(dir, journal, has_lost_block ? ignored : NULL, false, &why));
+	number_set_fini(&bodies);
+	(void)fclose(ignored);
 	free(journal);
 }
 

@@ -219,7 +219,7 @@ class LmtpPipeline(Pipeline):
 
 
 class Pop3Pipeline(Pipeline):
-    service, notice = "pop3", b""  # POP3 has none. A session that ends without QUIT changes nothing
+    service, notice = "pop3", rb"-ERR .*\r\n\Z"
     TEMPORARY = b"-ERR [SYS/TEMP]"
     LONG_ANSWERS = ("RETR", "TOP", "UIDL", "LIST")
 

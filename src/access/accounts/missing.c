@@ -13,6 +13,18 @@ bool account_expects_inbox(const struct config *config, struct bytes user)
 	return expects;
 }
 
+bool account_awaits_inbox(const struct config *config, struct bytes user)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+	const bool awaits = account_by_name(t, config, user, &a) && a.state != ACCOUNT_EMPTY &&
+	                    !account_is_missing(t, &a);
+	const enum certainty answer = registry_certainty(t, REGISTRY_TO_REFUSE, awaits);
+
+	registry_end(&t);
+	return answer != CERTAIN_NO;
+}
+
 bool account_is_missing(struct registry_txn *t, const struct account *a)
 {
 	return a->state == ACCOUNT_ACTIVE && registry_get(t, MISSING_RECORDS, bytes_of(a->id)) != NULL;

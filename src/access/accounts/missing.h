@@ -10,6 +10,9 @@
  * defer the user's mail, and must not create one. That holds on every server, because mail may have been routed by an
  * outdated record. */
 bool account_expects_inbox(const struct config *config, struct bytes user);
+/* The same without the accounts that are known to have lost theirs. It is also true while the registry is uncertain.
+ * A request that finds no INBOX then gets a temporary error. */
+bool account_awaits_inbox(const struct config *config, struct bytes user);
 
 /* Whether the home of A has reported its mailboxes without the INBOX. */
 bool account_is_missing(struct registry_txn *t, const struct account *a);

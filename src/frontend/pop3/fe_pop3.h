@@ -96,7 +96,10 @@ void fe_pop3_relay_run(struct fe_pop3 *s);
 size_t fe_pop3_relay_answer(struct fe_pop3 *s, struct bytes in);
 /* The backend is lost. */
 void fe_pop3_relay_lost(struct fe_pop3 *s, const char *address, const char *why);
-/* There will be no other one: the client's connection ends. */
+/* End the session with TEXT, which answers the first open command, or else the next one, which may be in transit. It is
+ * left out within an answer, where the client would take it for a line of a message or list. */
+void fe_pop3_relay_end(struct fe_pop3 *s, const char *text);
+/* There will be no other backend: the client's connection ends. */
 void fe_pop3_relay_given_up(struct fe_pop3 *s, const char *why);
 /* There is one again. */
 void fe_pop3_relay_found(struct fe_pop3 *s);

@@ -278,6 +278,13 @@ void fe_pop3_relay_lost(struct fe_pop3 *s, const char *address, const char *why)
 		fe_pop3_relay_run(s);
 }
 
+void fe_pop3_relay_end(struct fe_pop3 *s, const char *text)
+{
+	const bool is_within_answer = s->relay.has_answer && s->relay.answer.has_begun;
+
+	fe_pop3_end(s, is_within_answer ? NULL : text);
+}
+
 void fe_pop3_relay_given_up(struct fe_pop3 *s, const char *why)
 {
 	struct pop3_command cmd;
@@ -285,5 +292,6 @@ void fe_pop3_relay_given_up(struct fe_pop3 *s, const char *why)
 
 	log_event(LOG_INFO, "frontend.pop3.lost", LOG_U64("conn", s->id), LOG_STR("server", s->server),
 	          LOG_STR("why", why));
-	fe_pop3_end(s, is_quit ? "-ERR [SYS/TEMP] not the master any more, see what was deleted" : NULL);
+	fe_pop3_relay_end(s, is_quit ? "-ERR [SYS/TEMP] not the master any more, see what was deleted"
+	                             : "-ERR [SYS/TEMP] this session cannot continue, log in again");
 }

@@ -8,6 +8,7 @@
 #include "fe_pop3.h"
 #include "log.h"
 #include "login_admins.h"
+#include "missing.h"
 #include "peer_link.h"
 #include "names.h"
 #include "policy.h"
@@ -30,13 +31,13 @@ void fe_pop3_end(struct fe_pop3 *s, const char *text)
 static void notice(struct fe_session *base, enum fe_notice why)
 {
 	struct fe_pop3 *s = LIST_OBJECT(base, struct fe_pop3, base);
+	const char *text = why == FE_NOTICE_ENDED ? "-ERR [SYS/PERM] an administrator has ended this session"
+	                                          : "-ERR [SYS/TEMP] the frontend is stopping";
 
-	/* In the middle of an answer words would be taken for its. */
-	if (s->auth.line.state >= FPOP3_PIPE)
-		fe_pop3_end(s, NULL);
-	else
-		fe_pop3_end(s, why == FE_NOTICE_ENDED ? "-ERR [SYS/PERM] an administrator has ended this session"
-		                                      : "-ERR [SYS/TEMP] the frontend is stopping");
+	if (s->auth.line.state == FPOP3_RELAY)
+		fe_pop3_relay_end(s, text);
+	else /* In a pipe, the frontend cannot tell whether an answer is under way. */
+		fe_pop3_end(s, s->auth.line.state == FPOP3_PIPE ? NULL : text);
 }
 
 static void describe(const struct fe_session *base, struct fe_session_facts *f_r)
@@ -151,7 +152,9 @@ static void open_inbox(struct fe_pop3 *s)
 			return;
 		}
 		if (s->has_synced) {
-			not_opened(s, "-ERR [SYS/PERM] you have no INBOX");
+			not_opened(s, account_awaits_inbox(fe_pop3_frontend(s)->config, bytes_of(s->user))
+			                      ? "-ERR [SYS/TEMP] your INBOX is not ready yet, try again later"
+			                      : "-ERR [SYS/PERM] you have no INBOX");
 			return;
 		}
 		s->has_synced = s->is_syncing = true;

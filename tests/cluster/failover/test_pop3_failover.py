@@ -209,7 +209,7 @@ def test_hundreds_go_on(pair):
 
 
 def test_no_master_comes(pair):
-    """The session ends: without a word, or for QUIT, with one."""
+    """The open command gets a temporary error, and the session ends."""
     pair.fill([small(0), small(1)])
     quits, asks, idle = pair.login(), pair.login(), pair.login()
     quits.ok("DELE 1")
@@ -217,9 +217,30 @@ def test_no_master_comes(pair):
     quits.send("QUIT\r\n")
     asks.send("STAT\r\n")
     assert quits.line().startswith("-ERR [SYS/TEMP]") and quits.f.read() == b""
-    assert asks.f.read() == b""
+    assert asks.line().startswith("-ERR [SYS/TEMP]") and asks.f.read() == b""
     pair.heal()
     assert idle.ok("STAT").startswith("2 "), "who has asked for nothing has not noticed"
+
+
+def test_a_frontend_that_stops_answers_open_commands(pair):
+    """Within a message there is no room for an error."""
+    pair.fill([small(0), b"Subject: large\r\n\r\n" + (b"x" * 998 + b"\r\n") * 20_000])
+    front = pair.m.add_frontend()
+    asks, idle, reads = (Pop3(front.pop3, "fred") for _ in range(3))
+    idle.ok("DELE 1")
+    reads.ok("RETR 2")
+    kill_together(*pair.m.members.values())
+    asks.send("STAT\r\n")
+    front.process.terminate()
+    assert asks.f.read() == idle.f.read() == b"-ERR [SYS/TEMP] the frontend is stopping\r\n"
+    rest = reads.f.read()
+    assert b"-ERR" not in rest.partition(b"\r\n.\r\n")[0]
+    for p in asks, idle, reads:
+        p.close()
+    assert front.process.wait(60) == 0
+    pair.m.frontends.remove(front)
+    pair.heal()
+    assert pair.login().ok("STAT").startswith("2 ")
 
 
 def test_a_master_of_the_last_release():
@@ -230,7 +251,7 @@ def test_a_master_of_the_last_release():
     quits.ok("DELE 1")
     pair.end("killed")
     p.send("RETR 1\r\n")
-    assert p.f.read() == b""
+    assert p.line().startswith("-ERR [SYS/TEMP]") and p.f.read() == b""
     assert quits.cmd("QUIT").startswith("-ERR")
     p = pair.login()
     assert text_of(p.many("RETR 1")) == small(0)

@@ -46,20 +46,16 @@ static bool ask_what_fits(const struct config *config, struct bytes root, struct
 	return ok;
 }
 
-/* The members of another mail server tell no addresses. */
 static bool find_kind(const struct config *config, struct bytes server, bool *is_roost, struct fault *why)
 {
 	struct cluster c;
-	bool is_known = false, ok = cluster_read(config, &c, why);
+	const bool ok = cluster_read(config, &c, why);
+	const enum server_kind kind = cluster_server_kind(&c, server);
 
-	for (size_t i = 0; i < c.member_count; i++) {
-		if (!bytes_equal_nocase_str(server, c.members[i].server))
-			continue;
-		is_known = true;
-		*is_roost = *is_roost || !services_empty(&c.members[i].at);
-	}
 	cluster_fini(&c);
-	return ok && (is_known || fault_set(why, FAULT_CLIENT, "there is no server %.*s", BYTES_FMT(server)));
+	*is_roost = kind == SERVER_ROOST;
+	return ok &&
+	       (kind != SERVER_UNKNOWN || fault_set(why, FAULT_CLIENT, "there is no server %.*s", BYTES_FMT(server)));
 }
 
 bool move_check(const struct config *config, struct bytes root, struct bytes server, bool is_all, struct printer *out,

@@ -266,6 +266,24 @@ static void free_nodes(struct cluster_node *nodes, size_t count)
 	free(nodes);
 }
 
+enum server_kind cluster_server_kind(const struct cluster *c, struct bytes server)
+{
+	enum server_kind kind = SERVER_UNKNOWN;
+
+	for (size_t i = 0; i < c->member_count; i++) {
+		if (!location_same_server(bytes_of(c->members[i].server), server))
+			continue;
+		if (!services_empty(&c->members[i].at))
+			return SERVER_ROOST;
+		kind = SERVER_FOREIGN;
+	}
+	for (size_t i = 0; kind == SERVER_UNKNOWN && i < c->server_count; i++) {
+		if (location_same_server(bytes_of(c->servers[i].name), server))
+			kind = SERVER_ROOST;
+	}
+	return kind;
+}
+
 void cluster_fini(struct cluster *c)
 {
 	for (size_t i = 0; i < c->server_count; i++) {

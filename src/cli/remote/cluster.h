@@ -34,6 +34,11 @@ void cluster_fini(struct cluster *c);
 /* The same into ROSTER. */
 bool cluster_read_roster(const struct config *config, struct roster *roster, struct fault *why);
 
+/* A mupdate server that has restarted lists a server of Roost without members until they connect. The members of other
+ * mail servers come from its configuration, and have no addresses. */
+enum server_kind { SERVER_UNKNOWN, SERVER_ROOST, SERVER_FOREIGN };
+enum server_kind cluster_server_kind(const struct cluster *c, struct bytes server);
+
 /* Send one command and wait for its answer at most TIMEOUT_MS. RECORD gets the records that come for it (NULL: none).
  * False with WHY: no answer, or NO or BAD with the server's text. */
 bool cluster_command(const struct config *config, const char *verb, const struct bytes *args, size_t count,

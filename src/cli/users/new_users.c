@@ -122,15 +122,6 @@ struct group {
 	size_t count;
 };
 
-static bool is_roost_server(const struct cluster *c, struct bytes server)
-{
-	for (size_t i = 0; i < c->member_count; i++) {
-		if (location_same_server(bytes_of(c->members[i].server), server) && !services_empty(&c->members[i].at))
-			return true;
-	}
-	return false;
-}
-
 static void refuse_user(struct new_users *users, struct new_user *u, const char *problem)
 {
 	u->outcome = NEW_USER_FAILED;
@@ -142,7 +133,7 @@ static void order_mailboxes(struct new_users *users, struct new_user *u, struct 
 	const struct location where = location_of(bytes_of(u->where));
 
 	registry_set_text(account_edit(t, a), "problem", BYTES_NONE);
-	if (where.server.n > 0 && !is_roost_server(users->cluster, where.server)) {
+	if (where.server.n > 0 && cluster_server_kind(users->cluster, where.server) != SERVER_ROOST) {
 		u->outcome = NEW_USER_NEEDS_CREATE;
 		return;
 	}
@@ -153,7 +144,7 @@ static void order_mailboxes(struct new_users *users, struct new_user *u, struct 
 
 static bool check_server(const struct cluster *c, struct bytes server, struct fault *why)
 {
-	return server.n == 0 || has_server(c, server) || is_roost_server(c, server) ||
+	return server.n == 0 || cluster_server_kind(c, server) != SERVER_UNKNOWN ||
 	       fault_set(why, FAULT_CLIENT, "the cluster has no server %.*s; see `roost status`",
 	                 BYTES_FMT(utf8_is_printable(server) ? server : BYTES_LIT("of that name")));
 }
@@ -271,6 +262,26 @@ static bool examine_group(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
+static bool has_useless_login(const struct new_user *u)
+{
+	return u->outcome == NEW_USER_FAILED && u->got_login;
+}
+
+/* The home has refused to create the INBOX, so the login that this command has stored would lead nowhere. */
+static bool withdraw_logins(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct group *g = arg;
+	struct account a;
+
+	(void)why;
+	for (const struct new_user *u = g->at; u < g->at + g->count; u++) {
+		if (has_useless_login(u) && account_by_id(t, bytes_of(u->id), &a) && a.state == ACCOUNT_EMPTY &&
+		    strcmp(account_login_hash(t, &a), u->hash) == 0)
+			account_set_login(t, &a, BYTES_NONE);
+	}
+	return true;
+}
+
 /* Run FN on the users from FIRST on, as many as one round trip takes. Sets *COUNT_R. */
 static bool run_groups(struct new_users *users, struct registry_remote *r, registry_update_fn *fn, size_t first,
                        size_t *count_r, struct fault *why)
@@ -286,6 +297,16 @@ static bool run_groups(struct new_users *users, struct registry_remote *r, regis
 	}
 	*count_r = at - first;
 	return registry_remote_run_all(r, fn, args, count, why);
+}
+
+static bool run_all_groups(struct new_users *users, struct registry_remote *r, registry_update_fn *fn,
+                           struct fault *why)
+{
+	for (size_t first = 0, count; first < users->count; first += count) {
+		if (!run_groups(users, r, fn, first, &count, why))
+			return false;
+	}
+	return true;
 }
 
 static bool is_down(const struct cluster *c, const char *server)
@@ -310,7 +331,7 @@ static size_t count_pending(const struct new_users *users)
 /* Servers create the mailboxes in any order, so the patience runs out only if no user at all makes progress. */
 static bool wait_for_mailboxes(struct new_users *users, struct registry_remote *r, struct fault *why)
 {
-	size_t pending = count_pending(users), count;
+	size_t pending = count_pending(users);
 	uint64_t progress_ms = clock_mono_ms();
 	int pause = SHORT_PAUSE_MS;
 
@@ -319,10 +340,8 @@ static bool wait_for_mailboxes(struct new_users *users, struct registry_remote *
 
 		(void)poll(NULL, 0, pause + (int)(pending / USERS_PER_PAUSE_MS));
 		pause = pause < LONG_PAUSE_MS ? 2 * pause : pause;
-		for (size_t first = 0; first < users->count; first += count) {
-			if (!run_groups(users, r, examine_group, first, &count, why))
-				return false;
-		}
+		if (!run_all_groups(users, r, examine_group, why))
+			return false;
 		pending = count_pending(users);
 		if (pending < before)
 			progress_ms = clock_mono_ms();
@@ -351,9 +370,10 @@ bool new_users_check(struct new_users *users, struct registry_remote *r, const s
 
 bool new_users_create(struct new_users *users, struct registry_remote *r, struct fault *why)
 {
-	for (size_t first = 0, count; first < users->count; first += count) {
-		if (!run_groups(users, r, write_group, first, &count, why))
-			return false;
-	}
-	return wait_for_mailboxes(users, r, why);
+	if (!run_all_groups(users, r, write_group, why) || !wait_for_mailboxes(users, r, why) ||
+	    !run_all_groups(users, r, withdraw_logins, why))
+		return false;
+	for (size_t i = 0; i < users->count; i++)
+		users->at[i].got_login = users->at[i].got_login && !has_useless_login(&users->at[i]);
+	return true;
 }

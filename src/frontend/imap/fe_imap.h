@@ -106,6 +106,9 @@ struct locations *fe_imap_locations(const struct fe_imap *s);
 struct bytes fe_server_of(struct bytes location);
 /* Where the user's INBOX is. */
 enum locations_result fe_imap_find_inbox(struct fe_imap *s, struct place *place_r);
+/* Whether the user's account is about to get its INBOX, so that a missing mailbox of theirs proves nothing. */
+bool fe_imap_awaits_inbox(struct fe_imap *s);
+#define FE_INBOX_AWAITED "[UNAVAILABLE] your INBOX is not ready yet, try again later"
 /* The user's rights in the mailbox INTERNAL, whose ACL is ACL. */
 acl_rights_t fe_imap_rights(const struct fe_imap *s, struct bytes internal, struct bytes acl);
 /* Whether only a backend can evaluate ACL, because this frontend is configured without groups. */

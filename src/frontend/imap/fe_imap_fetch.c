@@ -153,6 +153,7 @@ static void read_for_command(struct fe_imap *s)
 
 	names_inbox(&s->names, bytes_of(s->user), &inbox);
 	read_path(s, buffer_bytes(&inbox), &a);
+	(void)fe_imap_awaits_inbox(s);
 	if (read_named(s, c->target, &a).n > 0 || c->verb == IMAP_REPLACE)
 		read_path(s, buffer_bytes(&s->selected.name), &a);
 	for (size_t i = 0; i < c->filter_count; i++)

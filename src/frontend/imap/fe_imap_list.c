@@ -572,11 +572,13 @@ enum fe_step fe_cmd_list(struct fe_imap *s)
 	struct listing *j;
 	enum locations_result inbox;
 	struct place place;
+	bool is_awaited;
 
 	if (lister_wants_separator(&s->cmd.c)) {
 		fe_imap_say(s, "* LIST (\\Noselect) \"%c\" \"\"", s->names.sep);
 		return fe_imap_reply(s, "OK", "done");
 	}
+	is_awaited = fe_imap_awaits_inbox(s);
 	inbox = fe_imap_find_inbox(s, &place);
 	/* A mail program that is told of no mailboxes may forget what it has of them. */
 	if (inbox == LOCATIONS_UNKNOWN && locations_has_awaited(fe_imap_locations(s)) && !s->is_admin) {
@@ -584,6 +586,8 @@ enum fe_step fe_cmd_list(struct fe_imap *s)
 			s, "NO",
 			"[UNAVAILABLE] your mailboxes are not known now: a server has yet to tell the directory what it has");
 	}
+	if (is_awaited)
+		return fe_imap_missing(s, FE_INBOX_AWAITED);
 	j = fe_operation_begin(s, &kind);
 	j->scope = locations_scope_of(fe_imap_locations(s), &s->names, &s->cmd.arena);
 	j->source = (struct list_source){ s, exists, has_children, is_selectable, tell_row, &j->uses };

@@ -12,6 +12,7 @@
 #include "imap_writer.h"
 #include "locations_site.h"
 #include "metadata_pattern.h"
+#include "missing.h"
 
 acl_rights_t fe_imap_rights(const struct fe_imap *s, struct bytes internal, struct bytes acl)
 {
@@ -62,6 +63,7 @@ static bool find(struct fe_imap *s, struct bytes external, struct found *f_r, en
 	struct buffer internal = { 0 };
 	enum locations_result result;
 	struct fault why;
+	bool is_awaited;
 
 	*f_r = (struct found){ 0 };
 	if (!names_to_internal(&s->names, external, &internal, &why)) {
@@ -71,6 +73,9 @@ static bool find(struct fe_imap *s, struct bytes external, struct found *f_r, en
 	}
 	f_r->internal = arena_copy(&s->cmd.arena, buffer_bytes(&internal));
 	buffer_fini(&internal);
+	/* This comes first, because the INBOX can appear between the two reads. */
+	is_awaited = s->cmd.has_synced && names_is_owner(&s->names, f_r->internal, bytes_of(s->user)) &&
+	             fe_imap_awaits_inbox(s);
 	result = locations_find(fe_imap_locations(s), f_r->internal, &s->cmd.arena, &f_r->place);
 	if (result == LOCATIONS_FOUND && f_r->place.is_active && is_hidden(s, f_r->internal, f_r->place.acl))
 		result = locations_is_complete(fe_imap_locations(s)) ? LOCATIONS_NONE : LOCATIONS_UNKNOWN;
@@ -80,6 +85,8 @@ static bool find(struct fe_imap *s, struct bytes external, struct found *f_r, en
 	else if (result == LOCATIONS_UNKNOWN && s->cmd.c.verb != IMAP_CREATE)
 		*step_r = fe_imap_missing(s, "[UNAVAILABLE] that mailbox is not known now: the directory is away, or a "
 		                             "server has yet to tell it what it has");
+	else if (is_awaited && !f_r->is_there)
+		*step_r = fe_imap_reply(s, "NO", FE_INBOX_AWAITED);
 	else
 		return true;
 	return false;
@@ -127,8 +134,17 @@ enum locations_result fe_imap_find_inbox(struct fe_imap *s, struct place *place_
 	return result;
 }
 
+bool fe_imap_awaits_inbox(struct fe_imap *s)
+{
+	struct place place;
+
+	return !s->is_admin && (fe_imap_find_inbox(s, &place) != LOCATIONS_FOUND || !place.is_active) &&
+	       account_awaits_inbox(fe_imap_frontend(s)->config, bytes_of(s->user));
+}
+
 enum fe_step fe_to_inbox(struct fe_imap *s)
 {
+	const bool is_awaited = s->cmd.has_synced && fe_imap_awaits_inbox(s);
 	struct place place;
 	enum locations_result result = fe_imap_find_inbox(s, &place);
 
@@ -136,6 +152,8 @@ enum fe_step fe_to_inbox(struct fe_imap *s)
 		return fe_imap_choose_for_inbox(s, place.server);
 	if (result != LOCATIONS_NONE)
 		return fe_imap_missing(s, "[UNAVAILABLE] where your INBOX is is not known now");
+	if (is_awaited)
+		return fe_imap_reply(s, "NO", FE_INBOX_AWAITED);
 	if (s->cmd.c.verb == IMAP_LSUB && s->cmd.has_synced)
 		return fe_imap_reply(s, "OK", "done");
 	return fe_imap_missing(s, "[CANNOT] a user without INBOX has no subscriptions: act as the user");

@@ -8,6 +8,7 @@
 #include "fe_jmap_private.h"
 #include "fe_web.h"
 #include "http_message.h"
+#include "missing.h"
 #include "policy.h"
 #include "registry.h"
 
@@ -130,6 +131,8 @@ static void find_own_account(void *arg)
 
 	names_inbox(&names, names.user, &inbox);
 	found = locations_find(fe->locations, buffer_bytes(&inbox), &arena, &place);
+	if (found == LOCATIONS_FOUND && !place.is_active && state == ACCOUNT_NEW)
+		found = LOCATIONS_NONE; /* only its name is reserved */
 	if (on_demand_mark() != mark || found == LOCATIONS_UNKNOWN || found == LOCATIONS_FAILED) {
 		retry_jmap_login(l, "This frontend's list of mailboxes is incomplete.");
 	} else if (found == LOCATIONS_FOUND && l->user.id[0] != '\0') {
@@ -139,7 +142,7 @@ static void find_own_account(void *arg)
 		fe_jmap_pause_for_directory(&l->pause);
 	} else if (found == LOCATIONS_FOUND) {
 		retry_jmap_login(l, "The user has no account id yet. Ids are assigned when all daemons are upgraded.");
-	} else if (state == ACCOUNT_NEW) {
+	} else if (account_awaits_inbox(fe->config, names.user)) {
 		retry_jmap_login(l, "The user's INBOX is still being created.");
 	} else {
 		autocreate_or_refuse(l, buffer_bytes(&inbox));

@@ -12,6 +12,7 @@
 #include "alloc.h"
 #include "locations_site.h"
 #include "log.h"
+#include "missing.h"
 #include "peer_link.h"
 #include "sieve_link.h"
 
@@ -243,6 +244,8 @@ static void task_without_inbox(struct fe_sieve *s, enum locations_result found)
 		locations_sync(task_locations(s), task_synced, s);
 	} else if (found != LOCATIONS_NONE) {
 		task_retry(s, "the mailbox list is not complete");
+	} else if (account_awaits_inbox(s->base.shard->fe->config, bytes_of(s->front.line.identity.user))) {
+		task_fail(s, "NO (TRYLATER)", "your INBOX is not ready yet");
 	} else if (s->task.kind != TASK_LOGIN) {
 		fe_sieve_end(s, "BYE \"you have no INBOX\"");
 	} else if (!s->task.has_asked_for_inbox && config_switch(s->base.shard->fe->config, "autocreate") &&

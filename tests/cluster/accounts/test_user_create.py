@@ -93,6 +93,16 @@ def test_an_unknown_server_leaves_no_login(site):
     assert "login created" in create(site, "zoe").stdout
 
 
+def test_a_server_that_refuses_the_inbox_leaves_no_login(site):
+    for _ in range(2):
+        r = create(site, "yves", "backenda!nowhere", "--json", text="first\n", check=False)
+        assert r.returncode == 1 and not json.loads(r.stdout)["users"][0]["login_added"]
+        with pytest.raises(imaplib.IMAP4.error, match="AUTHENTICATIONFAILED"):
+            log_in(site, "yves", "first")
+    assert "login created" in create(site, "yves").stdout
+    assert folders(log_in(site, "yves")) == FOLDERS
+
+
 def test_an_existing_user_may_have_a_name_that_is_now_refused(site):
     assert site.imap("admin").create("user/a+b")[0] == "OK"
     assert "has an INBOX already" in create(site, "a+b").stdout
@@ -167,4 +177,5 @@ def test_a_server_that_is_down_creates_the_mailboxes_when_it_returns(site):
     assert site.lmtp().deliver("a@example.org", ["late"], b"Subject: early\r\n\r\n")[0][0] == 451
     for name in members:
         site.revive(name)
-    wait_for(lambda: folders(log_in(site, "late")) == FOLDERS, "the mailboxes exist")
+    late = log_in(site, "late")
+    wait_for(lambda: late.list()[0] == "OK" and folders(late) == FOLDERS, "the mailboxes exist")

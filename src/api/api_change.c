@@ -159,6 +159,7 @@ static void replay_response(const struct api_change *c)
 		               route->has_secret_result ? "secret, and is not stored" : "too large to be stored");
 	} else {
 		r->out.at[API_FIELD_REPLAYED] = BYTES_LIT("true");
+		r->out.at[API_FIELD_WARNING] = bytes_of(registry_text(c->earlier, "warning"));
 		if (route->is_job)
 			respond_with_job(r, c->earlier);
 		else
@@ -360,6 +361,16 @@ static void store_result(struct api_change *c, json_t *result)
 		(void)json_object_set(c->entry, "result", result);
 }
 
+/* A job shows it in its output, too. */
+static void store_warning(struct api_change *c)
+{
+	json_t *lines = api_lines(bytes_of(confirmation_warning()));
+
+	(void)json_object_update_new(c->entry, json_pack("{s:O*}", "warning", json_array_get(lines, 0)));
+	c->request->out.at[API_FIELD_WARNING] = bytes_of(registry_text(c->entry, "warning"));
+	json_decref(lines);
+}
+
 static void carry_out(struct api_change *c)
 {
 	struct api_request *r = c->request;
@@ -369,8 +380,10 @@ static void carry_out(struct api_change *c)
 
 	set_outcome(c, result != NULL ? "succeeded" : "failed", result != NULL ? NULL : r->call.error.what);
 	registry_set_number(c->entry, "status", r->call.error_status);
-	if (result != NULL)
+	if (result != NULL) {
 		store_result(c, result);
+		store_warning(c);
+	}
 	is_recorded = run_at_directory(c, update_entry, &why);
 	registry_remote_close(&c->remote);
 	if (result != NULL)

@@ -155,19 +155,28 @@ json_t *api_request_handle(struct api_request *r)
 	return result;
 }
 
+/* Reading has to work while the directory is down, but it may only be this frontend that is cut off from it. */
+static void serve_read(struct api_request *r)
+{
+	json_t *result = api_input_resolve(&r->call) ? api_request_handle(r) : NULL;
+
+	if (r->in.at[API_FIELD_IS_CURRENT].n == 0 && r->call.caller.name != NULL)
+		r->out.at[API_FIELD_WARNING] = BYTES_LIT(
+			"this frontend receives no changes from the mupdate server, so its answers may be out of date");
+	if (result != NULL)
+		api_respond(r, api_success_status(r->call.route), r->call.route->result != NULL ? result : NULL);
+	else
+		api_respond_failure(r);
+	json_decref(result);
+}
+
 void api_request_serve(struct api_request *r)
 {
-	json_t *result;
-
 	if (!api_route_find(r) || !open_frontend_registry(r) || !identify_caller(r) || !authorize_caller(&r->call) ||
-	    !api_input_read(r)) {
+	    !api_input_read(r))
 		api_respond_failure(r);
-	} else if (api_route_is_change(r->call.route)) {
+	else if (api_route_is_change(r->call.route))
 		api_change_serve(r);
-	} else if (api_input_resolve(&r->call) && (result = api_request_handle(r)) != NULL) {
-		api_respond(r, api_success_status(r->call.route), r->call.route->result != NULL ? result : NULL);
-		json_decref(result);
-	} else {
-		api_respond_failure(r);
-	}
+	else
+		serve_read(r);
 }

@@ -3,6 +3,8 @@
 	/* Accounts and their rights */
 	{ "strict_accounts", "MBFT", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "New users and aliases need a plain address in one of the site's domains, and new passwords need 10 characters; the same on all daemons" },
+	{ "strict_revocations", "MBFT", CONFIG_SWITCH, "no", 0, 0, NULL,
+	  "A command or API request that revokes a login fails, instead of warning, while it cannot reach a frontend that has not confirmed it" },
 	{ "users_file", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "File of user names and SCRAM keys" },
 	{ "admins", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Users with all rights. With virtdomains, user@domain administers only that domain, unless it is defaultdomain" },

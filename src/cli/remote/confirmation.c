@@ -2,7 +2,7 @@
  *
  * A backend causes only a warning, because it holds a frontend's request until it has the frontend's changes. A daemon
  * without a connection to the directory is probed: one that is stopped reads the changes before it serves again, but
- * one that is cut off serves from its old copy. */
+ * one that is cut off serves from its old copy. If the probe gets no answer, either may be true. */
 #include "confirmation.h"
 
 #include <pthread.h>
@@ -34,7 +34,8 @@ static struct {
 	pthread_mutex_t lock; /* guards the rest */
 	enum confirmation_need need;
 	struct confirmation_verdict verdict;
-	uint64_t position; /* the highest of all verdicts */
+	uint64_t position;    /* the highest of all verdicts */
+	struct fault warning; /* FAULT_NONE if no command has printed one */
 } confirmation = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 /* The first row whose words begin the command applies. */
@@ -101,11 +102,30 @@ static void judge_silent(struct confirmation_verdict *v, enum confirmation_need 
 		allow_rounds(v, FRONTEND_WAIT_MS);
 }
 
+static bool may_accept_revoked_login(enum confirmation_need need, const struct confirmation_line *daemon)
+{
+	return need == CONFIRM_REVOCATION && daemon->server.n == 0;
+}
+
+/* Nothing shows whether the daemon runs. Earlier releases succeed in this case, so a failure needs a key. */
+static void judge_unreachable(struct confirmation_verdict *v, const struct config *config, enum confirmation_need need,
+                              const struct confirmation_line *daemon, const char *text)
+{
+	const bool is_critical = may_accept_revoked_login(need, daemon);
+	const bool fails = is_critical && config_switch(config, "strict_revocations");
+
+	add_clause(v, fails, daemon, text);
+	if (fails)
+		buffer_add_str(&v->failures, "; if it is off, run `roost frontend forget`");
+	else if (is_critical)
+		buffer_add_str(&v->warnings, ", and may still accept the old login");
+}
+
 /* IF_RUNNING describes the daemon if it responds. */
-static void judge_by_probe(struct confirmation_verdict *v, enum confirmation_need need,
+static void judge_by_probe(struct confirmation_verdict *v, const struct config *config, enum confirmation_need need,
                            const struct confirmation_line *daemon, const char *if_running)
 {
-	const bool is_critical = need == CONFIRM_REVOCATION && daemon->server.n == 0;
+	const bool is_critical = may_accept_revoked_login(need, daemon);
 	char *address = bytes_to_str(daemon->address);
 	const enum net_probe_result result = net_probe(address, DAEMON_PROBE_MS);
 
@@ -116,7 +136,7 @@ static void judge_by_probe(struct confirmation_verdict *v, enum confirmation_nee
 	if (result == NET_PROBE_RESPONDS)
 		add_clause(v, is_critical, daemon, if_running);
 	else
-		add_clause(v, false, daemon, "is down or cannot be reached");
+		judge_unreachable(v, config, need, daemon, "is down or cannot be reached");
 	/* It may be about to connect, as after a restart of the directory. */
 	if (result != NET_PROBE_UNREACHABLE)
 		allow_rounds(v, is_critical ? FRONTEND_WAIT_MS : BRIEF_WAIT_MS);
@@ -135,8 +155,8 @@ static bool is_address_reused(struct bytes lines, const struct confirmation_line
 }
 
 /* HAS_ALL_ANSWERS: no server of mupdate_server has failed to answer, so asking again reveals no more. */
-static void judge_daemons(struct confirmation_verdict *v, enum confirmation_need need, struct bytes lines,
-                          bool has_all_answers)
+static void judge_daemons(struct confirmation_verdict *v, const struct config *config, enum confirmation_need need,
+                          struct bytes lines, bool has_all_answers)
 {
 	struct confirmation_line daemon;
 
@@ -146,13 +166,15 @@ static void judge_daemons(struct confirmation_verdict *v, enum confirmation_need
 		else if (daemon.state == CONFIRMATION_STORED || need == CONFIRM_BRIEFLY)
 			continue;
 		else if (daemon.state == CONFIRMATION_ELSEWHERE && has_all_answers)
-			add_clause(v, false, &daemon, "uses a mupdate server that this command cannot reach");
+			judge_unreachable(v, config, need, &daemon,
+			                  "uses a mupdate server that this command cannot reach");
 		else if (daemon.state == CONFIRMATION_ELSEWHERE)
-			judge_by_probe(v, need, &daemon, "uses another mupdate server, which has not confirmed it");
+			judge_by_probe(v, config, need, &daemon,
+			               "uses another mupdate server, which has not confirmed it");
 		else if (is_address_reused(lines, &daemon))
 			add_clause(v, false, &daemon, "is not connected, and another daemon has its address");
 		else
-			judge_by_probe(v, need, &daemon, "runs without a connection to the mupdate server");
+			judge_by_probe(v, config, need, &daemon, "runs without a connection to the mupdate server");
 	}
 }
 
@@ -258,7 +280,7 @@ static struct confirmation_verdict run_round(struct registry_remote *r, const st
 	switch (registry_remote_ask_daemons(r, wait_ms, &v.position, &lines, &why)) {
 	case DAEMONS_LISTED:
 		has_all_answers = ask_other_servers(config, wait_ms, &lines);
-		judge_daemons(&v, need, buffer_bytes(&lines), has_all_answers);
+		judge_daemons(&v, config, need, buffer_bytes(&lines), has_all_answers);
 		break;
 	case DAEMONS_CONFIRMED:
 		break;
@@ -365,6 +387,21 @@ void confirmation_abort(void)
 	confirmation_begin(CONFIRM_BRIEFLY);
 }
 
+/* A request of the API may run several commands, of which a revocation matters most. */
+static void report_warnings(struct bytes warnings)
+{
+	static const char opening[] = "the change is stored, but is not confirmed everywhere";
+
+	(void)fprintf(stderr, "warning: %s: %.*s\n", opening, BYTES_FMT(warnings));
+	if (confirmation.warning.kind == FAULT_NONE || confirmation.need == CONFIRM_REVOCATION)
+		(void)fault_set(&confirmation.warning, FAULT_TRANSIENT, "%s: %.*s", opening, BYTES_FMT(warnings));
+}
+
+const char *confirmation_warning(void)
+{
+	return confirmation.warning.what;
+}
+
 bool confirmation_end(struct fault *why)
 {
 	const struct confirmation_verdict *v = &confirmation.verdict;
@@ -372,8 +409,7 @@ bool confirmation_end(struct fault *why)
 
 	(void)fflush(stdout);
 	if (v->warnings.n > 0)
-		(void)fprintf(stderr, "warning: the change is stored, but is not confirmed everywhere: %.*s\n",
-		              BYTES_FMT(buffer_bytes(&v->warnings)));
+		report_warnings(buffer_bytes(&v->warnings));
 	if (!ok)
 		(void)fault_set(why, FAULT_TRANSIENT, "the change is stored, but %s: %.*s; see `roost status`",
 		                confirmation.need == CONFIRM_REVOCATION ? "the old login may still be accepted"

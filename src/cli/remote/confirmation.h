@@ -11,8 +11,8 @@
 
 enum confirmation_need {
 	CONFIRM_BRIEFLY,    /* no client depends on the change, so the command never fails */
-	CONFIRM_CHANGE,     /* it fails if a connected frontend does not confirm */
-	CONFIRM_REVOCATION, /* it also fails if a frontend runs without a connection to the directory */
+	CONFIRM_CHANGE,     /* it fails if a frontend with a connection to the directory does not confirm */
+	CONFIRM_REVOCATION, /* it also fails if a frontend runs, or with `strict_revocations` may run, without one */
 };
 
 /* The need of the command NAME, such as "user passwd". OPERAND is its first one, or NULL. */
@@ -34,5 +34,7 @@ uint64_t confirmation_position(void);
  * with WHY, a FAULT_TRANSIENT. The second is for a command that has failed for another reason. */
 bool confirmation_end(struct fault *why);
 void confirmation_abort(void);
+/* A warning that confirmation_end() has printed in this process, or "". Not while a command runs. */
+const char *confirmation_warning(void);
 
 #endif

@@ -64,6 +64,13 @@ static void add_admin_networks(struct host_files *h)
 	buffer_add_u8(&h->text, '\n');
 }
 
+/* Commands also run with the file of a daemon, and the API runs them with its frontend's. */
+static void add_revocation_key(struct host_files *h)
+{
+	if (h->s->has_strict_revocations)
+		buffer_add_str(&h->text, "strict_revocations: yes\n");
+}
+
 static void add_daemon_keys(struct host_files *h, const char *accounts)
 {
 	buffer_addf(&h->text, "admin_listen: %s:%u\n", h->inner, SETUP_STATUS_PORT + h->slot++);
@@ -75,6 +82,7 @@ static void add_daemon_keys(struct host_files *h, const char *accounts)
 	buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\nadmins: admin\n", accounts);
 	if (h->s->has_strict_accounts)
 		buffer_add_str(&h->text, "strict_accounts: yes\n");
+	add_revocation_key(h);
 }
 
 /* Without metadata_server a later server with an earlier name would take that task. */
@@ -242,6 +250,7 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 		buffer_add_str(&h->text, "users_file: " INSTALLED_DIR "/users\n");
 	if (h->s->domain != NULL)
 		buffer_add_str(&h->text, DKIM_SIGNER_SETTING);
+	add_revocation_key(h);
 	end_conf(h, "admin.conf");
 	return true;
 }

@@ -163,7 +163,8 @@ bool setup_plan_takes(const char *kind)
 {
 	return bytes_has_word(
 		BYTES_LIT(
-			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit"),
+			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
+			"revocations"),
 		bytes_of(kind));
 }
 
@@ -192,6 +193,11 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		s->has_strict_accounts = strcmp(value, "strict") == 0;
 		return s->has_strict_accounts ||
 		       fault_set(why, FAULT_CLIENT, "write \"accounts strict\", or remove the line");
+	}
+	if (strcmp(kind, "revocations") == 0) {
+		s->has_strict_revocations = strcmp(value, "strict") == 0;
+		return s->has_strict_revocations ||
+		       fault_set(why, FAULT_CLIENT, "write \"revocations strict\", or remove the line");
 	}
 	if (strcmp(kind, "size-limit") == 0) {
 		s->has_shared_size_limit = strcmp(value, "shared") == 0;
@@ -286,6 +292,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_addf(&text, "web %s\n", s->web == SETUP_WEBMAIL ? "webmail" : "proxy");
 	if (s->has_strict_accounts)
 		buffer_add_str(&text, "accounts strict\n");
+	if (s->has_strict_revocations)
+		buffer_add_str(&text, "revocations strict\n");
 	if (s->has_shared_size_limit)
 		buffer_add_str(&text, "size-limit shared\n");
 	if (s->has_encrypted_backups)

@@ -110,7 +110,8 @@ bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, s
 	if (s->first_user == NULL)
 		s->first_user = "owner";
 	if (s->old_hosts == 0)
-		s->has_strict_accounts = s->has_encrypted_backups = s->has_shared_size_limit = true;
+		s->has_strict_accounts = s->has_strict_revocations = s->has_encrypted_backups =
+			s->has_shared_size_limit = true;
 	if (host == NULL && s->old_hosts == 0)
 		host = setup_machine_name(s);
 	if (s->old_hosts == 0 && !give_missing_roles(s, host, must_resolve, &reason))

@@ -115,6 +115,7 @@ static void relay_worker_response(const struct worker_link *l, const struct api_
 	add_field_if_set(l->x, "Location", m->at[API_FIELD_LOCATION]);
 	add_field_if_set(l->x, "Allow", m->at[API_FIELD_ALLOW]);
 	add_field_if_set(l->x, "Idempotent-Replayed", m->at[API_FIELD_REPLAYED]);
+	add_field_if_set(l->x, "Roost-Warning", m->at[API_FIELD_WARNING]);
 	if (status >= 400) {
 		http_respond_problem(l->x, (unsigned)status, "%.*s", BYTES_FMT(m->at[API_FIELD_PROBLEM]));
 		return;

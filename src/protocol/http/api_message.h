@@ -35,6 +35,7 @@ enum api_field {
 	API_FIELD_LOCATION,
 	API_FIELD_ALLOW,
 	API_FIELD_REPLAYED,
+	API_FIELD_WARNING,      /* why the response may not hold at every frontend */
 	API_FIELD_CONTENT_TYPE, /* from here on, of both; in a response, only for a file */
 	API_FIELD_BODY,
 	API_FIELD_COUNT

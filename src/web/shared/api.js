@@ -1,5 +1,7 @@
 // The client of the REST API. Each function returns the JSON of the response, or throws an ApiError.
 
+import { notifyWarning } from "./notice.js";
+
 const TIMEOUT_MS = 60000;
 const FILE_TIMEOUT_MS = 900000;
 
@@ -15,6 +17,7 @@ let renewSession = null;
 // The last change, unless it is known to have succeeded. If the user repeats it, it is sent with the same Idempotency-Key.
 // An error settles nothing, because it may only say that the first attempt is still running.
 let unsettled = null;
+let warningOfLastRead = null;
 
 // The next change is a new decision of the user, even if it equals the last one.
 export function beginNewChange() {
@@ -59,6 +62,14 @@ function sentence(text) {
 	return text.replace(ordinaryWord, word => word[0].toUpperCase() + word.slice(1)) + (/[.?!]$/.test(text) ? "" : ".");
 }
 
+// Pages repeat their reads, so a warning about those is shown once for as long as it lasts.
+function showWarning(method, warning) {
+	if (warning && (method !== "GET" || warning !== warningOfLastRead))
+		notifyWarning(sentence(warning));
+	if (method === "GET")
+		warningOfLastRead = warning;
+}
+
 async function exchange(url, init, timeoutMs) {
 	let response, text;
 	try {
@@ -71,6 +82,7 @@ async function exchange(url, init, timeoutMs) {
 		throw new ApiError(0, "The server did not answer." + doubt);
 	}
 	const answer = text && response.headers.get("Content-Type")?.includes("json") ? JSON.parse(text) : null;
+	showWarning(init.method, response.headers.get("Roost-Warning"));
 	if (!response.ok || (text && !answer))
 		throw new ApiError(response.status, sentence(answer?.detail || answer?.title || `Unexpected response (HTTP ${response.status})`));
 	return answer;

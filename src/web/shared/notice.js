@@ -29,3 +29,8 @@ export function notify(text) {
 export function notifyError(error) {
 	show("critical", error.message);
 }
+
+// So does a warning.
+export function notifyWarning(text) {
+	show("warning", text);
+}

@@ -148,6 +148,57 @@ def test_a_frozen_frontend_is_named(m):
     assert accepts(m.front, m, "other-password")
 
 
+def lose_unreachable_frontend(m):
+    """No probe can show whether it runs, because its address names an interface that does not exist."""
+    with contextlib.closing(Mupdate(m, "frontend")) as c:
+        c.ok("XREGFOLLOW")
+        c.ok(*serves("", "remote", ["[fe80::1%none]:143"] * 3))
+    with contextlib.closing(registry.connect(m)) as r:
+        wait_for(lambda: states(r.ask("XREGWAIT", "0"))["remote"] == "absent", "the directory has lost the frontend")
+
+
+def test_the_api_shows_the_warning_of_a_revocation(m):
+    api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
+    lose_unreachable_frontend(m)
+    warning = run(m, "user", "disable", "ann").stderr.splitlines()[-1].removeprefix("warning: ")
+    assert "frontend remote is down or cannot be reached, and may still accept the old login" in warning
+    for _ in "first", "replayed":
+        r = api.request("PATCH", "/users/ann", {"password": "other-password", "display_name": "Ann"}, {"Idempotency-Key": "one"})
+        assert (r.status, r.headers["Roost-Warning"]) == (200, warning)
+    assert "Roost-Warning" not in api.request("GET", "/users/ann").headers
+
+
+def test_a_strict_revocation_fails_until_an_unreachable_frontend_is_forgotten(m):
+    api = Api(f"127.0.0.1:{m.add_frontend({'strict_revocations': 'yes'}, web=True).api}", basic("admin", PASSWORD))
+    with open(m.config, "a") as f:
+        f.write("strict_revocations: yes\n")
+    lose_unreachable_frontend(m)
+    r = run(m, "user", "disable", "ann")
+    assert r.returncode == 1 and "may still be accepted: frontend remote is down" in r.stderr and "roost frontend forget" in r.stderr
+    assert not accepts(m.front, m)
+    assert api.request("PATCH", "/users/ann", {"disabled": True}).status == 503
+    assert run(m, "alias", "add", "info@example.org", "ann").returncode == 0
+    assert run(m, "frontend", "forget", "remote").returncode == 0
+    r = run(m, "user", "disable", "ann")
+    assert (r.returncode, r.stderr) == (0, "")
+
+
+def test_the_api_of_a_frontend_that_is_cut_off_warns_of_old_answers(m):
+    def warning():
+        r = api.request("GET", "/users")
+        return r.status == 200 and r.headers.get("Roost-Warning", "")
+    with contextlib.closing(Relay(m.mupdate_port)) as relay:
+        front = m.add_frontend({"mupdate_port": relay.port}, web=True)
+        api = Api(f"127.0.0.1:{front.api}", basic("admin", PASSWORD))
+        assert warning() == ""
+        relay.move(None)
+        assert "may be out of date" in wait_for(warning, "the frontend has noticed")
+        assert "may be out of date" in api.request("GET", "/users/nobody").headers["Roost-Warning"]
+        relay.move(m.mupdate_port)
+        wait_for(lambda: warning() == "", "the frontend is current")
+        front.stop()
+
+
 def test_a_stalled_backend_is_named(m):
     with threads.stopped(m.first.process.pid, "registry", anywhere=True):
         r = run(m, "alias", "add", "info@example.org", "ann")

@@ -151,6 +151,15 @@ def test_only_a_new_site_gets_strict_accounts(tmp_path):
     assert are_strict() == {False}
 
 
+def test_only_a_new_site_gets_strict_revocations(tmp_path):
+    def are_strict():
+        roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")
+        return {"strict_revocations: yes" in f.read_text() for f in tmp_path.glob("hosts/a.test/[abf]*.conf")}
+    assert are_strict() == are_strict() == {True}
+    edit(tmp_path / "plan", "revocations strict\n", "")
+    assert are_strict() == {False}
+
+
 def test_only_a_new_site_gets_a_lower_size_limit(tmp_path):
     def are_limited():
         roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")

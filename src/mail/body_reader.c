@@ -9,6 +9,7 @@
 #include "pool.h"
 #include "store.h"
 #include "store_set.h"
+#include "test_points.h"
 
 #define PRELOAD_PIECE (256u << 10)
 #define PRELOAD_MIN_LIMIT (16u << 20)
@@ -142,7 +143,7 @@ enum body_result body_read(struct body_reader *r, const struct body_handle *h, s
 	range = body_clamp(h, range);
 	if (!is_same_read(r->job, h, range, false)) {
 		body_read_cancel(r);
-		if (body_read_cached(h, range, to))
+		if (!test_takes_rare_path("body.not_cached") && body_read_cached(h, range, to))
 			return BODY_OK;
 		body_job_start(r, h, range, 0);
 	}

@@ -11,11 +11,16 @@ SLOW_MS = (5, 20, 60, 150, 400)
 ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time limits of its own
 NETWORK_DELAYS_MS = (2, 20, 100)
 RARE_PERCENT = (5, 50, 100)
-# These threads only report, so they get fewer turns than those that hold state.
+# Few threads matter to any one race, so a run disturbs several. With more, they would hide each other.
+THREADS_AT_ONCE = (1, 2, 3, 4)
+# These threads only report, so they get fewer turns than those that hold state. So do those that are nearly idle.
 REPORTING_THREADS = re.compile(r"/(log|trace|clock|webhook|MHD|unnamed)")
+FEW_STEPS = 20
+TURNS = 6
 # The tests of this file crash a daemon at every POINT_STEP-th write, starting with the one that a run names.
 CRASH_POINT_FILE = "test_crash_points.py"
 POINT_STEP = 16
+CRASH_POINT_PERIOD = 22  # one of so many runs is theirs
 
 
 def process_kind(name):
@@ -40,7 +45,6 @@ class Plan:
         self.rng = random.Random(seed)
         self.crash_point_tests = [test for test in surveys if CRASH_POINT_FILE in test]
         self.surveys = {test: survey for test, survey in surveys.items() if CRASH_POINT_FILE not in test}
-        self.ordinary_tests = [test for test, survey in self.surveys.items() if not survey.section("steps")]
         self.kinds = sorted({thread_kind(label) for survey in surveys.values() for label in survey.section("threads")})
 
     def in_turn(self, items):
@@ -48,50 +52,52 @@ class Plan:
         while items:
             yield from self.rng.sample(items, len(items))
 
-    def choose_cheap(self, tests):
+    def choose_cheap(self):
         """Each test gets about the same time, so a cheap one gets more runs. Steps measure the cost, because they are the same on every machine."""
-        return self.rng.choices(tests, [1 / self.surveys[test].report["total_steps"] for test in tests])[0]
+        return self.rng.choices(list(self.surveys), [1 / survey.report["total_steps"] for survey in self.surveys.values()])[0]
 
-    def targets(self, section, kind_of):
-        """Each kind in this section of the surveys in turn: a test that has it, one of its names there, and an opportunity of that name."""
-        places = {}
-        for test, survey in self.surveys.items():
-            for name, count in sorted(survey.section(section).items()):
-                places.setdefault(kind_of(name), {}).setdefault(test, []).append((name, count))
-        for kind in self.in_turn([kind for kind in sorted(places) for _ in range(1 if REPORTING_THREADS.search(kind) else 4)]):
-            test = self.choose_cheap(list(places[kind]))
-            name, count = self.rng.choice(places[kind][test])
-            yield test, name, self.rng.randint(1, count)
+    def targets(self, test, section, kind_of):
+        """Each kind in this section of the test's survey in turn: one of its names, and an opportunity of that name."""
+        def turns(kind):
+            return 1 if REPORTING_THREADS.search(kind) or sum(count for _, count in names[kind]) < FEW_STEPS else TURNS
+        names = {}
+        for name, count in sorted(self.surveys[test].section(section).items()):
+            names.setdefault(re.sub(r"command:[^/ ]*", "command:*", kind_of(name)), []).append((name, count))
+        for kind in self.in_turn([kind for kind in names for _ in range(turns(kind))]):
+            name, count = self.rng.choice(names[kind])
+            yield name, self.rng.randint(1, count)
 
-    def stalls(self):
-        for test, label, n in self.targets("steps", thread_kind):
+    # Each strategy is an endless series of faults, or an empty one if the test offers no opportunity.
+
+    def stalls(self, test):
+        for label, n in self.targets(test, "steps", thread_kind):
             threads = self.rng.choices([label, pool_of(label), label.split("/")[0] + "/*"], [3, 6, 1])[0]
-            yield test, [f"stall,{threads},{self.rng.choice(STALLS_MS)},{n}"]
+            yield f"stall,{threads},{self.rng.choice(STALLS_MS)},{n}"
 
-    def slow_threads(self):
-        for test, label, _ in self.targets("steps", thread_kind):
-            yield test, [f"slow,{self.rng.choice([pool_of(label), thread_kind(label)])},{self.rng.choice(SLOW_MS)}"]
+    def slow_threads(self, test):
+        for label, _ in self.targets(test, "steps", thread_kind):
+            yield f"slow,{self.rng.choice([pool_of(label), thread_kind(label)])},{self.rng.choice(SLOW_MS)}"
 
     def chaos(self):
-        for test in self.in_turn([test for test in self.surveys if test not in self.ordinary_tests]):
-            yield test, [f"chaos,{self.rng.choice(SLOW_MS)}"]
+        while True:
+            yield f"chaos,{self.rng.choice(SLOW_MS)}"
 
-    def disk_faults(self):
-        for test, label, n in self.targets("changes", thread_kind):
-            yield test, [self.rng.choice([f"crash,{label},{n}", f"crash,{label},{n}", f"fail,{label},{n},EIO", f"fail,{label},{n},ENOSPC"])]
+    def disk_faults(self, test):
+        for label, n in self.targets(test, "changes", thread_kind):
+            yield self.rng.choice([f"crash,{label},{n}", f"crash,{label},{n}", f"fail,{label},{n},EIO", f"fail,{label},{n},ENOSPC"])
 
-    def network_faults(self):
-        for test, link, n in self.targets("sends", lambda link: " ".join(map(process_kind, link.split()))):
+    def network_faults(self, test):
+        for link, n in self.targets(test, "sends", lambda link: " ".join(map(process_kind, link.split()))):
             first, second = self.rng.sample(link.split(), 2)
             if first != "test" and self.rng.random() < 0.3:
                 second = "*"  # one host is cut off from all others
-            yield test, [self.rng.choice([f"cut,{first},{second},{self.rng.choice(STALLS_MS)},{n}", f"reset,{first},{second},{n}",
-                                          f"delay,{first},{second},{self.rng.choice(NETWORK_DELAYS_MS)}"])]
+            yield self.rng.choice([f"cut,{first},{second},{self.rng.choice(STALLS_MS)},{n}", f"reset,{first},{second},{n}",
+                                   f"delay,{first},{second},{self.rng.choice(NETWORK_DELAYS_MS)}"])
 
-    def ordinary_runs(self):
-        for test, kind in zip(self.in_turn(self.ordinary_tests), self.in_turn(self.kinds)):
+    def ordinary_delays(self):
+        for kind in self.in_turn(self.kinds):
             delay = self.rng.choice(ORDINARY_SLOW_MS)
-            yield Run((test,), self.new_seed(), (self.rng.choice([f"slow,{kind},{delay}", f"chaos,{delay}"]),))
+            yield self.rng.choice([f"slow,{kind},{delay}", f"chaos,{delay}"])
 
     def crash_point_runs(self):
         for test, first in self.in_turn(list(itertools.product(self.crash_point_tests, range(1, POINT_STEP + 1)))):
@@ -100,9 +106,15 @@ class Plan:
     def new_seed(self):
         return self.rng.randrange(1, 1_000_000)
 
-    def runs_with(self, faults):
-        """Some runs also take rare paths or have slow threads, because many races need two causes."""
-        for test, chosen in faults:
+    def runs_of(self, test):
+        """The strategies take turns, in these proportions. Some runs also take rare paths or have chaos, because many races need two causes."""
+        if not self.surveys[test].section("steps"):  # it has no window
+            yield from (Run((test,), self.new_seed(), (fault,)) for fault in self.ordinary_delays())
+        shares = [(self.stalls(test), THREADS_AT_ONCE, 6), (self.slow_threads(test), THREADS_AT_ONCE, 6), (self.chaos(), (1,), 2),
+                  (self.network_faults(test), (1,), 3), (self.disk_faults(test), (1,), 2)]
+        for faults, counts in self.in_turn([(faults, counts) for faults, counts, share in shares for _ in range(share)]):
+            if not (chosen := list(itertools.islice(faults, self.rng.choice(counts)))):
+                continue
             if self.rng.random() < 0.3:
                 chosen.append(f"rare,{self.rng.choice(RARE_PERCENT)}")
             if self.rng.random() < 0.25 and not chosen[0].startswith("chaos"):
@@ -110,9 +122,9 @@ class Plan:
             yield Run((test,), self.new_seed(), tuple(chosen))
 
     def runs(self):
-        """The strategies take turns, in these proportions. One that has no test is left out."""
-        shares = [(self.runs_with(self.stalls()), 7), (self.runs_with(self.slow_threads()), 5), (self.runs_with(self.chaos()), 2),
-                  (self.runs_with(self.network_faults()), 3), (self.runs_with(self.disk_faults()), 2), (self.crash_point_runs(), 1),
-                  (self.ordinary_runs(), 2)]
-        for strategy in self.in_turn([strategy for strategy, share in shares for _ in range(share)]):
-            yield from itertools.islice(strategy, 1)
+        series, crash_points = {test: self.runs_of(test) for test in self.surveys}, self.crash_point_runs()
+        for number in itertools.count(1):
+            if self.crash_point_tests and (number % CRASH_POINT_PERIOD == 0 or not series):
+                yield next(crash_points)
+            else:
+                yield next(series[self.choose_cheap()])

@@ -120,6 +120,7 @@ class PromiseCluster:
     def __init__(self, servers=PAIR_AND_SINGLE, frontends=2, **values):
         self.dir = scratch.directory("roost-promises.")
         self.commands = []
+        self.expected_errors = set()  # events that the story itself causes
         users = f"{self.dir}/users"
         with open(os.open(users, os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
             f.writelines(scram_line(name, PASSWORD) for name in ("admin", "frontend", *servers))
@@ -178,11 +179,13 @@ class PromiseCluster:
                 daemon.end(signal.SIGKILL)
 
     def problems_of(self, daemon):
-        """A fault may kill a daemon, or make it log an error and give up. No fault excuses another signal."""
-        excused = (-signal.SIGKILL, 1) if is_disturbed() else ()
+        """A fault may kill a daemon, or make it log an error. Only a failing disk is a reason to give up, and no fault excuses another signal."""
+        has_disk_failed = any(line.startswith("fail,") for line in schedule.fired())
+        excused = (-signal.SIGKILL, 1) if has_disk_failed else (-signal.SIGKILL,) if is_disturbed() else ()
         found = [f"{daemon.name} ended with {code}" for code in daemon.exits if code not in excused]
         for line in daemon.text().splitlines() if daemon.supervisor else ():
-            if re.search("Sanitizer|runtime error:|ssertion", line) or (re.match(r"\S+ error ", line) and not is_disturbed()):
+            error = re.match(r"\S+ error (\S+)", line)
+            if re.search("Sanitizer|runtime error:|ssertion", line) or (error and error[1] not in self.expected_errors and not is_disturbed()):
                 found.append(f"{daemon.name}: {line}")
         return found
 

@@ -48,6 +48,7 @@ class Story:
         self.unacknowledged = None  # the model with a change whose outcome is unknown
         self.questions = {}  # all that any model has had, as an ordered set
         self.last_questions = []  # about the last acknowledged change
+        self.later_questions = []  # those of them whose answers it has not promised for the next request
         self.background = None  # what runs beside the present change
         self.is_in_window = False  # changes before it only prepare the cluster
         self.has_outage = False  # the story itself has stopped a daemon
@@ -155,13 +156,13 @@ class Story:
         """The block changes a copy of the model, and then the cluster."""
         before, after = self.model, copy.deepcopy(self.model)
         self.report(title)
-        self.unacknowledged = after
+        self.unacknowledged, self.later_questions = after, []
         with contextlib.ExitStack() as self.background:
             yield after
             self.model, self.unacknowledged = after, None
             self.last_questions = self.differences(before, after) + [q for q in more_questions if q.expected(after) is not None]
             if self.is_in_window and not self.is_brief:
-                self.ask(self.last_questions)
+                self.ask([q for q in self.last_questions if q not in self.later_questions])
 
     @contextlib.contextmanager
     def in_background(self, action):
@@ -257,6 +258,17 @@ class Story:
         else:
             self.command(*words, text=text)
 
+    def transfer(self, name, server):
+        """An administrator's XFER, as in scripts that were written for Cyrus. It waits for the directory and the servers, but not for the API's copies."""
+        with imap(frontend := self.frontend(), "admin", PASSWORD) as session:
+            answer = session.attempt(f"XFER user/{name} {server}")[1]
+        if not answer.startswith("OK"):
+            raise Temporary(f"XFER: {answer}")
+        self.report(f"XFER at {frontend.name}: {answer}")
+        self.later_questions = [Home(name)]
+        shown = self.cluster.run("user", "show", name, "--json")
+        assert shown.returncode != 0 or json.loads(shown.stdout)["server"] == server, f"XFER has answered {answer}, but: {shown.stdout}"
+
     def as_user(self, name, command):
         with imap(frontend := self.frontend(), name, self.model.accounts[name].password) as session:
             session.must(command)
@@ -297,6 +309,8 @@ class Story:
             self.start_traffic([name], model)
             for attempts_left in reversed(range(attempts)):
                 try:
+                    if self.is_in_window and self.rng.random() < 0.35:
+                        return self.transfer(name, account.server)
                     return self.administer(["user", "move", name, account.server], ("POST", f"/users/{name}/move", {"server": account.server}))
                 except Temporary as error:
                     if not attempts_left:

@@ -33,6 +33,16 @@ class SlowReads:
         assert not [name for name in self.threads() if name.startswith("loop")]
 
     @contextlib.contextmanager
+    def hanging(self) -> Iterator[None]:
+        """No body is in memory, and no read ends before the block does."""
+        (self.dir / "hold").touch()
+        try:
+            with self.slow(0):
+                yield
+        finally:
+            (self.dir / "hold").unlink()
+
+    @contextlib.contextmanager
     def held(self, c, request: bytes | str) -> Iterator[None]:
         """Send REQUEST on C. The block runs after a slow read has begun, and no slow read ends before the block does."""
         before = len(self.threads())

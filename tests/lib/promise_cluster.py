@@ -179,8 +179,8 @@ class PromiseCluster:
                 daemon.end(signal.SIGKILL)
 
     def problems_of(self, daemon):
-        """A fault may kill a daemon, or make it log an error. Only a failing disk is a reason to give up, and no fault excuses another signal."""
-        has_disk_failed = any(line.startswith("fail,") for line in schedule.fired())
+        """A fault may kill a daemon, or make it log an error. Only a disk that fails or hangs is a reason to give up, and no fault excuses another signal."""
+        has_disk_failed = any(line.startswith("fail,") for line in schedule.fired()) or (daemon.supervisor and ".hangs " in daemon.text())
         excused = (-signal.SIGKILL, 1) if has_disk_failed else (-signal.SIGKILL,) if is_disturbed() else ()
         found = [f"{daemon.name} ended with {code}" for code in daemon.exits if code not in excused]
         for line in daemon.text().splitlines() if daemon.supervisor else ():

@@ -120,7 +120,8 @@ class Pipeline:
             return
         has_notice = self.story.may_fail() and re.search(self.notice, received[-1000:])
         is_cut = any(line.startswith(("crash", "fail", "cut", "reset")) for line in schedule.fired()) or len(self.daemon.exits) > crashes
-        assert is_complete or has_notice or is_cut, f"{self}: commands are not answered, and there is no notice: {received[-300:]}"
+        is_unopened = self.layer == TLS and not received and self.story.may_fail()  # a client finishes its handshake before the server does
+        assert is_complete or has_notice or is_cut or is_unopened, f"{self}: commands are not answered, and there is no notice: {received[-300:]}"
 
     def exchange(self, wire, script, pause):
         cut = self.rng.choice([len(script), self.rng.randrange(len(script))])

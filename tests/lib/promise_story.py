@@ -267,7 +267,7 @@ class Story:
         self.report(f"XFER at {frontend.name}: {answer}")
         self.later_questions = [Home(name)]
         shown = self.cluster.run("user", "show", name, "--json")
-        assert shown.returncode != 0 or json.loads(shown.stdout)["server"] == server, f"XFER has answered {answer}, but: {shown.stdout}"
+        assert shown.returncode != 0 or json.loads(shown.stdout).get("server") == server, f"XFER has answered {answer}, but: {shown.stdout}"
 
     def as_user(self, name, command):
         with imap(frontend := self.frontend(), name, self.model.accounts[name].password) as session:

@@ -5,8 +5,9 @@ import re
 
 from scheduled_run import Run
 
-# Each is somewhat longer than some time limits of the product, and the last is longer than all of them.
-STALLS_MS = (300, 1500, 1500, 3000, 3000, 7000, 12_000, 35_000, 70_000, 130_000, 400_000)
+# Each is somewhat longer than some time limits of the product, and the last is longer than all of them. The values are weights, which are low
+# where an idle cluster costs more than the rest of the run.
+STALLS_MS = {100: 8, 300: 12, 1500: 12, 3000: 12, 7000: 8, 12_000: 5, 35_000: 3, 70_000: 1.5, 130_000: 1, 400_000: 0.5}
 SLOW_MS = (5, 20, 60, 150, 400)
 ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time limits of its own
 NETWORK_DELAYS_MS = (2, 20, 100)
@@ -67,12 +68,15 @@ class Plan:
             name, count = self.rng.choice(names[kind])
             yield name, self.rng.randint(1, count)
 
+    def stall_ms(self):
+        return self.rng.choices(list(STALLS_MS), list(STALLS_MS.values()))[0]
+
     # Each strategy is an endless series of faults, or an empty one if the test offers no opportunity.
 
     def stalls(self, test):
         for label, n in self.targets(test, "steps", thread_kind):
             threads = self.rng.choices([label, pool_of(label), label.split("/")[0] + "/*"], [3, 6, 1])[0]
-            yield f"stall,{threads},{self.rng.choice(STALLS_MS)},{n}"
+            yield f"stall,{threads},{self.stall_ms()},{n}"
 
     def slow_threads(self, test):
         for label, _ in self.targets(test, "steps", thread_kind):
@@ -91,7 +95,7 @@ class Plan:
             first, second = self.rng.sample(link.split(), 2)
             if first != "test" and self.rng.random() < 0.3:
                 second = "*"  # one host is cut off from all others
-            yield self.rng.choice([f"cut,{first},{second},{self.rng.choice(STALLS_MS)},{n}", f"reset,{first},{second},{n}",
+            yield self.rng.choice([f"cut,{first},{second},{self.stall_ms()},{n}", f"reset,{first},{second},{n}",
                                    f"delay,{first},{second},{self.rng.choice(NETWORK_DELAYS_MS)}"])
 
     def ordinary_delays(self):

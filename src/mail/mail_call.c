@@ -90,6 +90,14 @@ void mail_call_end(struct mail_call *call)
 	loop_post(call->loop, deliver_result, call);
 }
 
+void mail_call_abandon(struct mail_call *call)
+{
+	if (call->user.client == NULL)
+		return;
+	mail_refuse(&call->user, &call->result.error, call->done);
+	detach_call(call);
+}
+
 bool mail_call_is_wanted(struct mail_call *call)
 {
 	return (call->user.client != NULL && !call->user.client->is_closing) ||

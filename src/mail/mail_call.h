@@ -32,6 +32,8 @@ void *mail_call_new(size_t size, const struct mail_user *u, mail_done_fn *done);
 void mail_call_end(struct mail_call *call);
 /* Free the call without a result, because another change has taken over its DONE function. */
 void mail_call_drop(struct mail_call *call);
+/* Deliver the result, an error, later. The call continues as if its client had left. */
+void mail_call_abandon(struct mail_call *call);
 /* Whether the client still waits for the result. If not, the call's error is set. */
 bool mail_call_is_wanted(struct mail_call *call);
 /* mail_view() of the call's user. NULL: the call's error is set. */

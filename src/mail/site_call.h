@@ -20,7 +20,7 @@ struct site_call {
 
 	/* private: */
 	site_call_fn *decide;
-	struct timer *retry;
+	struct timer *retry, *patience;
 	uint64_t deadline_ms;
 };
 

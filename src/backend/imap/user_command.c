@@ -8,6 +8,7 @@
 #include "answer.h"
 #include "inbox_audit.h"
 #include "location.h"
+#include "mailbox_op.h"
 #include "move_target.h"
 #include "option_words.h"
 #include "placement.h"
@@ -23,6 +24,7 @@ struct asking {
 	struct buffer from, to, options;
 	cmd_fn *only_mailboxes;
 	enum cmd_step (*then)(struct session *s, struct asking *a);
+	struct timer *patience; /* NULL: the client has its answer */
 };
 
 struct waiting {
@@ -122,9 +124,10 @@ static enum cmd_step wait_if_begun(struct session *s, struct asking *a)
 static void answered(void *arg)
 {
 	struct asking *a = arg;
-	struct session *s = take_back(a->shard, a->client);
+	struct session *s = a->patience != NULL ? take_back(a->shard, a->client) : NULL;
 	const enum cmd_step step = s != NULL && s->state != SESSION_ENDING ? a->then(s, a) : CMD_DONE;
 
+	timer_free(&a->patience);
 	buffer_fini(&a->request.found_name);
 	buffer_fini(&a->request.found_server);
 	buffer_fini(&a->request.found_acl);
@@ -134,6 +137,17 @@ static void answered(void *arg)
 	free(a);
 	if (s != NULL)
 		session_resume(s, step);
+}
+
+static void answer_is_late(void *arg)
+{
+	struct asking *a = arg;
+	struct session *s = take_back(a->shard, a->client);
+
+	timer_free(&a->patience);
+	if (s != NULL)
+		session_resume(s, s->state != SESSION_ENDING ? answer_no(s->cmd, "UNAVAILABLE", DIRECTORY_LATE_TEXT)
+		                                             : CMD_DONE);
 }
 
 static struct asking *new_asking(struct session *s, struct bytes from, cmd_fn *only_mailboxes,
@@ -156,6 +170,8 @@ static enum cmd_step call_directory(struct session *s, struct asking *a, enum me
 		                                        .options = buffer_bytes(&a->options),
 		                                        .done = answered,
 		                                        .arg = a };
+	a->patience = timer_new(a->shard->loop, answer_is_late, a);
+	timer_start(a->patience, DIRECTORY_PATIENCE_MS, 0);
 	s->client.waiting++;
 	backend_call_directory(s->backend, &a->request);
 	return CMD_WANT_COMMIT;

@@ -40,7 +40,18 @@ static bool use_answer(struct mailbox_call *c)
 
 static void question_answered(void *arg)
 {
-	mailbox_call_run(arg, use_answer);
+	struct mailbox_call *c = arg;
+
+	timer_free(&c->patience);
+	mailbox_call_run(c, use_answer);
+}
+
+static void question_is_late(void *arg)
+{
+	struct mailbox_call *c = arg;
+
+	(void)mail_fail(c->error, MAIL_UNAVAILABLE, MAILBOX_OP_UNREACHABLE);
+	mail_call_abandon(&c->call);
 }
 
 bool mailbox_call_ask(struct mailbox_call *c, enum member_directory_verb verb, struct bytes name,
@@ -52,6 +63,8 @@ bool mailbox_call_ask(struct mailbox_call *c, enum member_directory_verb verb, s
 	c->question =
 		(struct member_directory_request){ .verb = verb, .name = name, .done = question_answered, .arg = c };
 	c->answered = answered;
+	c->patience = timer_new(c->call.loop, question_is_late, c);
+	timer_start(c->patience, DIRECTORY_PATIENCE_MS, 0);
 	server->driver->call_directory(server, &c->question);
 	return true;
 }

@@ -21,6 +21,7 @@ struct mailbox_call {
 
 	struct member_directory_request question; /* has the answer to mailbox_call_ask() */
 	mailbox_step_fn *answered;
+	struct timer *patience; /* while the question is open */
 
 	struct { /* create_check() */
 		struct bytes name, above;

@@ -37,6 +37,7 @@ struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended, void *
 
 	op->operation = client_next_operation(c);
 	op->origin = client_origin(c, &op->arena);
+	op->is_for_client = true;
 	return op;
 }
 
@@ -256,7 +257,8 @@ static void finish(struct mailbox_op *op)
 	if (op->pass.request != NULL)
 		op->server->driver->leave_gate(op->server, &op->pass);
 	mark_names(op, op->server->driver->name_end);
-	op->ended(op, op->arg);
+	if (!op->is_late)
+		op->ended(op, op->arg);
 	arena_fini(&op->arena);
 	free(op);
 }
@@ -289,6 +291,7 @@ static void directory_answered(void *arg)
 	enum mupdate_outcome outcome = op->directory.outcome;
 	const struct op_name *name;
 
+	timer_free(&op->timer);
 	if (op->directory.is_not_master && op->operation.number != 0 &&
 	    (op->phase == OP_ACTIVATE || op->phase == OP_REMOVE)) {
 		leave_to_next_master(op);
@@ -368,6 +371,20 @@ static void committed(void *arg)
 	advance_op(op);
 }
 
+/* The operation continues without its caller, so that the directory and the journal agree in the end. */
+static void report_lateness(void *arg)
+{
+	struct mailbox_op *op = arg;
+	struct mailbox_op report;
+
+	op->is_late = true;
+	report = *op;
+	report.result = STORE_CONFLICT;
+	report.is_unreachable = true;
+	report.is_refused = report.is_deposed = false;
+	op->ended(&report, op->arg);
+}
+
 static void call(struct mailbox_op *op, enum member_directory_verb verb, const struct op_name *name)
 {
 	op->directory = (struct member_directory_request){
@@ -378,6 +395,10 @@ static void call(struct mailbox_op *op, enum member_directory_verb verb, const s
 		.done = directory_answered,
 		.arg = op,
 	};
+	if (op->is_for_client && !op->is_late) {
+		op->timer = timer_new(op->shard->loop, report_lateness, op);
+		timer_start(op->timer, DIRECTORY_PATIENCE_MS, 0);
+	}
 	op->server->driver->call_directory(op->server, &op->directory);
 }
 
@@ -399,7 +420,7 @@ static void advance_op(struct mailbox_op *op)
 				call(op, MEMBER_RESERVE, &op->reserve[op->at]);
 				return;
 			}
-			op->phase = OP_COMMIT;
+			op->phase = op->is_late ? OP_UNDO : OP_COMMIT;
 			break;
 		case OP_COMMIT:
 			if (op->at < op->intent_count) {
@@ -495,6 +516,8 @@ bool mailbox_op_succeeded(const struct mailbox_op *op, struct mail_error *e)
 		return mail_fail(e, MAIL_IN_USE, "%s", op->in_use);
 	if (op->is_refused)
 		return mail_fail(e, MAIL_EXISTS, "the directory has a mailbox of that name");
+	if (op->is_late)
+		return mail_fail(e, MAIL_UNAVAILABLE, DIRECTORY_LATE_TEXT);
 	if (op->is_unreachable && op->is_unstored)
 		return mail_fail(e, MAIL_UNAVAILABLE, "the directory cannot store the change now, try again later");
 	if (op->is_unreachable)

@@ -9,6 +9,10 @@
 #include "mail_client.h"
 
 #define MAILBOX_OP_UNREACHABLE "the directory cannot be reached, try again later"
+/* A directory whose disk is stalled keeps its connections alive, but answers nothing that follows a write. A client
+ * waits this long for each answer. */
+#define DIRECTORY_PATIENCE_MS 20000
+#define DIRECTORY_LATE_TEXT "the directory has not answered in time; the change may still be made"
 
 struct mailbox_op;
 /* OP is freed on return. It is also called if the client has gone. */
@@ -21,6 +25,7 @@ struct mailbox_op {
 	uint32_t slot, slot_count; /* as in struct intent, from the directory */
 	bool is_refused, is_unreachable;
 	bool is_unstored;   /* with is_unreachable: the directory has answered, but could not make the change */
+	bool is_late;       /* with is_unreachable: it has yet to answer, so the outcome is not known */
 	const char *in_use; /* with is_refused: why the name cannot be had now; NULL: it is another's */
 	bool is_deposed;    /* with is_refused: because this member is not the master on record; nothing was
 	                       done, or it is to be sent again under its id */
@@ -44,18 +49,20 @@ struct mailbox_op {
 	size_t intent_count;
 	const struct intent_origin *origin; /* in the arena */
 	struct operation_id operation;      /* the last intent has it: the others are done again where they were not */
-	bool must_activate;                 /* CREATE: taken back where the directory does not take it */
-	bool takes_existing;                /* what is there already is as good as made */
+	bool is_for_client;
+	bool must_activate;  /* CREATE: taken back where the directory does not take it */
+	bool takes_existing; /* what is there already is as good as made */
 	enum { OP_RESERVE, OP_COMMIT, OP_ACTIVATE, OP_REMOVE, OP_UNDO_COMMIT, OP_UNDO, OP_END } phase;
 	size_t at;
 	size_t reserved;
 	struct move_gate_pass pass;
-	struct timer *timer; /* while it waits at the gate */
+	struct timer *timer; /* while it waits at the gate, or for the directory on behalf of a client */
 	struct member_request request;
 	struct member_directory_request directory;
 };
 
-/* It has the origin and the next operation id of C. It does not check rights. */
+/* It has the origin and the next operation id of C. It does not check rights. If the directory is late, ENDED is called
+ * early, and the change is dropped unless it is committed already. */
 struct mailbox_op *mailbox_op_new(struct client *c, mailbox_op_fn *ended, void *arg);
 /* The same for a change that the server makes on its own. */
 struct mailbox_op *mailbox_op_for_server(struct shard *shard, mailbox_op_fn *ended, void *arg);

@@ -450,16 +450,6 @@ struct dir_follow *dir_follow_start(const struct config *c, struct kv *copy, str
 	return f;
 }
 
-static void free_changes(struct dir_change *first)
-{
-	while (first != NULL) {
-		struct dir_change *c = first;
-
-		first = c->next;
-		change_free(&c);
-	}
-}
-
 void dir_follow_stop(struct dir_follow **fp)
 {
 	struct dir_follow *f = *fp;
@@ -480,8 +470,8 @@ void dir_follow_stop(struct dir_follow **fp)
 	if (kv_copy_is_whole(dir) && (!kv_sync(f->copy, &why) || !kv_copy_mark(dir, true, &why)))
 		log_event(LOG_WARNING, "directory.follow.failed", LOG_FAULT(&why));
 	free(dir);
-	free_changes(f->first);
-	free_changes(f->kicks);
+	change_free_chain(f->first);
+	change_free_chain(f->kicks);
 	buffer_fini(&f->position);
 	dir_mirror_free(&f->mirror);
 	(void)pthread_mutex_destroy(&f->lock);

@@ -61,16 +61,6 @@ struct delivery {
 	struct presence *heard;
 };
 
-static void free_change_chain(struct dir_change *first)
-{
-	while (first != NULL) {
-		struct dir_change *c = first;
-
-		first = c->next;
-		change_free(&c);
-	}
-}
-
 static void free_presences(struct presence *first)
 {
 	while (first != NULL) {
@@ -83,7 +73,7 @@ static void free_presences(struct presence *first)
 
 static void drop_delivery(struct delivery *d)
 {
-	free_change_chain(d->changes);
+	change_free_chain(d->changes);
 	free_presences(d->heard);
 	free(d);
 }
@@ -376,7 +366,7 @@ void dir_etcd_stop(struct dir_etcd **ep)
 		struct waiting *at = e->waiting;
 
 		e->waiting = at->next;
-		free_change_chain(at->first);
+		change_free_chain(at->first);
 		free(at);
 	}
 	free_presences(e->heard);

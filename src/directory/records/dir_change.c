@@ -27,6 +27,16 @@ void change_free(struct dir_change **cp)
 	free(c);
 }
 
+void change_free_chain(struct dir_change *first)
+{
+	while (first != NULL) {
+		struct dir_change *c = first;
+
+		first = c->next;
+		change_free(&c);
+	}
+}
+
 static struct record copy_record(struct arena *a, const struct record *r)
 {
 	return (struct record){ r->state, arena_copy(a, r->location), arena_copy(a, r->acl) };

@@ -82,6 +82,8 @@ struct dir_change {
 
 struct dir_change *change_new(enum dir_change_kind kind);
 void change_free(struct dir_change **c);
+/* Free FIRST, which may be NULL, and all that follow it by NEXT. */
+void change_free_chain(struct dir_change *first);
 /* A record that has become AFTER, was BEFORE, or a server's configuration that has become REIGN: what followers are
  * told, with nobody waiting for an answer. */
 struct dir_change *change_of_record(struct bytes name, const struct record *before, const struct record *after);

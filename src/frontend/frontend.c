@@ -216,7 +216,7 @@ static void end_sessions_of_changes(void *arg, struct bytes record)
 	struct change c;
 
 	(void)record;
-	if (!registry_is_current())
+	if (!registry_can_update())
 		return;
 	t = registry_read();
 	if (fe->seen_change == UINT64_MAX)
@@ -236,7 +236,7 @@ static void watch_user_changes(struct frontend *fe)
 {
 	struct registry_txn *t = registry_read();
 
-	fe->seen_change = registry_is_complete() ? change_last(t) : UINT64_MAX;
+	fe->seen_change = registry_is_certain(t, REGISTRY_TO_READ) ? change_last(t) : UINT64_MAX;
 	registry_end(&t);
 	registry_watch(CHANGE_RECORDS, end_sessions_of_changes, fe);
 }

@@ -304,7 +304,7 @@ static void migrate_if_due(void *arg)
 		timer_stop(migration.timer);
 	atomic_store(&b->mail.keeps_server_entries, has_kept_metadata(b));
 	migration.wants_metadata = !site_metadata_is_migrated() && atomic_load(&b->mail.keeps_server_entries);
-	if (!are_kept || !(migration.wants_scripts || migration.wants_metadata) || !registry_is_current() ||
+	if (!are_kept || !(migration.wants_scripts || migration.wants_metadata) || !registry_can_update() ||
 	    !backend_may_serve(b))
 		return;
 	if (migration.wants_metadata && !catch_up_is_idle(b->catch_up))

@@ -72,7 +72,7 @@ static enum admission admit_member(struct dir_accounts *a, struct dir_session *s
 	if (s->server == NULL || !node_line_read(line, &claim) || claim.server.n == 0)
 		return ADMISSION_GRANTED;
 	accounts_read_news(a);
-	is_current = a->has_been_current && registry_is_current();
+	is_current = a->has_been_current && registry_can_update();
 	server = node_table_server(&a->dir->nodes, claim.server, false);
 	patience_ms = sync_patience(s, server, !bytes_equal_str(claim.epoch, "0"), is_current);
 	/* The synchronization uses this connection, so the session cannot be held for it. */

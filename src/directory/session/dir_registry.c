@@ -210,14 +210,15 @@ static bool has_released_daemon(void)
 void dir_registry_open(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct registry_txn *t = registry_read();
-	const bool are_kept = accounts_are_kept(t), is_current = registry_is_current();
+	const bool are_kept = accounts_are_kept(t);
+	const enum certainty answer = registry_certainty(t, REGISTRY_TO_DESTROY, are_kept);
 	struct buffer out = { 0 };
 
 	s->uses_registry = true;
 	if (!are_kept && has_released_daemon())
 		buffer_add_str(&out, "no");
 	else
-		buffer_add_str(&out, !is_current ? "unknown" : are_kept ? "yes" : "not yet");
+		buffer_add_str(&out, answer == NOT_KNOWN_YET ? "unknown" : answer == CERTAIN_YES ? "yes" : "not yet");
 	answer_read(s, line->tag, t, true, &out);
 }
 

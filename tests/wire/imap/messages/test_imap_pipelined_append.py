@@ -75,7 +75,11 @@ def test_without_room_the_next_waits_and_is_not_refused(pair, port):
     with no_commits(pair):
         one.send(appends("one", 20, 100000))
         await_held(pair, 2000000)
-        send_aside(two, appends("two", 15, 100000))
+        # A frontend also counts what it has yet to pass on, so a burst could find the budget used up much earlier.
+        for i in range(5):
+            two.send(append(i, "two", 100000))
+            await_held(pair, 2100000 + i * 100000)
+        send_aside(two, "".join(append(i, "two", 100000) for i in range(5, 15)))
         # Users leave room for one delivery, and the input that waits counts, too.
         wait_for(lambda: 2500000 <= metric(pair.first, "roost_inflight_octets", "default") <= 2900000, "the budget is used up")
     assert uids(answers(one, 20))[-1] == 20 and uids(answers(two, 15))[-1] == 15

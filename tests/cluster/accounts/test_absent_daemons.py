@@ -49,7 +49,7 @@ def test_a_forgotten_server_quarantines_the_inbox_of_a_reused_name(s):
     s.m.expect_event("driver.mailbox.conflict")  # if the change is applied slowly
     s.back_up(s.a, s.create("ann", "backenda", "old") + " 1")
     forget(s, s.a)
-    s.retry("user", "delete", "ann")
+    s.roost("user", "delete", "ann")
     s.create("ann", "backendb", "new")
     s.a.start()
     s.wait_until_caught_up(s.a)
@@ -136,7 +136,7 @@ def test_a_backend_refuses_links_for_the_former_account_of_a_name():
     s = Site(["ann"], sieve=True)
     try:
         former = s.start().create("ann", "backenda")
-        s.retry("user", "delete", "ann")
+        s.roost("user", "delete", "ann")
         current = s.create("ann", "backenda", "secret")
 
         def pop3(account):

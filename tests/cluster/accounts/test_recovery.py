@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+import schedule
 from addresses import exchange, netstring
 from imap_commands import append, must, refused, rights
 from mupdate import Mupdate
@@ -276,16 +277,16 @@ def test_the_old_record_of_a_held_name_gets_no_account():
         s.m.stop()
 
 
-def test_a_replica_serves_a_name_that_left_and_was_given_again():
-    """The replica has heard of the move, but not of the deletion."""
+@pytest.mark.parametrize("has_old_inbox", [True, False])
+def test_a_replica_serves_a_name_that_left_and_was_given_again(has_old_inbox):
+    """The replica has heard of the move, but not of the deletion. If it has missed the old INBOX too, it cannot tell that the new one differs."""
     s = Site(["ann"], backenda=["a", "a2"])
     try:
         s.start()
-        s.create("ann")
         master = wait_for(s.m.in_sync_master, "the pair is in sync")
-        partner = s.m.members["a2" if master is s.a else "a"]
-        s.roost("user", "move", "ann", "backendb")
-        account = s.account("ann")["id"]
+        with schedule.faults(*[] if has_old_inbox else ["cut,backend:a,backend:a2,60000,1"]):
+            account = s.create("ann")
+            s.roost("user", "move", "ann", "backendb")
         Mupdate(s.m, "admin").ok("DELETE", "user.ann")
         s.b.stop()
         s.registry().put(f"account/{account}", {**s.record(f"account/{account}"), "state": "deleted"})
@@ -294,7 +295,8 @@ def test_a_replica_serves_a_name_that_left_and_was_given_again():
         s.create("ann")
         wait_for(s.m.in_sync_master, "the pair is in sync")
         master.kill()
-        wait_for(lambda: s.m.is_master(partner.name) and s.at("ann", partner).cmd("CREATE Work")[1].startswith("OK"), "the partner serves ann")
+        append(s.at("ann"), "INBOX", "new")  # before CREATE, which makes a master look the name up
+        must(s.at("ann"), "CREATE Work")
     finally:
         s.m.stop()
 

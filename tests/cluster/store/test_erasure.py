@@ -202,7 +202,7 @@ def test_purge_names_a_quarantined_copy_whose_deletion_erases_it():
         site.a.start()
         site.wait_until_caught_up(site.a)
         copy = site.copies()["user.sam"]["id"]
-        site.retry("user", "rename", "sam", "samuel")
+        site.roost("user", "rename", "sam", "samuel")
         text = site.roost("user", "delete", "samuel", "--purge", "--wait", status=1)
         assert f"`roost quarantine delete {copy}` (on backenda)" in text and "erased" not in text, text
         wait_for(lambda: ("erasure_pending", "a") not in problems(site.front), "the purge is over")

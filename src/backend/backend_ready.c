@@ -2,15 +2,25 @@
  * a failover waits for nothing else. It is ready only when it has also finished its start. */
 #include "backend_private.h"
 
+#include "format_levels.h"
 #include "holds.h"
 #include "registry.h"
 #include "role.h"
+
+/* Until then it would keep no deleted folder, and rename only the mailboxes of a user. The level of a server with
+ * several members also depends on partners, which may be absent or old. */
+static bool is_about_to_raise_level(const struct backend *b)
+{
+	struct bytes partner;
+
+	return store_set_level(b->stores) < STORE_LEVEL_ARCHIVE - 1 && !config_word(b->cfg, "sync_peers", 1, &partner);
+}
 
 void backend_conditions(void *arg, struct readiness *r)
 {
 	struct backend *b = arg;
 	const struct local_member *m;
-	bool is_master, has_term, owes_report;
+	bool is_master, has_term, owes_report, owes_level;
 
 	(void)pthread_rwlock_rdlock(&b->member_lock);
 	m = atomic_load(&b->local_member);
@@ -18,6 +28,7 @@ void backend_conditions(void *arg, struct readiness *r)
 	/* A script may start the next member of a new server only when this one is ready. */
 	has_term = is_master || (m != NULL && (member_follows_master(m) || member_awaits_first_members(m)));
 	owes_report = is_master && member_owes_first_report(m);
+	owes_level = is_master && is_about_to_raise_level(b);
 	(void)pthread_rwlock_unlock(&b->member_lock);
 
 	readiness_require(r, GATE_CLIENTS, "master", is_master, "it is not the master");
@@ -26,6 +37,7 @@ void backend_conditions(void *arg, struct readiness *r)
 	                  "it does not know yet which users were renamed, deleted or moved");
 	readiness_require(r, GATE_READY, "accounts", !role_awaits_registry(b->role),
 	                  "it is waiting for the accounts from the mupdate server");
+	readiness_require(r, GATE_READY, "format", !owes_level, "it has not raised its format level yet");
 	/* A report needs the registry, and the lack of that has its own alarms. */
 	readiness_require(r, GATE_READY, "report", !owes_report || !registry_is_current(),
 	                  "it has not reported its mailboxes to the mupdate server yet");

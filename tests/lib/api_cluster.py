@@ -3,7 +3,7 @@ import os
 
 from api import Api, basic
 from imap_commands import must
-from roost import FORMAT_LEVEL, PASSWORD, Murder, status, wait_for
+from roost import PASSWORD, Murder, wait_for, wait_for_level
 from tools import roost, write_admin_config
 
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
@@ -15,7 +15,7 @@ class ApiCluster(Murder):
         self.config = os.path.join(self.dir, "admin.conf")
         write_admin_config(self.config, self.mupdate_port)
         self.start()
-        wait_for(lambda: all(status(d).get("format_level") == FORMAT_LEVEL for d in self.members.values()), "the servers keep deleted mail")
+        wait_for_level(self)
         for _ in range(2):
             self.add_frontend(DOMAINS, web=True)
         self.api, self.other_api = (self.api_of("admin", front) for front in self.frontends)

@@ -14,7 +14,7 @@ import pytest
 
 from local import Lmtp
 from mta import Smtp
-from roost import FORMAT_LEVEL, PASSWORD, Murder, Raw, status, wait_for
+from roost import PASSWORD, Murder, Raw, wait_for_level
 from tools import write_admin_config
 
 URN = "urn:ietf:params:jmap:"
@@ -195,7 +195,7 @@ class JmapCluster(Murder):
     def start(self):
         super().start()
         self.front = self.add_frontend(self.values, web=True)
-        wait_for(lambda: all(status(member)["format_level"] >= FORMAT_LEVEL for member in self.members.values()), "the format level is in force")
+        wait_for_level(self)
         self.administrator = Client(self.front, "admin")
         return self
 

@@ -5,7 +5,7 @@ import time
 
 from imap_commands import append, must
 from retrying import command
-from roost import FORMAT_LEVEL, Murder, http, wait_for
+from roost import Murder, wait_for, wait_for_level
 
 SERVERS = {"backenda": ["backenda1"], "backendb": ["backendb1"]}
 PEOPLE = ("fred", "bob", "ann", "carl", "dora", "eve", "finn", "gus", "hal")
@@ -18,9 +18,7 @@ def start(backends=None, **more):
     m.wait_until_ready()
     for d in list(m.members.values())[1:]:
         d.start()
-    wait_for(lambda: all(f'"format_level":{FORMAT_LEVEL}' in http(f"127.0.0.1:{d.admin}", "/status.json")[1].replace(" ", "")
-                         for d in m.members.values()), "the format level is in force")
-    m.wait_until_ready()
+    wait_for_level(m)
     m.add_frontend()
     return m
 

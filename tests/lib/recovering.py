@@ -8,7 +8,7 @@ import shutil
 
 import registry
 from imap_commands import append, must
-from roost import FORMAT_LEVEL, PASSWORD, Murder, http, status, wait_for
+from roost import PASSWORD, Murder, http, status, wait_for, wait_for_level
 from tools import roost, write_admin_config
 from traces import contents
 
@@ -24,7 +24,7 @@ class Site:
 
     def start(self):
         self.m.start()
-        wait_for(lambda: all(status(d)["format_level"] >= FORMAT_LEVEL for d in (self.a, self.b)), "the format level is in force")
+        wait_for_level(self.m)
         self.front = self.m.add_frontend()
         wait_for(lambda: self.record("site/id"), "the cluster keeps accounts")
         return self

@@ -4,7 +4,7 @@ import re
 import subprocess
 
 from imap_commands import must
-from roost import FORMAT_LEVEL, ROOST, Murder, agreed_master, status, wait_for
+from roost import ROOST, Murder, agreed_master, status, wait_for, wait_for_level
 from tools import write_admin_config
 
 
@@ -21,9 +21,7 @@ class World:
             self.m.members[name].start()
             if name != "backenda2":
                 wait_for(lambda name=name: self.m.is_master(name), f"{name} serves")
-        for name in "backenda1", "backendb1":
-            wait_for(lambda name=name: status(self.m.members[name])["format_level"] >= FORMAT_LEVEL, f"{name} may keep what is deleted")
-        self.m.wait_until_ready()
+        wait_for_level(self.m)
         self.front = self.m.add_frontend(naming)
         self.admin = self.at("admin")
         must(self.admin, "CREATE user/fred backenda")

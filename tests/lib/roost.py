@@ -487,9 +487,10 @@ def reload(daemon, **values):
 
 
 def wait_for_level(m):
-    """Until then a server only renames mailboxes."""
-    for d in m.members.values():
-        wait_for(lambda d=d: "driver.level.raised" in d.text() and f"level={FORMAT_LEVEL}" in d.text(), "the format level is in force")
+    """A server with one member has its format level when it is ready. Others raise it after their last member has connected."""
+    m.wait_until_ready()
+    for d in (m.members[name] for names in m.servers.values() if len(names) > 1 for name in names):
+        wait_for(lambda d=d: status(d).get("format_level", 0) >= FORMAT_LEVEL, "the format level is in force")
 
 
 def status(daemon):

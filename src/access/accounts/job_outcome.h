@@ -5,10 +5,13 @@
 
 #include "registry_txn.h"
 
-#define JOB_OUTCOME_RECORDS "outcome/" /* by the job's id: { "outcome": "done" or "given-up" } */
+/* By the first three digits of the job's id: { "jobs": "ID=done ID=given-up ..." }, the newest first. */
+#define JOB_OUTCOME_RECORDS "outcome/"
+#define JOB_OUTCOMES_PER_RECORD 4
 
 enum job_outcome {
-	/* The job is open, this copy is behind, the directory has lost the move, or it is of an earlier release. */
+	/* The job is open, this copy is behind, the directory has lost the move, it is of an earlier release, or later
+	   outcomes have replaced it. */
 	JOB_OUTCOME_UNKNOWN,
 	JOB_OUTCOME_DONE,
 	JOB_OUTCOME_GIVEN_UP, /* only a move; the mailboxes have stayed where they were */

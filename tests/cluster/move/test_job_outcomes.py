@@ -34,6 +34,14 @@ def paused(daemon):
         send_signal(daemon.process.pid, signal.SIGCONT)
 
 
+def outcomes_near(site, job):
+    return dict(word.split("=") for word in (site.record(f"outcome/{job[:3]}") or {"jobs": ""})["jobs"].split())
+
+
+def outcome(site, job):
+    return outcomes_near(site, job).get(job)
+
+
 def begin(site, admin, line):
     """Send a command to backenda, and wait until that server has the directory's answer. Returns the job's id."""
     admin.send(f"x {line}\r\n")
@@ -62,8 +70,18 @@ def test_a_rename_whose_end_was_missed_is_reported_as_done(site):
             source.enter_context(paused(site.a))
             site.m.mupdate.kill()
             site.m.mupdate.start()
-        assert wait_for(lambda: site.record(f"outcome/{job}"), "the job has ended") == {"outcome": "done"}
+        assert wait_for(lambda: outcome(site, job), "the job has ended") == "done"
     assert admin.until("x")[1] == "OK done on all servers"
+
+
+def test_a_new_outcome_replaces_the_oldest_of_its_record(site):
+    with paused(site.b):
+        job = begin(site, site.at("admin", site.a), "XFER user/fred backendb")
+        earlier = [f"{job[:3]}{n:013x}" for n in range(4)]
+        site.registry().put(f"outcome/{job[:3]}", {"jobs": " ".join(f"{other}=done" for other in earlier)})
+        site.roost("user", "move", "fred", "--cancel")
+    wait_for(lambda: outcome(site, job), "the job has ended")
+    assert outcomes_near(site, job) == {job: "given-up", **dict.fromkeys(earlier[:3], "done")}
 
 
 def test_a_move_that_the_directory_has_lost_has_no_outcome(site):
@@ -74,7 +92,7 @@ def test_a_move_that_the_directory_has_lost_has_no_outcome(site):
         shutil.rmtree(site.m.dir + "/mupdate")
         site.m.mupdate.start()
         assert re.match(r"NO \[UNAVAILABLE\] .*not known", admin.until("x")[1])
-    assert site.record(f"outcome/{job}") is None
+    assert outcome(site, job) is None
 
 
 def test_the_source_refuses_the_steps_of_an_attempt_that_has_ended(site):
@@ -102,5 +120,5 @@ def test_the_source_refuses_the_steps_of_an_attempt_that_has_ended(site):
         assert step(earlier, "HAVE", 0, base64.b64encode(b"late").decode()).startswith("OK")
         assert "another connection" in step(target, "READ", 7, 0, second)
         target.close()
-    wait_for(lambda: site.record(f"outcome/{job}") == {"outcome": "done"}, "the real target has moved the user")
+    wait_for(lambda: outcome(site, job) == "done", "the real target has moved the user")
     assert site.subjects("fred") == ["first", "second"]

@@ -28,6 +28,7 @@ struct holds;
 struct lists;
 struct move_gate;
 struct move_record;
+struct move_reports;
 struct move_source;
 struct salvage_forwards;
 struct outbox;
@@ -105,6 +106,7 @@ struct backend {
 	struct move_gate *move_gate;
 	struct move_source *move_source;
 	struct move_record *move_record;
+	struct move_reports *move_reports;
 	struct server_addresses *server_addresses;
 	struct wind_down wind_down;
 	struct backend_counters counters;
@@ -130,6 +132,8 @@ void client_over_quota(const struct client *c, const char *protocol, const char 
 struct store_view *backend_view(const struct backend *b, struct fault *why);
 /* Whether this member is the master and its lease stands: ask before anything is told from the store or done to it. */
 bool backend_may_serve(struct backend *b);
+/* member_tenure(), also before the member has started. */
+uint64_t backend_tenure(struct backend *b);
 
 /* member_submit(), member_directory() and the names' begin and end, also while the member is being stopped: then the
  * request is answered NOT_MASTER, or LOST. On a shard's loop. */

@@ -12,6 +12,18 @@ struct store_view *backend_view(const struct backend *b, struct fault *why)
 	return store_set_view(b->stores, why);
 }
 
+uint64_t backend_tenure(struct backend *b)
+{
+	const struct local_member *d;
+	uint64_t tenure;
+
+	(void)pthread_rwlock_rdlock(&b->member_lock);
+	d = atomic_load(&b->local_member);
+	tenure = d != NULL ? member_tenure(d) : MEMBER_NO_TENURE;
+	(void)pthread_rwlock_unlock(&b->member_lock);
+	return tenure;
+}
+
 static void submit(struct backend *b, size_t partition, struct member_request *r, bool is_of_move)
 {
 	struct local_member *d;

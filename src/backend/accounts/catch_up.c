@@ -295,9 +295,11 @@ static void begin_term(struct catch_up *c, unsigned flips)
 
 static void prepare_survey(struct catch_up *c)
 {
+	const uint64_t tenure = backend_tenure(c->backend);
 	const unsigned flips = atomic_load(&c->flips);
 	struct change job;
 
+	c->step.tenure = tenure;
 	if (flips != c->seen_flips)
 		begin_term(c, flips);
 	if (atomic_load(&c->wants_holds)) /* until the survey has found them */

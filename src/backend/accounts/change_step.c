@@ -45,6 +45,7 @@ static void settle(struct change_step *s, uint32_t partitions)
 	intent_batch_add(&s->batch, (size_t)__builtin_ctz(partitions), INTENT_ARRIVE)->arrive =
 		(struct intent_arrive){ .how = ARRIVE_SETTLE, .root = bytes_of(s->verdict.change->mailbox) };
 	s->is_unreported = true;
+	s->batch.tenure = s->tenure;
 	intent_batch_submit(&s->batch, s->backend, settled, s);
 }
 
@@ -57,6 +58,7 @@ static void start_part(struct change_step *s, uint32_t partitions)
 	struct user_order order = { .from_root = bytes_of(c->mailbox),
 		                    .account = c->account,
 		                    .deletion = c->number,
+		                    .tenure = s->tenure,
 		                    .partitions = partitions };
 
 	/* A job opens the gate for a name that has recently moved away, but the job may have been lost. */
@@ -177,6 +179,7 @@ static void quarantine_next_copy(void *arg, enum user_part_result result)
 	user_part_start(s->backend,
 	                &(struct user_order){ .from_root = copy->root,
 	                                      .partitions = 1u << copy->partition,
+	                                      .tenure = s->tenure,
 	                                      .is_silent = true,
 	                                      .is_only_copy = true,
 	                                      .quarantine = { copy->reason, copy->account, copy->inbox } },

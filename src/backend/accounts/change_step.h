@@ -19,6 +19,7 @@ struct change_step {
 	/* Set by the caller. */
 	struct backend *backend;
 	const struct change_position *position;
+	uint64_t tenure;      /* backend_tenure() before POSITION was read */
 	uint64_t backlog_end; /* later changes have reached this master as they were made */
 	uint64_t news_ms;     /* when the registry last sent a change, or became current */
 

@@ -84,10 +84,15 @@ static void submit_item(struct batch_item *item, struct backend *b)
 		backend_call_directory(b, item->command);
 		return;
 	}
-	item->request = (struct member_request){
-		.intent = &item->intent, .arena = &item->answer, .done = item_answered, .arg = item
-	};
-	backend_submit_to(b, item->partition, &item->request);
+	item->request = (struct member_request){ .tenure = item->batch->tenure,
+		                                 .intent = &item->intent,
+		                                 .arena = &item->answer,
+		                                 .done = item_answered,
+		                                 .arg = item };
+	if (item->batch->is_of_move)
+		backend_submit_moved(b, item->partition, &item->request);
+	else
+		backend_submit_to(b, item->partition, &item->request);
 }
 
 void intent_batch_submit(struct intent_batch *batch, struct backend *b, loop_fn *done, void *arg)

@@ -11,6 +11,10 @@ struct intent_batch {
 	enum store_result result; /* of the first failure; a refusal by the directory is STORE_EXISTS */
 	size_t count;
 
+	/* The caller may set these for the intents. */
+	uint64_t tenure; /* as in struct member_request */
+	bool is_of_move; /* they concern what has moved away, as for backend_submit_moved() */
+
 	struct batch_item *first, *last;
 	size_t open;
 	loop_fn *done;

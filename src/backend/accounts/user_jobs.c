@@ -278,6 +278,7 @@ static void told_here(void *arg)
 	else
 		end_round(j);
 	free(t);
+	atomic_fetch_sub(&j->unread, 1);
 	user_jobs_run(j);
 	catch_up_note_jobs(j->backend->catch_up);
 }
@@ -287,6 +288,7 @@ static void tell(struct user_jobs *j, struct open_job *job)
 	struct told *t = must_alloc(sizeof(*t));
 
 	*t = (struct told){ j, job };
+	atomic_fetch_add(&j->unread, 1);
 	loop_post(j->loop, told_here, t);
 }
 

@@ -20,10 +20,11 @@ struct job_end {
 struct user_jobs {
 	struct backend *backend;
 	struct loop *loop;
-	char *server;        /* lower-cased */
-	struct map all;      /* struct open_job by id */
-	struct map finished; /* a set of the ids of recent moves that were reversed */
-	struct map moving;   /* the running parts of moves, by the root of the tree */
+	char *server;         /* lower-cased */
+	struct map all;       /* struct open_job by id */
+	struct map finished;  /* a set of the ids of recent moves that were reversed */
+	struct map moving;    /* the running parts of moves, by the root of the tree */
+	atomic_size_t unread; /* the directory's news that this loop has yet to take; any thread */
 	struct list waiters;
 	struct job_end ends[MAX_JOB_ENDS]; /* a ring of the newest */
 	size_t end_count;

@@ -22,6 +22,7 @@
 struct running {
 	struct user_jobs *jobs;
 	char *id;
+	uint64_t tenure;
 	struct member_directory_request request;
 	char *from;
 	size_t omissions;
@@ -149,14 +150,16 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 		                            .is_moved = o->is_moved,
 		                            .attempt = o->attempt,
 		                            .note = bytes_of(o->note) };
-	const struct user_order order = { .from_root = line.from, .to_root = bytes_of(o->to), .purges = o->purges };
+	const struct user_order order = {
+		.tenure = r->tenure, .from_root = line.from, .to_root = bytes_of(o->to), .purges = o->purges
+	};
 
 	if (is_applied(j, o))
 		loop_post(j->loop, report_applied, r);
 	else if (o->kind != USER_JOB_MOVE)
 		user_part_start(j->backend, &order, &r->omissions, part_over, r);
 	else if (strcmp(o->target, j->server) == 0)
-		move_target_start(j->backend, &line, part_over, r);
+		move_target_start(j->backend, &line, r->tenure, part_over, r);
 	else if (open_job_waits_for_cyrus(o))
 		move_out_start(j->backend, &line, moved_out, r);
 	else
@@ -178,7 +181,7 @@ static void swept(void *arg)
 	user_jobs_run(j); /* there may be more, and who had to wait for it */
 }
 
-static void sweep_if_due(struct user_jobs *j)
+static void sweep_if_due(struct user_jobs *j, uint64_t tenure)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
@@ -196,7 +199,7 @@ static void sweep_if_due(struct user_jobs *j)
 	if (store_set_level(j->backend->stores) < STORE_LEVEL_ARRIVE)
 		return;
 	j->is_sweeping = true;
-	move_leftovers_remove(j->backend, is_arriving, swept, j);
+	move_leftovers_remove(j->backend, tenure, is_arriving, swept, j);
 }
 
 static void run_again(void *jobs)
@@ -218,13 +221,16 @@ static void look_after_moves(struct user_jobs *j)
 	timer_start(j->ticker, USER_JOBS_TICK_MS, 0);
 }
 
+/* After a stall of this loop, the end of a job may be among the unread news. */
 void user_jobs_run(struct user_jobs *j)
 {
+	const uint64_t tenure = backend_tenure(j->backend);
+	const bool may_start = !j->is_stopping && tenure != MEMBER_NO_TENURE && atomic_load(&j->unread) == 0;
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
 
-	while (!j->is_stopping && map_next(&j->all, &it, &key, &value)) {
+	while (may_start && map_next(&j->all, &it, &key, &value)) {
 		struct open_job *o = value;
 		struct running *r;
 
@@ -233,6 +239,7 @@ void user_jobs_run(struct user_jobs *j)
 		o->is_running = true;
 		r = must_calloc(1, sizeof(*r));
 		r->jobs = j;
+		r->tenure = tenure;
 		r->id = must_strdup(o->id);
 		r->from = must_strdup(o->from);
 		if (o->kind == USER_JOB_MOVE)
@@ -242,6 +249,7 @@ void user_jobs_run(struct user_jobs *j)
 	user_jobs_check_waiters(j);
 	if (!backend_may_serve(j->backend))
 		move_out_break_off(j->backend);
-	sweep_if_due(j);
+	if (may_start)
+		sweep_if_due(j, tenure);
 	look_after_moves(j);
 }

@@ -35,6 +35,7 @@ struct user_part {
 	void *arg;
 	size_t *omissions;
 
+	uint64_t tenure;
 	bool is_silent;
 	uint64_t cause;          /* of a quarantine */
 	struct quarantined copy; /* of this partition */
@@ -135,6 +136,7 @@ static void tell(struct part_step *s)
 		                                          .name = is_new ? s->activate : s->remove,
 		                                          .acl = s->acl,
 		                                          .partition = s->part->partition,
+		                                          .tenure = s->part->tenure,
 		                                          .done = told,
 		                                          .arg = s };
 	backend_call_directory(s->part->backend, &s->directory);
@@ -177,7 +179,7 @@ static void begin_steps(struct user_part *p)
 			continue;
 		}
 		s->request = (struct member_request){
-			.intent = &s->intent, .arena = &s->arena, .done = committed, .arg = s
+			.tenure = p->tenure, .intent = &s->intent, .arena = &s->arena, .done = committed, .arg = s
 		};
 		if (p->change.is_only_copy)
 			backend_submit_moved(p->backend, p->partition, &s->request);
@@ -401,6 +403,7 @@ void user_part_start(struct backend *b, const struct user_order *order, size_t *
 	struct user_part *p = must_calloc(1, sizeof(*p));
 
 	p->backend = b;
+	p->tenure = order->tenure != 0 ? order->tenure : backend_tenure(b);
 	p->partitions = order->partitions != 0 ? order->partitions : UINT32_MAX >> (32 - b->stores->count);
 	p->is_silent = order->is_silent || q->reason != NULL;
 	p->cause = q->cause;

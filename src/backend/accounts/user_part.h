@@ -19,6 +19,7 @@ struct user_order {
 	struct bytes from_root, to_root; /* internal names of INBOXes; TO_ROOT is empty: the user is deleted */
 	const char *account;             /* the user's id; may be NULL */
 	uint64_t deletion;               /* the number of the change; 0: a deletion keeps no remains (user_remains.h) */
+	uint64_t tenure;                 /* backend_tenure() before the order was decided; 0: the present one */
 	bool purges;                     /* a deletion keeps nothing that could be restored */
 	uint32_t partitions;             /* a bit for each to work on; 0: all */
 	bool is_silent;                  /* the directory is not told of the mailboxes */

@@ -11,6 +11,7 @@
 
 struct leftovers {
 	struct backend *backend;
+	uint64_t tenure;
 	move_is_wanted_fn *is_wanted;
 	loop_fn *done;
 	void *arg;
@@ -65,14 +66,16 @@ static void remove_next(void *arg)
 		.op = INTENT_ARRIVE,
 		.arrive = { .how = ARRIVE_DROP, .root = buffer_bytes(&w->root), .most = DROPPED_AT_ONCE }
 	};
-	w->request = (struct member_request){ .intent = &w->intent, .arena = &w->arena, .done = dropped, .arg = w };
+	w->request = (struct member_request){
+		.tenure = w->tenure, .intent = &w->intent, .arena = &w->arena, .done = dropped, .arg = w
+	};
 	backend_submit_to(w->backend, w->partition, &w->request);
 }
 
-void move_leftovers_remove(struct backend *b, move_is_wanted_fn *is_wanted, loop_fn *done, void *arg)
+void move_leftovers_remove(struct backend *b, uint64_t tenure, move_is_wanted_fn *is_wanted, loop_fn *done, void *arg)
 {
 	struct leftovers *w = must_calloc(1, sizeof(*w));
 
-	*w = (struct leftovers){ .backend = b, .is_wanted = is_wanted, .done = done, .arg = arg };
+	*w = (struct leftovers){ .backend = b, .tenure = tenure, .is_wanted = is_wanted, .done = done, .arg = arg };
 	loop_post(loop_current(), remove_next, w);
 }

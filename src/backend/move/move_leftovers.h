@@ -6,7 +6,8 @@
 
 /* Whether ROOT is on its way here, by a job that is open. */
 typedef bool move_is_wanted_fn(void *arg, struct bytes root);
-/* Remove what has arrived under jobs that are over, then call DONE(ARG). On a shard's loop. */
-void move_leftovers_remove(struct backend *b, move_is_wanted_fn *is_wanted, loop_fn *done, void *arg);
+/* Remove what has arrived under jobs that are over, then call DONE(ARG). Nothing is removed outside TENURE. On a
+ * shard's loop. */
+void move_leftovers_remove(struct backend *b, uint64_t tenure, move_is_wanted_fn *is_wanted, loop_fn *done, void *arg);
 
 #endif

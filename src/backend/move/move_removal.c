@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "intent_batch.h"
 #include "log.h"
 #include "move_source.h"
 #include "names.h"
@@ -21,6 +22,7 @@ struct move_removal {
 	user_part_fn *done;
 	void *arg;
 	size_t kept; /* the partition that they have moved to; PARTITION_NONE: they have left the server */
+	uint64_t tenure;
 	struct loop *loop;
 	size_t shards_passed;
 
@@ -29,6 +31,7 @@ struct move_removal {
 	struct arena arena;
 	struct intent intent;
 	struct member_request request;
+	struct intent_batch batch;
 	mailbox_id_t *ids; /* in the arena */
 	size_t count, at;
 	struct fault why;
@@ -56,7 +59,9 @@ static void finish(struct move_removal *r, enum user_part_result result)
 
 static void submit(struct move_removal *r, loop_fn *done)
 {
-	r->request = (struct member_request){ .intent = &r->intent, .arena = &r->arena, .done = done, .arg = r };
+	r->request = (struct member_request){
+		.tenure = r->tenure, .intent = &r->intent, .arena = &r->arena, .done = done, .arg = r
+	};
 	backend_submit_moved(r->backend, r->partition, &r->request);
 }
 
@@ -148,46 +153,32 @@ static bool plan_mailboxes(struct move_removal *r, struct store_view *v)
 	return r->count > 0;
 }
 
-struct unsubscribing {
-	struct move_removal *removal;
-	struct intent intent;
-	struct member_request request;
-	struct arena arena;
-};
-
 static void unsubscribed(void *arg)
 {
-	struct unsubscribing *u = arg;
-	struct move_removal *r = u->removal;
+	struct move_removal *r = arg;
 
-	if (u->request.answer.result != STORE_OK)
-		r->request.answer.result = u->request.answer.result;
-	arena_fini(&u->arena);
-	if (++r->at == r->count)
-		removed(r);
+	r->request.answer.result = r->batch.result;
+	intent_batch_fini(&r->batch);
+	removed(r);
 }
 
-/* Many at once, so that they share a turn. False: there are none. */
+/* False: there are none. */
 static bool remove_subscriptions(struct move_removal *r, struct store_view *v)
 {
 	struct view_subscriptions it;
 	struct bytes name;
 
-	r->request.answer.result = STORE_OK;
 	store_view_subscriptions(v, bytes_of(r->user), &it);
-	for (; r->count < MAILBOXES_AT_ONCE && view_subscriptions_next(&it, &name); r->count++) {
-		struct unsubscribing *u = arena_zalloc(&r->arena, sizeof(*u));
-
-		u->removal = r;
-		u->intent = (struct intent){ .op = INTENT_UNSUBSCRIBE,
-			                     .subscribe = { bytes_of(r->user), arena_copy(&r->arena, name) } };
-		u->request = (struct member_request){
-			.intent = &u->intent, .arena = &u->arena, .done = unsubscribed, .arg = u
-		};
-		backend_submit_moved(r->backend, r->partition, &u->request);
-	}
+	while (r->batch.count < MAILBOXES_AT_ONCE && view_subscriptions_next(&it, &name))
+		intent_batch_add(&r->batch, r->partition, INTENT_UNSUBSCRIBE)->subscribe =
+			(struct intent_subscribe){ bytes_of(r->user), arena_copy(&r->batch.arena, name) };
 	view_subscriptions_end(&it);
-	return r->count > 0;
+	if (r->batch.count == 0)
+		return false;
+	r->batch.tenure = r->tenure;
+	r->batch.is_of_move = true;
+	intent_batch_submit(&r->batch, r->backend, unsubscribed, r);
+	return true;
 }
 
 static void step(void *removal)
@@ -247,6 +238,7 @@ void move_removal_start(struct backend *b, struct bytes job, struct bytes root, 
 	if (names_is_user_root(root))
 		(void)names_owner(&names, root, &user);
 	r->backend = b;
+	r->tenure = backend_tenure(b);
 	r->kept = kept;
 	r->messages_left = kept == PARTITION_NONE ? MAX_REMOVED_MESSAGES : 0;
 	r->job = bytes_to_str(job);

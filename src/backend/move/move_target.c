@@ -91,7 +91,9 @@ static void submit_arrival(struct arriving *a, struct intent_arrive arrive, loop
 {
 	arrive.root = bytes_of(a->root);
 	a->intent = (struct intent){ .op = INTENT_ARRIVE, .arrive = arrive };
-	a->request = (struct member_request){ .intent = &a->intent, .arena = &a->arena, .done = done, .arg = a };
+	a->request = (struct member_request){
+		.tenure = a->tenure, .intent = &a->intent, .arena = &a->arena, .done = done, .arg = a
+	};
 	a->open++;
 	backend_submit_to(a->backend, a->partition, &a->request);
 }
@@ -348,7 +350,8 @@ static void start_attempt(void *arg)
 	arriving_step(a, a->start);
 }
 
-void move_target_start(struct backend *b, const struct user_job_line *job, user_part_fn *done, void *arg)
+void move_target_start(struct backend *b, const struct user_job_line *job, uint64_t tenure, user_part_fn *done,
+                       void *arg)
 {
 	const struct names names = names_of(b->cfg, BYTES_NONE, true);
 	struct arriving *a = must_calloc(1, sizeof(*a));
@@ -357,6 +360,7 @@ void move_target_start(struct backend *b, const struct user_job_line *job, user_
 	if (names_is_user_root(job->from))
 		(void)names_owner(&names, job->from, &user);
 	a->backend = b;
+	a->tenure = tenure;
 	a->id = bytes_to_str(job->id);
 	a->root = bytes_to_str(job->from);
 	a->source = bytes_to_str(job->source);

@@ -6,9 +6,11 @@
 #include "backend_private.h"
 #include "user_part.h"
 
-/* Begin, or go on from what has arrived. JOB is copied. DONE as of user_part_start(): DONE when the mailboxes are in
- * place; LEFT also when the directory was asked to give the job up. On a shard's loop. */
-void move_target_start(struct backend *b, const struct user_job_line *job, user_part_fn *done, void *arg);
+/* Begin, or go on from what has arrived. JOB is copied; TENURE is from before it was read. DONE as of
+ * user_part_start(): DONE when the mailboxes are in place; LEFT also when the directory was asked to give the job up.
+ * On a shard's loop. */
+void move_target_start(struct backend *b, const struct user_job_line *job, uint64_t tenure, user_part_fn *done,
+                       void *arg);
 
 /* What the directory tells of a job that brings mailboxes here: nobody is served any that are on their way. Any thread.
  */

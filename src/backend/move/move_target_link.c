@@ -111,8 +111,9 @@ void arriving_store_batch(struct arriving *a)
 		                                 .parcel = buffer_bytes(&p->bytes),
 		                                 .partition = bytes_of(a->backend->stores->names[a->partition]),
 		                                 .holder = move_archive_holder(a->backend, a->partition) } };
-	p->request =
-		(struct member_request){ .intent = &p->intent, .arena = &p->arena, .done = batch_stored, .arg = p };
+	p->request = (struct member_request){
+		.tenure = a->tenure, .intent = &p->intent, .arena = &p->arena, .done = batch_stored, .arg = p
+	};
 	a->open++;
 	backend_submit_to(a->backend, a->partition, &p->request);
 }

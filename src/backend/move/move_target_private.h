@@ -12,6 +12,7 @@ struct arriving {
 	struct backend *backend;
 	char *id, *root, *user, *source; /* USER: whose INBOX ROOT is; "": it is shared */
 	size_t partition;
+	uint64_t tenure;
 	user_part_fn *done;
 	void *arg;
 	struct move_arrival arrival;

@@ -148,6 +148,8 @@ void core_publish_role(struct writer *w)
 	uint64_t now = clock_mono_ms();
 	bool serves = replica_may_act(w->core, now) && !w->is_closed && !format_level_is_too_low(w);
 
+	if (serves != w->is_serving)
+		atomic_fetch_add(&w->member->tenure, 1);
 	writer_note_claim(w);
 	member_status_follow_term(w, serves && !w->is_serving);
 	atomic_store(&w->able_in, replica_is_able(w->core) ? replica_epoch(w->core) : 0);

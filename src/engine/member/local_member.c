@@ -23,6 +23,13 @@ bool member_may_serve(const struct local_member *m)
 	return true;
 }
 
+uint64_t member_tenure(const struct local_member *m)
+{
+	const uint64_t tenure = atomic_load(&m->tenure);
+
+	return member_may_serve(m) ? tenure : MEMBER_NO_TENURE;
+}
+
 bool member_has_successor(const struct local_member *m)
 {
 	return atomic_load(&m->writers[0]->has_successor);
@@ -246,6 +253,7 @@ struct local_member *member_start(const struct member_options *options, struct f
 	struct local_member *m = must_calloc(1, sizeof(*m));
 
 	m->o = *options;
+	m->tenure = 1;
 	m->server = config_string(options->config, "servername");
 	m->name = config_string(options->config, "member");
 	m->count = options->partitions->set.count;

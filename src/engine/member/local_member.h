@@ -33,6 +33,8 @@ struct search_cleanup {
 struct member_events {
 	/* Whether this member serves clients has changed. */
 	void (*on_serving)(void *arg, bool may_serve);
+	/* The first partition is about to serve, and has applied all entries of earlier terms. May be NULL. */
+	void (*prepare_serving)(void *arg);
 	/* A commit changed these mailboxes. CHANGES is lent during the call. */
 	void (*on_changes)(void *arg, size_t partition, const struct store_changes *changes);
 	/* Entries that had been applied may have been taken back, or the partition was replaced by a snapshot. */
@@ -108,6 +110,7 @@ bool member_owes_first_report(const struct local_member *m);
 bool member_awaits_first_members(const struct local_member *m);
 
 struct member_request {
+	uint64_t tenure;       /* unless it is 0, the request is refused in any other member_tenure() */
 	struct intent *intent; /* with what it points to: borrowed until DONE */
 	struct arena *arena;   /* for the answer's lists */
 	struct intent_answer answer;
@@ -122,6 +125,12 @@ struct member_request {
 	uint64_t cost;
 	lsn_t last; /* the newest entry when it was decided */
 };
+
+/* The number of the present period in which this member serves without interruption; MEMBER_NO_TENURE if it does not
+ * serve. Work of several steps takes it before it reads the store, and names it in each request, because another master
+ * may have made those reads obsolete. Any thread. */
+#define MEMBER_NO_TENURE UINT64_MAX
+uint64_t member_tenure(const struct local_member *m);
 
 /* Give REQUEST, which the caller keeps until DONE. On a loop's thread. */
 void member_submit(struct local_member *m, size_t partition, struct member_request *request);
@@ -177,6 +186,7 @@ struct member_directory_request {
 	struct bytes name, acl, options; /* borrowed until DONE */
 	size_t partition;                /* of the location that is told; ACTIVATE: unless the mailbox is on another */
 	uint64_t attempt, epoch, copied, total;
+	uint64_t tenure;              /* as in struct member_request */
 	enum mupdate_outcome outcome; /* LOST also where the directory cannot be reached now */
 	bool is_not_master;           /* that is why, and nothing was done */
 	char text[128];               /* of the answer */

@@ -282,7 +282,8 @@ static void send_command(void *arg)
 		return;
 	}
 	/* Before it has this member on record as the master it would refuse, which says nothing of the mailbox. */
-	if (!m->is_closed && member_has_joined(m) && !mailbox_list_is_named(m)) {
+	if ((!m->is_closed && member_has_joined(m) && !mailbox_list_is_named(m)) ||
+	    member_has_left_tenure(m, r->tenure)) {
 		command_answered(r, MUPDATE_OUTCOME_NO, BYTES_LIT(MUPDATE_NOT_MASTER));
 		return;
 	}

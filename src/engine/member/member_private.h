@@ -36,6 +36,7 @@ struct local_member {
 	uint64_t promotion_due_ms; /* and when it is promoted although the owner is not ready; 0: there is none */
 
 	/* For other threads. */
+	atomic_uint_fast64_t tenure;         /* from 1; it rises before a writer begins or ceases to serve */
 	atomic_bool has_left;                /* member_leave() */
 	atomic_bool is_established;          /* see member_owes_first_report() */
 	atomic_bool is_ending;               /* the process */
@@ -43,6 +44,11 @@ struct local_member {
 	pthread_mutex_t lock;
 	struct conversion_turn conversion_turn; /* under the lock */
 };
+
+static inline bool member_has_left_tenure(const struct local_member *m, uint64_t tenure)
+{
+	return tenure != 0 && tenure != atomic_load(&m->tenure);
+}
 
 /* Between the loops. SIZE bytes at DATA are copied, and lent to FN. The first writer needs no other loop: for it FN is
  * called from within. One that is closed tells nothing and is told nothing. */

@@ -117,7 +117,8 @@ static void take_request(void *arg)
 	struct submitted *g = arg;
 	struct writer *w = g->writer;
 
-	if (w->is_closed || replica_role(w->core) != REPLICA_MASTER) {
+	if (w->is_closed || replica_role(w->core) != REPLICA_MASTER ||
+	    member_has_left_tenure(w->member, g->request->tenure)) {
 		g->request->answer.result = STORE_NOT_MASTER;
 		g->request->had_no_effect = true;
 		member_request_done(g->request);

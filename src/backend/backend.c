@@ -29,6 +29,7 @@
 #include "managesieve_session.h"
 #include "move_gate.h"
 #include "move_record.h"
+#include "move_reports.h"
 #include "move_source.h"
 #include "outbox.h"
 #include "peer_link.h"
@@ -54,10 +55,16 @@
 
 /* member_events: on the writer thread. */
 
+static void prepare_serving(void *arg)
+{
+	move_source_inherit_freezes(((struct backend *)arg)->move_source);
+}
+
 static void on_serving(void *arg, bool may_serve)
 {
 	struct backend *b = arg;
 
+	move_reports_set_serving(b->move_reports, may_serve);
 	catch_up_set_serving(b->catch_up, may_serve);
 	push_service_set_serving(b->push_service, may_serve);
 	quota_warnings_set_serving(may_serve);
@@ -184,7 +191,9 @@ static bool divert_salvage(void *arg, size_t partition, const struct salvage_ite
 
 static bool may_report(void *arg)
 {
-	return catch_up_may_report(((struct backend *)arg)->catch_up);
+	struct backend *b = arg;
+
+	return catch_up_may_report(b->catch_up) && move_reports_are_complete(b->move_reports);
 }
 
 static bool is_held(void *arg, struct bytes name)
@@ -204,6 +213,7 @@ static bool prepare_hand_over(void *arg)
 
 static const struct member_events member_events = {
 	.on_serving = on_serving,
+	.prepare_serving = prepare_serving,
 	.on_changes = on_changes,
 	.on_replaced = on_replaced,
 	.clean_search_index = clean_search_index,
@@ -310,6 +320,7 @@ static bool begin(void *arg, struct fault *why)
 	b->move_gate = move_gate_new(b);
 	b->lists = lists_new(b->cfg);
 	b->move_source = move_source_new(b);
+	b->move_reports = move_reports_new(b);
 	b->salvage_forwards = salvage_forwards_new(b);
 	b->server_addresses = server_addresses_new();
 	login_service_know_servers(b->login_service, is_known_server, b);
@@ -471,6 +482,7 @@ static bool close_disk(void *arg, struct fault *why)
 	lists_free(&b->lists);
 	domains_free(&b->domains);
 	move_record_close(&b->move_record);
+	move_reports_free(&b->move_reports);
 	move_source_free(&b->move_source);
 	salvage_forwards_free(&b->salvage_forwards);
 	move_gate_free(&b->move_gate);

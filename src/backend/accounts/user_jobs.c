@@ -6,6 +6,7 @@
 #include "catch_up.h"
 #include "change.h"
 #include "move_out.h"
+#include "move_reports.h"
 #include "move_source.h"
 #include "move_target.h"
 #include "option_words.h"
@@ -125,6 +126,44 @@ bool user_jobs_is_moving(const struct user_jobs *j, struct bytes root)
 bool user_jobs_is_arriving(const struct user_jobs *j, struct bytes root)
 {
 	return has_move(j, root, j->server);
+}
+
+static struct bytes marker_job_of(const struct open_job *o)
+{
+	return move_marker_job(bytes_of(o->id), bytes_of(o->options));
+}
+
+bool user_jobs_has_commit(const struct user_jobs *j, struct bytes job)
+{
+	struct bytes key;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&j->all, &it, &key, &value);) {
+		const struct open_job *o = value;
+
+		if (o->is_moved && bytes_equal(marker_job_of(o), job))
+			return true;
+	}
+	return false;
+}
+
+const char *user_jobs_uncommitted_arrival(const struct user_jobs *j, struct bytes root)
+{
+	struct bytes key;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&j->all, &it, &key, &value);) {
+		const struct open_job *o = value;
+
+		if (!o->is_moved && strcmp(o->target, j->server) == 0 && bytes_equal_str(root, o->from))
+			return o->id;
+	}
+	return NULL;
+}
+
+bool user_jobs_have_unread_news(const struct user_jobs *j)
+{
+	return atomic_load(&j->unread) > 0;
 }
 
 /* ---- jobs and changes ---- */
@@ -248,6 +287,8 @@ static void take_news(struct user_jobs *j, struct open_job *news)
 	if (news->missing[0] != '\0')
 		return;
 	user_jobs_note_end(j, news);
+	if (news->is_moved)
+		move_reports_note_end(j->backend->move_reports, marker_job_of(news));
 	if (open_job_is_reversed(news))
 		note_finished(j, news);
 	drop_job(j, news->id);
@@ -265,6 +306,7 @@ static void end_round(struct user_jobs *j)
 	}
 	j->round++;
 	j->are_known = true;
+	move_reports_note_list(j->backend->move_reports);
 	j->wants_sweep = j->purge.is_wanted = true;
 }
 

@@ -34,6 +34,13 @@ void user_jobs_sweep_remains(struct user_jobs *j);
  * is over. On the loop that runs the move. */
 bool user_jobs_begin_freeze(struct user_jobs *j, const char *id);
 
+/* For move_reports.h, on the first shard's loop: whether the directory lists the commit of JOB (move_marker_job()); and
+ * the id of an open move of ROOT to this server that has not committed, or NULL. */
+bool user_jobs_has_commit(const struct user_jobs *j, struct bytes job);
+const char *user_jobs_uncommitted_arrival(const struct user_jobs *j, struct bytes root);
+/* Whether that loop has yet to take some of the directory's news. Any thread. */
+bool user_jobs_have_unread_news(const struct user_jobs *j);
+
 /* Whether the owner of MAILBOX is being renamed or deleted, under the old or the new name. On the first shard's loop.
  */
 bool user_jobs_is_changing(const struct user_jobs *j, struct bytes mailbox);

@@ -10,6 +10,7 @@
 #include "move_out.h"
 #include "move_record.h"
 #include "move_removal.h"
+#include "move_reports.h"
 #include "move_source.h"
 #include "move_target.h"
 #include "store.h"
@@ -116,6 +117,12 @@ static bool may_give_away(const struct user_jobs *j, const struct open_job *o)
 	return o->is_moved || catch_up_may_move(c, bytes_of(o->from), catch_up_cursor(c));
 }
 
+/* An old copy of the directory may lack a commit, whose report then completes or replaces the job. */
+static bool may_take_over(const struct user_jobs *j, const struct open_job *o)
+{
+	return !j->is_sweeping && (o->is_moved || !move_reports_concern(j->backend->move_reports, bytes_of(o->from)));
+}
+
 /* A server that gives mailboxes away has nothing to do for it but to answer, until the other serves them. */
 static bool has_part(const struct user_jobs *j, const struct open_job *o)
 {
@@ -127,7 +134,7 @@ static bool has_part(const struct user_jobs *j, const struct open_job *o)
 		return true;
 	if (o->kind != USER_JOB_MOVE)
 		return o->change == 0 && level >= STORE_LEVEL_USER && !user_jobs_have_closing_move(j);
-	return strcmp(o->target, j->server) == 0 ? level >= STORE_LEVEL_ARRIVE && !j->is_sweeping
+	return strcmp(o->target, j->server) == 0 ? level >= STORE_LEVEL_ARRIVE && may_take_over(j, o)
 	       : open_job_waits_for_cyrus(o)     ? may_give_away(j, o)
 	                                         : o->is_moved && !open_job_waits_for(o, o->target);
 }
@@ -163,14 +170,16 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 	else if (open_job_waits_for_cyrus(o))
 		move_out_start(j->backend, &line, moved_out, r);
 	else
-		move_removal_start(j->backend, line.id, line.from, PARTITION_NONE, part_over, r);
+		move_removal_start_checked(j->backend, &line, r->tenure, part_over, r);
 }
 
 /* ---- what moves have left that are over ---- */
 
-static bool is_arriving(void *jobs, struct bytes root)
+static bool is_arriving(void *arg, struct bytes root)
 {
-	return user_jobs_is_arriving(jobs, root);
+	const struct user_jobs *j = arg;
+
+	return user_jobs_is_arriving(j, root) || move_reports_concern(j->backend->move_reports, root);
 }
 
 static void swept(void *arg)
@@ -213,8 +222,8 @@ static void look_after_moves(struct user_jobs *j)
 	const bool has_moves = move_source_tick(j->backend->move_source);
 	const bool is_recording = move_record_tick(j->backend->move_record);
 
-	if (j->is_stopping ||
-	    (!is_purging && !has_moves && !is_recording && j->all.n == 0 && list_is_empty(&j->waiters)))
+	if (j->is_stopping || (!is_purging && !has_moves && !move_reports_have_work(j->backend->move_reports) &&
+	                       !is_recording && j->all.n == 0 && list_is_empty(&j->waiters)))
 		return;
 	if (j->ticker == NULL)
 		j->ticker = timer_new(j->loop, run_again, j);
@@ -225,11 +234,13 @@ static void look_after_moves(struct user_jobs *j)
 void user_jobs_run(struct user_jobs *j)
 {
 	const uint64_t tenure = backend_tenure(j->backend);
-	const bool may_start = !j->is_stopping && tenure != MEMBER_NO_TENURE && atomic_load(&j->unread) == 0;
+	const bool may_start = !j->is_stopping && tenure != MEMBER_NO_TENURE && !user_jobs_have_unread_news(j);
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *value;
 
+	if (may_start)
+		move_reports_run(j->backend->move_reports, tenure);
 	while (may_start && map_next(&j->all, &it, &key, &value)) {
 		struct open_job *o = value;
 		struct running *r;

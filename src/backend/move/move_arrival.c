@@ -191,9 +191,13 @@ static void ask_for_commit(const struct arrival_turn *t)
 
 static void settle_tree(const struct arrival_turn *t)
 {
-	/* With their names the mailboxes accept changes, so the source must have stopped for good. */
+	/* With their names the mailboxes accept changes, so the source must have stopped for good, and every later
+	 * master must know that even without the directory. */
 	assert(t->a->is_committed);
-	enter(t, ARRIVAL_SETTLING, ARRIVAL_DO_SETTLE);
+	if (t->a->is_local || t->a->phase == ARRIVAL_MARKING)
+		enter(t, ARRIVAL_SETTLING, ARRIVAL_DO_SETTLE);
+	else
+		enter(t, ARRIVAL_MARKING, ARRIVAL_DO_MARK);
 }
 
 static void on_commit_answer(const struct arrival_turn *t)
@@ -284,6 +288,12 @@ static void on_work_done(const struct arrival_turn *t)
 		break;
 	case ARRIVAL_COMMITTING:
 		on_commit_answer(t);
+		break;
+	case ARRIVAL_MARKING:
+		if (is_ok)
+			settle_tree(t);
+		else
+			leave(t, t->e->why);
 		break;
 	case ARRIVAL_SETTLING:
 		if (is_ok)

@@ -4,7 +4,8 @@
  *  1. The source is told what has arrived, and sends the rest in batches. Such rounds are repeated until one is small.
  *  2. The source freezes the tree, and one more round follows.
  *  3. The directory commits, if the source has neither thawed nor failed over since.
- *  4. The mailboxes get their names. After a move between partitions, the old copy is removed too.
+ *  4. The commit is journaled here too. The mailboxes get their names. After a move between partitions, the old copy is
+ * removed too.
  *
  * A failure before the commit ends the attempt, and the next one continues from what has arrived. A hopeless one has
  * the directory give the job up. An unanswered commit is repeated, or left to the next master. */
@@ -31,6 +32,7 @@ enum arrival_phase {
 	ARRIVAL_RECORDING,
 	ARRIVAL_NOTING_DAMAGE,
 	ARRIVAL_COMMITTING,
+	ARRIVAL_MARKING,
 	ARRIVAL_SETTLING,
 	ARRIVAL_REMOVING,
 	ARRIVAL_DROPPING,
@@ -109,6 +111,7 @@ enum arrival_action {
 	ARRIVAL_DO_RECORD, /* make the closed gate durable */
 	ARRIVAL_DO_NOTE_DAMAGE,
 	ARRIVAL_DO_COMMIT,
+	ARRIVAL_DO_MARK, /* journal the commit */
 	ARRIVAL_DO_SETTLE,
 	ARRIVAL_DO_REMOVE_OLD_COPY,
 	ARRIVAL_DO_DROP,         /* some of what has arrived */

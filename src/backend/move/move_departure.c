@@ -1,6 +1,7 @@
 /* move_departure.c - a handler for each event, and the invariants that hold for every step.
  *
- * A new master has nothing frozen. That is safe because its epoch is another one, which makes the commit fail. */
+ * A new master's epoch makes a later commit fail. It still inherits the freeze, because the directory may have lost an
+ * earlier commit. */
 #include "move_departure.h"
 
 #include <assert.h>
@@ -72,6 +73,10 @@ static void on_job_open(struct move_departure *d, const struct departure_event *
 		d->attempt = e->attempt;
 	if (e->is_moved)
 		enter_left(d, e, out);
+	/* An old copy of the directory decides again, once the target has reported. */
+	if (!d->is_doubted)
+		d->doubted_ms = e->now_ms;
+	d->is_doubted = d->state == DEPARTURE_LEFT && !e->is_moved && e->has_reporting_target;
 }
 
 static void on_job_over(struct move_departure *d, const struct departure_event *e, struct departure_actions *out)
@@ -79,7 +84,7 @@ static void on_job_over(struct move_departure *d, const struct departure_event *
 	if (d->is_over)
 		return;
 	d->is_over = true;
-	d->is_restored = false;
+	d->is_restored = d->is_doubted = false;
 	d->holder = 0;
 	settle_ended_job(d, e, out);
 }
@@ -107,12 +112,13 @@ static void on_thaw_answer(struct move_departure *d, const struct departure_even
 {
 	assert(d->is_asking);
 	d->is_asking = false;
-	if (e->answer == DEPARTURE_UNANSWERED)
+	if (e->answer == DEPARTURE_UNANSWERED || d->asked_attempt < d->inherited_attempt)
 		return;
 	if (is_remembered(d))
 		on_verdict(d, e, out);
-	if (d->state != DEPARTURE_FROZEN)
+	if (d->state != DEPARTURE_FROZEN && !d->is_doubted)
 		return;
+	d->is_doubted = false;
 	if (e->answer == DEPARTURE_ELSEWHERE) {
 		enter_left(d, e, out);
 	} else {
@@ -194,6 +200,17 @@ static void on_restore(struct move_departure *d, const struct departure_event *e
 	enter_frozen(d, out);
 }
 
+/* A later attempt proves that the freeze has ended. A job that the directory has not named counts as over. */
+static void on_inherit(struct move_departure *d, const struct departure_event *e, struct departure_actions *out)
+{
+	if (e->attempt < d->attempt)
+		return;
+	d->is_over = d->is_over || d->attempt == 0;
+	d->attempt = d->inherited_attempt = e->attempt;
+	if (d->state == DEPARTURE_COPYING)
+		enter_frozen(d, out);
+}
+
 static void on_next_move(struct move_departure *d, const struct departure_event *e, struct departure_actions *out)
 {
 	if (is_remembered(d) && awaits_verdict(d, e))
@@ -230,6 +247,8 @@ static void on_tick(struct move_departure *d, const struct departure_event *e, s
 	else if (d->state == DEPARTURE_FROZEN && !d->is_asking && !d->is_restored &&
 	         (d->holder == 0 || e->now_ms >= d->heard_ms + DEPARTURE_SILENT_MS))
 		ask_for_thaw(d, out);
+	else if (d->is_doubted && !d->is_asking && e->may_serve && e->now_ms >= d->doubted_ms + DEPARTURE_SILENT_MS)
+		ask_for_thaw(d, out);
 }
 
 /* ---- the step ---- */
@@ -251,8 +270,8 @@ static void check_step(const struct move_departure *was, const struct move_depar
 	/* The copy may be removed in this state, so only a commit leads to it. */
 	if (was->state != DEPARTURE_LEFT && d->state == DEPARTURE_LEFT)
 		assert(is_committed);
-	/* A tree that has left is refused as long as its job is open. */
-	if (was->state == DEPARTURE_LEFT && d->state != DEPARTURE_LEFT)
+	/* A tree that has left is refused as long as its job is open, unless the directory grants a thaw after all. */
+	if (was->state == DEPARTURE_LEFT && d->state != DEPARTURE_LEFT && !(was->is_doubted && is_thawed))
 		assert(d->state == DEPARTURE_ENDED && (d->is_over || e->kind == DEPARTURE_SUPERSEDED));
 	assert(d->attempt >= was->attempt);
 }
@@ -294,6 +313,9 @@ void move_departure_step(struct move_departure *d, const struct departure_event 
 		break;
 	case DEPARTURE_RESTORE:
 		on_restore(d, e, out);
+		break;
+	case DEPARTURE_INHERIT:
+		on_inherit(d, e, out);
 		break;
 	case DEPARTURE_SUPERSEDED:
 		end_departure(d, out);

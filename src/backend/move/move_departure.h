@@ -36,14 +36,17 @@ struct move_departure {
 	bool is_over;       /* the job has ended, or the directory does not have it */
 	bool is_asking;     /* a thaw or a lookup is unanswered */
 	uint64_t asked_attempt;
-	bool has_verdict;  /* the directory has confirmed the move since the job ended */
-	bool wants_lookup; /* a client wants a name in the tree */
-	bool is_elsewhere; /* the root existed on another server at the last lookup */
+	uint64_t inherited_attempt; /* the latest in which an earlier master has frozen the tree */
+	bool is_doubted;            /* the tree has left, but the directory lists the job without the commit */
+	uint64_t doubted_ms;        /* since when */
+	bool has_verdict;           /* the directory has confirmed the move since the job ended */
+	bool wants_lookup;          /* a client wants a name in the tree */
+	bool is_elsewhere;          /* the root existed on another server at the last lookup */
 };
 
 enum departure_event_kind {
 	/* From the directory, in the order in which it sends them. */
-	DEPARTURE_JOB_OPEN, /* ATTEMPT, IS_MOVED, ROOT_ID */
+	DEPARTURE_JOB_OPEN, /* ATTEMPT, IS_MOVED, HAS_REPORTING_TARGET, ROOT_ID */
 	DEPARTURE_JOB_OVER,
 	DEPARTURE_LIST_BEGINS, /* a new connection */
 	DEPARTURE_LIST_ENDS,
@@ -59,6 +62,7 @@ enum departure_event_kind {
 
 	/* From this member. */
 	DEPARTURE_RESTORE,     /* ATTEMPT: the previous process had frozen the tree. Only as the first event */
+	DEPARTURE_INHERIT,     /* ATTEMPT: this member begins to serve, and the store has the marker of that freeze */
 	DEPARTURE_SUPERSEDED,  /* a later job brings the tree back, renames it or deletes it */
 	DEPARTURE_NEXT_MOVE,   /* ROOT_ID: a later job takes an overlapping tree away from here */
 	DEPARTURE_NAME_TAKEN,  /* a logged change, or Cyrus, is about to write to an overlapping tree */
@@ -79,14 +83,15 @@ struct departure_event {
 	uint64_t root_id; /* of the mailbox that has the root's name here now; 0: there is none */
 	enum departure_answer answer;
 	bool is_moved;
-	bool may_freeze; /* both servers have applied the same renames and deletions */
-	bool may_serve;  /* this member is the serving master */
+	bool has_reporting_target; /* it is another Roost server, which reports a commit that the directory lacks */
+	bool may_freeze;           /* both servers have applied the same renames and deletions */
+	bool may_serve;            /* this member is the serving master */
 };
 
 /* The gate is closed and opened in the name of this job alone. */
 enum departure_action {
 	DEPARTURE_DO_FREEZE,
-	DEPARTURE_DO_THAW,
+	DEPARTURE_DO_THAW,     /* remove the job's markers, then open the gate */
 	DEPARTURE_DO_LEAVE,    /* refuse the tree, then end its freeze and its sessions */
 	DEPARTURE_DO_ASK_THAW, /* for ASKED_ATTEMPT; DEPARTURE_THAW_ANSWERED follows */
 	DEPARTURE_DO_LOOK_UP,  /* the root; DEPARTURE_LOOKUP_ANSWERED follows */

@@ -8,10 +8,15 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "inbox_audit.h"
 #include "intent_batch.h"
 #include "log.h"
+#include "move_marker.h"
 #include "move_source.h"
 #include "names.h"
+#include "option_words.h"
+#include "registry.h"
+#include "store.h"
 
 #define MAILBOXES_AT_ONCE 1000
 #define MAX_REMOVED_MESSAGES 1000
@@ -25,6 +30,8 @@ struct move_removal {
 	uint64_t tenure;
 	struct loop *loop;
 	size_t shards_passed;
+	bool is_unproven; /* the copy may have changes that the target lacks */
+	size_t omissions;
 
 	/* The step at hand. */
 	size_t partition;
@@ -181,6 +188,32 @@ static bool remove_subscriptions(struct move_removal *r, struct store_view *v)
 	return true;
 }
 
+static void copy_quarantined(void *arg, enum user_part_result result)
+{
+	struct move_removal *r = arg;
+
+	r->is_unproven = false;
+	if (result == USER_PART_DONE)
+		step(r);
+	else
+		finish(r, result);
+}
+
+static void quarantine_copy(struct move_removal *r)
+{
+	struct registry_txn *t = registry_read();
+	struct account owner;
+	const bool has_owner = r->user[0] != '\0' && account_of_inbox(t, r->backend, bytes_of(r->root), &owner);
+	const struct user_order order = { .from_root = bytes_of(r->root),
+		                          .tenure = r->tenure,
+		                          .is_only_copy = true,
+		                          .quarantine = { "moved", has_owner ? owner.id : "",
+		                                          entry_hash(bytes_of(r->job)) } };
+
+	user_part_start(r->backend, &order, &r->omissions, copy_quarantined, r);
+	registry_end(&t);
+}
+
 static void step(void *removal)
 {
 	struct move_removal *r = removal;
@@ -197,6 +230,10 @@ static void step(void *removal)
 		log_event(LOG_WARNING, "backend.move.delayed", LOG_STR("mbox", r->root),
 		          LOG_STR("why", "the names no longer belong to this move, so nothing more is removed"));
 		finish(r, USER_PART_LEFT);
+		return;
+	}
+	if (r->is_unproven) {
+		quarantine_copy(r);
 		return;
 	}
 	v = store_view_open(r->backend->stores->stores[r->partition], &r->why);
@@ -228,8 +265,8 @@ static void pass_shards(void *removal)
 		loop_post(r->loop, step, r);
 }
 
-void move_removal_start(struct backend *b, struct bytes job, struct bytes root, size_t kept, user_part_fn *done,
-                        void *arg)
+static struct move_removal *new_removal(struct backend *b, struct bytes job, struct bytes root, size_t kept,
+                                        user_part_fn *done, void *arg)
 {
 	const struct names names = names_of(b->cfg, BYTES_NONE, true);
 	struct move_removal *r = must_calloc(1, sizeof(*r));
@@ -248,5 +285,24 @@ void move_removal_start(struct backend *b, struct bytes job, struct bytes root, 
 	r->arg = arg;
 	r->loop = loop_current();
 	buffer_fini(&user);
+	return r;
+}
+
+void move_removal_start(struct backend *b, struct bytes job, struct bytes root, size_t kept, user_part_fn *done,
+                        void *arg)
+{
+	pass_shards(new_removal(b, job, root, kept, done, arg));
+}
+
+/* Cyrus's copy has been compared with this one since the commit. */
+void move_removal_start_checked(struct backend *b, const struct user_job_line *line, uint64_t tenure,
+                                user_part_fn *done, void *arg)
+{
+	struct move_removal *r = new_removal(b, line->id, line->from, PARTITION_NONE, done, arg);
+
+	r->tenure = tenure;
+	r->is_unproven = option_words_find(line->options, "foreign").n == 0 && !move_tree_is_absent(b, line->from) &&
+	                 !move_source_is_unchanged(b->move_source, move_marker_job(line->id, line->options),
+	                                           line->attempt);
 	pass_shards(r);
 }

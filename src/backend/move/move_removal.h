@@ -11,5 +11,9 @@
  * checks that JOB has taken them away. Otherwise the caller holds the gate. */
 void move_removal_start(struct backend *b, struct bytes job, struct bytes root, size_t kept, user_part_fn *done,
                         void *arg);
+/* The same for the source of the committed move LINE. If it cannot prove that its copy is the one that the target has
+ * read, it quarantines the copy instead. TENURE is from before LINE was read. */
+void move_removal_start_checked(struct backend *b, const struct user_job_line *line, uint64_t tenure,
+                                user_part_fn *done, void *arg);
 
 #endif

@@ -8,7 +8,9 @@
 #include "clock.h"
 #include "log.h"
 #include "move_gate.h"
+#include "move_marker.h"
 #include "move_partition.h"
+#include "option_words.h"
 #include "store.h"
 
 struct move_source *move_source_new(struct backend *b)
@@ -69,6 +71,89 @@ static struct leaving *add_leaving(struct move_source *m, const struct user_job_
 	buffer_fini(&user);
 	(void)map_put(&m->all, line->id, l);
 	return l;
+}
+
+/* ---- markers ---- */
+
+static void remove_marker_of_job(void *arg, const struct move_marker *marker)
+{
+	const struct leaving *l = arg;
+
+	if (bytes_equal_str(marker->job, l->id))
+		move_marker_remove(l->moves->backend, marker, backend_tenure(l->moves->backend));
+}
+
+struct marker_sweep {
+	struct move_source *moves;
+	uint64_t tenure;
+};
+
+static void remove_marker_if_stale(void *arg, const struct move_marker *marker)
+{
+	const struct marker_sweep *s = arg;
+	const struct leaving *l = map_get(&s->moves->all, marker->job);
+
+	if (l == NULL || l->departure.state == DEPARTURE_COPYING || marker->is_restored ||
+	    move_tree_is_absent(s->moves->backend, marker->root))
+		move_marker_remove(s->moves->backend, marker, s->tenure);
+}
+
+static void remove_stale_markers(struct move_source *m)
+{
+	struct marker_sweep sweep = { m, backend_tenure(m->backend) };
+
+	(void)pthread_mutex_lock(&m->lock);
+	if (m->has_stale_markers && sweep.tenure != MEMBER_NO_TENURE)
+		m->has_stale_markers = !move_marker_each(m->backend, MOVE_MARKER_DEPARTURE, remove_marker_if_stale,
+		                                         &sweep);
+	(void)pthread_mutex_unlock(&m->lock);
+}
+
+static void inherit_freeze(void *arg, const struct move_marker *marker)
+{
+	const struct user_job_line job = { .id = marker->job, .from = marker->root, .target = marker->server };
+	struct move_source *m = arg;
+	struct leaving *l = map_get(&m->all, marker->job);
+
+	m->has_stale_markers = true;
+	if (!marker->is_restored && !move_tree_is_absent(m->backend, marker->root))
+		(void)leaving_step(l != NULL ? l : add_leaving(m, &job, PARTITION_NONE),
+		                   (struct departure_event){ .kind = DEPARTURE_INHERIT, .attempt = marker->attempt });
+}
+
+/* If a marker cannot be read, the tree may change. It is then quarantined instead of removed. */
+void move_source_inherit_freezes(struct move_source *m)
+{
+	(void)pthread_mutex_lock(&m->lock);
+	(void)move_marker_each(m->backend, MOVE_MARKER_DEPARTURE, inherit_freeze, m);
+	(void)pthread_mutex_unlock(&m->lock);
+}
+
+struct marker_search {
+	struct bytes job;
+	uint64_t attempt;
+	bool is_found;
+};
+
+static void match_marker(void *arg, const struct move_marker *marker)
+{
+	struct marker_search *s = arg;
+
+	s->is_found = s->is_found ||
+	              (bytes_equal(marker->job, s->job) && marker->attempt == s->attempt && !marker->is_restored);
+}
+
+bool move_source_is_unchanged(struct move_source *m, struct bytes id, uint64_t attempt)
+{
+	struct marker_search search = { .job = id, .attempt = attempt };
+	const struct leaving *l;
+
+	(void)pthread_mutex_lock(&m->lock);
+	l = map_get(&m->all, id);
+	if (l != NULL && l->departure.state != DEPARTURE_COPYING && l->departure.attempt == attempt)
+		(void)move_marker_each(m->backend, MOVE_MARKER_DEPARTURE, match_marker, &search);
+	(void)pthread_mutex_unlock(&m->lock);
+	return search.is_found;
 }
 
 /* ---- actions ---- */
@@ -185,7 +270,9 @@ static void do_departure_action(struct leaving *l, enum departure_action action)
 		break;
 	case DEPARTURE_DO_THAW:
 		log_event(LOG_INFO, "backend.move.thawed", LOG_STR("mbox", l->root), LOG_STR("to", l->target));
+		(void)move_marker_each(b, MOVE_MARKER_DEPARTURE, remove_marker_of_job, l);
 		move_gate_open(b->move_gate, root, id, MOVE_GATE_FOR_FREEZE);
+		move_gate_open(b->move_gate, root, id, MOVE_GATE_FOR_DEPARTURE);
 		break;
 	case DEPARTURE_DO_LEAVE:
 		log_event(LOG_INFO, "backend.move.left", LOG_STR("mbox", l->root), LOG_STR("to", l->target));
@@ -225,6 +312,8 @@ enum departure_reply leaving_step(struct leaving *l, struct departure_event even
 	move_departure_step(&l->departure, &event, &actions);
 	if (was_frozen && l->departure.state != DEPARTURE_FROZEN)
 		atomic_fetch_sub(&l->moves->frozen, 1);
+	if (l->departure.state == DEPARTURE_ENDED || event.kind == DEPARTURE_JOB_OVER)
+		l->moves->has_stale_markers = true;
 	for (size_t i = 0; i < actions.count; i++)
 		do_departure_action(l, actions.of[i]);
 	return actions.reply;
@@ -262,6 +351,7 @@ void move_source_told(struct move_source *m, const struct user_job_line *line)
 {
 	const bool is_open = line->missing.n > 0;
 	const bool is_local = m->backend->stores->count > 1 && bytes_equal(line->source, line->target);
+	const bool is_to_cyrus = option_words_find(line->options, "foreign").n > 0;
 	struct leaving *l;
 
 	/* An earlier move may still be remembered: Cyrus has sent the tree back, or the directory has lost the commit.
@@ -276,7 +366,8 @@ void move_source_told(struct move_source *m, const struct user_job_line *line)
 		(void)leaving_step(l,
 		                   (struct departure_event){ .kind = is_open ? DEPARTURE_JOB_OPEN : DEPARTURE_JOB_OVER,
 		                                             .attempt = line->attempt,
-		                                             .is_moved = line->is_moved });
+		                                             .is_moved = line->is_moved,
+		                                             .has_reporting_target = !is_local && !is_to_cyrus });
 	(void)pthread_mutex_unlock(&m->lock);
 }
 
@@ -323,9 +414,11 @@ void move_source_forget(struct move_source *m, struct bytes root)
 
 bool move_source_tick(struct move_source *m)
 {
-	return step_each(m, NULL, BYTES_NONE,
-	                 (struct departure_event){ .kind = DEPARTURE_TICK,
-	                                           .may_serve = backend_may_serve(m->backend) });
+	const struct departure_event tick = { .kind = DEPARTURE_TICK, .may_serve = backend_may_serve(m->backend) };
+	const bool has_moves = step_each(m, NULL, BYTES_NONE, tick);
+
+	remove_stale_markers(m);
+	return has_moves;
 }
 
 bool move_source_check_name(struct move_source *m, struct bytes name)

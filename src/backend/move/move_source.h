@@ -18,6 +18,10 @@ void move_source_told(struct move_source *m, const struct user_job_line *line);
 /* A new connection to the directory begins; a list of its jobs has ended. On the thread of move_source_told(). */
 void move_source_expect_list(struct move_source *m);
 void move_source_end_list(struct move_source *m);
+/* This member is about to serve: freeze the trees that have a marker (move_marker.h). Any thread. */
+void move_source_inherit_freezes(struct move_source *m);
+/* Whether this server can prove that the tree has not changed since ATTEMPT of the job ID froze it. Any thread. */
+bool move_source_is_unchanged(struct move_source *m, struct bytes id, uint64_t attempt);
 /* Whether the directory has committed the job ID, and its tree has been refused ever since. Any thread. */
 bool move_source_has_left(struct move_source *m, struct bytes id);
 /* The connection CLIENT is gone: if it has something frozen nobody is waited for. Any thread. */

@@ -22,11 +22,12 @@ struct leaving {
 
 struct move_source {
 	struct backend *backend;
-	struct map outgoing;  /* the attempts of move_out.c by root; on the first shard's loop */
-	pthread_mutex_t lock; /* guards what follows */
-	struct map all;       /* struct leaving by id */
-	struct list ended;    /* those that only wait for the answer to their request */
-	atomic_size_t frozen; /* trees; read without the lock */
+	struct map outgoing;    /* the attempts of move_out.c by root; on the first shard's loop */
+	pthread_mutex_t lock;   /* guards what follows */
+	struct map all;         /* struct leaving by id */
+	struct list ended;      /* those that only wait for the answer to their request */
+	bool has_stale_markers; /* there may be some that are no longer needed */
+	atomic_size_t frozen;   /* trees; read without the lock */
 };
 
 /* Give EVENT, with the time and the facts of the store, to L's machine, and do its actions. That may free L, unless

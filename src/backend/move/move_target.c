@@ -14,6 +14,7 @@
 #include "move_partition.h"
 #include "move_record.h"
 #include "move_removal.h"
+#include "move_reports.h"
 #include "move_source.h"
 #include "parcel.h"
 #include "user_jobs.h"
@@ -87,15 +88,43 @@ static void objects_claimed(void *arriving, const char *failure)
 	complete_work(arriving, failure == NULL ? ARRIVAL_OK : ARRIVAL_HOPELESS, failure);
 }
 
-static void submit_arrival(struct arriving *a, struct intent_arrive arrive, loop_fn *done)
+static void submit_target_intent(struct arriving *a, struct intent intent, loop_fn *done)
 {
-	arrive.root = bytes_of(a->root);
-	a->intent = (struct intent){ .op = INTENT_ARRIVE, .arrive = arrive };
+	a->intent = intent;
 	a->request = (struct member_request){
 		.tenure = a->tenure, .intent = &a->intent, .arena = &a->arena, .done = done, .arg = a
 	};
 	a->open++;
 	backend_submit_to(a->backend, a->partition, &a->request);
+}
+
+static void submit_arrival(struct arriving *a, struct intent_arrive arrive, loop_fn *done)
+{
+	arrive.root = bytes_of(a->root);
+	submit_target_intent(a, (struct intent){ .op = INTENT_ARRIVE, .arrive = arrive }, done);
+}
+
+static void commit_marked(void *arg)
+{
+	struct arriving *a = arg;
+	const enum store_result result = a->request.answer.result;
+
+	complete_work(a, result == STORE_OK ? ARRIVAL_OK : ARRIVAL_FAILED, store_result_name(result));
+}
+
+static void mark_commit(struct arriving *a)
+{
+	const struct move_marker marker = { .kind = MOVE_MARKER_ARRIVAL,
+		                            .partition = a->partition,
+		                            .job = bytes_of(a->marker_job),
+		                            .root = bytes_of(a->root),
+		                            .server = bytes_of(a->source),
+		                            .attempt = a->arrival.attempt };
+	struct intent intent = move_marker_intent(a->backend, &marker, &a->arena);
+
+	intent.needs_in_sync = false; /* the names follow in the same journal, and wait for that */
+	a->marked = move_reports_begin_settling(a->backend->move_reports, &marker);
+	submit_target_intent(a, intent, commit_marked);
 }
 
 static void dropped_some(void *arg)
@@ -244,6 +273,9 @@ static void do_arrival_action(struct arriving *a, enum arrival_action action, co
 	case ARRIVAL_DO_COMMIT:
 		send_to_directory(a, &a->directory, MEMBER_MOVE_COMMIT, "");
 		break;
+	case ARRIVAL_DO_MARK:
+		mark_commit(a);
+		break;
 	case ARRIVAL_DO_SETTLE:
 		settle_arrived(a);
 		break;
@@ -301,10 +333,13 @@ static void do_arrival_action(struct arriving *a, enum arrival_action action, co
 
 static void free_attempt(struct arriving *a)
 {
+	if (a->marked != NULL)
+		move_reports_end_settling(a->marked);
 	buffer_fini(&a->position);
 	buffer_fini(&a->batch);
 	arena_fini(&a->arena);
 	free(a->id);
+	free(a->marker_job);
 	free(a->root);
 	free(a->user);
 	free(a->source);
@@ -362,6 +397,7 @@ void move_target_start(struct backend *b, const struct user_job_line *job, uint6
 	a->backend = b;
 	a->tenure = tenure;
 	a->id = bytes_to_str(job->id);
+	a->marker_job = bytes_to_str(move_marker_job(job->id, job->options));
 	a->root = bytes_to_str(job->from);
 	a->source = bytes_to_str(job->source);
 	a->user = bytes_to_str(buffer_bytes(&user));

@@ -11,6 +11,8 @@
 struct arriving {
 	struct backend *backend;
 	char *id, *root, *user, *source; /* USER: whose INBOX ROOT is; "": it is shared */
+	char *marker_job;                /* move_marker_job() */
+	struct arrived_tree *marked;     /* NULL: it has not begun to store its marker */
 	size_t partition;
 	uint64_t tenure;
 	user_part_fn *done;

@@ -29,9 +29,11 @@ enum admission dir_accounts_admit(struct dir_session *s, const struct mupdate_li
 void dir_accounts_submit_job(struct dir_session *s, struct dir_change *c);
 /* Whether the user of JOB has an account. For a purge, it may be a deleted one. */
 bool dir_accounts_has_owner(struct directory *d, const struct job *job);
-/* Whether the move ID of MAILBOX was lost with the directory, and its target, which may know of a commit, has yet to
- * report. */
-bool dir_accounts_awaits_target(struct directory *d, struct bytes mailbox, struct bytes id);
+/* Whether the directory may have lost a commit of ATTEMPT of the move ID of MAILBOX, and its target has yet to report.
+ */
+bool dir_accounts_awaits_target(struct directory *d, struct bytes mailbox, struct bytes id, uint64_t attempt);
+/* The same for any move of MAILBOX that is no longer open. */
+bool dir_accounts_awaits_lost_move(struct directory *d, struct bytes mailbox);
 /* Whether INBOX is that of an active account whose home is SERVER. */
 bool dir_accounts_is_home(struct directory *d, struct bytes inbox, struct bytes server);
 /* The home of the active account that INBOX belongs to, unless that is SERVER or an open job may have changed it.

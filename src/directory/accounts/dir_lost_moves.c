@@ -1,14 +1,34 @@
 /* dir_lost_moves.c - a move that the directory has lost may have committed, and only its target knows. The job is
- * dropped, and a record in the registry keeps its source frozen until the target has reported. */
+ * dropped, and a record in the registry keeps its source frozen until the target has reported. An old copy of the
+ * directory may also have the job without its commit, which a restart cannot be told from. */
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "dir_accounts_private.h"
 #include "dir_jobs_private.h"
 
-bool dir_accounts_awaits_target(struct directory *d, struct bytes mailbox, struct bytes id)
+static bool owes_report(struct dir_accounts *a, struct bytes server)
+{
+	const struct server_facts facts = scan_server_facts(a, server);
+
+	return server.n > 0 && !facts.is_complete && !facts.is_partial;
+}
+
+/* A restored etcd is noticed, and all servers are awaited then. */
+static bool may_lack_commit(struct directory *d, const struct open_job *o)
+{
+	const struct job_move *move = &o->job.move;
+	const struct server *target = node_table_server(&d->nodes, move->target, false);
+
+	if (move->is_moved || job_is_foreign(&o->job) || bytes_equal(move->source, move->target))
+		return false;
+	return d->etcd == NULL ? o->is_inherited : target != NULL && dir_is_awaited(d, target);
+}
+
+bool dir_accounts_awaits_target(struct directory *d, struct bytes mailbox, struct bytes id, uint64_t attempt)
 {
 	const struct open_job *open = dir_move_open(d, mailbox);
+	const bool is_open = open != NULL && bytes_equal(open->job.id, id);
 	struct registry_txn *t;
 	struct bytes target;
 	struct job job;
@@ -17,19 +37,44 @@ bool dir_accounts_awaits_target(struct directory *d, struct bytes mailbox, struc
 	if (d->accounts == NULL)
 		return false;
 	t = registry_read();
-	/* The loss may not be on record yet. */
-	if ((open == NULL || !bytes_equal(open->job.id, id)) && job_log_find(t, id, &job) == JOB_OPEN)
+	if (is_open && attempt >= open->job.move.attempt && may_lack_commit(d, open))
+		target = open->job.move.target;
+	else if (!is_open && job_log_find(t, id, &job) == JOB_OPEN) /* the loss is not on record yet */
 		target = job.move.target;
 	else
 		target = bytes_of(registry_text(registry_get(t, LOST_MOVE_RECORDS, id), "target"));
-	awaits = registry_has_failed(t, NULL);
-	if (target.n > 0) {
-		const struct server_facts facts = scan_server_facts(d->accounts, target);
-
-		awaits = awaits || (!facts.is_complete && !facts.is_partial);
-	}
+	awaits = registry_has_failed(t, NULL) || owes_report(d->accounts, target);
 	registry_end(&t);
 	return awaits;
+}
+
+struct lost_move_search {
+	struct dir_accounts *accounts;
+	struct bytes mailbox;
+	bool is_found;
+};
+
+static bool find_unreported(void *arg, struct bytes id, const json_t *record)
+{
+	struct lost_move_search *s = arg;
+
+	(void)id;
+	s->is_found = bytes_equal_str(s->mailbox, registry_text(record, "mailbox")) &&
+	              owes_report(s->accounts, bytes_of(registry_text(record, "target")));
+	return !s->is_found;
+}
+
+bool dir_accounts_awaits_lost_move(struct directory *d, struct bytes mailbox)
+{
+	struct lost_move_search search = { .accounts = d->accounts, .mailbox = mailbox };
+	struct registry_txn *t;
+
+	if (d->accounts == NULL)
+		return false;
+	t = registry_read();
+	registry_list(t, LOST_MOVE_RECORDS, BYTES_NONE, BYTES_NONE, find_unreported, &search);
+	registry_end(&t);
+	return search.is_found;
 }
 
 /* The removal of one record. */

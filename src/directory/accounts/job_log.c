@@ -302,6 +302,13 @@ static bool find_later_change(void *arg, const struct change *c)
 	return !l->is_found;
 }
 
+/* The source of a move that was cancelled, or whose target was given up, may have served the mailboxes for weeks. */
+static bool is_move_settled(struct registry_txn *t, struct bytes id)
+{
+	return job_outcome_read(t, id) != JOB_OUTCOME_UNKNOWN ||
+	       (registry_get(t, LOST_MOVE_RECORDS, id) == NULL && registry_version(t, LOST_MOVE_RECORDS, id) != 0);
+}
+
 enum move_report job_log_judge_report(struct registry_txn *t, struct bytes id, struct bytes root, struct bytes source)
 {
 	struct later_change later = { .root = root };
@@ -314,7 +321,7 @@ enum move_report job_log_judge_report(struct registry_txn *t, struct bytes id, s
 	/* The only copy of the registry that has the job may not have been offered yet. */
 	if (state != JOB_UNLOGGED)
 		change_each(t, registry_version(t, JOB_RECORDS, id), find_later_change, &later);
-	if (later.is_found)
+	if (later.is_found || is_move_settled(t, id))
 		return MOVE_REPORT_OUTDATED;
 	return job_is_inbox(root) && account_by_exact_name(t, owner_of(t, root), &account) &&
 	                       bytes_equal_str(source, account.server)

@@ -40,7 +40,7 @@ void job_log_drop_lost_move(struct registry_txn *t, struct bytes id);
 enum move_report {
 	MOVE_REPORT_UNDECIDED,
 	MOVE_REPORT_NEEDED,   /* the registry lacks the commit, so the home is still the source */
-	MOVE_REPORT_OUTDATED, /* the tree has been moved, renamed or deleted since the job ended */
+	MOVE_REPORT_OUTDATED, /* the job is settled, or the tree has been moved, renamed or deleted since it ended */
 };
 /* A target reports that the job ID, which may be empty, has moved the tree ROOT from SOURCE. */
 enum move_report job_log_judge_report(struct registry_txn *t, struct bytes id, struct bytes root, struct bytes source);

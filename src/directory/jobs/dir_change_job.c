@@ -2,6 +2,7 @@
 #include "dir_change_private.h"
 
 #include "location.h"
+#include "option_words.h"
 
 static void refuse_for_job(struct dir_change *c, const struct job *job)
 {
@@ -62,12 +63,30 @@ static enum kv_result check_new_name(const struct dir_view *v, void *at, struct 
 	return result;
 }
 
+/* C is a target's report of a commit, and NOW is a move of the same tree that lacks one. If that is the same job, the
+ * directory is an old copy. Otherwise it is being cancelled. */
+static enum kv_result take_reported_commit(const struct dir_view *v, void *at, struct dir_change *c, struct job now)
+{
+	if (!bytes_equal(now.id, option_words_find(c->job.options, "job"))) {
+		change_refuse(c, "[XAGAIN] another move of these mailboxes has to end first");
+		return KV_OK;
+	}
+	now.move.is_moved = true;
+	now.move.attempt = c->job.move.attempt;
+	now.move.location = c->job.move.location;
+	c->text = arena_str(&c->arena, now.id);
+	return change_put_job(v, at, c, &now);
+}
+
 enum kv_result change_decide_job(const struct dir_view *v, void *at, struct dir_change *c)
 {
 	struct job now;
 	bool may = true;
 	enum kv_result result = v->get_job(at, job_scope_of(c->job.from), &now);
 
+	if (result == KV_OK && c->job.move.is_moved && c->logged_id.n == 0 && now.id.n > 0 && job_is_move(&now) &&
+	    !now.move.is_moved && bytes_equal(now.from, c->job.from))
+		return take_reported_commit(v, at, c, now);
 	if (result == KV_OK && now.id.n > 0) {
 		c->is_ok = job_is_same(&now, &c->job);
 		if (c->is_ok)
@@ -103,6 +122,11 @@ enum kv_result change_decide_job_done(const struct dir_view *v, void *at, struct
 	c->text = "done";
 	if (!bytes_equal(now.id, c->job.id))
 		return KV_OK;
+	/* A member has a part only after the commit, so this is an old copy of the directory. */
+	if (job_is_move(&now) && !now.move.is_moved && c->member.n > 0) {
+		change_refuse(c, "the move has not committed");
+		return KV_OK;
+	}
 	if (job_is_move(&now) && !now.move.is_moved) {
 		now.missing = BYTES_NONE;
 		return change_put_job(v, at, c, &now);

@@ -35,10 +35,12 @@ static void free_job(struct open_job *o)
 	free(o);
 }
 
-static void keep(struct directory *d, const struct job *job)
+static void keep(struct directory *d, const struct job *job, bool is_inherited)
 {
+	const struct open_job *old = map_get(&d->jobs.open, job->from);
 	struct open_job *o = must_calloc(1, sizeof(*o));
 
+	o->is_inherited = is_inherited || (old != NULL && old->is_inherited);
 	o->job = job_copy(&o->arena, job);
 	free_job(map_put(&d->jobs.open, job->from, o));
 	atomic_store(&d->user_jobs, d->jobs.open.n);
@@ -46,7 +48,7 @@ static void keep(struct directory *d, const struct job *job)
 
 static void load_one(void *d, const struct job *job)
 {
-	keep(d, job);
+	keep(d, job, true);
 }
 
 bool dir_jobs_load(struct directory *d, struct fault *why)
@@ -216,6 +218,8 @@ static const char *refusal(struct dir_session *s, const struct job *job)
 	if (home != NULL && !bytes_has_word(job->missing, bytes_of(home->name)))
 		return arena_printf(&s->arena, "[UNAVAILABLE] the user's server %s has not reported its mailboxes yet",
 		                    home->name);
+	if (job->to.n > 0 && dir_accounts_awaits_lost_move(d, job->from))
+		return "[UNAVAILABLE] the directory has lost a move of the user, and its target has not reported yet";
 	if (!dir_has_mailboxes(d, job->from, BYTES_NONE, job->missing, &is_elsewhere, &is_ok) && is_ok &&
 	    !dir_accounts_has_owner(d, job))
 		return "[NONEXISTENT] there is no such user";
@@ -454,7 +458,7 @@ void dir_jobs_noted(struct directory *d, const struct dir_change *c)
 		if (map_get(&d->jobs.open, job->from) == NULL && !job_is_move(job))
 			log_event(LOG_INFO, "directory.user.begun", LOG_BYTES("from", job->from),
 			          LOG_BYTES("to", job->to), LOG_BYTES("servers", job->missing));
-		keep(d, job);
+		keep(d, job, false);
 	} else {
 		free_job(map_take(&d->jobs.open, job->from));
 		atomic_store(&d->user_jobs, d->jobs.open.n);

@@ -8,6 +8,7 @@
 struct open_job {
 	struct arena arena;
 	struct job job;
+	bool is_inherited; /* it was open when this process started, perhaps with an old copy of the directory */
 };
 
 /* dir_jobs.c */

@@ -10,7 +10,7 @@
  *     time: a row that has followed stays.
  *
  * If the directory is lost between the commit and the target's XUSERDONE both servers may have the mailboxes under
- * their names, the source an old copy. The target tells of the move again (`moved=ATTEMPT`), before anything else. */
+ * their names, the source an old copy. The target reports the commit (`moved=ATTEMPT`) before its mailboxes. */
 #include <string.h>
 
 #include "dir_accounts.h"
@@ -181,12 +181,23 @@ static const char *prepare(struct dir_session *s, struct job *job)
 	return is_ok ? NULL : "the directory cannot be read now";
 }
 
+static void cancel_for_report(struct directory *d, const struct job *job)
+{
+	struct dir_change *c = change_new(CHANGE_MOVE_CANCEL);
+
+	c->job = job_copy(&c->arena, job);
+	dir_writer_submit(d->writer, c);
+}
+
 /* The target reports a move that committed before the directory was lost. Unless the registry decides, the report is
  * needed if the directory has none of these mailboxes at the target. */
 static const char *prepare_made(struct dir_session *s, struct job *job)
 {
 	struct bytes name = option_words_find(job->options, "source");
 	const struct server *source = node_table_server(&s->dir->nodes, name, true);
+	const struct bytes id = option_words_find(job->options, "job");
+	const struct open_job *o = dir_move_open(s->dir, job->from);
+	const bool is_open = o != NULL && bytes_equal(o->job.id, id);
 	enum move_report verdict;
 	struct registry_txn *t;
 	bool is_ok = true;
@@ -196,11 +207,11 @@ static const char *prepare_made(struct dir_session *s, struct job *job)
 	    !bytes_to_u64(option_words_find(job->options, "moved"), UINT64_MAX - 1, &job->move.attempt))
 		return "only the target's master may say that";
 	t = registry_read();
-	verdict = job_log_judge_report(t, option_words_find(job->options, "job"), job->from, bytes_of(source->name));
+	verdict = job_log_judge_report(t, id, job->from, bytes_of(source->name));
 	registry_end(&t);
 	if (verdict == MOVE_REPORT_OUTDATED)
 		return "[XOVER] the mailboxes have changed since";
-	if (verdict == MOVE_REPORT_UNDECIDED &&
+	if (verdict == MOVE_REPORT_UNDECIDED && !is_open &&
 	    (dir_has_mailboxes(s->dir, job->from, bytes_of(s->server), BYTES_NONE, NULL, &is_ok) || !is_ok))
 		return "[XOVER] the mailboxes are there";
 	job->move.source = bytes_of(source->name);
@@ -208,9 +219,12 @@ static const char *prepare_made(struct dir_session *s, struct job *job)
 	job->move.is_moved = true;
 	job->move.location = option_words_find(job->options, "location");
 	job->missing = bytes_of(arena_printf(&s->arena, "%s %s", source->name, s->server));
-	return location_same_server(location_of(job->move.location).server, job->move.target)
-	               ? NULL
-	               : "the location is another server's";
+	if (!location_same_server(location_of(job->move.location).server, job->move.target))
+		return "the location is another server's";
+	/* Another move would take the old copy. */
+	if (o != NULL && !is_open && !o->job.move.is_moved)
+		cancel_for_report(s->dir, &o->job);
+	return NULL;
 }
 
 /* Everybody's mailboxes are below "user". */
@@ -309,7 +323,7 @@ void dir_move_thaw(struct dir_session *s, const struct mupdate_line *line)
 		return;
 	if (o != NULL && o->job.move.is_moved && !bytes_equal(o->job.id, c->job.id))
 		no = "[XMOVED] the mailboxes are another server's";
-	else if (dir_accounts_awaits_target(s->dir, c->job.from, c->job.id))
+	else if (dir_accounts_awaits_target(s->dir, c->job.from, c->job.id, c->said.attempt))
 		no = "[UNAVAILABLE] the target has yet to report whether the move has committed";
 	if (no != NULL) {
 		dir_answer(s, line->tag, "NO", no);
@@ -366,6 +380,11 @@ void dir_move_commit(struct dir_session *s, const struct mupdate_line *line)
 	                                           bytes_equal(location_of(location).server, o->job.move.target)))) {
 		change_free(&c);
 		dir_answer(s, line->tag, "NO", "the location is another server's");
+		return;
+	}
+	if (o != NULL && !o->job.move.is_moved && dir_accounts_awaits_lost_move(s->dir, o->job.from)) {
+		change_free(&c);
+		dir_answer(s, line->tag, "NO", "[XAGAIN] the target of an earlier move has not reported yet");
 		return;
 	}
 	c->said.location = arena_copy(&c->arena, location);

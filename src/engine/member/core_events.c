@@ -150,6 +150,8 @@ void core_publish_role(struct writer *w)
 
 	if (serves != w->is_serving)
 		atomic_fetch_add(&w->member->tenure, 1);
+	if (serves && !w->is_serving && w->number == 0 && w->o->events->prepare_serving != NULL)
+		w->o->events->prepare_serving(w->o->arg);
 	writer_note_claim(w);
 	member_status_follow_term(w, serves && !w->is_serving);
 	atomic_store(&w->able_in, replica_is_able(w->core) ? replica_epoch(w->core) : 0);

@@ -1,12 +1,7 @@
 /* mailbox_list_moves.c - the records of trees that move from or to this server. */
-#include <stdlib.h>
-
-#include "alloc.h"
 #include "location.h"
-#include "log.h"
 #include "mailbox_list_private.h"
 #include "names.h"
-#include "option_words.h"
 #include "store_view.h"
 
 /* Tell of all that is at and below ROOT: one that was being created when it moved is not active yet. */
@@ -85,50 +80,6 @@ void mailbox_list_told_job(struct local_member *m, const struct user_job_line *j
 	}
 }
 
-struct move_report {
-	struct local_member *member;
-	char *name;
-};
-
-static void move_report_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
-{
-	struct move_report *r = arg;
-
-	(void)text;
-	if (outcome == MUPDATE_OUTCOME_NO || outcome == MUPDATE_OUTCOME_BAD) {
-		(void)pthread_mutex_lock(&r->member->mailboxes->lock);
-		moving_trees_report_refused(&r->member->mailboxes->moving, bytes_of(r->name));
-		(void)pthread_mutex_unlock(&r->member->mailboxes->lock);
-	}
-	free(r->name);
-	free(r);
-}
-
-/* The source has a copy under the same names, which is older, and would tell the directory of it. */
-static void tell_move_again(void *arg, const struct lost_move *move)
-{
-	struct local_member *m = arg;
-	size_t to = store_set_find(&m->o.partitions->set, bytes_of(move->partition));
-	struct buffer options = { 0 }, number = { 0 };
-	struct bytes args[3] = { move->name, move->name };
-	struct move_report *report = must_alloc(sizeof(*report));
-
-	*report = (struct move_report){ m, bytes_to_str(move->name) };
-	buffer_add_u64(&number, move->attempt);
-	option_words_add(&options, "move", bytes_of(m->server));
-	option_words_add(&options, "source", bytes_of(move->source));
-	option_words_add(&options, "job", bytes_of(move->id));
-	option_words_add(&options, "moved", buffer_bytes(&number));
-	option_words_add(&options, "location",
-	                 bytes_of(m->writers[to == PARTITION_NONE ? 0 : to]->partition->location));
-	args[2] = buffer_bytes(&options);
-	log_event(LOG_WARNING, "driver.move.told_again", LOG_BYTES("mbox", move->name), LOG_STR("from", move->source));
-	if (!mupdate_client_send(m->directory, "XUSER", args, 3, NULL, move_report_answered, report))
-		move_report_answered(report, MUPDATE_OUTCOME_LOST, BYTES_NONE);
-	buffer_fini(&options);
-	buffer_fini(&number);
-}
-
 void mailbox_list_expect_jobs(struct local_member *m)
 {
 	(void)pthread_mutex_lock(&m->mailboxes->lock);
@@ -139,6 +90,6 @@ void mailbox_list_expect_jobs(struct local_member *m)
 void mailbox_list_told_jobs(struct local_member *m)
 {
 	(void)pthread_mutex_lock(&m->mailboxes->lock);
-	moving_trees_all_told(&m->mailboxes->moving, tell_move_again, m);
+	moving_trees_all_told(&m->mailboxes->moving);
 	(void)pthread_mutex_unlock(&m->mailboxes->lock);
 }

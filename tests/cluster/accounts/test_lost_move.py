@@ -10,7 +10,7 @@ from imap_commands import append, must
 from mupdate import Mupdate, serves
 from recovering import Site
 from registry import writes_blocked
-from roost import free_port, send_signal, wait_for
+from roost import free_port, send_signal, status, wait_for
 from slow_reads import SlowReads
 from tools import run_on
 
@@ -156,3 +156,23 @@ def test_a_former_server_cannot_delete_a_user_whom_an_old_record_lists_there(sit
     Mupdate(site.m, "admin").ok("ACTIVATE", "user.fred", "backendb!default", "fred\tlrswipkxtecdan\t")
     assert "this is an old copy" in site.target.do("XUSER", "user.fred", "", "")[1]
     assert site.account("fred")["state"] == "active"
+
+
+def test_a_copy_that_has_changed_since_its_freeze_is_quarantined(site):
+    """An old copy of the directory has forgotten the thaw, and lets the first attempt commit."""
+    job = site.begin()
+    attempt, epoch = site.freeze(job)
+    shutil.copytree(site.m.dir + "/mupdate", site.m.dir + "/old")
+    must(site.source, f'XCARRY "THAW" "{job}"')
+    append(site.at("fred", site.a), "INBOX", "newest")
+    site.m.mupdate.kill()
+    shutil.rmtree(site.m.dir + "/mupdate")
+    shutil.copytree(site.m.dir + "/old", site.m.dir + "/mupdate")
+    log = len(site.m.mupdate.text())
+    site.m.mupdate.start()
+    wait_for(lambda: "directory.server.told" in site.m.mupdate.text()[log:], "the source has reported")
+    site.join_as_target()
+    site.target.ok("XUSERMOVED", "user.fred", job, attempt, epoch, "backendb!default")
+    site.target.ok("XUSERDONE", "user.fred", job, "backendb")
+    wait_for(lambda: "directory.move.done" in site.m.mupdate.text()[log:], "the move has ended")
+    assert "backend.quarantine.added" in site.a.text() and status(site.a)["quarantined"] == 1

@@ -37,7 +37,9 @@ def test_all_rows_follow_the_commit(pair, killed):
     assert job in heard(b, "* XUSERMOVE ")
     b.ok("XUSERSTATE", "user.fred", job, "1", "2", "")
     assert '"1" "0" "1" "2"' in heard(a, f'* XUSERMOVE "{job}" "user.fred" "backenda" "backendb" "move=backendb" "backenda backendb" "" "1" "0" "1"')
-    a.ok("XUSERTHAW", "user.fred", job, "1")
+    assert "has yet to report" in a.do("XUSERTHAW", "user.fred", job, "1")[1], "etcd may have been restored"
+    b.ok("XTOLD", "backendb")
+    wait_for(lambda: a.do("XUSERTHAW", "user.fred", job, "1")[1].startswith("OK"), "the other mupdate server has the report")
     assert "XAGAIN" in b.do("XUSERMOVED", "user.fred", job, "1", "1", "backendb!default")[1]
     if killed:
         # Whoever makes the commit may die before the rows have followed.

@@ -1,6 +1,6 @@
 /* test_move_machines.c - a tree moves back and forth between two pairs. The state machines of both sides and the
  * directory's decisions are the real ones; the drivers, the stores and the network are a model. Messages are late, lost
- * and repeated, members crash and fail over, and the directory loses jobs.
+ * and repeated, members crash and fail over, and the directory loses jobs or only their commits.
  *
  * Writes are numbered, so a copy of the tree is the count of the writes that it has. ROOST_SEED selects other runs. */
 #include <setjmp.h>
@@ -40,14 +40,15 @@ struct server {
 	uint64_t epoch;
 	uint64_t root_id; /* 0: the tree has no names here */
 	uint64_t writes, arrived;
-	bool has_arrived; /* there is a hidden copy */
+	bool has_arrived;                               /* there is a hidden copy */
+	uint64_t frozen[MAX_JOBS], committed[MAX_JOBS]; /* the attempts that the markers name */
 };
 
 struct member {
 	uint64_t process, connection; /* CONNECTION 0: it has none to the directory */
 	uint64_t epoch;               /* in which it serves */
 	bool has_joined;
-	bool is_reporting; /* a commit that the directory has lost, until it announces a move */
+	uint64_t served_epoch; /* the last for which it has read the markers */
 	struct line jobs[MAX_JOBS];
 	unsigned gate[MAX_JOBS];
 	bool is_restored_closed;
@@ -101,12 +102,20 @@ static struct world {
 	struct arena arena;
 	struct job job;
 	unsigned home, jobs;
-	unsigned lost_commit; /* this job's target has yet to report */
-	unsigned first_job;   /* of the newest move; each report of its commit begins another */
+	bool is_inherited;    /* the job is older than the directory's process */
+	bool has_reported[2]; /* to that process */
+
+	/* The registry. */
+	struct {
+		unsigned origin; /* the job itself, or the lost one whose commit it repeats */
+		unsigned target;
+		bool is_lost, is_settled;
+	} log[MAX_JOBS];
 } w;
 
 static struct {
 	unsigned moves, thaws, refused_commits, restored_freezes, reported_commits, cancellations;
+	unsigned inherited_freezes, commits_of_old_copies, doubts;
 } seen;
 
 #define REQUIRE(condition) ((condition) ? (void)0 : abandon_run(#condition))
@@ -223,8 +232,12 @@ static enum arrival_result decide(struct dir_change *c)
 	enum arrival_result result;
 
 	REQUIRE(change_decide(&view, NULL, c) == KV_OK);
-	if (c->is_changed)
-		announce((struct message){ .kind = JOB_LINE, .line = line_of(&c->job) });
+	if (c->is_changed) {
+		const struct line line = line_of(&c->job);
+
+		w.log[w.log[line.job].origin].is_settled = !line.is_open;
+		announce((struct message){ .kind = JOB_LINE, .line = line });
+	}
 	result = c->is_ok                                                 ? ARRIVAL_OK
 	         : c->is_not_master                                       ? ARRIVAL_UNANSWERED
 	         : bytes_starts(bytes_of(c->text), BYTES_LIT("[XAGAIN]")) ? ARRIVAL_AGAIN
@@ -235,27 +248,87 @@ static enum arrival_result decide(struct dir_change *c)
 	return result;
 }
 
-static void begin_job(bool is_moved)
+/* ORIGIN is the job whose commit in ATTEMPT the TARGET reports; 0 for a new move. */
+static enum arrival_result begin_job(unsigned target, unsigned origin, uint64_t attempt)
 {
+	const bool is_new = w.job.id.n == 0;
+	const unsigned job = is_new ? ++w.jobs : 0;
 	struct dir_change *c = change_new(CHANGE_JOB);
 
-	c->job = (struct job){ .id = id_of(++w.jobs),
+	REQUIRE(job < MAX_JOBS);
+	w.is_inherited = w.is_inherited && !is_new;
+	w.log[job].origin = origin != 0 ? origin : job;
+	w.log[job].target = target;
+	c->job = (struct job){ .id = id_of(job),
 		               .from = ROOT,
 		               .to = ROOT,
+		               .options = bytes_of(arena_printf(&w.arena, "job=%.*s", BYTES_FMT(id_of(origin)))),
 		               .missing = BYTES_LIT("a b"),
-		               .move = { .source = bytes_of(server_names[w.home]),
-		                         .target = bytes_of(server_names[!w.home]),
-		                         .is_moved = is_moved,
-		                         .attempt = 1 } };
-	REQUIRE(decide(c) == ARRIVAL_OK);
+		               .move = { .source = bytes_of(server_names[!target]),
+		                         .target = bytes_of(server_names[target]),
+		                         .is_moved = origin != 0,
+		                         .attempt = attempt } };
+	return decide(c);
+}
+
+static enum arrival_result take_report(const struct message *m)
+{
+	const struct line open = line_of(&w.job);
+
+	if (w.log[m->job].is_settled)
+		return ARRIVAL_FAILED;
+	if (open.is_moved)
+		return ARRIVAL_OK;
+	if (open.job != 0 && open.job != m->job) {
+		struct dir_change *c = change_new(CHANGE_MOVE_CANCEL);
+
+		c->job = (struct job){ .id = w.job.id, .from = ROOT };
+		(void)decide(c);
+	}
+	seen.reported_commits++;
+	seen.commits_of_old_copies += open.job == m->job;
+	return begin_job(m->member / 2, m->job, m->attempt);
+}
+
+static bool awaits_target(unsigned job, uint64_t attempt)
+{
+	const struct line open = line_of(&w.job);
+
+	return !w.has_reported[w.log[job].target] &&
+	       (w.log[job].is_lost || (open.job == job && !open.is_moved && w.is_inherited && attempt >= open.attempt));
+}
+
+static bool awaits_lost_move(void)
+{
+	for (unsigned job = 1; job < MAX_JOBS; job++) {
+		if (w.log[job].is_lost && awaits_target(job, 0))
+			return true;
+	}
+	return false;
+}
+
+static void settle_lost_moves(void)
+{
+	for (unsigned job = 1; job < MAX_JOBS && w.job.id.n == 0; job++) {
+		if (w.log[job].is_lost && w.has_reported[0] && w.has_reported[1]) {
+			w.log[job].is_lost = false;
+			w.log[job].is_settled = true;
+		}
+	}
 }
 
 static void directory_receives(struct message m)
 {
 	struct dir_change *c;
 
-	if (m.change == CHANGE_MOVE_THAW && w.lost_commit != 0 && m.job >= w.first_job) {
+	if (m.change == CHANGE_JOB) {
+		m.event.result = take_report(&m);
+	} else if ((m.change == CHANGE_MOVE_THAW || m.change == CHANGE_MOVE_CANCEL) &&
+	           awaits_target(m.job, m.attempt)) {
+		/* Such a cancellation is a late copy, which would not have outlived the previous process. */
 		m.event.result = ARRIVAL_UNANSWERED;
+	} else if (m.change == CHANGE_MOVE_COMMIT && !w.job.move.is_moved && awaits_lost_move()) {
+		m.event.result = ARRIVAL_AGAIN;
 	} else {
 		c = change_new(m.change);
 		c->job = (struct job){ .id = id_of(m.job), .from = ROOT };
@@ -337,7 +410,8 @@ static enum departure_reply step_departure(unsigned i, unsigned job, struct depa
 	struct member *m = &w.members[i];
 	struct departure_actions actions;
 
-	if (m->departure_serials[job] == 0 && (event.kind == DEPARTURE_JOB_OPEN || event.kind == DEPARTURE_RESTORE)) {
+	if (m->departure_serials[job] == 0 &&
+	    (event.kind == DEPARTURE_JOB_OPEN || event.kind == DEPARTURE_RESTORE || event.kind == DEPARTURE_INHERIT)) {
 		m->departure_serials[job] = ++w.serial;
 		m->departures[job] = (struct move_departure){ .is_local = false };
 	}
@@ -346,9 +420,14 @@ static enum departure_reply step_departure(unsigned i, unsigned job, struct depa
 	event.now_ms = w.now_ms;
 	event.root_id = server_of(i)->root_id;
 	event.may_serve = serves(i);
+	event.has_reporting_target = true;
 	move_departure_step(&m->departures[job], &event, &actions);
 	for (const enum departure_action *action = actions.of; action < actions.of + actions.count; action++) {
 		seen.thaws += *action == DEPARTURE_DO_THAW;
+		seen.inherited_freezes += event.kind == DEPARTURE_INHERIT;
+		seen.doubts += m->departures[job].is_doubted;
+		if (*action == DEPARTURE_DO_THAW && serves(i))
+			server_of(i)->frozen[job] = 0;
 		if (*action == DEPARTURE_DO_ASK_THAW)
 			ask_directory((struct message){ .member = i,
 			                                .job = job,
@@ -369,6 +448,21 @@ static void step_departures(unsigned i, struct departure_event event)
 {
 	for (unsigned job = 1; job < MAX_JOBS; job++)
 		(void)step_departure(i, job, event);
+}
+
+static void inherit_freezes(unsigned i)
+{
+	const struct server *s = server_of(i);
+
+	if (!serves(i) || w.members[i].served_epoch == s->epoch)
+		return;
+	w.members[i].served_epoch = s->epoch;
+	for (unsigned job = 1; job < MAX_JOBS; job++) {
+		if (s->frozen[job] != 0 && s->root_id != 0)
+			(void)step_departure(i, job,
+			                     (struct departure_event){ .kind = DEPARTURE_INHERIT,
+			                                               .attempt = s->frozen[job] });
+	}
 }
 
 /* REQUEST's FROM is the target. */
@@ -411,6 +505,7 @@ static void source_receives(struct message m)
 		answer.result = reply == DEPARTURE_NO_JOB ? ARRIVAL_AGAIN : ARRIVAL_FAILED;
 	} else if (m.step == DEPARTURE_FREEZE) {
 		sync_record(m.member);
+		server_of(m.member)->frozen[m.job] = w.members[m.member].departures[m.job].attempt;
 		m.step = DEPARTURE_CONFIRM;
 		post(m);
 		return;
@@ -545,6 +640,10 @@ static enum arrival_result change_store(const struct message *work)
 
 	if (!serves(work->member) || work->epoch != s->epoch)
 		return ARRIVAL_FAILED;
+	if (work->action == ARRIVAL_DO_MARK) {
+		s->committed[w.log[work->job].origin] = work->attempt;
+		return ARRIVAL_OK;
+	}
 	if (work->action == ARRIVAL_DO_STORE_BATCH) {
 		if (s->arrived != work->from)
 			return ARRIVAL_AGAIN;
@@ -592,7 +691,8 @@ static void take_line(unsigned i, struct line line)
 	struct member *m = &w.members[i];
 
 	m->jobs[line.job] = line;
-	m->is_reporting = false;
+	if (line.is_moved && !line.is_open && serves(i))
+		server_of(i)->committed[w.log[line.job].origin] = 0;
 	if (line.source == i / 2) {
 		if (line.is_open && !line.is_moved)
 			step_departures(i, (struct departure_event){ .kind = DEPARTURE_NEXT_MOVE });
@@ -615,14 +715,6 @@ static void take_list(const struct message *list)
 	const unsigned i = list->member;
 	struct member *m = &w.members[i];
 
-	if (w.lost_commit != 0 && server_of(i)->master == i && i / 2 != w.home) {
-		m->is_reporting = m->is_reporting || m->jobs[w.lost_commit].is_moved;
-		if (m->is_reporting) {
-			seen.reported_commits++;
-			begin_job(true);
-		}
-		w.lost_commit = 0;
-	}
 	m->epoch = list->epoch;
 	m->has_joined = true;
 	m->is_restored_closed = false;
@@ -640,13 +732,59 @@ static void take_list(const struct message *list)
 	}
 }
 
+static bool lists_commit(const struct member *m, unsigned origin)
+{
+	for (unsigned job = 1; job < MAX_JOBS; job++) {
+		if (m->jobs[job].is_open && m->jobs[job].is_moved && w.log[job].origin == origin)
+			return true;
+	}
+	return false;
+}
+
+static void report(unsigned i)
+{
+	const struct member *m = &w.members[i];
+	struct server *s = server_of(i);
+	bool is_complete = true;
+
+	for (unsigned job = 1; job < MAX_JOBS; job++) {
+		const bool is_settling = m->arrival_serial != 0 && m->arrival.is_committed &&
+		                         w.log[m->arrival_job].origin == job;
+
+		if (s->root_id == 0 || m->departure_serials[job] == 0)
+			s->frozen[job] = 0;
+		if (lists_commit(m, job))
+			continue;
+		if (s->root_id == 0 && !is_settling)
+			s->committed[job] = 0;
+		if (s->committed[job] != 0 && !is_settling)
+			ask_directory((struct message){ .member = i,
+			                                .job = job,
+			                                .serial = 1,
+			                                .change = CHANGE_JOB,
+			                                .attempt = s->committed[job] });
+		is_complete = is_complete && !is_settling && s->committed[job] == 0;
+	}
+	w.has_reported[i / 2] = w.has_reported[i / 2] || is_complete;
+	settle_lost_moves();
+}
+
+static bool has_arrival_marker(const struct server *s)
+{
+	for (unsigned job = 1; job < MAX_JOBS; job++) {
+		if (s->committed[job] != 0)
+			return true;
+	}
+	return false;
+}
+
 static void run_part(unsigned i, struct line job)
 {
 	struct member *m = &w.members[i];
 
 	if (job.source == i / 2 && job.is_moved && !job.awaits_target)
 		remove_old_copy(i, job.job);
-	if (job.source == i / 2 || !job.awaits_target)
+	if (job.source == i / 2 || !job.awaits_target || (!job.is_moved && has_arrival_marker(server_of(i))))
 		return;
 	m->arrival = (struct move_arrival){ .is_local = false };
 	m->arrival_serial = ++w.serial;
@@ -669,6 +807,8 @@ static void tick_member(unsigned i)
 	}
 	if (serves(i) && m->has_joined && below(2) == 0)
 		sync_record(i);
+	if (serves(i) && m->has_joined && below(2) == 0)
+		report(i);
 }
 
 static void take_answer(const struct message *m)
@@ -677,7 +817,9 @@ static void take_answer(const struct message *m)
 	                                     : m->event.result == ARRIVAL_FAILED ? DEPARTURE_ELSEWHERE
 	                                                                         : DEPARTURE_UNANSWERED;
 
-	if (m->change != CHANGE_MOVE_THAW)
+	if (m->change == CHANGE_JOB && m->event.result == ARRIVAL_FAILED && serves(m->member))
+		server_of(m->member)->committed[m->job] = 0;
+	else if (m->change != CHANGE_MOVE_THAW)
 		step_arrival(m);
 	else if (m->serial != 0 && m->serial == w.members[m->member].departure_serials[m->job])
 		(void)step_departure(m->member, m->job,
@@ -711,6 +853,7 @@ static void deliver_any(void)
 		step_arrival(&m);
 	else
 		finish_work(m);
+	inherit_freezes(m.member);
 }
 
 static void crash(unsigned i)
@@ -729,6 +872,7 @@ static void crash(unsigned i)
 		                     (struct departure_event){ .kind = DEPARTURE_RESTORE,
 		                                               .attempt = m->record.frozen[job] });
 	}
+	inherit_freezes(i);
 }
 
 static void fail_over_to(unsigned i)
@@ -742,24 +886,23 @@ static void fail_over_to(unsigned i)
 		.kind = NEW_TERM, .channel = w.members[i].connection, .member = i, .epoch = ++s->epoch });
 }
 
-static bool has_joined_master(const struct server *s)
-{
-	return serves(s->master) && w.members[s->master].has_joined;
-}
-
-/* A commit that the registry has is restored before any member joins. One that it lacks is known only to the two
- * masters, which have to survive until the target has reported. */
+/* The registry has a commit once the target has done its part, and may have it earlier. It is then restored before any
+ * member joins. Otherwise the directory comes back without the job, or as a copy from before the commit. */
 static void lose_directory(void)
 {
 	const struct line line = line_of(&w.job);
+	const unsigned origin = w.log[line.job].origin;
 
-	if (line.is_moved && line.awaits_target && has_joined_master(&w.servers[0]) &&
-	    has_joined_master(&w.servers[1])) {
-		w.lost_commit = line.job;
+	if (line.job != 0 && (!line.is_moved || (line.awaits_target && below(4) > 0))) {
 		w.home = line.source;
+		w.job.move.is_moved = false;
+		if (origin != line.job || below(2) == 0) {
+			w.log[origin].is_lost = true;
+			w.job = (struct job){ .id = BYTES_NONE };
+		}
 	}
-	if (!line.is_moved || w.lost_commit != 0)
-		w.job = (struct job){ .id = BYTES_NONE };
+	w.is_inherited = true;
+	w.has_reported[0] = w.has_reported[1] = false;
 	for (unsigned i = 0; i < 4; i++)
 		disconnect(i);
 }
@@ -790,11 +933,11 @@ static void cause_fault(unsigned i)
 			.member = i, .serial = w.members[i].arrival_serial, .event.kind = ARRIVAL_DISCONNECTED });
 	else if (kind == 3)
 		w.now_ms += below(4) == 0 ? DEPARTURE_REMEMBERED_MS : DEPARTURE_SILENT_MS;
-	else if (kind == 4 && w.lost_commit == 0)
+	else if (kind == 4)
 		crash(i);
-	else if (kind == 5 && w.lost_commit == 0)
+	else if (kind == 5)
 		fail_over_to(i);
-	else if (kind == 6 && w.lost_commit == 0 && w.jobs < MAX_JOBS - 1)
+	else if (kind == 6 && w.jobs < MAX_JOBS - 2)
 		lose_directory();
 }
 
@@ -826,15 +969,14 @@ static void take_step_with_faults(unsigned faults_in_1000)
 		tick_member(i);
 	} else if (chance < 99) {
 		connect_member(i);
-	} else if (w.job.id.n == 0 && w.lost_commit == 0 && w.jobs < MAX_JOBS - 2) {
-		begin_job(false);
-		w.first_job = w.jobs;
+	} else if (w.job.id.n == 0 && w.jobs < MAX_JOBS - 3) {
+		REQUIRE(begin_job(!w.home, 0, 1) == ARRIVAL_OK);
 	}
 }
 
 static bool has_recovered(void)
 {
-	return w.job.id.n == 0 && w.lost_commit == 0 && accepts_writes(w.servers[w.home].master) &&
+	return w.job.id.n == 0 && !awaits_lost_move() && accepts_writes(w.servers[w.home].master) &&
 	       w.servers[!w.home].root_id == 0;
 }
 
@@ -876,6 +1018,7 @@ static void no_acknowledged_write_is_lost_and_every_move_ends(void **state)
 		run(seed);
 	assert_true(seen.moves > RUNS && seen.thaws > 0 && seen.refused_commits > 0 && seen.cancellations > 0);
 	assert_true(seen.restored_freezes > 0 && seen.reported_commits > 0);
+	assert_true(seen.inherited_freezes > 0 && seen.commits_of_old_copies > 0 && seen.doubts > 0);
 }
 
 /* The one action that EVENT causes; -1 if there is none. */

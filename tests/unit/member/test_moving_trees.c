@@ -12,19 +12,10 @@ static struct user_job_line move(const char *name, const char *source, const cha
 {
 	return (struct user_job_line){ .kind = USER_JOB_MOVE,
 		                       .from = bytes_of(name),
-		                       .options = BYTES_LIT("partition=fast"),
 		                       .source = bytes_of(source),
 		                       .target = bytes_of(target),
 		                       .is_moved = is_moved,
 		                       .missing = bytes_of(missing) };
-}
-
-static void note_lost(void *arg, const struct lost_move *move)
-{
-	assert_true(bytes_equal_str(move->name, "user.c") && move->attempt == 7);
-	assert_string_equal(move->source, "two");
-	assert_string_equal(move->partition, "fast");
-	++*(int *)arg;
 }
 
 static bool tell(struct moving_trees *t, struct user_job_line job)
@@ -57,14 +48,13 @@ static void test_what_has_moved_is_left_alone_until_both_have_done_their_part(vo
 static void test_what_ends_while_a_list_comes_is_left_alone_until_it_is_compared(void **state)
 {
 	struct moving_trees t = { .is_comparing = true };
-	int lost = 0;
 
 	(void)state;
 	assert_false(tell(&t, move("user.a", "one", "two", true, "one")));
 	assert_false(tell(&t, move("user.b", "one", "two", true, "one")));
-	moving_trees_all_told(&t, note_lost, &lost);
+	moving_trees_all_told(&t);
 	assert_false(tell(&t, move("user.b", "one", "two", true, "one")));
-	moving_trees_all_told(&t, note_lost, &lost);
+	moving_trees_all_told(&t);
 	assert_true(moving_trees_have(&t, BYTES_LIT("user.a")));
 	moving_trees_compared(&t);
 	assert_false(moving_trees_have(&t, BYTES_LIT("user.a")));
@@ -72,66 +62,19 @@ static void test_what_ends_while_a_list_comes_is_left_alone_until_it_is_compared
 	moving_trees_fini(&t);
 }
 
-static void test_what_the_directory_has_lost_is_told_to_it_again(void **state)
-{
-	struct moving_trees t = { .round = 0 };
-	struct user_job_line mine = move("user.c", "two", "one", true, "two one");
-	int lost = 0;
-
-	(void)state;
-	mine.attempt = 7;
-	assert_false(tell(&t, mine));
-	assert_false(tell(&t, move("user.a", "one", "two", true, "one two")));
-	assert_false(tell(&t, move("user.b", "two", "one", true, "two"))); /* its part is done */
-	moving_trees_all_told(&t, note_lost, &lost);
-	assert_int_equal(lost, 0);
-	moving_trees_all_told(&t, note_lost, &lost);
-	assert_int_equal(lost, 1);
-	assert_int_equal(t.all.n, 0);
-	moving_trees_fini(&t);
-}
-
 static void test_the_first_list_of_a_connection_ends_a_move_that_began_after_the_previous_list(void **state)
 {
 	struct moving_trees t = { .round = 0 };
 	struct user_job_line mine = move("user.c", "two", "one", true, "two one");
-	int lost = 0;
 
 	(void)state;
-	mine.attempt = 7;
-	moving_trees_all_told(&t, note_lost, &lost);
+	moving_trees_all_told(&t);
 	assert_false(tell(&t, mine));
 	assert_false(tell(&t, move("user.a", "one", "two", false, "one two")));
 	moving_trees_begin_list(&t);
-	moving_trees_all_told(&t, note_lost, &lost);
-	assert_int_equal(lost, 1);
+	moving_trees_all_told(&t);
 	assert_false(moving_trees_concern(&t, BYTES_LIT("user.c")) || moving_trees_concern(&t, BYTES_LIT("user.a")));
 	moving_trees_fini(&t);
-}
-
-static void test_a_lost_move_is_reported_until_the_directory_confirms_or_refuses_it(void **state)
-{
-	struct user_job_line mine = move("user.c", "two", "one", true, "two one");
-
-	mine.attempt = 7;
-	for (int is_refused = 0; is_refused < 2; is_refused++) {
-		struct moving_trees t = { .round = 0 };
-		int lost = 0;
-
-		assert_false(tell(&t, mine));
-		for (int connections = 1; connections <= 3; connections++) {
-			moving_trees_begin_list(&t);
-			moving_trees_all_told(&t, note_lost, &lost);
-			assert_int_equal(lost, connections);
-		}
-		if (is_refused)
-			moving_trees_report_refused(&t, mine.from);
-		else
-			assert_false(tell(&t, mine));
-		moving_trees_all_told(&t, note_lost, &lost);
-		assert_int_equal(lost, 3);
-		moving_trees_fini(&t);
-	}
 }
 
 int main(void)
@@ -139,9 +82,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_what_has_moved_is_left_alone_until_both_have_done_their_part),
 		cmocka_unit_test(test_what_ends_while_a_list_comes_is_left_alone_until_it_is_compared),
-		cmocka_unit_test(test_what_the_directory_has_lost_is_told_to_it_again),
 		cmocka_unit_test(test_the_first_list_of_a_connection_ends_a_move_that_began_after_the_previous_list),
-		cmocka_unit_test(test_a_lost_move_is_reported_until_the_directory_confirms_or_refuses_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

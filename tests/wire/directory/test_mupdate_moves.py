@@ -73,6 +73,23 @@ def test_of_a_commit_and_a_thaw_one_is_granted(moving, restarts):
     assert "XMOVED" in moving.admin.do("XUSERDONE", "user.fred", job, "")[1], "it cannot be given up any more"
 
 
+def test_a_directory_that_may_be_old_waits_for_the_target(moving):
+    job = moving.begin()
+    moving.restart()
+    assert "has yet to report" in moving.a.do("XUSERTHAW", "user.fred", job, "1")[1]
+    moving.b.no("XUSERDONE", "user.fred", job, "backendb")
+    moving.b.ok("XUSER", "user.fred", "user.fred", f"move=backendb source=backenda job={job} moved=2 location=backendb!default")
+    assert moving.moves()[0][6:8] == ["2", "1"]
+    assert "XMOVED" in moving.a.do("XUSERTHAW", "user.fred", job, "1")[1]
+
+
+def test_a_reported_commit_replaces_another_move(moving):
+    job = moving.begin()
+    moving.b.ok("XUSER", "user.fred", "user.fred", f"move=backendb source=backenda job={'1' * 16} moved=1 location=backendb!default")
+    (move,) = moving.moves()
+    assert job not in move and move[6:8] == ["1", "1"]
+
+
 def test_the_steps_of_an_earlier_attempt_are_refused(moving):
     job = moving.begin()
     moving.b.ok("XUSERSTATE", "user.fred", job, "10", "30", "first", "1")

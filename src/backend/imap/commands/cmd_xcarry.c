@@ -14,6 +14,7 @@
 #include "base64.h"
 #include "catch_up.h"
 #include "dispatch.h"
+#include "move_marker.h"
 #include "move_partition.h"
 #include "move_record.h"
 #include "move_source_private.h"
@@ -274,6 +275,46 @@ static void first_barrier_passed(struct client *c, struct submission *sub)
 		session_resume(s, answer_result(s, s->cmd, sub));
 }
 
+/* submission_fn */
+static void freeze_marked(struct client *c, struct submission *sub)
+{
+	struct session *s = (struct session *)c;
+
+	if (sub->request.answer.result == STORE_OK) {
+		wait_for_writer(s, first_barrier_passed);
+	} else {
+		move_source_left(s->backend->move_source, c->id);
+		session_resume(s, answer_result(s, s->cmd, sub));
+	}
+}
+
+/* The next master must know of the freeze too, unless the tree stays on this server. */
+static void mark_freeze(struct session *s)
+{
+	struct leaving *l = take_job_step(s, s->cmd, (struct departure_event){ .kind = DEPARTURE_CONFIRM });
+	struct submission *sub;
+
+	if (l == NULL) {
+		session_resume(s, CMD_DONE);
+		return;
+	}
+	if (l->departure.is_local) {
+		release_job(l);
+		wait_for_writer(s, first_barrier_passed);
+		return;
+	}
+	sub = submission_new(&s->client);
+	sub->intent = move_marker_intent(s->backend,
+	                                 &(struct move_marker){ .kind = MOVE_MARKER_DEPARTURE,
+	                                                        .job = bytes_of(l->id),
+	                                                        .root = bytes_of(l->root),
+	                                                        .server = bytes_of(l->target),
+	                                                        .attempt = l->departure.attempt },
+	                                 &sub->arena);
+	release_job(l);
+	client_submit(&s->client, sub, freeze_marked);
+}
+
 struct freeze_sync {
 	struct move_record *record;
 	bool is_ok;
@@ -293,7 +334,7 @@ static void freeze_synced(struct client *c, void *arg)
 	struct freeze_sync *f = arg;
 
 	if (c != NULL && f->is_ok) {
-		wait_for_writer(s, first_barrier_passed);
+		mark_freeze(s);
 	} else if (c != NULL) {
 		move_source_left(s->backend->move_source, c->id);
 		session_resume(s, answer_no(s->cmd, "UNAVAILABLE", "the source cannot record the freeze on its disk"));

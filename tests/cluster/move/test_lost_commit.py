@@ -1,0 +1,137 @@
+"""A move commits and its target accepts mail, but the directory is lost before the registry has the commit. Then a master fails too."""
+import contextlib
+import json
+import shutil
+import signal
+
+import pytest
+
+import threads
+from imap_commands import append, must
+from mupdate import Mupdate
+from recovering import Site
+from registry import writes_blocked
+from roost import send_signal, status, wait_for
+
+
+class LostCommit(Site):
+    """The source is the pair "a" and "a2"."""
+
+    def __init__(self):
+        super().__init__(["fred"], backenda=["a", "a2"])
+        self.directory = self.m.dir + "/mupdate"
+
+    def source(self):
+        return wait_for(self.m.in_sync_master, "the source's members are in sync")
+
+    def commit_and_kill_directory(self):
+        """The copy "old" of the directory has the job without its commit."""
+        with contextlib.ExitStack() as registry_is_blocked:
+            with threads.stopped(self.b.process.pid, "loop"):
+                Mupdate(self.m, "admin").ok("XUSER", "user.fred", "user.fred", "move=backendb")
+                shutil.copytree(self.directory, self.m.dir + "/old")
+                registry_is_blocked.enter_context(writes_blocked(self.directory + "/registry-mupdate"))
+            wait_for(lambda: "backend.move.arrived" in self.b.text(), "the move has committed")
+            append(self.at("fred", self.b), "INBOX", "newest")
+            self.m.mupdate.kill()
+
+    def replace_directory(self, is_old):
+        shutil.rmtree(self.directory)
+        if is_old:
+            shutil.copytree(self.m.dir + "/old", self.directory)
+        self.m.mupdate.start()
+
+    def fail_over_to_restarted_replica(self, replica):
+        """It has never heard of the commit."""
+        wait_for(lambda: status(replica)["role"] != "starting" and self.m.in_sync_master(), "the source has joined")
+        if self.source() is not replica:
+            self.retry("failover", "backenda")
+        wait_for(lambda: self.m.is_master(replica.name) and status(replica)["has_applied_changes"], "the replica serves")
+
+    def offer(self, member, subject):
+        """Returns the session with the APPEND, which may wait."""
+        c, text = self.at("admin", member), f"Subject: {subject}\r\n\r\n"
+        c.send(f"a APPEND user/fred {{{len(text)}+}}\r\n{text}\r\n")
+        return c
+
+    def check_has_moved(self, *subjects):
+        wait_for(lambda: self.account("fred")["server"] == "backendb" and not json.loads(self.roost("user", "jobs", "--json"))["jobs"], "fred has moved")
+        self.wait_for_subjects("fred", "first", "newest", *subjects)
+        assert self.copies() == {}
+
+
+def is_accepted(c):
+    with contextlib.suppress(EOFError, ConnectionError):
+        return c.until("a")[1].startswith("OK")
+    return False
+
+
+@pytest.fixture
+def site():
+    s = LostCommit()
+    try:
+        s.start()
+        s.create("fred", "backenda", "first")
+        s.source()
+        yield s
+    finally:
+        s.m.stop()
+
+
+@contextlib.contextmanager
+def paused(daemon):
+    send_signal(daemon.process.pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        send_signal(daemon.process.pid, signal.SIGCONT)
+
+
+@pytest.mark.parametrize("is_old", [False, True])
+def test_a_restarted_target_reports_the_commit(site, is_old):
+    site.commit_and_kill_directory()
+    site.b.kill()
+    site.replace_directory(is_old)
+    site.b.start()
+    site.check_has_moved()
+
+
+@pytest.mark.parametrize("is_old", [False, True])
+def test_a_new_master_of_the_source_waits_for_the_target(site, is_old):
+    replica, = (member for member in (site.a, site.m.members["a2"]) if member is not site.source())
+    site.commit_and_kill_directory()
+    with paused(site.b):
+        replica.kill()
+        site.replace_directory(is_old)
+        replica.start()
+        site.fail_over_to_restarted_replica(replica)
+        late = site.offer(replica, "late")
+        for name in "one", "two":  # the APPEND has had its turn
+            must(site.at("admin", replica), f"CREATE {name}")
+    site.check_has_moved(*["late"] * is_accepted(late))
+
+
+def test_the_user_is_not_renamed_before_the_target_has_reported(site):
+    site.commit_and_kill_directory()
+    site.b.kill()
+    site.replace_directory(is_old=False)
+    wait_for(lambda: site.registry().all("lost-move/") and "directory.server.told" in site.m.mupdate.text().rsplit("directory.servers.awaited", 1)[1],
+             "the source has reported")
+    assert "its target has not reported" in site.roost("user", "rename", "fred", "bert", status=1)
+    site.b.start()
+    site.check_has_moved()
+
+
+def test_a_target_that_was_given_up_does_not_take_the_user_back(site):
+    site.m.expect_event("driver.mailbox.conflict")
+    site.commit_and_kill_directory()
+    site.b.kill()
+    site.replace_directory(is_old=False)
+    wait_for(lambda: site.registry().all("lost-move/"), "the loss is on record")
+    site.retry("mailbox", "give-up", "backendb")
+    wait_for(lambda: not site.registry().all("lost-move/"), "the loss is settled")
+    wait_for(lambda: is_accepted(site.offer(site.source(), "later")), "the source serves fred", timeout=90, pause=1)
+    log = len(site.b.text())
+    site.b.start()
+    wait_for(lambda: "driver.mailbox.conflict" in site.b.text()[log:], "the target's copy is reported")
+    assert site.subjects("fred") == ["first", "later"]

@@ -223,6 +223,13 @@ bool locations_is_ready(const struct locations *p)
 	return atomic_load(&p->uses_interim) || locations_has_copy(p);
 }
 
+bool locations_is_being_repaired(const struct locations *p)
+{
+	const uint64_t until_ms = atomic_load(&p->repair_until_ms);
+
+	return until_ms != 0 && !atomic_load(&p->uses_interim) && clock_mono_ms() < until_ms;
+}
+
 bool locations_has_awaited(const struct locations *p)
 {
 	return atomic_load(&p->has_awaited) || interim_has_awaited(p->interim);

@@ -71,6 +71,8 @@ bool locations_has_user_jobs(const struct locations *p);
 bool locations_has_copy(const struct locations *p);
 /* That, or the interim copy answers. */
 bool locations_is_ready(const struct locations *p);
+/* The copy has just lost changes in a failed write, and a new list is expected soon. */
+bool locations_is_being_repaired(const struct locations *p);
 /* The copy has no addresses for servers that are Roost's, and the directory has not reported them yet. */
 bool locations_lacks_servers(const struct locations *p);
 

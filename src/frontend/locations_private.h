@@ -63,13 +63,15 @@ struct locations {
 	struct kv_txn *txn;
 	struct timer *commit;
 	uint64_t generation;
-	bool began_empty;             /* before this list, so there is nothing to drop at its end */
-	bool is_listing, is_skipping; /* skipping: what comes is of no use until a list begins */
-	struct buffer position;       /* in the directory's stream, of all that was put so far; empty: none */
-	bool are_loads_changed;       /* since they were stored */
-	bool are_servers_changed;     /* likewise */
-	size_t doubtful;              /* records that the last whole list did not have, of servers that are awaited */
-	char last_move[64];           /* the id of the job for which `moved` was called last */
+	bool began_empty;                     /* before this list, so there is nothing to drop at its end */
+	bool is_listing, is_skipping;         /* skipping: what comes is of no use until a list begins */
+	bool has_failed;                      /* a write, since the list was last current */
+	atomic_uint_fast64_t repair_until_ms; /* after the first such failure; else 0 */
+	struct buffer position;               /* in the directory's stream, of all that was put so far; empty: none */
+	bool are_loads_changed;               /* since they were stored */
+	bool are_servers_changed;             /* likewise */
+	size_t doubtful;    /* records that the last whole list did not have, of servers that are awaited */
+	char last_move[64]; /* the id of the job for which `moved` was called last */
 	atomic_bool is_ready, is_connected;
 	atomic_bool has_user_jobs;
 	_Atomic uint64_t commits;

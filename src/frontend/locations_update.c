@@ -15,14 +15,22 @@
 #include "words.h"
 
 #define POSITION_KEY BYTES_LIT("position")
+#define REPAIR_PATIENCE_MS 5000
 
-/* What was told is lost where it cannot be written: the whole list is asked for again. */
+/* What was told is lost where it cannot be written: the whole list is asked for again. Only a disk that keeps failing
+ * gets a pause before that. */
 static void fail(struct locations *p, const struct fault *why)
 {
+	const bool is_first = !p->has_failed;
+
 	log_event(LOG_ERROR, "frontend.list.unwritable", LOG_FAULT(why));
-	p->is_skipping = true;
+	p->is_skipping = p->has_failed = true;
+	atomic_store(&p->repair_until_ms, is_first ? clock_mono_ms() + REPAIR_PATIENCE_MS : 0);
+	atomic_store(&p->is_followed, false);
 	buffer_clear(&p->position);
-	if (p->client != NULL)
+	if (p->client != NULL && is_first)
+		mupdate_client_reconnect(p->client, why->what);
+	else if (p->client != NULL)
 		mupdate_client_again(p->client, why->what);
 }
 
@@ -202,6 +210,8 @@ static size_t drop_gone(struct locations *p)
 
 static void become_current(struct locations *p)
 {
+	p->has_failed = false;
+	atomic_store(&p->repair_until_ms, 0);
 	atomic_store(&p->is_followed, true);
 	locations_drop_recalled(p);
 	locations_announce_servers(p);

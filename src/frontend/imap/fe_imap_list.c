@@ -578,6 +578,8 @@ enum fe_step fe_cmd_list(struct fe_imap *s)
 		fe_imap_say(s, "* LIST (\\Noselect) \"%c\" \"\"", s->names.sep);
 		return fe_imap_reply(s, "OK", "done");
 	}
+	if (locations_is_being_repaired(fe_imap_locations(s)))
+		return FE_LATER;
 	is_awaited = fe_imap_awaits_inbox(s);
 	inbox = fe_imap_find_inbox(s, &place);
 	/* A mail program that is told of no mailboxes may forget what it has of them. */

@@ -223,12 +223,13 @@ static void dispatch_api(struct frontend *fe, const struct api_port *port, struc
 		refuse_unauthenticated(x, "send a password or a token in the field Authorization, or log in");
 }
 
-/* A request that waits while the copy of the registry is behind. The workers read that copy, so the interim copy cannot
- * stand in for it. */
+/* A request first passes a barrier, so that it sees changes that no command has confirmed, such as an XFER. It then
+ * waits while the copy of the registry is behind. The workers read that copy, so the interim copy cannot stand in for
+ * it. */
 struct held_request {
 	struct frontend *fe;
 	const struct api_port *port;
-	struct http_exchange *x;
+	struct http_exchange *x; /* NULL: the client has left before the barrier */
 	struct on_demand_wait wait;
 	struct timer *retry;
 };
@@ -262,19 +263,33 @@ static void try_held_request(void *arg)
 	free_held_request(h);
 }
 
-static void serve_api(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
+static void forget_exchange(void *arg)
 {
-	struct held_request *h;
+	struct held_request *h = arg;
 
-	if (!registry_is_behind()) {
-		dispatch_api(fe, port, x);
+	h->x = NULL;
+}
+
+static void on_barrier_passed(void *arg)
+{
+	struct held_request *h = arg;
+
+	if (h->x == NULL) {
+		free_held_request(h);
 		return;
 	}
-	h = must_calloc(1, sizeof(*h));
-	*h = (struct held_request){ .fe = fe, .port = port, .x = x };
-	h->retry = timer_new(http_loop(x), try_held_request, h);
-	http_on_abort(x, free_held_request, h);
+	h->retry = timer_new(http_loop(h->x), try_held_request, h);
+	http_on_abort(h->x, free_held_request, h);
 	try_held_request(h);
+}
+
+static void serve_api(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
+{
+	struct held_request *h = must_calloc(1, sizeof(*h));
+
+	*h = (struct held_request){ .fe = fe, .port = port, .x = x };
+	http_on_abort(x, forget_exchange, h);
+	locations_refresh(fe->locations, on_barrier_passed, h);
 }
 
 void fe_api_serve_admin(struct frontend *fe, struct http_exchange *x)

@@ -105,10 +105,6 @@ class Service(Daemon):
         code, body = self.get("/status.json")
         return json.loads(body) if code == 200 else {}
 
-    def has_lost_directory(self):
-        """At any time so far."""
-        return "peer.mupdate.lost" in self.text() or any(line.startswith(("cut", "reset")) for line in schedule.fired())
-
     def wait_until_ready(self):
         until_empty(lambda: (answer := self.get("/readyz"))[0] != 200 and answer, f"{self.name} is ready")
 
@@ -125,7 +121,7 @@ class PromiseCluster:
         with open(os.open(users, os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
             f.writelines(scram_line(name, PASSWORD) for name in ("admin", "frontend", *servers))
         common = {"users_file": users, "admins": "admin", "proxyservers": "frontend", "virtdomains": "userid", "defaultdomain": DOMAIN,
-                  "index_map_size": "64M", "login_delay_ms": 0}
+                  "index_map_size": "64M", "login_delay_ms": 0, "strict_revocations": "yes"}
         self.mupdate = Service(self.dir, "mupdate", "mupdate", {**common, "servers": " ".join(servers)})
         common.update({"mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate.mupdate, "mupdate_password": PASSWORD, "loops": 1, **values})
         self.servers = {server: self.new_members(server, count, common) for server, count in servers.items()}

@@ -2,10 +2,11 @@
 does not decide, and ask(model, frontend), which returns the same kind of answer or raises Temporary."""
 import dataclasses
 import itertools
+import json
 import re
 
 from dav import has_libical
-from promise_clients import Denied, Unexpected, Web, deliver, imap, look_up, managesieve, pop3_login, text_of
+from promise_clients import Denied, Temporary, Unexpected, Web, deliver, imap, look_up, managesieve, pop3_login, text_of
 from promise_cluster import DOMAIN
 from roost import PASSWORD
 from sending import envelope
@@ -181,9 +182,11 @@ class Home:
 
     def ask(self, _, frontend):
         with Web(frontend.api, "admin", PASSWORD) as client:
-            status, user = client.api("GET", f"/users/{self.name}")
-        assert status in (200, 404), user
-        return user.get("server", "")
+            response = client.http("GET", f"/api/v1/users/{self.name}")
+        assert response.status in (200, 404), response.body
+        if warning := response.fields.get("roost-warning"):
+            raise Temporary(warning)
+        return json.loads(response.body).get("server", "")
 
 
 @question

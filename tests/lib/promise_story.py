@@ -13,9 +13,9 @@ import threading
 import time
 
 import schedule
-from promise_clients import Temporary, Unexpected, Web, imap, literal, managesieve
+from promise_clients import Temporary, Web, imap, literal, managesieve
 from promise_cluster import HEALING, PromiseCluster, is_disturbed, pauses, until_empty
-from promise_model import NOTE, Account, Delivery, Home, Login, Mail, Model, address_of
+from promise_model import NOTE, Account, Delivery, Login, Mail, Model, address_of
 from roost import PASSWORD, SEED, scram_line
 
 # A story asks only for changes that are possible, so none of these causes can be true.
@@ -33,10 +33,10 @@ def concurrently(calls):
 
 
 def answer_to(question, model, frontend):
-    """An error is an answer too. While a creation that was not acknowledged is still under way, even an Unexpected one can change."""
+    """A Temporary is returned, not raised."""
     try:
         return question.ask(model, frontend)
-    except (Temporary, Unexpected) as error:
+    except Temporary as error:
         return error
 
 
@@ -48,7 +48,6 @@ class Story:
         self.unacknowledged = None  # the model with a change whose outcome is unknown
         self.questions = {}  # all that any model has had, as an ordered set
         self.last_questions = []  # about the last acknowledged change
-        self.later_questions = []  # those of them whose answers it has not promised for the next request
         self.background = None  # what runs beside the present change
         self.is_in_window = False  # changes before it only prepare the cluster
         self.has_outage = False  # the story itself has stopped a daemon
@@ -77,11 +76,8 @@ class Story:
         return list(zip(asked, concurrently([lambda q=q, f=f: answer_to(q, model, f) for q, f in asked])))
 
     def wrong_answers(self, model, asked, may_be_temporary):
-        def is_temporary(question, frontend, answer):
-            # Without the directory, the API still shows the server that it knows. No mail depends on that.
-            return isinstance(answer, Temporary) or (isinstance(question, Home) and answer and question.expected(model) and frontend.has_lost_directory())
         return [f"{frontend.name} answers {q} with {answer!r} instead of {q.expected(model)!r}" for (q, frontend), answer in self.answers(model, asked)
-                if answer != q.expected(model) and not (may_be_temporary and is_temporary(q, frontend, answer))]
+                if answer != q.expected(model) and not (may_be_temporary and isinstance(answer, Temporary))]
 
     def ask(self, questions, frontends=None):
         asked = [(q, frontend) for frontend in frontends or self.cluster.running_frontends() for q in self.one_of_each_kind(questions, self.model)]
@@ -140,29 +136,20 @@ class Story:
                     self.check_status_knows(self.differences(self.model, self.unacknowledged))
         self.is_in_window = False
         self.cluster.heal()
-        self.repeat_partial_creation()
         self.check_outcome()
-
-    def repeat_partial_creation(self):
-        """A creation that has failed may leave a login without an INBOX. The same command must then complete it."""
-        for name in set((self.unacknowledged or self.model).accounts) - set(self.model.accounts):
-            with Web(self.frontend().api, "admin", PASSWORD) as client, contextlib.suppress(Temporary):
-                if client.api("GET", f"/users/{name}")[1].get("state") == "empty":
-                    done = self.cluster.run("user", "create", name, self.unacknowledged.accounts[name].server)
-                    assert done.returncode == 0, done
 
     @contextlib.contextmanager
     def change(self, title, more_questions=()):
         """The block changes a copy of the model, and then the cluster."""
         before, after = self.model, copy.deepcopy(self.model)
         self.report(title)
-        self.unacknowledged, self.later_questions = after, []
+        self.unacknowledged = after
         with contextlib.ExitStack() as self.background:
             yield after
             self.model, self.unacknowledged = after, None
             self.last_questions = self.differences(before, after) + [q for q in more_questions if q.expected(after) is not None]
             if self.is_in_window and not self.is_brief:
-                self.ask([q for q in self.last_questions if q not in self.later_questions])
+                self.ask(self.last_questions)
 
     @contextlib.contextmanager
     def in_background(self, action):
@@ -265,7 +252,6 @@ class Story:
         if not answer.startswith("OK"):
             raise Temporary(f"XFER: {answer}")
         self.report(f"XFER at {frontend.name}: {answer}")
-        self.later_questions = [Home(name)]
         shown = self.cluster.run("user", "show", name, "--json")
         assert shown.returncode != 0 or json.loads(shown.stdout).get("server") == server, f"XFER has answered {answer}, but: {shown.stdout}"
 

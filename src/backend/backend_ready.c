@@ -2,19 +2,9 @@
  * a failover waits for nothing else. It is ready only when it has also finished its start. */
 #include "backend_private.h"
 
-#include "format_levels.h"
 #include "holds.h"
 #include "registry.h"
 #include "role.h"
-
-/* Until then it would keep no deleted folder, and rename only the mailboxes of a user. The level of a server with
- * several members also depends on partners, which may be absent or old. */
-static bool is_about_to_raise_level(const struct backend *b)
-{
-	struct bytes partner;
-
-	return store_set_level(b->stores) < STORE_LEVEL_ARCHIVE - 1 && !config_word(b->cfg, "sync_peers", 1, &partner);
-}
 
 void backend_conditions(void *arg, struct readiness *r)
 {
@@ -28,7 +18,7 @@ void backend_conditions(void *arg, struct readiness *r)
 	/* A script may start the next member of a new server only when this one is ready. */
 	has_term = is_master || (m != NULL && (member_follows_master(m) || member_awaits_first_members(m)));
 	owes_report = is_master && member_owes_first_report(m);
-	owes_level = is_master && is_about_to_raise_level(b);
+	owes_level = is_master && member_owes_level(m);
 	(void)pthread_rwlock_unlock(&b->member_lock);
 
 	readiness_require(r, GATE_CLIENTS, "master", is_master, "it is not the master");
@@ -37,6 +27,7 @@ void backend_conditions(void *arg, struct readiness *r)
 	                  "it does not know yet which users were renamed, deleted or moved");
 	readiness_require(r, GATE_READY, "accounts", !role_awaits_registry(b->role),
 	                  "it is waiting for the accounts from the mupdate server");
+	/* Until then it would keep no deleted folder, and rename only the mailboxes of a user. */
 	readiness_require(r, GATE_READY, "format", !owes_level, "it has not raised its format level yet");
 	/* A report needs the registry, and the lack of that has its own alarms. */
 	readiness_require(r, GATE_READY, "report", !owes_report || !registry_is_current(),

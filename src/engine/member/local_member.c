@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "format_level.h"
 #include "mailbox_list.h"
 #include "maintenance.h"
 #include "member_directory.h"
@@ -62,6 +63,15 @@ bool member_follows_master(const struct local_member *m)
 bool member_owes_first_report(const struct local_member *m)
 {
 	return !atomic_load(&m->is_established);
+}
+
+bool member_owes_level(const struct local_member *m)
+{
+	for (size_t i = 0; i < m->count; i++) {
+		if (format_level_awaits_first_attempt(m->writers[i]))
+			return true;
+	}
+	return false;
 }
 
 void member_submit(struct local_member *m, size_t partition, struct member_request *request)

@@ -106,6 +106,9 @@ bool member_follows_master(const struct local_member *m);
 /* Whether the directory has yet to accept this process's first report of its mailboxes. A member that has followed a
  * master or has served without the directory owes none, so neither a failover nor an outage restarts it. Any thread. */
 bool member_owes_first_report(const struct local_member *m);
+/* Whether this member has no partners, and is about to raise its format level. It is false for good after a failed
+ * attempt, as on a full disk. Any thread. */
+bool member_owes_level(const struct local_member *m);
 /* Whether this empty member has joined a new server, which starts when its other members have joined. Any thread. */
 bool member_awaits_first_members(const struct local_member *m);
 

@@ -6,6 +6,7 @@
  * refuse the journal, or a snapshot. The master says which member that is, and does not send it anything. */
 #include "format_level.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -28,9 +29,9 @@ struct format_level {
 		bool has_told;
 	} peers[REPLICA_MEMBERS_MAX];
 	struct intent intent;
-	uint64_t not_before_ms; /* after it failed */
-	uint64_t refused_ms;    /* when somebody was last refused for what it cannot read; 0: never */
-	uint64_t needed;        /* what the master has, if that is more than this program reads; else 0 */
+	atomic_uint_fast64_t not_before_ms; /* after it failed; 0: it never has */
+	uint64_t refused_ms;                /* when somebody was last refused for what it cannot read; 0: never */
+	uint64_t needed;                    /* what the master has, if that is more than this program reads; else 0 */
 };
 
 void format_level_open(struct writer *w)
@@ -142,6 +143,12 @@ bool format_level_is_due(const struct writer *w)
 			return format_level_is_too_low(w);
 	}
 	return true;
+}
+
+bool format_level_awaits_first_attempt(const struct writer *w)
+{
+	return w->count == 1 && w->level->not_before_ms == 0 &&
+	       store_format_level(w->partition->store) < wanted_level(w);
 }
 
 void format_level_put_off(struct writer *w)

@@ -23,6 +23,8 @@ bool format_level_is_due(const struct writer *w);
 enum store_result format_level_add(struct writer *w, struct arena *a);
 /* That did not come about. */
 void format_level_put_off(struct writer *w);
+/* Whether a member without partners has neither committed its level nor failed to. Any thread. */
+bool format_level_awaits_first_attempt(const struct writer *w);
 
 void format_level_status(const struct writer *w, struct buffer *to);
 /* A partition but the first has yet to journal what all who follow it read: so long it does not serve. */

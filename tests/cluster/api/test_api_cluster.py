@@ -120,6 +120,7 @@ def test_moves_and_drains(m):
     assert home(m, "mary")[0] == "backenda" and count_of(c, "Work") == "3"
     must(m.at("admin"), "CREATE user/mary/Far backenda!fast")
     assert m.api.post("/users/mary/gather", {}) == {"moved": 1} and m.api.post("/gather", {}) == {"moved": 0}
+    fill(m.add_user("nina"), "Work", 2)  # One user alone cannot be spread over two servers.
     assert m.api.post("/rebalance", {})["moved"] >= 1
     must(m.at("admin"), "CREATE news backenda")
     assert m.api.post("/folders/news/move", {"server": "backendb"}) == {"mailbox": "news", "target": "backendb"}

@@ -7,6 +7,7 @@ import subprocess
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 
+@functools.cache
 def tracked(*patterns):
     """Files that git knows (also those not committed yet), or all where there is no git."""
     try:
@@ -23,6 +24,7 @@ def tracked(*patterns):
     return sorted(n for n in names if os.path.isfile(os.path.join(TOP, n)))
 
 
+@functools.cache
 def read(name):
     with open(os.path.join(TOP, name), encoding="utf-8", errors="replace") as f:
         return f.read()

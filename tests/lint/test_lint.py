@@ -243,9 +243,10 @@ def test_configuration_keys_are_used():
     """A key that nothing asks for is a promise that nobody keeps."""
     asked = "\n".join(read(n) for n in c_files("src") if not n.startswith("src/base/config"))
     asked += read("src/io/objects/s3_settings.c").replace('"s3_', '"backup_s3_')  # it adds the prefix at run time
+    quoted = set(re.findall(r'"([^"\s]+)(?=")', asked))
     one_choice = {"directory_store"}
     fail_on([f"src/base/config/config_keys.c: nothing asks for {k}" for k in config_keys()
-             if f'"{k}"' not in asked and k not in one_choice])
+             if k not in quoted and k not in one_choice])
 
 
 def test_no_banned_calls():

@@ -38,7 +38,7 @@ SCRIPT_PROSE = r"\"\"\".*?\"\"\"|#[^\n]*|\"(?:\\.|[^\"\\\n])*\"|'(?:\\.|[^'\\\n]
 
 
 def hide(match):
-    return re.sub(r"[^\n]", "_", match[0])
+    return re.sub(r"[^\n]", "_", match[0]) if "\n" in match[0] else "_" * len(match[0])
 
 
 def prose_of(name, text):

@@ -7,14 +7,15 @@ import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-ROOST = pathlib.Path(os.environ.get("ROOST", ROOT / "build-optimized/src/roost")).resolve()
+import roost
+
+ROOT, ROOST = pathlib.Path(roost.ROOT).resolve(), pathlib.Path(roost.ROOST).resolve()
 NOT_PERMITTED = 77  # the scheduler's exit code
 PYTEST = [sys.executable, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", f"--rootdir={ROOT}"]
 
 
 def find_scheduler():
-    """The one in the build of $ROOST. A build with a sanitizer has none, and uses that of the optimized build."""
+    """The one in the build of $ROOST. A build with a sanitizer or without tests has none, and uses that of the optimized build."""
     candidates = (build / "tests/scheduler/scheduler" for build in (ROOST.parents[1], ROOT / "build-optimized"))
     return next((str(path) for path in candidates if path.exists()), None)
 

@@ -3,6 +3,8 @@ add_test_setup('short', exclude_suites: ['long'], is_default: true)
 # There are more than a hundred test programs. Their own code is not worth optimizing, and lld links them several times faster than ld.
 test_options = ['optimization=0']
 test_link_args = meson.get_compiler('c').get_supported_link_arguments('-fuse-ld=lld')
+# `make test` builds and runs the programs that tests/short lists.
+short_list = import('fs').read('short').split('\n')
 short_tests = []
 subdir('unit')
 subdir('sim')

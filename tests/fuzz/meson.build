@@ -73,8 +73,10 @@ foreach name, layers : fuzz_targets
   endforeach
   program = executable('fuzz_' + name, 'fuzz_' + name + '.c', link_with: fuzz_main, include_directories: dirs,
     link_args: test_link_args + fuzz_flags, override_options: get_option('fuzz') ? [] : test_options, dependencies: deps + [dep_threads])
-  short_tests += program
-  test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: 'fuzz', timeout: 120)
+  is_short = ('tests/fuzz/fuzz_' + name) in short_list
+  short_tests += is_short ? program : []
+  test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: is_short ? ['fuzz', 'short'] : 'fuzz',
+    timeout: 120)
   # For tests/fuzz/briefly, in a build that measures coverage.
   fuzzers += executable('libfuzzer_' + name, objects: program.extract_all_objects(recursive: false), build_by_default: false,
     link_args: test_link_args + ['-fsanitize=fuzzer'], dependencies: deps + [dep_threads])

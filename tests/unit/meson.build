@@ -9,7 +9,7 @@ unit_wraps = {
   'kv_cache': ['posix_fadvise64'],
   'salvage': ['rename', 'unlink', 'fsync', 'fdatasync'],
 }
-# These take seconds. They start first, and `make test` leaves them out.
+# These take seconds. They start first.
 unit_slow = ['backup', 'checkpoint', 'compact', 'journal', 'pack', 'pack_crash']
 # These use a real disk, also when TMPDIR is in memory, where reserving large segments is expensive.
 unit_on_disk = ['digest', 'modseq', 'store']
@@ -33,8 +33,9 @@ foreach folder : unit_folders
     endforeach
     program = executable('test_' + name, folder / 'test_' + name + '.c', include_directories: dirs, link_args: test_link_args + wraps,
       override_options: test_options, dependencies: deps + [dep_cmocka, dep_threads])
-    short_tests += name in unit_slow ? [] : [program, unit_arguments.get(name, [])]
-    test(name, program, args: unit_arguments.get(name, []), suite: name in unit_slow ? ['unit', 'slow'] : 'unit',
+    is_short = ('tests/unit/test_' + name) in short_list
+    short_tests += is_short ? [program, unit_arguments.get(name, [])] : []
+    test(name, program, args: unit_arguments.get(name, []), suite: is_short ? ['unit', 'short'] : 'unit',
       priority: name in unit_slow ? 1 : 0, env: name in unit_on_disk ? ['TMPDIR=/tmp'] : [], timeout: 300)
   endforeach
 endforeach

@@ -536,10 +536,12 @@ def test_without_the_directory(m, page):
     try:
         page.wait_text(".verdict", "Directory is down")
         assert "Fail over" not in page.text()
+        page.wait_text(".notices", "may be out of date")
         page.look("cluster-no-directory")
     finally:
         m.revive("mupdate")
     page.wait_text(".verdict", "All is well")
+    wait_for(lambda: "out of date" not in page.text(".notices"), "the warning has gone")
 
 
 def test_stop_a_move(m, page):

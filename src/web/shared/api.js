@@ -17,7 +17,7 @@ let renewSession = null;
 // The last change, unless it is known to have succeeded. If the user repeats it, it is sent with the same Idempotency-Key.
 // An error settles nothing, because it may only say that the first attempt is still running.
 let unsettled = null;
-let warningOfLastRead = null;
+let lastRead = { warning: null, notice: null };
 
 // The next change is a new decision of the user, even if it equals the last one.
 export function beginNewChange() {
@@ -64,10 +64,14 @@ function sentence(text) {
 
 // Pages repeat their reads, so a warning about those is shown once for as long as it lasts.
 function showWarning(method, warning) {
-	if (warning && (method !== "GET" || warning !== warningOfLastRead))
-		notifyWarning(sentence(warning));
-	if (method === "GET")
-		warningOfLastRead = warning;
+	if (method === "GET" && warning === lastRead.warning)
+		return;
+	const notice = warning && notifyWarning(sentence(warning));
+
+	if (method === "GET") {
+		lastRead.notice?.remove();
+		lastRead = { warning, notice };
+	}
 }
 
 async function exchange(url, init, timeoutMs) {

@@ -30,7 +30,7 @@ export function notifyError(error) {
 	show("critical", error.message);
 }
 
-// So does a warning.
+// So does a warning, unless the caller removes the returned element.
 export function notifyWarning(text) {
-	show("warning", text);
+	return show("warning", text);
 }

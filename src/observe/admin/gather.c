@@ -40,13 +40,15 @@ static void note_response(json_t *daemon, const struct http_response *r)
 		(void)json_object_set_new(daemon, "lacks_path", json_true());
 }
 
-void gather_ask(struct gather *g, json_t *daemons, const char *path)
+/* Returns an array of the daemons to which no connection could be made. */
+static json_t *ask_daemons(struct gather *g, json_t *daemons, const char *path, uint64_t timeout_ms)
 {
 	const size_t total = json_array_size(daemons);
 	struct arena a = { 0 };
 	struct http_request *requests = arena_array(&a, total + 1, sizeof(*requests));
 	struct http_response *responses = arena_array(&a, total + 1, sizeof(*responses));
 	json_t **asked = arena_array(&a, total + 1, sizeof(json_t *));
+	json_t *unconnected = json_array();
 	size_t count = 0;
 
 	for (size_t i = 0; i < total; i++) {
@@ -57,15 +59,31 @@ void gather_ask(struct gather *g, json_t *daemons, const char *path)
 			continue;
 		asked[count] = daemon;
 		requests[count++] = (struct http_request){ .url = arena_printf(&a, "http://%s%s", address, path),
-			                                   .timeout_ms = ANSWER_MS,
+			                                   .timeout_ms = timeout_ms,
 			                                   .closes_connection = true };
 	}
 	http_client_send_all(g->http, requests, responses, count);
 	for (size_t i = 0; i < count; i++) {
 		note_response(asked[i], &responses[i]);
+		if (responses[i].result == HTTP_NOT_SENT)
+			(void)json_array_append(unconnected, asked[i]);
 		http_response_fini(&responses[i]);
 	}
 	arena_fini(&a);
+	return unconnected;
+}
+
+/* A daemon that starts during the round may already be on the page of another, and would seem to run without answering.
+ * So those that have refused are asked again after all others. */
+void gather_ask(struct gather *g, json_t *daemons, const char *path)
+{
+	const uint64_t began_ms = clock_mono_ms();
+	json_t *unconnected = ask_daemons(g, daemons, path, ANSWER_MS);
+	const uint64_t spent_ms = clock_mono_ms() - began_ms;
+
+	if (json_array_size(unconnected) > 0 && spent_ms < ANSWER_MS)
+		json_decref(ask_daemons(g, unconnected, path, ANSWER_MS - spent_ms));
+	json_decref(unconnected);
 }
 
 struct gather *gather_new(void)

@@ -13,11 +13,12 @@ ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time li
 NETWORK_DELAYS_MS = (2, 20, 100)
 RARE_PERCENT = (5, 50, 100)
 # Few threads matter to any one race, so a run disturbs several. With more, they would hide each other.
-THREADS_AT_ONCE = (1, 2, 3, 4)
-# These threads only report, so they get fewer turns than those that hold state. So do those that are nearly idle.
-REPORTING_THREADS = re.compile(r"/(log|trace|clock|webhook|MHD|unnamed)")
+STALLS_AT_ONCE = (1, 2, 3, 4)
+SLOW_AT_ONCE = (2, 4, 6, 8)
+# The turns of a kind of thread. Those that write files wait longest on a real host. Those that only record, or are nearly idle, matter least.
+WRITING_TURNS, ORDINARY_TURNS, MINOR_TURNS = 12, 5, 1
+RECORDING_THREADS = re.compile(r"/(log|trace|clock|webhook|unnamed)")
 FEW_STEPS = 20
-TURNS = 6
 # The tests of this file crash a daemon at every POINT_STEP-th write, starting with the one that a run names.
 CRASH_POINT_FILE = "test_crash_points.py"
 POINT_STEP = 16
@@ -60,8 +61,10 @@ class Plan:
     def targets(self, test, section, kind_of):
         """Each kind in this section of the test's survey in turn: one of its names, and an opportunity of that name."""
         def turns(kind):
-            return 1 if REPORTING_THREADS.search(kind) or sum(count for _, count in names[kind]) < FEW_STEPS else TURNS
-        names = {}
+            if any(name in writers for name, _ in names[kind]) and not RECORDING_THREADS.search(kind):
+                return WRITING_TURNS
+            return MINOR_TURNS if RECORDING_THREADS.search(kind) or sum(count for _, count in names[kind]) < FEW_STEPS else ORDINARY_TURNS
+        names, writers = {}, self.surveys[test].section("changes")
         for name, count in sorted(self.surveys[test].section(section).items()):
             names.setdefault(re.sub(r"command:[^/ ]*", "command:*", kind_of(name)), []).append((name, count))
         for kind in self.in_turn([kind for kind in names for _ in range(turns(kind))]):
@@ -77,14 +80,6 @@ class Plan:
         for label, n in self.targets(test, "steps", thread_kind):
             threads = self.rng.choices([label, pool_of(label), label.split("/")[0] + "/*"], [3, 6, 1])[0]
             yield f"stall,{threads},{self.stall_ms()},{n}"
-
-    def slow_threads(self, test):
-        for label, _ in self.targets(test, "steps", thread_kind):
-            yield f"slow,{self.rng.choice([pool_of(label), thread_kind(label)])},{self.rng.choice(SLOW_MS)}"
-
-    def chaos(self):
-        while True:
-            yield f"chaos,{self.rng.choice(SLOW_MS)}"
 
     def disk_faults(self, test):
         for label, n in self.targets(test, "changes", thread_kind):
@@ -110,19 +105,25 @@ class Plan:
     def new_seed(self):
         return self.rng.randrange(1, 1_000_000)
 
+    def delays(self, slow_threads):
+        """The delays of a complete run. At most one kind of thread is very slow, or the run would consist of time-outs."""
+        if self.rng.random() < 0.25:
+            return [f"chaos,{self.rng.choice(SLOW_MS)}"]
+        first, *others = dict.fromkeys(itertools.islice(slow_threads, self.rng.choice(SLOW_AT_ONCE)))
+        return [f"slow,{first},{self.rng.choice(SLOW_MS)}", *(f"slow,{threads},{self.rng.choice(ORDINARY_SLOW_MS)}" for threads in others)]
+
     def runs_of(self, test):
-        """The strategies take turns, in these proportions. Some runs also take rare paths or have chaos, because many races need two causes."""
+        """The strategies take turns, in these proportions. The first has only delays. Many races need two causes, so half of the other runs have them too."""
         if not self.surveys[test].section("steps"):  # it has no window
             yield from (Run((test,), self.new_seed(), (fault,)) for fault in self.ordinary_delays())
-        shares = [(self.stalls(test), THREADS_AT_ONCE, 6), (self.slow_threads(test), THREADS_AT_ONCE, 6), (self.chaos(), (1,), 2),
-                  (self.network_faults(test), (1,), 3), (self.disk_faults(test), (1,), 2)]
+        slow_threads = (self.rng.choice([pool_of(label), thread_kind(label)]) for label, _ in self.targets(test, "steps", thread_kind))
+        shares = [(iter(()), (0,), 7), (self.stalls(test), STALLS_AT_ONCE, 8), (self.network_faults(test), (1,), 3), (self.disk_faults(test), (1,), 2)]
         for faults, counts in self.in_turn([(faults, counts) for faults, counts, share in shares for _ in range(share)]):
-            if not (chosen := list(itertools.islice(faults, self.rng.choice(counts)))):
-                continue
+            chosen = list(itertools.islice(faults, self.rng.choice(counts)))
+            if not chosen or self.rng.random() < 0.5:
+                chosen += self.delays(slow_threads)
             if self.rng.random() < 0.3:
                 chosen.append(f"rare,{self.rng.choice(RARE_PERCENT)}")
-            if self.rng.random() < 0.25 and not chosen[0].startswith("chaos"):
-                chosen.append(f"chaos,{self.rng.choice(ORDINARY_SLOW_MS)}")
             yield Run((test,), self.new_seed(), tuple(chosen))
 
     def runs(self):

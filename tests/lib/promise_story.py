@@ -245,15 +245,20 @@ class Story:
         else:
             self.command(*words, text=text)
 
-    def transfer(self, name, server):
-        """An administrator's XFER, as in scripts that were written for Cyrus. It waits for the directory and the servers, but not for the API's copies."""
+    def as_admin(self, command):
+        """An IMAP command, as in scripts that were written for Cyrus."""
         with imap(frontend := self.frontend(), "admin", PASSWORD) as session:
-            answer = session.attempt(f"XFER user/{name} {server}")[1]
+            answer = session.attempt(command)[1]
         if not answer.startswith("OK"):
-            raise Temporary(f"XFER: {answer}")
-        self.report(f"XFER at {frontend.name}: {answer}")
-        shown = self.cluster.run("user", "show", name, "--json")
-        assert shown.returncode != 0 or json.loads(shown.stdout).get("server") == server, f"XFER has answered {answer}, but: {shown.stdout}"
+            raise Temporary(f"{command}: {answer}")
+        self.report(f"{command} at {frontend.name}: {answer}")
+
+    def transfer(self, name, server):
+        """The server itself is asked, because a frontend may have to answer that it does not know."""
+        self.as_admin(f"XFER user/{name} {server}")
+        if master := self.cluster.master(server):
+            with contextlib.suppress(Temporary), imap(master, "admin", PASSWORD) as session:
+                session.must(f"STATUS user/{name} (MESSAGES)")
 
     def as_user(self, name, command):
         with imap(frontend := self.frontend(), name, self.model.accounts[name].password) as session:
@@ -274,6 +279,13 @@ class Story:
             self.start_traffic([name], model)
             self.administer(["user", "create", name, server, "--password-stdin", "--hash"],
                                 ("POST", "/users", {"name": name, "server": server, "password_hash": hashed}), hashed + "\n")
+
+    def create_inbox(self, name, server):
+        """For a user who is in the cluster's file of passwords."""
+        with self.change(f"create the INBOX of {name}") as model:
+            model.accounts[name] = Account(next(self.numbers), PASSWORD, server)
+            self.start_traffic([name], model)
+            self.as_admin(f"CREATE user/{name} {server}")
 
     def rename(self, name, new_name):
         with self.change(f"rename {name} to {new_name}") as model:

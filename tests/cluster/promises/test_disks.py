@@ -10,7 +10,7 @@ import pytest
 import schedule
 from full_disk import leave
 from promise_clients import Temporary, connection_errors, imap, literal, text_of
-from promise_cluster import PATIENCE, PromiseCluster, is_disturbed
+from promise_cluster import HEALING, PATIENCE, PromiseCluster, is_disturbed, until_empty
 from promise_story import Story
 from slow_reads import SlowReads
 
@@ -40,7 +40,7 @@ def append(s, count, size=0):
 
 @contextlib.contextmanager
 def story_on_small_disks(small_disk, members):
-    """Yields a story in which ann has a few megabytes of mail, and a function that leaves so many bytes free on each member's disk."""
+    """Yields a story in which ann has more mail than a nearly full disk has room, and a function that leaves so many bytes free on each member's disk."""
     def fill(free):
         s.report(f"bytes left on the disks: {free}")
         for disk in disks:
@@ -52,8 +52,8 @@ def story_on_small_disks(small_disk, members):
     with cluster:
         s = Story(cluster)
         s.create("ann", "backenda")
-        for _ in range(s.rng.randint(4, 16)):
-            append(s, 1, 200 * KB)
+        for _ in range(s.rng.randint(8, 12)):
+            append(s, 1, 500 * KB)
         s.has_outage = True
         yield s, fill
 
@@ -71,7 +71,7 @@ def reading_tools(s):
 @pytest.mark.parametrize("members", [1, 2])
 def test_a_user_cleans_up_on_a_full_disk(small_disk, members):
     with story_on_small_disks(small_disk, members) as (s, fill):
-        first_uid, subjects = len(s.model.ledger.acknowledged) + 1, append(s, 30)
+        first_uid, subjects = len(s.model.ledger.acknowledged) + 1, append(s, 80)
         with s.faults():
             try:
                 fill(s.rng.choice([0, 100, 500]) * KB)
@@ -90,22 +90,28 @@ def test_a_member_restarts_while_the_disks_are_nearly_full(small_disk):
     """The mail still fits, so the pair must heal without more room, unless a fault has kept a member away for longer."""
     with story_on_small_disks(small_disk, 2) as (s, fill), s.faults():
         try:
-            fill(s.rng.randint(2000, 4000) * KB)
+            fill(s.rng.randint(1500, 3500) * KB)
             with s.down(s.rng.choice(s.cluster.members), s.rng.choice([signal.SIGTERM, signal.SIGKILL])):
                 for _ in range(s.rng.randint(1, 6)):
                     append(s, 1, 100 * KB)
-                time.sleep(s.rng.choice([0, 1, 3]))
+                time.sleep(s.rng.choice([1, 3, 5]))
         finally:
             if is_disturbed():
                 fill(None)
 
 
-def test_a_hand_over_frees_the_clients_of_a_master_whose_reads_hang():
-    """Each client reads a new message of its own, at a random moment around the hand-over."""
+def test_a_failover_frees_the_clients_of_a_master_whose_reads_hang():
+    """Each client reads a new message of its own, at a random moment around the failover. A fault may make the frontend return to that master."""
     def read(session, number, delay_s):
         time.sleep(delay_s)
         with contextlib.suppress(Temporary), connection_errors():
-            assert f"text of {subjects[number]}" in session.must(f"FETCH {number + 1} BODY[]")
+            text, answer = session.attempt(f"FETCH {number + 1} BODY[]")
+            assert f"text of {subjects[number]}" in text or not answer.startswith("OK"), text
+
+    def is_still_master():
+        if cluster.master("backenda") is hanging:
+            cluster.run("failover", "backenda")
+        return cluster.master("backenda") in (None, hanging)
     cluster, reads = PromiseCluster({"backenda": 2}, frontends=1), SlowReads()
     hanging = cluster.members[0]
     hanging.start = reads.environment()(hanging.start)
@@ -114,15 +120,19 @@ def test_a_hand_over_frees_the_clients_of_a_master_whose_reads_hang():
         s.create("ann", "backenda")
         if cluster.master("backenda") is not hanging:
             s.fail_over("backenda")
-        subjects, span_s = append(s, READERS), s.rng.choice([0.03, 0.1, 0.3])
-        sessions = [stack.enter_context(as_ann(s)) for _ in subjects]
+        subjects, span_s = append(s, READERS), s.rng.choice([0.02, 0.05, 0.2])
+        daemons = [s.rng.choice([hanging, *cluster.frontends]) for _ in subjects]
+        sessions = [stack.enter_context(imap(daemon, "ann", s.model.accounts["ann"].password)) for daemon in daemons]
         for session in sessions:
             session.must("SELECT INBOX")
-        s.has_outage = True
-        with s.faults(), concurrent.futures.ThreadPoolExecutor(READERS) as pool, reads.hanging():
-            futures = [pool.submit(read, session, number, s.rng.uniform(0, span_s)) for number, session in enumerate(sessions)]
-            s.command("failover", "backenda")
-            waiting = concurrent.futures.wait(futures, LETTING_GO_S).not_done
-            assert not waiting or is_disturbed(), f"{len(waiting)} clients still wait for the former master"
+        with concurrent.futures.ThreadPoolExecutor(READERS) as pool, reads.hanging():
+            with schedule.faults():
+                futures = {pool.submit(read, sessions[n], n, s.rng.uniform(0, span_s)): daemons[n] for n in range(READERS)}
+                cluster.run("failover", "backenda")
+            until_empty(is_still_master, "the other member takes over", HEALING)
+            waiting = [futures[future] for future in concurrent.futures.wait(futures, LETTING_GO_S).not_done]
+            assert not waiting or (hanging not in waiting and is_disturbed()), f"clients still wait at {[daemon.name for daemon in waiting]}"
         for future in futures:
             future.result()
+        cluster.heal()
+        s.check_outcome()

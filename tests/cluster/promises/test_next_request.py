@@ -3,7 +3,9 @@ import signal
 
 import pytest
 
-from promise_story import story
+from promise_cluster import PromiseCluster
+from promise_story import Story, story
+from roost import PASSWORD, scram_line
 
 ONE_SERVER = {"backenda": 1}
 
@@ -42,6 +44,15 @@ def test_addresses(small):
         small.add_alias("info", "bob@example.com")
         small.create_domain("example.edu")
         small.delete_domain("example.edu")
+
+
+def test_users_whose_passwords_are_in_a_file():
+    cluster, names = PromiseCluster(ONE_SERVER), ("ann", "bob", "cy")
+    with open(cluster.mupdate.values["users_file"], "a") as f:
+        f.writelines(scram_line(name, PASSWORD) for name in names)
+    with cluster, (s := Story(cluster)).faults():
+        for name in names:
+            s.create_inbox(name, "backenda")
 
 
 def test_folders_and_rights(s):

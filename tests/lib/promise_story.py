@@ -249,7 +249,7 @@ class Story:
         """An IMAP command, as in scripts that were written for Cyrus."""
         with imap(frontend := self.frontend(), "admin", PASSWORD) as session:
             answer = session.attempt(command)[1]
-        if not answer.startswith("OK"):
+        if not answer.startswith("OK") or "account follows later" in answer:
             raise Temporary(f"{command}: {answer}")
         self.report(f"{command} at {frontend.name}: {answer}")
 

@@ -161,6 +161,21 @@ const char *user_jobs_uncommitted_arrival(const struct user_jobs *j, struct byte
 	return NULL;
 }
 
+bool user_jobs_expect_names(const struct user_jobs *j)
+{
+	struct bytes key;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&j->all, &it, &key, &value);) {
+		const struct open_job *o = value;
+
+		if (o->is_moved && !o->is_tried && strcmp(o->target, j->server) == 0 &&
+		    open_job_waits_for(o, j->server))
+			return store_set_level(j->backend->stores) >= STORE_LEVEL_ARRIVE;
+	}
+	return false;
+}
+
 bool user_jobs_have_unread_news(const struct user_jobs *j)
 {
 	return atomic_load(&j->unread) > 0;
@@ -277,6 +292,7 @@ static void take_news(struct user_jobs *j, struct open_job *news)
 	if (old != NULL) {
 		news->is_running = old->is_running;
 		news->is_closing = old->is_closing;
+		news->is_tried = old->is_tried && news->is_moved;
 		news->omissions = old->omissions;
 		news->again_ms = old->again_ms;
 		news->pause_ms = old->pause_ms;

@@ -38,6 +38,8 @@ bool user_jobs_begin_freeze(struct user_jobs *j, const char *id);
  * the id of an open move of ROOT to this server that has not committed, or NULL. */
 bool user_jobs_has_commit(const struct user_jobs *j, struct bytes job);
 const char *user_jobs_uncommitted_arrival(const struct user_jobs *j, struct bytes root);
+/* Whether the mailboxes of a committed move are about to get their names here. A failed attempt ends that. */
+bool user_jobs_expect_names(const struct user_jobs *j);
 /* Whether that loop has yet to take some of the directory's news. Any thread. */
 bool user_jobs_have_unread_news(const struct user_jobs *j);
 

@@ -47,6 +47,7 @@ struct open_job {
 	uint64_t attempt;
 	bool is_moved;
 	bool is_closing;  /* of a move to here: its present attempt has been allowed to freeze */
+	bool is_tried;    /* of a move to here: an attempt has ended since the commit */
 	size_t omissions; /* of this server's part */
 	unsigned round;
 	uint64_t again_ms, pause_ms; /* its part is begun then */

@@ -71,6 +71,8 @@ static void part_over(void *arg, enum user_part_result result)
 	struct running *r = arg;
 	struct open_job *o = map_get(&r->jobs->all, bytes_of(r->id));
 
+	if (o != NULL)
+		o->is_tried = o->is_moved;
 	if (o != NULL && r->omissions > 0) {
 		o->omissions += r->omissions;
 		user_jobs_check_waiters(r->jobs);

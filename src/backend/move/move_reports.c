@@ -175,7 +175,8 @@ static bool advance_arrived_tree(struct arrived_tree *t, uint64_t tenure)
 
 void move_reports_run(struct move_reports *r, uint64_t tenure)
 {
-	bool is_complete = true;
+	/* A directory that was lost would take mailboxes that the report lacks for missing. */
+	bool is_complete = !user_jobs_expect_names(r->backend->user_jobs);
 
 	if (atomic_load(&r->wants_markers) && !read_arrival_markers(r))
 		return;

@@ -168,7 +168,9 @@ static void looked_up(void *arg, enum mupdate_outcome outcome, struct bytes text
 			return;
 		if (a->at == NULL)
 			a->at = must_strdup("");
-		contest(a);
+		if (!moving_trees_have(&m->mailboxes->moving,
+		                       bytes_of(a->name))) /* else its record is about to follow */
+			contest(a);
 	}
 	end_announcement(a);
 }
@@ -267,18 +269,28 @@ void member_name_end(struct local_member *m, struct bytes name)
 	(void)pthread_mutex_unlock(&l->lock);
 }
 
-bool mailbox_list_is_busy(struct local_member *m, struct bytes name)
+static bool is_held_or_in_use(struct local_member *m, struct bytes name)
 {
 	const struct member_events *events = m->o.events;
 	struct mailbox_list *l = m->mailboxes;
 	bool busy;
 
-	if (moving_trees_have(&l->moving, name) || (events->is_held != NULL && events->is_held(m->o.arg, name)))
+	if (events->is_held != NULL && events->is_held(m->o.arg, name))
 		return true;
 	(void)pthread_mutex_lock(&l->lock);
 	busy = map_get(&l->busy_names, name) != NULL;
 	(void)pthread_mutex_unlock(&l->lock);
 	return busy;
+}
+
+bool mailbox_list_is_busy(struct local_member *m, struct bytes name)
+{
+	return moving_trees_have(&m->mailboxes->moving, name) || is_held_or_in_use(m, name);
+}
+
+bool mailbox_list_is_withheld(struct local_member *m, struct bytes name)
+{
+	return moving_trees_withhold(&m->mailboxes->moving, name) || is_held_or_in_use(m, name);
 }
 
 bool mailbox_list_announce(struct local_member *m, struct bytes name)

@@ -18,7 +18,7 @@ static void announce_tree(struct local_member *m, struct bytes root)
 		return;
 	store_view_names(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (names_is_in_tree(name, root) && !mailbox_list_is_busy(m, name) &&
+		if (names_is_in_tree(name, root) && !mailbox_list_is_withheld(m, name) &&
 		    store_view_mailbox_by_id(v, id, &mailbox, &why) == STORE_OK)
 			mailbox_list_add(m, &mailbox);
 	}

@@ -55,6 +55,8 @@ struct mailbox_list {
 
 /* Whether a session, a move or a hold is responsible for the record of NAME. */
 bool mailbox_list_is_busy(struct local_member *m, struct bytes name);
+/* The same for a mailbox that is here and lacks its record. A move to this server is no obstacle then. */
+bool mailbox_list_is_withheld(struct local_member *m, struct bytes name);
 /* Reserve and activate the record of MAILBOX, unless another server has it. */
 void mailbox_list_add(struct local_member *m, const struct mailbox *mailbox);
 /* Delete the record of NAME. */

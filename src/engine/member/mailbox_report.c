@@ -291,7 +291,7 @@ static void on_missing(void *arg, const struct mailbox *mailbox)
 {
 	struct local_member *m = arg;
 
-	if (mailbox_list_is_busy(m, mailbox->name))
+	if (mailbox_list_is_withheld(m, mailbox->name))
 		return;
 	mailbox_list_add(m, mailbox);
 	m->mailboxes->report.tally.announced++;

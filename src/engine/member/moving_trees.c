@@ -7,7 +7,8 @@
 #include "location.h"
 
 struct moving_tree {
-	uint64_t round; /* that has told of it last */
+	uint64_t round;            /* that has told of it last */
+	bool is_source, is_target; /* this server */
 	bool is_over;
 };
 
@@ -41,6 +42,8 @@ bool moving_trees_told(struct moving_trees *t, const char *server, const struct 
 	}
 	tree = must_calloc(1, sizeof(*tree));
 	tree->round = t->round;
+	tree->is_source = location_same_server(job->source, bytes_of(server));
+	tree->is_target = is_target;
 	free(map_put(&t->all, job->from, tree));
 	return false;
 }
@@ -70,6 +73,11 @@ void moving_trees_all_told(struct moving_trees *t)
 	t->round++;
 }
 
+static bool is_at_or_below(struct bytes name, struct bytes root)
+{
+	return bytes_starts(name, root) && (name.n == root.n || name.p[root.n] == '.');
+}
+
 static bool has_root_of(const struct map *trees, struct bytes name)
 {
 	struct map_iter it = { 0 };
@@ -77,7 +85,7 @@ static bool has_root_of(const struct map *trees, struct bytes name)
 	void *value;
 
 	while (map_next(trees, &it, &root, &value)) {
-		if (bytes_starts(name, root) && (name.n == root.n || name.p[root.n] == '.'))
+		if (is_at_or_below(name, root))
 			return true;
 	}
 	return false;
@@ -86,6 +94,21 @@ static bool has_root_of(const struct map *trees, struct bytes name)
 bool moving_trees_have(const struct moving_trees *t, struct bytes name)
 {
 	return has_root_of(&t->all, name);
+}
+
+/* Until a move between partitions is over, a name may be that of the old copy. */
+bool moving_trees_withhold(const struct moving_trees *t, struct bytes name)
+{
+	struct bytes root;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(&t->all, &it, &root, &value);) {
+		const struct moving_tree *tree = value;
+
+		if (is_at_or_below(name, root) && tree->is_source && !(tree->is_target && tree->is_over))
+			return true;
+	}
+	return false;
 }
 
 bool moving_trees_concern(const struct moving_trees *t, struct bytes name)

@@ -23,6 +23,8 @@ void moving_trees_begin_list(struct moving_trees *t);
 void moving_trees_all_told(struct moving_trees *t);
 /* Whether what the directory and this server say of NAME may differ, and neither is to be repaired. */
 bool moving_trees_have(const struct moving_trees *t, struct bytes name);
+/* The same, but a mailbox that has arrived here may be announced: a directory that was lost has no record to move. */
+bool moving_trees_withhold(const struct moving_trees *t, struct bytes name);
 /* Whether NAME moves from or to here, or has just done so: what is changed beside its clients may be lost. */
 bool moving_trees_concern(const struct moving_trees *t, struct bytes name);
 /* The list was compared. */

@@ -111,6 +111,21 @@ def test_a_new_master_of_the_source_waits_for_the_target(site, is_old):
     site.check_has_moved(*["late"] * is_accepted(late))
 
 
+def test_the_report_of_the_target_includes_the_moved_mailboxes(site):
+    """The job stays open, because its source is down."""
+    site.commit_and_kill_directory()
+    source = site.a, site.m.members["a2"]
+    for member in source:
+        member.kill()
+    log = len(site.m.mupdate.text())
+    site.replace_directory(is_old=False)
+    wait_for(lambda: "directory.server.told" in site.m.mupdate.text()[log:], "the target has reported")
+    assert "backendb!default" in "".join(Mupdate(site.m, "admin").do("FIND", "user.fred")[0])
+    for member in source:
+        member.start()
+    site.check_has_moved()
+
+
 def test_the_user_is_not_renamed_before_the_target_has_reported(site):
     site.commit_and_kill_directory()
     site.b.kill()

@@ -571,7 +571,7 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 			"UNSEEN may be the administrator's count: a daemon is Cyrus or an earlier version of Roost\n");
 	names_inbox(&n, s->user, &inbox);
 	s->inbox = buffer_bytes(&inbox);
-	ok = cluster_command(s->config, "FIND", &s->inbox, 1, LIST_MS, print_server, s, why);
+	ok = cluster_find(s->config, s->inbox, print_server, s, why);
 	printer_list(s->out, "not_mail", not_mail_columns);
 	ok = ok && (s->server.n == 0 || cluster_list_tree(s->config, s->inbox, LIST_MS, print_not_mail, s, why));
 	buffer_fini(&inbox);

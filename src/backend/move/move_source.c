@@ -75,6 +75,9 @@ static struct leaving *add_leaving(struct move_source *m, const struct user_job_
 
 /* ---- markers ---- */
 
+/* Only the answer to a thaw leads here, and that arrives on the first shard's loop. The removal precedes the clients'
+ * changes only on the first partition. A marker that outlasts a crash is of an attempt that the directory has ended, so
+ * it causes at most another freeze and thaw. */
 static void remove_marker_of_job(void *arg, const struct move_marker *marker)
 {
 	const struct leaving *l = arg;

@@ -7,7 +7,7 @@ import pytest
 
 from full_disk import LARGE, leave
 from imap_commands import must
-from roost import ROOST, Murder, status, wait_for
+from roost import ROOST, Murder, reload, status, wait_for
 
 
 @pytest.fixture(name="cluster")
@@ -81,6 +81,26 @@ def test_a_move_that_does_not_fit_returns_its_space_and_costs_no_kept_mail(clust
     master = wait_for(lambda: m.in_sync_master("small"), "the pair is in sync")
     assert len(re.findall(r"(?m)^expunged ", roost(master, "dump"))) == 1
     assert "driver.expunged.early" not in master.text()
+
+
+@pytest.mark.parametrize("is_alone", [False, True])
+def test_a_user_leaves_a_server_that_refuses_mail(cluster, is_alone):
+    """The source has to journal the freeze. It is full, or has fewer members than min_copies."""
+    m = cluster("24m")
+    fred = make_user(m, m.master, "fred")
+    assert append(fred)
+    if is_alone:
+        reload(m.master, min_copies=2)
+        m.kill_replica(m.master, next(m.members[name] for name in m.servers["small"] if m.members[name] is not m.master))
+    else:
+        for disk in m.disks:
+            leave(disk, 0)
+    fred = m.raw(m.master.imap).login("fred")
+    count = next(n for n in range(1, 100) if not append(fred))
+    admin = m.raw(m.master.imap).login("admin")
+    assert admin.cmd("XFER user/fred large")[1] == "OK done on all servers"
+    assert f"MESSAGES {count})" in must(m.raw(m.members["large1"].imap).login("fred"), "STATUS INBOX (MESSAGES)")[0]
+    assert status(m.master)["quarantined"] == 0
 
 
 @pytest.mark.parametrize("delay", [0, 86400])

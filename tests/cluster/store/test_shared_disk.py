@@ -120,13 +120,19 @@ def test_one_partition_makes_room_for_another(cluster, delay):
         assert roost(d, "rebuild").count("rebuilt: ") >= 2
 
 
-def test_a_nearly_full_master_keeps_the_entries_that_its_replica_has_just_missed(cluster):
+@pytest.mark.parametrize("was_master", [False, True])
+def test_a_nearly_full_master_keeps_the_entries_that_its_replica_has_just_missed(cluster, was_master):
     """The replica would have no room for a snapshot beside its own copy."""
     m = cluster("32m")
     replica = next(m.members[name] for name in m.servers["small"] if m.members[name] is not m.master)
     fred = make_user(m, m.master, "fred")
     assert all(append(fred) for _ in range(60))
-    m.kill_replica(m.master, replica)
+    if was_master:
+        m.master, replica = replica, m.master
+        replica.kill()
+        wait_for(lambda: m.is_master(m.master.name), "the other member takes over")
+    else:
+        m.kill_replica(m.master, replica)
     fred = m.raw(m.master.imap).login("fred")
     for _ in range(15):
         wait_for(lambda: append(fred), "the master continues alone")

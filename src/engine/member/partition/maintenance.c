@@ -32,7 +32,7 @@
 
 enum maintenance_job { MAINTENANCE_IDLE, MAINTENANCE_CHECKPOINT, MAINTENANCE_COMPACTION, MAINTENANCE_OTHER };
 
-/* A member's position when it was last in sync, as the master saw it. */
+/* A member's position when it was last in sync, as this member saw it. */
 struct sync_position {
 	lsn_t acked;
 	uint64_t until_ms; /* the entries after it are kept */
@@ -297,13 +297,17 @@ static lsn_t first_needed_lsn(const struct member_partition *p)
 	return hold;
 }
 
-/* At the start of a term the master does not know the positions yet. */
+/* At the start of a term the master does not know the positions yet, and its predecessor may never report one. So a
+ * replica that is in sync notes what it has applied, which the others have as well. */
 static void note_positions(struct member_partition *p)
 {
 	const struct writer *w = p->writer;
+	const bool is_master = replica_role(w->core) == REPLICA_MASTER;
 
-	for (size_t i = 0; replica_role(w->core) == REPLICA_MASTER && i < w->count; i++) {
-		const lsn_t acked = replica_acked(w->core, i);
+	if (!is_master && (replica_in_sync(w->core) >> w->self & 1) == 0)
+		return;
+	for (size_t i = 0; i < w->count; i++) {
+		const lsn_t acked = is_master ? replica_acked(w->core, i) : store_applied_lsn(p->store);
 
 		if (i != w->self && (replica_in_sync(w->core) >> i & 1) != 0 && acked != 0)
 			p->maintenance->positions[i] = (struct sync_position){ acked, clock_mono_ms() + RETURN_MS };

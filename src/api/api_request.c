@@ -163,6 +163,8 @@ static void serve_read(struct api_request *r)
 	if (r->in.at[API_FIELD_IS_CURRENT].n == 0 && r->call.caller.name != NULL)
 		r->out.at[API_FIELD_WARNING] = BYTES_LIT(
 			"this frontend receives no changes from the mupdate server, so its answers may be out of date");
+	else if (r->call.warning != NULL)
+		r->out.at[API_FIELD_WARNING] = bytes_of(r->call.warning);
 	if (result != NULL)
 		api_respond(r, api_success_status(r->call.route), r->call.route->result != NULL ? result : NULL);
 	else

@@ -3,6 +3,7 @@
 
 #include "account_login.h"
 #include "address.h"
+#include "change.h"
 #include "domain.h"
 #include "route_values.h"
 #include "user_checks.h"
@@ -68,6 +69,9 @@ json_t *user_view_detail(struct api_call *call, const char *name)
 
 	if (!account_by_name(call->registry, call->config, bytes_of(name), &a))
 		return route_fail_stale(call);
+	/* A move commits in the directory first, and the account follows. */
+	if (registry_get(call->registry, BUSY_RECORDS, bytes_of(a.name)) != NULL)
+		call->warning = "this user is being moved or renamed, so the server may be out of date";
 	user = user_view_summary(call, &a);
 	login = account_login_hash(call->registry, &a)[0] != '\0' ? "cluster" : registry_text(a.record, "source");
 	aliases.list = json_array();

@@ -4,8 +4,8 @@
  *  1. The source is told what has arrived, and sends the rest in batches. Such rounds are repeated until one is small.
  *  2. The source freezes the tree, and one more round follows.
  *  3. The directory commits, if the source has neither thawed nor failed over since.
- *  4. The commit is journaled here too. The mailboxes get their names. After a move between partitions, the old copy is
- * removed too.
+ *  4. The commit is journaled here, and the mailboxes get their names. After a move between partitions, the old copy is
+ *     removed.
  *
  * A failure before the commit ends the attempt, and the next one continues from what has arrived. A hopeless one has
  * the directory give the job up. An unanswered commit is repeated, or left to the next master. */

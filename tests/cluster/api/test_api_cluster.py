@@ -129,8 +129,10 @@ def test_moves_and_drains(m):
 
 def test_a_move_is_cancelled(m):
     with stalled_move(m, "carl") as job:
+        assert "being moved" in m.other_api.request("GET", "/users/carl").headers["Roost-Warning"]
         m.other_api.delete("/users/carl/move")
         assert m.api.wait(job)["state"] == "failed"
+    wait_for(lambda: "Roost-Warning" not in m.other_api.request("GET", "/users/carl").headers, "the warning ends")
     m.api.refused(409, "DELETE", "/users/carl/move")
     assert home(m, "carl")[0] == "backenda"
 

@@ -27,7 +27,7 @@ static bool choose_entry(struct restore_source *s, const struct restore_selectio
 		return backup_reader_time_of(path, a->lsn, &s->time, why);
 	if (a->until == 0)
 		return true;
-	if (!backup_reader_entry_at(path, a->until, &found, why))
+	if (!backup_reader_entry_at(path, a->until, stderr, &found, why))
 		return false;
 	*lsn = *lsn != 0 && *lsn < found ? *lsn : found;
 	s->time = s->time < a->until ? s->time : a->until;

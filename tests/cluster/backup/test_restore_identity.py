@@ -209,7 +209,7 @@ def test_restore_follows_renames_and_refuses_another_person(w):
 def test_restore_explains_a_wrong_directory_and_a_missing_password(w):
     create(w, "pat")
     backup = back_up(w, "purged")
-    tool(w, "user", "delete", "pat", "--purge")
+    tool(w, "user", "delete", "pat", "--purge", "--wait")  # a later erasure would make the next test's backup a full one
     for more in (), ("--until", "2001-01-01"):
         assert "contains no full backup" in tool(w, "restore", "--from", str(pathlib.Path(backup).parent), "--user", "pat", *more, status=1)
     assert "pat has no password in the cluster" in tool(w, "restore", "--from", backup, "--user", "pat")
@@ -228,6 +228,19 @@ def test_restore_until(w):
     until = time.strftime("%Y-%m-%dT%H:%M:%S+01:00", time.gmtime(before + 3600))
     shown = tool(w, "restore", "--from", backup, "--user", "late", "--until", until)
     assert re.findall(r"(\S+) was created: (\d)", shown) == [("user.late.Early", "2")]
+    assert "warning" not in shown
+
+
+def test_restore_until_a_time_between_two_full_backups(w):
+    create(w, "gap")
+    backup = back_up(w, "gap")
+    fill(w.admin, "user/gap/Between")
+    until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(next_second()))
+    must(w.admin, "DELETE user/gap/Between")
+    roost("compact", w.m.members["backendb1"])
+    back_up(w, "gap")
+    assert "has no states between" in tool(w, "restore", "--from", backup, "--user", "gap", "--until", until)
+    assert folders(w, "gap") == []
 
 
 def test_missing_account_is_restored(w):

@@ -3,6 +3,8 @@
 #ifndef ROOST_STORE_TRANSFER_BACKUP_READER_H
 #define ROOST_STORE_TRANSFER_BACKUP_READER_H
 
+#include <stdio.h>
+
 #include "store.h"
 
 /* The backup in DIR as it was at LSN (0: the newest there is), for store_view_open(). SCRATCH: an empty directory
@@ -22,8 +24,9 @@ void backup_reader_close(struct store **s);
 /* Times are seconds since 1970. Most entries of clients' changes have one; the others count with the one before them.
  */
 
-/* The last entry of the backup in DIR that was made at or before TIME. False with WHY: no full backup is that old. */
-bool backup_reader_entry_at(const char *dir, uint64_t time, lsn_t *lsn_r, struct fault *why);
+/* The last entry of the backup in DIR that was made at or before TIME. WARNINGS gets a line if DIR lacks the entries
+ * that follow it. False with WHY: no full backup is that old. */
+bool backup_reader_entry_at(const char *dir, uint64_t time, FILE *warnings, lsn_t *lsn_r, struct fault *why);
 /* The time of the entry LSN. */
 bool backup_reader_time_of(const char *dir, lsn_t lsn, uint64_t *time_r, struct fault *why);
 /* When the full backup BASE in FOLDER was written, or later if its files have been copied. UINT64_MAX: unknown. */

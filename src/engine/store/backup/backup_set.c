@@ -156,11 +156,11 @@ static struct restore_part part_of(const struct partition_options *all, size_t n
 		                      .lsn = lsn };
 }
 
-static bool rewind_part(struct restore_part *part, uint64_t until, struct fault *why)
+static bool rewind_part(struct restore_part *part, const struct restore_request *r, struct fault *why)
 {
 	lsn_t found = part->lsn;
 
-	if (until != 0 && !backup_reader_entry_at(part->from, until, &found, why))
+	if (r->until != 0 && !backup_reader_entry_at(part->from, r->until, r->out, &found, why))
 		return false;
 	if (part->lsn == 0 || found < part->lsn)
 		part->lsn = found;
@@ -171,7 +171,7 @@ bool backup_set_restore_one(const struct partition_options *all, size_t number, 
                             struct fault *why)
 {
 	struct restore_part part = part_of(all, number, r->dir, r->lsn);
-	bool ok = rewind_part(&part, r->until, why) && store_restore(&part, 1, false, r, why);
+	bool ok = rewind_part(&part, r, why) && store_restore(&part, 1, false, r, why);
 
 	free(part.from);
 	return ok;
@@ -212,7 +212,7 @@ bool backup_set_restore(const struct partition_options *all, const struct restor
 			ok = store_restore_check_empty(&all->at[i], why);
 	}
 	for (size_t i = 0; ok && i < count; i++)
-		ok = rewind_part(&parts[i], r->until, why);
+		ok = rewind_part(&parts[i], r, why);
 	ok = ok && store_restore(parts, count, all->count > 1, r, why);
 	for (size_t i = 0; ok && i < all->count; i++) {
 		if (lsns[i] == NULL)

@@ -78,7 +78,20 @@ static bool is_base_misdated(const char *dir, lsn_t base, lsn_t older, uint64_t 
 	       (found.lsn == 0 || (found.later != 0 && found.later <= base));
 }
 
-bool backup_reader_entry_at(const char *dir, uint64_t time, lsn_t *lsn_r, struct fault *why)
+static void warn_of_gap(const char *dir, lsn_t last, FILE *warnings)
+{
+	char text[UTC_TEXT];
+	struct fault ignored;
+	uint64_t time = 0;
+
+	(void)backup_reader_time_of(dir, last, &time, &ignored);
+	utc_text((int64_t)time, UTC_READABLE, text);
+	(void)fprintf(warnings,
+	              "warning: %s has no states between %s and its next full backup, so the earlier one is used\n",
+	              dir, text);
+}
+
+bool backup_reader_entry_at(const char *dir, uint64_t time, FILE *warnings, lsn_t *lsn_r, struct fault *why)
 {
 	char text[UTC_TEXT];
 	lsn_t *bases;
@@ -95,6 +108,8 @@ bool backup_reader_entry_at(const char *dir, uint64_t time, lsn_t *lsn_r, struct
 		*lsn_r = found.lsn;
 		for (size_t k = i + 1; *lsn_r != 0 && !found.has_entry && k < count; k++)
 			*lsn_r = is_base_misdated(dir, bases[i], bases[k], time) ? 0 : *lsn_r;
+		if (ok && *lsn_r != 0 && found.later == 0 && i > 0 && bases[i - 1] > *lsn_r)
+			warn_of_gap(dir, *lsn_r, warnings);
 	}
 	free(bases);
 	utc_text((int64_t)time, UTC_READABLE, text);

@@ -11,7 +11,7 @@ STALLS_MS = {100: 8, 300: 12, 1500: 12, 3000: 12, 7000: 8, 12_000: 5, 35_000: 3,
 SLOW_MS = (5, 20, 60, 150, 400)
 ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time limits of its own
 NETWORK_DELAYS_MS = (2, 20, 100)
-RARE_PERCENT = (5, 50, 100)
+RARE_PERCENT = (5, 50, 90)  # at 100, megabytes of mail would be read in pieces of a few bytes
 # Few threads matter to any one race, so a run disturbs several. With more, they would hide each other.
 STALLS_AT_ONCE = (1, 2, 3, 4)
 SLOW_AT_ONCE = (2, 4, 6, 8)

@@ -92,9 +92,9 @@ def test_a_member_restarts_while_the_disks_are_nearly_full(small_disk):
         try:
             fill(s.rng.randint(1500, 3500) * KB)
             with s.down(s.rng.choice(s.cluster.members), s.rng.choice([signal.SIGTERM, signal.SIGKILL])):
-                for _ in range(s.rng.randint(1, 6)):
+                for _ in range(s.rng.randint(3, 6)):
                     append(s, 1, 100 * KB)
-                time.sleep(s.rng.choice([1, 3, 5]))
+                time.sleep(s.rng.choice([3, 5]))
         finally:
             if is_disturbed():
                 fill(None)

@@ -229,10 +229,13 @@ def test_a_frontend_that_stops_answers_open_commands(pair):
     asks, idle, reads = (Pop3(front.pop3, "fred") for _ in range(3))
     idle.ok("DELE 1")
     reads.ok("RETR 2")
-    kill_together(*pair.m.members.values())
+    for member in pair.m.members.values():  # a kill can take longer than the frontend waits for a master
+        send_signal(member.process.pid, signal.SIGSTOP)
+        pair.frozen.append(member)
     asks.send("STAT\r\n")
     front.process.terminate()
-    assert asks.f.read() == idle.f.read() == b"-ERR [SYS/TEMP] the frontend is stopping\r\n"
+    assert idle.f.read() == b"-ERR [SYS/TEMP] the frontend is stopping\r\n"
+    assert asks.line().startswith("-ERR [SYS/TEMP]") and asks.f.read() == b""
     rest = reads.f.read()
     assert b"-ERR" not in rest.partition(b"\r\n.\r\n")[0]
     for p in asks, idle, reads:

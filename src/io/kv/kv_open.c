@@ -307,10 +307,23 @@ static struct kv *new_kv(const char *dir, size_t table_count, struct fault *why)
 	return kv;
 }
 
+/* A full disk may have cut a new file short. It is emptied again, or the next start would take it for damaged. */
+static bool open_or_create_env(struct kv *kv, size_t map_size, const char *const *tables, struct fault *why)
+{
+	struct stat file;
+	const bool is_new = fstat(kv->fd, &file) == 0 && file.st_size == 0;
+	const bool ok = open_env(kv, map_size, tables, false, why);
+
+	if (!ok && is_new && ftruncate(kv->fd, 0) == 0)
+		kv->is_unusable = false;
+	return ok;
+}
+
 static bool open_exclusive(struct kv *kv, size_t map_size, const char *const *tables, struct fault *why)
 {
 	const bool ok = file_make_dirs(kv->dir, 0700, why) && take_lock_room(kv, kv->dir, why) && take_file(kv, why) &&
-	                open_env(kv, map_size, tables, false, why) && (!kv->is_durable || file_sync_dir(kv->dir, why));
+	                open_or_create_env(kv, map_size, tables, why) &&
+	                (!kv->is_durable || file_sync_dir(kv->dir, why));
 
 	if (!ok)
 		remove_empty(kv);

@@ -1,12 +1,14 @@
 /* test_kv.c - a table against a list of what was put: many changes in one transaction, in all orders, with readers
  * beside it. */
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -215,6 +217,8 @@ static int remove_dir(void **state)
 	(void)unlink(path);
 	(void)snprintf(path, sizeof(path), "%s/lock.mdb", dir);
 	(void)unlink(path);
+	(void)snprintf(path, sizeof(path), "%s/reserve", dir);
+	(void)unlink(path);
 	return rmdir(dir);
 }
 
@@ -276,11 +280,38 @@ static void library_with_other_files_is_named(void **state)
 	is_another_lmdb = false;
 }
 
+static void new_file_that_was_cut_short_is_not_left_behind(void **state)
+{
+	char data[sizeof(dir) + 16];
+	struct rlimit was, small;
+	struct fault why;
+	struct kv *kv;
+
+	(void)state;
+	(void)snprintf(data, sizeof(data), "%s/data.mdb", dir);
+	/* The limit must not hit the file of locks, so that is created first. */
+	assert_non_null(kv = kv_open(dir, 1u << 20, tables, 2, true, false, &why));
+	kv_close(&kv);
+	assert_int_equal(unlink(data), 0);
+	assert_int_equal(getrlimit(RLIMIT_FSIZE, &was), 0);
+	small = (struct rlimit){ .rlim_cur = 4096, .rlim_max = was.rlim_max };
+	(void)signal(SIGXFSZ, SIG_IGN);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
+	kv = kv_open(dir, 1u << 20, tables, 2, true, false, &why);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &was), 0);
+	assert_null(kv);
+	assert_non_null(strstr(why.what, "data.mdb"));
+	assert_non_null(kv = kv_open(dir, 1u << 20, tables, 2, true, false, &why));
+	kv_close(&kv);
+	assert_int_equal(unlink(data), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(boot_id_that_cannot_be_read_is_another_each_time),
 		cmocka_unit_test(library_with_other_files_is_named),
+		cmocka_unit_test(new_file_that_was_cut_short_is_not_left_behind),
 		cmocka_unit_test(tables_have_what_was_put_whatever_the_order),
 	};
 

@@ -20,6 +20,7 @@ PAIR_AND_SINGLE = {"backenda": 2, "backendb": 1}
 SERVICES = {"mupdate": ("mupdate", "admin"),
             "backend": ("imap", "lmtp", "pop3", "sieve", "sync", "admin"),
             "frontend": ("imap", "lmtp", "pop3", "sieve", "http", "api", "socketmap", "admin")}
+RESTART_ADVICE = "because it opens that copy only at its start"
 # These warnings outlast their cause, or wait for an operator. A test machine may be short of space, and a test's certificate is short-lived.
 LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed", "certificate_expiring"}
 # Faults up to these durations only change the order of events.
@@ -224,10 +225,15 @@ class PromiseCluster:
 
     def passing_problems(self):
         """The notice "starting" means that daemons have yet to connect to a restarted mupdate server."""
-        return [p["text"] for p in self.health()["problems"] if p["kind"] == "starting" or (p["severity"] != "notice" and p["kind"] not in LASTING_PROBLEMS)]
+        problems = self.health()["problems"]
+        for daemon in self.daemons:
+            if any(p["text"].startswith(f"{daemon.name} ") and RESTART_ADVICE in p["advice"] for p in problems):
+                daemon.end()
+                daemon.start().wait_until_ready()
+        return [p["text"] for p in problems if p["kind"] == "starting" or (p["severity"] != "notice" and p["kind"] not in LASTING_PROBLEMS)]
 
     def heal(self):
-        """After the last fault, the cluster must recover without an operator."""
+        """After the last fault, the cluster must recover without an operator, except for a restart that the status asks for."""
         for daemon in self.daemons:
             if daemon.is_ended.is_set():
                 daemon.start()

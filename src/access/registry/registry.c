@@ -679,6 +679,7 @@ void registry_json(struct buffer *to)
 	if (!is_current || is_behind)
 		json_key_u64(to, "outdated_s", (is_current ? lag_ms : now_ms - since_ms) / 1000);
 	json_key_bool(to, "behind", is_behind);
+	json_key_bool(to, "temporary", registry.is_temporary);
 	if (lag_ms >= COPY_MAX_LAG_MS)
 		json_key_u64(to, "stalled_s", lag_ms / 1000);
 	json_key_u64(to, "records", t != NULL ? registry_store_count(t) : 0);

@@ -71,10 +71,10 @@ void judge_registry(struct health *h, struct health_daemon *d)
 	if (problem[0] != '\0' && json_object_get(d->page, "no_room") == NULL)
 		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",
 		             health_say(h, "%s cannot store its copy of the accounts: %s", health_name(h, d), problem),
-		             health_say(h,
-		                        "%s. Free space in its configdirectory, or raise index_map_size. Restart it if "
-		                        "this warning stays.",
-		                        effect));
+		             health_say(h, "%s. Free space in its configdirectory, or raise index_map_size. %s", effect,
+		                        json_is_true(json_object_get(copy, "temporary"))
+		                                ? "Then restart it, because it opens that copy only at its start."
+		                                : "Restart it if this warning stays."));
 	else if (problem[0] == '\0' && stalled_s >= STALLED_S)
 		health_blame(
 			h, d, HEALTH_WARNING, "accounts_outdated",

@@ -8,12 +8,13 @@ from scheduled_run import Run
 # Each is somewhat longer than some time limits of the product, and the last is longer than all of them. The values are weights, which are low
 # where an idle cluster costs more than the rest of the run.
 STALLS_MS = {100: 8, 300: 12, 1500: 12, 3000: 12, 7000: 8, 12_000: 5, 35_000: 3, 70_000: 1.5, 130_000: 1, 400_000: 0.5}
-SLOW_MS = (5, 20, 60, 150, 400)
+SLOW_MS = (20, 60, 60, 150, 150, 400)
 ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time limits of its own
 NETWORK_DELAYS_MS = (2, 20, 100)
 RARE_PERCENT = (5, 50, 90)  # at 100, megabytes of mail would be read in pieces of a few bytes
 # Few threads matter to any one race, so a run disturbs several. With more, they would hide each other.
-STALLS_AT_ONCE = (1, 2, 3, 4)
+STALLS_AT_ONCE = (1, 2, 4, 8, 16)
+LONG_STALLS_AT_ONCE, LONG_STALL_MS = 2, 7000  # further stalls of a run are shorter than this
 SLOW_AT_ONCE = (2, 4, 6, 8)
 # The turns of a kind of thread. Those that write files wait longest on a real host. Those that only record, or are nearly idle, matter least.
 WRITING_TURNS, ORDINARY_TURNS, MINOR_TURNS = 12, 5, 1
@@ -71,27 +72,31 @@ class Plan:
             name, count = self.rng.choice(names[kind])
             yield name, self.rng.randint(1, count)
 
-    def stall_ms(self):
-        return self.rng.choices(list(STALLS_MS), list(STALLS_MS.values()))[0]
+    def stall_ms(self, may_be_long=True):
+        weights = {ms: weight for ms, weight in STALLS_MS.items() if may_be_long or ms < LONG_STALL_MS}
+        return self.rng.choices(list(weights), list(weights.values()))[0]
 
-    # Each strategy is an endless series of faults, or an empty one if the test offers no opportunity.
+    # Each strategy is an endless series of the faults for one run, or an empty one if the test offers no opportunity.
 
     def stalls(self, test):
-        for label, n in self.targets(test, "steps", thread_kind):
+        def stall(number, label, n):
             threads = self.rng.choices([label, pool_of(label), label.split("/")[0] + "/*"], [3, 6, 1])[0]
-            yield f"stall,{threads},{self.stall_ms()},{n}"
+            return f"stall,{threads},{self.stall_ms(number < LONG_STALLS_AT_ONCE)},{n}"
+        targets = self.targets(test, "steps", thread_kind)
+        while chosen := list(itertools.islice(targets, self.rng.choice(STALLS_AT_ONCE))):
+            yield [stall(number, *target) for number, target in enumerate(chosen)]
 
     def disk_faults(self, test):
         for label, n in self.targets(test, "changes", thread_kind):
-            yield self.rng.choice([f"crash,{label},{n}", f"crash,{label},{n}", f"fail,{label},{n},EIO", f"fail,{label},{n},ENOSPC"])
+            yield [self.rng.choice([f"crash,{label},{n}", f"crash,{label},{n}", f"fail,{label},{n},EIO", f"fail,{label},{n},ENOSPC"])]
 
     def network_faults(self, test):
         for link, n in self.targets(test, "sends", lambda link: " ".join(map(process_kind, link.split()))):
             first, second = self.rng.sample(link.split(), 2)
             if first != "test" and self.rng.random() < 0.3:
                 second = "*"  # one host is cut off from all others
-            yield self.rng.choice([f"cut,{first},{second},{self.stall_ms()},{n}", f"reset,{first},{second},{n}",
-                                   f"delay,{first},{second},{self.rng.choice(NETWORK_DELAYS_MS)}"])
+            yield [self.rng.choice([f"cut,{first},{second},{self.stall_ms()},{n}", f"reset,{first},{second},{n}",
+                                    f"delay,{first},{second},{self.rng.choice(NETWORK_DELAYS_MS)}"])]
 
     def ordinary_delays(self):
         for kind in self.in_turn(self.kinds):
@@ -105,23 +110,30 @@ class Plan:
     def new_seed(self):
         return self.rng.randrange(1, 1_000_000)
 
-    def delays(self, slow_threads):
-        """The delays of a complete run. At most one kind of thread is very slow, or the run would consist of time-outs."""
-        if self.rng.random() < 0.25:
-            return [f"chaos,{self.rng.choice(SLOW_MS)}"]
-        first, *others = dict.fromkeys(itertools.islice(slow_threads, self.rng.choice(SLOW_AT_ONCE)))
-        return [f"slow,{first},{self.rng.choice(SLOW_MS)}", *(f"slow,{threads},{self.rng.choice(ORDINARY_SLOW_MS)}" for threads in others)]
+    def delays(self, test):
+        """The delays of a complete run: chaos, some kinds of threads, or a slow disk, which holds up all writing threads of one role."""
+        labels = self.targets(test, "steps", thread_kind)
+        writers = sorted({thread_kind(label) for label in self.surveys[test].section("changes")})
+        roles = self.in_turn(sorted({kind.split("/")[0] for kind in writers}))
+        for way in self.in_turn(["chaos", "kinds", "kinds", "kinds", "disk", "disk"]):
+            ms = self.rng.choice(SLOW_MS)
+            if way == "chaos":
+                yield [f"chaos,{ms}"]
+            elif way == "disk" and (role := next(roles, None)):
+                yield [f"slow,{kind},{ms}" for kind in writers if kind.startswith(f"{role}/")]
+            else:
+                chosen = itertools.islice(labels, self.rng.choice(SLOW_AT_ONCE))
+                yield list(dict.fromkeys(f"slow,{self.rng.choice([pool_of(label), thread_kind(label)])},{ms}" for label, _ in chosen))
 
     def runs_of(self, test):
         """The strategies take turns, in these proportions. The first has only delays. Many races need two causes, so half of the other runs have them too."""
         if not self.surveys[test].section("steps"):  # it has no window
             yield from (Run((test,), self.new_seed(), (fault,)) for fault in self.ordinary_delays())
-        slow_threads = (self.rng.choice([pool_of(label), thread_kind(label)]) for label, _ in self.targets(test, "steps", thread_kind))
-        shares = [(iter(()), (0,), 7), (self.stalls(test), STALLS_AT_ONCE, 8), (self.network_faults(test), (1,), 3), (self.disk_faults(test), (1,), 2)]
-        for faults, counts in self.in_turn([(faults, counts) for faults, counts, share in shares for _ in range(share)]):
-            chosen = list(itertools.islice(faults, self.rng.choice(counts)))
+        delays, shares = self.delays(test), [(iter(()), 7), (self.stalls(test), 8), (self.network_faults(test), 3), (self.disk_faults(test), 2)]
+        for strategy in self.in_turn([strategy for strategy, share in shares for _ in range(share)]):
+            chosen = next(strategy, [])
             if not chosen or self.rng.random() < 0.5:
-                chosen += self.delays(slow_threads)
+                chosen += next(delays)
             if self.rng.random() < 0.3:
                 chosen.append(f"rare,{self.rng.choice(RARE_PERCENT)}")
             yield Run((test,), self.new_seed(), tuple(chosen))

@@ -145,6 +145,7 @@ class PromiseCluster:
         return members
 
     def __enter__(self):
+        schedule.limit_delays_outside_windows(HARMLESS_MS["slow"])
         try:
             for group in [self.mupdate], self.members, self.frontends:
                 for daemon in group:

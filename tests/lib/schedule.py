@@ -37,6 +37,11 @@ def begin(seed):
         request("begin")
 
 
+def limit_delays_outside_windows(ms):
+    """For a test whose preparation and final checks must not meet time-outs."""
+    request(f"limit {ms}")
+
+
 def fired():
     """One line for each fault that has happened in this run, or that acts during all of it. Each line begins with the fault."""
     if not IS_ACTIVE or not os.path.exists(FIRED_FILE):

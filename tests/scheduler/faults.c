@@ -55,6 +55,7 @@ struct fault {
 static struct fault faults[MAX_FAULTS];
 static size_t fault_count;
 static bool is_window_open;
+static uint64_t longest_outside_window_ns = NEVER;
 
 #define EACH_FAULT(f) for (struct fault *f = faults; f < faults + fault_count; f++)
 
@@ -116,6 +117,11 @@ const char *faults_add(const char *text)
 	faults[fault_count++] = f;
 	select_everywhere();
 	return NULL;
+}
+
+void faults_limit_delays(uint64_t ns)
+{
+	longest_outside_window_ns = ns;
 }
 
 void faults_open_window(void)
@@ -206,7 +212,7 @@ uint64_t faults_delay_ns(const struct thread *t, bool is_wakeup)
 
 	if (!t->process->is_product || fault_count == 0)
 		return 0;
-	longest = slowness_ns(t);
+	longest = earlier(slowness_ns(t), is_window_open ? NEVER : longest_outside_window_ns);
 	if (longest > 0 && random_one_in(is_wakeup ? SLOW_WAKEUP_ONE_IN : SLOW_STEP_ONE_IN))
 		return random_below(longest);
 	return random_one_in(NOISE_ONE_IN) ? random_below(NOISE_NS) : 0;

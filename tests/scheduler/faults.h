@@ -16,6 +16,9 @@ const char *faults_add(const char *text);
 /* Notifies the test and the report of the faults that act during the complete run. */
 void faults_start(void);
 
+/* Outside a window, no thread is delayed by more than NS from now on. */
+void faults_limit_delays(uint64_t ns);
+
 void faults_open_window(void);
 void faults_close_window(void);
 bool faults_window_is_open(void);

@@ -138,6 +138,22 @@ def test_a_slow_thread_is_often_late(run):
     assert 5 < float(output(run(program, "--fault", "slow,*/main,400"))) < 20
 
 
+def test_a_test_can_limit_the_delays_outside_its_windows(run):
+    program = """
+        def sleep():
+            began = time.monotonic()
+            for _ in range(100):
+                time.sleep(0.001)
+            print(time.monotonic() - began)
+        schedule.limit_delays_outside_windows(20)
+        sleep()
+        with schedule.faults():
+            sleep()
+    """
+    outside, inside = map(float, output(run(program, "--fault", "slow,*/main,400")).split())
+    assert 0.3 < outside < 1 and inside > 5
+
+
 WRITER = """
     with schedule.faults():
         fd = os.open("/dev/shm/file", os.O_CREAT | os.O_WRONLY)

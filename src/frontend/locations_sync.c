@@ -25,17 +25,23 @@ struct sync_waiter {
 	bool is_patient;
 };
 
-/* Wake the waiters of LIST; the patient ones only if ALL is set. */
+/* Wake the waiters of LIST, which has the newest first, in the order of their arrival. The patient ones are woken only
+ * if ALL is set. */
 static void release(struct sync_waiter **list, bool all)
 {
-	while (*list != NULL) {
-		struct sync_waiter *w = *list;
+	struct sync_waiter *oldest = NULL, *w;
 
+	while ((w = *list) != NULL) {
 		if (w->is_patient && !all) {
 			list = &w->next;
 			continue;
 		}
 		*list = w->next;
+		w->next = oldest;
+		oldest = w;
+	}
+	while ((w = oldest) != NULL) {
+		oldest = w->next;
 		loop_post(w->loop, w->done, w->arg);
 		free(w);
 	}

@@ -5,12 +5,22 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 
 import registry
 from imap_commands import append, must
-from roost import PASSWORD, Murder, http, status, wait_for, wait_for_level
+from roost import PASSWORD, Murder, http, send_signal, status, wait_for, wait_for_level
 from tools import roost, write_admin_config
 from traces import contents
+
+
+@contextlib.contextmanager
+def paused(daemon):
+    send_signal(daemon.process.pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        send_signal(daemon.process.pid, signal.SIGCONT)
 
 
 class Site:

@@ -3,15 +3,14 @@ import base64
 import contextlib
 import re
 import shutil
-import signal
 
 import pytest
 
 from imap_commands import must
 from mupdate import Mupdate
-from recovering import Site
+from recovering import Site, paused
 from registry import writes_blocked
-from roost import send_signal, wait_for
+from roost import wait_for
 
 
 @pytest.fixture
@@ -23,15 +22,6 @@ def site():
         yield s
     finally:
         s.m.stop()
-
-
-@contextlib.contextmanager
-def paused(daemon):
-    send_signal(daemon.process.pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        send_signal(daemon.process.pid, signal.SIGCONT)
 
 
 def outcomes_near(site, job):

@@ -2,16 +2,15 @@
 import contextlib
 import json
 import shutil
-import signal
 
 import pytest
 
 import threads
 from imap_commands import append, must
 from mupdate import Mupdate
-from recovering import Site
+from recovering import Site, paused
 from registry import writes_blocked
-from roost import send_signal, status, wait_for
+from roost import status, wait_for
 
 
 class LostCommit(Site):
@@ -76,15 +75,6 @@ def site():
         yield s
     finally:
         s.m.stop()
-
-
-@contextlib.contextmanager
-def paused(daemon):
-    send_signal(daemon.process.pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        send_signal(daemon.process.pid, signal.SIGCONT)
 
 
 @pytest.mark.parametrize("is_old", [False, True])

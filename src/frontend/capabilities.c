@@ -214,7 +214,7 @@ static bool will_offer_more(const struct known *k)
 
 static void look_is_over(struct capabilities *c, struct known *k, bool is_known)
 {
-	k->was_looked_at = true;
+	k->was_looked_at = !k->again; /* an answer that a change has overtaken was not kept */
 	if (k->again) {
 		k->again = false;
 		backoff_reset(&k->backoff);
@@ -335,6 +335,7 @@ void capabilities_look(struct capabilities *c, struct bytes server)
 		return;
 	k = known_of(c, server, true);
 	k->was_heard_of = true;
+	k->was_looked_at = false;
 	if (k->look != NULL) {
 		k->again = true;
 		return;

@@ -4,6 +4,7 @@ import signal
 
 import pytest
 
+import schedule
 from imap_commands import must
 from mupdate import Mupdate
 from roost import Murder, http, send_signal, status, wait_for
@@ -108,3 +109,13 @@ def test_a_new_master_does_not_wait_for_its_registry():
             must(m.raw(partner.imap).login("fred"), "SELECT INBOX")
     finally:
         m.stop()
+
+
+@pytest.mark.parametrize("delay_ms", [2, 20, 60])
+def test_a_ready_frontend_knows_what_its_server_offers(m, delay_ms):
+    """Further news about the server overtakes the answer to the frontend's first inquiry."""
+    m.start()
+    m.create_user("fred")
+    with schedule.faults(f"delay,frontend:*,backend:*,{delay_ms}"):
+        front = m.add_frontend()
+        assert " IMAP4rev2 " in m.raw(front.imap).line()

@@ -158,9 +158,14 @@ json_t *api_request_handle(struct api_request *r)
 /* Reading has to work while the directory is down, but it may only be this frontend that is cut off from it. */
 static void serve_read(struct api_request *r)
 {
-	json_t *result = api_input_resolve(&r->call) ? api_request_handle(r) : NULL;
+	const bool is_cut_off = r->in.at[API_FIELD_IS_CURRENT].n == 0 && r->call.caller.name != NULL;
+	json_t *result = NULL;
 
-	if (r->in.at[API_FIELD_IS_CURRENT].n == 0 && r->call.caller.name != NULL)
+	if (api_input_resolve(&r->call))
+		result = api_request_handle(r);
+	else if (is_cut_off && r->call.error_status == 404)
+		(void)api_fail(&r->call, 503, "this frontend does not know that name, but it lacks the mupdate server");
+	if (is_cut_off)
 		r->out.at[API_FIELD_WARNING] = BYTES_LIT(
 			"this frontend receives no changes from the mupdate server, so its answers may be out of date");
 	else if (r->call.warning != NULL)

@@ -187,15 +187,19 @@ def test_the_api_of_a_frontend_that_is_cut_off_warns_of_old_answers(m):
     def warning():
         r = api.request("GET", "/users")
         return r.status == 200 and r.headers.get("Roost-Warning", "")
+    unknown_paths = "/users/nobody", "/groups/nobody", "/jobs/999"
     with contextlib.closing(Relay(m.mupdate_port)) as relay:
         front = m.add_frontend({"mupdate_port": relay.port}, web=True)
         api = Api(f"127.0.0.1:{front.api}", basic("admin", PASSWORD))
         assert warning() == ""
         relay.move(None)
         assert "may be out of date" in wait_for(warning, "the frontend has noticed")
-        assert "may be out of date" in api.request("GET", "/users/nobody").headers["Roost-Warning"]
+        for path in unknown_paths:
+            r = api.request("GET", path)
+            assert r.status == 503 and "may be out of date" in r.headers["Roost-Warning"], path
         relay.move(m.mupdate_port)
         wait_for(lambda: warning() == "", "the frontend is current")
+        assert {api.request("GET", path).status for path in unknown_paths} == {404}
         front.stop()
 
 

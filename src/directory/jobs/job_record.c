@@ -3,6 +3,7 @@
 
 #include "cursor.h"
 #include "location.h"
+#include "names.h"
 #include "option_words.h"
 #include "words.h"
 
@@ -103,7 +104,7 @@ bool job_leaves(const struct job *job, struct bytes location)
 
 bool job_concerns(const struct job *job, struct bytes name)
 {
-	return bytes_starts(name, job->from) && (name.n == job->from.n || name.p[job->from.n] == '.');
+	return names_is_in_tree(name, job->from);
 }
 
 struct bytes job_root_of(struct bytes name)

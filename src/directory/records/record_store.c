@@ -11,6 +11,7 @@
 #include "kv_copy.h"
 #include "kv_verify.h"
 #include "log.h"
+#include "names.h"
 #include "record_codec.h"
 #include "record_tables.h"
 #include "server_index.h"
@@ -158,8 +159,14 @@ bool record_cursor_get_in_tree(struct record_cursor *c, struct bytes root, struc
 {
 	if (c->has && c->key.n > root.n && bytes_starts(c->key, root) && c->key.p[root.n] < '.')
 		record_cursor_seek(c, root, '.');
-	return c->has && bytes_starts(c->key, root) && (c->key.n == root.n || c->key.p[root.n] == '.') &&
-	       record_cursor_get(c, name_r, record_r);
+	/* The names of a domain such as user.fred.org sort among the folders of user.fred. */
+	for (; c->has && bytes_starts(c->key, root); record_cursor_next(c)) {
+		if (names_is_in_tree(c->key, root))
+			return record_cursor_get(c, name_r, record_r);
+		if (c->key.p[root.n] != '.')
+			break;
+	}
+	return false;
 }
 
 bool record_cursor_close(struct record_cursor *c)

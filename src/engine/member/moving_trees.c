@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "location.h"
+#include "names.h"
 
 struct moving_tree {
 	uint64_t round;            /* that has told of it last */
@@ -73,11 +74,6 @@ void moving_trees_all_told(struct moving_trees *t)
 	t->round++;
 }
 
-static bool is_at_or_below(struct bytes name, struct bytes root)
-{
-	return bytes_starts(name, root) && (name.n == root.n || name.p[root.n] == '.');
-}
-
 static bool has_root_of(const struct map *trees, struct bytes name)
 {
 	struct map_iter it = { 0 };
@@ -85,7 +81,7 @@ static bool has_root_of(const struct map *trees, struct bytes name)
 	void *value;
 
 	while (map_next(trees, &it, &root, &value)) {
-		if (is_at_or_below(name, root))
+		if (names_is_in_tree(name, root))
 			return true;
 	}
 	return false;
@@ -105,7 +101,7 @@ bool moving_trees_withhold(const struct moving_trees *t, struct bytes name)
 	for (struct map_iter it = { 0 }; map_next(&t->all, &it, &root, &value);) {
 		const struct moving_tree *tree = value;
 
-		if (is_at_or_below(name, root) && tree->is_source && !(tree->is_target && tree->is_over))
+		if (names_is_in_tree(name, root) && tree->is_source && !(tree->is_target && tree->is_over))
 			return true;
 	}
 	return false;

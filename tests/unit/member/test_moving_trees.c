@@ -41,6 +41,7 @@ static void test_what_has_moved_is_left_alone_until_both_have_done_their_part(vo
 	assert_true(moving_trees_withhold(&t, BYTES_LIT("user.a.x")) &&
 	            !moving_trees_withhold(&t, BYTES_LIT("user.b.x")));
 	assert_false(moving_trees_have(&t, BYTES_LIT("user.ab")) || moving_trees_have(&t, BYTES_LIT("user.c")));
+	assert_false(moving_trees_concern(&t, BYTES_LIT("user.a.org!user.d")));
 	assert_false(tell(&t, move("user.a", "one", "two", true, "")));
 	assert_true(tell(&t, move("user.b", "two", "one", true, "")));
 	assert_int_equal(t.all.n, 0);

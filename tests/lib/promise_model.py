@@ -64,6 +64,7 @@ class Model:
     aliases: dict = dataclasses.field(default_factory=dict)  # the number of the account that each reaches
     groups: dict = dataclasses.field(default_factory=dict)  # the numbers of the members of each
     domains: list = dataclasses.field(default_factory=list)
+    names_in_file: tuple = ()  # these users can log in before they have an account
 
     def recipient(self, name):
         return self.accounts.get(name) or next((a for a in self.accounts.values() if a.number == self.aliases.get(name)), None)
@@ -104,7 +105,7 @@ class Login:
 
     def expected(self, model):
         account = model.usable(self.name)
-        if self.protocol == "dav" and not has_libical():
+        if (self.protocol == "dav" and not has_libical()) or (not account and self.name in model.names_in_file):
             return None
         return bool(account) and self.password in (account.password, account.app_password)
 

@@ -13,7 +13,7 @@ import threading
 import time
 
 import schedule
-from promise_clients import Temporary, Web, imap, literal, managesieve
+from promise_clients import Temporary, Unexpected, Web, imap, literal, managesieve
 from promise_cluster import HEALING, PromiseCluster, is_disturbed, pauses, until_empty
 from promise_model import NOTE, Account, Delivery, Login, Mail, Model, address_of
 from roost import PASSWORD, SEED, scram_line
@@ -112,7 +112,10 @@ class Story:
                 # A delivery under the wrong model would confuse the ledger.
                 questions = [q for q in changed + sample if q.expected(model) is not None and (len(models) == 1 or not isinstance(q, Delivery))]
                 questions = self.one_of_each_kind(questions, model) + [Mail(name) for name in model.accounts if model.usable(name)]
-                wrong = self.wrong_answers(model, [(q, self.rng.choice(self.cluster.frontends)) for q in questions], may_be_temporary=False)
+                try:
+                    wrong = self.wrong_answers(model, [(q, self.rng.choice(self.cluster.frontends)) for q in questions], may_be_temporary=False)
+                except Unexpected as refusal:
+                    wrong = [str(refusal)]
                 assert len(models) > 1 or all("Temporary" in line for line in wrong), "\n".join(["a promise is broken after the faults", *wrong])
                 if not wrong:
                     self.model, self.unacknowledged = model, None
@@ -188,7 +191,10 @@ class Story:
         yield
         daemon.start().wait_until_ready()
         self.report(f"{daemon.name} is ready")
-        self.ask(self.differences(before, self.model) + [q for q in self.questions if q.expected(self.model) not in (None, False)])
+        missed = self.differences(before, self.model)
+        if daemon.role == "frontend" and is_disturbed() and not daemon.page().get("directory"):
+            missed = [q for q in missed if not q.expected(before)]  # without the directory, it admits the users that it knew
+        self.ask(missed + [q for q in self.questions if q.expected(self.model) not in (None, False)])
 
     @contextlib.contextmanager
     def directory_lost(self):

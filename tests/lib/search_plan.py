@@ -9,6 +9,8 @@ from scheduled_run import Run
 # where an idle cluster costs more than the rest of the run.
 STALLS_MS = {100: 8, 300: 12, 1500: 12, 3000: 12, 7000: 8, 12_000: 5, 35_000: 3, 70_000: 1.5, 130_000: 1, 400_000: 0.5}
 SLOW_MS = (20, 60, 60, 150, 150, 400)
+SLOW_DISK_MS = (60, 150, 400, 1500, 5000, 5000)
+HARMLESS_SLOW_MS, HARMLESS_STALL_MS = 60, 100
 ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time limits of its own
 NETWORK_DELAYS_MS = (2, 20, 100)
 RARE_PERCENT = (5, 50, 90)  # at 100, megabytes of mail would be read in pieces of a few bytes
@@ -24,6 +26,9 @@ FEW_STEPS = 20
 CRASH_POINT_FILE = "test_crash_points.py"
 POINT_STEP = 16
 CRASH_POINT_PERIOD = 22  # one of so many runs is theirs
+# The tests of this file check nothing after a fault that an operator could notice.
+HARMLESS_FAULTS_FILE = "test_false_alarms.py"
+HARMLESS_SLOW_SHARE = 0.25  # of the kinds of threads
 
 
 def process_kind(name):
@@ -111,24 +116,39 @@ class Plan:
         return self.rng.randrange(1, 1_000_000)
 
     def delays(self, test):
-        """The delays of a complete run: chaos, some kinds of threads, or a slow disk, which holds up all writing threads of one role."""
+        """The delays of a complete run: chaos, some kinds of threads, or slow disks, which hold up all writing threads of their roles."""
         labels = self.targets(test, "steps", thread_kind)
         writers = sorted({thread_kind(label) for label in self.surveys[test].section("changes")})
-        roles = self.in_turn(sorted({kind.split("/")[0] for kind in writers}))
-        for way in self.in_turn(["chaos", "kinds", "kinds", "kinds", "disk", "disk"]):
+        roles = self.in_turn(sorted({kind.split("/")[0] for kind in writers if not kind.startswith("command:")}))
+        disk_delays = self.in_turn(SLOW_DISK_MS)
+        for way in self.in_turn(["chaos", "kinds", "kinds", "kinds", "disk", "disk", "disk"]):
             ms = self.rng.choice(SLOW_MS)
             if way == "chaos":
                 yield [f"chaos,{ms}"]
             elif way == "disk" and (role := next(roles, None)):
+                ms = next(disk_delays)
                 yield [f"slow,{kind},{ms}" for kind in writers if kind.startswith(f"{role}/")]
             else:
                 chosen = itertools.islice(labels, self.rng.choice(SLOW_AT_ONCE))
                 yield list(dict.fromkeys(f"slow,{self.rng.choice([pool_of(label), thread_kind(label)])},{ms}" for label, _ in chosen))
 
+    def harmless_faults(self, test):
+        """Each kind of thread is slow equally often, however little it does. One run in three has short stalls instead."""
+        steps = self.surveys[test].section("steps")
+        kinds = sorted({thread_kind(label) for label in steps})
+        slow_kinds, targets = self.in_turn(kinds), self.targets(test, "steps", thread_kind)
+        for has_stalls in self.in_turn([True, False, False]):
+            if has_stalls:
+                yield [f"stall,{label},{HARMLESS_STALL_MS},{n}" for label, n in itertools.islice(targets, STALLS_AT_ONCE[-1])]
+            else:
+                yield [f"slow,{kind},{HARMLESS_SLOW_MS}" for kind in dict.fromkeys(itertools.islice(slow_kinds, round(len(kinds) * HARMLESS_SLOW_SHARE)))]
+
     def runs_of(self, test):
         """The strategies take turns, in these proportions. The first has only delays. Many races need two causes, so half of the other runs have them too."""
         if not self.surveys[test].section("steps"):  # it has no window
             yield from (Run((test,), self.new_seed(), (fault,)) for fault in self.ordinary_delays())
+        if HARMLESS_FAULTS_FILE in test:
+            yield from (Run((test,), self.new_seed(), tuple(faults)) for faults in self.harmless_faults(test))
         delays, shares = self.delays(test), [(iter(()), 7), (self.stalls(test), 8), (self.network_faults(test), 3), (self.disk_faults(test), 2)]
         for strategy in self.in_turn([strategy for strategy, share in shares for _ in range(share)]):
             chosen = next(strategy, [])

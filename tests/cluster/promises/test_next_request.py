@@ -50,7 +50,9 @@ def test_users_whose_passwords_are_in_a_file():
     cluster, names = PromiseCluster(ONE_SERVER), ("ann", "bob", "cy")
     with open(cluster.mupdate.values["users_file"], "a") as f:
         f.writelines(scram_line(name, PASSWORD) for name in names)
-    with cluster, (s := Story(cluster)).faults():
+    s = Story(cluster)
+    s.model.names_in_file = names
+    with cluster, s.faults():
         for name in names:
             s.create_inbox(name, "backenda")
 

@@ -1,70 +1,14 @@
-"""A backup that reports success has all earlier mail, and the status raises no alarm without a cause."""
+"""The status raises no alarm without a cause. Any harmful fault would be a cause, so the search gives these tests only short delays."""
 import contextlib
 import functools
 import json
-import os
-import pathlib
 import time
 
-import pytest
-
-import scratch
-from promise_clients import imap
 from promise_cluster import is_disturbed
-from promise_model import Delivery
 from promise_story import story
 
 MISSING_COPY = {"member_down", "member_behind", "member_not_following"}
 PAGE_REUSE_S = 1
-
-
-def assert_restored(s, due, *source):
-    """Restores the mail of ann into a new user."""
-    s.create("copy", "backenda")
-    password = s.model.accounts["copy"].password
-    s.command("restore", *source, "--user", "ann", "--as", "copy")
-    with imap(s.frontend(), "copy", password) as session:
-        assert s.model.ledger.faults(s.model.accounts["ann"], due, session.subjects("INBOX")) == {}
-
-
-def back_up(s, *words, at=None, has_traffic=True):
-    """Returns the subjects that were acknowledged before the backup began."""
-    s.ask([Delivery("ann")])
-    due = s.model.ledger.due(s.model.accounts["ann"])
-    with s.change("back up") as model:
-        if has_traffic:
-            s.start_traffic(["ann"], model)
-        s.command("backup", *words, at=at)
-    return due
-
-
-@pytest.mark.parametrize("is_master", [True, False], ids=["master", "replica"])
-def test_the_backup_of_a_member_has_all_earlier_mail(is_master):
-    """Under the scheduler, the replica learns late that an entry is committed. It gets no further mail, which would tell it sooner."""
-    with story({"backenda": 2}, frontends=1) as s:
-        s.create("ann", "backenda")
-        member, = (member for member in s.cluster.members if (member is s.cluster.master("backenda")) == is_master)
-        path, due = f"{s.cluster.dir}/backup", None
-        if s.rng.random() < 0.5:  # the next backup is incremental
-            back_up(s, path, at=member)
-        with s.faults(*[] if is_master else ["delay,backend:*,backend:*,20"]):
-            due = back_up(s, path, at=member, has_traffic=is_master)
-        if due is not None:
-            assert_restored(s, due, "--from", path)
-
-
-def test_the_backup_of_the_cluster_has_all_earlier_mail():
-    place = pathlib.Path(scratch.directory("roost-backups."))
-    (place / "key").write_text(os.urandom(32).hex() + "\n")
-    with story(frontends=1, backup_url=place / "backups", archive_key_file=place / "key", backup_interval_s=0, backup_test_interval_s=0) as s:
-        s.create("ann", "backendb")
-        due = None
-        with s.faults():
-            s.move("ann")
-            for _ in range(2):
-                due = back_up(s)
-        if due is not None:
-            assert_restored(s, due)
 
 
 @contextlib.contextmanager

@@ -147,6 +147,7 @@ class Story:
         before, after = self.model, copy.deepcopy(self.model)
         self.report(title)
         self.unacknowledged = after
+        schedule.begin_operation()
         with contextlib.ExitStack() as self.background:
             yield after
             self.model, self.unacknowledged = after, None
@@ -189,6 +190,7 @@ class Story:
         self.report(f"{daemon.name} gets {signo.name}")
         daemon.end(signo)
         yield
+        schedule.begin_operation()
         daemon.start().wait_until_ready()
         self.report(f"{daemon.name} is ready")
         missed = self.differences(before, self.model)

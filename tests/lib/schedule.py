@@ -42,6 +42,11 @@ def limit_delays_outside_windows(ms):
     request(f"limit {ms}")
 
 
+def begin_operation():
+    """The search lets disks hang from this moment, when the work that the previous operation left behind is still in progress."""
+    request("operation")
+
+
 def fired():
     """One line for each fault that has happened in this run, or that acts during all of it. Each line begins with the fault."""
     if not IS_ACTIVE or not os.path.exists(FIRED_FILE):
@@ -52,7 +57,7 @@ def fired():
 
 @contextlib.contextmanager
 def faults(*more):
-    """A window in which stalls, crashes, failing calls and cuts may happen: those of the command line, and MORE. Stalls and cuts end with
+    """A window in which stalls, hangs, crashes, failing calls and cuts may happen: those of the command line, and MORE. They end with
     the window. The result's `fired` then lists the faults that have happened in it."""
     window, before = types.SimpleNamespace(fired=[]), len(fired())
     request(" ".join(["open", *more]))

@@ -9,7 +9,8 @@ from scheduled_run import Run
 # where an idle cluster costs more than the rest of the run.
 STALLS_MS = {100: 8, 300: 12, 1500: 12, 3000: 12, 7000: 8, 12_000: 5, 35_000: 3, 70_000: 1.5, 130_000: 1, 400_000: 0.5}
 SLOW_MS = (20, 60, 60, 150, 150, 400)
-SLOW_DISK_MS = (60, 150, 400, 1500, 5000, 5000)
+HANGS_MS = (1500, 3000, 3000, 3000, 7000, 7000, 12_000, 35_000)
+HANGING_SHARE, MAX_HANGS = 0.7, 30  # of the operations of a run
 HARMLESS_SLOW_MS, HARMLESS_STALL_MS = 60, 100
 ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time limits of its own
 NETWORK_DELAYS_MS = (2, 20, 100)
@@ -91,6 +92,21 @@ class Plan:
         while chosen := list(itertools.islice(targets, self.rng.choice(STALLS_AT_ONCE))):
             yield [stall(number, *target) for number, target in enumerate(chosen)]
 
+    def hangs(self, test):
+        """A disk hangs just as an operation begins: for all threads of a daemon that write files, or for one of them."""
+        survey, writers = self.surveys[test], {}
+        for label in sorted(survey.section("changes")):
+            process, thread = pool_of(label).split("/", 1)
+            if not process.startswith("command:") and not RECORDING_THREADS.search(label):
+                writers.setdefault(process, {})[thread] = None
+        processes, operations = self.in_turn(list(writers)), range(1, min(survey.report.get("operations", 0), MAX_HANGS) + 1)
+        for ms in self.in_turn(HANGS_MS if writers and operations else ()):
+            chosen = []
+            for n, process in zip(sorted(self.rng.sample(operations, round(len(operations) * HANGING_SHARE))), processes):
+                threads = self.rng.choice(["|".join(writers[process]), self.rng.choice(list(writers[process]))])
+                chosen.append(f"hang,{process}/@({threads}),{ms},{n}")
+            yield chosen
+
     def disk_faults(self, test):
         for label, n in self.targets(test, "changes", thread_kind):
             yield [self.rng.choice([f"crash,{label},{n}", f"crash,{label},{n}", f"fail,{label},{n},EIO", f"fail,{label},{n},ENOSPC"])]
@@ -120,13 +136,11 @@ class Plan:
         labels = self.targets(test, "steps", thread_kind)
         writers = sorted({thread_kind(label) for label in self.surveys[test].section("changes")})
         roles = self.in_turn(sorted({kind.split("/")[0] for kind in writers if not kind.startswith("command:")}))
-        disk_delays = self.in_turn(SLOW_DISK_MS)
-        for way in self.in_turn(["chaos", "kinds", "kinds", "kinds", "disk", "disk", "disk"]):
+        for way in self.in_turn(["chaos", "kinds", "kinds", "kinds", "disk", "disk"]):
             ms = self.rng.choice(SLOW_MS)
             if way == "chaos":
                 yield [f"chaos,{ms}"]
             elif way == "disk" and (role := next(roles, None)):
-                ms = next(disk_delays)
                 yield [f"slow,{kind},{ms}" for kind in writers if kind.startswith(f"{role}/")]
             else:
                 chosen = itertools.islice(labels, self.rng.choice(SLOW_AT_ONCE))
@@ -149,7 +163,8 @@ class Plan:
             yield from (Run((test,), self.new_seed(), (fault,)) for fault in self.ordinary_delays())
         if HARMLESS_FAULTS_FILE in test:
             yield from (Run((test,), self.new_seed(), tuple(faults)) for faults in self.harmless_faults(test))
-        delays, shares = self.delays(test), [(iter(()), 7), (self.stalls(test), 8), (self.network_faults(test), 3), (self.disk_faults(test), 2)]
+        delays = self.delays(test)
+        shares = [(iter(()), 4), (self.hangs(test), 6), (self.stalls(test), 5), (self.network_faults(test), 3), (self.disk_faults(test), 2)]
         for strategy in self.in_turn([strategy for strategy, share in shares for _ in range(share)]):
             chosen = next(strategy, [])
             if not chosen or self.rng.random() < 0.5:

@@ -48,6 +48,8 @@ long control_request(const struct thread *t)
 	} else if (strcmp(verb, "close") == 0) {
 		faults_close_window();
 		network_heal();
+	} else if (strcmp(verb, "operation") == 0) {
+		faults_begin_operation();
 	} else if (rest != NULL && strcmp(verb, "limit") == 0) {
 		faults_limit_delays(strtoull(rest, NULL, 10) * MS);
 	} else if (rest != NULL && strcmp(verb, "reached") == 0) {

@@ -22,7 +22,7 @@
 #define CHAOS_ONE_IN 7
 #define MAX_CHAOS_PERIOD_NS (4 * SECOND)
 
-enum kind { SLOW, CHAOS, STALL, CRASH, FAIL, DELAY, CUT, RESET, RARE };
+enum kind { SLOW, CHAOS, STALL, HANG, CRASH, FAIL, DELAY, CUT, RESET, RARE };
 
 /* The letters are the fields after the name: a Glob of threads or processes, a Peer's glob, Milliseconds, a Number, an
  * Errno, and optionally a glob of points (Where). */
@@ -32,6 +32,7 @@ static const struct {
 	[SLOW] = { "slow", "GM", "the form is slow,THREADS,MS" },
 	[CHAOS] = { "chaos", "M", "the form is chaos,MS" },
 	[STALL] = { "stall", "GMN", "the form is stall,THREADS,MS,N" },
+	[HANG] = { "hang", "GMN", "the form is hang,THREADS,MS,N" },
 	[CRASH] = { "crash", "GNW", "the form is crash,THREADS,N[,CALL:PATH]" },
 	[FAIL] = { "fail", "GNEW", "the form is fail,THREADS,N,EIO|ENOSPC[,CALL:PATH]" },
 	[DELAY] = { "delay", "GPM", "the form is delay,PROCESSES,PROCESSES,MS" },
@@ -43,13 +44,13 @@ static const struct {
 struct fault {
 	enum kind kind;
 	char text[256];
-	char glob[96], peer[96], where[96];
+	char glob[160], peer[160], where[160];
 	uint64_t duration_ns, number;
 	int error;
 
 	bool belongs_to_window;
 	uint64_t opportunities;
-	uint64_t cut_until_ns;
+	uint64_t until_ns; /* of a cut or a hang */
 };
 
 static struct fault faults[MAX_FAULTS];
@@ -61,7 +62,7 @@ static uint64_t longest_outside_window_ns = NEVER;
 
 static bool matches(const char *glob, const char *name)
 {
-	return fnmatch(glob, name, 0) == 0;
+	return fnmatch(glob, name, FNM_EXTMATCH) == 0;
 }
 
 static bool parse_field(struct fault *f, char type, const char *text)
@@ -108,7 +109,7 @@ const char *faults_add(const char *text)
 	while (f.kind < COUNT_OF(kinds) && strcmp(kinds[f.kind].name, name) != 0)
 		f.kind++;
 	if (f.kind == COUNT_OF(kinds))
-		return "the kinds are slow, chaos, stall, crash, fail, delay, cut, reset and rare";
+		return "the kinds are slow, chaos, stall, hang, crash, fail, delay, cut, reset and rare";
 	for (type = kinds[f.kind].fields; *type != '\0' && rest != NULL; type++)
 		if (!parse_field(&f, *type, strsep(&rest, ",")))
 			return kinds[f.kind].usage;
@@ -135,7 +136,7 @@ void faults_close_window(void)
 	while (fault_count > 0 && faults[fault_count - 1].belongs_to_window)
 		fault_count--;
 	EACH_FAULT (f)
-		f->cut_until_ns = 0;
+		f->until_ns = 0;
 	EACH_THREAD (t)
 		t->stalled_until_ns = 0;
 	select_everywhere();
@@ -231,6 +232,24 @@ bool faults_stall(struct thread *t)
 	return false;
 }
 
+void faults_begin_operation(void)
+{
+	counter("operations")->value += is_window_open;
+	EACH_FAULT (f)
+		if (f->kind == HANG)
+			f->until_ns = happens(f, f->glob, "hangs") ? now() + f->duration_ns : 0;
+}
+
+uint64_t faults_hang_end_ns(const struct thread *t)
+{
+	uint64_t end = 0;
+
+	for (const struct fault *f = faults; t->faults != 0 && f < faults + fault_count; f++)
+		if (f->kind == HANG && selects(f, t))
+			end = later(end, f->until_ns);
+	return end;
+}
+
 int faults_at_disk(const struct thread *t, const char *point)
 {
 	counter("changes %s", t->label)->value++;
@@ -267,10 +286,10 @@ bool faults_at_send(const char *from, const char *to, uint64_t *due_ns)
 		if (f->kind != DELAY && happens(f, from, to)) {
 			if (f->kind == RESET)
 				return false;
-			f->cut_until_ns = now() + f->duration_ns;
+			f->until_ns = now() + f->duration_ns;
 		}
-		due = f->kind == DELAY ? now() + random_below(f->duration_ns) : f->cut_until_ns;
-		*due_ns = due > *due_ns ? due : *due_ns;
+		due = f->kind == DELAY ? now() + random_below(f->duration_ns) : f->until_ns;
+		*due_ns = later(*due_ns, due);
 	}
 	return true;
 }

@@ -32,6 +32,11 @@ uint64_t faults_delay_ns(const struct thread *t, bool is_wakeup);
 /* T is about to take a step. Returns true if a stall begins instead. */
 bool faults_stall(struct thread *t);
 
+/* The test begins its next operation, which ends the present hangs and starts the next ones. */
+void faults_begin_operation(void);
+/* Until when T hangs. This includes a thread that has started after its hang began. */
+uint64_t faults_hang_end_ns(const struct thread *t);
+
 /* T is about to change a file. Returns 0, FAULT_CRASH, or the errno with which the call fails. */
 int faults_at_disk(const struct thread *t, const char *point);
 

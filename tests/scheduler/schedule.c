@@ -105,7 +105,7 @@ static uint64_t ready_at(struct thread *t)
 		t->wait.has_been_delayed = true;
 		t->delayed_until_ns = now() + faults_delay_ns(t, true);
 	}
-	return t->delayed_until_ns > t->stalled_until_ns ? t->delayed_until_ns : t->stalled_until_ns;
+	return later(later(t->delayed_until_ns, t->stalled_until_ns), faults_hang_end_ns(t));
 }
 
 /* Returns NULL if no thread can continue before END_NS. */

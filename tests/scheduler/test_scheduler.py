@@ -132,6 +132,23 @@ def test_a_stall_happens_once_and_only_in_a_window(run):
     assert output(run(program, "--fault", "stall,*/main,90000,2")).split() == ["0", "0", "90", "0", "1"]
 
 
+def test_a_hang_lasts_from_its_operation_until_the_next_or_its_limit(run):
+    program = """
+        import ctypes
+        def work():
+            ctypes.CDLL(None).prctl(15, b"disk")  # PR_SET_NAME
+            os.sched_yield()
+        with schedule.faults():
+            for patience in 100, 100, 5, 100:
+                schedule.begin_operation()
+                began = time.monotonic()
+                (worker := threading.Thread(target=work)).start()
+                worker.join(patience)
+                print(round(time.monotonic() - began))
+    """
+    assert output(run(program, "--fault", "hang,*/@(log|disk),30000,2", "--fault", "hang,*/disk,90000,3")).split() == ["0", "30", "5", "0"]
+
+
 def test_a_slow_thread_is_often_late(run):
     program = "began = time.monotonic(); [time.sleep(0.001) for _ in range(100)]; print(time.monotonic() - began)"
     assert float(output(run(program, "--fault", "slow,*/other,400"))) < 0.2

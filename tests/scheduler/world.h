@@ -22,6 +22,11 @@ static inline uint64_t now(void)
 {
 	return shared->now_ns;
 }
+static inline uint64_t later(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
 static inline uint64_t earlier(uint64_t a, uint64_t b)
 {
 	return a < b ? a : b;

@@ -2,6 +2,7 @@
 import contextlib
 import functools
 import json
+import re
 import time
 
 from promise_cluster import is_disturbed
@@ -13,7 +14,7 @@ PAGE_REUSE_S = 1
 
 @contextlib.contextmanager
 def only_alarms(s, allowed, witnesses):
-    """During the block, `roost status` and the pages of the daemons WITNESSES report no other problems, unless there was a fault.
+    """During the block, `roost status`, the members' metrics and the pages of the daemons WITNESSES report no other problems, unless there was a fault.
 
     A daemon reuses its page for a while. So the pages of an earlier block must expire, and each is first read at a random moment."""
     def read_page(daemon, first_s):
@@ -21,12 +22,18 @@ def only_alarms(s, allowed, witnesses):
         code, body = daemon.get("/health.json")
         problems = json.loads(body)["problems"] if code == 200 else ()
         alarms.update({(daemon.name, p["kind"]): p["text"] for p in problems if p["severity"] != "notice"})
+
+    def scrape(daemon):
+        for line, kind in re.findall(r'(?m)^(roost_problem\{kind="(\w+)",severity="(?!notice).*)', daemon.get("/metrics")[1]):
+            alarms[f"metrics of {daemon.name}", kind] = line
     time.sleep(PAGE_REUSE_S)
     alarms, span_s = {}, s.rng.choice([0.03, 0.1, 0.3])
     with contextlib.ExitStack() as readers:
         readers.enter_context(s.in_background(lambda: alarms.update({("roost status", kind): text for kind, text in s.cluster.alarms().items()})))
         for daemon in witnesses:
             readers.enter_context(s.in_background(functools.partial(read_page, daemon, time.monotonic() + s.rng.uniform(0, span_s))))
+        for member in s.cluster.members:
+            readers.enter_context(s.in_background(functools.partial(scrape, member)))
         yield
     false_alarms = {key: text for key, text in alarms.items() if key[1] not in {"disk_low", *allowed}}
     assert is_disturbed() or not false_alarms, false_alarms

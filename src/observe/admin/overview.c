@@ -197,6 +197,8 @@ void overview_metrics(struct overview *o, struct buffer *to)
 	HEALTH_EACH (d, h.daemons, h.daemon_count)
 		asks_all = asks_all || d->life == HEALTH_DOWN;
 	(void)pthread_mutex_lock(&o->lock);
+	if (asks_all && clock_mono_ms() >= o->scraped_until_ms && !is_younger(o, FRESH_MS))
+		o->made_ms = 0; /* that round may show an earlier outage */
 	o->scraped_until_ms = asks_all && wake_thread(o) ? clock_mono_ms() + SCRAPED_MS : 0;
 	(void)pthread_mutex_unlock(&o->lock);
 	if (!asks_all || !overview_read(o, OVERVIEW_METRICS, to))

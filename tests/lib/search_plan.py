@@ -9,8 +9,9 @@ from scheduled_run import Run
 # where an idle cluster costs more than the rest of the run.
 STALLS_MS = {100: 8, 300: 12, 1500: 12, 3000: 12, 7000: 8, 12_000: 5, 35_000: 3, 70_000: 1.5, 130_000: 1, 400_000: 0.5}
 SLOW_MS = (20, 60, 60, 150, 150, 400)
-HANGS_MS = (1500, 3000, 3000, 3000, 7000, 7000, 12_000, 35_000)
-HANGING_SHARE, MAX_HANGS = 0.7, 30  # of the operations of a run
+# An operation that fails ends its story, so most hangs are shorter than the time limits of commands.
+HANGS_MS = (1500, 3000, 3000, 3000, 3000, 3000, 7000, 12_000)
+HANGS_AT_ONCE, MAX_OPERATIONS = (1, 2), 20
 HARMLESS_SLOW_MS, HARMLESS_STALL_MS = 60, 100
 ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time limits of its own
 NETWORK_DELAYS_MS = (2, 20, 100)
@@ -93,19 +94,15 @@ class Plan:
             yield [stall(number, *target) for number, target in enumerate(chosen)]
 
     def hangs(self, test):
-        """A disk hangs just as an operation begins: for all threads of a daemon that write files, or for one of them."""
-        survey, writers = self.surveys[test], {}
+        """A disk hangs just as an operation begins. Each operation meets each kind of writing thread in turn, in one daemon or in all of its role."""
+        survey, labels = self.surveys[test], {}
         for label in sorted(survey.section("changes")):
-            process, thread = pool_of(label).split("/", 1)
-            if not process.startswith("command:") and not RECORDING_THREADS.search(label):
-                writers.setdefault(process, {})[thread] = None
-        processes, operations = self.in_turn(list(writers)), range(1, min(survey.report.get("operations", 0), MAX_HANGS) + 1)
-        for ms in self.in_turn(HANGS_MS if writers and operations else ()):
-            chosen = []
-            for n, process in zip(sorted(self.rng.sample(operations, round(len(operations) * HANGING_SHARE))), processes):
-                threads = self.rng.choice(["|".join(writers[process]), self.rng.choice(list(writers[process]))])
-                chosen.append(f"hang,{process}/@({threads}),{ms},{n}")
-            yield chosen
+            if not label.startswith("command:") and not RECORDING_THREADS.search(label):
+                labels.setdefault(thread_kind(label), []).append(pool_of(label))
+        series = [self.in_turn(list(labels)) for _ in range(min(survey.report.get("operations", 0), MAX_OPERATIONS))]
+        for at_once in self.in_turn(HANGS_AT_ONCE if labels and series else ()):
+            yield [f"hang,{self.rng.choice([kind, self.rng.choice(labels[kind])])},{self.rng.choice(HANGS_MS)},{n}"
+                   for n, kinds in enumerate(series, 1) for kind in itertools.islice(kinds, at_once)]
 
     def disk_faults(self, test):
         for label, n in self.targets(test, "changes", thread_kind):
@@ -164,7 +161,7 @@ class Plan:
         if HARMLESS_FAULTS_FILE in test:
             yield from (Run((test,), self.new_seed(), tuple(faults)) for faults in self.harmless_faults(test))
         delays = self.delays(test)
-        shares = [(iter(()), 4), (self.hangs(test), 6), (self.stalls(test), 5), (self.network_faults(test), 3), (self.disk_faults(test), 2)]
+        shares = [(iter(()), 3), (self.hangs(test), 8), (self.stalls(test), 5), (self.network_faults(test), 2), (self.disk_faults(test), 2)]
         for strategy in self.in_turn([strategy for strategy, share in shares for _ in range(share)]):
             chosen = next(strategy, [])
             if not chosen or self.rng.random() < 0.5:

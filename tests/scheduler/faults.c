@@ -44,7 +44,7 @@ static const struct {
 struct fault {
 	enum kind kind;
 	char text[256];
-	char glob[160], peer[160], where[160];
+	char glob[96], peer[96], where[96];
 	uint64_t duration_ns, number;
 	int error;
 
@@ -62,7 +62,7 @@ static uint64_t longest_outside_window_ns = NEVER;
 
 static bool matches(const char *glob, const char *name)
 {
-	return fnmatch(glob, name, FNM_EXTMATCH) == 0;
+	return fnmatch(glob, name, 0) == 0;
 }
 
 static bool parse_field(struct fault *f, char type, const char *text)

@@ -146,7 +146,7 @@ def test_a_hang_lasts_from_its_operation_until_the_next_or_its_limit(run):
                 worker.join(patience)
                 print(round(time.monotonic() - began))
     """
-    assert output(run(program, "--fault", "hang,*/@(log|disk),30000,2", "--fault", "hang,*/disk,90000,3")).split() == ["0", "30", "5", "0"]
+    assert output(run(program, "--fault", "hang,*/disk,30000,2", "--fault", "hang,*/disk,90000,3")).split() == ["0", "30", "5", "0"]
 
 
 def test_a_slow_thread_is_often_late(run):

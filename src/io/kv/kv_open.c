@@ -314,7 +314,7 @@ static bool open_or_create_env(struct kv *kv, size_t map_size, const char *const
 	const bool is_new = fstat(kv->fd, &file) == 0 && file.st_size == 0;
 	const bool ok = open_env(kv, map_size, tables, false, why);
 
-	if (!ok && is_new && ftruncate(kv->fd, 0) == 0)
+	if (!ok && is_new && flock(kv->fd, LOCK_EX | LOCK_NB) == 0 && ftruncate(kv->fd, 0) == 0)
 		kv->is_unusable = false;
 	return ok;
 }
@@ -393,7 +393,7 @@ struct kv *kv_open_shared(const char *dir, size_t map_size, const char *const *t
 			return NULL;
 		kv->is_durable = kv->is_copy = true;
 		if (file_make_dirs(dir, 0700, why) && take_lock_room(kv, dir, why) && share_file(kv, why) &&
-		    open_env(kv, map_size, tables, false, why) && file_sync_dir(dir, why)) {
+		    open_or_create_env(kv, map_size, tables, why) && file_sync_dir(dir, why)) {
 			if (kv_keep_sum(kv, sum, why))
 				return kv;
 			kv->is_unusable = true;

@@ -7,9 +7,11 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "file.h"
@@ -270,6 +272,28 @@ static int remove_dir(void **state)
 	return rmdir(dir);
 }
 
+static void a_shared_file_that_was_cut_short_at_its_creation_is_no_damage(void **state)
+{
+	const struct kv_sum sum = { 1, BYTES_LIT("sum"), MAP_SIZE };
+	struct kv *kv = open_summed(); /* the limit must not hit the file of locks */
+	struct rlimit was, small;
+	char aside[sizeof(data) + 16];
+
+	(void)state;
+	kv_close(&kv);
+	assert_int_equal(unlink(data), 0);
+	assert_int_equal(getrlimit(RLIMIT_FSIZE, &was), 0);
+	small = (struct rlimit){ .rlim_cur = 4096, .rlim_max = was.rlim_max };
+	(void)signal(SIGXFSZ, SIG_IGN);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
+	kv = kv_open_shared(dir, MAP_SIZE, tables, 2, &sum, &why);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &was), 0);
+	assert_null(kv);
+	assert_int_equal(count_and_close(open_summed()), 0);
+	(void)snprintf(aside, sizeof(aside), "%s.damaged", data);
+	assert_int_not_equal(access(aside, F_OK), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -278,6 +302,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_sum_follows_all_changes, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_sum_includes_the_stamps, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(changes_of_an_earlier_release_are_no_damage, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(a_shared_file_that_was_cut_short_at_its_creation_is_no_damage, make_dir,
+		                                remove_dir),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

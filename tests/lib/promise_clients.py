@@ -1,5 +1,6 @@
 """Clients that distinguish a final answer from a temporary error, for tests/cluster/promises."""
 import contextlib
+import errno
 import http.client
 import json
 import re
@@ -33,6 +34,10 @@ def connection_errors():
     try:
         yield
     except (ConnectionError, EOFError, http.client.HTTPException) as error:
+        raise Temporary(repr(error)) from None
+    except OSError as error:
+        if error.errno != errno.ENOTCONN:  # some calls report a reset in this way
+            raise
         raise Temporary(repr(error)) from None
 
 
@@ -134,12 +139,7 @@ def deliver(daemon, address, text):
 def look_up(frontend, table, key):
     """The value in a socketmap, or None."""
     with connected(frontend.socketmap) as connection:
-        try:
-            reply = "".join(exchange(connection.s, netstring(f"{table} {key}")))
-        except OSError as error:
-            if isinstance(error, TimeoutError):
-                raise
-            raise Temporary(repr(error)) from None  # shutdown() fails with ENOTCONN after a reset
+        reply = "".join(exchange(connection.s, netstring(f"{table} {key}")))
     if not reply or reply.startswith(("TEMP", "TIMEOUT")):
         raise Temporary(reply)
     assert reply.startswith(("OK ", "NOTFOUND")), reply

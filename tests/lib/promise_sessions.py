@@ -8,7 +8,7 @@ import ssl
 import zlib
 
 import schedule
-from promise_clients import TEMPORARY_IMAP, Temporary, literal, text_of
+from promise_clients import TEMPORARY_IMAP, Temporary, connection_errors, literal, text_of
 from promise_cluster import PATIENCE
 from promise_model import address_of
 
@@ -48,8 +48,9 @@ class Wire:
     def receive(self):
         """The next bytes, which may be none. None means the end."""
         try:
-            data = self.socket.recv(1 << 16)
-        except ConnectionError:
+            with connection_errors():
+                data = self.socket.recv(1 << 16)
+        except Temporary:
             return None
         if not data:
             return None
@@ -107,10 +108,10 @@ class Pipeline:
         """PAUSE is called when a random part of the commands has been sent, and nothing has been read."""
         crashes = len(self.daemon.exits)
         try:
-            with contextlib.closing((wire := Wire(getattr(self.daemon, self.service))).socket):
+            with connection_errors(), contextlib.closing((wire := Wire(getattr(self.daemon, self.service))).socket):
                 self.prepare(wire)
                 received = self.exchange(wire, self.script(), pause)
-        except (Temporary, ConnectionError) as error:
+        except Temporary as error:
             assert self.story.may_fail(), f"{self}: {error!r}"
             return
         try:

@@ -24,6 +24,7 @@ SLOW_AT_ONCE = (2, 4, 6, 8)
 WRITING_TURNS, ORDINARY_TURNS, MINOR_TURNS = 12, 5, 1
 RECORDING_THREADS = re.compile(r"/(log|trace|clock|webhook|unnamed)")
 FEW_STEPS = 20
+START_STEPS = 7000  # as many cost about the same as starting pytest
 # The tests of this file crash a daemon at every POINT_STEP-th write, starting with the one that a run names.
 CRASH_POINT_FILE = "test_crash_points.py"
 POINT_STEP = 16
@@ -62,9 +63,13 @@ class Plan:
         while items:
             yield from self.rng.sample(items, len(items))
 
-    def choose_cheap(self):
+    def fair_turns(self):
         """Each test gets about the same time, so a cheap one gets more runs. Steps measure the cost, because they are the same on every machine."""
-        return self.rng.choices(list(self.surveys), [1 / survey.report["total_steps"] for survey in self.surveys.values()])[0]
+        costs = {test: START_STEPS + survey.report["total_steps"] for test, survey in self.surveys.items()}
+        due = {test: self.rng.uniform(0, cost) for test, cost in costs.items()}
+        while True:
+            yield (test := min(due, key=due.get))
+            due[test] += costs[test]
 
     def targets(self, test, section, kind_of):
         """Each kind in this section of the test's survey in turn: one of its names, and an opportunity of that name."""
@@ -171,9 +176,9 @@ class Plan:
             yield Run((test,), self.new_seed(), tuple(chosen))
 
     def runs(self):
-        series, crash_points = {test: self.runs_of(test) for test in self.surveys}, self.crash_point_runs()
+        series, turns, crash_points = {test: self.runs_of(test) for test in self.surveys}, self.fair_turns(), self.crash_point_runs()
         for number in itertools.count(1):
             if self.crash_point_tests and (number % CRASH_POINT_PERIOD == 0 or not series):
                 yield next(crash_points)
             else:
-                yield next(series[self.choose_cheap()])
+                yield next(series[next(turns)])

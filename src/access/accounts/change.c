@@ -9,6 +9,7 @@
 #include "arena.h"
 #include "clock.h"
 #include "event_history.h"
+#include "words.h"
 
 #define NUMBER_DIGITS 20
 
@@ -125,4 +126,11 @@ void change_each(struct registry_txn *t, uint64_t number, change_fn *fn, void *a
 	char name[NUMBER_DIGITS + 1];
 
 	registry_list(t, CHANGE_RECORDS, BYTES_NONE, name_of(number, name), visit_change, &(struct walk){ t, fn, arg });
+}
+
+bool change_job_waits_for(struct registry_txn *t, const struct change *c, const char *server)
+{
+	const json_t *job = registry_get(t, JOB_RECORDS, bytes_of(c->job));
+
+	return words_have(bytes_of(registry_text(job, "waits_for")), bytes_of(server));
 }

@@ -6,6 +6,7 @@
 #include "registry_txn.h"
 
 #define CHANGE_RECORDS "change/" /* by number, in 20 digits */
+#define JOB_RECORDS "job/"       /* by id, while it is open */
 #define BUSY_RECORDS "busy/"     /* by user name, while a job concerns it: { "job": id } */
 
 enum change_kind { CHANGE_RENAME, CHANGE_DELETE, CHANGE_MOVE };
@@ -33,5 +34,7 @@ typedef bool change_fn(void *arg, const struct change *c);
 void change_each(struct registry_txn *t, uint64_t number, change_fn *fn, void *arg);
 /* The number of the last change; 0 if there is none. */
 uint64_t change_last(struct registry_txn *t);
+/* Whether the job of C is open, and still waits for the part of SERVER. */
+bool change_job_waits_for(struct registry_txn *t, const struct change *c, const char *server);
 
 #endif

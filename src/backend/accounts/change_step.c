@@ -11,6 +11,8 @@
 
 /* A change is recorded before its job starts, and a target reports a move again that the directory has lost. */
 #define JOB_WAIT_MS 2000
+/* A job that is in the registry will start, but only when the directory has stored it. */
+#define LOGGED_JOB_WAIT_MS 600000
 
 static void carry_out_next(struct change_step *s);
 
@@ -116,6 +118,8 @@ static bool awaits_job(struct change_step *s)
 		s->jobless_number = v->change->number;
 		s->jobless_since_ms = now;
 	}
+	if (v->is_job_logged)
+		return now < s->jobless_since_ms + LOGGED_JOB_WAIT_MS;
 	return now < s->jobless_since_ms + JOB_WAIT_MS && now < s->news_ms + JOB_WAIT_MS;
 }
 

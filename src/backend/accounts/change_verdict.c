@@ -196,6 +196,7 @@ void change_verdict_run(struct change_verdict *v)
 	struct fault why;
 
 	v->is_ok = true;
+	v->is_job_logged = v->change->kind != CHANGE_MOVE && change_job_waits_for(j.t, v->change, v->backend->server);
 	for (size_t i = 0; v->is_ok && i < count; i++)
 		v->is_ok = (j.views[i] = store_view_open(v->backend->stores->stores[i], &why)) != NULL;
 	for (size_t i = 0; v->is_ok && i < count; i++) {

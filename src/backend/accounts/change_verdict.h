@@ -25,6 +25,7 @@ struct change_verdict {
 
 	bool is_ok;                          /* the stores and the registry could be read */
 	bool is_replay;                      /* a partition was restored to a state before the change */
+	bool is_job_logged;                  /* the registry has a job for this server's part */
 	uint32_t partitions[CHANGE_ACTIONS]; /* a bit for each partition with that action */
 };
 

@@ -292,8 +292,8 @@ void registry_set_state(enum registry_state state)
 
 	if (state == REGISTRY_LOADING || registry_is_current())
 		atomic_store(&registry.outdated_since_ms, clock_mono_ms());
-	/* A frontend must not count as ready in the meantime. */
-	if (state == REGISTRY_LOADING)
+	/* The copy must not count as current while the thread is busy or stalled. */
+	if (state != REGISTRY_CURRENT)
 		atomic_store(&registry.state, state);
 	j->number = state;
 	submit(j);

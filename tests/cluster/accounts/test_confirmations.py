@@ -192,7 +192,9 @@ def test_the_api_of_a_frontend_that_is_cut_off_warns_of_old_answers(m):
         front = m.add_frontend({"mupdate_port": relay.port}, web=True)
         api = Api(f"127.0.0.1:{front.api}", basic("admin", PASSWORD))
         assert warning() == ""
-        relay.move(None)
+        with threads.stopped(front.process.pid, "registry", anywhere=True):  # noticing the loss must not depend on this thread
+            relay.move(None)
+            wait_for(lambda: not status(front)["directory"] and not status(front)["registry"]["current"], "the frontend reports the loss")
         assert "may be out of date" in wait_for(warning, "the frontend has noticed")
         for path in unknown_paths:
             r = api.request("GET", path)

@@ -25,6 +25,8 @@ RESTART_ADVICE = "because it opens that copy only at its start"
 LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed", "certificate_expiring"}
 # Faults up to these durations only change the order of events.
 HARMLESS_MS = {"slow": 60, "chaos": 60, "delay": 20, "stall": 150, "hang": 150, "cut": 150}
+# These faults can keep the directory's news from a frontend.
+FRONTEND_CUT_OFF = r"mupdate|frontend[^/ ]*/(main|\*)|^(cut|delay|reset).*frontend|^(crash|fail),frontend|^chaos"
 
 
 def pauses():
@@ -43,11 +45,11 @@ def until_empty(find_obstacles, what, timeout=PATIENCE):
         time.sleep(pause)
 
 
-def is_disturbed():
-    """Whether the scheduler has injected a fault so far that users or operators may notice."""
+def is_disturbed(pattern=""):
+    """Whether the scheduler has injected a fault so far that users or operators may notice, and that matches PATTERN."""
     def is_harmless(kind, *fields):
         return kind == "rare" or (kind in HARMLESS_MS and int(next(field for field in fields if field.isdigit())) <= HARMLESS_MS[kind])
-    return not all(is_harmless(*line.split()[0].split(",")) for line in schedule.fired())
+    return not all(is_harmless(*line.split()[0].split(",")) for line in schedule.fired() if re.search(pattern, line))
 
 
 class Service(Daemon):

@@ -14,8 +14,8 @@ import time
 
 import schedule
 from promise_clients import Temporary, Unexpected, Web, imap, literal, managesieve
-from promise_cluster import HEALING, PromiseCluster, is_disturbed, pauses, until_empty
-from promise_model import NOTE, Account, Delivery, Login, Mail, Model, address_of
+from promise_cluster import FRONTEND_CUT_OFF, HEALING, PromiseCluster, is_disturbed, pauses, until_empty
+from promise_model import NOTE, Account, Delivery, Listed, Login, Mail, Model, address_of
 from roost import PASSWORD, SEED, scram_line
 
 # A story asks only for changes that are possible, so none of these causes can be true.
@@ -80,6 +80,8 @@ class Story:
                 if answer != q.expected(model) and not (may_be_temporary and isinstance(answer, Temporary))]
 
     def ask(self, questions, frontends=None):
+        if is_disturbed(FRONTEND_CUT_OFF):  # LIST works without the directory, so it may then show earlier folders
+            questions = [q for q in questions if not isinstance(q, Listed)]
         asked = [(q, frontend) for frontend in frontends or self.cluster.running_frontends() for q in self.one_of_each_kind(questions, self.model)]
         wrong = self.wrong_answers(self.model, self.rng.sample(asked, len(asked)), may_be_temporary=True)
         assert not wrong, "\n".join(["a promise is broken", *wrong, f"the status is: {(self.cluster.health() or {}).get('headline')}"])

@@ -39,6 +39,11 @@ class Result:
         """The counters of one kind, without that prefix."""
         return {name.removeprefix(kind + " "): value for name, value in self.report.items() if name.startswith(kind + " ")}
 
+    def has_met(self, fault):
+        """Whether FAULT has happened. One that acts from a fixed moment is announced even if it names no thread."""
+        is_announced = any(line.split()[0] == fault for line in self.section("fired"))
+        return is_announced and (not fault.startswith(("slow,", "hang,")) or fault in self.section("matched"))
+
 
 @dataclasses.dataclass(frozen=True)
 class Run:

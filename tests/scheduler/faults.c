@@ -150,9 +150,12 @@ bool faults_window_is_open(void)
 void faults_select(struct thread *t)
 {
 	t->faults = 0;
-	EACH_FAULT (f)
-		if (t->process->is_product && matches(f->glob, t->label))
-			t->faults |= UINT64_C(1) << (f - faults);
+	EACH_FAULT (f) {
+		if (!t->process->is_product || !matches(f->glob, t->label))
+			continue;
+		t->faults |= UINT64_C(1) << (f - faults);
+		counter("matched %s", f->text)->value = 1;
+	}
 }
 
 static bool selects(const struct fault *f, const struct thread *t)

@@ -23,5 +23,5 @@ def test_a_recorded_failure_stays_fixed(record):
         run = Run((str(ROOT / "tests/cluster" / test),), seed, faults, variables)
         result = run.execute()
         assert result.code == 0, f"{result.output}\nreplay: {run.replay_command()}"
-        fired.update(line.split()[0] for line in result.section("fired"))
+        fired.update(filter(result.has_met, faults))
     assert fired >= set(faults), "a fault no longer happens, so the record must name another place"

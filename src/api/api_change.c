@@ -380,6 +380,7 @@ static void carry_out(struct api_change *c)
 
 	set_outcome(c, result != NULL ? "succeeded" : "failed", result != NULL ? NULL : r->call.error.what);
 	registry_set_number(c->entry, "status", r->call.error_status);
+	registry_set_flag(c->entry, "unconfirmed", r->unconfirmed.kind != FAULT_NONE);
 	if (result != NULL) {
 		store_result(c, result);
 		store_warning(c);

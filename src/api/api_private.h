@@ -13,7 +13,7 @@
 /* The type of audit_describe(). */
 #define API_ENTRY_MEMBERS \
 	"id:string time:time caller:string|null address:string|null token:string|null operation:string " \
-	"summary:string input:any state:'running'|'succeeded'|'failed'|'interrupted' finished:time|null " \
+	"summary:string input:any state:'running'|'succeeded'|'failed'|'unconfirmed'|'interrupted' finished:time|null " \
 	"error:string|null"
 #define API_JOB_TYPE "{" API_ENTRY_MEMBERS " progress:{done:integer total:integer}|null output:[string] result:any}"
 

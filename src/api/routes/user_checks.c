@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api_names.h"
+#include "api_private.h"
 #include "cmd_user.h"
 #include "confirmation.h"
 #include "domain.h"
@@ -127,5 +128,8 @@ bool user_check_revocation_confirmed(struct api_call *call)
 
 	confirmation_begin(CONFIRM_REVOCATION);
 	registry_remote_wait_once(call->config);
-	return confirmation_end(&why) || api_fail_with(call, &why);
+	if (confirmation_end(&why))
+		return true;
+	api_request_of(call)->unconfirmed = why;
+	return api_fail_with(call, &why);
 }

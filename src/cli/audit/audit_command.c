@@ -104,7 +104,7 @@ static bool append_command_entry(void *entry, struct registry_txn *t, struct fau
 	return true;
 }
 
-void audit_command(const struct args *a, int status, const struct fault *why)
+void audit_command(const struct args *a, int status, bool is_unconfirmed, const struct fault *why)
 {
 	struct fault failure;
 	json_t *entry;
@@ -117,6 +117,7 @@ void audit_command(const struct args *a, int status, const struct fault *why)
 	                  status == 0 ? "succeeded" : "failed", "finished", (json_int_t)clock_wall_s());
 	if (status != 0)
 		(void)json_object_set_new(entry, "error", json_string(why->what));
+	registry_set_flag(entry, "unconfirmed", is_unconfirmed);
 	/* A command that has failed has probably reported the same problem. */
 	if (!registry_remote_note(a->config, append_command_entry, entry, &failure) && status == 0)
 		(void)fprintf(stderr, "warning: the command is not in the audit log: %s\n", failure.what);

@@ -88,8 +88,11 @@ json_t *audit_describe(const json_t *entry)
 {
 	static const char *const copied[] = { "id",        "caller",  "address", "token",
 		                              "operation", "summary", "input",   "error" };
+	/* The stored state is "failed", which earlier releases know. Clients that wait for a job expect it, too. */
+	const bool is_unconfirmed = registry_flag(entry, "unconfirmed") && !registry_flag(entry, "job");
 	json_t *shown = json_pack("{s:o s:o s:s}", "time", entry_time(entry, "time"), "finished",
-	                          entry_time(entry, "finished"), "state", audit_state(entry));
+	                          entry_time(entry, "finished"), "state",
+	                          is_unconfirmed ? "unconfirmed" : audit_state(entry));
 
 	for (size_t i = 0; i < sizeof(copied) / sizeof(copied[0]); i++) {
 		json_t *value = json_object_get(entry, copied[i]);

@@ -19,6 +19,7 @@
 /* The first word of the running command, for error messages. */
 static const char *running_name = "";
 static struct fault last_error, deferred_error;
+static bool is_change_unconfirmed;
 static struct command_embedding *embedding; /* NULL if the command was run from a shell */
 
 void command_progress(uint64_t done, uint64_t total)
@@ -170,6 +171,7 @@ static int end_confirmation(int status)
 	}
 	if (confirmation_end(&why))
 		return 0;
+	is_change_unconfirmed = true;
 	if (embedding != NULL)
 		embedding->is_unconfirmed = true;
 	return command_failed(&why);
@@ -186,6 +188,7 @@ static int run_configured(struct args *a)
 
 	a->out = &out;
 	deferred_error.kind = FAULT_NONE;
+	is_change_unconfirmed = false;
 	confirmation_begin(need);
 	status = a->command->run(a);
 	/* The output of an unconfirmed change can have a new password, which is shown only once. */
@@ -210,7 +213,7 @@ static int run_parsed(struct args *a)
 	if (!load_config(a, &why))
 		return start_error_status(a, command_failed(&why));
 	status = run_configured(a);
-	audit_command(a, status, &last_error);
+	audit_command(a, status, is_change_unconfirmed, &last_error);
 	return status;
 }
 

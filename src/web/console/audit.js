@@ -13,6 +13,7 @@ const OUTCOMES = {
 	running: ["notice", "Running"],
 	succeeded: ["ok", "Done"],
 	failed: ["critical", "Failed"],
+	unconfirmed: ["warning", "Unconfirmed"],
 	interrupted: ["warning", "Interrupted"],
 };
 // The inputs that name the subject of a change, the most specific first. A command that was run in a shell has only arguments.

@@ -15,7 +15,7 @@ import time
 import schedule
 from promise_clients import Temporary, Unexpected, Web, imap, literal, managesieve
 from promise_cluster import FRONTEND_CUT_OFF, HEALING, PromiseCluster, is_disturbed, pauses, until_empty
-from promise_model import NOTE, Account, Delivery, Listed, Login, Mail, Model, address_of
+from promise_model import NOTE, Account, Delivery, Listed, Login, Lookup, Mail, Model, address_of
 from roost import PASSWORD, SEED, scram_line
 
 # A story asks only for changes that are possible, so none of these causes can be true.
@@ -195,10 +195,11 @@ class Story:
         schedule.begin_operation()
         daemon.start().wait_until_ready()
         self.report(f"{daemon.name} is ready")
-        missed = self.differences(before, self.model)
+        questions = self.differences(before, self.model) + [q for q in self.questions if q.expected(self.model) not in (None, False)]
         if daemon.role == "frontend" and is_disturbed() and not daemon.page().get("directory"):
-            missed = [q for q in missed if not q.expected(before)]  # without the directory, it admits the users that it knew
-        self.ask(missed + [q for q in self.questions if q.expected(self.model) not in (None, False)])
+            # Without the directory, logins follow its old copy (docs/reference/limits.md). It must still not bounce mail.
+            questions = [q for q in questions if isinstance(q, (Delivery, Lookup)) and q.expected(self.model)]
+        self.ask(questions)
 
     @contextlib.contextmanager
     def directory_lost(self):

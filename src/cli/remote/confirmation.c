@@ -1,8 +1,9 @@
 /* confirmation.c - asks the directory for the state of each daemon, and judges those that have not confirmed.
  *
  * A backend causes only a warning, because it holds a frontend's request until it has the frontend's changes. A daemon
- * without a connection to the directory is probed: one that is stopped reads the changes before it serves again, but
- * one that is cut off serves from its old copy. If the probe gets no answer, either may be true. */
+ * without a connection to the directory is probed: one that is stopped reads the changes before it serves again, unless
+ * the directory is then down, but one that is cut off serves from its old copy. If the probe gets no answer, either may
+ * be true. */
 #include "confirmation.h"
 
 #include <pthread.h>
@@ -130,6 +131,9 @@ static void judge_by_probe(struct confirmation_verdict *v, const struct config *
 	const enum net_probe_result result = net_probe(address, DAEMON_PROBE_MS);
 
 	free(address);
+	if (result == NET_PROBE_REFUSED && is_critical)
+		add_clause(v, false, daemon,
+		           "is stopped, and accepts the old login if it starts without the mupdate server");
 	if (result == NET_PROBE_REFUSED)
 		return;
 	test_reached("confirmation.absent");

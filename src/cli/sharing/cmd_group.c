@@ -433,7 +433,7 @@ static int run_group_show(const struct args *a)
 const struct cli_command roost_group = {
 	.name = "group",
 	.summary = "Manage groups of users, for rights in folders",
-	.description = "A change takes effect at all connected daemons within a second. Groups from `groups_file`, the "
+	.description = "The command waits until all connected daemons have its change. Groups from `groups_file`, the "
 	               "system or LDAP count in addition, and are not shown here.",
 	.example = "roost group create staff fred vera",
 	.manual = "sharing.md",

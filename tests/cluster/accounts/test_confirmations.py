@@ -1,5 +1,6 @@
 """A command reports a change of the accounts as done only if no frontend can still act on the old records, and names the daemons that have
 not confirmed it. A missing answer is never reported as "no"."""
+import collections
 import concurrent.futures
 import contextlib
 import json
@@ -76,7 +77,7 @@ def test_a_silent_frontend_fails_every_kind_of_change(m):
         assert r.returncode == 0 and "warning" in r.stderr and "frontend stalled" in r.stderr
     assert not accepts(m.front, m) and "ann" in run(m, "alias", "show", "info@example.org").stdout
     r = run(m, "user", "disable", "ann")
-    assert (r.returncode, r.stderr) == (0, "") and "is disabled," in r.stdout
+    assert r.returncode == 0 and "frontend stalled is stopped" in r.stderr and "is disabled," in r.stdout
 
 
 def test_a_frontend_that_is_cut_off_fails_only_revocations(m):
@@ -109,6 +110,8 @@ def test_a_repeated_revocation_fails_until_it_is_confirmed(m):
         assert [revoke(), revoke()] == [(1, 503)] * 2
         cut_off.stop()
         assert revoke() == (0, 200)
+    states = collections.Counter((entry["operation"], entry["state"]) for entry in api.get("/audit")["items"])
+    assert [states[operation, state] for operation in ("roost user passwd", "updateUser") for state in ("unconfirmed", "succeeded")] == [2, 1, 2, 1], states
 
 
 def test_a_frontend_whose_address_was_taken_over_causes_no_failure(m):
@@ -133,8 +136,9 @@ def test_daemons_that_are_stopped_cause_no_failure(m):
     m.add_frontend().kill()
     m.first.stop()
     r = run(m, "user", "passwd", "ann", stdin="another password")
-    assert r.returncode == 0 and "warning" not in r.stderr
+    assert r.returncode == 0 and "frontend frontend2 is stopped, and accepts the old login if" in r.stderr and "backend" not in r.stderr
     assert not accepts(m.front, m)
+    assert run(m, "alias", "add", "info@example.org", "ann").stderr == ""
 
 
 def test_a_frozen_frontend_is_named(m):

@@ -185,6 +185,7 @@ class Web(jmap.Client):
         return [arguments for _, arguments, _ in responses]
 
     def api(self, method, path, body=None):
-        """The status and the JSON of the response."""
+        """The status and the JSON of the response. Its warning is kept in self.warning."""
         response = self.http(method, "/api/v1" + path, body and json.dumps(body), body and {"Content-Type": "application/json"})
+        self.warning = response.fields.get("roost-warning", "")
         return response.status, json.loads(response.body or "{}")

@@ -23,6 +23,7 @@ FALSE_CAUSES = re.compile(r"too old|earlier release|no such|does not exist|alrea
                           r"|permission denied|not allowed|wrong password|authentication failed", re.I)
 EAGER_DELIVERIES = 4  # that follow each other without a pause when a change begins
 SAMPLED_QUESTIONS = 6  # about things that the last change has not touched
+ADDRESS_QUESTIONS = (Delivery, Lookup)
 STATUS_DELAY_S = 30  # after which the status must know of a frontend that is behind
 
 
@@ -51,6 +52,7 @@ class Story:
         self.background = None  # what runs beside the present change
         self.is_in_window = False  # changes before it only prepare the cluster
         self.has_outage = False  # the story itself has stopped a daemon
+        self.outdated = set()  # the names of frontends whose logins follow an old copy, as docs/reference/limits.md allows
 
     def report(self, text):
         print(f"{time.monotonic():.3f} {text}")
@@ -79,10 +81,12 @@ class Story:
         return [f"{frontend.name} answers {q} with {answer!r} instead of {q.expected(model)!r}" for (q, frontend), answer in self.answers(model, asked)
                 if answer != q.expected(model) and not (may_be_temporary and isinstance(answer, Temporary))]
 
-    def ask(self, questions, frontends=None):
+    def ask(self, questions):
         if is_disturbed(FRONTEND_CUT_OFF):  # LIST works without the directory, so it may then show earlier folders
             questions = [q for q in questions if not isinstance(q, Listed)]
-        asked = [(q, frontend) for frontend in frontends or self.cluster.running_frontends() for q in self.one_of_each_kind(questions, self.model)]
+        deliverable = [q for q in questions if isinstance(q, ADDRESS_QUESTIONS) and q.expected(self.model)]  # no frontend may bounce them
+        asked = [(q, frontend) for frontend in self.cluster.running_frontends()
+                 for q in self.one_of_each_kind(deliverable if frontend.name in self.outdated else questions, self.model)]
         wrong = self.wrong_answers(self.model, self.rng.sample(asked, len(asked)), may_be_temporary=True)
         assert not wrong, "\n".join(["a promise is broken", *wrong, f"the status is: {(self.cluster.health() or {}).get('headline')}"])
 
@@ -141,6 +145,7 @@ class Story:
                     self.check_status_knows(self.differences(self.model, self.unacknowledged))
         self.is_in_window = False
         self.cluster.heal()
+        self.outdated.clear()
         self.check_outcome()
 
     @contextlib.contextmanager
@@ -155,7 +160,9 @@ class Story:
             self.model, self.unacknowledged = after, None
             self.last_questions = self.differences(before, after) + [q for q in more_questions if q.expected(after) is not None]
             if self.is_in_window and not self.is_brief:
-                self.ask(self.last_questions)
+                # A server that is away renames or deletes its mailboxes later, and their addresses are accepted until then.
+                postponed = before.accounts.keys() - after.accounts.keys() if is_disturbed("backend|^chaos") else ()
+                self.ask([q for q in self.last_questions if not (isinstance(q, ADDRESS_QUESTIONS) and q.name in postponed)])
 
     @contextlib.contextmanager
     def in_background(self, action):
@@ -195,11 +202,9 @@ class Story:
         schedule.begin_operation()
         daemon.start().wait_until_ready()
         self.report(f"{daemon.name} is ready")
-        questions = self.differences(before, self.model) + [q for q in self.questions if q.expected(self.model) not in (None, False)]
         if daemon.role == "frontend" and is_disturbed() and not daemon.page().get("directory"):
-            # Without the directory, logins follow its old copy (docs/reference/limits.md). It must still not bounce mail.
-            questions = [q for q in questions if isinstance(q, (Delivery, Lookup)) and q.expected(self.model)]
-        self.ask(questions)
+            self.outdated.add(daemon.name)
+        self.ask(self.differences(before, self.model) + [q for q in self.questions if q.expected(self.model) not in (None, False)])
 
     @contextlib.contextmanager
     def directory_lost(self):
@@ -221,6 +226,12 @@ class Story:
 
     # The ways to make a change. Each raises Temporary unless the change is acknowledged.
 
+    def note_warning(self, text):
+        """A change is not acknowledged for a running frontend that its warning names."""
+        named = re.findall(r"frontend (\w+) (?!is stopped)", text)
+        assert not named or self.may_fail(), f"nothing has disturbed the cluster, but: {text}"
+        self.outdated.update(named)
+
     def command(self, *words, text="", at=None):
         done = self.cluster.run(*words, text=text, at=at)
         said = f"roost {' '.join(words)}: exit status {done.returncode}: {done.stdout.strip()} {done.stderr.strip()}"
@@ -228,6 +239,7 @@ class Story:
         if done.returncode != 0:
             raise Temporary(said)
         self.report(said[:400])
+        self.note_warning(done.stderr)
         return done.stdout
 
     def frontend(self):
@@ -240,7 +252,8 @@ class Story:
             return result.get("state") == "running"
         with Web((frontend := self.frontend()).api, "admin", PASSWORD) as client:
             status, result = client.api(method, path, body)
-            self.report(f"{method} {path} at {frontend.name}: {status}")
+            self.report(f"{method} {path} at {frontend.name}: {status} {client.warning}")
+            self.note_warning(client.warning)
             if status == 202:
                 until_empty(is_running, "the job ends")
         assert status < 300 or status == 409, f"{method} {path}: {status} {result}"

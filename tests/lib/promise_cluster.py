@@ -22,7 +22,8 @@ SERVICES = {"mupdate": ("mupdate", "admin"),
             "frontend": ("imap", "lmtp", "pop3", "sieve", "http", "api", "socketmap", "admin")}
 RESTART_ADVICE = "because it opens that copy only at its start"
 # These warnings outlast their cause, or wait for an operator. A test machine may be short of space, and a test's certificate is short-lived.
-LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed", "certificate_expiring"}
+LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed", "backup_files_failed",
+                    "certificate_expiring"}
 # Faults up to these durations only change the order of events.
 HARMLESS_MS = {"slow": 60, "chaos": 60, "delay": 20, "stall": 150, "hang": 150, "cut": 150}
 # These faults can keep the directory's news from a frontend.

@@ -26,6 +26,8 @@ LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "fil
                     "certificate_expiring"}
 # Faults up to these durations only change the order of events.
 HARMLESS_MS = {"slow": 60, "chaos": 60, "delay": 20, "stall": 150, "hang": 150, "cut": 150}
+# A member ends if its disk hangs, or has no room to cut its journal (docs/reference/limits.md).
+FATAL_DISK = r"\.hangs |driver\.truncate\.failed .*No space left"
 # These faults can keep the directory's news from a frontend.
 FRONTEND_CUT_OFF = r"mupdate|frontend[^/ ]*/(main|\*)|^(cut|delay|reset).*frontend|^(crash|fail),frontend|^chaos"
 
@@ -181,7 +183,7 @@ class PromiseCluster:
 
     def problems_of(self, daemon):
         """A fault may kill a daemon, or make it log an error. Only a disk that fails or hangs is a reason to give up, and no fault excuses another signal."""
-        has_disk_failed = any(line.startswith("fail,") for line in schedule.fired()) or (daemon.supervisor and ".hangs " in daemon.text())
+        has_disk_failed = any(line.startswith("fail,") for line in schedule.fired()) or (daemon.supervisor and re.search(FATAL_DISK, daemon.text()))
         excused = (-signal.SIGKILL, 1) if has_disk_failed else (-signal.SIGKILL,) if is_disturbed() else ()
         found = [f"{daemon.name} ended with {code}" for code in daemon.exits if code not in excused]
         for line in daemon.text().splitlines() if daemon.supervisor else ():

@@ -15,7 +15,7 @@ import time
 import schedule
 from promise_clients import Temporary, Unexpected, Web, imap, literal, managesieve
 from promise_cluster import FRONTEND_CUT_OFF, HEALING, PromiseCluster, is_disturbed, pauses, until_empty
-from promise_model import NOTE, Account, Delivery, Listed, Login, Lookup, Mail, Model, address_of
+from promise_model import NOTE, Account, Delivery, Examine, Listed, Login, Lookup, Mail, Model, address_of
 from roost import PASSWORD, SEED, scram_line
 
 # A story asks only for changes that are possible, so none of these causes can be true.
@@ -84,6 +84,9 @@ class Story:
     def ask(self, questions):
         if is_disturbed(FRONTEND_CUT_OFF):  # LIST works without the directory, so it may then show earlier folders
             questions = [q for q in questions if not isinstance(q, Listed)]
+        if is_disturbed() and any("imap.directory.untold" in member.text() for member in self.cluster.members):
+            # Frontends learn of new rights only when the server reaches the directory again. The server itself enforces revoked ones.
+            questions = [q for q in questions if not (isinstance(q, Listed) or (isinstance(q, Examine) and q.expected(self.model)))]
         deliverable = [q for q in questions if isinstance(q, ADDRESS_QUESTIONS) and q.expected(self.model)]  # no frontend may bounce them
         asked = [(q, frontend) for frontend in self.cluster.running_frontends()
                  for q in self.one_of_each_kind(deliverable if frontend.name in self.outdated else questions, self.model)]
@@ -331,7 +334,7 @@ class Story:
             self.start_traffic([name], model)
             for attempts_left in reversed(range(attempts)):
                 try:
-                    if self.is_in_window and self.rng.random() < 0.35:
+                    if self.is_in_window and self.rng.random() < 0.5:
                         return self.transfer(name, account.server)
                     return self.administer(["user", "move", name, account.server], ("POST", f"/users/{name}/move", {"server": account.server}))
                 except Temporary as error:

@@ -10,8 +10,8 @@ from scheduled_run import Run
 STALLS_MS = {100: 8, 300: 12, 1500: 12, 3000: 12, 7000: 8, 12_000: 5, 35_000: 3, 70_000: 1.5, 130_000: 1, 400_000: 0.5}
 SLOW_MS = (20, 60, 60, 150, 150, 400)
 # An operation that fails ends its story, so most hangs are shorter than the time limits of commands.
-HANGS_MS = (1500, 3000, 3000, 3000, 3000, 3000, 7000, 12_000)
-HANGS_AT_ONCE, MAX_OPERATIONS = (1, 2), 20
+HANGS_MS = (1500, *8 * [3000], 7000, 12_000)
+HANGS_AT_ONCE, MAX_OPERATIONS = (2, 3), 15
 HARMLESS_SLOW_MS, HARMLESS_STALL_MS = 60, 100
 ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time limits of its own
 NETWORK_DELAYS_MS = (2, 20, 100)
@@ -99,15 +99,12 @@ class Plan:
             yield [stall(number, *target) for number, target in enumerate(chosen)]
 
     def hangs(self, test):
-        """A disk hangs just as an operation begins. Each operation meets each kind of writing thread in turn, in one daemon or in all of its role."""
-        survey, labels = self.surveys[test], {}
-        for label in sorted(survey.section("changes")):
-            if not label.startswith("command:") and not RECORDING_THREADS.search(label):
-                labels.setdefault(thread_kind(label), []).append(pool_of(label))
-        series = [self.in_turn(list(labels)) for _ in range(min(survey.report.get("operations", 0), MAX_OPERATIONS))]
+        """A disk hangs just as an operation begins. Each operation meets each writing thread of each daemon in turn."""
+        survey = self.surveys[test]
+        labels = sorted({pool_of(label) for label in survey.section("changes") if not label.startswith("command:") and not RECORDING_THREADS.search(label)})
+        series = [self.in_turn(labels) for _ in range(min(survey.report.get("operations", 0), MAX_OPERATIONS))]
         for at_once in self.in_turn(HANGS_AT_ONCE if labels and series else ()):
-            yield [f"hang,{self.rng.choice([kind, self.rng.choice(labels[kind])])},{self.rng.choice(HANGS_MS)},{n}"
-                   for n, kinds in enumerate(series, 1) for kind in itertools.islice(kinds, at_once)]
+            yield [f"hang,{label},{self.rng.choice(HANGS_MS)},{n}" for n, turns in enumerate(series, 1) for label in itertools.islice(turns, at_once)]
 
     def disk_faults(self, test):
         for label, n in self.targets(test, "changes", thread_kind):

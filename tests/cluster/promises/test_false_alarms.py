@@ -52,9 +52,9 @@ def test_a_hand_over_raises_no_alarm():
 def test_a_restart_is_reported_only_as_a_missing_daemon():
     with story({"backenda": 2}) as s:
         s.cluster.heal()
-        master = s.cluster.master("backenda")
+        members = sorted(s.cluster.members, key=lambda member: member is not s.cluster.master("backenda"))
         with s.faults():
-            for daemon in master, *(member for member in s.cluster.members if member is not master):
+            for daemon in 2 * members:  # each is the master when it stops
                 with only_alarms(s, MISSING_COPY, s.cluster.daemons):
                     s.restart(daemon)
                     s.command("wait", "in-sync", at=daemon)

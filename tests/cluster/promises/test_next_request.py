@@ -128,6 +128,6 @@ def test_the_directory_is_lost_during_a_move():
     with story({"backenda": 1, "backendb": 1}, frontends=1) as s:
         s.create("ann", "backenda")
         with s.faults():
-            with s.directory_lost():
-                s.move("ann", attempts=8)
-            s.move("ann", attempts=8)
+            for _ in range(3):
+                with s.directory_lost():
+                    s.move("ann", attempts=8)

@@ -131,7 +131,7 @@ class Plan:
         return self.rng.randrange(1, 1_000_000)
 
     def delays(self, test):
-        """The delays of a complete run: chaos, some kinds of threads, or slow disks, which hold up all writing threads of their roles."""
+        """The delays of a complete run: chaos, some kinds of threads, or a slow disk, which holds up all writing threads of one role."""
         labels = self.targets(test, "steps", thread_kind)
         writers = sorted({thread_kind(label) for label in self.surveys[test].section("changes")})
         roles = self.in_turn(sorted({kind.split("/")[0] for kind in writers if not kind.startswith("command:")}))

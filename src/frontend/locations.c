@@ -292,6 +292,7 @@ enum locations_result locations_find(struct locations *p, struct bytes name, str
 	struct bytes value, location, acl;
 	struct fault why;
 	uint64_t generation;
+	const bool had_awaited = locations_has_awaited(p); /* a report may end while the record is read */
 	struct kv_txn *t = locations_read_interim_at(p, name);
 	const bool is_current = t != NULL || locations_is_followed(p);
 	enum kv_result result;
@@ -312,7 +313,10 @@ enum locations_result locations_find(struct locations *p, struct bytes name, str
 	}
 	kv_end(&t);
 	if (result == KV_NOT_FOUND)
-		return is_current && !locations_has_awaited(p) ? LOCATIONS_NONE : LOCATIONS_UNKNOWN;
+		return is_current && !had_awaited && !locations_has_awaited(p) ? LOCATIONS_NONE : LOCATIONS_UNKNOWN;
+	/* A server that reports its mailboxes reserves each name before it activates it. */
+	if (result == KV_OK && !place_r->is_active && had_awaited)
+		return LOCATIONS_UNKNOWN;
 	return result == KV_OK ? LOCATIONS_FOUND : LOCATIONS_FAILED;
 }
 

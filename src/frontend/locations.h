@@ -84,8 +84,7 @@ struct place {
 };
 enum locations_result {
 	LOCATIONS_NONE, /* the directory does not have it */
-	/* It is not in the list, which may lack it: the directory is away, or a server has yet to tell it what it has.
-	 */
+	/* The list may lack it, or have only its reservation: the directory is away, or a server has yet to report. */
 	LOCATIONS_UNKNOWN,
 	LOCATIONS_FOUND,
 	LOCATIONS_FAILED, /* the list cannot be read now (logged): nobody knows */

@@ -286,6 +286,11 @@ def test_a_missing_mailbox_is_unknown_while_its_server_is_awaited(m):
     for words in ("mailbox", "find", "news"), ("quota", "show", "--folder", "news"):
         r = run(m, *words)
         assert r.returncode == 1 and "not known whether news exists" in r.stderr and "backenda" in r.stderr
+    with contextlib.closing(Mupdate(m, "admin")) as c, contextlib.closing(m.raw(m.front.imap).login("admin")) as admin:
+        wait_for(lambda: status(m.front)["directory"] and status(m.front)["awaited"], "the frontend follows the new directory")
+        c.ok("RESERVE", "news", "backenda!default")  # as the server's report does first
+        must(admin, 'LIST "" *')  # it waits for the directory's changes
+        assert admin.cmd("SELECT news")[1].startswith("NO [UNAVAILABLE]")
 
 
 def test_queued_mail_waits_for_a_folder_whose_server_is_awaited():

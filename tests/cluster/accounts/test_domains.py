@@ -274,6 +274,20 @@ def test_a_quota_binds_across_servers(m):
     wait_for(lambda: m.used("full.example") == 0, "a deleted user does not count")
 
 
+def test_a_domain_whose_name_begins_like_a_users_tree_is_not_part_of_it(m):
+    """The mailbox user.vera.example!user.will sorts between user.vera.Drafts and user.vera.work."""
+    m.run("domain", "create", "user.vera.example")
+    assert m.add("vera").cmd("CREATE work")[1].startswith("OK")
+    m.add("will@user.vera.example")
+    for words in ("move", "vera", "backendb"), ("rename", "vera", "verena"), ("delete", "verena"):
+        m.run("user", *words)
+        assert m.deliver("will@user.vera.example") == 250
+        assert m.json("user", "show", "will@user.vera.example")["server"] == "backenda"
+        if words[0] == "rename":
+            assert m.deliver("verena+work") == 250 and "work" in m.run("folder", "list", "--user", "verena").stdout
+    assert "MESSAGES 3" in connect(m, "will@user.vera.example").cmd("STATUS INBOX (MESSAGES)")[0][0]
+
+
 def test_a_quota_survives_failures(m):
     """This is the last test, because it loses a server."""
     for user, server in ("ann@hard.example", "backenda"), ("bob@hard.example", "backendb"):
@@ -296,17 +310,3 @@ def test_a_quota_survives_failures(m):
     wait_for(lambda: m.run("server", "forget", "backendb", "--yes", check=False).returncode == 0, "the server is forgotten", 60)
     assert m.used("hard.example") == 80
     wait_for(lambda: m.deliver("ann@hard.example") == 250, "its mail no longer counts")
-
-
-def test_a_domain_whose_name_begins_like_a_users_tree_is_not_part_of_it(m):
-    """The mailbox user.vera.example!user.will sorts between user.vera.Drafts and user.vera.work."""
-    m.run("domain", "create", "user.vera.example")
-    assert m.add("vera").cmd("CREATE work")[1].startswith("OK")
-    m.add("will@user.vera.example")
-    for words in ("move", "vera", "backendb"), ("rename", "vera", "verena"), ("delete", "verena"):
-        m.run("user", *words)
-        assert m.deliver("will@user.vera.example") == 250
-        assert m.json("user", "show", "will@user.vera.example")["server"] == "backenda"
-        if words[0] == "rename":
-            assert m.deliver("verena+work") == 250 and "work" in m.run("folder", "list", "--user", "verena").stdout
-    assert "MESSAGES 3" in connect(m, "will@user.vera.example").cmd("STATUS INBOX (MESSAGES)")[0][0]

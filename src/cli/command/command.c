@@ -172,8 +172,6 @@ static int end_confirmation(int status)
 	if (confirmation_end(&why))
 		return 0;
 	is_change_unconfirmed = true;
-	if (embedding != NULL)
-		embedding->is_unconfirmed = true;
 	return command_failed(&why);
 }
 
@@ -188,7 +186,6 @@ static int run_configured(struct args *a)
 
 	a->out = &out;
 	deferred_error.kind = FAULT_NONE;
-	is_change_unconfirmed = false;
 	confirmation_begin(need);
 	status = a->command->run(a);
 	/* The output of an unconfirmed change can have a new password, which is shown only once. */
@@ -235,6 +232,7 @@ int command_run_embedded(struct command_embedding *e, int argc, char **argv)
 
 	embedding = e;
 	last_error = (struct fault){ .kind = FAULT_NONE };
+	is_change_unconfirmed = false;
 	running_name = argv[0];
 	status = command_parse(&a, argc, argv);
 	e->is_json = status == 0 && has_json_option(a.command);
@@ -254,6 +252,7 @@ int command_run_embedded(struct command_embedding *e, int argc, char **argv)
 	args_fini(&a);
 	free(with_json);
 	e->why = last_error;
+	e->is_unconfirmed = is_change_unconfirmed;
 	running_name = "";
 	embedding = NULL;
 	return status;

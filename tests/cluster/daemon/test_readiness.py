@@ -1,13 +1,13 @@
 """/readyz, /role, the status and the ports agree on one list of conditions, and name the unmet ones."""
 import contextlib
-import signal
 
 import pytest
 
 import schedule
 from imap_commands import must
 from mupdate import Mupdate
-from roost import Murder, http, send_signal, status, wait_for
+from recovering import paused
+from roost import Murder, http, status, wait_for
 from threads import stopped
 
 
@@ -39,15 +39,6 @@ def assert_unmet(daemon, *names):
 def has_all_reports(m):
     with contextlib.closing(Mupdate(m, "admin")) as c:
         return '* XAWAITED ""' in c.do("XWATCH")[0]
-
-
-@contextlib.contextmanager
-def frozen(daemon):
-    send_signal(daemon.process.pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        send_signal(daemon.process.pid, signal.SIGCONT)
 
 
 def test_daemons_name_what_they_lack_without_a_directory(m):
@@ -88,7 +79,7 @@ def test_a_restarted_frontend_waits_for_a_silent_directory_only_briefly(m):
     front = m.add_frontend()
     wait_for(lambda: not status(front)["loading"], "it has its own copies")
     front.stop()
-    with frozen(m.mupdate):
+    with paused(m.mupdate):
         front.start()
         page = wait_for(lambda: status(front), "it answers")
         assert "accounts" in page.get("unmet", {}) or page["uptime_s"] >= 4

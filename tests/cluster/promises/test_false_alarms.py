@@ -13,8 +13,8 @@ PAGE_REUSE_S = 1
 
 
 @contextlib.contextmanager
-def only_alarms(s, allowed, witnesses):
-    """During the block, `roost status`, the members' metrics and the pages of the daemons WITNESSES report no other problems, unless there was a fault.
+def only_alarms(s, allowed):
+    """During the block, `roost status`, the members' metrics and the daemons' pages report no other problems, unless there was a fault.
 
     A daemon reuses its page for a while. So the pages of an earlier block must expire, and each is first read at a random moment."""
     def read_page(daemon, first_s):
@@ -30,7 +30,7 @@ def only_alarms(s, allowed, witnesses):
     alarms, span_s = {}, s.rng.choice([0.03, 0.1, 0.3])
     with contextlib.ExitStack() as readers:
         readers.enter_context(s.in_background(lambda: alarms.update({("roost status", kind): text for kind, text in s.cluster.alarms().items()})))
-        for daemon in witnesses:
+        for daemon in s.cluster.daemons:
             readers.enter_context(s.in_background(functools.partial(read_page, daemon, time.monotonic() + s.rng.uniform(0, span_s))))
         for member in s.cluster.members:
             readers.enter_context(s.in_background(functools.partial(scrape, member)))
@@ -44,7 +44,7 @@ def test_a_hand_over_raises_no_alarm():
         s.cluster.heal()
         with s.faults():
             for _ in range(3):
-                with only_alarms(s, (), s.cluster.daemons):
+                with only_alarms(s, ()):
                     s.command("failover", "backenda")
                     s.command("wait", "in-sync", at=s.cluster.members[0])
 
@@ -55,8 +55,8 @@ def test_a_restart_is_reported_only_as_a_missing_daemon():
         members = sorted(s.cluster.members, key=lambda member: member is not s.cluster.master("backenda"))
         with s.faults():
             for daemon in 2 * members:  # each is the master when it stops
-                with only_alarms(s, MISSING_COPY, s.cluster.daemons):
+                with only_alarms(s, MISSING_COPY):
                     s.restart(daemon)
                     s.command("wait", "in-sync", at=daemon)
-            with only_alarms(s, {"frontend_down", "frontend_not_ready"}, s.cluster.daemons):
+            with only_alarms(s, {"frontend_down", "frontend_not_ready"}):
                 s.restart(s.cluster.frontends[0])

@@ -252,7 +252,7 @@ class Year:
         self.command("archive", "recall")
         self.pause_clients()
         with self.archive.failing("down"):
-            wait_for(self.check_site, "the recalled mail is read", PATIENCE)
+            final_answer(self.check_site, "the recalled mail is read")
         self.site.wait_for_archive()
         self.command("archive", "resume")
 

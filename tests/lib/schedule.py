@@ -20,7 +20,7 @@ def request(text):
 
 def require_real_time(reason):
     """A test that would otherwise be skipped, or check nothing, fails under the scheduler."""
-    assert not IS_ACTIVE, f"{reason}, so its file belongs in the section [real-time] of tests/plan"
+    assert not IS_ACTIVE, f"{reason}, so it cannot run under the scheduler; see [real-time] in tests/plan"
 
 
 def hash_by_first_use(self, numbers=itertools.count()):

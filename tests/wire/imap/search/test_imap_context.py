@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+import schedule
 from fixtures import with_box as c  # noqa: F401
 from imap_commands import no, ok
 
@@ -278,14 +279,15 @@ def test_at_random(c, other, seed):
 
 
 def test_many_changes_are_told_in_turns(c, other):
-    """More than one turn of the loop has time for: the rest follows while the client idles."""
+    """More than one turn of the loop has time for: the rest follows while the client idles. Each change makes ten sorts read a message."""
+    schedule.require_real_time("this test needs work that takes time")
     for _ in range(7):
         ok(other.cmd("UID COPY 1:* Box"))
     count = int(re.search(r"MESSAGES (\d+)", "".join(ok(other.cmd("STATUS Box (MESSAGES)")))).group(1))
     assert count == 1024
     ok(c.cmd("NOOP"))
     for _ in range(10):
-        ok(c.cmd("UID SORT RETURN (UPDATE) (SUBJECT FROM DATE) UTF-8 TEXT body UNSEEN"))
+        ok(c.cmd("UID SORT RETURN (UPDATE) (SUBJECT FROM DATE) UTF-8 TEXT body SEEN"))
     ok(c.cmd("UID SEARCH RETURN (UPDATE) SEEN"))
     tag = f"x{c.tags}"
     c.send("i IDLE\r\n")
@@ -303,6 +305,7 @@ def test_many_changes_are_told_in_turns(c, other):
 
 def test_many_that_go_are_told_in_turns(c, other):
     """Each is looked for in all sorted results, at their ends where the order is turned round: other clients' turns come between."""
+    schedule.require_real_time("this test needs work that takes time")
     for _ in range(9):
         ok(other.cmd("UID COPY 1:* Box"))
     ok(c.cmd("NOOP"))

@@ -10,7 +10,6 @@ import mmap
 import os
 import pathlib
 import sys
-import time
 import zlib
 from collections.abc import Generator
 
@@ -38,11 +37,9 @@ def processor_seconds() -> float:
 @dataclasses.dataclass
 class Account:
     cost: float = 0
-    elapsed: float = 0
     flags: int = 0  # one byte for each block of src/roost
     fixtures: list[str] = dataclasses.field(default_factory=list)
     has_passed: bool = True
-    needs_real_time: bool = False
 
 
 class Recorder:
@@ -52,16 +49,15 @@ class Recorder:
             self.flags = mmap.mmap(f.fileno(), 0)
         self.at_work = [Account()]
         self.shared: dict[FixtureDef, tuple[str, Account]] = {}
-        self.cost, self.moment = 0.0, time.monotonic()
+        self.cost = 0.0
 
     def settle(self) -> None:
-        account, cost, moment = self.at_work[-1], max(self.cost, processor_seconds()), time.monotonic()
+        account, cost = self.at_work[-1], max(self.cost, processor_seconds())
         flags = self.flags[:]
         self.flags[:] = bytes(len(flags))
         account.flags |= int.from_bytes(flags, "little")
         account.cost += cost - self.cost
-        account.elapsed += 0 if schedule.IS_ACTIVE else moment - self.moment
-        self.cost, self.moment = cost, moment
+        self.cost = cost
 
     def enter(self, account: Account) -> None:
         self.settle()
@@ -76,12 +72,7 @@ class Recorder:
         with open(os.environ["TEST_RECORD"], "a") as f:
             print(json.dumps({**vars(account), "kind": kind, "name": name, "flags": flags, "is_scheduled": schedule.IS_ACTIVE}), file=f)
 
-    def note_real_time(self, reason: str) -> None:
-        self.at_work[-1].needs_real_time = True
-
     def pytest_sessionstart(self) -> None:
-        if not schedule.IS_ACTIVE:
-            schedule.require_real_time = self.note_real_time
         self.settle()
         self.write("start", "pytest", self.at_work.pop())
         self.at_work.append(Account())

@@ -69,6 +69,11 @@ def is_scheduled(test: str) -> bool:
     return test.startswith("tests/cluster/") and file_of(test) not in section("real-time", "partly-real-time")
 
 
+def is_scheduled_in_core(test: str) -> bool:
+    """Whether `make test` runs this test of [core] under the scheduler."""
+    return is_scheduled(test) or test.startswith("tests/wire/")
+
+
 def group_of(test: str, under_scheduler: bool) -> str:
     """The tests of a group share one pytest process."""
     return ("scheduled-" if under_scheduler else "") + "-".join(file_of(test).split("/")[1:-1])
@@ -79,9 +84,9 @@ def short_groups() -> dict[str, list[str]]:
     chosen = [test for entry in sections_of("tests/short")["tests"] for test in expand(entry)]
     groups = collections.defaultdict(set)
     for test in section("core"):
-        groups[group_of(test, is_scheduled(test))].add(test)
+        groups[group_of(test, is_scheduled_in_core(test))].add(test)
     for test in chosen:
-        groups[group_of(test, test.startswith("tests/cluster/"))].add(test)
+        groups[group_of(test, True)].add(test)
     by_size = sorted(groups.items(), key=lambda group: -len({file_of(test) for test in group[1]}))
     return {name: in_order(tests) for name, tests in by_size}
 

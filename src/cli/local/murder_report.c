@@ -117,7 +117,7 @@ static void print_tries(const struct murder *m, const struct daemon *front)
 	}
 	(void)printf("  %s status --murder %s\n  %s failover %s --murder %s\n", m->program, m->dir, m->program,
 	             m->daemons[1].server, m->dir);
-	(void)printf("  kill -9 %d   # %s, the master after that failover; its partner takes over\n\n",
+	(void)printf("  kill -9 %d   # %s, the master after that failover; service continues\n\n",
 	             (int)next_master->pid, next_master->name);
 }
 

@@ -3,6 +3,7 @@ import itertools
 import random
 import re
 
+from promise_cluster import HARMLESS_MS
 from scheduled_run import Run
 
 # Each is somewhat longer than some time limits of the product, and the last is longer than all of them. The values are weights, which are low
@@ -12,7 +13,7 @@ SLOW_MS = (20, 60, 60, 150, 150, 400)
 # An operation that fails ends its story, so most hangs are shorter than the time limits of commands.
 HANGS_MS = (1500, *8 * [3000], 7000, 12_000)
 HANGS_AT_ONCE, MAX_OPERATIONS = (2, 3), 15
-HARMLESS_SLOW_MS, HARMLESS_STALL_MS = 60, 100
+HARMLESS_STALL_MS = 100
 ORDINARY_SLOW_MS = (5, 20, 60)  # a test without a window for faults has time limits of its own
 NETWORK_DELAYS_MS = (2, 20, 100)
 RARE_PERCENT = (5, 50, 90)  # at 100, megabytes of mail would be read in pieces of a few bytes
@@ -154,7 +155,7 @@ class Plan:
             if has_stalls:
                 yield [f"stall,{label},{HARMLESS_STALL_MS},{n}" for label, n in itertools.islice(targets, STALLS_AT_ONCE[-1])]
             else:
-                yield [f"slow,{kind},{HARMLESS_SLOW_MS}" for kind in dict.fromkeys(itertools.islice(slow_kinds, round(len(kinds) * HARMLESS_SLOW_SHARE)))]
+                yield [f"slow,{kind},{HARMLESS_MS['slow']}" for kind in dict.fromkeys(itertools.islice(slow_kinds, round(len(kinds) * HARMLESS_SLOW_SHARE)))]
 
     def runs_of(self, test):
         """The strategies take turns, in these proportions. The first has only delays. Many races need two causes, so half of the other runs have them too."""

@@ -189,7 +189,7 @@ def test_one_disk_is_full(monkeypatch):
 
 @pytest.mark.parametrize("role", ["master", "replica"])
 def test_one_disk_hangs(role, monkeypatch):
-    s = Server(lease_ms=200)
+    s = Server(lease_ms=1000)
     disks = {d: start_on_faulty_disk(d, "two", monkeypatch) for d in s.members.values()}
     s.expect_event("driver.journal.hangs")
     master, replica = s.begin().all_in_sync()

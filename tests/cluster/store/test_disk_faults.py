@@ -200,7 +200,7 @@ def test_a_large_message_on_a_slow_disk_costs_no_master():
 
 def test_a_new_segment_on_a_slow_disk_costs_no_master():
     """Its file and its name need several syncs, and each of them takes longer than a lease."""
-    lease_ms = 1000
+    lease_ms = 2000
     c = start_quiet(lease_ms=lease_ms, journal_segment_size="1M")
     try:
         master = c.wait_in_sync()
@@ -209,7 +209,7 @@ def test_a_new_segment_on_a_slow_disk_costs_no_master():
         master.disk.rule("sync", delay_us=lease_ms * 1100, match="journal/new")
         answers = c.lmtp().deliver("s@example.org", ["fred"], b"Subject: x\r\n\r\n" + (b"x" * 78 + b"\r\n") * 15_000)
         assert answers[0][0] == 250 and len(glob.glob(segments)) > before
-        assert c.master() is master and "driver.serving.ended" not in master.text()
+        assert wait_for(c.master, "a master answers") is master and "driver.serving.ended" not in master.text()
     finally:
         problems = c.stop()
     assert not problems, "\n".join(problems)

@@ -4,7 +4,7 @@ import pytest
 import released
 from imap_commands import append, must
 from recovering import Site
-from roost import ROOST, status, wait_for
+from roost import FORMAT_LEVEL, ROOST, status, wait_for
 
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 
@@ -16,6 +16,7 @@ def test_a_user_moves_there_and_back_with_either_directory(first):
     s.b.executable, s.m.mupdate.executable = old, directories[0]
     try:
         s.start()
+        wait_for(lambda: status(s.b).get("format_level", 0) >= FORMAT_LEVEL, "the release, which is ready sooner, has its format level")
         s.create("fred")
         mail = []
         for executable in directories:

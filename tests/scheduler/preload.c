@@ -1,21 +1,26 @@
 /* preload.c - the library that the scheduler preloads into every process.
  *
- * It reads the virtual clock without a system call, lets the scheduler switch threads at mutexes, and passes on the
- * product's test points. A process without it still runs correctly, because the scheduler hides the vDSO. */
+ * It reads the virtual clock without a system call, lets the scheduler switch threads at mutexes, hides the machine's
+ * paging, and passes on the product's test points. A process without it still runs correctly, because the scheduler
+ * hides the vDSO. */
 #include "shared.h"
 
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 typedef int mutex_fn(pthread_mutex_t *);
+typedef int open_fn(const char *, int, ...);
 
 bool scheduler_test_point(const char *request, const char *name);
 
@@ -45,6 +50,29 @@ int clock_gettime(clockid_t id, struct timespec *ts)
 	ns = shared->now_ns + (is_wall ? WALL_OFFSET_NS : 0);
 	*ts = (struct timespec){ .tv_sec = (time_t)(ns / SECOND), .tv_nsec = (long)(ns % SECOND) };
 	return 0;
+}
+
+/* The daemons export their resident memory and their page faults, which depend on the machine's other work. */
+static const char *repeatable_file(const char *path)
+{
+	if (fnmatch("/proc/self/task/*/stat", path, FNM_PATHNAME) == 0)
+		return "/dev/null";
+	return strcmp(path, "/proc/self/statm") == 0 ? MEMORY_FILE : path;
+}
+
+int open64(const char *path, int flags, ...)
+{
+	static open_fn *next;
+	mode_t mode = 0;
+	va_list rest;
+
+	va_start(rest, flags);
+	if ((flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE)
+		mode = va_arg(rest, mode_t);
+	va_end(rest);
+	if (next == NULL)
+		*(void **)&next = dlsym(RTLD_NEXT, "open64");
+	return next(shared != NULL && strncmp(path, "/proc/", 6) == 0 ? repeatable_file(path) : path, flags, mode);
 }
 
 static void offer_switch(void)

@@ -93,6 +93,13 @@ static void mount_file_systems(void)
 	shared->now_ns = BOOT_NS;
 }
 
+static void create_file(const char *path, const char *content)
+{
+	if (mknod(path, S_IFREG | 0644, 0) != 0)
+		die(EXIT_BROKEN, "cannot create %s:", path);
+	write_setting(path, content);
+}
+
 /* sysconf() counts the processors in this file, and the daemons size their pools by it. */
 static void show_two_processors(void)
 {
@@ -100,9 +107,7 @@ static void show_two_processors(void)
 
 	if (access(online, F_OK) != 0)
 		return;
-	if (mknod(replacement, S_IFREG | 0644, 0) != 0)
-		die(EXIT_BROKEN, "cannot create %s:", replacement);
-	write_setting(replacement, "0-1\n");
+	create_file(replacement, "0-1\n");
 	if (mount(replacement, online, NULL, MS_BIND, NULL) != 0)
 		die(EXIT_NOT_PERMITTED, "cannot mount %s:", online);
 }
@@ -183,6 +188,7 @@ void sandbox_enter(int slot)
 	use_one_processor(slot);
 	mount_file_systems();
 	show_two_processors();
+	create_file(MEMORY_FILE, "25000 2500 1000 1000 0 1500 0\n");
 	set_up_network();
 }
 

@@ -6,6 +6,7 @@
 
 #define STATE_DIR "/dev/shm/scheduler"
 #define SHARED_FILE STATE_DIR "/shared"
+#define MEMORY_FILE STATE_DIR "/memory" /* replaces /proc/self/statm */
 
 /* The scheduler takes a write to this descriptor as a request (control.h). */
 #define CONTROL_FD (-7000)

@@ -65,6 +65,16 @@ def test_files_have_virtual_times(run):
     output(run(program))
 
 
+def test_a_process_cannot_see_its_paging(run):
+    program = """
+        def paging():
+            return [open(path).read() for path in ("/proc/self/statm", f"/proc/self/task/{os.getpid()}/stat")]
+        before, data = paging(), b"x" * 50_000_000
+        assert paging() == before
+    """
+    output(run(program))
+
+
 def test_every_machine_has_two_processors(run):
     program = "print(os.cpu_count(), len(os.sched_getaffinity(0)), os.path.samefile('/sys/devices/system/cpu/online', '/dev/shm/scheduler/processors'))"
     assert output(run(program)) == "2 2 True"

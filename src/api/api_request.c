@@ -158,7 +158,8 @@ json_t *api_request_handle(struct api_request *r)
 /* Reading has to work while the directory is down, but it may only be this frontend that is cut off from it. */
 static void serve_read(struct api_request *r)
 {
-	const bool is_cut_off = r->in.at[API_FIELD_IS_CURRENT].n == 0 && r->call.caller.name != NULL;
+	const bool may_be_old = r->in.at[API_FIELD_IS_CURRENT].n == 0 || r->in.at[API_FIELD_HAS_MISSED_BARRIER].n > 0;
+	const bool is_cut_off = may_be_old && r->call.caller.name != NULL;
 	json_t *result = NULL;
 
 	if (api_input_resolve(&r->call))

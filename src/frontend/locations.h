@@ -153,8 +153,8 @@ bool locations_any_server(struct locations *p, struct bytes key, char server_r[L
  * the list and visible to reads of the registry; at once where the directory cannot be reached. On a loop's thread. */
 void locations_sync(struct locations *p, loop_fn *done, void *arg);
 /* The same for callers that can make do with the list as it is: they do not wait for a directory that has left a
- * request unanswered for two seconds. */
-void locations_refresh(struct locations *p, loop_fn *done, void *arg);
+ * request unanswered for two seconds. *HAS_GIVEN_UP, unless it is NULL, is then set before DONE runs. */
+void locations_refresh(struct locations *p, loop_fn *done, void *arg, bool *has_given_up);
 
 /* Keep VALUE under KEY beside the list (empty: keep nothing there); it goes where the list goes. On HOME's thread. */
 void locations_note(struct locations *p, struct bytes key, struct bytes value);

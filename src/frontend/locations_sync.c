@@ -23,10 +23,11 @@ struct sync_waiter {
 	loop_fn *done;
 	void *arg;
 	bool is_patient;
+	bool *has_given_up; /* may be NULL */
 };
 
 /* Wake the waiters of LIST, which has the newest first, in the order of their arrival. The patient ones are woken only
- * if ALL is set. */
+ * if ALL is set; otherwise the others give up. */
 static void release(struct sync_waiter **list, bool all)
 {
 	struct sync_waiter *oldest = NULL, *w;
@@ -36,6 +37,8 @@ static void release(struct sync_waiter **list, bool all)
 			list = &w->next;
 			continue;
 		}
+		if (!all && w->has_given_up != NULL)
+			*w->has_given_up = true;
 		*list = w->next;
 		w->next = oldest;
 		oldest = w;
@@ -152,7 +155,7 @@ static void enqueue(void *arg)
 	struct locations *p = w->locations;
 
 	if (p->sync.is_slow && !w->is_patient) {
-		release(&w, true);
+		release(&w, false);
 		return;
 	}
 	w->next = p->sync.next;
@@ -161,20 +164,20 @@ static void enqueue(void *arg)
 		ask(p);
 }
 
-static void wait_for_list(struct locations *p, loop_fn *done, void *arg, bool is_patient)
+static void wait_for_list(struct locations *p, loop_fn *done, void *arg, bool is_patient, bool *has_given_up)
 {
 	struct sync_waiter *w = must_alloc(sizeof(*w));
 
-	*w = (struct sync_waiter){ NULL, p, loop_current(), done, arg, is_patient };
+	*w = (struct sync_waiter){ NULL, p, loop_current(), done, arg, is_patient, has_given_up };
 	loop_post(p->home, enqueue, w);
 }
 
 void locations_sync(struct locations *p, loop_fn *done, void *arg)
 {
-	wait_for_list(p, done, arg, true);
+	wait_for_list(p, done, arg, true, NULL);
 }
 
-void locations_refresh(struct locations *p, loop_fn *done, void *arg)
+void locations_refresh(struct locations *p, loop_fn *done, void *arg, bool *has_given_up)
 {
-	wait_for_list(p, done, arg, false);
+	wait_for_list(p, done, arg, false, has_given_up);
 }

@@ -173,7 +173,7 @@ void fe_imap_sync_then(struct fe_imap *s, void (*next)(struct fe_imap *s))
 enum fe_step fe_imap_refresh_then(struct fe_imap *s, fe_handler *handler)
 {
 	s->cmd.handler = handler;
-	locations_refresh(fe_imap_locations(s), synced, sync_wait_new(s, run_again));
+	locations_refresh(fe_imap_locations(s), synced, sync_wait_new(s, run_again), NULL);
 	return FE_WAITS;
 }
 

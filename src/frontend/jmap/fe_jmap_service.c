@@ -145,7 +145,7 @@ void fe_jmap_pause_for_directory(struct fe_jmap_pause *p)
 {
 	p->waiting = must_alloc(sizeof(*p->waiting));
 	*p->waiting = p;
-	locations_refresh(p->shard->fe->locations, end_directory_pause, p->waiting);
+	locations_refresh(p->shard->fe->locations, end_directory_pause, p->waiting, NULL);
 }
 
 void fe_jmap_pause_fini(struct fe_jmap_pause *p)

@@ -25,9 +25,15 @@ struct api_port {
 static const struct api_port admin_port = { API_ADMIN_PORT, "roost-console" },
 			     user_port = { API_USER_PORT, "roost-account" };
 
-struct password_check {
+/* Where and how a request has arrived. */
+struct api_arrival {
 	struct frontend *fe;
 	const struct api_port *port;
+	bool has_missed_barrier;
+};
+
+struct password_check {
+	struct api_arrival arrival;
 	bool begins_session;
 };
 
@@ -66,28 +72,36 @@ static void add_cookie_attributes(struct http_exchange *x, struct buffer *cookie
 	buffer_addf(cookie, "; Path=" API_PREFIX "; HttpOnly; SameSite=Strict%s", is_https ? "; Secure" : "");
 }
 
-static struct web_session_context open_session_context(const struct frontend *fe, const struct api_port *port)
+static struct web_session_context open_session_context(const struct api_arrival *a)
 {
-	return (struct web_session_context){ registry_read(), fe->config, fe->users, port->cookie };
+	return (struct web_session_context){ registry_read(), a->fe->config, a->fe->users, a->port->cookie };
+}
+
+/* WHO names the caller. */
+static void forward_to_worker(const struct api_arrival *a, struct http_exchange *x, struct api_message who,
+                              struct bytes set_cookie)
+{
+	who.at[API_FIELD_PORT] = bytes_of(a->port->letter);
+	who.at[API_FIELD_HAS_MISSED_BARRIER] = bytes_of(a->has_missed_barrier ? "yes" : "");
+	fe_api_forward(a->fe, x, &who, set_cookie);
 }
 
 static void continue_with_password(struct http_exchange *x, const struct identity *identity, void *arg)
 {
 	struct password_check *check = arg;
-	const struct api_message who = { .at = { [API_FIELD_PORT] = bytes_of(check->port->letter),
-		                                 [API_FIELD_CALLER] = bytes_of(identity->user) } };
+	const struct api_message who = { .at = { [API_FIELD_CALLER] = bytes_of(identity->user) } };
 	struct buffer cookie = { 0 };
 
 	if (check->begins_session) {
-		struct web_session_context context = open_session_context(check->fe, check->port);
+		struct web_session_context context = open_session_context(&check->arrival);
 
-		buffer_addf(&cookie, "%s=", check->port->cookie);
+		buffer_addf(&cookie, "%s=", check->arrival.port->cookie);
 		web_session_begin(&context, identity->user, &cookie);
 		add_cookie_attributes(x, &cookie);
 		registry_end(&context.registry);
 	}
 	http_on_abort(x, NULL, NULL);
-	fe_api_forward(check->fe, x, &who, buffer_bytes(&cookie));
+	forward_to_worker(&check->arrival, x, who, buffer_bytes(&cookie));
 	buffer_fini(&cookie);
 	free(check);
 }
@@ -102,12 +116,7 @@ static void check_api_password(struct password_check check, struct http_exchange
 	http_login(x, name, password, !check.begins_session && wants_challenge(x), continue_with_password, copy);
 }
 
-static void forward_anonymously(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
-{
-	fe_api_forward(fe, x, &(struct api_message){ .at[API_FIELD_PORT] = bytes_of(port->letter) }, BYTES_NONE);
-}
-
-static void log_in_with_body(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
+static void log_in_with_body(const struct api_arrival *a, struct http_exchange *x)
 {
 	const struct bytes body = http_request_of(x)->body;
 	json_t *given = body.n <= MAX_LOGIN_BODY
@@ -116,20 +125,19 @@ static void log_in_with_body(struct frontend *fe, const struct api_port *port, s
 	const char *name, *password;
 
 	if (json_unpack(given, "{s:s s:s}", "name", &name, "password", &password) == 0)
-		check_api_password((struct password_check){ fe, port, true }, x, bytes_of(name), bytes_of(password));
+		check_api_password((struct password_check){ *a, true }, x, bytes_of(name), bytes_of(password));
 	else
 		http_respond_problem(x, 400, "the body must be a JSON object with the strings name and password");
 	json_decref(given);
 }
 
-static void authenticate_by_password(struct frontend *fe, const struct api_port *port, struct http_exchange *x,
-                                     struct bytes authorization)
+static void authenticate_by_password(const struct api_arrival *a, struct http_exchange *x, struct bytes authorization)
 {
 	struct buffer secret = { 0 };
 	struct bytes name, password;
 
 	if (http_basic_credentials(authorization, &secret, &name, &password))
-		check_api_password((struct password_check){ fe, port, false }, x, name, password);
+		check_api_password((struct password_check){ *a, false }, x, name, password);
 	else
 		refuse_unauthenticated(x, "the field Authorization must have a Basic password or a Bearer token");
 	if (secret.p != NULL)
@@ -137,17 +145,15 @@ static void authenticate_by_password(struct frontend *fe, const struct api_port 
 	buffer_fini(&secret);
 }
 
-static void authenticate_by_token(struct frontend *fe, const struct api_port *port, struct http_exchange *x,
-                                  struct bytes secret)
+static void authenticate_by_token(const struct api_arrival *a, struct http_exchange *x, struct bytes secret)
 {
 	struct registry_txn *t = registry_read();
 	struct fault why;
-	const struct api_message who = { .at = { [API_FIELD_PORT] = bytes_of(port->letter),
-		                                 [API_FIELD_CALLER] = bytes_of(api_token_verify(t, secret, &why)),
+	const struct api_message who = { .at = { [API_FIELD_CALLER] = bytes_of(api_token_verify(t, secret, &why)),
 		                                 [API_FIELD_TOKEN] = api_token_id(secret) } };
 
 	if (who.at[API_FIELD_CALLER].n > 0) {
-		fe_api_forward(fe, x, &who, BYTES_NONE);
+		forward_to_worker(a, x, who, BYTES_NONE);
 	} else if (!registry_is_certain(t, REGISTRY_TO_REFUSE)) {
 		http_respond_problem(x, 503, "this frontend has not loaded the tokens yet");
 	} else {
@@ -172,53 +178,51 @@ static struct bytes find_cookie(struct bytes cookies, const char *name)
 	return BYTES_NONE;
 }
 
-static void authenticate_by_cookie(struct frontend *fe, const struct api_port *port, struct http_exchange *x,
-                                   struct bytes cookie)
+static void authenticate_by_cookie(const struct api_arrival *a, struct http_exchange *x, struct bytes cookie)
 {
-	struct web_session_context context = open_session_context(fe, port);
+	struct web_session_context context = open_session_context(a);
 	struct buffer user = { 0 }, began = { 0 }, removal = { 0 };
 	const uint64_t began_us = web_session_verify(&context, cookie, &user);
 
 	buffer_add_u64(&began, began_us);
 	if (is_api_request(http_request_of(x), "DELETE", "/login")) {
-		buffer_addf(&removal, "%s=; Max-Age=0", port->cookie);
+		buffer_addf(&removal, "%s=; Max-Age=0", a->port->cookie);
 		add_cookie_attributes(x, &removal);
 		http_add_field(x, "Set-Cookie", buffer_bytes(&removal));
 	}
 	if (began_us == 0)
 		refuse_unauthenticated(x, "the session has ended; log in again");
 	else
-		fe_api_forward(fe, x,
-		               &(struct api_message){ .at = { [API_FIELD_PORT] = bytes_of(port->letter),
-		                                              [API_FIELD_CALLER] = buffer_bytes(&user),
-		                                              [API_FIELD_SESSION] = buffer_bytes(&began) } },
-		               BYTES_NONE);
+		forward_to_worker(a, x,
+		                  (struct api_message){ .at = { [API_FIELD_CALLER] = buffer_bytes(&user),
+		                                                [API_FIELD_SESSION] = buffer_bytes(&began) } },
+		                  BYTES_NONE);
 	registry_end(&context.registry);
 	buffer_fini(&user);
 	buffer_fini(&began);
 	buffer_fini(&removal);
 }
 
-static void dispatch_api(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
+static void dispatch_api(const struct api_arrival *a, struct http_exchange *x)
 {
 	const struct http_request *r = http_request_of(x);
 	const struct bytes authorization = http_field(x, "Authorization"), bearer = BYTES_LIT("Bearer ");
-	const struct bytes cookie = find_cookie(http_field(x, "Cookie"), port->cookie);
+	const struct bytes cookie = find_cookie(http_field(x, "Cookie"), a->port->cookie);
 
 	if (is_api_request(r, "GET", "/openapi.json") || is_api_request(r, "HEAD", "/openapi.json"))
-		forward_anonymously(fe, port, x);
-	else if (is_from_other_origin(fe, port, x))
+		forward_to_worker(a, x, (struct api_message){ 0 }, BYTES_NONE);
+	else if (is_from_other_origin(a->fe, a->port, x))
 		http_respond_problem(x, 403, "requests from pages of other origins are refused");
 	else if (!http_accepts_secrets(x))
 		http_respond_problem(x, 403, "the API needs HTTPS, except from this host or with allowplaintext");
 	else if (is_api_request(r, "POST", "/login"))
-		log_in_with_body(fe, port, x);
+		log_in_with_body(a, x);
 	else if (bytes_starts_nocase(authorization, bearer))
-		authenticate_by_token(fe, port, x, bytes_trim(bytes_from(authorization, bearer.n)));
+		authenticate_by_token(a, x, bytes_trim(bytes_from(authorization, bearer.n)));
 	else if (authorization.n > 0)
-		authenticate_by_password(fe, port, x, authorization);
+		authenticate_by_password(a, x, authorization);
 	else if (cookie.n > 0)
-		authenticate_by_cookie(fe, port, x, cookie);
+		authenticate_by_cookie(a, x, cookie);
 	else
 		refuse_unauthenticated(x, "send a password or a token in the field Authorization, or log in");
 }
@@ -227,8 +231,7 @@ static void dispatch_api(struct frontend *fe, const struct api_port *port, struc
  * waits while the copy of the registry is behind. The workers read that copy, so the interim copy cannot stand in for
  * it. */
 struct held_request {
-	struct frontend *fe;
-	const struct api_port *port;
+	struct api_arrival arrival;
 	struct http_exchange *x; /* NULL: the client has left before the barrier */
 	struct on_demand_wait wait;
 	struct timer *retry;
@@ -257,7 +260,7 @@ static void try_held_request(void *arg)
 	}
 	http_on_abort(h->x, NULL, NULL);
 	if (result == ON_DEMAND_COMPLETE)
-		dispatch_api(h->fe, h->port, h->x);
+		dispatch_api(&h->arrival, h->x);
 	else
 		http_respond_problem(h->x, 503, "this frontend's copy of the accounts is behind; see `roost status`");
 	free_held_request(h);
@@ -287,9 +290,9 @@ static void serve_api(struct frontend *fe, const struct api_port *port, struct h
 {
 	struct held_request *h = must_calloc(1, sizeof(*h));
 
-	*h = (struct held_request){ .fe = fe, .port = port, .x = x };
+	*h = (struct held_request){ .arrival = { .fe = fe, .port = port }, .x = x };
 	http_on_abort(x, forget_exchange, h);
-	locations_refresh(fe->locations, on_barrier_passed, h);
+	locations_refresh(fe->locations, on_barrier_passed, h, &h->arrival.has_missed_barrier);
 }
 
 void fe_api_serve_admin(struct frontend *fe, struct http_exchange *x)

@@ -156,6 +156,15 @@ def test_a_job_is_cancelled_after_its_frontend_and_its_place_in_the_log_are_gone
     wait_for(lambda: not m.other_api.get("/moves")["items"] and m.frontends[0].has_started(), "the move ends, and the frontend serves")
 
 
+def test_answers_are_marked_as_soon_as_the_directory_is_silent(m):
+    """The frontend still counts on its connection. The second request does not wait for the directory again."""
+    with recovering.paused(m.mupdate):
+        for path, status in ("/groups", 200), ("/groups/nobody", 503):
+            response = m.api.request("GET", path)
+            assert response.status == status and "may be out of date" in response.headers.get("Roost-Warning", ""), path
+    wait_for(lambda: "Roost-Warning" not in m.api.request("GET", "/groups").headers, "the warning ends")
+
+
 def test_without_the_directory(m):
     with stalled_move(m, "dora") as job:
         events = m.api.items("/events")

@@ -322,7 +322,9 @@ static void directory_answered(void *arg)
 		if (op->must_activate) {
 			op->result = STORE_CONFLICT;
 			note_directory_failure(op);
-			op->phase = OP_UNDO_COMMIT;
+			/* Without an answer, the directory may have published the mailbox, and it may have mail. It
+			 * stays, and the comparison on the next connection settles the record. */
+			op->phase = outcome == MUPDATE_OUTCOME_LOST ? OP_END : OP_UNDO_COMMIT;
 			op->at = 0;
 		}
 		break;

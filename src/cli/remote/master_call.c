@@ -153,10 +153,7 @@ static bool may_resend(struct master_call *r, struct fault *why)
 	code = r->client->response.code;
 	if (masters_is_too_old(why) || strstr(why->what, "only frontends run") != NULL)
 		return fail_as_too_old(r, why);
-	if (!bytes_starts(code, BYTES_LIT("XNOTMASTER")) && !bytes_equal_str(code, "XINDEXING"))
-		return false;
-	why->kind = FAULT_TRANSIENT;
-	return true;
+	return bytes_has_word(BYTES_LIT("XNOTMASTER XINDEXING"), code);
 }
 
 static bool deliver_master_call(struct master_call *r, struct bytes data, struct call_reply *reply, struct fault *why)

@@ -184,11 +184,9 @@ static void read_acl_response(void *arg, struct bytes response)
 		buffer_addf(&f->acl, "%.*s\t%.*s\t", BYTES_FMT(v->text), BYTES_FMT(v->next->text));
 }
 
-static enum fault_kind kind_of_refusal(struct bytes code)
+static enum fault_kind kind_of_refusal(struct bytes code, enum fault_kind otherwise)
 {
-	if (bytes_has_word(BYTES_LIT("UNAVAILABLE INUSE"), code))
-		return FAULT_TRANSIENT;
-	return bytes_has_word(BYTES_LIT("ALREADYEXISTS OVERQUOTA LIMIT"), code) ? FAULT_LIMIT : FAULT_CLIENT;
+	return bytes_has_word(BYTES_LIT("ALREADYEXISTS OVERQUOTA LIMIT"), code) ? FAULT_LIMIT : otherwise;
 }
 
 bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, struct fault *why)
@@ -201,7 +199,7 @@ bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, con
 	if (imap_client_run(f->imap, bytes_of(command), read_acl_response, f, why))
 		return true;
 	if (imap_client_is_done(f->imap))
-		(void)fault_set(why, kind_of_refusal(f->imap->response.code), "%.*s",
+		(void)fault_set(why, kind_of_refusal(f->imap->response.code, why->kind), "%.*s",
 		                BYTES_FMT(f->imap->response.text));
 	return fault_context(why, "%s", folder_display(f, name));
 }

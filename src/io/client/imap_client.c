@@ -149,6 +149,11 @@ static struct bytes without_line_end(struct bytes response)
 	return response;
 }
 
+static bool is_temporary_refusal(const struct imap_response *r)
+{
+	return bytes_has_word(BYTES_LIT("UNAVAILABLE INUSE XNOTMASTER XINDEXING"), r->code);
+}
+
 bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_fn *untagged, void *arg,
                      struct fault *why)
 {
@@ -164,7 +169,8 @@ bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_
 	}
 	return event == IMAP_CLIENT_DONE &&
 	       (bytes_equal_nocase_str(r->word, "OK") ||
-	        fault_set(why, FAULT_CLIENT, "%s says: %.*s %.*s", c->name, BYTES_FMT(r->word), BYTES_FMT(r->rest)));
+	        fault_set(why, is_temporary_refusal(r) ? FAULT_TRANSIENT : FAULT_CLIENT, "%s says: %.*s %.*s", c->name,
+	                  BYTES_FMT(r->word), BYTES_FMT(r->rest)));
 }
 
 /* * LIST (\Noselect) "/" "" */

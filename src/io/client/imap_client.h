@@ -56,8 +56,9 @@ enum imap_client_event imap_client_input(struct imap_client *c, struct bytes *in
 typedef void imap_untagged_fn(void *arg, struct bytes response);
 
 /* Send COMMAND and wait for its completion. UNTAGGED may be NULL. Returns true after OK.
- * After NO or BAD, the fault is a FAULT_CLIENT with the server's text, and imap_client_is_done() is true. After any
- * other failure, including BYE, the connection is lost or could not be opened. */
+ * After NO or BAD, the fault has the server's text, and imap_client_is_done() is true. It is a FAULT_TRANSIENT if the
+ * response's code is temporary, and a FAULT_CLIENT otherwise. After any other failure, including BYE, the connection is
+ * lost or could not be opened. */
 bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_fn *untagged, void *arg,
                      struct fault *why);
 /* Whether c->response is the completion of the last command. */

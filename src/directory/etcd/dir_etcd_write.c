@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "backoff.h"
 #include "dir_etcd_private.h"
+#include "location.h"
 #include "log.h"
 #include "record_codec.h"
 #include "record_store.h"
@@ -406,7 +407,7 @@ static void refuse(struct dir_change *first, const struct dir_change *end, const
 {
 	log_event(LOG_ERROR, "directory.write.failed", LOG_FAULT(why));
 	for (struct dir_change *c = first; c != end; c = c->next)
-		change_refuse(c, "the directory cannot write now");
+		change_refuse(c, MUPDATE_CANNOT_WRITE);
 }
 
 /* Whether the answers to a read at REVISION wait until the copy has come up to it. */

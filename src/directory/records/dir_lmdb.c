@@ -2,6 +2,7 @@
 #include "dir_lmdb.h"
 
 #include "dir_history.h"
+#include "location.h"
 #include "log.h"
 #include "record_store.h"
 
@@ -131,7 +132,7 @@ static void make_each(struct kv *kv, struct dir_writer *w, struct dir_change *fi
 		}
 		if (!ok) {
 			log_event(LOG_ERROR, "directory.write.failed", LOG_FAULT(&why));
-			change_refuse(c, "the directory cannot write now");
+			change_refuse(c, MUPDATE_CANNOT_WRITE);
 		}
 		c->next = next;
 	}

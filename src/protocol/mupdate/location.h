@@ -10,6 +10,8 @@
 /* The refusals of a name that is on record with another location. Every release sends exactly these texts. */
 #define MUPDATE_NAME_EXISTS "mailbox already exists"
 #define MUPDATE_ELSEWHERE "mailbox is elsewhere"
+/* The refusal of a write that has failed. With etcd, the change may have been made all the same. */
+#define MUPDATE_CANNOT_WRITE "the directory cannot write now"
 /* The beginning of the refusal of a term while the server waits for its members. */
 #define MUPDATE_HELD "[XHELD] "
 /* The beginning of the OK for a member that joins a new server, if other members must join before its first term. */

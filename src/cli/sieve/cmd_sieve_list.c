@@ -233,7 +233,7 @@ static bool print_failing_users(const struct config *config, const struct servic
 		struct script_listing l = { .count = 0 };
 
 		/* A refusal means that the user has just been moved or deleted. */
-		ok = ask_for_scripts(asker, f.at[i], note_script_failure, &l, why) || why->kind == FAULT_CLIENT;
+		ok = ask_for_scripts(asker, f.at[i], note_script_failure, &l, why) || imap_client_is_done(asker);
 		if (l.failure.kind != FAULT_NONE) {
 			PRINTER_ROW(out, cell_text(f.at[i]), cell_str(l.failure.what));
 			printer_text(out, "%.*s: %s\n", BYTES_FMT(f.at[i]), l.failure.what);

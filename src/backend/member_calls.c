@@ -154,6 +154,11 @@ static void driver_name_end(struct mail_server *s, struct bytes name)
 	backend_name_end((struct backend *)s, name);
 }
 
+static void driver_compare_list(struct mail_server *s)
+{
+	backend_compare_list((struct backend *)s);
+}
+
 static enum move_gate_state driver_enter_gate(struct mail_server *s, struct move_gate_pass *p)
 {
 	return move_gate_enter(((struct backend *)s)->move_gate, p);
@@ -205,6 +210,7 @@ const struct mail_driver backend_driver = {
 	.repair = driver_repair,
 	.name_begin = driver_name_begin,
 	.name_end = driver_name_end,
+	.compare_list = driver_compare_list,
 	.enter_gate = driver_enter_gate,
 	.leave_gate = driver_leave_gate,
 	.gate_is_idle = driver_gate_is_idle,

@@ -62,6 +62,33 @@ static void end_announcement(struct announcement *a)
 	mailbox_report_continue(m);
 }
 
+void mailbox_list_retry_soon(struct local_member *m)
+{
+	m->mailboxes->pause_ms = FIRST_PAUSE_MS;
+	m->mailboxes->again_ms = clock_mono_ms() + FIRST_PAUSE_MS;
+}
+
+static void contest(struct announcement *a)
+{
+	struct local_member *m = a->member;
+	struct mailbox_list *l = m->mailboxes;
+	struct contest *c = map_get(&l->contested, bytes_of(a->name));
+
+	if (c == NULL) {
+		c = must_calloc(1, sizeof(*c));
+		(void)map_put(&l->contested, bytes_of(a->name), c);
+		mailbox_list_retry_soon(m);
+	} else if (!c->is_logged && !a->is_unstored && l->pause_ms > FIRST_PAUSE_MS * 4) {
+		c->is_logged = true;
+		l->conflicts++;
+		log_event(LOG_ERROR, "driver.mailbox.conflict", LOG_STR("mbox", a->name), LOG_STR("here", a->location),
+		          LOG_STR("directory", a->at),
+		          LOG_STR("why",
+		                  "the directory has it at another server: clients see that one, not this copy"));
+	}
+	c->is_unstored = a->is_unstored;
+}
+
 static void activated(void *arg, enum mupdate_outcome outcome, struct bytes text)
 {
 	struct announcement *a = arg;
@@ -71,6 +98,9 @@ static void activated(void *arg, enum mupdate_outcome outcome, struct bytes text
 		free(map_take(&m->mailboxes->contested, bytes_of(a->name)));
 	else if (outcome != MUPDATE_OUTCOME_LOST)
 		log_event(LOG_WARNING, "driver.mailbox.untold", LOG_STR("mbox", a->name), LOG_BYTES("why", text));
+	a->is_unstored = outcome == MUPDATE_OUTCOME_NO && bytes_equal_str(text, MUPDATE_CANNOT_WRITE);
+	if (a->is_unstored && !m->is_closed)
+		contest(a);
 	end_announcement(a);
 }
 
@@ -97,33 +127,6 @@ static bool activate(struct announcement *a)
 		mailbox_list_retract(m, args[0]);
 	store_view_close(&v);
 	return is_sent;
-}
-
-void mailbox_list_retry_soon(struct local_member *m)
-{
-	m->mailboxes->pause_ms = FIRST_PAUSE_MS;
-	m->mailboxes->again_ms = clock_mono_ms() + FIRST_PAUSE_MS;
-}
-
-static void contest(struct announcement *a)
-{
-	struct local_member *m = a->member;
-	struct mailbox_list *l = m->mailboxes;
-	struct contest *c = map_get(&l->contested, bytes_of(a->name));
-
-	if (c == NULL) {
-		c = must_calloc(1, sizeof(*c));
-		(void)map_put(&l->contested, bytes_of(a->name), c);
-		mailbox_list_retry_soon(m);
-	} else if (!c->is_logged && !a->is_unstored && l->pause_ms > FIRST_PAUSE_MS * 4) {
-		c->is_logged = true;
-		l->conflicts++;
-		log_event(LOG_ERROR, "driver.mailbox.conflict", LOG_STR("mbox", a->name), LOG_STR("here", a->location),
-		          LOG_STR("directory", a->at),
-		          LOG_STR("why",
-		                  "the directory has it at another server: clients see that one, not this copy"));
-	}
-	c->is_unstored = a->is_unstored;
 }
 
 static void found(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)

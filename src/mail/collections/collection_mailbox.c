@@ -197,6 +197,7 @@ static bool begin_collection_creation(struct mailbox_call *c)
 	if (!may_create_collection(c, mailbox_type_of(to->acl)))
 		return false;
 	op = mailbox_call_op(c);
+	op->may_precede_record = true;
 	mailbox_op_create(op, c->name, to->acl, &to->attributes);
 	mailbox_op_start(op);
 	return true;

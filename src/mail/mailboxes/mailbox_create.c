@@ -13,7 +13,7 @@ struct creation {
 	struct mailbox_call c;
 	struct bytes special_use;
 	size_t partition;
-	bool is_private;
+	bool is_private, may_precede_record;
 };
 
 /* `defaultacl` as an ACL, which the caller frees in any case. False: the value is wrong. */
@@ -196,6 +196,7 @@ static bool commit_creation(struct mailbox_call *c)
 		return false;
 	op = mailbox_call_op(c);
 	op->partition = x->partition;
+	op->may_precede_record = x->may_precede_record;
 	mailbox_op_create(op, c->name, x->is_private ? first_acl(c, true) : c->target.acl, &uses);
 	mailbox_op_start(op);
 	return true;
@@ -232,5 +233,6 @@ void mail_create(const struct mail_user *u, const struct mail_new_mailbox *m, ma
 	x->special_use = arena_copy(&x->c.call.arena, m->special_use);
 	x->partition = m->partition;
 	x->is_private = m->is_private;
+	x->may_precede_record = m->may_precede_record;
 	mailbox_call_run(&x->c, begin_creation);
 }

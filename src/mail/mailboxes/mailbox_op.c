@@ -257,6 +257,8 @@ static void finish(struct mailbox_op *op)
 	if (op->pass.request != NULL)
 		op->server->driver->leave_gate(op->server, &op->pass);
 	mark_names(op, op->server->driver->name_end);
+	if (op->needs_comparison) /* one that has run meanwhile has skipped these names */
+		op->server->driver->compare_list(op->server);
 	if (!op->is_late)
 		op->ended(op, op->arg);
 	arena_fini(&op->arena);
@@ -285,11 +287,34 @@ static void note_directory_failure(struct mailbox_op *op)
 	op->is_unstored = op->is_unreachable && has_answered;
 }
 
+static bool is_answer_uncertain(const struct mailbox_op *op)
+{
+	return op->directory.outcome == MUPDATE_OUTCOME_LOST || strcmp(op->directory.text, MUPDATE_CANNOT_WRITE) == 0;
+}
+
+static void note_untold_change(struct mailbox_op *op)
+{
+	log_event(LOG_WARNING, "imap.directory.untold", LOG_BYTES("mbox", op->directory.name),
+	          LOG_STR("text", op->directory.text));
+	op->needs_comparison |= is_answer_uncertain(op);
+}
+
+/* After an uncertain answer, the directory may have published a new mailbox, so it stays. */
+static void note_failed_activation(struct mailbox_op *op)
+{
+	note_untold_change(op);
+	if (!op->must_activate || (is_answer_uncertain(op) && op->may_precede_record))
+		return;
+	op->result = STORE_CONFLICT;
+	note_directory_failure(op);
+	op->phase = is_answer_uncertain(op) ? OP_END : OP_UNDO_COMMIT;
+	op->at = 0;
+}
+
 static void directory_answered(void *arg)
 {
 	struct mailbox_op *op = arg;
 	enum mupdate_outcome outcome = op->directory.outcome;
-	const struct op_name *name;
 
 	timer_free(&op->timer);
 	if (op->directory.is_not_master && op->operation.number != 0 &&
@@ -314,24 +339,13 @@ static void directory_answered(void *arg)
 		op->reserved = ++op->at;
 		break;
 	case OP_ACTIVATE:
-		name = &op->activate[op->at++];
-		if (outcome == MUPDATE_OUTCOME_OK)
-			break;
-		log_event(LOG_WARNING, "imap.directory.untold", LOG_BYTES("mbox", name->name),
-		          LOG_STR("text", op->directory.text));
-		if (op->must_activate) {
-			op->result = STORE_CONFLICT;
-			note_directory_failure(op);
-			/* Without an answer, the directory may have published the mailbox, and it may have mail. It
-			 * stays, and the comparison on the next connection settles the record. */
-			op->phase = outcome == MUPDATE_OUTCOME_LOST ? OP_END : OP_UNDO_COMMIT;
-			op->at = 0;
-		}
+		op->at++;
+		if (outcome != MUPDATE_OUTCOME_OK)
+			note_failed_activation(op);
 		break;
 	case OP_REMOVE:
 		if (outcome != MUPDATE_OUTCOME_OK)
-			log_event(LOG_WARNING, "imap.directory.untold", LOG_BYTES("mbox", op->remove[op->at].name),
-			          LOG_STR("text", op->directory.text));
+			note_untold_change(op);
 		op->at++;
 		break;
 	case OP_UNDO:
@@ -351,6 +365,9 @@ static void committed(void *arg)
 	if (op->phase == OP_UNDO_COMMIT && (result == STORE_OK || result == STORE_NO_MAILBOX)) {
 		op->phase = OP_UNDO;
 		op->at = 0;
+	} else if (op->phase == OP_UNDO_COMMIT && result == STORE_CONFLICT) {
+		op->needs_comparison = true; /* it has mail, and stays */
+		op->phase = OP_END;
 	} else if (op->phase == OP_UNDO_COMMIT) {
 		/* It is there, and stays: the directory refused it because this member is no master any more. */
 		op->is_refused = op->is_unreachable = false;
@@ -449,7 +466,7 @@ static void advance_op(struct mailbox_op *op)
 			struct intent *in = arena_zalloc(&op->arena, sizeof(*in));
 
 			in->op = INTENT_DELETE;
-			in->delete.name = op->activate[0].name;
+			in->delete = (struct intent_delete){ .name = op->activate[0].name, .must_be_unused = true };
 			/* The next step of the command: when it is sent again it is done again (mailbox_create.c). */
 			in->operation = op->operation;
 			in->operation.step++;

@@ -34,6 +34,7 @@ struct mailbox_op {
 
 	uint64_t first_quota_kb; /* of a new INBOX; may be set before it is given, else `autocreate_quota` applies */
 	bool keeps_nothing;      /* may be set before mailbox_op_delete(), which then ignores `delete_mode` */
+	bool may_precede_record; /* may be set for a CREATE, which an uncertain answer then does not fail */
 
 	/* inside: */
 	struct arena arena;
@@ -50,8 +51,9 @@ struct mailbox_op {
 	const struct intent_origin *origin; /* in the arena */
 	struct operation_id operation;      /* the last intent has it: the others are done again where they were not */
 	bool is_for_client;
-	bool must_activate;  /* CREATE: undone if the directory refuses it */
-	bool takes_existing; /* what is there already is as good as made */
+	bool must_activate;    /* CREATE: undone if the directory refuses it, unless it has mail */
+	bool needs_comparison; /* the directory may lack a committed change */
+	bool takes_existing;   /* what is there already is as good as made */
 	enum { OP_RESERVE, OP_COMMIT, OP_ACTIVATE, OP_REMOVE, OP_UNDO_COMMIT, OP_UNDO, OP_END } phase;
 	size_t at;
 	size_t reserved;

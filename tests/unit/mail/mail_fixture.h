@@ -23,7 +23,10 @@ static struct fixture {
 	struct shard shard;
 	struct client client;
 	struct mail_user fred, bob;
-	size_t gate_passes; /* changes that have entered the gate and not left it */
+	size_t gate_passes;                    /* changes that have entered the gate and not left it */
+	size_t comparisons;                    /* with the directory, that were asked for */
+	bool holds_activation;                 /* the test answers the next one */
+	struct member_directory_request *held; /* that activation, until it is answered */
 
 	/* The last result of fixture_done(): */
 	struct mail_error error;
@@ -70,7 +73,18 @@ static inline void fixture_call_directory(struct mail_server *s, struct member_d
 {
 	(void)s;
 	r->outcome = MUPDATE_OUTCOME_OK;
+	if (fx.holds_activation && r->verb == MEMBER_ACTIVATE) {
+		fx.holds_activation = false;
+		fx.held = r;
+		return;
+	}
 	loop_post(fx.loop, r->done, r->arg);
+}
+
+static inline void fixture_compare_list(struct mail_server *s)
+{
+	(void)s;
+	fx.comparisons++;
 }
 
 static inline void fixture_repair(struct mail_server *s, size_t partition, struct member_repair *r)
@@ -135,10 +149,10 @@ static inline void fixture_arrived(struct mail_server *s, struct bytes user, mai
 
 /* ---- for tests ---- */
 
-/* Run the loop until the client waits for nothing. */
+/* Run the loop until the client waits for nothing but a held activation. */
 static inline void fixture_wait(void)
 {
-	while (fx.client.waiting > 0)
+	while (fx.client.waiting > (fx.held != NULL))
 		(void)uv_run(loop_uv(fx.loop), UV_RUN_ONCE);
 }
 
@@ -215,6 +229,7 @@ static inline int fixture_setup(void **state)
 		.repair = fixture_repair,
 		.name_begin = fixture_mark_name,
 		.name_end = fixture_mark_name,
+		.compare_list = fixture_compare_list,
 		.enter_gate = fixture_enter_gate,
 		.leave_gate = fixture_leave_gate,
 		.gate_is_idle = fixture_always,

@@ -2,6 +2,7 @@
 #include "mail_fixture.h"
 
 #include "body.h"
+#include "location.h"
 
 #define INBOX "user.fred"
 #define LETTER "Subject: hello\r\n\r\ntext\r\n"
@@ -167,6 +168,45 @@ static void a_tree_is_renamed_and_its_top_deleted(void **state)
 	assert_int_equal(count_messages("user.fred.Z.B"), 1);
 }
 
+static void a_new_mailbox_is_removed_only_if_it_is_refused_and_unused(void **state)
+{
+	static const struct {
+		const char *name, *refusal; /* without a refusal, the answer is lost */
+		bool gets_mail, may_precede_record;
+		enum mail_code code;
+		long messages;
+	} rows[] = {
+		{ INBOX ".refused", MUPDATE_ELSEWHERE, false, false, MAIL_EXISTS, -1 },
+		{ INBOX ".used", MUPDATE_ELSEWHERE, true, false, MAIL_EXISTS, 1 },
+		{ INBOX ".lost", NULL, false, false, MAIL_UNAVAILABLE, 0 },
+		{ INBOX ".unwritten", MUPDATE_CANNOT_WRITE, false, false, MAIL_UNAVAILABLE, 0 },
+		{ INBOX ".early", NULL, false, true, MAIL_OK, 0 },
+		{ INBOX ".early-refused", MUPDATE_ELSEWHERE, false, true, MAIL_EXISTS, -1 },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const struct mail_new_mailbox m = { .name = bytes_of(rows[i].name),
+			                            .may_precede_record = rows[i].may_precede_record };
+		struct member_directory_request *r;
+
+		fx.holds_activation = true;
+		fx.comparisons = 0;
+		mail_create(&fx.fred, &m, fixture_done);
+		fixture_wait();
+		if (rows[i].gets_mail)
+			assert_int_equal(fixture_append(&fx.fred, rows[i].name, LETTER, 0), MAIL_OK);
+		r = fx.held;
+		fx.held = NULL;
+		r->outcome = rows[i].refusal != NULL ? MUPDATE_OUTCOME_NO : MUPDATE_OUTCOME_LOST;
+		(void)snprintf(r->text, sizeof(r->text), "%s", rows[i].refusal != NULL ? rows[i].refusal : "");
+		loop_post(fx.loop, r->done, r->arg);
+		assert_int_equal(fixture_result(), rows[i].code);
+		assert_int_equal(count_messages(rows[i].name), rows[i].messages);
+		assert_int_equal(fx.comparisons, rows[i].messages >= 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -185,6 +225,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_guest_marks_new_messages_as_seen_only_for_themselves, fixture_setup,
 		                                fixture_teardown),
 		cmocka_unit_test_setup_teardown(a_tree_is_renamed_and_its_top_deleted, fixture_setup, fixture_teardown),
+		cmocka_unit_test_setup_teardown(a_new_mailbox_is_removed_only_if_it_is_refused_and_unused,
+		                                fixture_setup, fixture_teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

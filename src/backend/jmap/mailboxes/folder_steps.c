@@ -20,8 +20,11 @@ static bool run_folder_step(struct jmap_call *c, unsigned object, enum folder_ac
 static void start_folder_create(struct mail_step *s, const struct mail_user *u, mail_done_fn *done)
 {
 	const struct folder_step_arguments *a = s->arg;
+	const struct mail_new_mailbox m = {
+		.name = a->name, .special_use = a->first, .partition = PARTITION_NONE, .may_precede_record = true
+	};
 
-	mail_create(u, &(struct mail_new_mailbox){ a->name, a->first, PARTITION_NONE, false }, done);
+	mail_create(u, &m, done);
 }
 
 bool folder_step_create(struct jmap_call *c, unsigned object, struct bytes name, struct bytes special_use)

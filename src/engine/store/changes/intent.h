@@ -114,6 +114,7 @@ struct intent_create {
 /* Remove a mailbox with all its messages. OK, NO_MAILBOX. */
 struct intent_delete {
 	struct bytes name;
+	bool must_be_unused; /* CONFLICT if it has ever had a message */
 };
 
 /* Delete COUNT mailboxes together, but keep them for a while under names that only administrators have

@@ -190,6 +190,8 @@ static enum store_result run_delete(struct store_turn *turn, struct intent *inte
 
 	if (result != STORE_OK)
 		return result;
+	if (in->must_be_unused && m.uidnext > 1)
+		return STORE_CONFLICT;
 	e.mailbox = out->mailbox = m.id;
 	if (index_most_at_once(turn->store, m.exists) < m.exists) {
 		struct intent all = { .op = INTENT_EXPUNGE, .expunge = { .mailbox = m.id, .is_all = true } };

@@ -63,7 +63,7 @@ enum registry_use {
 	REGISTRY_TO_READ,    /* show or follow records: the copy has been complete at some time */
 	REGISTRY_TO_ADMIT,   /* accept credentials: it is not behind, although it may be incomplete */
 	REGISTRY_TO_REFUSE,  /* give a final answer because a record is missing: both */
-	REGISTRY_TO_DESTROY, /* bounce mail, or discard data: both, and the directory is connected */
+	REGISTRY_TO_DESTROY, /* bounce mail, refuse a sender, or discard data: both, and the directory is connected */
 };
 /* The one way to turn reads into an answer. IS_FOUND is what the reads of T so far have shown. NOT_KNOWN_YET: one of
  * them has failed, or the copy was too old for USE when T began. */

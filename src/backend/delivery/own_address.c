@@ -146,16 +146,29 @@ static bool is_address_of_account(struct backend *b, struct bytes user, const ch
 	return is_own;
 }
 
+/* A backend without the directory serves requests although its copy may lack an alias that the frontend has. */
+static bool knows_all_aliases(void)
+{
+	struct registry_txn *t = registry_read();
+	const bool knows = !accounts_are_kept(t) || registry_is_certain(t, REGISTRY_TO_DESTROY);
+
+	registry_end(&t);
+	return knows;
+}
+
 bool own_address_is_allowed(struct backend *b, struct loop *loop, struct bytes user, const char *id,
                             struct bytes address, struct fault *why)
 {
 	struct arena a = { 0 };
 	struct acl_question q = { .backend = b, .loop = loop, .arena = &a, .why = why };
+	const bool is_certain = knows_all_aliases();
 	const bool is_allowed = is_address_of_account(b, user, id, address, &a) ||
 	                        own_address_alias(b->cfg, user, address, &a) == ALIAS_OF_USER ||
 	                        is_in_senders_list(b, user, address, &a, why) ||
 	                        own_address_is_shared(b->cfg, user, address, find_acl_blocking, &q, &a);
 
 	arena_fini(&a);
+	if (!is_allowed && !is_certain)
+		return fault_set(why, FAULT_TRANSIENT, "this server's copy of the aliases may be out of date");
 	return is_allowed;
 }

@@ -224,3 +224,27 @@ def test_a_backend_without_the_directory_serves_from_its_copy():
             assert "* 1 EXISTS" in must(m.raw(front.imap).login("ann"), "SELECT INBOX")
         finally:
             m.stop()
+
+
+def test_a_backend_without_the_directory_refuses_no_sender_for_good():
+    def identity(address):
+        return {"create": {"it": {"email": address}}}
+    m = Murder(users=("ann",))
+    with contextlib.closing(Relay(m.mupdate_port)) as relay:
+        m.first.values["mupdate_port"] = relay.port
+        try:
+            client = jmap.Client(m.start().add_frontend(web=True), "ann")
+            m.create_user("ann")
+            write_admin_config(config := m.dir + "/admin.conf", m.mupdate_port)
+            own = client.call("Identity/get")["list"][0]["email"]
+            relay.move(None)
+            wait_for(lambda: not status(m.first)["registry"]["current"], "the backend has lost the directory")
+            roost("alias", "add", "info@example.org", "ann", "-C", config)
+            assert client.error("Identity/set", identity("info@example.org")) == "serverUnavailable"
+            assert client.call("Identity/set", identity(own))["created"]
+            relay.move(m.mupdate_port)
+            wait_for(lambda: status(m.first)["registry"]["current"], "the backend has caught up")
+            assert client.call("Identity/set", identity("info@example.org"))["created"]
+            assert client.call("Identity/set", identity("other@example.org"))["notCreated"]["it"]["type"] == "forbiddenFrom"
+        finally:
+            m.stop()

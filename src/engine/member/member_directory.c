@@ -131,8 +131,7 @@ static void command_answered(void *arg, enum mupdate_outcome outcome, struct byt
 	r->outcome = outcome;
 	r->is_not_master = outcome == MUPDATE_OUTCOME_NO && bytes_equal_str(text, MUPDATE_NOT_MASTER);
 	/* This does not tell what became of the same question when it was asked before. */
-	if ((r->is_not_master || bytes_starts(text, BYTES_LIT("[XOLD]")) ||
-	     bytes_equal_str(text, MUPDATE_CANNOT_WRITE)) &&
+	if ((r->is_not_master || bytes_starts(text, BYTES_LIT("[XOLD]"))) &&
 	    (r->verb == MEMBER_MOVE_COMMIT || r->verb == MEMBER_MOVE_THAW))
 		r->outcome = MUPDATE_OUTCOME_LOST;
 	(void)snprintf(r->text, sizeof(r->text), "%.*s", BYTES_FMT(text));

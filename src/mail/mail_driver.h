@@ -41,7 +41,7 @@ struct mail_driver {
 	/* Between these calls the store and the directory may disagree about the mailbox NAME. */
 	void (*name_begin)(struct mail_server *s, struct bytes name);
 	void (*name_end)(struct mail_server *s, struct bytes name);
-	/* Compare the mailboxes with the directory's records again, and correct those. */
+	/* Compare the mailboxes with the directory's records again, and correct the records. */
 	void (*compare_list)(struct mail_server *s);
 	/* MOVE_GATE_OPEN: P is admitted, and leave_gate() must follow. MOVE_GATE_FROZEN: ask again later. */
 	enum move_gate_state (*enter_gate)(struct mail_server *s, struct move_gate_pass *p);

@@ -311,7 +311,7 @@ static inline void some_life(struct store *s, unsigned seed)
 			break;
 		case 7:
 			if (rand() % 4 == 0)
-				(void)run(s, (struct intent){ .op = INTENT_DELETE, .delete = { bytes_of(name) } }, &a);
+				(void)run(s, (struct intent){ .op = INTENT_DELETE, .delete.name = bytes_of(name) }, &a);
 			else
 				(void)run(s,
 				          (struct intent){ .op = INTENT_SUBSCRIBE,

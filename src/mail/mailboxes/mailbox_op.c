@@ -257,7 +257,7 @@ static void finish(struct mailbox_op *op)
 	if (op->pass.request != NULL)
 		op->server->driver->leave_gate(op->server, &op->pass);
 	mark_names(op, op->server->driver->name_end);
-	if (op->needs_comparison) /* one that has run meanwhile has skipped these names */
+	if (op->needs_comparison) /* a comparison that ran meanwhile skipped these names */
 		op->server->driver->compare_list(op->server);
 	if (!op->is_late)
 		op->ended(op, op->arg);

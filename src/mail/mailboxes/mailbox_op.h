@@ -34,7 +34,7 @@ struct mailbox_op {
 
 	uint64_t first_quota_kb; /* of a new INBOX; may be set before it is given, else `autocreate_quota` applies */
 	bool keeps_nothing;      /* may be set before mailbox_op_delete(), which then ignores `delete_mode` */
-	bool may_precede_record; /* may be set for a CREATE, which an uncertain answer then does not fail */
+	bool may_precede_record; /* may be set for a CREATE, which then succeeds despite an uncertain answer */
 
 	/* inside: */
 	struct arena arena;

@@ -167,7 +167,7 @@ static struct intent intent_of(struct delivery *d)
 			                            .partition = BYTES_LIT("default"),
 			                            .attributes = given(d) } };
 	case WRITE_OTHER_DELETE:
-		return (struct intent){ .op = INTENT_DELETE, .delete = { chance(2) == 0 ? other : third } };
+		return (struct intent){ .op = INTENT_DELETE, .delete.name = chance(2) == 0 ? other : third };
 	case WRITE_OTHER_RENAME:
 		d->pair = (struct rename_pair){ other, third };
 		return (struct intent){ .op = INTENT_RENAME, .rename = { &d->pair, 1 } };

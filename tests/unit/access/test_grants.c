@@ -88,7 +88,7 @@ static void a_walk_follows_creation_renaming_and_deletion(void **state)
 	expect(s, "fred", FREDS);
 	expect(s, "eve", "news ");
 	must_run(s, (struct intent){ .op = INTENT_RENAME, .rename = { pairs, 2 } });
-	must_run(s, (struct intent){ .op = INTENT_DELETE, .delete = { BYTES_LIT("news") } });
+	must_run(s, (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("news") });
 	make(s, "news", "");
 	make(s, "user.bob.shared", "");
 	copy_entries(s, replica);
@@ -176,7 +176,7 @@ static void an_acl_whose_keys_would_be_huge_is_proposed_to_anyone(void **state)
 	make(s, name, (const char *)acl.p);
 	expect(s, "u199", want);
 	expect(s, "eve", want);
-	must_run(s, (struct intent){ .op = INTENT_DELETE, .delete = { bytes_of(name) } });
+	must_run(s, (struct intent){ .op = INTENT_DELETE, .delete.name = bytes_of(name) });
 	make(s, name, "");
 	expect(s, "u0", "");
 	store_close(&s);

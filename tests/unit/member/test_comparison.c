@@ -100,7 +100,7 @@ static void a_step_is_bounded_and_judges_by_what_is_here_now(void **state)
 	assert_int_equal(f.count, COMPARISON_STEP);
 	(void)snprintf(name, sizeof(name), "m%04d", COMPARISON_STEP);
 	change(s, create(name));
-	change(s, (struct intent){ .op = INTENT_DELETE, .delete = { BYTES_LIT("x") } });
+	change(s, (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("x") });
 	assert_int_equal(step(&c, s, &f), COMPARISON_MORE);
 	assert_int_equal(f.count, COMPARISON_STEP - 1);
 	assert_null(strstr((const char *)f.text.p, name));

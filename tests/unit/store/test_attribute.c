@@ -276,7 +276,7 @@ static void mailboxes_keep_and_lose_theirs(void **state)
 	assert_int_equal(annotate(s, 2, (struct uid_range){ 1, 3 }, "", "/y", "2", &a).result, STORE_OK);
 	assert_int_equal(count(s), 4);
 	assert_int_equal(
-		run(s, (struct intent){ .op = INTENT_DELETE, .delete = { BYTES_LIT("user.fred.b") } }, &a).result,
+		run(s, (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("user.fred.b") }, &a).result,
 		STORE_OK);
 	assert_int_equal(count(s), 0);
 	arena_fini(&a);

@@ -169,7 +169,7 @@ static void deleted_mailbox_takes_what_is_kept_of_it_along(void **state)
 	assert_int_equal(append(s, "user.other", "stays", "", NULL), STORE_OK);
 	expunge(s, "user.fred", 1, 9);
 	expunge(s, "user.other", 1, 1);
-	(void)run(s, (struct intent){ .op = INTENT_DELETE, .delete = { BYTES_LIT("user.fred") } }, &a);
+	(void)run(s, (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("user.fred") }, &a);
 	assert_int_equal(count_of(s, T_EXPUNGED), 1);
 	assert_int_equal(count_of(s, T_EXPUNGED_ORDER), 1);
 	assert_int_equal(count_of(s, T_BODY), 1);
@@ -245,7 +245,7 @@ static void deleted_mailbox_is_kept_under_another_name(void **state)
 	/* One of the same name in the same second, which has no root. */
 	fill(m);
 	assert_int_equal(
-		run(m, (struct intent){ .op = INTENT_DELETE, .delete = { BYTES_LIT("user.none") } }, &a).result,
+		run(m, (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("user.none") }, &a).result,
 		STORE_NO_MAILBOX);
 	assert_int_equal(set_aside(m, names, 2), STORE_OK);
 	assert_int_equal(count_of(m, T_MAILBOX), 3);

@@ -492,7 +492,7 @@ static void tree_settles_where_it_has_room(void **state)
 	assert_int_equal(check(to), STORE_EXISTS);
 	assert_int_equal(do_one(to, arrive(ARRIVE_SETTLE, BYTES_NONE)).result, STORE_EXISTS);
 	assert_int_equal(
-		do_one(to, (struct intent){ .op = INTENT_DELETE, .delete = { BYTES_LIT("user.fred.Work") } }).result,
+		do_one(to, (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("user.fred.Work") }).result,
 		STORE_OK);
 	(void)do_one(to, create("user"));
 	(void)do_one(to, (struct intent){ .op = INTENT_SET_QUOTA, .set_quota = { BYTES_LIT("user"), one } });

@@ -126,7 +126,8 @@ static void a_root_counts_its_own_and_those_below_without_a_nearer_one(void **st
 
 		for (size_t i = 0; i < 3; i++) {
 			assert_string_not_equal(used(s, "user.fred.a"), "none");
-			assert_int_equal(run(s, (struct intent){ .op = INTENT_DELETE, .delete = { bytes_of(gone[i]) } },
+			assert_int_equal(run(s,
+			                     (struct intent){ .op = INTENT_DELETE, .delete.name = bytes_of(gone[i]) },
 			                     &a)
 			                         .result,
 			                 STORE_OK);
@@ -435,7 +436,7 @@ static void some_limited_life(struct store *s, unsigned seed)
 			break;
 		case 7:
 			if (rand() % 3 == 0)
-				(void)run(s, (struct intent){ .op = INTENT_DELETE, .delete = { bytes_of(name) } }, &a);
+				(void)run(s, (struct intent){ .op = INTENT_DELETE, .delete.name = bytes_of(name) }, &a);
 			else
 				(void)run(s,
 				          (struct intent){ .op = INTENT_UNDELETE,

@@ -523,7 +523,7 @@ static void suffix_of_an_old_master_comes_back_at_the_new_one(void **state)
 	append_in(f, 2, "user.fred", "alone 1", "op-1");
 	assert_int_equal(result_in(f, 2, flag(1, &uids[1], IMAP_FLAG_SEEN | IMAP_FLAG_DELETED)), STORE_OK);
 	assert_int_equal(result_in(f, 2,
-	                           (struct intent){ .op = INTENT_DELETE, .delete = { BYTES_LIT("user.fred.old") } }),
+	                           (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("user.fred.old") }),
 	                 STORE_OK);
 
 	assert_int_equal(store_save_after(m, common, &why), STORE_OK);

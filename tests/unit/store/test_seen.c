@@ -145,7 +145,7 @@ static void followers_and_checkpoints_have_the_same(void **state)
 	assert_string_equal(one, two);
 	free(one);
 	free(two);
-	do_in(m, 1, (struct intent){ .op = INTENT_DELETE, .delete = { BYTES_LIT("user.fred") } });
+	do_in(m, 1, (struct intent){ .op = INTENT_DELETE, .delete.name = BYTES_LIT("user.fred") });
 	one = dump(m);
 	assert_null(strstr(one, "reader"));
 	free(one);

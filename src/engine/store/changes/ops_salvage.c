@@ -337,7 +337,7 @@ static enum store_result do_delete(struct store_turn *turn, const struct intent_
                                    struct intent_answer *out)
 {
 	struct intent_answer gone = { 0 };
-	struct intent_delete want;
+	struct intent_delete want = { 0 };
 	struct mailbox m;
 	bool was_made;
 	enum store_result result = find_target(turn, in->item, a, &m, &was_made);

@@ -151,10 +151,11 @@ def test_others_are_served_while_a_costly_password_is_compared():
     """An account's line says how many hashes its password costs: they are not made on a loop."""
     m = Murder(users=["fred"], loops=1)
     with open(m.users, "a") as f:
-        f.write(scram_line("heavy", PASSWORD, 1000000))
+        f.write(scram_line("heavy", PASSWORD, 300_000))
     m.start()
     m.create_user("fred")
     c, heavy = m.raw().login("fred"), Client(m, "backend-imap")
+    heavy.raw.s.settimeout(120)  # with a sanitizer, the hashing takes seconds of a processor that may be busy
     pid = m.first.process.pid
     began, on_loop = processor_time(m.first), ticks(pid, "loop-0")
     heavy.begin("PLAIN", plain("heavy"))

@@ -154,8 +154,8 @@ def test_directory_hears_what_the_lost_master_has_begun(pair, command, word, the
         pair.members[lost].start()
 
 
-def test_mailbox_that_was_taken_back_is_made_again(pair):
-    """The directory could not be told of it, so it went; who sends the command again has not heard that."""
+def test_a_mailbox_stays_when_its_activation_is_lost(pair):
+    """The directory may have published it. The command succeeds when it is sent again."""
     name = pair.serving()
     c, session, line = Proxy(pair.members[name].imap), session_id(), pair.lines[name]
     line.break_at(b"ACTIVATE", False)
@@ -163,10 +163,10 @@ def test_mailbox_that_was_taken_back_is_made_again(pair):
     assert line.at_word.wait(20)
     line.mend()
     assert c.until("x")[1].startswith("NO [UNAVAILABLE]")
-    assert not c.must('LIST "" New')[0]
+    assert c.must('LIST "" New')[0]
     made = wait_for(lambda: (done := c.once(session, 1, "CREATE New")[1]).startswith("OK") and done, "the directory is there again")
     assert c.once(session, 1, "CREATE New")[1] == made
-    assert " MAILBOX " in pair.listed("New")
+    wait_for(lambda: " MAILBOX " in pair.listed("New"), "the directory has it")
     c.must("DELETE New")
 
 

@@ -75,7 +75,9 @@ def test_a_rename_or_deletion_has_reached_a_slow_frontend_when_it_ends(site, adm
             roost("user", "rename", "slow2", "slow3", "-C", config)
             assert api.get("/users/slow3")["display_name"] == "Slow" and not can_log_in(slow, "slow2", PASSWORD)
             roost("user", "delete", "slow3", "-C", config)
-            api.refused(404, "GET", "/users/slow3")
+            # The relay may hold the answer to the barrier, too. The name is then missing from a copy that may be old.
+            response = api.request("GET", "/users/slow3")
+            assert response.status == (503 if "Roost-Warning" in response.headers else 404), response
             assert not can_log_in(slow, "slow3", PASSWORD)
         finally:
             directory.is_lagging = False

@@ -193,7 +193,7 @@ static bool begin_collection_creation(struct mailbox_call *c)
 	struct mailbox_op *op;
 
 	if (c->user->client->is_repeated && mailbox_was_created_last(c->user))
-		return mailbox_call_repeat(c, &(struct rename_pair){ .to = c->name }, 1);
+		return mailbox_call_repeat_creation(c, true);
 	if (!may_create_collection(c, mailbox_type_of(to->acl)))
 		return false;
 	op = mailbox_call_op(c);

@@ -136,16 +136,36 @@ struct mailbox_op *mailbox_call_op(struct mailbox_call *c)
 	return mailbox_op_new(c->user->client, operation_ended, c);
 }
 
-bool mailbox_call_repeat(struct mailbox_call *c, const struct rename_pair *pairs, size_t count)
+static struct mailbox_op *repeating_op(struct mailbox_call *c, const struct rename_pair *pairs, size_t count)
 {
 	struct store_view *v = mail_call_view(&c->call);
 	struct mailbox_op *op;
 
 	if (v == NULL)
-		return false;
+		return NULL;
 	op = mailbox_call_op(c);
 	mailbox_op_repeat(op, v, pairs, count);
 	store_view_close(&v);
+	return op;
+}
+
+bool mailbox_call_repeat(struct mailbox_call *c, const struct rename_pair *pairs, size_t count)
+{
+	struct mailbox_op *op = repeating_op(c, pairs, count);
+
+	if (op != NULL)
+		mailbox_op_start(op);
+	return op != NULL;
+}
+
+bool mailbox_call_repeat_creation(struct mailbox_call *c, bool may_precede_record)
+{
+	struct mailbox_op *op = repeating_op(c, &(struct rename_pair){ .to = c->name }, 1);
+
+	if (op == NULL)
+		return false;
+	op->must_activate = true;
+	op->may_precede_record = may_precede_record;
 	mailbox_op_start(op);
 	return true;
 }

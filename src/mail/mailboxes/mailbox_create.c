@@ -222,7 +222,7 @@ bool mailbox_was_created_last(const struct mail_user *u)
 static bool begin_creation(struct mailbox_call *c)
 {
 	if (c->user->client->is_repeated && mailbox_was_created_last(c->user))
-		return mailbox_call_repeat(c, &(struct rename_pair){ .to = c->name }, 1);
+		return mailbox_call_repeat_creation(c, ((struct creation *)c)->may_precede_record);
 	return create_check(c, c->name, false, commit_creation);
 }
 

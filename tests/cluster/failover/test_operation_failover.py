@@ -165,8 +165,8 @@ def test_a_mailbox_stays_when_its_activation_is_lost(pair):
     assert c.until("x")[1].startswith("NO [UNAVAILABLE]")
     assert c.must('LIST "" New')[0]
     made = wait_for(lambda: (done := c.once(session, 1, "CREATE New")[1]).startswith("OK") and done, "the directory is there again")
+    assert " MAILBOX " in pair.listed("New")
     assert c.once(session, 1, "CREATE New")[1] == made
-    wait_for(lambda: " MAILBOX " in pair.listed("New"), "the directory has it")
     c.must("DELETE New")
 
 

@@ -9,6 +9,8 @@ def test_list_shows_the_change_that_could_not_be_written():
         s.create("ann", "backenda")
         frontend = s.cluster.frontends[0]
         with imap(frontend, "ann", s.model.accounts["ann"].password) as session:
+            # The first login is also written to the copy. A fault in the middle of that commit can hit LMDB's meta page, which ends the process.
+            session.must("CREATE Other")
             for command, is_listed in ("CREATE Work", True), ("DELETE Work", False):
                 session.must('LIST "" *')
                 with schedule.faults("fail,frontend:*/main,1,EIO"):

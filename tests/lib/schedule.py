@@ -5,12 +5,18 @@ import gc
 import itertools
 import os
 import random
+import socket
+import subprocess
+import sys
 import threading
 import types
+import weakref
 
 CONTROL_FD = -7000  # as in tests/scheduler/shared.h: the scheduler takes a write to it as a request
 FIRED_FILE = "/dev/shm/scheduler/fired"
 IS_ACTIVE = "ROOST_SCHEDULED" in os.environ
+TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__))) + "/"
+HASHES = {}  # by the id of a living object
 
 
 def request(text):
@@ -24,14 +30,25 @@ def require_real_time(reason):
 
 
 def hash_by_first_use(self, numbers=itertools.count()):
-    """Python's own hash is the address, which depends on the history of the heap. A thread pool joins its threads in that order."""
-    return vars(self).setdefault("_hash", next(numbers))
+    """Python's own hash is the address, which depends on the environment and on cached modules. It decides the order of a set."""
+    if id(self) not in HASHES:
+        HASHES[id(self)] = next(numbers)
+        weakref.finalize(self, HASHES.pop, id(self))
+    return HASHES[id(self)]
+
+
+def classes_of_tests():
+    """Those whose objects are hashed by their address."""
+    modules = [module for module in sys.modules.values() if os.path.abspath(getattr(module, "__file__", None) or "/").startswith(TESTS)]
+    return [value for module in modules for value in vars(module).values()
+            if isinstance(value, type) and value.__module__ == module.__name__ and value.__hash__ is object.__hash__]
 
 
 def begin(seed):
     """From here on, the run does not depend on how Python has loaded its modules."""
     if IS_ACTIVE:
-        threading.Thread.__hash__ = concurrent.futures.Future.__hash__ = hash_by_first_use
+        for kind in threading.Thread, concurrent.futures.Future, socket.socket, subprocess.Popen, *classes_of_tests():
+            kind.__hash__ = hash_by_first_use
         gc.collect()
         random.seed(seed)
         request("begin")

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -73,6 +74,19 @@ int open64(const char *path, int flags, ...)
 	if (next == NULL)
 		*(void **)&next = dlsym(RTLD_NEXT, "open64");
 	return next(shared != NULL && strncmp(path, "/proc/", 6) == 0 ? repeatable_file(path) : path, flags, mode);
+}
+
+/* A master identifies its journal by the inode and the time of its creation, which the kernel takes from the real
+ * clock. */
+int statx(int directory, const char *path, int flags, unsigned mask, struct statx *status_r)
+{
+	const int result = (int)syscall(SYS_statx, directory, path, flags, mask, status_r);
+
+	if (result == 0 && shared != NULL) {
+		status_r->stx_mask &= ~STATX_BTIME;
+		status_r->stx_btime = (struct statx_timestamp){ 0 };
+	}
+	return result;
 }
 
 static void offer_switch(void)

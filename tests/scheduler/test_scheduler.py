@@ -65,6 +65,20 @@ def test_files_have_virtual_times(run):
     output(run(program))
 
 
+def test_files_have_no_real_time_of_birth(run):
+    assert output(run("os.system('touch /dev/shm/new; stat --format=%W /dev/shm/new')")) == "0"
+
+
+def test_the_order_of_a_set_does_not_depend_on_the_heap(run):
+    program = """
+        garbage = [socket.socket() for _ in range({})][::3]
+        schedule.begin(1)
+        sockets = [socket.socket() for _ in range(20)]
+        print([sockets.index(s) for s in set(sockets)])
+    """
+    assert output(run(program.format(0))) == output(run(program.format(50)))
+
+
 def test_a_process_cannot_see_its_paging(run):
     program = """
         def paging():

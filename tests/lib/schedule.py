@@ -38,10 +38,11 @@ def hash_by_first_use(self, numbers=itertools.count()):
 
 
 def classes_of_tests():
-    """Those whose objects are hashed by their address."""
+    """Those whose objects are hashed by their address. Pytest has already hashed its plugins, which are in conftest.py."""
     modules = [module for module in sys.modules.values() if os.path.abspath(getattr(module, "__file__", None) or "/").startswith(TESTS)]
     return [value for module in modules for value in vars(module).values()
-            if isinstance(value, type) and value.__module__ == module.__name__ and value.__hash__ is object.__hash__]
+            if isinstance(value, type) and value.__module__ == module.__name__ != "conftest"
+            and value.__hash__ is object.__hash__ and hasattr(value, "__weakref__")]
 
 
 def begin(seed):

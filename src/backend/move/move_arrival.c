@@ -206,6 +206,10 @@ static void on_commit_answer(const struct arrival_turn *t)
 	if (t->e->result == ARRIVAL_OK) {
 		t->a->is_committed = true;
 		settle_tree(t);
+	} else if (t->e->result == ARRIVAL_UNSTORED) {
+		/* The gate stays closed. Asking again would renew the freeze for as long as the directory's disk is
+		 * full. */
+		leave(t, t->e->why);
 	} else if (t->e->result != ARRIVAL_UNANSWERED) {
 		test_reached("move.commit_refused");
 		set_gate(t, ARRIVAL_DO_OPEN_GATE);

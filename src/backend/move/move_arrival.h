@@ -79,6 +79,7 @@ enum arrival_result {
 	 * later attempt. */
 	ARRIVAL_AGAIN,
 	ARRIVAL_UNANSWERED, /* the directory may or may not have done it */
+	ARRIVAL_UNSTORED,   /* its write has failed. In etcd, such a write may have taken effect */
 	ARRIVAL_FAILED,
 	ARRIVAL_HOPELESS, /* another attempt would fail too */
 };

@@ -1,9 +1,11 @@
 /* move_target.c - the driver of move_arrival.h. It does the machine's actions on the store, the gate and the directory,
  * and turns their results into events. move_target_link.c does the same for the connection to the source. */
+#include "location.h"
 #include "move_target_private.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -189,6 +191,8 @@ static enum arrival_result result_of_request(const struct member_directory_reque
 		return ARRIVAL_OK;
 	if (r->outcome == MUPDATE_OUTCOME_LOST)
 		return ARRIVAL_UNANSWERED;
+	if (strcmp(r->text, MUPDATE_CANNOT_WRITE) == 0)
+		return ARRIVAL_UNSTORED;
 	return bytes_starts(bytes_of(r->text), BYTES_LIT("[XAGAIN]")) ? ARRIVAL_AGAIN : ARRIVAL_FAILED;
 }
 

@@ -1,4 +1,5 @@
 """What happens elsewhere in the last moments of a move, while the source is frozen. A relay that holds the commit back makes them last."""
+import re
 import threading
 import time
 
@@ -11,11 +12,23 @@ from roost import Murder, wait_for, wait_for_level
 from tools import tool
 
 
+class CommitRelay(Relay):
+    """If FAILING_VERB is set, the next commit is sent with that verb, and its answer is that the directory cannot write."""
+    failing_verb = tag = None
+
+    def passed(self, data):
+        if self.failing_verb and (commit := re.search(rb"(\S+) XUSERMOVED ", data)):
+            data, self.tag, self.failing_verb = data.replace(b"XUSERMOVED", self.failing_verb), commit[1], None
+        elif self.tag and (answer := re.search(rb"(?m)^%s (OK|NO|BAD) .*\n" % self.tag, data)):
+            data, self.tag = data.replace(answer[0], self.tag + b' NO "the directory cannot write now"\r\n'), None
+        return data
+
+
 @pytest.fixture(scope="module")
 def m():
     m = Murder(users=["late", *(f"{who}{i}" for who in ("owner", "reader", "heir") for i in range(2))],
                backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
-    m.relay = Relay(m.mupdate_port)
+    m.relay = CommitRelay(m.mupdate_port)
     m.members["backendb1"].values["mupdate_port"] = m.relay.port
     m.start()
     wait_for_level(m)
@@ -77,6 +90,22 @@ def test_a_frontend_that_hears_late_of_the_move_tells_all_subscriptions(m):
         lines, done = c.until("x")
         assert done.startswith("OK") and "INBOX" in "".join(lines), (text, lines, done)
     line.close()
+
+
+@pytest.mark.parametrize("user, verb", [("written", b"XUSERMOVED"), ("unwritten", b"XUNKNOWN")])
+def test_mail_stays_visible_when_the_directory_cannot_write_the_commit(m, user, verb):
+    """In etcd, a write that has failed may have taken effect."""
+    admin, target, answers = m.raw(m.frontends[0].imap).login("admin"), m.members["backendb1"], []
+    must(admin, f"CREATE user/{user} backenda")
+    append(admin, f"user/{user}", "before")
+    m.relay.failing_verb = verb
+    thread = begin(m, f"XFER user/{user} backendb", answers)
+    wait_for(lambda: re.search(rf"backend.move.delayed .*mbox=user.{user} .*cannot write", target.text()), "the attempt has ended")
+    append(admin, f"user/{user}", "after")
+    assert "MESSAGES 2" in must(admin, f"STATUS user/{user} (MESSAGES)")[0]
+    thread.join()
+    assert answers[0].startswith("OK"), answers
+    assert "MESSAGES 2" in must(m.raw(target.imap).login("admin"), f"STATUS user/{user} (MESSAGES)")[0]
 
 
 def test_the_target_asks_again_if_it_hears_of_the_move_first(m):

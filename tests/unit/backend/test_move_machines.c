@@ -317,6 +317,15 @@ static void settle_lost_moves(void)
 	}
 }
 
+static enum arrival_result fail_to_store(struct dir_change *c)
+{
+	if (below(2) == 0)
+		(void)decide(c);
+	else
+		change_free(&c);
+	return ARRIVAL_UNSTORED;
+}
+
 static void directory_receives(struct message m)
 {
 	struct dir_change *c;
@@ -336,7 +345,7 @@ static void directory_receives(struct message m)
 		c->member = bytes_of(member_names[m.member]);
 		c->said = (struct job_move){ .attempt = m.attempt, .location = bytes_of(locations[m.member / 2]) };
 		c->asked_epoch = m.epoch;
-		m.event.result = decide(c);
+		m.event.result = m.change == CHANGE_MOVE_COMMIT && below(8) == 0 ? fail_to_store(c) : decide(c);
 	}
 	m.kind = DIRECTORY_ANSWER;
 	m.channel = w.members[m.member].connection;

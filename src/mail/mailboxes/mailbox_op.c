@@ -299,7 +299,13 @@ static void note_untold_change(struct mailbox_op *op)
 	op->needs_comparison |= is_answer_uncertain(op);
 }
 
-/* After an uncertain answer, the directory may have published a new mailbox, so it stays. */
+static bool is_repetition(const struct mailbox_op *op)
+{
+	return op->intents[0].only_repeats;
+}
+
+/* A new mailbox stays if the directory may have published it: after an uncertain answer, or after an earlier attempt.
+ */
 static void note_failed_activation(struct mailbox_op *op)
 {
 	note_untold_change(op);
@@ -307,7 +313,7 @@ static void note_failed_activation(struct mailbox_op *op)
 		return;
 	op->result = STORE_CONFLICT;
 	note_directory_failure(op);
-	op->phase = is_answer_uncertain(op) ? OP_END : OP_UNDO_COMMIT;
+	op->phase = is_answer_uncertain(op) || is_repetition(op) ? OP_END : OP_UNDO_COMMIT;
 	op->at = 0;
 }
 
@@ -541,7 +547,7 @@ bool mailbox_op_succeeded(const struct mailbox_op *op, struct mail_error *e)
 		return mail_fail(e, MAIL_UNAVAILABLE, "the directory cannot store the change now, try again later");
 	if (op->is_unreachable)
 		return mail_fail(e, MAIL_UNAVAILABLE, MAILBOX_OP_UNREACHABLE);
-	if (op->result == STORE_CONFLICT && op->must_activate)
+	if (op->result == STORE_CONFLICT && op->must_activate && !is_repetition(op))
 		return mail_fail(e, MAIL_BAD_SPECIAL_USE, "another mailbox has that special use");
 	return mail_request_succeeded(&(struct member_request){ .answer = { .result = op->result,
 	                                                                    .limit = op->request.answer.limit },

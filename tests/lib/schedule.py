@@ -31,8 +31,7 @@ def require_real_time(reason):
 
 def hash_by_first_use(self, numbers=itertools.count()):
     """Python's own hash is the address, which depends on the environment and on cached modules. It decides the order of a set."""
-    if id(self) not in HASHES:
-        HASHES[id(self)] = next(numbers)
+    if id(self) not in HASHES and HASHES.setdefault(id(self), number := next(numbers)) == number:
         weakref.finalize(self, HASHES.pop, id(self))
     return HASHES[id(self)]
 

@@ -49,9 +49,10 @@ struct api_call {
 	struct registry_txn *registry; /* reads the frontend's copy; api_run() renews it */
 	/* The inputs that were given in the path, the query and the body. They have their declared types. */
 	json_t *input;
-	bool is_retry;         /* an earlier attempt with this Idempotency-Key may have done a part of the work */
-	const char *warning;   /* NULL, or a literal that says why the result of a GET may be out of date */
-	unsigned error_status; /* 0, or the status of api_fail() */
+	bool is_retry;            /* an earlier attempt with this Idempotency-Key may have done a part of the work */
+	bool has_awaited_servers; /* they may know of changes that the directory has lost */
+	const char *warning;      /* NULL, or a literal that says why the result of a GET may be out of date */
+	unsigned error_status;    /* 0, or the status of api_fail() */
 	struct fault error;
 };
 

@@ -162,6 +162,7 @@ static void serve_read(struct api_request *r)
 	const bool is_cut_off = may_be_old && r->call.caller.name != NULL;
 	json_t *result = NULL;
 
+	r->call.has_awaited_servers = r->in.at[API_FIELD_HAS_AWAITED_SERVERS].n > 0;
 	if (api_input_resolve(&r->call))
 		result = api_request_handle(r);
 	else if (is_cut_off && r->call.error_status == 404)

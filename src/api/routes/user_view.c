@@ -72,6 +72,8 @@ json_t *user_view_detail(struct api_call *call, const char *name)
 	/* A move commits in the directory first, and the account follows. */
 	if (registry_get(call->registry, BUSY_RECORDS, bytes_of(a.name)) != NULL)
 		call->warning = "this user is being moved or renamed, so the server may be out of date";
+	else if (call->has_awaited_servers)
+		call->warning = "not all servers have reported their mailboxes, so the server may be out of date";
 	user = user_view_summary(call, &a);
 	login = account_login_hash(call->registry, &a)[0] != '\0' ? "cluster" : registry_text(a.record, "source");
 	aliases.list = json_array();

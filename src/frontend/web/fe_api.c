@@ -30,6 +30,7 @@ struct api_arrival {
 	struct frontend *fe;
 	const struct api_port *port;
 	bool has_missed_barrier;
+	bool had_awaited_servers; /* before the barrier, which may not cover what they have reported since */
 };
 
 struct password_check {
@@ -83,6 +84,8 @@ static void forward_to_worker(const struct api_arrival *a, struct http_exchange 
 {
 	who.at[API_FIELD_PORT] = bytes_of(a->port->letter);
 	who.at[API_FIELD_HAS_MISSED_BARRIER] = bytes_of(a->has_missed_barrier ? "yes" : "");
+	if (a->had_awaited_servers || locations_has_awaited(a->fe->locations))
+		who.at[API_FIELD_HAS_AWAITED_SERVERS] = BYTES_LIT("yes");
 	fe_api_forward(a->fe, x, &who, set_cookie);
 }
 
@@ -291,6 +294,7 @@ static void serve_api(struct frontend *fe, const struct api_port *port, struct h
 	struct held_request *h = must_calloc(1, sizeof(*h));
 
 	*h = (struct held_request){ .arrival = { .fe = fe, .port = port }, .x = x };
+	h->arrival.had_awaited_servers = locations_has_awaited(fe->locations);
 	http_on_abort(x, forget_exchange, h);
 	locations_refresh(fe->locations, on_barrier_passed, h, &h->arrival.has_missed_barrier);
 }

@@ -19,13 +19,14 @@
 
 enum api_field {
 	API_FIELD_CONFIG_PATH,
-	API_FIELD_CONFIG,             /* config_pack() */
-	API_FIELD_PORT,               /* API_ADMIN_PORT or API_USER_PORT */
-	API_FIELD_CALLER,             /* empty if nobody is authenticated */
-	API_FIELD_TOKEN,              /* its id, if the caller has sent a token */
-	API_FIELD_SESSION,            /* the time of its login, if the caller has sent a cookie */
-	API_FIELD_IS_CURRENT,         /* not empty if the frontend's copy of the registry is current */
-	API_FIELD_HAS_MISSED_BARRIER, /* not empty if the directory has not answered in time */
+	API_FIELD_CONFIG,              /* config_pack() */
+	API_FIELD_PORT,                /* API_ADMIN_PORT or API_USER_PORT */
+	API_FIELD_CALLER,              /* empty if nobody is authenticated */
+	API_FIELD_TOKEN,               /* its id, if the caller has sent a token */
+	API_FIELD_SESSION,             /* the time of its login, if the caller has sent a cookie */
+	API_FIELD_IS_CURRENT,          /* not empty if the frontend's copy of the registry is current */
+	API_FIELD_HAS_MISSED_BARRIER,  /* not empty if the directory has not answered in time */
+	API_FIELD_HAS_AWAITED_SERVERS, /* not empty if a server has yet to report to the directory */
 	API_FIELD_ADDRESS,
 	API_FIELD_METHOD,
 	API_FIELD_PATH, /* after API_PREFIX, and still encoded */

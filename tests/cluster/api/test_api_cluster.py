@@ -181,6 +181,17 @@ def test_without_the_directory(m):
     wait_for(lambda: [e["kind"] for e in m.api.items("/events")[:-len(events)]] == ["moved", "directory_started"], "only the restart and the move are new")
 
 
+def test_a_users_server_is_marked_until_all_servers_have_reported(m):
+    """After a loss of the directory, only the target of a move may know of it."""
+    m.add_user("wanda")
+    for daemon in m.members["backendb1"], m.mupdate:
+        daemon.kill()
+    m.mupdate.start()
+    wait_for(lambda: "not all servers have reported" in m.api.request("GET", "/users/wanda").headers.get("Roost-Warning", ""), "the answer is marked")
+    m.members["backendb1"].start()
+    wait_for(lambda: "Roost-Warning" not in m.api.request("GET", "/users/wanda").headers, "the warning ends")
+
+
 def test_a_lost_member_and_a_lost_server(m):
     replica, = {"backenda1", "backenda2"} - {m.api.get("/servers/backenda")["master"]}
     for name in replica, "backendb1":

@@ -2,6 +2,7 @@
 import dataclasses
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import sys
@@ -12,6 +13,9 @@ import roost
 ROOT, ROOST = pathlib.Path(roost.ROOT).resolve(), pathlib.Path(roost.ROOST).resolve()
 NOT_PERMITTED = 77  # the scheduler's exit code
 PYTEST = [sys.executable, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", f"--rootdir={ROOT}"]
+# Variables such as USER and LANG change the calls that Python and the C library make, and with them the schedule. So a run inherits few.
+INHERITED = re.compile(r"(ROOST|TEST|GIT)_.*|.*SAN_OPTIONS|PYTEST_ADDOPTS|PYTHONPATH|SEED|TMPDIR|HOME")
+FIXED = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "PYTHONHASHSEED": "0", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 
 
 def find_scheduler():
@@ -60,8 +64,8 @@ class Run:
         return shlex.join([f"ROOST={executable}", *self.variables, "tests/schedule", *self.options(), "--", *self.tests])
 
     def environment(self):
-        values = {**os.environ, "ROOST": str(ROOST), "ROOST_SEED": str(self.seed), "PYTHONHASHSEED": "0", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-        values.pop("PYTHONDONTWRITEBYTECODE", None)  # or each run compiles tests/lib again
+        inherited = {name: value for name, value in os.environ.items() if INHERITED.fullmatch(name)}
+        values = {"HOME": "/", **inherited, **FIXED, "ROOST": str(ROOST), "ROOST_SEED": str(self.seed)}
         return values | dict(variable.split("=", 1) for variable in self.variables)
 
     def in_real_time(self):

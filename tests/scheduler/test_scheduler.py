@@ -114,9 +114,11 @@ def test_a_seed_decides_everything(run):
     assert len({text.split()[0] for text in outputs}) == 4
 
 
-def test_a_failover_has_the_same_trace_twice(tmp_path):
+def test_a_failover_has_the_same_trace_in_two_environments(tmp_path, monkeypatch):
     run = Run(("tests/cluster/faults/test_kills.py::test_master_dies_and_its_partner_takes_over",), 7, ("chaos,20", "delay,*,*,5"))
-    for name in "ab":
+    for name, value in ("a", ""), ("b", "1"):
+        for variable in "CI", "USER", "LOGNAME", "PYTHONUNBUFFERED":
+            monkeypatch.setenv(variable, value)
         assert (result := run.execute("--trace", str(tmp_path / name))).code == 0, result.output
     first, second = ((tmp_path / name).read_text().splitlines() for name in "ab")
     assert len(first) > 5000 and any("/writer" in line for line in first)

@@ -14,8 +14,9 @@ ROOT, ROOST = pathlib.Path(roost.ROOT).resolve(), pathlib.Path(roost.ROOST).reso
 NOT_PERMITTED = 77  # the scheduler's exit code
 PYTEST = [sys.executable, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", f"--rootdir={ROOT}"]
 # Variables such as USER and LANG change the calls that Python and the C library make, and with them the schedule. So a run inherits few.
-INHERITED = re.compile(r"(ROOST|TEST|GIT)_.*|.*SAN_OPTIONS|PYTEST_ADDOPTS|PYTHONPATH|SEED|TMPDIR|HOME")
-FIXED = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "PYTHONHASHSEED": "0", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+INHERITED = re.compile(r"(ROOST|TEST)_.*|.*SAN_OPTIONS|PYTEST_ADDOPTS|PYTHONPATH|SEED|TMPDIR")
+FIXED = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/nonexistent", "LANG": "C.UTF-8",
+         "PYTHONHASHSEED": "0", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 
 
 def find_scheduler():
@@ -65,7 +66,7 @@ class Run:
 
     def environment(self):
         inherited = {name: value for name, value in os.environ.items() if INHERITED.fullmatch(name)}
-        values = {"HOME": "/", **inherited, **FIXED, "ROOST": str(ROOST), "ROOST_SEED": str(self.seed)}
+        values = {**inherited, **FIXED, "ROOST": str(ROOST), "ROOST_SEED": str(self.seed)}
         return values | dict(variable.split("=", 1) for variable in self.variables)
 
     def in_real_time(self):

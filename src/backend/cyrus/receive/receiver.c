@@ -130,6 +130,13 @@ static void submit_for_receiver(void *arg)
 	backend_submit_to(((struct receiver *)q->request.arg)->backend, q->partition, &q->request);
 }
 
+/* A deleted mailbox whose time is over can be purged as soon as it has its name, and then needs no attributes. */
+static bool was_purged_meanwhile(const struct intent *in, enum store_result result)
+{
+	return result == STORE_NO_MAILBOX && in->op == INTENT_ATTRIBUTE &&
+	       names_is_deleted(in->attribute.name, NULL, NULL);
+}
+
 bool receiver_submit(struct receiver *r, size_t partition, struct intent *in, struct bytes name,
                      struct intent_answer *answer_r)
 {
@@ -144,7 +151,7 @@ bool receiver_submit(struct receiver *r, size_t partition, struct intent *in, st
 	wait_for_loop(r, submit_for_receiver, &q);
 	if (answer->result == STORE_CONFLICT)
 		(void)receiver_refuse(r, NO_CONFLICT, "%.*s: %.*s", BYTES_FMT(name), BYTES_FMT(answer->taken_by));
-	else if (answer->result != STORE_OK)
+	else if (answer->result != STORE_OK && !was_purged_meanwhile(in, answer->result))
 		(void)receiver_refuse(r, NO_FAILED, "%.*s cannot be stored: %s", BYTES_FMT(name),
 		                      store_result_name(answer->result));
 	if (answer_r != NULL)

@@ -1,6 +1,5 @@
 /* move_target.c - the driver of move_arrival.h. It does the machine's actions on the store, the gate and the directory,
  * and turns their results into events. move_target_link.c does the same for the connection to the source. */
-#include "location.h"
 #include "move_target_private.h"
 
 #include <stdio.h>
@@ -10,6 +9,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "job_note.h"
+#include "location.h"
 #include "log.h"
 #include "move_archive.h"
 #include "move_gate.h"

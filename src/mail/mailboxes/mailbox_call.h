@@ -45,7 +45,7 @@ bool mailbox_call_has_tree(struct mailbox_call *c, struct store_view *v);
 struct mailbox_op *mailbox_call_op(struct mailbox_call *c);
 /* For a repeated command: see mailbox_op_repeat(). */
 bool mailbox_call_repeat(struct mailbox_call *c, const struct rename_pair *pairs, size_t count);
-/* For a repeated CREATE of c->name, which depends on the directory's answer as the first attempt did. */
+/* For a repeated CREATE of c->name, which needs the directory's confirmation but is never undone. */
 bool mailbox_call_repeat_creation(struct mailbox_call *c, bool may_precede_record);
 
 /* Run ALLOWED, now or later, if the user may create the mailbox NAME. c->target.acl is then its ACL. */

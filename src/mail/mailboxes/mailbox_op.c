@@ -304,8 +304,8 @@ static bool is_repetition(const struct mailbox_op *op)
 	return op->intents[0].only_repeats;
 }
 
-/* A new mailbox stays if the directory may have published it: after an uncertain answer, or after an earlier attempt.
- */
+/* A CREATE is undone only if the directory refuses its first attempt, and the mailbox has no mail. After an uncertain
+ * answer or an earlier attempt, the directory may have published it. */
 static void note_failed_activation(struct mailbox_op *op)
 {
 	note_untold_change(op);

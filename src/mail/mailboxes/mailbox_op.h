@@ -51,7 +51,7 @@ struct mailbox_op {
 	const struct intent_origin *origin; /* in the arena */
 	struct operation_id operation;      /* the last intent has it: the others are done again where they were not */
 	bool is_for_client;
-	bool must_activate;    /* CREATE: undone if the directory refuses it, unless it has mail */
+	bool must_activate;    /* CREATE: it fails unless the directory confirms it */
 	bool needs_comparison; /* the directory may lack a committed change */
 	bool takes_existing;   /* what is there already is as good as made */
 	enum { OP_RESERVE, OP_COMMIT, OP_ACTIVATE, OP_REMOVE, OP_UNDO_COMMIT, OP_UNDO, OP_END } phase;

@@ -43,7 +43,7 @@ struct kv *record_store_open(const char *dir, size_t map_size, bool is_durable, 
 	const struct kv_sum sum = { TABLE_DELETED, SUM_KEY, UINT64_MAX };
 	struct kv *kv;
 
-	if (is_durable && !has_content(dir, why))
+	if (is_durable && !(kv_create(dir, map_size, tables, TABLE_COUNT, why) && has_content(dir, why)))
 		return NULL;
 	kv = kv_open(dir, map_size, tables, TABLE_COUNT, is_durable, false, why);
 	if (kv == NULL)

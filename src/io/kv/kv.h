@@ -43,6 +43,9 @@ enum kv_result {
  * KV_FAILED, but where !is_durable it ends the process as well. */
 struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, size_t table_count, bool is_durable,
                    bool is_reader, struct fault *why);
+/* Create the file of a durable store, unless DIR has one. It gets its name only when it is complete, so a crash never
+ * leaves a file that looks damaged. */
+bool kv_create(const char *dir, size_t map_size, const char *const *tables, size_t table_count, struct fault *why);
 /* A durable copy that several processes may write, as during a takeover. It keeps no reserve. A file that cannot be
  * opened because it is damaged is set aside, as with later damage. SUM is for kv_keep_sum(). WHY is not NULL. */
 struct kv *kv_open_shared(const char *dir, size_t map_size, const char *const *tables, size_t table_count,

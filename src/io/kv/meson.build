@@ -4,6 +4,7 @@ layer_sources += files(
   'kv_cache.c',
   'kv_check.c',
   'kv_convert.c',
+  'kv_create.c',
   'kv_copy.c',
   'kv_damage.c',
   'kv_erase.c',

@@ -62,6 +62,7 @@ struct fe_jmap_accounts {
 	struct arena arena;
 	struct fe_jmap_account *at;
 	size_t count;
+	bool is_certain; /* the directory has confirmed the list, so no account is missing */
 };
 
 /* False, with *ACCOUNTS_R empty: the frontend's copies cannot answer now (on_demand.h), or the user is gone. */

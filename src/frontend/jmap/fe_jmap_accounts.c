@@ -200,10 +200,12 @@ static void try_account_lookup(void *arg)
 {
 	struct fe_jmap_lookup *l = arg;
 	struct fe_jmap_accounts accounts;
+	const bool was_certain = fe_jmap_pause_may_refuse(&l->pause); /* a server's report may end during the read */
 	const bool ok = fe_jmap_accounts_read(&l->user, &accounts);
 
 	if (!ok && fe_jmap_pause_to_retry(&l->pause, FE_JMAP_COPY_PATIENCE_MS))
 		return;
+	accounts.is_certain = was_certain && fe_jmap_pause_may_refuse(&l->pause);
 	l->fn(l->arg, ok ? &accounts : NULL);
 	fe_jmap_accounts_fini(&accounts);
 	fe_jmap_lookup_cancel(&l);

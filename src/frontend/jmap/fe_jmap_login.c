@@ -142,6 +142,8 @@ static void find_own_account(void *arg)
 		fe_jmap_pause_for_directory(&l->pause);
 	} else if (found == LOCATIONS_FOUND) {
 		retry_jmap_login(l, "The user has no account id yet. Ids are assigned when all daemons are upgraded.");
+	} else if (!fe_jmap_pause_may_refuse(&l->pause)) {
+		refuse_jmap_login(l, 503, "The user's INBOX is not known now: " FE_JMAP_LIST_UNCERTAIN ".");
 	} else if (account_awaits_inbox(fe->config, names.user)) {
 		retry_jmap_login(l, "The user's INBOX is still being created.");
 	} else {

@@ -9,6 +9,8 @@
 
 /* How long a login or a list of accounts waits for the frontend's copies. */
 #define FE_JMAP_COPY_PATIENCE_MS 6000
+/* The reason for a temporary error where fe_jmap_pause_may_refuse() is false. */
+#define FE_JMAP_LIST_UNCERTAIN "this frontend's list of mailboxes may be outdated or incomplete"
 
 struct fe_jmap {
 	pthread_mutex_t lock;
@@ -34,7 +36,8 @@ struct fe_jmap_pause {
 	loop_fn *fn;
 	void *arg;
 	struct timer *timer;
-	struct fe_jmap_pause **waiting; /* for the directory */
+	struct fe_jmap_barrier *barrier; /* while it waits for the directory */
+	bool has_passed_barrier;
 	struct fe_wait wait;
 	uint64_t deadline_ms; /* 0 before the first retry */
 };
@@ -43,8 +46,11 @@ struct fe_jmap_pause {
 void fe_jmap_pause_briefly(struct fe_jmap_pause *p);
 /* Call it after a growing delay. False, without a call: PATIENCE_MS have passed since the first of these. */
 bool fe_jmap_pause_to_retry(struct fe_jmap_pause *p, uint64_t patience_ms);
-/* Call it when the list has the directory's latest changes. */
+/* Call it when the list has the directory's latest changes, or the directory has proved too slow. */
 void fe_jmap_pause_for_directory(struct fe_jmap_pause *p);
+/* Whether the directory has answered that pause, and the list is complete. Otherwise a mailbox that is not in the list
+ * may still exist, so the client gets a temporary error. */
+bool fe_jmap_pause_may_refuse(const struct fe_jmap_pause *p);
 void fe_jmap_pause_fini(struct fe_jmap_pause *p);
 
 /* ---- fe_jmap_session.c ---- */

@@ -183,6 +183,7 @@ static void run_current_call(struct fe_jmap_request *r)
 	                                                 : jmap_bytes(json_object_get(q->arguments, "accountId"));
 	fe_jmap_method_fn *own = fe_jmap_own_method(q->method->name);
 	struct fe_jmap_invocation *i = &r->invocation;
+	bool is_missing;
 
 	*i = (struct fe_jmap_invocation){ .user = &r->user,
 		                          .accounts = &r->accounts,
@@ -191,8 +192,12 @@ static void run_current_call(struct fe_jmap_request *r)
 		                          .arguments = q->arguments,
 		                          .using = q->using,
 		                          .created_ids = q->created_ids };
-	if ((i->account == NULL || !has_data_for(i->account, q->method)) && !r->has_refreshed) {
+	is_missing = i->account == NULL || !has_data_for(i->account, q->method);
+	if (is_missing && !r->has_refreshed) {
 		r->lookup = fe_jmap_look_up(&r->user, true, run_call_with_fresh_accounts, r);
+	} else if (is_missing && !r->accounts.is_certain) {
+		fe_jmap_fail(i, "serverUnavailable", FE_JMAP_LIST_UNCERTAIN);
+		fe_jmap_finish(i);
 	} else if (i->account == NULL) {
 		/* RFC 9007 has its own error for this. */
 		fe_jmap_fail(i,
@@ -200,7 +205,7 @@ static void run_current_call(struct fe_jmap_request *r)
 		                                                                : "accountNotFound",
 		             "there is no such account, or it is not shared with this user");
 		fe_jmap_finish(i);
-	} else if (!has_data_for(i->account, q->method)) {
+	} else if (is_missing) {
 		fe_jmap_fail(i, "accountNotSupportedByMethod", "the account does not have the capability %s",
 		             q->method->capability);
 		fe_jmap_finish(i);

@@ -327,6 +327,8 @@ static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_accou
 	} else if (!s->has_refreshed) {
 		s->has_refreshed = true;
 		fe_jmap_pause_for_directory(&s->pause);
+	} else if (a == NULL && !fe_jmap_pause_may_refuse(&s->pause)) {
+		fail_sending(s, "serverUnavailable", FE_JMAP_LIST_UNCERTAIN);
 	} else if (a == NULL) {
 		fail_sending(s, "accountNotFound", "there is no such account, or it is not shared with this user");
 	} else if (a->is_shared) {
@@ -359,6 +361,8 @@ static void attempt_call_by_mailbox(void *arg)
 	} else if (!s->has_refreshed) {
 		s->has_refreshed = true;
 		fe_jmap_pause_for_directory(&s->pause);
+	} else if (!fe_jmap_pause_may_refuse(&s->pause)) {
+		fail_sending(s, "serverUnavailable", FE_JMAP_LIST_UNCERTAIN);
 	} else {
 		fail_sending(s, "accountNotFound", "there is no such user");
 	}

@@ -130,28 +130,40 @@ bool fe_jmap_pause_to_retry(struct fe_jmap_pause *p, uint64_t patience_ms)
 	return true;
 }
 
+struct fe_jmap_barrier {
+	struct fe_jmap_pause *pause; /* NULL if it has ended meanwhile */
+	bool has_given_up;
+};
+
 static void end_directory_pause(void *arg)
 {
-	struct fe_jmap_pause **waiting = arg, *p = *waiting;
+	const struct fe_jmap_barrier barrier = *(struct fe_jmap_barrier *)arg;
+	struct fe_jmap_pause *p = barrier.pause;
 
-	free(waiting);
+	free(arg);
 	if (p != NULL) {
-		p->waiting = NULL;
+		p->barrier = NULL;
+		p->has_passed_barrier = !barrier.has_given_up;
 		p->fn(p->arg);
 	}
 }
 
 void fe_jmap_pause_for_directory(struct fe_jmap_pause *p)
 {
-	p->waiting = must_alloc(sizeof(*p->waiting));
-	*p->waiting = p;
-	locations_refresh(p->shard->fe->locations, end_directory_pause, p->waiting, NULL);
+	p->barrier = must_alloc(sizeof(*p->barrier));
+	*p->barrier = (struct fe_jmap_barrier){ .pause = p };
+	locations_refresh(p->shard->fe->locations, end_directory_pause, p->barrier, &p->barrier->has_given_up);
+}
+
+bool fe_jmap_pause_may_refuse(const struct fe_jmap_pause *p)
+{
+	return p->has_passed_barrier && locations_is_complete(p->shard->fe->locations);
 }
 
 void fe_jmap_pause_fini(struct fe_jmap_pause *p)
 {
 	timer_free(&p->timer);
-	if (p->waiting != NULL)
-		*p->waiting = NULL;
-	p->waiting = NULL;
+	if (p->barrier != NULL)
+		p->barrier->pause = NULL;
+	p->barrier = NULL;
 }

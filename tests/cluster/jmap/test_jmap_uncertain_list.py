@@ -1,0 +1,43 @@
+"""A frontend whose directory is silent or away cannot know that an INBOX or an account does not exist."""
+import contextlib
+import signal
+
+import pytest
+
+from jmap import Client, JmapCluster
+
+
+@pytest.fixture
+def m():
+    m = JmapCluster({"backenda": ["backenda1"]}).start()
+    yield m
+    m.stop()
+
+
+@contextlib.contextmanager
+def frozen(daemon):
+    daemon.process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        daemon.process.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def stopped(daemon):
+    daemon.stop()
+    try:
+        yield
+    finally:
+        daemon.start()
+
+
+@pytest.mark.parametrize("outage", [frozen, stopped])
+def test_refusals_are_temporary(m, outage):
+    def refusals():
+        return without_inbox.http("GET", "/.well-known/jmap").status, user.error("Mailbox/get", accountId=other.account)
+    user, other, without_inbox = m.new_user(), m.new_user(), Client(m.front, m.new_name())
+    assert refusals() == (403, "accountNotFound")
+    with outage(m.mupdate):
+        assert refusals() == (503, "serverUnavailable")
+        assert user.call("Mailbox/get")["list"]

@@ -173,6 +173,16 @@ bool fe_jmap_accounts_read(const struct fe_jmap_user *user, struct fe_jmap_accou
 	return ok;
 }
 
+bool fe_jmap_accounts_read_after(const struct fe_jmap_pause *pause, const struct fe_jmap_user *user,
+                                 struct fe_jmap_accounts *accounts)
+{
+	const bool was_certain = fe_jmap_pause_may_refuse(pause); /* a server's report may end during the read */
+	const bool ok = fe_jmap_accounts_read(user, accounts);
+
+	accounts->is_certain = ok && was_certain && fe_jmap_pause_may_refuse(pause);
+	return ok;
+}
+
 void fe_jmap_accounts_fini(struct fe_jmap_accounts *accounts)
 {
 	arena_fini(&accounts->arena);
@@ -200,12 +210,10 @@ static void try_account_lookup(void *arg)
 {
 	struct fe_jmap_lookup *l = arg;
 	struct fe_jmap_accounts accounts;
-	const bool was_certain = fe_jmap_pause_may_refuse(&l->pause); /* a server's report may end during the read */
-	const bool ok = fe_jmap_accounts_read(&l->user, &accounts);
+	const bool ok = fe_jmap_accounts_read_after(&l->pause, &l->user, &accounts);
 
 	if (!ok && fe_jmap_pause_to_retry(&l->pause, FE_JMAP_COPY_PATIENCE_MS))
 		return;
-	accounts.is_certain = was_certain && fe_jmap_pause_may_refuse(&l->pause);
 	l->fn(l->arg, ok ? &accounts : NULL);
 	fe_jmap_accounts_fini(&accounts);
 	fe_jmap_lookup_cancel(&l);

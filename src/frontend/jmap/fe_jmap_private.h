@@ -63,6 +63,9 @@ void fe_jmap_session_state(const struct fe_jmap_user *user, const struct fe_jmap
 
 /* ---- fe_jmap_accounts.c ---- */
 
+/* fe_jmap_accounts_read(), which also sets IS_CERTAIN if the directory has answered PAUSE. */
+bool fe_jmap_accounts_read_after(const struct fe_jmap_pause *pause, const struct fe_jmap_user *user,
+                                 struct fe_jmap_accounts *accounts_r);
 /* Write the first SIZE - 1 hexadecimal digits of the SHA-256 of TEXT, and a NUL. */
 void fe_jmap_digest(struct bytes text, char *to, size_t size);
 

@@ -176,6 +176,15 @@ static bool has_data_for(const struct fe_jmap_account *a, const struct jmap_meth
 	return a->has_mail || bytes_starts(bytes_of(method->name), BYTES_LIT("Blob/"));
 }
 
+/* Whether the call would be refused because of an account that a newer list may have. */
+static bool lacks_an_account(const struct fe_jmap_invocation *i, const struct jmap_method *method)
+{
+	const json_t *from = json_object_get(i->arguments, "fromAccountId");
+
+	return i->account == NULL || !has_data_for(i->account, method) ||
+	       (json_is_string(from) && fe_jmap_account_of(i->accounts, jmap_bytes(from)) == NULL);
+}
+
 static void run_current_call(struct fe_jmap_request *r)
 {
 	const struct jmap_request *q = &r->request;
@@ -183,7 +192,6 @@ static void run_current_call(struct fe_jmap_request *r)
 	                                                 : jmap_bytes(json_object_get(q->arguments, "accountId"));
 	fe_jmap_method_fn *own = fe_jmap_own_method(q->method->name);
 	struct fe_jmap_invocation *i = &r->invocation;
-	bool is_missing;
 
 	*i = (struct fe_jmap_invocation){ .user = &r->user,
 		                          .accounts = &r->accounts,
@@ -192,10 +200,9 @@ static void run_current_call(struct fe_jmap_request *r)
 		                          .arguments = q->arguments,
 		                          .using = q->using,
 		                          .created_ids = q->created_ids };
-	is_missing = i->account == NULL || !has_data_for(i->account, q->method);
-	if (is_missing && !r->has_refreshed) {
+	if (!r->has_refreshed && lacks_an_account(i, q->method)) {
 		r->lookup = fe_jmap_look_up(&r->user, true, run_call_with_fresh_accounts, r);
-	} else if (is_missing && !r->accounts.is_certain) {
+	} else if (!r->accounts.is_certain && lacks_an_account(i, q->method)) {
 		fe_jmap_fail(i, "serverUnavailable", FE_JMAP_LIST_UNCERTAIN);
 		fe_jmap_finish(i);
 	} else if (i->account == NULL) {
@@ -205,7 +212,7 @@ static void run_current_call(struct fe_jmap_request *r)
 		                                                                : "accountNotFound",
 		             "there is no such account, or it is not shared with this user");
 		fe_jmap_finish(i);
-	} else if (is_missing) {
+	} else if (!has_data_for(i->account, q->method)) {
 		fe_jmap_fail(i, "accountNotSupportedByMethod", "the account does not have the capability %s",
 		             q->method->capability);
 		fe_jmap_finish(i);

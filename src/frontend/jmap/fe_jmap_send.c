@@ -315,9 +315,10 @@ static void refuse_split_tree(struct fe_jmap_sender *s, const struct fe_jmap_acc
 	buffer_fini(&folder);
 }
 
-/* A is NULL if the user has no such account. */
-static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_account *a)
+static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_accounts *accounts)
 {
+	const struct fe_jmap_account *a = fe_jmap_account_of(accounts, bytes_of(s->call.account_id));
+
 	if (a != NULL)
 		(void)snprintf(s->root, sizeof(s->root), "%s", a->root);
 	if (a != NULL && a->elsewhere == NULL) {
@@ -327,7 +328,7 @@ static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_accou
 	} else if (!s->has_refreshed) {
 		s->has_refreshed = true;
 		fe_jmap_pause_for_directory(&s->pause);
-	} else if (a == NULL && !fe_jmap_pause_may_refuse(&s->pause)) {
+	} else if (!accounts->is_certain) {
 		fail_sending(s, "serverUnavailable", FE_JMAP_LIST_UNCERTAIN);
 	} else if (a == NULL) {
 		fail_sending(s, "accountNotFound", "there is no such account, or it is not shared with this user");
@@ -375,8 +376,8 @@ static void attempt_jmap_call(void *arg)
 	struct fe_jmap_accounts current = { 0 };
 
 	s->call.accounts = NULL;
-	if (known != NULL || fe_jmap_accounts_read(&s->user, &current))
-		route_jmap_call(s, fe_jmap_account_of(known != NULL ? known : &current, bytes_of(s->call.account_id)));
+	if (known != NULL || fe_jmap_accounts_read_after(&s->pause, &s->user, &current))
+		route_jmap_call(s, known != NULL ? known : &current);
 	else
 		retry_sending(s, "the list of mailboxes is incomplete, or no longer has the user");
 	fe_jmap_accounts_fini(&current);

@@ -35,9 +35,10 @@ def stopped(daemon):
 @pytest.mark.parametrize("outage", [frozen, stopped])
 def test_refusals_are_temporary(m, outage):
     def refusals():
-        return without_inbox.http("GET", "/.well-known/jmap").status, user.error("Mailbox/get", accountId=other.account)
+        return (without_inbox.http("GET", "/.well-known/jmap").status, user.try_upload(b"text", account=other.account).status,
+                user.error("Mailbox/get", accountId=other.account), user.error("Blob/copy", fromAccountId=other.account, blobIds=[]))
     user, other, without_inbox = m.new_user(), m.new_user(), Client(m.front, m.new_name())
-    assert refusals() == (403, "accountNotFound")
+    assert refusals() == (403, 404, "accountNotFound", "fromAccountNotFound")
     with outage(m.mupdate):
-        assert refusals() == (503, "serverUnavailable")
+        assert refusals() == (503, 503, "serverUnavailable", "serverUnavailable")
         assert user.call("Mailbox/get")["list"]

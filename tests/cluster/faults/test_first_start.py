@@ -1,5 +1,5 @@
-"""A daemon that is killed at any write of its first start comes up by itself, and its cluster works. ROOST_POINTS=all tries every write of a member
-and a frontend, too. Without the scheduler, each cluster starts once."""
+"""A daemon that is killed at any write of its first start needs no operator, and its cluster works. ROOST_POINTS=all tries every write of a
+member and a frontend, too. Without the scheduler, each cluster starts once."""
 import contextlib
 import itertools
 import os

@@ -296,6 +296,7 @@ enum locations_result locations_find(struct locations *p, struct bytes name, str
 	struct kv_txn *t = locations_read_interim_at(p, name);
 	const bool is_current = t != NULL || locations_is_followed(p);
 	enum kv_result result;
+	bool is_certain;
 
 	if (t == NULL)
 		t = kv_read(p->kv, &why);
@@ -312,10 +313,11 @@ enum locations_result locations_find(struct locations *p, struct bytes name, str
 		place_r->location = arena_copy(a, location);
 	}
 	kv_end(&t);
+	is_certain = is_current && !had_awaited && !locations_has_awaited(p);
 	if (result == KV_NOT_FOUND)
-		return is_current && !had_awaited && !locations_has_awaited(p) ? LOCATIONS_NONE : LOCATIONS_UNKNOWN;
-	/* A server that reports its mailboxes reserves each name before it activates it. */
-	if (result == KV_OK && !place_r->is_active && had_awaited)
+		return is_certain ? LOCATIONS_NONE : LOCATIONS_UNKNOWN;
+	/* A server reserves each name before it activates it, so an uncertain list may lack the second step. */
+	if (result == KV_OK && !place_r->is_active && !is_certain)
 		return LOCATIONS_UNKNOWN;
 	return result == KV_OK ? LOCATIONS_FOUND : LOCATIONS_FAILED;
 }

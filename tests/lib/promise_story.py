@@ -52,6 +52,7 @@ class Story:
         self.background = None  # what runs beside the present change
         self.is_in_window = False  # changes before it only prepare the cluster
         self.has_outage = False  # the story itself has stopped a daemon
+        self.former_names = set()  # of users who were renamed or deleted in the window
         self.outdated = set()  # the names of frontends whose logins follow an old copy, as docs/reference/limits.md allows
 
     def report(self, text):
@@ -87,6 +88,8 @@ class Story:
         if is_disturbed() and any("imap.directory.untold" in member.text() for member in self.cluster.members):
             # Frontends learn of new rights only when the server reaches the directory again. The server itself enforces revoked ones.
             questions = [q for q in questions if not (isinstance(q, Listed) or (isinstance(q, Examine) and q.expected(self.model)))]
+        if is_disturbed("backend|^chaos"):  # a server that is away renames or deletes its mailboxes later, and their addresses are accepted until then
+            questions = [q for q in questions if not (isinstance(q, ADDRESS_QUESTIONS) and q.name in self.former_names) or q.expected(self.model)]
         deliverable = [q for q in questions if isinstance(q, ADDRESS_QUESTIONS) and q.expected(self.model)]  # no frontend may bounce them
         asked = [(q, frontend) for frontend in self.cluster.running_frontends()
                  for q in self.one_of_each_kind(deliverable if frontend.name in self.outdated else questions, self.model)]
@@ -149,6 +152,7 @@ class Story:
         self.is_in_window = False
         self.cluster.heal()
         self.outdated.clear()
+        self.former_names.clear()
         self.check_outcome()
 
     @contextlib.contextmanager
@@ -163,9 +167,8 @@ class Story:
             self.model, self.unacknowledged = after, None
             self.last_questions = self.differences(before, after) + [q for q in more_questions if q.expected(after) is not None]
             if self.is_in_window and not self.is_brief:
-                # A server that is away renames or deletes its mailboxes later, and their addresses are accepted until then.
-                postponed = before.accounts.keys() - after.accounts.keys() if is_disturbed("backend|^chaos") else ()
-                self.ask([q for q in self.last_questions if not (isinstance(q, ADDRESS_QUESTIONS) and q.name in postponed)])
+                self.former_names |= before.accounts.keys() - after.accounts.keys()
+                self.ask(self.last_questions)
 
     @contextlib.contextmanager
     def in_background(self, action):

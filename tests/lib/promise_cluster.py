@@ -229,14 +229,24 @@ class PromiseCluster:
         done = self.run("user", "jobs", "--json")
         return json.loads(done.stdout)["jobs"] if done.returncode == 0 else done.stderr
 
-    def passing_problems(self):
-        """The notice "starting" means that daemons have yet to connect to a restarted mupdate server."""
+    def follow_advice(self):
+        """Restarts each daemon for which the status asks that, and returns the status's problems."""
         problems = self.health()["problems"]
         for daemon in self.daemons:
             if any(p["text"].startswith(f"{daemon.name} ") and RESTART_ADVICE in p["advice"] for p in problems):
                 daemon.end()
                 daemon.start().wait_until_ready()
-        return [p["text"] for p in problems if p["kind"] == "starting" or (p["severity"] != "notice" and p["kind"] not in LASTING_PROBLEMS)]
+        return problems
+
+    def unfinished_jobs(self):
+        """A job cannot end while the mupdate server accepts no changes of accounts."""
+        if jobs := self.open_jobs():
+            self.follow_advice()
+        return jobs
+
+    def passing_problems(self):
+        """The notice "starting" means that daemons have yet to connect to a restarted mupdate server."""
+        return [p["text"] for p in self.follow_advice() if p["kind"] == "starting" or (p["severity"] != "notice" and p["kind"] not in LASTING_PROBLEMS)]
 
     def heal(self):
         """After the last fault, the cluster must recover without an operator, except for a restart that the status asks for."""
@@ -245,5 +255,5 @@ class PromiseCluster:
                 daemon.start()
         until_empty(lambda: [daemon.name for daemon in self.daemons if daemon.get("/readyz")[0] != 200], "all daemons are ready", HEALING)
         until_empty(self.unpaired_servers, "all members are in sync", HEALING)
-        until_empty(self.open_jobs, "no job is left", HEALING)
+        until_empty(self.unfinished_jobs, "no job is left", HEALING)
         until_empty(self.passing_problems, "the status is clean", HEALING)

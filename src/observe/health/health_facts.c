@@ -12,6 +12,7 @@
 #define NAMES_MAX 4096     /* of daemons, and of servers */
 #define HAND_OVER_S 2      /* by then the successor must serve */
 #define STARTING_S 2       /* by then a daemon must have its connections */
+#define NOTICED_S 2        /* by then a partner must have noticed a closed connection */
 #define RECONNECT_S 6      /* daemons try the mupdate server at least every 5 s */
 #define MISSED_WITHIN_S 15 /* after a failover; a member that is missed later may have been back meanwhile */
 
@@ -276,18 +277,20 @@ static bool may_be_reconnecting(const struct health *h, const struct health_daem
 static void find_life(struct health *h, struct health_daemon *d)
 {
 	const char *key = d->role == HEALTH_MUPDATE ? d->name : health_say(h, "%s/%s", d->server, d->name);
-	bool lives = d->page != NULL || (d->is_joined && h->mupdate->is_joined);
+	bool lives = d->page != NULL || (d->is_joined && h->mupdate->is_joined), is_missed = false;
 
 	HEALTH_EACH (other, h->daemons, h->daemon_count) {
-		int64_t lost_s = health_number(json_object_get(other->page, "lost_s"), key);
+		const json_t *lost_s = json_object_get(json_object_get(other->page, "lost_s"), key);
 
 		lives = lives || vouches_for(other, d);
-		if (lost_s > d->lost_s)
-			d->lost_s = lost_s;
+		is_missed = is_missed || lost_s != NULL;
+		if (health_count(lost_s) > d->lost_s)
+			d->lost_s = health_count(lost_s);
 		if (strcmp(other->server, d->server) == 0 &&
 		    bytes_has_word(bytes_of(health_string(other->page, "remote")), bytes_of(d->name)))
 			d->is_remote = true;
 	}
+	d->was_just_lost = is_missed && d->lost_s < NOTICED_S;
 	d->is_expected = may_be_reconnecting(h, d);
 	if (lives)
 		d->life = HEALTH_UP;

@@ -230,7 +230,7 @@ class PromiseCluster:
         return json.loads(done.stdout)["jobs"] if done.returncode == 0 else done.stderr
 
     def follow_advice(self):
-        """Restarts each daemon for which the status asks that, and returns the status's problems."""
+        """Restarts the daemons that the status says to restart, and returns the status's problems."""
         problems = self.health()["problems"]
         for daemon in self.daemons:
             if any(p["text"].startswith(f"{daemon.name} ") and RESTART_ADVICE in p["advice"] for p in problems):

@@ -40,7 +40,6 @@ struct health_daemon {
 	bool is_self, is_cyrus, is_remote;
 	bool is_expected;              /* the mupdate server may just have restarted, so its absence proves nothing */
 	bool is_starting, is_stopping; /* its state is about to change, so its connections are not judged */
-	bool was_just_lost;            /* by the mupdate server. A partner may not have noticed yet */
 	json_t *page;                  /* NULL: it was not asked, or is silent */
 	const char *silence;           /* why; "" otherwise */
 	enum health_life life;

@@ -274,15 +274,24 @@ static bool may_be_reconnecting(const struct health *h, const struct health_daem
 	       (is_younger_than(h->mupdate, RECONNECT_S) && (!d->is_listed || d->admin[0] != '\0'));
 }
 
+/* A replica that the mupdate server has just lost has probably stopped, even if its partner has yet to notice. A master
+ * is still presumed to serve. */
+static bool is_just_lost_replica(struct health *h, const struct health_daemon *d)
+{
+	return d->role == HEALTH_MEMBER && d->lost_s < NOTICED_S && h->mupdate->is_joined && !h->mupdate->is_starting &&
+	       !h->mupdate->is_stopping && strcmp(server_named(h, d->server)->master, d->name) != 0;
+}
+
 static void find_life(struct health *h, struct health_daemon *d)
 {
 	const char *key = d->role == HEALTH_MUPDATE ? d->name : health_say(h, "%s/%s", d->server, d->name);
-	bool lives = d->page != NULL || (d->is_joined && h->mupdate->is_joined), is_missed = false;
+	bool lives = d->page != NULL || (d->is_joined && h->mupdate->is_joined);
+	bool is_vouched_for = false, is_missed = false;
 
 	HEALTH_EACH (other, h->daemons, h->daemon_count) {
 		const json_t *lost_s = json_object_get(json_object_get(other->page, "lost_s"), key);
 
-		lives = lives || vouches_for(other, d);
+		is_vouched_for = is_vouched_for || vouches_for(other, d);
 		is_missed = is_missed || lost_s != NULL;
 		if (health_count(lost_s) > d->lost_s)
 			d->lost_s = health_count(lost_s);
@@ -290,7 +299,7 @@ static void find_life(struct health *h, struct health_daemon *d)
 		    bytes_has_word(bytes_of(health_string(other->page, "remote")), bytes_of(d->name)))
 			d->is_remote = true;
 	}
-	d->was_just_lost = is_missed && d->lost_s < NOTICED_S;
+	lives = lives || (is_vouched_for && !(is_missed && is_just_lost_replica(h, d)));
 	d->is_expected = may_be_reconnecting(h, d);
 	if (lives)
 		d->life = HEALTH_UP;

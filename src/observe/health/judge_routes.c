@@ -50,10 +50,9 @@ static void judge_link_to_mupdate(struct health *h, struct health_daemon *d)
 {
 	const char *why = health_string(d->page, "directory");
 	bool says_so = json_object_get(d->page, "directory") != NULL && !health_has_directory(d);
-	bool seems_so = d->page == NULL && !d->is_joined && h->mupdate->is_joined && !d->was_just_lost;
 
 	if (d->life != HEALTH_UP || d->is_starting || d->is_stopping || h->mupdate->is_starting ||
-	    !(says_so || seems_so))
+	    !(says_so || (d->page == NULL && !d->is_joined && h->mupdate->is_joined)))
 		return;
 	health_blame(h, d, HEALTH_WARNING, "mupdate_unreachable",
 	             health_say(h, "%s is not connected to the mupdate server", health_name(h, d)),

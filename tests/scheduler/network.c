@@ -99,6 +99,13 @@ static void prepare_socket(struct thread *t, enum wakeup why)
 	port_owners[ntohs(a.v4.sin_port)] = counter("%s", t->process->name)->name;
 }
 
+/* Keepalives are sent in real time, and their answers can open the sender's window. */
+static void perform_setsockopt(struct thread *t, enum wakeup why)
+{
+	if (int_argument(t, 1) == SOL_SOCKET && int_argument(t, 2) == SO_KEEPALIVE)
+		thread_skip_call(t, 0);
+}
+
 static struct flight **flight_of(const struct thread *t)
 {
 	struct flight **f = &flights;
@@ -218,9 +225,7 @@ void network_heal(void)
 }
 
 const struct call network_calls[] = {
-	CALL(bind, without_switch, perform_bind),
-	CALL(listen, NULL, prepare_socket),
-	CALL(connect, NULL, prepare_socket),
-	CALL(shutdown, NULL, perform_shutdown),
-	END_OF_CALLS,
+	CALL(bind, without_switch, perform_bind), CALL(listen, NULL, prepare_socket),
+	CALL(connect, NULL, prepare_socket),      CALL(setsockopt, without_switch, perform_setsockopt),
+	CALL(shutdown, NULL, perform_shutdown),   END_OF_CALLS,
 };

@@ -19,12 +19,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#define MAX_RTO_MS 120000 /* the kernel's limit for the retransmission time-out */
+
 /* The kernel's TCP timers run in real time. With these settings and the routes below, loopback needs none of them. */
 static const char *const tcp_settings[][2] = {
 	{ "tcp_max_tw_buckets", "0" },          { "tcp_autocorking", "0" },
 	{ "tcp_moderate_rcvbuf", "0" },         { "tcp_congestion_control", "reno" },
 	{ "tcp_slow_start_after_idle", "0" },   { "tcp_no_metrics_save", "1" },
 	{ "tcp_rmem", "4096 2097152 2097152" }, { "tcp_wmem", "4096 1048576 1048576" },
+	{ "tcp_early_retrans", "0" },           { "tcp_timestamps", "0" },
 };
 
 static void write_setting(const char *path, const char *value)
@@ -122,7 +125,8 @@ static struct route_attribute route_attribute(unsigned short type, uint32_t valu
 	return (struct route_attribute){ { sizeof(struct route_attribute), type }, value };
 }
 
-/* Replaces a local route by one that acknowledges immediately and has no slow start. */
+/* Replaces a local route by one that acknowledges immediately and has no slow start. Its time-out is as long as
+ * possible, because a probe of a full window would move data at a moment that depends on the machine's load. */
 static void tune_route(int netlink, uint32_t destination, unsigned char prefix_length)
 {
 	const struct {
@@ -130,7 +134,7 @@ static void tune_route(int netlink, uint32_t destination, unsigned char prefix_l
 		struct rtmsg route;
 		struct route_attribute attributes[3];
 		struct rtattr metrics_header;
-		struct route_attribute metrics[3];
+		struct route_attribute metrics[5];
 	} request = {
 		{ sizeof request, RTM_NEWROUTE, NLM_F_REQUEST | NLM_F_REPLACE | NLM_F_ACK, 0, 0 },
 		{ AF_INET, prefix_length, 0, 0, RT_TABLE_LOCAL, RTPROT_KERNEL, RT_SCOPE_HOST, RTN_LOCAL, 0 },
@@ -138,7 +142,8 @@ static void tune_route(int netlink, uint32_t destination, unsigned char prefix_l
 		  route_attribute(RTA_PREFSRC, htonl(INADDR_LOOPBACK)) },
 		{ RTA_LENGTH(sizeof request.metrics), RTA_METRICS },
 		{ route_attribute(RTAX_QUICKACK, 1), route_attribute(RTAX_INITCWND, 1000),
-		  route_attribute(RTAX_INITRWND, 1000) },
+		  route_attribute(RTAX_INITRWND, 1000), route_attribute(RTAX_RTO_MIN, MAX_RTO_MS),
+		  route_attribute(RTAX_LOCK, 1u << RTAX_RTO_MIN) },
 	};
 	struct {
 		struct nlmsghdr header;

@@ -89,6 +89,24 @@ def test_a_process_cannot_see_its_paging(run):
     output(run(program))
 
 
+def test_no_timer_of_tcp_expires_soon(run):
+    """The sender's window is full, and the receiver asks for keepalives. The table has each socket's timer, in hundredths of a second."""
+    program = """
+        server = socket.create_server(("127.0.0.1", 0))
+        sender, receiver = socket.create_connection(server.getsockname()), server.accept()[0]
+        receiver.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 1)
+        receiver.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        try:
+            while True:
+                sender.send(bytes(1 << 20), socket.MSG_DONTWAIT)
+        except BlockingIOError:
+            pass
+        timers = [line.split()[5].split(":") for line in open("/proc/net/tcp").readlines()[1:]]
+        print(min(int(left, 16) for kind, left in timers if kind != "00"))
+    """
+    assert int(output(run(program))) > 6000
+
+
 def test_every_machine_has_two_processors(run):
     program = "print(os.cpu_count(), len(os.sched_getaffinity(0)), os.path.samefile('/sys/devices/system/cpu/online', '/dev/shm/scheduler/processors'))"
     assert output(run(program)) == "2 2 True"

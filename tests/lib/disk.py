@@ -17,6 +17,7 @@ import sys
 import uuid
 
 import scratch
+from schedule import preload
 
 SHIM_C = os.path.join(os.path.dirname(os.path.abspath(__file__)), "disk_shim.c")
 SECTOR = 512
@@ -55,7 +56,7 @@ class Disk:
             self.control = mmap.mmap(f.fileno(), CONTROL_SIZE)
 
     def environment(self):
-        return {"LD_PRELOAD": shim(), "ROOST_DISK_ROOT": self.root, "ROOST_DISK_STATE": self.state}
+        return {"LD_PRELOAD": preload(shim()), "ROOST_DISK_ROOT": self.root, "ROOST_DISK_STATE": self.state}
 
     def new_boot(self):
         with open(self.state + "/boot_id", "w") as f:

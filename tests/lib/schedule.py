@@ -29,6 +29,11 @@ def require_real_time(reason):
     assert not IS_ACTIVE, f"{reason}, so it cannot run under the scheduler; see [real-time] in tests/plan"
 
 
+def preload(library):
+    """The value of LD_PRELOAD for a process that needs LIBRARY. Without the scheduler's own library, its runs would not repeat."""
+    return f"{library} {os.environ['LD_PRELOAD']}" if IS_ACTIVE else str(library)
+
+
 def hash_by_first_use(self, numbers=itertools.count()):
     """Python's own hash is the address, which depends on the environment and on cached modules. It decides the order of a set."""
     if id(self) not in HASHES and HASHES.setdefault(id(self), number := next(numbers)) == number:

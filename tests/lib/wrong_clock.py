@@ -5,6 +5,7 @@ import os
 import pytest
 
 from roost import status, wait_for
+from schedule import preload
 
 DAY = 86400
 YEAR = 365 * DAY
@@ -22,7 +23,7 @@ class Clock:
         if not (libraries := has_faketime()):
             pytest.skip("libfaketime is not installed")
         self.path = os.path.join(daemons[0].directory, daemons[0].name + ".clock")
-        self.environment = {"LD_PRELOAD": libraries[0], "FAKETIME_TIMESTAMP_FILE": self.path, "FAKETIME_CACHE_DURATION": "1",
+        self.environment = {"LD_PRELOAD": preload(libraries[0]), "FAKETIME_TIMESTAMP_FILE": self.path, "FAKETIME_CACHE_DURATION": "1",
                             "FAKETIME_DONT_FAKE_MONOTONIC": "0" if uptime else "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
         self.set(0)
         for d in daemons:

@@ -11,6 +11,7 @@ import scratch
 from imap_commands import must
 from pop3 import Pop3
 from roost import PASSWORD, ROOST, Murder, wait_for
+from schedule import preload
 from tools import dump, write_admin_config
 
 # A clock that is AHEAD seconds fast.
@@ -161,7 +162,7 @@ def test_an_hour_later_it_is_noted_again(m, monkeypatch):
     backend = m.members["backendb1"]
     assert backend.stop() == 0
     with monkeypatch.context() as env:
-        env.setenv("LD_PRELOAD", shim)
+        env.setenv("LD_PRELOAD", preload(shim))
         env.setenv("AHEAD", "4000")
         backend.start()
     wait_for(lambda: m.is_master("backendb1"), "it serves again")

@@ -5,6 +5,7 @@ import subprocess
 import scratch
 from repair import Pair
 from roost import http, status, wait_for
+from schedule import preload
 
 # Once a thread beside it has opened a port the first thread gets no processor for a while, as on a machine that has much else to do.
 LATE_MAIN = r"""
@@ -49,7 +50,7 @@ def test_a_member_is_connected_before_its_threads_run(monkeypatch):
         master = p.master
         master.kill()
         with monkeypatch.context() as m:
-            m.setenv("LD_PRELOAD", shim)
+            m.setenv("LD_PRELOAD", preload(shim))
             master.start()
         wait_for(lambda: http(f"127.0.0.1:{master.admin}", "/role")[0] in (200, 503), "it has started", 30)
         wait_for(lambda: p.master and len(status(p.master)["in_sync"].split()) == 2, "both are in sync", 60)

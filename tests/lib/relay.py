@@ -1,4 +1,5 @@
 """A TCP relay whose target can be moved while it runs: a service address; and what was said through it. Or a slow line."""
+import re
 import socket
 import threading
 import time
@@ -147,6 +148,31 @@ class DirectoryRelay(Relay):
         for r in self.relays:
             data = data.replace(b"127.0.0.1:%d" % r.target, b"127.0.0.1:%d" % r.port)
         return data
+
+
+class FailingWrites(Relay):
+    """Leads to the directory, and answers chosen commands as if the directory could not write them. REFUSALS counts those answers."""
+
+    def __init__(self, target):
+        self.command, self.is_written, self.tags, self.refusals = None, False, set(), 0
+        super().__init__(target)
+
+    def fail(self, command, is_written=False):
+        """COMMAND fails until the next call. In etcd, a write that has failed may have taken effect: IS_WRITTEN."""
+        self.is_written, self.refusals, self.command = is_written, 0, command
+
+    def passed(self, data):
+        def replace(line):
+            tag, word = line.groups()
+            if word == self.command:
+                self.tags.add(tag)
+                return line[0] if self.is_written else line[0].replace(word, b"XUNKNOWN", 1)
+            if tag in self.tags and word in (b"OK", b"NO", b"BAD"):
+                self.tags.remove(tag)
+                self.refusals += 1
+                return tag + b' NO "the directory cannot write now"\r\n'
+            return line[0]
+        return re.sub(rb"(?m)^(\S+) (\w+) .*\n", replace, data)
 
 
 class LaggingRegistry(Relay):

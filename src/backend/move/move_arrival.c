@@ -53,6 +53,13 @@ static void leave(const struct arrival_turn *t, const char *why)
 	enter(t, ARRIVAL_ENDED, ARRIVAL_DO_LEAVE);
 }
 
+static void hang_up_on_source(const struct arrival_turn *t, const char *why)
+{
+	t->a->is_connected = t->a->awaits_source = false;
+	t->out->why = why;
+	emit(t, ARRIVAL_DO_HANG_UP);
+}
+
 /* The connection stays open until the job is given up. A frozen source would otherwise begin the next attempt, and the
  * directory would refuse the steps of this one. */
 static void fail_attempt(const struct arrival_turn *t)
@@ -83,8 +90,7 @@ static void end_round_if_stored(const struct arrival_turn *t)
 		return;
 	a->rounds++;
 	if (a->is_stale && a->rounds >= MAX_ROUNDS) {
-		a->is_connected = false;
-		emit(t, ARRIVAL_DO_HANG_UP);
+		hang_up_on_source(t, NULL);
 		enter(t, ARRIVAL_DROPPING, ARRIVAL_DO_DROP);
 	} else if (a->is_stale || (!a->is_frozen && a->round_bytes > SMALL_ROUND_BYTES && a->rounds < MAX_ROUNDS) ||
 	           (a->rounds == 1 && test_takes_rare_path("move.extra_round"))) {
@@ -206,16 +212,15 @@ static void on_commit_answer(const struct arrival_turn *t)
 	if (t->e->result == ARRIVAL_OK) {
 		t->a->is_committed = true;
 		settle_tree(t);
-	} else if (t->e->result == ARRIVAL_UNSTORED) {
-		/* The gate stays closed. Asking again would renew the freeze for as long as the directory's disk is
-		 * full. */
-		leave(t, t->e->why);
-	} else if (t->e->result != ARRIVAL_UNANSWERED) {
+	} else if (t->e->result != ARRIVAL_UNANSWERED && t->e->result != ARRIVAL_UNSTORED) {
 		test_reached("move.commit_refused");
 		set_gate(t, ARRIVAL_DO_OPEN_GATE);
 		leave(t, t->e->why);
 	} else if (!t->e->may_serve) {
 		leave(t, NULL); /* the gate stays closed, because the move may have committed */
+	} else if (t->e->result == ARRIVAL_UNSTORED && t->a->is_connected) {
+		/* The source then asks for a thaw, which may fit on a disk that is too full for the commit. */
+		hang_up_on_source(t, t->e->why);
 	}
 }
 

@@ -8,7 +8,7 @@
  *     removed.
  *
  * A failure before the commit ends the attempt, and the next one continues from what has arrived. A hopeless one has
- * the directory give the job up. An unanswered commit is repeated, or left to the next master. */
+ * the directory give the job up. An unanswered or unstored commit is repeated, or left to the next master. */
 #ifndef ROOST_BACKEND_MOVE_ARRIVAL_H
 #define ROOST_BACKEND_MOVE_ARRIVAL_H
 
@@ -122,8 +122,8 @@ enum arrival_action {
 	ARRIVAL_DO_STORE_BATCH,     /* ARRIVAL_BATCH_STORED follows. Without this action the batch is discarded */
 	ARRIVAL_DO_REPORT_PROGRESS, /* ARRIVAL_PROGRESS_ANSWERED follows */
 	ARRIVAL_DO_PAUSE,           /* the next tick is after PAUSE_MS */
-	ARRIVAL_DO_HANG_UP,
-	ARRIVAL_DO_CLOSE_GATE, /* in the name of this job alone */
+	ARRIVAL_DO_HANG_UP,         /* WHY, unless that is NULL */
+	ARRIVAL_DO_CLOSE_GATE,      /* in the name of this job alone */
 	ARRIVAL_DO_OPEN_GATE,
 	ARRIVAL_DO_ANNOUNCE, /* the mailboxes have their names */
 	ARRIVAL_DO_FINISH,   /* the attempt ends, and the target's part is done */

@@ -240,6 +240,12 @@ static void end_attempt(struct arriving *a, enum user_part_result result)
 	imap_peer_free(&a->link);
 }
 
+static void log_arrival_delay(const struct arriving *a, const char *why)
+{
+	if (why != NULL)
+		log_event(LOG_WARNING, "backend.move.delayed", LOG_STR("mbox", a->root), LOG_STR("why", why));
+}
+
 static void do_arrival_action(struct arriving *a, enum arrival_action action, const struct arrival_actions *all)
 {
 	struct backend *b = a->backend;
@@ -310,6 +316,7 @@ static void do_arrival_action(struct arriving *a, enum arrival_action action, co
 		timer_start(a->timer, all->pause_ms, ARRIVAL_TICK_MS);
 		break;
 	case ARRIVAL_DO_HANG_UP:
+		log_arrival_delay(a, all->why);
 		imap_peer_free(&a->link);
 		break;
 	case ARRIVAL_DO_CLOSE_GATE:
@@ -327,9 +334,7 @@ static void do_arrival_action(struct arriving *a, enum arrival_action action, co
 		end_attempt(a, USER_PART_DONE);
 		break;
 	case ARRIVAL_DO_LEAVE:
-		if (all->why != NULL)
-			log_event(LOG_WARNING, "backend.move.delayed", LOG_STR("mbox", a->root),
-			          LOG_STR("why", all->why));
+		log_arrival_delay(a, all->why);
 		end_attempt(a, backend_may_serve(b) ? USER_PART_LEFT : USER_PART_NOT_MASTER);
 		break;
 	}

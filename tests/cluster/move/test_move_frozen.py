@@ -6,29 +6,17 @@ import time
 import pytest
 
 from imap_commands import append, must, rights
-from relay import Relay
+from relay import FailingWrites, Relay
 from retrying import command
 from roost import Murder, wait_for, wait_for_level
 from tools import tool
-
-
-class CommitRelay(Relay):
-    """If FAILING_VERB is set, the next commit is sent with that verb, and its answer is that the directory cannot write."""
-    failing_verb = tag = None
-
-    def passed(self, data):
-        if self.failing_verb and (commit := re.search(rb"(\S+) XUSERMOVED ", data)):
-            data, self.tag, self.failing_verb = data.replace(b"XUSERMOVED", self.failing_verb), commit[1], None
-        elif self.tag and (answer := re.search(rb"(?m)^%s (OK|NO|BAD) .*\n" % self.tag, data)):
-            data, self.tag = data.replace(answer[0], self.tag + b' NO "the directory cannot write now"\r\n'), None
-        return data
 
 
 @pytest.fixture(scope="module")
 def m():
     m = Murder(users=["late", *(f"{who}{i}" for who in ("owner", "reader", "heir") for i in range(2))],
                backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
-    m.relay = CommitRelay(m.mupdate_port)
+    m.relay = FailingWrites(m.mupdate_port)
     m.members["backendb1"].values["mupdate_port"] = m.relay.port
     m.start()
     wait_for_level(m)
@@ -92,20 +80,48 @@ def test_a_frontend_that_hears_late_of_the_move_tells_all_subscriptions(m):
     line.close()
 
 
-@pytest.mark.parametrize("user, verb", [("written", b"XUSERMOVED"), ("unwritten", b"XUNKNOWN")])
-def test_mail_stays_visible_when_the_directory_cannot_write_the_commit(m, user, verb):
-    """In etcd, a write that has failed may have taken effect."""
+@pytest.mark.parametrize("user", ["written", "unwritten"])
+def test_mail_stays_visible_when_the_directory_cannot_write_the_commit(m, user):
     admin, target, answers = m.raw(m.frontends[0].imap).login("admin"), m.members["backendb1"], []
     must(admin, f"CREATE user/{user} backenda")
     append(admin, f"user/{user}", "before")
-    m.relay.failing_verb = verb
+    m.relay.fail(b"XUSERMOVED", is_written=user == "written")
     thread = begin(m, f"XFER user/{user} backendb", answers)
-    wait_for(lambda: re.search(rf"backend.move.delayed .*mbox=user.{user} .*cannot write", target.text()), "the attempt has ended")
+    wait_for(lambda: re.search(rf"backend.move.delayed .*mbox=user.{user} .*cannot write", target.text()), "the commit has failed")
+    if user == "written":  # otherwise the source must thaw, although no commit can be written
+        m.relay.fail(None)
     append(admin, f"user/{user}", "after")
     assert "MESSAGES 2" in must(admin, f"STATUS user/{user} (MESSAGES)")[0]
+    m.relay.fail(None)
     thread.join()
     assert answers[0].startswith("OK"), answers
     assert "MESSAGES 2" in must(m.raw(target.imap).login("admin"), f"STATUS user/{user} (MESSAGES)")[0]
+
+
+def test_the_target_renames_nobody_until_it_knows_the_outcome_of_its_commit(m):
+    """If the commit has taken effect, the rename would miss the rights in the mailboxes that have no names yet."""
+    admin, there, answers = m.raw(m.frontends[0].imap).login("admin"), m.raw(m.members["backendb1"].imap).login("admin"), []
+    for user, server in ("guest", "backenda"), ("mover", "backenda"), ("resident", "backendb"):
+        must(admin, f"CREATE user/{user} {server}")
+        must(admin, f"SETACL user/{user} guest lrsa")
+    m.relay.fail(b"XUSERMOVED")
+    m.relay.hold(b"XUSERMOVED")
+    threads = [begin(m, "XFER user/mover backendb", answers)]
+    try:
+        wait_for(lambda: m.relay.holds, "the target asks for the commit")
+        threads.append(begin(m, "RENAME user/guest user/visitor", answers))
+        wait_for(lambda: "guest" in tool(m, "jobs")[1], "the rename has begun")
+        m.relay.hold(None)
+        wait_for(lambda: m.relay.refusals >= 3, "the target has repeated the commit")
+        assert set(rights(there, "user/resident")) == {"resident", "guest"}
+    finally:
+        m.relay.fail(None)
+        m.relay.hold(None)
+        for thread in threads:
+            thread.join()
+    assert [a[:2] for a in answers] == ["OK", "OK"], answers
+    for user in "mover", "resident":
+        assert set(rights(there, f"user/{user}")) == {user, "visitor"}
 
 
 def test_the_target_asks_again_if_it_hears_of_the_move_first(m):

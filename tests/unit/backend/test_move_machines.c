@@ -558,13 +558,18 @@ static void send_to_source(unsigned i, enum arrival_action action, enum departur
 	                       .to = m->position });
 }
 
+/* The source may never notice that the connection has ended. */
+static void hang_up(unsigned i)
+{
+	if (w.members[i].peer_process != 0 && below(3) > 0)
+		send_to_source(i, ARRIVAL_DO_HANG_UP, DEPARTURE_RELEASE);
+}
+
 static void end_arrival(unsigned i, bool is_done)
 {
 	struct member *m = &w.members[i];
 
-	/* The source may never notice that the connection has ended. */
-	if (m->peer_process != 0 && below(3) > 0)
-		send_to_source(i, ARRIVAL_DO_HANG_UP, DEPARTURE_RELEASE);
+	hang_up(i);
 	if (is_done)
 		ask_directory((struct message){ .member = i, .job = m->arrival_job, .change = CHANGE_JOB_DONE });
 	if (!m->jobs[m->arrival_job].is_open)
@@ -615,8 +620,10 @@ static void do_action(unsigned i, enum arrival_action action, const struct messa
 	case ARRIVAL_DO_LEAVE:
 		end_arrival(i, action == ARRIVAL_DO_FINISH);
 		break;
-	case ARRIVAL_DO_PAUSE:
 	case ARRIVAL_DO_HANG_UP:
+		hang_up(i);
+		break;
+	case ARRIVAL_DO_PAUSE:
 	case ARRIVAL_DO_ANNOUNCE:
 		break;
 	default:

@@ -6,7 +6,9 @@
  *
  * A mailbox that the directory has at another server is contested: a user who was moved while the directory has an old
  * copy, or a server that was given up and has come back. It is never taken over, but asked for again after a pause, as
- * the other server may have nothing of that name; it is logged when it stays. */
+ * the other server may have nothing of that name; it is logged when it stays.
+ *
+ * If the directory cannot store a change, the lists are compared again after a pause. */
 #include "mailbox_list.h"
 
 #include <pthread.h>
@@ -26,7 +28,6 @@
 
 struct contest {
 	bool is_logged;
-	bool is_unstored; /* the directory could not write the name, so it is asked for again but is no conflict */
 };
 
 /* One mailbox on its way into the directory, or out of it. */
@@ -35,7 +36,7 @@ struct announcement {
 	char *name, *acl, *at; /* AT: where the directory has it */
 	const char *location;
 	bool is_active;   /* at AT */
-	bool is_unstored; /* as in struct contest */
+	bool is_unstored; /* the reservation has failed for a reason other than the name */
 };
 
 static void clear_contested(struct mailbox_list *l)
@@ -68,6 +69,28 @@ void mailbox_list_retry_soon(struct local_member *m)
 	m->mailboxes->again_ms = clock_mono_ms() + FIRST_PAUSE_MS;
 }
 
+static void compare_after_pause(struct mailbox_list *l)
+{
+	const uint64_t now_ms = clock_mono_ms();
+
+	if (l->compare_ms == 0)
+		l->compare_ms = now_ms + backoff_failed(&l->compare_backoff, now_ms);
+}
+
+void mailbox_list_note_answer(struct mailbox_list *l, struct bytes text)
+{
+	if (!bytes_equal_str(text, MUPDATE_CANNOT_WRITE))
+		return;
+	l->has_unstored = true;
+	compare_after_pause(l);
+}
+
+static void note_refusal(const struct announcement *a, struct bytes text)
+{
+	log_event(LOG_WARNING, "driver.mailbox.untold", LOG_STR("mbox", a->name), LOG_BYTES("why", text));
+	mailbox_list_note_answer(a->member->mailboxes, text);
+}
+
 static void contest(struct announcement *a)
 {
 	struct local_member *m = a->member;
@@ -78,7 +101,7 @@ static void contest(struct announcement *a)
 		c = must_calloc(1, sizeof(*c));
 		(void)map_put(&l->contested, bytes_of(a->name), c);
 		mailbox_list_retry_soon(m);
-	} else if (!c->is_logged && !a->is_unstored && l->pause_ms > FIRST_PAUSE_MS * 4) {
+	} else if (!c->is_logged && l->pause_ms > FIRST_PAUSE_MS * 4) {
 		c->is_logged = true;
 		l->conflicts++;
 		log_event(LOG_ERROR, "driver.mailbox.conflict", LOG_STR("mbox", a->name), LOG_STR("here", a->location),
@@ -86,7 +109,6 @@ static void contest(struct announcement *a)
 		          LOG_STR("why",
 		                  "the directory has it at another server: clients see that one, not this copy"));
 	}
-	c->is_unstored = a->is_unstored;
 }
 
 static void activated(void *arg, enum mupdate_outcome outcome, struct bytes text)
@@ -97,10 +119,7 @@ static void activated(void *arg, enum mupdate_outcome outcome, struct bytes text
 	if (outcome == MUPDATE_OUTCOME_OK)
 		free(map_take(&m->mailboxes->contested, bytes_of(a->name)));
 	else if (outcome != MUPDATE_OUTCOME_LOST)
-		log_event(LOG_WARNING, "driver.mailbox.untold", LOG_STR("mbox", a->name), LOG_BYTES("why", text));
-	a->is_unstored = outcome == MUPDATE_OUTCOME_NO && bytes_equal_str(text, MUPDATE_CANNOT_WRITE);
-	if (a->is_unstored && !m->is_closed)
-		contest(a);
+		note_refusal(a, text);
 	end_announcement(a);
 }
 
@@ -171,9 +190,10 @@ static void looked_up(void *arg, enum mupdate_outcome outcome, struct bytes text
 			return;
 		if (a->at == NULL)
 			a->at = must_strdup("");
-		if (!moving_trees_have(&m->mailboxes->moving,
-		                       bytes_of(a->name))) /* else its record is about to follow */
-			contest(a);
+		if (a->is_unstored)
+			compare_after_pause(m->mailboxes);
+		else if (!moving_trees_have(&m->mailboxes->moving, bytes_of(a->name)))
+			contest(a); /* the record of a moving mailbox is about to follow it */
 	}
 	end_announcement(a);
 }
@@ -186,6 +206,7 @@ static void reserved(void *arg, enum mupdate_outcome outcome, struct bytes text)
 	struct local_member *m = a->member;
 	const struct bytes name = bytes_of(a->name);
 
+	mailbox_list_note_answer(m->mailboxes, text);
 	a->is_unstored = outcome == MUPDATE_OUTCOME_NO && !mupdate_refuses_name(text);
 	if (outcome == MUPDATE_OUTCOME_OK && activate(a))
 		return;
@@ -215,7 +236,7 @@ static void retracted(void *arg, enum mupdate_outcome outcome, struct bytes text
 	struct announcement *a = arg;
 
 	if (outcome == MUPDATE_OUTCOME_NO)
-		log_event(LOG_WARNING, "driver.mailbox.untold", LOG_STR("mbox", a->name), LOG_BYTES("why", text));
+		note_refusal(a, text);
 	end_announcement(a);
 }
 
@@ -314,7 +335,7 @@ bool mailbox_list_announce(struct local_member *m, struct bytes name)
 }
 
 /* Ask for the contested ones again, those that are still here. */
-void mailbox_list_tick(struct local_member *m)
+static void retry_contested(struct local_member *m)
 {
 	struct mailbox_list *l = m->mailboxes;
 	struct map_iter it = { 0 };
@@ -342,15 +363,30 @@ void mailbox_list_tick(struct local_member *m)
 	store_view_close(&v);
 }
 
+static void retry_unstored(struct local_member *m)
+{
+	struct mailbox_list *l = m->mailboxes;
+
+	if (l->open > 0 || l->report.stage != REPORT_IDLE)
+		return;
+	if (l->compare_ms == 0) {
+		backoff_reset(&l->compare_backoff);
+	} else if (clock_mono_ms() >= l->compare_ms) {
+		l->compare_ms = 0;
+		l->has_unstored = false;
+		mailbox_list_compare(m);
+	}
+}
+
+void mailbox_list_tick(struct local_member *m)
+{
+	retry_unstored(m);
+	retry_contested(m);
+}
+
 size_t mailbox_list_contested(const struct local_member *m)
 {
-	size_t count = 0;
-	struct bytes name;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&m->mailboxes->contested, &it, &name, &value);)
-		count += !((const struct contest *)value)->is_unstored;
-	return count;
+	return m->mailboxes->contested.n;
 }
 
 bool mailbox_list_is_named(const struct local_member *m)
@@ -367,6 +403,7 @@ void mailbox_list_open(struct local_member *m)
 {
 	m->mailboxes = must_calloc(1, sizeof(*m->mailboxes));
 	m->mailboxes->pause_ms = FIRST_PAUSE_MS;
+	backoff_init(&m->mailboxes->compare_backoff, FIRST_PAUSE_MS, LAST_PAUSE_MS);
 	(void)pthread_mutex_init(&m->mailboxes->lock, NULL);
 }
 

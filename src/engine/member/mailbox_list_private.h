@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "backoff.h"
 #include "comparison.h"
 #include "mailbox_list.h"
 #include "member_private.h"
@@ -47,7 +48,10 @@ struct mailbox_list {
 	struct map contested; /* struct contest by name */
 	struct moving_trees moving;
 	uint64_t again_ms, pause_ms;
-	uint64_t conflicts; /* logged since the start */
+	uint64_t conflicts;  /* logged since the start */
+	uint64_t compare_ms; /* when to compare again, after a change that the directory has not made; or 0 */
+	struct backoff compare_backoff;
+	bool has_unstored; /* a write has failed, so no report ends before that comparison */
 
 	pthread_mutex_t lock;  /* guards the next, and changes of MOVING */
 	struct map busy_names; /* that sessions are working on: name -> count, as a pointer */
@@ -61,6 +65,8 @@ bool mailbox_list_is_withheld(struct local_member *m, struct bytes name);
 void mailbox_list_add(struct local_member *m, const struct mailbox *mailbox);
 /* Delete the record of NAME. */
 void mailbox_list_retract(struct local_member *m, struct bytes name);
+/* Compare again after a pause if TEXT, the directory's answer to a change, says that its write has failed. */
+void mailbox_list_note_answer(struct mailbox_list *l, struct bytes text);
 
 /* An announcement is settled. */
 void mailbox_report_continue(struct local_member *m);

@@ -5,7 +5,8 @@
  * Sessions and terms share the connection, so each request is small, and few repairs are unanswered at a time.
  *
  * XTOLD ends the report. It says "partial" while the owner holds names, which are reported once it has applied the
- * changes that concern them. */
+ * changes that concern them. It is not sent if the directory has failed to store a repair, because frontends would
+ * then deny that the mailbox exists. */
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -33,10 +34,10 @@ static void end_answered(void *arg, enum mupdate_outcome outcome, struct bytes t
 {
 	struct local_member *m = arg;
 
-	(void)text;
 	atomic_store(&m->is_established, true);
+	mailbox_list_note_answer(m->mailboxes, text);
 	if (outcome != MUPDATE_OUTCOME_OK)
-		m->mailboxes->report.is_compared = false; /* it begins again with the next connection */
+		m->mailboxes->report.is_compared = false; /* at the latest, it begins again with the next connection */
 }
 
 static void end_if_settled(struct local_member *m)
@@ -49,7 +50,7 @@ static void end_if_settled(struct local_member *m)
 		return;
 	r->owes_end = false;
 	level = mupdate_client_level(m->directory);
-	if (level > 1)
+	if (level > 1 && !m->mailboxes->has_unstored)
 		(void)mupdate_client_send(m->directory, "XTOLD", args,
 		                          r->is_partial && level >= MUPDATE_LEVEL_HOLDS ? 2 : 1, NULL, end_answered, m);
 	else

@@ -100,6 +100,8 @@ bool locations_is_settling(struct locations *p, struct bytes name);
  * tell what they have. */
 bool locations_is_complete(const struct locations *p);
 bool locations_has_awaited(const struct locations *p);
+/* Whether the server of LOCATION is one of those. */
+bool locations_awaits_server(struct locations *p, struct bytes location);
 
 /* Walk the active mailboxes whose names begin with PREFIX, in order, in one snapshot. FN says whether to go on; what it
  * is given is lent during the call. A Cyrus server's folders that hold no mail are left out. */

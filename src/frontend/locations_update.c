@@ -140,7 +140,7 @@ static void on_deleted(void *arg, struct bytes name)
 	(void)kv_del(p->txn, T_MAILBOX, name);
 }
 
-static bool is_awaited(struct locations *p, struct bytes location)
+bool locations_awaits_server(struct locations *p, struct bytes location)
 {
 	char server[LOCATIONS_SERVER_MAX];
 	struct bytes name = location_of(location).server;
@@ -191,7 +191,7 @@ static size_t drop_gone(struct locations *p)
 		bool active;
 
 		if (locations_decode(buffer_bytes(&record), &generation, &active, &location, &acl) &&
-		    is_awaited(p, location)) {
+		    locations_awaits_server(p, location)) {
 			if (p->is_listing)
 				locations_count_mailbox(p, buffer_bytes(&at), location);
 			p->doubtful++;

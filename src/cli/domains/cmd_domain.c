@@ -141,7 +141,7 @@ static bool choose_server(struct domain_command *c, struct fault *why)
 
 	if (given == NULL || strcmp(given->text, "none") == 0)
 		return true;
-	if (!cluster_read(c->config, &cluster, why))
+	if (!cluster_read_for_server(c->config, bytes_of(given->text), &cluster, why))
 		return false;
 	for (size_t i = 0; c->server.n == 0 && i < cluster.server_count; i++) {
 		if (bytes_equal_nocase_str(bytes_of(given->text), cluster.servers[i].name))

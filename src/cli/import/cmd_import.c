@@ -31,7 +31,7 @@ static void *import_users(void *arg)
 static bool check_both_ends(struct import_job *j, struct fault *why)
 {
 	struct cluster c = { 0 };
-	bool ok = cluster_read(j->config, &c, why), has_server = j->server == NULL;
+	bool ok = cluster_read_for_server(j->config, bytes_of(j->server), &c, why), has_server = j->server == NULL;
 
 	for (size_t i = 0; !has_server && i < c.server_count; i++)
 		has_server = strcmp(c.servers[i].name, j->server) == 0;

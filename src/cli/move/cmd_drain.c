@@ -118,6 +118,19 @@ static bool check_nothing_waits(const struct config *config, const char *server,
 	                 (long long)w.salvaged_items, server);
 }
 
+static bool check_server_exists(const struct config *config, const char *name, struct fault *why)
+{
+	struct cluster c;
+	bool is_known = false;
+
+	if (!cluster_read_for_server(config, bytes_of(name), &c, why))
+		return false;
+	for (size_t i = 0; i < c.server_count; i++)
+		is_known = is_known || strcasecmp(c.servers[i].name, name) == 0;
+	cluster_fini(&c);
+	return is_known || fault_set(why, FAULT_CLIENT, "there is no server %s", name);
+}
+
 /* A drain that cannot begin leaves no mark. */
 static bool mark_drained(const struct config *config, const char *name, struct fault *why)
 {
@@ -140,7 +153,7 @@ static bool mark_drained(const struct config *config, const char *name, struct f
 static bool drain(const struct config *config, const char *name, size_t at_once, struct printer *out, struct fault *why)
 {
 	const struct gather_request spread = { .config = config, .server = name, .at_once = at_once, .out = out };
-	bool ok = mark_drained(config, name, why);
+	bool ok = check_server_exists(config, name, why) && mark_drained(config, name, why);
 	size_t count = 1, moved = 0;
 
 	/* A tree leaves its server from one partition. If this fails, the tree's own move reports it. */
@@ -174,19 +187,6 @@ static int run_server_drain(const struct args *a)
 	return drain(a->config, a->operands[0], args_number(a, "--at-once", MOVES_AT_ONCE), a->out, &why)
 	               ? 0
 	               : command_failed(&why);
-}
-
-static bool check_server_exists(const struct config *config, const char *name, struct fault *why)
-{
-	struct cluster c;
-	bool is_known = false;
-
-	if (!cluster_read(config, &c, why))
-		return false;
-	for (size_t i = 0; i < c.server_count; i++)
-		is_known = is_known || strcasecmp(c.servers[i].name, name) == 0;
-	cluster_fini(&c);
-	return is_known || fault_set(why, FAULT_CLIENT, "there is no server %s", name);
 }
 
 static int run_server_undrain(const struct args *a)

@@ -247,6 +247,16 @@ bool cluster_read(const struct config *config, struct cluster *c, struct fault *
 	return true;
 }
 
+bool cluster_read_for_server(const struct config *config, struct bytes server, struct cluster *c, struct fault *why)
+{
+	if (!cluster_read(config, c, why))
+		return false;
+	if (cluster_check_not_pending(c, server, why))
+		return true;
+	cluster_fini(c);
+	return false;
+}
+
 bool cluster_read_roster(const struct config *config, struct roster *roster, struct fault *why)
 {
 	struct cluster c = { 0 };
@@ -282,6 +292,25 @@ enum server_kind cluster_server_kind(const struct cluster *c, struct bytes serve
 			kind = SERVER_ROOST;
 	}
 	return kind;
+}
+
+static bool awaits_server(const struct cluster *c, struct bytes server)
+{
+	struct buffer name = { 0 };
+	bool is_awaited;
+
+	buffer_add(&name, server);
+	bytes_lower(name.p, buffer_bytes(&name));
+	is_awaited = bytes_has_word(bytes_of(c->awaited), buffer_bytes(&name));
+	buffer_fini(&name);
+	return is_awaited;
+}
+
+bool cluster_check_not_pending(const struct cluster *c, struct bytes server, struct fault *why)
+{
+	return server.n == 0 || cluster_server_kind(c, server) != SERVER_UNKNOWN || !awaits_server(c, server) ||
+	       fault_set(why, FAULT_TRANSIENT, "%.*s has not connected to the mupdate server yet; see `roost status`",
+	                 BYTES_FMT(server));
 }
 
 void cluster_fini(struct cluster *c)
@@ -321,17 +350,13 @@ struct found_mailbox {
 static void note_location(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
 	struct found_mailbox *f = arg;
-	struct buffer server = { 0 };
 
 	(void)name;
 	(void)acl;
 	if (!is_active)
 		return;
 	buffer_add(f->location, location);
-	buffer_add(&server, location_of(location).server);
-	bytes_lower(server.p, buffer_bytes(&server));
-	f->was_awaited = bytes_has_word(bytes_of(f->cluster->awaited), buffer_bytes(&server));
-	buffer_fini(&server);
+	f->was_awaited = awaits_server(f->cluster, location_of(location).server);
 }
 
 bool cluster_locate(const struct config *config, struct bytes name, struct buffer *location, struct fault *why)

@@ -31,6 +31,8 @@ struct cluster {
  * extension. The caller ends with cluster_fini(). */
 bool cluster_read(const struct config *config, struct cluster *c, struct fault *why);
 void cluster_fini(struct cluster *c);
+/* The same for a command that names SERVER. It also fails if cluster_check_not_pending() does. */
+bool cluster_read_for_server(const struct config *config, struct bytes server, struct cluster *c, struct fault *why);
 /* The same into ROSTER. */
 bool cluster_read_roster(const struct config *config, struct roster *roster, struct fault *why);
 
@@ -38,6 +40,9 @@ bool cluster_read_roster(const struct config *config, struct roster *roster, str
  * mail servers come from its configuration, and have no addresses. */
 enum server_kind { SERVER_UNKNOWN, SERVER_ROOST, SERVER_FOREIGN };
 enum server_kind cluster_server_kind(const struct cluster *c, struct bytes server);
+/* Call this before reporting that SERVER does not exist. False with a temporary fault in WHY: the directory is new or
+ * was lost, and waits for the server's first connection. */
+bool cluster_check_not_pending(const struct cluster *c, struct bytes server, struct fault *why);
 
 /* Send one command and wait for its answer at most TIMEOUT_MS. RECORD gets the records that come for it (NULL: none).
  * False with WHY: no answer, or NO or BAD with the server's text. */

@@ -86,7 +86,7 @@ static int hand_over_to(const struct args *a, const char *member, bool is_forced
 	uint64_t began;
 	int status;
 
-	if (!cluster_read(a->config, &c, &why))
+	if (!cluster_read_for_server(a->config, args[0], &c, &why))
 		return command_failed(&why);
 	s = find_server(&c, a->operands[0]);
 	if (s == NULL) {

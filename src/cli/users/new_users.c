@@ -144,6 +144,8 @@ static void order_mailboxes(struct new_users *users, struct new_user *u, struct 
 
 static bool check_server(const struct cluster *c, struct bytes server, struct fault *why)
 {
+	if (!cluster_check_not_pending(c, server, why))
+		return false;
 	return server.n == 0 || cluster_server_kind(c, server) != SERVER_UNKNOWN ||
 	       fault_set(why, FAULT_CLIENT, "the cluster has no server %.*s; see `roost status`",
 	                 BYTES_FMT(utf8_is_printable(server) ? server : BYTES_LIT("of that name")));

@@ -248,8 +248,11 @@ static const char *promote_refusal(struct dir_session *s, struct server *server,
 
 	if (server != NULL && dir_awaits_first_members(s->dir, server))
 		return "the server waits for all its members before its first start: start them, or override that with \"roost promote SERVER MEMBER --yes\"";
-	if (server == NULL || (server->epoch == 0 && !server_awaits_members(server)))
+	if (server == NULL)
 		return "no such server";
+	if (server->epoch == 0 && !server_awaits_members(server))
+		return dir_is_awaited(s->dir, server) ? "the server has no master yet; try again later"
+		                                      : "no such server";
 	if (!dir_may_promote(s, server))
 		return "only an administrator or the server's own account may do that";
 	if (server_awaits_members(server))

@@ -228,7 +228,10 @@ static enum fe_step choose_named(struct fe_imap *s, const char *above)
 
 	(void)snprintf(server, sizeof(server), "%.*s", BYTES_FMT(named));
 	if (!locations_master(fe_imap_locations(s), server, SERVICE_IMAP, address, &epoch) || epoch == 0)
-		return fe_imap_reply(s, "NO", "[CANNOT] no such server");
+		return fe_imap_reply(s, "NO",
+		                     locations_awaits_server(fe_imap_locations(s), named)
+		                             ? "[UNAVAILABLE] that server has no master yet"
+		                             : "[CANNOT] no such server");
 	if (!s->is_admin && strcmp(server, above) != 0)
 		return fe_imap_reply(s, "NO", "[NOPERM] only administrators choose a server");
 	return fe_imap_choose(s, server);

@@ -16,11 +16,9 @@ import schedule
 from promise_clients import Temporary, Unexpected, Web, imap, literal, managesieve
 from promise_cluster import FRONTEND_CUT_OFF, HEALING, PromiseCluster, is_disturbed, pauses, until_empty
 from promise_model import NOTE, Account, Delivery, Examine, Listed, Login, Lookup, Mail, Model, address_of
+from retrying import FALSE_CAUSES
 from roost import PASSWORD, SEED, scram_line
 
-# A story asks only for changes that are possible, so none of these causes can be true.
-FALSE_CAUSES = re.compile(r"too old|earlier release|no such|does not exist|already exists|is not a user|there is no (user|alias|group|domain|folder)"
-                          r"|permission denied|not allowed|wrong password|authentication failed", re.I)
 EAGER_DELIVERIES = 4  # that follow each other without a pause when a change begins
 SAMPLED_QUESTIONS = 6  # about things that the last change has not touched
 ADDRESS_QUESTIONS = (Delivery, Lookup)

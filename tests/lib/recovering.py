@@ -9,6 +9,7 @@ import signal
 
 import registry
 from imap_commands import append, must
+from retrying import retried
 from roost import PASSWORD, Murder, http, send_signal, status, wait_for, wait_for_level
 from tools import roost, write_admin_config
 from traces import contents
@@ -43,12 +44,8 @@ class Site:
         return roost(*words, "-C", self.config, status=status)
 
     def retry(self, *words):
-        """Run a command until it succeeds."""
-        def succeeds():
-            with contextlib.suppress(AssertionError):
-                self.roost(*words)
-                return True
-        wait_for(succeeds, f"roost {' '.join(words)} succeeds")
+        """Run a command that may fail temporarily, because a daemon has just started or stopped."""
+        retried(lambda: self.roost(*words))
 
     def registry(self):
         return registry.connect(self.m)
@@ -78,10 +75,7 @@ class Site:
         return sorted(found)
 
     def wait_for_subjects(self, user, *subjects):
-        def has_them():
-            with contextlib.suppress(AssertionError):  # a server may not have reported its mailboxes yet
-                return self.subjects(user) == sorted(subjects)
-        wait_for(has_them, f"{user} has exactly {subjects}")
+        wait_for(lambda: retried(lambda: self.subjects(user)) == sorted(subjects), f"{user} has exactly {subjects}")
 
     def rcpt(self, user, daemon):
         """The code with which DAEMON answers RCPT."""

@@ -15,7 +15,8 @@ PATIENCE = 900 if schedule.IS_ACTIVE else 90
 DISK_SIZE = "4g"
 # What members log while their disk is full or a file is damaged. An unused entry cannot be repaired once the partner has compacted it.
 EVENTS = ("driver.turn.refused", "driver.follow.refused", "driver.sync.dropped", "driver.compaction.failed", "driver.checkpoint.failed", "store.index.no_room",
-          "driver.entry.damaged", "driver.entry.not_mended", "driver.stream.unreadable", "store.body.damaged", "store.pack.damaged", "kv.store.damaged")
+          "driver.entry.damaged", "driver.entry.not_mended", "driver.stream.unreadable", "store.body.damaged", "store.pack.damaged", "kv.store.damaged",
+          "registry.copy.failed")
 
 
 def mount(*words):

@@ -1,6 +1,5 @@
 """APPENDs that one client pipelines, at a backend or through a frontend, share commits, and each is answered as if it had come alone."""
 import contextlib
-import signal
 import socket
 import struct
 import subprocess
@@ -10,7 +9,8 @@ import pytest
 from operation import Proxy
 from partitioned import metric
 from pipelined import answers, append, appends, send_aside, subjects, uids
-from roost import ROOST, Murder, send_signal, wait_for
+from recovering import paused
+from roost import ROOST, Murder, wait_for
 
 PAIR = {"backenda": ["backenda1", "backenda2"]}
 BUDGET = {"max_inflight": "3M", "max_inflight_user_percent": "0", "maxmessagesize": "200K"}
@@ -45,17 +45,8 @@ def await_held(m, size):
     wait_for(lambda: metric(m.first, "roost_inflight_octets", "default") == size, f"{size} bytes wait for a commit")
 
 
-@contextlib.contextmanager
-def frozen(daemon):
-    send_signal(daemon.process.pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        send_signal(daemon.process.pid, signal.SIGCONT)
-
-
 def no_commits(m):
-    return frozen(m.members["backenda2"])
+    return paused(m.members["backenda2"])
 
 
 @pytest.mark.parametrize("count,size,held", [(300, 30, 257), (30, 100000, 21)])

@@ -79,6 +79,12 @@ def test_the_order_of_a_set_does_not_depend_on_the_heap(run):
     assert output(run(program.format(0))) == output(run(program.format(50)))
 
 
+def test_an_extra_request_for_random_bytes_does_not_shift_later_ones(run):
+    program = "schedule.begin(1); os.urandom({}); time.sleep(1); print(os.urandom(8).hex(), os.urandom(8).hex())"
+    first, second = output(run(program.format(0))).split()
+    assert first != second and output(run(program.format(8))).split() == [first, second]
+
+
 def test_a_process_cannot_see_its_paging(run):
     program = """
         def paging():

@@ -10,7 +10,7 @@
 struct shared *shared;
 FILE *trace;
 
-static uint64_t run_seed, decisions, data;
+static uint64_t run_seed, decisions, data, data_seeded_ns;
 static struct counter *counters[1024];
 
 struct timespec to_timespec(uint64_t ns)
@@ -61,7 +61,7 @@ void random_start(uint64_t seed)
 {
 	run_seed = next_random(&seed);
 	decisions = next_random(&seed);
-	data = next_random(&seed);
+	data_seeded_ns = NEVER;
 }
 
 uint64_t random_below(uint64_t bound)
@@ -74,8 +74,14 @@ bool random_one_in(uint64_t n)
 	return random_below(n) == 0;
 }
 
+/* The stream starts again whenever the clock has advanced. mkstemp() sometimes asks for more bytes, depending on the
+ * address of its stack, and so on the length of the clone's path. That must not shift all later bytes. */
 void random_bytes(void *buffer, size_t size)
 {
+	if (data_seeded_ns != now()) {
+		data_seeded_ns = now();
+		data = random_for("bytes", now());
+	}
 	for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
 		const uint64_t word = next_random(&data);
 

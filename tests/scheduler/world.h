@@ -39,7 +39,7 @@ double elapsed_s(void);
 _Noreturn void die(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void *must_realloc(void *p, size_t size);
 
-/* Decisions and the processes' random bytes are separate streams, so a fault does not change the names and keys. */
+/* Decisions and the processes' random bytes are separate streams. */
 void random_start(uint64_t seed);
 uint64_t random_below(uint64_t bound);
 bool random_one_in(uint64_t n);

@@ -45,9 +45,9 @@ class Result:
         return {name.removeprefix(kind + " "): value for name, value in self.report.items() if name.startswith(kind + " ")}
 
     def has_met(self, fault):
-        """Whether FAULT has happened. One that acts from a fixed moment is announced even if it names no thread."""
+        """Whether FAULT has happened. One that acts from a fixed moment is announced even if it names no thread or connection."""
         is_announced = any(line.split()[0] == fault for line in self.section("fired"))
-        return is_announced and (not fault.startswith(("slow,", "hang,")) or fault in self.section("matched"))
+        return is_announced and (not fault.startswith(("slow,", "hang,", "delay,")) or fault in self.section("matched"))
 
 
 @dataclasses.dataclass(frozen=True)

@@ -77,7 +77,7 @@ static bool parse_field(struct fault *f, char type, const char *text)
 		return is_number;
 	case 'N':
 		f->number = number;
-		return is_number;
+		return is_number && (f->kind != RARE || number <= 100);
 	case 'E':
 		f->error = strcmp(text, "EIO") == 0 ? EIO : strcmp(text, "ENOSPC") == 0 ? ENOSPC : 0;
 		return f->error != 0;
@@ -154,7 +154,8 @@ void faults_select(struct thread *t)
 		if (!t->process->is_product || !matches(f->glob, t->label))
 			continue;
 		t->faults |= UINT64_C(1) << (f - faults);
-		counter("matched %s", f->text)->value = 1;
+		if (f->kind != DELAY)
+			counter("matched %s", f->text)->value = 1;
 	}
 }
 
@@ -286,6 +287,7 @@ bool faults_at_send(const char *from, const char *to, uint64_t *due_ns)
 
 		if (!connects(f, from, to))
 			continue;
+		counter("matched %s", f->text)->value = 1;
 		if (f->kind != DELAY && happens(f, from, to)) {
 			if (f->kind == RESET)
 				return false;

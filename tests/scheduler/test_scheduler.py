@@ -297,9 +297,10 @@ def test_a_failure_prints_the_command_that_repeats_it(tmp_path):
         assert done.returncode == 1, done.stdout + done.stderr
         return [line for line in done.stdout.splitlines() if line.startswith("E ")]
     options = {"cwd": ROOT, "capture_output": True, "text": True, "env": {**os.environ, "TMPDIR": str(tmp_path)}}
-    first = subprocess.run(["tests/schedule", "--seed", "5", "--fault", "slow,frontend*/*,5", FAILING_TEST], **options)
+    first = subprocess.run(["tests/schedule", "--seed", "5", "--fault", "slow,frontend*/*,5", "--fault", "delay,*,frontend*,5", FAILING_TEST], **options)
     assert len(list(tmp_path.glob("roost-scheduled.*/tmp*/"))) == 1, "the test's directory is kept"
     assert "the fault slow,frontend*/*,5 never happened" in first.stdout, "the example has no frontend"
+    assert "the fault delay,*,frontend*,5 never happened" in first.stdout
     command = first.stdout.splitlines()[-1].removeprefix("replay: ")
     assert shlex.split(command)[1:4] == ["tests/schedule", "--seed", "5"]
     assert explanation(subprocess.run(command, shell=True, **options)) == explanation(first) != []

@@ -195,6 +195,14 @@ class Site(LocalMurder):
         self.kill_together(*names)
         self.down += names
 
+    def survives_crash(self, server, member, partner):
+        """Kills MEMBER, and returns whether PARTNER serves afterwards. A slow partner may have just left the in-sync set."""
+        def is_left_out():
+            return partner not in next(row["in_sync"] for row in self.ask("status")["servers"] if row["name"] == server)
+        self.crash(member)
+        wait_for(lambda: self.master(server) == partner or is_left_out(), f"{partner} serves, or is not in sync", PATIENCE)
+        return not is_left_out()
+
     def revive_all(self):
         self.note_deaths()
         while self.down:

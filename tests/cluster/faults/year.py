@@ -449,6 +449,9 @@ class Year:
         members = self.rng.sample(self.site.member_names(server), 2)
         frontend = self.site.info["frontends"][SERVERS.index(server)]["name"]
         lost = [members[0], *self.rng.choice([(), ("mupdate", frontend)])]
+        if is_disturbed() and not self.site.survives_crash(server, *members):
+            self.report(f"  {members[0]} has the only complete copy, so it keeps its disks")
+            return self.site.heal()
         self.site.crash(*lost, *self.rng.choice([(), members[1:]]))
         self.site.wipe(*lost)
         self.rng.shuffle(self.site.down)

@@ -39,6 +39,18 @@ bool dir_is_awaited(const struct directory *d, const struct server *s)
 	return (s->is_awaited || s->is_unheard) && dir_is_configured(d, s->name);
 }
 
+const struct server *dir_first_awaited(const struct directory *d)
+{
+	struct bytes name;
+	void *server;
+
+	for (struct map_iter it = { 0 }; map_next(&d->nodes.servers, &it, &name, &server);) {
+		if (dir_is_awaited(d, server))
+			return server;
+	}
+	return NULL;
+}
+
 void dir_awaited_write(const struct directory *d, struct buffer *to)
 {
 	struct map_iter it = { 0 };
@@ -259,6 +271,10 @@ void dir_told(struct dir_session *s, const struct mupdate_line *line)
 		return;
 	}
 	s->is_telling = false;
+	if (line->count > 1 && bytes_equal_str(line->args[1], "failed")) {
+		dir_answer(s, line->tag, "OK", "the report is not complete");
+		return;
+	}
 	c = change_new(CHANGE_TOLD);
 	c->session = s->id;
 	c->tag = arena_copy(&c->arena, line->tag);

@@ -122,7 +122,7 @@ enum arrival_action {
 	ARRIVAL_DO_STORE_BATCH,     /* ARRIVAL_BATCH_STORED follows. Without this action the batch is discarded */
 	ARRIVAL_DO_REPORT_PROGRESS, /* ARRIVAL_PROGRESS_ANSWERED follows */
 	ARRIVAL_DO_PAUSE,           /* the next tick is after PAUSE_MS */
-	ARRIVAL_DO_HANG_UP,         /* WHY, unless that is NULL */
+	ARRIVAL_DO_HANG_UP,         /* and log WHY, unless it is NULL */
 	ARRIVAL_DO_CLOSE_GATE,      /* in the name of this job alone */
 	ARRIVAL_DO_OPEN_GATE,
 	ARRIVAL_DO_ANNOUNCE, /* the mailboxes have their names */

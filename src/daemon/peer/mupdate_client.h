@@ -58,6 +58,7 @@ struct user_job_line {
 #define MUPDATE_LEVEL_DIGESTS 6
 #define MUPDATE_LEVEL_RANGES 6
 #define MUPDATE_LEVEL_ATTEMPTS 7
+#define MUPDATE_LEVEL_FAILED_REPORTS 7
 
 /* Told without being asked; NULL where not wanted. Bytes are lent during the call. */
 struct mupdate_client_events {

@@ -280,6 +280,8 @@ void dir_awaited_again(struct directory *d, const char *why);
 /* CHANGE_AWAIT or CHANGE_TOLD is decided. */
 void dir_awaited_done(struct directory *d, const struct dir_change *c);
 bool dir_is_awaited(const struct directory *d, const struct server *s);
+/* One of the awaited servers, or NULL. */
+const struct server *dir_first_awaited(const struct directory *d);
 /* Whether the configuration names SERVER: one that it does not is given up. */
 bool dir_is_configured(const struct directory *d, const char *server);
 /* Append the line that names who is awaited; or send it to all watchers. */
@@ -290,7 +292,7 @@ void dir_awaited_listing(struct dir_session *s, const struct mupdate_line *line)
 void dir_awaited_listed(struct dir_session *s);
 /* S begins to compare the records of SERVER with its own list. */
 void dir_awaited_reporting(struct dir_session *s, struct bytes server);
-/* XTOLD server ["partial"] */
+/* XTOLD server ["partial" / "failed"] */
 void dir_told(struct dir_session *s, const struct mupdate_line *line);
 
 /* What the admin's thread tells of servers and frontends (dir_status.c). */

@@ -190,10 +190,13 @@ static void looked_up(void *arg, enum mupdate_outcome outcome, struct bytes text
 			return;
 		if (a->at == NULL)
 			a->at = must_strdup("");
-		if (a->is_unstored)
+		/* A moving mailbox is not contested, because its record is about to follow it. */
+		if (a->is_unstored) {
+			free(map_take(&m->mailboxes->contested, bytes_of(a->name)));
 			compare_after_pause(m->mailboxes);
-		else if (!moving_trees_have(&m->mailboxes->moving, bytes_of(a->name)))
-			contest(a); /* the record of a moving mailbox is about to follow it */
+		} else if (!moving_trees_have(&m->mailboxes->moving, bytes_of(a->name))) {
+			contest(a);
+		}
 	}
 	end_announcement(a);
 }
@@ -373,7 +376,6 @@ static void retry_unstored(struct local_member *m)
 		backoff_reset(&l->compare_backoff);
 	} else if (clock_mono_ms() >= l->compare_ms) {
 		l->compare_ms = 0;
-		l->has_unstored = false;
 		mailbox_list_compare(m);
 	}
 }

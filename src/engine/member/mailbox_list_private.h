@@ -51,7 +51,7 @@ struct mailbox_list {
 	uint64_t conflicts;  /* logged since the start */
 	uint64_t compare_ms; /* when to compare again, after a change that the directory has not made; or 0 */
 	struct backoff compare_backoff;
-	bool has_unstored; /* a write has failed, so no report ends before that comparison */
+	bool has_unstored; /* a write has failed since the last comparison began */
 
 	pthread_mutex_t lock;  /* guards the next, and changes of MOVING */
 	struct map busy_names; /* that sessions are working on: name -> count, as a pointer */

@@ -5,8 +5,8 @@
  * Sessions and terms share the connection, so each request is small, and few repairs are unanswered at a time.
  *
  * XTOLD ends the report. It says "partial" while the owner holds names, which are reported once it has applied the
- * changes that concern them. It is not sent if the directory has failed to store a repair, because frontends would
- * then deny that the mailbox exists. */
+ * changes that concern them. It says "failed" if the directory could not store a repair, because frontends would
+ * otherwise deny that the mailbox exists. */
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -42,7 +42,7 @@ static void end_answered(void *arg, enum mupdate_outcome outcome, struct bytes t
 
 static void end_if_settled(struct local_member *m)
 {
-	const struct bytes args[] = { bytes_of(m->server), BYTES_LIT("partial") };
+	struct bytes args[] = { bytes_of(m->server), BYTES_NONE };
 	struct mailbox_report *r = &m->mailboxes->report;
 	unsigned level;
 
@@ -50,9 +50,12 @@ static void end_if_settled(struct local_member *m)
 		return;
 	r->owes_end = false;
 	level = mupdate_client_level(m->directory);
-	if (level > 1 && !m->mailboxes->has_unstored)
-		(void)mupdate_client_send(m->directory, "XTOLD", args,
-		                          r->is_partial && level >= MUPDATE_LEVEL_HOLDS ? 2 : 1, NULL, end_answered, m);
+	if (m->mailboxes->has_unstored && level >= MUPDATE_LEVEL_FAILED_REPORTS)
+		args[1] = BYTES_LIT("failed");
+	else if (r->is_partial && level >= MUPDATE_LEVEL_HOLDS)
+		args[1] = BYTES_LIT("partial");
+	if (level > 1)
+		(void)mupdate_client_send(m->directory, "XTOLD", args, args[1].n > 0 ? 2 : 1, NULL, end_answered, m);
 	else
 		atomic_store(&m->is_established, true);
 }
@@ -404,6 +407,9 @@ void mailbox_list_compare(struct local_member *m)
 	if (m->o.events->may_report != NULL && !m->o.events->may_report(m->o.arg))
 		return;
 	r->tally = (struct tally){ 0 };
+	/* This comparison repeats the failed repairs, so the previous one must not end as complete. */
+	r->owes_end = r->owes_end && !m->mailboxes->has_unstored;
+	m->mailboxes->has_unstored = false;
 	if (mupdate_client_level(m->directory) >= MUPDATE_LEVEL_DIGESTS)
 		ask_for_digests(m, true);
 	else

@@ -53,8 +53,7 @@ def lose_directory(s, failing_command):
 
 
 def wait_for_reports(s):
-    wait_for(lambda: not status(s.front)["awaited"], "all servers have reported")
-    assert "[NONEXISTENT]" in refused(s.at("ann"), "STATUS Other (MESSAGES)")
+    wait_for(lambda: "[NONEXISTENT]" in refused(s.at("ann"), "STATUS Other (MESSAGES)"), "refusals are final again")
 
 
 @pytest.mark.parametrize("command", [b"RESERVE", b"ACTIVATE"])

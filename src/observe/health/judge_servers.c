@@ -580,6 +580,18 @@ static bool judge_forgotten(struct health *h, struct health_server *s)
 	return true;
 }
 
+/* A directory that was lost knows no members of a server that is down, but the frontends remember it. */
+static bool is_missed_by_frontend(const struct health *h, const struct health_server *s)
+{
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		const json_t *route = json_object_get(json_object_get(f->page, "reaches"), s->name);
+
+		if (json_is_false(json_object_get(route, "ok")))
+			return true;
+	}
+	return false;
+}
+
 static void judge_server(struct health *h, struct health_server *s)
 {
 	if (judge_forgotten(h, s))
@@ -591,6 +603,8 @@ static void judge_server(struct health *h, struct health_server *s)
 	}
 	if (s->serving != NULL)
 		judge_master(h, s);
+	if (s->is_awaited && s->count == 0 && !awaits_members(h, s) && is_missed_by_frontend(h, s))
+		judge_masterless(h, s);
 	if (awaits_members(h, s))
 		judge_waiting(h, s);
 	else if (s->serving == NULL && s->count > 0 && !s->is_cyrus && !judge_hand_over(h, s))

@@ -99,6 +99,8 @@ static bool list_partitions(const struct config *config, struct printer *out, st
 		free(rows.at[i].location);
 	}
 	free(rows.at);
+	if (ok)
+		cluster_warn_of_awaited(&c, "partitions");
 	cluster_fini(&c);
 	return ok;
 }

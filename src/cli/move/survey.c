@@ -165,6 +165,8 @@ bool survey_make(struct survey *s, const struct config *config, bool with_bytes,
 			s->has_bytes = false;
 		}
 	}
+	if (with_bytes)
+		cluster_warn_of_awaited(&c, "users");
 	add_up(s, &c, buffer_bytes(&drained));
 	buffer_fini(&drained);
 	cluster_fini(&c);

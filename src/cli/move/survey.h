@@ -35,8 +35,8 @@ struct survey {
 	bool has_bytes; /* all servers that are up have told sizes; else BYTES is 0 everywhere */
 };
 
-/* Ask the mupdate server and, WITH_BYTES, the servers. One that does not tell sizes is named on standard error. False
- * with WHY: the mupdate server cannot be asked. The caller ends with survey_fini() in any case. */
+/* Ask the mupdate server and, WITH_BYTES, the servers. Standard error then names those that are awaited or report no
+ * sizes. False with WHY: the mupdate server cannot be asked. The caller ends with survey_fini() in any case. */
 bool survey_make(struct survey *s, const struct config *config, bool with_bytes, struct fault *why);
 void survey_fini(struct survey *s);
 /* The server of that name, in any case; NULL: there is none. */

@@ -149,7 +149,8 @@ bool user_gather(const struct gather_request *r, size_t *count_r, struct fault *
 	*count_r = 0;
 	plan_moves(&g);
 	if (ok && r->inbox != NULL && (g.count == 0 || strcmp(g.at[0].name, r->inbox) != 0))
-		ok = fault_set(why, FAULT_CLIENT, "there is no mailbox %s", r->inbox);
+		ok = cluster_confirm_absence(r->config, bytes_of(r->inbox), why) &&
+		     fault_set(why, FAULT_CLIENT, "there is no mailbox %s", r->inbox);
 	for (size_t pass = 0; ok && pass < g.passes; pass++) {
 		struct fault one;
 

@@ -1,11 +1,13 @@
 /* cluster.c - one question to the mupdate server: connect, ask, take the answer, go. */
 #include "cluster.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "location.h"
+#include "mailbox_type.h"
 #include "mupdate_visit.h"
 #include "names.h"
 
@@ -403,6 +405,31 @@ bool cluster_find(const struct config *config, struct bytes name, mupdate_record
 
 	cluster_fini(&c);
 	return ok;
+}
+
+static void note_mail_folder(void *is_found, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	(void)name;
+	(void)location;
+	*(bool *)is_found = is_active && mailbox_is_mail(acl);
+}
+
+bool cluster_confirm_absence(const struct config *config, struct bytes name, struct fault *why)
+{
+	bool is_found = false;
+
+	return cluster_find(config, name, note_mail_folder, &is_found, why) &&
+	       (!is_found ||
+	        fault_set(why, FAULT_TRANSIENT, "%.*s has just appeared in the directory; try again", BYTES_FMT(name)));
+}
+
+void cluster_warn_of_awaited(const struct cluster *c, const char *things)
+{
+	if (bytes_of(c->awaited).n > 0)
+		(void)fprintf(
+			stderr,
+			"warning: %s may be missing, because these servers have not reported their mailboxes: %s\n",
+			things, c->awaited);
 }
 
 bool cluster_list(const struct config *config, struct bytes prefix, uint64_t timeout_ms, mupdate_record_fn *record,

@@ -33,7 +33,7 @@ bool cluster_read(const struct config *config, struct cluster *c, struct fault *
 void cluster_fini(struct cluster *c);
 /* The same for a command that names SERVER. It also fails if cluster_check_not_pending() does. */
 bool cluster_read_for_server(const struct config *config, struct bytes server, struct cluster *c, struct fault *why);
-/* The same into ROSTER. */
+/* Like cluster_read(), but into ROSTER. */
 bool cluster_read_roster(const struct config *config, struct roster *roster, struct fault *why);
 
 /* A mupdate server that has restarted lists a server of Roost without members until they connect. The members of other
@@ -64,6 +64,11 @@ bool cluster_list_server(const struct config *config, struct bytes server, uint6
  * which may have the mailbox. */
 bool cluster_find(const struct config *config, struct bytes name, mupdate_record_fn *record, void *arg,
                   struct fault *why);
+
+/* Call this before reporting that NAME, which a list lacked, does not exist. False with WHY: that is not certain. */
+bool cluster_confirm_absence(const struct config *config, struct bytes name, struct fault *why);
+/* Warn on standard error that THINGS, such as "users", may be missing from the output while servers are awaited. */
+void cluster_warn_of_awaited(const struct cluster *c, const char *things);
 
 /* Write the location of the active mailbox NAME, if there is one, to the empty buffer LOCATION. False with WHY also if
  * its server is awaited, because the record may then be from an old copy of the directory. */

@@ -65,7 +65,8 @@ static bool find_home(struct tree_home *h, const struct config *config, struct h
 	    !cluster_read(config, &h->cluster, why))
 		return false;
 	if (s->server.n == 0)
-		return fault_set(why, FAULT_CLIENT, "there is no mailbox %.*s", BYTES_FMT(s->root));
+		return cluster_confirm_absence(config, s->root, why) &&
+		       fault_set(why, FAULT_CLIENT, "there is no mailbox %.*s", BYTES_FMT(s->root));
 	h->at = home_address(&h->cluster, s);
 	if (h->at == NULL && s->is_spread)
 		return fault_set(why, FAULT_TRANSIENT, "%.*s is on several servers, and no frontend is connected",

@@ -136,7 +136,8 @@ static bool is_in_tree(void *root, struct bytes name, struct bytes acl)
 bool folder_find_tree(struct folder_admin *f, struct bytes root, struct folder_list *list_r, struct fault *why)
 {
 	return find_with_prefix(f, root, is_in_tree, &root, list_r, why) &&
-	       (list_r->count > 0 || fault_set(why, FAULT_CLIENT, "there is no folder %s", folder_display(f, root)));
+	       (list_r->count > 0 || (cluster_confirm_absence(f->args->config, root, why) &&
+	                              fault_set(why, FAULT_CLIENT, "there is no folder %s", folder_display(f, root))));
 }
 
 static void free_cluster(void *cluster)

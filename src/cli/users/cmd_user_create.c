@@ -106,7 +106,7 @@ static void explain_failure(const struct new_user *u, struct fault *why)
 		(void)fault_set(
 			why, FAULT_TRANSIENT,
 			"%s: the account exists, and gets its INBOX when %s can create it; mail is deferred until "
-			"then; see `roost status`",
+			"then; see `roost status` and `roost user jobs`",
 			u->name, u->server);
 }
 

@@ -269,11 +269,8 @@ static int list_users(const struct args *a)
 	          cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why) &&
 	          (!args_has(a, "--search") || registry_remote_once(config, search_listed_users, &l, &why));
 
-	if (ok && has_cluster && c.awaited != NULL && c.awaited[0] != '\0')
-		(void)fprintf(
-			stderr,
-			"warning: users may be missing, because these servers have not reported their mailboxes: %s\n",
-			c.awaited);
+	if (ok && has_cluster)
+		cluster_warn_of_awaited(&c, "users");
 	if (ok && has_cluster && l.count > 0 && !read_usages(&c, &l))
 		read_logins(config, &c, &l);
 	cluster_fini(&c);

@@ -151,6 +151,11 @@ static const char *prepare(struct dir_session *s, struct job *job)
 		return "these are not the INBOXes of two users";
 	if (!find_source(s->dir, job->from, &s->arena, &found))
 		return "the directory cannot be read now";
+	if (found.n == 0 && (from = dir_first_awaited(s->dir)) != NULL)
+		return arena_printf(
+			&s->arena,
+			"[UNAVAILABLE] it is not known whether %.*s exists, because %s has not reported its mailboxes yet",
+			BYTES_FMT(job->from), from->name);
 	if (found.n == 0)
 		return arena_printf(&s->arena, "[NONEXISTENT] there is no mailbox %.*s", BYTES_FMT(job->from));
 	if (option_words_find(job->options, "foreign").n > 0 || option_words_find(job->options, "back").n > 0)

@@ -413,7 +413,7 @@ class Year:
             for _ in range(MAX_LARGE_MESSAGES):
                 if not self.deliver_large(account) or member not in self.site.own_status(self.site.master(account.server) or member).get("in_sync", ""):
                     break
-            wait_for(lambda: self.site.has_problem("disk_low", "no_room"), "the status reports the disk", PATIENCE)
+            wait_for(lambda: self.site.has_problem("disk_low", "no_room", "replica_full"), "the status reports the disk", PATIENCE)
         self.site.heal()
 
     def deliver_large(self, account):

@@ -137,6 +137,17 @@ static const char *refusal_if_drained(struct dir_session *s, const struct server
 	return is_open ? NULL : arena_printf(&s->arena, "[CANNOT] %s", why.what);
 }
 
+/* An awaited server that may have the tree of a move, or NULL. SOURCE is empty if the request names no server. */
+static const struct server *awaited_source(struct directory *d, struct bytes source)
+{
+	const struct server *named;
+
+	if (source.n == 0)
+		return dir_first_awaited(d);
+	named = node_table_server(&d->nodes, source, false);
+	return named != NULL && dir_is_awaited(d, named) ? named : NULL;
+}
+
 /* Fill what JOB needs beside its name and OPTIONS. NULL, or why it cannot begin; words in brackets are for daemons. */
 static const char *prepare(struct dir_session *s, struct job *job)
 {
@@ -151,7 +162,7 @@ static const char *prepare(struct dir_session *s, struct job *job)
 		return "these are not the INBOXes of two users";
 	if (!find_source(s->dir, job->from, &s->arena, &found))
 		return "the directory cannot be read now";
-	if (found.n == 0 && (from = dir_first_awaited(s->dir)) != NULL)
+	if (found.n == 0 && (from = awaited_source(s->dir, source)) != NULL)
 		return arena_printf(
 			&s->arena,
 			"[UNAVAILABLE] it is not known whether %.*s exists, because %s has not reported its mailboxes yet",

@@ -140,6 +140,11 @@ def test_only_the_two_servers_speak_of_a_move(moving):
 
 
 def test_what_cannot_move_is_refused(moving):
+    for server, master in zip(SERVERS, (moving.a, moving.b, moving.c)):
+        master.ok("XTOLD", server, "failed")
+        assert "[UNAVAILABLE] it is not known whether user.nobody exists" in moving.begin("user.nobody")
+        master.ok("XTOLD", server)
+        assert "[NONEXISTENT]" in moving.begin("user.nobody", f"move=backendb source={server}")
     for name, options, why in [("user.nobody", "move=backendb", "there is no mailbox user.nobody"), ("user.fred", "move=backendx", "no server backendx"),
                                ("user.fred", "move=backenda", "is on backenda already"), ("user.fred", "", "not the INBOXes"),
                                ("user.fred", "move=backendb source=backendx", "no server backendx"), ("user", "move=backendb", "no mailbox that could"),

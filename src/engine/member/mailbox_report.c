@@ -52,7 +52,7 @@ static void end_if_settled(struct local_member *m)
 	level = mupdate_client_level(m->directory);
 	if (m->mailboxes->has_unstored && level >= MUPDATE_LEVEL_FAILED_REPORTS)
 		args[1] = BYTES_LIT("failed");
-	else if (r->is_partial && level >= MUPDATE_LEVEL_HOLDS)
+	else if ((r->is_partial || m->mailboxes->has_unstored) && level >= MUPDATE_LEVEL_HOLDS)
 		args[1] = BYTES_LIT("partial");
 	if (level > 1)
 		(void)mupdate_client_send(m->directory, "XTOLD", args, args[1].n > 0 ? 2 : 1, NULL, end_answered, m);

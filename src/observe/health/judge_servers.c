@@ -1,6 +1,7 @@
 /* judge_servers.c - whether each server has a master and copies, and what its members say of their partitions. */
 #include <string.h>
 
+#include "health_figures.h"
 #include "health_private.h"
 
 #define SLOW_START_S 10
@@ -581,15 +582,19 @@ static bool judge_forgotten(struct health *h, struct health_server *s)
 }
 
 /* A directory that was lost knows no members of a server that is down, but the frontends remember it. */
-static bool is_missed_by_frontend(const struct health *h, const struct health_server *s)
+static bool is_missed_by_frontends(const struct health *h, const struct health_server *s)
 {
-	HEALTH_EACH (f, h->frontends, h->frontend_count) {
-		const json_t *route = json_object_get(json_object_get(f->page, "reaches"), s->name);
+	bool is_missed = false;
+	const char *why;
 
-		if (json_is_false(json_object_get(route, "ok")))
-			return true;
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		const enum health_life life = health_reach(f, s, &why);
+
+		if (life == HEALTH_UP)
+			return false;
+		is_missed = is_missed || life == HEALTH_DOWN;
 	}
-	return false;
+	return is_missed;
 }
 
 static void judge_server(struct health *h, struct health_server *s)
@@ -603,7 +608,7 @@ static void judge_server(struct health *h, struct health_server *s)
 	}
 	if (s->serving != NULL)
 		judge_master(h, s);
-	if (s->is_awaited && s->count == 0 && !awaits_members(h, s) && is_missed_by_frontend(h, s))
+	if (s->is_awaited && s->count == 0 && !awaits_members(h, s) && is_missed_by_frontends(h, s))
 		judge_masterless(h, s);
 	if (awaits_members(h, s))
 		judge_waiting(h, s);

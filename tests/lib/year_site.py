@@ -197,11 +197,11 @@ class Site(LocalMurder):
 
     def survives_crash(self, server, member, partner):
         """Kills MEMBER, and returns whether PARTNER serves afterwards. A slow partner may have just left the in-sync set."""
-        def is_left_out():
-            return partner not in next(row["in_sync"] for row in self.ask("status")["servers"] if row["name"] == server)
+        def complete_member():
+            in_sync = {row["name"]: row["in_sync"] for row in self.ask("status")["servers"]}
+            return self.master(server) if partner in in_sync[server] else member
         self.crash(member)
-        wait_for(lambda: self.master(server) == partner or is_left_out(), f"{partner} serves, or is not in sync", PATIENCE)
-        return not is_left_out()
+        return wait_for(complete_member, f"{partner} serves, or is not in sync", PATIENCE) == partner
 
     def revive_all(self):
         self.note_deaths()

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from moving import Moving
+from moving import SERVERS, Moving
 from relay import Relay
 from roost import ROOST, wait_for
 from tools import write_admin_config
@@ -14,6 +14,8 @@ from tools import write_admin_config
 @pytest.fixture
 def moving():
     m = Moving()
+    for server, master in zip(SERVERS, (m.a, m.b, m.c)):
+        master.ok("XTOLD", server)
     yield m
     m.close()
     m.m.mupdate.stop()

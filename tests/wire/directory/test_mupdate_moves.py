@@ -3,7 +3,7 @@ import re
 
 import pytest
 
-from moving import Moving
+from moving import SERVERS, Moving
 from mupdate import state
 from roost import wait_for
 

@@ -155,12 +155,25 @@ static void follow_exits(void)
 	}
 }
 
+/* For a process that is about to end. Its threads die in any order, so a socket of which the scheduler has a copy would
+ * be closed before or after the others. */
+static void close_descriptor_copies(const struct process *p)
+{
+	EACH_THREAD (t)
+		if (t->process == p) {
+			thread_end_wait(t);
+			thread_end_call(t);
+		}
+}
+
 void process_signal(struct process *p, int signal)
 {
 	if (signal == SIGSTOP || signal == SIGCONT) {
 		p->is_frozen = signal == SIGSTOP;
 		return;
 	}
+	if (signal == SIGKILL)
+		close_descriptor_copies(p);
 	kill(p->id, signal);
 	if (signal != SIGKILL) {
 		interrupt_a_thread(p);
@@ -241,6 +254,8 @@ static void end_thread(struct thread *t, int status)
 
 bool processes_continue(struct thread *t)
 {
+	if (t->process->is_exiting)
+		close_descriptor_copies(t->process);
 	for (int signal = 0;;) {
 		int status;
 

@@ -113,6 +113,25 @@ def test_no_timer_of_tcp_expires_soon(run):
     assert int(output(run(program))) > 6000
 
 
+@pytest.mark.parametrize("end", ["os._exit(0)", "os.kill(os.getpid(), signal.SIGKILL)"], ids=["exit", "kill"])
+def test_an_ending_process_closes_its_sockets_in_one_order(run, end):
+    """The scheduler has a copy of the socket that a thread waits for."""
+    program = """
+        import select
+        pairs, poller = [socket.socketpair() for _ in range(3)], select.epoll()
+        if os.fork() == 0:
+            threading.Timer(1, lambda: {}).start()
+            pairs[{}][1].recv(1)
+        for ours, theirs in pairs:
+            theirs.close()
+            poller.register(ours, select.EPOLLIN)
+        os.wait()
+        print(*(fd for fd, _ in poller.poll()))
+    """
+    orders = {output(run(program.format(end, awaited))) for awaited in range(3)}
+    assert len(orders) == 1 and len(orders.pop().split()) == 3
+
+
 def test_every_machine_has_two_processors(run):
     program = "print(os.cpu_count(), len(os.sched_getaffinity(0)), os.path.samefile('/sys/devices/system/cpu/online', '/dev/shm/scheduler/processors'))"
     assert output(run(program)) == "2 2 True"

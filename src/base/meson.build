@@ -8,6 +8,7 @@ layer_sources += files(
   'civil_date.c',
   'clock.c',
   'clock_history.c',
+  'completion.c',
   'cursor.c',
   'cyrus_ids.c',
   'damaged_files.c',

@@ -1,9 +1,9 @@
 /* mail_task.c - each step is a client of its own, so it outlives the session that has started the task. */
 #include "mail_task.h"
 
-#include <semaphore.h>
 #include <string.h>
 
+#include "loop_wait.h"
 #include "mail_call.h"
 #include "pool.h"
 
@@ -14,7 +14,7 @@ struct step_batch {
 	struct mail_task *task;
 	struct mail_step *const *steps;
 	size_t count, open;
-	sem_t ended;
+	struct completion ended;
 };
 
 void mail_task_init(struct mail_task *t, struct shard *s, struct bytes user, const char *via, const char *peer)
@@ -75,7 +75,7 @@ static void release_step(void *arg)
 
 	client_fini(&s->client);
 	if (--b->open == 0)
-		(void)sem_post(&b->ended);
+		completion_signal(&b->ended);
 }
 
 void mail_step_end(struct mail_step *s, const struct mail_error *e)
@@ -139,11 +139,7 @@ bool mail_task_run(struct mail_task *t, struct mail_step *const *steps, size_t c
 
 	if (count == 0)
 		return true;
-	(void)sem_init(&b.ended, 0, 0);
-	loop_post(t->shard->loop, start_steps, &b);
-	while (sem_wait(&b.ended) != 0)
-		continue; /* a signal has interrupted it */
-	(void)sem_destroy(&b.ended);
+	loop_wait(t->shard->loop, start_steps, &b, &b.ended);
 	for (size_t i = 0; i < count; i++) {
 		if (steps[i]->error.code != MAIL_OK)
 			return false;

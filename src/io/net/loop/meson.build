@@ -3,6 +3,7 @@ layer_sources += files(
   'loop.c',
   'loop_group.c',
   'loop_slice.c',
+  'loop_wait.c',
   'loop_watch.c',
   'pool.c',
 )

@@ -421,6 +421,7 @@ static void stop(void *arg)
 
 	if (b->role != NULL && b->role->has_started)
 		log_event(LOG_INFO, "backend.role.stopping");
+	atomic_store(&b->is_stopping, true);
 	site_migration_stop();
 	outbox_stop(b->outbox);
 	push_service_stop(b->push_service);

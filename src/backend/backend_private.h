@@ -109,6 +109,7 @@ struct backend {
 	struct move_reports *move_reports;
 	struct server_addresses *server_addresses;
 	struct wind_down wind_down;
+	atomic_bool is_stopping; /* tasks are to end */
 	struct backend_counters counters;
 	const struct backend_limits *_Atomic limits;
 	struct role *role; /* NULL before there are users and logins */

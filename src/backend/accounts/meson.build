@@ -8,7 +8,6 @@ layer_sources += files(
   'domains.c',
   'holds.c',
   'inbox_audit.c',
-  'intent_batch.c',
   'last_login.c',
   'position_gate.c',
   'provisioner.c',

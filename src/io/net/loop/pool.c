@@ -14,6 +14,7 @@
 #define READS_PER_USER 8 /* these threads mostly sleep, and disks are faster with many requests */
 #define ARCHIVER_JOBS_PER_NAME 8
 #define TASKS_PER_USER 16
+#define BACKGROUND_TASKS_PER_KIND 32
 
 /* LOCK guards the rest, and each job's ITEM and IS_QUEUED. */
 struct pool {
@@ -43,10 +44,12 @@ static struct pool archive_pool = { POOL_INIT("archive-pool"), .threads_per_user
 static struct pool archiver_pool = { POOL_INIT("archiver"), .threads_per_user = ARCHIVER_JOBS_PER_NAME,
 	                             .is_bulk = true };
 static struct pool task_pool = { POOL_INIT("task-pool"), .threads_per_user = TASKS_PER_USER };
+static struct pool background_pool = { POOL_INIT("background"), .threads_per_user = BACKGROUND_TASKS_PER_KIND };
 
 static struct pool *const pool_of_class[] = {
-	[POOL_COMMAND] = &work_pool,    [POOL_DELIVERY] = &work_pool,     [POOL_READ] = &read_pool,
-	[POOL_ARCHIVE] = &archive_pool, [POOL_ARCHIVER] = &archiver_pool, [POOL_TASK] = &task_pool,
+	[POOL_COMMAND] = &work_pool,          [POOL_DELIVERY] = &work_pool,     [POOL_READ] = &read_pool,
+	[POOL_ARCHIVE] = &archive_pool,       [POOL_ARCHIVER] = &archiver_pool, [POOL_TASK] = &task_pool,
+	[POOL_BACKGROUND] = &background_pool,
 };
 
 static void finish_job(void *arg)

@@ -12,8 +12,9 @@
 /* A user has a separate share for each, so that their own searches do not delay their mail. POOL_READ is for jobs that
  * mostly wait for a disk; it has its own threads, so that a slow disk delays no other job. So do POOL_ARCHIVE, for
  * users' reads that wait for the archive or for DNS, and POOL_ARCHIVER, for its upkeep at low priority. POOL_TASK is
- * for jobs that also wait for commits and for other jobs. */
-enum pool_class { POOL_COMMAND, POOL_DELIVERY, POOL_READ, POOL_ARCHIVE, POOL_ARCHIVER, POOL_TASK };
+ * for jobs that also wait for commits and for other jobs. POOL_BACKGROUND is the same for a backend's own work, whose
+ * kinds take the place of users. */
+enum pool_class { POOL_COMMAND, POOL_DELIVERY, POOL_READ, POOL_ARCHIVE, POOL_ARCHIVER, POOL_TASK, POOL_BACKGROUND };
 
 struct pool_job;
 

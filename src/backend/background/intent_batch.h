@@ -1,9 +1,20 @@
 /* intent_batch.h - intents and commands to the directory that are submitted together, so that they share the writer's
  * turns and the directory's commits. Each succeeds or fails separately. */
-#ifndef ROOST_BACKEND_ACCOUNTS_INTENT_BATCH_H
-#define ROOST_BACKEND_ACCOUNTS_INTENT_BATCH_H
+#ifndef ROOST_BACKEND_BACKGROUND_INTENT_BATCH_H
+#define ROOST_BACKEND_BACKGROUND_INTENT_BATCH_H
 
 #include "backend_private.h"
+
+/* After the submission, COMMAND or REQUEST has the item's result. */
+struct batch_item {
+	struct intent_batch *batch;
+	struct batch_item *next; /* in the order in which they were added */
+	size_t partition;
+	struct member_directory_request *command; /* NULL: it is an intent */
+	struct intent intent;
+	struct member_request request;
+	struct arena answer;
+};
 
 /* Zero-initialize. It may be filled on any thread. */
 struct intent_batch {
@@ -11,9 +22,9 @@ struct intent_batch {
 	enum store_result result; /* of the first failure; a refusal by the directory is STORE_EXISTS */
 	size_t count;
 
-	/* The caller may set these for the intents. */
+	/* The caller may set these. */
 	uint64_t tenure; /* as in struct member_request */
-	bool is_of_move; /* they concern what has moved away, as for backend_submit_moved() */
+	bool is_of_move; /* the intents concern what has moved away, as for backend_submit_moved() */
 
 	struct batch_item *first, *last;
 	size_t open;
@@ -21,7 +32,8 @@ struct intent_batch {
 	void *arg;
 };
 
-/* Add an intent, which the caller completes. Its ids have no tags. A partition runs its intents in this order. */
+/* Add an intent, which the caller completes. Its ids have tags only if PARTITION is PARTITION_NONE, which routes
+ * it. A partition runs its intents in this order. */
 struct intent *intent_batch_add(struct intent_batch *batch, size_t partition, enum intent_op op);
 /* Add an intent with one CHANGE of an attribute of MAILBOX, or of the server if that is 0. */
 void intent_batch_add_attribute(struct intent_batch *batch, size_t partition, mailbox_id_t mailbox,

@@ -1,16 +1,6 @@
 /* intent_batch.c - a list of requests, and a count of those without an answer. */
 #include "intent_batch.h"
 
-struct batch_item {
-	struct intent_batch *batch;
-	struct batch_item *next;
-	size_t partition;
-	struct member_directory_request *command; /* NULL: it is an intent */
-	struct intent intent;
-	struct member_request request;
-	struct arena answer;
-};
-
 static struct batch_item *add_item(struct intent_batch *batch, size_t partition)
 {
 	struct batch_item *item = arena_zalloc(&batch->arena, sizeof(*item));
@@ -69,7 +59,6 @@ static void item_answered(void *arg)
 	struct batch_item *item = arg;
 	struct intent_batch *batch = item->batch;
 
-	arena_fini(&item->answer);
 	if (batch->result == STORE_OK)
 		batch->result = result_of(item);
 	if (--batch->open == 0)
@@ -79,6 +68,7 @@ static void item_answered(void *arg)
 static void submit_item(struct batch_item *item, struct backend *b)
 {
 	if (item->command != NULL) {
+		item->command->tenure = item->batch->tenure;
 		item->command->done = item_answered;
 		item->command->arg = item;
 		backend_call_directory(b, item->command);
@@ -91,6 +81,8 @@ static void submit_item(struct batch_item *item, struct backend *b)
 		                                 .arg = item };
 	if (item->batch->is_of_move)
 		backend_submit_moved(b, item->partition, &item->request);
+	else if (item->partition == PARTITION_NONE)
+		backend_submit(b, &item->request);
 	else
 		backend_submit_to(b, item->partition, &item->request);
 }
@@ -110,6 +102,8 @@ void intent_batch_submit(struct intent_batch *batch, struct backend *b, loop_fn 
 
 void intent_batch_fini(struct intent_batch *batch)
 {
+	for (struct batch_item *item = batch->first; item != NULL; item = item->next)
+		arena_fini(&item->answer);
 	arena_fini(&batch->arena);
 	*batch = (struct intent_batch){ .count = 0 };
 }

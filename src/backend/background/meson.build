@@ -1,0 +1,4 @@
+layer_sources += files(
+  'intent_batch.c',
+  'task.c',
+)

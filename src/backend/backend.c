@@ -11,10 +11,10 @@
 #include "alloc.h"
 #include "archive.h"
 #include "attachment_text.h"
-#include "converter.h"
 #include "backend_private.h"
 #include "catch_up.h"
 #include "config_advice.h"
+#include "converter.h"
 #include "crash.h"
 #include "domains.h"
 #include "ending.h"
@@ -26,6 +26,7 @@
 #include "lists.h"
 #include "lmtp_session.h"
 #include "log.h"
+#include "mailbox_walk.h"
 #include "managesieve_session.h"
 #include "move_gate.h"
 #include "move_record.h"
@@ -34,11 +35,11 @@
 #include "outbox.h"
 #include "peer_link.h"
 #include "pop3_session.h"
-#include "receiver.h"
 #include "provisioner.h"
 #include "push_service.h"
 #include "quota_setter.h"
 #include "quota_warnings.h"
+#include "receiver.h"
 #include "renewal.h"
 #include "role.h"
 #include "salvage_forward.h"
@@ -68,6 +69,7 @@ static void on_serving(void *arg, bool may_serve)
 	catch_up_set_serving(b->catch_up, may_serve);
 	push_service_set_serving(b->push_service, may_serve);
 	quota_warnings_set_serving(may_serve);
+	background_set_serving(may_serve);
 	for (size_t i = 0; !may_serve && i < b->loops.count; i++)
 		shard_notice(&b->shards[i], NOTICE_NOT_MASTER);
 	if (may_serve)
@@ -83,6 +85,7 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	for (size_t i = 0; i < b->loops.count; i++)
 		shard_changed(&b->shards[i], partition, changes);
 	catch_up_note_commit(b->catch_up, partition, changes);
+	background_note_commit(partition, changes);
 	domains_changed(b->domains, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
 	push_service_changed(b->push_service, partition, changes);
@@ -343,6 +346,7 @@ static bool begin(void *arg, struct fault *why)
 		return false;
 	b->outbox = outbox_new(b, why);
 	b->event_queue = event_queue_new(b);
+	background_start(b, background_rows);
 	return b->outbox != NULL && (b->script_watch = script_watch_new(b, why)) != NULL && start_member(b, why);
 }
 
@@ -402,6 +406,7 @@ static void reloaded(void *arg, const struct fault *tls_why)
 		log_event(LOG_ERROR, "backend.tls.unreadable", LOG_FAULT(tls_why));
 	backend_take_limits(b);
 	scripts_reload(b);
+	background_reload();
 	upkeep_wake(&folder_expiry);
 	log_event(LOG_INFO, "backend.role.reloaded");
 }
@@ -422,6 +427,7 @@ static void stop(void *arg)
 	if (b->role != NULL && b->role->has_started)
 		log_event(LOG_INFO, "backend.role.stopping");
 	atomic_store(&b->is_stopping, true);
+	background_stop();
 	site_migration_stop();
 	outbox_stop(b->outbox);
 	push_service_stop(b->push_service);

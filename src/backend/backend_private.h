@@ -158,6 +158,9 @@ void backend_end_user(struct backend *b, struct bytes user);
  * nobody's). Frontends bring their sessions there. */
 void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *ids, size_t count);
 
+/* background_rows.c */
+extern struct background_job *const background_rows[];
+
 /* backend_ready.c */
 readiness_fn backend_conditions;
 

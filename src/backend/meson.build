@@ -3,6 +3,7 @@ layer_sources += files(
   'backend_config.c',
   'backend_ready.c',
   'backend_status.c',
+  'background_rows.c',
   'clients.c',
   'member_calls.c',
   'recent.c',

@@ -1,4 +1,6 @@
 layer_sources += files(
+  'background.c',
   'intent_batch.c',
+  'mailbox_walk.c',
   'task.c',
 )

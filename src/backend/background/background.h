@@ -1,0 +1,77 @@
+/* background.h - the runner of a master's recurring work.
+ *
+ * Each kind of such work is a *job*: a function, and the events after which it has to run. background_rows.c lists the
+ * jobs. The runner keeps one due time for each on the first shard's loop. An event can only bring that time forward, so
+ * a burst of events causes one run. When the time has come and the member serves clients, the runner calls the function
+ * as a task (task.h). A job never runs twice concurrently; an event during a run causes another run afterwards.
+ *
+ * A run that returns false is repeated after the job's pause. If the task has a fault then, and the failures last for a
+ * minute, the runner logs that once. A replica ignores events, so a job must find its unfinished work in the store or
+ * the registry when a term begins.
+ *
+ * A process has one backend, so a job keeps its state in static variables, and frees nothing at the end. State that
+ * only its runs use needs no lock. State that is valid for one term is stored with the number of background_term(). */
+#ifndef ROOST_BACKEND_BACKGROUND_BACKGROUND_H
+#define ROOST_BACKEND_BACKGROUND_BACKGROUND_H
+
+#include "task.h"
+
+/* Every field except NAME is optional. */
+struct background_job {
+	const char *name;
+	void (*init)(struct backend *b); /* on the main thread, before any job runs and before the member starts */
+	bool (*run)(struct task *t);     /* returns whether nothing is left to do */
+	uint64_t retry_ms;               /* the pause after an unfinished run; 0: a second */
+	bool runs_on_replicas;           /* it runs from the start of the process on, and its task has no tenure */
+
+	/* These events cause a run, after DELAY_MS. */
+	bool on_new_term;
+	uint32_t on_changes;    /* a commit with one of these bits of enum store_change_bit */
+	const char *on_records; /* a change of a registry record with this prefix */
+	uint64_t delay_ms;
+	/* The time until the next run in any case; 0: there is none. It is called between runs, and after a reload. */
+	uint64_t (*interval_ms)(const struct backend *b);
+
+	/* The job's visitor in the walk over the mailboxes (mailbox_walk.h). */
+	void (*visit)(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what);
+	bool visits_all;
+
+	/* The runner's. */
+	struct timer *timer;
+	uint64_t due_ms; /* 0: never. Under the runner's lock, as is the next */
+	struct map mailboxes;
+	uint64_t failing_since_ms;
+	bool is_running, is_finished, was_failure_logged;
+};
+
+/* ---- for jobs, and for the code that gives them work; any thread ---- */
+
+/* Have JOB run after at most DELAY_MS. */
+void background_wake(struct background_job *job, uint64_t delay_ms);
+/* A number that is new each time that this member begins to serve. It is 0 on a replica. */
+uint64_t background_term(void);
+/* For INTERVAL_MS. */
+uint64_t background_every_second(const struct backend *b);
+/* All jobs, followed by NULL. */
+struct background_job *const *background_jobs(void);
+
+/* Each job has a set of mailboxes that need its attention, by tagged id; 0 stands for the server. ON_CHANGES fills it,
+ * and the end of a term empties it. */
+
+/* Add a mailbox with the bits WHAT, of which there is at least one. This does not wake JOB. */
+void background_add_mailbox(struct background_job *job, mailbox_id_t id, uint32_t what);
+/* Empty the set, and return its content in no particular order. The caller calls store_changes_fini(). */
+struct store_changes background_take_mailboxes(struct background_job *job);
+
+/* ---- for backend.c ---- */
+
+/* JOBS ends with NULL. B has its shards. */
+void background_start(struct backend *b, struct background_job *const *jobs);
+void background_reload(void);
+/* No further run begins, and the loop ends after the current ones. It is allowed without a start. */
+void background_stop(void);
+/* The member's events, on a writer's thread. */
+void background_set_serving(bool serves);
+void background_note_commit(size_t partition, const struct store_changes *changes);
+
+#endif

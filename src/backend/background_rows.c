@@ -1,0 +1,9 @@
+/* background_rows.c - the table of all recurring work of a backend (background.h). */
+#include "mailbox_walk.h"
+
+/* Jobs that no other code refers to have no header. */
+
+struct background_job *const background_rows[] = {
+	&mailbox_walk, /* calls the visitors of the other jobs */
+	NULL,
+};

@@ -1,9 +1,11 @@
 /* background_rows.c - the table of all recurring work of a backend (background.h). */
 #include "mailbox_walk.h"
+#include "move_purge.h"
 
 /* Jobs that no other code refers to have no header. */
 
 struct background_job *const background_rows[] = {
 	&mailbox_walk, /* calls the visitors of the other jobs */
+	&move_purge,   /* removes the copies that moves leave behind */
 	NULL,
 };

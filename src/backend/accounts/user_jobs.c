@@ -6,6 +6,7 @@
 #include "catch_up.h"
 #include "change.h"
 #include "move_out.h"
+#include "move_purge.h"
 #include "move_reports.h"
 #include "move_source.h"
 #include "move_target.h"
@@ -278,7 +279,8 @@ static void drop_job(struct user_jobs *j, const char *id)
 	if (o->kind == USER_JOB_MOVE) {
 		if (strcmp(o->target, j->server) == 0)
 			move_target_over(j->backend, bytes_of(o->id), bytes_of(o->from));
-		j->wants_sweep = j->purge.is_wanted = true;
+		j->wants_sweep = true;
+		background_wake(&move_purge, 0);
 	}
 	free_job(o);
 }
@@ -323,7 +325,8 @@ static void end_round(struct user_jobs *j)
 	j->round++;
 	j->are_known = true;
 	move_reports_note_list(j->backend->move_reports);
-	j->wants_sweep = j->purge.is_wanted = true;
+	j->wants_sweep = true;
+	background_wake(&move_purge, 0);
 }
 
 static void told_here(void *arg)

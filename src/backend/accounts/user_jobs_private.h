@@ -2,7 +2,6 @@
 #ifndef ROOST_BACKEND_ACCOUNTS_USER_JOBS_PRIVATE_H
 #define ROOST_BACKEND_ACCOUNTS_USER_JOBS_PRIVATE_H
 
-#include "move_purge.h"
 #include "user_jobs.h"
 #include "user_remains_sweep.h"
 
@@ -33,7 +32,6 @@ struct user_jobs {
 	struct timer *ticker;
 	bool is_stopping;
 	bool is_sweeping, wants_sweep; /* of what moves have left that are over */
-	struct move_purge purge;
 	struct remains_sweep remains;
 	uint64_t remains_cursor; /* catch_up_cursor() when a search for remains was last requested */
 };

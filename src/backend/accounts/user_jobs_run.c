@@ -220,12 +220,11 @@ static void run_again(void *jobs)
 
 static void look_after_moves(struct user_jobs *j)
 {
-	const bool is_purging = !j->is_stopping && move_purge_if_wanted(&j->purge, j->backend);
 	const bool has_moves = move_source_tick(j->backend->move_source);
 	const bool is_recording = move_record_tick(j->backend->move_record);
 
-	if (j->is_stopping || (!is_purging && !has_moves && !move_reports_have_work(j->backend->move_reports) &&
-	                       !is_recording && j->all.n == 0 && list_is_empty(&j->waiters)))
+	if (j->is_stopping || (!has_moves && !move_reports_have_work(j->backend->move_reports) && !is_recording &&
+	                       j->all.n == 0 && list_is_empty(&j->waiters)))
 		return;
 	if (j->ticker == NULL)
 		j->ticker = timer_new(j->loop, run_again, j);

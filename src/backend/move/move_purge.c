@@ -1,68 +1,42 @@
-/* move_purge.c - partition by partition, a few hundred messages in a turn. */
+/* move_purge.c - purges one partition after the other, a few hundred messages in each turn of the writer. */
 #include "move_purge.h"
 
-#define PURGED_AT_ONCE 200 /* messages */
+#define MAX_PURGED_MAILBOXES 1000
+#define MAX_PURGED_MESSAGES 200
 
-static void purge_stale_copies(void *arg);
-
-/* loop_fn on a pool thread. It advances to the next partition that has copies. */
-static void find_stale_copies(void *arg)
+static bool purge_stale_copies_of(struct task *t, size_t partition)
 {
-	struct move_purge *p = arg;
-
-	p->intent = (struct intent){ .op = INTENT_PURGE, .purge = { p->ids, 0, PURGED_AT_ONCE } };
-	for (; p->partition < p->backend->stores->count; p->partition++) {
-		struct fault why;
-		struct store_view *v = store_view_open(p->backend->stores->stores[p->partition], &why);
+	for (;;) {
+		struct store_view *v = store_view_open(t->backend->stores->stores[partition], &t->why);
+		mailbox_id_t ids[MAX_PURGED_MAILBOXES];
+		size_t count;
 
 		if (v == NULL)
-			p->has_failed = true;
-		else
-			p->intent.purge.count = store_view_stale_copies(v, p->ids, MOVE_PURGE_MAILBOXES);
+			return false;
+		count = store_view_stale_copies(v, ids, MAX_PURGED_MAILBOXES);
 		store_view_close(&v);
-		if (p->intent.purge.count > 0)
-			return;
+		if (count == 0)
+			return true;
+		for (size_t at = 0; at < count;) {
+			const struct intent in = { .op = INTENT_PURGE,
+				                   .purge = { ids + at, count - at, MAX_PURGED_MESSAGES } };
+			const struct intent_answer answer = task_commit(t, partition, in);
+
+			if (answer.result != STORE_OK)
+				return false;
+			at += answer.at;
+		}
 	}
 }
 
-static void stale_copies_purged(void *arg)
+static bool purge_stale_copies(struct task *t)
 {
-	struct move_purge *p = arg;
+	bool ok = true;
 
-	arena_fini(&p->arena);
-	if (p->request.answer.result != STORE_OK) {
-		p->is_running = false;
-		p->is_wanted = true;
-		return;
-	}
-	p->intent.purge.mailboxes += p->request.answer.at;
-	p->intent.purge.count -= p->request.answer.at;
-	if (p->intent.purge.count == 0)
-		loop_work(loop_current(), find_stale_copies, purge_stale_copies, p);
-	else
-		purge_stale_copies(p);
+	t->is_of_move = true;
+	for (size_t i = 0; i < t->backend->stores->count; i++)
+		ok = purge_stale_copies_of(t, i) && ok;
+	return ok;
 }
 
-static void purge_stale_copies(void *arg)
-{
-	struct move_purge *p = arg;
-
-	if (p->intent.purge.count == 0) {
-		p->is_running = false;
-		p->is_wanted = p->is_wanted || p->has_failed;
-		return;
-	}
-	p->request = (struct member_request){
-		.intent = &p->intent, .arena = &p->arena, .done = stale_copies_purged, .arg = p
-	};
-	backend_submit_moved(p->backend, p->partition, &p->request);
-}
-
-bool move_purge_if_wanted(struct move_purge *p, struct backend *b)
-{
-	if (!p->is_wanted || p->is_running || !backend_may_serve(b))
-		return p->is_running;
-	*p = (struct move_purge){ .is_running = true, .backend = b };
-	loop_work(loop_current(), find_stale_copies, purge_stale_copies, p);
-	return true;
-}
+struct background_job move_purge = { .name = "move-purge", .run = purge_stale_copies, .on_new_term = true };

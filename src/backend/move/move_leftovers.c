@@ -1,4 +1,4 @@
-/* move_leftovers.c - root by root, a thousand messages at a time. */
+/* move_leftovers.c - drops one arrived tree after the other. The next sweep finds those that cannot be dropped now. */
 #include "move_leftovers.h"
 
 #include <stdlib.h>
@@ -6,76 +6,67 @@
 #include "alloc.h"
 #include "log.h"
 #include "parcel.h"
+#include "task.h"
 
-#define DROPPED_AT_ONCE 1000 /* messages */
+#define MAX_DROPPED_MESSAGES 1000
 
 struct leftovers {
-	struct backend *backend;
-	uint64_t tenure;
 	move_is_wanted_fn *is_wanted;
 	loop_fn *done;
 	void *arg;
-	size_t partition;
-	struct buffer root, after;
-	struct arena arena;
-	struct intent intent;
-	struct member_request request;
+	struct buffer root;
 };
 
-static void remove_next(void *arg);
-
-static void dropped(void *arg)
+static bool find_next_arrived_root(struct task *t, size_t partition, struct buffer *root)
 {
-	struct leftovers *w = arg;
+	struct store_view *v = store_view_open(t->backend->stores->stores[partition], &t->why);
+	struct buffer next = { 0 };
+	const bool is_found = v != NULL && backend_may_serve(t->backend) &&
+	                      parcel_next_root(v, buffer_bytes(root), &next);
 
-	arena_fini(&w->arena);
-	/* What could not be dropped now is found the next time. */
-	remove_next(w);
+	store_view_close(&v);
+	buffer_fini(root);
+	*root = next;
+	return is_found;
 }
 
-static void remove_next(void *arg)
+static bool approve_drop(void *arg)
+{
+	const struct leftovers *w = arg;
+
+	if (w->is_wanted(w->arg, buffer_bytes(&w->root)))
+		return false;
+	log_event(LOG_INFO, "backend.move.dropped", LOG_BYTES("mbox", buffer_bytes(&w->root)));
+	return true;
+}
+
+static void drop_leftovers(struct task *t, void *arg)
+{
+	struct intent drop = { .op = INTENT_ARRIVE, .arrive = { .how = ARRIVE_DROP, .most = MAX_DROPPED_MESSAGES } };
+	struct leftovers *w = arg;
+
+	t->precondition = approve_drop;
+	for (size_t i = 0; i < t->backend->stores->count; i++) {
+		while (find_next_arrived_root(t, i, &w->root)) {
+			drop.arrive.root = buffer_bytes(&w->root);
+			(void)task_commit(t, i, drop);
+		}
+		buffer_fini(&w->root);
+	}
+}
+
+static void end_leftovers(void *arg)
 {
 	struct leftovers *w = arg;
-	struct fault why;
-	struct store_view *v = store_view_open(w->backend->stores->stores[w->partition], &why);
-	bool has = v != NULL && backend_may_serve(w->backend);
 
-	while (has) {
-		buffer_clear(&w->root);
-		has = parcel_next_root(v, buffer_bytes(&w->after), &w->root);
-		buffer_clear(&w->after);
-		buffer_add(&w->after, buffer_bytes(&w->root));
-		if (has && !w->is_wanted(w->arg, buffer_bytes(&w->root)))
-			break;
-	}
-	store_view_close(&v);
-	if (!has && ++w->partition < w->backend->stores->count) {
-		buffer_clear(&w->after);
-		remove_next(w);
-		return;
-	}
-	if (!has) {
-		w->done(w->arg);
-		buffer_fini(&w->root);
-		buffer_fini(&w->after);
-		free(w);
-		return;
-	}
-	log_event(LOG_INFO, "backend.move.dropped", LOG_BYTES("mbox", buffer_bytes(&w->root)));
-	w->intent = (struct intent){
-		.op = INTENT_ARRIVE,
-		.arrive = { .how = ARRIVE_DROP, .root = buffer_bytes(&w->root), .most = DROPPED_AT_ONCE }
-	};
-	w->request = (struct member_request){
-		.tenure = w->tenure, .intent = &w->intent, .arena = &w->arena, .done = dropped, .arg = w
-	};
-	backend_submit_to(w->backend, w->partition, &w->request);
+	w->done(w->arg);
+	free(w);
 }
 
 void move_leftovers_remove(struct backend *b, uint64_t tenure, move_is_wanted_fn *is_wanted, loop_fn *done, void *arg)
 {
-	struct leftovers *w = must_calloc(1, sizeof(*w));
+	struct leftovers *w = must_alloc(sizeof(*w));
 
-	*w = (struct leftovers){ .backend = b, .tenure = tenure, .is_wanted = is_wanted, .done = done, .arg = arg };
-	loop_post(loop_current(), remove_next, w);
+	*w = (struct leftovers){ .is_wanted = is_wanted, .done = done, .arg = arg };
+	task_start(b, "move-leftovers", tenure, drop_leftovers, end_leftovers, w);
 }

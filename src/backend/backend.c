@@ -40,7 +40,6 @@
 #include "quota_setter.h"
 #include "quota_warnings.h"
 #include "receiver.h"
-#include "renewal.h"
 #include "role.h"
 #include "salvage_forward.h"
 #include "script_watch.h"
@@ -337,7 +336,6 @@ static bool begin(void *arg, struct fault *why)
 	upkeep_start(&folder_expiry, b);
 	upkeep_start(&quota_warnings, b);
 	for (size_t i = 0; i < b->stores->count; i++) {
-		b->partitions[i].renewal = renewal_new(b, i);
 		b->partitions[i].conversion = type_conversion_new(b, i);
 	}
 	b->witness = witness_start(b->cfg);
@@ -438,8 +436,7 @@ static void stop(void *arg)
 	upkeep_stop(&quota_warnings);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
-	for (size_t i = 0; i < b->stores->count && b->partitions[i].renewal != NULL; i++) {
-		renewal_stop(b->partitions[i].renewal);
+	for (size_t i = 0; i < b->stores->count && b->partitions[i].conversion != NULL; i++) {
 		type_conversion_stop(b->partitions[i].conversion);
 	}
 	if (b->user_jobs != NULL)
@@ -504,7 +501,6 @@ static bool close_disk(void *arg, struct fault *why)
 			if (why != NULL)
 				store_failure(s, why);
 		}
-		renewal_free(&b->partitions[i].renewal);
 		type_conversion_free(&b->partitions[i].conversion);
 		indexer_stop(&b->mail.indexers[i]);
 		attachment_texts_close(&b->mail.attachment_texts[i]);

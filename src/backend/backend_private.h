@@ -33,7 +33,6 @@ struct move_source;
 struct salvage_forwards;
 struct outbox;
 struct provisioner;
-struct renewal;
 struct type_conversion;
 struct role;
 struct script_watch;
@@ -71,7 +70,6 @@ struct backend {
 	struct store_set *stores; /* OWN's */
 	unsigned max_keywords;    /* imap_max_keywords */
 	struct backend_partition {
-		struct renewal *renewal;
 		struct type_conversion *conversion;
 	} partitions[PARTITIONS_MAX];
 	struct witness *witness;                   /* of this process; NULL: none */

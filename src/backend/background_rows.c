@@ -3,9 +3,11 @@
 #include "move_purge.h"
 
 /* Jobs that no other code refers to have no header. */
+extern struct background_job renewal;
 
 struct background_job *const background_rows[] = {
 	&mailbox_walk, /* calls the visitors of the other jobs */
 	&move_purge,   /* removes the copies that moves leave behind */
+	&renewal,      /* parses old mail again */
 	NULL,
 };

@@ -1,5 +1,6 @@
 layer_sources += files(
   'folder_expiry.c',
   'quota_warnings.c',
+  'renewal.c',
   'upkeep.c',
 )

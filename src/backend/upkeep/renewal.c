@@ -1,13 +1,12 @@
-/* renewal.c - one walk through the bodies in the order of their LSNs, a batch at a time: read on a pool thread, then
- * journaled with how far the walk has come. It never ends, as mail that moves here may be old, too; what is new costs
- * a look at its structure only. A batch that cannot be journaled is made again.
+/* renewal.c - parses mail again that an earlier version has parsed. The differences are journaled, so that all members
+ * answer alike. Until then a message is shown as before.
+ *
+ * The job walks through each partition's bodies in the order of their LSNs, and journals each batch together with its
+ * progress. It never ends, because mail that moves here may be old too. A new message costs only a look at its
+ * structure.
  *
  * BUGS: a message that is damaged or archived when the walk passes it keeps its old structure. */
-#include "renewal.h"
-
-#include <stdlib.h>
-
-#include "alloc.h"
+#include "background.h"
 #include "body.h"
 #include "log.h"
 #include "store.h"
@@ -16,7 +15,7 @@
 #define BATCH_RENEWED 200
 #define BATCH_BYTES (2u << 20) /* that are read; with the pause that is 20 MB a second at most */
 #define BATCH_PAUSE_MS 100
-#define IDLE_PAUSE_MS 1000
+#define FIRST_BATCH_DELAY_MS 1000 /* the clients of a failover come first */
 #define REFUSED_PAUSE_MS 60000
 /* Progress alone is journaled after so much work: the next master does no more than that again. */
 #define UNNOTED_BODIES 10000
@@ -26,11 +25,9 @@
 
 struct renewal {
 	struct backend *backend;
-	size_t partition;
 	struct store *store;
-	struct timer *timer; /* NULL: it has stopped */
-	uint64_t epoch;      /* in which AT holds; 0: go on from what is journaled */
-	lsn_t at;            /* bodies up to here are done */
+	uint64_t epoch; /* in which AT holds; 0: go on from what is journaled */
+	lsn_t at;       /* bodies up to here are done */
 	uint64_t unnoted_bodies, unnoted_bytes;
 	uint64_t parsed, changed; /* since the walk last came to the end */
 
@@ -40,8 +37,6 @@ struct renewal {
 	uint64_t bytes;
 	bool is_at_end, is_first_walk;
 	struct arena arena;
-	struct intent intent;
-	struct member_request request;
 };
 
 static void log_skipped_body(lsn_t body, const struct fault *why)
@@ -96,10 +91,8 @@ static bool find_old_body(struct renewal *r, struct store_view *v, size_t *left,
 	return false;
 }
 
-/* loop_fn on a pool thread. */
-static void make_batch(void *arg)
+static void make_batch(struct renewal *r)
 {
-	struct renewal *r = arg;
 	struct buffer old = { 0 };
 	struct body_handle h;
 	struct fault why;
@@ -128,104 +121,70 @@ static void make_batch(void *arg)
 	buffer_fini(&old);
 }
 
-static void pause_renewal(struct renewal *r, uint64_t ms)
+static bool journal_renewed_batch(struct task *t, size_t partition, struct renewal *r)
 {
-	arena_fini(&r->arena);
-	if (r->timer != NULL)
-		timer_start(r->timer, ms, 0);
+	const uint64_t max_unnoted = r->is_first_walk && r->is_at_end ? UNNOTED_BODIES_OF_START : UNNOTED_BODIES;
+	const uint64_t progress = (uint64_t)MIME_GENERATION << GENERATION_SHIFT | r->at;
+	const struct intent in = { .op = INTENT_RENEW, .renew = { r->rows, r->count, progress } };
+
+	r->is_first_walk = r->is_first_walk && !r->is_at_end;
+	if (r->count == 0 && r->unnoted_bodies < max_unnoted && r->unnoted_bytes < UNNOTED_BYTES)
+		return true;
+	r->unnoted_bodies = r->unnoted_bytes = 0;
+	return task_commit(t, partition, in).result == STORE_OK;
 }
 
-static void batch_done(struct renewal *r)
+/* After a failure, the walk continues from the progress in the journal. */
+static bool renew_batch(struct task *t, size_t partition, struct renewal *r)
 {
-	r->changed += r->count;
+	bool ok;
+
+	make_batch(r);
+	ok = journal_renewed_batch(t, partition, r);
+	arena_fini(&r->arena);
+	if (ok)
+		r->changed += r->count;
+	else
+		r->epoch = 0;
+	return ok;
+}
+
+static bool renew_partition(struct task *t, size_t partition, struct renewal *r)
+{
+	r->backend = t->backend;
+	r->store = t->backend->stores->stores[partition];
+	if (store_format_level(r->store) < STORE_LEVEL_RENEW)
+		return true;
+	do {
+		if (!renew_batch(t, partition, r))
+			return false;
+	} while (!r->is_at_end &&
+	         task_sleep(t, BATCH_PAUSE_MS * (r->bytes > BATCH_BYTES ? r->bytes / BATCH_BYTES : 1)));
 	if (r->is_at_end && r->parsed > 0) {
 		if (r->changed > 0)
-			column_cache_clear(&r->backend->mail.columns); /* SORT has kept the addresses of before */
+			column_cache_clear(&r->backend->mail.columns); /* SORT has cached the old addresses */
 		log_event(LOG_INFO, "backend.structure.renewed", LOG_U64("messages", r->parsed),
 		          LOG_U64("changed", r->changed));
 		r->parsed = r->changed = 0;
 	}
-	pause_renewal(r, r->is_at_end ? IDLE_PAUSE_MS
-	                              : BATCH_PAUSE_MS * (r->bytes > BATCH_BYTES ? r->bytes / BATCH_BYTES : 1));
+	return true;
 }
 
-static void batch_journaled(void *arg)
+static bool renew_structures(struct task *t)
 {
-	struct renewal *r = arg;
-	enum store_result result = r->request.answer.result;
+	static struct renewal partitions[PARTITIONS_MAX];
+	bool ok = true;
 
-	r->unnoted_bodies = r->unnoted_bytes = 0;
-	if (result == STORE_OK) {
-		batch_done(r);
-		return;
-	}
-	r->epoch = 0;
-	pause_renewal(r, result == STORE_NOT_MASTER ? IDLE_PAUSE_MS : REFUSED_PAUSE_MS);
+	for (size_t i = 0; i < t->backend->stores->count && task_may_continue(t); i++)
+		ok = renew_partition(t, i, &partitions[i]) && ok;
+	return ok;
 }
 
-static void batch_made(void *arg)
-{
-	struct renewal *r = arg;
-	const uint64_t max_unnoted = r->is_first_walk && r->is_at_end ? UNNOTED_BODIES_OF_START : UNNOTED_BODIES;
-
-	if (r->timer == NULL)
-		return;
-	r->is_first_walk = r->is_first_walk && !r->is_at_end;
-	if (r->count == 0 && r->unnoted_bodies < max_unnoted && r->unnoted_bytes < UNNOTED_BYTES) {
-		batch_done(r);
-		return;
-	}
-	r->intent = (struct intent){ .op = INTENT_RENEW,
-		                     .renew = { r->rows, r->count,
-		                                (uint64_t)MIME_GENERATION << GENERATION_SHIFT | r->at } };
-	r->request =
-		(struct member_request){ .intent = &r->intent, .arena = &r->arena, .done = batch_journaled, .arg = r };
-	backend_submit_to(r->backend, r->partition, &r->request);
-}
-
-static void begin_batch(void *arg)
-{
-	struct renewal *r = arg;
-
-	if (backend_may_serve(r->backend) && store_format_level(r->store) >= STORE_LEVEL_RENEW)
-		loop_work(loop_current(), make_batch, batch_made, r);
-	else
-		pause_renewal(r, IDLE_PAUSE_MS);
-}
-
-static void start_renewal(void *arg)
-{
-	struct renewal *r = arg;
-
-	r->timer = timer_new(loop_current(), begin_batch, r);
-	pause_renewal(r, BATCH_PAUSE_MS);
-}
-
-struct renewal *renewal_new(struct backend *b, size_t partition)
-{
-	struct renewal *r = must_calloc(1, sizeof(*r));
-
-	r->backend = b;
-	r->partition = partition;
-	r->store = b->stores->stores[partition];
-	loop_post(b->shards[0].loop, start_renewal, r);
-	return r;
-}
-
-static void stop_renewal(void *arg)
-{
-	timer_free(&((struct renewal *)arg)->timer);
-}
-
-void renewal_stop(struct renewal *r)
-{
-	loop_post(r->backend->shards[0].loop, stop_renewal, r);
-}
-
-void renewal_free(struct renewal **r)
-{
-	if (*r != NULL)
-		arena_fini(&(*r)->arena);
-	free(*r);
-	*r = NULL;
-}
+struct background_job renewal = {
+	.name = "renewal",
+	.run = renew_structures,
+	.retry_ms = REFUSED_PAUSE_MS,
+	.on_new_term = true,
+	.delay_ms = FIRST_BATCH_DELAY_MS,
+	.interval_ms = background_every_second,
+};

@@ -50,7 +50,6 @@
 #include "store_erase.h"
 #include "trace.h"
 #include "type_conversion.h"
-#include "upload_expiry.h"
 #include "user_jobs.h"
 
 /* member_events: on the writer thread. */
@@ -332,7 +331,6 @@ static bool begin(void *arg, struct fault *why)
 	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
 	b->quota_setter = quota_setter_new(b);
-	upkeep_start(&upload_expiry, b);
 	upkeep_start(&folder_expiry, b);
 	upkeep_start(&quota_warnings, b);
 	for (size_t i = 0; i < b->stores->count; i++) {
@@ -431,7 +429,6 @@ static void stop(void *arg)
 	push_service_stop(b->push_service);
 	provisioner_stop(b->provisioner);
 	quota_setter_stop(b->quota_setter);
-	upkeep_stop(&upload_expiry);
 	upkeep_stop(&folder_expiry);
 	upkeep_stop(&quota_warnings);
 	if (b->watch != NULL)

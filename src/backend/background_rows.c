@@ -4,10 +4,12 @@
 
 /* Jobs that no other code refers to have no header. */
 extern struct background_job renewal;
+extern struct background_job upload_expiry;
 
 struct background_job *const background_rows[] = {
-	&mailbox_walk, /* calls the visitors of the other jobs */
-	&move_purge,   /* removes the copies that moves leave behind */
-	&renewal,      /* parses old mail again */
+	&mailbox_walk,  /* calls the visitors of the other jobs */
+	&move_purge,    /* removes the copies that moves leave behind */
+	&renewal,       /* parses old mail again */
+	&upload_expiry, /* deletes old JMAP uploads */
 	NULL,
 };

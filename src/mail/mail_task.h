@@ -18,7 +18,7 @@ struct mail_task {
 	atomic_bool is_abandoned; /* nobody waits for the result, so long work should end */
 };
 
-/* T is zeroed. USER and PEER are copied; VIA is static. On the loop of S. */
+/* T is zeroed. USER and PEER are copied; VIA is static. */
 void mail_task_init(struct mail_task *t, struct shard *s, struct bytes user, const char *via, const char *peer);
 void mail_task_fini(struct mail_task *t);
 /* Call RUN(ARG) on a thread, and then DONE(ARG) on the shard's loop, from which this is called. */

@@ -19,7 +19,6 @@
 #include "domains.h"
 #include "ending.h"
 #include "event_queue.h"
-#include "folder_expiry.h"
 #include "holds.h"
 #include "imap_session.h"
 #include "indexer.h"
@@ -331,7 +330,6 @@ static bool begin(void *arg, struct fault *why)
 	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
 	b->quota_setter = quota_setter_new(b);
-	upkeep_start(&folder_expiry, b);
 	upkeep_start(&quota_warnings, b);
 	for (size_t i = 0; i < b->stores->count; i++) {
 		b->partitions[i].conversion = type_conversion_new(b, i);
@@ -403,7 +401,6 @@ static void reloaded(void *arg, const struct fault *tls_why)
 	backend_take_limits(b);
 	scripts_reload(b);
 	background_reload();
-	upkeep_wake(&folder_expiry);
 	log_event(LOG_INFO, "backend.role.reloaded");
 }
 
@@ -429,7 +426,6 @@ static void stop(void *arg)
 	push_service_stop(b->push_service);
 	provisioner_stop(b->provisioner);
 	quota_setter_stop(b->quota_setter);
-	upkeep_stop(&folder_expiry);
 	upkeep_stop(&quota_warnings);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);

@@ -5,11 +5,13 @@
 /* Jobs that no other code refers to have no header. */
 extern struct background_job renewal;
 extern struct background_job upload_expiry;
+extern struct background_job folder_expiry;
 
 struct background_job *const background_rows[] = {
 	&mailbox_walk,  /* calls the visitors of the other jobs */
 	&move_purge,    /* removes the copies that moves leave behind */
 	&renewal,       /* parses old mail again */
 	&upload_expiry, /* deletes old JMAP uploads */
+	&folder_expiry, /* empties Trash and Junk */
 	NULL,
 };

@@ -182,7 +182,8 @@ bool name_walk_next(struct name_walk *w)
 {
 	if (++w->count % NAMES_PER_VIEW == 0)
 		name_walk_pause(w);
-	if (w->view == NULL && (w->view = store_set_view(w->stores, NULL)) != NULL)
+	w->is_new_view = w->view == NULL;
+	if (w->is_new_view && (w->view = store_set_view(w->stores, NULL)) != NULL)
 		store_view_names_from(w->view, BYTES_NONE, buffer_bytes(&w->from), &w->names);
 	w->has_failed = w->has_failed || w->view == NULL;
 	return w->view != NULL && view_names_next(&w->names, &w->name, &w->id);

@@ -32,6 +32,7 @@ struct name_walk {
 
 	/* The current mailbox. */
 	struct store_view *view;
+	bool is_new_view; /* the previous mailbox was read in another one */
 	struct bytes name;
 	mailbox_id_t id;
 

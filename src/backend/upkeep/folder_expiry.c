@@ -1,23 +1,22 @@
-/* folder_expiry.c - walks the names of all mailboxes in batches, so it needs no state that a failover or a move could
- * lose. Whatever fails is left to the next walk.
+/* folder_expiry.c - expunges what has been in a user's Trash or Junk for trash_expire or junk_expire. Each run walks
+ * the names of all mailboxes, so it needs no state that a failover or a move could lose. Whatever fails is left to the
+ * next run.
  *
  * A folder with old mail can become the Trash by a rename or a new special use. So a walk notes in an attribute when it
  * first finds that a folder expires, and no message counts as older than that note. */
-#include "folder_expiry.h"
-
 #include <stdio.h>
 #include <sys/param.h>
 
 #include "clock.h"
 #include "log.h"
 #include "mail_metadata.h"
+#include "mailbox_walk.h"
 #include "move_gate.h"
 #include "store_records.h"
 #include "time_trust.h"
 #include "words.h"
 
 #define EXPIRING_SINCE "expiring"       /* ACCOUNT_USER's attribute of a folder: "USES TIME" */
-#define FOLDER_EXPIRY_MAX_NAMES 1000    /* in one view */
 #define FOLDER_EXPIRY_MAX_MESSAGES 1024 /* in one change, besides those of an unknown age */
 #define FOLDER_EXPIRY_MAX_PAUSE_MS (3600 * 1000)
 
@@ -25,10 +24,9 @@ struct expiry_batch {
 	struct backend *backend;
 	struct buffer owner;      /* of the last name */
 	struct special_uses uses; /* of that owner */
-	mailbox_id_t mailbox;
 	struct uid_range uids[FOLDER_EXPIRY_MAX_MESSAGES];
 	size_t count;
-	bool changes_note; /* of MAILBOX, which then has no expired messages */
+	bool changes_note; /* of the folder, which then has no expired messages */
 	char note[48];     /* empty: it is removed */
 };
 
@@ -105,7 +103,6 @@ static void examine_folder(struct expiry_batch *x, struct store_view *v, struct 
 
 	if ((age_s == 0 && !has_note) || move_gate_has_moved(x->backend, name))
 		return;
-	x->mailbox = id;
 	if (age_s == 0) {
 		x->changes_note = true;
 	} else if (!has_note || !words_next(&note, &word) || !bytes_to_u64(word, UINT32_MAX, &noted_uses) ||
@@ -120,81 +117,57 @@ static void examine_folder(struct expiry_batch *x, struct store_view *v, struct 
 	}
 }
 
-/* Examine the names from FROM on, up to the first mailbox that needs a change, and set NEXT to the last one. */
-static void examine_folder_names(struct expiry_batch *x, struct store_view *v, struct bytes from, struct buffer *next)
+/* Returns whether the folder may have more expired messages. */
+static bool change_expiring_folder(struct task *t, const struct expiry_batch *x, mailbox_id_t id)
 {
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
+	const struct intent_origin origin = { .via = BYTES_LIT("expiry"), .began_ns = clock_mono_ns() };
+	const struct attribute_change note = { .user = BYTES_LIT(ACCOUNT_USER),
+		                               .name = BYTES_LIT(EXPIRING_SINCE),
+		                               .value = bytes_of(x->note),
+		                               .is_set = x->note[0] != '\0' };
+	struct intent in = { .op = x->changes_note ? INTENT_ATTRIBUTE : INTENT_EXPUNGE, .origin = &origin };
 
-	store_view_names_from(v, BYTES_NONE, from, &it);
-	for (size_t n = 1; next->n == 0 && view_names_next(&it, &name, &id); n++) {
-		examine_folder(x, v, name, id);
-		if (x->count > 0 || x->changes_note || n == FOLDER_EXPIRY_MAX_NAMES)
-			buffer_add(next, name);
-	}
-	view_names_end(&it);
+	if (x->changes_note)
+		in.attribute = (struct intent_attribute){ .mailbox = id,
+			                                  .is_of_mailbox = true,
+			                                  .changes = { .at = &note, .count = 1 } };
+	else
+		in.expunge = (struct intent_expunge){
+			.mailbox = id, .uids = x->uids, .uid_count = x->count, .most = x->count
+		};
+	return task_commit(t, PARTITION_NONE, in).result == STORE_OK && x->count == FOLDER_EXPIRY_MAX_MESSAGES;
 }
 
-static bool expunge_expired(struct mail_task *t, const struct expiry_batch *x)
+/* This also forgets the owner's special uses, which may change while the job waits. */
+static void clear_expiry_batch(struct expiry_batch *x)
 {
-	struct intent in = {
-		.op = INTENT_EXPUNGE,
-		.expunge = { .mailbox = x->mailbox, .uids = x->uids, .uid_count = x->count, .most = x->count }
-	};
-	struct mail_step step = { .start = mail_step_submit, .arg = &in };
-
-	return mail_task_run(t, &(struct mail_step *){ &step }, 1);
+	special_uses_fini(&x->uses);
+	buffer_fini(&x->owner);
+	*x = (struct expiry_batch){ .backend = x->backend };
 }
 
-static void write_expiry_note(struct mail_task *t, const struct expiry_batch *x)
+static bool expire_folders(struct task *t)
 {
-	const struct attribute_change change = { .user = BYTES_LIT(ACCOUNT_USER),
-		                                 .name = BYTES_LIT(EXPIRING_SINCE),
-		                                 .value = bytes_of(x->note),
-		                                 .is_set = x->note[0] != '\0' };
-	struct intent in = {
-		.op = INTENT_ATTRIBUTE,
-		.attribute = { .mailbox = x->mailbox, .is_of_mailbox = true, .changes = { .at = &change, .count = 1 } }
-	};
-	struct mail_step step = { .start = mail_step_submit, .arg = &in };
-
-	(void)mail_task_run(t, &(struct mail_step *){ &step }, 1);
-}
-
-/* Handle one batch, and advance FROM. False: it was the last. */
-static bool expire_some_folders(struct backend *b, struct mail_task *t, struct buffer *from)
-{
-	struct expiry_batch x = { .backend = b };
-	struct buffer next = { 0 };
-	struct fault why;
-	struct store_view *v = backend_view(b, &why);
-
-	if (v != NULL)
-		examine_folder_names(&x, v, buffer_bytes(from), &next);
-	store_view_close(&v);
-	if (x.changes_note)
-		write_expiry_note(t, &x);
-	if (next.n > 0 && (x.count == 0 || !expunge_expired(t, &x) || x.count < FOLDER_EXPIRY_MAX_MESSAGES))
-		buffer_add_u8(&next, '\0'); /* continue after this name, not with it */
-	special_uses_fini(&x.uses);
-	buffer_fini(&x.owner);
-	buffer_fini(from);
-	*from = next;
-	return next.n > 0;
-}
-
-static void expire_folders(struct backend *b, struct mail_task *t)
-{
-	struct buffer from = { 0 };
+	struct name_walk w = { .stores = t->backend->stores };
+	struct expiry_batch x = { .backend = t->backend };
 
 	if (!time_is_trusted()) {
 		log_event(LOG_DEBUG, "backend.expiry.waits");
-		return;
+		return true;
 	}
-	while (!atomic_load(&t->is_abandoned) && backend_may_serve(b) && expire_some_folders(b, t, &from))
-		continue;
-	buffer_fini(&from);
+	while (task_may_continue(t) && name_walk_next(&w)) {
+		if (w.is_new_view)
+			clear_expiry_batch(&x);
+		examine_folder(&x, w.view, w.name, w.id);
+		if (x.count == 0 && !x.changes_note)
+			continue;
+		name_walk_pause(&w);
+		if (change_expiring_folder(t, &x, w.id))
+			name_walk_repeat(&w);
+	}
+	clear_expiry_batch(&x);
+	(void)name_walk_end(&w);
+	return true;
 }
 
 static uint64_t folder_expiry_pause_ms(const struct backend *b)
@@ -202,4 +175,8 @@ static uint64_t folder_expiry_pause_ms(const struct backend *b)
 	return MIN(expiry_age_s(b->cfg, SPECIAL_USE_TRASH | SPECIAL_USE_JUNK) * 1000 / 4, FOLDER_EXPIRY_MAX_PAUSE_MS);
 }
 
-struct upkeep folder_expiry = { .via = "expiry", .run = expire_folders, .pause_ms = folder_expiry_pause_ms };
+struct background_job folder_expiry = {
+	.name = "folder-expiry",
+	.run = expire_folders,
+	.interval_ms = folder_expiry_pause_ms,
+};

@@ -37,7 +37,6 @@
 #include "provisioner.h"
 #include "push_service.h"
 #include "quota_setter.h"
-#include "quota_warnings.h"
 #include "receiver.h"
 #include "role.h"
 #include "salvage_forward.h"
@@ -65,7 +64,6 @@ static void on_serving(void *arg, bool may_serve)
 	move_reports_set_serving(b->move_reports, may_serve);
 	catch_up_set_serving(b->catch_up, may_serve);
 	push_service_set_serving(b->push_service, may_serve);
-	quota_warnings_set_serving(may_serve);
 	background_set_serving(may_serve);
 	for (size_t i = 0; !may_serve && i < b->loops.count; i++)
 		shard_notice(&b->shards[i], NOTICE_NOT_MASTER);
@@ -86,7 +84,6 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	domains_changed(b->domains, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
 	push_service_changed(b->push_service, partition, changes);
-	quota_warnings_changed(partition, changes);
 	script_watch_changed(b->script_watch, partition, changes);
 	if (b->mail.indexers[partition] != NULL)
 		indexer_changed(b->mail.indexers[partition], changes);
@@ -330,7 +327,6 @@ static bool begin(void *arg, struct fault *why)
 	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
 	b->quota_setter = quota_setter_new(b);
-	upkeep_start(&quota_warnings, b);
 	for (size_t i = 0; i < b->stores->count; i++) {
 		b->partitions[i].conversion = type_conversion_new(b, i);
 	}
@@ -426,7 +422,6 @@ static void stop(void *arg)
 	push_service_stop(b->push_service);
 	provisioner_stop(b->provisioner);
 	quota_setter_stop(b->quota_setter);
-	upkeep_stop(&quota_warnings);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
 	for (size_t i = 0; i < b->stores->count && b->partitions[i].conversion != NULL; i++) {

@@ -1,6 +1,7 @@
 /* background_rows.c - the table of all recurring work of a backend (background.h). */
 #include "mailbox_walk.h"
 #include "move_purge.h"
+#include "quota_warnings.h"
 
 /* Jobs that no other code refers to have no header. */
 extern struct background_job renewal;
@@ -8,10 +9,11 @@ extern struct background_job upload_expiry;
 extern struct background_job folder_expiry;
 
 struct background_job *const background_rows[] = {
-	&mailbox_walk,  /* calls the visitors of the other jobs */
-	&move_purge,    /* removes the copies that moves leave behind */
-	&renewal,       /* parses old mail again */
-	&upload_expiry, /* deletes old JMAP uploads */
-	&folder_expiry, /* empties Trash and Junk */
+	&mailbox_walk,   /* calls the visitors of the other jobs */
+	&move_purge,     /* removes the copies that moves leave behind */
+	&renewal,        /* parses old mail again */
+	&upload_expiry,  /* deletes old JMAP uploads */
+	&folder_expiry,  /* empties Trash and Junk */
+	&quota_warnings, /* warns users whose quota is nearly full */
 	NULL,
 };

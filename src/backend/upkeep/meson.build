@@ -2,5 +2,4 @@ layer_sources += files(
   'folder_expiry.c',
   'quota_warnings.c',
   'renewal.c',
-  'upkeep.c',
 )

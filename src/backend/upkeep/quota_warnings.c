@@ -5,8 +5,6 @@
  * message, whose operation id contains both numbers, so the next master does not repeat a warning. */
 #include "quota_warnings.h"
 
-#include <pthread.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "account_records.h"
@@ -21,15 +19,8 @@
 #include "words.h"
 
 #define QUOTA_WARNING_DELAY_MS 500
-#define QUOTA_WARNING_MAX_WAITING 100000 /* mailboxes; others are examined after their next change */
-#define QUOTA_WARNING_MARGIN 5           /* percent by which the usage must fall before a warning is repeated */
-#define QUOTA_WARNING_MIN_LIMIT 100      /* KiB or messages; of less, a warning would take more than one percent */
-
-static struct {
-	pthread_mutex_t lock;
-	struct map mailboxes; /* by tagged id */
-	bool is_serving;
-} quota_watch = { .lock = PTHREAD_MUTEX_INITIALIZER };
+#define QUOTA_WARNING_MARGIN 5      /* percent by which the usage must fall before a warning is repeated */
+#define QUOTA_WARNING_MIN_LIMIT 100 /* KiB or messages; of less, a warning would take more than one percent */
 
 struct quota_state {
 	struct bytes inbox, user;     /* in the arena */
@@ -175,14 +166,15 @@ static struct bytes quota_warning_text(struct backend *b, const struct quota_sta
 	return bytes_of(text);
 }
 
-static bool commit_for_warning(struct mail_task *t, struct intent *in)
+static bool commit_for_warning(struct task *t, struct intent in)
 {
-	struct mail_step step = { .start = mail_step_submit, .arg = in };
+	const struct intent_origin origin = { .via = BYTES_LIT("quota"), .began_ns = clock_mono_ns() };
 
-	return mail_task_run(t, &(struct mail_step *){ &step }, 1);
+	in.origin = &origin;
+	return task_commit(t, PARTITION_NONE, in).result == STORE_OK;
 }
 
-static bool store_quota_warning(struct backend *b, struct mail_task *t, const struct quota_state *s, const char *record,
+static bool store_quota_warning(struct backend *b, struct task *t, const struct quota_state *s, const char *record,
                                 struct arena *a)
 {
 	const struct new_message m = new_message_prepare(&b->mail, quota_warning_text(b, s, a), &message_as_text, a);
@@ -196,10 +188,10 @@ static bool store_quota_warning(struct backend *b, struct mail_task *t, const st
 		                         .body = m.body,
 		                         .structure = m.structure } };
 
-	return commit_for_warning(t, &in);
+	return commit_for_warning(t, in);
 }
 
-static void record_quota_warning(struct mail_task *t, struct bytes inbox, const char *record)
+static void record_quota_warning(struct task *t, struct bytes inbox, const char *record)
 {
 	const struct attribute_change change = { .user = BYTES_LIT(ACCOUNT_USER),
 		                                 .name = BYTES_LIT(QUOTA_WARNED),
@@ -208,10 +200,10 @@ static void record_quota_warning(struct mail_task *t, struct bytes inbox, const 
 	struct intent in = { .op = INTENT_ATTRIBUTE,
 		             .attribute = { .name = inbox, .changes = { .at = &change, .count = 1 } } };
 
-	(void)commit_for_warning(t, &in); /* the next change of the user's mail tries again */
+	(void)commit_for_warning(t, in); /* the next change of the user's mail tries again */
 }
 
-static void examine_quota_of(struct backend *b, struct mail_task *t, mailbox_id_t mailbox)
+static void examine_quota_of(struct backend *b, struct task *t, mailbox_id_t mailbox)
 {
 	struct quota_state s = { 0 };
 	struct arena a = { 0 };
@@ -229,64 +221,19 @@ static void examine_quota_of(struct backend *b, struct mail_task *t, mailbox_id_
 	arena_fini(&a);
 }
 
-/* ---- the mailboxes that have changed ---- */
-
-static void examine_changed_quotas(struct backend *b, struct mail_task *t)
+static bool examine_changed_quotas(struct task *t)
 {
-	struct map_iter it = { 0 };
-	struct map changed;
-	struct bytes key;
-	void *value;
+	struct store_changes changed = background_take_mailboxes(&quota_warnings);
 
-	(void)pthread_mutex_lock(&quota_watch.lock);
-	changed = quota_watch.mailboxes;
-	quota_watch.mailboxes = (struct map){ 0 };
-	(void)pthread_mutex_unlock(&quota_watch.lock);
-	while (!atomic_load(&t->is_abandoned) && map_next(&changed, &it, &key, &value)) {
-		mailbox_id_t mailbox;
-
-		memcpy(&mailbox, key.p, sizeof(mailbox));
-		examine_quota_of(b, t, mailbox);
-	}
-	map_fini(&changed);
+	for (size_t i = 0; i < changed.n && task_may_continue(t); i++)
+		examine_quota_of(t->backend, t, changed.of[i].mailbox);
+	store_changes_fini(&changed);
+	return true;
 }
 
-static uint64_t quota_warnings_pause_ms(const struct backend *b)
-{
-	bool has_work;
-
-	(void)b;
-	(void)pthread_mutex_lock(&quota_watch.lock);
-	has_work = quota_watch.mailboxes.n > 0;
-	(void)pthread_mutex_unlock(&quota_watch.lock);
-	return has_work ? QUOTA_WARNING_DELAY_MS : 0;
-}
-
-struct upkeep quota_warnings = { .via = "quota", .run = examine_changed_quotas, .pause_ms = quota_warnings_pause_ms };
-
-void quota_warnings_set_serving(bool may_serve)
-{
-	(void)pthread_mutex_lock(&quota_watch.lock);
-	quota_watch.is_serving = may_serve;
-	if (!may_serve)
-		map_fini(&quota_watch.mailboxes);
-	(void)pthread_mutex_unlock(&quota_watch.lock);
-}
-
-void quota_warnings_changed(size_t partition, const struct store_changes *changes)
-{
-	bool was_idle;
-
-	(void)pthread_mutex_lock(&quota_watch.lock);
-	was_idle = quota_watch.mailboxes.n == 0;
-	for (size_t i = 0; quota_watch.is_serving && i < changes->n; i++) {
-		const mailbox_id_t id = tagged(partition, changes->of[i].mailbox);
-
-		if ((changes->of[i].what & (STORE_CHANGE_MESSAGES | STORE_CHANGE_DELETED)) == STORE_CHANGE_MESSAGES &&
-		    quota_watch.mailboxes.n < QUOTA_WARNING_MAX_WAITING)
-			(void)map_put(&quota_watch.mailboxes, bytes_make(&id, sizeof(id)), &quota_watch);
-	}
-	if (was_idle && quota_watch.mailboxes.n > 0)
-		upkeep_wake(&quota_warnings);
-	(void)pthread_mutex_unlock(&quota_watch.lock);
-}
+struct background_job quota_warnings = {
+	.name = "quota-warnings",
+	.run = examine_changed_quotas,
+	.on_changes = STORE_CHANGE_MESSAGES,
+	.delay_ms = QUOTA_WARNING_DELAY_MS,
+};

@@ -2,13 +2,10 @@
 #ifndef ROOST_BACKEND_UPKEEP_QUOTA_WARNINGS_H
 #define ROOST_BACKEND_UPKEEP_QUOTA_WARNINGS_H
 
-#include "upkeep.h"
+#include "background.h"
 
-extern struct upkeep quota_warnings;
+extern struct background_job quota_warnings;
 
 bool quota_warnings_check_config(const struct config *c, struct fault *why);
-/* The member's events of these names. On the writer's thread. */
-void quota_warnings_set_serving(bool may_serve);
-void quota_warnings_changed(size_t partition, const struct store_changes *changes);
 
 #endif

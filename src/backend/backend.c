@@ -47,7 +47,6 @@
 #include "store.h"
 #include "store_erase.h"
 #include "trace.h"
-#include "type_conversion.h"
 #include "user_jobs.h"
 
 /* member_events: on the writer thread. */
@@ -327,9 +326,6 @@ static bool begin(void *arg, struct fault *why)
 	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
 	b->quota_setter = quota_setter_new(b);
-	for (size_t i = 0; i < b->stores->count; i++) {
-		b->partitions[i].conversion = type_conversion_new(b, i);
-	}
 	b->witness = witness_start(b->cfg);
 	b->domains = domains_new(b, why);
 	if (b->domains == NULL)
@@ -424,9 +420,6 @@ static void stop(void *arg)
 	quota_setter_stop(b->quota_setter);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
-	for (size_t i = 0; i < b->stores->count && b->partitions[i].conversion != NULL; i++) {
-		type_conversion_stop(b->partitions[i].conversion);
-	}
 	if (b->user_jobs != NULL)
 		user_jobs_stop(b->user_jobs);
 	if (b->catch_up != NULL)
@@ -489,7 +482,6 @@ static bool close_disk(void *arg, struct fault *why)
 			if (why != NULL)
 				store_failure(s, why);
 		}
-		type_conversion_free(&b->partitions[i].conversion);
 		indexer_stop(&b->mail.indexers[i]);
 		attachment_texts_close(&b->mail.attachment_texts[i]);
 	}

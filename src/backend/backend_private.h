@@ -33,7 +33,6 @@ struct move_source;
 struct salvage_forwards;
 struct outbox;
 struct provisioner;
-struct type_conversion;
 struct role;
 struct script_watch;
 struct scripts;
@@ -67,11 +66,8 @@ struct backend {
 	const char *server; /* servername */
 	const char *member;
 	struct own_partitions own;
-	struct store_set *stores; /* OWN's */
-	unsigned max_keywords;    /* imap_max_keywords */
-	struct backend_partition {
-		struct type_conversion *conversion;
-	} partitions[PARTITIONS_MAX];
+	struct store_set *stores;                  /* OWN's */
+	unsigned max_keywords;                     /* imap_max_keywords */
 	struct witness *witness;                   /* of this process; NULL: none */
 	struct local_member *_Atomic local_member; /* NULL before it started, and once it is being stopped */
 	pthread_rwlock_t member_lock; /* held reading while a request is handed in, writing to set LOCAL_MEMBER to NULL,

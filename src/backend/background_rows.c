@@ -7,13 +7,15 @@
 extern struct background_job renewal;
 extern struct background_job upload_expiry;
 extern struct background_job folder_expiry;
+extern struct background_job type_conversion;
 
 struct background_job *const background_rows[] = {
-	&mailbox_walk,   /* calls the visitors of the other jobs */
-	&move_purge,     /* removes the copies that moves leave behind */
-	&renewal,        /* parses old mail again */
-	&upload_expiry,  /* deletes old JMAP uploads */
-	&folder_expiry,  /* empties Trash and Junk */
-	&quota_warnings, /* warns users whose quota is nearly full */
+	&mailbox_walk,    /* calls the visitors of the other jobs */
+	&move_purge,      /* removes the copies that moves leave behind */
+	&renewal,         /* parses old mail again */
+	&upload_expiry,   /* deletes old JMAP uploads */
+	&folder_expiry,   /* empties Trash and Junk */
+	&quota_warnings,  /* warns users whose quota is nearly full */
+	&type_conversion, /* repairs the types of mailboxes from Cyrus */
 	NULL,
 };

@@ -393,7 +393,7 @@ void script_watch_examine(struct script_watch *w, mailbox_id_t mailbox)
 
 void script_watch_changed(struct script_watch *w, size_t partition, const struct store_changes *changes)
 {
-	/* A mailbox with jobs can get its type back, which is part of its ACL (type_conversion.h). */
+	/* A mailbox with jobs can get its type back, which is part of its ACL (type_conversion.c). */
 	const uint32_t relevant = STORE_CHANGE_CREATED | STORE_CHANGE_DELETED | STORE_CHANGE_NAME |
 	                          STORE_CHANGE_SCRIPTS | STORE_CHANGE_EVENTS | STORE_CHANGE_ACL;
 

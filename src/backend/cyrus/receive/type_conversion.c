@@ -1,258 +1,161 @@
-/* type_conversion.c - walks the mailboxes in the order of their ids, in batches that are planned on a pool thread. Each
- * term starts from the beginning, since the previous master may have been of an earlier version. The walk never ends,
- * since mailboxes can move here from such a server; they get new ids. Anything unfinished is postponed and retried. */
-#include "type_conversion.h"
-
-#include <stdlib.h>
-
-#include "alloc.h"
+/* type_conversion.c - gives mailboxes that an earlier version has received from Cyrus their type, and the original
+ * names of their annotations (imported_type.h).
+ *
+ * The walk finds them in each term, because the previous master may have been of such a version, and when they move
+ * here from such a server. The job converts them in batches. The type comes first, since it closes a mailbox to other
+ * users. The attributes follow, and then the report to the directory. A mailbox that fails in any phase is tried again.
+ */
+#include "background.h"
 #include "imported_type.h"
 #include "log.h"
-#include "view_others.h"
 
-#define CONVERSION_MAX_EXAMINED 2000 /* in one batch */
-#define CONVERSION_MAX_CHANGED 100
+#define MAX_CONVERSIONS 100 /* in one batch */
 #define CONVERSION_PAUSE_MS 10
-#define CONVERSION_IDLE_MS 1000
 #define CONVERSION_REFUSED_MS 10000
 
+/* Why a mailbox is in the job's set. */
+enum { CONVERSION_FOUND = 1, CONVERSION_RETRIED = 2 };
+
+enum conversion_phase { CONVERT_TYPE, CONVERT_ATTRIBUTES, CONVERT_RECORD, CONVERSION_PHASES };
+
 struct converted_mailbox {
-	struct type_conversion *conversion;
 	mailbox_id_t id;
 	struct bytes name, old_acl;
 	struct type_repair repair;
-	struct intent intent;
-	struct member_request request;
-	struct member_directory_request announcement;
+	const struct batch_item *step; /* of the current phase; NULL: it has none */
+	bool has_failed;
+};
+
+struct conversion_batch {
+	struct converted_mailbox at[MAX_CONVERSIONS];
+	size_t count;
 	struct arena arena;
+	bool has_failed, was_refused;
 };
 
-struct type_conversion {
-	struct backend *backend;
-	size_t partition;
-	struct timer *timer;     /* NULL: it has stopped */
-	uint64_t epoch;          /* in which AT and POSTPONED hold */
-	mailbox_id_t at;         /* the last one that the walk has examined */
-	struct buffer postponed; /* ids, as u64le */
-	struct buffer retried;   /* those that are examined again before the walk continues */
+extern struct background_job type_conversion;
 
-	/* The current batch. */
-	struct converted_mailbox *batch; /* owned */
-	size_t count, open;
-	bool is_at_end, was_refused;
-};
-
-static void examine_mailbox(struct type_conversion *c, struct store_view *v, mailbox_id_t id, bool is_retried)
+/* False: the mailbox needs nothing. One that is still arriving is visited again when it gets its name. */
+static bool plan_conversion(struct store_view *v, mailbox_id_t id, bool is_retried, struct arena *a,
+                            struct converted_mailbox *k)
 {
-	struct converted_mailbox k = { .conversion = c, .id = id };
 	struct mailbox m;
-	struct fault why;
 	bool may_be_unannounced;
 
-	if (store_view_mailbox_by_id(v, id, &m, &why) != STORE_OK || names_is_stale(m.name, NULL))
-		return;
-	if (names_is_moving(m.name) && !names_is_standby(m.name)) {
-		buffer_add_u64le(&c->postponed, id);
-		return;
+	if (store_view_mailbox_by_id(v, id, &m, NULL) != STORE_OK || names_is_stale(m.name, NULL) ||
+	    (names_is_moving(m.name) && !names_is_standby(m.name)))
+		return false;
+	*k = (struct converted_mailbox){ .id = id,
+		                         .name = arena_copy(a, m.name),
+		                         .old_acl = arena_copy(a, m.acl),
+		                         .repair = imported_type_repair(v, &m, a) };
+	may_be_unannounced = is_retried && (!mailbox_is_mail(m.acl) || k->repair.has_own_mail);
+	return may_be_unannounced || k->repair.attributes.count > 0 || !bytes_equal(k->repair.acl, m.acl);
+}
+
+static void find_unconverted_mailbox(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
+{
+	const bool is_new = what == 0 || (what & (STORE_CHANGE_CREATED | STORE_CHANGE_NAME)) != 0;
+	struct converted_mailbox k;
+	struct arena a = { 0 };
+
+	if (is_new && plan_conversion(v, id, false, &a, &k)) {
+		background_add_mailbox(&type_conversion, id, CONVERSION_FOUND);
+		background_wake(&type_conversion, CONVERSION_PAUSE_MS);
 	}
-	k.repair = imported_type_repair(v, &m, &k.arena);
-	may_be_unannounced = is_retried && (!mailbox_is_mail(m.acl) || k.repair.has_own_mail);
-	if (!may_be_unannounced && k.repair.attributes.count == 0 && bytes_equal(k.repair.acl, m.acl)) {
-		arena_fini(&k.arena);
-		return;
-	}
-	k.name = arena_copy(&k.arena, m.name);
-	k.old_acl = arena_copy(&k.arena, m.acl);
-	c->batch = must_realloc(c->batch, c->count + 1, sizeof(k));
-	c->batch[c->count++] = k;
+	arena_fini(&a);
 }
 
-/* The next mailbox to examine; 0: there is none. */
-static mailbox_id_t next_to_examine(struct type_conversion *c, struct store_view *v, bool *is_retried_r)
+static const struct batch_item *add_conversion_step(struct intent_batch *steps, const struct converted_mailbox *k,
+                                                    enum conversion_phase phase)
 {
-	mailbox_id_t id = 0;
+	const size_t partition = partition_of(k->id);
 
-	*is_retried_r = c->retried.n > 0;
-	if (*is_retried_r) {
-		struct cursor last = cursor_of(bytes_from(buffer_bytes(&c->retried), c->retried.n - sizeof(id)));
-
-		(void)cursor_u64le(&last, &id);
-		c->retried.n -= sizeof(id);
-	} else if ((id = store_view_next_mailbox(v, c->at)) != 0) {
-		c->at = id;
-	}
-	return id;
+	if (phase == CONVERT_TYPE && !bytes_equal(k->old_acl, k->repair.acl))
+		intent_batch_add(steps, partition, INTENT_SET_ACL)->set_acl =
+			(struct intent_set_acl){ k->name, k->old_acl, k->repair.acl };
+	else if (phase == CONVERT_ATTRIBUTES && k->repair.attributes.count > 0)
+		intent_batch_add(steps, partition, INTENT_ATTRIBUTE)->attribute =
+			(struct intent_attribute){ .name = k->name, .changes = k->repair.attributes };
+	else if (phase == CONVERT_RECORD)
+		intent_batch_add_command(steps, partition, MEMBER_ANNOUNCE, k->name, BYTES_NONE);
+	else
+		return NULL;
+	return steps->last;
 }
 
-/* On a pool thread. */
-static void plan_conversions(void *arg)
+static bool check_conversion_step(struct conversion_batch *c, const struct converted_mailbox *k,
+                                  enum conversion_phase phase)
 {
-	struct type_conversion *c = arg;
-	struct fault why;
-	struct store_view *v = store_view_open(c->backend->stores->stores[c->partition], &why);
+	const enum store_result result = k->step->request.answer.result;
 
-	c->is_at_end = v == NULL;
-	if (v != NULL && c->epoch != store_view_epoch(v)) {
-		c->epoch = store_view_epoch(v);
-		c->at = 0;
-	}
-	for (size_t n = 0; !c->is_at_end && n < CONVERSION_MAX_EXAMINED && c->count < CONVERSION_MAX_CHANGED; n++) {
-		bool is_retried;
-		const mailbox_id_t id = next_to_examine(c, v, &is_retried);
-
-		c->is_at_end = id == 0;
-		if (id != 0)
-			examine_mailbox(c, v, id, is_retried);
-	}
-	store_view_close(&v);
-}
-
-static void clear_conversions(struct type_conversion *c)
-{
-	while (c->count > 0)
-		arena_fini(&c->batch[--c->count].arena);
-}
-
-static void end_conversions(struct type_conversion *c)
-{
-	const uint64_t ms = c->was_refused ? CONVERSION_REFUSED_MS
-	                    : c->is_at_end ? CONVERSION_IDLE_MS
-	                                   : CONVERSION_PAUSE_MS;
-
-	clear_conversions(c);
-	if (c->is_at_end) {
-		buffer_add(&c->retried, buffer_bytes(&c->postponed));
-		buffer_fini(&c->postponed);
-	}
-	c->was_refused = false;
-	if (c->timer != NULL)
-		timer_start(c->timer, ms, 0);
-}
-
-static void end_conversion(struct converted_mailbox *k, bool is_complete)
-{
-	struct type_conversion *c = k->conversion;
-
-	if (!is_complete)
-		buffer_add_u64le(&c->postponed, k->id);
-	if (--c->open == 0)
-		end_conversions(c);
-}
-
-static void conversion_announced(void *arg)
-{
-	struct converted_mailbox *k = arg;
-
-	end_conversion(k, k->announcement.outcome == MUPDATE_OUTCOME_OK);
-}
-
-static void continue_conversion(struct converted_mailbox *k);
-
-static void conversion_committed(void *arg)
-{
-	struct converted_mailbox *k = arg;
-	const enum store_result result = k->request.answer.result;
-
-	if (result == STORE_OK && k->intent.op == INTENT_SET_ACL && k->repair.has_own_mail)
+	if (phase == CONVERT_RECORD)
+		return k->step->command->outcome == MUPDATE_OUTCOME_OK;
+	if (result == STORE_OK && phase == CONVERT_TYPE && k->repair.has_own_mail) {
 		log_event(LOG_WARNING, "csync.type.left", LOG_BYTES("mbox", k->name));
-	else if (result == STORE_OK && k->intent.op == INTENT_SET_ACL)
+	} else if (result == STORE_OK && phase == CONVERT_TYPE) {
 		log_event(LOG_INFO, "csync.type.converted", LOG_BYTES("mbox", k->name),
 		          LOG_STR("type", mailbox_type_name(mailbox_type_of(k->repair.acl))));
-	if (result == STORE_OK) {
-		continue_conversion(k);
-		return;
-	}
-	if (result != STORE_NOT_MASTER && result != STORE_NO_MAILBOX && result != STORE_CONFLICT &&
-	    !k->conversion->was_refused) {
-		k->conversion->was_refused = true;
+	} else if (result != STORE_OK && result != STORE_NOT_MASTER && result != STORE_NO_MAILBOX &&
+	           result != STORE_CONFLICT && !c->was_refused) {
+		c->was_refused = true;
 		log_event(LOG_WARNING, "csync.type.delayed", LOG_BYTES("mbox", k->name),
 		          LOG_STR("why", store_result_name(result)));
 	}
-	end_conversion(k, false);
+	return result == STORE_OK;
 }
 
-/* The type comes first, since it closes the mailbox to other users. */
-static void continue_conversion(struct converted_mailbox *k)
+static void run_conversion_phase(struct task *t, struct conversion_batch *c, enum conversion_phase phase)
 {
-	struct type_conversion *c = k->conversion;
+	struct intent_batch steps = { 0 };
 
-	if (!bytes_equal(k->old_acl, k->repair.acl)) {
-		k->intent = (struct intent){ .op = INTENT_SET_ACL, .set_acl = { k->name, k->old_acl, k->repair.acl } };
-		k->old_acl = k->repair.acl;
-	} else if (k->repair.attributes.count > 0) {
-		k->intent = (struct intent){ .op = INTENT_ATTRIBUTE,
-			                     .attribute = { .name = k->name, .changes = k->repair.attributes } };
-		k->repair.attributes.count = 0;
-	} else {
-		k->announcement = (struct member_directory_request){
-			.verb = MEMBER_ANNOUNCE, .name = k->name, .done = conversion_announced, .arg = k
-		};
-		backend_call_directory(c->backend, &k->announcement);
-		return;
+	for (struct converted_mailbox *k = c->at; k < c->at + c->count; k++)
+		k->step = k->has_failed ? NULL : add_conversion_step(&steps, k, phase);
+	(void)task_submit(t, &steps);
+	for (struct converted_mailbox *k = c->at; k < c->at + c->count; k++) {
+		if (k->step != NULL && !check_conversion_step(c, k, phase)) {
+			k->has_failed = c->has_failed = true;
+			background_add_mailbox(&type_conversion, k->id, CONVERSION_RETRIED);
+		}
 	}
-	k->request = (struct member_request){
-		.intent = &k->intent, .arena = &k->arena, .done = conversion_committed, .arg = k
-	};
-	backend_submit_to(c->backend, c->partition, &k->request);
+	intent_batch_fini(&steps);
 }
 
-static void conversions_planned(void *arg)
+static bool convert_batch(struct task *t, const struct store_changes *found, size_t first)
 {
-	struct type_conversion *c = arg;
+	struct store_view *v = task_may_continue(t) ? backend_view(t->backend, &t->why) : NULL;
+	struct conversion_batch c = { .has_failed = v == NULL };
 
-	c->open = c->timer == NULL ? 0 : c->count;
-	if (c->open == 0)
-		end_conversions(c);
-	for (size_t i = 0; i < c->count; i++)
-		continue_conversion(&c->batch[i]);
+	for (size_t i = first; i < found->n && i < first + MAX_CONVERSIONS; i++) {
+		const struct store_change m = found->of[i];
+
+		if (v == NULL)
+			background_add_mailbox(&type_conversion, m.mailbox, m.what);
+		else if (plan_conversion(v, m.mailbox, (m.what & CONVERSION_RETRIED) != 0, &c.arena, &c.at[c.count]))
+			c.count++;
+	}
+	store_view_close(&v);
+	for (enum conversion_phase phase = CONVERT_TYPE; phase < CONVERSION_PHASES; phase++)
+		run_conversion_phase(t, &c, phase);
+	arena_fini(&c.arena);
+	(void)task_sleep(t, c.was_refused ? CONVERSION_REFUSED_MS : CONVERSION_PAUSE_MS);
+	return !c.has_failed;
 }
 
-static void begin_conversions(void *arg)
+static bool convert_types(struct task *t)
 {
-	struct type_conversion *c = arg;
+	struct store_changes found = background_take_mailboxes(&type_conversion);
+	bool ok = true;
 
-	if (backend_may_serve(c->backend))
-		loop_work(loop_current(), plan_conversions, conversions_planned, c);
-	else
-		timer_start(c->timer, CONVERSION_IDLE_MS / 4, 0);
+	for (size_t i = 0; i < found.n; i += MAX_CONVERSIONS)
+		ok = convert_batch(t, &found, i) && ok;
+	store_changes_fini(&found);
+	return ok;
 }
 
-static void start_conversion(void *arg)
-{
-	struct type_conversion *c = arg;
-
-	c->timer = timer_new(loop_current(), begin_conversions, c);
-	timer_start(c->timer, CONVERSION_PAUSE_MS, 0);
-}
-
-struct type_conversion *type_conversion_new(struct backend *b, size_t partition)
-{
-	struct type_conversion *c = must_calloc(1, sizeof(*c));
-
-	c->backend = b;
-	c->partition = partition;
-	loop_post(b->shards[0].loop, start_conversion, c);
-	return c;
-}
-
-static void stop_conversion(void *arg)
-{
-	timer_free(&((struct type_conversion *)arg)->timer);
-}
-
-void type_conversion_stop(struct type_conversion *c)
-{
-	loop_post(c->backend->shards[0].loop, stop_conversion, c);
-}
-
-void type_conversion_free(struct type_conversion **c)
-{
-	if (*c == NULL)
-		return;
-	clear_conversions(*c);
-	buffer_fini(&(*c)->postponed);
-	buffer_fini(&(*c)->retried);
-	free((*c)->batch);
-	free(*c);
-	*c = NULL;
-}
+struct background_job type_conversion = {
+	.name = "type-conversion",
+	.run = convert_types,
+	.visit = find_unconverted_mailbox,
+	.visits_all = true,
+};

@@ -82,7 +82,6 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	background_note_commit(partition, changes);
 	domains_changed(b->domains, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
-	push_service_changed(b->push_service, partition, changes);
 	script_watch_changed(b->script_watch, partition, changes);
 	if (b->mail.indexers[partition] != NULL)
 		indexer_changed(b->mail.indexers[partition], changes);

@@ -8,6 +8,7 @@ extern struct background_job renewal;
 extern struct background_job upload_expiry;
 extern struct background_job folder_expiry;
 extern struct background_job type_conversion;
+extern struct background_job push_search;
 
 struct background_job *const background_rows[] = {
 	&mailbox_walk,    /* calls the visitors of the other jobs */
@@ -17,5 +18,6 @@ struct background_job *const background_rows[] = {
 	&folder_expiry,   /* empties Trash and Junk */
 	&quota_warnings,  /* warns users whose quota is nearly full */
 	&type_conversion, /* repairs the types of mailboxes from Cyrus */
+	&push_search,     /* finds push subscriptions */
 	NULL,
 };

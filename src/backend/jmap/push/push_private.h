@@ -28,8 +28,7 @@ void push_service_watch(struct push_service *s, struct bytes root, const char *i
 
 /* ---- push_search.c; any thread ---- */
 
-/* Have push_service_watch() called for all accounts with subscriptions, or for one. */
-void push_search_all(struct push_service *s);
+/* Have push_service_watch() called for an account. */
 void push_search_add(struct push_service *s, struct bytes root, const char *account_id);
 
 /* ---- push_credential.c ---- */

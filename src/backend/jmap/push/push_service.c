@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "jmap_dispatch.h"
+#include "mailbox_walk.h"
 #include "push_private.h"
 #include "push_sender.h"
 #include "registry.h"
@@ -356,7 +357,7 @@ static void search_when_push_is_needed(void *arg, struct bytes name)
 	struct push_service *s = arg;
 
 	if (note_push_need(s) && s->is_serving)
-		push_search_all(s);
+		mailbox_walk_restart();
 }
 
 void push_service_set_serving(struct push_service *s, bool may_serve)
@@ -365,8 +366,8 @@ void push_service_set_serving(struct push_service *s, bool may_serve)
 		return;
 	if (!may_serve)
 		loop_post(s->shard->loop, forget_pushed_accounts, s);
-	else if (note_push_need(s) || s->is_needed)
-		push_search_all(s);
+	else
+		(void)note_push_need(s); /* before the walk of the term begins */
 }
 
 struct push_service *push_service_new(struct backend *b)

@@ -12,8 +12,7 @@ struct push_service *push_service_new(struct backend *b);
 void push_service_stop(struct push_service *s);
 void push_service_free(struct push_service **s);
 
-/* The rest: any thread. */
+/* Any thread. */
 void push_service_set_serving(struct push_service *s, bool may_serve);
-void push_service_changed(struct push_service *s, size_t partition, const struct store_changes *changes);
 
 #endif

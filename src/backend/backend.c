@@ -40,7 +40,6 @@
 #include "receiver.h"
 #include "role.h"
 #include "salvage_forward.h"
-#include "script_watch.h"
 #include "scripts.h"
 #include "server_addresses.h"
 #include "site_migration.h"
@@ -82,7 +81,6 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	background_note_commit(partition, changes);
 	domains_changed(b->domains, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
-	script_watch_changed(b->script_watch, partition, changes);
 	if (b->mail.indexers[partition] != NULL)
 		indexer_changed(b->mail.indexers[partition], changes);
 }
@@ -332,7 +330,7 @@ static bool begin(void *arg, struct fault *why)
 	b->outbox = outbox_new(b, why);
 	b->event_queue = event_queue_new(b);
 	background_start(b, background_rows);
-	return b->outbox != NULL && (b->script_watch = script_watch_new(b, why)) != NULL && start_member(b, why);
+	return b->outbox != NULL && start_member(b, why);
 }
 
 #define HANG_LEASES 10 /* as with the journal (flusher.c) */
@@ -391,6 +389,7 @@ static void reloaded(void *arg, const struct fault *tls_why)
 		log_event(LOG_ERROR, "backend.tls.unreadable", LOG_FAULT(tls_why));
 	backend_take_limits(b);
 	scripts_reload(b);
+	mailbox_walk_examine(0, STORE_CHANGE_SCRIPTS);
 	background_reload();
 	log_event(LOG_INFO, "backend.role.reloaded");
 }
@@ -439,7 +438,6 @@ static void end(void *arg)
 	witness_stop(&b->witness);
 	if (b->move_gate != NULL)
 		move_gate_refuse_waiting(b->move_gate);
-	script_watch_join(b->script_watch);
 	event_queue_join(b->event_queue);
 	outbox_join(b->outbox);
 	domains_join(b->domains);
@@ -458,7 +456,6 @@ static bool close_disk(void *arg, struct fault *why)
 	provisioner_free(&b->provisioner);
 	quota_setter_free(&b->quota_setter);
 	server_addresses_free(&b->server_addresses);
-	script_watch_free(&b->script_watch);
 	event_queue_free(&b->event_queue);
 	outbox_free(&b->outbox);
 	push_service_free(&b->push_service);

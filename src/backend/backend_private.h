@@ -34,7 +34,6 @@ struct salvage_forwards;
 struct outbox;
 struct provisioner;
 struct role;
-struct script_watch;
 struct scripts;
 struct server_addresses;
 struct user_jobs;
@@ -84,7 +83,6 @@ struct backend {
 	size_t shard_count;
 	struct recent recent;
 	struct scripts *scripts;
-	struct script_watch *script_watch;
 	struct event_queue *event_queue;
 	struct user_jobs *user_jobs;
 	struct catch_up *catch_up;

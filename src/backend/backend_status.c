@@ -105,7 +105,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		outbox_status_json(b->outbox, to);
 		receiver_status_json(b, to);
 		catch_up_status_json(b->catch_up, to);
-		json_key_u64(to, "sieve_failing_scripts", script_watch_count(b->script_watch));
+		json_key_u64(to, "sieve_failing_scripts", script_watch_count());
 		json_key_u64(to, "sieve_event_mailboxes", event_queue_length(b->event_queue));
 	}
 	json_key_u64(to, "imap_sessions", imap_connections(b));
@@ -128,7 +128,7 @@ void backend_metrics(void *arg, struct buffer *to)
 	scripts_metrics(b, to);
 	if (d != NULL) {
 		outbox_metrics(b->outbox, to);
-		metric_add(to, "roost_sieve_failing_scripts", script_watch_count(b->script_watch));
+		metric_add(to, "roost_sieve_failing_scripts", script_watch_count());
 		metric_add(to, "roost_sieve_event_mailboxes", event_queue_length(b->event_queue));
 	}
 	metric_add(to, "roost_imap_sessions", imap_connections(b));

@@ -9,6 +9,8 @@ extern struct background_job upload_expiry;
 extern struct background_job folder_expiry;
 extern struct background_job type_conversion;
 extern struct background_job push_search;
+extern struct background_job job_search;
+extern struct background_job script_watch;
 
 struct background_job *const background_rows[] = {
 	&mailbox_walk,    /* calls the visitors of the other jobs */
@@ -19,5 +21,7 @@ struct background_job *const background_rows[] = {
 	&quota_warnings,  /* warns users whose quota is nearly full */
 	&type_conversion, /* repairs the types of mailboxes from Cyrus */
 	&push_search,     /* finds push subscriptions */
+	&job_search,      /* finds stored jobs */
+	&script_watch,    /* finds scripts that cannot run */
 	NULL,
 };

@@ -5,6 +5,7 @@ layer_sources += files(
   'backend_status.c',
   'background_rows.c',
   'clients.c',
+  'job_search.c',
   'member_calls.c',
   'recent.c',
   'wind_down.c',

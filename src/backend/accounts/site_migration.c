@@ -4,6 +4,7 @@
 #include "site_migration.h"
 
 #include "arena_grow.h"
+#include "background.h"
 #include "catch_up.h"
 #include "change.h"
 #include "log.h"
@@ -11,7 +12,6 @@
 #include "registry.h"
 #include "role.h"
 #include "roster_query.h"
-#include "script_watch.h"
 #include "sieve_records.h"
 #include "site_table.h"
 #include "user_name.h"
@@ -328,7 +328,7 @@ static void report_change(struct backend *b, uint32_t what)
 
 	for (size_t i = 0; i < b->shard_count; i++)
 		shard_changed(&b->shards[i], 0, &changes);
-	script_watch_changed(b->script_watch, 0, &changes);
+	background_note_commit(0, &changes);
 }
 
 static void record_changed(void *arg, struct bytes key)

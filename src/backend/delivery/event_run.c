@@ -12,8 +12,8 @@
 #include "imap_event.h"
 #include "imap_flags.h"
 #include "log.h"
+#include "mailbox_walk.h"
 #include "outbox_file.h"
-#include "script_watch.h"
 #include "scripts.h"
 #include "trace.h"
 #include "view_keywords.h"
@@ -440,7 +440,7 @@ enum event_slice event_run_slice(struct backend *b, mailbox_id_t mailbox)
 	enum event_slice state = result == STORE_FAILED ? EVENTS_LATER : EVENTS_DONE;
 
 	if (result == STORE_NOT_MASTER) /* the lease may be back before the watch notices that it was lost */
-		script_watch_examine(b->script_watch, mailbox);
+		mailbox_walk_examine(mailbox, STORE_CHANGE_EVENTS);
 	if (result == STORE_OK)
 		state = handle_events(&s);
 	if (s.has_advanced && (!flush_script_flags(&s) || !commit_slice_progress(&s)))

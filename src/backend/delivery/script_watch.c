@@ -1,61 +1,27 @@
 /* script_watch.c - scripts are compiled without the cache, so that a scan does not evict those that deliveries use. */
 #include "script_watch.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
-#include "clock.h"
-#include "event_queue.h"
 #include "event_script.h"
 #include "filter.h"
-#include "imap_event.h"
-#include "mailbox_type.h"
-#include "outbox.h"
+#include "mailbox_walk.h"
 #include "registry.h"
 #include "scripts.h"
 #include "sieve_check.h"
 #include "site_table.h"
-#include "thread.h"
 #include "view_scripts.h"
 
-#define WATCH_IDLE_MS 500
-#define SCAN_STEP_MS 10  /* in one view */
-#define SCAN_PAUSE_MS 20 /* between steps: a scan takes a third of a core */
-
-/* If any of it changes, all scripts are read again. */
-struct scan_basis {
-	uint64_t epochs, global_scripts;
+static struct {
+	/* The walk's own. If one of these changes, all scripts are read again. */
+	uint64_t global_scripts;
 	sieve_extensions_t extensions;
-};
 
-struct script_watch {
-	struct backend *backend;
-	pthread_t thread;
-	atomic_bool is_stopping, is_scanning, has_server_changed;
-	atomic_uint failing_files; /* of the operator */
-
-	/* The thread's own. */
-	bool is_master;
-	struct scan_basis basis;
-	const struct sieve_config *config; /* with which the server was checked; a reload replaces it */
-	mailbox_id_t scanned;              /* the scan continues after this one */
-
-	pthread_mutex_t lock; /* guards all below */
-	pthread_cond_t woken;
-	struct map changed; /* mailbox -> enum store_change_bit */
-	struct map failing; /* a set of mailboxes; 0 is the server */
-};
-
-static void note_changed_mailbox(struct script_watch *w, mailbox_id_t mailbox, uint32_t what)
-{
-	const struct bytes key = bytes_make(&mailbox, sizeof(mailbox));
-
-	(void)pthread_mutex_lock(&w->lock);
-	(void)map_put(&w->changed, key, (void *)((uintptr_t)map_get(&w->changed, key) | what));
-	(void)pthread_cond_signal(&w->woken);
-	(void)pthread_mutex_unlock(&w->lock);
-}
+	pthread_mutex_t lock; /* guards the rest */
+	uint64_t term;
+	struct map failing;     /* a set of mailboxes; 0 is the server */
+	unsigned failing_files; /* of the operator */
+} watched_scripts = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 /* ---- one mailbox ---- */
 
@@ -155,86 +121,57 @@ bool script_watch_check_file(struct backend *b, struct store_view *v, enum deliv
 	return ok || fault_context(why, "%s", key);
 }
 
-static void set_failing(struct script_watch *w, mailbox_id_t id, bool fails)
-{
-	(void)pthread_mutex_lock(&w->lock);
-	if (fails)
-		(void)map_put(&w->failing, bytes_make(&id, sizeof(id)), w);
-	else
-		(void)map_take(&w->failing, bytes_make(&id, sizeof(id)));
-	(void)pthread_mutex_unlock(&w->lock);
-}
+/* ---- the failing scripts ---- */
 
-/* The folders of a user may name the scripts of INBOX. */
-static void examine_folders_later(struct script_watch *w, struct store_view *v, struct bytes inbox)
+/* The findings of an earlier walk remain until the next one corrects them, unless they are of another term. */
+static void lock_watched_scripts(void)
 {
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
+	uint64_t term;
 
-	for (store_view_names(v, inbox, &it); view_names_next(&it, &name, &id);) {
-		if (names_is_below(name, inbox))
-			note_changed_mailbox(w, id, STORE_CHANGE_NAME);
+	(void)pthread_mutex_lock(&watched_scripts.lock);
+	term = background_term();
+	if (term == 0 || term != watched_scripts.term) {
+		map_fini(&watched_scripts.failing);
+		watched_scripts.failing_files = 0;
+		watched_scripts.term = term;
 	}
-	view_names_end(&it);
 }
 
-/* WHAT has changed; 0: it is not known. */
-static void examine_for_scripts(struct script_watch *w, struct store_view *v, mailbox_id_t id, uint32_t what)
+static void set_failing(mailbox_id_t id, bool fails)
 {
-	struct mailbox m, home;
-	struct fault why;
-	const bool exists = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK;
-	const bool is_served = exists && !names_is_moving(m.name) && !names_is_deleted(m.name, NULL, NULL);
-	const bool is_inbox = is_served && names_is_user_root(m.name);
-
-	if (exists && mailbox_type_of(m.acl) == MAILBOX_JMAP_SUBMISSIONS)
-		outbox_examine_submissions(w->backend->outbox, id);
-	if (is_served && m.deleted > 0 && mailbox_type_of(m.acl) == MAILBOX_CALENDAR &&
-	    store_view_mailbox(v, names_above(m.name), &home, &why) == STORE_OK)
-		outbox_examine_calendars(w->backend->outbox, home.id);
-	if (is_served && store_view_has_events(v, id))
-		event_queue_add(w->backend->event_queue, id, m.name);
-	if (what != 0 && (what & ~(uint32_t)(STORE_CHANGE_EVENTS | STORE_CHANGE_ACL)) == 0)
-		return;
-	set_failing(w, id,
-	            (is_inbox && !script_watch_check(w->backend, v, id, &why)) ||
-	                    (is_served && !script_watch_check_entries(w->backend, v, &m, &why)));
-	if (is_inbox && (what & STORE_CHANGE_SCRIPTS) != 0)
-		examine_folders_later(w, v, m.name);
+	lock_watched_scripts();
+	if (fails)
+		(void)map_put(&watched_scripts.failing, bytes_make(&id, sizeof(id)), &watched_scripts);
+	else
+		(void)map_take(&watched_scripts.failing, bytes_make(&id, sizeof(id)));
+	(void)pthread_mutex_unlock(&watched_scripts.lock);
 }
 
-/* ---- the thread ---- */
-
-static mailbox_id_t mailbox_of_key(struct bytes key)
+uint64_t script_watch_count(void)
 {
-	mailbox_id_t id;
+	uint64_t count;
 
-	memcpy(&id, key.p, sizeof(id));
-	return id;
+	lock_watched_scripts();
+	count = watched_scripts.failing.n + watched_scripts.failing_files;
+	(void)pthread_mutex_unlock(&watched_scripts.lock);
+	return count;
 }
 
-static void examine_changed_mailboxes(struct script_watch *w)
+size_t script_watch_list(mailbox_id_t *to, size_t max)
 {
 	struct map_iter it = { 0 };
-	struct map changed;
 	struct bytes key;
-	struct fault why;
+	size_t count = 0;
 	void *value;
 
-	(void)pthread_mutex_lock(&w->lock);
-	changed = w->changed;
-	w->changed = (struct map){ 0 };
-	(void)pthread_mutex_unlock(&w->lock);
-	while (w->is_master && !w->is_stopping && map_next(&changed, &it, &key, &value)) {
-		struct store_view *v = backend_view(w->backend, &why);
-
-		if (v != NULL)
-			examine_for_scripts(w, v, mailbox_of_key(key), (uint32_t)(uintptr_t)value);
-		store_view_close(&v);
-	}
-	map_fini(&changed);
+	lock_watched_scripts();
+	while (count < max && map_next(&watched_scripts.failing, &it, &key, &value))
+		memcpy(&to[count++], key.p, key.n);
+	(void)pthread_mutex_unlock(&watched_scripts.lock);
+	return count;
 }
+
+/* ---- the visitor ---- */
 
 static uint64_t hash_of_global_scripts(struct store_view *v)
 {
@@ -249,189 +186,60 @@ static uint64_t hash_of_global_scripts(struct store_view *v)
 	return hash;
 }
 
-static void examine_server_scripts(struct script_watch *w, struct store_view *v)
+static void examine_server_scripts(struct backend *b, struct store_view *v, bool begins_walk)
 {
+	const sieve_extensions_t extensions = scripts_config(b)->extensions;
+	const uint64_t global_scripts = hash_of_global_scripts(v);
 	unsigned failing_files = 0;
 	struct fault why;
 
-	w->config = scripts_config(w->backend);
-	set_failing(w, 0, !script_watch_check_entries(w->backend, v, NULL, &why));
+	if (!begins_walk &&
+	    (global_scripts != watched_scripts.global_scripts || extensions != watched_scripts.extensions))
+		mailbox_walk_restart();
+	watched_scripts.global_scripts = global_scripts;
+	watched_scripts.extensions = extensions;
+	set_failing(0, !script_watch_check_entries(b, v, NULL, &why));
 	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++)
-		failing_files += !script_watch_check_file(w->backend, v, (enum delivery_script)i, &why);
-	w->failing_files = failing_files;
+		failing_files += !script_watch_check_file(b, v, (enum delivery_script)i, &why);
+	lock_watched_scripts();
+	watched_scripts.failing_files = failing_files;
+	(void)pthread_mutex_unlock(&watched_scripts.lock);
 }
 
-/* False: the index cannot be read. */
-static bool read_scan_basis(struct script_watch *w, struct scan_basis *basis_r)
+/* The folders of a user may name the scripts of INBOX. */
+static void examine_folders_later(struct store_view *v, struct bytes inbox)
 {
-	const struct store_set *stores = w->backend->stores;
+	struct view_names it;
+	struct bytes name;
+	mailbox_id_t id;
+
+	for (store_view_names(v, inbox, &it); view_names_next(&it, &name, &id);) {
+		if (names_is_below(name, inbox))
+			mailbox_walk_examine(id, STORE_CHANGE_SCRIPTS);
+	}
+	view_names_end(&it);
+}
+
+static void examine_mailbox_scripts(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
+{
+	struct mailbox m;
 	struct fault why;
+	const bool is_served = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && !names_is_moving(m.name) &&
+	                       !names_is_deleted(m.name, NULL, NULL);
+	const bool is_inbox = is_served && names_is_user_root(m.name);
 
-	*basis_r = (struct scan_basis){ .global_scripts = w->basis.global_scripts,
-		                        .extensions = scripts_config(w->backend)->extensions };
-	for (size_t i = 0; i < stores->count; i++) {
-		const bool hashes = i == 0 && (atomic_exchange(&w->has_server_changed, false) || !w->is_master);
-		struct store_view *v = store_view_open(stores->stores[i], &why);
-
-		if (v == NULL)
-			return false;
-		basis_r->epochs += store_view_epoch(v);
-		if (hashes)
-			basis_r->global_scripts = hash_of_global_scripts(v);
-		if (hashes || (i == 0 && scripts_config(w->backend) != w->config))
-			examine_server_scripts(w, v);
-		store_view_close(&v);
-	}
-	return true;
+	set_failing(id, (is_inbox && !script_watch_check(b, v, id, &why)) ||
+	                        (is_served && !script_watch_check_entries(b, v, &m, &why)));
+	if (is_inbox && (what & STORE_CHANGE_SCRIPTS) != 0)
+		examine_folders_later(v, m.name);
 }
 
-/* The count of an earlier scan remains until the new one corrects it, unless this member was a replica in between. */
-static void begin_scan_if_needed(struct script_watch *w)
+static void find_failing_scripts(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
 {
-	const bool was_master = w->is_master;
-	struct scan_basis basis;
-
-	w->is_master = backend_may_serve(w->backend) && read_scan_basis(w, &basis);
-	if (!w->is_master) {
-		w->is_scanning = true;
-		w->failing_files = 0;
-		(void)pthread_mutex_lock(&w->lock);
-		map_fini(&w->failing);
-		(void)pthread_mutex_unlock(&w->lock);
-	} else if (!was_master || memcmp(&basis, &w->basis, sizeof(basis)) != 0) {
-		w->basis = basis;
-		w->scanned = 0;
-		w->is_scanning = true;
-	}
+	if (id == 0)
+		examine_server_scripts(b, v, what == 0);
+	else if (what == 0 || (what & ~(uint32_t)(STORE_CHANGE_EVENTS | STORE_CHANGE_ACL)) != 0)
+		examine_mailbox_scripts(b, v, id, what);
 }
 
-static void continue_scan(struct script_watch *w)
-{
-	const uint64_t until = clock_mono_ms() + SCAN_STEP_MS;
-	struct fault why;
-	struct store_view *v = backend_view(w->backend, &why);
-
-	while (v != NULL && w->is_scanning && clock_mono_ms() < until) {
-		w->scanned = store_view_next_with_attributes(v, w->scanned);
-		if (w->scanned != 0)
-			examine_for_scripts(w, v, w->scanned, 0);
-		else
-			w->is_scanning = false;
-	}
-	store_view_close(&v);
-}
-
-static void *watch_scripts(void *arg)
-{
-	struct script_watch *w = arg;
-	uint64_t next_step_ms = 0;
-
-	while (!w->is_stopping) {
-		struct timespec until;
-
-		begin_scan_if_needed(w);
-		examine_changed_mailboxes(w);
-		if (w->is_master && w->is_scanning && clock_mono_ms() >= next_step_ms) {
-			continue_scan(w);
-			next_step_ms = clock_mono_ms() + SCAN_PAUSE_MS;
-		}
-		until = clock_deadline(w->is_master && w->is_scanning ? SCAN_PAUSE_MS : WATCH_IDLE_MS);
-		(void)pthread_mutex_lock(&w->lock);
-		if (w->changed.n == 0 && !w->is_stopping)
-			(void)pthread_cond_timedwait(&w->woken, &w->lock, &until);
-		(void)pthread_mutex_unlock(&w->lock);
-	}
-	return NULL;
-}
-
-struct script_watch *script_watch_new(struct backend *b, struct fault *why)
-{
-	struct script_watch *w = must_calloc(1, sizeof(*w));
-	pthread_condattr_t monotonic;
-
-	w->backend = b;
-	w->is_scanning = true;
-	(void)pthread_mutex_init(&w->lock, NULL);
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&w->woken, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
-	if (!thread_start(&w->thread, "script-watch", watch_scripts, w, why))
-		script_watch_free(&w);
-	return w;
-}
-
-void script_watch_join(struct script_watch *w)
-{
-	if (w == NULL)
-		return;
-	(void)pthread_mutex_lock(&w->lock);
-	w->is_stopping = true;
-	(void)pthread_cond_signal(&w->woken);
-	(void)pthread_mutex_unlock(&w->lock);
-	(void)pthread_join(w->thread, NULL);
-}
-
-void script_watch_free(struct script_watch **w)
-{
-	if (*w == NULL)
-		return;
-	map_fini(&(*w)->changed);
-	map_fini(&(*w)->failing);
-	(void)pthread_cond_destroy(&(*w)->woken);
-	(void)pthread_mutex_destroy(&(*w)->lock);
-	free(*w);
-	*w = NULL;
-}
-
-/* ---- for other threads ---- */
-
-void script_watch_examine(struct script_watch *w, mailbox_id_t mailbox)
-{
-	note_changed_mailbox(w, mailbox, STORE_CHANGE_EVENTS);
-}
-
-void script_watch_changed(struct script_watch *w, size_t partition, const struct store_changes *changes)
-{
-	/* A mailbox with jobs can get its type back, which is part of its ACL (type_conversion.c). */
-	const uint32_t relevant = STORE_CHANGE_CREATED | STORE_CHANGE_DELETED | STORE_CHANGE_NAME |
-	                          STORE_CHANGE_SCRIPTS | STORE_CHANGE_EVENTS | STORE_CHANGE_ACL;
-
-	for (const struct store_change *c = changes->of; c != NULL && c < changes->of + changes->n; c++) {
-		if ((c->what & relevant) == 0)
-			continue;
-		if (c->mailbox == STORE_CHANGE_OF_SERVER)
-			w->has_server_changed = true;
-		else
-			note_changed_mailbox(w, tagged(partition, c->mailbox), c->what & relevant);
-	}
-}
-
-uint64_t script_watch_count(struct script_watch *w)
-{
-	uint64_t count;
-
-	(void)pthread_mutex_lock(&w->lock);
-	count = w->failing.n + w->failing_files;
-	(void)pthread_mutex_unlock(&w->lock);
-	return count;
-}
-
-size_t script_watch_list(struct script_watch *w, mailbox_id_t *to, size_t max)
-{
-	struct map_iter it = { 0 };
-	struct bytes key;
-	size_t count = 0;
-	void *value;
-
-	(void)pthread_mutex_lock(&w->lock);
-	while (count < max && map_next(&w->failing, &it, &key, &value))
-		to[count++] = mailbox_of_key(key);
-	(void)pthread_mutex_unlock(&w->lock);
-	return count;
-}
-
-bool script_watch_is_scanning(struct script_watch *w)
-{
-	return w->is_scanning;
-}
+struct background_job script_watch = { .name = "script-watch", .visit = find_failing_scripts };

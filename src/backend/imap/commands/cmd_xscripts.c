@@ -6,6 +6,7 @@
 #include "answer.h"
 #include "dispatch.h"
 #include "imap_writer.h"
+#include "mailbox_walk.h"
 #include "outbox.h"
 #include "script_watch.h"
 #include "user_rules.h"
@@ -71,11 +72,10 @@ static void report_failure_of(struct script_report *r, const struct mailbox *m, 
 
 static enum store_result report_failing_users(struct script_report *r, struct store_view *v)
 {
-	struct script_watch *w = r->backend->script_watch;
 	const struct names names = mail_names(&r->backend->mail, BYTES_NONE, false);
 	mailbox_id_t *failing = must_calloc(FAILING_LISTED_MAX, sizeof(*failing));
-	const bool is_scanning = script_watch_is_scanning(w);
-	const size_t count = script_watch_list(w, failing, FAILING_LISTED_MAX);
+	const bool is_scanning = !mailbox_walk_is_complete();
+	const size_t count = script_watch_list(failing, FAILING_LISTED_MAX);
 	struct buffer user = { 0 };
 	struct fault why;
 

@@ -1,0 +1,26 @@
+/* job_search.c - finds the mailboxes whose submissions, scheduling jobs or IMAP events wait, and queues them. It is a
+ * visitor of the walk over the mailboxes. */
+#include "background.h"
+#include "event_queue.h"
+#include "imap_event.h"
+#include "mailbox_type.h"
+#include "outbox.h"
+
+static void find_stored_jobs(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
+{
+	struct mailbox m, home;
+
+	if (store_view_mailbox_by_id(v, id, &m, NULL) != STORE_OK)
+		return;
+	if (mailbox_type_of(m.acl) == MAILBOX_JMAP_SUBMISSIONS)
+		outbox_examine_submissions(b->outbox, id);
+	if (names_is_moving(m.name) || names_is_deleted(m.name, NULL, NULL))
+		return;
+	if (m.deleted > 0 && mailbox_type_of(m.acl) == MAILBOX_CALENDAR &&
+	    store_view_mailbox(v, names_above(m.name), &home, NULL) == STORE_OK)
+		outbox_examine_calendars(b->outbox, home.id);
+	if (store_view_has_events(v, id))
+		event_queue_add(b->event_queue, id, m.name);
+}
+
+struct background_job job_search = { .name = "job-search", .visit = find_stored_jobs };

@@ -324,9 +324,7 @@ static bool begin(void *arg, struct fault *why)
 	b->provisioner = provisioner_new(b);
 	b->quota_setter = quota_setter_new(b);
 	b->witness = witness_start(b->cfg);
-	b->domains = domains_new(b, why);
-	if (b->domains == NULL)
-		return false;
+	b->domains = domains_new(b);
 	b->outbox = outbox_new(b, why);
 	b->event_queue = event_queue_new(b);
 	background_start(b, background_rows);
@@ -440,7 +438,6 @@ static void end(void *arg)
 		move_gate_refuse_waiting(b->move_gate);
 	event_queue_join(b->event_queue);
 	outbox_join(b->outbox);
-	domains_join(b->domains);
 }
 
 /* False with WHY: a store has failed. */

@@ -11,6 +11,7 @@ extern struct background_job type_conversion;
 extern struct background_job push_search;
 extern struct background_job job_search;
 extern struct background_job script_watch;
+extern struct background_job domain_usage;
 
 struct background_job *const background_rows[] = {
 	&mailbox_walk,    /* calls the visitors of the other jobs */
@@ -23,5 +24,6 @@ struct background_job *const background_rows[] = {
 	&push_search,     /* finds push subscriptions */
 	&job_search,      /* finds stored jobs */
 	&script_watch,    /* finds scripts that cannot run */
+	&domain_usage,    /* counts and publishes the usage of domains */
 	NULL,
 };

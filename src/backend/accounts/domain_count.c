@@ -7,12 +7,12 @@
 #include "alloc.h"
 #include "domain_usage.h"
 #include "hidden_names.h"
+#include "mailbox_walk.h"
 #include "map.h"
 #include "names.h"
 #include "sieve_records.h"
 #include "store_view.h"
 
-#define SCAN_STEP 1000
 /* Mailbox ids are mostly consecutive, so blocks need far less memory than a key for each. */
 #define BLOCK_SIZE 64
 #define COUNTED_CHANGES (STORE_CHANGE_MESSAGES | STORE_CHANGE_CREATED | STORE_CHANGE_DELETED | STORE_CHANGE_NAME)
@@ -40,7 +40,6 @@ struct domain_count {
 
 	/* The scan's. */
 	uint64_t scan_resets;
-	struct buffer scan_from;
 };
 
 struct domain_count *domain_count_new(const struct config *config, struct store_set *stores)
@@ -80,7 +79,6 @@ void domain_count_free(struct domain_count **c)
 	if (*c == NULL)
 		return;
 	domain_count_reset(*c);
-	buffer_fini(&(*c)->scan_from);
 	(void)pthread_mutex_destroy(&(*c)->lock);
 	free(*c);
 	*c = NULL;
@@ -159,45 +157,24 @@ void domain_count_changed(struct domain_count *c, size_t partition, const struct
 	store_view_close(&v);
 }
 
-/* False: the scan is complete. */
-static bool begin_step(struct domain_count *c)
+void domain_count_scan(struct domain_count *c, const struct task *t)
 {
+	struct name_walk w = { .stores = c->stores };
 	bool is_complete;
 
 	atomic_store(&c->has_begun, true);
 	(void)pthread_mutex_lock(&c->lock);
-	if (c->scan_resets != c->resets)
-		buffer_clear(&c->scan_from);
 	c->scan_resets = c->resets;
 	is_complete = c->is_complete;
 	(void)pthread_mutex_unlock(&c->lock);
-	return !is_complete;
-}
-
-bool domain_count_scan(struct domain_count *c)
-{
-	struct store_view *v = begin_step(c) ? store_set_view(c->stores, NULL) : NULL;
-	struct bytes name = BYTES_NONE;
-	struct view_names it;
-	size_t count = 0;
-	mailbox_id_t id;
-
-	if (v == NULL)
-		return false;
-	store_view_names_from(v, BYTES_NONE, buffer_bytes(&c->scan_from), &it);
-	for (; count < SCAN_STEP && view_names_next(&it, &name, &id); count++)
-		count_mailbox(c, v, id, true);
-	view_names_end(&it);
-	if (count == SCAN_STEP) {
-		buffer_clear(&c->scan_from);
-		buffer_add(&c->scan_from, name);
-	} else if (it.result == STORE_OK) {
-		(void)pthread_mutex_lock(&c->lock);
-		c->is_complete = c->scan_resets == c->resets;
-		(void)pthread_mutex_unlock(&c->lock);
-	}
-	store_view_close(&v);
-	return count == SCAN_STEP;
+	if (is_complete)
+		return;
+	while (task_may_continue(t) && name_walk_next(&w))
+		count_mailbox(c, w.view, w.id, true);
+	is_complete = name_walk_end(&w) && task_may_continue(t);
+	(void)pthread_mutex_lock(&c->lock);
+	c->is_complete = is_complete && c->scan_resets == c->resets;
+	(void)pthread_mutex_unlock(&c->lock);
 }
 
 bool domain_count_bytes(struct domain_count *c, struct bytes domain, uint64_t *bytes_r)

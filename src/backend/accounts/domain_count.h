@@ -3,18 +3,17 @@
 #ifndef ROOST_BACKEND_ACCOUNTS_DOMAIN_COUNT_H
 #define ROOST_BACKEND_ACCOUNTS_DOMAIN_COUNT_H
 
-#include "buffer.h"
-#include "store_set.h"
+#include "task.h"
 
 struct domain_count;
 
-/* CONFIG and STORES are lent. Nothing is counted before the first step of the scan. */
+/* CONFIG and STORES are lent. Nothing is counted before the first scan. */
 struct domain_count *domain_count_new(const struct config *config, struct store_set *stores);
 /* Sets *C to NULL; NULL is allowed. */
 void domain_count_free(struct domain_count **c);
 
-/* Scan some more mailboxes, which may wait for the disk. Returns whether to continue immediately. One thread. */
-bool domain_count_scan(struct domain_count *c);
+/* Count all mailboxes, unless the count is complete. Only one task may do that. */
+void domain_count_scan(struct domain_count *c, const struct task *t);
 /* Call this on the writer's thread after each commit. */
 void domain_count_changed(struct domain_count *c, size_t partition, const struct store_changes *changes);
 /* A partition was replaced: the scan starts again. */

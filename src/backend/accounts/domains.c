@@ -1,10 +1,10 @@
-/* domains.c - the registry's thread keeps the quotas current, and a thread of its own counts and publishes. */
+/* domains.c - the registry's thread keeps the quotas current, and a background job counts and publishes. */
 #include "domains.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 #include "alloc.h"
+#include "background.h"
 #include "clock.h"
 #include "domain_count.h"
 #include "domain_usage.h"
@@ -12,12 +12,10 @@
 #include "sieve_records.h"
 #include "store_quotas.h"
 #include "strict_accounts.h"
-#include "thread.h"
 #include "user_name.h"
 
 _Static_assert(PARTITIONS_MAX <= STORE_QUOTAS_MAX_PARTITIONS, "quotas must cover all partitions");
 
-#define ROUND_S 1
 #define SMALL_CHANGE_MS 30000 /* the delay before a change that does not matter is published */
 #define MIN_SHARES 16
 
@@ -33,13 +31,8 @@ struct domains {
 	struct domain_watch *admins;
 	struct store_quotas hook;
 	atomic_bool has_quotas;
-	atomic_size_t open_updates;
-	pthread_t thread;
-	bool has_thread;
 
 	pthread_mutex_t lock;
-	pthread_cond_t woken;
-	bool is_stopping;
 	struct map quotas; /* struct domain_quota, by domain; none is removed */
 };
 
@@ -184,20 +177,6 @@ static bool write_publication(void *arg, struct registry_txn *t, struct fault *w
 	return true;
 }
 
-/* After a failure the figures still differ from the records, so the next round sends them again. */
-static void publication_done(void *arg, const struct fault *why)
-{
-	struct publication *p = arg;
-
-	for (size_t i = 0; why != NULL && i < p->count; i++) {
-		if (p->at[i].is_new)
-			domain_count_put_back(p->domains->count, p->at[i].domain);
-	}
-	atomic_fetch_sub(&p->domains->open_updates, 1);
-	arena_fini(&p->arena);
-	free(p);
-}
-
 static uint64_t distance(uint64_t a, uint64_t b)
 {
 	return a > b ? a - b : b - a;
@@ -257,51 +236,46 @@ static void collect_new_domains(struct domains *d, struct publication **list)
 	registry_end(&t);
 }
 
-static void publish(struct domains *d)
+/* After a failure the figures still differ from the records, so the next run sends them again. */
+static bool publish_domains(struct task *t, struct domains *d)
 {
 	struct publication *list = NULL;
+	bool ok = true;
 
-	if (atomic_load(&d->open_updates) > 0 || !backend_may_serve(d->backend) || !registry_can_update())
-		return;
 	collect_figures(d, &list);
 	collect_new_domains(d, &list);
 	while (list != NULL) {
 		struct publication *p = list;
 
 		list = p->next;
-		atomic_fetch_add(&d->open_updates, 1);
-		registry_update(write_publication, publication_done, p);
+		ok = ok && task_update_registry(t, write_publication, p);
+		for (size_t i = 0; !ok && i < p->count; i++) {
+			if (p->at[i].is_new)
+				domain_count_put_back(d->count, p->at[i].domain);
+		}
+		arena_fini(&p->arena);
+		free(p);
 	}
+	return ok;
 }
 
-/* False: the thread is to end. */
-static bool pause_for(struct domains *d, time_t seconds)
+static bool count_domains(struct task *t)
 {
-	struct timespec until;
-	bool is_stopping;
+	struct backend *b = t->backend;
 
-	(void)clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_sec += seconds;
-	(void)pthread_mutex_lock(&d->lock);
-	while (seconds > 0 && !d->is_stopping && pthread_cond_timedwait(&d->woken, &d->lock, &until) == 0)
-		continue;
-	is_stopping = d->is_stopping;
-	(void)pthread_mutex_unlock(&d->lock);
-	return !is_stopping;
+	if (user_names_have_domains(b->cfg))
+		domain_count_scan(b->domains->count, t);
+	t->tenure = backend_tenure(b);
+	return !backend_may_serve(b) || !registry_can_update() || publish_domains(t, b->domains);
 }
 
-static void *domains_main(void *arg)
-{
-	struct domains *d = arg;
-	bool has_more;
-
-	do {
-		has_more = user_names_have_domains(d->backend->cfg) && domain_count_scan(d->count);
-		if (!has_more)
-			publish(d);
-	} while (pause_for(d, has_more ? 0 : ROUND_S));
-	return NULL;
-}
+/* A replica counts too, so that it can enforce the quotas as soon as it becomes the master. */
+struct background_job domain_usage = {
+	.name = "domain-usage",
+	.run = count_domains,
+	.runs_on_replicas = true,
+	.interval_ms = background_every_second,
+};
 
 /* ---- life ---- */
 
@@ -315,24 +289,14 @@ void domains_replaced(struct domains *d)
 	domain_count_reset(d->count);
 }
 
-struct domains *domains_new(struct backend *b, struct fault *why)
+struct domains *domains_new(struct backend *b)
 {
 	struct domains *d = must_calloc(1, sizeof(*d));
-	pthread_condattr_t monotonic;
 
 	d->backend = b;
 	d->count = domain_count_new(b->cfg, b->stores);
 	(void)pthread_mutex_init(&d->lock, NULL);
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&d->woken, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
 	load_quotas(d, DOMAIN_RECORDS, BYTES_NONE);
-	d->has_thread = thread_start(&d->thread, "domains", domains_main, d, why);
-	if (!d->has_thread) {
-		domains_free(&d);
-		return NULL;
-	}
 	d->hook = (struct store_quotas){ b->stores->stores, b->stores->count, quota_for_writer, d };
 	for (size_t i = 0; i < b->stores->count; i++)
 		store_use_quotas(b->stores->stores[i], &d->hook);
@@ -340,18 +304,6 @@ struct domains *domains_new(struct backend *b, struct fault *why)
 	registry_watch(USAGE_RECORDS, on_usage_record, d);
 	d->admins = domain_watch_admins(on_admin_changed, b);
 	return d;
-}
-
-void domains_join(struct domains *d)
-{
-	if (d == NULL || !d->has_thread)
-		return;
-	(void)pthread_mutex_lock(&d->lock);
-	d->is_stopping = true;
-	(void)pthread_cond_signal(&d->woken);
-	(void)pthread_mutex_unlock(&d->lock);
-	(void)pthread_join(d->thread, NULL);
-	d->has_thread = false;
 }
 
 void domains_free(struct domains **d)
@@ -362,7 +314,6 @@ void domains_free(struct domains **d)
 
 	if (*d == NULL)
 		return;
-	domains_join(*d);
 	while (map_next(&(*d)->quotas, &it, &domain, &value)) {
 		free(((struct domain_quota *)value)->root);
 		free(value);
@@ -370,7 +321,6 @@ void domains_free(struct domains **d)
 	map_fini(&(*d)->quotas);
 	domain_watch_free(&(*d)->admins);
 	domain_count_free(&(*d)->count);
-	(void)pthread_cond_destroy(&(*d)->woken);
 	(void)pthread_mutex_destroy(&(*d)->lock);
 	free(*d);
 	*d = NULL;

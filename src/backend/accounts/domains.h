@@ -5,10 +5,9 @@
 
 #include "backend_private.h"
 
-/* Call this before the member starts. NULL with WHY. */
-struct domains *domains_new(struct backend *b, struct fault *why);
-/* Call these after registry_stop() and the member's end. NULL is allowed. */
-void domains_join(struct domains *d);
+/* Call this before the member starts. */
+struct domains *domains_new(struct backend *b);
+/* Call this when the loops have ended. NULL is allowed. */
 void domains_free(struct domains **d);
 
 /* The member's events of these names. */

@@ -36,7 +36,6 @@
 #include "pop3_session.h"
 #include "provisioner.h"
 #include "push_service.h"
-#include "quota_setter.h"
 #include "receiver.h"
 #include "role.h"
 #include "salvage_forward.h"
@@ -322,7 +321,6 @@ static bool begin(void *arg, struct fault *why)
 	b->move_record = move_record_open(b);
 	b->catch_up = catch_up_new(b);
 	b->provisioner = provisioner_new(b);
-	b->quota_setter = quota_setter_new(b);
 	b->witness = witness_start(b->cfg);
 	b->domains = domains_new(b);
 	b->outbox = outbox_new(b, why);
@@ -413,7 +411,6 @@ static void stop(void *arg)
 	outbox_stop(b->outbox);
 	push_service_stop(b->push_service);
 	provisioner_stop(b->provisioner);
-	quota_setter_stop(b->quota_setter);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
 	if (b->user_jobs != NULL)
@@ -451,7 +448,6 @@ static bool close_disk(void *arg, struct fault *why)
 	catch_up_free(&b->catch_up);
 	holds_free(&b->holds);
 	provisioner_free(&b->provisioner);
-	quota_setter_free(&b->quota_setter);
 	server_addresses_free(&b->server_addresses);
 	event_queue_free(&b->event_queue);
 	outbox_free(&b->outbox);

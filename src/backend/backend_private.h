@@ -94,7 +94,6 @@ struct backend {
 	struct push_service *push_service;
 	struct salvage_forwards *salvage_forwards;
 	struct provisioner *provisioner;
-	struct quota_setter *quota_setter;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
 	struct move_record *move_record;

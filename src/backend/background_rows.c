@@ -12,6 +12,7 @@ extern struct background_job push_search;
 extern struct background_job job_search;
 extern struct background_job script_watch;
 extern struct background_job domain_usage;
+extern struct background_job quota_setter;
 
 struct background_job *const background_rows[] = {
 	&mailbox_walk,    /* calls the visitors of the other jobs */
@@ -25,5 +26,6 @@ struct background_job *const background_rows[] = {
 	&job_search,      /* finds stored jobs */
 	&script_watch,    /* finds scripts that cannot run */
 	&domain_usage,    /* counts and publishes the usage of domains */
+	&quota_setter,    /* sets quotas from LDAP and SQL */
 	NULL,
 };

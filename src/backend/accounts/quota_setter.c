@@ -1,90 +1,38 @@
-/* quota_setter.c - one account at a time, on the first shard's loop. Its `quota_due` is cleared after the journal has
- * the quota, so the next master repeats what a failover has interrupted. */
-#include "quota_setter.h"
-
-#include <stdlib.h>
-
-#include "alloc.h"
+/* quota_setter.c - gives this server's accounts the quotas that have changed in LDAP or SQL (source_account.h). An
+ * account's `quota_due` is cleared after the journal has the quota, so the next master repeats what a failover has
+ * interrupted. */
+#include "background.h"
 #include "domain.h"
 #include "new_accounts.h"
 #include "registry.h"
 
-#define QUOTA_RETRY_MS 1000
-
-struct quota_setter {
+struct due_quota {
 	struct backend *backend;
-	struct loop *loop;
-	struct new_accounts *waiting;
-	struct timer *retry; /* NULL before its first use */
-	bool is_stopped, is_busy;
-
-	/* Of the account in progress. */
 	char id[ACCOUNT_ID_LENGTH + 1];
 	uint64_t source_kb;
 	struct arena arena;
 	struct intent intent;
-	struct member_request request;
-	bool was_recorded;
 };
 
-static void set_next_quota(void *arg);
+static struct new_accounts *due_quotas;
 
-static void pause_quota_setter(struct quota_setter *s)
-{
-	if (s->is_stopped)
-		return;
-	if (s->retry == NULL)
-		s->retry = timer_new(s->loop, set_next_quota, s);
-	timer_start(s->retry, QUOTA_RETRY_MS, 0);
-}
-
-static void end_quota(void *arg)
-{
-	struct quota_setter *s = arg;
-
-	arena_fini(&s->arena);
-	s->is_busy = false;
-	if (s->was_recorded) {
-		set_next_quota(s);
-	} else {
-		new_accounts_put_back(s->waiting, bytes_of(s->id));
-		pause_quota_setter(s);
-	}
-}
+extern struct background_job quota_setter;
 
 /* If the source's quota has changed again, the account is in the set again. */
 static bool clear_quota_due(void *arg, struct registry_txn *t, struct fault *why)
 {
-	struct quota_setter *s = arg;
+	struct due_quota *s = arg;
 	struct account a;
 
 	(void)why;
-	if (new_accounts_find(s->waiting, t, bytes_of(s->id), &a) &&
+	if (new_accounts_find(due_quotas, t, bytes_of(s->id), &a) &&
 	    registry_number(a.record, "source_quota_kb") == s->source_kb)
 		registry_set_flag(account_edit(t, &a), "quota_due", false);
 	return true;
 }
 
-static void on_quota_recorded(void *arg, const struct fault *why)
-{
-	struct quota_setter *s = arg;
-
-	s->was_recorded = why == NULL;
-	loop_post(s->loop, end_quota, s);
-}
-
-static void on_quota_set(void *arg)
-{
-	struct quota_setter *s = arg;
-
-	if (s->request.answer.result == STORE_OK && !s->is_stopped)
-		registry_update(clear_quota_due, on_quota_recorded, s);
-	else
-		end_quota(s);
-}
-
 /* The root's other limits are kept. False: it cannot be read. */
-static bool prepare_quota(struct quota_setter *s, struct registry_txn *t, const struct account *a)
+static bool prepare_quota(struct due_quota *s, struct registry_txn *t, const struct account *a)
 {
 	const struct config *config = s->backend->cfg;
 	const struct names names = names_of(config, BYTES_NONE, true);
@@ -114,72 +62,41 @@ static bool prepare_quota(struct quota_setter *s, struct registry_txn *t, const 
 	return result == STORE_OK || result == STORE_NO_MAILBOX;
 }
 
-static void set_next_quota(void *arg)
+static bool set_due_quota(struct task *t, struct due_quota *s)
 {
-	struct quota_setter *s = arg;
-	struct registry_txn *t;
+	struct registry_txn *txn = registry_read();
 	struct account a;
-	bool is_prepared;
+	const bool is_due = new_accounts_find(due_quotas, txn, bytes_of(s->id), &a);
+	bool ok = is_due && prepare_quota(s, txn, &a);
 
-	if (s->is_stopped || s->is_busy || !new_accounts_are_waiting(s->waiting))
-		return;
-	if (!backend_may_serve(s->backend) || !registry_can_update()) {
-		pause_quota_setter(s);
-		return;
-	}
-	t = registry_read();
-	while (!s->is_busy && new_accounts_take(s->waiting, s->id))
-		s->is_busy = new_accounts_find(s->waiting, t, bytes_of(s->id), &a);
-	is_prepared = s->is_busy && prepare_quota(s, t, &a);
-	registry_end(&t);
-	s->was_recorded = false;
-	s->request =
-		(struct member_request){ .intent = &s->intent, .arena = &s->arena, .done = on_quota_set, .arg = s };
-	if (is_prepared)
-		backend_submit(s->backend, &s->request);
-	else if (s->is_busy)
-		end_quota(s);
-}
-
-static void wake_quota_setter(void *arg)
-{
-	struct quota_setter *s = arg;
-
-	loop_post(s->loop, set_next_quota, s);
-}
-
-struct quota_setter *quota_setter_new(struct backend *b)
-{
-	struct quota_setter *s = must_calloc(1, sizeof(*s));
-
-	s->backend = b;
-	s->loop = b->shards[0].loop;
-	s->waiting = new_accounts_watch_quotas(b->server, wake_quota_setter, s);
-	return s;
-}
-
-static void stop_setting_quotas(void *arg)
-{
-	struct quota_setter *s = arg;
-
-	s->is_stopped = true;
-	timer_free(&s->retry);
-}
-
-void quota_setter_stop(struct quota_setter *s)
-{
-	if (s != NULL)
-		loop_post(s->loop, stop_setting_quotas, s);
-}
-
-void quota_setter_free(struct quota_setter **sp)
-{
-	struct quota_setter *s = *sp;
-
-	if (s == NULL)
-		return;
-	*sp = NULL;
-	new_accounts_free(&s->waiting);
+	registry_end(&txn);
+	ok = ok && task_commit(t, PARTITION_NONE, s->intent).result == STORE_OK &&
+	     task_update_registry(t, clear_quota_due, s);
 	arena_fini(&s->arena);
-	free(s);
+	return ok || !is_due;
 }
+
+static bool set_due_quotas(struct task *t)
+{
+	struct due_quota s = { .backend = t->backend };
+
+	while (new_accounts_take(due_quotas, s.id)) {
+		if (!registry_can_update() || !set_due_quota(t, &s)) {
+			new_accounts_put_back(due_quotas, bytes_of(s.id));
+			return false;
+		}
+	}
+	return true;
+}
+
+static void watch_due_quotas(struct backend *b)
+{
+	due_quotas = new_accounts_watch_quotas(b->server, background_wake_now, &quota_setter);
+}
+
+struct background_job quota_setter = {
+	.name = "quota-setter",
+	.init = watch_due_quotas,
+	.run = set_due_quotas,
+	.on_new_term = true,
+};

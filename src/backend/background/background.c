@@ -136,6 +136,11 @@ void background_wake(struct background_job *job, uint64_t delay_ms)
 	(void)pthread_mutex_unlock(&runner.lock);
 }
 
+void background_wake_now(void *job)
+{
+	background_wake(job, 0);
+}
+
 static void add_mailbox_locked(struct background_job *job, mailbox_id_t id, uint32_t what)
 {
 	const struct bytes key = bytes_make(&id, sizeof(id));

@@ -48,6 +48,8 @@ struct background_job {
 
 /* Have JOB run after at most DELAY_MS. */
 void background_wake(struct background_job *job, uint64_t delay_ms);
+/* The same without a delay, as a callback. */
+void background_wake_now(void *job);
 /* A number that is new each time that this member begins to serve. It is 0 on a replica. */
 uint64_t background_term(void);
 /* For INTERVAL_MS. */

@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "import.h"
+#include "task.h"
 
 struct adopting {
 	struct backend *backend;
@@ -12,9 +13,7 @@ struct adopting {
 	adopt_imported_fn *done;
 	void *arg;
 	struct arena arena;
-	struct attribute_change mark;
-	struct intent intent;
-	struct member_request request;
+	enum store_result result;
 };
 
 static bool has_import_note(struct store_view *v, mailbox_id_t id, const char *name)
@@ -50,39 +49,40 @@ static enum store_result find_unadopted(struct adopting *a, mailbox_id_t *id_r)
 	return it.result == STORE_OK ? result : STORE_FAILED;
 }
 
-static void adopt_next_imported(void *arg)
+static void adopt_imported_tree(struct task *t, void *arg)
 {
+	const struct attribute_change mark = { .user = BYTES_LIT(IMPORT_USER),
+		                               .name = BYTES_LIT(IMPORT_ADOPTED),
+		                               .value = BYTES_LIT("yes"),
+		                               .is_set = true };
+	struct intent in = { .op = INTENT_ATTRIBUTE,
+		             .needs_in_sync = true,
+		             .attribute.changes = { .at = &mark, .count = 1 } };
 	struct adopting *a = arg;
-	enum store_result result = a->request.answer.result;
 	mailbox_id_t id = 0;
 
-	if (result == STORE_OK || result == STORE_NO_MAILBOX)
-		result = find_unadopted(a, &id);
-	if (result != STORE_OK) {
-		a->done(a->arg, result == STORE_NO_MAILBOX ? STORE_OK : result);
-		arena_fini(&a->arena);
-		free(a);
-		return;
+	t->is_of_move = true;
+	while ((a->result = find_unadopted(a, &id)) == STORE_OK) {
+		in.attribute.name = a->name;
+		a->result = task_commit(t, partition_of(id), in).result;
+		if (a->result != STORE_OK && a->result != STORE_NO_MAILBOX)
+			return;
 	}
-	a->intent = (struct intent){ .op = INTENT_ATTRIBUTE,
-		                     .needs_in_sync = true,
-		                     .attribute = { .name = a->name, .changes = { .at = &a->mark, .count = 1 } } };
-	a->request = (struct member_request){
-		.intent = &a->intent, .arena = &a->arena, .done = adopt_next_imported, .arg = a
-	};
-	backend_submit_moved(a->backend, partition_of(id), &a->request);
+}
+
+static void end_adopting(void *arg)
+{
+	struct adopting *a = arg;
+
+	a->done(a->arg, a->result == STORE_NO_MAILBOX ? STORE_OK : a->result);
+	arena_fini(&a->arena);
+	free(a);
 }
 
 void adopt_imported(struct backend *b, struct bytes root, adopt_imported_fn *done, void *arg)
 {
 	struct adopting *a = must_alloc(sizeof(*a));
 
-	*a = (struct adopting){
-		.backend = b, .root = root, .name = root, .done = done, .arg = arg, .request.answer.result = STORE_OK
-	};
-	a->mark = (struct attribute_change){ .user = BYTES_LIT(IMPORT_USER),
-		                             .name = BYTES_LIT(IMPORT_ADOPTED),
-		                             .value = BYTES_LIT("yes"),
-		                             .is_set = true };
-	loop_post(loop_current(), adopt_next_imported, a);
+	*a = (struct adopting){ .backend = b, .root = root, .name = root, .done = done, .arg = arg };
+	task_start(b, "adopt-imported", backend_tenure(b), adopt_imported_tree, end_adopting, a);
 }

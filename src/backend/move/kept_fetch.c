@@ -13,35 +13,22 @@
 #define MAX_IN_FLIGHT 4
 #define DROP_MESSAGES 1000 /* in one turn */
 
-struct fetch_step {
+/* A batch from the source that is being journaled. */
+struct fetched_batch {
 	struct kept_fetch *fetch;
-	struct buffer parcel;
-	struct arena arena;
-	struct intent intent;
-	struct member_request request;
+	struct buffer data;
+	struct intent_batch intents;
 };
 
-static void step_done(void *arg);
-
-/* PARCEL is given. */
-static void submit_step(struct kept_fetch *f, struct intent_arrive arrive, struct buffer parcel)
+static struct intent arrival_intent(const struct kept_fetch *f, struct intent_arrive arrive)
 {
-	struct fetch_step *s = must_alloc(sizeof(*s));
-
 	arrive.root = f->root;
-	arrive.parcel = buffer_bytes(&parcel);
 	arrive.partition = bytes_of(f->backend->stores->names[f->partition]);
 	arrive.holder = move_archive_holder(f->backend, f->partition);
-	*s = (struct fetch_step){ .fetch = f, .parcel = parcel, .intent = { .op = INTENT_ARRIVE, .arrive = arrive } };
-	s->request = (struct member_request){ .intent = &s->intent, .arena = &s->arena, .done = step_done, .arg = s };
-	f->in_flight++;
-	backend_submit_to(f->backend, f->partition, &s->request);
+	return (struct intent){ .op = INTENT_ARRIVE, .arrive = arrive };
 }
 
-static void drop_remains(struct kept_fetch *f)
-{
-	submit_step(f, (struct intent_arrive){ .how = ARRIVE_DROP, .most = DROP_MESSAGES }, (struct buffer){ 0 });
-}
+/* ---- the transfer, on the loop ---- */
 
 static void fail_fetch(struct kept_fetch *f, struct bytes reason)
 {
@@ -51,25 +38,37 @@ static void fail_fetch(struct kept_fetch *f, struct bytes reason)
 	imap_peer_free(&f->peer);
 }
 
-/* move_archive_fn. */
-static void settle_if_claimed(void *arg, const char *failure)
+static void end_transfer(void *arg, const char *failure)
 {
-	if (failure == NULL) {
-		submit_step(arg, (struct intent_arrive){ .how = ARRIVE_SETTLE }, (struct buffer){ 0 });
-		return;
-	}
-	fail_fetch(arg, bytes_of(failure));
-	drop_remains(arg);
+	struct kept_fetch *f = arg;
+
+	if (failure != NULL)
+		fail_fetch(f, bytes_of(failure));
+	completion_signal(&f->received);
 }
 
-static void settle_if_complete(struct kept_fetch *f)
+static void continue_transfer(struct kept_fetch *f)
 {
-	if (f->peer != NULL || f->in_flight > 0)
-		return;
-	if (f->has_failed)
-		drop_remains(f);
-	else
-		move_archive_await(f->backend, f->partition, f->root, settle_if_claimed, f);
+	if (f->peer != NULL)
+		imap_peer_pause(f->peer, f->in_flight >= MAX_IN_FLIGHT);
+	else if (f->in_flight == 0 && f->has_failed)
+		end_transfer(f, NULL);
+	else if (f->in_flight == 0)
+		move_archive_await(f->backend, f->partition, f->root, end_transfer, f);
+}
+
+static void fetched_batch_stored(void *arg)
+{
+	struct fetched_batch *batch = arg;
+	struct kept_fetch *f = batch->fetch;
+
+	if (batch->intents.result != STORE_OK)
+		fail_fetch(f, bytes_of(store_result_name(batch->intents.result)));
+	intent_batch_fini(&batch->intents);
+	buffer_fini(&batch->data);
+	free(batch);
+	f->in_flight--;
+	continue_transfer(f);
 }
 
 static void request_batches(void *arg)
@@ -92,11 +91,17 @@ static void request_batches(void *arg)
 static void receive_batch(void *arg, const struct imap_response *r)
 {
 	struct kept_fetch *f = arg;
+	struct fetched_batch *batch;
 
 	if (!bytes_equal_nocase_str(r->word, "XCARRY") || !bytes_starts(r->rest, BYTES_LIT("{")))
 		return;
-	submit_step(f, (struct intent_arrive){ .how = ARRIVE_PARCEL }, imap_peer_detach_literal(f->peer));
-	imap_peer_pause(f->peer, f->in_flight >= MAX_IN_FLIGHT);
+	batch = must_alloc(sizeof(*batch));
+	*batch = (struct fetched_batch){ f, imap_peer_detach_literal(f->peer), { .tenure = f->tenure } };
+	*intent_batch_add(&batch->intents, f->partition, INTENT_ARRIVE) =
+		arrival_intent(f, (struct intent_arrive){ .how = ARRIVE_PARCEL, .parcel = buffer_bytes(&batch->data) });
+	intent_batch_submit(&batch->intents, f->backend, fetched_batch_stored, batch);
+	f->in_flight++;
+	continue_transfer(f);
 }
 
 static void source_answered(void *arg, bool is_ok, struct bytes code, struct bytes text)
@@ -118,7 +123,7 @@ static void source_answered(void *arg, bool is_ok, struct bytes code, struct byt
 	if (!is_ok)
 		fail_fetch(f, text);
 	imap_peer_free(&f->peer);
-	settle_if_complete(f);
+	continue_transfer(f);
 }
 
 static void source_lost(void *arg, const char *why)
@@ -127,7 +132,7 @@ static void source_lost(void *arg, const char *why)
 
 	f->peer = NULL;
 	fail_fetch(f, bytes_of(why));
-	settle_if_complete(f);
+	continue_transfer(f);
 }
 
 static const struct imap_peer_class kept_source_class = { .max_literal = PARCEL_MAX,
@@ -136,37 +141,49 @@ static const struct imap_peer_class kept_source_class = { .max_literal = PARCEL_
 	                                                  .answered = source_answered,
 	                                                  .lost = source_lost };
 
-static void step_done(void *arg)
+static void begin_transfer(void *arg)
 {
-	struct fetch_step *s = arg;
-	struct kept_fetch *f = s->fetch;
-	const struct intent_answer *answer = &s->request.answer;
+	struct kept_fetch *f = arg;
 
-	f->in_flight--;
-	if (s->intent.arrive.how == ARRIVE_DROP && answer->result == STORE_OK && answer->is_partial) {
-		drop_remains(f);
-	} else if (s->intent.arrive.how == ARRIVE_DROP && f->has_failed) {
-		f->done(f->arg);
-	} else if (answer->result != STORE_OK) {
-		fail_fetch(f, bytes_of(store_result_name(answer->result)));
-		settle_if_complete(f);
-	} else if (s->intent.arrive.how == ARRIVE_SETTLE) {
-		f->done(f->arg);
-	} else if (s->intent.arrive.how == ARRIVE_DROP) {
-		f->peer = imap_peer_new(&kept_source_class, f->backend->cfg, f->backend->role->tls_client, f->address,
-		                        f);
-	} else if (f->peer != NULL) {
-		imap_peer_pause(f->peer, f->in_flight >= MAX_IN_FLIGHT);
-	} else {
-		settle_if_complete(f);
-	}
-	buffer_fini(&s->parcel);
-	arena_fini(&s->arena);
-	free(s);
+	f->peer = imap_peer_new(&kept_source_class, f->backend->cfg, f->backend->role->tls_client, f->address, f);
+}
+
+/* ---- the task ---- */
+
+static bool commit_arrival(struct task *t, struct kept_fetch *f, struct intent_arrive arrive)
+{
+	struct intent_answer answer;
+
+	do
+		answer = task_commit(t, f->partition, arrival_intent(f, arrive));
+	while (answer.result == STORE_OK && answer.is_partial && arrive.how == ARRIVE_DROP);
+	if (answer.result != STORE_OK)
+		fail_fetch(f, bytes_of(store_result_name(answer.result)));
+	return answer.result == STORE_OK;
+}
+
+static void fetch_kept_copy(struct task *t, void *arg)
+{
+	const struct intent_arrive drop = { .how = ARRIVE_DROP, .most = DROP_MESSAGES };
+	struct kept_fetch *f = arg;
+
+	if (!commit_arrival(t, f, drop))
+		return;
+	loop_wait(t->loop, begin_transfer, f, &f->received);
+	if (f->has_failed || !commit_arrival(t, f, (struct intent_arrive){ .how = ARRIVE_SETTLE }))
+		(void)commit_arrival(t, f, drop);
+}
+
+static void end_kept_fetch(void *arg)
+{
+	const struct kept_fetch *f = arg;
+
+	f->done(f->arg);
 }
 
 void kept_fetch_start(struct kept_fetch *f)
 {
 	f->archive = move_archive_identity(f->backend);
-	drop_remains(f);
+	f->tenure = backend_tenure(f->backend);
+	task_start(f->backend, "kept-fetch", f->tenure, fetch_kept_copy, end_kept_fetch, f);
 }

@@ -4,7 +4,7 @@
 #ifndef ROOST_BACKEND_MOVE_KEPT_FETCH_H
 #define ROOST_BACKEND_MOVE_KEPT_FETCH_H
 
-#include "backend_private.h"
+#include "task.h"
 
 struct kept_fetch {
 	struct backend *backend;
@@ -20,6 +20,8 @@ struct kept_fetch {
 	struct fault why;
 
 	/* Private; zero at the start. */
+	struct completion received;
+	uint64_t tenure;
 	struct imap_peer *peer;
 	size_t in_flight;
 	bool names_level; /* in its request */

@@ -41,7 +41,6 @@
 #include "salvage_forward.h"
 #include "scripts.h"
 #include "server_addresses.h"
-#include "site_migration.h"
 #include "store.h"
 #include "store_erase.h"
 #include "trace.h"
@@ -368,7 +367,6 @@ static void started(void *arg)
 
 	b->watch = loop_watch_new(b->role->home, &b->loops, config_number(b->cfg, "lease_ms") * HANG_LEASES,
 	                          &watch_events, b);
-	site_migration_start(b);
 	config_advise(b->cfg, ADVICE_BACKEND);
 	converter_advise(b->cfg);
 	log_event(LOG_INFO, "backend.role.started", LOG_STR("server", b->server), LOG_STR("member", b->member),
@@ -407,7 +405,6 @@ static void stop(void *arg)
 		log_event(LOG_INFO, "backend.role.stopping");
 	atomic_store(&b->is_stopping, true);
 	background_stop();
-	site_migration_stop();
 	outbox_stop(b->outbox);
 	push_service_stop(b->push_service);
 	provisioner_stop(b->provisioner);

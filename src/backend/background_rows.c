@@ -13,6 +13,7 @@ extern struct background_job job_search;
 extern struct background_job script_watch;
 extern struct background_job domain_usage;
 extern struct background_job quota_setter;
+extern struct background_job site_migration;
 
 struct background_job *const background_rows[] = {
 	&mailbox_walk,    /* calls the visitors of the other jobs */
@@ -27,5 +28,6 @@ struct background_job *const background_rows[] = {
 	&script_watch,    /* finds scripts that cannot run */
 	&domain_usage,    /* counts and publishes the usage of domains */
 	&quota_setter,    /* sets quotas from LDAP and SQL */
+	&site_migration,  /* copies global scripts and metadata to the registry */
 	NULL,
 };

@@ -1,8 +1,9 @@
-/* site_migration.c - a barrier lets earlier changes reach the store, a pool thread reads it, and a series of updates
- * writes what the registry has never had. The last one marks the migration as done. After a failure it starts again.
- */
-#include "site_migration.h"
-
+/* site_migration.c - copies the global scripts and the server's metadata from this server's store into the registry,
+ * once, when the cluster has begun to keep accounts. The store keeps its copy, which is no longer read. Afterwards,
+ * their changes in the registry are passed on like commits.
+ *
+ * A barrier lets earlier changes reach the store. The job then reads it, and a series of updates writes what the
+ * registry has never had. The last one marks the migration as done. After a failure it starts again. */
 #include "arena_grow.h"
 #include "background.h"
 #include "catch_up.h"
@@ -28,22 +29,17 @@ struct stored_item {
 	char id[ACCOUNT_ID_LENGTH + 1]; /* for site_table_put() */
 };
 
-/* A process has one backend and one registry. */
-static struct {
+/* The current attempt. */
+static struct migration {
 	struct backend *backend;
-	struct timer *timer; /* NULL: stopped */
-	bool is_running;
-
-	struct intent barrier;
-	struct member_request request;
 	struct arena arena;
-	bool wants_scripts, wants_metadata, has_failed;
+	bool wants_scripts, wants_metadata;
 	uint64_t applied_change;   /* the users' names in the store are those after this change */
 	struct stored_item *items; /* ordered by user */
 	size_t count, cap;
 	size_t next, reached; /* the first item of the current update, and of the one after it */
 	size_t skipped, skipping;
-	bool is_last, is_refused;
+	bool is_last, is_complete;
 } migration;
 
 /* ---- reading the store ---- */
@@ -71,8 +67,8 @@ static void add_item(const struct attribute *of)
 	account_new_id(item->id);
 }
 
-/* On a pool thread. The first partition has the server's attributes, and they precede those of mailboxes. */
-static void read_store(void *arg)
+/* The first partition has the server's attributes, and they precede those of mailboxes. */
+static bool read_store(void)
 {
 	struct fault why;
 	struct store_view *v = store_view_open(migration.backend->stores->stores[0], &why);
@@ -80,17 +76,15 @@ static void read_store(void *arg)
 	struct attribute of;
 	mailbox_id_t mailbox;
 
-	(void)arg;
-	migration.has_failed = v == NULL;
 	if (v == NULL)
-		return;
+		return false;
 	while (view_everyone_attribute(&it, &mailbox, &of) && mailbox == 0) {
 		if (is_wanted(&of))
 			add_item(&of);
 	}
 	view_everyone_end(&it);
-	migration.has_failed = it.result != STORE_OK;
 	store_view_close(&v);
+	return it.result == STORE_OK;
 }
 
 /* ---- writing the registry, on its thread ---- */
@@ -228,49 +222,21 @@ static bool import_batch(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-/* ---- the steps, on the main thread ---- */
+/* ---- the job ---- */
 
-static void end_attempt(void)
+static void migrate_stored_items(struct task *t)
 {
-	arena_fini(&migration.arena);
-	migration.items = NULL;
-	migration.count = migration.cap = migration.next = migration.skipped = 0;
-	if (migration.is_refused && migration.timer != NULL)
-		timer_start(migration.timer, MIGRATION_RETRY_MS, MIGRATION_POLL_MS);
-	migration.is_running = migration.is_last = migration.is_refused = false;
-	loop_release(migration.backend->role->home);
-}
+	bool ok = task_commit(t, 0, (struct intent){ .op = INTENT_BARRIER }).result == STORE_OK && read_store();
 
-static void write_next_batch(void *arg);
-
-static void batch_ended(void *arg, const struct fault *why)
-{
-	migration.is_refused = why != NULL && why->kind != FAULT_TRANSIENT;
-	if (migration.is_refused)
-		log_event(LOG_WARNING, "backend.site_migration.failed", LOG_FAULT(why));
-	migration.has_failed = why != NULL;
-	migration.next = migration.reached;
-	migration.skipped += migration.skipping;
-	loop_post(migration.backend->role->home, write_next_batch, arg);
-}
-
-static void write_next_batch(void *arg)
-{
-	if (!migration.has_failed && migration.is_last && migration.count > 0)
+	while (ok && !migration.is_last) {
+		ok = task_update_registry(t, import_batch, NULL);
+		migration.next = migration.reached;
+		migration.skipped += migration.skipping;
+	}
+	if (ok && migration.count > 0)
 		log_event(migration.skipped > 0 ? LOG_WARNING : LOG_INFO, "backend.site_migration.done",
 		          LOG_U64("items", migration.count), LOG_U64("skipped", migration.skipped));
-	if (migration.has_failed || migration.is_last || migration.timer == NULL)
-		end_attempt();
-	else
-		registry_update(import_batch, batch_ended, arg);
-}
-
-static void barrier_passed(void *arg)
-{
-	if (migration.request.answer.result == STORE_OK && migration.timer != NULL)
-		loop_work(migration.backend->role->home, read_store, write_next_batch, arg);
-	else
-		end_attempt();
+	arena_fini(&migration.arena);
 }
 
 /* The server that frontends have sent the metadata commands to. */
@@ -288,35 +254,32 @@ static bool has_kept_metadata(struct backend *b)
 	return has;
 }
 
-static void migrate_if_due(void *arg)
+static bool migrate_if_due(struct task *t)
 {
-	struct backend *b = migration.backend;
-	struct registry_txn *t;
-	bool are_kept;
+	struct backend *b = t->backend;
+	struct registry_txn *txn = registry_read();
+	const bool are_kept = accounts_are_kept(txn);
 
-	if (migration.timer == NULL || migration.is_running)
-		return;
-	t = registry_read();
-	are_kept = accounts_are_kept(t);
-	migration.wants_scripts = !site_scripts_are_migrated(t, b->server);
-	registry_end(&t);
-	if (!migration.wants_scripts && site_metadata_is_migrated())
-		timer_stop(migration.timer);
+	migration = (struct migration){ .backend = b, .wants_scripts = !site_scripts_are_migrated(txn, b->server) };
+	registry_end(&txn);
+	migration.is_complete = !migration.wants_scripts && site_metadata_is_migrated();
 	atomic_store(&b->mail.keeps_server_entries, has_kept_metadata(b));
 	migration.wants_metadata = !site_metadata_is_migrated() && atomic_load(&b->mail.keeps_server_entries);
+	t->tenure = backend_tenure(b);
 	if (!are_kept || !(migration.wants_scripts || migration.wants_metadata) || !registry_can_update() ||
-	    !backend_may_serve(b))
-		return;
-	if (migration.wants_metadata && !catch_up_is_idle(b->catch_up))
-		return;
+	    !backend_may_serve(b) || (migration.wants_metadata && !catch_up_is_idle(b->catch_up)))
+		return true;
 	migration.applied_change = catch_up_cursor(b->catch_up);
-	migration.is_running = true;
-	loop_hold(b->role->home);
-	migration.barrier = (struct intent){ .op = INTENT_BARRIER };
-	migration.request = (struct member_request){
-		.intent = &migration.barrier, .arena = &migration.arena, .done = barrier_passed, .arg = arg
-	};
-	backend_submit_to(b, 0, &migration.request);
+	migrate_stored_items(t);
+	if (t->why.kind == FAULT_NONE || t->why.kind == FAULT_TRANSIENT)
+		return true;
+	log_event(LOG_WARNING, "backend.site_migration.failed", LOG_FAULT(&t->why));
+	return false;
+}
+
+static uint64_t migration_interval_ms(const struct backend *b)
+{
+	return migration.is_complete ? 0 : MIGRATION_POLL_MS;
 }
 
 /* ---- changes in the registry, on its thread ---- */
@@ -335,8 +298,6 @@ static void record_changed(void *arg, struct bytes key)
 {
 	struct backend *b = arg;
 
-	if (key.n == 0 || bytes_starts(key, BYTES_LIT(SITE_RECORDS)))
-		loop_post(b->role->home, migrate_if_due, NULL);
 	if (bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS))) {
 		private_extras_sweep(bytes_from(key, sizeof(PRIVATE_RECORDS) - 1));
 		report_change(b, STORE_CHANGE_ATTRIBUTES);
@@ -346,15 +307,18 @@ static void record_changed(void *arg, struct bytes key)
 	}
 }
 
-void site_migration_start(struct backend *b)
+static void watch_site_records(struct backend *b)
 {
-	migration.backend = b;
-	migration.timer = timer_new(b->role->home, migrate_if_due, NULL);
-	timer_start(migration.timer, MIGRATION_POLL_MS, MIGRATION_POLL_MS);
 	registry_watch("", record_changed, b);
 }
 
-void site_migration_stop(void)
-{
-	timer_free(&migration.timer);
-}
+/* A replica needs to know whether it keeps the server's entries before it becomes the master. */
+struct background_job site_migration = {
+	.name = "site-migration",
+	.init = watch_site_records,
+	.run = migrate_if_due,
+	.retry_ms = MIGRATION_RETRY_MS,
+	.runs_on_replicas = true,
+	.on_records = SITE_RECORDS,
+	.interval_ms = migration_interval_ms,
+};

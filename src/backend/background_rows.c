@@ -2,6 +2,7 @@
 #include "mailbox_walk.h"
 #include "move_purge.h"
 #include "quota_warnings.h"
+#include "registry_journal.h"
 
 /* Jobs that no other code refers to have no header. */
 extern struct background_job renewal;
@@ -16,18 +17,19 @@ extern struct background_job quota_setter;
 extern struct background_job site_migration;
 
 struct background_job *const background_rows[] = {
-	&mailbox_walk,    /* calls the visitors of the other jobs */
-	&move_purge,      /* removes the copies that moves leave behind */
-	&renewal,         /* parses old mail again */
-	&upload_expiry,   /* deletes old JMAP uploads */
-	&folder_expiry,   /* empties Trash and Junk */
-	&quota_warnings,  /* warns users whose quota is nearly full */
-	&type_conversion, /* repairs the types of mailboxes from Cyrus */
-	&push_search,     /* finds push subscriptions */
-	&job_search,      /* finds stored jobs */
-	&script_watch,    /* finds scripts that cannot run */
-	&domain_usage,    /* counts and publishes the usage of domains */
-	&quota_setter,    /* sets quotas from LDAP and SQL */
-	&site_migration,  /* copies global scripts and metadata to the registry */
+	&mailbox_walk,     /* calls the visitors of the other jobs */
+	&move_purge,       /* removes the copies that moves leave behind */
+	&renewal,          /* parses old mail again */
+	&upload_expiry,    /* deletes old JMAP uploads */
+	&folder_expiry,    /* empties Trash and Junk */
+	&quota_warnings,   /* warns users whose quota is nearly full */
+	&type_conversion,  /* repairs the types of mailboxes from Cyrus */
+	&push_search,      /* finds push subscriptions */
+	&job_search,       /* finds stored jobs */
+	&script_watch,     /* finds scripts that cannot run */
+	&domain_usage,     /* counts and publishes the usage of domains */
+	&quota_setter,     /* sets quotas from LDAP and SQL */
+	&site_migration,   /* copies global scripts and metadata to the registry */
+	&registry_journal, /* copies the registry to the journal */
 	NULL,
 };

@@ -29,7 +29,6 @@ struct catch_up {
 	struct backend *backend;
 	struct loop *loop;
 	struct timer *timer, *ticker;
-	struct registry_journal *journal;
 	bool is_busy, wants_survey, is_stopping;
 	uint64_t pause_ms;
 
@@ -193,7 +192,7 @@ static void become_idle(struct catch_up *c)
 	c->pause_ms = FIRST_PAUSE_MS;
 	atomic_store(&c->stuck_since_ms, 0);
 	atomic_store(&c->is_idle, true);
-	registry_journal_resume(c->journal);
+	registry_journal_resume();
 	user_jobs_serve(c->backend->user_jobs);
 	rest(c, 0);
 }
@@ -290,7 +289,6 @@ static void begin_term(struct catch_up *c, unsigned flips)
 	atomic_store(&c->cursor, 0);
 	atomic_store(&c->is_idle, false);
 	atomic_store(&c->may_report, false);
-	registry_journal_set_serving(c->journal, c->term.serves);
 }
 
 static void prepare_survey(struct catch_up *c)
@@ -476,7 +474,7 @@ bool catch_up_has_applied_all(const struct catch_up *c, struct registry_txn *t)
 
 bool catch_up_has_journaled_all(const struct catch_up *c, struct registry_txn *t)
 {
-	return catch_up_has_applied_all(c, t) && registry_journal_is_complete(c->journal);
+	return catch_up_has_applied_all(c, t) && registry_journal_is_complete();
 }
 
 bool catch_up_may_move(const struct catch_up *c, struct bytes root, uint64_t other)
@@ -499,7 +497,7 @@ void catch_up_status_json(struct catch_up *c, struct buffer *to)
 	json_key_bool(to, "has_applied_changes", catch_up_is_idle(c));
 	json_key_u64(to, "changes_stuck_s", since_ms == 0 ? 0 : (clock_mono_ms() - since_ms) / 1000);
 	json_key_u64(to, "quarantined", quarantine_count(c->backend));
-	registry_journal_status_json(c->journal, to);
+	registry_journal_status_json(to);
 }
 
 /* ---- life ---- */
@@ -511,7 +509,6 @@ struct catch_up *catch_up_new(struct backend *b)
 	c->backend = c->step.backend = b;
 	c->loop = b->shards[0].loop;
 	c->pause_ms = FIRST_PAUSE_MS;
-	c->journal = registry_journal_new(b);
 	prepare_survey(c);
 	change_survey_run(&c->survey);
 	publish_survey(c, &c->survey);
@@ -527,7 +524,6 @@ static void stop_here(void *arg)
 	c->is_stopping = true;
 	timer_free(&c->timer);
 	timer_free(&c->ticker);
-	registry_journal_stop(c->journal);
 }
 
 void catch_up_stop(struct catch_up *c)
@@ -539,7 +535,6 @@ void catch_up_free(struct catch_up **c)
 {
 	if (*c == NULL)
 		return;
-	registry_journal_free(&(*c)->journal);
 	change_survey_fini(&(*c)->survey);
 	free(*c);
 	*c = NULL;

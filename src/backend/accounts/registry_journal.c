@@ -1,5 +1,5 @@
 /* registry_journal.c - each round takes some changed keys, or the next part of the registry, compares them with the
- * journal on a pool thread, and writes the difference in one entry.
+ * journal, and writes the difference in one entry.
  *
  * The end of a purge is journaled after all other changes, together with a request to erase what they have replaced. */
 #include "registry_journal.h"
@@ -36,11 +36,11 @@
 #define RETRY_MS 2000
 
 struct journal_round {
-	struct registry_journal *journal;
+	struct backend *backend;
 	uint64_t term;
 	struct map keys;    /* empty: it is a part of the scan */
 	struct buffer last; /* of the scan */
-	bool is_ok, has_more;
+	bool has_more;
 	bool ends_purges; /* its keys are those of finished purges */
 	uint64_t erasure; /* the number of the erasure that it requests; 0: none */
 
@@ -51,26 +51,56 @@ struct journal_round {
 	size_t count, cap;
 };
 
-struct registry_journal {
-	struct backend *backend;
-	struct loop *loop;
-	struct timer *timer;
-	bool is_busy, is_stopping;
-	uint64_t term; /* counts the changes of SERVES */
+static struct {
+	/* The job's own. */
 	bool is_scanning;
 	struct buffer scanned; /* the last key of the scan so far */
 
 	pthread_mutex_t lock; /* guards the rest */
-	bool serves, wants_scan, has_round;
+	uint64_t term;
+	bool wants_scan, has_round;
 	struct map changed; /* a set of keys */
 	struct map purges;  /* a set of keys that wait until nothing else is left */
 	uint64_t erasure;   /* the last one that was requested in this term */
 	struct map held;    /* the names of held accounts, by id */
-};
+} journaled = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-static void note_key(void *journal, struct bytes key);
+/* Lock the state, and reset it if it is of another term. Returns whether this member serves. */
+static bool lock_journaled(void)
+{
+	struct bytes key;
+	uint64_t term;
+	void *name;
 
-/* ---- on a pool thread ---- */
+	(void)pthread_mutex_lock(&journaled.lock);
+	term = background_term();
+	if (term == 0 || term != journaled.term) {
+		for (struct map_iter it = { 0 }; map_next(&journaled.held, &it, &key, &name);)
+			free(name);
+		map_fini(&journaled.held);
+		map_fini(&journaled.changed);
+		map_fini(&journaled.purges);
+		journaled.erasure = 0;
+		journaled.wants_scan = true;
+		journaled.term = term;
+	}
+	return term != 0;
+}
+
+/* Returns whether KEY is the only one that waits. */
+static bool add_changed_key(struct bytes key)
+{
+	bool is_first = false;
+
+	if (lock_journaled() && journaled.changed.n < MAX_CHANGED_KEYS)
+		is_first = map_put(&journaled.changed, key, &journaled) == NULL && journaled.changed.n == 1;
+	else
+		journaled.wants_scan = true;
+	(void)pthread_mutex_unlock(&journaled.lock);
+	return is_first;
+}
+
+/* ---- comparing ---- */
 
 static bool is_volatile(struct bytes key)
 {
@@ -95,7 +125,7 @@ static bool is_wanted(struct journal_round *r, struct bytes key)
 	else if (!bytes_starts(key, BYTES_LIT(ACCOUNT_RECORDS)) && !bytes_starts(key, BYTES_LIT(LOGIN_RECORDS)) &&
 	         !bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS)) && !bytes_starts(key, BYTES_LIT(RULES_RECORDS)))
 		return !is_volatile(key);
-	return id.n == 0 || !account_by_id(r->t, id, &account) || is_ours(r->journal->backend, &account);
+	return id.n == 0 || !account_by_id(r->t, id, &account) || is_ours(r->backend, &account);
 }
 
 static void add_round_change(struct journal_round *r, struct attribute_change change)
@@ -107,16 +137,14 @@ static void add_round_change(struct journal_round *r, struct attribute_change ch
 /* KEY is that of a purge which has ended. Returns whether this round may journal that. */
 static bool end_purge(struct journal_round *r, struct bytes key)
 {
-	struct registry_journal *j = r->journal;
-	struct store *first = j->backend->stores->stores[0];
+	struct store *first = r->backend->stores->stores[0];
 
 	if (!r->ends_purges) {
-		(void)pthread_mutex_lock(&j->lock);
-		if (j->serves)
-			(void)map_put(&j->purges, key, j);
-		(void)pthread_mutex_unlock(&j->lock);
+		if (lock_journaled())
+			(void)map_put(&journaled.purges, key, &journaled);
+		(void)pthread_mutex_unlock(&journaled.lock);
 	} else if (r->erasure == 0 && store_format_level(first) >= STORE_LEVEL_ERASURE &&
-	           purge_erasure_concerns(j->backend, r->t, bytes_from(key, strlen(PURGE_RECORDS)))) {
+	           purge_erasure_concerns(r->backend, r->t, bytes_from(key, strlen(PURGE_RECORDS)))) {
 		const struct attribute_change request = purge_erasure_next(first, &r->batch.arena);
 
 		(void)bytes_to_u64(request.value, UINT64_MAX, &r->erasure);
@@ -139,7 +167,7 @@ static void compare_line(struct journal_round *r, const struct registry_line *li
 /* A stamp of a deleted or unknown account is replaced: the directory has adopted its INBOX again. */
 static void stamp_inbox(struct journal_round *r, const struct account *a)
 {
-	struct backend *b = r->journal->backend;
+	struct backend *b = r->backend;
 	const struct names names = names_of(b->cfg, bytes_of(a->name), false);
 	struct buffer name = { 0 };
 	struct account_stamp stamp;
@@ -161,13 +189,14 @@ static void stamp_inbox(struct journal_round *r, const struct account *a)
 		                           account_stamp_change(a, &r->batch.arena));
 }
 
-static void note_held(struct registry_journal *j, const struct account *a)
+static void note_held(const struct journal_round *r, const struct account *a)
 {
-	const bool is_held = registry_flag(a->record, "held") && a->state != ACCOUNT_DELETED && is_ours(j->backend, a);
+	const bool is_held = registry_flag(a->record, "held") && a->state != ACCOUNT_DELETED && is_ours(r->backend, a);
 
-	(void)pthread_mutex_lock(&j->lock);
-	free(is_held ? map_put(&j->held, bytes_of(a->id), must_strdup(a->name)) : map_take(&j->held, bytes_of(a->id)));
-	(void)pthread_mutex_unlock(&j->lock);
+	(void)lock_journaled();
+	free(is_held ? map_put(&journaled.held, bytes_of(a->id), must_strdup(a->name))
+	             : map_take(&journaled.held, bytes_of(a->id)));
+	(void)pthread_mutex_unlock(&journaled.lock);
 }
 
 static void compare_record(struct journal_round *r, const char *kind, const char *name)
@@ -189,8 +218,8 @@ static void compare_account(struct journal_round *r, struct bytes id)
 
 	if (!account_by_id(r->t, id, &a))
 		return;
-	note_held(r->journal, &a);
-	if (a.state == ACCOUNT_ACTIVE && is_this_server(r->journal->backend, a.server))
+	note_held(r, &a);
+	if (a.state == ACCOUNT_ACTIVE && is_this_server(r->backend, a.server))
 		stamp_inbox(r, &a);
 	/* These follow the account to another home. A scan reaches them anyway. */
 	if (r->keys.n > 0) {
@@ -208,18 +237,14 @@ static void export_lines(struct journal_round *r, struct buffer *text)
 	struct bytes key;
 	void *value;
 
-	if (r->keys.n == 0) {
-		struct buffer after = r->last;
-
-		r->last = (struct buffer){ 0 };
-		r->has_more = registry_export(r->t, BYTES_NONE, buffer_bytes(&after), BYTES_PER_ROUND, text, &r->last);
-		buffer_fini(&after);
-	}
+	if (r->keys.n == 0)
+		r->has_more = registry_export(r->t, BYTES_NONE, buffer_bytes(&journaled.scanned), BYTES_PER_ROUND, text,
+		                              &r->last);
 	while (map_next(&r->keys, &it, &key, &value)) {
 		if (text->n < 8 * BYTES_PER_ROUND)
 			(void)registry_export_record(r->t, key, text);
 		else
-			note_key(r->journal, key);
+			(void)add_changed_key(key);
 	}
 }
 
@@ -240,76 +265,21 @@ static void compare_lines(struct journal_round *r)
 			(struct attribute_changes){ .at = r->changes, .count = r->count };
 }
 
-static void plan_round(void *arg)
+static bool plan_journal_round(struct journal_round *r, struct fault *why)
 {
-	struct journal_round *r = arg;
-	struct backend *b = r->journal->backend;
-	struct fault why;
+	bool ok;
 
 	r->t = registry_read();
-	r->is_ok = catch_up_has_applied_all(b->catch_up, r->t) && (r->view = backend_view(b, &why)) != NULL;
-	if (r->is_ok)
+	ok = catch_up_has_applied_all(r->backend->catch_up, r->t) && (r->view = backend_view(r->backend, why)) != NULL;
+	if (ok)
 		compare_lines(r);
-	r->is_ok = r->is_ok && !registry_has_failed(r->t, NULL);
+	ok = ok && !registry_has_failed(r->t, NULL);
 	store_view_close(&r->view);
 	registry_end(&r->t);
+	return ok;
 }
 
-/* ---- on the loop ---- */
-
-static void begin_round(void *arg);
-
-static void schedule(struct registry_journal *j, uint64_t ms)
-{
-	if (j->is_stopping || j->is_busy)
-		return;
-	if (j->timer == NULL)
-		j->timer = timer_new(j->loop, begin_round, j);
-	j->is_busy = true;
-	timer_start(j->timer, ms, 0);
-}
-
-static void end_round(void *arg)
-{
-	struct journal_round *r = arg;
-	struct registry_journal *j = r->journal;
-	/* An INBOX that is gone needs no stamp. */
-	const bool is_done = r->is_ok && (r->batch.result == STORE_OK || r->batch.result == STORE_NO_MAILBOX);
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	if (!is_done && r->batch.result != STORE_OK && r->batch.result != STORE_NOT_MASTER)
-		log_event(LOG_WARNING, "backend.registry.delayed", LOG_STR("why", store_result_name(r->batch.result)));
-	while (!is_done && map_next(&r->keys, &it, &key, &value))
-		note_key(j, key);
-	if (is_done && r->keys.n == 0 && r->term == j->term) {
-		j->is_scanning = r->has_more;
-		buffer_clear(&j->scanned);
-		buffer_add(&j->scanned, buffer_bytes(&r->last));
-	}
-	if (is_done && r->erasure != 0 && r->term == j->term) {
-		(void)pthread_mutex_lock(&j->lock);
-		j->erasure = r->erasure;
-		(void)pthread_mutex_unlock(&j->lock);
-	}
-	j->is_busy = false;
-	schedule(j, is_done ? 0 : r->is_ok ? RETRY_MS : 10 * GATHER_MS);
-	intent_batch_fini(&r->batch);
-	map_fini(&r->keys);
-	buffer_fini(&r->last);
-	free(r);
-}
-
-static void round_planned(void *arg)
-{
-	struct journal_round *r = arg;
-
-	if (r->is_ok && !r->journal->is_stopping)
-		intent_batch_submit(&r->batch, r->journal->backend, end_round, r);
-	else
-		end_round(r);
-}
+/* ---- the job ---- */
 
 static void move_round_keys(struct map *from, struct map *to)
 {
@@ -324,23 +294,58 @@ static void move_round_keys(struct map *from, struct map *to)
 }
 
 /* Returns whether there is work. Changed keys come before the scan, and purges last. */
-static bool take_keys(struct registry_journal *j, struct map *keys, bool *are_purges_r)
+static bool begin_journal_round(struct journal_round *r)
 {
+	const bool serves = lock_journaled();
 	bool has_work;
 
-	(void)pthread_mutex_lock(&j->lock);
-	if (j->wants_scan) {
-		j->wants_scan = false;
-		j->is_scanning = true;
-		buffer_clear(&j->scanned);
+	if (journaled.wants_scan) {
+		journaled.wants_scan = false;
+		journaled.is_scanning = true;
+		buffer_clear(&journaled.scanned);
 	}
-	move_round_keys(&j->changed, keys);
-	*are_purges_r = keys->n == 0 && !j->is_scanning;
-	if (*are_purges_r)
-		move_round_keys(&j->purges, keys);
-	has_work = j->has_round = keys->n > 0 || (j->serves && j->is_scanning);
-	(void)pthread_mutex_unlock(&j->lock);
+	move_round_keys(&journaled.changed, &r->keys);
+	r->term = journaled.term;
+	r->ends_purges = r->keys.n == 0 && !journaled.is_scanning;
+	if (r->ends_purges)
+		move_round_keys(&journaled.purges, &r->keys);
+	has_work = journaled.has_round = r->keys.n > 0 || (serves && journaled.is_scanning);
+	(void)pthread_mutex_unlock(&journaled.lock);
 	return has_work;
+}
+
+static bool write_journal_round(struct task *t, struct journal_round *r)
+{
+	if (!plan_journal_round(r, &t->why)) {
+		background_wake(&registry_journal, 10 * GATHER_MS);
+		return false;
+	}
+	/* An INBOX that is gone needs no stamp. */
+	if (task_submit(t, &r->batch) == STORE_OK || r->batch.result == STORE_NO_MAILBOX)
+		return true;
+	if (r->batch.result != STORE_NOT_MASTER)
+		log_event(LOG_WARNING, "backend.registry.delayed", LOG_STR("why", store_result_name(r->batch.result)));
+	return false;
+}
+
+static void end_journal_round(struct journal_round *r, bool is_done)
+{
+	struct bytes key;
+	void *value;
+
+	for (struct map_iter it = { 0 }; !is_done && map_next(&r->keys, &it, &key, &value);)
+		(void)add_changed_key(key);
+	if (is_done && r->keys.n == 0) {
+		journaled.is_scanning = r->has_more;
+		buffer_clear(&journaled.scanned);
+		buffer_add(&journaled.scanned, buffer_bytes(&r->last));
+	}
+	if (lock_journaled() && is_done && r->erasure != 0 && r->term == journaled.term)
+		journaled.erasure = r->erasure;
+	(void)pthread_mutex_unlock(&journaled.lock);
+	intent_batch_fini(&r->batch);
+	map_fini(&r->keys);
+	buffer_fini(&r->last);
 }
 
 /* A refused write would make a full partition drop its deleted mail early. */
@@ -353,127 +358,68 @@ static bool has_full_partition(const struct backend *b)
 	return false;
 }
 
-static void begin_round(void *arg)
+static bool journal_registry(struct task *t)
 {
-	struct registry_journal *j = arg;
-	struct journal_round *r;
-	struct map keys = { 0 };
-	bool are_purges;
+	bool ok = true;
 
-	j->is_busy = false;
-	if (!catch_up_is_idle(j->backend->catch_up))
-		return;
-	if (has_full_partition(j->backend)) {
-		schedule(j, RETRY_MS);
-	} else if (take_keys(j, &keys, &are_purges)) {
-		r = must_alloc(sizeof(*r));
-		*r = (struct journal_round){ .journal = j, .term = j->term, .keys = keys, .ends_purges = are_purges };
-		buffer_add(&r->last, buffer_bytes(&j->scanned));
-		j->is_busy = true;
-		loop_work(j->loop, plan_round, round_planned, r);
+	while (ok && catch_up_is_idle(t->backend->catch_up)) {
+		struct journal_round r = { .backend = t->backend };
+
+		if (!task_may_continue(t) || has_full_partition(t->backend))
+			return false;
+		if (!begin_journal_round(&r))
+			break;
+		ok = write_journal_round(t, &r);
+		end_journal_round(&r, ok);
 	}
+	return ok;
 }
 
-void registry_journal_resume(struct registry_journal *j)
+void registry_journal_resume(void)
 {
-	schedule(j, GATHER_MS);
+	background_wake(&registry_journal, GATHER_MS);
 }
 
-static void resume_here(void *journal)
+static void note_changed_key(void *arg, struct bytes key)
 {
-	registry_journal_resume(journal);
+	if (key.n > 0 && !is_volatile(key) && add_changed_key(key))
+		registry_journal_resume();
 }
 
-static void note_key(void *journal, struct bytes key)
+static void watch_all_records(struct backend *b)
 {
-	struct registry_journal *j = journal;
-	bool is_first = false;
-
-	if (key.n == 0 || is_volatile(key))
-		return;
-	(void)pthread_mutex_lock(&j->lock);
-	if (j->serves && j->changed.n >= MAX_CHANGED_KEYS)
-		j->wants_scan = true;
-	else if (j->serves)
-		is_first = map_put(&j->changed, key, j) == NULL && j->changed.n == 1;
-	(void)pthread_mutex_unlock(&j->lock);
-	if (is_first)
-		loop_post(j->loop, resume_here, j);
+	registry_watch("", note_changed_key, NULL);
 }
 
-static void forget_all(struct registry_journal *j)
+struct background_job registry_journal = {
+	.name = "registry-journal",
+	.init = watch_all_records,
+	.run = journal_registry,
+	.retry_ms = RETRY_MS,
+	.on_new_term = true,
+	.delay_ms = GATHER_MS,
+};
+
+bool registry_journal_is_complete(void)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *name;
+	const bool is = lock_journaled() && !journaled.has_round && !journaled.wants_scan && journaled.changed.n == 0;
 
-	while (map_next(&j->held, &it, &key, &name))
-		free(name);
-	map_fini(&j->held);
-	map_fini(&j->changed);
-	map_fini(&j->purges);
-	j->erasure = 0;
-}
-
-void registry_journal_set_serving(struct registry_journal *j, bool serves)
-{
-	j->term++;
-	(void)pthread_mutex_lock(&j->lock);
-	j->serves = j->wants_scan = serves;
-	forget_all(j);
-	(void)pthread_mutex_unlock(&j->lock);
-}
-
-bool registry_journal_is_complete(struct registry_journal *j)
-{
-	bool is;
-
-	(void)pthread_mutex_lock(&j->lock);
-	is = j->serves && !j->has_round && !j->wants_scan && j->changed.n == 0;
-	(void)pthread_mutex_unlock(&j->lock);
+	(void)pthread_mutex_unlock(&journaled.lock);
 	return is;
 }
 
-void registry_journal_status_json(struct registry_journal *j, struct buffer *to)
+void registry_journal_status_json(struct buffer *to)
 {
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *name;
 
-	json_key_bool(to, "registry_journaled", registry_journal_is_complete(j));
-	(void)pthread_mutex_lock(&j->lock);
+	json_key_bool(to, "registry_journaled", registry_journal_is_complete());
+	(void)lock_journaled();
 	json_key_bool(to, "user_rules", true); /* earlier releases ignore account_rules.h */
-	json_key_u64(to, "registry_erasure", j->erasure);
-	json_key_u64(to, "held_accounts", j->held.n);
-	if (map_next(&j->held, &it, &key, &name))
+	json_key_u64(to, "registry_erasure", journaled.erasure);
+	json_key_u64(to, "held_accounts", journaled.held.n);
+	if (map_next(&journaled.held, &it, &key, &name))
 		json_key_string(to, "held_account", bytes_of(name));
-	(void)pthread_mutex_unlock(&j->lock);
-}
-
-struct registry_journal *registry_journal_new(struct backend *b)
-{
-	struct registry_journal *j = must_calloc(1, sizeof(*j));
-
-	j->backend = b;
-	j->loop = b->shards[0].loop;
-	(void)pthread_mutex_init(&j->lock, NULL);
-	registry_watch("", note_key, j);
-	return j;
-}
-
-void registry_journal_stop(struct registry_journal *j)
-{
-	j->is_stopping = true;
-	timer_free(&j->timer);
-}
-
-void registry_journal_free(struct registry_journal **j)
-{
-	if (*j == NULL)
-		return;
-	forget_all(*j);
-	buffer_fini(&(*j)->scanned);
-	(void)pthread_mutex_destroy(&(*j)->lock);
-	free(*j);
-	*j = NULL;
+	(void)pthread_mutex_unlock(&journaled.lock);
 }

@@ -14,6 +14,7 @@
 #include "log.h"
 #include "registry.h"
 #include "storage_adoption.h"
+#include "task.h"
 #include "view_others.h"
 
 #define BUCKETS 1024
@@ -80,14 +81,12 @@ struct attribute_change registry_backup_change(const struct registry_line *line,
 
 struct offering {
 	struct backend *backend;
-	struct loop *loop;
 	bool is_restored;
 	registry_backup_fn *done;
 	void *arg;
 
 	unsigned bucket;     /* the next to read */
 	struct buffer lines; /* of this step */
-	size_t sent;         /* bytes of LINES */
 	uint64_t records, held;
 	bool is_ok;
 };
@@ -220,16 +219,13 @@ static size_t read_bucket(struct offering *o, struct store_view *v, struct regis
 	return count;
 }
 
-/* On a pool thread. */
-static void read_buckets(void *arg)
+static void read_buckets(struct offering *o)
 {
-	struct offering *o = arg;
 	struct registry_txn *t = registry_read();
 	struct fault why;
 	struct store_view *v = store_view_open(o->backend->stores->stores[0], &why);
 
 	buffer_clear(&o->lines);
-	o->sent = 0;
 	for (size_t count = 0; v != NULL && o->bucket < BUCKETS && count < RECORDS_PER_STEP;)
 		count += read_bucket(o, v, t);
 	o->is_ok = v != NULL && !store_view_has_failed(v) && !registry_has_failed(t, NULL);
@@ -237,59 +233,38 @@ static void read_buckets(void *arg)
 	registry_end(&t);
 }
 
-static void continue_offering(void *arg);
-
-/* On the registry's thread. */
-static void offer_adopted(void *arg, const struct fault *why)
+static void offer_buckets(struct task *t, void *arg)
 {
 	struct offering *o = arg;
 
-	o->is_ok = why == NULL;
-	loop_post(o->loop, continue_offering, o);
+	do {
+		read_buckets(o);
+		for (size_t sent = 0; o->is_ok && sent < o->lines.n;) {
+			struct bytes lines = bytes_sub(buffer_bytes(&o->lines), sent, REGISTRY_MAX_BATCH);
+
+			lines.n = bytes_rfind(lines, '\n') + 1;
+			sent += lines.n;
+			o->is_ok = task_offer_records(t, lines);
+		}
+	} while (o->is_ok && o->bucket < BUCKETS);
 }
 
-static void offer_lines(struct offering *o)
+static void finish_offering(void *arg)
 {
-	struct bytes lines = bytes_sub(buffer_bytes(&o->lines), o->sent, REGISTRY_MAX_BATCH);
+	struct offering *o = arg;
 
-	lines.n = bytes_rfind(lines, '\n') + 1;
-	o->sent += lines.n;
-	registry_offer(lines, offer_adopted, o);
-}
-
-static void finish_offering(struct offering *o)
-{
 	if (o->is_ok && o->records > 0)
 		log_event(LOG_WARNING, "backend.registry.restored", LOG_U64("records", o->records),
 		          LOG_U64("held", o->held));
-	loop_release(o->loop);
 	o->done(o->arg, o->is_ok);
 	buffer_fini(&o->lines);
 	free(o);
-}
-
-static void continue_offering(void *arg)
-{
-	struct offering *o = arg;
-
-	if (o->is_ok && o->sent < o->lines.n)
-		offer_lines(o);
-	else if (o->is_ok && o->bucket < BUCKETS)
-		loop_work(o->loop, read_buckets, continue_offering, o);
-	else
-		finish_offering(o);
 }
 
 void registry_backup_offer(struct backend *b, bool is_restored, registry_backup_fn *done, void *arg)
 {
 	struct offering *o = must_alloc(sizeof(*o));
 
-	*o = (struct offering){ .backend = b,
-		                .loop = loop_current(),
-		                .is_restored = is_restored,
-		                .done = done,
-		                .arg = arg,
-		                .is_ok = true };
-	loop_hold(o->loop);
-	continue_offering(o);
+	*o = (struct offering){ .backend = b, .is_restored = is_restored, .done = done, .arg = arg };
+	task_start(b, "registry-offer", 0, offer_buckets, finish_offering, o);
 }

@@ -9,12 +9,12 @@
 #include "alloc.h"
 #include "catch_up.h"
 #include "format_levels.h"
-#include "intent_batch.h"
 #include "log.h"
 #include "mail_metadata.h"
 #include "purge_erasure.h"
 #include "quarantine.h"
 #include "registry.h"
+#include "task.h"
 
 #define MAILBOXES_PER_ROUND 200
 #define MESSAGES_PER_ROUND 1000
@@ -35,12 +35,11 @@ struct ending {
 	struct attribute_change stamp;
 
 	struct intent_batch batches[PHASES];
-	enum phase phase;
-	bool is_planned, is_last;
+	bool is_ok, is_last;
 	struct fault why;
 };
 
-/* ---- on a pool thread ---- */
+/* ---- planning ---- */
 
 static bool find_copy(struct ending *e)
 {
@@ -213,88 +212,75 @@ static void plan_last_round(struct ending *e)
 		(struct attribute_changes){ .at = changes, .count = count };
 }
 
-static void plan_round(void *arg)
+static bool plan_ending_round(struct ending *e)
 {
-	struct ending *e = arg;
 	struct intent_batch *batch = &e->batches[PHASE_CHANGE];
-	struct store_view *v;
+	struct store_view *v = store_view_open(e->backend->stores->stores[e->partition], &e->why);
 	struct view_names it;
+	bool ok = true;
 
-	e->is_planned = e->copy.root.n > 0 || (find_copy(e) && (e->how == QUARANTINE_DELETE || choose_root(e)));
-	v = e->is_planned ? store_view_open(e->backend->stores->stores[e->partition], &e->why) : NULL;
-	e->is_planned = v != NULL;
 	if (v == NULL)
-		return;
+		return false;
 	quarantine_names(v, &e->copy, &batch->arena, &it);
 	if (e->how == QUARANTINE_DELETE)
 		plan_purge(e, &it);
 	else
-		e->is_planned = plan_releases(e, v, &it);
+		ok = plan_releases(e, v, &it);
 	view_names_end(&it);
 	store_view_close(&v);
 	if (it.result != STORE_OK)
-		e->is_planned = fault_set(&e->why, FAULT_OPERATOR, "the index is damaged: roost verify");
+		return fault_set(&e->why, FAULT_OPERATOR, "the index is damaged: roost verify");
 	e->is_last = batch->count == 0;
 	if (e->is_last)
 		plan_last_round(e);
+	return ok;
 }
 
-/* ---- on the loop ---- */
+/* ---- the task ---- */
 
-static void end_round(struct ending *e)
+static bool submit_ending_round(struct task *t, struct ending *e)
 {
-	for (size_t i = 0; i < PHASES; i++)
-		intent_batch_fini(&e->batches[i]);
+	for (enum phase phase = PHASE_RESERVE; phase < PHASES; phase++) {
+		const enum store_result result = task_submit(t, &e->batches[phase]);
+
+		if (result == STORE_EXISTS && phase == PHASE_RESERVE)
+			return fault_set(&e->why, FAULT_CLIENT,
+			                 "the name %.*s, or one below it, is in use on another server",
+			                 BYTES_FMT(e->root));
+		if (result != STORE_OK)
+			return fault_set(&e->why, FAULT_CLIENT, "it was interrupted (%s); repeat the command",
+			                 store_result_name(result));
+	}
+	return true;
 }
 
-static void finish(struct ending *e, bool is_ok)
+static void end_quarantined_copy(struct task *t, void *arg)
 {
-	if (is_ok && e->how == QUARANTINE_DELETE)
+	struct ending *e = arg;
+
+	e->is_ok = find_copy(e) && (e->how == QUARANTINE_DELETE || choose_root(e));
+	while (e->is_ok && !e->is_last) {
+		e->is_ok = plan_ending_round(e) && submit_ending_round(t, e);
+		for (size_t i = 0; i < PHASES; i++)
+			intent_batch_fini(&e->batches[i]);
+	}
+}
+
+static void report_ending(void *arg)
+{
+	struct ending *e = arg;
+
+	if (e->is_ok && e->how == QUARANTINE_DELETE)
 		log_event(LOG_INFO, "backend.quarantine.deleted", LOG_BYTES("id", e->id),
 		          LOG_BYTES("mbox", e->copy.root));
-	else if (is_ok)
+	else if (e->is_ok)
 		log_event(LOG_INFO, "backend.quarantine.released", LOG_BYTES("id", e->id),
 		          LOG_BYTES("mbox", e->copy.root), LOG_BYTES("to", e->root));
 	else /* which removes the reservations that are left, and activates what has been released */
 		backend_compare_list(e->backend);
-	e->done(e->arg, is_ok ? NULL : &e->why);
-	end_round(e);
+	e->done(e->arg, e->is_ok ? NULL : &e->why);
 	arena_fini(&e->arena);
 	free(e);
-}
-
-static void round_planned(void *arg);
-
-static void phase_ended(void *arg)
-{
-	struct ending *e = arg;
-	const enum store_result result = e->batches[e->phase].result;
-
-	if (result == STORE_EXISTS && e->phase == PHASE_RESERVE) {
-		finish(e, fault_set(&e->why, FAULT_CLIENT,
-		                    "the name %.*s, or one below it, is in use on another server", BYTES_FMT(e->root)));
-	} else if (result != STORE_OK) {
-		finish(e, fault_set(&e->why, FAULT_CLIENT, "it was interrupted (%s); repeat the command",
-		                    store_result_name(result)));
-	} else if (++e->phase < PHASES) {
-		intent_batch_submit(&e->batches[e->phase], e->backend, phase_ended, e);
-	} else if (e->is_last) {
-		finish(e, true);
-	} else {
-		end_round(e);
-		loop_work(loop_current(), plan_round, round_planned, e);
-	}
-}
-
-static void round_planned(void *arg)
-{
-	struct ending *e = arg;
-
-	e->phase = PHASE_RESERVE;
-	if (e->is_planned)
-		intent_batch_submit(&e->batches[e->phase], e->backend, phase_ended, e);
-	else
-		finish(e, false);
 }
 
 void quarantine_end(struct backend *b, struct bytes id, enum quarantine_ending how, struct bytes user,
@@ -305,5 +291,5 @@ void quarantine_end(struct backend *b, struct bytes id, enum quarantine_ending h
 	*e = (struct ending){ .backend = b, .how = how, .done = done, .arg = arg };
 	e->id = arena_copy(&e->arena, id);
 	e->user = arena_copy(&e->arena, user);
-	loop_work(loop_current(), plan_round, round_planned, e);
+	task_start(b, "quarantine-end", backend_tenure(b), end_quarantined_copy, report_ending, e);
 }

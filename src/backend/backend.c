@@ -34,7 +34,6 @@
 #include "outbox.h"
 #include "peer_link.h"
 #include "pop3_session.h"
-#include "provisioner.h"
 #include "push_service.h"
 #include "receiver.h"
 #include "role.h"
@@ -319,7 +318,6 @@ static bool begin(void *arg, struct fault *why)
 	b->holds = holds_new();
 	b->move_record = move_record_open(b);
 	b->catch_up = catch_up_new(b);
-	b->provisioner = provisioner_new(b);
 	b->witness = witness_start(b->cfg);
 	b->domains = domains_new(b);
 	b->outbox = outbox_new(b, why);
@@ -407,7 +405,6 @@ static void stop(void *arg)
 	background_stop();
 	outbox_stop(b->outbox);
 	push_service_stop(b->push_service);
-	provisioner_stop(b->provisioner);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
 	if (b->user_jobs != NULL)
@@ -444,7 +441,6 @@ static bool close_disk(void *arg, struct fault *why)
 	user_jobs_free(&b->user_jobs);
 	catch_up_free(&b->catch_up);
 	holds_free(&b->holds);
-	provisioner_free(&b->provisioner);
 	server_addresses_free(&b->server_addresses);
 	event_queue_free(&b->event_queue);
 	outbox_free(&b->outbox);

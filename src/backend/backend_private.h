@@ -32,7 +32,6 @@ struct move_reports;
 struct move_source;
 struct salvage_forwards;
 struct outbox;
-struct provisioner;
 struct role;
 struct scripts;
 struct server_addresses;
@@ -93,7 +92,6 @@ struct backend {
 	struct account_watches *account_watches;
 	struct push_service *push_service;
 	struct salvage_forwards *salvage_forwards;
-	struct provisioner *provisioner;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
 	struct move_record *move_record;

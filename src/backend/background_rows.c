@@ -15,6 +15,7 @@ extern struct background_job script_watch;
 extern struct background_job domain_usage;
 extern struct background_job quota_setter;
 extern struct background_job site_migration;
+extern struct background_job provisioner;
 
 struct background_job *const background_rows[] = {
 	&mailbox_walk,     /* calls the visitors of the other jobs */
@@ -31,5 +32,6 @@ struct background_job *const background_rows[] = {
 	&quota_setter,     /* sets quotas from LDAP and SQL */
 	&site_migration,   /* copies global scripts and metadata to the registry */
 	&registry_journal, /* copies the registry to the journal */
+	&provisioner,      /* creates the mailboxes of new accounts */
 	NULL,
 };

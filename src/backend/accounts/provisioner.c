@@ -1,13 +1,15 @@
-/* provisioner.c - on the first shard's loop. Many accounts are in progress at a time, so that they share the syncs of
- * the journal and of the directory. The finished ones are activated in batches. */
-#include "provisioner.h"
-
+/* provisioner.c - creates the INBOX and the default folders of each ACCOUNT_NEW whose home is this server, and then
+ * makes the account active. The next master continues where this one has stopped.
+ *
+ * Many creations are in progress on the first shard's loop, so that they share the syncs of the journal and of the
+ * directory. The job starts them, and activates the finished accounts in batches while the others continue. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "account_stamp.h"
 #include "alloc.h"
 #include "autocreate.h"
+#include "background.h"
 #include "clock.h"
 #include "domain.h"
 #include "holds.h"
@@ -27,8 +29,6 @@ struct provisioner {
 	struct backend *backend;
 	struct shard *shard;
 	struct new_accounts *waiting;
-	struct timer *retry; /* NULL before its first use */
-	bool is_stopped;
 	struct map running;   /* struct creation by account id */
 	struct list finished; /* creations that the registry has yet to record */
 	struct list recording;
@@ -40,22 +40,16 @@ struct creation {
 	struct list in_list;
 	struct provisioner *provisioner;
 	char id[ACCOUNT_ID_LENGTH + 1];
+	uint64_t term;
 	char *name;
 	struct buffer inbox;
 	const char *problem; /* why it can never succeed; NULL: the mailboxes exist */
 	bool is_obsolete;    /* the account was renamed or deleted meanwhile */
 };
 
-static void create_more(void *arg);
+static struct provisioner provisioning;
 
-static void retry_later(struct provisioner *p)
-{
-	if (p->is_stopped)
-		return;
-	if (p->retry == NULL)
-		p->retry = timer_new(p->shard->loop, create_more, p);
-	timer_start(p->retry, RETRY_MS, 0);
-}
+extern struct background_job provisioner;
 
 static void free_creation(struct creation *c)
 {
@@ -68,7 +62,7 @@ static void free_creation(struct creation *c)
 static void postpone(struct creation *c)
 {
 	new_accounts_put_back(c->provisioner->waiting, bytes_of(c->id));
-	retry_later(c->provisioner);
+	background_wake(&provisioner, RETRY_MS);
 	free_creation(c);
 }
 
@@ -173,11 +167,8 @@ static bool record_outcomes(void *arg, struct registry_txn *t, struct fault *why
 	return true;
 }
 
-static void record_finished(struct provisioner *p);
-
-static void end_recording(void *arg)
+static void end_recording(struct provisioner *p)
 {
-	struct provisioner *p = arg;
 	struct list *m;
 
 	while ((m = list_shift(&p->recording)) != NULL) {
@@ -185,33 +176,28 @@ static void end_recording(void *arg)
 
 		if (p->was_recorded && !c->is_obsolete)
 			free_creation(c);
-		else if (p->was_recorded && c->problem == NULL && !p->is_stopped)
+		else if (p->was_recorded && c->problem == NULL && c->term == background_term())
 			remove_obsolete(c);
 		else
 			postpone(c);
 	}
-	record_finished(p);
-	if (p->was_recorded)
-		create_more(p);
 }
 
-static void on_recorded(void *arg, const struct fault *why)
-{
-	struct provisioner *p = arg;
-
-	p->was_recorded = why == NULL;
-	loop_post(p->shard->loop, end_recording, p);
-}
-
-static void record_finished(struct provisioner *p)
+/* Another master may have undone a creation of an earlier term. */
+static void choose_recorded(struct provisioner *p)
 {
 	struct list *m;
 
-	if (p->is_stopped || !list_is_empty(&p->recording) || list_is_empty(&p->finished))
-		return;
-	for (size_t i = 0; i < MAX_BATCH && (m = list_shift(&p->finished)) != NULL; i++)
-		list_push(&p->recording, m);
-	registry_update(record_outcomes, on_recorded, p);
+	for (size_t count = 0; count < MAX_BATCH && (m = list_shift(&p->finished)) != NULL;) {
+		struct creation *c = LIST_OBJECT(m, struct creation, in_list);
+
+		if (c->term == background_term()) {
+			list_push(&p->recording, m);
+			count++;
+		} else {
+			postpone(c);
+		}
+	}
 }
 
 static void finish_creation(struct creation *c, const char *problem)
@@ -219,7 +205,7 @@ static void finish_creation(struct creation *c, const char *problem)
 	c->problem = problem;
 	(void)map_take(&c->provisioner->refused, bytes_of(c->id));
 	list_push(&c->provisioner->finished, &c->in_list);
-	record_finished(c->provisioner);
+	background_wake(&provisioner, 0);
 }
 
 /* Creating. */
@@ -282,6 +268,7 @@ static void begin_creation(struct provisioner *p, struct registry_txn *t, const 
 	enum inbox_state inbox;
 
 	c->provisioner = p;
+	c->term = background_term();
 	memcpy(c->id, a->id, ACCOUNT_ID_LENGTH);
 	c->name = must_strdup(a->name);
 	names_inbox(&names, bytes_of(a->name), &c->inbox);
@@ -298,19 +285,12 @@ static void begin_creation(struct provisioner *p, struct registry_txn *t, const 
 		start_op(c, t, a, partition);
 }
 
-static void create_more(void *arg)
+static void create_more(struct provisioner *p)
 {
-	struct provisioner *p = arg;
 	char ids[MAX_RUNNING][ACCOUNT_ID_LENGTH + 1];
 	struct registry_txn *t;
 	size_t count = 0;
 
-	if (p->is_stopped || !new_accounts_are_waiting(p->waiting))
-		return;
-	if (!backend_may_serve(p->backend) || !registry_can_update()) {
-		retry_later(p);
-		return;
-	}
 	/* Those that are postponed return to the set, and must not be taken again in this call. */
 	while (p->running.n + count < MAX_RUNNING && new_accounts_take(p->waiting, ids[count]))
 		count++;
@@ -323,57 +303,49 @@ static void create_more(void *arg)
 			begin_creation(p, t, &a);
 	}
 	registry_end(&t);
-	if (new_accounts_are_waiting(p->waiting))
-		retry_later(p);
 }
 
-/* Life. */
+/* The job. */
 
-static void wake_provisioner(void *arg)
+static void advance_creations(void *task)
 {
-	struct provisioner *p = arg;
+	const struct task *t = task;
 
-	loop_post(p->shard->loop, create_more, p);
+	end_recording(&provisioning);
+	if (provisioning.was_recorded && task_may_continue(t) && registry_can_update())
+		create_more(&provisioning);
+	choose_recorded(&provisioning);
 }
 
-struct provisioner *provisioner_new(struct backend *b)
+static bool provision_accounts(struct task *t)
 {
-	struct provisioner *p = must_calloc(1, sizeof(*p));
+	struct provisioner *p = &provisioning;
 
-	p->backend = b;
-	p->shard = &b->shards[0];
-	list_init(&p->finished);
-	list_init(&p->recording);
-	p->waiting = new_accounts_watch(b->server, wake_provisioner, p);
-	return p;
+	p->was_recorded = true;
+	for (;;) {
+		loop_call(t->loop, advance_creations, t);
+		if (list_is_empty(&p->recording))
+			break;
+		p->was_recorded = task_update_registry(t, record_outcomes, p);
+	}
+	/* A finished creation has asked for the next run, which would repeat a failed update immediately. */
+	if (!p->was_recorded)
+		(void)task_sleep(t, RETRY_MS);
+	return !new_accounts_are_waiting(p->waiting);
 }
 
-static void stop_provisioning(void *arg)
+static void watch_new_accounts(struct backend *b)
 {
-	struct provisioner *p = arg;
-
-	p->is_stopped = true;
-	timer_free(&p->retry);
+	provisioning = (struct provisioner){ .backend = b, .shard = &b->shards[0] };
+	list_init(&provisioning.finished);
+	list_init(&provisioning.recording);
+	provisioning.waiting = new_accounts_watch(b->server, background_wake_now, &provisioner);
 }
 
-void provisioner_stop(struct provisioner *p)
-{
-	if (p != NULL)
-		loop_post(p->shard->loop, stop_provisioning, p);
-}
-
-void provisioner_free(struct provisioner **pp)
-{
-	struct provisioner *p = *pp;
-	struct list *m;
-
-	if (p == NULL)
-		return;
-	*pp = NULL;
-	while ((m = list_shift(&p->finished)) != NULL)
-		free_creation(LIST_OBJECT(m, struct creation, in_list));
-	map_fini(&p->running);
-	map_fini(&p->refused);
-	new_accounts_free(&p->waiting);
-	free(p);
-}
+struct background_job provisioner = {
+	.name = "provisioner",
+	.init = watch_new_accounts,
+	.run = provision_accounts,
+	.retry_ms = RETRY_MS,
+	.on_new_term = true,
+};

@@ -3,6 +3,7 @@
 #include "move_purge.h"
 #include "quota_warnings.h"
 #include "registry_journal.h"
+#include "user_remains_sweep.h"
 
 /* Jobs that no other code refers to have no header. */
 extern struct background_job renewal;
@@ -33,5 +34,6 @@ struct background_job *const background_rows[] = {
 	&site_migration,   /* copies global scripts and metadata to the registry */
 	&registry_journal, /* copies the registry to the journal */
 	&provisioner,      /* creates the mailboxes of new accounts */
+	&remains_sweep,    /* returns or discards the remains of deleted users */
 	NULL,
 };

@@ -1,4 +1,5 @@
-/* change_step.c - a verdict is made on a pool thread, and each of its actions is one run of user_part.h. */
+/* change_step.c - a task makes a verdict, has the loop confirm it against the directory's jobs, and carries out its
+ * actions with user_part.h. */
 #include "change_step.h"
 
 #include "clock.h"
@@ -14,44 +15,22 @@
 /* A job that is in the registry will start, but only when the directory has stored it. */
 #define LOGGED_JOB_WAIT_MS 600000
 
-static void carry_out_next(struct change_step *s);
-
-static void part_ended(void *arg, enum user_part_result result)
+static bool settle_arrived_tree(struct task *t, struct change_step *s, uint32_t partitions)
 {
-	struct change_step *s = arg;
+	const char *root = s->verdict.change->mailbox;
+	const struct intent in = { .op = INTENT_ARRIVE, .arrive = { .how = ARRIVE_SETTLE, .root = bytes_of(root) } };
+	const enum store_result result = task_commit(t, (size_t)__builtin_ctz(partitions), in).result;
 
-	user_jobs_add_omissions(s->backend->user_jobs, s->verdict.change->number, s->omissions);
-	s->omissions = 0;
-	if (result == USER_PART_DONE)
-		carry_out_next(s);
-	else
-		s->done(s->arg, CHANGE_STEP_FAILED);
-}
-
-static void settled(void *arg)
-{
-	struct change_step *s = arg;
-	const enum store_result result = s->batch.result;
-
-	intent_batch_fini(&s->batch);
+	s->is_unreported = true;
 	if (result != STORE_OK && result != STORE_NOT_MASTER)
-		log_event(LOG_WARNING, "backend.move.delayed", LOG_STR("mbox", s->verdict.change->mailbox),
+		log_event(LOG_WARNING, "backend.move.delayed", LOG_STR("mbox", root),
 		          LOG_STR("why", store_result_name(result)));
 	atomic_fetch_add(&s->backend->stores->moves, 1);
 	/* If the names are taken, that is a newer tree, and the arrived one is swept away. */
-	part_ended(s, result == STORE_OK || result == STORE_EXISTS ? USER_PART_DONE : USER_PART_LEFT);
+	return result == STORE_OK || result == STORE_EXISTS;
 }
 
-static void settle(struct change_step *s, uint32_t partitions)
-{
-	intent_batch_add(&s->batch, (size_t)__builtin_ctz(partitions), INTENT_ARRIVE)->arrive =
-		(struct intent_arrive){ .how = ARRIVE_SETTLE, .root = bytes_of(s->verdict.change->mailbox) };
-	s->is_unreported = true;
-	s->batch.tenure = s->tenure;
-	intent_batch_submit(&s->batch, s->backend, settled, s);
-}
-
-static void start_part(struct change_step *s, uint32_t partitions)
+static bool run_user_part(struct task *t, struct change_step *s, enum change_action action, uint32_t partitions)
 {
 	static const char *const reasons[] = {
 		[CHANGE_RENAME] = "displaced", [CHANGE_DELETE] = "deleted", [CHANGE_MOVE] = "moved"
@@ -60,7 +39,6 @@ static void start_part(struct change_step *s, uint32_t partitions)
 	struct user_order order = { .from_root = bytes_of(c->mailbox),
 		                    .account = c->account,
 		                    .deletion = c->number,
-		                    .tenure = s->tenure,
 		                    .partitions = partitions };
 
 	/* A job opens the gate for a name that has recently moved away, but the job may have been lost. */
@@ -71,37 +49,30 @@ static void start_part(struct change_step *s, uint32_t partitions)
 	}
 	/* The mailboxes of an old state may be on other servers by now, whose records must not be taken over. */
 	order.is_silent = s->verdict.is_replay || !s->verdict.has_job;
-	if (s->action == ACTION_CARRY_OUT) {
+	if (action == ACTION_CARRY_OUT) {
 		order.to_root = c->kind == CHANGE_RENAME ? bytes_of(c->new_mailbox) : BYTES_NONE;
 		order.purges = bytes_equal_str(option_words_find(bytes_of(c->options), "purge"), "1");
 	} else {
 		order.quarantine = (struct quarantine_order){ reasons[c->kind], c->account, c->number };
-		order.is_only_copy = s->action == ACTION_QUARANTINE_COPY;
+		order.is_only_copy = action == ACTION_QUARANTINE_COPY;
 	}
-	s->is_unreported = s->is_unreported || order.is_silent || s->action != ACTION_CARRY_OUT;
-	user_part_start(s->backend, &order, &s->omissions, part_ended, s);
+	s->is_unreported = s->is_unreported || order.is_silent || action != ACTION_CARRY_OUT;
+	return user_part_run(t, &order, &s->omissions) == USER_PART_DONE;
 }
 
-static void carry_out_next(struct change_step *s)
+static bool carry_out_action(struct task *t, struct change_step *s, enum change_action action)
 {
-	while (++s->action < CHANGE_ACTIONS) {
-		const uint32_t partitions = s->verdict.partitions[s->action];
+	const uint32_t partitions = s->verdict.partitions[action];
 
-		if (partitions == 0)
-			continue;
-		if (s->action == ACTION_SKIP) {
-			log_event(LOG_WARNING, "backend.change.skipped", LOG_U64("change", s->verdict.change->number),
-			          LOG_STR("mbox", s->verdict.change->mailbox),
-			          LOG_STR("why", "a newer account has the name"));
-			continue;
-		}
-		if (s->action == ACTION_SETTLE)
-			settle(s, partitions);
-		else
-			start_part(s, partitions);
-		return;
+	if (partitions == 0)
+		return true;
+	if (action == ACTION_SKIP) {
+		log_event(LOG_WARNING, "backend.change.skipped", LOG_U64("change", s->verdict.change->number),
+		          LOG_STR("mbox", s->verdict.change->mailbox), LOG_STR("why", "a newer account has the name"));
+		return true;
 	}
-	s->done(s->arg, CHANGE_STEP_DONE);
+	return action == ACTION_SETTLE ? settle_arrived_tree(t, s, partitions)
+	                               : run_user_part(t, s, action, partitions);
 }
 
 static bool awaits_job(struct change_step *s)
@@ -123,23 +94,40 @@ static bool awaits_job(struct change_step *s)
 	return now < s->jobless_since_ms + JOB_WAIT_MS && now < s->news_ms + JOB_WAIT_MS;
 }
 
-static void verdict_made(void *arg)
+/* On the loop. */
+static void confirm_verdict(void *arg)
 {
 	struct change_step *s = arg;
 	const enum job_state state = user_jobs_state_of(s->backend->user_jobs, s->verdict.change);
 
-	s->action = ACTION_NONE;
 	if (!s->verdict.is_ok)
-		s->done(s->arg, CHANGE_STEP_FAILED);
+		s->result = CHANGE_STEP_FAILED;
 	else if (state != (s->verdict.has_job ? JOB_OPEN : JOB_NONE) || awaits_job(s))
-		s->done(s->arg, CHANGE_STEP_WAITS);
+		s->result = CHANGE_STEP_WAITS;
 	else
-		carry_out_next(s);
+		s->result = CHANGE_STEP_DONE;
 }
 
-static void make_verdict(void *step)
+static void apply_change(struct task *t, void *arg)
 {
-	change_verdict_run(&((struct change_step *)step)->verdict);
+	struct change_step *s = arg;
+
+	change_verdict_run(&s->verdict);
+	loop_call(t->loop, confirm_verdict, s);
+	for (enum change_action a = ACTION_SKIP; s->result == CHANGE_STEP_DONE && a < CHANGE_ACTIONS; a++) {
+		if (!carry_out_action(t, s, a))
+			s->result = CHANGE_STEP_FAILED;
+	}
+}
+
+static void end_change_step(void *arg)
+{
+	struct change_step *s = arg;
+
+	if (s->omissions > 0)
+		user_jobs_add_omissions(s->backend->user_jobs, s->verdict.change->number, s->omissions);
+	s->omissions = 0;
+	s->done(s->arg, s->result);
 }
 
 void change_step_apply(struct change_step *s, const struct change *change, change_step_fn *done, void *arg)
@@ -159,47 +147,47 @@ void change_step_apply(struct change_step *s, const struct change *change, chang
 		                              .position = s->position,
 		                              .has_job = state == JOB_OPEN,
 		                              .is_arriving = user_jobs_is_arriving(jobs, bytes_of(change->mailbox)) };
-	loop_work(loop_current(), make_verdict, verdict_made, s);
+	task_start(s->backend, "change-step", s->tenure, apply_change, end_change_step, s);
 }
 
 /* ---- the audit ---- */
 
-static void quarantine_next_copy(void *arg, enum user_part_result result)
+/* On the loop. A move has two copies for a moment, and may have ended since the audit. */
+static void skip_unconfirmed_copies(void *arg)
+{
+	struct inbox_audit *a = arg;
+
+	while (a->copies != NULL &&
+	       (user_jobs_is_moving(a->backend->user_jobs, a->copies->root) || !inbox_audit_confirm(a, a->copies)))
+		a->copies = a->copies->next;
+}
+
+static bool quarantine_old_copy(struct task *t, const struct old_copy *copy)
+{
+	const struct user_order order = { .from_root = copy->root,
+		                          .partitions = 1u << copy->partition,
+		                          .is_silent = true,
+		                          .is_only_copy = true,
+		                          .quarantine = { copy->reason, copy->account, copy->inbox } };
+	size_t omissions = 0;
+
+	return user_part_run(t, &order, &omissions) == USER_PART_DONE;
+}
+
+static void audit_inboxes(struct task *t, void *arg)
 {
 	struct change_step *s = arg;
-	const struct old_copy *copy = s->audit.copies;
+	struct inbox_audit *a = &s->audit;
 
-	/* A move has two copies for a moment, and may have ended since the audit. */
-	while (copy != NULL &&
-	       (user_jobs_is_moving(s->backend->user_jobs, copy->root) || !inbox_audit_confirm(&s->audit, copy)))
-		copy = copy->next;
-	if (copy == NULL || result != USER_PART_DONE) {
-		arena_fini(&s->audit.arena);
-		s->done(s->arg, result == USER_PART_DONE ? CHANGE_STEP_DONE : CHANGE_STEP_FAILED);
-		return;
+	for (inbox_audit_run(a); a->is_ok; a->copies = a->copies->next) {
+		loop_call(t->loop, skip_unconfirmed_copies, a);
+		if (a->copies == NULL)
+			break;
+		s->is_unreported = true;
+		a->is_ok = quarantine_old_copy(t, a->copies);
 	}
-	s->audit.copies = copy->next;
-	s->is_unreported = true;
-	user_part_start(s->backend,
-	                &(struct user_order){ .from_root = copy->root,
-	                                      .partitions = 1u << copy->partition,
-	                                      .tenure = s->tenure,
-	                                      .is_silent = true,
-	                                      .is_only_copy = true,
-	                                      .quarantine = { copy->reason, copy->account, copy->inbox } },
-	                &s->omissions, quarantine_next_copy, s);
-}
-
-static void run_audit(void *step)
-{
-	inbox_audit_run(&((struct change_step *)step)->audit);
-}
-
-static void audited(void *arg)
-{
-	struct change_step *s = arg;
-
-	quarantine_next_copy(s, s->audit.is_ok ? USER_PART_DONE : USER_PART_LEFT);
+	s->result = a->is_ok ? CHANGE_STEP_DONE : CHANGE_STEP_FAILED;
+	arena_fini(&a->arena);
 }
 
 void change_step_audit(struct change_step *s, change_step_fn *done, void *arg)
@@ -214,5 +202,5 @@ void change_step_audit(struct change_step *s, change_step_fn *done, void *arg)
 	s->audit = (struct inbox_audit){ .backend = s->backend };
 	for (size_t i = 0; i < s->backend->stores->count; i++)
 		s->audit.restored |= (uint32_t)s->position->marks[i].is_recovering << i;
-	loop_work(loop_current(), run_audit, audited, s);
+	task_start(s->backend, "change-step", s->tenure, audit_inboxes, end_change_step, s);
 }

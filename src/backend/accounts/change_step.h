@@ -27,8 +27,7 @@ struct change_step {
 
 	struct change_verdict verdict;
 	struct inbox_audit audit;
-	struct intent_batch batch;
-	enum change_action action; /* in progress */
+	enum change_step_result result;
 	size_t omissions;
 	uint64_t jobless_number, jobless_since_ms; /* the change whose job is awaited */
 	change_step_fn *done;

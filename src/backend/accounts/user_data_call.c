@@ -9,8 +9,8 @@
 #include "jmap_sending.h"
 #include "registry.h"
 #include "user_data_wire.h"
-#include "user_jobs.h"
 #include "user_plan.h"
+#include "user_remains_sweep.h"
 
 static struct bytes text_argument(const struct jmap_call *c, const char *name)
 {
@@ -108,7 +108,7 @@ static bool return_remains(struct jmap_call *c, json_t *response)
 		free(l.at);
 	}
 	if (is_pending)
-		user_jobs_sweep_remains(c->backend->user_jobs);
+		remains_sweep_request(0);
 	registry_set_flag(response, "pending", is_pending);
 	return true;
 }

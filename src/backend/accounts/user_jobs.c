@@ -13,6 +13,7 @@
 #include "option_words.h"
 #include "store.h"
 #include "user_jobs_private.h"
+#include "user_remains_sweep.h"
 
 #define MAX_FINISHED 1000
 #define FIRST_PAUSE_MS 500
@@ -234,7 +235,7 @@ enum job_state user_jobs_state_of(const struct user_jobs *j, const struct change
 	if (o == NULL)
 		o = map_get(&j->all, bytes_of(change->job));
 	/* What a move has just brought here must not be judged before the registry has that move. */
-	if (!user_jobs_are_known(j) || user_jobs_have_closing_move(j) || j->remains.is_returning)
+	if (!user_jobs_are_known(j) || user_jobs_have_closing_move(j) || remains_sweep_is_returning())
 		return JOB_BLOCKS;
 	if (change->kind == CHANGE_MOVE && o != NULL && open_job_waits_for(o, j->server))
 		return JOB_BLOCKS;
@@ -389,19 +390,9 @@ static void look_here(void *arg)
 	const uint64_t cursor = catch_up_cursor(j->backend->catch_up);
 
 	if (cursor != j->remains_cursor)
-		remains_sweep_request(&j->remains, REMAINS_DELAY_MS);
+		remains_sweep_request(REMAINS_DELAY_MS);
 	j->remains_cursor = cursor;
 	user_jobs_run(j);
-}
-
-static void sweep_remains_here(void *arg)
-{
-	remains_sweep_request(&((struct user_jobs *)arg)->remains, 0);
-}
-
-void user_jobs_sweep_remains(struct user_jobs *j)
-{
-	loop_post(j->loop, sweep_remains_here, j);
 }
 
 void user_jobs_serve(struct user_jobs *j)
@@ -432,7 +423,7 @@ struct user_jobs *user_jobs_new(struct backend *b)
 {
 	struct user_jobs *j = must_calloc(1, sizeof(*j));
 
-	j->backend = j->remains.backend = b;
+	j->backend = b;
 	j->loop = b->shards[0].loop;
 	j->server = must_strdup(b->server);
 	for (char *p = j->server; *p != '\0'; p++)
@@ -448,7 +439,6 @@ static void stop_here(void *arg)
 	j->is_stopping = true;
 	move_out_break_off(j->backend);
 	timer_free(&j->ticker);
-	remains_sweep_stop(&j->remains);
 	user_jobs_check_waiters(j);
 }
 
@@ -473,7 +463,6 @@ void user_jobs_free(struct user_jobs **jp)
 	map_fini(&j->moving);
 	map_fini(&j->finished);
 	user_jobs_free_ends(j);
-	remains_sweep_fini(&j->remains);
 	free(j->server);
 	free(j);
 }

@@ -26,8 +26,6 @@ void user_jobs_all_told(struct user_jobs *j);
 void user_jobs_expect_list(struct user_jobs *j);
 /* This member serves from now on, or has applied more changes (catch_up.h). Any thread. */
 void user_jobs_serve(struct user_jobs *j);
-/* An account has been revived, and a command waits for its remains (user_remains.h). Any thread. */
-void user_jobs_sweep_remains(struct user_jobs *j);
 
 /* Whether the move ID, which comes here, may freeze its source: not while one of the two servers has yet to rename or
  * delete a user, who may have rights in these mailboxes. If it may, this server begins no such part until the attempt

@@ -3,7 +3,6 @@
 #define ROOST_BACKEND_ACCOUNTS_USER_JOBS_PRIVATE_H
 
 #include "user_jobs.h"
-#include "user_remains_sweep.h"
 
 #define USER_JOBS_TICK_MS 250
 
@@ -32,8 +31,7 @@ struct user_jobs {
 	struct timer *ticker;
 	bool is_stopping;
 	bool is_sweeping, wants_sweep; /* of what moves have left that are over */
-	struct remains_sweep remains;
-	uint64_t remains_cursor; /* catch_up_cursor() when a search for remains was last requested */
+	uint64_t remains_cursor;       /* catch_up_cursor() when a search for remains was last requested */
 };
 
 struct open_job {

@@ -159,14 +159,12 @@ static void start_part(struct user_jobs *j, const struct open_job *o, struct run
 		                            .is_moved = o->is_moved,
 		                            .attempt = o->attempt,
 		                            .note = bytes_of(o->note) };
-	const struct user_order order = {
-		.tenure = r->tenure, .from_root = line.from, .to_root = bytes_of(o->to), .purges = o->purges
-	};
+	const struct user_order order = { .from_root = line.from, .to_root = bytes_of(o->to), .purges = o->purges };
 
 	if (is_applied(j, o))
 		loop_post(j->loop, report_applied, r);
 	else if (o->kind != USER_JOB_MOVE)
-		user_part_start(j->backend, &order, &r->omissions, part_over, r);
+		user_part_start(j->backend, r->tenure, &order, &r->omissions, part_over, r);
 	else if (strcmp(o->target, j->server) == 0)
 		move_target_start(j->backend, &line, r->tenure, part_over, r);
 	else if (open_job_waits_for_cyrus(o))

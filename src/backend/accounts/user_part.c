@@ -1,6 +1,6 @@
-/* user_part.c - a plan is made on a pool thread, each of its changes is journaled and then told the directory, many at
- * a time, and then the next plan is made, until one is empty. At the end the directory is told once more what the new
- * name has: a master that died between journal and directory did not say it. */
+/* user_part.c - makes a plan, journals its changes and reports them to the directory in batches, and repeats that until
+ * a plan is empty. At the end it reports all mailboxes of the new name once more, because an earlier master may have
+ * died between the journal and the directory. */
 #include "user_part.h"
 
 #include <stdlib.h>
@@ -13,181 +13,119 @@
 #include "names.h"
 #include "purge_erasure.h"
 
-#define OPEN_MAX 200 /* steps under way at once: they share the writer's turns and the directory's commits */
+#define MAX_BATCH_STEPS 200 /* they share the writer's turns and the directory's commits */
 
-/* One change: the intent, then what the directory has now, then what it has no more. Each may be missing. */
+/* One change: an intent, a name that the directory gets, and one that it loses, in this order. Each may be missing. */
 struct part_step {
-	struct user_part *part;
-	struct arena arena; /* of the answer */
 	struct intent intent;
 	struct rename_pair pair;
 	struct bytes activate, acl, remove;
 	bool has_intent;
-	struct member_request request;
-	struct member_directory_request directory;
 };
 
 struct user_part {
+	struct task *task;
 	struct backend *backend;
 	struct arena arena; /* CHANGE's */
 	struct user_change change;
-	user_part_fn *done;
-	void *arg;
 	size_t *omissions;
-
-	uint64_t tenure;
 	bool is_silent;
-	uint64_t cause;          /* of a quarantine */
-	struct quarantined copy; /* of this partition */
-	bool is_described;       /* the partition has COPY's record */
-
-	uint32_t partitions; /* that are left */
-	size_t partition;    /* that is worked on; the last comes first */
-	struct user_plan plan;
-	struct attribute_changes erasure; /* that a purge ends the partition with; in the plan's arena */
-	bool has_deleted;                 /* mailboxes of this partition */
-	struct fault why;
-	bool is_planned, is_final; /* FINAL: the plan is what the directory is told at the end */
-	struct part_step *steps;
-	size_t count, next, open; /* steps; the next to begin; those under way */
 	bool has_failed, is_deposed;
 	uint64_t mailboxes, rights; /* changed so far */
+
+	/* Of the current partition. */
+	size_t partition;
+	struct quarantined copy;
+	bool is_described; /* it has COPY's record */
+	bool has_deleted;  /* mailboxes */
+	struct user_plan plan;
+	struct part_step *steps;
+	size_t count;
 };
 
-static void begin_steps(struct user_part *p);
-static void plan(struct user_part *p);
-static void begin_partition(struct user_part *p);
+/* ---- carrying out steps ---- */
 
-static void finish(struct user_part *p, enum user_part_result result)
+/* Returns whether the change is complete. One that has merely become obsolete is in the next plan. */
+static bool check_step_answer(struct user_part *p, const struct part_step *s, const struct intent_answer *answer)
 {
-	user_part_fn *done = p->done;
-	void *arg = p->arg;
-	const bool has_user = !p->change.is_only_copy && !p->change.ends_remains;
+	const enum store_result result = answer->result;
+	const enum intent_op op = s->intent.op;
 
-	if (result == USER_PART_DONE && has_user)
-		log_event(LOG_INFO, "backend.user.changed", LOG_BYTES("user", p->change.from),
-		          LOG_BYTES("to", p->change.to), LOG_U64("mailboxes", p->mailboxes),
-		          LOG_U64("rights", p->rights));
-	/* Also who came while it was done. */
-	if (has_user)
-		backend_end_user(p->backend, p->change.from);
-	arena_fini(&p->arena);
-	free(p);
-	done(arg, result);
-}
-
-/* All steps of the plan have ended. */
-static void plan_done(struct user_part *p)
-{
-	bool is_last = p->is_final;
-
-	for (size_t i = 0; i < p->count; i++)
-		arena_fini(&p->steps[i].arena);
-	free(p->steps);
-	p->steps = NULL;
-	user_plan_fini(&p->plan);
-	if (p->is_deposed || p->has_failed)
-		finish(p, p->is_deposed ? USER_PART_NOT_MASTER : USER_PART_LEFT);
-	else if (is_last && p->partitions == 0)
-		finish(p, USER_PART_DONE);
-	else if (is_last)
-		begin_partition(p);
-	else
-		plan(p);
-}
-
-static void step_done(struct user_part *p)
-{
-	p->open--;
-	begin_steps(p);
-}
-
-static void tell(struct part_step *s);
-
-static void told(void *arg)
-{
-	struct part_step *s = arg;
-	struct user_part *p = s->part;
-	bool is_removal = s->directory.verb == MEMBER_DELETE;
-
-	p->is_deposed = p->is_deposed || s->directory.is_not_master;
-	/* A name that it does not have need not go. */
-	if (s->directory.outcome != MUPDATE_OUTCOME_OK && !(is_removal && s->directory.outcome == MUPDATE_OUTCOME_NO)) {
-		p->has_failed = true;
-		log_event(LOG_WARNING, "imap.directory.untold", LOG_BYTES("mbox", s->directory.name),
-		          LOG_STR("text", s->directory.text));
-	}
-	if (is_removal)
-		s->remove = BYTES_NONE;
-	else
-		s->activate = BYTES_NONE;
-	tell(s);
-}
-
-static void tell(struct part_step *s)
-{
-	bool is_new = s->activate.n > 0;
-
-	if (s->part->is_silent || (!is_new && s->remove.n == 0)) {
-		step_done(s->part);
-		return;
-	}
-	s->directory = (struct member_directory_request){ .verb = is_new ? MEMBER_ACTIVATE : MEMBER_DELETE,
-		                                          .name = is_new ? s->activate : s->remove,
-		                                          .acl = s->acl,
-		                                          .partition = s->part->partition,
-		                                          .tenure = s->part->tenure,
-		                                          .done = told,
-		                                          .arg = s };
-	backend_call_directory(s->part->backend, &s->directory);
-}
-
-static void committed(void *arg)
-{
-	struct part_step *s = arg;
-	struct user_part *p = s->part;
-	enum store_result result = s->request.answer.result;
-
-	if (result == STORE_OK && !s->request.answer.is_partial) {
-		p->mailboxes += s->intent.op == INTENT_RENAME || s->intent.op == INTENT_SET_ASIDE ||
-		                s->intent.op == INTENT_DELETE;
-		p->rights += s->intent.op == INTENT_SET_ACL;
-		tell(s);
-		return;
+	if (result == STORE_OK && !answer->is_partial) {
+		p->mailboxes += op == INTENT_RENAME || op == INTENT_SET_ASIDE || op == INTENT_DELETE;
+		p->rights += op == INTENT_SET_ACL;
+		return true;
 	}
 	if (result == STORE_NOT_MASTER) {
 		p->is_deposed = true;
 	} else if (result != STORE_OK && result != STORE_NO_MAILBOX &&
-	           (result != STORE_CONFLICT || s->intent.op == INTENT_USER)) {
-		/* What only has changed since is in the next plan. */
+	           (result != STORE_CONFLICT || op == INTENT_USER)) {
 		p->has_failed = true;
 		log_event(LOG_WARNING, "backend.user.delayed", LOG_BYTES("user", p->change.from),
 		          LOG_BYTES("mbox", s->pair.from), LOG_STR("why", store_result_name(result)));
 	}
-	step_done(p);
+	return false;
 }
 
-static void begin_steps(struct user_part *p)
+static void commit_steps(struct user_part *p, struct part_step *steps, size_t count)
 {
-	while (p->next < p->count && p->open < OPEN_MAX) {
-		struct part_step *s = &p->steps[p->next++];
+	struct intent_batch batch = { 0 };
+	const struct batch_item *item;
 
-		p->open++;
-		s->part = p;
-		if (!s->has_intent) {
-			tell(s);
-			continue;
-		}
-		s->request = (struct member_request){
-			.tenure = p->tenure, .intent = &s->intent, .arena = &s->arena, .done = committed, .arg = s
-		};
-		if (p->change.is_only_copy)
-			backend_submit_moved(p->backend, p->partition, &s->request);
-		else
-			backend_submit_to(p->backend, p->partition, &s->request);
+	for (size_t i = 0; i < count; i++) {
+		if (steps[i].has_intent)
+			*intent_batch_add(&batch, p->partition, steps[i].intent.op) = steps[i].intent;
 	}
-	if (p->open == 0)
-		plan_done(p);
+	(void)task_submit(p->task, &batch);
+	item = batch.first;
+	for (size_t i = 0; i < count; i++) {
+		if (!steps[i].has_intent)
+			continue;
+		if (!check_step_answer(p, &steps[i], &item->request.answer))
+			steps[i].activate = steps[i].remove = BYTES_NONE;
+		item = item->next;
+	}
+	intent_batch_fini(&batch);
+}
+
+static void report_steps(struct user_part *p, const struct part_step *steps, size_t count,
+                         enum member_directory_verb command)
+{
+	struct intent_batch batch = { 0 };
+
+	for (size_t i = 0; !p->is_silent && i < count; i++) {
+		const struct bytes name = command == MEMBER_ACTIVATE ? steps[i].activate : steps[i].remove;
+
+		if (name.n > 0)
+			intent_batch_add_command(&batch, p->partition, command, name, steps[i].acl);
+	}
+	(void)task_submit(p->task, &batch);
+	for (const struct batch_item *item = batch.first; item != NULL; item = item->next) {
+		const struct member_directory_request *r = item->command;
+
+		p->is_deposed = p->is_deposed || r->is_not_master;
+		/* A name that the directory lacks need not be deleted. */
+		if (r->outcome != MUPDATE_OUTCOME_OK &&
+		    !(command == MEMBER_DELETE && r->outcome == MUPDATE_OUTCOME_NO)) {
+			p->has_failed = true;
+			log_event(LOG_WARNING, "imap.directory.untold", LOG_BYTES("mbox", r->name),
+			          LOG_STR("text", r->text));
+		}
+	}
+	intent_batch_fini(&batch);
+}
+
+static void carry_out_steps(struct user_part *p)
+{
+	for (size_t i = 0; i < p->count; i += MAX_BATCH_STEPS) {
+		const size_t count = p->count - i < MAX_BATCH_STEPS ? p->count - i : MAX_BATCH_STEPS;
+
+		commit_steps(p, p->steps + i, count);
+		report_steps(p, p->steps + i, count, MEMBER_ACTIVATE);
+		report_steps(p, p->steps + i, count, MEMBER_DELETE);
+	}
+	free(p->steps);
+	p->count = 0;
 }
 
 /* ---- from the plan to steps ---- */
@@ -245,7 +183,6 @@ static void add_steps(struct user_part *p)
 {
 	const struct user_plan *plan = &p->plan;
 
-	p->count = p->next = 0;
 	p->steps = must_calloc(plan->mailbox_count + plan->unmarked_count + plan->acl_count + plan->subscription_count +
 	                               plan->remains_note_count + 3,
 	                       sizeof(*p->steps));
@@ -296,7 +233,6 @@ static void add_description(struct user_part *p)
 	struct attribute_change *record = arena_alloc(&p->plan.arena, sizeof(*record));
 
 	*record = quarantine_record(&p->copy, true, &p->plan.arena);
-	p->count = p->next = 0;
 	p->steps = must_calloc(1, sizeof(*p->steps));
 	add_step(p, INTENT_ATTRIBUTE)->intent.attribute.changes = (struct attribute_changes){ .at = record,
 		                                                                              .count = 1 };
@@ -308,7 +244,8 @@ static void add_description(struct user_part *p)
 /* What has the new name; the directory has it, and the old one not, unless a master died in between. */
 static void add_last_words(struct user_part *p)
 {
-	p->count = p->next = 0;
+	struct attribute_changes erasure = { 0 };
+
 	p->steps = must_calloc(p->plan.mailbox_count + 1, sizeof(*p->steps));
 	for (size_t i = 0; !p->is_silent && i < p->plan.mailbox_count; i++) {
 		const struct user_mailbox *m = &p->plan.mailboxes[i];
@@ -316,34 +253,16 @@ static void add_last_words(struct user_part *p)
 		p->steps[p->count++] =
 			(struct part_step){ .activate = m->pair.to, .acl = m->acl, .remove = m->pair.from };
 	}
-	if (p->erasure.count > 0)
-		add_step(p, INTENT_ATTRIBUTE)->intent.attribute.changes = p->erasure;
+	if (is_erasing(p))
+		erasure = purge_erasure_request(p->backend, p->partition, &p->change, p->has_deleted, &p->plan.arena);
+	if (erasure.count > 0)
+		add_step(p, INTENT_ATTRIBUTE)->intent.attribute.changes = erasure;
 }
 
-/* On a pool thread. */
-static void make_plan(void *arg)
+/* ---- the task ---- */
+
+static void log_omissions(struct user_part *p)
 {
-	struct user_part *p = arg;
-
-	p->is_planned = user_plan_make(p->backend, p->partition, &p->change, &p->plan, &p->why);
-	p->is_final = p->is_planned && user_plan_is_empty(&p->plan);
-	if (p->is_final)
-		p->is_planned = user_plan_made(p->backend->stores->stores[p->partition], &p->change, &p->plan, &p->why);
-	if (p->is_final && is_erasing(p))
-		p->erasure = purge_erasure_request(p->backend, p->partition, &p->change, p->has_deleted,
-		                                   &p->plan.arena);
-}
-
-static void planned(void *arg)
-{
-	struct user_part *p = arg;
-
-	if (!p->is_planned) {
-		log_event(LOG_ERROR, "backend.user.unreadable", LOG_BYTES("user", p->change.from), LOG_FAULT(&p->why));
-		user_plan_fini(&p->plan);
-		finish(p, USER_PART_LEFT);
-		return;
-	}
 	for (size_t i = 0; i < p->plan.omission_count; i++) {
 		const struct user_omission *o = &p->plan.omissions[i];
 
@@ -352,29 +271,44 @@ static void planned(void *arg)
 		          LOG_BYTES("name", o->detail));
 	}
 	*p->omissions += p->plan.omission_count;
-	if (p->is_final)
+}
+
+/* Returns whether the partition needs another plan. */
+static bool carry_out_plan(struct user_part *p)
+{
+	struct fault why;
+	const bool is_planned = user_plan_make(p->backend, p->partition, &p->change, &p->plan, &why);
+	const bool is_final = is_planned && user_plan_is_empty(&p->plan);
+
+	if (!is_planned ||
+	    (is_final && !user_plan_made(p->backend->stores->stores[p->partition], &p->change, &p->plan, &why))) {
+		log_event(LOG_ERROR, "backend.user.unreadable", LOG_BYTES("user", p->change.from), LOG_FAULT(&why));
+		p->has_failed = true;
+		return false;
+	}
+	log_omissions(p);
+	if (is_final)
 		add_last_words(p);
 	else if (p->change.copy != NULL && p->plan.mailbox_count > 0 && !p->is_described)
 		add_description(p);
 	else
 		add_steps(p);
-	begin_steps(p);
+	carry_out_steps(p);
+	return !is_final && !p->has_failed && !p->is_deposed;
 }
 
-static void plan(struct user_part *p)
+static void change_partition(struct user_part *p, size_t partition, uint64_t cause)
 {
-	loop_work(loop_current(), make_plan, planned, p);
-}
+	bool has_more = true;
 
-static void begin_partition(struct user_part *p)
-{
-	p->partition = 31 - (size_t)__builtin_clz(p->partitions);
-	p->partitions &= ~(1u << p->partition);
+	p->partition = partition;
 	p->is_described = p->has_deleted = false;
-	p->erasure = (struct attribute_changes){ 0 };
 	if (p->change.copy != NULL)
-		quarantine_choose_id(&p->copy, p->backend, p->partition, p->cause);
-	plan(p);
+		quarantine_choose_id(&p->copy, p->backend, partition, cause);
+	while (has_more) {
+		has_more = carry_out_plan(p);
+		user_plan_fini(&p->plan);
+	}
 }
 
 static struct bytes owner_of(struct user_part *p, struct bytes root)
@@ -396,40 +330,88 @@ static bool keeps_remains(const struct backend *b, const struct user_order *orde
 	       mail_keeps_deleted(&b->mail);
 }
 
-void user_part_start(struct backend *b, const struct user_order *order, size_t *omissions, user_part_fn *done,
-                     void *arg)
+static void read_user_order(struct user_part *p, const struct user_order *order)
 {
 	const struct quarantine_order *q = &order->quarantine;
-	struct user_part *p = must_calloc(1, sizeof(*p));
 
-	p->backend = b;
-	p->tenure = order->tenure != 0 ? order->tenure : backend_tenure(b);
-	p->partitions = order->partitions != 0 ? order->partitions : UINT32_MAX >> (32 - b->stores->count);
 	p->is_silent = order->is_silent || q->reason != NULL;
-	p->cause = q->cause;
-	p->done = done;
-	p->arg = arg;
-	p->omissions = omissions;
-	p->change = (struct user_change){ .from_root = arena_copy(&p->arena, order->from_root),
-		                          .to_root = arena_copy(&p->arena, order->to_root),
+	p->change = (struct user_change){ .from_root = order->from_root,
+		                          .to_root = order->to_root,
 		                          .from = owner_of(p, order->from_root),
 		                          .to = owner_of(p, order->to_root),
-		                          .account = arena_copy(&p->arena, bytes_of(order->account)),
-		                          .config = b->cfg,
+		                          .account = bytes_of(order->account),
+		                          .config = p->backend->cfg,
 		                          .purges = order->purges,
 		                          .copy = q->reason != NULL ? &p->copy : NULL,
 		                          .is_only_copy = order->is_only_copy,
 		                          .ends_remains = order->ends_remains,
-		                          .heir = arena_copy(&p->arena, order->heir) };
-	if (p->change.account.n == ACCOUNT_ID_LENGTH && (order->ends_remains || keeps_remains(b, order))) {
+		                          .heir = order->heir };
+	if (p->change.account.n == ACCOUNT_ID_LENGTH && (order->ends_remains || keeps_remains(p->backend, order))) {
 		memcpy(p->change.remains.account, order->account, ACCOUNT_ID_LENGTH);
 		p->change.remains.deletion = order->deletion;
 	}
-	p->copy = (struct quarantined){ .root = p->change.from_root,
-		                        .account = arena_copy(&p->arena, bytes_of(q->account)),
-		                        .reason = arena_copy(&p->arena, bytes_of(q->reason)),
+	p->copy = (struct quarantined){ .root = order->from_root,
+		                        .account = bytes_of(q->account),
+		                        .reason = bytes_of(q->reason),
 		                        .time = (uint64_t)clock_wall_s() };
-	if (p->change.from.n > 0)
-		backend_end_user(b, p->change.from);
-	begin_partition(p);
+}
+
+enum user_part_result user_part_run(struct task *t, const struct user_order *order, size_t *omissions)
+{
+	const bool has_user = !order->is_only_copy && !order->ends_remains, was_of_move = t->is_of_move;
+	struct user_part p = { .task = t, .backend = t->backend, .omissions = omissions };
+
+	read_user_order(&p, order);
+	if (p.change.from.n > 0)
+		backend_end_user(p.backend, p.change.from);
+	t->is_of_move = order->is_only_copy;
+	for (size_t i = p.backend->stores->count; i-- > 0 && !p.has_failed && !p.is_deposed;) {
+		if (order->partitions == 0 || (order->partitions >> i & 1) != 0)
+			change_partition(&p, i, order->quarantine.cause);
+	}
+	t->is_of_move = was_of_move;
+	if (has_user && !p.has_failed && !p.is_deposed)
+		log_event(LOG_INFO, "backend.user.changed", LOG_BYTES("user", p.change.from),
+		          LOG_BYTES("to", p.change.to), LOG_U64("mailboxes", p.mailboxes), LOG_U64("rights", p.rights));
+	/* The user may have logged in again meanwhile. */
+	if (has_user)
+		backend_end_user(p.backend, p.change.from);
+	arena_fini(&p.arena);
+	return p.is_deposed ? USER_PART_NOT_MASTER : p.has_failed ? USER_PART_LEFT : USER_PART_DONE;
+}
+
+struct started_part {
+	struct user_order order;
+	struct arena arena;
+	size_t *omissions;
+	enum user_part_result result;
+	user_part_fn *done;
+	void *arg;
+};
+
+static void run_started_part(struct task *t, void *arg)
+{
+	struct started_part *s = arg;
+
+	s->result = user_part_run(t, &s->order, s->omissions);
+}
+
+static void end_started_part(void *arg)
+{
+	struct started_part *s = arg;
+
+	s->done(s->arg, s->result);
+	arena_fini(&s->arena);
+	free(s);
+}
+
+void user_part_start(struct backend *b, uint64_t tenure, const struct user_order *order, size_t *omissions,
+                     user_part_fn *done, void *arg)
+{
+	struct started_part *s = must_alloc(sizeof(*s));
+
+	*s = (struct started_part){ .order = *order, .omissions = omissions, .done = done, .arg = arg };
+	s->order.from_root = arena_copy(&s->arena, order->from_root);
+	s->order.to_root = arena_copy(&s->arena, order->to_root);
+	task_start(b, "user-part", tenure, run_started_part, end_started_part, s);
 }

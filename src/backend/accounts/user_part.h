@@ -3,7 +3,7 @@
 #ifndef ROOST_BACKEND_USER_USER_PART_H
 #define ROOST_BACKEND_USER_USER_PART_H
 
-#include "backend_private.h"
+#include "task.h"
 #include "user_plan.h"
 
 enum user_part_result {
@@ -19,7 +19,6 @@ struct user_order {
 	struct bytes from_root, to_root; /* internal names of INBOXes; TO_ROOT is empty: the user is deleted */
 	const char *account;             /* the user's id; may be NULL */
 	uint64_t deletion;               /* the number of the change; 0: a deletion keeps no remains (user_remains.h) */
-	uint64_t tenure;                 /* backend_tenure() before the order was decided; 0: the present one */
 	bool purges;                     /* a deletion keeps nothing that could be restored */
 	uint32_t partitions;             /* a bit for each to work on; 0: all */
 	bool is_silent;                  /* the directory is not told of the mailboxes */
@@ -34,9 +33,12 @@ struct user_order {
 	struct bytes heir;
 };
 
-/* Begin. ORDER is copied. Sessions under the name are ended. What cannot be carried over to the new name is logged, and
- * counted in *OMISSIONS, which lives until DONE. On a shard's loop. */
-void user_part_start(struct backend *b, const struct user_order *order, size_t *omissions, user_part_fn *done,
-                     void *arg);
+/* Carry out ORDER in the tenure of T. Sessions under the name are ended. Whatever cannot be carried over to the new
+ * name is logged, and added to *OMISSIONS. */
+enum user_part_result user_part_run(struct task *t, const struct user_order *order, size_t *omissions);
+/* The same as a new task, from a shard's loop. ORDER is copied, and has no other texts than its roots. *OMISSIONS is
+ * the task's until DONE. */
+void user_part_start(struct backend *b, uint64_t tenure, const struct user_order *order, size_t *omissions,
+                     user_part_fn *done, void *arg);
 
 #endif

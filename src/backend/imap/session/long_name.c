@@ -64,7 +64,7 @@ bool long_name_transfer(struct session *s)
 
 		*t = (struct transfer){ .shard = s->client.shard, .client = s->client.id };
 		s->client.waiting++;
-		user_part_start(b,
+		user_part_start(b, backend_tenure(b),
 		                &(struct user_order){ .from_root = buffer_bytes(&from), .to_root = buffer_bytes(&to) },
 		                &t->omissions, transferred, t);
 	}

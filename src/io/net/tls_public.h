@@ -1,5 +1,5 @@
 /* tls_public.h - certificates for clients, which a server presents instead of its own (the cluster's) certificate. One
- * is chosen for each connection, by the name that the client asks for (SNI). docs/certificates.md has the rules.
+ * is chosen for each connection, by the name that the client asks for (SNI). See docs/reference/certificates.md.
  *
  * Any thread, but only one at a time may load. */
 #ifndef ROOST_NET_TLS_PUBLIC_H

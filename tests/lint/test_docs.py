@@ -1,4 +1,4 @@
-"""The documents name files and functions: all of them are there."""
+"""The files and functions that the documents name exist, and the manual stays short."""
 import os
 import re
 
@@ -7,6 +7,7 @@ from project import TOP, fail_on, read, tracked
 SOURCES = ("src", "tests", "bench", "packaging")
 # What a recipe adds; and a word in capitals stands for a name.
 EXAMPLES = re.compile(r"thing_|cmd_xcount\.c|entry_comment\.c|[A-Z]{4}")
+MAX_OPERATOR_WORDS = 38_000
 
 
 def pages():
@@ -43,3 +44,9 @@ def test_sources_name_pages_that_exist():
     """Comments and messages refer to the manual by path."""
     fail_on([f"{name}: there is no {page}" for name in tracked(*SOURCES, "debian") if not name.endswith("/test_words.py")
              for page in re.findall(r"\bdocs/[a-z/-]+\.md", read(name)) if not os.path.exists(os.path.join(TOP, page))])
+
+
+def test_operators_pages_stay_short():
+    """Words are counted as by `wc -w docs/*.md README.md`."""
+    words = sum(len(read(page).split()) for page in pages() if page == "README.md" or os.path.dirname(page) == "docs")
+    assert words <= MAX_OPERATOR_WORDS, "move details that no task needs to docs/reference"

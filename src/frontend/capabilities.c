@@ -16,8 +16,6 @@
 #include "backoff.h"
 #include "capabilities_merge.h"
 #include "frontend_private.h"
-#include "imap_reader.h"
-#include "imap_response.h"
 #include "log.h"
 #include "reach.h"
 #include "words.h"
@@ -28,7 +26,6 @@
 #define LAST_PAUSE_MS 60000
 #define SETTLE_MS 5000 /* whoever is not known then does not keep clients away */
 #define LOOKS_AT_ONCE 16
-#define LINE_MAX_BYTES 65536
 
 struct known {
 	struct capabilities *owner;
@@ -48,7 +45,6 @@ struct look {
 	struct conn *conn;
 	char address[LOCATIONS_ADDRESS_MAX];
 	struct imap_login login;
-	struct imap_collector input;
 	bool is_done;
 	const char *refusal; /* why the login failed */
 };
@@ -247,21 +243,11 @@ static void on_input(struct conn *conn, void *arg)
 {
 	struct look *l = arg;
 
-	while (l->known != NULL && !l->is_done) {
-		struct bytes rest = conn_input(conn);
-		const size_t available = rest.n;
-		const enum imap_collect_result collected = imap_collect(&l->input, &rest);
-		enum imap_login_result result = IMAP_LOGIN_FAILED;
-		const char *why = "a line without end";
+	if (l->known != NULL && !l->is_done) {
+		const char *why = NULL;
+		const enum imap_login_result result = imap_login_read(&l->login, conn, &why);
 
-		conn_consume(conn, available - rest.n);
-		if (collected == IMAP_COLLECT_MORE)
-			return;
-		if (collected == IMAP_COLLECTED)
-			result = imap_login_line(&l->login, conn, buffer_bytes(&l->input.response), &why);
 		go_on(l, result, why);
-		if (result == IMAP_LOGIN_FAILED)
-			return;
 	}
 }
 
@@ -294,7 +280,6 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 		look_is_over(k->owner, k, l->is_done && !will_offer_more(k));
 	}
 	imap_login_fini(&l->login);
-	imap_collector_fini(&l->input);
 	free(l);
 }
 
@@ -321,7 +306,6 @@ static void try_look(void *arg)
 	l->known = k;
 	(void)snprintf(l->address, sizeof(l->address), "%s", address);
 	l->login = frontend_imap_login(c->fe, l->address, "");
-	l->input.limits = (struct imap_limits){ .line = LINE_MAX_BYTES, .response = LINE_MAX_BYTES };
 	k->look = l;
 	c->looks++;
 	l->conn = conn_dial(c->fe->home, l->address, NULL, DIAL_MS, &look_events, l);

@@ -12,6 +12,7 @@
 
 /* More is not looked at. */
 #define CAPABILITIES_MAX 8192
+#define MAX_LOGIN_LINE 65536
 
 static enum imap_login_result fail(const char **why_r, const char *why)
 {
@@ -149,6 +150,24 @@ enum imap_login_result imap_login_line(struct imap_login *g, struct conn *c, str
 	return IMAP_LOGIN_MORE;
 }
 
+enum imap_login_result imap_login_read(struct imap_login *g, struct conn *c, const char **why_r)
+{
+	enum imap_login_result result = IMAP_LOGIN_MORE;
+
+	g->input.limits = (struct imap_limits){ .line = MAX_LOGIN_LINE, .response = MAX_LOGIN_LINE };
+	for (struct bytes in; result == IMAP_LOGIN_MORE && (in = conn_input(c)).n > 0;) {
+		const size_t available = in.n;
+		const enum imap_collect_result collected = imap_collect(&g->input, &in);
+
+		conn_consume(c, available - in.n);
+		if (collected == IMAP_COLLECT_LIMIT)
+			result = fail(why_r, "its response is too long");
+		else if (collected == IMAP_COLLECTED)
+			result = imap_login_line(g, c, buffer_bytes(&g->input.response), why_r);
+	}
+	return result;
+}
+
 enum imap_login_result imap_login_ready(struct imap_login *g, struct conn *c, const char **why_r)
 {
 	return g->state == IMAP_LOGIN_STARTTLS ? authenticate(g, c, why_r) : IMAP_LOGIN_MORE;
@@ -157,5 +176,6 @@ enum imap_login_result imap_login_ready(struct imap_login *g, struct conn *c, co
 void imap_login_fini(struct imap_login *g)
 {
 	sasl_client_free(&g->sasl);
+	imap_collector_fini(&g->input);
 	buffer_fini(&g->capabilities);
 }

@@ -7,6 +7,7 @@
 #include "buffer.h"
 #include "config.h"
 #include "conn.h"
+#include "imap_reader.h"
 #include "position_line.h"
 #include "sasl.h"
 #include "tls.h"
@@ -31,7 +32,8 @@ struct imap_login {
 	enum imap_login_state state;
 	bool refuses_plain; /* the greeting names mechanisms, and PLAIN is not one of them: true until TLS is there */
 	struct sasl_client *sasl;
-	struct buffer capabilities; /* of the backend, once it is over; may be empty */
+	struct imap_collector input; /* for imap_login_read() */
+	struct buffer capabilities;  /* of the backend, once it is over; may be empty */
 };
 
 enum imap_login_result {
@@ -40,7 +42,10 @@ enum imap_login_result {
 	IMAP_LOGIN_FAILED, /* *why_r, static, says why; the connection is to be ended */
 };
 
-/* A line of the backend's, borrowed. It may lead to conn_start_tls_client(), so it must have been consumed before. */
+/* Consume the input of C until the login has ended or needs more. */
+enum imap_login_result imap_login_read(struct imap_login *g, struct conn *c, const char **why_r);
+/* The same for a caller that reads lines itself. LINE is borrowed. It may lead to conn_start_tls_client(), so it must
+ * have been consumed before. */
 enum imap_login_result imap_login_line(struct imap_login *g, struct conn *c, struct bytes line, const char **why_r);
 /* The connection's on_ready(); nothing where TLS was not what it was for. */
 enum imap_login_result imap_login_ready(struct imap_login *g, struct conn *c, const char **why_r);

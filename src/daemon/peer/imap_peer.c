@@ -53,22 +53,6 @@ static void handle_login_result(struct imap_peer *p, enum imap_login_result resu
 	}
 }
 
-static void read_login_response(struct imap_peer *p, struct bytes in)
-{
-	struct bytes rest = in;
-	const enum imap_collect_result collected = imap_collect(&p->client->input, &rest);
-	enum imap_login_result result;
-	const char *why = NULL;
-
-	conn_consume(p->conn, in.n - rest.n);
-	if (collected == IMAP_COLLECT_LIMIT) {
-		lose_peer(p, "it sent a response that is too long");
-	} else if (collected == IMAP_COLLECTED) {
-		result = imap_login_line(&p->login, p->conn, buffer_bytes(&p->client->input.response), &why);
-		handle_login_result(p, result, why);
-	}
-}
-
 static void flush_peer_output(struct imap_peer *p)
 {
 	for (struct bytes data; imap_client_output(p->client, &data);)
@@ -109,7 +93,10 @@ static void on_peer_input(struct conn *c, void *arg)
 
 	for (struct bytes in; !p->is_ended && (in = conn_input(c)).n > 0;) {
 		if (!p->is_ready) {
-			read_login_response(p, in);
+			const char *why = NULL;
+			const enum imap_login_result result = imap_login_read(&p->login, c, &why);
+
+			handle_login_result(p, result, why);
 		} else if (p->class->raw_input == NULL) {
 			read_command_response(p, in);
 		} else {
